@@ -44,6 +44,14 @@ foreach(program ${programs})
   install(FILES ${CMAKE_CURRENT_BINARY_DIR}/quintet.completion DESTINATION share/bash-completion/completions RENAME ${program})
 endforeach()
 
+# The manual, laid out as in the sources, so that the links between its pages work.
+install(FILES ${PROJECT_SOURCE_DIR}/README.md ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION share/doc/quintet)
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs DESTINATION share/doc/quintet)
+foreach(folder phase1_sockets phase2_rpc phase3_2pc phase4_paxos phase5_raft tests/scenarios logs)
+  # OPTIONAL: a container is built without logs/.
+  install(FILES ${PROJECT_SOURCE_DIR}/${folder}/README.md DESTINATION share/doc/quintet/${folder} OPTIONAL)
+endforeach()
+
 # The units name the programs where they are installed.
 file(GLOB units CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/deploy/*.service)
 install(CODE "set(units ${units})" CODE [[
