@@ -112,9 +112,9 @@ void PeerLink::write_locked() {
       output_begin_ += static_cast<std::size_t>(count);
     } else if (errno == EAGAIN || errno == EWOULDBLOCK) {
       waits_for_room_ = true;
-      asio::post(loop_, [this, its_life = life_] { await_writable(its_life); });
+      asio::post(loop_, [this, generation = generation_] { await_writable(generation); });
     } else if (errno != EINTR) {
-      /// If the connection has ended, read() notices it, and a TLS alert before.
+      // Leave the error to read(): it also sees a TLS alert that arrived before the end.
       waits_for_room_ = true;
     }
   }
@@ -139,7 +139,7 @@ bool PeerLink::refill_locked() {
   plain_begin_ += next.size();
   if (!next.empty() && !tls_->seal(next)) {
     failed_ = tls_->why();
-    asio::post(loop_, [this, its_life = life_] { end_if_failed(its_life); });
+    asio::post(loop_, [this, generation = generation_] { end_if_failed(generation); });
   }
   tls_->take_output(output_);
   return !output_.empty();
@@ -153,9 +153,9 @@ void PeerLink::connect() {
   }
   state_ = State::connecting;
   // It may take longer than this link exists, because a look-up can't be interrupted.
-  names_.start(place(), [this, self = shared_from_this(), its_life = life_](
+  names_.start(place(), [this, self = shared_from_this(), generation = generation_](
                             const std::vector<tcp::endpoint>& addresses, const std::string& why) {
-    if (its_life != life_) {
+    if (generation != generation_) {
       return;
     }
     addresses_ = std::max<std::size_t>(1, addresses.size());
@@ -175,8 +175,8 @@ void PeerLink::connect_to(const tcp::endpoint& endpoint) {
     fail(not_opened.message());
     return;
   }
-  socket_.async_connect(endpoint, [this, its_life = life_](error_code error) {
-    if (its_life != life_) {
+  socket_.async_connect(endpoint, [this, generation = generation_](error_code error) {
+    if (generation != generation_) {
       return;
     }
     if (error) {
@@ -218,7 +218,7 @@ void PeerLink::fail(const std::string& why) {
   error_code ignored;  // it is closed in any case
   {
     const std::lock_guard lock{mutex_};
-    ++life_;
+    ++generation_;
     ready_ = false;
     if (tls_ && !waits_for_room_) {  // sends the alert if this side refuses the other
       output_.clear();
@@ -260,8 +260,8 @@ void PeerLink::close() {
 }
 
 /// False if that connection has already ended.
-bool PeerLink::end_if_failed(std::uint64_t its_life) {
-  if (its_life != life_) {
+bool PeerLink::end_if_failed(std::uint64_t generation) {
+  if (generation != generation_) {
     return false;
   }
   std::string why;
@@ -277,8 +277,8 @@ bool PeerLink::end_if_failed(std::uint64_t its_life) {
 
 void PeerLink::arm(Instant due) {
   timer_.expires_at(host::steady_time_of(due));
-  timer_.async_wait([this, its_life = life_](error_code cancelled) {
-    if (!cancelled && its_life == life_) {
+  timer_.async_wait([this, generation = generation_](error_code cancelled) {
+    if (!cancelled && generation == generation_) {
       on_timer();
     }
   });
@@ -321,7 +321,7 @@ void PeerLink::look_after(Instant now) {
       failed_ = core_->why();
     }
   }
-  if (end_if_failed(life_)) {
+  if (end_if_failed(generation_)) {
     arm(next);
   }
 }
@@ -330,8 +330,8 @@ void PeerLink::look_after(Instant now) {
 
 void PeerLink::read() {
   socket_.async_read_some(asio::buffer(input_),
-                          [this, its_life = life_](error_code error, std::size_t count) {
-                            if (its_life != life_) {
+                          [this, generation = generation_](error_code error, std::size_t count) {
+                            if (generation != generation_) {
                               return;
                             }
                             if (error == asio::error::eof) {
@@ -346,7 +346,7 @@ void PeerLink::read() {
 
 void PeerLink::on_input(std::size_t count) {
   bool welcome = false;
-  const std::uint64_t its_life = life_;
+  const std::uint64_t generation = generation_;
   {
     const std::lock_guard lock{mutex_};
     hear_locked({input_.data(), count});
@@ -367,7 +367,7 @@ void PeerLink::on_input(std::size_t count) {
     arm(host::run_now() + options_.unacknowledged_max / 4);
   }
   hand_over_introduction();
-  if (end_if_failed(its_life)) {
+  if (end_if_failed(generation)) {
     read();
   }
 }
@@ -447,12 +447,12 @@ void PeerLink::hear_welcome_locked(const CallResult& result) {
   ready_ = failed_.empty();
 }
 
-void PeerLink::await_writable(std::uint64_t its_life) {
-  if (its_life != life_) {
+void PeerLink::await_writable(std::uint64_t generation) {
+  if (generation != generation_) {
     return;
   }
-  socket_.async_wait(tcp::socket::wait_write, [this, its_life](error_code error) {
-    if (its_life != life_) {
+  socket_.async_wait(tcp::socket::wait_write, [this, generation](error_code error) {
+    if (generation != generation_) {
       return;
     }
     if (error) {

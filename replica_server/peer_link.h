@@ -77,9 +77,9 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   const host::Endpoint& place() const { return peer_.at[place_ % peer_.at.size()]; }
   void look_after(Instant now);
   void fail(const std::string& why);
-  bool end_if_failed(std::uint64_t its_life);
+  bool end_if_failed(std::uint64_t generation);
   void arm(Instant due);
-  void await_writable(std::uint64_t its_life);
+  void await_writable(std::uint64_t generation);
 
   // With the lock:
   void say_hello_locked();
@@ -116,7 +116,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   std::mutex mutex_;  // guards the socket's sending half and everything below
   /// Identifies the connection: results of an earlier one are ignored. Only the loop's thread
   /// changes it, and reads it without the lock.
-  std::uint64_t life_ = 0;
+  std::uint64_t generation_ = 0;
   boost::asio::ip::tcp::socket socket_;
   std::optional<ClientCore> core_;
   std::optional<host::TlsPipe> tls_;  // between core and socket if peers use TLS

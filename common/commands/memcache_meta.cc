@@ -250,7 +250,8 @@ void meta_delete(MemcacheCall& call) {
   answer_usual(call, meta, *item);
 }
 
-/// D: by how much; M: up or down; N and J: make it if it is not there, with that life and value.
+/// D is the amount and M the direction. N creates a missing key with that time to live; J is
+/// its first value.
 void meta_count(MemcacheCall& call) {
   Meta meta;
   if (!read(call, 2, "bcCDJkMNOqtTv", meta)) {

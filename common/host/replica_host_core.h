@@ -128,10 +128,10 @@ class ReplicaHost::Core final : public ReplicaHost {
   void go_on_with_roles();
   void carry_out(const RoleFailures::Event& event);
   void kill_role(const std::string& role);
-  void bear_role(const std::string& role);
-  bool may_bear_role() const;
+  void restart_role(const std::string& role);
+  bool may_restart_role() const;
   /// Don't pass anything to the Replica now.
-  bool held_back() const { return backlogged_ || awaiting_birth_; }
+  bool held_back() const { return backlogged_ || awaiting_role_restart_; }
   bool drained() const;
   void note(Level level, const wire::LogFields& fields) { writer_.write(level, fields.text()); }
   void flush_log();
@@ -186,8 +186,8 @@ class ReplicaHost::Core final : public ReplicaHost {
   std::optional<RoleFailures> failures_;
   std::optional<RoleFailures::Event> next_failure_;
   std::map<std::string, int> dead_roles_;      // how often each was stopped and not yet restarted
-  std::vector<std::string> roles_to_be_born_;  // when journal and snapshots are idle
-  bool awaiting_birth_ = false;
+  std::vector<std::string> roles_to_restart_;  // when journal and snapshots are idle
+  bool awaiting_role_restart_ = false;
   Snapshot snapshot_ = Snapshot::none;
   std::uint64_t snapshot_record_ = 0;
   std::uint64_t bytes_before_snapshot_ = 0;  // of the journal

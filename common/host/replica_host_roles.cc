@@ -44,13 +44,13 @@ void ReplicaHost::Core::go_on_with_roles() {
     carry_out(*next_failure_);
     next_failure_ = failures_->next();
   }
-  if (may_bear_role() && !lent_) {
-    const std::string role = std::move(roles_to_be_born_.front());
-    roles_to_be_born_.erase(roles_to_be_born_.begin());
-    bear_role(role);
+  if (may_restart_role() && !lent_) {
+    const std::string role = std::move(roles_to_restart_.front());
+    roles_to_restart_.erase(roles_to_restart_.begin());
+    restart_role(role);
     settle();  // the restarted role must find the effects of this one
   }
-  awaiting_birth_ = !roles_to_be_born_.empty() && snapshot_ == Snapshot::none;
+  awaiting_role_restart_ = !roles_to_restart_.empty() && snapshot_ == Snapshot::none;
 }
 
 void ReplicaHost::Core::carry_out(const RoleFailures::Event& event) {
@@ -61,7 +61,7 @@ void ReplicaHost::Core::carry_out(const RoleFailures::Event& event) {
       kill_role(role);
     } else if (--dead_roles_.at(role) == 0) {
       dead_roles_.erase(role);
-      roles_to_be_born_.push_back(role);
+      roles_to_restart_.push_back(role);
     }
   }
 }
@@ -70,19 +70,19 @@ void ReplicaHost::Core::kill_role(const std::string& role) {
   if (dead_roles_[role]++ > 0) {
     return;
   }
-  if (std::erase(roles_to_be_born_, role) > 0) {
+  if (std::erase(roles_to_restart_, role) > 0) {
     return;  // it has not restarted yet
   }
   roles_->kill_role(role);
   note(Level::warn, LogFields{}.add("event", "role_died").add("role", role));
 }
 
-bool ReplicaHost::Core::may_bear_role() const {
-  return !roles_to_be_born_.empty() && snapshot_ == Snapshot::none &&
+bool ReplicaHost::Core::may_restart_role() const {
+  return !roles_to_restart_.empty() && snapshot_ == Snapshot::none &&
          journal_->durable_records() == journal_->next_record();
 }
 
-void ReplicaHost::Core::bear_role(const std::string& role) {
+void ReplicaHost::Core::restart_role(const std::string& role) {
   const Instant begun = run_now();
   std::string why;
   std::uint64_t from = 0;

@@ -80,7 +80,7 @@ bool ReplicaHost::Core::more_to_do_now() const {
   if (snapshot_ == Snapshot::pulling && taker_->wants_piece()) {
     return true;
   }
-  if (may_bear_role()) {
+  if (may_restart_role()) {
     return true;
   }
   return !held_back() && (!own_messages_.empty() || !messages_.empty() ||

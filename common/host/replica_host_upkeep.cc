@@ -134,7 +134,7 @@ void ReplicaHost::Core::go_on_with_snapshot() {
 
 bool ReplicaHost::Core::snapshot_due() const {
   return (snapshot_wanted_ || bytes_since_snapshot() >= options_.snapshot_every_bytes) &&
-         stop_by_ == never && dead_roles_.empty() && roles_to_be_born_.empty();
+         stop_by_ == never && dead_roles_.empty() && roles_to_restart_.empty();
 }
 
 void ReplicaHost::Core::begin_snapshot() {

@@ -12,7 +12,7 @@ gone() {
     [ ! -e "/proc/$1" ] || grep -q '^State:[[:space:]]*Z' "/proc/$1/status" 2>/dev/null || continue
     return 0
   done
-  echo "process $1 lives"
+  echo "process $1 is still running"
   false
 }
 

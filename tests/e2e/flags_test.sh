@@ -54,7 +54,7 @@ if [ -x "$bin/phase5_server" ]; then
   sentence 'two replicas at one address are refused' \
     refuses '--peers: address 127.0.0.1:9201 is there twice' \
     "$server" --peers 1=127.0.0.1:9201,2=127.0.0.1:9201
-  sentence 'whoever joins says whom' refuses '--join: --peers has no other node' "$server" --join
+  sentence '--join needs another node in --peers' refuses '--join: --peers has no other node' "$server" --join
 fi
 
 for program in "$bin"/phase[345]_sim; do

@@ -54,7 +54,7 @@ for phase in 3 4 5; do
   wait "$cluster_pid"
   cluster_pid=
   exec 8<&-
-  sentence "phase $phase: every life has a recording" \
+  sentence "phase $phase: every boot has a recording" \
     [ "$(find "$dir/recorded" -name '*.recording' | wc -l)" -ge 4 ]
   sentence "phase $phase: every recording replays, each call answered as it was" replays_all
   sentence "phase $phase: what was logged of each operation is in the replay" is "$(lost_of_notes)" ''

@@ -54,14 +54,14 @@ all_acknowledged_are_there() {
 # --- kill -9 -------------------------------------------------------------------------------------
 
 : >"$scratch/acknowledged"
-for life in 1 2 3 4; do
-  sentence "life $life: a replica starts on what the one before it left" \
+for boot in 1 2 3 4; do
+  sentence "boot $boot: the replica starts on the data of the previous boot" \
     start_replica "$scratch/killed"
-  [ "$life" -eq 1 ] || sentence "life $life: what was acknowledged before the kill is there" \
+  [ "$boot" -eq 1 ] || sentence "boot $boot: what was acknowledged before the kill is there" \
     all_acknowledged_are_there
-  write_for_ever "${life}000000" &
+  write_for_ever "${boot}000000" &
   writer_pid=$!
-  sentence "life $life: it acknowledges writes" grows_to $((life * 150))
+  sentence "boot $boot: it acknowledges writes" grows_to $((boot * 150))
   kill -KILL "$server_pid"  # while the writer continues
   wait "$server_pid" 2>/dev/null
   exec 9<&-

@@ -115,7 +115,7 @@ BOOST_AUTO_TEST_CASE(at_once_and_late_are_the_same) {
   BOOST_TEST((told == Reply{.status = Status::not_found}));
 }
 
-BOOST_AUTO_TEST_CASE(a_value_may_be_given_a_life) {
+BOOST_AUTO_TEST_CASE(a_put_can_set_a_time_to_live) {
   Late late;
   late.submit({.verb = Verb::put, .key = "k", .value = "v", .lives_ms = 5});
   late.items.answer_next();

@@ -179,11 +179,11 @@ BOOST_AUTO_TEST_CASE(a_server_that_goes_away_gets_no_new_calls_and_answers_the_o
 }
 
 BOOST_AUTO_TEST_CASE(a_servers_hello_names_its_memory) {
-  CorePair named{{}, {.memory = "of one life"}};
+  CorePair named{{}, {.memory = "of one boot"}};
   BOOST_TEST(!named.client.greeted());
   BOOST_REQUIRE(named.exchange());
   BOOST_TEST(named.client.greeted());
-  BOOST_TEST(named.client.server_memory() == "of one life");
+  BOOST_TEST(named.client.server_memory() == "of one boot");
   CorePair nameless;
   BOOST_REQUIRE(nameless.exchange());
   BOOST_TEST(nameless.client.server_memory() == "");

@@ -19,9 +19,9 @@ namespace {
 using namespace std::chrono_literals;
 using texts::echo, texts::hold, texts::ignore, texts::on_free_port, texts::pooled, texts::Text;
 
-constexpr int lives = 6;
+constexpr int boots = 6;
 
-/// One service behind a server that stops and restarts `lives` times, each time after it has served
+/// One service behind a server that stops and restarts `boots` times, each time after it has served
 /// some calls.
 void restart_under_load(const host::TlsFiles& tls) {
   texts::TextService service;
@@ -51,11 +51,11 @@ void restart_under_load(const host::TlsFiles& tls) {
       }
     });
   }
-  for (int life = 0; life < lives; ++life) {
+  for (int boot = 0; boot < boots; ++boot) {
     for (const int before = answered; answered < before + 100;) {
       std::this_thread::yield();
     }
-    server->stop(life % 2 == 0 ? 0ms : 20ms);
+    server->stop(boot % 2 == 0 ? 0ms : 20ms);
     server = std::make_unique<RpcServer>(options, service.dispatcher, ignore);
     BOOST_REQUIRE_EQUAL(server->start(), "");
   }

@@ -55,7 +55,7 @@ BOOST_AUTO_TEST_CASE(work_that_one_thread_has_taken_is_run_by_those_that_have_no
   BOOST_TEST(all_in_time);
 }
 
-BOOST_AUTO_TEST_CASE(each_piece_of_work_is_run_once_whoever_runs_it) {
+BOOST_AUTO_TEST_CASE(several_threads_run_each_piece_of_work_exactly_once) {
   constexpr int pieces = 20'000;
   std::vector<std::atomic<int>> runs(pieces);
   {

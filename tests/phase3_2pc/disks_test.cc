@@ -140,7 +140,7 @@ BOOST_AUTO_TEST_CASE(who_waits_at_a_replica_that_is_found_to_be_lost_is_told_at_
   BOOST_TEST((cluster.answers[forwarded].status == Status::unavailable));
 }
 
-BOOST_AUTO_TEST_CASE(a_disk_as_it_was_before_a_process_is_recognised_by_whoever_answers) {
+BOOST_AUTO_TEST_CASE(any_peer_that_knows_a_later_boot_recognises_an_older_copy_of_a_disk) {
   Cluster cluster{3};
   const std::string key = cluster.key_of_home(1);
   cluster.told(1, put(key, "old"));
@@ -155,7 +155,7 @@ BOOST_AUTO_TEST_CASE(a_disk_as_it_was_before_a_process_is_recognised_by_whoever_
   cluster.node(3).records = copy;
   cluster.cut = {{{1}, {3}}, {{1}, {2}}};
   cluster.start({3});
-  cluster.pass(milliseconds{300});  // 2 has not applied the write either, but knows the process
+  cluster.pass(milliseconds{300});  // 2 has not applied the write either, but knows the boot
   BOOST_TEST((cluster.at(3).identity().standing() == DiskStanding::waiting));
 }
 

@@ -11,7 +11,7 @@ using std::chrono::seconds;
 BOOST_AUTO_TEST_SUITE(phase3_late_messages)
 
 // A coordinator that presumes commit says "committed" about an unknown transaction.
-BOOST_AUTO_TEST_CASE(an_abort_that_was_acknowledged_is_known_to_every_later_life) {
+BOOST_AUTO_TEST_CASE(every_later_boot_remembers_an_acknowledged_abort) {
   Cluster cluster{3, {.presumed = Presumed::commit}};
   const std::string key = cluster.key_of_home(1);
   cluster.told(1, put(key, "old"));
@@ -38,7 +38,7 @@ BOOST_AUTO_TEST_CASE(an_abort_that_was_acknowledged_is_known_to_every_later_life
   check_alike(cluster, 3);
 }
 
-BOOST_AUTO_TEST_CASE(a_forward_that_an_earlier_life_took_is_not_done_again_by_a_later_one) {
+BOOST_AUTO_TEST_CASE(a_forwarded_write_is_not_executed_again_after_a_restart) {
   Cluster cluster{3};
   const std::string key = cluster.key_of_home(3);
   cluster.told(1, put(key, "zero"));

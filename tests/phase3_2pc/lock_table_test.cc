@@ -119,7 +119,7 @@ BOOST_AUTO_TEST_CASE(the_later_of_one_coordinator_waits_for_the_earlier_whose_de
   BOOST_TEST((table.take(second, turned) == Verdict::waits));
 }
 
-BOOST_AUTO_TEST_CASE(whoever_does_not_wait_dies_of_any_other) {
+BOOST_AUTO_TEST_CASE(with_no_wait_every_conflicting_claim_dies) {
   LockTable table{Conflict::no_wait};
   LockTable::Turned turned;
   Claim holder = foreign(5, {"k"}, 2);

@@ -106,7 +106,7 @@ BOOST_AUTO_TEST_CASE(who_was_dead_when_its_removal_was_asked_for_may_have_come_b
       cluster.change(1, {.verb = MemberVerb::remove, .node = {2}, .address = {}});
   cluster.start({2});
   cluster.pass(milliseconds{500});
-  cluster.cut = {{{2}, {1}}, {{1}, {2}}};  // 2 lives and serves reads
+  cluster.cut = {{{2}, {1}}, {{1}, {2}}};  // 2 is up and serves reads
   cluster.pass(seconds{2});
   cluster.start({3});
   cluster.pass(seconds{5});

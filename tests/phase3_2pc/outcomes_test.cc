@@ -78,7 +78,7 @@ BOOST_AUTO_TEST_CASE(the_same_outcomes_in_any_order_leave_the_same) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(at_the_bound_whoever_is_idle_longest_is_forgotten_and_then_refused) {
+BOOST_AUTO_TEST_CASE(at_the_client_limit_the_longest_idle_client_is_forgotten_and_refused) {
   Outcomes outcomes{{.clients_max = 16}};
   Reply reply;
   for (std::uint64_t i = 0; i < 16; ++i) {
@@ -124,7 +124,7 @@ BOOST_AUTO_TEST_CASE(a_client_forgotten_twice_is_refused_as_long_as_any) {
   BOOST_TEST(!outcomes.refuses(put_by("c", 2), reply));
 }
 
-BOOST_AUTO_TEST_CASE(all_clients_together_have_a_bound_and_whoever_is_idle_longest_pays) {
+BOOST_AUTO_TEST_CASE(at_the_total_reply_limit_the_longest_idle_clients_are_forgotten) {
   Outcomes outcomes{{.replies_max = 10, .replies_in_all_max = 80}};
   Reply reply;
   for (std::uint64_t i = 1; i <= 80; ++i) {

@@ -251,7 +251,7 @@ BOOST_AUTO_TEST_CASE(an_update_that_tries_again_takes_no_keys_of_a_participant_t
   BOOST_TEST(cluster.at(2).participant().locks().locked() == 0U);
 }
 
-BOOST_AUTO_TEST_CASE(a_reply_to_an_earlier_life_answers_nothing) {
+BOOST_AUTO_TEST_CASE(a_reply_to_an_earlier_boot_is_ignored) {
   Cluster cluster{3};
   cluster.crash({1});
   cluster.start({1});
@@ -267,10 +267,10 @@ BOOST_AUTO_TEST_CASE(a_reply_to_an_earlier_life_answers_nothing) {
     cluster.at(1).receive(cluster.now(), {3}, encode_as(MessageKind::forward_reply, message), out);
     cluster.take({1}, out);
   };
-  const std::uint64_t life = cluster.at(1).coordinator().boot();
-  reply_to(life - 1);
+  const std::uint64_t current_boot = cluster.at(1).coordinator().boot();
+  reply_to(current_boot - 1);
   BOOST_TEST(!cluster.answers.contains(request));
-  reply_to(life);
+  reply_to(current_boot);
   BOOST_TEST((cluster.answers[request].status == Status::ok));
 }
 

@@ -106,21 +106,21 @@ BOOST_AUTO_TEST_CASE(a_new_boot_knows_what_the_last_one_wrote_down) {
   prepare(ballot(1, 1), one);
   accept(ballot(1, 1), {2}, "v");
   prepare(ballot(7, 2), two, {1}, 10'000);
-  Acceptor reborn{options};
+  Acceptor restarted{options};
   const Accept accept{.ballot = ballot(1, 1), .slot = {2}, .chosen = {}};
-  reborn.recover(Promised{ballot(1, 1)});
-  reborn.recover(accept, value_of("v"));
-  reborn.recover(Promised{ballot(7, 2)});
-  BOOST_TEST((reborn.promised() == acceptor.promised()));
-  BOOST_TEST((reborn.accepted_after({}) == acceptor.accepted_after({})));
+  restarted.recover(Promised{ballot(1, 1)});
+  restarted.recover(accept, value_of("v"));
+  restarted.recover(Promised{ballot(7, 2)});
+  BOOST_TEST((restarted.promised() == acceptor.promised()));
+  BOOST_TEST((restarted.accepted_after({}) == acceptor.accepted_after({})));
 }
 
 BOOST_AUTO_TEST_CASE(a_new_boot_has_no_places_for_slots_that_an_image_skipped) {
-  Acceptor reborn{options};
+  Acceptor restarted{options};
   const Accept accept{.ballot = ballot(1, 1), .slot = {20'000'000}, .chosen = {}};
-  reborn.recover(accept, value_of("v"));
-  BOOST_TEST((reborn.floor() + slots_ahead_max == accept.slot));
-  BOOST_TEST(reborn.accepted_after({}).size() == 1U);
+  restarted.recover(accept, value_of("v"));
+  BOOST_TEST((restarted.floor() + slots_ahead_max == accept.slot));
+  BOOST_TEST(restarted.accepted_after({}).size() == 1U);
 }
 
 BOOST_AUTO_TEST_CASE(what_the_learner_stands_for_is_a_floor_and_no_longer_told) {

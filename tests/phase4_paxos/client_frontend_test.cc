@@ -102,7 +102,7 @@ BOOST_AUTO_TEST_CASE(what_took_effect_unseen_is_unknown_too_when_its_patience_en
 BOOST_AUTO_TEST_CASE(another_boots_batch_of_the_same_number_answers_nobody) {
   Open open;
   open.hand_in(42, put("v"));
-  open.frontend.on_replied(replied(boot, 1, "another parcel"), open.said.output);
+  open.frontend.on_replied(replied(boot, 1, "another batch"), open.said.output);
   BOOST_TEST(open.said.effects.answers.empty());
   BOOST_TEST(open.frontend.is_older_copy());
 }
@@ -110,13 +110,13 @@ BOOST_AUTO_TEST_CASE(another_boots_batch_of_the_same_number_answers_nobody) {
 BOOST_AUTO_TEST_CASE(a_batch_that_was_not_handed_in_yet_shows_an_older_copy) {
   Open open;
   open.hand_in(42, put("v"));
-  open.frontend.on_replied(replied(boot, 2, "of the life that the copy lacks"), open.said.output);
+  open.frontend.on_replied(replied(boot, 2, "of the boot that the copy lacks"), open.said.output);
   BOOST_TEST(open.frontend.is_older_copy());
 }
 
 BOOST_AUTO_TEST_CASE(a_batch_of_a_later_boot_shows_an_older_copy) {
   Open open;
-  open.frontend.on_replied(replied(boot + 1, 1, "of a life to come"), open.said.output);
+  open.frontend.on_replied(replied(boot + 1, 1, "of a later boot"), open.said.output);
   BOOST_TEST(open.frontend.is_older_copy());
 }
 
@@ -130,7 +130,7 @@ BOOST_AUTO_TEST_CASE(batches_of_earlier_boots_show_nothing) {
   Open open;
   open.frontend.on_leapt(windows_of({one, boot - 1, 900}), open.said.output);
   open.hand_in(42, put("v"));
-  open.frontend.on_replied(replied(boot - 1, 1, "of a life before"), open.said.output);
+  open.frontend.on_replied(replied(boot - 1, 1, "of an earlier boot"), open.said.output);
   BOOST_TEST(open.said.effects.answers.empty());
   BOOST_TEST(!open.frontend.is_older_copy());
 }

@@ -82,8 +82,7 @@ BOOST_AUTO_TEST_CASE(what_says_more_of_the_same_voters_takes_effect_at_once) {
   BOOST_TEST(known.at({6}).cluster == 7U);
 }
 
-BOOST_AUTO_TEST_CASE(
-    whoever_leaves_keeps_its_disk_in_the_list_until_all_that_it_decides_is_applied) {
+BOOST_AUTO_TEST_CASE(the_disk_of_a_removed_member_stays_listed_until_its_slots_are_applied) {
   BOOST_TEST(known.disks({}).cluster == 0U);
   Reconfigure less = change(0, {1, 2});
   less.cluster = 7;

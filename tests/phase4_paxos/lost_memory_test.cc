@@ -103,7 +103,7 @@ struct Story {
   }
 
   /// Acceptor 3 crashes and restarts with what its memory mode gives it.
-  void dies_and_is_born_again() {
+  void crash_and_restart() {
     acceptors[2] = std::make_unique<Acceptor>(options, Boots{}, members);
     if (options.acceptor == AcceptorMemory::durable) {
       for (const Bytes& record : records[2]) {
@@ -133,7 +133,7 @@ struct Story {
     a.tick(at(1000), to_a.output);
     b.tick(at(1000), to_b.output);
     prepares(b, to_b, three);
-    dies_and_is_born_again();
+    crash_and_restart();
     answers_recovery(two);
     prepares(b, to_b, two);
     const auto of_b = proposes(b, to_b, "of b");
@@ -195,7 +195,7 @@ BOOST_AUTO_TEST_CASE(with_crash_vectors_the_promise_of_a_boot_that_is_over_does_
 
 BOOST_AUTO_TEST_CASE(who_cannot_ask_a_majority_waits) {
   Story story{AcceptorMemory::diskless};
-  story.dies_and_is_born_again();
+  story.crash_and_restart();
   story.answers_recovery(one);
   BOOST_TEST((story.acceptor(three) == nullptr));
   story.answers_recovery(two);

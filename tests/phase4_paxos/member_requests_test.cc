@@ -51,7 +51,7 @@ BOOST_FIXTURE_TEST_CASE(the_leaders_frontend_asks_its_proposer_again_until_it_is
   BOOST_TEST((frontend.wake_at() == never));
 }
 
-BOOST_FIXTURE_TEST_CASE(whoever_does_not_lead_says_who_does, AtFrontend) {
+BOOST_FIXTURE_TEST_CASE(a_follower_names_the_leader, AtFrontend) {
   ask(MemberVerb::remove, two);
   tick(0, three);
   BOOST_TEST(answer() == "ask the leader, node 3");

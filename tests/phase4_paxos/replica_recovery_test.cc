@@ -49,7 +49,7 @@ struct World {
   }
   /// A role crashes, and restarts with what is durable.
   void kill(const char* role) { replica.kill_role(role); }
-  void bear(const char* role) {
+  void restart_role(const char* role) {
     for (const Bytes& record : records) {
       replica.recover_role(role, record);
     }
@@ -94,7 +94,7 @@ BOOST_AUTO_TEST_CASE(each_boot_has_ballots_of_its_own) {
   second.pass(long_enough);
   BOOST_TEST(second.ballots_boot() > first.ballots_boot());
   second.kill("proposer");
-  second.bear("proposer");
+  second.restart_role("proposer");
   second.pass(long_enough);
   BOOST_TEST(second.ballots_boot() > first.ballots_boot() + 1);
 }
@@ -105,7 +105,7 @@ BOOST_AUTO_TEST_CASE(an_acceptor_that_returns_promises_nothing_while_an_earlier_
   world.kill("proposer");
   world.pass(long_enough);
   world.kill("acceptor");
-  world.bear("acceptor");
+  world.restart_role("acceptor");
   BOOST_TEST(!world.promises_to(two));
   world.pass(PaxosOptions{}.grant());
   BOOST_TEST(world.promises_to(two));
@@ -129,7 +129,7 @@ BOOST_AUTO_TEST_CASE(who_waits_while_the_learner_is_dead_is_answered_by_its_next
   world.put(1);
   world.pass(std::chrono::milliseconds{50});
   BOOST_TEST(world.answers.empty());
-  world.bear("learner");
+  world.restart_role("learner");
   world.pass(long_enough);
   BOOST_REQUIRE(world.answers.size() == 1U);
   BOOST_TEST((world.answers[0].reply.status == Status::ok));
@@ -284,7 +284,7 @@ BOOST_AUTO_TEST_CASE(while_a_role_is_dead_no_snapshot_is_taken) {
   world.pass(long_enough);
   world.kill("acceptor");
   BOOST_TEST(!world.replica.begin_snapshot());
-  world.bear("acceptor");
+  world.restart_role("acceptor");
   BOOST_TEST(world.replica.begin_snapshot());
 }
 

@@ -57,8 +57,8 @@ BOOST_AUTO_TEST_CASE(an_acknowledged_write_outlives_a_disk_that_comes_back_empty
 }
 
 // Otherwise a replica with --seed would return on an empty disk under its old identity.
-BOOST_AUTO_TEST_CASE(a_new_disk_has_a_mark_of_its_own_though_the_seed_is_the_same) {
-  const auto mark_at = [](Instant start) {
+BOOST_AUTO_TEST_CASE(a_new_disk_gets_its_own_disk_id_even_with_the_same_seed) {
+  const auto disk_id_at = [](Instant start) {
     RaftReplicaOptions options;
     options.seed = 5;
     RaftReplica replica{NodeId{1}, {NodeId{1}, NodeId{2}, NodeId{3}}, options};
@@ -68,8 +68,8 @@ BOOST_AUTO_TEST_CASE(a_new_disk_has_a_mark_of_its_own_though_the_seed_is_the_sam
     return out.records.front();
   };
   const Instant first{seconds{1}};
-  BOOST_TEST(mark_at(first) == mark_at(first));
-  BOOST_TEST(mark_at(first) != mark_at(first + seconds{1}));
+  BOOST_TEST(disk_id_at(first) == disk_id_at(first));
+  BOOST_TEST(disk_id_at(first) != disk_id_at(first + seconds{1}));
 }
 
 BOOST_AUTO_TEST_CASE(a_disk_that_came_back_empty_is_refused_with_one_line_that_says_what_to_do) {
@@ -121,7 +121,7 @@ BOOST_AUTO_TEST_CASE(who_was_met_once_takes_part_after_a_restart_alone) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(whoever_wrote_a_mark_down_knows_it_after_its_snapshot) {
+BOOST_AUTO_TEST_CASE(a_snapshot_keeps_the_disk_ids_of_the_peers) {
   RaftGroup group{3};
   for (const std::uint32_t node : {1U, 2U}) {
     BOOST_REQUIRE(group.snapshot(node));

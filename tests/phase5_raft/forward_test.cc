@@ -144,7 +144,7 @@ BOOST_AUTO_TEST_CASE(a_former_leader_does_not_deny_what_it_took) {
   BOOST_TEST(world.is_honest());
 }
 
-BOOST_AUTO_TEST_CASE(a_new_life_does_not_deny_what_its_former_took) {
+BOOST_AUTO_TEST_CASE(a_restarted_leader_does_not_deny_a_write_that_it_accepted_before) {
   SwapAtTwoLeaders world;
   world.group.crash(1);
   world.group.restart(1);

@@ -417,7 +417,7 @@ BOOST_AUTO_TEST_CASE(a_follower_answers_a_read_as_of_when_it_was_asked) {
   BOOST_TEST(group.is(read, Status::ok, "v"));
 }
 
-BOOST_AUTO_TEST_CASE(a_grant_of_a_former_life_answers_no_read_of_this_one) {
+BOOST_AUTO_TEST_CASE(a_read_grant_for_an_earlier_boot_is_ignored) {
   RaftGroup group{3};
   BOOST_REQUIRE(group.make_leader(1));
   group.get(2, "k");

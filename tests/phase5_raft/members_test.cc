@@ -123,7 +123,7 @@ BOOST_AUTO_TEST_CASE(a_learner_that_is_silent_is_given_no_vote_however_much_it_h
   BOOST_TEST(group.is(put, Status::ok));
 }
 
-BOOST_AUTO_TEST_CASE(a_change_is_the_leaders_and_whoever_else_is_asked_says_who_leads) {
+BOOST_AUTO_TEST_CASE(a_follower_refuses_a_member_change_and_names_the_leader) {
   RaftGroup group{3};
   Operator op{group};
   BOOST_REQUIRE(group.make_leader(2));

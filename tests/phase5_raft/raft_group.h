@@ -54,7 +54,7 @@ class RaftGroup {
     run(options_.disks.listen);  // until the founders have recorded each other's disks
   }
 
-  // --- a node's life ---
+  // --- starting and stopping nodes ---
 
   void start(std::uint32_t node) { start(node, voters_); }
   /// With another list of founders than the others.

@@ -189,7 +189,7 @@ BOOST_AUTO_TEST_CASE(a_state_that_differs_from_the_leaders_is_noted_and_serves_n
   BOOST_TEST(group.is(read, Status::unavailable));
 }
 
-BOOST_AUTO_TEST_CASE(whoever_takes_an_image_slowly_stops_no_writes) {
+BOOST_AUTO_TEST_CASE(writes_continue_while_a_follower_receives_an_image_slowly) {
   RaftReplicaOptions options;
   options.log_bytes_kept = options.log_bytes_worth = 64 * 1024;
   options.commit_lag_bytes_max = 256 * 1024;

@@ -76,7 +76,7 @@ BOOST_AUTO_TEST_CASE(a_peer_that_comes_back_is_reached_again) {
   auto two = std::make_unique<Station>(2);
   connect_all({&one, two.get()});
   const host::Endpoint address = two->server->address();
-  for (int life = 0; life < 3; ++life) {
+  for (int boot = 0; boot < 3; ++boot) {
     two.reset();
     one.wait_until([&] { return !one.transport->connected({2}); });
     std::vector<Send> lost{{.to = {2}, .message = "lost"}};
@@ -202,7 +202,7 @@ BOOST_AUTO_TEST_CASE(a_replica_of_version_0_1_0_gets_no_message) {
   BOOST_TEST(messages == 0);
 }
 
-BOOST_AUTO_TEST_CASE(whoever_is_met_later_is_reached_and_heard_and_whoever_left_is_neither) {
+BOOST_AUTO_TEST_CASE(an_added_member_is_connected_and_a_removed_member_is_cut_off) {
   Station one{1};
   Station two{2};
   Station three{3};

@@ -135,12 +135,12 @@ void Causes::add_dead_roles() {
     if (died.kind != Mark::Kind::role_died) {
       continue;
     }
-    const auto born = std::find_if(
+    const auto ended = std::find_if(
         run_.marks.begin() + static_cast<std::ptrdiff_t>(i), run_.marks.end(), [&](const auto& m) {
           return m.node == died.node && (m.kind == Mark::Kind::down ||
                                          (m.kind == Mark::Kind::role_born && m.what == died.what));
         });
-    troubles_.push_back({.when = {died.at, born == run_.marks.end() ? INT64_MAX : born->at},
+    troubles_.push_back({.when = {died.at, ended == run_.marks.end() ? INT64_MAX : ended->at},
                          .node = died.node,
                          .what = "dead " + died.what});
   }

@@ -453,11 +453,11 @@ void Group::server_answer(Micros at, std::string_view fields) {
 }
 
 void Group::totals_line(Micros at, std::uint32_t node, std::string_view fields) {
-  Life& life = lives_[node];
-  if (at <= life.told_at) {
+  NodeTotals& counted = node_totals_[node];
+  if (at <= counted.told_at) {
     return;  // from a copy
   }
-  life.told_at = at;
+  counted.told_at = at;
   Totals now;
   Field field;
   while (next_field(fields, field)) {
@@ -472,24 +472,24 @@ void Group::totals_line(Micros at, std::uint32_t node, std::string_view fields) 
       now.syncs = number;
     }
   }
-  const bool reborn = now.messages < life.now.messages || now.records < life.now.records ||
-                      now.syncs < life.now.syncs;
-  if (reborn) {
-    life.before.messages += life.now.messages;
-    life.before.bytes += life.now.bytes;
-    life.before.records += life.now.records;
-    life.before.syncs += life.now.syncs;
+  const bool restarted = now.messages < counted.now.messages || now.records < counted.now.records ||
+                         now.syncs < counted.now.syncs;
+  if (restarted) {
+    counted.before.messages += counted.now.messages;
+    counted.before.bytes += counted.now.bytes;
+    counted.before.records += counted.now.records;
+    counted.before.syncs += counted.now.syncs;
   }
-  life.now = now;
+  counted.now = now;
 }
 
 Totals Group::totals() const {
   Totals sum;
-  for (const auto& [node, life] : lives_) {
-    sum.messages += life.before.messages + life.now.messages;
-    sum.bytes += life.before.bytes + life.now.bytes;
-    sum.records += life.before.records + life.now.records;
-    sum.syncs += life.before.syncs + life.now.syncs;
+  for (const auto& [node, counted] : node_totals_) {
+    sum.messages += counted.before.messages + counted.now.messages;
+    sum.bytes += counted.before.bytes + counted.now.bytes;
+    sum.records += counted.before.records + counted.now.records;
+    sum.syncs += counted.before.syncs + counted.now.syncs;
   }
   return sum;
 }

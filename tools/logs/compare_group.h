@@ -63,7 +63,7 @@ class Group {
   /// The clients' operations; or, if there are none, the servers'.
   const OperationStats& operations() const { return seen_by_clients() ? clients_ : servers_; }
   bool seen_by_clients() const { return clients_.asked() > 0; }
-  bool has_totals() const { return !lives_.empty(); }
+  bool has_totals() const { return !node_totals_.empty(); }
   Totals totals() const;
   std::uint64_t elections() const { return elections_; }
   bool has_replicas() const { return nodes_ > 1; }
@@ -96,7 +96,7 @@ class Group {
     bool has_event = false;  // the last line
     std::string first_odd;   // the error of the first line that belongs to neither
   };
-  struct Life {  // a server's counts: before its last restart, and since
+  struct NodeTotals {  // a server's counts: before its last restart, and since
     Totals before;
     Totals now;
     Micros told_at = INT64_MIN;
@@ -132,7 +132,7 @@ class Group {
   OperationStats clients_;
   OperationStats servers_;
   std::uint64_t server_requests_ = 0;
-  std::map<std::uint32_t, Life> lives_;
+  std::map<std::uint32_t, NodeTotals> node_totals_;
   std::uint64_t elections_ = 0;
   std::uint32_t nodes_ = 0;
   std::uint32_t phase_ = 0;

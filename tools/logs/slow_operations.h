@@ -29,7 +29,7 @@ struct Mark {
   Micros at = 0;
   Kind kind = Kind::fault_begins;
   std::uint32_t node = 0;  // 0: all, or none
-  std::string what;        // for people; of a role its name
+  std::string what;        // text for people; in a role's event, the role's name
 };
 
 /// Two-phase commit: `node` does not know how the last write of this key ended.

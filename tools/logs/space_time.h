@@ -12,8 +12,8 @@
 
 namespace kv::logs {
 
-/// Fills in the marks of a page: @STYLE@ becomes its colours and basic styles, @SPACE_TIME@ the
-/// script that defines drawSpaceTime(svg, data, tell), and @DATA@ the data, from script_json().
+/// Fills in the placeholders of a page. @STYLE@ becomes its colours and basic styles, @SPACE_TIME@
+/// the script that defines drawSpaceTime(svg, data, tell), and @DATA@ the data from script_json().
 std::string fill_page(std::string_view page, const std::string& data);
 
 /// The data for drawSpaceTime().

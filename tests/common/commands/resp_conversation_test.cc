@@ -211,7 +211,7 @@ BOOST_AUTO_TEST_CASE(a_hash_that_would_be_too_large_stays_as_it_is) {
   BOOST_TEST(world.talk.ask("HLEN h\n") == ":1\r\n");
 }
 
-BOOST_AUTO_TEST_CASE(keys_and_their_lives) {
+BOOST_AUTO_TEST_CASE(keys_and_their_expiry) {
   goes({{"EXISTS a", ":0,"},
         {"SET a 1", "+OK,"},
         {"EXISTS a a b", ":2,"},

@@ -36,7 +36,7 @@ BOOST_AUTO_TEST_CASE(one_client_and_two_are_never_waited_for) {
   BOOST_TEST((gathering.due(at(9), 1) == at(9)));
 }
 
-BOOST_AUTO_TEST_CASE(three_quarters_of_those_who_waited_are_waited_for_as_long_as_the_batch_took) {
+BOOST_AUTO_TEST_CASE(a_batch_waits_for_three_quarters_of_the_clients_as_long_as_the_last_took) {
   Gathering gathering{longest};
   gathering.left(at(5));
   gathering.done(at(7), 12, 4);

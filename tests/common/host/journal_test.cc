@@ -99,14 +99,14 @@ struct TemporaryDirectory {
   ~TemporaryDirectory() { std::filesystem::remove_all(path); }
 };
 
-void append_one_and_fail_to_sync_the_next(Opened& life, MemoryDisk& disk) {
+void append_one_and_fail_to_sync_the_next(Opened& opened, MemoryDisk& disk) {
   // So little of the segment is left that `free` means there is a spare one. So its creation causes
   // no more syncs.
-  life.append_durably({std::string(19'000, 'a')});
-  life.progress.wait_until([&] { return life.journal->room() == Journal::Room::free; });
+  opened.append_durably({std::string(19'000, 'a')});
+  opened.progress.wait_until([&] { return opened.journal->room() == Journal::Room::free; });
   disk.fail_next_sync();
-  life.append({"b"});
-  life.journal->close();
+  opened.append({"b"});
+  opened.journal->close();
 }
 
 }  // namespace
@@ -116,10 +116,10 @@ BOOST_AUTO_TEST_SUITE(host_journal)
 BOOST_AUTO_TEST_CASE(what_was_appended_is_there_after_an_orderly_end) {
   MemoryDisk disk;
   {
-    Opened life;
-    BOOST_REQUIRE(life.open(disk));
-    life.append({"a", "b"});
-    life.append({"c"});
+    Opened opened;
+    BOOST_REQUIRE(opened.open(disk));
+    opened.append({"a", "b"});
+    opened.append({"c"});
   }
   Opened again;
   BOOST_REQUIRE(again.open(disk));
@@ -128,14 +128,14 @@ BOOST_AUTO_TEST_CASE(what_was_appended_is_there_after_an_orderly_end) {
   BOOST_TEST(again.journal->durable_records() == 3U);
 }
 
-BOOST_AUTO_TEST_CASE(lives_follow_one_another_over_many_segments) {
+BOOST_AUTO_TEST_CASE(each_boot_reads_all_earlier_records_over_many_segments) {
   MemoryDisk disk;
   Records all;
-  for (std::uint64_t life = 0; life < 20; ++life) {
+  for (std::uint64_t boot = 0; boot < 20; ++boot) {
     Opened opened;
     BOOST_REQUIRE(opened.open(disk));
     BOOST_TEST((opened.read == all));
-    const Records more = numbered(life * 10, life * 10 + 10, 900);
+    const Records more = numbered(boot * 10, boot * 10 + 10, 900);
     all.insert(all.end(), more.begin(), more.end());
     opened.append_durably(more);
   }
@@ -144,32 +144,32 @@ BOOST_AUTO_TEST_CASE(lives_follow_one_another_over_many_segments) {
 
 BOOST_AUTO_TEST_CASE(what_is_handed_over_while_a_sync_runs_shares_the_next_one) {
   MemoryDisk disk;
-  Opened life;
-  BOOST_REQUIRE(life.open(disk, 0, 64 * 1024));
-  life.append_durably({"first"});
+  Opened opened;
+  BOOST_REQUIRE(opened.open(disk, 0, 64 * 1024));
+  opened.append_durably({"first"});
   disk.hold_syncs();
   const std::uint64_t before =
-      life.journal->syncs();  // the disk's count would include the next segment
+      opened.journal->syncs();  // the disk's count would include the next segment
   for (int i = 0; i < 50; ++i) {
-    life.append({"x"});
+    opened.append({"x"});
   }
-  BOOST_TEST(life.journal->durable_records() == 1U);
+  BOOST_TEST(opened.journal->durable_records() == 1U);
   disk.release_syncs();
-  life.wait_durable();
-  BOOST_TEST(life.journal->syncs() - before <= 2U);
+  opened.wait_durable();
+  BOOST_TEST(opened.journal->syncs() - before <= 2U);
 }
 
 BOOST_AUTO_TEST_CASE(nothing_is_called_durable_before_its_sync) {
   MemoryDisk disk;
-  Opened life;
-  BOOST_REQUIRE(life.open(disk));
+  Opened opened;
+  BOOST_REQUIRE(opened.open(disk));
   disk.hold_syncs();
-  life.append({"a"});
+  opened.append({"a"});
   const auto left = disk.after_kill();
-  BOOST_TEST(life.journal->durable_records() == 0U);
+  BOOST_TEST(opened.journal->durable_records() == 0U);
   disk.release_syncs();
-  life.wait_durable();
-  BOOST_TEST(life.journal->durable_records() == 1U);
+  opened.wait_durable();
+  BOOST_TEST(opened.journal->durable_records() == 1U);
 }
 
 BOOST_AUTO_TEST_CASE(a_loss_of_power_at_any_moment_keeps_all_that_was_acknowledged) {
@@ -177,7 +177,7 @@ BOOST_AUTO_TEST_CASE(a_loss_of_power_at_any_moment_keeps_all_that_was_acknowledg
   for (int round = 0; round < 60; ++round) {
     auto disk = std::make_unique<MemoryDisk>();
     Records written;
-    for (int life = 0; life < 4; ++life) {
+    for (int boot = 0; boot < 4; ++boot) {
       Opened opened;
       BOOST_REQUIRE_MESSAGE(opened.open(*disk), opened.why);
       BOOST_REQUIRE(opened.read.size() <= written.size());
@@ -208,9 +208,9 @@ BOOST_AUTO_TEST_CASE(a_loss_of_power_at_any_moment_keeps_all_that_was_acknowledg
 BOOST_AUTO_TEST_CASE(a_flipped_bit_in_any_segment_is_refused_and_the_line_says_where) {
   MemoryDisk disk;
   {
-    Opened life;
-    BOOST_REQUIRE(life.open(disk));
-    life.append_durably(numbered(0, 40, 900));
+    Opened opened;
+    BOOST_REQUIRE(opened.open(disk));
+    opened.append_durably(numbered(0, 40, 900));
   }
   const auto names = segments_of(disk);
   BOOST_REQUIRE(names.size() >= 3U);
@@ -230,9 +230,9 @@ BOOST_AUTO_TEST_CASE(a_flipped_bit_in_any_segment_is_refused_and_the_line_says_w
 BOOST_AUTO_TEST_CASE(a_segment_that_is_missing_or_short_is_refused) {
   MemoryDisk disk;
   {
-    Opened life;
-    BOOST_REQUIRE(life.open(disk));
-    life.append_durably(numbered(0, 40, 900));
+    Opened opened;
+    BOOST_REQUIRE(opened.open(disk));
+    opened.append_durably(numbered(0, 40, 900));
   }
   const auto names = segments_of(disk);
   const Bytes second = disk.content("d/" + names[1]);
@@ -261,9 +261,9 @@ BOOST_AUTO_TEST_CASE(a_directory_that_has_lost_its_journal_is_refused_and_left_a
 BOOST_AUTO_TEST_CASE(a_newest_segment_that_is_missing_is_noticed) {
   MemoryDisk disk;
   {
-    Opened life;
-    BOOST_REQUIRE(life.open(disk));
-    life.append_durably(numbered(0, 40, 900));
+    Opened opened;
+    BOOST_REQUIRE(opened.open(disk));
+    opened.append_durably(numbered(0, 40, 900));
   }
   const std::string name = segments_of(disk).back();
   disk.remove("d/" + name);
@@ -276,9 +276,9 @@ BOOST_AUTO_TEST_CASE(a_segment_of_another_journal_is_refused) {
   MemoryDisk disk;
   MemoryDisk other;
   for (MemoryDisk* each : {&disk, &other}) {
-    Opened life;
-    BOOST_REQUIRE(life.open(*each));
-    life.append_durably(numbered(0, each == &disk ? 40 : 60, 900));
+    Opened opened;
+    BOOST_REQUIRE(opened.open(*each));
+    opened.append_durably(numbered(0, each == &disk ? 40 : 60, 900));
   }
   const std::string name = segments_of(other).back();
   Bytes foreign = other.content("d/" + name);
@@ -290,15 +290,15 @@ BOOST_AUTO_TEST_CASE(a_segment_of_another_journal_is_refused) {
 BOOST_AUTO_TEST_CASE(a_torn_end_is_dropped_once_and_writing_goes_on_behind_it) {
   MemoryDisk disk;
   {
-    Opened life;
-    BOOST_REQUIRE(life.open(disk));
-    life.append_durably({"kept"});
-    life.append_durably({Bytes(2000, 'x')});
+    Opened opened;
+    BOOST_REQUIRE(opened.open(disk));
+    opened.append_durably({"kept"});
+    opened.append_durably({Bytes(2000, 'x')});
   }
   const std::string path = "d/" + segments_of(disk).front();
   Bytes bytes = disk.content(path);
   std::fill_n(bytes.begin() + 2 * unit, 512, '\0');   // the first block of the batch
-  std::fill_n(bytes.begin() + 3 * unit, unit, '\0');  // the mark of an orderly end
+  std::fill_n(bytes.begin() + 3 * unit, unit, '\0');  // the marker of an orderly stop
   disk.set_content(path, bytes);
   {
     Opened torn;
@@ -314,10 +314,10 @@ BOOST_AUTO_TEST_CASE(a_torn_end_is_dropped_once_and_writing_goes_on_behind_it) {
 BOOST_AUTO_TEST_CASE(after_an_orderly_end_not_even_a_vanished_last_batch_goes_unnoticed) {
   MemoryDisk disk;
   {
-    Opened life;
-    BOOST_REQUIRE(life.open(disk));
-    life.append_durably({"a"});
-    life.append_durably({"b"});
+    Opened opened;
+    BOOST_REQUIRE(opened.open(disk));
+    opened.append_durably({"a"});
+    opened.append_durably({"b"});
   }
   const std::string path = "d/" + segments_of(disk).front();
   Bytes bytes = disk.content(path);
@@ -329,14 +329,14 @@ BOOST_AUTO_TEST_CASE(after_an_orderly_end_not_even_a_vanished_last_batch_goes_un
 BOOST_AUTO_TEST_CASE(truncation_frees_whole_segments_and_keeps_every_record_from_there_on) {
   MemoryDisk disk;
   {
-    Opened life;
-    BOOST_REQUIRE(life.open(disk));
-    life.append_durably(numbered(0, 60, 900));
+    Opened opened;
+    BOOST_REQUIRE(opened.open(disk));
+    opened.append_durably(numbered(0, 60, 900));
     const std::size_t before = segments_of(disk).size();
-    life.journal->truncate_before(31);
-    life.progress.wait_until([&] { return segments_of(disk).size() <= before - 1; });
-    BOOST_TEST(life.journal->first_record() <= 31U);
-    BOOST_TEST(life.journal->first_record() > 10U);
+    opened.journal->truncate_before(31);
+    opened.progress.wait_until([&] { return segments_of(disk).size() <= before - 1; });
+    BOOST_TEST(opened.journal->first_record() <= 31U);
+    BOOST_TEST(opened.journal->first_record() > 10U);
   }
   Opened from_start;
   BOOST_TEST(!from_start.open(disk, 0));
@@ -349,15 +349,15 @@ BOOST_AUTO_TEST_CASE(truncation_frees_whole_segments_and_keeps_every_record_from
 
 BOOST_AUTO_TEST_CASE(space_is_used_again_so_that_a_truncated_journal_stays_small) {
   MemoryDisk disk;
-  Opened life;
-  BOOST_REQUIRE(life.open(disk));
+  Opened opened;
+  BOOST_REQUIRE(opened.open(disk));
   for (std::uint64_t i = 0; i < 400; ++i) {
-    life.append_durably(numbered(i, i + 1, 900));
-    life.journal->truncate_before(i);
+    opened.append_durably(numbered(i, i + 1, 900));
+    opened.journal->truncate_before(i);
   }
-  life.journal->close();
+  opened.journal->close();
   BOOST_TEST(disk.bytes_used() <= 5U * 16 * 1024);
-  life.journal.reset();
+  opened.journal.reset();
   Opened again;
   BOOST_REQUIRE_MESSAGE(again.open(disk, 399), again.why);
   BOOST_TEST((again.read == numbered(399, 400, 900)));
@@ -366,50 +366,50 @@ BOOST_AUTO_TEST_CASE(space_is_used_again_so_that_a_truncated_journal_stays_small
 BOOST_AUTO_TEST_CASE(a_full_disk_is_told_before_anything_is_promised_and_recovers) {
   MemoryDisk disk;
   disk.set_space(80 * 1024);
-  Opened life;
-  BOOST_REQUIRE(life.open(disk, 0, 32 * 1024));
+  Opened opened;
+  BOOST_REQUIRE(opened.open(disk, 0, 32 * 1024));
   std::uint64_t appended = 0;
-  while (life.journal->room() != Journal::Room::full) {
-    if (life.journal->room() == Journal::Room::free) {
-      life.append(numbered(appended, appended + 1, 900));
+  while (opened.journal->room() != Journal::Room::full) {
+    if (opened.journal->room() == Journal::Room::free) {
+      opened.append(numbered(appended, appended + 1, 900));
       ++appended;
     }
-    life.wait_durable();  // accepted records are kept, however full the disk is
+    opened.wait_durable();  // accepted records are kept, however full the disk is
   }
   BOOST_TEST(appended > 10U);
   disk.set_space(160 * 1024);
-  life.progress.wait_until([&] { return life.journal->room() == Journal::Room::free; });
-  life.append_durably(numbered(appended, appended + 10, 900));
-  BOOST_TEST(life.fatal == "");
+  opened.progress.wait_until([&] { return opened.journal->room() == Journal::Room::free; });
+  opened.append_durably(numbered(appended, appended + 10, 900));
+  BOOST_TEST(opened.fatal == "");
 }
 
 BOOST_AUTO_TEST_CASE(records_given_to_a_full_disk_wait_and_are_written_when_space_returns) {
   MemoryDisk disk;
   disk.set_space(20 * 1024);
-  Opened life;
-  BOOST_REQUIRE(life.open(disk));
-  life.append(numbered(0, 30, 900));
-  life.progress.wait_until([&] { return life.journal->room() == Journal::Room::none; });
-  BOOST_TEST(life.journal->durable_records() < 30U);
+  Opened opened;
+  BOOST_REQUIRE(opened.open(disk));
+  opened.append(numbered(0, 30, 900));
+  opened.progress.wait_until([&] { return opened.journal->room() == Journal::Room::none; });
+  BOOST_TEST(opened.journal->durable_records() < 30U);
   disk.set_space(1024 * 1024);
-  life.wait_durable();
+  opened.wait_durable();
 }
 
 BOOST_AUTO_TEST_CASE(where_each_write_takes_new_blocks_a_full_disk_is_waited_for) {
   MemoryDisk disk;
-  Opened life;
-  BOOST_REQUIRE(life.open(disk));
-  life.append_durably({"before"});
+  Opened opened;
+  BOOST_REQUIRE(opened.open(disk));
+  opened.append_durably({"before"});
   disk.copy_on_write();
   disk.set_space(disk.bytes_used());
-  life.append({"waits"});
-  life.progress.wait_until([&] { return life.journal->room() == Journal::Room::none; });
-  BOOST_TEST(life.journal->durable_records() == 1U);
+  opened.append({"waits"});
+  opened.progress.wait_until([&] { return opened.journal->room() == Journal::Room::none; });
+  BOOST_TEST(opened.journal->durable_records() == 1U);
   disk.set_space(1024 * 1024);
-  life.wait_durable();
-  life.progress.wait_until([&] { return life.journal->room() == Journal::Room::free; });
-  BOOST_TEST(life.fatal == "");
-  life.journal.reset();
+  opened.wait_durable();
+  opened.progress.wait_until([&] { return opened.journal->room() == Journal::Room::free; });
+  BOOST_TEST(opened.fatal == "");
+  opened.journal.reset();
   Opened again;
   BOOST_REQUIRE(again.open(disk));
   BOOST_TEST((again.read == Records{"before", "waits"}));
@@ -417,27 +417,27 @@ BOOST_AUTO_TEST_CASE(where_each_write_takes_new_blocks_a_full_disk_is_waited_for
 
 BOOST_AUTO_TEST_CASE(without_descriptors_a_new_segment_is_waited_for) {
   MemoryDisk disk;
-  Opened life;
-  BOOST_REQUIRE(life.open(disk));
-  life.append_durably({"before"});
+  Opened opened;
+  BOOST_REQUIRE(opened.open(disk));
+  opened.append_durably({"before"});
   disk.set_descriptors(false);
-  life.append(numbered(0, 40, 900));  // more than the segment and its spare
-  life.progress.wait_until([&] { return life.journal->room() == Journal::Room::none; });
-  BOOST_TEST(life.journal->why_no_space().starts_with("the disk cannot be written: "));
-  BOOST_TEST(life.journal->durable_records() < 41U);
+  opened.append(numbered(0, 40, 900));  // more than the segment and its spare
+  opened.progress.wait_until([&] { return opened.journal->room() == Journal::Room::none; });
+  BOOST_TEST(opened.journal->why_no_space().starts_with("the disk cannot be written: "));
+  BOOST_TEST(opened.journal->durable_records() < 41U);
   disk.set_descriptors(true);
-  life.wait_durable();
-  BOOST_TEST(life.fatal == "");
+  opened.wait_durable();
+  BOOST_TEST(opened.fatal == "");
 }
 
 BOOST_AUTO_TEST_CASE(an_end_while_the_disk_is_full_waits_for_nobody) {
   MemoryDisk disk;
   disk.set_space(20 * 1024);
   {
-    Opened life;
-    BOOST_REQUIRE(life.open(disk));
-    life.append(numbered(0, 30, 900));
-    life.progress.wait_until([&] { return life.journal->room() == Journal::Room::none; });
+    Opened opened;
+    BOOST_REQUIRE(opened.open(disk));
+    opened.append(numbered(0, 30, 900));
+    opened.progress.wait_until([&] { return opened.journal->room() == Journal::Room::none; });
   }
   Opened again;
   BOOST_REQUIRE(again.open(disk));
@@ -446,18 +446,18 @@ BOOST_AUTO_TEST_CASE(an_end_while_the_disk_is_full_waits_for_nobody) {
 
 BOOST_AUTO_TEST_CASE(a_failed_sync_is_fatal_once_and_nothing_becomes_durable_after_it) {
   MemoryDisk disk;
-  Opened life;
-  BOOST_REQUIRE(life.open(disk, 0, 32 * 1024));
-  append_one_and_fail_to_sync_the_next(life, disk);
-  BOOST_TEST(life.fatal.starts_with("journal: cannot "));
-  BOOST_TEST(life.journal->durable_records() == 1U);
+  Opened opened;
+  BOOST_REQUIRE(opened.open(disk, 0, 32 * 1024));
+  append_one_and_fail_to_sync_the_next(opened, disk);
+  BOOST_TEST(opened.fatal.starts_with("journal: cannot "));
+  BOOST_TEST(opened.journal->durable_records() == 1U);
 }
 
 BOOST_AUTO_TEST_CASE(what_a_failed_sync_left_in_the_page_cache_is_durable_once_recovered) {
   MemoryDisk disk;
-  Opened life;
-  BOOST_REQUIRE(life.open(disk, 0, 32 * 1024));
-  append_one_and_fail_to_sync_the_next(life, disk);
+  Opened opened;
+  BOOST_REQUIRE(opened.open(disk, 0, 32 * 1024));
+  append_one_and_fail_to_sync_the_next(opened, disk);
   const auto cached = disk.after_kill();
   Opened again;
   BOOST_REQUIRE(again.open(*cached));
@@ -518,11 +518,11 @@ BOOST_AUTO_TEST_CASE(the_systems_disk_keeps_records_too) {
   const TemporaryDirectory directory;
   host::SystemDisk disk;
   {
-    Opened life;
-    BOOST_REQUIRE(life.open(disk, 0, 64 * 1024, directory.path));
-    life.append_durably(numbered(0, 200, 900));
-    life.journal->truncate_before(100);
-    life.append_durably(numbered(200, 300, 900));
+    Opened opened;
+    BOOST_REQUIRE(opened.open(disk, 0, 64 * 1024, directory.path));
+    opened.append_durably(numbered(0, 200, 900));
+    opened.journal->truncate_before(100);
+    opened.append_durably(numbered(200, 300, 900));
   }
   Opened again;
   BOOST_REQUIRE_MESSAGE(again.open(disk, 100, 64 * 1024, directory.path), again.why);
@@ -532,9 +532,9 @@ BOOST_AUTO_TEST_CASE(the_systems_disk_keeps_records_too) {
 BOOST_AUTO_TEST_CASE(a_journal_that_ends_before_its_snapshot_is_refused) {
   MemoryDisk disk;
   {
-    Opened life;
-    BOOST_REQUIRE(life.open(disk));
-    life.append_durably(numbered(0, 5));
+    Opened opened;
+    BOOST_REQUIRE(opened.open(disk));
+    opened.append_durably(numbered(0, 5));
   }
   Opened late;
   BOOST_TEST(!late.open(disk, 6));
@@ -547,20 +547,20 @@ BOOST_AUTO_TEST_CASE(a_journal_that_ends_before_its_snapshot_is_refused) {
 
 BOOST_AUTO_TEST_CASE(what_was_appended_can_be_read_again_from_any_record_while_it_goes_on) {
   MemoryDisk disk;
-  Opened life;
-  BOOST_REQUIRE(life.open(disk));
+  Opened opened;
+  BOOST_REQUIRE(opened.open(disk));
   Records all;
   for (std::uint64_t from = 0; from < 300; from += 20) {
     for (const Bytes& record : numbered(from, from + 20, 200)) {
       all.push_back(record);
     }
-    life.append_durably(numbered(from, from + 20, 200));
+    opened.append_durably(numbered(from, from + 20, 200));
     for (const std::uint64_t first : {std::uint64_t{0}, from, from + 7, from + 20}) {
       Records read;
       BOOST_REQUIRE_MESSAGE(
-          life.journal->read(
-              first, [&](ByteView record) { read.emplace_back(record); }, life.why),
-          life.why);
+          opened.journal->read(
+              first, [&](ByteView record) { read.emplace_back(record); }, opened.why),
+          opened.why);
       BOOST_TEST((read == Records(all.begin() + static_cast<std::ptrdiff_t>(first), all.end())));
     }
   }
@@ -569,24 +569,24 @@ BOOST_AUTO_TEST_CASE(what_was_appended_can_be_read_again_from_any_record_while_i
 
 BOOST_AUTO_TEST_CASE(a_segment_that_is_being_read_is_freed_only_afterwards) {
   MemoryDisk disk;
-  Opened life;
-  BOOST_REQUIRE(life.open(disk));
+  Opened opened;
+  BOOST_REQUIRE(opened.open(disk));
   for (std::uint64_t from = 0; from < 200; from += 20) {
-    life.append_durably(numbered(from, from + 20, 200));
+    opened.append_durably(numbered(from, from + 20, 200));
   }
   std::uint64_t next = 0;
-  BOOST_TEST(life.journal->read(
+  BOOST_TEST(opened.journal->read(
       0,
       [&](ByteView record) {
-        life.journal->truncate_before(200);
+        opened.journal->truncate_before(200);
         BOOST_TEST(record.starts_with(std::to_string(next++) + "."));
       },
-      life.why));
+      opened.why));
   BOOST_TEST(next == 200U);
-  BOOST_TEST(life.journal->first_record() > 0U);
-  BOOST_TEST(!life.journal->read(
-      0, [](ByteView) {}, life.why));
-  BOOST_TEST(life.why.find("no longer has record 0") != std::string::npos);
+  BOOST_TEST(opened.journal->first_record() > 0U);
+  BOOST_TEST(!opened.journal->read(
+      0, [](ByteView) {}, opened.why));
+  BOOST_TEST(opened.why.find("no longer has record 0") != std::string::npos);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -28,7 +28,7 @@ struct World {
 
 BOOST_AUTO_TEST_SUITE(host_replica_host_inbox)
 
-BOOST_AUTO_TEST_CASE(what_was_gathered_is_one_batch_of_whoever_begins) {
+BOOST_AUTO_TEST_CASE(the_thread_that_begins_work_gets_all_gathered_requests_in_one_batch) {
   World world;
   world.gather("a");
   world.gather("b");

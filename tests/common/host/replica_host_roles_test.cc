@@ -44,7 +44,7 @@ BOOST_AUTO_TEST_CASE(a_role_that_dies_again_and_again_keeps_what_was_acknowledge
   BOOST_REQUIRE(running.start(std::move(replica), std::move(options)));
   std::vector<std::string> acknowledged(16);
   int refused = 0;
-  for (std::size_t i = 0; role.births < 25 || running.host->counts().snapshots.read() < 2; ++i) {
+  for (std::size_t i = 0; role.restarts < 25 || running.host->counts().snapshots.read() < 2; ++i) {
     const std::string value = std::string(100, 'v') + std::to_string(i);
     const std::size_t key = i % acknowledged.size();
     const Reply reply = running.ask(put(std::to_string(key), value));
@@ -60,11 +60,11 @@ BOOST_AUTO_TEST_CASE(a_role_that_dies_again_and_again_keeps_what_was_acknowledge
   }
   BOOST_TEST(refused > 0);
   running.host->stop();
-  BOOST_TEST(role.deaths - role.births <= 1);
+  BOOST_TEST(role.deaths - role.restarts <= 1);
   BOOST_TEST(running.fatal == "");
 }
 
-BOOST_AUTO_TEST_CASE(a_role_is_not_born_before_all_that_was_given_out_is_durable) {
+BOOST_AUTO_TEST_CASE(a_role_restarts_only_after_all_records_are_durable) {
   MemoryDisk disk;
   Running running{disk};
   auto replica = std::make_unique<OneRole>();
@@ -79,11 +79,11 @@ BOOST_AUTO_TEST_CASE(a_role_is_not_born_before_all_that_was_given_out_is_durable
       std::this_thread::yield();
     }
   }
-  const int births = role.births;
-  while (role.deaths == births) {
+  const int restarts = role.restarts;
+  while (role.deaths == restarts) {
     std::this_thread::yield();
   }
-  BOOST_TEST(role.births == births);
+  BOOST_TEST(role.restarts == restarts);
   disk.release_syncs();
   BOOST_TEST(ask_until_alive(running, get("k")).value == "v");  // so it read the record
 }

@@ -130,7 +130,7 @@ BOOST_AUTO_TEST_CASE(what_was_acknowledged_survives_a_kill_and_a_loss_of_power_a
   Random random{4};
   auto disk = std::make_unique<MemoryDisk>();
   std::vector<std::string> acknowledged;
-  for (int life = 0; life < 12; ++life) {
+  for (int boot = 0; boot < 12; ++boot) {
     Running running{*disk};
     auto options = running.options();
     options.snapshot_every_bytes = 20'000;
@@ -141,7 +141,7 @@ BOOST_AUTO_TEST_CASE(what_was_acknowledged_survives_a_kill_and_a_loss_of_power_a
     }
     std::vector<std::pair<std::string, std::future<Reply>>> open;
     for (int i = 0; i < 200; ++i) {
-      std::string key = std::to_string(life) + "." + std::to_string(i);
+      std::string key = std::to_string(boot) + "." + std::to_string(i);
       auto reply = running.submit({.verb = Verb::put, .key = key, .value = key + "'s"});
       open.emplace_back(std::move(key), std::move(reply));
       if (random.chance(0.1)) {

@@ -47,11 +47,11 @@ class OneRole final : public Replica, public Roles {
   void recover_role(std::string_view, ByteView record) override { fresh().recover(record); }
   void start_role(std::string_view, Instant now, Effects& out) override {
     fresh().start(now, out);
-    ++births;
+    ++restarts;
   }
 
   std::atomic<int> deaths = 0;
-  std::atomic<int> births = 0;
+  std::atomic<int> restarts = 0;
 
  private:
   sim::JournalingReplica& fresh() {

@@ -39,17 +39,17 @@ BOOST_AUTO_TEST_CASE(a_role_that_dies_loses_nothing_that_it_gave_out) {
     struct Count final : sim::NoteSink {
       void line(Instant, NodeId, Level, std::string_view fields) override {
         deaths += fields.find("event=role_died") != std::string_view::npos ? 1 : 0;
-        lives += fields.find("event=role_born") != std::string_view::npos ? 1 : 0;
+        restarts += fields.find("event=role_born") != std::string_view::npos ? 1 : 0;
       }
       int deaths = 0;
-      int lives = 0;
+      int restarts = 0;
     } count;
     sim::Simulator simulator{protocol, std::get<sim::Scenario>(scenario), seed, &count};
     const auto outcome = simulator.run();
     BOOST_TEST(!outcome.violation.has_value(),
                "seed " << seed << ": " << outcome.violation->detail);
     BOOST_TEST(count.deaths == 3);
-    BOOST_TEST(count.lives == 3);
+    BOOST_TEST(count.restarts == 3);
   }
 }
 

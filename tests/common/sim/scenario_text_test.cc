@@ -159,7 +159,7 @@ BOOST_AUTO_TEST_CASE(a_role_that_nobody_has_is_told_with_those_that_there_are) {
     BOOST_TEST(
         error->why.starts_with("no node has the role 'leadr'; there are the roles leader, "));
   }
-  good("at 1s crash whoever");  // your own protocol may have any role
+  good("at 1s crash archiver");  // your own protocol may have any role
 }
 
 BOOST_AUTO_TEST_CASE(what_is_not_understood_is_refused) {

@@ -223,7 +223,7 @@ BOOST_AUTO_TEST_CASE(a_hung_disk_answers_nothing_that_needs_it_and_then_everythi
   BOOST_TEST((outcome.ended > Instant{milliseconds{1050}}));
 }
 
-BOOST_AUTO_TEST_CASE(an_older_copy_of_a_disk_holds_what_its_last_life_began_with) {
+BOOST_AUTO_TEST_CASE(an_older_copy_of_a_disk_holds_the_state_at_the_start_of_the_last_boot) {
   const Scenario scenario = scenario_of(
       "nodes 1\nload operations=300 clients=1 gets=0 puts=1 deletes=0 swaps=0 keys=1\n"
       "at 100ms for 1ms crash 1\nat 250ms for 1ms crash 1 disk=older\n");

@@ -224,7 +224,7 @@ BOOST_AUTO_TEST_CASE(a_cut_that_leaves_zeros_keeps_a_prefix_of_whole_batches_or_
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_segment_used_again_reads_its_former_life_as_nothing) {
+BOOST_AUTO_TEST_CASE(the_old_records_of_a_reused_segment_are_ignored) {
   Segment former = written(three);
   Bytes again = wire::encode_segment_header(
       {.journal = 5, .bytes = former.bytes.size(), .start = former.place});

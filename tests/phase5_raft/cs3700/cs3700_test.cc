@@ -119,7 +119,7 @@ BOOST_AUTO_TEST_CASE(what_the_first_leader_answered_is_not_answered_again_by_the
   }
 }
 
-BOOST_AUTO_TEST_CASE(in_harsher_ones_nothing_is_wrong_and_whoever_lives_answers) {
+BOOST_AUTO_TEST_CASE(in_harsher_configurations_the_surviving_replicas_answer_correctly) {
   for (const Cs3700Config& config : cs3700_harsher_configs()) {
     const Results results = run_all(config);
     BOOST_TEST_MESSAGE(row(config, results));

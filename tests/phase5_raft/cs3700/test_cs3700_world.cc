@@ -39,7 +39,7 @@ class World {
     std::uint64_t order;
     What what;
     std::uint32_t who = 0;  // replica or client
-    std::uint64_t life = 0;
+    std::uint64_t boot = 0;
     std::string text;
     bool operator>(const Event& other) const {
       return at != other.at ? at > other.at : order > other.order;

@@ -124,7 +124,7 @@ BOOST_AUTO_TEST_CASE(a_client_log_gives_the_same_as_a_history_and_its_open_reque
   BOOST_TEST(!row.elections.has_value());
 }
 
-BOOST_AUTO_TEST_CASE(totals_are_added_over_replicas_and_over_their_lives) {
+BOOST_AUTO_TEST_CASE(totals_are_added_over_replicas_and_over_their_boots) {
   Logs logs;
   logs.write("phase4_paxos/h.jsonl", anchored(operation("put", 0, 1, "ok", "a")) +
                                          operation("put", 2, 3, "ok", "b") +
