@@ -180,7 +180,7 @@ bool Connection::encrypt() {
   return sealed;
 }
 
-/// As good as it goes: it tells the client why, but nothing depends on it.
+/// Best effort: it tells the client why, but nothing depends on it.
 void Connection::send_last(host::TlsPipe& pipe) {
   Bytes last;
   pipe.take_output(last);

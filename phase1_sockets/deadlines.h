@@ -21,8 +21,7 @@ enum class Wait : std::uint8_t {
   progress,  // until the client takes some of its output
   idle,      // between requests
   farewell,  // after our last byte, until the client closes
-  dialect,   // for a byte that tells an empty line from a legacy frame; does not close the
-             // connection
+  dialect,   // for a byte that tells an empty line from a legacy frame; closes nothing
 };
 inline constexpr std::size_t wait_count = 5;
 

@@ -41,7 +41,7 @@ void declare(host::Flags& flags, Settings& settings) {
             {.least = 0, .most = datagram_bytes_max},
             "bytes of a UDP answer, more become an ERROR; 0: 65507 on loopback, else 1400");
   flags.add_choice("--when-full", settings.when_full, {"refuse", "evict"},
-                   "at --memory-max: writes are refused, or what was not used for longest goes");
+                   "at --memory-max: refuse writes, or erase the least recently used items");
   flags.finally([&settings]() -> std::string {
     return settings.when_full == "evict" && settings.server.memory_max.value == 0
                ? "--when-full evict: needs --memory-max"

@@ -106,7 +106,7 @@ struct RpcServer::Impl {
   ServerCore::Options core_options() const;
 
   const Options options;
-  const Bytes memory_of_this_life = draw_nonce();
+  const Bytes memory_of_this_boot = draw_nonce();
   Dispatcher& dispatcher;
   const Notice notice;
   std::shared_ptr<asio::ssl::context> tls;
@@ -268,7 +268,7 @@ void RpcServer::Impl::take(int descriptor) {
 ServerCore::Options RpcServer::Impl::core_options() const {
   ServerCore::Options core = options.core;
   if (core.memory.empty()) {
-    core.memory = memory_of_this_life;
+    core.memory = memory_of_this_boot;
   }
   if (!options.secret.empty()) {
     core.nonce = draw_nonce();

@@ -1,13 +1,11 @@
 // Locks keys for transactions by wait-die: no deadlocks and no starvation.
 //
 // A claim gets all its keys at once, and holds none while it waits here. Two kinds of claims wait:
-//   - A claim of another coordinator (`foreign`) may hold keys at other replicas. So it may wait
-//   only
-//     for younger claims. If it would wait for an older one, it dies, and its coordinator retries
-//     with the same age. So all waiting goes from older to younger, and there is no cycle.
-//   - A claim of this node's coordinator that has not begun holds nothing anywhere, so it may wait
-//   for
-//     any claim. A younger one that wants one of its keys can't overtake it.
+// - A claim of another coordinator (`foreign`) may hold keys at other replicas. So it may wait only
+//   for younger claims. If it would wait for an older one, it dies, and its coordinator retries
+//   with the same age. So all waiting goes from older to younger, and there is no cycle.
+// - A claim of this node's coordinator that has not begun holds nothing anywhere, so it may wait
+//   for any claim. A younger one that wants one of its keys can't overtake it.
 //
 // Own claims get keys only while there is room for what they write. So a claim with keys can always
 // begin, and other nodes never wait for a claim that waits itself. Others pass a claim that lacks

@@ -110,7 +110,7 @@ class TwoPhaseSimulation final : public sim::Protocol, public Witness {
       members.push_back({i});
     }
     options_.seed = seed;
-    reborn_.insert(self);
+    restarted_.insert(self);
     if (operated_ && nodes > 1) {
       return std::make_unique<OperatedReplica>(self, std::move(members), nodes, options_, sight_);
     }
@@ -160,7 +160,7 @@ class TwoPhaseSimulation final : public sim::Protocol, public Witness {
 
   Found check_key(const TwoPhaseReplica& replica, NodeId node, const std::string& key,
                   const char* invariant) const;
-  Found check_reborn(const TwoPhaseReplica& replica, NodeId node);
+  Found check_restarted(const TwoPhaseReplica& replica, NodeId node);
   void learn_from_snapshot(const TwoPhaseReplica& replica, NodeId node);
   Found check_touched(const TwoPhaseReplica& replica, NodeId node);
   Found check_ended(std::span<const Replica* const> replicas);
@@ -200,7 +200,7 @@ class TwoPhaseSimulation final : public sim::Protocol, public Witness {
   std::unordered_map<std::string, std::uint64_t>
       prints_;  // for each key: the hash of its last committed value
   std::set<std::pair<NodeId, std::string>> touched_;
-  std::set<NodeId> reborn_;
+  std::set<NodeId> restarted_;
   std::set<NodeId> lost_;                  // nodes that lost a disk
   std::map<NodeId, std::uint64_t> boots_;  // the last seen boot of each coordinator
   std::vector<TxnId> ended_;
@@ -277,8 +277,8 @@ std::optional<sim::Violation> TwoPhaseSimulation::check(std::span<const Replica*
       options_.presumed == Presumed::commit) {
     learn_from_snapshot(*replica, stepped);
   }
-  Found found = reborn_.contains(stepped) ? check_reborn(*replica, stepped)
-                                          : check_touched(*replica, stepped);
+  Found found = restarted_.contains(stepped) ? check_restarted(*replica, stepped)
+                                             : check_touched(*replica, stepped);
   return found ? found : check_checksums(replicas, stepped);
 }
 
@@ -297,9 +297,9 @@ TwoPhaseSimulation::Found TwoPhaseSimulation::check_key(const TwoPhaseReplica& r
                                   key + ", which is not the last committed value"};
 }
 
-TwoPhaseSimulation::Found TwoPhaseSimulation::check_reborn(const TwoPhaseReplica& replica,
-                                                           NodeId node) {
-  reborn_.erase(node);
+TwoPhaseSimulation::Found TwoPhaseSimulation::check_restarted(const TwoPhaseReplica& replica,
+                                                              NodeId node) {
+  restarted_.erase(node);
   for (const auto& [key, print] : prints_) {
     if (Found found = check_key(replica, node, key, "durability")) {
       return found;

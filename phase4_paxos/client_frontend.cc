@@ -113,7 +113,7 @@ void ClientFrontend::on_leader(Instant now, const Ballot& ballot) {
   }
   heard_at_ = now;
   if (options_.leadership == Leadership::none) {
-    return;  // it uses its own proposer, whoever won last
+    return;  // it uses its own proposer, even if another one won last
   }
   if (ballot > leader_) {
     leader_is_new_ = waits();

@@ -272,7 +272,7 @@ const Bytes* Learner::value_at(Slot slot) const {
   return slot < base_ || slot > applied_ ? nullptr : log_[slot - base_].value.get();
 }
 
-// --- a life --------------------------------------------------------------------------------------
+// --- the start -----------------------------------------------------------------------------------
 
 void Learner::recover(const Founded& founded) {
   if (applied_.value == 0) {

@@ -15,8 +15,7 @@ enum class AcceptorMemory : std::uint8_t {
   durable,       // from its journal
   diskless,      // from a majority of the others, with crash vectors
   amnesia,       // nowhere. UNSAFE: only to show the failure
-  ask_majority,  // from a majority of the others, without crash vectors. UNSAFE: only to show the
-                 // failure
+  ask_majority,  // as diskless, without crash vectors. UNSAFE: only to show the failure
 };
 
 /// Who proposes (Paxos Made Simple, 2.4).

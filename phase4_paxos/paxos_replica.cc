@@ -29,10 +29,10 @@ PaxosReplica::PaxosReplica(NodeId self, std::vector<NodeId> members, PaxosOption
       member_requests_(options_) {
   check(members_.size() <= voters_max);
   configurations_ = founders().empty() ? Configurations{} : Configurations{members_};
-  reborn_ = {.acceptor = new_acceptor(), .learner = new_learner(), .boot = 0};
+  recovering_ = {.acceptor = new_acceptor(), .learner = new_learner(), .boot = 0};
 }
 
-// --- hearing -------------------------------------------------------------------------------------
+// --- messages ------------------------------------------------------------------------------------
 
 void PaxosReplica::receive(Instant now, NodeId from, ByteView message, Effects& out) {
   if (diverged_) {

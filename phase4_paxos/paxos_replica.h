@@ -105,7 +105,7 @@ class PaxosReplica : public Replica, public Roles, public Members {
   enum class Spoke : std::uint8_t { never, in_earlier_boots };
 
   /// The roles that are being restarted.
-  struct Reborn {
+  struct Recovering {
     std::unique_ptr<Acceptor> acceptor;
     std::shared_ptr<Learner> learner;
     std::uint64_t boot = 0;
@@ -121,8 +121,8 @@ class PaxosReplica : public Replica, public Roles, public Members {
   Parts roles_to_start(std::string_view role) const;
 
   void put_in_office(std::unique_ptr<Acceptor> acceptor);
-  void restore_into(Reborn& roles, ByteView piece);
-  void recover_into(Reborn& roles, ByteView record);
+  void restore_into(Recovering& roles, ByteView piece);
+  void recover_into(Recovering& roles, ByteView record);
   std::uint64_t next_boot();
   void start_proposer(Instant now, std::uint64_t boot);
   void start_acceptor(std::uint64_t boot);
@@ -175,8 +175,8 @@ class PaxosReplica : public Replica, public Roles, public Members {
   std::optional<std::uint64_t> office_;  // the incarnation of the acceptor since this start
   std::vector<Member> joining_;          // as in members()
   std::uint64_t joining_version_ = 0;
-  Reborn reborn_;  // roles; before start() all of them
-  Slot applied_;   // as the learner last reported
+  Recovering recovering_;  // roles; before start() all of them
+  Slot applied_;           // as the learner last reported
   bool diverged_ = false;
 
   // The running snapshot. Its learner stays until the end, even if the role crashes.

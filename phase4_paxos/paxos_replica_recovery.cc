@@ -26,14 +26,14 @@ std::shared_ptr<Learner> PaxosReplica::new_learner() {
 // --- from what is durable ------------------------------------------------------------------------
 
 void PaxosReplica::restore(ByteView snapshot_piece) {
-  restore_into(reborn_, snapshot_piece);
+  restore_into(recovering_, snapshot_piece);
 }
 
 void PaxosReplica::recover(ByteView record) {
-  recover_into(reborn_, record);
+  recover_into(recovering_, record);
 }
 
-void PaxosReplica::restore_into(Reborn& roles, ByteView piece) {
+void PaxosReplica::restore_into(Recovering& roles, ByteView piece) {
   if (const auto head = unpack_with_body<Head>(piece)) {
     roles.boot = head->first.boot;
     if (roles.acceptor && durable()) {
@@ -52,7 +52,7 @@ void PaxosReplica::restore_into(Reborn& roles, ByteView piece) {
   }
 }
 
-void PaxosReplica::recover_into(Reborn& roles, ByteView record) {
+void PaxosReplica::recover_into(Recovering& roles, ByteView record) {
   if (const auto accept = unpack_with_body<Accept>(record)) {
     const auto value = std::make_shared<const Bytes>(accept->second);
     if (roles.acceptor && durable()) {
@@ -98,7 +98,7 @@ void PaxosReplica::recover_into(Reborn& roles, ByteView record) {
 void PaxosReplica::start(Instant now, Effects& out) {
   now_ = now;
   output_.begin(out);
-  last_boot_ = reborn_.boot;
+  last_boot_ = recovering_.boot;
   const bool first = last_boot_ == 0;
   frontend_boot_ = next_boot();
   frontend_.start(now, frontend_boot_);
@@ -125,7 +125,7 @@ void PaxosReplica::begin_to_speak(Instant now, Spoke spoke) {
   frontend_.on_may_speak();
   start_proposer(now, frontend_boot_);
   if (durable() || spoke == Spoke::never) {  // then there is nothing to remember
-    put_in_office(reborn_.acceptor ? std::move(reborn_.acceptor) : new_acceptor());
+    put_in_office(recovering_.acceptor ? std::move(recovering_.acceptor) : new_acceptor());
   } else {
     start_acceptor(frontend_boot_);
   }
@@ -171,7 +171,7 @@ void PaxosReplica::start_acceptor(std::uint64_t boot) {
 }
 
 void PaxosReplica::start_learner(Instant now) {
-  learner_ = std::move(reborn_.learner);
+  learner_ = std::move(recovering_.learner);
   learner_->answer_for(frontend_boot_, frontend_.first_open());
   learner_->start(now);
   learner_->report(output_);
@@ -223,12 +223,12 @@ void PaxosReplica::kill_role(std::string_view role) {
   if (is_or_all(role, "acceptor") || both) {
     end(Part::acceptor);
     acceptor_.reset();
-    reborn_.acceptor.reset();
+    recovering_.acceptor.reset();
   }
   if (is_or_all(role, "learner")) {
     end(Part::learner);
     learner_.reset();
-    reborn_.learner.reset();
+    recovering_.learner.reset();
     applied_ = {};
   }
 }
@@ -236,24 +236,24 @@ void PaxosReplica::kill_role(std::string_view role) {
 void PaxosReplica::restore_role(std::string_view role, ByteView snapshot_piece) {
   check(has_role(role));
   make_room_for(role);
-  restore_into(reborn_, snapshot_piece);
+  restore_into(recovering_, snapshot_piece);
 }
 
 void PaxosReplica::recover_role(std::string_view role, ByteView record) {
   check(has_role(role));
   make_room_for(role);
-  recover_into(reborn_, record);
+  recover_into(recovering_, record);
 }
 
 void PaxosReplica::make_room_for(std::string_view role) {
   if (role == "proposer") {
     return;
   }
-  if (!reborn_.acceptor) {
-    reborn_.acceptor = new_acceptor();
+  if (!recovering_.acceptor) {
+    recovering_.acceptor = new_acceptor();
   }
-  if (!reborn_.learner) {
-    reborn_.learner = new_learner();
+  if (!recovering_.learner) {
+    recovering_.learner = new_learner();
   }
 }
 
@@ -287,10 +287,10 @@ void PaxosReplica::start_role(std::string_view role, Instant now, Effects& out) 
   if (!durable() && starting.acceptor) {
     start_acceptor(next_boot());
   } else if (starting.acceptor) {
-    put_in_office(std::move(reborn_.acceptor));
+    put_in_office(std::move(recovering_.acceptor));
     witness_recovered();
   }
-  reborn_ = {};
+  recovering_ = {};
   if (starting.proposer) {
     start_proposer(now, next_boot());
   }

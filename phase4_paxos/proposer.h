@@ -124,8 +124,8 @@ class Proposer final : public Role {
     NodeId from;
     ReadAsk ask;
   };
-  struct Reads {  // reads that wait until a majority confirms the ballot, in this round or a later
-                  // one
+  /// Reads that wait until a majority confirms the ballot, in this round or a later one.
+  struct Reads {
     std::uint64_t round = 0;
     Slot slot;
     Seats confirmed = 0;

@@ -195,23 +195,23 @@ void Search::die(Cluster cluster) {
   Effects effects;
   RoleOutput output{mortal, Level::error};
   output.begin(effects);
-  Acceptor reborn{options_, {}, members_};
+  Acceptor restarted{options_, {}, members_};
   if (bounds_.acceptor == AcceptorMemory::durable) {
     for (const Bytes& record : cluster.written) {
       if (const auto promised = unpack<Promised>(record)) {
-        reborn.recover(*promised);
+        restarted.recover(*promised);
       } else if (const auto accept = unpack_with_body<Accept>(record)) {
-        reborn.recover(accept->first, std::make_shared<const Bytes>(accept->second));
+        restarted.recover(accept->first, std::make_shared<const Bytes>(accept->second));
       }
     }
   } else if (bounds_.acceptor != AcceptorMemory::amnesia) {
     const Booted boot{1 + cluster.deaths};
-    reborn.lose_memory({mortal, members_, options_, boot.boot});
-    reborn.receive(later, mortal, pack(boot), output);
-    reborn.tick(later, output);
+    restarted.lose_memory({mortal, members_, options_, boot.boot});
+    restarted.receive(later, mortal, pack(boot), output);
+    restarted.tick(later, output);
   }
   cluster.acceptors.pop_back();
-  cluster.acceptors.push_back(std::move(reborn));
+  cluster.acceptors.push_back(std::move(restarted));
   keep(cluster, mortal, output, effects);
   visit(std::move(cluster));
 }

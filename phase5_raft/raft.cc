@@ -33,7 +33,7 @@ Raft::Raft(NodeId self, Membership membership, const RaftOptions& options, State
   configurations_.emplace_back(Index{}, std::move(membership));
 }
 
-// --- a life begins -------------------------------------------------------------------------------
+// --- the start -----------------------------------------------------------------------------------
 
 Raft::Saved Raft::saved() const {
   const std::optional<Term> term = log_.term_at(applied_);

@@ -38,7 +38,7 @@ RaftNode::RaftNode(NodeId self, const std::vector<NodeId>& members,
   boot_ = disk_ids_.fork().next();
 }
 
-// --- a life --------------------------------------------------------------------------------------
+// --- the start -----------------------------------------------------------------------------------
 
 void RaftNode::restore(ByteView piece) {
   check(!piece.empty());

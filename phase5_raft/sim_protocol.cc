@@ -209,7 +209,7 @@ class RaftSimulation final : public sim::Protocol {
   std::set<NodeId> lost_;       // of them, with their first disks
   MembersSeen members_;
   std::vector<bool> silent_;  // may not take part yet, or never will on its new disk
-  std::map<std::uint32_t, std::uint64_t> disks_;  // marks of those that took part, by node
+  std::map<std::uint32_t, std::uint64_t> disks_;  // by node: the disk on which it took part
   RaftProperties properties_;
 };
 

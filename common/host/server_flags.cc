@@ -40,7 +40,8 @@ void add_replica_flags(Flags& flags, Phase phase, const std::vector<std::string>
     flags.add("--routes", target.routes, "addresses of other replicas for this replica only");
   }
   flags.add("--data", target.data, "journal and snapshots; by default data/phaseN/nodeN", "DIR");
-  flags.add_choice("--sync", target.sync, {"always", "never"}, "never: nothing survives a crash");
+  flags.add_choice("--sync", target.sync, {"always", "never"},
+                   "never: a crash of the machine can lose data");
   std::string known;
   for (const std::string& role : roles) {
     known += role + ", ";
@@ -104,7 +105,7 @@ void add_server_flags(Flags& flags, Phase phase, ServerFlags& target,
   flags.add("--resp", target.resp, "Redis's protocol over TCP; 0 takes a free port");
   flags.add("--memcache", target.memcache, "memcached's text protocol; 0 takes a free port");
   flags.add("--requirepass-file", target.password_file,
-            "who comes by --resp or --memcache must give the password in this file", "FILE");
+            "clients of --resp and --memcache must give the password in this file", "FILE");
   add_security_flags(flags, target.security);
   add_tls_ports_flag(flags, target.tls_ports);
   flags.add("--memory-max", target.memory_max,
@@ -112,7 +113,8 @@ void add_server_flags(Flags& flags, Phase phase, ServerFlags& target,
   flags.add("--http", target.http, "/metrics, /status and /healthz");
   if (phase <= Phase::rpc) {
     flags.add("--threads", target.threads, {.least = 1, .most = threads_max},
-              phase == Phase::sockets ? "event loops" : "threads of the pool");
+              phase == Phase::sockets ? "event loops"
+                                      : "threads for RPC, for the other ports, and in the pool");
   }
   add_log_flags(flags, phase, target);
   flags.add("--seed", target.seed, "every random choice; by default drawn, and logged");

@@ -64,7 +64,7 @@ DiskIdentity::DiskIdentity(NodeId self, std::vector<NodeId> founders, Options op
   check(self.value != 0);
 }
 
-// --- a life --------------------------------------------------------------------------------------
+// --- the start -----------------------------------------------------------------------------------
 
 void DiskIdentity::recover(const DiskNote& note) {
   starts_[note.node] = note.start;

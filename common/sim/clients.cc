@@ -333,7 +333,7 @@ void Clients::end(std::uint32_t number, Client& client, Status status, const std
   if (status == Status::unknown) {
     ++world_.counts.operations_unknown;
     if (client.random.chance(0.5)) {
-      client.name = "c" + std::to_string(number) + "-" + std::to_string(++client.lives);
+      client.name = "c" + std::to_string(number) + "-" + std::to_string(++client.names);
       client.sequence = 0;
     }
   }

@@ -50,7 +50,7 @@ class Clients {
 
     Random random;
     std::string name;
-    std::uint32_t lives = 0;     // a client that gave up may return under a new name
+    std::uint32_t names = 0;     // a client that gave up may return under a new name
     std::uint64_t sequence = 0;  // of the current or the last operation
     Command command;
     std::size_t key = 0;  // index in keys_; of a scenario's operation: none

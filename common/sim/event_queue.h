@@ -38,7 +38,7 @@ inline constexpr std::uint64_t planned_places = std::uint64_t{1} << 32;
 struct Event {
   Instant at{};
   std::uint64_t order = 0;  // set by the queue
-  std::uint64_t life = 0;  // of the node that asked for it; ignored if the node has restarted since
+  std::uint64_t boot = 0;  // of the node that asked for it; ignored if the node has restarted since
   EventKind kind = EventKind::run;
   std::uint32_t target = 0;
   std::uint32_t item = 0;

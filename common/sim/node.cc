@@ -30,7 +30,7 @@ void Node::handle(const Event& event) {
   if (event.kind == EventKind::message || event.kind == EventKind::request) {
     return gather({.is_request = event.kind == EventKind::request, .item = event.item});
   }
-  if (event.life != life_) {
+  if (event.boot != boot_) {
     return;
   }
   switch (event.kind) {
@@ -355,7 +355,7 @@ void Node::plan_wake() {
 // --- small things --------------------------------------------------------------------------------
 
 void Node::schedule(EventKind kind, Duration delay) {
-  world_.after(delay, {.life = life_, .kind = kind, .target = self_.value});
+  world_.after(delay, {.boot = boot_, .kind = kind, .target = self_.value});
 }
 
 void Node::note_writes() const {

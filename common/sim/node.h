@@ -143,7 +143,7 @@ class Node {
   DiskSnapshots snapshots_;
   std::vector<Armed> armed_;
   std::vector<std::uint32_t> held_down_by_;  // faults
-  std::uint64_t life_ = 0;
+  std::uint64_t boot_ = 0;
   std::uint32_t pauses_ = 0;
   DiskState disk_state_ = DiskState::healthy;
   std::uint32_t disk_factor_ = 1;

@@ -9,8 +9,7 @@
 //   answers    `line => status "text"`, or `line => none` if it is no answer
 //   malformed  one malformed request in each line
 //   varints    `number = bytes`, also zigzags
-//   fields     `command name=value …` or `reply name=value …`, then its bytes; | separates them for
-//   people
+//   fields     `command name=value …` or `reply name=value …`, then its bytes; | is ignored
 // A new word needs an entry in `checks` below; an unknown word fails.
 #include <charconv>
 #include <fstream>

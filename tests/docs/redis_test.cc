@@ -50,7 +50,7 @@ BOOST_AUTO_TEST_CASE(the_manual_names_every_command_and_no_other) {
     BOOST_TEST(answer.find("unknown command") == std::string::npos, name);
   }
   for (const auto& topic : {string_commands(), number_commands(), key_commands(), server_commands(),
-                            script_commands()}) {
+                            script_commands(), hash_commands()}) {
     for (const CommandInfo& command : topic) {
       std::string name{command.name};
       std::ranges::transform(name, name.begin(), [](char letter) {

@@ -15,7 +15,7 @@ constexpr std::int64_t million = 1'000'000;
 
 }  // namespace
 
-// --- a life --------------------------------------------------------------------------------------
+// --- the start -----------------------------------------------------------------------------------
 
 void Node::start() {
   check(!up());
@@ -136,7 +136,7 @@ bool Node::dies_at(CrashPoint point) {
 }
 
 void Node::drop_memory() {
-  ++life_;
+  ++boot_;
   replica_.reset();
   for (const Input& input : inbox_) {
     give_back(input);
