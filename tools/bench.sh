@@ -302,8 +302,7 @@ benchmark_redis() {
 
 # Our server behind Redis's protocol and memcached's, asked by what measures those two.
 # redis-benchmark needs more processor time for a request than the servers. On one core it is the
-# limit, and its requests a second say little about them. So the bars are for the requests that a
-# server answers in a second of its processor time.
+# limit. So the servers' processor time stands beside its rate, and so does our lighter load.
 clients() {
   local depth bar round test ours server
   start_ours ours warn --resp 0 --memcache 0
@@ -324,9 +323,13 @@ clients() {
         printf '  %-16s %s  (redis-benchmark busy: %s %%)\n' "$server" "$(spread <"$work/$server.rate")" \
           "$(median_of "$server" busy)"
       done
-      printf '  %-44s %s\n' "ours / redis" "$(ratio ours redis rate)"
-      judge "ours / redis, for the same processor time" "$(ratio redis ours ticks)" -ge "$bar"
+      judge "ours / redis" "$(ratio ours redis rate)" -ge "$bar"
+      printf '  %-44s %s\n' "ours / redis, for the same processor time" "$(ratio redis ours ticks)"
     done
+    common="--keys $keys --clients 50 --depth $depth"
+    compare "Redis's protocol by quintet bench, $depth in flight" ops_per_s "$rounds" "$seconds" \
+      "ours=resp://127.0.0.1:$ours" "redis=resp://${at[redis]}"
+    printf '  %-44s %s\n' "ours / redis" "$(ratio ours redis ops_per_s)"
   done
   common="--keys $keys --clients 50 --depth 1"
   compare "memcached's protocol, 50 connections" ops_per_s "$rounds" "$seconds" \
