@@ -232,15 +232,28 @@ void Raft::trim_log(std::size_t bytes_kept, std::size_t bytes_for_image) {
     return;
   }
   Index through = log_.base();
-  // A follower that receives an image needs the entries after it. They are kept, unless the image
-  // takes so long that all other followers would have to wait.
-  const bool keeps_for_image = outgoing_ && log_.bytes() <= bytes_for_image;
-  const Index limit = keeps_for_image ? std::min(applied_, outgoing_->head.last_index) : applied_;
+  const Index limit = log_.bytes() <= bytes_for_image ? last_that_no_image_needs() : applied_;
   for (std::size_t bytes = log_.bytes(); bytes > bytes_kept && through < limit;) {
     ++through;
     bytes -= log_.bytes_at(through);
   }
   log_.drop_through(through);
+  // If the limit was not reached, all followers are within the log that is kept anyway.
+  for (Peer& each : peers_) {
+    each.catches_up = each.catches_up && each.match >= through && through == limit;
+  }
+}
+
+/// A follower needs the entries after its image, until it has caught up. Without them it would need
+/// image after image.
+Index Raft::last_that_no_image_needs() const {
+  Index last = outgoing_ ? std::min(applied_, outgoing_->head.last_index) : applied_;
+  for (const Peer& each : peers_) {
+    if (each.catches_up && now_ - each.heard < options_.image_patience) {
+      last = std::min(last, each.match);
+    }
+  }
+  return last;
 }
 
 void Raft::check_invariants() const {

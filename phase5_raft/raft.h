@@ -238,9 +238,10 @@ class Raft {
     Index match;
     std::uint64_t match_round = 0;  // from this round on, messages were sent with `match` known
     Index next{1};
-    bool probing = false;  // a probe is under way, neither answered nor given up
-    bool waits = false;    // it gets entries with heartbeats only
-    bool quiet = false;    // it need not answer entries
+    bool probing = false;     // a probe is under way, neither answered nor given up
+    bool waits = false;       // it gets entries with heartbeats only
+    bool quiet = false;       // it need not answer entries
+    bool catches_up = false;  // it has taken an image, and needs more log than others
     std::deque<InFlight> in_flight;
     std::size_t in_flight_bytes = 0;
     std::uint64_t round = 0;       // the last that it confirmed
@@ -295,6 +296,7 @@ class Raft {
     std::deque<Bytes> window;
     std::uint64_t first = 0;  // the number of window.front()
     bool complete = false;    // its last piece was made
+    std::uint64_t round = 0;  // the first one after the last piece was sent
     Instant sent{};
     Instant progress{};
   };
@@ -371,6 +373,7 @@ class Raft {
   void tell_those_who_leave(Effects& out) const;
 
   // Images of the state:
+  Index last_that_no_image_needs() const;
   void go_on_with_images(Instant now, Effects& out);
   void begin_image(Instant now, Effects& out);
   void send_pieces(Instant now, std::uint64_t from, Effects& out);

@@ -23,7 +23,9 @@ void Raft::go_on_with_images(Instant now, Effects& out) {
          wire::LogFields{}.add("event", "image_given_up").add("to", outgoing_->to.value));
     return end_outgoing();
   }
-  if (now - outgoing_->sent >= options_.image_resend_after) {
+  // On a narrow link pieces are late, and copies would make them later. They count as lost only if
+  // the follower has answered a heartbeat that left after them.
+  if (to->round >= outgoing_->round && now - outgoing_->sent >= options_.image_resend_after) {
     send_pieces(now, outgoing_->first, out);
   }
 }
@@ -73,6 +75,7 @@ void Raft::send_pieces(Instant now, std::uint64_t from, Effects& out) {
     install.piece = image.window[number - image.first];
     out.sends.push_back({image.to, encode_message(install), false});
   }
+  image.round = round_ + 1;
   image.sent = now;
 }
 
@@ -98,6 +101,7 @@ void Raft::on(Instant now, NodeId from, const Installed& installed, Effects& out
              .add("event", "image_taken")
              .add("to", from.value)
              .add("index", last.value));
+    each->catches_up = true;
     on_matched(now, *each, std::max(last, each->match), out);
     return;
   }
