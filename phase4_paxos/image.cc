@@ -6,6 +6,12 @@
 #include "phase4_paxos/options.h"
 
 namespace kv::paxos {
+namespace {
+
+/// The replica's own snapshots use place 0, so neither waits for the other.
+constexpr std::size_t lent_place = 1;
+
+}  // namespace
 
 bool read_head_body(ByteView body, BatchWindows& batches, Configurations& configurations) {
   const auto windows = read_string(body);
@@ -21,8 +27,12 @@ bool read_head_body(ByteView body, BatchWindows& batches, Configurations& config
 LentImage::LentImage(StateMachine& machine, Slot applied, Bytes head, std::uint64_t id, NodeId to,
                      Instant now)
     : machine_(machine), applied_(applied), id_(id), to_(to), asked_at_(now) {
-  machine_.begin_snapshot();
+  machine_.begin_snapshot(lent_place);
   pieces_.push_back(std::move(head));
+}
+
+LentImage::~LentImage() {
+  machine_.end_snapshot(lent_place);
 }
 
 const Bytes* LentImage::piece(std::uint64_t number, std::uint64_t kept_from) {
@@ -33,7 +43,7 @@ const Bytes* LentImage::piece(std::uint64_t number, std::uint64_t kept_from) {
     return nullptr;
   }
   while (!complete_ && number >= first_ + pieces_.size() && pieces_.size() < 2 * image_window) {
-    Bytes next = machine_.next_snapshot_piece();
+    Bytes next = machine_.next_snapshot_piece(lent_place);
     complete_ = next.empty();
     if (!complete_) {
       pieces_.push_back(std::move(next));

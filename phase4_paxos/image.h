@@ -26,9 +26,12 @@ bool read_head_body(ByteView body, BatchWindows& batches, Configurations& config
 /// An image that a learner sends to another one.
 class LentImage {
  public:
-  /// Freezes `machine`, which must outlive this. `head` is piece 0.
+  /// Freezes `machine`, which must outlive this, and have no other LentImage. `head` is piece 0.
   LentImage(StateMachine& machine, Slot applied, Bytes head, std::uint64_t id, NodeId to,
             Instant now);
+  LentImage(const LentImage&) = delete;
+  LentImage& operator=(const LentImage&) = delete;
+  ~LentImage();
 
   /// Piece `number`; nothing if it was dropped or does not exist. Drops the pieces before
   /// `kept_from`.

@@ -335,11 +335,11 @@ void Learner::recover(const ImagePiece& piece, ByteView body) {
 // --- a snapshot of this replica ------------------------------------------------------------------
 
 bool Learner::begin_snapshot() {
-  snapshot_waits_ = imaging_ == Imaging::peer || taken_;
+  snapshot_waits_ = taken_.has_value();
   if (snapshot_waits_) {
     return false;
   }
-  imaging_ = Imaging::snapshot;
+  snapshot_open_ = true;
   imaged_.reset();  // it was given up
   machine_->begin_snapshot();
   return true;
@@ -348,7 +348,7 @@ bool Learner::begin_snapshot() {
 Bytes Learner::next_snapshot_piece() {
   Bytes piece = (imaged_ ? imaged_ : machine_)->next_snapshot_piece();
   if (piece.empty()) {
-    imaging_ = Imaging::nobody;
+    snapshot_open_ = false;
     imaged_.reset();
   }
   return piece;

@@ -78,8 +78,8 @@ class Learner final : public Role {
   void recover(const ImagePiece& piece, ByteView body);
   void start(Instant now);
 
-  /// Freezes the state for a snapshot of this replica. False while an image is being sent or
-  /// received. After that, no other image begins before the snapshot.
+  /// Freezes the state for a snapshot of this replica. False while an image is being received.
+  /// After that, no other image begins before the snapshot.
   bool begin_snapshot();
   Bytes next_snapshot_piece();
   /// The body of a Head.
@@ -135,7 +135,6 @@ class Learner final : public Role {
   void compare(Slot at, std::uint64_t checksum, RoleOutput& output);
   bool take_piece(const ImagePiece& piece, ByteView body);
   void install();
-  void take_back_image();
   void ask_for_pieces(Instant now, std::uint64_t end, RoleOutput& output, Leaves leaves);
   Bytes head_for_peer() const;
 
@@ -178,8 +177,7 @@ class Learner final : public Role {
   std::optional<TakenImage> taken_;
   bool restoring_ = false;  // its own snapshot is not read completely
 
-  enum class Imaging : std::uint8_t { nobody, snapshot, peer };
-  Imaging imaging_ = Imaging::nobody;
+  bool snapshot_open_ = false;
   bool snapshot_waits_ = false;  // the next image must wait for a snapshot
   std::unique_ptr<LentImage> lent_;
   std::optional<Reader> reader_;

@@ -50,7 +50,7 @@ void Learner::tick(Instant now, RoleOutput& output) {
     reader_.reset();
   }
   if (lent_ && now - lent_->asked_at() >= options_.image_patience) {
-    take_back_image();
+    lent_.reset();
   }
   if (now < seek_at_) {
     return;
@@ -79,14 +79,9 @@ Instant Learner::wake_at() const {
   return std::min({seek_at_, lent_until, read_until});
 }
 
-void Learner::take_back_image() {
-  lent_.reset();
-  imaging_ = Imaging::nobody;
-}
-
 void Learner::on_learn(Instant now, NodeId from, const Learn& learn, RoleOutput& output) {
   if (lent_ && lent_->to() == from && learn.from > lent_->applied()) {
-    take_back_image();  // it has arrived, so the next image may begin
+    lent_.reset();  // it has arrived, so the next image may begin
   }
   if (learn.from > applied_ || diverged_) {
     return;  // it knows as much as this learner
@@ -153,18 +148,18 @@ void Learner::on_image_ask(Instant now, NodeId from, const ImageAsk& ask, RoleOu
       ask.end - ask.piece > image_window) {
     return;
   }
-  // If it asks for a new image while the first pieces are on their way, it gets these again.
-  const bool again =
-      lent_ && lent_->to() == from && ask.image == 0 && lent_->piece(0, 0) != nullptr;
-  const bool same = again || (lent_ && lent_->to() == from && lent_->id() == ask.image);
-  if (!same) {
-    const bool mine = lent_ && lent_->to() == from;
-    if ((imaging_ != Imaging::nobody && !mine) || snapshot_waits_) {
-      return;  // one at a time, and a snapshot between two images; the learner will ask again
+  const bool mine = lent_ && lent_->to() == from;
+  const bool same = mine && lent_->id() == ask.image;
+  // If it asks for another image while the first piece is on its way, it gets that piece again.
+  // Otherwise two requests under way would end each other's images for ever.
+  const bool again = mine && lent_->piece(0, 0) != nullptr;
+  if (!same && !again) {
+    if (lent_ && !mine) {
+      return;  // one at a time; the learner will ask again
     }
+    lent_.reset();
     lent_ = std::make_unique<LentImage>(*machine_, applied_, head_for_peer(), random_.next() | 1,
                                         from, now);
-    imaging_ = Imaging::peer;
     reader_ = Reader{.node = from, .from = applied_ + 1, .asked_at = now};
     output.note(Level::info, wire::LogFields{}
                                  .add("role", "learner")
@@ -265,9 +260,8 @@ void Learner::install() {
   if (image.applied <= applied_) {
     return;  // it has caught up by itself meanwhile
   }
-  if (imaging_ != Imaging::snapshot) {
-    take_back_image();  // the image showed the old state machine
-  } else if (!imaged_) {
+  lent_.reset();  // it showed the old state machine
+  if (snapshot_open_ && !imaged_) {
     imaged_ = std::move(machine_);  // a snapshot of it continues
   }
   machine_ = std::move(image.machine);

@@ -120,21 +120,46 @@ BOOST_AUTO_TEST_CASE(while_another_catches_up_the_log_is_kept_from_where_it_is) 
   BOOST_TEST(first.kept_from().value + options.log_slots_max >= chosen);
 }
 
+BOOST_AUTO_TEST_CASE(a_senders_snapshots_and_images_do_not_wait_for_each_other) {
+  choose(100, long_value);
+  BOOST_TEST(first.begin_snapshot());
+  second.reach(now, {chosen});
+  pass(std::chrono::milliseconds{35});
+  BOOST_TEST(!pieces.empty());
+  BOOST_TEST(first.begin_snapshot());
+  pass(long_enough);
+  BOOST_TEST(second.checksum() == first.checksum());
+  StateMachine restored;
+  while (restored.restore(first.next_snapshot_piece()) == StateMachine::Restored::more) {
+  }
+  BOOST_TEST(restored.checksum() == first.checksum());
+}
+
 BOOST_AUTO_TEST_CASE(a_snapshot_that_had_to_wait_for_an_image_comes_before_the_next_one) {
   choose(100, long_value);
   second.reach(now, {chosen});
   pass(std::chrono::milliseconds{35});
-  BOOST_TEST(!first.begin_snapshot());
+  BOOST_TEST(!second.begin_snapshot());
+  pass(2 * options.image_patience);
+  choose(20);
+  second.reach(now, {chosen});
+  pass(long_enough);
+  BOOST_TEST(!second_is_there());
+  BOOST_TEST(second.begin_snapshot());
+  pass(3 * long_enough);
+  BOOST_TEST(second_is_there());
+}
+
+BOOST_AUTO_TEST_CASE(two_late_requests_do_not_end_each_others_images) {
+  choose(100, long_value);
+  second.reach(now, {chosen});
+  pass(std::chrono::milliseconds{25});
+  BOOST_REQUIRE(second.taking_image());
+  for (int i = 0; i < 2; ++i) {
+    first.on_image_ask(now, two, {.image = 2, .piece = 1, .end = 3}, said_by_first.output);
+  }
   pass(long_enough);
   BOOST_TEST(second_is_there());
-  said_by_first.clear();
-  first.on_image_ask(now, three, {.image = 0, .piece = 0, .end = 1}, said_by_first.output);
-  BOOST_TEST(!said_by_first.to<ImagePiece>(three).has_value());
-  BOOST_TEST(first.begin_snapshot());
-  while (!first.next_snapshot_piece().empty()) {
-  }
-  first.on_image_ask(now, three, {.image = 0, .piece = 0, .end = 1}, said_by_first.output);
-  BOOST_TEST(said_by_first.to<ImagePiece>(three).has_value());
 }
 
 BOOST_AUTO_TEST_CASE(the_next_learner_gets_its_image_as_soon_as_the_last_one_has_arrived) {
