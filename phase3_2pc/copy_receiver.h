@@ -14,11 +14,16 @@ namespace kv::two_phase {
 
 class CopyReceiver {
  public:
+  /// Whether it is the first piece of a new copy, and no late one from the current sender.
+  bool begins_another(const CopyPiece& copy) const {
+    return copy.place == 0 &&
+           (copy.change.coordinator != change_.coordinator || change_ < copy.change);
+  }
   /// Calls `take(piece)` for each piece that is next. False: the piece belongs to no copy that this
   /// process has received from its beginning.
   template <typename Take>
   bool on_piece(const CopyPiece& copy, Take take) {
-    if (copy.place == 0 && change_ != copy.change) {
+    if (begins_another(copy)) {
       change_ = copy.change;
       taken_ = 0;
       early_.clear();

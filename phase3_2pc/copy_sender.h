@@ -7,7 +7,7 @@
 #include <deque>
 
 #include "common/core/time.h"
-#include "common/core/transfer_time.h"
+#include "common/kv/replica.h"
 #include "phase3_2pc/messages.h"
 #include "phase3_2pc/options.h"
 #include "phase3_2pc/outbox.h"
@@ -42,34 +42,44 @@ class CopySender {
       complete_ = piece.empty();
       if (!complete_) {
         pieces_.push_back({change_, first_ + pieces_.size(), std::move(piece)});
-        send(now, pieces_.back());
+        outbox_.tell(to_, MessageKind::copy, pieces_.back());
+        waits_since_ = now;
       }
     }
     if (now >= wake_at()) {
-      for (const CopyPiece& piece : pieces_) {
-        send(now, piece);
-      }
+      send_again(now);
     }
   }
   /// False if this was known already.
-  bool on_taken(const CopyTaken& taken) {
+  bool on_taken(Instant now, const CopyTaken& taken) {
     const std::uint64_t before = first_;
     for (; taken.change == change_ && first_ < taken.place && !pieces_.empty(); ++first_) {
       pieces_.pop_front();
     }
-    return first_ > before;
+    if (first_ == before) {
+      return false;
+    }
+    waits_since_ = now;
+    return true;
   }
   bool done() const { return complete_ && pieces_.empty(); }
-  Instant wake_at() const { return pieces_.empty() ? never : again_at_; }
+  Instant wake_at() const {
+    if (pieces_.empty()) {
+      return never;
+    }
+    // As long as the next piece takes on the narrowest link that a change can wait for.
+    const auto bytes = std::min(pieces_.front().piece.size(), snapshot_piece_bytes_max);
+    const Duration late = options_.change_stall / 2 * static_cast<Duration::rep>(bytes) /
+                          Duration::rep{snapshot_piece_bytes_max};
+    return waits_since_ + options_.resend_after * 4 + late;
+  }
 
  private:
-  void send(Instant now, const CopyPiece& piece) {
-    std::size_t bytes = 0;
-    for (const CopyPiece& each : pieces_) {
-      bytes += each.piece.size();
+  void send_again(Instant now) {
+    for (const CopyPiece& piece : pieces_) {
+      outbox_.tell(to_, MessageKind::copy, piece);
     }
-    again_at_ = now + options_.resend_after * 4 + transfer_time(bytes);
-    outbox_.tell(to_, MessageKind::copy, piece);
+    waits_since_ = now;
   }
 
   const TwoPhaseOptions& options_;
@@ -79,7 +89,7 @@ class CopySender {
   std::deque<CopyPiece> pieces_;  // from first_ on; not yet on its disk
   std::uint64_t first_ = 0;
   bool complete_ = false;  // the last piece was made
-  Instant again_at_ = never;
+  Instant waits_since_{};  // the last piece that was sent or taken
 };
 
 }  // namespace kv::two_phase

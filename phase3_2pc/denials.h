@@ -4,6 +4,9 @@
 // can't know what it answered. When an operator then removes the lost coordinator, the others
 // commit everything that all of them promised (see MemberChanges). That would contradict the
 // answer. If no replica confirms in time, the client gets `unknown`.
+//
+// So the answer survives the loss of one replica. To survive more, it would have to wait for all,
+// and most aborts happen because one is silent.
 #pragma once
 
 #include <functional>

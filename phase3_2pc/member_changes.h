@@ -15,7 +15,7 @@
 //    its old copy.)
 // 4. If a dead coordinator left a transaction in doubt, and all remaining members promised it, it
 //    is committed with the list. Its client may have been told that it was done, but can't have
-//    been told that it was not: see Denials.
+//    been told that it was not, unless a second member is removed with it: see Denials.
 // 5. A new member promises when it has a copy of the others' state on its disk.
 // 6. A member that has promised waits for the proposer. If the proposer is lost, a change that
 //    removes it can replace its change. For that, another member of the promised list must answer
@@ -70,7 +70,7 @@ class MemberChanges {
     promises_ = promises.items;
     promise_at_ = {};
   }
-  /// This replica has another disk from now on, which has promised nothing.
+  /// This replica has another disk or another copy from now on, which has promised nothing.
   void forget_promises();
   /// For a snapshot.
   Promises promises() const;
@@ -116,7 +116,7 @@ class MemberChanges {
   std::optional<Newcomer> wants_copy() const;
   /// It received more of the copy, or all of it.
   void on_copied(Instant now, bool all);
-  /// This replica is the new member and has the complete copy for `change`.
+  /// This replica is the new member and has the complete copy for `change`; empty: it has none.
   void see_copied(const TxnId& change) { copied_ = change; }
 
  private:

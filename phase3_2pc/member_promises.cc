@@ -14,11 +14,13 @@ constexpr unsigned asks_at_first = 8;  // after that, a promise is repeated less
 struct Holding {
   std::uint64_t applied = 0;
   std::uint64_t checksum = 0;
+  std::uint64_t items = 0;      // a copy brings its checksum along, but these are counted here
   std::vector<TxnId> in_doubt;  // from dead coordinators
 
   static void fields(auto& self, auto& visit) {
     visit("applied", self.applied);
     visit("checksum", self.checksum);
+    visit("items", self.items);
     visit("in_doubt", self.in_doubt);
   }
 };
@@ -164,6 +166,7 @@ std::optional<std::uint64_t> MemberChanges::holds(const std::vector<DeadMember>&
   const CommittedState& state = participant_.state();
   return hash_of(wire::encode(Holding{.applied = state.applied(),
                                       .checksum = state.checksum(),
+                                      .items = state.size(),
                                       .in_doubt = std::move(*in_doubt)})) |
          1;
 }

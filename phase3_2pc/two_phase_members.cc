@@ -197,7 +197,7 @@ bool TwoPhaseReplica::route_about_members(Instant now, NodeId from, MessageKind 
                   [&](const CopyPiece& copy) { on_copy(from, copy); });
     case MessageKind::taken:
       return with(wire::decode<CopyTaken>(body), [&](const CopyTaken& taken) {
-        if (copy_.sends() && copy_.on_taken(taken)) {
+        if (copy_.sends() && copy_.on_taken(now, taken)) {
           changes_.on_copied(now, false);
         }
       });
@@ -274,12 +274,12 @@ void TwoPhaseReplica::go_on_with_copy(Instant now) {
     return;
   }
   if (!copy_.sends()) {
-    if (next_piece_ != Piece::end || !open_image()) {
+    if (snapshot_open_ || !open_image()) {
       return;  // the host is taking a snapshot
     }
     copy_.begin(newcomer->node, newcomer->change);
   }
-  copy_.go_on(now, [this] { return next_snapshot_piece(); });
+  copy_.go_on(now, [this] { return next_image_piece(); });
   if (copy_.done()) {
     copy_.end();
     changes_.on_copied(now, true);
@@ -295,12 +295,20 @@ void TwoPhaseReplica::end_copy() {
 
 /// This replica is the new member. Its old state is worthless.
 void TwoPhaseReplica::on_copy(NodeId from, const CopyPiece& copy) {
-  if (!is_out()) {
+  if (!is_out() || killed_.participant) {
     return;
   }
-  const bool has_begun = received_.on_piece(copy, [&](const std::string& piece) {
+  const auto keep = [this](const std::string& piece) {
     outbox_.record(RecordKind::copied, piece);
-    restore_piece(piece, Part::participant);
+    restore_copied(piece);
+  };
+  if (received_.begins_another(copy)) {
+    changes_.forget_promises();  // they were given for the state that this copy replaces
+    changes_.see_copied({});
+    keep({});
+  }
+  const bool has_begun = received_.on_piece(copy, [&](const std::string& piece) {
+    keep(piece);
     if (static_cast<Piece>(piece.front()) == Piece::end) {
       changes_.see_copied(copy.change);
     }

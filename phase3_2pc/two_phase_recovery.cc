@@ -31,7 +31,7 @@ void TwoPhaseReplica::recover_record(ByteView record, std::optional<Part> only) 
   if (kind == RecordKind::copied) {
     for (const std::string& piece : items_of<std::string>(record)) {
       if (only != Part::coordinator) {
-        restore_piece(piece, Part::participant);
+        restore_copied(piece);
       }
     }
     return;
@@ -84,7 +84,16 @@ struct TwoPhaseReplica::Head {
 /// Not while a role is down, and not while urgent records are waiting, because the image would be
 /// ahead of them. (Records that are not urgent may wait: repeating them changes nothing.)
 bool TwoPhaseReplica::begin_snapshot() {
-  return !copy_.sends() && open_image();
+  const bool head_is_only_in_records = is_out() && !copied_head_.empty();
+  snapshot_open_ = !copy_.sends() && !head_is_only_in_records && open_image();
+  return snapshot_open_;
+}
+
+/// The image is the host's until it has seen the end. Otherwise it would take pieces of a copy.
+Bytes TwoPhaseReplica::next_snapshot_piece() {
+  Bytes piece = snapshot_open_ ? next_image_piece() : Bytes{};
+  snapshot_open_ = !piece.empty();
+  return piece;
 }
 
 bool TwoPhaseReplica::open_image() {
@@ -106,7 +115,7 @@ bool TwoPhaseReplica::open_image() {
   return true;
 }
 
-Bytes TwoPhaseReplica::next_snapshot_piece() {
+Bytes TwoPhaseReplica::next_image_piece() {
   if (next_piece_ == Piece::head) {
     Bytes piece(1, static_cast<char>(Piece::head));
     piece.append(head_out_, head_out_done_, piece_body_bytes_max);
@@ -129,20 +138,29 @@ Bytes TwoPhaseReplica::next_snapshot_piece() {
 }
 
 void TwoPhaseReplica::restore(ByteView snapshot_piece) {
-  restore_piece(snapshot_piece, std::nullopt);
+  restore_piece(snapshot_piece, std::nullopt, head_in_);
+}
+
+/// An empty piece stands before each copy, because the last one may have ended anywhere.
+void TwoPhaseReplica::restore_copied(ByteView piece) {
+  if (piece.empty()) {
+    copied_head_.clear();
+  } else {
+    restore_piece(piece, Part::participant, copied_head_);
+  }
 }
 
 /// The host has verified the file's checksums, so an error here means that it was written wrongly.
-void TwoPhaseReplica::restore_piece(ByteView piece, std::optional<Part> only) {
+void TwoPhaseReplica::restore_piece(ByteView piece, std::optional<Part> only, Bytes& head_so_far) {
   check(!piece.empty());
   const auto kind = static_cast<Piece>(piece.front());
   piece.remove_prefix(1);
   if (kind == Piece::head) {
-    head_in_.append(piece);
+    head_so_far.append(piece);
     return;
   }
-  if (!head_in_.empty()) {  // it is complete, since another piece has come
-    const auto head = wire::decode<Head>(std::exchange(head_in_, {}));
+  if (!head_so_far.empty()) {  // it is complete, since another piece has come
+    const auto head = wire::decode<Head>(std::exchange(head_so_far, {}));
     check(head.has_value());
     if (!only) {
       changes_.recover(head->configured);
@@ -189,6 +207,9 @@ void TwoPhaseReplica::kill_role(std::string_view role) {
   } else if (role == participant_role && !std::exchange(killed_.participant, true)) {
     alive_.participant = false;
     participant_.die();
+    received_ = {};  // a copy must begin again
+    copied_head_.clear();
+    changes_.see_copied({});
     outbox_.drop_participants_share();
     coordinator_.lose_participant();
   }
@@ -196,7 +217,8 @@ void TwoPhaseReplica::kill_role(std::string_view role) {
 
 void TwoPhaseReplica::restore_role(std::string_view role, ByteView snapshot_piece) {
   kill_role(role);  // the role may still be running
-  restore_piece(snapshot_piece, role == coordinator_role ? Part::coordinator : Part::participant);
+  restore_piece(snapshot_piece, role == coordinator_role ? Part::coordinator : Part::participant,
+                head_in_);
 }
 
 void TwoPhaseReplica::recover_role(std::string_view role, ByteView record) {

@@ -103,7 +103,8 @@ class TwoPhaseReplica : public Replica, public Roles, public Members {
   struct Head;
   class EffectsOutput;
 
-  void restore_piece(ByteView piece, std::optional<Part> only);
+  void restore_piece(ByteView piece, std::optional<Part> only, Bytes& head_so_far);
+  void restore_copied(ByteView piece);
   void recover_record(ByteView record, std::optional<Part> only);
   void route(Instant now, NodeId from, MessageKind kind, ByteView body, Effects& out);
   template <typename Item, typename OnItem>
@@ -130,6 +131,7 @@ class TwoPhaseReplica : public Replica, public Roles, public Members {
   void end_copy();
   void adopt(Instant now, const Configured& configured, Effects& out);
   bool open_image();
+  Bytes next_image_piece();
   void leave();
   Pulse pulse() const;
   /// Not a member until a list names its disk.
@@ -170,9 +172,11 @@ class TwoPhaseReplica : public Replica, public Roles, public Members {
 
   // Snapshots that are being read (the head comes in parts) or written:
   Bytes head_in_;
+  Bytes copied_head_;  // of a new member's copy
   Bytes head_out_;
   std::size_t head_out_done_ = 0;
   Piece next_piece_ = Piece::end;
+  bool snapshot_open_ = false;  // the image is for the host, not for a new member
 };
 
 }  // namespace kv::two_phase

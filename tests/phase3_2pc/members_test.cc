@@ -67,6 +67,28 @@ BOOST_AUTO_TEST_CASE(a_node_is_added_with_all_that_the_others_hold) {
   BOOST_TEST((cluster.told(3, put("k8", "v")).status == Status::ok));
 }
 
+BOOST_AUTO_TEST_CASE(a_snapshot_that_is_about_to_end_takes_no_piece_of_a_new_members_copy) {
+  Cluster cluster{1};
+  constexpr int keys = 20;  // more pieces than are sent at once
+  for (int i = 0; i < keys; ++i) {
+    cluster.told(1, put(std::to_string(i), std::string(200'000, 'x')));
+  }
+  cluster.start({2});
+  cluster.pass(seconds{1});
+  BOOST_REQUIRE(cluster.at(1).begin_snapshot());
+  while (cluster.at(1).next_snapshot_piece().size() > 1) {  // the last piece has one byte
+  }
+  cluster.loses = [](const Cluster::Mail& mail) { return mail.is(MessageKind::taken, {2}, {1}); };
+  cluster.change(1, {.verb = MemberVerb::add, .node = {2}, .address = {}});
+  cluster.pass(milliseconds{100});
+  BOOST_TEST(cluster.at(1).next_snapshot_piece().empty());
+  cluster.loses = [](const Cluster::Mail&) { return false; };
+  cluster.pass(seconds{3});
+  for (int i = 0; i < keys; ++i) {
+    BOOST_TEST(cluster.told(2, get(std::to_string(i))).value.size() == 200'000U);
+  }
+}
+
 BOOST_AUTO_TEST_CASE(a_node_is_added_with_the_disk_that_it_has_when_it_is_asked) {
   Cluster cluster{3};
   for (int disks = 0; disks < 2; ++disks) {
