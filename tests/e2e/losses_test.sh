@@ -1,5 +1,5 @@
 #!/bin/bash
-# The table "What a cluster survives" of docs/OPERATIONS.md, row by row, in phases 3 to 5.
+# The table "What a cluster survives" of docs/operations/recovery.md, row by row, in phases 3 to 5.
 # shellcheck source=tests/e2e/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/e2e/cluster_lib.sh
@@ -15,7 +15,7 @@ says() {
 comes_to_say() {
   local end=$((SECONDS + patience_s)) got
   while [ $SECONDS -lt $end ]; do
-    got=$(says "$1" "$2")
+    got=$(says "$1" "$2" 2>&1)
     # shellcheck disable=SC2053 # a pattern
     [[ $got != $3 ]] || return 0
   done
@@ -45,9 +45,8 @@ lose_disk() {
 }
 
 survives() {
-  local phase=$1 what="phase $1"
+  local phase=$1 what="phase $1" node
   dir=$scratch/phase$phase
-  rm -f "$scratch/fifo" "$scratch/printed"
   sentence "$what: three replicas start" start_cluster --phase "$phase" --replicas 3
   sentence "$what: a write is acknowledged" comes_to_say 1 'PUT kept 1' OK
 
@@ -65,6 +64,18 @@ survives() {
   sentence "$what: a replica that lost its disk guesses nothing" guesses_nothing 2
   replace_disk 2
   sentence "$what: removed and added, it has all again" comes_to_say 2 'GET kept' 'VALUE 1'
+
+  ctl kill 1
+  cp -a "$dir/data/node1" "$dir/older"
+  ctl restart 1
+  sentence "$what: a replica writes after its disk was copied" comes_to_say 1 'PUT other 3' OK
+  ctl kill 1
+  rm -r "$dir/data/node1"
+  mv "$dir/older" "$dir/data/node1"
+  ctl restart 1
+  sentence "$what: on that older copy it refuses to serve" comes_to_say 1 'GET other' 'UNAVAILABLE*'
+  replace_disk 1
+  sentence "$what: replaced, it has the later write" comes_to_say 1 'GET other' 'VALUE 3'
 
   ctl kill 3
   rm "$dir"/data/node3/segment-*
@@ -85,14 +96,33 @@ survives() {
   ctl restart 1
   replace_disk 2
   sentence "$what: with one of those disks back, nothing is lost" comes_to_say 2 'GET kept' 'VALUE 1'
-  sentence "$what: and all write" comes_to_say 1 'PUT other 3' OK
-  ctl stop
-  wait "$cluster_pid"
-  cluster_pid=
-  exec 8<&-
-  sed 's/^/# /' "$scratch/cluster.err"
+  sentence "$what: and all write" comes_to_say 1 'PUT other 4' OK
+
+  for node in 1 2 3; do lose_disk $node; done
+  sentence "$what: when all disks are lost, no replica guesses" guesses_nothing 1
+  stop_cluster
+}
+
+misses_a_change() {
+  local what="phase $1"
+  dir=$scratch/away$1
+  sentence "$what: three replicas start without the proxy" start_cluster --phase "$1" --replicas 3 --links direct
+  sentence "$what: a member takes a write before it goes away" comes_to_say 3 'PUT kept 2' OK
+  ctl kill 3
+  ctl add 4
+  ctl add 5
+  ctl remove 1
+  ctl remove 2
+  sentence "$what: meanwhile all its peers are replaced" is "$status" 0
+  ctl kill 4
+  ctl restart 3
+  sentence "$what: it returns, and is a majority with a member that it never met" comes_to_say 3 'PUT other 1' OK
+  sentence "$what: they have its write" comes_to_say 5 'GET kept' 'VALUE 2'
+  stop_cluster
 }
 
 for phase in 3 4 5; do
   survives "$phase"
 done
+misses_a_change 4
+misses_a_change 5

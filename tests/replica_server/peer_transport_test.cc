@@ -256,6 +256,27 @@ BOOST_AUTO_TEST_CASE(replicas_of_two_clusters_are_introduced_and_exchange_nothin
   BOOST_TEST(!stranger.transport->connected({1}));
 }
 
+BOOST_AUTO_TEST_CASE(a_replica_that_was_away_talks_to_new_members_of_its_cluster) {
+  Station away{1};
+  Station fresh{2};
+  const auto list = [](std::uint64_t version, const std::vector<const Station*>& stations) {
+    MemberList members{.introduction = {.disk = version,
+                                        .standing = DiskStanding::member,
+                                        .list = {.cluster = 7, .version = version}}};
+    for (const Station* const each : stations) {
+      members.members.push_back(
+          {.node = each->self, .address = host::to_text(each->server->address())});
+    }
+    return members;
+  };
+  away.peers_at({away.server->address()});
+  away.transport->meet(list(1, {&away}));
+  fresh.peers_at({away.server->address(), fresh.server->address()});
+  fresh.transport->meet(list(2, {&away, &fresh}));
+  fresh.wait_until([&] { return fresh.transport->connected({1}); });
+  BOOST_TEST(fresh.transport->connected({1}));
+}
+
 BOOST_AUTO_TEST_CASE(a_route_goes_before_the_address_that_a_member_is_said_to_have) {
   Station two{2};
   Dispatcher dispatcher{[] { return host::run_now(); }, [](auto) { return false; }};
