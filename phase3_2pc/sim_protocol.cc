@@ -17,13 +17,16 @@ using std::chrono::milliseconds;
 struct Sight {
   std::set<NodeId> up;     // running processes
   std::set<NodeId> waits;  // nodes that wait to join
+  /// Aborts that two replicas knew, so that their clients may have been told: see Denials.
+  std::set<TxnId> denied;
+  bool is_stuck = false;  // members were not removed because of one of them
 };
 
 /// A replica with an operator who changes the members.
 class OperatedReplica final : public TwoPhaseReplica {
  public:
   OperatedReplica(NodeId self, std::vector<NodeId> founders, std::uint32_t nodes,
-                  const TwoPhaseOptions& options, const Sight& sight)
+                  const TwoPhaseOptions& options, Sight& sight)
       : TwoPhaseReplica(self, std::move(founders), options),
         nodes_(nodes),
         sight_(sight),
@@ -62,9 +65,16 @@ class OperatedReplica final : public TwoPhaseReplica {
   /// first all are removed.
   void act(Instant now, Effects& out) {
     const std::vector<NodeId> gone = this->gone();
+    // Both replicas that know of an abort may be gone. Their removal would commit the update.
+    if (gone.size() > 1 && std::ranges::any_of(sight_.denied, [this](const TxnId& txn) {
+          return participant().holds(txn);
+        })) {
+      sight_.is_stuck = true;
+      return;
+    }
     const NodeId node = gone.empty()
                             ? NodeId{static_cast<std::uint32_t>(random_.between(1, nodes_))}
-                            : gone[random_.below(gone.size())];
+                            : gone[turn_++ % gone.size()];
     const bool listed = changes().now().find(node) != nullptr;
     const bool is_up = sight_.up.contains(node);
     // A node that is up but silent is cut off. If it were removed, it would serve its old state
@@ -83,9 +93,10 @@ class OperatedReplica final : public TwoPhaseReplica {
   static constexpr std::uint64_t own_ids = std::uint64_t{1} << 63;
 
   const std::uint32_t nodes_;
-  const Sight& sight_;
+  Sight& sight_;
   Random random_;
   Instant acts_at_ = never;
+  std::size_t turn_ = 0;  // missing members take turns, so that none is forgotten
   std::uint64_t asked_ = 0;
 };
 
@@ -101,6 +112,7 @@ class TwoPhaseSimulation final : public sim::Protocol, public Witness {
     options_.witness = this;
     options_.listen = milliseconds{10};  // because a run lasts seconds
     options_.change_patience = milliseconds{500};
+    options_.open_bytes_max = 64 * 1024;  // because values are short
   }
 
   std::unique_ptr<Replica> make(NodeId self, std::uint32_t nodes, std::uint64_t seed) override {
@@ -110,6 +122,9 @@ class TwoPhaseSimulation final : public sim::Protocol, public Witness {
       members.push_back({i});
     }
     options_.seed = seed;
+    if (operated_) {  // from one update at a time to the servers' limit
+      options_.open_bytes_max = TwoPhaseOptions{}.open_bytes_max >> Random{seed}.below(16);
+    }
     restarted_.insert(self);
     if (operated_ && nodes > 1) {
       return std::make_unique<OperatedReplica>(self, std::move(members), nodes, options_, sight_);
@@ -118,7 +133,9 @@ class TwoPhaseSimulation final : public sim::Protocol, public Witness {
   }
 
   /// An operator replaces missing nodes, except the last two.
-  bool serves_with(std::uint32_t up, std::uint32_t nodes) const override { return up == nodes; }
+  bool serves_with(std::uint32_t up, std::uint32_t nodes) const override {
+    return up == nodes && !sight_.is_stuck;
+  }
 
   std::optional<sim::Violation> check(std::span<const Replica* const> replicas,
                                       NodeId stepped) override;
@@ -214,7 +231,9 @@ void TwoPhaseSimulation::decided(NodeId at, const TxnId& txn, bool commit) {
     open_.erase(begun);
   } else if (!commit) {
     for (auto& [node, aborted] : aborted_by_one_) {
-      node == at ? void() : void(aborted.erase(txn));
+      if (node != at && aborted.erase(txn) > 0) {
+        sight_.denied.insert(txn);
+      }
     }
   }
   const auto [known, fresh] = decisions_.try_emplace(txn, commit);
@@ -251,6 +270,9 @@ std::optional<sim::Violation> TwoPhaseSimulation::check(std::span<const Replica*
   const auto* replica = static_cast<const TwoPhaseReplica*>(replicas[stepped.value - 1]);
   const bool waits = replica != nullptr && replica->identity().standing() == DiskStanding::waiting;
   see(stepped, replica != nullptr, waits);
+  if (waits) {
+    restarted_.insert(stepped);  // so that all keys of its copy are checked
+  }
   if (waits || (replica != nullptr && replica->changes().holds_still())) {
     lists_.erase(stepped);  // another list may be valid already
   } else if (replica != nullptr && replica->takes_part()) {

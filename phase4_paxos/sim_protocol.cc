@@ -3,13 +3,13 @@
 #include <algorithm>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "common/core/quorum.h"
 #include "common/core/random.h"
+#include "common/sim/founders.h"
 #include "phase4_paxos/invariants.h"
 #include "phase4_paxos/late_roles.h"
 #include "phase4_paxos/paxos_replica.h"
@@ -76,13 +76,10 @@ class Operated final : public Kind {
 class PaxosSimulation final : public sim::Protocol {
  public:
   PaxosSimulation(const PaxosOptions& options, bool apart, bool operated)
-      : options_(options), apart_(apart), operated_(operated) {}
+      : options_(options), founders_(operated), apart_(apart), operated_(operated) {}
 
   std::unique_ptr<Replica> make(NodeId self, std::uint32_t nodes, std::uint64_t seed) override {
-    if (founders_ == 0) {
-      founders_ = operated_ ? static_cast<std::uint32_t>(Random{seed}.between(1, nodes)) : nodes;
-    }
-    std::vector<NodeId> members = members_for(self, nodes);
+    std::vector<NodeId> members = founders_.flags_of(self, nodes, seed);
     options_.seed = seed;
     invariants_.on_restart(self);
     silent_.resize(nodes);
@@ -113,9 +110,8 @@ class PaxosSimulation final : public sim::Protocol {
                                    : std::optional{replicas_[i]->disk().incarnation()},
                 .changes = replicas_[i] != nullptr && replicas_[i]->proposer() != nullptr &&
                            replicas_[i]->proposer()->is_changing()};
-    if (seen_[i].incarnation && replicas_[i]->acceptor() != nullptr) {
-      Slot& durable = durable_[{stepped, *seen_[i].incarnation}];
-      durable = std::max(durable, replicas_[i]->acceptor()->applied());
+    if (auto broken = seen_[i].incarnation ? check_voter(*replicas_[i]) : std::nullopt) {
+      return broken;
     }
     const Learner* learner = seen_[i].incarnation ? replicas_[i]->learner() : nullptr;
     if (learner != nullptr && learner->applied() >= seen_applied_) {
@@ -149,17 +145,17 @@ class PaxosSimulation final : public sim::Protocol {
       return false;
     }
     std::erase_if(durable_, [node](const auto& each) { return each.first.first == node; });
-    if (node.value <= founders_) {
-      lost_.insert(node);
-    }
+    founders_.lose_disk(node);
     invariants_.forgot(node);
     return true;
   }
 
+  void will_be_reached(NodeId node) override { founders_.will_be_reached(node); }
+
   /// Without stable storage a cluster may rightly stop: too many nodes crashed.
   bool serves_with(std::uint32_t up, std::uint32_t nodes) const override {
     if (operated_) {
-      return members_serve();
+      return members_serve() && (up == nodes || settled_);
     }
     const auto silent = static_cast<std::uint32_t>(std::ranges::count(silent_, true));
     return options_.acceptor == AcceptorMemory::durable && up >= nodes / 2 + 1 + silent;
@@ -172,18 +168,23 @@ class PaxosSimulation final : public sim::Protocol {
     bool changes = false;                      // it changes the members
   };
 
-  /// The replica's flags: the founders. Nodes that lost their disks are named only while they are
-  /// too few to found a second cluster without an objection.
-  std::vector<NodeId> members_for(NodeId self, std::uint32_t nodes) const {
-    const std::size_t vouchers = founders_ == 1 ? 0 : majority(founders_ - 1);
-    const bool founds = lost_.size() <= vouchers;
-    std::vector<NodeId> members;
-    for (std::uint32_t node = 1; node <= (founds ? founders_ : nodes); ++node) {
-      if (founds || node != self.value) {
-        members.push_back({node});
-      }
+  /// Former members may leave once the voters report their slots as applied. So a voter must still
+  /// have these slots after each restart.
+  std::optional<sim::Violation> check_voter(const PaxosReplica& replica) {
+    Slot& durable = durable_[{replica.self(), replica.disk().incarnation()}];
+    if (replica.acceptor() != nullptr) {
+      durable = std::max(durable, replica.acceptor()->applied());
     }
-    return members;
+    if (operated_ && replica.learner() != nullptr && replica.learner()->applied() < durable) {
+      return sim::Violation{"what_a_voter_reported_as_applied_is_on_its_disk",
+                            "node " + std::to_string(replica.self().value)};
+    }
+    const Proposer* const proposer = replica.proposer();
+    if (proposer != nullptr && proposer->leading() && proposer->ballot() >= last_ballot_) {
+      last_ballot_ = proposer->ballot();
+      settled_ = proposer->may_reconfigure();
+    }
+    return std::nullopt;
   }
 
   /// Whether a majority is up, both of all voters of slots that are not applied and of recent
@@ -200,11 +201,12 @@ class PaxosSimulation final : public sim::Protocol {
   }
 
   PaxosOptions options_;
-  std::uint32_t founders_ = 0;  // nodes 1 to this one
-  std::set<NodeId> lost_;       // founders that lost their first disks
+  sim::Founders founders_;
   /// For each acceptor's disk: everything chosen up to this slot is on it.
   std::map<std::pair<NodeId, std::uint64_t>, Slot> durable_;
   std::vector<Seen> seen_;
+  Ballot last_ballot_;
+  bool settled_ = false;  // its leader needed no former or future member
   Slot seen_applied_;
   Configurations seen_members_;
   Invariants invariants_;

@@ -10,7 +10,6 @@
 namespace kv::raft {
 namespace {
 
-constexpr std::size_t seen_boots_max = 256;  // for each forwarder
 constexpr const char* unseen_reply = "its reply was not seen here";
 
 std::uint64_t hash_of(const Origin& origin) {
@@ -124,7 +123,7 @@ bool RaftNode::first_of_its_kind(Instant now, NodeId from, const Forward& forwar
   std::vector<SeenBoot>& boots = seen_boots_[from];
   const auto seen = std::ranges::find(boots, forward.boot, &SeenBoot::boot);
   if (seen == boots.end()) {
-    if (boots.size() == seen_boots_max) {
+    if (boots.size() == options_.forwarder_boots_max) {
       // The forwarder restarts again and again. Its boots can only be forgotten in the next term,
       // so this leader makes one begin.
       static_cast<void>(raft_.transfer(now, {}, out));

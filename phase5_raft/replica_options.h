@@ -25,6 +25,8 @@ struct RaftReplicaOptions : RaftOptions {
   std::size_t forwarded_bytes_max = 1024 * 1024;  // without replies; then no more are forwarded
   /// After this time it no longer counts in forwarded_bytes_max.
   Duration forward_lost_after = std::chrono::seconds{1};
+  /// How many boots of each follower a leader remembers in one term. Then it hands over.
+  std::size_t forwarder_boots_max = 256;
   /// How much applied log is kept for slow followers: at most this, and no more than an image of
   /// the state would take, or log_bytes_worth.
   std::size_t log_bytes_kept = 16 * 1024 * 1024;

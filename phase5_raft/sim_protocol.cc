@@ -3,13 +3,14 @@
 #include <algorithm>
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "common/core/quorum.h"
 #include "common/core/random.h"
+#include "common/sim/founders.h"
+#include "phase5_raft/effect_rules.h"
 #include "phase5_raft/members_seen.h"
 #include "phase5_raft/raft_properties.h"
 #include "phase5_raft/raft_replica.h"
@@ -35,6 +36,7 @@ RaftReplicaOptions options_for(std::uint64_t seed, Level note_level) {
   options.in_flight_max = 8;
   options.log_bytes_kept = 8 * 1024;
   options.sample_every = 16;
+  options.forwarder_boots_max = 8;
   options.disks = {.listen = milliseconds{60},
                    .ask_every = milliseconds{40},
                    .silent_at_start = milliseconds{150}};
@@ -49,6 +51,7 @@ class OperatedReplica final : public RaftReplica {
   OperatedReplica(NodeId self, std::vector<NodeId> founders, const std::vector<bool>& silent,
                   const RaftReplicaOptions& options)
       : RaftReplica(self, std::move(founders), options),
+        rules_(options),
         silent_(silent),
         random_(~options.seed),
         fewest_(random_.between(1, 3)) {}
@@ -58,18 +61,29 @@ class OperatedReplica final : public RaftReplica {
     acts_at_ = now + pause();
   }
   void receive(Instant now, NodeId from, ByteView message, Effects& out) override {
+    rules_.before(out);
     RaftReplica::receive(now, from, message, out);
-    take_own_answers(out);
+    after_call(now, message, out);
   }
   void tick(Instant now, Effects& out) override {
+    rules_.before(out);
     if (now >= acts_at_) {
       acts_at_ = now + pause();
       act(now, out);
     }
     RaftReplica::tick(now, out);
-    take_own_answers(out);
+    after_call(now, {}, out);
   }
   Instant wake_at() const override { return std::min(acts_at_, RaftReplica::wake_at()); }
+  bool begin_snapshot() override {
+    const bool begun = RaftReplica::begin_snapshot();
+    if (!begun && raft_node() != nullptr) {
+      rules_.after_refused_snapshot(*raft_node());
+    }
+    return begun;
+  }
+
+  const EffectRules& rules() const { return rules_; }
 
  private:
   Duration pause() { return random_.between(milliseconds{50}, milliseconds{600}); }
@@ -95,13 +109,18 @@ class OperatedReplica final : public RaftReplica {
   void ask(Instant now, const MemberChange& change, Effects& out) {
     change_members(now, {own_ids_begin + ++asked_}, change, out);
   }
-  static void take_own_answers(Effects& out) {
+  /// Checks the effects, and takes the operator's answers out of them.
+  void after_call(Instant now, ByteView received, Effects& out) {
+    if (raft_node() != nullptr) {
+      rules_.after(now, *raft_node(), received, out);
+    }
     std::erase_if(out.answers,
                   [](const Answer& answer) { return answer.request.value >= own_ids_begin; });
   }
 
   static constexpr std::uint64_t own_ids_begin = std::uint64_t{1} << 63;
 
+  EffectRules rules_;
   const std::vector<bool>& silent_;
   Random random_;
   const std::size_t fewest_;  // members that it leaves
@@ -111,19 +130,18 @@ class OperatedReplica final : public RaftReplica {
 
 class RaftSimulation final : public sim::Protocol {
  public:
-  RaftSimulation(Level note_level, bool operated) : note_level_(note_level), operated_(operated) {}
+  RaftSimulation(Level note_level, bool operated)
+      : note_level_(note_level), operated_(operated), founders_(operated) {}
 
   std::unique_ptr<Replica> make(NodeId self, std::uint32_t nodes, std::uint64_t seed) override {
-    if (founders_ == 0) {
-      founders_ = operated_ ? static_cast<std::uint32_t>(Random{seed}.between(1, nodes)) : nodes;
-    }
     raft_nodes_.erase(self.value);
     silent_.resize(nodes);
     const RaftReplicaOptions options = options_for(seed, note_level_);
+    std::vector<NodeId> flags = founders_.flags_of(self, nodes, seed);
     if (operated_) {
-      return std::make_unique<OperatedReplica>(self, told_to(self, nodes), silent_, options);
+      return std::make_unique<OperatedReplica>(self, std::move(flags), silent_, options);
     }
-    return std::make_unique<RaftReplica>(self, told_to(self, nodes), options);
+    return std::make_unique<RaftReplica>(self, std::move(flags), options);
   }
 
   std::optional<sim::Violation> check(std::span<const Replica* const> replicas,
@@ -139,6 +157,10 @@ class RaftSimulation final : public sim::Protocol {
       return std::nullopt;
     }
     silent_[stepped.value - 1] = !raft_node->identity().speaks();
+    if (const char* const rule =
+            operated_ ? static_cast<const OperatedReplica*>(replica)->rules().broken() : nullptr) {
+      return sim::Violation{.invariant = rule, .detail = "node " + std::to_string(stepped.value)};
+    }
     if (auto broken = check_disk(stepped, raft_node->identity())) {
       return broken;
     }
@@ -158,11 +180,11 @@ class RaftSimulation final : public sim::Protocol {
       return false;
     }
     members_.lose_disk(node);
-    if (node.value <= founders_) {
-      lost_.insert(node);
-    }
+    founders_.lose_disk(node);
     return true;
   }
+
+  void will_be_reached(NodeId node) override { founders_.will_be_reached(node); }
 
   bool serves_with(std::uint32_t up, std::uint32_t nodes) const override {
     if (operated_) {
@@ -173,19 +195,6 @@ class RaftSimulation final : public sim::Protocol {
   }
 
  private:
-  /// The founders, as in --peers. If too few of them have their first disks, they can't tell a lost
-  /// disk from a new one. Then each node that starts is told to join.
-  std::vector<NodeId> told_to(NodeId self, std::uint32_t nodes) const {
-    const bool founds = founders_ == 1 ? lost_.empty() : lost_.size() <= majority(founders_ - 1);
-    std::vector<NodeId> told;
-    for (std::uint32_t node = 1; node <= (founds ? founders_ : nodes); ++node) {
-      if (founds || node != self.value) {
-        told.push_back({node});
-      }
-    }
-    return told;
-  }
-
   /// Thesis 3.8: a server that lost its promises must not return under the same identity. Without
   /// an operator all nodes are founders, which never take part on a second disk.
   std::optional<sim::Violation> check_disk(NodeId node, const DiskIdentity& identity) {
@@ -205,8 +214,7 @@ class RaftSimulation final : public sim::Protocol {
   Level note_level_;
   bool operated_;
   std::map<std::uint32_t, const RaftNode*> raft_nodes_;
-  std::uint32_t founders_ = 0;  // nodes 1 to this one
-  std::set<NodeId> lost_;       // of them, with their first disks
+  sim::Founders founders_;
   MembersSeen members_;
   std::vector<bool> silent_;  // may not take part yet, or never will on its new disk
   std::map<std::uint32_t, std::uint64_t> disks_;  // by node: the disk on which it took part

@@ -4,6 +4,7 @@
 
 #include "common/core/check.h"
 #include "common/wire/frame.h"
+#include "common/wire/introduction.h"
 #include "common/wire/line.h"
 #include "common/wire/logfmt.h"
 
@@ -309,10 +310,21 @@ void Node::release() {
 
 void Node::send(const Send& send) {
   if (send.to != self_) {
+    check_standing(send);
     return world_.send(self_, send);
   }
   inbox_.push_back({.is_request = false, .item = world_.enclose(self_, send)});
   plan_run();
+}
+
+/// Rule 4 of common/kv/disk_identity.h. Only a message that waited for the records shows the disk.
+void Node::check_standing(const Send& send) {
+  const auto said = send.after_records ? wire::introduction_in(send.message) : std::nullopt;
+  if (said && said->standing == DiskStanding::waiting) {
+    disk_waited_ = true;
+  } else if (said && said->standing == DiskStanding::founding && disk_waited_) {
+    world_.fail("a_refused_disk_founds_nothing", "node " + std::to_string(self_.value));
+  }
 }
 
 /// False if the process died during it.

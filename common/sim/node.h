@@ -105,6 +105,7 @@ class Node {
   void release();
   bool release_one(Waiting& waiting);
   void send(const Send& send);
+  void check_standing(const Send& send);
   void plan_wake();
 
   // Restarts:
@@ -116,6 +117,7 @@ class Node {
 
   // Snapshots:
   void begin_snapshot_if_due();
+  void plan_snapshot_piece();
   void put_snapshot_off();
   void take_snapshot_piece();
   void keep_snapshot();
@@ -150,6 +152,7 @@ class Node {
   std::uint64_t reserve_left_ = 0;  // how many bytes of records a full disk still accepts
   Share clock_rate_ = percent(100);
   bool refused_ = false;
+  bool disk_waited_ = false;  // it has told others that it waits to become a member
 
   // What a crash loses:
   std::unique_ptr<Replica> replica_;

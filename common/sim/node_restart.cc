@@ -95,6 +95,7 @@ void Node::crash(const Armed& armed) {
     drop_memory();
     disk_.crash(random_);
   }
+  disk_waited_ = disk_waited_ && armed.damage == DiskDamage::none;
   if (armed.damage == DiskDamage::rot) {
     note_event(Level::warn, "disk_rot", "file", disk_.rot(random_));
   } else if (armed.damage == DiskDamage::wiped) {
@@ -223,7 +224,12 @@ void Node::begin_snapshot_if_due() {
   bytes_since_snapshot_ = 0;
   snapshot_bytes_ = 0;
   snapshots_.begin(given_out_);
-  schedule(EventKind::snapshot, random_.between(microseconds{20}, microseconds{500}));
+  plan_snapshot_piece();
+}
+
+void Node::plan_snapshot_piece() {
+  const Span& takes = scenario_.disk.snapshot_piece;
+  schedule(EventKind::snapshot, std::max(Duration{1}, random_.between(takes.low, takes.high)));
 }
 
 /// A later run tries again.
@@ -252,7 +258,7 @@ void Node::take_snapshot_piece() {
   if (snapshot_complete_ && pauses_ == 0 && disk_works && journal_.synced() >= *snapshot_record_) {
     return keep_snapshot();
   }
-  schedule(EventKind::snapshot, random_.between(microseconds{20}, microseconds{500}));
+  plan_snapshot_piece();
 }
 
 void Node::keep_snapshot() {

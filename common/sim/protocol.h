@@ -37,6 +37,10 @@ class Protocol {
   /// A fault is about to erase that node's disk. False: not now, because the other nodes do not
   /// have everything that matters. Then only the process ends.
   virtual bool may_lose_disk(NodeId) { return true; }
+
+  /// That node is about to restart without its disk's latest state. A running member has its former
+  /// disk in the member list, and will certainly reach it at once.
+  virtual void will_be_reached(NodeId) {}
 };
 
 /// What random scenarios may include for a protocol, and the beginning of its log lines.

@@ -101,12 +101,14 @@ struct DiskSpec {
   Span sync{std::chrono::microseconds{50}, std::chrono::microseconds{500}};
   std::uint32_t segment_bytes = 64 * 1024;    // of the journal
   std::uint32_t snapshot_after = 256 * 1024;  // bytes of journal since the last one; 0: never
+  Span snapshot_piece{std::chrono::microseconds{20}, std::chrono::microseconds{500}};
 
   bool operator==(const DiskSpec&) const = default;
   static void fields(auto& self, auto& visit) {
     visit("sync", self.sync);
     visit("segment_bytes", self.segment_bytes);
     visit("snapshot_after", self.snapshot_after);
+    visit("snapshot_piece", self.snapshot_piece);
   }
 };
 

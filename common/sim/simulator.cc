@@ -22,6 +22,13 @@ constexpr std::uint64_t first_fault = nodes_max + 1;
 constexpr std::uint64_t first_asked = first_fault + 2 * faults_max;
 static_assert(first_asked + asked_max < planned_places);
 
+/// Without a disk if the replica is down, or has no introduction.
+Introduction introduction_of(const Replica* replica) {
+  const auto* const members = dynamic_cast<const Members*>(replica);
+  return members != nullptr && members->may_change() ? members->members().introduction
+                                                     : Introduction{};
+}
+
 }  // namespace
 
 Simulator::Simulator(Protocol& protocol, Scenario scenario, std::uint64_t seed, NoteSink* notes,
@@ -189,12 +196,9 @@ void Simulator::check_cluster(NodeId stepped) {
 /// As with sockets: when a connection begins, each side gets the other's introduction.
 void Simulator::connect(NodeId one, NodeId other) {
   for (const auto& [from, to] : {std::pair{one, other}, std::pair{other, one}}) {
-    const auto* const members = dynamic_cast<const Members*>(node(from).replica());
-    if (from != to && members != nullptr && members->may_change()) {
-      const Introduction introduction = members->members().introduction;
-      if (introduction.disk != 0) {
-        world_.send(from, {.to = to, .message = wire::encode_introduction(introduction)});
-      }
+    const Introduction introduction = introduction_of(node(from).replica());
+    if (from != to && introduction.disk != 0) {
+      world_.send(from, {.to = to, .message = wire::encode_introduction(introduction)});
     }
   }
 }
@@ -313,6 +317,9 @@ void Simulator::end_node_fault(std::uint32_t index, const Active& active) {
   Node& victim = node(active.node);
   switch (fault.kind) {
     case FaultKind::crash:
+      if (fault.damage != DiskDamage::none && is_undisturbed(fault) && is_listed(active.node)) {
+        protocol_.will_be_reached(active.node);
+      }
       return victim.lift(index);
     case FaultKind::pause:
       return victim.resume();
@@ -325,6 +332,26 @@ void Simulator::end_node_fault(std::uint32_t index, const Active& active) {
     default:
       check(false);
   }
+}
+
+/// Whether every message arrives in time, and no other fault strikes, for a while after this one.
+bool Simulator::is_undisturbed(const Fault& fault) const {
+  const Weather& weather = scenario_.weather;
+  const auto is_apart = [&](const Fault& other) {
+    return &other == &fault || Instant{} + other.at >= now() + time_to_begin ||
+           (other.lasts && other.at + *other.lasts + other.healing + time_to_begin <= fault.at);
+  };
+  return weather.loss == Share{} && weather.flip == Share{} && weather.late == Share{} &&
+         std::ranges::all_of(scenario_.faults, is_apart);
+}
+
+/// Whether a running replica has a disk of that node in its member list.
+bool Simulator::is_listed(NodeId node) const {
+  return std::ranges::any_of(replicas_, [node](const Replica* replica) {
+    const Introduction introduction = introduction_of(replica);
+    const DiskOfMember* const member = introduction.list.find(node);
+    return introduction.list.cluster != 0 && member != nullptr && member->disk != 0;
+  });
 }
 
 /// Links return at once, or one by one in a random order.

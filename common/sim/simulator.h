@@ -86,6 +86,8 @@ class Simulator {
   void begin_link_fault(const Fault& fault, Active& active);
   void end_fault(std::uint32_t index);
   void end_node_fault(std::uint32_t index, const Active& active);
+  bool is_undisturbed(const Fault& fault) const;
+  bool is_listed(NodeId node) const;
   void heal(std::uint32_t index);
   void heal_link(std::uint32_t item);
   void connect(NodeId one, NodeId other);

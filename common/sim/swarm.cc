@@ -19,7 +19,7 @@ constexpr Duration wiped_at_least = milliseconds{2500};
 constexpr std::uint32_t relapse_value_bytes = 2000;      // several sectors
 constexpr Duration per_kib_drawn_max = milliseconds{2};  // half a MB a second
 constexpr std::uint32_t long_writes_max = 300;
-constexpr Duration quiet_around_older_copy = std::chrono::seconds{1};
+constexpr Duration quiet_around_loss = std::chrono::seconds{1};
 constexpr std::uint32_t operations_drawn_max = 4000;
 constexpr std::uint32_t faults_drawn_max = 12;
 
@@ -42,7 +42,7 @@ class Swarm {
       scenario_.faults.push_back(draw_fault());
     }
     draw_relapses();
-    draw_lives_of_members();
+    draw_member_faults();
     std::ranges::stable_sort(scenario_.faults, {}, &Fault::at);
     return scenario_;
   }
@@ -56,8 +56,9 @@ class Swarm {
   CrashPoint draw_point();
   void draw_crash(Fault& fault);
   void draw_relapses();
-  void draw_lives_of_members();
-  void draw_older_copy(Random& random);
+  void draw_member_faults();
+  void draw_quiet_loss(Random& random);
+  void draw_last_deaths(Random& random);
   void draw_clock(Fault& fault);
   void draw_partition(Fault& fault);
 
@@ -258,7 +259,7 @@ void Swarm::draw_relapses() {
 
 /// If an operator replaces lost disks, disks are lost all the time, on links that are slow for a
 /// whole state, and during long writes.
-void Swarm::draw_lives_of_members() {
+void Swarm::draw_member_faults() {
   if (!protocol_.members_change) {
     return;
   }
@@ -282,23 +283,47 @@ void Swarm::draw_lives_of_members() {
       scenario_.expect.answers_within.reset();
     }
   }
-  if (scenario_.nodes > 2 && random.chance(0.2)) {
-    draw_older_copy(random);
+  if (random.chance(0.4)) {  // so that images and crashes meet snapshots
+    scenario_.disk.snapshot_piece.high = random.between(milliseconds{1}, milliseconds{500});
+  }
+  if (scenario_.nodes > 2 && random.chance(0.25)) {
+    draw_quiet_loss(random);
+  } else if (scenario_.nodes > 1 && random.chance(0.5)) {
+    draw_last_deaths(random);
   }
 }
 
-/// Only while everything else works: what the disk said before it forgot counts until this is
-/// noticed, so the others must have all of it. Later the process crashes once more.
-void Swarm::draw_older_copy(Random& random) {
+/// Some nodes die for good, and others restart at that moment. The rest must continue with what is
+/// on their disks, without help from former members.
+void Swarm::draw_last_deaths(Random& random) {
+  const Duration at = random.between(horizon_ / 2, horizon_ * 2);
+  for (std::uint32_t node = 1; node <= scenario_.nodes; ++node) {
+    Fault fault{.at = at, .who = std::to_string(node)};
+    if (random.chance(0.65)) {
+      fault.lasts = random.between(milliseconds{5}, milliseconds{500});
+    }
+    if (!fault.lasts || random.chance(0.7)) {
+      scenario_.faults.push_back(fault);
+    }
+  }
+}
+
+/// A node, often the first founder, returns on an older copy or an empty disk. Only while
+/// everything else works: what the disk said before it forgot counts until this is noticed, so the
+/// others must have all of it. Later the process crashes once more.
+void Swarm::draw_quiet_loss(Random& random) {
+  if (random.chance(0.3)) {  // then a founder keeps its flags: see founders.h
+    scenario_.weather.loss = scenario_.weather.flip = scenario_.weather.late = {};
+  }
   Fault first;
-  first.who = std::to_string(random.between(1, scenario_.nodes));
-  first.at = calm_after(scenario_) + quiet_around_older_copy;
+  first.who = std::to_string(random.chance(0.3) ? 1 : random.between(1, scenario_.nodes));
+  first.at = calm_after(scenario_) + quiet_around_loss;
   first.lasts = random.between(milliseconds{5}, milliseconds{500});
   Fault second = first;
-  second.damage = DiskDamage::older;
-  second.at = first.at + *first.lasts + quiet_around_older_copy;
+  second.damage = random.chance(0.3) ? DiskDamage::wiped : DiskDamage::older;
+  second.at = first.at + *first.lasts + quiet_around_loss;
   Fault third = first;
-  third.at = second.at + *second.lasts + quiet_around_older_copy;
+  third.at = second.at + *second.lasts + quiet_around_loss;
   scenario_.faults.insert(scenario_.faults.end(), {first, second, third});
 }
 

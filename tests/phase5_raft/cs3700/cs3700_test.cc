@@ -34,7 +34,7 @@ double median(const Results& results, Value Cs3700Result::*field) {
   return sorted(results, field)[results.size() / 2];
 }
 
-/// A row of the table in phase5_raft/README.md: the median, and the worst in brackets.
+/// A row of the results that phase5_raft/README.md sums up: the median, and the worst in brackets.
 std::string row(const Cs3700Config& config, const Results& results) {
   const auto both = [&results](auto field, const char* form) {
     char text[64];
