@@ -102,7 +102,7 @@ void Learner::place(Slot slot, const Ballot& ballot, const Value& value) {
 void Learner::place_chosen(Slot slot, const Value& value) {
   if (Place* place = place_of(slot)) {
     place->value = value;
-    place->chosen = true;
+    place->chosen = place->learned = true;
   }
 }
 
@@ -343,6 +343,16 @@ bool Learner::begin_snapshot() {
   imaged_.reset();  // it was given up
   machine_->begin_snapshot();
   return true;
+}
+
+std::vector<Learned> Learner::learned_ahead() const {
+  std::vector<Learned> ahead;
+  for (Slot slot = applied_ + 1; slot - base_ < log_.size(); slot = slot + 1) {
+    if (const Place& each = log_[slot - base_]; each.learned) {
+      ahead.push_back({.first = slot, .values = {*each.value}});
+    }
+  }
+  return ahead;
 }
 
 Bytes Learner::next_snapshot_piece() {

@@ -82,6 +82,9 @@ class Learner final : public Role {
   /// After that, no other image begins before the snapshot.
   bool begin_snapshot();
   Bytes next_snapshot_piece();
+  /// Values from other learners that wait behind a gap. A snapshot must have them too, because it
+  /// replaces their records.
+  std::vector<Learned> learned_ahead() const;
   /// The body of a Head.
   Bytes head_body() const;
 
@@ -105,6 +108,7 @@ class Learner final : public Role {
     Ballot ballot;
     Value value;
     bool chosen = false;
+    bool learned = false;        // from another learner, so the acceptor here may lack it
     std::uint64_t checksum = 0;  // of the log up to this slot, when it is applied
   };
   struct Reader {  // another learner that catches up from here

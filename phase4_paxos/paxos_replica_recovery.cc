@@ -47,7 +47,8 @@ void PaxosReplica::restore_into(Recovering& roles, ByteView piece) {
       roles.learner->restore_machine(machine->second);
     }
   } else {
-    check(kind_of(piece) == Kind::accept || kind_of(piece) == Kind::met);
+    check(kind_of(piece) == Kind::accept || kind_of(piece) == Kind::learned ||
+          kind_of(piece) == Kind::met);
     recover_into(roles, piece);
   }
 }
@@ -300,7 +301,7 @@ void PaxosReplica::start_role(std::string_view role, Instant now, Effects& out) 
 // --- snapshots -----------------------------------------------------------------------------------
 
 /// A snapshot covers all earlier records: the boot number, the promise, the applied slots, and
-/// later acceptances.
+/// later values that were accepted or learned.
 bool PaxosReplica::begin_snapshot() {
   if ((speaks() && acceptor() == nullptr) || !learner_ || diverged_ ||
       !learner_->begin_snapshot()) {
@@ -314,6 +315,9 @@ bool PaxosReplica::begin_snapshot() {
                                imaged_->head_body()));
   for (const Met& met : disk_.all()) {
     first_pieces_.push_back(pack(met));
+  }
+  for (const Learned& learned : imaged_->learned_ahead()) {
+    first_pieces_.push_back(pack(learned));
   }
   if (!speaks()) {
     return true;

@@ -330,6 +330,25 @@ BOOST_AUTO_TEST_CASE(damaged_messages_are_dropped) {
   world.replica.check_invariants();
 }
 
+BOOST_AUTO_TEST_CASE(a_snapshot_keeps_learned_values_that_wait_behind_a_gap) {
+  const auto learned = [](std::uint64_t slot) {
+    return pack(Learned{.first = {slot}, .values = {begin_value({})}});
+  };
+  Effects out;
+  PaxosReplica before{one, {one, two}, {}};
+  before.recover(learned(2));
+  before.start(at(0), out);
+  BOOST_REQUIRE(before.begin_snapshot());
+  PaxosReplica after{one, {one, two}, {}};
+  for (Bytes piece = before.next_snapshot_piece(); !piece.empty();
+       piece = before.next_snapshot_piece()) {
+    after.restore(piece);
+  }
+  after.recover(learned(1));
+  after.start(at(0), out);
+  BOOST_TEST(after.learner()->applied().value == 2U);
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 }  // namespace kv::paxos
