@@ -13,6 +13,8 @@ namespace {
 
 using std::chrono::milliseconds;
 
+constexpr Duration change_patience = milliseconds{500};
+
 /// What an operator knows about the nodes.
 struct Sight {
   std::set<NodeId> up;     // running processes
@@ -72,6 +74,9 @@ class OperatedReplica final : public TwoPhaseReplica {
       sight_.is_stuck = true;
       return;
     }
+    if (gone.size() > 1) {  // the next request must not be refused because this one still waits
+      acts_at_ = now + change_patience + pause() / 4;
+    }
     const NodeId node = gone.empty()
                             ? NodeId{static_cast<std::uint32_t>(random_.between(1, nodes_))}
                             : gone[turn_++ % gone.size()];
@@ -111,7 +116,7 @@ class TwoPhaseSimulation final : public sim::Protocol, public Witness {
       : options_(options), operated_(operated) {
     options_.witness = this;
     options_.listen = milliseconds{10};  // because a run lasts seconds
-    options_.change_patience = milliseconds{500};
+    options_.change_patience = change_patience;
     options_.open_bytes_max = 64 * 1024;  // because values are short
   }
 
