@@ -2,7 +2,6 @@
 // each one until it is on the new member's disk.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <deque>
 
@@ -67,8 +66,8 @@ class CopySender {
     if (pieces_.empty()) {
       return never;
     }
-    // As long as the next piece takes on the narrowest link that a change can wait for.
-    const auto bytes = std::min(pieces_.front().piece.size(), snapshot_piece_bytes_max);
+    // A piece of the usual length may take half the time that a change waits for progress.
+    const std::size_t bytes = pieces_.front().piece.size();
     const Duration late = options_.change_stall / 2 * static_cast<Duration::rep>(bytes) /
                           Duration::rep{snapshot_piece_bytes_max};
     return waits_since_ + options_.resend_after * 4 + late;
