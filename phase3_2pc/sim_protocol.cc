@@ -76,6 +76,8 @@ class OperatedReplica final : public TwoPhaseReplica {
     }
     if (gone.size() > 1) {  // the next request must not be refused because this one still waits
       acts_at_ = now + change_patience + pause() / 4;
+    } else if (gone.empty()) {  // each change holds all writes, so needless ones become rarer
+      acts_at_ += milliseconds{300} * std::min(needless_++, 8);
     }
     const NodeId node = gone.empty()
                             ? NodeId{static_cast<std::uint32_t>(random_.between(1, nodes_))}
@@ -102,6 +104,7 @@ class OperatedReplica final : public TwoPhaseReplica {
   Random random_;
   Instant acts_at_ = never;
   std::size_t turn_ = 0;  // missing members take turns, so that none is forgotten
+  int needless_ = 0;
   std::uint64_t asked_ = 0;
 };
 
