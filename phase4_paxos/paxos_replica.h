@@ -175,8 +175,9 @@ class PaxosReplica : public Replica, public Roles, public Members {
   std::optional<std::uint64_t> office_;  // the incarnation of the acceptor since this start
   std::vector<Member> joining_;          // as in members()
   std::uint64_t joining_version_ = 0;
-  Recovering recovering_;  // roles; before start() all of them
-  Slot applied_;           // as the learner last reported
+  std::unique_ptr<Acceptor> waiting_acceptor_;  // recovered, until the disk may speak
+  Recovering recovering_;                       // roles; before start() all of them
+  Slot applied_;                                // as the learner last reported
   bool diverged_ = false;
 
   // The running snapshot. Its learner stays until the end, even if the role crashes.

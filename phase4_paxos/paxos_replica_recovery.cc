@@ -108,6 +108,7 @@ void PaxosReplica::start(Instant now, Effects& out) {
   if (first && !founders().empty()) {
     output_.record(pack(Founded{Configurations{members_}}));
   }
+  waiting_acceptor_ = std::move(recovering_.acceptor);
   start_learner(now);
   hear_local(now);  // the voters, if the learner knows them
   heed_disk(now);
@@ -126,7 +127,7 @@ void PaxosReplica::begin_to_speak(Instant now, Spoke spoke) {
   frontend_.on_may_speak();
   start_proposer(now, frontend_boot_);
   if (durable() || spoke == Spoke::never) {  // then there is nothing to remember
-    put_in_office(recovering_.acceptor ? std::move(recovering_.acceptor) : new_acceptor());
+    put_in_office(waiting_acceptor_ ? std::move(waiting_acceptor_) : new_acceptor());
   } else {
     start_acceptor(frontend_boot_);
   }
@@ -224,6 +225,7 @@ void PaxosReplica::kill_role(std::string_view role) {
   if (is_or_all(role, "acceptor") || both) {
     end(Part::acceptor);
     acceptor_.reset();
+    waiting_acceptor_.reset();
     recovering_.acceptor.reset();
   }
   if (is_or_all(role, "learner")) {
@@ -283,6 +285,10 @@ void PaxosReplica::start_role(std::string_view role, Instant now, Effects& out) 
     start_learner(now);
   }
   if (!speaks()) {
+    if (recovering_.acceptor) {
+      waiting_acceptor_ = std::move(recovering_.acceptor);
+    }
+    recovering_ = {};        // the next restart must read the disk into empty roles
     return hear_local(now);  // the other roles may not speak yet
   }
   if (!durable() && starting.acceptor) {

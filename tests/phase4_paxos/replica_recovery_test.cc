@@ -349,6 +349,17 @@ BOOST_AUTO_TEST_CASE(a_snapshot_keeps_learned_values_that_wait_behind_a_gap) {
   BOOST_TEST(after.learner()->applied().value == 2U);
 }
 
+BOOST_AUTO_TEST_CASE(roles_of_a_joining_node_restart_from_the_disk_alone) {
+  Effects out;
+  PaxosReplica joining{three, {one, two}, {}};
+  joining.start(at(0), out);
+  joining.kill_role("all");
+  joining.recover_role("acceptor", pack(Learned{.first = {1}, .values = {begin_value({})}}));
+  joining.start_role("acceptor", at(0), out);
+  joining.start_role("learner", at(0), out);  // it is given nothing
+  BOOST_TEST(joining.learner()->applied().value == 0U);
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 }  // namespace kv::paxos
