@@ -130,7 +130,7 @@ class PaxosSimulation final : public sim::Protocol {
     if (!operated_) {
       return true;
     }
-    if (!seen_members_.known() || seen_members_.all().size() > 1 ||
+    if (!settled_ || !seen_members_.known() || seen_members_.all().size() > 1 ||
         seen_members_.latest().cluster == 0 || std::ranges::any_of(seen_, &Seen::changes)) {
       return false;  // a change is running, or the members have not met yet
     }
