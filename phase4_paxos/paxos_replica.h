@@ -97,7 +97,7 @@ class PaxosReplica : public Replica, public Roles, public Members {
   /// Called before a role is destroyed: from now on nobody may run it.
   virtual void end(Part part) { away_[index_of(part)] = false; }
   /// A message between parts of this replica, after those that run here have received it.
-  virtual void pass_on(Bytes) {}
+  virtual void pass_on(Bytes) {}  // NOLINT(performance-unnecessary-value-param): overrides keep it
   /// This replica's log differs from the others': no role may speak.
   bool stopped() const { return diverged_; }
 
