@@ -15,6 +15,17 @@ class ModuleRun {
       fd_write: (file, parts, count, written) => this.hear(parts, count, written),
       fd_close: () => 0,
       fd_seek: () => 0,
+      // The C library reads the environment for its locale. It is empty.
+      environ_get: () => 0,
+      environ_sizes_get: (count, bytes) => {
+        const view = new DataView(this.exports.memory.buffer);
+        view.setUint32(count, 0, true);
+        view.setUint32(bytes, 0, true);
+        return 0;
+      },
+      proc_exit: (status) => {
+        throw new Error(`the module ended with status ${status}`);
+      },
     };
     this.exports = new WebAssembly.Instance(module, { wasi_snapshot_preview1: system }).exports;
     this.exports._initialize();
