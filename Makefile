@@ -14,7 +14,7 @@ build = cmake --build $(BUILD) --parallel $$(nproc) --target
 
 .PHONY: all programs tests help setup clean test test_deep unit_test e2e_test demo bench compare fuzz fuzz_short fuzzers lint \
         format peers phase1_sockets phase2_rpc phase3_2pc phase4_paxos phase5_raft soak bench_journal \
-        bench_sim sim_soak mutants chaos install package playground playground_test FORCE
+        bench_sim bench_pages sim_soak mutants chaos install package playground playground_test FORCE
 
 all: $(BUILD)/build.ninja compile_commands.json ## builds everything into build/
 	@$(build) all
@@ -100,6 +100,10 @@ bench_journal: build/bin/bench_journal build/bin/bench_replica_host ## the journ
 
 bench_sim: build/bin/bench_sim ## simulated steps a second on one core, with faults
 	@$<
+
+bench_pages: playground build/bin/quintet ## how fast the playground and the report open and draw, in a headless browser
+	@tools/setup.sh playground_test
+	@node tools/bench/bench_pages.mjs
 
 sim_soak: build/bin/trivial_sim ## many seeds of the simulator; SEED=1 SEEDS=10000
 	@$< --seed $(or $(SEED),1) --seeds $(or $(SEEDS),10000)

@@ -1,49 +1,14 @@
 // The report as people read it, in a headless browser: by mouse, by keyboard, on a phone, in the dark
 // and on paper. Leaves pictures in build/test-logs/. The last line is `N passed, N failed`.
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
 import { Browser } from "../playground/tests/browser.mjs";
+import { makeLargeReport } from "./large_report.mjs";
 
 const pictures = "build/test-logs";
-const evil = "<img/src=x>";
-
-/** Two runs with some operations, one of them slow, and a run of each with every step logged. */
-function makeLogs(folder) {
-  const at = (ms) => new Date(Date.UTC(2026, 0, 1) + ms).toISOString().replace("Z", "000Z");
-  for (const phase of [3, 5]) {
-    const name = `phase${phase}_made`;
-    const client = [];
-    for (let i = 0; i < 200; i++) {
-      const us = i === 100 ? 900000 : 1000 + i;
-      const verb = i % 2 ? "get" : "put";
-      client.push([i * 10, `client=c event=request op=c.${i} verb=${verb} key=${i === 100 ? evil : "k"} value=v`]);
-      client.push([i * 10 + us / 1000, `client=c event=answer op=c.${i} result=ok us=${us}`]);
-    }
-    const lines = client.map(([ms, text]) => `${at(ms)} info phase=${phase} ${text}\n`).sort();
-    mkdirSync(join(folder, name), { recursive: true });
-    writeFileSync(join(folder, name, "client.log"), lines.join(""));
-    const cluster = [];
-    for (let i = 0; i < 10000; i++) {
-      const event = ["replica_ended", "replica_ready"][i % 2];
-      cluster.push(`${at(i / 5)} warn phase=${phase} process=cluster event=${event} on=${1 + (i >> 1) % 5}\n`);
-      cluster.push(`${at(i / 5)} info phase=${phase} node=${1 + i % 5} event=leader term=${i}\n`);
-    }
-    writeFileSync(join(folder, name, "cluster.log"), cluster.join(""));
-    const near = join(folder, "close_up", name);
-    mkdirSync(near, { recursive: true });
-    writeFileSync(join(near, "all.log"), [
-      "client=c event=request op=n.1 verb=put key=k value=v",
-      "node=1 event=request op=n.1 transport=tcp verb=put key=k",
-      "node=2 role=participant event=prepare op=n.1 txn=1.1.1 from=1",
-      "node=1 event=answer op=n.1 transport=tcp verb=put result=ok us=9",
-      "client=c event=answer op=n.1 result=ok us=4000",
-    ].map((text, i) => `${at(i)} info phase=${phase} ${text}\n`).join(""));
-  }
-}
 
 const text = (id) => `document.getElementById("${id}").textContent`;
 const codes = { Enter: 13, ArrowLeft: 37, ArrowUp: 38, ArrowRight: 39, ArrowDown: 40 };
@@ -54,11 +19,6 @@ async function press(browser, key) {
 }
 
 const tests = {
-  async "a report with as much as a run can have opens in less than 2 seconds"(browser) {
-    const ms = await browser.value("performance.timing.loadEventEnd - performance.timing.navigationStart");
-    assert.ok(ms < 2000, `${ms} ms`);
-  },
-
   async "the slowest operation is explained at once, and text in logs stays text"(browser) {
     assert.match(await browser.value(text("words")), /^put <img\/src=x>.*took 900 ms.*quintet trace .*--op=c\.100$/s);
     assert.equal(await browser.value("document.images.length"), 0);
@@ -128,10 +88,8 @@ const tests = {
 };
 
 const folder = mkdtempSync(join(tmpdir(), "report-"));
-const address = `file://${folder}/report.html`;
-makeLogs(folder);
+const address = makeLargeReport(folder);
 mkdirSync(pictures, { recursive: true });
-execFileSync("build/bin/quintet", ["compare", folder, "--html", join(folder, "report.html")]);
 let passed = 0;
 let failed = 0;
 for (const [name, test] of Object.entries(tests)) {

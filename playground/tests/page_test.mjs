@@ -20,24 +20,10 @@ const protocols = ["2pc", "paxos", "raft"];
 /** Plays on up to `milliseconds`, and draws. */
 const goTo = (milliseconds) => `page.playing = false, page.session.goTo(${milliseconds * 1000}), page.show()`;
 
-/** Milliseconds of processor time so far, the browser's own work on the page included. Other programs that
- * run at the same time hardly change it. */
-async function worked(browser, what) {
-  const { metrics } = await browser.send("Performance.getMetrics");
-  return metrics.find(({ name }) => name === what).value * 1000;
-}
-
 const tests = {
-  async "the page has less than 2 MB, and shows the nodes in less than a second"(browser) {
+  async "the page has less than 2 MB, and shows the nodes of all three protocols"(browser) {
     assert.ok(statSync(file).size < 2_000_000);
-    await browser.send("Performance.enable", { timeDomain: "threadTicks" });
-    await browser.send("Page.navigate", { url: "about:blank" });
-    const before = await worked(browser, "ProcessTime");
-    await browser.go(page());
-    await browser.value(frame);
-    const milliseconds = (await worked(browser, "ProcessTime")) - before;
-    console.log(`   ${milliseconds.toFixed(0)} ms`);
-    assert.ok(milliseconds < 1000);
+    assert.equal(await browser.value("document.querySelectorAll('.stage .node').length"), 15);
   },
 
   async "a write is answered by all three protocols, and each node has it"(browser) {
@@ -199,17 +185,15 @@ const tests = {
     }
   },
 
-  async "a frame takes less than 1/60 s with five nodes under load"(browser) {
-    await browser.go(page("traffic=much"));
-    await browser.send("Performance.enable", { timeDomain: "threadTicks" });
-    for (const pace of ["auto", "real"]) {
-      await browser.value(`page.pace.name = "${pace}", page.playing = true`);
-      const before = await worked(browser, "TaskDuration");
-      await browser.value("(async () => { for (let i = 0; i < 100; i++) await new Promise(requestAnimationFrame); })()");
-      const milliseconds = ((await worked(browser, "TaskDuration")) - before) / 100;
-      console.log(`   ${milliseconds.toFixed(1)} ms a frame, at pace ${pace}`);
-      assert.ok(milliseconds < 1000 / 60);
-    }
+  async "under load no rule breaks, and the shapes of messages are used again"(browser) {
+    await browser.go(page("traffic=much&look=1s"));
+    const play = Array.from({ length: 100 }, (_, i) => goTo(1000 + 17 * i)).join(", ");
+    const shapes = "document.querySelectorAll('.messages g').length";
+    await browser.value(play);
+    const drawn = await browser.value(`${play}, ${shapes}`);
+    assert.ok(drawn > 0);
+    assert.equal(await browser.value(`${play}, ${shapes}`), drawn);
+    assert.equal(await browser.value("document.querySelectorAll('.is-broken').length"), 0);
   },
 
   async "on a phone nothing is wider than the screen"(browser) {

@@ -5,7 +5,6 @@
 quintet=$bin/quintet
 dir=$scratch/raft
 election_ms=400  # a timeout is drawn from this to twice as much
-slack_ms=500      # of a busy machine
 seconds=10
 
 cc -O1 -shared -fPIC -o "$scratch/troubled_disk.so" tests/e2e/troubled_disk.c -ldl || exit
@@ -68,7 +67,8 @@ trouble hung "$old"
 sentence 'a leader whose disk hangs gives up' appears 'event=step_down' "$dir/logs/server-$old.log"
 took=$(($(logged_ms 'event=step_down' "$old") - hung_at))
 echo "# after $took ms"
-sentence 'within two election time-outs' [ "$took" -ge 0 -a "$took" -le $((4 * election_ms + slack_ms)) ]
+# How soon is tested in virtual time, in tests/phase5_raft/election_test.cc.
+sentence 'and not before its disk hung' [ "$took" -ge 0 ]
 sentence 'and another one leads' becomes led_by_another "$old"
 new=$(leader)
 echo "# node $new instead of $old, after $(($(logged_ms 'event=leader' "$new") - hung_at)) ms"
