@@ -87,7 +87,7 @@ members_change() {
   sentence "$what: a fourth is added" ctl add 4
   sentence "$what: and a fifth" ctl add 5
   sentence "$what: who is a member cannot be added" \
-    is "$(ctl add 5)" 'quintet ctl: node 5 is a member already'
+    is "$(ctl add 5)" 'quintet ctl: node 5 is a member already; to replace its disk, remove it first'
   answers 1 'PUT marker five' OK >/dev/null
   sentence "$what: the newcomers serve what was written before and since" \
     answers 5 'GET marker' 'VALUE five'

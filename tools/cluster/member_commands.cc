@@ -81,7 +81,7 @@ void MemberCommands::add(const std::string& who, const Cluster::Done& done) {
   NodeId node;
   std::string why = refusal("add", who, node);
   if (why.empty() && cluster_.is_member(node)) {
-    why = text_of(node) + " is a member already";
+    why = text_of(node) + " is a member already; to replace its disk, remove it first";
   }
   if (!why.empty()) {
     return done(why);

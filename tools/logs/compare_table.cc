@@ -27,7 +27,7 @@ constexpr std::array columns{Column{"", "phase", 0},
                              Column{"per write", "msgs", 7},
                              Column{"", "bytes", 7},
                              Column{"", "syncs", 6},
-                             Column{"not done", "abort", 7},
+                             Column{"no result", "abort", 7},
                              Column{"", "unav", 6},
                              Column{"", "unkn", 6},
                              Column{"stood still, s", "longest", 9},
@@ -94,7 +94,7 @@ void append_heads(std::string& text, std::size_t first_width) {
 std::string_view legend() {
   return "per write: what the replicas sent each other and forced to disk, for each acknowledged "
          "write, idle traffic included\n"
-         "not done: aborted and unavailable are certainly not done; unknown may or may not be\n"
+         "no result: aborted and unavailable are certainly not done; unknown may or may not be\n"
          "stood still: the longest time without any answer, and the sum of all gaps of 0.25 s or "
          "more without a write, without a read\n";
 }
