@@ -39,7 +39,6 @@ class World {
     std::uint64_t order;
     What what;
     std::uint32_t who = 0;  // replica or client
-    std::uint64_t boot = 0;
     std::string text;
     bool operator>(const Event& other) const {
       return at != other.at ? at > other.at : order > other.order;
@@ -68,7 +67,7 @@ class World {
   };
 
   void plan(Duration delay, What what, std::uint32_t who, std::string text = {}) {
-    events_.push({now_ + delay, ++order_, what, who, 0, std::move(text)});
+    events_.push({now_ + delay, ++order_, what, who, std::move(text)});
   }
   Duration hop() { return random_.between(Duration{90}, Duration{150}); }
   void break_run(std::string why) {
