@@ -67,6 +67,17 @@ BOOST_AUTO_TEST_CASE(a_node_is_added_with_all_that_the_others_hold) {
   BOOST_TEST((cluster.told(3, put("k8", "v")).status == Status::ok));
 }
 
+BOOST_AUTO_TEST_CASE(adding_a_member_at_a_new_address_changes_every_list) {
+  Cluster cluster{3};
+  const RequestId moved =
+      cluster.change(1, {.verb = MemberVerb::add, .node = {3}, .address = "h:3"});
+  cluster.pass(seconds{1});
+  BOOST_TEST((cluster.answers.at(moved).status == Status::ok));
+  for (std::uint32_t node = 1; node <= 3; ++node) {
+    BOOST_TEST(cluster.at(node).changes().now().find({3})->address == "h:3");
+  }
+}
+
 BOOST_AUTO_TEST_CASE(a_snapshot_that_is_about_to_end_takes_no_piece_of_a_new_members_copy) {
   Cluster cluster{1};
   constexpr int keys = 20;  // more pieces than are sent at once

@@ -395,6 +395,34 @@ BOOST_AUTO_TEST_CASE(large_updates_that_wait_for_room_block_nobody_elsewhere) {
   }
 }
 
+BOOST_AUTO_TEST_CASE(updates_that_wait_for_room_block_no_batch_of_another_home) {
+  for (const Conflict conflict : {Conflict::home, Conflict::wait_die}) {
+    Cluster cluster{3, {.conflict = conflict, .open_bytes_max = 100}};
+    std::vector<RequestId> asked;
+    // A batch's smallest key decides its home, so the second keys must sort last.
+    const auto second_key = [&](std::uint32_t home) {
+      std::string key = "z";
+      while (cluster.at(1).home_of(key) != NodeId{home}) {
+        key += 'z';
+      }
+      return key;
+    };
+    for (const std::uint32_t home : {1U, 2U}) {
+      // The batch uses all the room. The PUT waits, and the other home's batch needs its key.
+      const Command batch{.verb = Verb::batch,
+                          .writes = {{cluster.key_of_home(home), std::string(100, 'x')},
+                                     {second_key(3 - home), "y"}}};
+      asked.push_back(cluster.ask(home, batch));
+      asked.push_back(cluster.ask(home, put(second_key(home), "v")));
+    }
+    cluster.pass(milliseconds{500});
+    for (const RequestId request : asked) {
+      BOOST_TEST((cluster.answers.at(request).status == Status::ok));
+    }
+    check_alike(cluster, 3);
+  }
+}
+
 BOOST_AUTO_TEST_CASE(an_update_that_is_too_long_is_refused_where_it_is_asked_and_costs_no_other) {
   Cluster cluster{3};
   const std::string key = cluster.key_of_home(2);

@@ -218,6 +218,41 @@ BOOST_AUTO_TEST_CASE(a_disk_that_was_lost_returns_as_a_new_member_and_not_before
   BOOST_TEST(group.terms(4) == group.terms(1));
 }
 
+BOOST_AUTO_TEST_CASE(nodes_added_again_on_empty_disks_elect_no_stale_leader) {
+  RaftGroup group{5};
+  Operator op{group};
+  BOOST_REQUIRE(group.make_leader(2));
+  group.run(seconds{1});
+  group.cut(1);  // it misses all changes, and still counts 4 and 5 as voters
+  for (const std::uint32_t node : {5U, 4U}) {
+    BOOST_REQUIRE(op.change(2, MemberVerb::remove, node) == "ok ");
+    group.crash(node);
+    group.wipe(node);
+  }
+  const RequestId put = group.put(2, "k", "acknowledged");
+  group.settle();
+  BOOST_REQUIRE(group.is(put, Status::ok));
+  for (const std::uint32_t node : {5U, 4U}) {
+    group.start(node, {{1}, {2}, {3}});
+    op.ask(2, MemberVerb::add, node);
+    BOOST_REQUIRE(
+        group.run_until([&] { return group.replica(node).raft_node()->identity().is_expected(); }));
+    group.cut(node);  // before it gets the log
+    group.run(seconds{5});
+    BOOST_REQUIRE(group.raft(node).log().last().value == 0U);
+  }
+  group.crash(2);
+  group.crash(3);
+  group.heal();
+  BOOST_REQUIRE(!group.run_until([&] { return group.raft(1).leads(); }));
+  group.start(2);
+  group.start(3);
+  BOOST_REQUIRE(group.elect() != 0U);
+  const RequestId get = group.get(1, "k");
+  group.run(seconds{1});
+  BOOST_TEST(group.is(get, Status::ok, "acknowledged"));
+}
+
 BOOST_AUTO_TEST_CASE(a_learner_that_died_is_removed_and_its_number_comes_back_on_another_disk) {
   RaftGroup group{4, {}, 3};
   Operator op{group};
