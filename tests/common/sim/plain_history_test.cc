@@ -6,6 +6,8 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include "common/sim/history.h"
+
 namespace kv::sim {
 namespace {
 
