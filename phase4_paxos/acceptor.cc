@@ -38,6 +38,8 @@ void Acceptor::receive(Instant now, NodeId from, ByteView message, RoleOutput& o
   } else if (const auto progress = unpack<Progress>(message)) {
     on_progress(progress->applied);
     forget(Slot{progress->kept_from.value - 1});
+    // The learner keeps a long log while a peer catches up. New slots must still find room here.
+    forget(Slot{known_.value - std::min(known_.value, options_.slots_ahead_max / 2)});
   } else if (const auto applied = unpack<Applied>(message)) {
     on_applied(applied->slot);
   } else if (const auto beat = unpack<Beat>(message)) {
@@ -217,7 +219,7 @@ bool Acceptor::on_accept(Instant now, const Accept& accept, const Value& value, 
     refuse(accept.ballot, output);
     return false;
   }
-  if (accept.slot.value > floor_.value + slots_ahead_max) {
+  if (accept.slot.value > floor_.value + options_.slots_ahead_max) {
     return false;  // our learner is too far behind, and the others are enough
   }
   leader_ = accept.ballot;
@@ -326,7 +328,7 @@ void Acceptor::recover(const Accept& accept, const Value& value) {
   raise(accept.ballot);
   // When this was accepted, the floor was at most slots_ahead_max lower: see on_accept(). The image
   // that raised it may be another role's record.
-  forget(Slot{accept.slot.value - std::min(accept.slot.value, slots_ahead_max)});
+  forget(Slot{accept.slot.value - std::min(accept.slot.value, options_.slots_ahead_max)});
   if (accept.slot <= floor_) {
     return;
   }

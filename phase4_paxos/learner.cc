@@ -79,7 +79,7 @@ void Learner::on_beat(Instant now, const Beat& beat, RoleOutput& output) {
 }
 
 Learner::Place* Learner::place_of(Slot slot) {
-  if (slot <= applied_ || slot.value > applied_.value + slots_ahead_max) {
+  if (slot <= applied_ || slot.value > applied_.value + options_.slots_ahead_max) {
     return nullptr;
   }
   const std::uint64_t index = slot - base_;

@@ -69,6 +69,9 @@ struct PaxosOptions {
   /// members takes effect this many slots later, and proposals go no further ahead. At least
   /// pipeline_slots. Must be the same at all replicas, and never change in a cluster.
   std::uint64_t window_slots = 1024;
+  /// How many slots an acceptor keeps, and a learner beyond the applied ones. Later slots are
+  /// dropped. Must never become smaller for a journal.
+  std::uint64_t slots_ahead_max = 64 * 1024;
   /// While a slot is open, how long the next one may wait to collect commands; see Gathering. 0:
   /// never.
   Duration gather{};
@@ -104,8 +107,6 @@ struct PaxosOptions {
 inline Duration lease_of(Duration grant) {
   return grant / 10 * 9;
 }
-/// How far beyond the applied slots values are accepted.
-inline constexpr std::uint64_t slots_ahead_max = 64 * 1024;
 /// The size of a Promise or Learned: about this, or one value.
 inline constexpr std::size_t reply_bytes_max = 1024 * 1024;
 /// How many pieces of an image may be under way.

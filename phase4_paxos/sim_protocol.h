@@ -8,10 +8,11 @@
 
 namespace kv::paxos {
 
-/// Keeps little log, so that every second run needs images.
+/// Keeps few slots, so that runs reach these limits, and every second one needs images.
 inline PaxosOptions simulated_options() {
   PaxosOptions options;
   options.log_slots_max = 64;
+  options.slots_ahead_max = 2 * options.log_slots_max;
   options.note_level = Level::error;
   return options;
 }

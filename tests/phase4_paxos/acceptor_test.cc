@@ -2,6 +2,7 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include "phase4_paxos/local_messages.h"
 #include "tests/phase4_paxos/role_step.h"
 
 namespace kv::paxos {
@@ -119,7 +120,7 @@ BOOST_AUTO_TEST_CASE(a_new_boot_has_no_places_for_slots_that_an_image_skipped) {
   Acceptor restarted{options};
   const Accept accept{.ballot = ballot(1, 1), .slot = {20'000'000}, .chosen = {}};
   restarted.recover(accept, value_of("v"));
-  BOOST_TEST((restarted.floor() + slots_ahead_max == accept.slot));
+  BOOST_TEST((restarted.floor() + options.slots_ahead_max == accept.slot));
   BOOST_TEST(restarted.accepted_after({}).size() == 1U);
 }
 
@@ -131,6 +132,13 @@ BOOST_AUTO_TEST_CASE(what_the_learner_stands_for_is_a_floor_and_no_longer_told) 
   const auto promise = said.to<Promise>(one);
   BOOST_TEST((promise->floor == Slot{1}));
   BOOST_TEST(promise->accepted.size() == 1U);
+}
+
+BOOST_AUTO_TEST_CASE(it_accepts_while_its_learner_keeps_a_long_log_for_a_peer) {
+  const Progress progress{.applied = {options.slots_ahead_max}, .kept_from = {1}};
+  acceptor.receive(at(0), three, pack(progress), said.output);
+  accept(ballot(1, 1), progress.applied + 1, "v");
+  BOOST_TEST(said.to<Accepted>(one).has_value());
 }
 
 BOOST_AUTO_TEST_CASE(a_long_answer_comes_in_pieces) {
