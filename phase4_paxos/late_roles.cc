@@ -18,12 +18,13 @@ LateRoles::LateRoles(NodeId self, std::vector<NodeId> members, PaxosOptions opti
       output_(self, options.note_level) {}
 
 void LateRoles::begin(Part part, Role& role) {
-  of(part) = {.role = &role, .mailbox = {}, .said = {}};
+  of(part) = {.role = &role, .mailbox = {}};
 }
 
 void LateRoles::end(Part part) {
   RolesApart::end(part);
   of(part) = {};
+  drop_before_restart(outbox_);
 }
 
 void LateRoles::deliver(Part part, Letter letter, Haste) {
@@ -52,24 +53,15 @@ void LateRoles::collect(Instant now, Effects& out) {
       step(running, now);
     }
   }
-  const auto now_and_then = [this] { return random_.below(2) == 0; };
-  if (now_and_then()) {
-    append(out, of(Part::proposer).said);
-  }
-  // The learner's output may depend on the acceptor's records, so it never leaves without them.
-  const bool learner = now_and_then();
-  if (learner) {
-    append(out, of(Part::learner).said);
-  }
-  if (learner || now_and_then()) {
-    append(out, of(Part::acceptor).said);
+  if (random_.below(2) == 0) {
+    append(out, outbox_);
   }
   again_at_ = now + random_.between({}, late_max);
 }
 
 /// Handles a message; or, if there are none, the time.
 void LateRoles::step(RunningRole& running, Instant now) {
-  output_.begin(running.said);
+  output_.begin(outbox_);
   if (!running.mailbox.empty()) {
     const Letter letter = std::move(running.mailbox.front());
     running.mailbox.pop_front();
@@ -81,14 +73,13 @@ void LateRoles::step(RunningRole& running, Instant now) {
 }
 
 Instant LateRoles::collect_at() const {
-  if (!home_letters_.empty()) {
+  // Log lines don't count: whether the log wants them must change nothing.
+  if (!home_letters_.empty() || !outbox_.records.empty() || !outbox_.sends.empty()) {
     return again_at_;
   }
   Instant at = never;
   for (const RunningRole& running : roles_) {
-    // Log lines don't count: whether the log wants them must change nothing.
-    if (!running.mailbox.empty() || !running.said.records.empty() || !running.said.sends.empty() ||
-        !running.said.answers.empty()) {
+    if (!running.mailbox.empty()) {
       return again_at_;
     }
     at = running.role != nullptr ? std::min(at, std::max(again_at_, running.role->wake_at())) : at;

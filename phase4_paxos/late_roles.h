@@ -19,7 +19,6 @@ class LateRoles : public RolesApart {
   struct RunningRole {
     Role* role = nullptr;
     std::deque<Letter> mailbox;
-    Effects said;
   };
 
   void begin(Part part, Role& role) override;
@@ -38,6 +37,7 @@ class LateRoles : public RolesApart {
 
   Random random_;
   RoleOutput output_;
+  Effects outbox_;
   std::array<RunningRole, parts.size()> roles_;
   std::deque<Letter> home_letters_;
   Instant again_at_{};  // when some role has work left

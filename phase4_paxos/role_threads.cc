@@ -27,8 +27,8 @@ std::size_t bytes_of(const Effects& effects) {
 
 class RoleThreads::RoleThread {
  public:
-  RoleThread(RoleThreads& house, Part part, Level note_level)
-      : house_(house), part_(part), note_level_(note_level) {}
+  RoleThread(RoleThreads& replica, Part part, Level note_level)
+      : replica_(replica), part_(part), note_level_(note_level) {}
   RoleThread(const RoleThread&) = delete;
   RoleThread& operator=(const RoleThread&) = delete;
   ~RoleThread() { end(); }
@@ -37,7 +37,7 @@ class RoleThreads::RoleThread {
   void end();
   bool alive() const;
   void deliver(Letter letter, bool own, Haste haste);
-  void collect(Effects& out);
+  void wake();
 
   /// Locked during a step. The owner of the lock may look at the role.
   std::mutex& steps() { return steps_; }
@@ -47,9 +47,8 @@ class RoleThreads::RoleThread {
   bool wait_for_letters(std::vector<Letter>& letters, Instant until);
   bool step(const std::vector<Letter>& letters, RoleOutput& output, Effects& saying,
             Instant& until);
-  bool say(Effects& saying);
 
-  RoleThreads& house_;
+  RoleThreads& replica_;
   const Part part_;
   const Level note_level_;
 
@@ -61,8 +60,6 @@ class RoleThreads::RoleThread {
   std::vector<Letter> mailbox_;
   std::size_t mailbox_bytes_ = 0;
   bool hasty_ = false;  // has a message that must be read now
-  Effects said_;        // effects that are not collected
-  std::size_t said_bytes_ = 0;
   bool alive_ = false;
   std::thread thread_;  // only for the caller of begin() and end()
 };
@@ -86,8 +83,7 @@ void RoleThreads::RoleThread::end() {
     const std::lock_guard lock{mutex_};
     alive_ = false;
     mailbox_.clear();
-    mailbox_bytes_ = said_bytes_ = 0;
-    said_.clear();
+    mailbox_bytes_ = 0;
     wakes_.notify_all();
   }
   if (thread_.joinable() && thread_.get_id() != std::this_thread::get_id()) {
@@ -113,19 +109,16 @@ void RoleThreads::RoleThread::deliver(Letter letter, bool own, Haste haste) {
   }
 }
 
-void RoleThreads::RoleThread::collect(Effects& out) {
+void RoleThreads::RoleThread::wake() {
   const std::lock_guard lock{mutex_};
-  append(out, said_);
-  if (std::exchange(said_bytes_, 0) >= said_bytes_max) {
-    wakes_.notify_one();
-  }
+  wakes_.notify_one();
 }
 
 // --- on that thread ------------------------------------------------------------------------------
 
 void RoleThreads::RoleThread::live() {
   Effects saying;  // of the current step
-  RoleOutput output{house_.self(), note_level_};
+  RoleOutput output{replica_.self(), note_level_};
   output.begin(saying);
   std::vector<Letter> letters;
   Instant until{};  // it may have something to do at once
@@ -133,8 +126,9 @@ void RoleThreads::RoleThread::live() {
     if (!step(letters, output, saying, until)) {
       return;
     }
-    if (say(saying)) {
-      house_.on_news_();
+    replica_.post(saying);
+    if (replica_.news_.load()) {
+      replica_.on_news_();
     }
   }
 }
@@ -143,7 +137,9 @@ void RoleThreads::RoleThread::live() {
 bool RoleThreads::RoleThread::wait_for_letters(std::vector<Letter>& letters, Instant until) {
   letters.clear();
   std::unique_lock lock{mutex_};
-  const auto something = [this] { return !alive_ || (hasty_ && said_bytes_ < said_bytes_max); };
+  const auto something = [this] {
+    return !alive_ || (hasty_ && replica_.outbox_bytes_ < outbox_bytes_max);
+  };
   if (until == never) {
     wakes_.wait(lock, something);
   } else {
@@ -162,9 +158,9 @@ bool RoleThreads::RoleThread::step(const std::vector<Letter>& letters, RoleOutpu
   // What another role records about this message must not reach the disk before this role's record.
   const auto tell_others = [&] {
     if (!saying.records.empty()) {
-      say(saying);
+      replica_.post(saying);
     }
-    house_.deliver_local(output);
+    replica_.deliver_local(output);
   };
   for (const Letter& letter : letters) {
     if (!alive()) {
@@ -180,20 +176,19 @@ bool RoleThreads::RoleThread::step(const std::vector<Letter>& letters, RoleOutpu
   role_->check_invariants();
   until = role_->wake_at();
   if (part_ == Part::proposer) {
-    house_.leads_.store(house_.proposer()->leading(), std::memory_order_relaxed);
+    replica_.leads_.store(replica_.proposer()->leading(), std::memory_order_relaxed);
   }
   return true;
 }
 
-/// Whether there is something to collect now.
-bool RoleThreads::RoleThread::say(Effects& saying) {
-  const std::lock_guard lock{mutex_};
-  if (alive_ && !saying.empty()) {
-    said_bytes_ += bytes_of(saying);
-    append(said_, saying);
-    house_.news_.store(true);
+/// Moves `effects` to the outbox.
+void RoleThreads::post(Effects& effects) {
+  if (!effects.empty()) {
+    const std::lock_guard lock{outbox_mutex_};
+    outbox_bytes_ += bytes_of(effects);
+    append(outbox_, effects);
+    news_.store(true);
   }
-  return house_.news_.load();
 }
 
 // --- the replica ---------------------------------------------------------------------------------
@@ -225,6 +220,8 @@ void RoleThreads::end(Part part) {
   if (part == Part::proposer) {
     leads_ = false;
   }
+  const std::lock_guard lock{outbox_mutex_};
+  drop_before_restart(outbox_);
 }
 
 bool RoleThreads::runs(Part part) const {
@@ -251,10 +248,12 @@ void RoleThreads::collect(Instant, Effects& out) {
   if (!news_.exchange(false)) {
     return;
   }
-  // The learner's output may depend on records of the acceptor. They are older, so they are here if
-  // the acceptor is collected last.
-  for (const Part part : {Part::proposer, Part::learner, Part::acceptor}) {
-    of(part).collect(out);
+  const std::lock_guard lock{outbox_mutex_};
+  append(out, outbox_);
+  if (outbox_bytes_.exchange(0) >= outbox_bytes_max) {
+    for (const Part part : parts) {
+      of(part).wake();
+    }
   }
 }
 

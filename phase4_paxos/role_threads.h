@@ -2,7 +2,7 @@
 // mailbox.
 //
 // A stopped role ends between two steps, with its thread, its memory and its mailbox. A restarted
-// one gets a new thread. A role leaves its effects in an outbox and makes sure that someone
+// one gets a new thread. A role leaves its effects in the outbox and makes sure that someone
 // collects them. If no thread is working for the replica, the role's own thread does it. So the
 // acceptor's thread can pass its records to the journal.
 #pragma once
@@ -25,8 +25,8 @@ class RoleThreads final : public RolesApart, public host::Threaded {
  public:
   /// Above this size, a mailbox drops messages of other replicas.
   static constexpr std::size_t mailbox_bytes_max = 64 * 1024 * 1024;
-  /// A role pauses while so many bytes of its effects are not collected.
-  static constexpr std::size_t said_bytes_max = 64 * 1024 * 1024;
+  /// The roles pause while so many bytes of their effects are not collected.
+  static constexpr std::size_t outbox_bytes_max = 64 * 1024 * 1024;
 
   RoleThreads(NodeId self, std::vector<NodeId> members, PaxosOptions options);
   ~RoleThreads() override;  // as stop_threads()
@@ -40,7 +40,7 @@ class RoleThreads final : public RolesApart, public host::Threaded {
   void stop_threads() override;
 
  private:
-  /// The mailbox, the thread and the outbox of one role, through all its restarts.
+  /// The mailbox and the thread of one role, through all its restarts.
   class RoleThread;
 
   void begin(Part part, Role& role) override;
@@ -53,12 +53,16 @@ class RoleThreads final : public RolesApart, public host::Threaded {
   Instant collect_at() const override;
   bool leads() const override { return leads_.load(std::memory_order_relaxed); }
 
+  void post(Effects& effects);
   RoleThread& of(Part part) const { return *threads_[index_of(part)]; }
 
   std::function<void()> on_news_ = [] {};
   std::atomic<bool> news_{false};  // there may be effects to collect
   std::atomic<bool> leads_{false};
-  std::mutex home_mutex_;  // guards home_letters_
+  std::mutex outbox_mutex_;  // guards outbox_; locked before that of a mailbox
+  Effects outbox_;
+  std::atomic<std::size_t> outbox_bytes_{0};  // posted since the last collect()
+  std::mutex home_mutex_;                     // guards home_letters_
   std::vector<Letter> home_letters_;
   std::array<std::unique_ptr<RoleThread>, parts.size()> threads_;
 };

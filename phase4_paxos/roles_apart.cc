@@ -28,6 +28,13 @@ void RolesApart::append(Effects& to, Effects& from) {
   move_to_end(to.notes, from.notes);
 }
 
+void RolesApart::drop_before_restart(Effects& outbox) const {
+  if (!runs(Part::acceptor) && !runs(Part::learner)) {
+    outbox.records.clear();
+    outbox.sends.clear();
+  }
+}
+
 // --- letters -------------------------------------------------------------------------------------
 
 void RolesApart::receive(Instant now, NodeId from, ByteView message, Effects& out) {

@@ -3,9 +3,11 @@
 //
 // The home part belongs to the host's thread: the frontend, the boot numbers and the disk identity.
 // It creates each role from what is durable, and hands it over at the end of that call. Messages
-// between roles go directly to their mailboxes. The host collects records, and messages to others,
-// in order. So records come first here too. If a role crashes, its effects that were not collected
-// are lost, as if it had never produced them.
+// between roles go directly to their mailboxes.
+//
+// All roles share one outbox, from which the host collects their effects. So records reach the
+// journal in the order in which they were made. A record of one role can rest on an earlier one of
+// another, so a role's crash takes nothing out of the outbox. But see drop_before_restart().
 //
 // Derived classes decide how roles run: RoleThreads with threads, LateRoles for the simulator.
 #pragma once
@@ -42,13 +44,16 @@ class RolesApart : public PaxosReplica {
 
   /// Moves the effects in `from` to the end of `to`.
   static void append(Effects& to, Effects& from);
+  /// Call it after a role has ended. When both acceptor and learner are down, they restart from the
+  /// disk. What they would not find there must never leave the outbox.
+  void drop_before_restart(Effects& outbox) const;
   /// Delivers what a role said to other parts of this replica. Call it from any role.
   void deliver_local(RoleOutput& output);
 
   // For derived classes. deliver(), deliver_home() and runs() are called from any role, all others
   // from the home part.
 
-  /// Runs this role until end(), which also ends its mailbox and everything that was not collected.
+  /// Runs this role until end(), which also ends its mailbox.
   virtual void begin(Part part, Role& role) = 0;
   virtual bool runs(Part part) const = 0;
   /// Dropped if the role is down. Otherwise messages from this replica are never dropped, and those

@@ -242,7 +242,7 @@ BOOST_AUTO_TEST_CASE(a_member_that_lost_its_disk_is_let_in_on_its_new_one) {
   BOOST_TEST(reply.value == std::to_string(counter.acknowledged()));
 }
 
-BOOST_AUTO_TEST_CASE(what_a_killed_role_had_not_got_out_is_never_said) {
+BOOST_AUTO_TEST_CASE(what_a_restarted_role_did_not_find_on_the_disk_is_never_said) {
   RoleThreads replica{{1}, {{1}}, {.seed = 1, .note_level = Level::error}};
   std::counting_semaphore<> news{0};
   replica.tell_news([&news] { news.release(); });
@@ -289,15 +289,13 @@ BOOST_AUTO_TEST_CASE(no_record_says_that_a_slot_is_applied_before_its_value_is_r
       replica.receive(Instant{}, {1}, pack(Ask{}), out);  // the learner records how far it is
       out.clear();
       replica.tick(Instant{}, out);
-      Slot applied;
       for (const Bytes& record : out.records) {
         if (const auto accepted = unpack_with_body<Accept>(record)) {
           written = std::max(written, accepted->first.slot);
         } else if (const auto told = unpack<Applied>(record)) {
-          applied = std::max(applied, told->slot);
+          BOOST_REQUIRE(told->slot <= written);
         }
       }
-      BOOST_REQUIRE(applied <= written);
     }
   }
 }
