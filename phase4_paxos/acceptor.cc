@@ -326,9 +326,6 @@ void Acceptor::restore(const Head& head) {
 
 void Acceptor::recover(const Accept& accept, const Value& value) {
   raise(accept.ballot);
-  // When this was accepted, the floor was at most slots_ahead_max lower: see on_accept(). The image
-  // that raised it may be another role's record.
-  forget(Slot{accept.slot.value - std::min(accept.slot.value, options_.slots_ahead_max)});
   if (accept.slot <= floor_) {
     return;
   }

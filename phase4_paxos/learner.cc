@@ -62,7 +62,9 @@ void Learner::receive(Instant now, NodeId from, ByteView message, RoleOutput& ou
 // --- what is chosen ------------------------------------------------------------------------------
 
 void Learner::on_accept(Instant now, const Accept& accept, const Value& value, RoleOutput& output) {
-  place(accept.slot, accept.ballot, value);
+  if (accept.slot <= applied_ + options_.slots_ahead_max) {
+    place(accept.slot, accept.ballot, value);
+  }
   value_bytes_ = value->size();
   leader_ = {accept.ballot.node};
   on_chosen(accept.ballot, accept.chosen);
@@ -79,7 +81,7 @@ void Learner::on_beat(Instant now, const Beat& beat, RoleOutput& output) {
 }
 
 Learner::Place* Learner::place_of(Slot slot) {
-  if (slot <= applied_ || slot.value > applied_.value + options_.slots_ahead_max) {
+  if (slot <= applied_) {
     return nullptr;
   }
   const std::uint64_t index = slot - base_;
@@ -148,8 +150,9 @@ void Learner::drop_old() {
   };
   const std::size_t bytes_max = std::min(
       options_.log_bytes_max, std::max(options_.log_bytes_worth, machine_->memory_bytes()));
+  const auto needs_oldest = [this](const auto& each) { return each.second.from <= base_; };
   while (base_ <= applied_ && beyond(bytes_max, options_.log_slots_max)) {
-    if (reader_ && base_ >= reader_->from &&
+    if (std::ranges::any_of(readers_, needs_oldest) &&
         !beyond(options_.read_log_bytes_max, options_.read_log_slots_max)) {
       return;
     }

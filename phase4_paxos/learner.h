@@ -14,6 +14,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -112,9 +113,9 @@ class Learner final : public Role {
     std::uint64_t checksum = 0;  // of the log up to this slot, when it is applied
   };
   struct Reader {  // another learner that catches up from here
-    NodeId node;
     Slot from;
     Instant asked_at;
+    std::size_t bytes = 64 * 1024;  // of an answer to it
   };
   struct Chosen {  // all slots up to `slot` are chosen, under `ballot` or an earlier one
     Ballot ballot;
@@ -170,6 +171,7 @@ class Learner final : public Role {
   Configurations told_who_;       // the voters in the last report
   /// Everything before the slots of this configuration is recorded as chosen.
   std::uint64_t recorded_ = 0;
+  Slot recorded_slot_;  // of the last Applied record
   bool started_ = false;
   bool diverged_ = false;
   std::optional<Beat> to_compare_;
@@ -184,7 +186,7 @@ class Learner final : public Role {
   bool snapshot_open_ = false;
   bool snapshot_waits_ = false;  // the next image must wait for a snapshot
   std::unique_ptr<LentImage> lent_;
-  std::optional<Reader> reader_;
+  std::map<NodeId, Reader> readers_;
   std::unique_ptr<StateMachine> imaged_;  // replaced while a snapshot of it was being taken
 };
 

@@ -46,9 +46,9 @@ NodeId Learner::whom_to_ask() {
 }
 
 void Learner::tick(Instant now, RoleOutput& output) {
-  if (reader_ && now - reader_->asked_at >= options_.image_patience) {
-    reader_.reset();
-  }
+  std::erase_if(readers_, [&](const auto& each) {
+    return now - each.second.asked_at >= options_.image_patience;
+  });
   if (lent_ && now - lent_->asked_at() >= options_.image_patience) {
     lent_.reset();
   }
@@ -74,9 +74,11 @@ void Learner::tick(Instant now, RoleOutput& output) {
 }
 
 Instant Learner::wake_at() const {
-  const Instant lent_until = lent_ ? lent_->asked_at() + options_.image_patience : never;
-  const Instant read_until = reader_ ? reader_->asked_at + options_.image_patience : never;
-  return std::min({seek_at_, lent_until, read_until});
+  Instant at = lent_ ? lent_->asked_at() + options_.image_patience : never;
+  for (const auto& [node, reader] : readers_) {
+    at = std::min(at, reader.asked_at + options_.image_patience);
+  }
+  return std::min(at, seek_at_);
 }
 
 void Learner::on_learn(Instant now, NodeId from, const Learn& learn, RoleOutput& output) {
@@ -86,12 +88,17 @@ void Learner::on_learn(Instant now, NodeId from, const Learn& learn, RoleOutput&
   if (learn.from > applied_ || diverged_) {
     return;  // it knows as much as this learner
   }
-  if (!reader_ || reader_->node == from) {
-    reader_ = Reader{.node = from, .from = learn.from, .asked_at = now};
-  }
+  // Answers grow only while they arrive quickly. On a narrow link, a long one would hold up the
+  // leader's beats until the reader starts an election.
+  Reader& reader = readers_[from];
+  const bool goes_on = learn.from > reader.from;
+  const bool quick = goes_on && now - reader.asked_at < options_.election_min / 2;
+  reader = {.from = learn.from,
+            .asked_at = now,
+            .bytes = quick ? std::min(2 * reader.bytes, reply_bytes_max) : Reader{}.bytes};
   Learned learned{.first = learn.from, .values = {}, .kept_from = base_, .applied = applied_};
   std::size_t bytes = 0;
-  for (Slot slot = learn.from; slot >= base_ && slot <= applied_ && bytes < reply_bytes_max;
+  for (Slot slot = learn.from; slot >= base_ && slot <= applied_ && bytes < reader.bytes;
        slot = slot + 1) {
     learned.values.push_back(*log_[slot - base_].value);
     bytes += learned.values.back().size();
@@ -101,9 +108,13 @@ void Learner::on_learn(Instant now, NodeId from, const Learn& learn, RoleOutput&
 
 void Learner::on_learned(Instant now, NodeId from, const Learned& learned, ByteView record,
                          RoleOutput& output) {
-  if (learned.applied <= applied_ || learned.first > applied_ + 1 || taken_) {
+  if (learned.applied <= applied_ || learned.first > applied_ + 1) {
     return;  // or an earlier boot asked, which knew more
   }
+  if (taken_ && learned.first + learned.values.size() <= applied_ + 1) {
+    return;
+  }
+  taken_.reset();  // a slower learner still had the values, so no image is needed
   reach_ = std::max(reach_, learned.applied);  // perhaps no leader tells this replica how far it is
   if (learned.values.empty()) {
     if (learned.first == applied_ + 1 && learned.kept_from > learned.first && !snapshot_waits_) {
@@ -114,13 +125,15 @@ void Learner::on_learned(Instant now, NodeId from, const Learned& learned, ByteV
     return;
   }
   output.record(Bytes{record});
-  const Slot before = applied_;
+  // The answer to a repeated request may bring a few more values. If it caused a request too, each
+  // repeat would stay on the link for good.
+  const bool awaited = learned.first == applied_ + 1;
   recover(learned);
   apply_chosen(&output);
-  if (applied_ > before) {
+  if (awaited) {
     retry_.answered(now);
   }
-  if (applied_ > before && lacks_something() && learned.applied > applied_) {
+  if (awaited && !diverged_ && lacks_something() && learned.applied > applied_) {
     seek_at_ = retry_.asked(now);
     output.send(from, pack(Learn{applied_ + 1}),
                 Leaves::after_records);  // not faster than our disk
@@ -160,7 +173,7 @@ void Learner::on_image_ask(Instant now, NodeId from, const ImageAsk& ask, RoleOu
     lent_.reset();
     lent_ = std::make_unique<LentImage>(*machine_, applied_, head_for_peer(), random_.next() | 1,
                                         from, now);
-    reader_ = Reader{.node = from, .from = applied_ + 1, .asked_at = now};
+    readers_[from] = {.from = applied_ + 1};
     output.note(Level::info, wire::LogFields{}
                                  .add("role", "learner")
                                  .add("event", "image_lent")
@@ -169,9 +182,7 @@ void Learner::on_image_ask(Instant now, NodeId from, const ImageAsk& ask, RoleOu
                                  .text());
   }
   lent_->asked(now);
-  if (reader_ && reader_->node == from) {
-    reader_->asked_at = now;
-  }
+  readers_[from].asked_at = now;
   const std::uint64_t first = same ? ask.piece : 0;
   const std::uint64_t end = same ? ask.end : 1;
   const std::uint64_t kept_from = first - std::min(first, image_window);  // they may be lost
@@ -208,7 +219,7 @@ void Learner::on_image_piece(Instant now, const ImagePiece& piece, ByteView body
                                  .add("from", piece.from)
                                  .add("slot", applied_.value)
                                  .text());
-    seek_at_ = never;
+    seek_at_ = retry_.asked(now);
     apply_chosen(&output);
     // Also tells the sender that the image has arrived, so that it can serve the next learner.
     output.send({piece.from}, pack(Learn{applied_ + 1}), Leaves::after_records);

@@ -69,8 +69,8 @@ struct PaxosOptions {
   /// members takes effect this many slots later, and proposals go no further ahead. At least
   /// pipeline_slots. Must be the same at all replicas, and never change in a cluster.
   std::uint64_t window_slots = 1024;
-  /// How many slots an acceptor keeps, and a learner beyond the applied ones. Later slots are
-  /// dropped. Must never become smaller for a journal.
+  /// How many slots an acceptor keeps, and a learner beyond the applied ones. Accepts for later
+  /// slots are dropped. What is in the journal is never dropped.
   std::uint64_t slots_ahead_max = 64 * 1024;
   /// While a slot is open, how long the next one may wait to collect commands; see Gathering. 0:
   /// never.
@@ -107,7 +107,7 @@ struct PaxosOptions {
 inline Duration lease_of(Duration grant) {
   return grant / 10 * 9;
 }
-/// The size of a Promise or Learned: about this, or one value.
+/// The size of a Promise or Learned: about this at most, or one value.
 inline constexpr std::size_t reply_bytes_max = 1024 * 1024;
 /// How many pieces of an image may be under way.
 inline constexpr std::uint64_t image_window = 8;

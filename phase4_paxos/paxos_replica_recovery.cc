@@ -59,7 +59,7 @@ void PaxosReplica::recover_into(Recovering& roles, ByteView record) {
     if (roles.acceptor && durable()) {
       roles.acceptor->recover(accept->first, value);
     }
-    if (roles.learner) {
+    if (roles.learner && durable()) {  // otherwise a later value may have replaced it unrecorded
       roles.learner->recover(accept->first, value);
     }
   } else if (const auto learned = unpack<Learned>(record)) {

@@ -116,14 +116,6 @@ BOOST_AUTO_TEST_CASE(a_new_boot_knows_what_the_last_one_wrote_down) {
   BOOST_TEST((restarted.accepted_after({}) == acceptor.accepted_after({})));
 }
 
-BOOST_AUTO_TEST_CASE(a_new_boot_has_no_places_for_slots_that_an_image_skipped) {
-  Acceptor restarted{options};
-  const Accept accept{.ballot = ballot(1, 1), .slot = {20'000'000}, .chosen = {}};
-  restarted.recover(accept, value_of("v"));
-  BOOST_TEST((restarted.floor() + options.slots_ahead_max == accept.slot));
-  BOOST_TEST(restarted.accepted_after({}).size() == 1U);
-}
-
 BOOST_AUTO_TEST_CASE(what_the_learner_stands_for_is_a_floor_and_no_longer_told) {
   accept(ballot(1, 1), {1}, "a");
   accept(ballot(1, 1), {2}, "b");

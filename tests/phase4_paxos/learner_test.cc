@@ -120,6 +120,54 @@ BOOST_AUTO_TEST_CASE(while_another_catches_up_the_log_is_kept_from_where_it_is) 
   BOOST_TEST(first.kept_from().value + options.log_slots_max >= chosen);
 }
 
+BOOST_AUTO_TEST_CASE(values_that_come_late_make_an_image_from_another_learner_needless) {
+  choose(2);
+  first.on_learn(now, two, {.from = {1}}, said_by_first.output);
+  second.receive(now, three, pack(Learned{.first = {1}, .kept_from = {2}, .applied = {2}}),
+                 said_by_second.output);
+  BOOST_TEST(second.taking_image());
+  pass(std::chrono::milliseconds{5});
+  BOOST_TEST(second_is_there());
+  BOOST_TEST(!second.taking_image());
+}
+
+BOOST_AUTO_TEST_CASE(the_log_is_kept_for_the_slowest_of_two_readers) {
+  choose(3);
+  first.on_learn(now, two, {.from = {3}}, said_by_first.output);
+  first.on_learn(now, three, {.from = {2}}, said_by_first.output);
+  choose(100);
+  BOOST_TEST(first.kept_from().value == 2U);
+}
+
+BOOST_AUTO_TEST_CASE(answers_grow_while_their_reader_is_quick_and_shrink_when_it_is_slow) {
+  Slot next{1};
+  const auto values_after = [&](int ms) {
+    now += std::chrono::milliseconds{ms};
+    said_by_first.clear();
+    first.on_learn(now, two, {next}, said_by_first.output);
+    const std::size_t count = said_by_first.to<Learned>(two)->values.size();
+    next = next + count;
+    return count;
+  };
+  choose(1, long_value);
+  values_after(1000);
+  choose(50, long_value);
+  for (const std::size_t count : {2U, 3U, 6U, 11U, 11U}) {
+    BOOST_TEST(values_after(1) == count);
+  }
+  BOOST_TEST(values_after(200) == 1U);
+}
+
+BOOST_AUTO_TEST_CASE(the_answer_to_a_repeated_request_causes_no_further_request) {
+  for (const std::size_t count : {1U, 2U}) {
+    said_by_second.clear();
+    const Learned learned{.first = {1}, .values = std::vector<Bytes>(count), .applied = {9}};
+    second.receive(now, one, pack(learned), said_by_second.output);
+    BOOST_TEST(second.applied().value == count);
+    BOOST_TEST(said_by_second.to<Learn>(one).has_value() == (count == 1));
+  }
+}
+
 BOOST_AUTO_TEST_CASE(a_senders_snapshots_and_images_do_not_wait_for_each_other) {
   choose(100, long_value);
   BOOST_TEST(first.begin_snapshot());

@@ -2,6 +2,7 @@
 #include <boost/test/unit_test.hpp>
 
 #include "common/wire/introduction.h"
+#include "phase4_paxos/late_roles.h"
 #include "phase4_paxos/paxos_replica.h"
 #include "tests/phase4_paxos/role_step.h"
 
@@ -358,6 +359,91 @@ BOOST_AUTO_TEST_CASE(roles_of_a_joining_node_restart_from_the_disk_alone) {
   joining.start_role("acceptor", at(0), out);
   joining.start_role("learner", at(0), out);  // it is given nothing
   BOOST_TEST(joining.learner()->applied().value == 0U);
+}
+
+// Only a Beat said that slot 1 is chosen, and Beats are not recorded.
+BOOST_AUTO_TEST_CASE(a_restart_keeps_every_value_after_a_slot_that_it_does_not_know_as_chosen) {
+  Effects out;
+  PaxosReplica replica{one, {one, two}, {.slots_ahead_max = 8}};
+  replica.recover(pack(Accept{ballot(1, 2), {1}, {}}, ""));
+  for (std::uint64_t slot = 2; slot <= 30; ++slot) {
+    replica.recover(pack(Accept{ballot(2, 2), {slot}, {slot - 1}}, ""));
+  }
+  replica.start(at(0), out);
+  found(replica, {two}, out);
+  BOOST_TEST(replica.acceptor()->accepted_after({}).size() == 30U);
+  replica.receive(at(501), two, pack(Learned{.first = {1}, .values = {""}, .applied = {1}}), out);
+  BOOST_TEST(replica.applied().value == 29U);
+}
+
+BOOST_AUTO_TEST_CASE(a_restart_long_after_an_election_applies_its_journal_without_help) {
+  Left first;
+  first.replica.receive(at(501), two, pack(Accept{ballot(1, 2), {1}, {}}, ""), first.out);
+  first.hear(Beat{.ballot = ballot(1, 2), .chosen = {1}});
+  for (std::uint64_t slot = 2; slot <= 1100; ++slot) {
+    first.replica.receive(at(501), two, pack(Accept{ballot(2, 2), {slot}, {slot - 1}}, ""),
+                          first.out);
+  }
+  BOOST_TEST(Left{first.out.records}.replica.applied().value == 1099U);
+}
+
+BOOST_AUTO_TEST_CASE(a_restarted_acceptor_has_no_places_for_slots_that_an_image_skipped) {
+  const Slot far{20'000'000};
+  Left left;
+  left.hear(Learned{.first = {1}, .kept_from = far, .applied = far});
+  StateMachine machine;
+  LentImage image{machine, far, pack(Head{.applied = far}, left.replica.learner()->head_body()),
+                  7,       one, at(0)};
+  for (std::uint64_t i = 0; image.piece(i, 0) != nullptr; ++i) {
+    left.replica.receive(at(501), two, pack(ImagePiece{7, i, 2}, *image.piece(i, 0)), left.out);
+  }
+  left.accept(far + 1);
+  left.replica.kill_role("all");
+  for (const Bytes& record : left.out.records) {
+    left.replica.recover_role("acceptor", record);
+  }
+  left.replica.start_role("acceptor", at(502), left.out);
+  BOOST_TEST((left.replica.acceptor()->floor() == far));
+  BOOST_TEST(left.replica.acceptor()->accepted_after({}).size() == 1U);
+}
+
+// A diskless acceptor may have accepted another value since, without a record.
+BOOST_AUTO_TEST_CASE(a_diskless_acceptors_value_in_a_snapshot_is_never_applied) {
+  Effects out;
+  PaxosReplica replica{one, {one, two}, {.acceptor = AcceptorMemory::diskless}};
+  replica.restore(pack(Accept{ballot(1, 2), {1}, {}}, ""));
+  replica.recover(pack(Applied{{1}}));
+  replica.start(at(0), out);
+  BOOST_TEST(replica.learner()->applied().value == 0U);
+}
+
+BOOST_AUTO_TEST_CASE(separate_roles_record_a_slot_as_applied_only_after_its_value) {
+  Slot furthest;
+  for (std::uint64_t seed = 0; seed < 30; ++seed) {
+    Effects out;
+    LateRoles replica{one, {one, two}, {.seed = seed}};
+    replica.start(at(0), out);
+    found(replica, {two}, out);
+    for (std::uint64_t slot = 1; slot <= 50; ++slot) {
+      replica.receive(at(501), two, pack(Accept{ballot(2, 2), {slot}, {slot}}, ""), out);
+      replica.tick(at(501), out);
+      replica.receive(at(501), one, pack(Ask{}), out);  // the learner records how far it is
+      if (slot == 10 + seed) {
+        replica.kill_role("acceptor");
+      }
+      replica.tick(at(501), out);
+    }
+    Slot accepted;
+    for (const Bytes& record : out.records) {
+      if (const auto accept = unpack_with_body<Accept>(record)) {
+        accepted = accept->first.slot;
+      } else if (const auto applied = unpack<Applied>(record)) {
+        BOOST_REQUIRE_LE(applied->slot.value, accepted.value);
+        furthest = std::max(furthest, applied->slot);
+      }
+    }
+  }
+  BOOST_TEST(furthest.value > 10U);
 }
 
 BOOST_AUTO_TEST_SUITE_END()
