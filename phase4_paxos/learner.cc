@@ -98,7 +98,7 @@ void Learner::place(Slot slot, const Ballot& ballot, const Value& value) {
   }
   place->ballot = ballot;
   place->value = value;
-  place->chosen = slot <= chosen_.slot && ballot >= chosen_.ballot;
+  place->chosen = slot <= chosen_.slot && ballot == chosen_.ballot;
 }
 
 void Learner::place_chosen(Slot slot, const Value& value) {
@@ -108,18 +108,22 @@ void Learner::place_chosen(Slot slot, const Value& value) {
   }
 }
 
-/// P2b: once a value is chosen, every proposal with a higher number has that value. So a value that
-/// was accepted under this ballot or a later one is the chosen one.
+/// A leader calls a slot that it proposed chosen only if its own value was. That says nothing about
+/// the value of another ballot, not even of a greater one.
 void Learner::on_chosen(const Ballot& ballot, Slot chosen) {
   if (ballot < chosen_.ballot || (ballot == chosen_.ballot && chosen <= chosen_.slot)) {
     return;
   }
   const Slot known = ballot == chosen_.ballot ? std::max(chosen_.slot, applied_) : applied_;
-  chosen_ = {ballot, std::max(chosen, chosen_.slot)};
+  if (ballot != chosen_.ballot) {
+    inherited_ = std::max(inherited_, chosen_.slot);
+  }
+  chosen_ = {ballot, chosen};
+  reach_ = std::max(reach_, chosen);
   const Slot end = std::min(chosen, base_ + log_.size());
   for (Slot slot = known + 1; slot <= end && slot - base_ < log_.size(); slot = slot + 1) {
     Place& each = log_[slot - base_];
-    each.chosen = each.chosen || (each.value && each.ballot >= ballot);
+    each.chosen = each.chosen || (each.value && each.ballot == ballot);
   }
 }
 
@@ -308,6 +312,10 @@ void Learner::recover(const Accept& accept, const Value& value) {
 }
 
 void Learner::recover(const Learned& learned) {
+  if (options_.acceptor != AcceptorMemory::durable &&
+      learned.first > applied_ + options_.slots_ahead_max) {
+    return;  // the slots before it were never recorded
+  }
   for (std::size_t i = 0; i < learned.values.size(); ++i) {
     place_chosen(learned.first + i, std::make_shared<const Bytes>(learned.values[i]));
   }

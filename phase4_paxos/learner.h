@@ -1,7 +1,7 @@
 // A learner (Paxos Made Simple, 2.3) finds out what was chosen and applies it, slot by slot.
 //
 // The leader says up to which slot the values are chosen. The values came with its Accepts: a value
-// accepted under that ballot or a greater one is the chosen one (P2b). The learner fetches missing
+// accepted under its ballot is the chosen one. The learner fetches missing
 // values from the other learners, or an image of the state if they no longer have the values.
 //
 // Its records are those of the acceptor (the values, and up to which slot they are chosen) and the
@@ -82,6 +82,8 @@ class Learner final : public Role {
   /// Freezes the state for a snapshot of this replica. False while an image is being received.
   /// After that, no other image begins before the snapshot.
   bool begin_snapshot();
+  /// No snapshot is possible for another reason, so images need not wait for one.
+  void forgo_snapshot() { snapshot_waits_ = false; }
   Bytes next_snapshot_piece();
   /// Values from other learners that wait behind a gap. A snapshot must have them too, because it
   /// replaces their records.
@@ -117,7 +119,7 @@ class Learner final : public Role {
     Instant asked_at;
     std::size_t bytes = 64 * 1024;  // of an answer to it
   };
-  struct Chosen {  // all slots up to `slot` are chosen, under `ballot` or an earlier one
+  struct Chosen {  // the leader of `ballot` says that all slots up to `slot` are chosen
     Ballot ballot;
     Slot slot;
   };
@@ -134,11 +136,12 @@ class Learner final : public Role {
   void note_applied(Slot slot, RoleOutput& output) const;
   void record_applied(RoleOutput& output);
   void drop_old();
-  bool lacks_something() const { return applied_ < std::max(chosen_.slot, reach_); }
+  bool lacks_something() const { return applied_ < reach_; }
   void seek(Instant now);
   NodeId whom_to_ask();
   void compare(Slot at, std::uint64_t checksum, RoleOutput& output);
   bool take_piece(const ImagePiece& piece, ByteView body);
+  bool image_is_needless() const;
   void install();
   void ask_for_pieces(Instant now, std::uint64_t end, RoleOutput& output, Leaves leaves);
   Bytes head_for_peer() const;
@@ -159,7 +162,8 @@ class Learner final : public Role {
   std::deque<Place> log_;  // slot base_ and the following ones
   std::size_t log_bytes_ = 0;
   Chosen chosen_;
-  Slot reach_;  // also chosen, under any ballot
+  Slot reach_;      // chosen, under any ballot
+  Slot inherited_;  // chosen, by the word of earlier leaders
 
   Entry entry_;  // being applied; kept, like the reply, for the capacity of their strings
   Reply reply_;

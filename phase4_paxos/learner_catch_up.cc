@@ -56,11 +56,11 @@ void Learner::tick(Instant now, RoleOutput& output) {
     return;
   }
   if (taken_) {
-    if (asked_++ < image_asks_max) {
+    if (!image_is_needless() && asked_++ < image_asks_max) {
       taken_->asked = taken_->next;
       return ask_for_pieces(now, taken_->next + 1, output, Leaves::at_once);
     }
-    taken_.reset();  // the sender is gone
+    taken_.reset();
     asked_ = 0;
   }
   if (!lacks_something()) {
@@ -263,6 +263,11 @@ bool Learner::take_piece(const ImagePiece& piece, ByteView body) {
     install();
   }
   return true;
+}
+
+/// Values have brought this learner as far as the image would.
+bool Learner::image_is_needless() const {
+  return taken_->id == 0 ? !lacks_something() : taken_->applied <= applied_;
 }
 
 void Learner::install() {

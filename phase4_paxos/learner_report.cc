@@ -2,11 +2,6 @@
 #include "phase4_paxos/learner.h"
 
 namespace kv::paxos {
-namespace {
-
-constexpr std::uint64_t unrecorded_slots_max = 1024;
-
-}  // namespace
 
 void Learner::report(RoleOutput& output) {
   for (const Replied& replied : replies_) {
@@ -40,17 +35,16 @@ void Learner::report(RoleOutput& output) {
 }
 
 /// Records that everything applied is chosen: once for each new configuration, because of the
-/// earlier voters; for a new acceptor; and now and then, because no Accept says that the last slots
-/// of an earlier leader are chosen. A restart would have to learn all from there on again.
+/// earlier voters; for a new acceptor; and after an election, because no Accept says that the last
+/// slots of the earlier leader are chosen. A restart would have to learn all from there on again.
 void Learner::record_applied(RoleOutput& output) {
-  if (!configurations_.known() || configurations_.latest().from > applied_ + 1) {
-    return;
+  bool due = recorded_slot_ < std::min(applied_, inherited_);
+  if (configurations_.known() && configurations_.latest().from <= applied_ + 1) {
+    due = due || leapt_ || asked_where_ || recorded_ != configurations_.latest().number;
+    recorded_ = configurations_.latest().number;
   }
-  const std::uint64_t number = configurations_.latest().number;
-  if (leapt_ || asked_where_ || recorded_ != number ||
-      applied_ - recorded_slot_ >= unrecorded_slots_max) {
+  if (due) {
     recorded_slot_ = applied_;
-    recorded_ = number;
     output.record(pack(Applied{applied_}));
     output.send(self_, pack(Applied{applied_}), Leaves::after_records);
   }

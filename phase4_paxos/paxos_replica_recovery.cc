@@ -309,8 +309,11 @@ void PaxosReplica::start_role(std::string_view role, Instant now, Effects& out) 
 /// A snapshot covers all earlier records: the boot number, the promise, the applied slots, and
 /// later values that were accepted or learned.
 bool PaxosReplica::begin_snapshot() {
-  if ((speaks() && acceptor() == nullptr) || !learner_ || diverged_ ||
-      !learner_->begin_snapshot()) {
+  if (learner_ && speaks() && acceptor() == nullptr) {
+    learner_->forgo_snapshot();  // a diskless acceptor may need an image to return
+    return false;
+  }
+  if (!learner_ || diverged_ || !learner_->begin_snapshot()) {
     return false;
   }
   imaged_ = learner_;

@@ -111,6 +111,9 @@ void Proposer::on_promise(Instant now, NodeId from, const Promise& promise, Role
   }
   if (promise.next > promise.from) {
     ask_from_[i] = promise.next;
+    // A new ballot would have to fetch the whole answer again.
+    resend_at_ = now + options_.election_min;
+    prepare_until_ = resend_at_ + options_.election_min;
     return output.send(from, pack(Prepare{ballot_, promise.next}), Leaves::at_once);
   }
   promised_ |= who;

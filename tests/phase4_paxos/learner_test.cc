@@ -168,6 +168,15 @@ BOOST_AUTO_TEST_CASE(the_answer_to_a_repeated_request_causes_no_further_request)
   }
 }
 
+BOOST_AUTO_TEST_CASE(a_restart_does_not_resume_an_image_that_values_have_overtaken) {
+  second.recover(ImagePiece{7, 0, 1}, pack(Head{.applied = {2}}, first.head_body()));
+  BOOST_TEST(second.taking_image());
+  second.recover(Learned{.first = {1}, .values = {"", ""}});
+  second.start(now);
+  second.tick(now, said_by_second.output);
+  BOOST_TEST(second.begin_snapshot());
+}
+
 BOOST_AUTO_TEST_CASE(a_senders_snapshots_and_images_do_not_wait_for_each_other) {
   choose(100, long_value);
   BOOST_TEST(first.begin_snapshot());

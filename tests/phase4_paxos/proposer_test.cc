@@ -123,6 +123,19 @@ BOOST_AUTO_TEST_CASE(an_answer_in_pieces_counts_when_it_is_complete) {
   BOOST_TEST(proposer.leading());
 }
 
+BOOST_AUTO_TEST_CASE(a_ballot_lasts_while_the_pieces_of_a_long_answer_arrive) {
+  prepare();
+  promise(three);
+  Instant now = at(1001);
+  for (Slot from{1}; from <= Slot{20}; from = from + 1) {
+    now += options.election_min / 2;
+    proposer.tick(now, said.output);
+    const Slot next = from < Slot{20} ? from + 1 : Slot{};
+    proposer.on_promise(now, two, {.ballot = mine, .from = from, .next = next}, said.output);
+  }
+  BOOST_TEST(proposer.leading());
+}
+
 BOOST_AUTO_TEST_CASE(what_has_gathered_is_one_slot_and_one_message_a_peer) {
   lead();
   forward(one, 1);

@@ -376,15 +376,56 @@ BOOST_AUTO_TEST_CASE(a_restart_keeps_every_value_after_a_slot_that_it_does_not_k
   BOOST_TEST(replica.applied().value == 29U);
 }
 
-BOOST_AUTO_TEST_CASE(a_restart_long_after_an_election_applies_its_journal_without_help) {
+BOOST_AUTO_TEST_CASE(a_restart_knows_the_last_slot_of_an_earlier_leader_as_chosen) {
   Left first;
-  first.replica.receive(at(501), two, pack(Accept{ballot(1, 2), {1}, {}}, ""), first.out);
+  first.accept({1}, 1);
   first.hear(Beat{.ballot = ballot(1, 2), .chosen = {1}});
-  for (std::uint64_t slot = 2; slot <= 1100; ++slot) {
-    first.replica.receive(at(501), two, pack(Accept{ballot(2, 2), {slot}, {slot - 1}}, ""),
-                          first.out);
+  first.accept({2}, 2);
+  BOOST_TEST(Left{first.out.records}.replica.applied().value == 1U);
+}
+
+// A leader can know from an image what a much later ballot chose. A ballot between the two may have
+// proposed something else.
+BOOST_AUTO_TEST_CASE(a_leaders_word_makes_no_value_of_another_ballot_chosen) {
+  Left left;
+  left.hear(Beat{.ballot = ballot(1, 2), .chosen = {2}});
+  left.accept({2}, 2);
+  left.accept({1}, 2);
+  BOOST_TEST(left.replica.applied().value == 0U);
+  left.hear(Beat{.ballot = ballot(2, 2), .chosen = {1}});
+  BOOST_TEST(left.replica.applied().value == 1U);
+}
+
+BOOST_AUTO_TEST_CASE(no_image_waits_for_a_snapshot_that_waits_for_the_acceptor) {
+  Left left;
+  const Learned gone{.first = {1}, .kept_from = {5}, .applied = {9}};
+  left.hear(gone);
+  BOOST_TEST(!left.replica.begin_snapshot());
+  left.replica.kill_role("acceptor");
+  for (int second = 1; second < 10; ++second) {
+    left.replica.tick(at(1000 * second), left.out);
   }
-  BOOST_TEST(Left{first.out.records}.replica.applied().value == 1099U);
+  BOOST_TEST(!left.replica.learner()->taking_image());
+  BOOST_TEST(!left.replica.begin_snapshot());
+  left.replica.receive(at(10'000), two, pack(gone), left.out);
+  BOOST_TEST(left.replica.learner()->taking_image());
+}
+
+BOOST_AUTO_TEST_CASE(a_diskless_restart_has_no_places_for_the_slots_that_were_never_recorded) {
+  Effects out;
+  PaxosReplica replica{one, {one, two}, {.acceptor = AcceptorMemory::diskless}};
+  replica.recover(pack(Learned{.first = {100'000}, .values = {""}}));
+  replica.start(at(0), out);
+  BOOST_TEST(replica.learner()->learned_ahead().empty());
+}
+
+BOOST_AUTO_TEST_CASE(a_restart_knows_such_a_slot_as_chosen_that_waited_behind_a_gap) {
+  Left first;
+  first.accept({2}, 1);
+  first.hear(Beat{.ballot = ballot(1, 2), .chosen = {2}});
+  first.accept({3}, 2);
+  first.hear(Learned{.first = {1}, .values = {""}, .applied = {1}});
+  BOOST_TEST(Left{first.out.records}.replica.applied().value == 2U);
 }
 
 BOOST_AUTO_TEST_CASE(a_restarted_acceptor_has_no_places_for_slots_that_an_image_skipped) {
