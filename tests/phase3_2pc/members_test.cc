@@ -67,6 +67,28 @@ BOOST_AUTO_TEST_CASE(a_node_is_added_with_all_that_the_others_hold) {
   BOOST_TEST((cluster.told(3, put("k8", "v")).status == Status::ok));
 }
 
+BOOST_AUTO_TEST_CASE(a_vote_that_was_given_under_another_list_does_not_count) {
+  Cluster cluster{2};
+  Bytes vote;
+  cluster.loses = [&vote](const Cluster::Mail& mail) {
+    const bool is_vote = mail.is(MessageKind::vote, {2}, {1});
+    vote = is_vote ? mail.message : vote;
+    return is_vote;
+  };
+  const RequestId asked = cluster.ask(1, put(cluster.key_of_home(1), "v"));
+  cluster.settle();
+  auto votes = wire::decode<ListMessage<Vote>>(ByteView{vote}.substr(1)).value();
+  const std::uint64_t current = votes.header.list;
+  for (const std::uint64_t list : {current - 1, current}) {
+    votes.header.list = list;
+    Effects out;
+    cluster.at(1).receive(cluster.now(), {2}, vote.front() + wire::encode(votes), out);
+    cluster.end_turn({1}, out);
+    cluster.settle();
+    BOOST_TEST(cluster.answers.contains(asked) == (list == current));
+  }
+}
+
 BOOST_AUTO_TEST_CASE(adding_a_member_at_a_new_address_changes_every_list) {
   Cluster cluster{3};
   const RequestId moved =

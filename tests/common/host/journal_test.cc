@@ -304,6 +304,7 @@ BOOST_AUTO_TEST_CASE(a_torn_end_is_dropped_once_and_writing_goes_on_behind_it) {
     Opened torn;
     BOOST_REQUIRE_MESSAGE(torn.open(disk), torn.why);
     BOOST_TEST((torn.read == Records{"kept"}));
+    BOOST_TEST(disk.content(path).find("xxxx") == Bytes::npos);
     torn.append_durably({"new"});
   }
   Opened again;
