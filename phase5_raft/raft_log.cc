@@ -50,11 +50,11 @@ ByteView RaftLog::whole_at(const Place& place) const {
 }
 
 std::size_t RaftLog::bytes_behind(Index index) const {
-  std::size_t bytes = 0;
-  for (Index each = last(); each > index; each = each - 1) {
-    bytes += bytes_at(each);
-  }
-  return bytes;
+  return index >= last() ? 0 : next_start() - places_[offset_of(index + 1)].start;
+}
+
+std::uint64_t RaftLog::next_start() const {
+  return places_.empty() ? 0 : places_.back().start + places_.back().bytes;
 }
 
 std::optional<Term> RaftLog::term_at(Index index) const {
@@ -90,7 +90,8 @@ void RaftLog::append(Term term, EntryKind kind, ByteView payload) {
   const std::size_t offset = chunk.size();
   append_entry(chunk, term, kind, payload);
   const std::size_t bytes = chunk.size() - offset;
-  places_.push_back({term, first_chunk_ + static_cast<std::uint32_t>(chunks_.size() - 1),
+  places_.push_back({term, next_start(),
+                     first_chunk_ + static_cast<std::uint32_t>(chunks_.size() - 1),
                      static_cast<std::uint32_t>(offset), static_cast<std::uint32_t>(bytes)});
   bytes_ += bytes;
 }
@@ -98,9 +99,9 @@ void RaftLog::append(Term term, EntryKind kind, ByteView payload) {
 void RaftLog::append(const EntryView& entry) {
   check(entry.term >= last_term());
   Bytes& chunk = chunk_for(entry.whole.size());
-  places_.push_back({entry.term, first_chunk_ + static_cast<std::uint32_t>(chunks_.size() - 1),
-                     static_cast<std::uint32_t>(chunk.size()),
-                     static_cast<std::uint32_t>(entry.whole.size())});
+  places_.push_back(
+      {entry.term, next_start(), first_chunk_ + static_cast<std::uint32_t>(chunks_.size() - 1),
+       static_cast<std::uint32_t>(chunk.size()), static_cast<std::uint32_t>(entry.whole.size())});
   chunk.append(entry.whole);
   bytes_ += entry.whole.size();
 }

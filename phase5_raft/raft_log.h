@@ -46,7 +46,7 @@ class RaftLog {
   EntryView at(Index index) const;
   std::size_t bytes() const { return bytes_; }
   std::size_t bytes_at(Index index) const { return places_[offset_of(index)].bytes; }
-  /// The size of all entries after `index`.
+  /// The size of all entries after `index`, in constant time.
   std::size_t bytes_behind(Index index) const;
 
   void append(Term term, EntryKind kind, ByteView payload);
@@ -74,12 +74,14 @@ class RaftLog {
  private:
   struct Place {
     Term term;
+    std::uint64_t start;  // bytes before it, since the log was last empty
     std::uint32_t chunk;  // number of the chunk since the beginning
     std::uint32_t offset;
     std::uint32_t bytes;
   };
 
   std::size_t offset_of(Index index) const;
+  std::uint64_t next_start() const;
   Bytes& chunk_for(std::size_t bytes);
   ByteView whole_at(const Place& place) const;
   void drop_unused_chunks();

@@ -23,9 +23,8 @@ const char* RaftNode::refusal_now() const {
       held_.is_full()) {
     return "too many requests wait";
   }
-  const std::size_t for_image = raft_.sending_image() ? options_.image_log_bytes_max : 0;
-  const std::size_t most = options_.commit_lag_bytes_max + 2 * options_.log_bytes_kept + for_image;
-  if (raft_.log().bytes() > most) {
+  // Applied entries must not count: only the next write trims them.
+  if (raft_.log().bytes_behind(applied_) > options_.commit_lag_bytes_max) {
     return "too much is not committed";
   }
   return nullptr;

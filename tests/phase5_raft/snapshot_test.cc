@@ -40,6 +40,25 @@ RaftReplicaOptions one_piece_at_a_time() {
   return options;
 }
 
+/// Stands for 1 MiB in small_log_limits().
+constexpr std::size_t long_value_bytes = 8 * 1024;
+
+RaftReplicaOptions small_log_limits() {
+  RaftReplicaOptions options;
+  options.log_bytes_worth = 2 * long_value_bytes;
+  options.log_bytes_kept = 16 * long_value_bytes;
+  options.commit_lag_bytes_max = 64 * long_value_bytes;
+  options.image_log_bytes_max = 256 * long_value_bytes;
+  return options;
+}
+
+void write_long_values(RaftGroup& group, std::uint32_t node, int count) {
+  for (int i = 0; i < count; ++i) {
+    group.put(node, "k", std::string(long_value_bytes, 'v'));
+    group.run(milliseconds{10});
+  }
+}
+
 }  // namespace
 
 BOOST_AUTO_TEST_SUITE(phase5_snapshot)
@@ -212,6 +231,29 @@ BOOST_AUTO_TEST_CASE(writes_continue_while_a_follower_receives_an_image_slowly) 
   }
   BOOST_TEST(group.raft(1).sending_image());
   BOOST_TEST(group.raft(1).log().bytes() < 700U * 1024);
+}
+
+BOOST_AUTO_TEST_CASE(writes_continue_after_an_image_for_which_much_log_was_kept) {
+  for (const bool is_taken : {false, true}) {
+    RaftGroup group{3, small_log_limits()};
+    BOOST_REQUIRE(group.make_leader(1));
+    group.cut(3);
+    write_long_values(group, 1, 40);
+    group.heal();
+    BOOST_REQUIRE(group.run_until([&] { return group.raft(1).sending_image(); }));
+    group.cut(3);
+    write_long_values(group, 1, 100);
+    if (is_taken) {
+      group.heal();
+    }
+    group.run(seconds{60});
+    BOOST_REQUIRE(!group.raft(1).sending_image());
+    for (const std::uint32_t node : {1U, 2U}) {
+      const RequestId put = group.put(node, "k", "v");
+      group.run(seconds{5});
+      BOOST_TEST(group.is(put, Status::ok), group.answer(put)->why);
+    }
+  }
 }
 
 BOOST_AUTO_TEST_CASE(a_leader_takes_its_snapshot_while_a_peer_takes_an_image) {
