@@ -212,8 +212,8 @@ class Raft {
   bool receiving_image(Instant now) const;
   /// A snapshot waits for the image that is being received. No other image may begin before it.
   void hold_images_back() { images_wait_ = true; }
-  /// A snapshot begins. An image without progress must not continue after it, because the records
-  /// of its pieces will be deleted.
+  /// A snapshot may begin. An image without progress must not continue after it, because the
+  /// records of its pieces will be deleted.
   void let_go_of_image() {
     incoming_.reset();
     images_wait_ = false;

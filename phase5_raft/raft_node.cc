@@ -97,11 +97,12 @@ bool RaftNode::begin_snapshot() {
     raft_.hold_images_back();
     return false;
   }
+  // Also if no snapshot begins: a tail that is too long may need an image to replace it.
+  raft_.let_go_of_image();
   if (snapshot_open_ || log.bytes_behind(applied_) > options_.snapshot_tail_bytes_max) {
     return false;
   }
   snapshot_open_ = true;
-  raft_.let_go_of_image();
   machine_->begin_snapshot(host_image);
   Bytes head(1, head_tag);
   wire::encode_to(raft_.saved(), head);

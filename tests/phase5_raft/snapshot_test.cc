@@ -285,6 +285,35 @@ BOOST_AUTO_TEST_CASE(a_snapshot_that_had_to_wait_for_an_image_goes_before_the_ne
   BOOST_TEST(group.replica(3).raft_node()->checksum() == group.replica(1).raft_node()->checksum());
 }
 
+BOOST_AUTO_TEST_CASE(a_follower_whose_tail_is_too_long_for_a_snapshot_takes_the_next_image) {
+  constexpr std::size_t value_bytes = 8 * 1024;
+  RaftReplicaOptions options;
+  options.log_bytes_kept = 16 * value_bytes;
+  options.snapshot_tail_bytes_max = 64 * value_bytes;
+  RaftGroup group{3, options};
+  const auto write = [&](std::uint32_t node, int count) {
+    for (int i = 0; i < count; ++i) {
+      group.put(node, "k" + std::to_string(i), std::string(value_bytes, 'v'));
+      group.settle();
+    }
+  };
+  BOOST_REQUIRE(group.make_leader(3));
+  group.cut(3);
+  write(3, 65);  // never committed
+  BOOST_REQUIRE(group.make_leader(1));
+  write(1, 40);
+  group.heal();
+  BOOST_REQUIRE(group.run_until([&] { return group.raft(3).receiving_image(group.clock(3)); }));
+  BOOST_TEST(!group.snapshot(3));
+  group.cut(3);
+  group.run(seconds{6});  // the image is given up
+  group.heal();
+  for (int i = 0; i < 30 && !group.snapshot(3); ++i) {
+    group.run(seconds{1});
+  }
+  BOOST_TEST(group.raft(3).commit().value == group.raft(1).commit().value);
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 }  // namespace kv::raft
