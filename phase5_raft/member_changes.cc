@@ -210,6 +210,10 @@ void MemberChanges::join(std::optional<Member> node) {
 }
 
 void MemberChanges::on_stranger(NodeId node, std::uint64_t disk) {
+  // Removed nodes may have filled the table. The node that is being added always gets a place.
+  if (joining_ && joining_->node == node && strangers_.size() >= members_max) {
+    strangers_.clear();
+  }
   if (!raft_.membership().includes(node) && disk != 0 &&
       (strangers_.size() < members_max || strangers_.contains(node))) {
     strangers_[node] = disk;

@@ -312,6 +312,26 @@ BOOST_AUTO_TEST_CASE(who_was_added_or_removed_is_known_after_snapshots_and_resta
   BOOST_TEST(group.elect() != 0U);
 }
 
+BOOST_AUTO_TEST_CASE(a_node_is_added_however_many_were_removed_before) {
+  constexpr std::uint32_t last = members_max + 4;
+  RaftGroup group{last, {}, 3};
+  Operator op{group};
+  for (std::uint32_t node = 4; node <= last; ++node) {
+    group.crash(node);
+  }
+  group.restart(1);  // it has heard of none of them now
+  group.settle();
+  BOOST_REQUIRE(group.make_leader(1));
+  for (std::uint32_t node = 4; node <= last; ++node) {
+    group.start(node);
+    BOOST_TEST_REQUIRE(op.change(1, MemberVerb::add, node) == "ok ");
+    BOOST_TEST_REQUIRE(op.change(1, MemberVerb::remove, node) == "ok ");
+    group.introduce(node, 1);  // it connects once more before it is stopped
+    group.settle();
+    group.crash(node);
+  }
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 }  // namespace kv::raft
