@@ -90,9 +90,11 @@ Outcomes::Client& Outcomes::client_of(Table& table, const Origin& origin) {
   Client& client = table.clients[origin.client];
   client.name = origin.client;
   const std::uint64_t print = print_of(origin.client);
-  if (!table.forgotten.empty() && table.forgotten.erase(print) > 0) {
+  if (const auto past = table.forgotten.find(print); past != table.forgotten.end()) {
+    // A higher sequence may have been committed before this one, and its outcome is gone.
+    client.floor = std::max(origin.sequence, past->second);
+    table.forgotten.erase(past);
     std::erase(table.forgotten_in_order, print);
-    client.floor = origin.sequence;  // earlier replies are no longer known
   }
   return client;
 }
@@ -111,21 +113,23 @@ void Outcomes::forget_idle(Table& table, std::size_t clients_left, std::size_t r
   std::ranges::make_heap(all, used_later);
   while (table.clients.size() > clients_left || table.replies > replies_left) {
     std::ranges::pop_heap(all, used_later);
-    const std::string name = all.back()->name;
-    table.replies -= all.back()->replies.size();
+    const Client& idle = *all.back();
+    const std::string name = idle.name;
+    table.replies -= idle.replies.size();
     all.pop_back();
-    forget(table, print_of(name));
+    forget(table, print_of(name),
+           idle.replies.empty() ? idle.floor : idle.replies.back().sequence + 1);
     table.clients.erase(name);
   }
 }
 
-void Outcomes::forget(Table& table, std::uint64_t print) {
+void Outcomes::forget(Table& table, std::uint64_t print, std::uint64_t floor) {
   if (table.forgotten_in_order.size() == bounds_.forgotten_max) {
     table.forgotten.erase(table.forgotten_in_order.front());
     table.forgotten_in_order.pop_front();
   }
   table.forgotten_in_order.push_back(print);
-  table.forgotten.insert(print);
+  table.forgotten[print] = floor;
 }
 
 void Outcomes::raise_floor(Table& table, Client& client, std::uint64_t floor) {
@@ -154,12 +158,14 @@ struct Outcomes::Image {
   std::vector<Client> single;
   std::vector<std::uint64_t> numbered_forgotten;
   std::vector<std::uint64_t> single_forgotten;
+  std::vector<std::uint64_t> floors;  // of numbered_forgotten; empty in older snapshots
 
   static void fields(auto& self, auto& visit) {
     visit("numbered", self.numbered);
     visit("single", self.single);
     visit("numbered_forgotten", self.numbered_forgotten);
     visit("single_forgotten", self.single_forgotten);
+    visit("floors", self.floors);
   }
 };
 
@@ -175,6 +181,10 @@ void Outcomes::encode_to(Bytes& out) const {
   };
   list(numbered_, image.numbered, image.numbered_forgotten);
   list(single_, image.single, image.single_forgotten);
+  for (const std::uint64_t print : image.numbered_forgotten) {
+    const auto past = numbered_.forgotten.find(print);
+    image.floors.push_back(past == numbered_.forgotten.end() ? 0 : past->second);
+  }
   wire::encode_to(image, out);
 }
 
@@ -185,18 +195,19 @@ bool Outcomes::decode(ByteView bytes) {
     return false;
   }
   const auto take = [this](Table& table, std::vector<Client>& clients,
-                           const std::vector<std::uint64_t>& forgotten) {
+                           const std::vector<std::uint64_t>& forgotten,
+                           const std::vector<std::uint64_t>& floors) {
     for (Client& client : clients) {
       std::string name = client.name;
       table.replies += client.replies.size();
       table.clients.emplace(std::move(name), std::move(client));
     }
-    for (const std::uint64_t print : forgotten) {
-      forget(table, print);
+    for (std::size_t i = 0; i < forgotten.size(); ++i) {
+      forget(table, forgotten[i], i < floors.size() ? floors[i] : 0);
     }
   };
-  take(numbered_, image->numbered, image->numbered_forgotten);
-  take(single_, image->single, image->single_forgotten);
+  take(numbered_, image->numbered, image->numbered_forgotten, image->floors);
+  take(single_, image->single, image->single_forgotten, {});
   return true;
 }
 

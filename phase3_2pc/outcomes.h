@@ -10,7 +10,7 @@
 // At the limit for all clients together, the client idle longest is forgotten. Then replicas may
 // for a while have forgotten different clients. This never causes a second execution: operations of
 // a forgotten client are refused as unknown. If another replica still knows the client and commits
-// an operation, the client returns with all older operations refused.
+// an operation, the client returns with all older and all forgotten operations refused.
 #pragma once
 
 #include <cstddef>
@@ -20,7 +20,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include <boost/unordered/unordered_flat_set.hpp>
+#include <boost/unordered/unordered_flat_map.hpp>
 
 #include "common/core/bytes.h"
 #include "common/kv/command.h"
@@ -81,9 +81,10 @@ class Outcomes {
   };
   struct Table {
     std::unordered_map<std::string, Client> clients;
-    std::size_t replies = 0;                             // of all clients
-    boost::unordered_flat_set<std::uint64_t> forgotten;  // hashes of names
-    std::deque<std::uint64_t> forgotten_in_order;        // oldest first
+    std::size_t replies = 0;  // of all clients
+    /// By the hash of the name: a floor above all forgotten outcomes of the client.
+    boost::unordered_flat_map<std::uint64_t, std::uint64_t> forgotten;
+    std::deque<std::uint64_t> forgotten_in_order;  // oldest first
   };
   struct Image;
 
@@ -94,7 +95,7 @@ class Outcomes {
   }
   Client& client_of(Table& table, const Origin& origin);
   void forget_idle(Table& table, std::size_t clients_left, std::size_t replies_left);
-  void forget(Table& table, std::uint64_t print);
+  void forget(Table& table, std::uint64_t print, std::uint64_t floor);
   static void raise_floor(Table& table, Client& client, std::uint64_t floor);
 
   OutcomeBounds bounds_;

@@ -160,6 +160,40 @@ BOOST_AUTO_TEST_CASE(a_snapshot_holds_all_of_it) {
   BOOST_TEST(!restored.decode(ByteView{bytes}.substr(0, bytes.size() / 2)));
 }
 
+BOOST_AUTO_TEST_CASE(a_client_that_returns_with_a_lower_sequence_repeats_no_higher_one) {
+  Outcomes outcomes;
+  save(outcomes, put_by("c", 6, 5));
+  for (std::size_t i = 0; i < OutcomeBounds{}.clients_max; ++i) {
+    save(outcomes, put_by("x" + std::to_string(i), 1), 2);
+  }
+  Bytes bytes;
+  outcomes.encode_to(bytes);
+  Outcomes restored;
+  BOOST_TEST(restored.decode(bytes));
+  for (Outcomes* each : {&outcomes, &restored}) {
+    Reply reply;
+    save(*each, put_by("c", 5, 5), 3);  // it began before the client was forgotten
+    BOOST_TEST(each->refuses(put_by("c", 5, 5), reply));
+    BOOST_TEST(each->refuses(put_by("c", 6, 5), reply));
+    BOOST_TEST(!each->refuses(put_by("c", 7, 5), reply));
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_snapshot_without_the_floors_of_forgotten_clients_is_read) {
+  Outcomes outcomes{{.clients_max = 1}};
+  save(outcomes, put_by("c", 6));
+  save(outcomes, put_by("d", 1), 2);
+  Bytes bytes;
+  outcomes.encode_to(bytes);
+  BOOST_REQUIRE(bytes.ends_with("\x01\x07"));  // one floor: 7
+  bytes.resize(bytes.size() - 2);
+  Outcomes restored;
+  BOOST_TEST(restored.decode(bytes));
+  BOOST_TEST(restored.checksum() == outcomes.checksum());
+  Reply reply;
+  BOOST_TEST(restored.refuses(put_by("c", 6), reply));
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 }  // namespace kv::two_phase
