@@ -70,14 +70,20 @@ struct Station {
     });
   }
 
+  static constexpr std::chrono::seconds wait_max{60};  // then the test fails
+
   /// Waits until so many messages have come, and returns all of them.
   std::vector<host::PeerMessage> wait_for(std::size_t count) {
     std::unique_lock lock{mutex};
-    changed.wait(lock, [&] { return heard.size() >= count; });
+    BOOST_REQUIRE(changed.wait_for(lock, wait_max, [&] { return heard.size() >= count; }));
     return std::move(heard);
   }
   void wait_until(const std::function<bool()>& holds) {
+    const auto end = std::chrono::steady_clock::now() + wait_max;
     while (!holds()) {
+      if (std::chrono::steady_clock::now() > end) {
+        BOOST_FAIL("what it waits for does not happen");
+      }
       std::this_thread::yield();
     }
   }
