@@ -9,6 +9,7 @@ constexpr int lost_max = 5;  // after so many lost requests in a row, the node c
 
 void JoinRequests::on_join_request(Instant now, NodeId from, const JoinRequest& join_request,
                                    Slot applied) {
+  std::erase_if(heard_, [&](const auto& each) { return of(now, each.first) == nullptr; });
   if (join_request.disk == 0 || (heard_.size() >= nodes_max && !heard_.contains(from))) {
     return;
   }

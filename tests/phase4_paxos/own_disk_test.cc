@@ -131,6 +131,16 @@ BOOST_AUTO_TEST_CASE(who_waits_has_caught_up_with_all_that_was_here_when_it_was_
   BOOST_TEST(join_requests.of(at(60'000), {9}) == nullptr);
 }
 
+BOOST_AUTO_TEST_CASE(nodes_that_asked_to_join_long_ago_leave_room_for_a_new_one) {
+  const PaxosOptions options;
+  JoinRequests join_requests{options};
+  for (std::uint32_t node = 1; node <= JoinRequests::nodes_max; ++node) {
+    join_requests.on_join_request(at(0), {node}, {.disk = node, .applied = {}}, {});
+  }
+  join_requests.on_join_request(at(60'000), {99}, {.disk = 99, .applied = {}}, {});
+  BOOST_TEST(join_requests.of(at(60'000), {99}) != nullptr);
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 }  // namespace kv::paxos
