@@ -14,9 +14,6 @@ namespace kv::two_phase {
 namespace {
 
 constexpr std::size_t early_requests_max = 1024;
-/// The longest batch, counted as in bytes_of(), with some reserve. A message between replicas has
-/// room for it and others.
-constexpr std::size_t update_bytes_max = batch_bytes_max + value_bytes_max;
 
 std::vector<NodeId> without(std::vector<NodeId> members, NodeId self) {
   std::erase(members, self);
@@ -31,7 +28,7 @@ bool is_about_members(MessageKind kind) {
 /// be lost, with all updates in it.
 const char* refusal_to_forward(const Command& update) {
   const char* const why = refusal_of(update);
-  return why == nullptr && bytes_of(update) > update_bytes_max ? "the update is too long" : why;
+  return why == nullptr && bytes_of(update) > command_bytes_max ? "the update is too long" : why;
 }
 
 }  // namespace

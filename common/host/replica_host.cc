@@ -4,6 +4,7 @@
 
 #include "common/host/replica_host_core.h"
 #include "common/host/thread_name.h"
+#include "common/kv/command_bytes.h"
 
 namespace kv::host {
 namespace {
@@ -112,6 +113,10 @@ void ReplicaHost::Core::start() {
 // --- the front door ------------------------------------------------------------------------------
 
 void ReplicaHost::Core::add(WaitingRequest request, ReplicaInbox::Wake wake) {
+  if (bytes_of(request.command) > command_bytes_max) {
+    return request.done(
+        {.status = Status::bad_request, .value = {}, .why = "the command is too long"});
+  }
   if (const char* const why = inbox_.add(request, wake)) {
     counts_.refused.fetch_add(1, std::memory_order_relaxed);
     request.done({.status = Status::unavailable, .value = {}, .why = why});

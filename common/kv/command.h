@@ -19,6 +19,9 @@ inline constexpr std::size_t value_bytes_max = 1024 * 1024;
 inline constexpr std::size_t batch_parts_max = 1024;
 /// Keys and values of one batch together.
 inline constexpr std::size_t batch_bytes_max = 4 * value_bytes_max;
+/// The longest batch, counted as in bytes_of(), with some reserve. Replicas refuse a longer
+/// command: one that fits in no message between them would block all later ones.
+inline constexpr std::size_t command_bytes_max = batch_bytes_max + value_bytes_max;
 /// How long a value may live, if not for ever: some 300 years.
 inline constexpr std::uint64_t lives_ms_max = 10'000'000'000'000;
 /// The limit of each part of an operation's ID (`client` and `sequence`) in a client's dialect.
