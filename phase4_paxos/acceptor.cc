@@ -6,6 +6,7 @@
 
 #include "common/core/check.h"
 #include "common/core/hash.h"
+#include "common/core/transfer_time.h"
 #include "common/core/varint.h"
 #include "common/wire/logfmt.h"
 #include "phase4_paxos/local_messages.h"
@@ -108,7 +109,7 @@ void Acceptor::on_prepare(Instant now, NodeId from, const Prepare& prepare, Role
                                     .text());
     }
   }
-  tell_promise(from, prepare, output);
+  tell_promise(now, from, prepare, output);
 }
 
 /// This acceptor hears a leader. A promise to another proposer would only depose a working leader.
@@ -150,14 +151,24 @@ Duration Acceptor::grant(Instant now, const Ballot& ballot) {
 
 /// P1a and P2c: reports what was accepted under lower numbers, so that the proposer proposes
 /// nothing else where something may be chosen. Long answers are sent in parts.
-void Acceptor::tell_promise(NodeId to, const Prepare& prepare, RoleOutput& output) const {
+void Acceptor::tell_promise(Instant now, NodeId to, const Prepare& prepare, RoleOutput& output) {
   Promise promise{.ballot = promised_,
                   .from = prepare.from,
                   .floor = floor_,
                   .boots = boots_,
                   .incarnation = incarnation_};
   promise.next = collect(prepare.from, promise.accepted);
-  output.send(to, pack(promise), after_memory());
+  Bytes message = pack(promise);
+  if (message.size() >= LongPromise::bytes_min) {
+    LongAnswer& last = long_answers_[to];
+    if (now < last.arrives_by && prepare.from <= last.from) {
+      return;  // copies would fill the link, and every later ballot would time out behind them
+    }
+    last = {prepare.from, now + transfer_time(4 * message.size())};
+    const auto bytes = static_cast<std::uint32_t>(message.size());
+    output.send(to, pack(LongPromise{promised_, bytes}), Leaves::at_once);
+  }
+  output.send(to, std::move(message), after_memory());
   if (options_.watch_durability) {
     output.send(output.self(), pack(Stored{promised_, {}, incarnation_}), after_memory());
   }

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <deque>
+#include <map>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -82,6 +83,10 @@ class Acceptor final : public Role {
   void check_invariants() const override;
 
  private:
+  struct LongAnswer {  // the last long Promise to a proposer
+    Slot from;
+    Instant arrives_by;
+  };
   struct Entry {
     Ballot ballot;
     Value value;  // null: nothing accepted
@@ -95,7 +100,7 @@ class Acceptor final : public Role {
   void refuse(const Ballot& ballot, RoleOutput& output) const;
   void raise(const Ballot& ballot);
   Entry& entry(Slot slot);
-  void tell_promise(NodeId to, const Prepare& prepare, RoleOutput& output) const;
+  void tell_promise(Instant now, NodeId to, const Prepare& prepare, RoleOutput& output);
   Slot collect(Slot from, std::vector<Proposal>& accepted) const;
   bool durable() const { return options_.acceptor == AcceptorMemory::durable; }
   void write_down(Bytes record, RoleOutput& output) const;
@@ -120,6 +125,7 @@ class Acceptor final : public Role {
   Instant granted_until_{};
   Ballot news_of_;          // accepted under this ballot and not reported yet:
   std::vector<Slot> news_;  // in these slots
+  std::map<NodeId, LongAnswer> long_answers_;
 };
 
 }  // namespace kv::paxos

@@ -8,6 +8,7 @@
 // Who sends what, and why:
 //   Prepare         proposer → acceptors   phase 1: promise to accept nothing older
 //   Promise         acceptor → proposer    promised; and what it has accepted so far
+//   LongPromise     acceptor → proposers   a long Promise follows: wait for it
 //   Accept          proposer → acceptors   phase 2: accept this value in this slot
 //                             → learners   the value, and what is chosen by now
 //   Accepted        acceptor → proposer    accepted, durably
@@ -63,6 +64,7 @@ enum class Kind : std::uint8_t {
   founded,
   applied,
   join_request,  // between replicas
+  long_promise,  // between replicas
   // Between the parts of one replica: local_messages.h.
   ask = 64,
   progress,
@@ -110,6 +112,20 @@ struct Proposal {
 /// A crash vector: the newest known boot of each member's acceptor, in the order of members. Only
 /// acceptors without stable storage have one; otherwise it is empty.
 using Boots = std::vector<std::uint64_t>;
+
+/// Announces a Promise that may take longer than an election timeout. The ballot's proposer passes
+/// it on to the other proposers.
+struct LongPromise {
+  static constexpr Kind kind = Kind::long_promise;
+  static constexpr std::size_t bytes_min = 128 * 1024;
+  Ballot ballot;
+  std::uint32_t bytes = 0;
+
+  static void fields(auto& self, auto& visit) {
+    Ballot::fields(self.ballot, visit);
+    visit("bytes", self.bytes);
+  }
+};
 
 /// The answer to a Prepare with the same `from`. Has everything accepted in the slots from `from`
 /// up to `next`, or up to the end if `next` is 0. The proposer must ask for the rest.
@@ -481,7 +497,7 @@ inline std::optional<Kind> kind_of(ByteView message) {
     return std::nullopt;
   }
   const auto kind = static_cast<Kind>(message[0]);
-  const bool known = (kind >= Kind::prepare && kind <= Kind::join_request) ||
+  const bool known = (kind >= Kind::prepare && kind <= Kind::long_promise) ||
                      (kind >= Kind::ask && kind <= Kind::complete) || kind == Kind::introduction;
   return known ? std::optional{kind} : std::nullopt;
 }

@@ -56,6 +56,8 @@ void Proposer::receive(Instant now, NodeId from, ByteView message, RoleOutput& o
     on_leader(now, beat->ballot, beat->chosen, output);
   } else if (const auto promise = unpack<Promise>(message)) {
     on_promise(now, from, *promise, output);
+  } else if (const auto coming = unpack<LongPromise>(message)) {
+    on_long_promise(now, *coming, output);
   } else if (const auto refused = unpack<Refused>(message)) {
     on_refused(now, *refused, output);
   } else if (const auto deciders = unpack<Deciders>(message)) {
@@ -76,7 +78,7 @@ void Proposer::receive(Instant now, NodeId from, ByteView message, RoleOutput& o
 /// Section 3: first propose what earlier leaders may have had chosen. A gap, where nothing can be
 /// chosen, gets a no-op.
 void Proposer::propose_adopted(Instant now, RoleOutput& output) {
-  while (next_slot() <= adopted_end_ && next_slot() <= window_end_ && !reconfigured()) {
+  while (may_adopt() && !reconfigured()) {
     const auto adopted = adopted_.extract(next_slot());
     propose(now, adopted.empty() ? ByteView{} : ByteView{adopted.mapped().value},
             {.wanted = quorums_.everyone()}, output);
@@ -465,9 +467,8 @@ Instant Proposer::wake_at() const {
     case Stage::preparing:
       return reconfigured() ? now_ : std::min(prepare_until_, resend_at_);
     case Stage::leading: {
-      const bool adopts = next_slot() <= adopted_end_ && next_slot() <= window_end_;
       const bool reads = !asks_.empty() && may_read() && (!reads_ || holds_lease(now_));
-      return want_news_ != 0 || reads || adopts || fills() || reconfigured()
+      return want_news_ != 0 || reads || may_adopt() || fills() || reconfigured()
                  ? now_
                  : std::min(propose_at(), beat_at_);
     }

@@ -136,6 +136,7 @@ class Proposer final : public Role {
   void prepare(Instant now, RoleOutput& output);
   void ask_for_promises(RoleOutput& output);
   void ask_for_news(RoleOutput& output) const;
+  void on_long_promise(Instant now, const LongPromise& coming, RoleOutput& output);
   void adopt(const Promise& promise);
   bool counts(std::size_t seat, const Boots& boots);
   void discount(std::size_t seat);
@@ -179,6 +180,10 @@ class Proposer final : public Role {
   void send_all(Bytes message, RoleOutput& output);
   Seats own() const { return quorums_.of(self_); }
   Slot next_slot() const { return chosen_ + 1 + open_.size(); }
+  bool may_adopt() const {
+    return next_slot() <= adopted_end_ && next_slot() <= window_end_ &&
+           open_bytes_ < options_.pipeline_bytes;
+  }
   bool may_propose() const {
     return next_slot() > adopted_end_ && next_slot() <= window_end_ && !reconfigured();
   }

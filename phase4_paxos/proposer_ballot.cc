@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/core/check.h"
+#include "common/core/transfer_time.h"
 #include "phase4_paxos/proposer.h"
 
 namespace kv::paxos {
@@ -112,7 +113,7 @@ void Proposer::on_promise(Instant now, NodeId from, const Promise& promise, Role
   if (promise.next > promise.from) {
     ask_from_[i] = promise.next;
     // A new ballot would have to fetch the whole answer again.
-    resend_at_ = now + options_.election_min;
+    resend_at_ = std::max(resend_at_, now + options_.election_min);
     prepare_until_ = resend_at_ + options_.election_min;
     return output.send(from, pack(Prepare{ballot_, promise.next}), Leaves::at_once);
   }
@@ -123,6 +124,22 @@ void Proposer::on_promise(Instant now, NodeId from, const Promise& promise, Role
   if (!own_asked_ && needs_own_promise()) {
     own_asked_ = true;
     output.send(self_, pack(Prepare{ballot_, from_}), Leaves::at_once);
+  }
+}
+
+/// All proposers wait for a long Promise. A new ballot would have to fetch it again.
+void Proposer::on_long_promise(Instant now, const LongPromise& coming, RoleOutput& output) {
+  const Instant until = now + transfer_time(4 * std::size_t{coming.bytes});
+  if (coming.ballot.node != self_.value) {
+    heard_at_ = std::max(heard_at_, until);
+  } else if (stage_ == Stage::preparing && coming.ballot == ballot_) {
+    resend_at_ = std::max(resend_at_, until);
+    prepare_until_ = resend_at_ + options_.election_min;
+    for (const NodeId node : quorums_.nodes()) {
+      if (node != self_) {
+        output.send(node, pack(coming), Leaves::at_once);
+      }
+    }
   }
 }
 
@@ -173,6 +190,7 @@ void Proposer::lead(Instant now, RoleOutput& output) {
   check(quorums_.decide_from(from_, promised_));
   stage_ = Stage::leading;
   leader_ = ballot_;
+  heard_at_ = now;
   chosen_ = std::max(from_, floor_ + 1);
   chosen_.value -= 1;
   open_.clear();
@@ -206,7 +224,7 @@ void Proposer::follow(Instant now, const char* why, RoleOutput& output) {
   adopted_.clear();
   want_news_ = 0;
   challenge_round_ = 0;
-  heard_at_ = now;
+  heard_at_ = std::max(heard_at_, now);  // see on_long_promise()
   patience_ = draw_patience();
 }
 

@@ -24,6 +24,7 @@ Parts row_of(Kind kind) {
     case Kind::become:
       return {.acceptor = true};
     case Kind::promise:
+    case Kind::long_promise:
     case Kind::accepted:
     case Kind::refused:
     case Kind::confirmed:

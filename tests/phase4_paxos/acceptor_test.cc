@@ -157,6 +157,16 @@ BOOST_AUTO_TEST_CASE(a_beat_is_confirmed_only_while_nothing_greater_was_promised
   BOOST_TEST(said.to<Refused>(one).has_value());
 }
 
+BOOST_AUTO_TEST_CASE(a_long_promise_is_announced_and_repeated_only_after_its_transfer_time) {
+  accept(ballot(1, 1), {1}, Bytes(LongPromise::bytes_min, 'x').c_str());
+  prepare(ballot(2, 1), one);
+  BOOST_TEST(said.to<LongPromise>(one).has_value());
+  prepare(ballot(2, 1), one, {1}, 10);
+  BOOST_TEST(!said.to<Promise>(one).has_value());
+  prepare(ballot(2, 1), one, {1}, 100);
+  BOOST_TEST(said.to<Promise>(one).has_value());
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 }  // namespace kv::paxos

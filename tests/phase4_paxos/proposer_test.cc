@@ -471,6 +471,30 @@ BOOST_AUTO_TEST_CASE(a_leader_that_learns_of_a_change_wins_a_ballot_anew) {
   BOOST_TEST((said.to<Prepare>({4})->ballot > before));
 }
 
+BOOST_AUTO_TEST_CASE(a_ballot_lasts_while_a_long_promise_is_on_its_way) {
+  prepare();
+  proposer.receive(at(1001), two, pack(LongPromise{mine, 4'000'000}), said.output);
+  BOOST_TEST((proposer.wake_at() > at(2000)));
+  BOOST_TEST(said.to<LongPromise>(three).has_value());
+}
+
+BOOST_AUTO_TEST_CASE(it_starts_no_ballot_while_another_proposer_fetches_a_long_promise) {
+  proposer.receive(at(1), two, pack(LongPromise{ballot(1, 2), 4'000'000}), said.output);
+  BOOST_TEST((proposer.wake_at() > at(1000)));
+}
+
+BOOST_AUTO_TEST_CASE(adopted_values_keep_the_byte_limit_of_the_pipeline) {
+  prepare();
+  const Bytes value(options.pipeline_bytes, 'x');
+  promise(two, {{{1}, ballot(1, 2), value}, {{2}, ballot(1, 2), value}});
+  promise(three);
+  BOOST_TEST(proposed().size() == 1U);
+  accepted(two, {1});
+  accepted(three, {1});
+  proposer.tick(at(1003), said.output);
+  BOOST_TEST(proposed().size() == 2U);
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 }  // namespace kv::paxos
