@@ -208,7 +208,8 @@ BOOST_AUTO_TEST_CASE(a_node_that_comes_back_on_a_new_disk_votes_when_it_knows_th
   });
   BOOST_REQUIRE(group.run_until([&] { return group.raft(1).sending_image(); }));
   BOOST_TEST(!group.speaks(4));
-  group.post(2, 4, RequestVote{.term = {99}, .last_index = {9999}, .last_term = {98}});
+  group.post(2, 4,
+             RequestVote{.term = {99}, .last_index = {9999}, .last_term = {98}, .transfer = true});
   group.run(std::chrono::milliseconds{5});
   BOOST_TEST((group.raft(4).term() < Term{99}));
   BOOST_REQUIRE(group.run_until([&] { return group.answer(added) != nullptr; }));

@@ -39,6 +39,11 @@ struct SwapAtTwoLeaders {
   void repeat_message() {
     group.heal();
     group.post(2, 1, forward);
+    const bool denied = group.run_until([this] {
+      const auto answer = group.take_mail<Forwarded>(1, 2);
+      return answer && answer->replies.front().not_taken != 0;
+    });
+    BOOST_TEST(!denied);
     group.run(seconds{6});
   }
 

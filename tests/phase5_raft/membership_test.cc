@@ -91,10 +91,9 @@ BOOST_AUTO_TEST_CASE(while_a_change_is_under_way_there_is_no_other) {
 
 BOOST_AUTO_TEST_CASE(no_change_before_an_entry_of_the_leaders_own_term_is_committed) {
   RaftGroup group{3};
-  group.timeout(1);
-  while (!group.raft(1).leads()) {
-    group.deliver_one();
-  }
+  BOOST_REQUIRE(group.make_leader(2));  // the first leader's entry is a configuration itself
+  group.run(seconds{1});
+  BOOST_REQUIRE(group.win(1));
   BOOST_TEST(change(group, 1, voters({1, 2})) != nullptr);
   group.settle();
   BOOST_TEST(change(group, 1, voters({1, 2})) == nullptr);

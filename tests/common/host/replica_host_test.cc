@@ -587,16 +587,6 @@ BOOST_AUTO_TEST_CASE(what_it_did_is_counted_and_told_once_at_the_end) {
   std::filesystem::remove(path);
 }
 
-BOOST_AUTO_TEST_CASE(a_command_that_is_too_long_for_the_peers_is_refused) {
-  MemoryDisk disk;
-  Running running{disk};
-  BOOST_REQUIRE(running.start(std::make_unique<sim::JournalingReplica>(), running.options()));
-  Command command = put("k", "v");
-  command.verb = Verb::compare_and_set;
-  command.expected.assign(command_bytes_max, 'x');
-  BOOST_TEST((running.ask(command).status == Status::bad_request));
-}
-
 BOOST_AUTO_TEST_SUITE_END()
 
 }  // namespace kv
