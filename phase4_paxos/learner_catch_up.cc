@@ -37,7 +37,10 @@ NodeId Learner::whom_to_ask() {
   if (asked_++ == 0 && leader_ != self_ && leader_.value != 0) {
     return leader_;
   }
-  const std::vector<NodeId> peers = configurations_.known() ? configurations_.nodes() : members_;
+  std::vector<NodeId> peers = configurations_.known() ? configurations_.nodes() : members_;
+  if (leader_.value != 0 && std::ranges::find(peers, leader_) == peers.end()) {
+    peers.push_back(leader_);  // it joined in the missing slots
+  }
   if (peers.empty()) {
     return self_;
   }

@@ -177,6 +177,14 @@ BOOST_AUTO_TEST_CASE(a_restart_does_not_resume_an_image_that_values_have_overtak
   BOOST_TEST(second.begin_snapshot());
 }
 
+BOOST_AUTO_TEST_CASE(a_leader_that_joined_in_the_missing_slots_is_asked_more_than_once) {
+  second.on_beat(now, {.ballot = ballot(2, 3), .chosen = {5}}, said_by_second.output);
+  for (int i = 0; i < 30; ++i) {
+    second.tick(second.wake_at(), said_by_second.output);
+  }
+  BOOST_TEST(std::ranges::count(said_by_second.effects.sends, three, &Send::to) > 1);
+}
+
 BOOST_AUTO_TEST_CASE(a_senders_snapshots_and_images_do_not_wait_for_each_other) {
   choose(100, long_value);
   BOOST_TEST(first.begin_snapshot());
