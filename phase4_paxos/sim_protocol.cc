@@ -20,12 +20,19 @@ namespace {
 /// Request IDs for the operator start here, above all clients' IDs.
 constexpr std::uint64_t operators_ids = std::uint64_t{1} << 63;
 
+/// What the simulation knows of a node.
+struct Seen {
+  bool up = false;
+  std::optional<std::uint64_t> incarnation;  // nothing: it may not speak
+  bool changes = false;                      // it changes the members
+};
+
 /// A replica with an operator, who changes the members while this replica leads, and replaces lost
 /// disks.
 template <typename Kind>
 class Operated final : public Kind {
  public:
-  Operated(NodeId self, std::vector<NodeId> members, std::uint32_t nodes,
+  Operated(NodeId self, std::vector<NodeId> members, const std::vector<Seen>& nodes,
            const PaxosOptions& options)
       : Kind(self, std::move(members), options),
         nodes_(nodes),
@@ -57,16 +64,21 @@ class Operated final : public Kind {
   /// If a change is refused, another one is tried later.
   void act(Instant now, Effects& out) {
     const Configuration& last = this->configurations().latest();
-    const NodeId node{static_cast<std::uint32_t>(random_.between(1, nodes_))};
+    const NodeId node{static_cast<std::uint32_t>(random_.between(1, nodes_.size()))};
     const bool waits = this->join_requests().of(now, node) != nullptr;
     if (!waits && last.voters.size() <= fewest_) {
       return;
+    }
+    const auto is_up = [this](NodeId each) { return nodes_[each.value - 1].up; };
+    const auto up = std::ranges::count_if(last.voters, is_up, &Voter::node);
+    if (waits && !is_up(node) && std::cmp_less(up, majority(last.voters.size() + 1))) {
+      return;  // the new majority would need a node that may have died for good
     }
     this->change_members(now, {operators_ids + ++asked_},
                          {.verb = waits ? MemberVerb::add : MemberVerb::remove, .node = node}, out);
   }
 
-  const std::uint32_t nodes_;
+  const std::vector<Seen>& nodes_;
   Random random_;
   const std::size_t fewest_;  // never removes more members than this leaves
   Instant acts_at_ = never;
@@ -85,10 +97,10 @@ class PaxosSimulation final : public sim::Protocol {
     silent_.resize(nodes);
     seen_.resize(nodes);
     if (operated_ && apart_) {
-      return std::make_unique<Operated<LateRoles>>(self, std::move(members), nodes, options_);
+      return std::make_unique<Operated<LateRoles>>(self, std::move(members), seen_, options_);
     }
     if (operated_) {
-      return std::make_unique<Operated<PaxosReplica>>(self, std::move(members), nodes, options_);
+      return std::make_unique<Operated<PaxosReplica>>(self, std::move(members), seen_, options_);
     }
     if (apart_) {
       return std::make_unique<LateRoles>(self, std::move(members), options_);
@@ -162,12 +174,6 @@ class PaxosSimulation final : public sim::Protocol {
   }
 
  private:
-  struct Seen {
-    bool up = false;
-    std::optional<std::uint64_t> incarnation;  // nothing: it may not speak
-    bool changes = false;                      // it changes the members
-  };
-
   /// Former members may leave once the voters report their slots as applied. So a voter must still
   /// have these slots after each restart.
   std::optional<sim::Violation> check_voter(const PaxosReplica& replica) {
