@@ -20,19 +20,12 @@ namespace {
 /// Request IDs for the operator start here, above all clients' IDs.
 constexpr std::uint64_t operators_ids = std::uint64_t{1} << 63;
 
-/// What the simulation knows of a node.
-struct Seen {
-  bool up = false;
-  std::optional<std::uint64_t> incarnation;  // nothing: it may not speak
-  bool changes = false;                      // it changes the members
-};
-
 /// A replica with an operator, who changes the members while this replica leads, and replaces lost
 /// disks.
 template <typename Kind>
 class Operated final : public Kind {
  public:
-  Operated(NodeId self, std::vector<NodeId> members, const std::vector<Seen>& nodes,
+  Operated(NodeId self, std::vector<NodeId> members, std::uint32_t nodes,
            const PaxosOptions& options)
       : Kind(self, std::move(members), options),
         nodes_(nodes),
@@ -64,21 +57,16 @@ class Operated final : public Kind {
   /// If a change is refused, another one is tried later.
   void act(Instant now, Effects& out) {
     const Configuration& last = this->configurations().latest();
-    const NodeId node{static_cast<std::uint32_t>(random_.between(1, nodes_.size()))};
+    const NodeId node{static_cast<std::uint32_t>(random_.between(1, nodes_))};
     const bool waits = this->join_requests().of(now, node) != nullptr;
     if (!waits && last.voters.size() <= fewest_) {
       return;
-    }
-    const auto is_up = [this](NodeId each) { return nodes_[each.value - 1].up; };
-    const auto up = std::ranges::count_if(last.voters, is_up, &Voter::node);
-    if (waits && !is_up(node) && std::cmp_less(up, majority(last.voters.size() + 1))) {
-      return;  // the new majority would need a node that may have died for good
     }
     this->change_members(now, {operators_ids + ++asked_},
                          {.verb = waits ? MemberVerb::add : MemberVerb::remove, .node = node}, out);
   }
 
-  const std::vector<Seen>& nodes_;
+  const std::uint32_t nodes_;
   Random random_;
   const std::size_t fewest_;  // never removes more members than this leaves
   Instant acts_at_ = never;
@@ -97,10 +85,10 @@ class PaxosSimulation final : public sim::Protocol {
     silent_.resize(nodes);
     seen_.resize(nodes);
     if (operated_ && apart_) {
-      return std::make_unique<Operated<LateRoles>>(self, std::move(members), seen_, options_);
+      return std::make_unique<Operated<LateRoles>>(self, std::move(members), nodes, options_);
     }
     if (operated_) {
-      return std::make_unique<Operated<PaxosReplica>>(self, std::move(members), seen_, options_);
+      return std::make_unique<Operated<PaxosReplica>>(self, std::move(members), nodes, options_);
     }
     if (apart_) {
       return std::make_unique<LateRoles>(self, std::move(members), options_);
@@ -122,6 +110,9 @@ class PaxosSimulation final : public sim::Protocol {
                                    : std::optional{replicas_[i]->disk().incarnation()},
                 .changes = replicas_[i] != nullptr && replicas_[i]->proposer() != nullptr &&
                            replicas_[i]->proposer()->is_changing()};
+    if (replicas_[i] != nullptr) {
+      seen_[i].adds = replicas_[i]->member_requests().joining();
+    }
     if (auto broken = seen_[i].incarnation ? check_voter(*replicas_[i]) : std::nullopt) {
       return broken;
     }
@@ -174,6 +165,13 @@ class PaxosSimulation final : public sim::Protocol {
   }
 
  private:
+  struct Seen {
+    bool up = false;
+    std::optional<std::uint64_t> incarnation;  // nothing: it may not speak
+    bool changes = false;                      // it changes the members
+    std::vector<Member> adds;                  // it was asked to, and has not answered
+  };
+
   /// Former members may leave once the voters report their slots as applied. So a voter must still
   /// have these slots after each restart.
   std::optional<sim::Violation> check_voter(const PaxosReplica& replica) {
@@ -194,14 +192,18 @@ class PaxosSimulation final : public sim::Protocol {
   }
 
   /// Whether a majority is up, both of all voters of slots that are not applied and of recent
-  /// voters, since some replicas may not know about the change.
+  /// voters, since some replicas may not know about the change. A node that died while it was being
+  /// added may still become a voter.
   bool members_serve() const {
+    const auto is_down = [this](const Member& each) { return !seen_[each.node.value - 1].up; };
+    const bool adds_dead = std::ranges::any_of(
+        seen_, [&](const Seen& each) { return std::ranges::any_of(each.adds, is_down); });
     const auto serves = [&](const Configuration& each) {
       const auto speak = std::ranges::count_if(each.voters, [&](const Voter& voter) {
         const Seen& seen = seen_[voter.node.value - 1];
         return seen.up && seen.incarnation == voter.incarnation;
       });
-      return static_cast<std::size_t>(speak) >= majority(each.voters.size());
+      return static_cast<std::size_t>(speak) >= majority(each.voters.size() + (adds_dead ? 1 : 0));
     };
     return seen_members_.known() && std::ranges::all_of(seen_members_.all(), serves);
   }
