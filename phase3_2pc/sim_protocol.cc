@@ -27,9 +27,9 @@ struct Sight {
 /// A replica with an operator who changes the members.
 class OperatedReplica final : public TwoPhaseReplica {
  public:
-  OperatedReplica(NodeId self, std::vector<NodeId> founders, std::uint32_t nodes,
+  OperatedReplica(NodeId self, const std::vector<NodeId>& founders, std::uint32_t nodes,
                   const TwoPhaseOptions& options, Sight& sight)
-      : TwoPhaseReplica(self, std::move(founders), options),
+      : TwoPhaseReplica(self, founders, options),
         nodes_(nodes),
         sight_(sight),
         random_(~options.seed) {}
@@ -135,9 +135,9 @@ class TwoPhaseSimulation final : public sim::Protocol, public Witness {
     }
     restarted_.insert(self);
     if (operated_ && nodes > 1) {
-      return std::make_unique<OperatedReplica>(self, std::move(members), nodes, options_, sight_);
+      return std::make_unique<OperatedReplica>(self, members, nodes, options_, sight_);
     }
-    return std::make_unique<TwoPhaseReplica>(self, std::move(members), options_);
+    return std::make_unique<TwoPhaseReplica>(self, members, options_);
   }
 
   /// An operator replaces missing nodes, except the last two.

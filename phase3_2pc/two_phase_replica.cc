@@ -33,7 +33,8 @@ const char* refusal_to_forward(const Command& update) {
 
 }  // namespace
 
-TwoPhaseReplica::TwoPhaseReplica(NodeId self, std::vector<NodeId> members, TwoPhaseOptions options)
+TwoPhaseReplica::TwoPhaseReplica(NodeId self, const std::vector<NodeId>& members,
+                                 TwoPhaseOptions options)
     : self_(self),
       options_(options),
       random_(options_.seed),

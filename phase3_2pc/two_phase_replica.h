@@ -42,7 +42,7 @@ class TwoPhaseReplica : public Replica, public Roles, public Members {
  public:
   /// `members` are the founders, the same list at each replica. If `self` is not among them, it
   /// asks them to let it join; then the list may be empty. Later changes come from the records.
-  TwoPhaseReplica(NodeId self, std::vector<NodeId> members, TwoPhaseOptions options);
+  TwoPhaseReplica(NodeId self, const std::vector<NodeId>& members, TwoPhaseOptions options);
 
   void restore(ByteView snapshot_piece) override;
   void recover(ByteView record) override;

@@ -129,8 +129,9 @@ void ReplicaHost::Core::change_members(const MemberChange& change, Done done) {
                  .value = {},
                  .why = "the members of this cluster cannot change: they are those of --peers"});
   }
-  add({{}, std::move(done), run_now(), std::make_unique<const MemberChange>(change)},
-      ReplicaInbox::Wake::now);
+  WaitingRequest request{
+      {}, std::move(done), run_now(), std::make_unique<const MemberChange>(change)};
+  add(std::move(request), ReplicaInbox::Wake::now);
 }
 
 MemberList ReplicaHost::Core::members() const {
