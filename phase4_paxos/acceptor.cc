@@ -6,7 +6,6 @@
 
 #include "common/core/check.h"
 #include "common/core/hash.h"
-#include "common/core/transfer_time.h"
 #include "common/core/varint.h"
 #include "common/wire/logfmt.h"
 #include "phase4_paxos/local_messages.h"
@@ -164,9 +163,9 @@ void Acceptor::tell_promise(Instant now, NodeId to, const Prepare& prepare, Role
     if (now < last.arrives_by && prepare.from <= last.from) {
       return;  // copies would fill the link, and every later ballot would time out behind them
     }
-    last = {prepare.from, now + transfer_time(4 * message.size())};
-    const auto bytes = static_cast<std::uint32_t>(message.size());
-    output.send(to, pack(LongPromise{promised_, bytes}), Leaves::at_once);
+    const LongPromise coming{promised_, static_cast<std::uint32_t>(message.size())};
+    last = {prepare.from, now + coming.time_allowed()};
+    output.send(to, pack(coming), Leaves::at_once);
   }
   output.send(to, std::move(message), after_memory());
   if (options_.watch_durability) {

@@ -108,8 +108,8 @@ void Learner::place_chosen(Slot slot, const Value& value) {
   }
 }
 
-/// A leader calls a slot that it proposed chosen only if its own value was. That says nothing about
-/// the value of another ballot, not even of a greater one.
+/// The leader of `ballot` says that all slots up to `chosen` are chosen. Only values of that ballot
+/// count: a value of another ballot may have lost, even if that ballot is greater.
 void Learner::on_chosen(const Ballot& ballot, Slot chosen) {
   if (ballot < chosen_.ballot || (ballot == chosen_.ballot && chosen <= chosen_.slot)) {
     return;

@@ -1,8 +1,8 @@
 // A learner (Paxos Made Simple, 2.3) finds out what was chosen and applies it, slot by slot.
 //
 // The leader says up to which slot the values are chosen. The values came with its Accepts: a value
-// accepted under its ballot is the chosen one. The learner fetches missing
-// values from the other learners, or an image of the state if they no longer have the values.
+// accepted under its ballot is the chosen one. The learner fetches missing values from the other
+// learners, or an image of the state if they no longer have the values.
 //
 // Its records are those of the acceptor (the values, and up to which slot they are chosen) and the
 // values from other learners. It only applies what is on this disk. What a majority of acceptors
@@ -82,7 +82,7 @@ class Learner final : public Role {
   /// Freezes the state for a snapshot of this replica. False while an image is being received.
   /// After that, no other image begins before the snapshot.
   bool begin_snapshot();
-  /// No snapshot is possible for another reason, so images need not wait for one.
+  /// The replica can't take a snapshot now, so the next image must not wait for one.
   void forgo_snapshot() { snapshot_waits_ = false; }
   Bytes next_snapshot_piece();
   /// Values from other learners that wait behind a gap. A snapshot must have them too, because it
@@ -117,7 +117,7 @@ class Learner final : public Role {
   struct Reader {  // another learner that catches up from here
     Slot from;
     Instant asked_at;
-    std::size_t bytes = 64 * 1024;  // of an answer to it
+    std::size_t bytes = 64 * 1024;  // the size of its next Learned
   };
   struct Chosen {  // the leader of `ballot` says that all slots up to `slot` are chosen
     Ballot ballot;
@@ -162,8 +162,8 @@ class Learner final : public Role {
   std::deque<Place> log_;  // slot base_ and the following ones
   std::size_t log_bytes_ = 0;
   Chosen chosen_;
-  Slot reach_;      // chosen, under any ballot
-  Slot inherited_;  // chosen, by the word of earlier leaders
+  Slot reach_;      // the highest slot that is known to be chosen
+  Slot inherited_;  // the highest slot that earlier leaders reported as chosen
 
   Entry entry_;  // being applied; kept, like the reply, for the capacity of their strings
   Reply reply_;

@@ -34,9 +34,10 @@ void Learner::report(RoleOutput& output) {
   told_ = applied_;
 }
 
-/// Records that everything applied is chosen: once for each new configuration, because of the
-/// earlier voters; for a new acceptor; and after an election, because no Accept says that the last
-/// slots of the earlier leader are chosen. A restart would have to learn all from there on again.
+/// Records that everything applied is chosen, so that a restart need not learn it again:
+///   - after an election, because no Accept says that the old leader's last slots are chosen;
+///   - once for each new configuration, because the earlier voters may leave;
+///   - for a new acceptor.
 void Learner::record_applied(RoleOutput& output) {
   bool due = recorded_slot_ < std::min(applied_, inherited_);
   if (configurations_.known() && configurations_.latest().from <= applied_ + 1) {

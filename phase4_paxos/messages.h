@@ -30,6 +30,7 @@
 
 #include "common/core/bytes.h"
 #include "common/core/check.h"
+#include "common/core/transfer_time.h"
 #include "common/core/varint.h"
 #include "common/wire/fields.h"
 #include "phase4_paxos/ballot.h"
@@ -120,6 +121,9 @@ struct LongPromise {
   static constexpr std::size_t bytes_min = 128 * 1024;
   Ballot ballot;
   std::uint32_t bytes = 0;
+
+  /// How long the Promise may take. This allows for a link with a quarter of the assumed speed.
+  Duration time_allowed() const { return transfer_time(4 * std::size_t{bytes}); }
 
   static void fields(auto& self, auto& visit) {
     Ballot::fields(self.ballot, visit);

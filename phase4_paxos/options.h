@@ -69,8 +69,8 @@ struct PaxosOptions {
   /// members takes effect this many slots later, and proposals go no further ahead. At least
   /// pipeline_slots. Must be the same at all replicas, and never change in a cluster.
   std::uint64_t window_slots = 1024;
-  /// How many slots an acceptor keeps, and a learner beyond the applied ones. Accepts for later
-  /// slots are dropped. What is in the journal is never dropped.
+  /// An Accept is dropped if its slot is further than this beyond the acceptor's floor, or beyond
+  /// the learner's applied slots. A restart keeps all recorded Accepts.
   std::uint64_t slots_ahead_max = 64 * 1024;
   /// While a slot is open, how long the next one may wait to collect commands; see Gathering. 0:
   /// never.

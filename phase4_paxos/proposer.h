@@ -136,6 +136,7 @@ class Proposer final : public Role {
   void prepare(Instant now, RoleOutput& output);
   void ask_for_promises(RoleOutput& output);
   void ask_for_news(RoleOutput& output) const;
+  void extend_ballot(Instant expected_by);
   void on_long_promise(Instant now, const LongPromise& coming, RoleOutput& output);
   void adopt(const Promise& promise);
   bool counts(std::size_t seat, const Boots& boots);

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "common/core/check.h"
-#include "common/core/transfer_time.h"
 #include "phase4_paxos/proposer.h"
 
 namespace kv::paxos {
@@ -112,9 +111,7 @@ void Proposer::on_promise(Instant now, NodeId from, const Promise& promise, Role
   }
   if (promise.next > promise.from) {
     ask_from_[i] = promise.next;
-    // A new ballot would have to fetch the whole answer again.
-    resend_at_ = std::max(resend_at_, now + options_.election_min);
-    prepare_until_ = resend_at_ + options_.election_min;
+    extend_ballot(now + options_.election_min);
     return output.send(from, pack(Prepare{ballot_, promise.next}), Leaves::at_once);
   }
   promised_ |= who;
@@ -127,14 +124,19 @@ void Proposer::on_promise(Instant now, NodeId from, const Promise& promise, Role
   }
 }
 
-/// All proposers wait for a long Promise. A new ballot would have to fetch it again.
+/// Waits longer for a Promise that is on its way. A new ballot would have to fetch it again.
+void Proposer::extend_ballot(Instant expected_by) {
+  resend_at_ = std::max(resend_at_, expected_by);
+  prepare_until_ = resend_at_ + options_.election_min;
+}
+
+/// No proposer starts a new ballot while a long Promise is on its way.
 void Proposer::on_long_promise(Instant now, const LongPromise& coming, RoleOutput& output) {
-  const Instant until = now + transfer_time(4 * std::size_t{coming.bytes});
+  const Instant until = now + coming.time_allowed();
   if (coming.ballot.node != self_.value) {
     heard_at_ = std::max(heard_at_, until);
   } else if (stage_ == Stage::preparing && coming.ballot == ballot_) {
-    resend_at_ = std::max(resend_at_, until);
-    prepare_until_ = resend_at_ + options_.election_min;
+    extend_ballot(until);
     for (const NodeId node : quorums_.nodes()) {
       if (node != self_) {
         output.send(node, pack(coming), Leaves::at_once);

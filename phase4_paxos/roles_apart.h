@@ -6,8 +6,8 @@
 // between roles go directly to their mailboxes.
 //
 // All roles share one outbox, from which the host collects their effects. So records reach the
-// journal in the order in which they were made. A record of one role can rest on an earlier one of
-// another, so a role's crash takes nothing out of the outbox. But see drop_before_restart().
+// journal in the order in which they were made. A role's crash leaves its effects there, because
+// another role's records may depend on them. Only drop_before_restart() removes effects.
 //
 // Derived classes decide how roles run: RoleThreads with threads, LateRoles for the simulator.
 #pragma once

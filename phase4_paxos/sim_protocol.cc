@@ -169,7 +169,7 @@ class PaxosSimulation final : public sim::Protocol {
     bool up = false;
     std::optional<std::uint64_t> incarnation;  // nothing: it may not speak
     bool changes = false;                      // it changes the members
-    std::vector<Member> adds;                  // it was asked to, and has not answered
+    std::vector<Member> adds;                  // the nodes that it is adding
   };
 
   /// Former members may leave once the voters report their slots as applied. So a voter must still

@@ -93,7 +93,6 @@ void RaftLog::append(Term term, EntryKind kind, ByteView payload) {
   places_.push_back({term, next_start(),
                      first_chunk_ + static_cast<std::uint32_t>(chunks_.size() - 1),
                      static_cast<std::uint32_t>(offset), static_cast<std::uint32_t>(bytes)});
-  bytes_ += bytes;
 }
 
 void RaftLog::append(const EntryView& entry) {
@@ -103,7 +102,6 @@ void RaftLog::append(const EntryView& entry) {
       {entry.term, next_start(), first_chunk_ + static_cast<std::uint32_t>(chunks_.size() - 1),
        static_cast<std::uint32_t>(chunk.size()), static_cast<std::uint32_t>(entry.whole.size())});
   chunk.append(entry.whole);
-  bytes_ += entry.whole.size();
 }
 
 void RaftLog::truncate_after(Index index) {
@@ -118,7 +116,6 @@ void RaftLog::truncate_after(Index index) {
       chunks_.pop_back();
     }
     chunks_.back().resize(place.offset);
-    bytes_ -= place.bytes;
     places_.pop_back();
   }
 }
@@ -128,7 +125,6 @@ void RaftLog::drop_through(Index index) {
   while (base_ < index) {
     const Place& place = places_.front();
     base_term_ = place.term;
-    bytes_ -= place.bytes;
     ++base_;
     places_.pop_front();
   }
@@ -156,7 +152,6 @@ void RaftLog::reset(Index base, Term base_term) {
   places_.clear();
   chunks_.clear();
   first_chunk_ = 0;
-  bytes_ = 0;
 }
 
 Index RaftLog::copy_to(Bytes& out, Index from, std::size_t bytes_max) const {

@@ -44,7 +44,7 @@ class RaftLog {
   std::optional<Term> term_at(Index index) const;
   /// check() that the entry is held. The view is valid until the entry is dropped.
   EntryView at(Index index) const;
-  std::size_t bytes() const { return bytes_; }
+  std::size_t bytes() const { return bytes_behind(base()); }
   std::size_t bytes_at(Index index) const { return places_[offset_of(index)].bytes; }
   /// The size of all entries after `index`, in constant time.
   std::size_t bytes_behind(Index index) const;
@@ -92,7 +92,6 @@ class RaftLog {
   std::deque<Bytes> chunks_;
   std::uint32_t first_chunk_ = 0;
   Bytes spare_;  // the last dropped chunk; the next one reuses its memory
-  std::size_t bytes_ = 0;
   std::uint64_t truncations_ = 0;
 };
 

@@ -16,7 +16,7 @@ struct RaftReplicaOptions : RaftOptions {
   Duration request_patience = std::chrono::seconds{4};        // of a waiting request; then unknown
   Duration ask_again_after = std::chrono::milliseconds{100};  // of the leader, if no answer came
   std::size_t requests_max = 64 * 1024;                       // waiting; more are unavailable
-  /// Of log that is not committed yet; beyond it, the same.
+  /// Requests are refused as unavailable while more log than this is not committed.
   std::size_t commit_lag_bytes_max = 64 * 1024 * 1024;
   /// How much log is kept after an image for the follower that receives it. Beyond it, the follower
   /// needs another image.

@@ -67,7 +67,7 @@ trouble hung "$old"
 sentence 'a leader whose disk hangs gives up' appears 'event=step_down' "$dir/logs/server-$old.log"
 took=$(($(logged_ms 'event=step_down' "$old") - hung_at))
 echo "# after $took ms"
-# How soon is tested in virtual time, in tests/phase5_raft/election_test.cc.
+# tests/phase5_raft/election_test.cc checks in virtual time how soon it gives up.
 sentence 'and not before its disk hung' [ "$took" -ge 0 ]
 sentence 'and another one leads' becomes led_by_another "$old"
 new=$(leader)
