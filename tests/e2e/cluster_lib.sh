@@ -47,10 +47,5 @@ page() {
 figure() { page "$1" /metrics | sed -n "s/^quintet_$2 //p"; }
 # becomes NODE NAME VALUE [SECONDS]: waits until the figure has this value. Figures may be a second
 # old.
-becomes() {
-  local until=$((SECONDS + ${4:-$patience_s}))
-  while [ "$(figure "$1" "$2")" != "$3" ]; do
-    [ "$SECONDS" -lt "$until" ] || { echo "$2 of node $1 is $(figure "$1" "$2")"; return 1; }
-  done
-}
+becomes() { patience_s=${4:-$patience_s} eventually prints "$3" figure "$1" "$2"; }
 log_of() { echo "$dir/logs/server-$1.log"; }

@@ -18,6 +18,8 @@ cluster_pid=  # of a `quintet cluster`
 ready=
 tcp_host='' tcp_port='' udp_host='' udp_port='' http_host='' http_port=''
 patience_s=30  # for whatever should come at once; only a failure waits as long
+poll_s=0.05  # the pause between two tries
+python=/usr/bin/python3  # the one that sees Debian's packages
 
 cleanup() {
   local process
@@ -44,6 +46,71 @@ sentence() {
     sed 's/^/# /' "$scratch/sentence"
   fi
 }
+
+# skip WHAT REASON: says that this machine forbids a part of the test. tests/run lists these lines.
+skip() { echo "skipped $1: $2"; }
+
+# lacks THING: a missing program or package is a skip, and in CI a failure. Returns 1.
+lacks() {
+  if [ "${CI:-}" = true ]; then
+    failures=1
+    echo "not ok $1 is installed"
+  else
+    skip "the tests in ${0##*/} that need $1" "it is not installed; see tools/setup.sh"
+  fi
+  return 1
+}
+
+# needs PROGRAM…; needs_python MODULE…; needs_node PACKAGE…: succeed if all are installed.
+#   needs openssl redis-cli || exit 0
+needs() {
+  local program result=0
+  for program in "$@"; do
+    command -v "$program" >/dev/null || lacks "the program $program" || result=1
+  done
+  return "$result"
+}
+needs_python() {
+  local module result=0
+  needs "$python" || return
+  for module in "$@"; do
+    "$python" -c "import $module" 2>/dev/null || lacks "the Python module $module" || result=1
+  done
+  return "$result"
+}
+needs_node() {
+  local package result=0
+  needs node || return
+  for package in "$@"; do
+    [ -d "build/npm/node_modules/$package" ] || lacks "the Node.js package $package" || result=1
+  done
+  return "$result"
+}
+
+# built PROGRAM…: ends the script with a failure unless these programs of ours are in $bin.
+built() {
+  local program
+  for program in "$@"; do
+    [ -x "$bin/$program" ] || { failures=1; echo "not ok $program is built"; exit; }
+  done
+}
+
+# eventually COMMAND…: repeats the command, with pauses, until it succeeds. Gives up after
+# $patience_s. Prints the output of the last try. The command runs in this shell, and its arguments
+# are expanded once: put what must be read anew into a function.
+#   sentence 'the replica catches up' eventually has_applied 3 100
+eventually() {
+  local deadline=$((SECONDS + patience_s)) last_try=$scratch/try.$BASHPID.${#FUNCNAME[@]}
+  until "$@" >"$last_try" 2>&1; do
+    [ "$SECONDS" -lt "$deadline" ] || { cat "$last_try"; return 1; }
+    sleep "$poll_s"
+  done
+  cat "$last_try"
+}
+
+# prints TEXT COMMAND…: succeeds if the command prints this text.
+#   eventually prints 'VALUE 1' tell 2 'GET a'
+prints() { is "$("${@:2}")" "$1"; }
 
 # cluster_ready FIFO: waits until the `quintet cluster` that prints there is ready. Leaves its
 # replicas' TCP addresses in $targets.
