@@ -283,6 +283,9 @@ constexpr Impurity impure_tokens[] = {
 
 constexpr std::string_view sleeps[] = {"sleep_for", "sleep_until", "usleep", "nanosleep", "sleep"};
 
+/// They define `eventually`, which pauses between two looks at a condition.
+constexpr std::string_view may_sleep[] = {"tests/e2e/lib.sh", "tests/eventually.h"};
+
 // Split, so that this file and its test do not match.
 constexpr std::string_view postponed[] = {
     "TO"
@@ -455,7 +458,7 @@ class FileCheck {
   }
 
   void check_sleeps() {
-    if (!file_.path.starts_with("tests/")) {
+    if (!file_.path.starts_with("tests/") || std::ranges::count(may_sleep, file_.path) > 0) {
       return;
     }
     const bool shell = !is_cpp(file_.path);
@@ -467,7 +470,7 @@ class FileCheck {
           sleeps, [line](std::string_view token) { return has_token(line, token); });
       if (sleeping != std::end(sleeps)) {
         add(i, std::string{*sleeping} + " in a test", "no_sleep",
-            "wait for the event itself, or hand in the time");
+            "wait for the event itself, hand in the time, or use eventually");
       }
     }
   }
