@@ -1,6 +1,6 @@
 # Builds everything into build/: `cmake -B build && cmake --build build`, or `make`, which asks CMake.
 cmake_minimum_required(VERSION 3.25)
-project(Quintet VERSION 0.2.0 LANGUAGES CXX
+project(Quintet VERSION 0.3.0 LANGUAGES CXX
   DESCRIPTION "One key-value store, served five ways")
 
 include(cmake/modes.cmake)

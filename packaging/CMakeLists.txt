@@ -14,7 +14,8 @@ endforeach()
 
 # For find_package(Quintet) and pkg-config.
 install(EXPORT Quintet NAMESPACE Quintet:: DESTINATION lib/cmake/Quintet FILE QuintetConfig.cmake)
-write_basic_package_version_file(QuintetConfigVersion.cmake COMPATIBILITY SameMinorVersion)
+# What an earlier release offered keeps working, so a request for one is accepted.
+write_basic_package_version_file(QuintetConfigVersion.cmake COMPATIBILITY SameMajorVersion)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/QuintetConfigVersion.cmake DESTINATION lib/cmake/Quintet)
 set(link "")
 foreach(library ${libraries})
