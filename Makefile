@@ -61,8 +61,8 @@ test: ## installs what is missing, builds, runs every quick test; last line: N p
 	@$(MAKE) fuzzers || true # then their tests fail
 	@tests/run
 
-test_deep: ## the rest: sanitizers, more seeds, clang-tidy over what changed lately, installing, the playground; last line as above
-	@tools/setup.sh build test test_deep playground_test
+test_deep: ## the rest: sanitizers, more seeds, the linters, installing, the playground; last line as above
+	@tools/setup.sh build test test_deep lint playground_test
 	@$(MAKE) all
 	@tests/run deep
 
@@ -125,10 +125,9 @@ fuzz: fuzzers ## fuzzes every decoder, FUZZ_SECONDS (600) each; what it finds st
 fuzz_short: fuzzers ## the same for a few seconds, from one seed: the same inputs each time
 	@tests/fuzz/run short build/fuzz/bin/*_fuzz
 
-lint: compile_commands.json ## clang-tidy over every source and shellcheck over every script
+lint: ## the linters over the scripts, and clang-tidy over every C++ file that changed since it was last clean
 	@tools/setup.sh lint
-	@tests/lint shell
-	@tests/lint tidy
+	@tests/lint all
 
 format: ## lays out every source as .clang-format says
 	@tools/setup.sh lint

@@ -54,8 +54,9 @@ check(format "lint;format" tests/lint format)
 check(shellcheck lint tests/lint shell)
 check(optimized lint tests/lint optimized)
 check(planted_bugs_fit lint tests/lint planted)
-check(tidy "lint;deep" tests/lint tidy lately)
-set_tests_properties(tidy PROPERTIES TIMEOUT 1500)  # half a minute a file
+check(scripts "lint;deep" tests/lint scripts)
+check(tidy "lint;deep" tests/lint tidy)
+set_tests_properties(tidy PROPERTIES TIMEOUT 1500 PROCESSORS 2)  # half a minute a file
 
 # The simulators: some hundred seeds of each protocol, and up to 2,000 as deep tests. Then the other
 # modes of phase 4: roles on their own threads with late messages; reads under a lease, with clocks

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Installs missing Debian packages: setup.sh SET…, with the sets build, test, test_deep, package,
-# bench, bench_rpc, chaos, lint, fuzz, playground, playground_test. The set test also puts Redis's
-# clients for Node.js into build/npm. Says what it installs. Does nothing if all are installed.
+# bench, bench_rpc, chaos, lint, fuzz, playground, playground_test. The sets test and lint also put
+# packages for Node.js into build/npm. Says what it installs. Does nothing if all are installed.
 set -eu
 
 packages_of() {
@@ -14,7 +14,7 @@ packages_of() {
       echo "clang clang-format libclang-rt-dev openssl shellcheck"
       echo "redis-tools python3-redis libmemcached-tools python3-pymemcache nodejs npm"
       ;;
-    test_deep) echo "clang-tidy dpkg-dev file git pkg-config" ;;
+    test_deep) echo "dpkg-dev file git pkg-config" ;;
     package) echo "dpkg-dev file" ;;
     bench) echo "memcached redis-server redis-tools etcd-server zookeeper" ;;
     bench_rpc)
@@ -22,7 +22,7 @@ packages_of() {
       echo "libcapnp-dev capnproto"
       ;;
     chaos) echo "iptables iproute2 e2fsprogs" ;;
-    lint) echo "clang clang-format clang-tidy shellcheck" ;;
+    lint) echo "clang clang-format clang-tidy shellcheck flake8 mypy nodejs npm" ;;
     fuzz) echo "clang libclang-rt-dev" ;;
     playground) echo "clang-19 lld-19 libc++-19-dev-wasm32 libclang-rt-19-dev-wasm32 wasi-libc" ;;
     playground_test) echo "chromium nodejs" ;;
@@ -68,13 +68,14 @@ missing_of() {
   done
 }
 
-# For tests/e2e/redis_clients.js.
-install_node_clients() {
-  if [ ! -d build/npm/node_modules/redlock ] && command -v npm >/dev/null 2>&1; then
-    echo "setup: installing redis, ioredis and redlock into build/npm"
-    npm install --silent --no-audit --no-fund --prefix build/npm redis@6 ioredis@6 redlock@4 ||
-      echo "setup: without them a part of the tests is skipped" >&2
-  fi
+# install_for_node NAME@VERSION…: if it fails, the tests that need them say so.
+install_for_node() {
+  for package in "$@"; do
+    [ ! -d "build/npm/node_modules/${package%@*}" ] || continue
+    echo "setup: installing $* into build/npm"
+    npm install --silent --no-audit --no-fund --prefix build/npm "$@" || echo "setup: npm failed" >&2
+    return
+  done
 }
 
 install_packages() {
@@ -104,5 +105,8 @@ fi
 missing=$(missing_of "$@" | tr '\n' ' ')
 [ -z "$missing" ] || install_packages "$@"
 case " $* " in
-  *" test "*) install_node_clients ;;
+  *" test "*) install_for_node redis@6 ioredis@6 redlock@4 ;;  # for tests/e2e/redis_clients.js
+esac
+case " $* " in
+  *" lint "*) install_for_node eslint@9 @eslint/js@9 globals@16 typescript@5 @types/node@20 ;;
 esac

@@ -1,0 +1,14 @@
+// The rules of `tests/lint scripts` for JavaScript.
+const { configs } = require("@eslint/js");
+const globals = require("globals");
+
+module.exports = [
+  configs.recommended,
+  { languageOptions: { globals: { ...globals.node, ...globals.browser } } },
+  // The page's scripts are joined into one and share their names. tsc finds those that are undefined.
+  {
+    files: ["playground/page/*.js"],
+    languageOptions: { sourceType: "script" },
+    rules: { "no-undef": "off", "no-redeclare": "off", "no-unused-vars": ["error", { vars: "local" }] },
+  },
+];
