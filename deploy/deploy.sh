@@ -7,7 +7,10 @@ set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/settings.sh"
 
 cleanup_process() {
-  local file
+  local file name pid
+  while read -r name pid; do
+    stop_process "$name" "$pid"
+  done < <(forgotten)
   for file in "$QUINTET_STATE"/*.pid; do
     [ -e "$file" ] || continue
     stop "$(basename "$file" .pid)"
@@ -19,6 +22,7 @@ cleanup_docker() {
   ids=$(docker ps -aq --filter "label=$label")
   # shellcheck disable=SC2086 # a list of ids
   [ -z "$ids" ] || docker rm -f $ids >/dev/null
+  stopped=$((stopped + $(wc -w <<<"$ids")))
   ids=$(docker network ls -q --filter "label=$label")
   # shellcheck disable=SC2086
   [ -z "$ids" ] || docker network rm $ids >/dev/null
@@ -81,8 +85,13 @@ case $mode in
   docker) say "a Docker engine runs: using containers" ;;
   process) say "no Docker engine is used: running plain processes" ;;
 esac
-"cleanup_$mode"
+cleanup_process  # in both modes: the engine may have started after the earlier call
+[ "$mode" = process ] || cleanup_docker
 if [ $# -eq 1 ]; then
+  if [ "$QUINTET_MODE:$mode" = auto:process ] && command -v docker >/dev/null; then
+    say "no Docker engine answers: if it ran containers before, start it and clean up again"
+  fi
+  [ "$stopped" -gt 0 ] || say "nothing that it started from $QUINTET_STATE was running"
   say "cleaned up"
   exit 0
 fi

@@ -26,10 +26,12 @@ run_process() {
   [ -x "$bin/$program" ] || fail "$program is not built: run deploy/deploy.sh first"
   make_folders "$QUINTET_STATE"
   local other
-  if other=$(running "$name"); then
+  other=$(running "$name") || other=$(forgotten | sed -n "s/^$name //p")
+  if [ -n "$other" ]; then
     fail "a client named $name runs already, as process $other"
   fi
   remember "$name" "$$"  # this process becomes the client
+  exec 9<"$QUINTET_STATE/$name.pid"  # see forgotten()
   exec "$bin/$program" "$QUINTET_HOST" "$port" --name "$name" --log "$QUINTET_LOGS/$name.log"
 }
 

@@ -99,20 +99,55 @@ running() {
   [ -n "$since" ] && [ "$(started_at "$pid")" = "$since" ] && echo "$pid"
 }
 
-# stop NAME: asks the process to end, and kills it after QUINTET_PATIENCE_S.
-stop() {
-  local pid deadline=$((SECONDS + QUINTET_PATIENCE_S))
-  if pid=$(running "$1"); then
-    kill -TERM "$pid" 2>/dev/null
-    while running "$1" >/dev/null; do
-      if [ "$SECONDS" -ge "$deadline" ]; then
-        say "$1 (process $pid) does not end: killed"
-        kill -KILL "$pid" 2>/dev/null
-        break
+# forgotten: prints "NAME PID" for each of our processes whose pid file was removed, as by
+# `make clean`. They still hold a removed file of QUINTET_STATE open: the server its output as
+# descriptor 1, a client its pid file as descriptor 9.
+forgotten() {
+  local state link file pid name
+  state=$(realpath -m "$QUINTET_STATE")
+  while read -r link file; do
+    pid=${link#/proc/}
+    pid=${pid%%/*}
+    file=${file% (deleted)}
+    case $(cat "/proc/$pid/comm" 2>/dev/null):$file in
+      "phase1_server:$state/server.out") name=$QUINTET_SERVER ;;
+      ???"_client:$state/"*.pid) name=$(basename "$file" .pid) ;;
+      *) continue ;;
+    esac
+    [ "$(running "$name")" = "$pid" ] || echo "$name $pid"
+  done < <(find /proc/[0-9]*/fd/{1,9} -maxdepth 0 \( -lname '*/server.out*' -o -lname '*.pid*' \) \
+    -printf '%p %l\n' 2>/dev/null)
+}
+
+# stop_process NAME PID: asks the process to end, and kills it after QUINTET_PATIENCE_S. Fails if it
+# still runs after as long again.
+stop_process() {
+  local since signal deadline
+  since=$(started_at "$2")
+  for signal in TERM KILL; do
+    [ $signal = TERM ] || say "$1 (process $2) does not end: killed"
+    kill -$signal "$2" 2>/dev/null || [ -z "$(started_at "$2")" ] ||
+      fail "$1 (process $2) still runs: stop it as the user who started it"
+    kill -CONT "$2" 2>/dev/null || true  # a paused process handles no signal
+    deadline=$((SECONDS + QUINTET_PATIENCE_S))
+    while [ "$SECONDS" -lt "$deadline" ]; do
+      if [ -z "$since" ] || [ "$(started_at "$2")" != "$since" ]; then
+        say "stopped $1 (process $2)"
+        stopped=$((stopped + 1))
+        return 0
       fi
       sleep 0.05
     done
-    say "stopped $1 (process $pid)"
+  done
+  fail "$1 (process $2) still runs, even after SIGKILL"
+}
+stopped=0  # processes and containers
+
+# stop NAME: stops the remembered process, and removes its pid file.
+stop() {
+  local pid
+  if pid=$(running "$1"); then
+    stop_process "$1" "$pid"
   fi
   rm -f "$QUINTET_STATE/$1.pid"
 }

@@ -20,7 +20,9 @@ sentence "a client cannot have the name of the server's log" is "$status" 1
 QUINTET_LOGS=/proc/nowhere capture deploy/run_client.sh alice 1111 TCP
 sentence 'a folder that cannot be written is one clear line' \
   grep -q 'the folder /proc/nowhere cannot be written' "$scratch/err"
-QUINTET_MODE=docker PATH="$scratch/none:/usr/bin:/bin" capture deploy/deploy.sh cleanup-only
+mkdir "$scratch/no_engine"
+ln -s /bin/false "$scratch/no_engine/docker"
+QUINTET_MODE=docker PATH="$scratch/no_engine:$PATH" capture deploy/deploy.sh cleanup-only
 sentence 'asking for containers without an engine is one clear line' \
   grep -q 'no Docker engine answers' "$scratch/err"
 refuses_setting() {
@@ -86,6 +88,27 @@ kill $stranger
 sentence 'and leaves no pid file' is "$(find "$scratch/state" -name '*.pid')" ''
 exec 8>&-
 
+# `make clean` removes the folder with the pid files.
+capture deploy/deploy.sh
+server=$(cut -d' ' -f1 "$scratch/state/quintet-server.pid")
+deploy/run_client.sh erin "$(port tcp)" TCP <"$scratch/typing" >"$scratch/erin" 2>&1 &
+erin=$!
+exec 8>"$scratch/typing"
+appears no-such-fruit "$scratch/erin"
+tcp=$(port tcp)
+rm -r "$scratch/state"
+capture deploy/run_client.sh erin "$tcp" TCP
+sentence "without its pid file, a client's name is still taken" grep -q 'runs already' "$scratch/err"
+kill -STOP "$server"
+capture deploy/deploy.sh cleanup-only
+sentence 'without the pid files, cleanup-only still ends the server' gone "$server"
+sentence 'politely, although it was paused' is "$(grep -c killed "$scratch/out")" 0
+sentence 'and the client' gone "$erin"
+exec 8>&-
+gone "$server" || kill -KILL "$server"
+capture deploy/deploy.sh cleanup-only
+sentence 'a second cleanup-only says that nothing ran' grep -q 'nothing .* was running' "$scratch/out"
+
 sentence 'the scripts name no address and no port but in settings.sh' \
   is "$(grep -nE '127\.0\.0\.1|[^0-9](1111|5555)' deploy/deploy.sh deploy/run_client.sh)" ''
 
@@ -101,7 +124,12 @@ END
 chmod +x "$scratch/bin/docker"
 export QUINTET_MODE=auto PATH="$scratch/bin:$PATH" QUINTET_TCP=7 QUINTET_UDP=8
 asked() { grep -q -- "$1" "$scratch/docker"; }
+tail -f /dev/null &
+earlier=$!
+echo "$earlier $(cut -d' ' -f22 "/proc/$earlier/stat")" >"$scratch/state/earlier.pid"
 capture deploy/deploy.sh
+sentence 'a process from before the engine started is stopped too' gone "$earlier"
+gone "$earlier" || kill "$earlier"
 sentence 'where an engine runs, deploy.sh says that it uses containers' \
   grep -q 'using containers' "$scratch/out"
 sentence 'it removes what an earlier call left' asked '^rm -f left-over$'
