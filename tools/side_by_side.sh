@@ -1,7 +1,7 @@
 #!/bin/sh
 # Log lines of some operations, from one client and from the server, in two columns by time:
 # side_by_side.sh CLIENT.log SERVER.log SEQUENCE…. SEQUENCE is the client's number of the operation.
-# If the client ran several times, it shows the last run.
+# If the client ran several times, it shows the last run. Times are UTC, as in the logs.
 set -eu
 if [ $# -lt 3 ]; then
   echo "Usage: side_by_side.sh CLIENT.log SERVER.log SEQUENCE..." >&2
@@ -19,7 +19,7 @@ fi
 # lines FILE SIDE: "TIME SIDE FIELDS" of the operation $op, without the parts that every line has.
 lines() {
   grep -F " op=$op " "$1" | awk -v side="$2" '{
-    time = substr($1, 12, 15); fields = ""
+    time = $1; fields = ""
     for (i = 3; i <= NF; ++i)
       if ($i !~ /^(phase|node|client|op|transport|connection)=/)
         fields = fields (fields == "" ? "" : " ") $i
@@ -28,7 +28,7 @@ lines() {
   }'
 }
 
-printf '%-15s  %-64s  %s\n' time "$(basename "$client")" "$(basename "$server")"
+printf '%-15s  %-64s  %s\n' 'time (UTC)' "$(basename "$client")" "$(basename "$server")"
 for number in "$@"; do
   # After a pause the client numbers its runs: RUN-2.N.
   op=$(grep -oE " op=$run(-[0-9]+)?\.$number " "$client" | tail -n 1 | tr -d ' ')
@@ -43,7 +43,7 @@ for number in "$@"; do
   done
   echo "op=$op"
   echo "$both" | sort -s -k1,1 | awk '{
-    side = $2; time = $1; sub(/^[^ ]+ [^ ]+ /, "")
+    side = $2; time = substr($1, 12, 15); sub(/^[^ ]+ [^ ]+ /, "")
     printf "%-15s  %-64s  %s\n", time, side == 1 ? $0 : "", side == 2 ? $0 : ""
   }' | sed 's/ *$//'
 done
