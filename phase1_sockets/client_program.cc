@@ -25,17 +25,23 @@ namespace {
 /// People read the log beside the answers, so each line is written at once.
 class LogEvents final : public client::EventSink {
  public:
-  explicit LogEvents(host::Log& log) : writer_(log) {}
+  LogEvents(host::Log& log, std::string program) : writer_(log), program_(std::move(program)) {}
   void event(Level level, std::string_view fields) override {
     writer_.write(level, fields);
     writer_.flush();
   }
+  /// On standard error, so that a script still reads one line for each operation.
+  void tell(std::string_view text) override {
+    std::fprintf(stderr, "%s: %s\n", program_.c_str(), std::string{text}.c_str());
+  }
 
  private:
   host::LogWriter writer_;
+  std::string program_;
 };
 
-/// Time and a random part: people find the run in the log, and no other run has the same IDs.
+/// Time (UTC, as in the log) and a random part: people find the run in the log, and no other run
+/// has the same IDs.
 std::string draw_run() {
   static constexpr char letters[] = "abcdefghijklmnopqrstuvwxyz234567";
   std::string run = fmt::format("{:%H%M%S}-", fmt::gmtime(std::time(nullptr)));
@@ -139,7 +145,7 @@ int run_client(const ClientProgram& program, int argc, char** argv) {
   if (!log) {
     return fail(program, why);
   }
-  LogEvents events{*log};
+  LogEvents events{*log, program.name};
   return run_console(program, flags, events, stop.number());
 }
 

@@ -8,11 +8,14 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
+#include "common/client/failover.h"
 #include "common/client/transport.h"
 #include "common/host/address.h"
 #include "common/host/clock.h"
 #include "common/host/flags.h"
+#include "phase1_sockets/client_arguments.h"
 
 namespace kv::sockets {
 
@@ -56,6 +59,16 @@ class TransportByName final : public client::Transport {
       : search_(std::move(search)), server_(std::move(server)), events_(events), stop_(stop) {}
 
   client::CallResult call(const Command& command, Duration timeout) override {
+    return when_found(&client::Transport::call, command, timeout);
+  }
+  client::CallResult try_call(const Command& command, Duration timeout) override {
+    return when_found(&client::Transport::try_call, command, timeout);
+  }
+  std::string server() const override { return server_; }
+
+ private:
+  client::CallResult when_found(decltype(&client::Transport::call) way, const Command& command,
+                                Duration timeout) {
     const Instant now = host::run_now();
     const Instant deadline = now + timeout;
     const bool first = std::exchange(first_, false);
@@ -64,13 +77,11 @@ class TransportByName final : public client::Transport {
       transport_ = std::make_unique<SocketTransport>(search_.addresses(), server_, events_);
     }
     if (!transport_) {
-      return client::not_sent(search_.why());
+      return client::not_sent(search_.why(), client::Obstacle::server, {});
     }
-    return transport_->call(command, std::max(deadline - host::run_now(), Duration{1}));
+    return (*transport_.*way)(command, std::max(deadline - host::run_now(), Duration{1}));
   }
-  std::string server() const override { return server_; }
 
- private:
   host::AddressSearch search_;
   const std::string server_;
   client::EventSink& events_;
@@ -79,30 +90,53 @@ class TransportByName final : public client::Transport {
   std::unique_ptr<SocketTransport> transport_;
 };
 
-/// A program with the arguments HOST and PORT. The transport's constructor must have the same
+/// A transport to those of `servers` that have an address, or may still get one. Null, with the
+/// reason in `why`, if there is none.
+template <typename SocketTransport>
+std::unique_ptr<client::Transport> connect_sockets(const std::vector<host::Endpoint>& servers,
+                                                   int socket_type, client::EventSink& events,
+                                                   const Patience& patience, std::string& why) {
+  std::vector<host::AddressSearch> searches;
+  searches.reserve(servers.size());
+  for (const host::Endpoint& server : servers) {
+    searches.emplace_back(server, socket_type);
+  }
+  const Instant deadline = host::run_now() + patience.time;
+  std::vector<std::unique_ptr<client::Transport>> transports;
+  for (std::size_t i = 0; i < servers.size(); ++i) {
+    const std::string name = to_text(servers[i]);
+    if (!searches[i].wait(deadline, patience.stop)) {
+      transports.push_back(std::make_unique<TransportByName<SocketTransport>>(
+          std::move(searches[i]), name, events, patience.stop));
+    } else if (searches[i].addresses().empty()) {
+      why = searches[i].why();
+    } else {
+      transports.push_back(
+          std::make_unique<SocketTransport>(searches[i].addresses(), name, events));
+    }
+  }
+  if (transports.size() < servers.size() && !transports.empty()) {
+    events.tell(why + "; the other servers are used");
+  }
+  if (transports.size() <= 1) {
+    return transports.empty() ? nullptr : std::move(transports.front());
+  }
+  const std::string protocol = socket_type == SOCK_STREAM ? "tcp " : "udp ";
+  return std::make_unique<client::Failover>(
+      std::move(transports),
+      client::Failover::Options{
+          .name = protocol + names_of(servers), .now = host::run_now, .pause = {}},
+      events);
+}
+
+/// A program whose only arguments name its servers. The transport's constructor must have the same
 /// parameters as TcpTransport's.
 template <typename SocketTransport>
 int run_socket_client(ClientProgram program, int socket_type, int argc, char** argv) {
-  std::string host;
-  std::uint16_t port = 0;
-  program.add_arguments = [&](host::Flags& flags) {
-    flags.add_positional("HOST", host, "the server's name or address (IPv4 or IPv6)");
-    flags.add_port("PORT", port, "the server's port");
-    flags.finally(
-        [&] { return port == 0 ? std::string{"PORT: 0 can't be a server's"} : std::string{}; });
-  };
-  program.connect = [&](client::EventSink& events, const Patience& patience,
-                        std::string& why) -> std::unique_ptr<client::Transport> {
-    const host::Endpoint server{.host = host, .port = port, .off = false};
-    host::AddressSearch search{server, socket_type};
-    if (!patience.wait(search)) {
-      return std::make_unique<TransportByName<SocketTransport>>(std::move(search), to_text(server),
-                                                                events, patience.stop);
-    }
-    why = search.why();
-    return search.addresses().empty()
-               ? nullptr
-               : std::make_unique<SocketTransport>(search.addresses(), to_text(server), events);
+  std::vector<host::Endpoint> servers;
+  program.add_arguments = [&](host::Flags& flags) { add_server_arguments(flags, servers); };
+  program.connect = [&](client::EventSink& events, const Patience& patience, std::string& why) {
+    return connect_sockets<SocketTransport>(servers, socket_type, events, patience, why);
   };
   return run_client(program, argc, argv);
 }

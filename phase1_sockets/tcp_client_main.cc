@@ -1,4 +1,4 @@
-// tcp_client HOST PORT: the client console over TCP.
+// tcp_client HOST PORT, or HOST:PORT[,HOST:PORT…]: the client console over TCP.
 #include <sys/socket.h>
 
 #include "phase1_sockets/client_program.h"

@@ -7,6 +7,7 @@
 #include <cerrno>
 #include <utility>
 
+#include "common/client/advice.h"
 #include "common/core/check.h"
 #include "common/host/clock.h"
 #include "common/wire/line.h"
@@ -16,11 +17,29 @@ namespace kv::sockets {
 
 using client::CallResult;
 using client::not_sent;
+using client::Obstacle;
 using client::Outcome;
 
 namespace {
 
 constexpr std::size_t receive_bytes = std::size_t{64} * 1024;
+
+/// Recognizes the other ports of a Quintet server by their first bytes. None of them executes a
+/// line that begins with an ID. Empty for anything else.
+std::string_view other_protocol_of(ByteView first) {
+  using namespace std::string_view_literals;
+  constexpr ByteView rpc_hello = "\0\0\1\1"sv;  // a short frame, version 1, type hello
+  if (first.size() > 2 && first.substr(2).starts_with(rpc_hello)) {
+    return "RPC, for rpc_client";
+  }
+  if (first.starts_with("HTTP/")) {
+    return "HTTP";
+  }
+  if (first.starts_with("-ERR ") || first.starts_with("-NOAUTH ")) {
+    return "Redis's protocol";
+  }
+  return first.starts_with("ERROR\r\n") ? "memcached's protocol" : "";
+}
 
 }  // namespace
 
@@ -54,9 +73,8 @@ CallResult TcpTransport::exchange(const Command& command, Instant deadline) {
     }
   }
   if (!socket_.open()) {
-    std::string why = connect(deadline);
-    if (!why.empty()) {
-      return not_sent(std::move(why));
+    if (auto failure = connect(deadline)) {
+      return *std::move(failure);
     }
   }
   filter_.expect(command);
@@ -70,46 +88,55 @@ CallResult TcpTransport::exchange(const Command& command, Instant deadline) {
 
 // --- connecting ----------------------------------------------------------------------------------
 
-/// Empty when connected; otherwise the reason why not.
-std::string TcpTransport::connect(Instant deadline) {
+/// Nothing when connected.
+std::optional<CallResult> TcpTransport::connect(Instant deadline) {
   std::string why;
+  bool refused = false;
   for (std::size_t i = 0; i < addresses_.size(); ++i) {
     const Instant now = host::run_now();
     const auto left = static_cast<Duration::rep>(addresses_.size() - i);
-    why = connect_to(addresses_[i], now + (deadline - now) / left);
+    const int error = connect_to(addresses_[i], now + (deadline - now) / left);
     const std::string to = to_text(addresses_[i]);
-    if (why.empty()) {
+    if (error == 0) {
       peer_ = to;
       events_.event(Level::info, wire::LogFields{}
                                      .add("event", "connected")
                                      .add("to", to)
                                      .add("local", to_text(host::address_of(socket_.number())))
                                      .text());
-      return {};
+      return std::nullopt;
     }
+    why = error == ETIMEDOUT ? "it does not answer in time" : reason_of(error);
+    refused = refused || error == ECONNREFUSED;
     events_.event(
         Level::warn,
         wire::LogFields{}.add("event", "connect_failed").add("to", to).add("why", why).text());
   }
-  return "no connection to " + server_ + ": " + why;
+  why = "no connection to " + server_ + ": " + why;
+  return refused ? not_sent(why, Obstacle::no_listener,
+                            client::advice_no_listener(client::Protocol::tcp, server_))
+                 : not_sent(why, Obstacle::server, client::advice_no_route());
 }
 
-std::string TcpTransport::connect_to(const host::SocketAddress& address, Instant deadline) {
+/// Returns 0 or the error number.
+int TcpTransport::connect_to(const host::SocketAddress& address, Instant deadline) {
   int failed_at_once = 0;
   Descriptor socket = begin_connect(address, SOCK_STREAM, failed_at_once);
   if (!socket.open()) {
-    return reason_of(failed_at_once);
+    return failed_at_once;
   }
   if (!wait_until(socket, POLLOUT, deadline)) {
-    return "it does not answer in time";
+    return ETIMEDOUT;
   }
   if (const int error = connection_error(socket, address); error != 0) {
-    return reason_of(error);
+    return error;
   }
   socket_ = std::move(socket);
   incoming_.clear();
   silent_calls_ = 0;
-  return {};
+  fresh_ = true;
+  other_protocol_ = {};
+  return 0;
 }
 
 void TcpTransport::disconnect(std::string_view why) {
@@ -148,19 +175,24 @@ CallResult TcpTransport::sending_failed(Outcome outcome, const std::string& why)
   if (reply) {
     return {.outcome = Outcome::answered, .reply = *std::move(reply), .why = {}};
   }
-  return {.outcome = outcome, .reply = {}, .why = with_complaint(why)};
+  return {
+      .outcome = outcome, .reply = {}, .why = with_complaint(why), .obstacle = Obstacle::server};
 }
 
 CallResult TcpTransport::await_answer(Instant deadline) {
+  client::WaitNotice notice{host::run_now(), deadline};
   for (;;) {
-    const bool in_time = wait_until(socket_, POLLIN, deadline);
-    std::string why = in_time ? receive() : "";
+    const bool readable = wait_until(socket_, POLLIN, std::min(deadline, notice.due()));
+    std::string why = readable ? receive() : "";
     if (auto reply = take_answer()) {
       silent_calls_ = 0;
       if (!why.empty()) {
         disconnect(why);
       }
       return {.outcome = Outcome::answered, .reply = *std::move(reply), .why = {}};
+    }
+    if (!other_protocol_.empty()) {
+      return wrong_port();
     }
     if (why.empty() && incoming_.size() > answer_bytes_max) {
       why = "it sends no line ends";
@@ -169,10 +201,14 @@ CallResult TcpTransport::await_answer(Instant deadline) {
       disconnect(why);
       return {.outcome = Outcome::lost,
               .reply = {},
-              .why = with_complaint("the connection was lost, " + why)};
+              .why = with_complaint("the connection was lost, " + why),
+              .advice = fresh_ ? client::advice_wrong_port(client::Protocol::tcp) : ""};
     }
-    if (!in_time || host::run_now() >= deadline) {
+    if (host::run_now() >= deadline) {
       return give_up();
+    }
+    if (!readable) {
+      notice.tell(events_, client::advice_silent(client::Protocol::tcp, server_));
     }
   }
 }
@@ -182,7 +218,16 @@ CallResult TcpTransport::give_up() {
   if (silent_calls_ >= silent_calls_max) {
     disconnect("nothing came for several operations");
   }
-  return {.outcome = Outcome::timed_out, .reply = {}, .why = "no answer in time"};
+  return {.outcome = Outcome::timed_out,
+          .reply = {},
+          .why = "no answer in time",
+          .advice = heard_ ? "" : client::advice_silent(client::Protocol::tcp, server_)};
+}
+
+CallResult TcpTransport::wrong_port() {
+  const std::string why = server_ + " speaks " + std::string{other_protocol_};
+  disconnect(why);
+  return not_sent(why, Obstacle::server, client::advice_wrong_port(client::Protocol::tcp));
 }
 
 // --- what comes in -------------------------------------------------------------------------------
@@ -198,6 +243,9 @@ std::string TcpTransport::receive() {
   }
   heard_ = true;
   incoming_.append(chunk_, 0, static_cast<std::size_t>(count));
+  if (std::exchange(fresh_, false)) {
+    other_protocol_ = other_protocol_of(incoming_);
+  }
   return {};
 }
 

@@ -7,6 +7,7 @@
 
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "common/client/transport.h"
@@ -35,12 +36,13 @@ class TcpTransport final : public client::Transport {
 
  private:
   client::CallResult exchange(const Command& command, Instant deadline);
-  std::string connect(Instant deadline);
-  std::string connect_to(const host::SocketAddress& address, Instant deadline);
+  std::optional<client::CallResult> connect(Instant deadline);
+  int connect_to(const host::SocketAddress& address, Instant deadline);
   std::optional<client::CallResult> send_request(Instant deadline);
   client::CallResult sending_failed(client::Outcome outcome, const std::string& why);
   client::CallResult await_answer(Instant deadline);
   client::CallResult give_up();
+  client::CallResult wrong_port();
 
   std::string receive();
   std::optional<Reply> take_answer();
@@ -59,6 +61,8 @@ class TcpTransport final : public client::Transport {
   Bytes incoming_;      // received, not yet split into lines
   bool heard_ = false;  // a byte came during this call
   int silent_calls_ = 0;
+  bool fresh_ = true;                // nothing came on this connection yet
+  std::string_view other_protocol_;  // its name, if the connection's first bytes showed one
 };
 
 }  // namespace kv::sockets

@@ -1,4 +1,4 @@
-// udp_client HOST PORT: the client console over UDP.
+// udp_client HOST PORT, or HOST:PORT[,HOST:PORT…]: the client console over UDP.
 #include <sys/socket.h>
 
 #include "phase1_sockets/client_program.h"

@@ -7,6 +7,7 @@
 #include <cerrno>
 #include <utility>
 
+#include "common/client/advice.h"
 #include "common/core/check.h"
 #include "common/host/clock.h"
 #include "common/wire/line.h"
@@ -16,6 +17,7 @@ namespace kv::sockets {
 
 using client::CallResult;
 using client::not_sent;
+using client::Obstacle;
 using client::Outcome;
 
 namespace {
@@ -35,6 +37,9 @@ struct UdpTransport::Attempts {
   int refused = 0;
   std::size_t addresses_failed = 0;
   std::string failure;  // why the last one could not be sent
+
+  /// Whether no program has received a datagram.
+  bool all_failed() const { return refused >= sent; }
 };
 
 UdpTransport::UdpTransport(std::vector<host::SocketAddress> addresses, std::string server,
@@ -48,7 +53,15 @@ UdpTransport::UdpTransport(std::vector<host::SocketAddress> addresses, std::stri
 }
 
 CallResult UdpTransport::call(const Command& command, Duration timeout) {
-  CallResult result = exchange(command, timeout);
+  return perform(command, timeout, true);
+}
+
+CallResult UdpTransport::try_call(const Command& command, Duration timeout) {
+  return perform(command, timeout, false);
+}
+
+CallResult UdpTransport::perform(const Command& command, Duration timeout, bool waits_for_start) {
+  CallResult result = exchange(command, timeout, waits_for_start);
   filter_.settle();
   if (result.outcome == Outcome::timed_out && !heard_) {
     next_address();
@@ -56,7 +69,7 @@ CallResult UdpTransport::call(const Command& command, Duration timeout) {
   return result;
 }
 
-CallResult UdpTransport::exchange(const Command& command, Duration timeout) {
+CallResult UdpTransport::exchange(const Command& command, Duration timeout, bool waits_for_start) {
   const Instant begin = host::run_now();
   const Instant deadline = begin + timeout;
   if (!wire::fits_line(command)) {
@@ -73,29 +86,58 @@ CallResult UdpTransport::exchange(const Command& command, Duration timeout) {
   wire::append_origin(attempts.op, command.origin);
   attempts.next = begin;
   attempts.interval = std::clamp(timeout / 15, interval_min, resend_interval_max_at_first);
+  client::WaitNotice notice{begin, deadline};
   for (;;) {
     send_if_due(attempts);
-    if (wait_until(socket_, POLLIN, std::min(attempts.next, deadline))) {
+    const bool last_sent = attempts.next + interval_min >= deadline ||
+                           (!waits_for_start && attempts.next > host::run_now());
+    if (last_sent && attempts.all_failed()) {
+      return give_up(attempts);
+    }
+    if (wait_until(socket_, POLLIN, std::min({attempts.next, notice.due(), deadline}))) {
       if (auto reply = receive(attempts)) {
         heard_ = true;
-        return {.outcome = Outcome::answered, .reply = *std::move(reply), .why = {}};
+        return {.outcome = Outcome::answered,
+                .reply = *std::move(reply),
+                .why = {},
+                .copies_under_way = attempts.sent - attempts.refused > 1};
       }
     }
     if (host::run_now() >= deadline) {
       return give_up(attempts);
     }
+    if (host::run_now() >= notice.due()) {
+      notice.tell(events_, advice(attempts));
+    }
   }
 }
 
-CallResult UdpTransport::give_up(const Attempts& attempts) const {
+CallResult UdpTransport::give_up(const Attempts& attempts) {
   if (attempts.sent == 0) {
-    return not_sent("no datagram left for " + server_ + ": " + attempts.failure);
+    return not_sent("no datagram left for " + server_ + ": " + attempts.failure, Obstacle::server,
+                    advice(attempts));
+  }
+  if (attempts.all_failed()) {
+    return not_sent("every datagram to " + server_ + " was refused", Obstacle::no_listener,
+                    advice(attempts));
   }
   std::string why = "no answer in time to " + std::to_string(attempts.sent) + " datagrams";
   if (attempts.refused > 0) {
     why += ", " + std::to_string(attempts.refused) + " refused";
+    socket_.close();  // a late refusal must not count for the next operation
   }
-  return {.outcome = Outcome::timed_out, .reply = {}, .why = std::move(why)};
+  return {.outcome = Outcome::timed_out,
+          .reply = {},
+          .why = std::move(why),
+          .advice = advice(attempts)};
+}
+
+std::string UdpTransport::advice(const Attempts& attempts) const {
+  if (attempts.refused > 0) {
+    return client::advice_no_listener(client::Protocol::udp, server_);
+  }
+  return attempts.failure.empty() ? client::advice_silent(client::Protocol::udp, server_)
+                                  : client::advice_no_route();
 }
 
 // --- sending -------------------------------------------------------------------------------------
@@ -157,10 +199,10 @@ void UdpTransport::on_refused(Attempts& attempts) {
   try_next_address(attempts);
 }
 
-/// No program listened at this address, so another server can't have executed the operation.
+/// Only if no program has received the operation, since another address may be another store.
 void UdpTransport::try_next_address(Attempts& attempts) {
   ++attempts.addresses_failed;
-  if (heard_ || attempts.addresses_failed >= addresses_.size()) {
+  if (heard_ || !attempts.all_failed() || attempts.addresses_failed >= addresses_.size()) {
     return;
   }
   next_address();

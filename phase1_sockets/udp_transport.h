@@ -3,7 +3,7 @@
 // Datagrams get lost. So until the timeout the same request is sent again with the same ID, at
 // growing intervals. The server recognizes the ID, executes the operation once and repeats its
 // answer. A refusal (ICMP: no program listens there) is logged, and the client keeps trying, since
-// the server may be starting.
+// the server may be starting. If every datagram was refused, the operation counts as not sent.
 #pragma once
 
 #include <optional>
@@ -27,6 +27,7 @@ class UdpTransport final : public client::Transport {
                client::EventSink& events);
 
   client::CallResult call(const Command& command, Duration timeout) override;
+  client::CallResult try_call(const Command& command, Duration timeout) override;
   std::string server() const override { return "udp " + server_; }
 
   /// A request is repeated after a fifteenth of the timeout, but at most after this time; then
@@ -36,7 +37,8 @@ class UdpTransport final : public client::Transport {
  private:
   struct Attempts;
 
-  client::CallResult exchange(const Command& command, Duration timeout);
+  client::CallResult perform(const Command& command, Duration timeout, bool waits_for_start);
+  client::CallResult exchange(const Command& command, Duration timeout, bool waits_for_start);
   void send_if_due(Attempts& attempts);
   int send_once();
   std::optional<Reply> receive(Attempts& attempts);
@@ -46,7 +48,8 @@ class UdpTransport final : public client::Transport {
   void on_refused(Attempts& attempts);
   void try_next_address(Attempts& attempts);
   void next_address();
-  client::CallResult give_up(const Attempts& attempts) const;
+  client::CallResult give_up(const Attempts& attempts);
+  std::string advice(const Attempts& attempts) const;
 
   std::vector<host::SocketAddress> addresses_;
   std::string server_;

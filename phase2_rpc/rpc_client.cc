@@ -331,8 +331,7 @@ void RpcClient::Impl::on_timer() {
     }
   }
   if (current && current->must_be_up_in_time() && now >= connect_at) {
-    end(current, current->is_open() ? "it accepts connections, but sends no hello"
-                                    : "no connection in time");
+    end(current, current->is_open() ? why_no_hello : "no connection in time");
   }
   send_waiting(now);
   if (!waiting.empty()) {
@@ -486,6 +485,16 @@ void RpcClient::drive(const std::function<bool()>& until) {
 
 bool RpcClient::connected() const {
   return impl_->connected;
+}
+
+const Bytes& RpcClient::server_memory() const {
+  check(impl_->drive == Drive::caller);
+  return impl_->server_memory;
+}
+
+const std::string& RpcClient::last_failure() const {
+  check(impl_->drive == Drive::caller);
+  return impl_->last_failure;
 }
 
 ClientCountsAll RpcClient::counts() const {

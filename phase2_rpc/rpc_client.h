@@ -32,6 +32,9 @@
 
 namespace kv::rpc {
 
+/// The failure of a connection to a frozen server, or to a port of another protocol.
+inline constexpr const char* why_no_hello = "it accepts connections, but sends no hello";
+
 /// A call before it is sent.
 struct Request {
   std::uint16_t method = 0;
@@ -76,6 +79,9 @@ class RpcClient {
     host::TlsFiles tls;
     std::string secret;  // of the cluster, if this client belongs to a replica
     std::uint64_t seed = 1;
+    /// Calls wait even for a single server's hello. Then a frozen server, or a port of another
+    /// protocol, leaves them certainly not executed.
+    bool waits_for_hello = false;
   };
   using Notice = std::function<void(Level level, std::string_view fields)>;
 
@@ -170,6 +176,10 @@ class RpcClient {
   /// A server has said hello, and the connection is not lost.
   bool connected() const;
   ClientCountsAll counts() const;
+  /// Drive::caller: the memory that the last hello named, see feature_memory; empty if none.
+  const Bytes& server_memory() const;
+  /// Drive::caller: why the last connection failed; empty if a hello has come since.
+  const std::string& last_failure() const;
 
  private:
   struct Impl;

@@ -52,6 +52,7 @@ void RpcClient::Impl::connect() {
 /// itself was accepted by its kernel.
 void RpcClient::Impl::on_greeted(Connection& connection) {
   connection.state = Connection::State::up;
+  server_memory = connection.core->server_memory();
   connected = true;
   ++connects;
   tries_in_vain = 0;

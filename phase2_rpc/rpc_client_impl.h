@@ -201,7 +201,7 @@ struct RpcClient::Impl : std::enable_shared_from_this<RpcClient::Impl> {
   /// can refuse nothing, they need not wait: the protocol allows it, and the first call saves a
   /// round trip.
   bool may_send_before_hello() const {
-    return options.servers.size() == 1 && !tls && !options.core.prove;
+    return options.servers.size() == 1 && !tls && !options.core.prove && !options.waits_for_hello;
   }
   bool takes_calls() const { return current && current->takes_calls(); }
 
@@ -226,6 +226,7 @@ struct RpcClient::Impl : std::enable_shared_from_this<RpcClient::Impl> {
       connect_at{};  // without a current connection: the earliest next attempt; else: its deadline
   std::size_t tries_in_vain = 0;  // since the last hello of a server
   bool closing = false;
+  Bytes server_memory;       // from the last hello
   std::string last_failure;  // of a connection, since the last hello of a server
 
   bool in_turn() const { return turn_of_this_thread == this; }

@@ -1,18 +1,18 @@
-// rpc_client HOST:PORT[,HOST:PORT…]: the client console over RPC. It can also list a server's
-// methods.
-#include <fmt/format.h>
-
+// rpc_client HOST PORT, or HOST:PORT[,HOST:PORT…]: the client console over RPC. It can also list a
+// server's methods.
 #include <algorithm>
 #include <cstdio>
 #include <memory>
-#include <ranges>
 #include <string>
+#include <thread>
 #include <vector>
 
+#include "common/client/failover.h"
 #include "common/host/address.h"
 #include "common/host/server_process.h"
 #include "common/host/standard_output.h"
 #include "common/host/tls.h"
+#include "phase1_sockets/client_arguments.h"
 #include "phase1_sockets/client_program.h"
 #include "phase2_rpc/rpc_client.h"
 #include "phase2_rpc/rpc_transport.h"
@@ -20,6 +20,8 @@
 
 namespace kv::rpc {
 namespace {
+
+using sockets::names_of;
 
 constexpr Duration list_patience = std::chrono::seconds{10};  // for name servers
 
@@ -30,8 +32,7 @@ struct Settings {
 };
 
 void declare(host::Flags& flags, Settings& settings) {
-  flags.add_positional("SERVERS", settings.servers,
-                       "HOST:PORT[,HOST:PORT…], in the order to try them");
+  sockets::add_server_arguments(flags, settings.servers);
   host::add_security_flags(flags, settings.security);
   flags.add_switch("--list", settings.list, "lists the server's methods, and ends");
 }
@@ -75,11 +76,6 @@ RpcClient::Options options_of(const Settings& settings) {
           .seed = host::seed_or_drawn({})};
 }
 
-std::string names_of(const std::vector<host::Endpoint>& servers) {
-  const auto name = [](const host::Endpoint& server) { return host::to_text(server); };
-  return fmt::format("{}", fmt::join(servers | std::views::transform(name), ","));
-}
-
 int fail(const std::string& why) {
   std::fprintf(stderr, "rpc_client: %s\n", why.c_str());
   return 1;
@@ -113,10 +109,29 @@ std::unique_ptr<client::Transport> connect(Settings& settings, client::EventSink
   if (!why.empty()) {
     return nullptr;
   }
-  auto transport =
-      std::make_unique<RpcTransport>(options_of(settings), names_of(settings.servers), events);
-  why = transport->why_unusable();
-  return why.empty() ? std::move(transport) : nullptr;
+  std::vector<std::unique_ptr<client::Transport>> transports;
+  for (const host::Endpoint& server : settings.servers) {
+    RpcClient::Options options = options_of(settings);
+    options.servers = {server};
+    if (settings.servers.size() > 1) {  // a server that is down must not hold up the round
+      options.back_off.longest = options.back_off.first;
+    }
+    auto transport = std::make_unique<RpcTransport>(options, to_text(server), events);
+    why = transport->why_unusable();
+    if (!why.empty()) {
+      return nullptr;
+    }
+    transports.push_back(std::move(transport));
+  }
+  if (transports.size() == 1) {
+    return std::move(transports.front());
+  }
+  return std::make_unique<client::Failover>(
+      std::move(transports),
+      client::Failover::Options{.name = "rpc " + names_of(settings.servers),
+                                .now = host::run_now,
+                                .pause = [](Duration time) { std::this_thread::sleep_for(time); }},
+      events);
 }
 
 int run(int argc, char** argv) {

@@ -1,8 +1,14 @@
 #include "phase2_rpc/rpc_transport.h"
 
+#include <algorithm>
+#include <cerrno>
+#include <optional>
+#include <system_error>
 #include <utility>
 
+#include "common/client/advice.h"
 #include "common/core/check.h"
+#include "common/host/clock.h"
 #include "common/wire/line.h"
 #include "phase2_rpc/kv_methods.h"
 #include "phase2_rpc/server_methods.h"
@@ -10,7 +16,9 @@
 namespace kv::rpc {
 namespace {
 
+using client::Obstacle;
 using client::Outcome;
+using client::Protocol;
 
 /// What is certain about a call without a reply from the store.
 Outcome outcome_without_reply(const CallResult& result) {
@@ -29,6 +37,12 @@ std::optional<Reply> reply_of(Verb verb, const CallResult& result) {
     return std::nullopt;
   }
   return health->serving ? Reply{} : Reply{.status = Status::unavailable, .why = "cannot write"};
+}
+
+RpcClient::Options on_loop(RpcClient::Options options, std::shared_ptr<RpcLoop> loop) {
+  options.loop = std::move(loop);
+  options.waits_for_hello = true;
+  return options;
 }
 
 }  // namespace
@@ -74,12 +88,86 @@ client::CallResult outcome_of(Verb verb, const CallResult& result) {
 
 RpcTransport::RpcTransport(const RpcClient::Options& options, std::string servers,
                            client::EventSink& events)
-    : client_(options,
-              [&events](Level level, std::string_view fields) { events.event(level, fields); }),
+    : events_(events),
+      loop_(std::make_shared<RpcLoop>(RpcLoop::Drive::caller)),
+      client_(on_loop(options, loop_),
+              [this](Level level, std::string_view fields) {
+                unreachable_ = unreachable_ || fields.starts_with("event=rpc_unreachable");
+                events_.event(level, fields);
+              }),
       servers_(std::move(servers)) {}
 
 client::CallResult RpcTransport::call(const Command& command, Duration timeout) {
-  return outcome_of(command.verb, client_.call_and_wait(request_of(command), timeout));
+  return perform(command, timeout, client::start_wait(timeout));
+}
+
+client::CallResult RpcTransport::try_call(const Command& command, Duration timeout) {
+  return perform(command, timeout, Duration::zero());
+}
+
+client::CallResult RpcTransport::perform(const Command& command, Duration timeout,
+                                         Duration start_timeout) {
+  loop_->run_some(Duration::zero());  // the connection may have ended since the last call
+  unreachable_ = false;
+  const std::uint64_t retried_before = client_.counts().retried;
+  const CallResult ended = await(request_of(command), timeout, start_timeout);
+  client::CallResult result = outcome_of(command.verb, ended);
+  if (result.outcome == Outcome::answered) {
+    // "Not executed" holds for the last attempt only. An earlier one lost its answer.
+    if (changes_something(command.verb) && client_.counts().retried > retried_before &&
+        !client::is_from_the_store(result)) {
+      result.reply.status = Status::unknown;
+    }
+    return result;
+  }
+  if (ended.code == Code::cancelled) {
+    result.why = "no connection to " + servers_ + ", last failure: " + client_.last_failure();
+  }
+  if (result.outcome == Outcome::not_sent && ended.code != Code::invalid_argument) {
+    result.obstacle = is_refused() ? Obstacle::no_listener : Obstacle::server;
+  }
+  if (ended.code == Code::cancelled || ended.code == Code::deadline_exceeded) {
+    result.advice = advice();
+  }
+  return result;
+}
+
+/// Cancels the call if the server is unreachable when `start_timeout` has passed.
+CallResult RpcTransport::await(Request request, Duration timeout, Duration start_timeout) {
+  const Instant begin = host::run_now();
+  const Instant start_deadline = begin + start_timeout;
+  client::WaitNotice notice{begin, begin + timeout};
+  std::optional<CallResult> ended;
+  const CallNumber number = client_.call(
+      std::move(request), timeout, [&ended](CallResult&& result) { ended = std::move(result); });
+  while (!ended) {
+    const Instant now = host::run_now();
+    if (now >= start_deadline && std::exchange(unreachable_, false) && !client_.connected()) {
+      client_.cancel(number);
+    } else if (now >= notice.due()) {
+      notice.tell(events_, advice());
+    }
+    const Instant wake =
+        std::min(notice.due(), now < start_deadline ? start_deadline : now + timeout);
+    loop_->run_some(wake - now);
+  }
+  return *std::move(ended);
+}
+
+bool RpcTransport::is_refused() const {
+  return client_.last_failure() == std::generic_category().message(ECONNREFUSED);
+}
+
+std::string RpcTransport::advice() const {
+  const std::string& failure = client_.last_failure();
+  if (is_refused()) {
+    return client::advice_no_listener(Protocol::rpc, servers_);
+  }
+  if (failure.empty() || failure == why_no_hello) {
+    return client::advice_silent(Protocol::rpc, servers_);
+  }
+  return client::advice_wrong_port(Protocol::rpc) +
+         ", the address, and the TLS flags of both sides";
 }
 
 }  // namespace kv::rpc

@@ -129,7 +129,7 @@ bool Console::ping() {
   log_start();
   Command command;
   command.verb = Verb::ping;
-  const Reply reply = perform(std::move(command));
+  const Reply reply = perform(std::move(command)).reply;
   log_stop("ping");
   return answered_ == operations_ && reply.status == Status::ok;
 }
@@ -137,13 +137,17 @@ bool Console::ping() {
 // --- what it does --------------------------------------------------------------------------------
 
 void Console::run_demo() {
-  run_group("Filling the store:\n", "fill");
-  run_group("Five PUT, two of them over an older value:\n", "put");
-  run_group("Five GET, one of a key that is not there:\n", "get");
-  run_group("Five DELETE, one of a key that is not there:\n", "delete");
+  const bool whole = run_group("Filling the store:\n", "fill") &&
+                     run_group("Five PUT, two of them over an older value:\n", "put") &&
+                     run_group("Five GET, one of a key that is not there:\n", "get") &&
+                     run_group("Five DELETE, one of a key that is not there:\n", "delete");
+  if (!whole) {
+    terminal_.print("The demo stops here, because it reaches no server.\n");
+  }
 }
 
-void Console::run_group(std::string_view title, std::string_view group) {
+/// False if an operation could not be sent.
+bool Console::run_group(std::string_view title, std::string_view group) {
   if (terminal_.ended().empty()) {
     terminal_.print(title);
   }
@@ -155,8 +159,11 @@ void Console::run_group(std::string_view title, std::string_view group) {
     command.verb = step.verb;
     command.key = options_.name + ":" + std::string{step.key};
     command.value = step.value;
-    perform(std::move(command));
+    if (perform(std::move(command)).outcome == Outcome::not_sent) {
+      return false;
+    }
   }
+  return true;
 }
 
 /// Returns the reason for the end, in one word.
@@ -166,6 +173,7 @@ std::string_view Console::run_typed() {
     if (!line) {
       break;
     }
+    ++lines_;
     if (!run_line(*line)) {
       return "exit";
     }
@@ -177,6 +185,10 @@ std::string_view Console::run_typed() {
 bool Console::run_line(std::string_view line) {
   line = without_stray_blanks(line);
   if (line.empty()) {
+    return true;
+  }
+  if (begins_with_word(line, "help") || line == "?") {
+    terminal_.print(help_text);
     return true;
   }
   wire::LineRequest request;
@@ -202,7 +214,7 @@ std::string_view Console::why_no_command(std::string_view line, wire::LineReques
   if (line.starts_with('@')) {
     return "an ID is not yours to choose here: each operation gets its own";
   }
-  wire::parse_line(line, request);
+  wire::parse_line(with_protocol_verb(line), request);
   if (request.kind == Kind::exit) {
     return {};
   }
@@ -221,9 +233,15 @@ std::string_view Console::why_no_command(std::string_view line, wire::LineReques
   return {};
 }
 
+/// "line 7" for a line of a pipe or a file, else empty.
+std::string Console::line_name() const {
+  return terminal_.is_typed() || lines_ == 0 ? "" : "line " + std::to_string(lines_);
+}
+
 void Console::refuse_line(std::string_view line, std::string_view why) {
   ++not_sent_;
-  terminal_.print("  not sent: " + std::string{why} + "\n");
+  const std::string name = line_name();
+  terminal_.print("  " + name + (name.empty() ? "" : " ") + "not sent: " + std::string{why} + "\n");
   events_.event(Level::warn, wire::LogFields{}
                                  .add("event", "wrong_line")
                                  .add("bytes", line.size())
@@ -239,7 +257,7 @@ void Console::renew_session_after_pause(Instant now) {
   }
 }
 
-Reply Console::perform(Command command) {
+CallResult Console::perform(Command command) {
   ++operations_;
   const Instant begin = now_();
   const bool changes = changes_something(command.verb);
@@ -259,7 +277,7 @@ Reply Console::perform(Command command) {
   }
   log_result(command, result, took);
   print_result(command, result, took);
-  return std::move(result.reply);
+  return result;
 }
 
 // --- what it says --------------------------------------------------------------------------------
@@ -328,8 +346,12 @@ void Console::print_result(const Command& command, const CallResult& result, Dur
       break;
     case Outcome::not_sent:
       line += "not done: " + result.why;
+      if (result.obstacle == Obstacle::request && !line_name().empty()) {
+        line += " (" + line_name() + ")";
+      }
       break;
   }
+  line += result.advice.empty() ? "" : ". " + result.advice;
   terminal_.print(line + "  (" + duration_text(took) + ")\n");
 }
 

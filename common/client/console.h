@@ -4,7 +4,7 @@
 // Each operation has an ID, `NAME-RUN.N`, which appears in the client's log, on the wire and in the
 // server's log. NAME is the client's. RUN differs between runs, so that a server which remembers an
 // earlier run does not mistake a new operation for an old one. If an operation gets no answer, the
-// client continues with the next.
+// client continues with the next. Only the demo stops when an operation can't be sent at all.
 //
 // A replicated store remembers each client in a session, and forgets it after an hour without a
 // change, or when many others write. A person at a prompt would then be refused forever. So a
@@ -62,13 +62,14 @@ class Console {
   void log_start();
   void log_stop(std::string_view reason);
   void run_demo();
-  void run_group(std::string_view title, std::string_view group);
+  bool run_group(std::string_view title, std::string_view group);
   std::string_view run_typed();
   bool run_line(std::string_view line);
   std::string_view why_no_command(std::string_view line, wire::LineRequest& request);
+  std::string line_name() const;
   void refuse_line(std::string_view line, std::string_view why);
 
-  Reply perform(Command command);
+  CallResult perform(Command command);
   void renew_session_after_pause(Instant now);
   void log_request(const Command& command);
   void log_result(const Command& command, const CallResult& result, Duration took);
@@ -85,6 +86,7 @@ class Console {
   Instant last_change_ = never;  // when it was answered or given up
   std::uint64_t operations_ = 0;
   std::uint64_t answered_ = 0;
+  std::uint64_t lines_ = 0;     // read so far, empty ones too
   std::uint64_t not_sent_ = 0;  // lines
   bool in_batch_ = false;       // a MULTI was refused: its lines are refused too
 };

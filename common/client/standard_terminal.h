@@ -29,6 +29,7 @@ class StandardTerminal final : public Terminal {
   ~StandardTerminal() override;
 
   std::optional<std::string> read_line(std::string_view prompt) override;
+  bool is_typed() const override { return keyboard_ != nullptr; }
   void print(std::string_view text) override;
   std::string_view ended() const override;
   /// The error number behind ended() == "output_closed"; else 0.

@@ -21,6 +21,9 @@ class Terminal {
   /// is shown only to people, not if the input is a pipe or a file.
   virtual std::optional<std::string> read_line(std::string_view prompt) = 0;
 
+  /// Whether a person types the lines. Otherwise they come from a pipe or a file.
+  virtual bool is_typed() const { return false; }
+
   virtual void print(std::string_view text) = 0;
 
   /// Why to stop before the input ends, in one word ("signal", "output_closed"). Empty: continue.

@@ -1,6 +1,7 @@
 // The console's connection to a server: one operation at a time. The outcome says what is certain.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -21,16 +22,46 @@ enum class Outcome : std::uint8_t {
   not_sent,   // it was not sent completely
 };
 
+/// What kept an operation from being sent.
+enum class Obstacle : std::uint8_t {
+  request,      // the request itself, so no other server would get it
+  no_listener,  // the machine refused: no program has this port
+  server,       // anything else about this server or the way to it
+};
+
 struct CallResult {
   Outcome outcome = Outcome::not_sent;
-  Reply reply;      // answered
-  std::string why;  // if not answered: the reason, in one line
+  Reply reply;                            // answered
+  std::string why;                        // if not answered: the reason, in one line
+  Obstacle obstacle = Obstacle::request;  // not_sent
+  std::string advice = {};                // for people: see advice.h
+  bool copies_under_way = false;  // answered: it was sent repeatedly, and a copy may still arrive
 
   bool operator==(const CallResult&) const = default;
 };
 
 inline CallResult not_sent(std::string why) {
   return {.outcome = Outcome::not_sent, .reply = {}, .why = std::move(why)};
+}
+
+inline CallResult not_sent(std::string why, Obstacle obstacle, std::string advice) {
+  CallResult result = not_sent(std::move(why));
+  result.obstacle = obstacle;
+  result.advice = std::move(advice);
+  return result;
+}
+
+/// Whether the store executed the operation, and the reply tells what it found.
+inline bool is_from_the_store(const CallResult& result) {
+  const Status status = result.reply.status;
+  return result.outcome == Outcome::answered &&
+         (status == Status::ok || status == Status::not_found || status == Status::conflict);
+}
+
+/// How long an operation waits for a server to start. People hear of it before the timeout.
+inline Duration start_wait(Duration timeout) {
+  constexpr Duration margin_max = std::chrono::milliseconds{500};
+  return timeout - std::min(timeout / 4, margin_max);
 }
 
 /// Receives a client's log lines. `fields` are in logfmt; the sink adds the time.
@@ -42,6 +73,9 @@ class EventSink {
   virtual ~EventSink() = default;
 
   virtual void event(Level level, std::string_view fields) = 0;
+
+  /// One line for people, without its line end, while an operation runs.
+  virtual void tell(std::string_view /*text*/) {}
 };
 
 class Transport {
@@ -55,6 +89,15 @@ class Transport {
   /// reconnecting included. Each call needs a different origin. Other messages that arrive are
   /// logged and ignored.
   virtual CallResult call(const Command& command, Duration timeout) = 0;
+
+  /// The same for a caller that knows other servers: it does not wait for this one to start.
+  virtual CallResult try_call(const Command& command, Duration timeout) {
+    return call(command, timeout);
+  }
+
+  /// The name of the memory in which the server last said that it remembers operations. Servers
+  /// with the same one execute an operation once. Empty: unknown.
+  virtual std::string memory() const { return {}; }
 
   /// The server and the protocol, for people: "tcp localhost:1111".
   virtual std::string server() const = 0;

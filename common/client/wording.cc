@@ -43,13 +43,6 @@ void append_reason(std::string& text, std::string_view word, std::string_view wh
 
 constexpr std::string_view blanks = " \t";
 
-bool is_put(std::string_view line) {
-  constexpr std::string_view put = "put ";
-  return std::ranges::equal(line.substr(0, put.size()), put, [](char typed, char letter) {
-    return typed == letter || (letter != ' ' && typed == letter - 'a' + 'A');
-  });
-}
-
 }  // namespace
 
 std::string request_text(const Command& command) {
@@ -123,10 +116,24 @@ std::string_view without_stray_blanks(std::string_view line) {
   }
   const std::size_t begin = std::min(line.find_first_not_of(blanks), line.size());
   line.remove_prefix(begin);
-  if (is_put(line)) {
+  if (begins_with_word(line, "put") && line.find(' ') != std::string_view::npos) {
     return line;
   }
   return line.substr(0, line.find_last_not_of(blanks) + 1);  // npos + 1 is 0: only blanks
+}
+
+bool begins_with_word(std::string_view line, std::string_view word) {
+  return std::ranges::equal(line.substr(0, line.find(' ')), word, [](char typed, char letter) {
+    return typed == letter || typed == letter - 'a' + 'A';
+  });
+}
+
+std::string with_protocol_verb(std::string_view line) {
+  const std::string rest{line.substr(std::min(line.find(' '), line.size()))};
+  if (begins_with_word(line, "del")) {
+    return "DELETE" + rest;
+  }
+  return begins_with_word(line, "quit") ? "EXIT" + rest : std::string{line};
 }
 
 }  // namespace kv::client

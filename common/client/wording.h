@@ -29,4 +29,21 @@ std::string duration_text(Duration duration);
 /// Blanks at the end are removed too, except after PUT, where they belong to the value.
 std::string_view without_stray_blanks(std::string_view line);
 
+/// Whether the first word of `line` is `word` in any letter case. `word` is in lower case.
+bool begins_with_word(std::string_view line, std::string_view word);
+
+/// Replaces the prompt's own verbs by those of the line protocol: DEL by DELETE, QUIT by EXIT.
+std::string with_protocol_verb(std::string_view line);
+
+/// What HELP prints.
+inline constexpr std::string_view help_text =
+    "  PUT key value      stores the value; it may have blanks\n"
+    "  GET key            shows the value\n"
+    "  DELETE key         removes the key; also DEL\n"
+    "  CAS key old new    stores new if the key holds old\n"
+    "  PING               asks whether the server answers\n"
+    "  HELP               shows this list\n"
+    "  EXIT               ends the client; also QUIT or Ctrl-D\n"
+    "  Commands may be in any letter case.\n";
+
 }  // namespace kv::client

@@ -39,6 +39,12 @@ for program in tcp_client udp_client; do
     grep -q 'GET a -> VALUE one two  (' "$scratch/out"
   sentence "$program: each wrong line is explained" is "$(count 'not sent: ' "$scratch/out")" 2
   sentence "$program: nothing is done after EXIT" is "$(count never "$scratch/out")" 0
+  printf '\xef\xbb\xbfPUT a 1\r\n\r\nPUTT a\r\nDel a\r\nQuit\r\nGET never\r\n' |
+    client $program "$port" --no-demo
+  sentence "$program: a wrong line of a Windows file is named by its number" \
+    grep -q '^  line 3 not sent: ' "$scratch/out"
+  sentence "$program: and counted in the last line" \
+    is "$(tail -n 1 "$scratch/out")" '2 operations, 2 answered; lines refused: 1'
 
   printf 'PUT full disk\n' | timeout "$patience_s" "$bin/$program" 127.0.0.1 "$port" --no-demo \
     --log "$log" >/dev/full 2>"$scratch/err"
@@ -84,7 +90,9 @@ for program in tcp_client udp_client; do
   client $program "$port" --ping --timeout 50ms </dev/null
   sentence "$program: --ping of a server that does not is exit 1" is "$status" 1
   client $program "$port" --timeout 20ms </dev/null
-  sentence "$program: without answers the rest go on" is "$(count ' -> ' "$scratch/out")" 20
+  sentence "$program: without a server the demo stops" is "$(count ' -> ' "$scratch/out")" 1
+  sentence "$program: its write is not done, and nothing listens" \
+    grep -q -- '-> not done: .*Nothing listens there.*start a server' "$scratch/out"
   sentence "$program: and it is exit 1" is "$status" 1
 
   capture "$bin/$program" 127.0.0.1 "$port" --name 'no name'
@@ -135,6 +143,9 @@ wait $client_pid
 sentence 'SIGTERM ends a client that waits for input with exit 0' is "$?" 0
 sentence 'and the log says so' grep -q 'event=stop reason=signal' "$scratch/dying.log"
 exec 8>&-
+
+sentence 'side_by_side.sh names the zone of its times' \
+  grep -q '^time (UTC) ' <(tools/side_by_side.sh "$scratch/dying.log" "$scratch/server.log" 1)
 
 # Two at once.
 for program in one two; do

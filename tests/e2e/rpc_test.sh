@@ -106,7 +106,7 @@ for flags in '--threads 1' '--threads 2' '--threads 2 --handlers pool'; do
   client "$rpc" --ping --timeout 50ms </dev/null
   sentence "$flags: --ping of a server that does not is exit 1" is "$status" 1
   client "$rpc" --timeout 20ms </dev/null
-  sentence "$flags: without answers the rest go on" is "$(count ' -> ' "$scratch/out")" 20
+  sentence "$flags: without a server the demo stops" is "$(count ' -> ' "$scratch/out")" 1
   sentence "$flags: and it is exit 1" is "$status" 1
 done
 

@@ -148,12 +148,21 @@ BOOST_AUTO_TEST_CASE(an_answer_from_a_stranger_is_not_heard) {
   close(stranger);
 }
 
-BOOST_AUTO_TEST_CASE(a_refusal_is_logged_and_waited_out) {
+BOOST_AUTO_TEST_CASE(a_write_whose_datagrams_were_all_refused_is_not_done) {
   Client client{{unused_address(SOCK_DGRAM)}};
-  const CallResult result = client.call(Verb::put, 1, soon_over);
-  BOOST_TEST((result.outcome == Outcome::timed_out));
-  BOOST_TEST(has(result.why, " refused"));
+  const CallResult result = client.transport.try_call(numbered(Verb::put, 1), long_enough);
+  BOOST_TEST((result.outcome == Outcome::not_sent));
+  BOOST_TEST(has(result.advice, "Nothing listens there for UDP"));
   BOOST_TEST(client.events.count("event=refused op=me.1") >= 1U);
+}
+
+BOOST_AUTO_TEST_CASE(a_write_that_a_server_read_before_it_ended_is_unknown_and_goes_to_no_other) {
+  auto dying = std::make_unique<FakeUdpServer>([](FakeUdpSocket& socket) { socket.read(); });
+  FakeUdpServer other{[](FakeUdpSocket& socket) { socket.answer(socket.read(), "OK"); }};
+  Client client{{dying->address(), other.address()}};
+  client.events.on_event = [&](std::string_view) { dying.reset(); };  // at the first resend
+  const CallResult result = client.call(Verb::put, 1, std::chrono::milliseconds{150});
+  BOOST_TEST((result.outcome == Outcome::timed_out));
 }
 
 BOOST_AUTO_TEST_CASE(a_server_that_starts_within_the_timeout_is_reached) {

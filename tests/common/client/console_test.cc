@@ -57,6 +57,7 @@ struct FakeTerminal final : Terminal {
     lines.pop_front();
     return line;
   }
+  bool is_typed() const override { return typed; }
   void print(std::string_view text) override { printed += text; }
   std::string_view ended() const override { return end; }
 
@@ -66,6 +67,7 @@ struct FakeTerminal final : Terminal {
   std::vector<std::string> prompts;
   std::string printed;
   std::string end;
+  bool typed = false;
 };
 
 struct FakeEvents final : EventSink {
@@ -162,6 +164,37 @@ BOOST_AUTO_TEST_CASE(a_wrong_line_is_explained_and_the_next_one_is_done) {
   BOOST_TEST(world.terminal.shows("not sent: an ID is not yours to choose"));
   BOOST_TEST(world.terminal.shows("not sent: the line is too long"));
   BOOST_TEST(world.events.count("event=wrong_line") == 4U);
+}
+
+BOOST_AUTO_TEST_CASE(help_del_and_quit_are_understood_in_any_letter_case) {
+  World world;
+  world.terminal.lines = {"Help", "PUT del quit", "dEl del", "delta a", "qUIT", "GET never"};
+  BOOST_TEST(world.console().run());
+  BOOST_TEST(world.terminal.shows(help_text));
+  BOOST_TEST(world.terminal.shows("PUT del quit -> OK"));
+  BOOST_TEST(world.terminal.shows("DELETE del -> OK"));
+  BOOST_TEST(world.terminal.shows("2 operations, 2 answered; lines refused: 1\n"));
+}
+
+BOOST_AUTO_TEST_CASE(a_refused_line_has_its_number_unless_a_person_typed_it) {
+  for (const bool typed : {false, true}) {
+    World world;
+    world.terminal.typed = typed;
+    world.terminal.lines = {"GET a", "", "\r", "FETCH a"};
+    world.console(true).run();
+    BOOST_TEST(world.terminal.shows(typed ? "\n  not sent: " : "\n  line 4 not sent: "));
+  }
+}
+
+BOOST_AUTO_TEST_CASE(the_demo_stops_with_advice_when_it_reaches_no_server_and_the_prompt_follows) {
+  World world;
+  world.terminal.lines = {"GET a"};
+  world.transport.answer = [](const Command&) {
+    return not_sent("refused", Obstacle::no_listener, "Start it");
+  };
+  BOOST_TEST(!world.console(true).run());
+  BOOST_TEST(world.transport.commands.size() == 2U);
+  BOOST_TEST(world.terminal.shows("-> not done: refused. Start it  (50 us)\nThe demo stops here"));
 }
 
 BOOST_AUTO_TEST_CASE(of_a_batch_that_is_refused_nothing_is_done) {
