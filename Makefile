@@ -12,7 +12,7 @@ endif
 
 build = cmake --build $(BUILD) --parallel $$(nproc) --target
 
-.PHONY: all programs tests help setup clean test test_deep unit_test e2e_test demo bench compare fuzz fuzz_short fuzzers lint \
+.PHONY: all programs tests help setup clean test test_deep unit_test e2e_test demo run bench compare fuzz fuzz_short fuzzers lint \
         format peers phase1_sockets phase2_rpc phase3_2pc phase4_paxos phase5_raft soak bench_journal \
         bench_sim bench_pages sim_soak mutants chaos install package playground playground_test FORCE
 
@@ -25,14 +25,16 @@ programs tests peers: $(BUILD)/build.ninja
 $(BUILD)/bin/%: $(BUILD)/build.ninja FORCE
 	@$(build) $*
 
+# Each phase's target builds all that its README uses.
+PHASES := phase1_sockets phase2_rpc phase3_2pc phase4_paxos phase5_raft
 CLIENTS := tcp_client udp_client rpc_client
 phase1_sockets: PROGRAMS := phase1_server tcp_client udp_client ## builds phase 1 alone
 phase2_rpc: PROGRAMS := phase2_server $(CLIENTS) ## builds phase 2 alone
 phase3_2pc: PROGRAMS := phase3_server phase3_sim $(CLIENTS) ## builds phase 3 alone
-phase4_paxos: PROGRAMS := phase4_server phase4_sim $(CLIENTS) ## builds phase 4 alone
+phase4_paxos: PROGRAMS := phase4_server phase4_sim phase4_search $(CLIENTS) ## builds phase 4 alone
 phase5_raft: PROGRAMS := phase5_server phase5_sim cs3700_replica $(CLIENTS) ## builds phase 5 alone
-phase1_sockets phase2_rpc phase3_2pc phase4_paxos phase5_raft: $(BUILD)/build.ninja
-	@$(build) $(PROGRAMS)
+$(PHASES): $(BUILD)/build.ninja
+	@$(build) $(PROGRAMS) quintet
 
 # `make CXX=clang++` only has an effect in a new build folder. CMake finds ccache by itself.
 compiler = $(if $(filter-out default,$(origin CXX)),-DCMAKE_CXX_COMPILER='$(strip $(filter-out ccache,$(CXX)))')
@@ -71,6 +73,11 @@ unit_test: tests ## the Boost.Test program alone
 
 e2e_test: programs ## the scripts of tests/e2e/ alone
 	@tests/run e2e
+
+phase = $(filter phase$(PHASE)_% $(PHASE),$(PHASES))
+run: $(phase) ## PHASE=1 to 5: builds it, starts it, says what to type next; FLAGS go to `quintet run`
+	$(if $(phase),,$(error say which phase, 1 to 5: make run PHASE=4))
+	@exec $(BUILD)/bin/quintet run --phase $(patsubst phase%,%,$(firstword $(subst _, ,$(phase)))) $(FLAGS)
 
 # The programs that `make demo` and `make chaos` start.
 cluster_programs = $(build) quintet $(CLIENTS) phase1_server phase2_server phase3_server phase4_server phase5_server

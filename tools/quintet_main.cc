@@ -24,6 +24,8 @@ struct Subcommand {
 };
 
 constexpr std::array subcommands = {
+    Subcommand{"run", "runs a phase on the usual ports, and says what to type next",
+               kv::tools::run_command},
     Subcommand{"cluster", "runs the replicas of a phase as processes", kv::tools::cluster_command},
     Subcommand{"ctl", "kills, pauses, separates and heals replicas of a running cluster",
                kv::tools::ctl_command},

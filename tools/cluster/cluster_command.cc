@@ -1,5 +1,7 @@
 #include "tools/cluster/cluster_command.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <array>
 #include <csignal>
@@ -11,11 +13,13 @@
 #include "common/host/log.h"
 #include "common/host/server_process.h"
 #include "common/host/standard_output.h"
+#include "tools/cluster/by_hand.h"
 #include "tools/cluster/cluster.h"
 #include "tools/cluster/control_commands.h"
 #include "tools/cluster/control_server.h"
 #include "tools/cluster/fault_player.h"
 #include "tools/cluster/member_commands.h"
+#include "tools/cluster/narrator.h"
 #include "tools/cluster/own_folder.h"
 #include "tools/cluster/role_finder.h"
 
@@ -27,7 +31,7 @@ using cluster::ClusterOptions;
 
 constexpr int exit_failed = 1;
 constexpr Duration role_patience = std::chrono::milliseconds{500};
-constexpr std::array own_switches{"--help", "--version", "-h"};
+constexpr std::array own_switches{"--help", "--version", "-h", "--fresh"};
 constexpr std::array own_values{"--phase", "--replicas", "--dir",   "--base-port",
                                 "--seed",  "--server",   "--links", "--ready-within"};
 
@@ -59,7 +63,22 @@ struct Settings {
   ClusterOptions options;
   std::uint32_t phase = 0;
   std::optional<std::uint64_t> seed;
+  bool by_hand = false;  // `quintet run`
+  bool fresh = false;
+
+  std::string command() const { return by_hand ? "quintet run" : "quintet cluster"; }
 };
+
+void complete_by_hand(cluster::Plan& plan) {
+  plan.dir = cluster::by_hand_folder(plan.phase);
+  const bool has_failures = std::ranges::any_of(plan.server_flags, [](const std::string& word) {
+    return word.substr(0, word.find('=')) == "--fail";
+  });
+  if (plan.phase == host::Phase::paxos && !has_failures) {
+    plan.server_flags.emplace_back("--fail");
+    plan.server_flags.emplace_back(cluster::acceptor_failures);
+  }
+}
 
 std::string combination_error(Settings& settings) {
   cluster::Plan& plan = settings.options.plan;
@@ -72,6 +91,9 @@ std::string combination_error(Settings& settings) {
   }
   if (plan.program.empty()) {
     plan.program = beside_us("phase" + std::to_string(settings.phase) + "_server");
+  }
+  if (settings.by_hand) {
+    complete_by_hand(plan);
   }
   plan.seed = settings.seed;
   settings.options.seed = host::seed_or_drawn(settings.seed);
@@ -91,14 +113,20 @@ void declare(host::Flags& flags, Settings& settings) {
       "the phase whose server runs");
   flags.add("--replicas", plan.replicas, {.least = 1, .most = cluster::replicas_max},
             "how many; phases 1 and 2 are one process");
-  flags.add("--dir", plan.dir, "holds logs/, data/ and the socket for `quintet ctl`", "DIR");
+  if (settings.by_hand) {
+    flags.add_switch("--fresh", settings.fresh,
+                     "the replicas start empty, and not with the data of the last run");
+  } else {
+    flags.add("--dir", plan.dir, "holds logs/, data/ and the socket for `quintet ctl`", "DIR");
+  }
   flags.add_value(
-      "--base-port", "PORT", std::to_string(plan.base_port),
+      "--base-port", "PORT", plan.usual_ports ? "" : std::to_string(plan.base_port),
       [&plan](std::string_view text) {
         std::uint64_t port = 0;
         std::string wrong =
             host::read_number(text, {.least = 0, .most = cluster::base_port_max}, port);
         plan.base_port = wrong.empty() ? static_cast<std::uint16_t>(port) : plan.base_port;
+        plan.usual_ports = false;
         return wrong;
       },
       "node i has tcp PORT+i, udp PORT+100+i, rpc PORT+200+i, resp PORT+300+i, memcache "
@@ -121,18 +149,23 @@ void declare(host::Flags& flags, Settings& settings) {
   flags.finally([&settings] { return combination_error(settings); });
 }
 
-int fail(const std::string& why) {
-  std::fprintf(stderr, "quintet cluster: %s\n", why.c_str());
+void warn(const Settings& settings, const std::string& text) {
+  std::fprintf(stderr, "%s: %s\n", settings.command().c_str(), text.c_str());
+}
+
+int fail(const Settings& settings, const std::string& why) {
+  warn(settings, why);
   return exit_failed;
 }
 
 /// The loop, the cluster and its control socket, from start to end.
 class Run {
  public:
-  Run(sockets::EventLoop& loop, cluster::ProcessGuard& guard, host::Log& log)
-      : loop_(loop), guard_(guard), log_(log) {}
+  Run(const Settings& settings, cluster::FolderState folder, sockets::EventLoop& loop,
+      cluster::ProcessGuard& guard, host::Log& log)
+      : settings_(settings), folder_(std::move(folder)), loop_(loop), guard_(guard), log_(log) {}
 
-  int play(const ClusterOptions& options);
+  int play();
 
  private:
   bool open(const ClusterOptions& options, std::string& why);
@@ -143,6 +176,8 @@ class Run {
   void stop(std::function<void()> stopped);
   sockets::EventPointer watch_signal(int number);
 
+  const Settings& settings_;
+  const cluster::FolderState folder_;  // of a run by hand
   sockets::EventLoop& loop_;
   cluster::ProcessGuard& guard_;
   host::Log& log_;
@@ -151,16 +186,20 @@ class Run {
   std::unique_ptr<cluster::MemberCommands> members_;
   std::unique_ptr<cluster::ControlCommands> commands_;
   std::unique_ptr<cluster::ControlServer> control_;
+  std::optional<cluster::Narrator> narrator_;  // of a run by hand
   std::vector<std::function<void()>> when_stopped_;
   const bool has_terminal_ = host::has_terminal();
   bool stopping_ = false;
   int exit_code_ = 0;
 };
 
-int Run::play(const ClusterOptions& options) {
+int Run::play() {
   std::string why;
-  if (!open(options, why)) {
-    return fail(why);
+  if (!open(settings_.options, why)) {
+    return fail(settings_, why);
+  }
+  if (settings_.by_hand) {
+    narrator_.emplace(loop_, cluster_->plan());
   }
   std::vector<sockets::EventPointer> signals;
   for (const int signal : {SIGINT, SIGTERM, SIGHUP}) {
@@ -215,30 +254,35 @@ sockets::EventPointer Run::watch_signal(int number) {
 
 void Run::on_ready(const std::vector<NodeId>& silent) {
   for (const NodeId node : silent) {
-    std::fprintf(stderr, "quintet cluster: node %u cannot serve yet; see %s\n", node.value,
-                 cluster::log_file(cluster_->plan(), node).c_str());
+    warn(settings_, cluster::text_of(node) + " cannot serve yet; see " +
+                        cluster::log_file(cluster_->plan(), node));
   }
   std::string text;
   for (const NodeId node : cluster_->members()) {
     text += address_line(*cluster_, node) + "\n";
   }
-  if (std::string why; !host::print_now(text + "ready\n", why)) {
+  text += "ready\n";
+  if (narrator_) {
+    text += cluster::what_to_type_next(cluster_->plan(), folder_);
+    narrator_->start();
+  }
+  if (std::string why; !host::print_now(text, why)) {
     on_failed({.why = why});
   }
 }
 
 void Run::on_failed(const Cluster::Failure& failure) {
-  static_cast<void>(fail(failure.why));
+  warn(settings_, failure.why);
   exit_code_ = failure.wrong_flag ? host::Flags::exit_wrong_flag : exit_failed;
   stop([] {});
 }
 
 void Run::on_lost(NodeId node, const cluster::ReplicaProcess::End& end) {
-  std::fprintf(stderr,
-               "quintet cluster: node %u ended by itself (%s)%s%s; `quintet ctl --dir %s restart "
-               "%u` starts it again\n",
-               node.value, end.how.c_str(), end.last_words.empty() ? "" : ": ",
-               end.last_words.c_str(), cluster_->plan().dir.c_str(), node.value);
+  warn(settings_,
+       fmt::format("node {0} ended by itself ({1}){2}{3}; `quintet ctl --dir {4} restart {0}` "
+                   "starts it again",
+                   node.value, end.how, end.last_words.empty() ? "" : ": ", end.last_words,
+                   cluster_->plan().dir));
 }
 
 /// The first signal stops in order. The second one kills. SIGHUP works as for servers.
@@ -259,6 +303,9 @@ void Run::stop(std::function<void()> stopped) {
     return;
   }
   stopping_ = true;
+  if (narrator_) {
+    narrator_->stop();
+  }
   cluster_->stop([this] {
     for (const auto& tell : when_stopped_) {
       tell();
@@ -267,47 +314,67 @@ void Run::stop(std::function<void()> stopped) {
   });
 }
 
+/// Asked before anything in the folder changes. Empty if nothing is in the way.
+std::string obstacle(const Settings& settings) {
+  const cluster::Plan& plan = settings.options.plan;
+  if (std::string why; cluster::connect_control(plan.dir, why).open()) {
+    return "a cluster runs in " + plan.dir + " already" +
+           (settings.by_hand ? ": use that one, or stop it with Ctrl-C in its terminal" : "");
+  }
+  const auto port = cluster::usual_port_in_use(plan);
+  if (!port) {
+    return {};
+  }
+  const std::vector<std::string> running = cluster::running_by_hand();
+  return fmt::format("port {} is in use. {}, or take other ports with --base-port 0", *port,
+                     running.empty() ? "Stop the server that has it"
+                                     : "The cluster in " + running.front() +
+                                           " still runs: stop it with Ctrl-C in its terminal");
+}
+
 int run(const Settings& settings) {
   std::signal(SIGPIPE, SIG_IGN);
   std::signal(SIGCHLD, SIG_DFL);   // if our parent ignores it, children can't be awaited
   host::raise_descriptor_limit();  // for the links, and for the replicas, which inherit the limit
-  const std::string& dir = settings.options.plan.dir;
-  std::string why;
-  std::error_code failure;
-  std::filesystem::create_directories(dir, failure);
-  if (failure) {
-    return fail(dir + ": " + failure.message());
+  const cluster::Plan& plan = settings.options.plan;
+  std::string why = obstacle(settings);
+  if (!why.empty()) {
+    return fail(settings, why);
   }
-  if (cluster::connect_control(dir, why).open()) {
-    return fail("a cluster runs in " + dir + " already");
+  std::error_code failure;
+  std::filesystem::create_directories(plan.dir, failure);
+  if (failure) {
+    return fail(settings, plan.dir + ": " + failure.message());
+  }
+  const cluster::FolderState folder =
+      settings.by_hand ? cluster::prepare_folder(plan, settings.fresh) : cluster::FolderState{};
+  if (!folder.error.empty()) {
+    return fail(settings, folder.error);
   }
   const auto guard =
-      cluster::ProcessGuard::start(dir + "/" + std::string{cluster::control_socket_name}, why);
+      cluster::ProcessGuard::start(plan.dir + "/" + std::string{cluster::control_socket_name}, why);
   const auto loop = sockets::EventLoop::open(why);
   if (!guard || !loop) {
-    return fail(why);
+    return fail(settings, why);
   }
   const auto log =
-      host::Log::open({.path = dir + "/logs/cluster.log",
+      host::Log::open({.path = cluster::cluster_log_file(plan),
                        .context = "phase=" + std::to_string(settings.phase) + " process=cluster"},
                       why);
   if (!log) {
-    return fail(why);
+    return fail(settings, why);
   }
-  return Run{*loop, *guard, *log}.play(settings.options);
+  return Run{settings, folder, *loop, *guard, *log}.play();
 }
 
-}  // namespace
-
-int cluster_command(int argc, const char* const* argv) {
+int parse_and_run(Settings settings, const std::string& purpose, int argc,
+                  const char* const* argv) {
   Arguments arguments = divide(argc, argv);
-  Settings settings;
   settings.options.plan.server_flags = std::move(arguments.server);
-  host::Flags flags{"quintet cluster",
-                    "Runs the replicas of a phase as processes, in the foreground. Flags that are "
-                    "not its own are handed on to each server."};
+  host::Flags flags{settings.command(),
+                    purpose + " Flags that are not its own are handed on to each server."};
   declare(flags, settings);
-  std::vector<const char*> own{"cluster"};
+  std::vector<const char*> own{argv[0]};
   for (const std::string& word : arguments.own) {
     own.push_back(word.c_str());
   }
@@ -315,6 +382,22 @@ int cluster_command(int argc, const char* const* argv) {
     return *exit_code;
   }
   return run(settings);
+}
+
+}  // namespace
+
+int cluster_command(int argc, const char* const* argv) {
+  return parse_and_run({}, "Runs the replicas of a phase as processes, in the foreground.", argc,
+                       argv);
+}
+
+int run_command(int argc, const char* const* argv) {
+  return parse_and_run(
+      {.options = {.plan = {.base_port = 0, .usual_ports = true}}, .by_hand = true},
+      "Runs a phase for a person: node 1 on TCP 1111, UDP 5555 and RPC 7111, the logs in "
+      "logs/PHASE. It says what to type next, and shows what happens. In phase 4 acceptors fail "
+      "at random, unless you give --fail yourself.",
+      argc, argv);
 }
 
 }  // namespace kv::tools

@@ -30,8 +30,12 @@ std::string name_of(NodeId node) {
   return std::to_string(node.value);
 }
 
-bool is_free(std::uint16_t port, int type) {
-  const host::Descriptor socket{::socket(AF_INET, type | SOCK_CLOEXEC, 0)};
+/// `reuse`: as for a server, connections that linger after their end don't count.
+bool is_free(std::uint16_t port, Door door, bool reuse = false) {
+  const host::Descriptor socket{
+      ::socket(AF_INET, (door == Door::udp ? SOCK_DGRAM : SOCK_STREAM) | SOCK_CLOEXEC, 0)};
+  const int on = reuse && door != Door::udp ? 1 : 0;
+  ::setsockopt(socket.number(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
   sockaddr_in address{};
   address.sin_family = AF_INET;
   address.sin_port = htons(port);
@@ -44,7 +48,7 @@ bool all_free(const Plan& plan) {
   const std::uint32_t nodes = has_peers(plan.phase) ? replicas_max : plan.replicas;
   for (std::uint32_t node = 1; node <= nodes; ++node) {
     for (const Door door : doors) {
-      if (!is_free(port_of(plan, door, {node}), door == Door::udp ? SOCK_DGRAM : SOCK_STREAM)) {
+      if (!is_free(port_of(plan, door, {node}), door)) {
         return false;
       }
     }
@@ -63,6 +67,10 @@ std::optional<NodeId> node_of(std::string_view text, std::uint32_t most) {
   return host::read_number(text, {.least = 1, .most = most}, number).empty()
              ? std::optional{NodeId{static_cast<std::uint32_t>(number)}}
              : std::nullopt;
+}
+
+std::string cluster_log_file(const Plan& plan) {
+  return plan.dir + "/logs/cluster.log";
 }
 
 std::string log_file(const Plan& plan, NodeId node) {
@@ -139,9 +147,22 @@ std::string flags_error(const std::vector<std::string>& server_flags) {
   return {};
 }
 
+std::optional<std::uint16_t> usual_port_in_use(const Plan& plan) {
+  for (std::uint32_t node = 1; plan.usual_ports && node <= plan.replicas; ++node) {
+    for (const Door door : {Door::tcp, Door::udp, Door::rpc}) {
+      const std::uint16_t port = port_of(plan, door, {node});
+      if ((door != Door::rpc || plan.phase >= host::Phase::rpc) && !is_free(port, door, true)) {
+        return port;
+      }
+    }
+  }
+  return std::nullopt;
+}
+
 std::uint16_t find_base_port(const Plan& plan, std::string& why) {
   Random random{std::random_device{}()};
   Plan tried = plan;
+  tried.usual_ports = false;  // no base port changes them
   for (int i = 0; i < tries_max; ++i) {
     tried.base_port = static_cast<std::uint16_t>(
         lowest_base + 10 * random.below((highest_base - lowest_base) / 10));

@@ -1,7 +1,8 @@
 // Plans a cluster of processes: the program, ports, files and command line of each replica.
 //
 // With base port P, node i has tcp P+i, udp P+100+i, rpc P+200+i, resp P+300+i, memcache P+400+i
-// and http P+500+i. Phases 1 and 2 have one process, node 1.
+// and http P+500+i. With the usual ports, node 1 has tcp, udp and rpc where a server has them by
+// default, and the others follow it. Phases 1 and 2 have one process, node 1.
 #pragma once
 
 #include <cstdint>
@@ -33,6 +34,7 @@ struct Plan {
   std::uint32_t replicas = 5;  // the founders: nodes 1, 2, 3 …
   std::string dir = "cluster";
   std::uint16_t base_port = 17000;
+  bool usual_ports = false;
   std::string program;                    // the path of the server
   std::vector<std::string> server_flags;  // passed to each replica unchanged
   std::optional<std::uint64_t> seed;      // node i gets seed + i
@@ -52,9 +54,17 @@ constexpr bool has_peers(host::Phase phase) {
 }
 
 constexpr std::uint16_t port_of(const Plan& plan, Door door, NodeId node) {
-  return static_cast<std::uint16_t>(plan.base_port + static_cast<std::uint16_t>(door) + node.value);
+  const std::uint32_t usual = door == Door::tcp   ? 1111
+                              : door == Door::udp ? 5555
+                              : door == Door::rpc ? 7111
+                                                  : 0;
+  return static_cast<std::uint16_t>(plan.usual_ports && usual != 0
+                                        ? usual + node.value - 1
+                                        : plan.base_port + static_cast<std::uint32_t>(door) +
+                                              node.value);
 }
 
+std::string cluster_log_file(const Plan& plan);
 std::string log_file(const Plan& plan, NodeId node);
 /// For people: "node 3".
 std::string text_of(NodeId node);
@@ -76,6 +86,9 @@ Company founders_company(const Plan& plan, bool through_proxy);
 
 /// The empty string, or the name of a flag that only the cluster itself may set.
 std::string flags_error(const std::vector<std::string>& server_flags);
+
+/// The first of the founders' usual ports that another program has. Nothing if all are free.
+std::optional<std::uint16_t> usual_port_in_use(const Plan& plan);
 
 /// A base port for which all ports of the plan are free. 0, with the reason in `why`, if there is
 /// none. Another program may still take a port first.

@@ -1,6 +1,7 @@
 #include "tools/cluster/ctl_command.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -13,6 +14,7 @@
 #include "common/host/flags.h"
 #include "common/host/standard_output.h"
 #include "common/host/whole_file.h"
+#include "tools/cluster/by_hand.h"
 #include "tools/cluster/control_server.h"
 #include "tools/cluster/ctl_words.h"
 
@@ -66,12 +68,28 @@ int print_answer(int socket) {
   }
 }
 
+/// Without --dir: the cluster in the default folder, or else the one of `quintet run`.
+sockets::Descriptor connect_to_the_running_cluster(std::string& why) {
+  if (sockets::Descriptor socket = cluster::connect_control(cluster::Plan{}.dir, why);
+      socket.open()) {
+    return socket;
+  }
+  const std::vector<std::string> running = cluster::running_by_hand();
+  if (running.size() == 1) {
+    return cluster::connect_control(running.front(), why);
+  }
+  why = running.empty()
+            ? why + " or logs/: start one with `make run PHASE=5`, or name its folder with --dir"
+            : fmt::format("clusters run in {}: name one with --dir", fmt::join(running, " and "));
+  return {};
+}
+
 constexpr std::size_t scenario_bytes_max = std::size_t{64} * 1024 * 1024;
 
 }  // namespace
 
 int ctl_command(int argc, const char* const* argv) {
-  std::string dir = "cluster";
+  std::string dir;
   bool reset = false;
   std::vector<std::string> words;
   host::Flags flags{"quintet ctl",
@@ -79,7 +97,8 @@ int ctl_command(int argc, const char* const* argv) {
                         ". NODE is a number; to kill, pause or remove also a role such as leader; "
                         "to kill or pause also any; to restart or resume also all. A fault may "
                         "begin with `for TIME`, and then ends by itself."};
-  flags.add("--dir", dir, "the cluster's folder", "DIR");
+  flags.add("--dir", dir, "the cluster's folder; by default cluster, or else that of `quintet run`",
+            "DIR");
   flags.add_switch("--reset", reset,
                    "links that are cut break their connections, instead of falling silent");
   flags.add_rest("WORD", words, "what to do");
@@ -96,7 +115,8 @@ int ctl_command(int argc, const char* const* argv) {
     words.resize(1);
   }
   std::string why;
-  const sockets::Descriptor socket = cluster::connect_control(dir, why);
+  const sockets::Descriptor socket =
+      dir.empty() ? connect_to_the_running_cluster(why) : cluster::connect_control(dir, why);
   if (!socket.open()) {
     return fail(why);
   }

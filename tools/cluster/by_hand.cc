@@ -1,0 +1,140 @@
+#include "tools/cluster/by_hand.h"
+
+#include <fmt/format.h>
+
+#include <cerrno>
+#include <filesystem>
+#include <fstream>
+
+#include "tools/cluster/control_server.h"
+#include "tools/cluster/own_folder.h"
+
+namespace kv::cluster {
+namespace {
+
+using Path = std::filesystem::path;
+
+/// An empty file. `make demo` uses the same folders, and its runs lack it.
+constexpr std::string_view by_hand_mark = "by_hand";
+
+bool is_marked(const Path& folder) {
+  std::error_code unreadable;
+  return std::filesystem::exists(folder / by_hand_mark, unreadable);
+}
+
+std::vector<std::string> running_under(const Path& root) {
+  std::vector<std::string> folders;
+  for (const host::Phase phase : {host::Phase::sockets, host::Phase::rpc, host::Phase::two_phase,
+                                  host::Phase::paxos, host::Phase::raft}) {
+    const Path folder = root / by_hand_folder(phase);
+    if (std::string why; is_marked(folder) && connect_control(folder, why).open()) {
+      folders.push_back(folder);
+    }
+  }
+  return folders;
+}
+
+/// Clients log into the folders of phases 1 and 2, whichever phase they talk to. A replica that was
+/// started directly logs into its phase's folder, and has its data elsewhere. These logs stay.
+bool belongs_to_the_run(const Plan& plan, const std::string& name) {
+  if (has_peers(plan.phase) && name.starts_with("server-")) {
+    return false;
+  }
+  if (!has_peers(plan.phase) && name.find("_client.log") != std::string::npos) {
+    return false;
+  }
+  return name != by_hand_mark && name != control_socket_name;
+}
+
+/// Returns where the files are now. Throws std::filesystem::filesystem_error.
+std::string move_earlier_run(const Plan& plan) {
+  const Path folder = plan.dir;
+  std::vector<Path> files;
+  for (const auto& entry : std::filesystem::directory_iterator{folder}) {
+    if (belongs_to_the_run(plan, entry.path().filename())) {
+      files.push_back(entry.path());
+    }
+  }
+  if (files.empty()) {
+    return {};
+  }
+  const Path before = folder.parent_path() / "before" / folder.filename();
+  std::filesystem::remove_all(before);
+  std::filesystem::create_directories(before);
+  for (const Path& file : files) {
+    std::filesystem::rename(file, before / file.filename());
+  }
+  return before;
+}
+
+/// The name of a program as the person would type it: in the same way as ours.
+std::string as_typed(std::string_view program) {
+  return Path{program_invocation_name}.replace_filename(program);
+}
+
+std::string command_line(const std::string& command, std::string_view purpose) {
+  return fmt::format("  {:<40} # {}\n", command, purpose);
+}
+
+std::string what_runs(const Plan& plan, const FolderState& folder) {
+  std::string text =
+      fmt::format("\nPhase {} runs. Its logs are in {}.\n", static_cast<int>(plan.phase), plan.dir);
+  if (folder.continues) {
+    text += "The replicas have the data of the last run. --fresh starts them empty.\n";
+  }
+  if (!folder.moved_to.empty()) {
+    text += "The run before it is in " + folder.moved_to + " now.\n";
+  }
+  return text;
+}
+
+}  // namespace
+
+std::string by_hand_folder(host::Phase phase) {
+  return "logs/" + std::string{host::folder_of(phase)};
+}
+
+std::vector<std::string> running_by_hand() {
+  const std::vector<std::string> here = running_under({});
+  return here.empty() ? running_under(Path{tools::beside_us("../..")}.lexically_normal()) : here;
+}
+
+FolderState prepare_folder(const Plan& plan, bool fresh) {
+  try {
+    if (!fresh && is_marked(plan.dir) && std::filesystem::exists(plan.dir + "/data")) {
+      return {.continues = true};
+    }
+    const std::string moved_to = move_earlier_run(plan);
+    const Path mark = Path{plan.dir} / by_hand_mark;
+    if (!std::ofstream{mark}) {
+      return {.error = mark.string() + ": " + std::generic_category().message(errno)};
+    }
+    return {.moved_to = moved_to};
+  } catch (const std::filesystem::filesystem_error& failure) {
+    return {.error = failure.path1().string() + ": " + failure.code().message()};
+  }
+}
+
+std::string what_to_type_next(const Plan& plan, const FolderState& folder) {
+  const auto client = [&plan](std::string_view program, Door door) {
+    return fmt::format("{} 127.0.0.1 {}", as_typed(program), port_of(plan, door, NodeId{1}));
+  };
+  const std::string ctl = as_typed("quintet") + " ctl ";
+  const std::string victim = has_peers(plan.phase) && plan.replicas > 1 ? "2" : "1";
+  std::string text = what_runs(plan, folder) + "In another terminal, type:\n\n";
+  text += command_line(client("tcp_client", Door::tcp), "a few operations, then a prompt");
+  text += command_line(client("udp_client", Door::udp), "the same over UDP");
+  if (plan.phase >= host::Phase::rpc) {
+    text += command_line(client("rpc_client", Door::rpc), "the same by RPC");
+  }
+  text += command_line(ctl + "kill " + victim, "a crash; also: pause, resume, status");
+  text += command_line(ctl + "restart " + victim, "start it again");
+  std::error_code unreadable;
+  text += command_line(std::filesystem::exists("Makefile", unreadable)
+                           ? "make compare"
+                           : as_typed("quintet") + " compare logs",
+                       "a row for each phase that you ran");
+  return text + "\nCtrl-C stops it. Until then, you see here what happens to it.\n";
+}
+
+}  // namespace kv::cluster

@@ -1,0 +1,38 @@
+// The cluster that a person runs by hand, with `quintet run`: its folder, how other commands find
+// it, and what it tells the person to type next.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "tools/cluster/cluster_plan.h"
+
+namespace kv::cluster {
+
+/// Phase 4's --fail, unless the person gives one. An acceptor fails about every other second, and
+/// a majority is down for 0.2 % of the time.
+inline constexpr std::string_view acceptor_failures = "acceptor=8s:500ms";
+
+/// logs/phase4_paxos, and so on.
+std::string by_hand_folder(host::Phase phase);
+
+/// The folders in which such a cluster runs now: under logs/ here, or else under logs/ of the
+/// tree in which this program was built.
+std::vector<std::string> running_by_hand();
+
+struct FolderState {
+  std::string error;       // empty if the folder is ready
+  bool continues = false;  // the replicas find the data of the last run
+  std::string moved_to;    // where the files of an earlier run are now; empty if there were none
+};
+
+/// A run lasts as long as its data. So replicas continue the last run by hand, unless `fresh` is
+/// set. The files of any other run move to before/ beside the folder, and replace what is there.
+/// The folder must exist.
+FolderState prepare_folder(const Plan& plan, bool fresh);
+
+/// Lines for the terminal, once the cluster is ready.
+std::string what_to_type_next(const Plan& plan, const FolderState& folder);
+
+}  // namespace kv::cluster

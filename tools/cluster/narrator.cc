@@ -1,0 +1,121 @@
+#include "tools/cluster/narrator.h"
+
+#include <fmt/chrono.h>
+#include <fmt/format.h>
+#include <poll.h>
+#include <unistd.h>
+
+#include <climits>
+#include <ctime>
+#include <filesystem>
+#include <fstream>
+
+namespace kv::cluster {
+namespace {
+
+/// For fields without quotes that stand before any text of a client.
+std::string_view bare_field(std::string_view line, std::string_view key) {
+  const std::size_t at = line.find(key);
+  if (at == std::string_view::npos) {
+    return {};
+  }
+  line.remove_prefix(at + key.size());
+  return line.substr(0, line.find(' '));
+}
+
+std::uintmax_t size_or_zero(const std::string& path) {
+  std::error_code missing;
+  const std::uintmax_t size = std::filesystem::file_size(path, missing);
+  return missing ? 0 : size;
+}
+
+/// The whole lines that follow `seen_bytes`, which moves behind them.
+std::string new_lines_of(const std::string& path, std::uintmax_t& seen_bytes) {
+  const std::uintmax_t size = size_or_zero(path);
+  if (size < seen_bytes) {  // it was rotated
+    seen_bytes = 0;
+  }
+  if (size == seen_bytes) {
+    return {};
+  }
+  std::string text(std::min<std::uintmax_t>(size - seen_bytes, Narrator::read_bytes_max), '\0');
+  std::ifstream file{path, std::ios::binary};
+  file.seekg(static_cast<std::streamoff>(seen_bytes));
+  file.read(text.data(), static_cast<std::streamsize>(text.size()));
+  text.resize(static_cast<std::size_t>(file.gcount()));
+  const std::size_t whole_bytes = text.rfind('\n') + 1;  // 0 if there is no line end
+  const bool too_long = whole_bytes == 0 && text.size() == Narrator::read_bytes_max;
+  seen_bytes += too_long ? text.size() : whole_bytes;
+  text.resize(whole_bytes);
+  return text;
+}
+
+/// The links between the replicas run on this thread, so a pipe that nobody reads must not stop it.
+/// A pipe that polls as writable takes PIPE_BUF bytes at once.
+void tell_if_there_is_room(const std::string& sentence) {
+  const std::string line = fmt::format("{:%H:%M:%S} {:.{}}\n", fmt::localtime(std::time(nullptr)),
+                                       sentence, PIPE_BUF / 8);
+  pollfd output{.fd = STDOUT_FILENO, .events = POLLOUT};
+  if (::poll(&output, 1, 0) == 1) {
+    [[maybe_unused]] const ssize_t told = ::write(STDOUT_FILENO, line.data(), line.size());
+  }
+}
+
+}  // namespace
+
+std::string sentence_for(std::string_view log_line) {
+  const auto field = [log_line](std::string_view key) { return bare_field(log_line, key); };
+  const std::string_view event = field(" event=");
+  if (event == "role_died") {
+    return fmt::format("node {}: its {} failed", field(" node="), field(" role="));
+  }
+  if (event == "role_born") {
+    return fmt::format("node {}: its {} restarted", field(" node="), field(" role="));
+  }
+  if (event == "leader") {
+    return fmt::format("node {} is the leader", field(" node="));
+  }
+  if (event == "replica_ended") {
+    return fmt::format("node {} is down", field(" on="));
+  }
+  if (event == "replica_ready") {
+    return fmt::format("node {} is up", field(" on="));
+  }
+  return {};
+}
+
+Narrator::Narrator(sockets::EventLoop& loop, const Plan& plan)
+    : cluster_log_(cluster_log_file(plan)), poll_(loop, [this] { poll(); }) {
+  for (std::uint32_t node = 1; node <= replicas_max; ++node) {
+    follow(log_file(plan, {node}));
+    follow(error_file(plan, {node}), {node});
+  }
+}
+
+void Narrator::start() {
+  follow(cluster_log_);  // only now: `ready` says that all are up
+  poll_.arm(poll_interval);
+}
+
+void Narrator::follow(const std::string& path, NodeId error_output_of) {
+  files_[path] = {.seen_bytes = size_or_zero(path), .error_output_of = error_output_of};
+}
+
+void Narrator::poll() {
+  for (auto& [path, file] : files_) {
+    const std::string text = new_lines_of(path, file.seen_bytes);
+    for (std::string_view rest = text; !rest.empty();) {
+      const std::string_view line = rest.substr(0, rest.find('\n'));
+      rest.remove_prefix(line.size() + 1);
+      const std::string sentence = file.error_output_of == NodeId{}
+                                       ? sentence_for(line)
+                                       : text_of(file.error_output_of) + ": " + std::string{line};
+      if (!sentence.empty()) {
+        tell_if_there_is_room(sentence);
+      }
+    }
+  }
+  poll_.arm(poll_interval);
+}
+
+}  // namespace kv::cluster
