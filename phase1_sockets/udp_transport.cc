@@ -35,6 +35,7 @@ struct UdpTransport::Attempts {
   Duration interval{};
   int sent = 0;  // number of datagrams
   int refused = 0;
+  bool newest_refused = false;
   std::size_t addresses_failed = 0;
   std::string failure;  // why the last one could not be sent
 
@@ -89,9 +90,10 @@ CallResult UdpTransport::exchange(const Command& command, Duration timeout, bool
   client::WaitNotice notice{begin, deadline};
   for (;;) {
     send_if_due(attempts);
-    const bool last_sent = attempts.next + interval_min >= deadline ||
-                           (!waits_for_start && attempts.next > host::run_now());
-    if (last_sent && attempts.all_failed()) {
+    const bool last_sent = attempts.next + interval_min >= deadline;
+    const bool no_address_left = attempts.next > host::run_now();
+    if (waits_for_start ? last_sent && attempts.all_failed()
+                        : no_address_left && (attempts.all_failed() || attempts.newest_refused)) {
       return give_up(attempts);
     }
     if (wait_until(socket_, POLLIN, std::min({attempts.next, notice.due(), deadline}))) {
@@ -133,7 +135,7 @@ CallResult UdpTransport::give_up(const Attempts& attempts) {
 }
 
 std::string UdpTransport::advice(const Attempts& attempts) const {
-  if (attempts.refused > 0) {
+  if (attempts.newest_refused) {
     return client::advice_no_listener(client::Protocol::udp, server_);
   }
   return attempts.failure.empty() ? client::advice_silent(client::Protocol::udp, server_)
@@ -161,6 +163,7 @@ void UdpTransport::send_if_due(Attempts& attempts) {
     return;
   }
   ++attempts.sent;
+  attempts.newest_refused = false;
   if (attempts.sent > 1) {
     events_.event(Level::info, wire::LogFields{}
                                    .add("event", "resend")
@@ -190,6 +193,7 @@ int UdpTransport::send_once() {
 
 void UdpTransport::on_refused(Attempts& attempts) {
   ++attempts.refused;
+  attempts.newest_refused = true;
   events_.event(Level::warn, wire::LogFields{}
                                  .add("event", "refused")
                                  .add("op", attempts.op)

@@ -166,6 +166,9 @@ std::string RpcTransport::advice() const {
   if (failure.empty() || failure == why_no_hello) {
     return client::advice_silent(Protocol::rpc, servers_);
   }
+  if (client_.counts().connected > 0) {
+    return "The server worked before: see its log";
+  }
   return client::advice_wrong_port(Protocol::rpc) +
          ", the address, and the TLS flags of both sides";
 }

@@ -52,9 +52,11 @@ std::string advice_no_route() {
 }
 
 std::string advice_silent(Protocol protocol, std::string_view server) {
-  return fmt::format("{} is {}silent, perhaps paused (Ctrl-Z): resume it with fg, or check {}{}",
-                     server, protocol == Protocol::udp ? "" : "connected but ",
-                     where_the_port_is(protocol), mixed_up_port(protocol, server));
+  return fmt::format(
+      "{} is {}silent, perhaps paused (Ctrl-Z) or waiting for a peer: resume it with fg, or check "
+      "{}{}",
+      server, protocol == Protocol::udp ? "" : "connected but ", where_the_port_is(protocol),
+      mixed_up_port(protocol, server));
 }
 
 std::string advice_wrong_port(Protocol protocol) {
