@@ -91,13 +91,9 @@ keep() {
 }
 
 echo '# between the replicas: the fault proxy alone, no packet filters'
-any=
 for phase in 3 4 5; do
-  if [ -x "$bin/phase${phase}_server" ]; then
-    any=yes
-    chaos "$phase" >"$scratch/said.$phase"
-    cat "$scratch/said.$phase"
-    ! grep -q '^not ok' "$scratch/said.$phase" || keep "${names[phase]}"
-  fi
+  built "phase${phase}_server"
+  chaos "$phase" >"$scratch/said.$phase"
+  cat "$scratch/said.$phase"
+  ! grep -q '^not ok' "$scratch/said.$phase" || keep "${names[phase]}"
 done
-sentence 'there is a phase with replicas to disturb' [ -n "$any" ]

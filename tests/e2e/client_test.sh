@@ -67,9 +67,9 @@ for program in tcp_client udp_client; do
   : >"$scratch/pasted"
   # shellcheck disable=SC2094 # what is shown there says when to type
   {
-    until grep -qF "$prompt" "$scratch/pasted"; do :; done
+    eventually grep -qF "$prompt" "$scratch/pasted"
     printf 'PUT long\t%s\nPUT long %s\nEXIT\n' "$long" "$long"
-    until grep -qF ' answered' "$scratch/pasted"; do :; done  # script takes no more once this ends
+    eventually grep -qF ' answered' "$scratch/pasted"  # script takes no more once this ends
   } | script -qec "$bin/$program 127.0.0.1 $port --no-demo --log $log | tee $scratch/teed" /dev/null \
     >"$scratch/pasted"
   sentence "$program: what is pasted into a terminal arrives whole" \
@@ -114,10 +114,7 @@ mkfifo "$scratch/typing"
 client_pid=$!
 exec 8>"$scratch/typing"
 # shown TEXT: waits for the client to print it.
-shown() {
-  local deadline=$((SECONDS + patience_s))
-  until grep -qF -- "$1" "$scratch/dying"; do [ $SECONDS -lt $deadline ] || return 1; done
-}
+shown() { eventually grep -qF -- "$1" "$scratch/dying"; }
 echo 'PUT a 1' >&8
 sentence 'a client is answered before its server dies' shown 'PUT a 1 -> OK'
 stop_server KILL 2>/dev/null
@@ -137,7 +134,7 @@ mkfifo "$scratch/waiting"
 client_pid=$!
 exec 8>"$scratch/waiting"
 sentence 'a client runs its demo and waits for input' shown 'still a little green'
-until grep -q 'DELETE .*no-such-fruit -> NOT_FOUND' "$scratch/dying"; do :; done
+eventually grep -q 'DELETE .*no-such-fruit -> NOT_FOUND' "$scratch/dying"
 kill -TERM $client_pid
 wait $client_pid
 sentence 'SIGTERM ends a client that waits for input with exit 0' is "$?" 0

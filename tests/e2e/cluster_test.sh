@@ -6,15 +6,8 @@
 quintet=$bin/quintet
 said() { grep -qe "$1" "$scratch/out" "$scratch/err"; }
 # A killed process can remain for a moment, until its parent has asked for its status.
-gone() {
-  local tries
-  for ((tries = 0; tries < 100000; tries++)); do
-    [ ! -e "/proc/$1" ] || grep -q '^State:[[:space:]]*Z' "/proc/$1/status" 2>/dev/null || continue
-    return 0
-  done
-  echo "process $1 is still running"
-  false
-}
+has_ended() { [ ! -e "/proc/$1" ] || grep '^State:[[:space:]]*Z' "/proc/$1/status"; }
+gone() { eventually has_ended "$1"; }
 
 # start_cluster DIR FLAGS…: waits for `ready`; leaves $cluster_pid and what it printed in $printed.
 start_cluster() {
@@ -108,8 +101,7 @@ replica=$(pid_of 1)
 ctl pause 1
 stop_cluster KILL
 sentence 'a cluster that is killed takes its replicas along, paused ones too' gone "$replica"
-until [ ! -e "$dir/control.sock" ]; do :; done
-sentence 'and its socket' [ ! -e "$dir/control.sock" ]
+sentence 'and its socket' eventually [ ! -e "$dir/control.sock" ]
 
 # Replaces a replica with peers, because phase 1 does not know its flags.
 stand_in=$scratch/stand_in
@@ -226,9 +218,7 @@ quintet=$scratch/without_terminal start_cluster "$scratch/rotated" --phase 1
 log=$scratch/rotated/logs/server-1.log
 mv "$log" "$log.1"
 kill -HUP "$cluster_pid"
-# shellcheck disable=SC2016 # the inner shell expands it
-sentence 'without a terminal SIGHUP makes a cluster go on in new logs' \
-  timeout "$patience_s" bash -c 'until [ -e "$0" ]; do :; done' "$log"
+sentence 'without a terminal SIGHUP makes a cluster go on in new logs' eventually [ -e "$log" ]
 stop_cluster TERM
 sentence 'and ends nothing' is "$status" 0
 

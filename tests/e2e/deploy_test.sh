@@ -69,7 +69,7 @@ mkfifo "$scratch/typing"
 deploy/run_client.sh carol "$(port tcp)" TCP <"$scratch/typing" >"$scratch/carol" 2>&1 &
 carol=$!
 exec 8>"$scratch/typing"
-until grep -q no-such-fruit "$scratch/carol"; do :; done
+eventually grep -q no-such-fruit "$scratch/carol"
 capture deploy/run_client.sh carol "$(port tcp)" TCP
 sentence 'a second client of the same name is refused' grep -q 'runs already' "$scratch/err"
 

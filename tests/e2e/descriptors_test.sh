@@ -6,11 +6,7 @@
 # shellcheck source=tests/e2e/cluster_lib.sh
 . "$(dirname "$0")/cluster_lib.sh"
 
-phase=
-for each in 3 4 5; do
-  [ ! -x "$bin/phase${each}_server" ] || phase=$each
-done
-[ -n "$phase" ] || { echo "not ok a replica's server is built"; exit; }
+built quintet phase5_server
 
 # What `quintet` starts has so few as well.
 printf '#!/bin/bash\nulimit -n 80\nexec "%s" "$@"\n' "$quintet" >"$scratch/with_few"
@@ -42,16 +38,10 @@ write_on() {
 }
 healthy() { page "$1" /healthz | head -n 1 | grep -q ' 200 '; }
 all_healthy() { healthy 1 && healthy 2 && healthy 3; }
-comes_back() {
-  local deadline=$((SECONDS + patience_s))
-  ctl restart 3
-  until healthy 3; do
-    [ "$SECONDS" -lt "$deadline" ] || return 1
-  done
-}
+comes_back() { ctl restart 3 && eventually healthy 3; }
 
 sentence 'three replicas start with 80 descriptors each' \
-  start_cluster --phase "$phase" --replicas 3 --links direct --snapshot-every 1MiB
+  start_cluster --phase 5 --replicas 3 --links direct --snapshot-every 1MiB
 exec 7<>"/dev/tcp/127.0.0.1/$(port_of 1 tcp)"
 sentence 'a client writes' write_on 1
 sentence 'others connect, more than there are descriptors' take_all
@@ -61,4 +51,5 @@ sentence 'each replica says that it is well' all_healthy
 ctl kill 3
 sentence 'a replica that was away is let in by the others' comes_back
 sentence 'and writes go on' write_on 5
-sentence 'nobody ended' is "$(cat "$dir"/logs/*.err 2>/dev/null | grep -c fatal)" 0
+ctl status
+sentence 'nobody ended' is "$(awk '$2 == "running"' "$scratch/out" | wc -l)" 3

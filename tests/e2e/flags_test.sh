@@ -23,6 +23,7 @@ refuses() {
     grep -qe "$wanted" "$scratch/err"
 }
 
+built quintet phase{1..5}_server phase{3..5}_sim {tcp,udp,rpc}_client
 for program in "$bin"/*; do
   name=$(basename "$program")
   case "$name" in
@@ -35,29 +36,25 @@ for program in "$bin"/*; do
     refuses --no-such-flag "$program" --no-such-flag
 done
 
-if [ -x "$bin/phase1_server" ]; then
-  server=$bin/phase1_server
-  sentence 'a port out of range is refused' refuses 'port 65536 is out of range' \
-    "$server" --tcp 65536
-  sentence 'a flag without its value is refused' refuses '--udp' "$server" --udp
-  sentence 'a level that is none is refused' refuses 'loud' "$server" --log-level loud
-  sentence 'an argument too many is refused' refuses 'one too many' "$server" surplus
-  sentence 'a flag of a later phase is unknown to phase 1' refuses '--peers' "$server" --peers 1=a:1
-fi
+server=$bin/phase1_server
+sentence 'a port out of range is refused' refuses 'port 65536 is out of range' \
+  "$server" --tcp 65536
+sentence 'a flag without its value is refused' refuses '--udp' "$server" --udp
+sentence 'a level that is none is refused' refuses 'loud' "$server" --log-level loud
+sentence 'an argument too many is refused' refuses 'one too many' "$server" surplus
+sentence 'a flag of a later phase is unknown to phase 1' refuses '--peers' "$server" --peers 1=a:1
 
-if [ -x "$bin/phase5_server" ]; then
-  server=$bin/phase5_server
-  sentence 'an election time-out of nothing is refused' refuses '20ms is the least' \
-    "$server" --election-timeout 0ms
-  sentence 'a snapshot after each record is refused' refuses '--snapshot-every: 0' \
-    "$server" --snapshot-every 0
-  sentence 'two replicas at one address are refused' \
-    refuses '--peers: address 127.0.0.1:9201 is there twice' \
-    "$server" --peers 1=127.0.0.1:9201,2=127.0.0.1:9201
-  sentence '--join needs another node in --peers' refuses '--join: --peers has no other node' "$server" --join
-fi
+server=$bin/phase5_server
+sentence 'an election time-out of nothing is refused' refuses '20ms is the least' \
+  "$server" --election-timeout 0ms
+sentence 'a snapshot after each record is refused' refuses '--snapshot-every: 0' \
+  "$server" --snapshot-every 0
+sentence 'two replicas at one address are refused' \
+  refuses '--peers: address 127.0.0.1:9201 is there twice' \
+  "$server" --peers 1=127.0.0.1:9201,2=127.0.0.1:9201
+sentence '--join needs another node in --peers' refuses '--join: --peers has no other node' "$server" --join
 
 for program in "$bin"/phase[345]_sim; do
-  [ ! -x "$program" ] || sentence "$(basename "$program") whose result is lost does not exit 0, nor 1" \
+  sentence "$(basename "$program") whose result is lost does not exit 0, nor 1" \
     loses_output 2 "$program" --seed 1
 done

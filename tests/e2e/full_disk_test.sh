@@ -34,18 +34,13 @@ all_say() {
 }
 healthy() { page "$1" /healthz | head -n 1; }
 # takes_writes VALUE: soon. A replica that gets no processor time for a moment counts as silent.
-takes_writes() {
-  local deadline=$((SECONDS + patience_s))
-  until [ "$(tell 1 "PUT small $1")" = OK ]; do
-    [ "$SECONDS" -lt "$deadline" ] || return 1
-  done
-}
+takes_writes() { eventually prints OK tell 1 "PUT small $1"; }
 
 sentence 'three replicas start' start_cluster --phase 3 --replicas 3
 sentence 'a write is taken' takes_writes 1
 sentence 'no disk is full' becomes 1 full_disks 0
 if ! $mounted; then
-  echo "# skipped: a full disk needs a small file system, and to mount one: $(cat "$scratch/mount")"
+  skip 'a full disk' "a small file system cannot be mounted: $(head -n 1 "$scratch/mount")"
   exit
 fi
 sentence 'writes go on until that disk is full' fill 127.0.0.1 "$(port_of 1 tcp)"

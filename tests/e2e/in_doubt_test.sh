@@ -7,6 +7,7 @@
 . "$(dirname "$0")/cluster_lib.sh"
 
 in_doubt() { becomes 2 in_doubt "$1" "${2:-}" && becomes 3 in_doubt "$1" "${2:-}"; }
+has_age() { figure 2 in_doubt_oldest_seconds | grep '[1-9]'; }
 
 sentence 'three replicas start' start_cluster --phase 3 --replicas 3 --conflict wait-die --log-level debug
 sentence 'a write is taken' is "$(tell 1 'PUT k old')" OK
@@ -24,7 +25,7 @@ for ((tries = 1; tries <= 5; tries++)); do
 done
 sentence 'its promises are in doubt at every other replica' in_doubt 1
 sentence '/status says so' grep -q '"in_doubt": *1' <<<"$(page 2 /status)"
-sentence 'with their age' [ "$(figure 2 in_doubt_oldest_seconds)" != 0 ]
+sentence 'with their age' eventually has_age
 sentence 'and so does the log' \
   appears "event=in_doubt op=try.$tries .*key=k age_us=[0-9]" "$(log_of 2)"
 sentence 'a GET of the key is refused' is "$(tell 2 'GET k' | cut -d ' ' -f 1)" UNAVAILABLE

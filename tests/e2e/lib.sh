@@ -15,6 +15,7 @@ failures=
 status=
 server_pid=
 cluster_pid=  # of a `quintet cluster`
+bench_pid=  # of a `quintet bench` that runs until stop_bench
 ready=
 tcp_host='' tcp_port='' udp_host='' udp_port='' http_host='' http_port=''
 patience_s=30  # for whatever should come at once; only a failure waits as long
@@ -23,7 +24,7 @@ python=/usr/bin/python3  # the one that sees Debian's packages
 
 cleanup() {
   local process
-  for process in $server_pid $cluster_pid; do
+  for process in $server_pid $cluster_pid $bench_pid; do
     kill -KILL "$process" 2>/dev/null
     wait "$process" 2>/dev/null
   done
@@ -189,6 +190,14 @@ stop_server() {
   status=$?
   server_pid=
   exec 9<&-
+}
+
+# stop_bench: ends the load, which then prints its results. Returns its exit status.
+stop_bench() {
+  local process=$bench_pid
+  bench_pid=
+  kill -TERM "$process"
+  wait "$process"
 }
 
 # ask HOST PORT LINE…: sends the lines and EXIT over TCP, and prints everything that comes back.

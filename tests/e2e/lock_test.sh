@@ -5,12 +5,7 @@
 # shellcheck source=tests/e2e/cluster_lib.sh
 . "$(dirname "$0")/cluster_lib.sh"
 seconds=${1:-10}
-python=/usr/bin/python3  # Debian's, which has python3-redis
-
-if ! "$python" -c 'import redis' 2>/dev/null; then
-  echo '# skipped: python3-redis is missing; tools/setup.sh test installs it'
-  exit 0
-fi
+needs_python redis || exit 0
 
 # draw_scenario PHASE FILE: every five seconds the leader dies for a second, in phase 3 one replica after the other.
 draw_scenario() {
@@ -36,7 +31,7 @@ for phase in "${phases[@]}"; do
   sed 's/^/# /' "$scratch/sentence"
   wait "$player"
   sentence "phase $phase: $(grep -c crash "$scratch/scenario") leaders died meanwhile" \
-    [ "$(grep -vc skipped "$scratch/played")" -ge "$(grep -c crash "$scratch/scenario")" ]
+    is "$(grep crash "$scratch/played" | grep -vc skipped)" "$(grep -c crash "$scratch/scenario")"
   capture "$quintet" check "$history"
   sentence "phase $phase: what was done under the lock is linearizable" is "$status" 0
   stop_cluster

@@ -11,24 +11,17 @@ says() {
   tcp=$("$quintet" ctl --dir "$dir" status | awk -v node="$1" '$1 == node { print $4 }')
   ask "${tcp%:*}" "${tcp##*:}" "$2"
 }
-# comes_to_say NODE LINE PATTERN: within the patience
-comes_to_say() {
-  local end=$((SECONDS + patience_s)) got
-  while [ $SECONDS -lt $end ]; do
-    got=$(says "$1" "$2" 2>&1)
-    # shellcheck disable=SC2053 # a pattern
-    [[ $got != $3 ]] || return 0
-  done
-  echo "node $1 says to $2: $got"
-  false
-}
-# guesses_nothing NODE: on an empty disk it must not answer for what others still have
-guesses_nothing() {
+# says_like NODE LINE PATTERN
+says_like() {
   local got
-  got=$(says "$1" 'GET kept')
-  echo "$got"
-  [[ $got != NOT_FOUND* && $got != VALUE* ]]
+  got=$(says "$1" "$2")
+  echo "node $1 says to $2: $got"
+  # shellcheck disable=SC2053 # a pattern
+  [[ $got = $3 ]]
 }
+comes_to_say() { eventually says_like "$@"; }
+# guesses_nothing NODE: on an empty disk it must not answer for what others still have
+guesses_nothing() { says_like "$1" 'GET kept' '@(UNAVAILABLE|UNKNOWN)*'; }
 # replace_disk NODE: as the table says it
 replace_disk() {
   ctl kill "$1"

@@ -5,7 +5,7 @@
 # shellcheck source=tests/e2e/lib.sh
 . "$(dirname "$0")/lib.sh"
 quintet=$bin/quintet
-seconds=12
+built quintet phase{3..5}_server
 
 # start_cluster PHASE DIR [REPLICAS]: leaves the founders' TCP addresses in $targets.
 start_cluster() {
@@ -33,29 +33,22 @@ page() {
   local http
   http=$(column "$1" 7)
   # shellcheck disable=SC2016 # the inner shell expands it
-  timeout 5 bash -c 'exec 3<>"/dev/tcp/$0/$1"; printf "GET /status HTTP/1.0\r\n\r\n" >&3; cat <&3' \
+  timeout "$patience_s" bash -c 'exec 3<>"/dev/tcp/$0/$1"; printf "GET /status HTTP/1.0\r\n\r\n" >&3; cat <&3' \
     "${http%:*}" "${http##*:}" 2>/dev/null
 }
-leader() {
-  local node end=$((SECONDS + patience_s))
-  while [ $SECONDS -lt $end ]; do
-    for node in $(nodes); do
-      if page "$node" | grep -q '"plays_leader": *1'; then
-        echo "$node"
-        return
-      fi
-    done
-  done
-}
-# leads NODE: it leads, or will: on a slow machine another one may have been elected meanwhile.
-leads() {
-  local end=$((SECONDS + patience_s))
-  while [ $SECONDS -lt $end ]; do
-    [ "$(leader)" != "$1" ] || return 0
-    ctl transfer "$1"
+leader_now() {
+  local node
+  for node in $(nodes); do
+    if page "$node" | grep -q '"plays_leader": *1'; then
+      echo "$node"
+      return
+    fi
   done
   false
 }
+leader() { eventually leader_now; }
+# leads NODE: if not, it is asked to. On a slow machine another one may have been elected meanwhile.
+leads() { is "$(leader)" "$1" || { ctl transfer "$1"; false; }; }
 # another_leads NODE: another node than this one, which is gone, leads.
 another_leads() {
   local now
@@ -64,26 +57,24 @@ another_leads() {
 }
 # answers NODE LINE WANTED: waits until the node gives this answer.
 answers() {
-  local tcp end=$((SECONDS + patience_s)) got
+  local tcp
   tcp=$(column "$1" 4)
-  while [ $SECONDS -lt $end ]; do
-    got=$(ask "${tcp%:*}" "${tcp##*:}" "$2")
-    [ "$got" != "$3" ] || return 0
-  done
-  echo "node $1 says to $2: $got"
-  false
+  eventually prints "$3" ask "${tcp%:*}" "${tcp##*:}" "$2"
 }
-number() { sed -n "s/.*\"$1\": \([0-9]*\).*/\1/p" "$dir.json"; }
+answered() { grep -c '"result": *"ok"' "$dir/history.jsonl"; }
+# recorded COUNT: the load has had so many operations answered.
+recorded() { [ "$(answered)" -ge "$1" ]; }
 
 members_change() {
   local phase=$1 what="phase $1" old new left
   dir=$scratch/phase$phase
   mkdir -p "$dir"
   sentence "$what: three replicas start" start_cluster "$phase" "$dir"
-  "$quintet" bench --target "line://$targets" --clients 6 --ids --seconds "$seconds" --keys 40 \
+  "$quintet" bench --target "line://$targets" --clients 6 --ids --seconds 600 --keys 40 \
     --swaps 10 --attempt-timeout 500ms --timeout 20s --seed 1 --history "$dir/history.jsonl" \
     >"$dir.json" 2>"$dir.bench" </dev/null &
-  local load=$!
+  bench_pid=$!
+  sentence "$what: the load begins" eventually recorded 100
   sentence "$what: a fourth is added" ctl add 4
   sentence "$what: and a fifth" ctl add 5
   sentence "$what: who is a member cannot be added" \
@@ -95,7 +86,7 @@ members_change() {
     old=$(leader)
     new=$((old == 4 ? 5 : 4))
     sentence "$what: leadership goes to a newcomer" ctl transfer "$new"
-    sentence "$what: which leads then" leads "$new"
+    sentence "$what: which leads then" eventually leads "$new"
   elif [ "$phase" = 4 ]; then
     sentence "$what: leadership is not handed over" \
       is "$(ctl transfer 4)" "quintet ctl: Paxos can't transfer leadership"
@@ -134,9 +125,9 @@ members_change() {
   sentence "$what: who was never there cannot be removed" \
     is "$(ctl remove 9)" 'quintet ctl: node 9 is no member'
 
-  wait "$load"
-  sentence "$what: the load ends" is $? 0
-  sentence "$what: operations were answered all the while" [ "$(number ops)" -gt 100 ]
+  sentence "$what: the load is answered after all these changes" \
+    eventually recorded $(($(answered) + 100))
+  sentence "$what: the load ends" stop_bench
   capture "$quintet" check "$dir/history.jsonl"
   head -n 20 "$scratch/out" | sed 's/^/# /'
   sentence "$what: the history is linearizable" is "$status" 0
@@ -187,7 +178,7 @@ troubled_members() {
   sed 's/^/# /' "$dir.err"
 }
 
-[ ! -x "$bin/phase5_server" ] || troubled_members
+troubled_members
 for phase in 3 4 5; do
-  [ ! -x "$bin/phase${phase}_server" ] || members_change "$phase"
+  members_change "$phase"
 done

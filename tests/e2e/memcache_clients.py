@@ -1,5 +1,6 @@
 """What applications do through python3-pymemcache: memcache_clients.py PORT… (of one server, or of a cluster's replicas)."""
 import sys
+import time
 
 from pymemcache import serde
 from pymemcache.client.base import Client
@@ -18,8 +19,9 @@ value, unique = last.gets("mc:n")
 assert first.cas("mc:n", "9", unique) and not last.cas("mc:n", "10", unique)
 assert first.touch("mc:n", 100, noreply=False)
 assert first.set("mc:soon", "x", expire=1, noreply=False)
-while first.get("mc:soon") is not None:
-    pass
+deadline = time.monotonic() + 30
+while first.get("mc:soon") is not None and time.monotonic() < deadline:
+    time.sleep(0.05)
 assert last.get("mc:soon") is None
 assert first.delete("mc:n", noreply=False) and not last.delete("mc:n", noreply=False)
 assert last.version() == b"1.6.18"

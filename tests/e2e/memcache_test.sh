@@ -4,12 +4,8 @@
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/e2e/cluster_lib.sh
 . "$(dirname "$0")/cluster_lib.sh"
-python=/usr/bin/python3  # Debian's, which has python3-pymemcache
-
-if ! "$python" -c 'import pymemcache' 2>/dev/null || ! command -v memccapable >/dev/null; then
-  echo '# skipped: python3-pymemcache and libmemcached-tools are missing; tools/setup.sh test installs them'
-  exit 0
-fi
+needs memc{capable,cp,cat,exist,dump,stat,touch,rm,ping,slap,aslap,flush} || exit 0
+needs_python pymemcache || exit 0
 
 tool() { timeout "$patience_s" "memc$1" --servers="127.0.0.1:$port" "${@:2}" 2>&1; }
 

@@ -15,25 +15,18 @@ names=("" "" "" phase3_2pc phase4_paxos phase5_raft)
 nodes=5
 image_megabytes=256
 
-# missing: what is missing to run this; nothing if it can run.
-missing() {
-  local program
-  [ "$(id -u)" -eq 0 ] || { echo 'root'; return; }
-  for program in unshare setpriv ip iptables mkfs.ext4 mount; do
-    command -v "$program" >/dev/null || { echo "the program $program"; return; }
-  done
+may_filter() {
   unshare --net --mount bash -c 'ip link set lo up &&
     iptables -A OUTPUT -m owner --uid-owner 1 -d 127.0.0.2 -j DROP &&
-    iptables -A OUTPUT -m statistic --mode random --probability 0.1 -j DROP' 2>/dev/null ||
-    { echo 'a private network with packet filters'; return; }
+    iptables -A OUTPUT -m statistic --mode random --probability 0.1 -j DROP' 2>/dev/null
 }
+# cannot REASON: ends the script.
+cannot() { skip 'real cuts and power cuts' "$1"; exit 0; }
 
 if [ -z "${QUINTET_PRIVATE_NETWORK:-}" ]; then
-  lacking=$(missing)
-  if [ -n "$lacking" ]; then
-    echo "# skipped: real cuts and power cuts need $lacking; the fault proxy alone has to do"
-    exit 0
-  fi
+  [ "$(id -u)" -eq 0 ] || cannot 'they need root'
+  needs unshare setpriv ip iptables mkfs.ext4 mount || exit 0
+  may_filter || cannot 'this machine allows no private network with packet filters'
   rm -r "$scratch"
   QUINTET_PRIVATE_NETWORK=yes exec unshare --net --mount --pid --fork --kill-child --mount-proc \
     bash "$PWD/tests/e2e/network_chaos.sh" "$seconds" "$seed"
@@ -171,7 +164,7 @@ keep() {
 }
 
 for phase in 3 4 5; do
-  [ -x "$bin/phase${phase}_server" ] || continue
+  built "phase${phase}_server"
   chaos "$phase" >"$scratch/said"
   cat "$scratch/said"
   ! grep -q '^not ok' "$scratch/said" || keep "${names[phase]}"

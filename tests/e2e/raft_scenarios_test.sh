@@ -5,10 +5,9 @@
 # shellcheck source=tests/e2e/lib.sh
 . "$(dirname "$0")/lib.sh"
 
+built phase5_sim
 patience_s=120
-if [ -x "$bin/phase5_sim" ]; then
-  for family in simple crash partition unreliable advanced; do
-    sentence "Raft holds in tests/scenarios/raft_$family.scn" \
-      timeout "$patience_s" "$bin/phase5_sim" --scenario "tests/scenarios/raft_$family.scn" --seed 1 --seeds 3
-  done
-fi
+for family in simple crash partition unreliable advanced; do
+  sentence "Raft holds in tests/scenarios/raft_$family.scn" \
+    timeout "$patience_s" "$bin/phase5_sim" --scenario "tests/scenarios/raft_$family.scn" --seed 1 --seeds 3
+done

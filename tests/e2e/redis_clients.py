@@ -46,13 +46,16 @@ def hashes():
 
 
 def expiry():
-    first.set("py:soon", "x", px=300)
-    expect("alive", last.get("py:soon"), b"x")
-    expect("ttl", 0 < last.pttl("py:soon") <= 300, True)
-    while first.get("py:soon") is not None:
-        pass
+    first.set("py:late", "x", px=3_600_000)
+    expect("alive", last.get("py:late"), b"x")
+    expect("ttl", 0 < last.pttl("py:late") <= 3_600_000, True)
+    expect("set to expire", first.set("py:soon", "x", px=100), True)
+    deadline = time.monotonic() + 30
+    while first.get("py:soon") is not None and time.monotonic() < deadline:
+        time.sleep(0.01)
     for client in clients:  # what one saw as over, none sees alive
         expect("over", client.get("py:soon"), None)
+
 
 def transactions():
     first.set("py:n", 0)

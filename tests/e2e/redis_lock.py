@@ -2,7 +2,7 @@
 
 Who holds the lock reads a number and writes it back, larger by one: two steps, which are one only as long as nobody else
 holds it. HISTORY has each such pair as one compare-and-set, for `quintet check`. Prints how often the lock was taken, and
-exits 1 if two ever held it."""
+exits 1 if two ever held it, or if it never went from one client to another."""
 import json
 import random
 import sys
@@ -79,4 +79,4 @@ for thread in threads:
 with open(sys.argv[3], "w", encoding="utf-8") as file:
     file.writelines(json.dumps(line) + "\n" for line in history)
 print(f"taken {len(taken)} times by {len(set(taken))} clients; two at once: {doubles}")
-sys.exit(1 if doubles else 0)
+sys.exit(1 if doubles or len(set(taken)) < 2 else 0)

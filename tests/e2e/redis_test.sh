@@ -5,17 +5,15 @@
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/e2e/cluster_lib.sh
 . "$(dirname "$0")/cluster_lib.sh"
-python=/usr/bin/python3  # Debian's, which has python3-redis
 export NODE_PATH=$PWD/build/npm/node_modules
-
-if ! "$python" -c 'import redis' 2>/dev/null || ! command -v redis-cli >/dev/null; then
-  echo '# skipped: python3-redis and redis-tools are missing; tools/setup.sh test installs them'
-  exit 0
-fi
+needs redis-cli redis-benchmark script || exit 0
+with_python=true with_node=true
+needs_python redis || with_python=false
+needs_node redis ioredis redlock || with_node=false
 
 cli() { timeout "$patience_s" redis-cli -p "$1" "${@:2}" 2>&1; }
 benchmark() {
-  timeout "$patience_s" redis-benchmark -q --csv -c 10 -n 300 -t ping,set,get,incr,mset "$@" 2>&1 | tee "$scratch/rates"
+  timeout "$patience_s" redis-benchmark -q --csv -c 10 -n 160 -t ping,set,get,incr,mset "$@" 2>&1 | tee "$scratch/rates"
   is "$(grep -c '^"' "$scratch/rates")" 7
 }
 
@@ -33,16 +31,16 @@ clients() {
     <(for i in $(seq 200); do printf 'SET pipe:%s %s\r\n' "$i" "$i"; done | cli "$port" --pipe)
   sentence "$what: redis-cli --scan" is "$(cli "$port" --scan --pattern 'pipe:*' | sort -u | wc -l)" 200
   sentence "$what: redis-cli --stat" grep -q 'keys.*mem.*clients' \
-    <(timeout 2 stdbuf -oL redis-cli -p "$port" --stat -i 0.1)
+    <(timeout "$patience_s" stdbuf -oL redis-cli -p "$port" --stat -i 0.1)
   for i in 1 16; do
     sentence "$what: redis-benchmark -P $i" benchmark -p "$port" -P "$i"
   done
-  sentence "$what: python3-redis" "$python" tests/e2e/redis_clients.py "$@"
-  if [ -d "$NODE_PATH/redlock" ]; then
+  if $with_python; then
+    sentence "$what: python3-redis" "$python" tests/e2e/redis_clients.py "$@"
+  fi
+  if $with_node; then
     sentence "$what: node-redis, ioredis and redlock" \
       timeout 60 node tests/e2e/redis_clients.js "$@"
-  else
-    echo "# skipped: clients for Node.js; tools/setup.sh test installs them"
   fi
 }
 

@@ -9,14 +9,9 @@
 address() { "$quintet" ctl --dir "$dir" status | awk -v node="$1" '$1 == node { print $4 }'; }
 # comes_to_say NODE LINE WANTED: within the patience
 comes_to_say() {
-  local end=$((SECONDS + patience_s)) at got
-  while [ $SECONDS -lt $end ]; do
-    at=$(address "$1")
-    got=$(ask "${at%:*}" "${at##*:}" "$2")
-    [ "$got" != "$3" ] || return 0
-  done
-  echo "node $1 says to $2: $got"
-  false
+  local at
+  at=$(address "$1")
+  eventually prints "$3" ask "${at%:*}" "${at##*:}" "$2"
 }
 # load FILE NODE…: a history of clients that ask these, until load_ends
 load() {

@@ -36,10 +36,13 @@ notes_of_log() {
   cat "$dir"/logs/server-*.log | grep -E 'node=[0-9] (role=[a-z]+ )?event=' |
     sed 's/.* node=[0-9] //' | sort
 }
-lost_of_notes() { comm -13 <(notes_of_replay) <(notes_of_log | grep -E 'event=(apply|commit) '); }
+replay_has_what_was_logged() {
+  notes_of_log | grep -E 'event=(apply|commit) ' >"$scratch/logged" &&
+    is "$(comm -13 <(notes_of_replay) "$scratch/logged")" ''
+}
 
 for phase in 3 4 5; do
-  [ -x "$bin/phase${phase}_server" ] || continue
+  built "phase${phase}_server"
   dir=$scratch/phase$phase
   mkdir -p "$dir"
   sentence "phase $phase: a cluster starts that records" start_cluster "$phase" "$dir"
@@ -57,7 +60,7 @@ for phase in 3 4 5; do
   sentence "phase $phase: every boot has a recording" \
     [ "$(find "$dir/recorded" -name '*.recording' | wc -l)" -ge 4 ]
   sentence "phase $phase: every recording replays, each call answered as it was" replays_all
-  sentence "phase $phase: what was logged of each operation is in the replay" is "$(lost_of_notes)" ''
+  sentence "phase $phase: what was logged of each operation is in the replay" replay_has_what_was_logged
 done
 
 # The client's own request is in the recording of the replica that got it.

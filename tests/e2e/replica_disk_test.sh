@@ -3,11 +3,8 @@
 # shellcheck source=tests/e2e/lib.sh
 . "$(dirname "$0")/lib.sh"
 
-server=
-for phase in 5 4 3; do
-  [ -x "$bin/phase${phase}_server" ] && server=$bin/phase${phase}_server && break
-done
-[ -n "$server" ] || { echo "not ok a replica's server is built"; exit; }
+built phase5_server
+server=$bin/phase5_server
 
 writer_pid=
 small=
@@ -35,13 +32,7 @@ write_for_ever() {
   done 2>/dev/null
 }
 
-# grows_to COUNT: waits until this many writes were acknowledged.
-grows_to() {
-  local deadline=$((SECONDS + patience_s))
-  until [ "$(wc -l <"$scratch/acknowledged")" -ge "$1" ]; do
-    [ "$SECONDS" -lt "$deadline" ] && kill -0 "$writer_pid" || return 1
-  done
-}
+has_acknowledged() { [ "$(wc -l <"$scratch/acknowledged")" -ge "$1" ]; }
 
 # all_acknowledged_are_there: each acknowledged PUT can be read.
 all_acknowledged_are_there() {
@@ -61,7 +52,8 @@ for boot in 1 2 3 4; do
     all_acknowledged_are_there
   write_for_ever "${boot}000000" &
   writer_pid=$!
-  sentence "boot $boot: it acknowledges writes" grows_to $((boot * 150))
+  sentence "boot $boot: it acknowledges writes" \
+    eventually has_acknowledged $(($(wc -l <"$scratch/acknowledged") + 150))
   kill -KILL "$server_pid"  # while the writer continues
   wait "$server_pid" 2>/dev/null
   exec 9<&-
@@ -76,19 +68,14 @@ small=$scratch/small
 mkdir "$small"
 if ! mount -t tmpfs -o size=80m tmpfs "$small" 2>"$scratch/mount"; then
   small=
-  echo "# skipped: a full disk needs a small file system, and to mount one: $(cat "$scratch/mount")"
+  skip 'a full disk' "a small file system cannot be mounted: $(head -n 1 "$scratch/mount")"
   exit
 fi
 
 # shellcheck disable=SC2016 # the inner shell expands it
 healthy() { timeout "$patience_s" bash -c 'exec 3<>"/dev/tcp/$0/$1"
   printf "GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n" >&3; head -n 1 <&3' "$http_host" "$http_port"; }
-takes_writes_again() {
-  local deadline=$((SECONDS + patience_s))
-  until [ "$(ask "$tcp_host" "$tcp_port" 'PUT small 2')" = OK ]; do
-    [ "$SECONDS" -lt "$deadline" ] || return 1
-  done
-}
+takes_writes_again() { eventually prints OK ask "$tcp_host" "$tcp_port" 'PUT small 2'; }
 
 sentence 'a replica starts on a small file system' start_replica "$small/data"
 sentence 'and takes a write' equals "$(ask "$tcp_host" "$tcp_port" 'PUT small 1')" OK
@@ -115,18 +102,17 @@ umount "$small"
 small=
 shared=$scratch/shared
 mkdir "$shared"
+needs mkfs.xfs || exit 0
 truncate -s 350M "$scratch/image"
-if ! { mkfs.xfs -q "$scratch/image" && mount -o loop "$scratch/image" "$shared"; } 2>"$scratch/mount"; then
-  echo "# skipped: copy-on-write needs xfs: $(tail -n 1 "$scratch/mount")"
+sentence 'an xfs file system is made' mkfs.xfs -q "$scratch/image"
+if ! mount -o loop "$scratch/image" "$shared" 2>"$scratch/mount"; then
+  skip 'a full disk that copies on write' "xfs cannot be mounted: $(head -n 1 "$scratch/mount")"
   exit
 fi
 small=$shared
 
 is_refused() {
-  local deadline=$((SECONDS + patience_s))
-  until [ "$(ask "$tcp_host" "$tcp_port" 'PUT small 3')" = 'UNAVAILABLE the disk is full' ]; do
-    [ "$SECONDS" -lt "$deadline" ] || return 1
-  done
+  eventually prints 'UNAVAILABLE the disk is full' ask "$tcp_host" "$tcp_port" 'PUT small 3'
 }
 
 sentence 'a replica starts on a disk that shares blocks between copies' start_replica "$small/data"

@@ -3,7 +3,7 @@
 # shellcheck source=tests/e2e/lib.sh
 . "$(dirname "$0")/lib.sh"
 server=$bin/phase1_server
-[ -x "$server" ] || { echo "not ok phase1_server is built"; exit; }
+built phase1_server
 
 fails_in_one_line() {
   capture "$@"
@@ -28,8 +28,13 @@ sentence 'the log holds every request, each line with its time' \
 sentence 'no line of the log lacks its time' \
   [ "$(grep -Ecv '^[0-9T:.-]{26}Z (debug|info|warn|error) ' "$scratch/server.log")" -eq 0 ]
 
-sentence 'a server listens on IPv6' start_server "$server" --tcp '[::1]:0' --udp off --threads 2
-sentence 'and answers there' equals "$(ask "$tcp_host" "$tcp_port" 'PING')" OK
+if grep -qs '^0*1 ' /proc/net/if_inet6; then
+  sentence 'a server listens on IPv6' start_server "$server" --tcp '[::1]:0' --udp off --threads 2
+  sentence 'and answers there' equals "$(ask "$tcp_host" "$tcp_port" 'PING')" OK
+else
+  skip 'a server on IPv6' 'this machine has no address ::1'
+  start_server "$server" --tcp 0 --udp off --threads 2
+fi
 stop_server INT
 sentence 'SIGINT drains and exits 0' [ "$status" -eq 0 ]
 
@@ -37,9 +42,9 @@ sentence 'SIGINT drains and exits 0' [ "$status" -eq 0 ]
 start_server setsid "$server" --tcp 0 --udp off
 mv "$scratch/server.log" "$scratch/server.log.1"
 kill -HUP "$server_pid"
-until [ -e "$scratch/server.log" ]; do :; done
-sentence 'without a terminal SIGHUP makes a server go on in a new log' \
-  equals "$(ask "$tcp_host" "$tcp_port" 'PUT after 1')" OK
+sentence 'without a terminal SIGHUP makes a server open a new log' \
+  eventually [ -e "$scratch/server.log" ]
+sentence 'and it goes on' equals "$(ask "$tcp_host" "$tcp_port" 'PUT after 1')" OK
 stop_server
 sentence 'and ends nothing' [ "$status" -eq 0 ]
 sentence 'what comes then is in the new file' grep -q 'key=after' "$scratch/server.log"
@@ -71,20 +76,18 @@ sentence 'so that one knows where to look' grep -q -- '--tcp: ' "$scratch/err"
 sentence 'a log that cannot be opened is one line on standard error and exit 1' \
   fails_in_one_line "$server" --tcp 0 --udp off --log "$scratch"
 
-if start_server "$server" --tcp 0 --udp off --http 0 --threads 1; then
-  page() {
-    # shellcheck disable=SC2016 # the inner shell expands it
-    timeout "$patience_s" bash -c \
-      'exec 3<>"/dev/tcp/$0/$1"; printf "GET %s HTTP/1.1\r\nHost: x\r\n\r\n" "$2" >&3; cat <&3' \
-      "$http_host" "$http_port" "$1"
-  }
-  page /healthz >"$scratch/healthz"
-  page /metrics >"$scratch/metrics"
-  page /status >"$scratch/status"
-  sentence '/healthz is 200 while writes can succeed' grep -q '^HTTP/1.1 200' "$scratch/healthz"
-  sentence '/metrics is Prometheus text' grep -q '^# TYPE ' "$scratch/metrics"
-  sentence '/status is JSON' grep -q '^{.*}$' "$scratch/status"
-  stop_server
-else
-  echo 'not ok a server opens its pages with --http'
-fi
+sentence 'a server opens its pages with --http' \
+  start_server "$server" --tcp 0 --udp off --http 0 --threads 1
+page() {
+  # shellcheck disable=SC2016 # the inner shell expands it
+  timeout "$patience_s" bash -c \
+    'exec 3<>"/dev/tcp/$0/$1"; printf "GET %s HTTP/1.1\r\nHost: x\r\n\r\n" "$2" >&3; cat <&3' \
+    "$http_host" "$http_port" "$1"
+}
+page /healthz >"$scratch/healthz"
+page /metrics >"$scratch/metrics"
+page /status >"$scratch/status"
+sentence '/healthz is 200 while writes can succeed' grep -q '^HTTP/1.1 200' "$scratch/healthz"
+sentence '/metrics is Prometheus text' grep -q '^# TYPE ' "$scratch/metrics"
+sentence '/status is JSON' grep -q '^{.*}$' "$scratch/status"
+stop_server

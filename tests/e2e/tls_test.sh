@@ -1,12 +1,9 @@
 #!/bin/bash
-# TLS on every port, with the same certificates as RPC: redis-cli, python3-pymemcache and openssl's client.
+# TLS on every port, with the same certificates as RPC: redis-cli and openssl's client.
 # shellcheck source=tests/e2e/lib.sh
 . "$(dirname "$0")/lib.sh"
 
-if ! command -v openssl >/dev/null || ! command -v redis-cli >/dev/null; then
-  echo '# skipped: openssl and redis-tools are missing; tools/setup.sh test installs them'
-  exit 0
-fi
+needs openssl redis-cli script || exit 0
 
 # sign NAME: NAME.pem and NAME.key, of the authority in ca.pem
 sign() {

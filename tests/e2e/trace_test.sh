@@ -41,7 +41,7 @@ capture "$quintet" trace "$scratch/made" --between 3s
 sentence 'one time alone is a wrong flag' is "$status" 2
 
 for phase in 3 4 5; do
-  [ -x "$bin/phase${phase}_server" ] || continue
+  built "phase${phase}_server"
   dir=$scratch/phase$phase
   port=
   sentence "phase $phase: a cluster starts" start_cluster "$phase"
