@@ -11,7 +11,7 @@ packages_of() {
       echo "libedit-dev liblua5.1-0-dev libboost"
       ;;
     test)
-      echo "clang clang-format libclang-rt-dev openssl shellcheck"
+      echo "clang clang-format libclang-rt-dev openssl shellcheck xfsprogs"
       echo "redis-tools python3-redis libmemcached-tools python3-pymemcache nodejs npm"
       ;;
     test_deep) echo "dpkg-dev file git pkg-config" ;;
