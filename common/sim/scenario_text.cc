@@ -21,8 +21,9 @@ using text::read;
 using text::read_node;
 
 constexpr std::size_t line_bytes_max = 1000;
-constexpr std::array<std::string_view, 8> known_roles{
-    "leader", "coordinator", "participant", "proposer", "acceptor", "learner", "raft", "all"};
+constexpr std::array<std::string_view, 9> known_roles{"leader",      "follower", "coordinator",
+                                                      "participant", "proposer", "acceptor",
+                                                      "learner",     "raft",     "all"};
 
 // --- the parser ----------------------------------------------------------------------------------
 

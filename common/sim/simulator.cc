@@ -402,7 +402,7 @@ NodeId Simulator::resolve(const std::string& who) {
     return {static_cast<std::uint32_t>(random_.between(1, scenario_.nodes))};
   }
   for (const auto& each : nodes_) {
-    if (each->plays(who)) {
+    if (who == "follower" ? each->up() && !each->plays("leader") : each->plays(who)) {
       return each->id();
     }
   }

@@ -156,7 +156,7 @@ void FaultPlayer::resolve(const std::string& who, Instant until,
     return found(members[random_.below(members.size())]);
   }
   if (cluster_.size() == 1) {
-    return found({1});  // any role belongs to this one process
+    return found({who == "follower" ? 0U : 1U});  // any other role belongs to this one process
   }
   find_until(who, until, std::move(found));
 }

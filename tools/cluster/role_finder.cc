@@ -60,7 +60,9 @@ std::optional<double> claim_of(std::string_view text, std::string_view role) {
     return std::nullopt;
   }
   const json::object& members = page.get_object();
-  const bool plays = figure_in(members, "plays_" + std::string{role}) != 0;
+  const bool plays = role == "follower" ? members.contains("plays_leader") &&
+                                              figure_in(members, "plays_leader") == 0
+                                        : figure_in(members, "plays_" + std::string{role}) != 0;
   const double term = std::max(figure_in(members, "raft_term"), figure_in(members, "paxos_round"));
   return plays || names(members, "role", role) ? std::optional{term} : std::nullopt;
 }

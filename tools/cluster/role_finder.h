@@ -2,7 +2,8 @@
 //
 // A page has a field such as "plays_leader": 1, or "role": "leader". Two replicas may claim a role,
 // for example an old leader that is cut off and the new one. Then the later term or round counts,
-// if the pages have it ("raft_term", "paxos_round"); otherwise the first answer.
+// if the pages have it ("raft_term", "paxos_round"); otherwise the first answer. A follower is any
+// replica that does not lead.
 #pragma once
 
 #include <functional>
