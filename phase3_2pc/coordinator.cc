@@ -274,6 +274,7 @@ void Coordinator::abort(Instant now, Entry& entry, Effects& out) {
 /// Keeps its age. So it becomes older than all others, and they wait for it.
 void Coordinator::abort_and_retry(Instant now, Entry& entry, Effects& out) {
   const std::uint64_t ticket = entry.ticket;
+  note_retry(out, options_.note_level, entry.transaction);
   abort(now, entry, out);
   forget_finished();
   Operation& operation = operations_.at(ticket);

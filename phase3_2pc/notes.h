@@ -52,6 +52,12 @@ inline void add_wait(wire::LogFields& fields, Duration took) {
   }
 }
 
+/// The client never hears of this abort, so `quintet compare` counts these lines.
+inline void note_retry(Effects& out, Level wanted, const Transaction& transaction) {
+  note(out, wanted, Level::info, coordinator_role, "retry",
+       [&](wire::LogFields& fields) { add_names(fields, transaction); });
+}
+
 /// A vote, when the coordinator receives it. `took`: since it asked, if this is the last one.
 inline void note_vote(Effects& out, Level wanted, const Transaction& transaction, NodeId from,
                       bool yes, Duration took) {

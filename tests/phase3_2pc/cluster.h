@@ -235,6 +235,7 @@ class Cluster {
       if (note.level == Level::error) {
         errors.push_back(note.fields);
       }
+      retries += note.level == Level::info && note.fields.find("event=retry") != std::string::npos;
     }
   }
 
@@ -253,6 +254,7 @@ class Cluster {
   std::map<NodeId, std::size_t> forces;         // turns whose records something waits for
   std::vector<std::pair<NodeId, RecordKind>> log;
   std::vector<std::string> errors;  // notes at that level
+  int retries = 0;                  // that were logged
   std::set<std::pair<NodeId, NodeId>> cut;
   std::function<bool(const Mail&)> loses = [](const Mail&) { return false; };
   std::vector<Mail> sent;  // everything that was ever sent
