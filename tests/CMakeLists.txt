@@ -100,6 +100,7 @@ foreach(script ${scripts})
   check(e2e.${name} e2e bash tests/${script})
 endforeach()
 set_tests_properties(e2e.replace PROPERTIES LABELS "e2e;deep")  # over a minute
+set_tests_properties(e2e.demo_paxos PROPERTIES LABELS "e2e;deep")  # three clusters
 
 # A lock that fifty clients take for a minute.
 check(lock_minute deep bash tests/e2e/lock_test.sh 60)

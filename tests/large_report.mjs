@@ -27,6 +27,11 @@ function makeLogs(folder) {
       cluster.push(`${at(i / 5)} info phase=${phase} node=${1 + i % 5} event=leader term=${i}\n`);
     }
     writeFileSync(join(folder, name, "cluster.log"), cluster.join(""));
+    if (phase === 5) {
+      const lesson = join(folder, "close_up", `${name}_acceptors`);
+      mkdirSync(lesson, { recursive: true });
+      writeFileSync(join(lesson, "all.log"), `${lines.join("")}${at(500)} warn phase=4 node=2 event=role_died role=acceptor\n`);
+    }
     const near = join(folder, "close_up", name);
     mkdirSync(near, { recursive: true });
     writeFileSync(join(near, "all.log"), [

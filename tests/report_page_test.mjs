@@ -29,13 +29,21 @@ const tests = {
   async "dragging across one chart shows that time in all of them"(browser) {
     const { x, y } = await browser.value(`(() => { const bars = document.getElementById("bars");
       bars.scrollIntoView({ block: "center" }); const { x, y } = bars.getBoundingClientRect(); return { x, y }; })()`);
-    const painted = "['bars', 'rate', 'latency'].map((id) => document.getElementById(id).toDataURL())";
+    const painted = "['bars', 'rate', 'read-rate', 'latency'].map((id) => document.getElementById(id).toDataURL())";
     const before = await browser.value(painted);
     await browser.send("Input.dispatchMouseEvent", { type: "mousePressed", x: x + 300, y: y + 20, button: "left", clickCount: 1 });
     await browser.send("Input.dispatchMouseEvent", { type: "mouseReleased", x: x + 600, y: y + 20, button: "left", clickCount: 1 });
     const [begin, end] = await browser.value("page.view()");
     assert.ok(begin > 0 && end < 2000 && end - begin < 1500, `${begin} to ${end}`);
     (await browser.value(painted)).forEach((chart, i) => assert.notEqual(chart, before[i]));
+  },
+
+  async "reads and writes stand apart, and failing acceptors have a chart but no card"(browser) {
+    assert.match(await browser.value(text("cards")), /writes a second.* reads a second/);
+    assert.match(await browser.value(text("ledger")), /write p99 ms.*read p99 ms.*retried/);
+    assert.match(await browser.value(text("lessons")), /Acceptor threads failed once/);
+    assert.ok(await browser.value("document.getElementById('lesson0').clientHeight") > 0);
+    assert.equal(await browser.value("document.querySelectorAll('.card').length"), 2);
   },
 
   async "it can be read by keyboard"(browser) {

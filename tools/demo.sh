@@ -107,7 +107,7 @@ run_clients() {
 # scenario_for PHASE: 2PC has no leader; there every replica is a coordinator.
 scenario_for() {
   if [ "$1" -eq 3 ]; then
-    sed 's/ crash leader/ crash 1/' "$scenario"
+    sed -E '/^at /{s/ leader/ 1/; s/ follower/ 5/}' "$scenario"
   else
     cat "$scenario"
   fi
@@ -161,6 +161,23 @@ run_close_up() {
   stop_cluster
 }
 
+# Phase 4's lesson: acceptor threads fail and restart at random, and the store goes on. It is a run
+# of its own, because no other phase has such faults.
+run_failing_acceptors() {
+  folder=$logs/close_up/${names[4]}_acceptors
+  rm -rf "$folder"
+  mkdir -p "$folder"
+  start_cluster 4 "$folder" --fail acceptor=1s:300ms >"$scratch/close_up"
+  "$bin/quintet" bench --target "line://$(places tcp)" --clients 4 --rate 400 --seconds 3 --ids \
+    --keys 20 --history "$folder/history.jsonl" >"$scratch/bench.json" 2>"$scratch/close_up.err" ||
+    fail "the load failed: $(cat "$scratch/close_up.err")"
+  stop_cluster
+  sort "$folder"/logs/server-*.log | sed -nE \
+    -e 's/.* node=([0-9]+) event=role_died role=acceptor.*/  the acceptor of node \1 fails/p' \
+    -e 's/.* node=([0-9]+) event=role_born role=acceptor.*/  the acceptor of node \1 restarts/p' |
+    sed -n '1,6p; 7s/.*/  and so on/p'
+}
+
 stop_cluster() {
   "$bin/quintet" ctl --dir "$folder" stop
   wait "$cluster" || fail "the cluster ended with exit status $?"
@@ -176,8 +193,12 @@ demo() {
   run_load "$phase"
   stop_cluster
   if [ "$phase" -ge 3 ]; then
-    echo 'once more from near: a few operations, every step logged'
+    echo 'a short run with every step logged'
     run_close_up "$phase"
+  fi
+  if [ "$phase" -eq 4 ]; then
+    echo 'a short run in which acceptor threads fail and restart at random'
+    run_failing_acceptors
   fi
 }
 

@@ -19,7 +19,7 @@ for phase in 1 2; do
 done
 capture "$quintet" compare "$scratch/made" --html "$scratch/report.html"
 sentence 'each folder called phase… is a row' \
-  is "$(awk '/^phase[12]_made *5 / { print $1, $2, $4 }' "$scratch/out")" \
+  is "$(awk '/^phase[12]_made *5 / { print $1, $2, $7 }' "$scratch/out")" \
   $'phase1_made 5 0.03\nphase2_made 5 0.03'
 sentence 'below it stands what to trust each with' \
   is "$(grep -c '^phase[12]_made *nothing yet' "$scratch/out")" 2
@@ -42,3 +42,25 @@ rm -r "$scratch/large"
 
 capture "$quintet" compare "$scratch/made" --html /nowhere/at/all.html
 sentence 'a report that cannot be written is exit 1' is "$status" 1
+
+# By hand: servers and clients log where they do by default, and phase 2 runs twice.
+mkdir "$scratch/hand"
+cd "$scratch/hand" || exit 1
+for phase in 2 5 1 2; do
+  doors=(--tcp 127.0.0.1:0 --udp 127.0.0.1:0)
+  [ "$phase" = 1 ] || doors+=(--rpc 127.0.0.1:0)
+  # start_server adds --log FILE, which the inner shell drops.
+  # shellcheck disable=SC2016
+  start_server bash -c 'exec "${@:1:$#-2}"' default "$bin/phase${phase}_server" "${doors[@]}"
+  printf 'GET a\nPUT a %s\n' "$phase" |
+    "$bin/tcp_client" "$tcp_host" "$tcp_port" --no-demo --timeout "${patience_s}s" >/dev/null
+  echo 'GET a' |
+    "$bin/udp_client" "$udp_host" "$udp_port" --no-demo --timeout "${patience_s}s" >/dev/null
+  stop_server INT
+done
+capture "$quintet" compare logs
+sentence 'phases that were run by hand each have their own operations, and the right verdict' \
+  is "$(awk '/^phase[0-9]_/ && NF == 20 { print $1, $2, $NF }' "$scratch/out")" \
+  $'phase1_sockets 3 yes\nphase2_rpc 6 yes\nphase5_raft 3 yes'
+capture "$quintet" trace logs/phase5_raft --slowest 9
+sentence 'trace finds the clients of a phase too' grep -q '^phase5_raft: 3 operations' "$scratch/out"

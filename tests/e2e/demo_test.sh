@@ -27,7 +27,7 @@ sentence 'the table has a row for each phase, and both are linearizable' \
   $'phase1_sockets yes\nphase2_rpc yes'
 # shellcheck disable=SC2016 # awk's own
 sentence 'the pause is seen in it' \
-  awk '/^phase[0-9]_/ && NF > 15 && $13 < 0.3 { exit 1 }' "$scratch/out"
+  awk '/^phase[0-9]_/ && NF > 15 && $16 < 0.3 { exit 1 }' "$scratch/out"
 sentence 'the report is there' grep -q '"name":"phase2_rpc"' "$scratch/logs/report.html"
 sentence 'the logs are there' test -s "$folder/logs/server-1.log" -a -s "$folder/tcp_client.log" \
   -a -s "$folder/history.jsonl"

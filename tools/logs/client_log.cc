@@ -43,7 +43,7 @@ ClientLog::Heard ClientLog::line(Micros at, std::string_view client, std::string
   if (event == "request") {
     return request(at, client, fields, source);
   }
-  if (event == "answer" || event == "timeout" || event == "lost" || event == "not_sent") {
+  if (ends_an_operation(event)) {
     return end(at, fields);
   }
   return Heard::nothing;
@@ -185,7 +185,7 @@ std::string ClientLog::finish(
 std::string ClientLog::run_with_gap() const {
   for (const auto& [name, client] : clients_) {
     for (const auto& [run, numbers] : client.runs) {
-      if (numbers.last > numbers.count) {
+      if (numbers.last > numbers.count + numbers.passed_over) {
         return run;
       }
     }
@@ -207,21 +207,32 @@ ClientLog::Client& ClientLog::client_of(std::string_view name) {
   return *last_;
 }
 
+void ClientLog::pass_over(std::string_view client, std::string_view op) {
+  if (Numbers* const numbers = numbers_of(client_of(client), op)) {
+    ++numbers->passed_over;
+  }
+}
+
+/// Null if the client has too many runs.
+ClientLog::Numbers* ClientLog::numbers_of(Client& client, std::string_view op) {
+  const std::string_view begin =
+      op.substr(0, std::min(op.rfind('.'), last_client_.size() + run_bytes));
+  auto found = client.runs.find(begin);
+  if (found == client.runs.end() && client.runs.size() < names_max) {
+    found = client.runs.try_emplace(std::string{begin}).first;
+  }
+  return found == client.runs.end() ? nullptr : &found->second;
+}
+
 /// The operations of a run are numbered. If a later one has an earlier time, the clock was set
 /// back, in whatever order the lines come.
 void ClientLog::watch_clock(Client& client, std::string_view op, Micros at) {
   const std::size_t dot = std::min(op.rfind('.'), op.size());
   const std::string_view run = op.substr(0, dot);
   const std::uint64_t sequence = number_of(op.substr(std::min(dot + 1, op.size()))).value_or(0);
-  const std::string_view begin = run.substr(0, last_client_.size() + run_bytes);
-  auto found = client.runs.find(begin);
-  if (found == client.runs.end() && client.runs.size() < names_max) {
-    found = client.runs.try_emplace(std::string{begin}).first;
-  }
-  if (sequence > 0 && found != client.runs.end()) {
-    Numbers& numbers = found->second;
-    numbers.last = std::max(numbers.last, sequence);
-    ++numbers.count;
+  if (Numbers* const numbers = numbers_of(client, op); numbers != nullptr && sequence > 0) {
+    numbers->last = std::max(numbers->last, sequence);
+    ++numbers->count;
   }
   if (run == client.run && sequence != client.sequence) {
     const Micros forward = sequence > client.sequence ? at - client.at : client.at - at;

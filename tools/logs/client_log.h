@@ -25,6 +25,11 @@ struct ClientOperation {
 /// so the operation must count as slightly longer than it was.
 void widen_to_clock_grain(sim::Operation& operation);
 
+/// Whether a client's line with this event has the result of an operation.
+inline bool ends_an_operation(std::string_view event) {
+  return event == "answer" || event == "timeout" || event == "lost" || event == "not_sent";
+}
+
 /// Matches the two lines of each operation in any order, since logs get rotated, merged and sorted.
 /// Memory grows with the unmatched lines, up to alone_max. In the long run, a line allocates
 /// nothing.
@@ -40,6 +45,9 @@ class ClientLog {
   /// not_understood: something is missing, as in a truncated line.
   Heard line(Micros at, std::string_view client, std::string_view event, std::string_view fields,
              std::size_t source = 0);
+
+  /// Instead of line(), for the request `op` that went to another run: it is not missing.
+  void pass_over(std::string_view client, std::string_view op);
 
   ClientOperation& ended() { return ended_.mapped(); }
   const std::string& ended_op() const { return ended_.key(); }
@@ -78,6 +86,7 @@ class ClientLog {
   struct Numbers {  // of a run's operations
     std::uint64_t last = 0;
     std::uint64_t count = 0;
+    std::uint64_t passed_over = 0;
   };
   struct Client {
     std::uint64_t number = 0;
@@ -92,6 +101,7 @@ class ClientLog {
   Heard end(Micros at, std::string_view fields);
   Heard complete(Open::node_type open, const End& end);
   Client& client_of(std::string_view name);
+  Numbers* numbers_of(Client& client, std::string_view op);
   void watch_clock(Client& client, std::string_view op, Micros at);
 
   Open open_;

@@ -77,7 +77,7 @@ bool look_closely(const Group& run, const std::vector<Notable>& operations,
     each.op.empty() ? void() : ops.push_back(each.op);
   }
   Traces traces{ops};
-  if (!ops.empty() && !traces.read(logs_in(run.folder()), why)) {
+  if (!ops.empty() && !traces.read(logs_among(run.files().readable), why)) {
     return false;
   }
   const Causes causes{{.phase = run.phase(),

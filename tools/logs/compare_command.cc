@@ -5,12 +5,16 @@
 #include <cstdio>
 #include <filesystem>
 #include <fstream>
+#include <iterator>
+#include <memory>
 #include <thread>
 
 #include "common/host/flags.h"
 #include "tools/logs/compare_table.h"
 #include "tools/logs/log_files.h"
 #include "tools/logs/report.h"
+#include "tools/logs/run_finder.h"
+#include "tools/logs/run_words.h"
 
 namespace kv::tools {
 namespace {
@@ -21,14 +25,9 @@ constexpr int exit_nothing = 1;
 /// How many runs are read at once. Each may keep logs::Group::judged_max operations.
 constexpr std::size_t readers_max = 4;
 
-std::string name_of(const fs::path& run) {
-  const fs::path plain = run.lexically_normal();
-  return plain.has_filename() ? plain.filename().string() : plain.parent_path().filename().string();
-}
-
 /// Files that can't be read become notes of the run.
 void read_one(logs::Group& run) {
-  const logs::Files files = logs::files_in(run.folder());
+  const logs::Files files = run.files();
   for (const std::string& file : files.readable) {
     std::string why;
     if (!run.read(file, why)) {
@@ -59,9 +58,37 @@ void read_all(std::vector<logs::Group>& runs) {
   work();
 }
 
-/// The detailed logs of a run are beside its folder: close_up/phase3_2pc beside phase3_2pc.
+std::vector<logs::Group> groups_of(std::vector<logs::FoundRun> runs) {
+  std::vector<logs::Group> groups;
+  groups.reserve(runs.size());
+  for (logs::FoundRun& run : runs) {
+    groups.emplace_back(std::move(run.name), std::move(run.folder))
+        .restrict_to(std::make_shared<const logs::RunShare>(std::move(run.share)));
+  }
+  return groups;
+}
+
+/// Further runs of a phase lie beside its folder: close_up/phase3_2pc beside phase3_2pc.
+fs::path close_up_of(const logs::Group& group, std::string_view ending = "") {
+  const fs::path run = (fs::path{group.folder()} / "").lexically_normal().parent_path();
+  return run.parent_path() / "close_up" / run.filename().concat(ending);
+}
+
+/// The runs in which acceptors fail at random. They get no row, so that the comparison stays fair.
+std::vector<logs::Group> read_lessons(const std::vector<logs::Group>& groups) {
+  std::vector<logs::Group> lessons;
+  for (const logs::Group& group : groups) {
+    const fs::path folder = close_up_of(group, "_acceptors");
+    if (std::error_code unknown; fs::is_directory(folder, unknown)) {
+      std::ranges::move(groups_of(logs::find_runs({folder}).runs), std::back_inserter(lessons));
+    }
+  }
+  read_all(lessons);
+  return lessons;
+}
+
 bool write_report(const std::string& path, const std::vector<logs::Group>& groups,
-                  const std::vector<logs::Row>& rows, std::string& why) {
+                  const std::vector<logs::Row>& rows, logs::ReportExtras extras, std::string& why) {
   std::vector<logs::ReportedRun> runs;
   for (std::size_t i = 0; i < groups.size(); ++i) {
     runs.push_back({.group = &groups[i], .row = rows[i], .slow = {}, .close_ups = {}});
@@ -71,14 +98,15 @@ bool write_report(const std::string& path, const std::vector<logs::Group>& group
     for (logs::CloseUp& each : runs.back().slow) {
       each.steps = {};  // its words are enough
     }
-    const fs::path run = fs::path{groups[i].folder()}.lexically_normal();
-    const fs::path near = run.parent_path() / "close_up" / run.filename();
-    if (!read_close_ups(near, runs.back().close_ups, why)) {
+    if (!read_close_ups(close_up_of(groups[i]), runs.back().close_ups, why)) {
       return false;
+    }
+    if (rows[i].acceptors_failed > 0) {
+      extras.lessons.push_back({.group = &groups[i], .row = rows[i], .slow = {}, .close_ups = {}});
     }
   }
   std::ofstream file{path, std::ios::binary};
-  file << report_html(runs) << std::flush;
+  file << report_html(runs, extras) << std::flush;
   if (!file) {
     why = path + ": cannot be written";
   }
@@ -93,38 +121,21 @@ int fail(const std::string& why) {
 }  // namespace
 
 std::vector<logs::Group> runs_in(const std::string& folder) {
-  std::vector<fs::path> paths;
-  std::error_code failure;
-  for (const auto& entry : fs::directory_iterator{folder, failure}) {
-    if (entry.is_directory(failure) && entry.path().filename().string().starts_with("phase")) {
-      paths.push_back(entry.path());
-    }
-  }
-  std::ranges::sort(paths);
-  if (paths.empty()) {
-    paths.emplace_back(folder);
-  }
-  std::vector<logs::Group> runs;
-  runs.reserve(paths.size());
-  for (const fs::path& path : paths) {
-    runs.emplace_back(name_of(path), path);
-  }
-  return runs;
+  return groups_of(logs::find_runs({folder}).runs);
 }
 
 bool read_groups(const std::vector<std::string>& folders, std::vector<logs::Group>& groups,
-                 std::string& why) {
-  std::vector<logs::Group> runs;
+                 std::vector<std::string>& notes, std::string& why) {
   for (const std::string& folder : folders) {
     std::error_code failure;
     if (!fs::is_directory(folder, failure)) {
       why = folder + " is no folder";
       return false;
     }
-    for (logs::Group& run : runs_in(folder)) {
-      runs.push_back(std::move(run));
-    }
   }
+  logs::FoundRuns found = logs::find_runs(folders);
+  notes = std::move(found.notes);
+  std::vector<logs::Group> runs = groups_of(std::move(found.runs));
   read_all(runs);
   for (logs::Group& run : runs) {
     if (run.operations().asked() > 0 || !run.notes().empty()) {
@@ -133,7 +144,11 @@ bool read_groups(const std::vector<std::string>& folders, std::vector<logs::Grou
   }
   if (groups.empty()) {
     why = "no operations in the logs of " + folders.front() +
-          (folders.size() > 1 ? " and the others" : "") + ": run make demo first";
+          (folders.size() > 1 ? " and the others" : "") +
+          ": run make demo first, or make run and a client";
+    for (const std::string& note : notes) {
+      why += "\n" + note;
+    }
   }
   return !groups.empty();
 }
@@ -143,7 +158,8 @@ int compare_command(int argc, const char* const* argv) {
   host::Flags flags{
       "quintet compare",
       "Compares the runs whose logs are in these folders (default: logs/) in a table: a "
-      "row for each sub-folder called phase…, or for the folder itself."};
+      "row for each sub-folder called phase…, or for the folder itself. A client's operations "
+      "count for the run whose servers logged them."};
   std::string html;
   flags.add("--html", html, "write the report there too: one file, to be opened in a browser",
             "FILE");
@@ -155,8 +171,9 @@ int compare_command(int argc, const char* const* argv) {
     folders.emplace_back("logs");
   }
   std::vector<logs::Group> groups;
+  logs::ReportExtras extras;
   std::string why;
-  if (!read_groups(folders, groups, why)) {
+  if (!read_groups(folders, groups, extras.notes, why)) {
     return fail(why);
   }
   std::vector<logs::Row> rows;
@@ -165,8 +182,18 @@ int compare_command(int argc, const char* const* argv) {
     rows.push_back(row_of(group));
   }
   std::printf("%s", to_text(rows).c_str());
+  for (const std::string& note : extras.notes) {
+    std::printf("note: %s\n", note.c_str());
+  }
+  const std::vector<logs::Group> lessons = read_lessons(groups);
+  for (const logs::Group& lesson : lessons) {
+    extras.lessons.push_back(
+        {.group = &lesson, .row = row_of(lesson), .slow = {}, .close_ups = {}});
+    std::printf("in a run of its own, %s:\n  %s\n", lesson.folder().c_str(),
+                lesson_of(extras.lessons.back().row).c_str());
+  }
   if (!html.empty()) {
-    if (!write_report(html, groups, rows, why)) {
+    if (!write_report(html, groups, rows, std::move(extras), why)) {
       return fail(why);
     }
     std::printf("the report: %s\n", html.c_str());

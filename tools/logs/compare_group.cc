@@ -35,7 +35,8 @@ bool is_campaign(std::string_view event, std::string_view fields) {
 
 /// Whether copies of a server's log would add to the sum of these events.
 bool counts_once(std::string_view event) {
-  return event == "request" || event == "answer" || event == "candidate" || event == "prepare";
+  return event == "request" || event == "answer" || event == "candidate" || event == "prepare" ||
+         event == "retry";
 }
 
 Micros micros_of(sim::HistoryTime time) {
@@ -119,6 +120,7 @@ Judgement worse_of(Judgement one, Judgement other) {
 bool Group::read(const std::string& path, std::string& why) {
   clients_.begin_source();
   file_ = {.path = path, .lines_before = tally_.lines};
+  file_.is_borrowed = share_ && share_->borrowed.contains(path);
   wall_ns_ = anchor_of(path).value_or(wall_ns_);
   const std::uint64_t overlong = tally_.overlong;
   const bool read = read_lines(
@@ -153,6 +155,8 @@ void Group::finish(const sim::CheckLimits& limits) {
 }
 
 void Group::end_reading() {
+  file_.is_borrowed = false;
+  apply_share();
   std::ranges::stable_sort(marks_, {}, &Mark::at);
   end_doubts();
   // Requests without an answer in any file: the result is unknown.
@@ -162,7 +166,7 @@ void Group::end_reading() {
         const Micros call = micros_of(operation.call);
         add_clients({.verb = operation.verb, .call = call, .end = std::nullopt}, open.source,
                     operation, op);
-        hold_logged(open);
+        hold_logged(open, op);
       });
   if (!lone_end.empty()) {
     logged_.doubt({.why = "no file has the request for the answer with " + lone_end +
@@ -261,6 +265,7 @@ void Group::log_line(Micros at, std::string_view text) {
   const std::string_view all = fields;
   std::string_view client;
   bool cluster = false;
+  std::uint32_t phase = 0;
   std::uint32_t node = 1;  // the only process of phase 1 does not log it
   Field field;
   while (next_field(fields, field)) {
@@ -270,6 +275,11 @@ void Group::log_line(Micros at, std::string_view text) {
         return seen_.again(text) ? void(++repeated_) : client_line(at, client, field.value, fields);
       }
       file_.is_servers = true;
+      if (file_.is_borrowed || (share_ && share_->phase != 0 && phase != share_->phase)) {
+        return;
+      }
+      phase_ = phase_ == 0 ? phase : phase_;
+      nodes_ = std::max(nodes_, node);
       if ((cluster || counts_once(field.value)) && seen_.again(text)) {
         return void(++repeated_);
       }
@@ -280,11 +290,10 @@ void Group::log_line(Micros at, std::string_view text) {
       client = field.value;
     } else if (field.name == "node") {
       node = static_cast<std::uint32_t>(number_of(field.value).value_or(0));
-      nodes_ = std::max(nodes_, node);
     } else if (field.name == "process") {
       cluster = field.value == "cluster";
-    } else if (field.name == "phase" && phase_ == 0) {
-      phase_ = static_cast<std::uint32_t>(number_of(field.value).value_or(0));
+    } else if (field.name == "phase") {
+      phase = static_cast<std::uint32_t>(number_of(field.value).value_or(0));
     }
   }
   ++not_understood_;
@@ -294,6 +303,10 @@ void Group::log_line(Micros at, std::string_view text) {
 
 void Group::client_line(Micros at, std::string_view client, std::string_view event,
                         std::string_view fields) {
+  if (const std::string op = share_ ? text_in(fields, "op") : "";
+      store_of(op) == RunShare::elsewhere) {
+    return event == "request" ? client_log_.pass_over(client, op) : void();
+  }
   const ClientLog::Heard heard = client_log_.line(at, client, event, fields, clients_.source());
   if (client_log_.set_back() > set_back_) {
     set_back_ = client_log_.set_back();
@@ -325,9 +338,10 @@ void Group::client_line(Micros at, std::string_view client, std::string_view eve
                .status = operation.result,
                .call = std::min(at, std::max(earliest, micros_of(operation.call))),
                .end = at,
-               .latency_ns = client_log_.latency_ns()},
+               .latency_ns = client_log_.latency_ns(),
+               .reached_a_server = event != "timeout" && event != "lost" && event != "not_sent"},
               clients_.source(), operation, client_log_.ended_op());
-  hold_logged(ended);
+  hold_logged(ended, client_log_.ended_op());
 }
 
 /// The end of the value may be missing if the last line has no line end.
@@ -337,14 +351,16 @@ void Group::weigh_unfinished(const std::string& key, std::string_view fields) {
     return;
   }
   const bool quoted = value->starts_with('"');
-  logged_.may_be_cut(key, unquoted(quoted ? std::string{*value} + '"' : std::string{*value}),
+  logged_.may_be_cut(key_in_store(key, store_of(text_in(fields, "op"))),
+                     unquoted(quoted ? std::string{*value} + '"' : std::string{*value}),
                      place() + " is cut");
 }
 
-void Group::hold_logged(ClientOperation& logged) {
+void Group::hold_logged(ClientOperation& logged, std::string_view op) {
   if (!sim::is_about_one_key(logged.operation.verb)) {
     return;
   }
+  logged.operation.key = key_in_store(std::move(logged.operation.key), store_of(op));
   if (!logged.known) {
     logged_.doubt({.why = file_.path +
                           ": holds long values by their length alone: judge the load's "
@@ -366,7 +382,11 @@ void Group::server_line(Micros at, std::uint32_t node, std::string_view event,
   if (event == "request") {
     server_requests_ += is_at_door(fields) ? 1 : 0;
   } else if (event == "totals") {
-    totals_line(at, node, fields);
+    totals_.line(at, node, fields);
+  } else if (event == "started") {
+    totals_.started(at, node);
+  } else if (event == "retry") {
+    ++retries_;
   } else if (event == "leader") {
     mark({.at = at, .kind = Mark::Kind::leader, .node = node, .what = "leads"});
   } else if (is_campaign(event, fields)) {
@@ -452,46 +472,9 @@ void Group::server_answer(Micros at, std::string_view fields) {
                 .latency_ns = us * 1000});
 }
 
-void Group::totals_line(Micros at, std::uint32_t node, std::string_view fields) {
-  NodeTotals& counted = node_totals_[node];
-  if (at <= counted.told_at) {
-    return;  // from a copy
-  }
-  counted.told_at = at;
-  Totals now;
-  Field field;
-  while (next_field(fields, field)) {
-    const std::uint64_t number = number_of(field.value).value_or(0);
-    if (field.name == "messages_sent") {
-      now.messages = number;
-    } else if (field.name == "bytes_sent") {
-      now.bytes = number;
-    } else if (field.name == "records") {
-      now.records = number;
-    } else if (field.name == "syncs") {
-      now.syncs = number;
-    }
-  }
-  const bool restarted = now.messages < counted.now.messages || now.records < counted.now.records ||
-                         now.syncs < counted.now.syncs;
-  if (restarted) {
-    counted.before.messages += counted.now.messages;
-    counted.before.bytes += counted.now.bytes;
-    counted.before.records += counted.now.records;
-    counted.before.syncs += counted.now.syncs;
-  }
-  counted.now = now;
-}
-
-Totals Group::totals() const {
-  Totals sum;
-  for (const auto& [node, counted] : node_totals_) {
-    sum.messages += counted.before.messages + counted.now.messages;
-    sum.bytes += counted.before.bytes + counted.now.bytes;
-    sum.records += counted.before.records + counted.now.records;
-    sum.syncs += counted.before.syncs + counted.now.syncs;
-  }
-  return sum;
+std::uint64_t Group::hidden_aborts() const {
+  const std::uint64_t answered = servers_.of(Status::aborted);
+  return retries_ + answered - std::min(answered, operations().of(Status::aborted));
 }
 
 // --- the cluster's -------------------------------------------------------------------------------
@@ -538,7 +521,11 @@ void Group::history_line(std::string_view text) {
     }
     return;
   }
+  const std::size_t key_bytes = operation_.key.size();
+  const std::uint32_t store = store_at(micros_of(operation_.call) + wall_ns_ / 1000);
+  operation_.key = key_in_store(std::move(operation_.key), store);
   histories_.add(operation_);
+  operation_.key.resize(key_bytes);
   const std::chrono::nanoseconds wall{wall_ns_};
   operation_.call += wall;
   if (operation_.returned != sim::never_returned) {

@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -18,18 +19,12 @@
 #include "tools/logs/compare_stats.h"
 #include "tools/logs/judged_history.h"
 #include "tools/logs/log_lines.h"
+#include "tools/logs/run_share.h"
 #include "tools/logs/seen_lines.h"
+#include "tools/logs/server_totals.h"
 #include "tools/logs/slow_operations.h"
 
 namespace kv::logs {
-
-/// The servers' counts since their first start, over all replicas and restarts.
-struct Totals {
-  std::uint64_t messages = 0;
-  std::uint64_t bytes = 0;
-  std::uint64_t records = 0;
-  std::uint64_t syncs = 0;
-};
 
 class Group {
  public:
@@ -44,6 +39,12 @@ class Group {
         folder_(std::move(folder)),
         histories_(JudgedHistory::Before::nothing, held_max),
         logged_(JudgedHistory::Before::unknown, held_max) {}
+
+  /// Before the first file: only these lines count. Without a share, all do.
+  void restrict_to(std::shared_ptr<const RunShare> share) { share_ = std::move(share); }
+  const std::shared_ptr<const RunShare>& share() const { return share_; }
+  /// The files to read: those of the share, or else those in the folder.
+  Files files() const;
 
   /// Reads a log or a history. False, with the reason in `why`, if it can't be read.
   bool read(const std::string& path, std::string& why);
@@ -63,12 +64,14 @@ class Group {
   /// The clients' operations; or, if there are none, the servers'.
   const OperationStats& operations() const { return seen_by_clients() ? clients_ : servers_; }
   bool seen_by_clients() const { return clients_.asked() > 0; }
-  bool has_totals() const { return !node_totals_.empty(); }
-  Totals totals() const;
+  bool has_totals() const { return totals_.any(); }
+  Totals totals() const { return totals_.sum(); }
+  /// Aborts that no client's log or history shows, because the write was tried again.
+  std::uint64_t hidden_aborts() const;
   std::uint64_t elections() const { return elections_; }
   bool has_replicas() const { return nodes_ > 1; }
   std::uint32_t nodes() const { return nodes_; }
-  std::uint32_t phase() const { return phase_; }  // 0: no line says it
+  std::uint32_t phase() const { return phase_; }  // 0: no server's line says it
   const std::vector<Mark>& marks() const { return marks_; }
   const std::vector<KeyInDoubt>& doubts() const { return doubts_; }
   const std::vector<Wait>& waits() const { return waits_; }
@@ -93,13 +96,9 @@ class Group {
     std::uint64_t lines_before = 0;
     bool is_log = false;  // it has a line with a time
     bool is_servers = false;
-    bool has_event = false;  // the last line
-    std::string first_odd;   // the error of the first line that belongs to neither
-  };
-  struct NodeTotals {  // a server's counts: before its last restart, and since
-    Totals before;
-    Totals now;
-    Micros told_at = INT64_MIN;
+    bool is_borrowed = false;  // see RunShare
+    bool has_event = false;    // the last line
+    std::string first_odd;     // the error of the first line that belongs to neither
   };
 
   void line(std::string_view text);
@@ -111,7 +110,6 @@ class Group {
   void server_line(Micros at, std::uint32_t node, std::string_view event, std::string_view fields);
   void server_answer(Micros at, std::string_view fields);
   void cluster_line(Micros at, std::string_view event, std::string_view fields);
-  void totals_line(Micros at, std::uint32_t node, std::string_view fields);
   void mark(Mark mark);
   void wait_line(Micros at, std::uint32_t node, Wait::Kind kind, std::string_view fields);
   void doubt_line(Micros at, std::uint32_t node, std::string_view event, std::string_view fields);
@@ -121,18 +119,24 @@ class Group {
   void add_history(const sim::Operation& operation, std::string_view id);
   void add_clients(const Finished& finished, std::size_t source, const sim::Operation& operation,
                    std::string_view id);
-  void hold_logged(ClientOperation& logged);
+  void hold_logged(ClientOperation& logged, std::string_view op);
   std::string place() const;
+  std::uint32_t store_of(std::string_view op) const;
+  std::uint32_t store_at(Micros at) const;
+  static std::string key_in_store(std::string key, std::uint32_t store);
+  void apply_share();
 
   std::string name_;
   std::string folder_;
+  std::shared_ptr<const RunShare> share_;
   FileTally tally_;
   TimeReader time_;
   std::uint64_t not_understood_ = 0;
   OperationStats clients_;
   OperationStats servers_;
   std::uint64_t server_requests_ = 0;
-  std::map<std::uint32_t, NodeTotals> node_totals_;
+  ServerTotals totals_;
+  std::uint64_t retries_ = 0;  // by coordinators of 2PC
   std::uint64_t elections_ = 0;
   std::uint32_t nodes_ = 0;
   std::uint32_t phase_ = 0;

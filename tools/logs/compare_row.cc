@@ -7,7 +7,7 @@ namespace {
 
 /// How much of the time with requests had at least one problem.
 double troubled_seconds(const Group& group) {
-  const std::vector<Interval> spans = group.operations().spans();
+  const std::vector<Interval> spans = group.operations().served_spans();
   if (spans.empty()) {
     return 0;
   }
@@ -26,24 +26,54 @@ double troubled_seconds(const Group& group) {
   return static_cast<double>(sum) * 1e-6;
 }
 
+/// A slow link stops no write of any phase, so it tests nothing.
+void count_outages(const Group& group, Row& row) {
+  std::vector<Interval> outages;
+  for (const Trouble& trouble : troubles_of(group.marks(), INT64_MAX)) {
+    if (!trouble.what.starts_with("slow") && !trouble.what.starts_with("storm")) {
+      outages.push_back(trouble.when);
+    }
+  }
+  for (const WritesMeanwhile writes : group.operations().writes_during(outages)) {
+    row.outages_with_writes += writes != WritesMeanwhile::none_tried ? 1 : 0;
+    row.outages_survived += writes == WritesMeanwhile::acknowledged ? 1 : 0;
+  }
+  for (const Mark& mark : group.marks()) {
+    row.went_down |= mark.kind == Mark::Kind::down;
+    row.acceptors_failed += mark.kind == Mark::Kind::role_died && mark.what == "acceptor" ? 1 : 0;
+  }
+}
+
+double quantile_in_us(const load::Histogram& latency, double share) {
+  return static_cast<double>(latency.quantile(share).count()) * 1e-3;
+}
+
+Speed speed_of(const OperationStats& operations, const load::Histogram& latency) {
+  return {.answered = latency.count(),
+          .per_second = operations.per_second(latency.count()),
+          .p50_us = quantile_in_us(latency, 0.5),
+          .p99_us = quantile_in_us(latency, 0.99)};
+}
+
 }  // namespace
 
 Row row_of(const Group& group) {
   const OperationStats& operations = group.operations();
-  const auto micros = [&operations](double share) {
-    return static_cast<double>(operations.latency().quantile(share).count()) * 1e-3;
-  };
+  const load::Histogram latency = operations.latency();
   const auto seconds = [](const std::optional<Micros>& time) {
     return time ? std::optional{static_cast<double>(*time) * 1e-6} : std::nullopt;
   };
   Row row{.name = group.name(),
           .seen_by_clients = group.seen_by_clients(),
           .operations = operations.asked(),
-          .per_second = operations.per_second(),
-          .p50_us = micros(0.5),
-          .p99_us = micros(0.99),
-          .p999_us = micros(0.999),
+          .per_second = operations.per_second(operations.answered()),
+          .p50_us = quantile_in_us(latency, 0.5),
+          .p99_us = quantile_in_us(latency, 0.99),
+          .p999_us = quantile_in_us(latency, 0.999),
+          .reads = speed_of(operations, operations.read_latency()),
+          .writes = speed_of(operations, operations.write_latency()),
           .aborted = operations.of(Status::aborted),
+          .retried = group.hidden_aborts(),
           .unavailable = operations.of(Status::unavailable),
           .unknown = operations.of(Status::unknown),
           .refused = operations.of(Status::bad_request),
@@ -51,11 +81,10 @@ Row row_of(const Group& group) {
           .without_writes_s = seconds(operations.without_writes()),
           .without_reads_s = seconds(operations.without_reads()),
           .troubled_s = troubled_seconds(group),
-          .went_down = std::ranges::any_of(
-              group.marks(), [](const Mark& mark) { return mark.kind == Mark::Kind::down; }),
           .linearizable = group.judgement(),
           .not_understood = group.lines_not_understood(),
           .notes = group.notes()};
+  count_outages(group, row);
   if (group.has_totals() && operations.writes_answered() > 0) {
     const Totals totals = group.totals();
     const auto per_write = [&operations](std::uint64_t count) {

@@ -28,21 +28,37 @@ bool is_good(Status status) {
 // --- moments -------------------------------------------------------------------------------------
 
 void Moments::add(Micros at) {
+  make_room(at);
+  set(floor_divided(at, width_));
+}
+
+void Moments::add(const Interval& interval) {
+  for (Micros at = interval.begin; at <= interval.end;) {
+    make_room(at);
+    const std::int64_t first = floor_divided(at, width_);
+    const std::int64_t last =
+        std::min(floor_divided(interval.end, width_), floor_divided(first, 64) * 64 + 63);
+    set(first, ~std::uint64_t{0} >> (63 - (last - first)));
+    at = (last + 1) * width_;
+  }
+}
+
+void Moments::make_room(Micros at) {
   while (chunks_.size() >= chunks_max &&
          !chunks_.contains(floor_divided(floor_divided(at, width_), chunk_moments))) {
     widen();
   }
-  set(floor_divided(at, width_));
 }
 
-void Moments::set(std::int64_t moment) {
+/// The lowest of `bits` is `moment`. All lie in one word.
+void Moments::set(std::int64_t moment, std::uint64_t bits) {
   const std::int64_t number = floor_divided(moment, chunk_moments);
   if (last_ == nullptr || number != last_number_) {
     last_number_ = number;
     last_ = &chunks_[number];
   }
   const auto bit = static_cast<std::size_t>(moment - number * chunk_moments);
-  (*last_)[bit / 64] |= std::uint64_t{1} << (bit % 64);
+  (*last_)[bit / 64] |= bits << (bit % 64);
 }
 
 void Moments::widen() {
@@ -64,21 +80,87 @@ void Moments::each_bit(const Chunk& chunk, Take take) {
   }
 }
 
-template <typename Take>
-void Moments::gaps(const Interval& within, Take take) const {
-  const std::int64_t begin = floor_divided(within.begin, width_);
-  const std::int64_t end = floor_divided(within.end, width_);
-  std::int64_t last = begin;
-  for (auto chunk = chunks_.lower_bound(floor_divided(begin, chunk_moments));
-       chunk != chunks_.end() && chunk->first * chunk_moments <= end; ++chunk) {
-    each_bit(chunk->second, [&, first = chunk->first * chunk_moments](std::int64_t bit) {
-      if (const std::int64_t moment = first + bit; moment >= begin && moment <= end) {
-        take((moment - last) * width_);
-        last = moment;
+Micros Moments::first_from(Micros at) const {
+  const std::int64_t from = floor_divided(at, width_);
+  for (auto chunk = chunks_.lower_bound(floor_divided(from, chunk_moments)); chunk != chunks_.end();
+       ++chunk) {
+    const std::int64_t first = chunk->first * chunk_moments;
+    for (std::int64_t bit = std::max<std::int64_t>(from - first, 0); bit < chunk_moments;
+         bit = (bit / 64 + 1) * 64) {
+      const std::uint64_t bits = chunk->second[static_cast<std::size_t>(bit / 64)] >> (bit % 64);
+      if (bits != 0) {
+        return (first + bit + std::countr_zero(bits)) * width_;
       }
-    });
+    }
   }
-  take((end - last) * width_);
+  return INT64_MAX;
+}
+
+// --- standstills ---------------------------------------------------------------------------------
+
+void Standstills::add(const Finished& operation, bool good) {
+  const Micros end = operation.end.value_or(operation.call);
+  open_.add({std::clamp(operation.call, end - open_max, end), end});
+  if (good) {
+    good_.add(end);
+  } else if (!operation.end) {
+    never_ended_.add(end);
+  }
+}
+
+Standstills::Sum Standstills::within(const std::vector<Interval>& spans) const {
+  Sum sum;
+  for (const Interval& span : spans) {
+    for (Micros from = span.begin; from < span.end;) {
+      const Micros next = std::min(good_.first_from(from + good_.precision()), span.end);
+      if (next - from > std::min(sum.longest, outage_least - 1)) {
+        add_gap({from, next}, sum);
+      }
+      from = next;
+    }
+  }
+  return sum;
+}
+
+/// `gap` lies between two successes. The first one's request was open at its begin, so only a
+/// request that is open right after that counts from there.
+void Standstills::add_gap(const Interval& gap, Sum& sum) const {
+  const Micros step = open_.precision();
+  const Micros lost = std::clamp(never_ended_.first_from(gap.begin), gap.begin, gap.end);
+  const Micros first = std::min(open_.first_from(gap.begin + step), lost);
+  Micros begin = first <= gap.begin + step ? gap.begin : first;
+  const auto count_until = [&](Micros end) {
+    sum.longest = std::max(sum.longest, end - begin);
+    sum.all += end - begin >= outage_least ? end - begin : 0;
+  };
+  for (Micros at = first; at < lost;) {
+    const Micros next = std::min(open_.first_from(at + step), lost);
+    const bool nobody_came = next == gap.end && open_.first_from(next) > next;
+    if (nobody_came) {
+      return count_until(at);
+    }
+    if (next - at >= outage_least) {
+      count_until(at);
+      begin = next;
+    }
+    at = next;
+  }
+  count_until(gap.end);
+}
+
+std::vector<Interval> Standstills::asked_within(const Interval& span) const {
+  std::vector<Interval> asked;
+  bool waits_on = false;  // for an operation that never ended
+  for (Micros at = open_.first_from(span.begin); at <= span.end;
+       at = open_.first_from(at + open_.precision())) {
+    const bool goes_on = !asked.empty() && (at - asked.back().end < outage_least || waits_on);
+    if (!goes_on) {
+      asked.push_back({at, at});
+    }
+    asked.back().end = at;
+    waits_on = never_ended_.first_from(at) <= at || (waits_on && good_.first_from(at) > at);
+  }
+  return asked;
 }
 
 // --- the series ----------------------------------------------------------------------------------
@@ -150,12 +232,65 @@ void OperationStats::add(const Finished& operation, std::size_t source) {
   ++by_status_[static_cast<std::size_t>(operation.status)];
   writes_asked_ += write ? 1 : 0;
   series_.add(end, write, good, operation.latency_ns);
+  all_.add(operation, good);
+  (write ? writes_ : reads_).add(operation, good);
   if (good) {
-    writes_answered_ += write ? 1 : 0;
-    latency_.record(load::Histogram::Nanoseconds{operation.latency_ns});
-    good_.add(end);
-    (write ? good_writes_ : good_reads_).add(end);
+    (write ? write_latency_ : read_latency_)
+        .record(load::Histogram::Nanoseconds{operation.latency_ns});
   }
+  if (write) {
+    sample_write(operation);
+  }
+}
+
+/// A write that changes nothing needs no other replica, and one that reached no server says nothing
+/// about the others.
+void OperationStats::sample_write(const Finished& operation) {
+  const bool tells = operation.reached_a_server && operation.status != Status::not_found &&
+                     operation.status != Status::conflict &&
+                     operation.status != Status::bad_request;
+  if (!tells || writes_asked_ % one_write_in_ != 0) {
+    return;
+  }
+  sampled_writes_.push_back({.when = {operation.call, operation.end.value_or(INT64_MAX)},
+                             .acknowledged = operation.status == Status::ok});
+  if (sampled_writes_.size() >= sampled_writes_max) {
+    one_write_in_ *= 2;
+    for (std::size_t i = 0; i < sampled_writes_max / 2; ++i) {
+      sampled_writes_[i] = sampled_writes_[2 * i];
+    }
+    sampled_writes_.resize(sampled_writes_max / 2);
+  }
+}
+
+/// A replica serves a moment before the log says that it is back. So a write that was acknowledged
+/// right before the end of a time says nothing.
+std::vector<WritesMeanwhile> OperationStats::writes_during(
+    const std::vector<Interval>& times) const {
+  const auto call_of = [](const SampledWrite& write) { return write.when.begin; };
+  std::vector<SampledWrite> writes = sampled_writes_;
+  std::ranges::sort(writes, {}, call_of);
+  std::vector<WritesMeanwhile> found;
+  for (const Interval& time : times) {
+    const Micros margin = std::min(Standstills::outage_least, time.end / 4 - time.begin / 4);
+    WritesMeanwhile& meanwhile = found.emplace_back(WritesMeanwhile::none_tried);
+    for (auto write = std::ranges::lower_bound(writes, time.begin, {}, call_of);
+         write != writes.end() && write->when.begin < time.end - margin; ++write) {
+      if (write->acknowledged && write->when.end < time.end - margin) {
+        meanwhile = WritesMeanwhile::acknowledged;
+        break;
+      }
+      const bool waited = write->when.end >= time.end;
+      meanwhile = !write->acknowledged || waited ? WritesMeanwhile::failed : meanwhile;
+    }
+  }
+  return found;
+}
+
+load::Histogram OperationStats::latency() const {
+  load::Histogram all = read_latency_;
+  all.merge(write_latency_);
+  return all;
 }
 
 std::vector<Interval> OperationStats::spans() const {
@@ -175,36 +310,38 @@ std::vector<Interval> OperationStats::spans() const {
   return spans;
 }
 
-double OperationStats::per_second() const {
+std::vector<Interval> OperationStats::served_spans() const {
+  std::vector<Interval> served;
+  for (Interval rest : spans()) {
+    for (const Interval& off : switched_off_) {
+      if (off.begin < rest.end && off.end > rest.begin) {
+        off.begin > rest.begin ? served.push_back({rest.begin, off.begin}) : void();
+        rest.begin = off.end;
+      }
+    }
+    rest.begin <= rest.end ? served.push_back(rest) : void();
+  }
+  return served;
+}
+
+double OperationStats::per_second(std::uint64_t count) const {
   Micros length = 0;
   for (const Interval& span : spans()) {
     length += span.end - span.begin;
   }
-  return length > 0 ? static_cast<double>(answered()) / (static_cast<double>(length) * 1e-6) : 0;
+  return length > 0 ? static_cast<double>(count) / (static_cast<double>(length) * 1e-6) : 0;
 }
 
 Micros OperationStats::longest_stall() const {
-  Micros longest = 0;
-  for (const Interval& span : spans()) {
-    good_.gaps(span, [&longest](Micros gap) { longest = std::max(longest, gap); });
-  }
-  return longest;
+  return all_.within(served_spans()).longest;
 }
 
 std::optional<Micros> OperationStats::without_writes() const {
-  return writes_asked_ > 0 ? std::optional{outage(good_writes_)} : std::nullopt;
+  return writes_asked_ > 0 ? std::optional{writes_.within(served_spans()).all} : std::nullopt;
 }
 
 std::optional<Micros> OperationStats::without_reads() const {
-  return asked_ > writes_asked_ ? std::optional{outage(good_reads_)} : std::nullopt;
-}
-
-Micros OperationStats::outage(const Moments& moments) const {
-  Micros sum = 0;
-  for (const Interval& span : spans()) {
-    moments.gaps(span, [&sum](Micros gap) { sum += gap >= outage_least ? gap : 0; });
-  }
-  return sum;
+  return asked_ > writes_asked_ ? std::optional{reads_.within(served_spans()).all} : std::nullopt;
 }
 
 }  // namespace kv::logs

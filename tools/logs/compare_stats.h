@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "common/kv/command.h"
@@ -30,9 +31,12 @@ class Moments {
  public:
   void add(Micros at);
 
-  /// Passes on the gaps between consecutive times within [begin, end]. The two ends count as times.
-  template <typename Take>
-  void gaps(const Interval& within, Take take) const;
+  /// All times of the interval.
+  void add(const Interval& interval);
+
+  /// The earliest time from `at` on, rounded down to the precision; INT64_MAX if there is none.
+  Micros first_from(Micros at) const;
+  Micros precision() const { return width_; }
 
  private:
   static constexpr std::size_t chunks_max = 1000;
@@ -41,7 +45,8 @@ class Moments {
 
   template <typename Take>
   static void each_bit(const Chunk& chunk, Take take);
-  void set(std::int64_t moment);
+  void set(std::int64_t moment, std::uint64_t bits = 1);
+  void make_room(Micros at);
   void widen();
 
   Micros width_ = 1000;  // of one bit
@@ -89,12 +94,45 @@ struct Finished {
   Micros call = 0;
   std::optional<Micros> end;  // nothing: no end
   std::uint64_t latency_ns = 0;
+  bool reached_a_server = true;  // false: the client gave up, or could not send
 };
+
+/// When requests were open, and when one succeeded. Service stands still only while a client waits
+/// for it: from a request until the next success. Pauses between failed requests count if they are
+/// short.
+class Standstills {
+ public:
+  /// Shorter times without service are not added up, and shorter pauses of clients are waiting.
+  static constexpr Micros outage_least = 250'000;
+  /// Of a longer operation only the end counts.
+  static constexpr Micros open_max = 3'600'000'000;
+
+  struct Sum {
+    Micros longest = 0;
+    Micros all = 0;  // of those of outage_least or more
+  };
+
+  void add(const Finished& operation, bool good);
+  /// Within these spans, which are sorted.
+  Sum within(const std::vector<Interval>& spans) const;
+  /// When clients were waiting in that span, or paused for less than outage_least.
+  std::vector<Interval> asked_within(const Interval& span) const;
+
+ private:
+  void add_gap(const Interval& gap, Sum& sum) const;
+
+  Moments good_;
+  Moments open_;
+  Moments never_ended_;  // their calls: the client waited for a time that is not known
+};
+
+/// Whether writes succeeded while something was down.
+enum class WritesMeanwhile : std::uint8_t { none_tried, failed, acknowledged };
 
 class OperationStats {
  public:
-  /// Shorter gaps do not count as time without service.
-  static constexpr Micros outage_least = 250'000;
+  /// If there are more writes, every second one is dropped from the sample, repeatedly.
+  static constexpr std::size_t sampled_writes_max = 100'000;
 
   static constexpr std::size_t statuses = static_cast<std::size_t>(last_of(Status{})) + 1;
 
@@ -109,37 +147,57 @@ class OperationStats {
   void add(const Finished& operation) { add(operation, source()); }
   void add(const Finished& operation, std::size_t source);
 
+  /// In these times, which are sorted, the servers were stopped on purpose. That is no outage.
+  void switch_off(std::vector<Interval> times) { switched_off_ = std::move(times); }
+
   std::uint64_t asked() const { return asked_; }
   std::uint64_t of(Status status) const { return by_status_[static_cast<std::size_t>(status)]; }
   std::uint64_t answered() const {  // successful, or not found
     return of(Status::ok) + of(Status::not_found) + of(Status::conflict);
   }
-  std::uint64_t writes_answered() const { return writes_answered_; }
-  const load::Histogram& latency() const { return latency_; }
+  std::uint64_t writes_answered() const { return write_latency_.count(); }
+  std::uint64_t reads_answered() const { return read_latency_.count(); }
+  load::Histogram latency() const;
+  const load::Histogram& read_latency() const { return read_latency_; }
+  const load::Histogram& write_latency() const { return write_latency_; }
   const Series& series() const { return series_; }
 
   /// When clients were sending requests: sorted, without overlaps.
   std::vector<Interval> spans() const;
-  double per_second() const;
+  /// The same without the times in which the servers were switched off.
+  std::vector<Interval> served_spans() const;
+  /// For each second of the spans.
+  double per_second(std::uint64_t count) const;
+  std::vector<Interval> asked_within(const Interval& span) const { return all_.asked_within(span); }
 
-  /// The longest time without a successful operation while clients were sending requests.
+  /// The longest time without a successful operation while a client waited: see Standstills.
   Micros longest_stall() const;
-  /// The sum of all gaps of at least outage_least. Nothing if there were no such requests.
+  /// The sum of all such times of at least 0.25 s. Nothing if there were no such requests.
   std::optional<Micros> without_writes() const;
   std::optional<Micros> without_reads() const;
+  /// For each of these times.
+  std::vector<WritesMeanwhile> writes_during(const std::vector<Interval>& times) const;
 
  private:
-  Micros outage(const Moments& moments) const;
+  struct SampledWrite {
+    Interval when;
+    bool acknowledged = false;
+  };
+
+  void sample_write(const Finished& operation);
 
   std::uint64_t asked_ = 0;
   std::uint64_t writes_asked_ = 0;
-  std::uint64_t writes_answered_ = 0;
   std::array<std::uint64_t, statuses> by_status_{};
-  load::Histogram latency_;
+  load::Histogram read_latency_;
+  load::Histogram write_latency_;
   Series series_;
-  Moments good_;
-  Moments good_writes_;
-  Moments good_reads_;
+  Standstills all_;
+  Standstills writes_;
+  Standstills reads_;
+  std::vector<SampledWrite> sampled_writes_;
+  std::uint64_t one_write_in_ = 1;
+  std::vector<Interval> switched_off_;
   std::vector<std::optional<Interval>> sources_ = {std::nullopt};  // nothing: no requests so far
 };
 

@@ -18,30 +18,24 @@ struct Column {
   std::size_t width;
 };
 
-constexpr std::array columns{Column{"", "phase", 0},
-                             Column{"", "operations", 11},
-                             Column{"", "per s", 8},
-                             Column{"latency, ms", "p50", 8},
-                             Column{"", "p99", 8},
-                             Column{"", "p99.9", 8},
-                             Column{"per write", "msgs", 7},
-                             Column{"", "bytes", 7},
-                             Column{"", "syncs", 6},
-                             Column{"no result", "abort", 7},
-                             Column{"", "unav", 6},
-                             Column{"", "unkn", 6},
-                             Column{"stood still, s", "longest", 9},
-                             Column{"", "writes", 7},
-                             Column{"", "reads", 7},
-                             Column{"", "elect", 6},
-                             Column{"", "linear", 8}};
+constexpr std::array columns{Column{"", "phase", 0},         Column{"", "operations", 11},
+                             Column{"writes", "per s", 8},   Column{"", "p50 ms", 7},
+                             Column{"", "p99 ms", 7},        Column{"reads", "per s", 8},
+                             Column{"", "p50 ms", 7},        Column{"", "p99 ms", 7},
+                             Column{"per write", "msgs", 7}, Column{"", "bytes", 7},
+                             Column{"", "syncs", 6},         Column{"no result", "retry", 7},
+                             Column{"", "abort", 6},         Column{"", "unav", 6},
+                             Column{"", "unkn", 6},          Column{"stood still, s", "longest", 9},
+                             Column{"", "writes", 7},        Column{"", "reads", 7},
+                             Column{"", "elect", 6},         Column{"", "linear", 8}};
 
 std::string optional_number(const std::optional<double>& number, int decimals) {
   return number ? fmt::format("{:.{}f}", *number, decimals) : std::string{nothing};
 }
 
-std::string milliseconds(double micros) {
-  return fmt::format("{:.{}f}", micros * 1e-3, micros < 100'000 ? 2 : 0);
+std::string milliseconds(const Speed& speed, double micros) {
+  return speed.answered == 0 ? std::string{nothing}
+                             : fmt::format("{:.{}f}", micros * 1e-3, micros < 100'000 ? 2 : 0);
 }
 
 std::string word_of(const Judgement& judgement) {
@@ -61,13 +55,16 @@ std::string word_of(const Judgement& judgement) {
 std::array<std::string, columns.size()> cells_of(const Row& row) {
   return {row.name + (row.seen_by_clients ? "" : " *"),
           std::to_string(row.operations),
-          fmt::format("{:.0f}", row.per_second),
-          milliseconds(row.p50_us),
-          milliseconds(row.p99_us),
-          milliseconds(row.p999_us),
+          rate_text(row.writes),
+          milliseconds(row.writes, row.writes.p50_us),
+          milliseconds(row.writes, row.writes.p99_us),
+          rate_text(row.reads),
+          milliseconds(row.reads, row.reads.p50_us),
+          milliseconds(row.reads, row.reads.p99_us),
           optional_number(row.messages_per_write, 1),
           optional_number(row.bytes_per_write, 0),
           optional_number(row.syncs_per_write, 2),
+          std::to_string(row.retried),
           std::to_string(row.aborted),
           std::to_string(row.unavailable),
           std::to_string(row.unknown),
@@ -94,8 +91,10 @@ void append_heads(std::string& text, std::size_t first_width) {
 std::string_view legend() {
   return "per write: what the replicas sent each other and forced to disk, for each acknowledged "
          "write, idle traffic included\n"
-         "no result: aborted and unavailable are certainly not done; unknown may or may not be\n"
-         "stood still: the longest time without any answer, and the sum of all gaps of 0.25 s or "
+         "no result: retry counts aborts that a retry hid from the client; aborted and unavailable "
+         "are certainly not done; unknown may or may not be\n"
+         "stood still: while clients waited, the longest time without any answer, and the sum of "
+         "all gaps of 0.25 s or "
          "more without a write, without a read\n";
 }
 
@@ -114,7 +113,7 @@ std::string to_text(const std::vector<Row>& rows) {
     const auto cells = cells_of(row);
     text += fmt::format("{:<{}}", cells[0], first_width);
     for (std::size_t i = 1; i < columns.size(); ++i) {
-      text += fmt::format("{:>{}}", cells[i], columns[i].width);
+      text += fmt::format(" {:>{}}", cells[i], columns[i].width - 1);
     }
     text += "\n";
   }

@@ -79,9 +79,7 @@ std::tuple<std::string, std::int64_t, std::string> order_of(const std::string& p
   return {log, counted ? -number : 0, rest};
 }
 
-}  // namespace
-
-Files files_in(const std::string& folder) {
+Files files_below(const std::string& folder, bool any_depth) {
   Files files;
   std::error_code failure;
   std::error_code unknown;
@@ -89,7 +87,9 @@ Files files_in(const std::string& folder) {
   for (fs::recursive_directory_iterator entry{folder, options, failure};
        !failure && entry != fs::end(entry); entry.increment(failure)) {
     const fs::path& path = entry->path();
-    if (entry->is_directory(unknown)) {
+    if (!any_depth && entry->is_directory(unknown)) {
+      entry.disable_recursion_pending();
+    } else if (entry->is_directory(unknown)) {
       fs::directory_iterator{path, unknown};
       unknown ? files.missed.push_back(path.string() + ": " + unknown.message()) : void();
     } else if (parts_of(plain_name(path)) && entry->is_regular_file(unknown)) {
@@ -102,11 +102,24 @@ Files files_in(const std::string& folder) {
   return files;
 }
 
+}  // namespace
+
+Files files_in(const std::string& folder) {
+  return files_below(folder, true);
+}
+
+Files files_directly_in(const std::string& folder) {
+  return files_below(folder, false);
+}
+
 std::vector<std::string> logs_in(const std::string& folder) {
-  std::vector<std::string> files = files_in(folder).readable;
+  return logs_among(files_in(folder).readable);
+}
+
+std::vector<std::string> logs_among(std::vector<std::string> files) {
   std::erase_if(files, [](const std::string& path) {
     const std::string name = plain_name(path);
-    return parts_of(name)->ending != log_ending;
+    return parts_of(name).value_or(Name{}).ending != log_ending;
   });
   return files;
 }

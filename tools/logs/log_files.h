@@ -16,8 +16,11 @@ struct Files {
 };
 
 Files files_in(const std::string& folder);
+/// The same without sub-folders.
+Files files_directly_in(const std::string& folder);
 
 /// The same without histories.
 std::vector<std::string> logs_in(const std::string& folder);
+std::vector<std::string> logs_among(std::vector<std::string> files);
 
 }  // namespace kv::logs

@@ -1,6 +1,7 @@
 #include "tools/logs/report.h"
 
 #include <algorithm>
+#include <map>
 
 #include <boost/json.hpp>
 
@@ -21,6 +22,16 @@ json::value optional_number(const std::optional<double>& number) {
   return number ? json::value(*number) : json::value();
 }
 
+void add_speed(json::object& object, const std::string& kind, const Speed& speed) {
+  const auto milliseconds = [&speed](double us) {
+    return speed.answered > 0 ? json::value(us * 1e-3) : json::value();
+  };
+  object[kind + "s"] = speed.answered;
+  object[kind + "s_per_second"] = speed.per_second;
+  object[kind + "_p50_ms"] = milliseconds(speed.p50_us);
+  object[kind + "_p99_ms"] = milliseconds(speed.p99_us);
+}
+
 json::object json_of(const Row& row) {
   json::object object;
   object["name"] = row.name;
@@ -30,6 +41,9 @@ json::object json_of(const Row& row) {
   object["p50_ms"] = row.p50_us * 1e-3;
   object["p99_ms"] = row.p99_us * 1e-3;
   object["p999_ms"] = row.p999_us * 1e-3;
+  add_speed(object, "write", row.writes);
+  add_speed(object, "read", row.reads);
+  object["retried"] = row.retried;
   object["messages"] = optional_number(row.messages_per_write);
   object["bytes"] = optional_number(row.bytes_per_write);
   object["syncs"] = optional_number(row.syncs_per_write);
@@ -85,6 +99,12 @@ json::object json_of(const ReportedRun& run) {
   object["nodes"] = group.nodes();
   object["series"] = json_of(group.operations().series(), span);
   object["troubles"] = json_of(troubles_of(group.marks(), span.end), span);
+  json::array asked;
+  for (const Interval& time : group.operations().asked_within(span)) {
+    asked.push_back(json::array{milliseconds_from(time.begin, span.begin),
+                                milliseconds_from(time.end, span.begin)});
+  }
+  object["asked"] = std::move(asked);
   json::array leaders;
   for (const Mark& mark : group.marks()) {
     if (mark.kind == Mark::Kind::leader && mark.at >= span.begin && mark.at <= span.end) {
@@ -105,9 +125,36 @@ json::object json_of(const ReportedRun& run) {
   return object;
 }
 
+/// When each node's acceptor was dead.
+std::vector<Trouble> dead_acceptors_of(const std::vector<Mark>& marks, Micros end) {
+  std::vector<Trouble> dead;
+  std::map<std::uint32_t, std::size_t> open;  // by node
+  for (const Mark& mark : marks) {
+    const bool is_acceptor = mark.what == "acceptor";
+    if (mark.kind == Mark::Kind::role_died && is_acceptor) {
+      open[mark.node] = dead.size();
+      dead.push_back({.when = {mark.at, end}, .node = mark.node, .what = mark.what});
+    } else if ((mark.kind == Mark::Kind::role_born && is_acceptor) || mark.kind == Mark::Kind::up) {
+      if (const auto found = open.extract(mark.node)) {
+        dead[found.mapped()].when.end = mark.at;
+      }
+    }
+  }
+  return dead;
+}
+
+json::object lesson_json(const ReportedRun& run) {
+  const Interval span = run.group->load_span();
+  json::object object = json_of(run);
+  object["folder"] = run.group->folder();
+  object["words"] = lesson_of(run.row);
+  object["dead"] = json_of(dead_acceptors_of(run.group->marks(), span.end), span);
+  return object;
+}
+
 }  // namespace
 
-std::string report_json(const std::vector<ReportedRun>& runs) {
+std::string report_json(const std::vector<ReportedRun>& runs, const ReportExtras& extras) {
   json::array list;
   for (const ReportedRun& run : runs) {
     json::object object = json_of(run);
@@ -119,11 +166,18 @@ std::string report_json(const std::vector<ReportedRun>& runs) {
     object["near"] = std::move(near);
     list.push_back(std::move(object));
   }
-  return script_json(json::object{{"runs", std::move(list)}});
+  json::array lessons;
+  for (const ReportedRun& lesson : extras.lessons) {
+    lessons.push_back(lesson_json(lesson));
+  }
+  return script_json(
+      json::object{{"runs", std::move(list)},
+                   {"lessons", std::move(lessons)},
+                   {"notes", json::array(extras.notes.begin(), extras.notes.end())}});
 }
 
-std::string report_html(const std::vector<ReportedRun>& runs) {
-  return fill_page(report_page, report_json(runs));
+std::string report_html(const std::vector<ReportedRun>& runs, const ReportExtras& extras) {
+  return fill_page(report_page, report_json(runs, extras));
 }
 
 }  // namespace kv::logs

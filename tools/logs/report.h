@@ -18,9 +18,15 @@ struct ReportedRun {
   std::vector<CloseUp> close_ups;
 };
 
-std::string report_html(const std::vector<ReportedRun>& runs);
+/// What the page shows beside the comparison.
+struct ReportExtras {
+  std::vector<std::string> notes;
+  std::vector<ReportedRun> lessons;  // runs in which acceptors failed at random
+};
+
+std::string report_html(const std::vector<ReportedRun>& runs, const ReportExtras& extras = {});
 
 /// The page's data: a JSON object that is safe inside a script element.
-std::string report_json(const std::vector<ReportedRun>& runs);
+std::string report_json(const std::vector<ReportedRun>& runs, const ReportExtras& extras = {});
 
 }  // namespace kv::logs

@@ -45,10 +45,11 @@ code { overflow-wrap: anywhere; }
 }
 </style></head><body>
 <h1>Which phase should I trust with what?</h1>
-<p class="soft">Every phase had the same clients, load and faults. All figures are from the logs of
-this run. Linearizable: one order of all operations explains every answer, so no acknowledged write
-was lost, and no read was stale.</p>
+<p class="soft">All figures are from the logs; <code>make demo</code> gives every phase the same
+clients, load and faults. Linearizable: one order of all operations explains every answer, so no
+acknowledged write was lost, and no read was stale.</p>
 <div class="cards" id="cards"></div>
+<div class="soft" id="notes"></div>
 
 <p class="zoom"><span class="soft">Time:</span>
 <button data-zoom="-1,0" aria-label="earlier">◀</button>
@@ -60,20 +61,31 @@ was lost, and no read was stale.</p>
 
 <h2>When were writes and reads possible?</h2>
 <p class="soft">Each row is one phase, from the start to the end of the load. Below it: when a
-replica was down, or links were cut.</p>
+replica was down, or links were cut. A row is blank while no client asked.</p>
 <p class="legend" id="bar-legend"></p>
 <canvas id="bars" role="img" aria-label="The table at the end has the sums."></canvas>
 
-<h2>Operations per second</h2>
+<h2>Writes per second</h2>
 <p class="legend" id="phase-legend"></p>
 <canvas id="rate" role="img" aria-label="The table at the end has the averages."></canvas>
 
+<h2>Reads per second</h2>
+<p class="soft">2PC reads from one replica's memory. Paxos and Raft first ask a majority.</p>
+<canvas id="read-rate" role="img" aria-label="The table at the end has the averages."></canvas>
+
 <h2>Latency</h2>
-<p class="soft">The line is the median, on a logarithmic axis. Each dot is a slow operation. Each
-cross is one that was refused or ended unknown. Click one to read why, or use the arrow keys.</p>
+<p class="soft">The line is the median of all answers, on a logarithmic axis. Each dot is a slow
+operation. Each cross is one that was refused or ended unknown. Click one to read why, or use the
+arrow keys.</p>
 <p><label>Phase: <select id="which"></select></label></p>
 <p id="words" class="words" aria-live="polite"></p>
 <canvas id="latency" tabindex="0" role="img" aria-label="Slow operations"></canvas>
+
+<section id="lessons" hidden>
+<h2>Paxos while its acceptors fail</h2>
+<p class="soft">A bar is a dead acceptor. Writes need a majority of acceptors: a pale band is a time
+without one.</p>
+</section>
 
 <section id="near">
 <h2>The same write, three ways</h2>
@@ -93,14 +105,14 @@ use the arrow keys.</p>
 <h2>Cost and survival</h2>
 <div class="scroll"><table id="ledger"></table></div>
 <p class="soft">Messages, bytes and syncs are those of all replicas for each acknowledged write,
-with idle traffic. Longest stall: the longest time without an answer. No writes, no reads: the sum
-of all gaps of 0.25 s or more.</p>
+with idle traffic. Retried: aborts that a retry hid from the client. Longest stall: the longest time
+without an answer while a client waited. No writes, no reads: the sum of those from 0.25 s.</p>
 <div id="tip"></div>
 <script type="application/json" id="data">@DATA@</script>
 <script>
 "use strict";
 @SPACE_TIME@
-const runs = JSON.parse(document.getElementById("data").textContent).runs;
+const { runs, lessons, notes } = JSON.parse(document.getElementById("data").textContent);
 // Their places in a row differ too, for readers who don't see all colours: top and height.
 const shades = { both: ["#1a7f4b", 0, 22], reads: ["#e8b021", 0, 9], writes: ["#56b4e9", 13, 9],
                  none: ["#c0302b", 9, 4] };
@@ -230,6 +242,7 @@ function cards() {
     card.append(name, text);
     byId("cards").append(card);
   });
+  byId("notes").append(...notes.map(note => make("p", note)));
 }
 
 /// Whole buckets from the load's begin to its end, empty ones too.
@@ -268,6 +281,7 @@ function bars() {
     cells.forEach((cell, i) => {
       const x = xOf(Math.max(0, cell[0]), width);
       const wide = xOf(Math.min(run.length_ms, cell[0] + run.width_ms), width) - x;
+      if (!run.asked.some(([from, to]) => from < cell[0] + run.width_ms && to >= cell[0])) return;
       const [color, from, high] = shades[barState(cells, i, run.width_ms)];
       draw.fillStyle = color;
       if (wide > 0) draw.fillRect(x, top + from, wide + 0.6, high);
@@ -292,13 +306,14 @@ function bars() {
   paper.canvas.onmouseleave = () => tip();
 }
 
-function rate() {
-  const paper = pen("rate", 260), { draw, width } = paper, bottom = 225;
+/// `column` of the series: 1 has the reads, 2 the writes.
+function rate(id, column) {
+  const paper = pen(id, 220), { draw, width } = paper, bottom = 190;
   const points = runs.map(run => {
     const cells = grid(run), span = Math.max(1, Math.round(250 / run.width_ms)), list = [];
     for (let i = 0; i + span <= cells.length; i += span) {
       const part = cells.slice(i, i + span);
-      const sum = part.reduce((all, cell) => all + cell[1] + cell[2], 0);
+      const sum = part.reduce((all, cell) => all + cell[column], 0);
       list.push([part[0][0] + span * run.width_ms / 2, sum * 1000 / (span * run.width_ms)]);
     }
     return list;
@@ -416,6 +431,36 @@ function latency() {
   };
 }
 
+/// Each has its own time, from the start to the end of its load.
+function lesson(run, i) {
+  const id = "lesson" + i, shared = view, bottom = 70 + 16 * run.nodes;
+  if (!byId(id)) {
+    const canvas = Object.assign(make("canvas"), { id, role: "img", ariaLabel: run.words });
+    byId("lessons").append(make("p", run.folder + ": " + run.words), canvas);
+    byId("lessons").hidden = false;
+  }
+  view = [0, Math.max(1, run.length_ms)];
+  const paper = pen(id, bottom + 26), { draw, width } = paper, soft = style("--soft");
+  const bar = (begin, end, top, high) =>
+    draw.fillRect(xOf(begin, width), top, xOf(end, width) - xOf(begin, width), high);
+  const edges = run.dead.flatMap(([begin, end]) => [[begin, 1], [end, -1]]);
+  edges.sort((one, other) => one[0] - other[0]);
+  let dead = 0;
+  const troubles = edges.flatMap(([ms, change], j) =>
+    2 * (dead += change) >= run.nodes && edges[j + 1] ? [[ms, edges[j + 1][0]]] : []);
+  bands(paper, { troubles }, 0, bottom);
+  timeAxis(paper, 0, bottom);
+  label(draw, "writes", left - 10, 35, "right", soft);
+  for (let node = 1; node <= run.nodes; ++node) {
+    label(draw, "node " + node, left - 10, 60 + 16 * node, "right", soft);
+  }
+  run.dead.forEach(([begin, end, node]) => bar(begin, end, 55 + 16 * node, 10));
+  const most = Math.max(1, ...run.series.map(cell => cell[2]));
+  draw.fillStyle = shades.both[0];
+  run.series.forEach(([ms, , writes]) => bar(ms, ms + run.width_ms, 60, -56 * writes / most));
+  view = shared;
+}
+
 const near = runs.flatMap(run => run.near.map(data => ({ run, data })));
 
 function space() {
@@ -463,12 +508,14 @@ function operations() {
 }
 
 function ledger() {
-  const heads = ["phase", "operations", "per s", "p50 ms", "p99 ms", "p99.9 ms", "messages",
-                 "bytes", "syncs", "aborted", "unavailable", "unknown", "longest stall s",
-                 "no writes s", "no reads s", "elections"];
-  const keys = ["name", "operations", "per_second", "p50_ms", "p99_ms", "p999_ms", "messages",
-                "bytes", "syncs", "aborted", "unavailable", "unknown", "stall_s", "no_writes_s",
-                "no_reads_s", "elections"];
+  const columns = {
+    name: "phase", operations: "operations", writes_per_second: "writes per s",
+    write_p50_ms: "write p50 ms", write_p99_ms: "write p99 ms", reads_per_second: "reads per s",
+    read_p50_ms: "read p50 ms", read_p99_ms: "read p99 ms", messages: "messages", bytes: "bytes",
+    syncs: "syncs", retried: "retried", aborted: "aborted", unavailable: "unavailable",
+    unknown: "unknown", stall_s: "longest stall s", no_writes_s: "no writes s",
+    no_reads_s: "no reads s", elections: "elections" };
+  const heads = Object.values(columns), keys = Object.keys(columns);
   const head = make("tr");
   heads.forEach(text => head.append(make("th", text)));
   byId("ledger").append(head);
@@ -508,7 +555,9 @@ function legend(id, items) {
   }
 }
 
-function drawAll() { bars(); rate(); latency(); }
+function drawAll() {
+  bars(); rate("rate", 2); rate("read-rate", 1); latency(); lessons.forEach(lesson);
+}
 
 cards();
 legend("bar-legend", Object.entries({ both: "reads and writes", reads: "only reads",
@@ -516,7 +565,7 @@ legend("bar-legend", Object.entries({ both: "reads and writes", reads: "only rea
   .map(([name, text]) => [shades[name][0], text, ...shades[name].slice(1)]));
 legend("phase-legend", runs.map((run, i) =>
   [`var(${hueName(i)})`, run.name, 10, 2, dashes[i % dashes.length].join(" ")]));
-["bars", "rate", "latency"].forEach(id => makeZoomable(byId(id)));
+["bars", "rate", "read-rate", "latency"].forEach(id => makeZoomable(byId(id)));
 for (const button of document.querySelectorAll("[data-zoom]")) {
   const [move, factor] = button.dataset.zoom.split(",").map(Number);
   button.onclick = () => {

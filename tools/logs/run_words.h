@@ -13,11 +13,17 @@ struct Advice {
   std::string because;  // a sentence about what this run showed
 };
 
-/// From this run only: whether the answers were correct, and whether writes were possible for most
-/// of the time while a replica or link was down.
+/// From this run only: whether the answers were correct, and whether writes were acknowledged in
+/// at least half of the outages in which they were tried.
 Advice advice_of(const Row& row);
 
-/// The numbers behind it, in one line.
+/// What a run with failing acceptors showed.
+std::string lesson_of(const Row& row);
+
+/// Operations a second, rounded for people.
+std::string rate_text(const Speed& speed);
+
+/// The numbers behind the advice, in one line.
 std::string figures_of(const Row& row);
 
 }  // namespace kv::logs

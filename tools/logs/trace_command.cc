@@ -29,13 +29,13 @@ int fail(const std::string& why) {
 }
 
 void name_missed(const logs::Group& run) {
-  for (const std::string& why : logs::files_in(run.folder()).missed) {
+  for (const std::string& why : run.files().missed) {
     std::fprintf(stderr, "quintet trace: %s\n", why.c_str());
   }
 }
 
 bool read_files(logs::Group& run, std::string& why) {
-  const std::vector<std::string> files = logs::files_in(run.folder()).readable;
+  const std::vector<std::string> files = run.files().readable;
   if (files.empty()) {
     why = "no logs in " + run.folder();
     return false;
@@ -166,6 +166,7 @@ int list_slowest(const std::vector<std::string>& folders, const Search& search) 
       }
       // The beginning of the load is only known now. So read the part that counts again.
       logs::Group part{run.name(), run.folder()};
+      part.restrict_to(run.share());
       if (search.within) {
         const logs::Micros zero = run.load_span().begin;
         part.look_for({zero + search.within->begin, zero + search.within->end}, {});

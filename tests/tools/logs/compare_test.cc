@@ -93,9 +93,13 @@ BOOST_AUTO_TEST_CASE(a_history_gives_counts_latencies_and_gaps_exactly) {
   BOOST_TEST(row.unknown == 1U);
   BOOST_TEST(std::abs(row.p50_us / 400'000 - 1) < 0.001);  // 10 10 400 540 990
   BOOST_TEST(std::abs(row.p99_us / 990'000 - 1) < 0.001);
-  is_exactly(row.longest_stall_s, 1.0);            // 2.000 to 3.000
-  is_exactly(*row.without_writes_s, 0.41 + 1.58);  // 1.010-1.420, 1.420-3.000
-  is_exactly(*row.without_reads_s, 0.98 + 1.0);    // 1.020-2.000, 2.000-3.000
+  is_exactly(row.longest_stall_s, 0.99);          // 2.010 to 3.000
+  is_exactly(*row.without_writes_s, 0.4 + 1.58);  // 1.020-1.420, 1.420-3.000
+  is_exactly(*row.without_reads_s, 0.54);         // 1.460-2.000
+  is_exactly(row.writes.per_second, 3 / 2.0);
+  is_exactly(row.reads.per_second, 2 / 2.0);
+  BOOST_TEST(std::abs(row.writes.p99_us / 990'000 - 1) < 0.001);
+  BOOST_TEST(std::abs(row.reads.p99_us / 540'000 - 1) < 0.001);
   BOOST_TEST((row.linearizable.verdict == Verdict::yes));
   BOOST_TEST(!row.messages_per_write.has_value());
 }
@@ -119,7 +123,7 @@ BOOST_AUTO_TEST_CASE(a_client_log_gives_the_same_as_a_history_and_its_open_reque
   is_exactly(row.per_second, 3 / 0.51);
   BOOST_TEST(std::abs(row.p50_us / 8000 - 1) < 0.001);
   is_exactly(row.longest_stall_s, 0.48);
-  is_exactly(*row.without_writes_s, 0.506);
+  is_exactly(*row.without_writes_s, 0.48);
   BOOST_TEST((row.linearizable.verdict == Verdict::yes), row.linearizable.why);
   BOOST_TEST(!row.elections.has_value());
 }
@@ -172,7 +176,7 @@ BOOST_AUTO_TEST_CASE(without_clients_the_servers_tell_what_they_saw) {
   BOOST_TEST(row.operations == 11U);
   BOOST_TEST(row.unknown == 1U);
   BOOST_TEST(std::abs(row.p50_us / 500 - 1) < 0.001);
-  is_exactly(row.longest_stall_s, 0.1);
+  is_exactly(row.longest_stall_s, 0.001);  // the only time with an open request
   BOOST_TEST((row.linearizable.verdict == Verdict::nothing_to_judge));
   fs::copy_file(logs.root() + "/" + file, logs.root() + "/run/server-1 - Copy.log");
   BOOST_TEST(logs.rows().at(0).operations == 11U);
@@ -275,9 +279,9 @@ BOOST_AUTO_TEST_CASE(trouble_is_the_time_in_which_somebody_asked_and_something_w
 }
 
 BOOST_AUTO_TEST_CASE(the_table_says_what_the_rows_say) {
-  Row row{.name = "phase3_2pc", .operations = 1234, .per_second = 456.7};
-  row.p50_us = 1500;
-  row.p99_us = 123'456;
+  Row row{.name = "phase3_2pc", .operations = 1234};
+  row.writes = {.answered = 9, .per_second = 456.7, .p50_us = 1500, .p99_us = 123'456};
+  row.retried = 11;
   row.messages_per_write = 16.04;
   row.aborted = 7;
   row.elections = 3;
@@ -289,7 +293,7 @@ BOOST_AUTO_TEST_CASE(the_table_says_what_the_rows_say) {
   while (line.find("  ") != std::string::npos) {
     line.erase(line.find("  "), 1);
   }
-  BOOST_TEST(line == "phase3_2pc 1234 457 1.50 123 0.00 16.0 - - 7 0 0 2.35 - - 3 yes");
+  BOOST_TEST(line == "phase3_2pc 1234 457 1.50 123 0 - - 16.0 - - 11 7 0 0 2.35 - - 3 yes");
 }
 
 BOOST_AUTO_TEST_CASE(nothing_to_compare_is_said) {
@@ -371,8 +375,33 @@ BOOST_AUTO_TEST_CASE(nobody_waits_while_nobody_asks) {
   operation_at(50, 3);  // a long pause
   operation_at(51, 4);
   const Row row = logs.rows().at(0);
-  is_exactly(row.longest_stall_s, 1.0);
-  is_exactly(*row.without_reads_s, 2.0);
+  is_exactly(row.longest_stall_s, 0.001);
+  is_exactly(*row.without_reads_s, 0);
+}
+
+BOOST_AUTO_TEST_CASE(refusals_in_quick_succession_are_an_outage_and_typed_ones_are_not) {
+  for (const int pause_ms : {100, 1000}) {
+    Logs logs;
+    std::string history = anchored(operation("put", 0, 1, "ok", "a"));
+    for (int ms = 2000; ms < 5000; ms += pause_ms) {
+      history += operation("put", ms, ms + 1, "unavailable");
+    }
+    logs.write("run/h.jsonl", history + operation("put", 5000, 5001, "ok", "b"));
+    is_exactly(*logs.rows().at(0).without_writes_s, pause_ms == 100 ? 3.001 : 0);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(aborts_that_a_retry_hides_are_counted) {
+  Logs logs;
+  logs.write("run/h.jsonl", anchored(operation("put", 0, 9, "ok", "a")) +
+                                operation("put", 10, 19, "aborted", "b"));
+  const std::string answer = "phase=3 node=1 event=answer transport=tcp verb=put result=aborted";
+  logs.log("run/server-1.log", 1, "phase=3 node=1 role=coordinator event=retry txn=1.1.1");
+  logs.log("run/server-1.log", 2, answer);  // the client tried again
+  logs.log("run/server-1.log", 18, answer);
+  const Row row = logs.rows().at(0);
+  BOOST_TEST(row.retried == 2U);
+  BOOST_TEST(row.aborted == 1U);
 }
 
 BOOST_AUTO_TEST_CASE(a_clock_that_is_set_makes_no_outage) {
@@ -395,7 +424,7 @@ BOOST_AUTO_TEST_CASE(the_lines_of_a_history_may_be_sorted) {
              operation("get", 2, 3, "ok", "a") + anchored(operation("put", 0, 1, "ok", "a")));
   const Row row = logs.rows().at(0);
   BOOST_TEST((row.linearizable.verdict == Verdict::yes));
-  is_exactly(row.longest_stall_s, 0.002);
+  BOOST_TEST(row.longest_stall_s < 0.003);
 }
 
 BOOST_AUTO_TEST_CASE(a_run_of_days_has_the_outages_that_it_had) {
@@ -404,7 +433,9 @@ BOOST_AUTO_TEST_CASE(a_run_of_days_has_the_outages_that_it_had) {
   constexpr Micros day = 86'400 * second;
   for (Micros at = 0; at < 3 * day; at += second / 5) {
     if (at < day || at >= day + 7 * second) {
-      stats.add({.verb = Verb::put, .status = Status::ok, .call = at, .end = at, .latency_ns = 1});
+      const Micros call = at == day + 7 * second ? day : at;
+      stats.add(
+          {.verb = Verb::put, .status = Status::ok, .call = call, .end = at, .latency_ns = 1});
     }
   }
   BOOST_TEST(std::abs(stats.longest_stall() - 7 * second) <= second / 4);

@@ -11,6 +11,7 @@ Row replicated(double without_writes_s) {
   Row row{.name = "phase5_raft", .operations = 10};
   row.elections = 1;
   row.troubled_s = 2;
+  row.outages_with_writes = row.outages_survived = 1;
   row.without_writes_s = without_writes_s;
   row.linearizable.verdict = Verdict::yes;
   return row;
@@ -26,14 +27,18 @@ bool says(const Advice& advice, std::string_view trust, std::string_view because
 BOOST_AUTO_TEST_SUITE(tools_run_words)
 
 BOOST_AUTO_TEST_CASE(who_writes_on_through_trouble_is_told_from_who_waits_for_its_end) {
-  BOOST_TEST(says(advice_of(replicated(0.4)), "must stay writable", "all but 0.4 s"));
-  BOOST_TEST(
-      says(advice_of(replicated(1.0)), "if writing may wait", "writes were impossible for 1.0 s"));
+  BOOST_TEST(says(advice_of(replicated(1.4)), "must stay writable", "waited for 1.4 s"));
+  Row waits = replicated(1.0);
+  waits.outages_survived = 0;
+  BOOST_TEST(says(advice_of(waits), "if writing may wait", "writes were impossible for 1.0 s"));
+  waits.outages_with_writes = 0;
+  BOOST_TEST(says(advice_of(waits), "nothing yet", "no other replica was asked to write"));
 }
 
 BOOST_AUTO_TEST_CASE(without_trouble_or_a_verdict_nothing_is_recommended) {
   Row calm = replicated(0);
   calm.troubled_s = 0;
+  calm.outages_with_writes = calm.outages_survived = 0;
   BOOST_TEST(says(advice_of(calm), "nothing yet", "Nothing failed"));
   Row silent = replicated(0);
   for (const Verdict verdict : {Verdict::cannot_tell, Verdict::nothing_to_judge}) {
@@ -57,16 +62,19 @@ BOOST_AUTO_TEST_CASE(one_process_that_forgets_is_a_cache_and_replicas_that_contr
 
 BOOST_AUTO_TEST_CASE(the_figures_are_one_line) {
   Row row = replicated(3.04);
-  row.per_second = 5067.4;
-  row.p99_us = 7150;
+  row.writes = {.answered = 1, .per_second = 5067.4, .p99_us = 7150};
+  row.reads = {.answered = 1, .per_second = 0.5, .p99_us = 300};
+  row.retried = 4;
   row.messages_per_write = 8;
   row.syncs_per_write = 2.5;
   row.without_reads_s = 0.5;
   row.unavailable = 7;
   row.unknown = 2;
   BOOST_TEST(figures_of(row) ==
-             "5067 answers a second, 99 % within 7.2 ms · 8.0 messages and 2.5 forced writes a "
-             "write · stood still: writes 3.0 s, reads 0.5 s · 7 refused, 2 ended unknown");
+             "5067 writes a second, 99 % within 7.2 ms · 0.5 reads a second, 99 % within 0.3 ms · "
+             "8.0 messages and 2.5 forced writes a "
+             "write · stood still: writes 3.0 s, reads 0.5 s · 4 aborted and retried · 7 refused, "
+             "2 ended unknown");
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -1,0 +1,272 @@
+// Logs as people leave them by hand: clients log to their default files, whatever they talk to.
+#include "tools/logs/run_finder.h"
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <filesystem>
+#include <fstream>
+
+#include <boost/test/unit_test.hpp>
+
+#include "tools/logs/compare_command.h"
+#include "tools/logs/compare_row.h"
+#include "tools/logs/run_words.h"
+
+namespace kv::logs {
+namespace {
+
+/// Servers and one client at a time. Each line takes a millisecond.
+class ByHand {
+ public:
+  ByHand() { std::filesystem::remove_all(root_); }
+  ByHand(const ByHand&) = delete;
+  ByHand& operator=(const ByHand&) = delete;
+  ~ByHand() {
+    std::error_code unknown;
+    std::filesystem::remove_all(root_, unknown);
+  }
+
+  /// `data` and `records` are for phases 3 to 5.
+  void start(int phase, const std::string& folder, const std::string& data = "", int records = 0) {
+    server_log_ = folder + "/server-1.log";
+    server_ = fmt::format("phase={}{} event=", phase, phase > 2 ? " node=1" : "");
+    if (phase > 1) {
+      server_says("started data=" + data);
+    }
+    if (phase > 2) {
+      server_says(fmt::format("recovered snapshot_record=0 records={}", records));
+    }
+    server_says("listening tcp=0.0.0.0:1111 threads=1");
+  }
+  void stop() { server_says("stopped"); }
+  void server_says(const std::string& event) { log(server_log_, server_ + event); }
+  void cluster_says(const std::string& event) {
+    log("phase5_raft/cluster.log", "phase=5 process=cluster event=" + event);
+  }
+  void wait(int ms) { now_ms_ += ms; }
+
+  void new_client(const std::string& file = "phase1_sockets/tcp_client.log") {
+    client_log_ = file;
+    client_ = fmt::format("c{}", now_ms_);
+    operations_ = 0;
+    client_says(R"(start server="tcp 127.0.0.1:1111")");
+  }
+  void put(const std::string& value, const std::string& result = "ok") {
+    ask("put", "value=" + value, "answer", "result=" + result);
+  }
+  void get(const std::string& value) {
+    ask("get", "", "answer", value.empty() ? "result=not_found" : "result=ok value=" + value);
+  }
+  /// No server logs it.
+  void put_in_vain(const std::string& event, int ms) {
+    const std::string op = fmt::format("op={}.{}", client_, ++operations_);
+    client_says(fmt::format("request {} verb=put key=a value=lost", op));
+    wait(ms);
+    client_says(fmt::format("{} {} result={} us={}", event, op,
+                            event == "timeout" ? "unknown" : "unavailable", ms * 1000));
+  }
+  void log_requests(bool logs) { logs_requests_ = logs; }
+
+  /// "phase2_rpc 3 yes; " for each row.
+  std::string table(const std::string& folder = "") {
+    std::vector<Group> groups;
+    std::string why;
+    BOOST_TEST_REQUIRE(tools::read_groups({root_ / folder}, groups, notes_, why), why);
+    std::string text;
+    rows_.clear();
+    for (const Group& group : groups) {
+      const Row& row = rows_.emplace_back(row_of(group));
+      const Verdict verdict = row.linearizable.verdict;
+      text += fmt::format("{} {} {}; ", row.name, row.operations,
+                          verdict == Verdict::yes  ? "yes"
+                          : verdict == Verdict::no ? "NO"
+                                                   : "?");
+    }
+    return text;
+  }
+  const Row& row() const { return rows_.at(0); }
+  std::string notes() const { return fmt::format("{}", fmt::join(notes_, "\n")); }
+
+ private:
+  void ask(const std::string& verb, const std::string& value, const std::string& end,
+           const std::string& result) {
+    const std::string op = fmt::format("op={}.{}", client_, ++operations_);
+    client_says(fmt::format("request {} verb={} key=a {}", op, verb, value));
+    if (logs_requests_) {
+      server_says(fmt::format("request {} transport=tcp verb={} key=a", op, verb));
+    }
+    client_says(fmt::format("{} {} us=1000 {}", end, op, result));
+  }
+  void client_says(const std::string& event) {
+    log(client_log_, fmt::format("phase=1 client={} event={}", client_, event));
+  }
+  void log(const std::string& file, const std::string& fields) {
+    std::filesystem::create_directories((root_ / file).parent_path());
+    ++now_ms_;
+    std::ofstream{root_ / file, std::ios::app} << fmt::format(
+        "2026-11-20T12:00:{:02}.{:03}000Z info {}\n", now_ms_ / 1000, now_ms_ % 1000, fields);
+  }
+
+  std::filesystem::path root_ =
+      std::filesystem::temp_directory_path() / fmt::format("by-hand-{}", getpid());
+  int now_ms_ = 0;
+  std::string server_log_;
+  std::string server_;
+  std::string client_log_;
+  std::string client_;
+  int operations_ = 0;
+  bool logs_requests_ = true;
+  std::vector<Row> rows_;
+  std::vector<std::string> notes_;
+};
+
+}  // namespace
+
+BOOST_FIXTURE_TEST_SUITE(tools_run_finder, ByHand)
+
+BOOST_AUTO_TEST_CASE(a_client_that_outlives_a_phase_counts_for_each_server_that_logged_it) {
+  start(2, "phase2_rpc");
+  new_client();
+  put("1");
+  stop();
+  wait(500);
+  put_in_vain("not_sent", 0);
+  wait(500);
+  start(5, "phase5_raft/logs", "d");
+  get("");
+  BOOST_TEST(table() == "phase2_rpc 2 yes; phase5_raft 1 yes; ");
+  BOOST_TEST(notes().empty(), notes());
+  BOOST_TEST(table("phase5_raft") == "phase5_raft 1 yes; ");
+}
+
+BOOST_AUTO_TEST_CASE(a_clients_log_may_have_any_name_and_place) {
+  start(4, "phase4_paxos", "d");
+  for (const std::string file : {"mine.log", "notes/server-1.log", "before/phase2_rpc/a.log"}) {
+    new_client(file);
+    put("1");
+  }
+  BOOST_TEST(table() == "phase4_paxos 3 yes; ");
+}
+
+BOOST_AUTO_TEST_CASE(servers_of_two_phases_in_one_folder_are_two_rows) {
+  for (const int phase : {2, 1}) {
+    start(phase, "mine");
+    new_client();
+    get("");
+    put("1");
+    stop();
+  }
+  BOOST_TEST(table() == "phase1_sockets 2 yes; phase2_rpc 2 yes; ");
+}
+
+BOOST_AUTO_TEST_CASE(what_no_server_logged_goes_to_the_one_that_listened_then) {
+  log_requests(false);
+  new_client();
+  put_in_vain("not_sent", 0);
+  for (const int phase : {3, 2}) {
+    wait(500);
+    start(phase, phase == 2 ? "phase2_rpc" : "phase3_2pc", "d");
+    new_client();
+    get("");
+    put("1");
+    stop();
+  }
+  BOOST_TEST(table() == "phase2_rpc 2 yes; phase3_2pc 2 yes; ");
+  BOOST_TEST(notes().find("1 operation is left out") != std::string::npos, notes());
+}
+
+BOOST_AUTO_TEST_CASE(operations_of_a_run_that_was_moved_away_are_left_out_with_a_note) {
+  start(1, "before/phase1_sockets");
+  new_client();
+  put("1");
+  put("2");
+  stop();
+  start(1, "phase1_sockets");
+  get("");
+  BOOST_TEST(table() == "phase1_sockets 1 yes; ");
+  BOOST_TEST(notes().find("tcp_client.log: 2 operations are left out") != std::string::npos);
+}
+
+BOOST_AUTO_TEST_CASE(a_server_that_is_stopped_by_hand_has_no_outage_and_begins_a_new_store) {
+  start(1, "phase1_sockets");
+  new_client();
+  put("1");
+  stop();
+  put_in_vain("timeout", 2000);
+  wait(1000);
+  start(1, "phase1_sockets");
+  wait(3000);
+  get("");
+  BOOST_TEST(table() == "phase1_sockets 3 yes; ");
+  BOOST_TEST(row().longest_stall_s < 0.01);
+  BOOST_TEST(advice_of(row()).because.starts_with("Nothing failed"));
+  BOOST_TEST(notes().find("each store is judged alone") != std::string::npos);
+}
+
+BOOST_AUTO_TEST_CASE(a_server_without_a_disk_that_is_killed_is_a_cache) {
+  start(1, "phase1_sockets");
+  new_client();
+  put("1");
+  start(1, "phase1_sockets");
+  get("");
+  BOOST_TEST(table() == "phase1_sockets 2 NO; ");
+  BOOST_TEST(advice_of(row()).trust.starts_with("caches"));
+}
+
+BOOST_AUTO_TEST_CASE(each_data_directory_is_a_store_until_it_is_deleted) {
+  const auto run = [this](const std::string& data, int records, const std::string& found) {
+    start(5, "phase5_raft", data, records);
+    new_client();
+    get(found);
+    put(data);
+    stop();
+  };
+  run("one", 0, "");
+  run("two", 0, "");
+  run("one", 7, "one");
+  run("two", 0, "");
+  BOOST_TEST(table() == "phase5_raft 8 yes; ");
+  run("one", 9, "");  // it has lost a write
+  BOOST_TEST(table() == "phase5_raft 10 NO; ");
+}
+
+BOOST_AUTO_TEST_CASE(a_write_of_a_client_without_a_log_accuses_nobody) {
+  start(5, "phase5_raft", "d");
+  new_client();
+  put("1");
+  server_says("request op=tcp2.1 transport=tcp verb=put key=a");
+  get("2");
+  BOOST_TEST(table() == "phase5_raft 2 ?; ");
+}
+
+BOOST_AUTO_TEST_CASE(the_advice_claims_only_what_was_tried_while_a_replica_was_down) {
+  const auto trust = [this] { return table().empty() ? "" : advice_of(row()).trust; };
+  for (const int records : {0, 9}) {
+    cluster_says("cluster_started replicas=3");
+    start(5, "phase5_raft", "d", records);
+    cluster_says("replica_ready on=2");
+    new_client();
+    put("1");
+    if (records == 0) {
+      stop();
+      cluster_says(R"(replica_ended on=2 how="exit status 0" asked=yes)");
+      cluster_says("cluster_stopped");
+      wait(3000);
+    }
+  }
+  BOOST_TEST(trust() == "nothing yet");
+  BOOST_TEST(!row().went_down);
+  cluster_says(R"(replica_ended on=2 how="signal 9" asked=yes)");
+  get("1");
+  put_in_vain("not_sent", 0);
+  BOOST_TEST(trust() == "nothing yet");
+  put("2", "unavailable");
+  BOOST_TEST(trust().ends_with("if writing may wait"));
+  put("3");
+  BOOST_TEST(trust().ends_with("must stay writable"));
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+
+}  // namespace kv::logs
