@@ -96,6 +96,10 @@ class PaxosSimulation final : public sim::Protocol {
     return std::make_unique<PaxosReplica>(self, std::move(members), options_);
   }
 
+  void note_at_least(Level level) override {
+    options_.note_level = std::min(options_.note_level, level);
+  }
+
   std::optional<sim::Violation> check(std::span<const Replica* const> replicas,
                                       NodeId stepped) override {
     replicas_.assign(replicas.size(), nullptr);

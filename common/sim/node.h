@@ -66,6 +66,8 @@ class Node {
   const Replica* replica() const { return replica_.get(); }
   bool plays(std::string_view role) const;
   NodeId id() const { return self_; }
+  /// How long it takes until this node's clock shows `local`.
+  Duration until(Instant local) const;
 
  private:
   struct Input {
@@ -125,7 +127,6 @@ class Node {
   void start_waiting_roles();
   Roles* roles() const { return dynamic_cast<Roles*>(replica_.get()); }
   Instant local_now() const;
-  Duration until(Instant local) const;
   void schedule(EventKind kind, Duration delay);
   void note_writes() const;
   void note_event(Level level, std::string_view event, std::string_view key = {},

@@ -41,6 +41,10 @@ class Protocol {
   /// That node is about to restart without its disk's latest state. A running member has its former
   /// disk in the member list, and will certainly reach it at once.
   virtual void will_be_reached(NodeId) {}
+
+  /// The scenario waits for lines of the log. Replicas that are made from now on must note at least
+  /// this level.
+  virtual void note_at_least(Level) {}
 };
 
 /// What random scenarios may include for a protocol, and the beginning of its log lines.

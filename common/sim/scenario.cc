@@ -26,6 +26,15 @@ Duration calm_after(const Scenario& scenario) {
   return calm;
 }
 
+bool has_triggers(const Scenario& scenario) {
+  const auto fault_waits = [](const Fault& fault) {
+    return !fault.when.empty() || !fault.until.empty();
+  };
+  const auto ask_waits = [](const Asked& asked) { return !asked.when.empty(); };
+  return std::ranges::any_of(scenario.faults, fault_waits) ||
+         std::ranges::any_of(scenario.asked, ask_waits);
+}
+
 std::string_view name_of(FaultKind kind) {
   static constexpr std::array<std::string_view, 9> names{
       "crash", "pause", "clock", "cut", "partition", "slow", "storm", "disk", "kill"};

@@ -23,6 +23,7 @@ inline constexpr std::uint32_t operations_max = 10'000'000;
 inline constexpr std::uint32_t keys_max = 1'000'000;
 inline constexpr std::size_t faults_max = 10'000;
 inline constexpr std::size_t asked_max = 10'000;
+inline constexpr std::size_t asked_value_bytes_max = 4096;
 
 /// A probability or a rate, in parts per million. So converting it to text and back changes
 /// nothing.
@@ -174,6 +175,17 @@ constexpr Shape last_of(Shape) {
   return Shape::one_way;
 }
 
+/// Waits for lines of the run's log, one after another, and then for `delay`. Only lines of the
+/// level `info` or above count, because the others exist only with --log.
+struct Trigger {
+  /// For each line, the fields that it must have: "node=5", "event=leader".
+  std::vector<std::vector<std::string>> lines;
+  Duration delay{};
+
+  bool empty() const { return lines.empty(); }
+  bool operator==(const Trigger&) const = default;
+};
+
 struct Fault {
   FaultKind kind = FaultKind::crash;
   Duration at{};
@@ -194,6 +206,8 @@ struct Fault {
   DiskState state = DiskState::slow;
   std::uint32_t factor = 10;  // disk slow: each sync takes this many times longer
   std::string role;           // kill
+  Trigger when;               // not empty: from `at` on, the fault waits for this
+  Trigger until;              // not empty: this ends the fault, which then has no `lasts`
 
   bool operator==(const Fault&) const = default;
 };
@@ -205,6 +219,7 @@ struct Asked {
   Verb verb = Verb::get;
   std::string key;
   std::string value;  // put
+  Trigger when;       // as a fault's
 
   bool operator==(const Asked&) const = default;
 };
@@ -237,6 +252,9 @@ struct Scenario {
 
 /// When the last fault with an end has ended, and all its links are healed.
 Duration calm_after(const Scenario& scenario);
+
+/// Whether a fault or an operation waits for a trigger. Such a scenario needs `ends`.
+bool has_triggers(const Scenario& scenario);
 
 std::string_view name_of(FaultKind kind);
 std::string_view name_of(CrashPoint point);

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/sim/scenario_quotes.h"
 #include "common/sim/scenario_settings.h"
 #include "common/sim/scenario_values.h"
 #include "common/wire/line.h"
@@ -16,16 +17,14 @@
 namespace kv::sim {
 namespace {
 
-using text::format;
 using text::read;
 using text::read_node;
 
 constexpr std::size_t line_bytes_max = 1000;
+constexpr std::size_t asking_line_bytes_max = 32'000;  // each byte of a value may need an escape
 constexpr std::array<std::string_view, 9> known_roles{"leader",      "follower", "coordinator",
                                                       "participant", "proposer", "acceptor",
                                                       "learner",     "raft",     "all"};
-
-// --- the parser ----------------------------------------------------------------------------------
 
 class Parser {
  public:
@@ -40,7 +39,8 @@ class Parser {
   void parse_nodes();
   void parse_event();
   void parse_fault(Fault fault);
-  void parse_asked(Duration at);
+  Trigger parse_trigger();
+  void parse_asked(Asked asked);
   void parse_fault_words(Fault& fault);
   void parse_partition(Fault& fault);
   void parse_expect();
@@ -55,10 +55,12 @@ class Parser {
   template <typename Settings, typename T>
   void parse_settings(T& target);
 
-  void split(std::string_view text);
-  bool at_end() const { return next_ == words_.size(); }
-  std::string_view peek() const { return at_end() ? std::string_view{} : words_[next_]; }
+  bool at_end() const { return peek().empty(); }
+  std::string_view peek() const;
+  void skip(std::size_t bytes);
   std::string_view take(std::string_view what);
+  std::string take_quoted(std::string_view what);
+  Duration read_time(std::string_view word);
   bool accept(std::string_view word);
   void fail(std::string why);
   bool failed() const { return error_.has_value(); }
@@ -67,10 +69,10 @@ class Parser {
   Scenario scenario_;
   std::optional<ScenarioError> error_;
   std::uint32_t line_ = 0;
-  std::vector<std::string_view> words_;
-  std::size_t next_ = 0;
-  std::vector<std::string> seen_;  // directives that may appear only once
-  bool says_something_ = false;    // more than a title
+  std::string_view rest_;           // of that line, from its next word on
+  std::uint32_t trigger_line_ = 0;  // the last one with `when` or `until`
+  std::vector<std::string> seen_;   // directives that may appear only once
+  bool says_something_ = false;     // more than a title
   struct Named {
     NodeId node;
     std::uint32_t line;
@@ -96,20 +98,19 @@ std::variant<Scenario, ScenarioError> Parser::parse(std::string_view text) {
 }
 
 void Parser::parse_line(std::string_view text) {
-  if (text.size() > line_bytes_max) {
-    return fail("a line may have " + std::to_string(line_bytes_max) + " bytes");
+  const bool may_ask = text.find("ask") != std::string_view::npos;
+  const std::size_t bytes_max = may_ask ? asking_line_bytes_max : line_bytes_max;
+  if (text.size() > bytes_max) {
+    return fail("a line may have " + std::to_string(bytes_max) + " bytes");
   }
-  text = text.substr(0, text.find('#'));
-  split(text);
-  if (words_.empty()) {
+  rest_ = text;
+  skip(0);
+  if (at_end()) {
     return;
   }
-  if (words_.front() == "scenario") {
-    const std::size_t begin = text.find("scenario") + std::string_view{"scenario"}.size();
-    text.remove_prefix(begin);
-    text.remove_prefix(std::min(text.find_first_not_of(" \t"), text.size()));
-    text = text.substr(0, text.find_last_not_of(" \t\r") + 1);
-    scenario_.title = text;
+  if (accept("scenario")) {
+    const std::string_view title = rest_.substr(0, rest_.find('#'));
+    scenario_.title = title.substr(0, title.find_last_not_of(" \t\r") + 1);
     return;
   }
   says_something_ = true;
@@ -134,10 +135,7 @@ void Parser::parse_directive() {
   if (word == "nodes") {
     parse_nodes();
   } else if (word == "end") {
-    const std::string_view end = take("a time");
-    if (!failed() && !read(end, scenario_.ends.emplace())) {
-      fail("'" + std::string{end} + "' is no time; say 250us, 20ms or 1.5s");
-    }
+    scenario_.ends = read_time(take("a time"));
   } else if (word == "load") {
     parse_settings<Load>(scenario_.load);
     check_load(scenario_.load);
@@ -165,41 +163,69 @@ void Parser::parse_nodes() {
 
 void Parser::parse_event() {
   Fault fault;
-  const std::string_view at = take("a time");
-  if (!failed() && !read(at, fault.at)) {
-    return fail("'" + std::string{at} + "' is no time; say 250us, 20ms or 1.5s");
+  fault.at = read_time(take("a time"));
+  if (accept("when")) {
+    fault.when = parse_trigger();
   }
   if (accept("for")) {
-    const std::string_view lasts = take("a time");
-    if (!failed() && !read(lasts, fault.lasts.emplace())) {
-      return fail("'" + std::string{lasts} + "' is no time; say 250us, 20ms or 1.5s");
-    }
+    fault.lasts = read_time(take("a time"));
+  } else if (accept("until")) {
+    fault.until = parse_trigger();
   } else if (accept("ask")) {
-    return parse_asked(fault.at);
+    return parse_asked({.at = fault.at, .when = std::move(fault.when)});
   }
   parse_fault(std::move(fault));
 }
 
-void Parser::parse_asked(Duration at) {
+Trigger Parser::parse_trigger() {
+  Trigger trigger;
+  do {
+    std::vector<std::string>& fields = trigger.lines.emplace_back();
+    while (peek().find('=') != std::string_view::npos) {
+      fields.emplace_back(take("a field"));
+    }
+    if (fields.empty()) {
+      fail("say which line of the log to wait for, such as node=5 event=leader");
+    }
+  } while (accept("then"));
+  if (peek().starts_with('+')) {
+    trigger.delay = read_time(take("a time").substr(1));
+  }
+  trigger_line_ = line_;
+  return trigger;
+}
+
+void Parser::parse_asked(Asked asked) {
   if (scenario_.asked.size() == asked_max) {
     return fail("a scenario may have " + std::to_string(asked_max) + " lines with 'ask'");
   }
-  Asked asked{.at = at, .who = std::string{take("a node")}};
+  asked.who = take("a node");
+  const bool is_quoted = accept("quoted");
+  const auto take_text = [&](std::string_view what) {
+    return is_quoted ? take_quoted(what) : std::string{take(what)};
+  };
   const std::string_view verb = take("get, put or delete");
-  asked.key = take("a key");
+  asked.key = take_text("a key");
   if (verb == name_of(Verb::put)) {
     asked.verb = Verb::put;
-    asked.value = take("a value");
+    asked.value = take_text("a value");
   } else if (verb == name_of(Verb::erase)) {
     asked.verb = Verb::erase;
   } else if (verb != name_of(Verb::get)) {
     fail("one can ask for get, put or delete, not '" + std::string{verb} + "'");
   }
+  if (!is_quoted && !at_end() && (asked.key.starts_with('"') || asked.value.starts_with('"'))) {
+    fail(R"(quotes count only after 'quoted': ask 2 quoted put "colour" "deep blue")");
+  }
   if (!failed()) {
     check_who(asked.who);
   }
-  if (asked.key.size() > wire::line_key_bytes_max) {
+  if (asked.key.empty()) {
+    fail("a key has at least one byte");
+  } else if (asked.key.size() > wire::line_key_bytes_max) {
     fail("a key has up to " + std::to_string(wire::line_key_bytes_max) + " bytes");
+  } else if (asked.value.size() > asked_value_bytes_max) {
+    fail("a value has up to " + std::to_string(asked_value_bytes_max) + " bytes");
   }
   scenario_.asked.push_back(std::move(asked));
 }
@@ -413,6 +439,10 @@ void Parser::check_whole() {
     line_ = 1;
     return fail("it is empty: it needs at least 'nodes 5' and 'expect linearizable'");
   }
+  if (trigger_line_ != 0 && !scenario_.ends) {
+    line_ = trigger_line_;
+    return fail("an event may never come, so 'when' and 'until' need a line such as 'end 5s'");
+  }
   for (const auto& [node, line] : named_) {
     if (node.value > scenario_.nodes) {
       line_ = line;
@@ -422,33 +452,47 @@ void Parser::check_whole() {
   }
 }
 
-void Parser::split(std::string_view text) {
-  words_.clear();
-  next_ = 0;
-  while (true) {
-    text.remove_prefix(std::min(text.find_first_not_of(" \t\r"), text.size()));
-    if (text.empty()) {
-      return;
-    }
-    const std::size_t end = std::min(text.find_first_of(" \t\r"), text.size());
-    words_.push_back(text.substr(0, end));
-    text.remove_prefix(end);
-  }
+/// The next word; empty at the end of the line, and before a comment.
+std::string_view Parser::peek() const {
+  return rest_.substr(0, rest_.find_first_of(" \t\r#"));
+}
+
+void Parser::skip(std::size_t bytes) {
+  rest_.remove_prefix(std::min(rest_.find_first_not_of(" \t\r", bytes), rest_.size()));
 }
 
 std::string_view Parser::take(std::string_view what) {
-  if (at_end()) {
+  const std::string_view word = peek();
+  if (word.empty()) {
     fail(std::string{what} + " is missing");
-    return {};
   }
-  return words_[next_++];
+  skip(word.size());
+  return word;
+}
+
+std::string Parser::take_quoted(std::string_view what) {
+  std::string text;
+  const std::size_t bytes = read_quoted(rest_, text);
+  if (bytes == 0) {
+    fail(std::string{what} + R"( in quotes is missing; they may hold \" \\ \n \r \t and \u00NN)");
+  }
+  skip(bytes);
+  return text;
+}
+
+Duration Parser::read_time(std::string_view word) {
+  Duration time{};
+  if (!failed() && !read(word, time)) {
+    fail("'" + std::string{word} + "' is no time; say 250us, 20ms or 1.5s");
+  }
+  return time;
 }
 
 bool Parser::accept(std::string_view word) {
   if (peek() != word) {
     return false;
   }
-  ++next_;
+  skip(word.size());
   return true;
 }
 
@@ -456,38 +500,6 @@ void Parser::fail(std::string why) {
   if (!failed()) {
     error_ = ScenarioError{.line = line_, .why = std::move(why)};
   }
-}
-
-// --- the writer ----------------------------------------------------------------------------------
-
-template <typename Settings, typename T>
-void append_settings(std::string& out, const T& value) {
-  SettingWriter writer{out};
-  Settings::fields(value, writer);
-}
-
-void append_fault(std::string& out, const Fault& fault) {
-  out += "at " + format(fault.at);
-  if (fault.lasts) {
-    out += " for " + format(*fault.lasts);
-  }
-  out += ' ';
-  out += name_of(fault.kind);
-  if (fault.kind == FaultKind::kill) {
-    out += ' ' + fault.role + " of";
-  }
-  if (fault.kind == FaultKind::partition) {
-    out += ' ' + (fault.shape == Shape::groups ? format(fault.groups) : format(fault.shape));
-    out += fault.who.empty() ? "" : " of";
-  }
-  out += fault.who.empty() ? "" : ' ' + fault.who;
-  out += fault.one_way ? " to" : "";
-  out += fault.to.empty() ? "" : ' ' + fault.to;
-  if (fault.kind == FaultKind::disk) {
-    out += ' ' + format(fault.state);
-  }
-  append_settings<FaultSettings>(out, fault);
-  out += '\n';
 }
 
 }  // namespace
@@ -503,33 +515,6 @@ std::variant<Scenario, ScenarioError> parse_scenario(std::string_view text,
     return std::ranges::find(roles, role) == roles.end();
   });
   return Parser{std::move(roles)}.parse(text);
-}
-
-std::string format_scenario(const Scenario& scenario) {
-  std::string out = "scenario " + scenario.title + "\n";
-  out += "nodes " + std::to_string(scenario.nodes) + "\nload";
-  append_settings<Load>(out, scenario.load);
-  out += "\nnetwork";
-  append_settings<Weather>(out, scenario.weather);
-  out += "\ndisk";
-  append_settings<DiskSpec>(out, scenario.disk);
-  out += '\n';
-  for (const Fault& fault : scenario.faults) {
-    append_fault(out, fault);
-  }
-  for (const Asked& asked : scenario.asked) {
-    out += "at " + format(asked.at) + " ask " + asked.who + ' ';
-    out.append(name_of(asked.verb)).append(1, ' ').append(asked.key);
-    out += asked.verb == Verb::put ? ' ' + asked.value + '\n' : "\n";
-  }
-  out += scenario.ends ? "end " + format(*scenario.ends) + '\n' : "";
-  out += scenario.expect.linearizable ? "expect linearizable\n" : "";
-  if (scenario.expect.answers_within) {
-    out += "expect answers within=" + format(*scenario.expect.answers_within);
-    const std::string from = format(scenario.expect.answers_from);
-    out += from.empty() ? "\n" : " from=" + from + "\n";
-  }
-  return out;
 }
 
 }  // namespace kv::sim

@@ -34,13 +34,18 @@ Introduction introduction_of(const Replica* replica) {
 Simulator::Simulator(Protocol& protocol, Scenario scenario, std::uint64_t seed, NoteSink* notes,
                      Progress* progress)
     : scenario_(std::move(scenario)),
-      world_(scenario_, seed, notes),
+      triggers_(notes),
+      world_(scenario_, seed, has_triggers(scenario_) ? &triggers_ : notes),
       protocol_(protocol),
       progress_(progress),
       random_(world_.random_for("faults", 0)),
       clients_(world_, scenario_),
       replicas_(scenario_.nodes),
       active_(scenario_.faults.size()) {
+  if (has_triggers(scenario_)) {
+    check(scenario_.ends.has_value());
+    protocol.note_at_least(Triggers::level_least);
+  }
   for (std::uint32_t i = 1; i <= scenario_.nodes; ++i) {
     nodes_.push_back(std::make_unique<Node>(world_, protocol, scenario_, NodeId{i}));
     world_.plan(Duration{}, {.kind = EventKind::start, .target = i}, i);
@@ -59,8 +64,12 @@ Simulator::Simulator(Protocol& protocol, Scenario scenario, std::uint64_t seed, 
 }
 
 void Simulator::plan_fault(std::uint32_t index) {
-  world_.plan(scenario_.faults[index].at, {.kind = EventKind::fault_begins, .item = index},
-              first_fault + 2 * std::uint64_t{index});
+  const Fault& fault = scenario_.faults[index];
+  const Event begins{.kind = EventKind::fault_begins, .item = index};
+  if (!fault.when.empty()) {
+    return triggers_.arm(fault.when, Instant{} + fault.at, begins);
+  }
+  world_.plan(fault.at, begins, first_fault + 2 * std::uint64_t{index});
   plan_end(index);
 }
 
@@ -73,12 +82,35 @@ void Simulator::plan_end(std::uint32_t index) {
 }
 
 void Simulator::plan_ask(std::uint32_t index) {
-  world_.plan(scenario_.asked[index].at, {.kind = EventKind::ask, .item = index},
-              first_asked + index);
+  const Asked& asked = scenario_.asked[index];
+  const Event asks{.kind = EventKind::ask, .item = index};
+  if (!asked.when.empty()) {
+    return triggers_.arm(asked.when, Instant{} + asked.at, asks);
+  }
+  world_.plan(asked.at, asks, first_asked + index);
+}
+
+/// A trigger that has fired becomes a time. So the run equals one whose scenario has these times.
+void Simulator::plan_triggered() {
+  for (const Event& event : triggers_.take_fired()) {
+    const Duration at = event.at.time_since_epoch();
+    if (event.kind == EventKind::ask) {
+      scenario_.asked[event.item].at = at;
+      scenario_.asked[event.item].when = {};
+      plan_ask(event.item);
+    } else if (event.kind == EventKind::fault_begins) {
+      scenario_.faults[event.item].at = at;
+      scenario_.faults[event.item].when = {};
+      plan_fault(event.item);
+    } else {
+      scenario_.faults[event.item].until = {};
+      end(event.item, at);
+    }
+  }
 }
 
 std::uint32_t Simulator::add(const Fault& fault) {
-  check(scenario_.faults.size() < faults_max);
+  check(scenario_.faults.size() < faults_max && fault.when.empty() && fault.until.empty());
   const auto index = static_cast<std::uint32_t>(scenario_.faults.size());
   scenario_.faults.push_back(fault);
   active_.emplace_back();
@@ -88,13 +120,13 @@ std::uint32_t Simulator::add(const Fault& fault) {
 
 void Simulator::end(std::uint32_t fault, Duration at) {
   Fault& ending = scenario_.faults.at(fault);
-  check(!ending.lasts && at > ending.at);
+  check(!ending.lasts && ending.when.empty() && ending.until.empty() && at > ending.at);
   ending.lasts = at - ending.at;
   plan_end(fault);
 }
 
 void Simulator::add(const Asked& asked) {
-  check(scenario_.asked.size() < asked_max);
+  check(scenario_.asked.size() < asked_max && asked.when.empty());
   const auto index = static_cast<std::uint32_t>(scenario_.asked.size());
   scenario_.asked.push_back(asked);
   plan_ask(index);
@@ -105,7 +137,10 @@ Outcome Simulator::run() {
   if (over && scenario_.ends) {
     world_.counts.operations_left_out += clients_.operations_left();
     world_.counts.faults_skipped += static_cast<std::uint64_t>(std::ranges::count_if(
-        scenario_.faults, [this](const Fault& fault) { return fault.at > *scenario_.ends; }));
+        scenario_.faults,
+        [this](const Fault& fault) { return fault.at > *scenario_.ends || !fault.when.empty(); }));
+    world_.counts.operations_left_out += static_cast<std::uint64_t>(std::ranges::count_if(
+        scenario_.asked, [](const Asked& asked) { return !asked.when.empty(); }));
   }
   if (!violation() && scenario_.expect.linearizable) {
     judge_history();
@@ -123,6 +158,9 @@ bool Simulator::run_until(Instant end) {
       return true;
     }
     step(*event);
+    if (triggers_.has_fired()) {
+      plan_triggered();
+    }
     if (progress_ != nullptr) {
       *progress_ = {.now = now(), .steps = world_.counts.steps};
     }
@@ -150,18 +188,22 @@ void Simulator::step(const Event& event) {
     case EventKind::fault_ends:
       return end_fault(event.item);
     case EventKind::link_heals:
-      return heal_link(event.item);
+      return heal_link(healing_[event.item]);
     case EventKind::calm:
       return become_calm();
     case EventKind::ask:
-      return ask(scenario_.asked[event.item]);
+      return ask(event.item);
   }
 }
 
 /// Nobody plays that role now: nobody is asked.
-void Simulator::ask(const Asked& asked) {
+void Simulator::ask(std::uint32_t index) {
+  const Asked& asked = scenario_.asked[index];
   const NodeId node = resolve(asked.who);
   if (node.value != 0) {
+    if (world_.noting()) {
+      world_.notes().asks(now(), index, node);
+    }
     return clients_.ask(node, asked);
   }
   ++world_.counts.operations_left_out;
@@ -217,6 +259,12 @@ void Simulator::begin_fault(std::uint32_t index) {
     }
   }
   note_fault("fault_begins", fault, active.node);
+  if (world_.noting()) {
+    world_.notes().strikes(now(), index, active.node, true);
+  }
+  if (!fault.until.empty()) {
+    triggers_.arm(fault.until, now(), {.kind = EventKind::fault_ends, .item = index});
+  }
   switch (fault.kind) {
     case FaultKind::crash:
     case FaultKind::pause:
@@ -228,7 +276,7 @@ void Simulator::begin_fault(std::uint32_t index) {
     case FaultKind::cut:
     case FaultKind::partition:
     case FaultKind::slow:
-      return begin_link_fault(fault, active);
+      return begin_link_fault(index, active);
     case FaultKind::storm:
       return world_.network.set_weather(fault.weather);
   }
@@ -264,7 +312,8 @@ DiskDamage Simulator::damage_of(const Fault& fault, NodeId node) const {
   return loses && !protocol_.may_lose_disk(node) ? DiskDamage::none : fault.damage;
 }
 
-void Simulator::begin_link_fault(const Fault& fault, Active& active) {
+void Simulator::begin_link_fault(std::uint32_t index, Active& active) {
+  const Fault& fault = scenario_.faults[index];
   if (fault.kind == FaultKind::partition) {
     active.links = fault.shape == Shape::groups
                        ? links_between(fault.groups, scenario_.nodes)
@@ -278,8 +327,11 @@ void Simulator::begin_link_fault(const Fault& fault, Active& active) {
   for (const Link& link : active.links) {
     if (fault.kind == FaultKind::slow) {
       world_.network.slow(link, fault.delay, fault.per_kib);
-    } else {
-      world_.network.cut(link);
+      continue;
+    }
+    world_.network.cut(link);
+    if (world_.noting()) {
+      world_.notes().cuts(now(), index, link, true);
     }
   }
 }
@@ -291,6 +343,9 @@ void Simulator::end_fault(std::uint32_t index) {
     return;
   }
   note_fault("fault_ends", fault, active.node);
+  if (world_.noting()) {
+    world_.notes().strikes(now(), index, active.node, false);
+  }
   switch (fault.kind) {
     case FaultKind::crash:
     case FaultKind::pause:
@@ -339,7 +394,8 @@ bool Simulator::is_undisturbed(const Fault& fault) const {
   const Weather& weather = scenario_.weather;
   const auto is_apart = [&](const Fault& other) {
     return &other == &fault || Instant{} + other.at >= now() + time_to_begin ||
-           (other.lasts && other.at + *other.lasts + other.healing + time_to_begin <= fault.at);
+           (other.lasts && other.when.empty() &&
+            other.at + *other.lasts + other.healing + time_to_begin <= fault.at);
   };
   return weather.loss == Share{} && weather.flip == Share{} && weather.late == Share{} &&
          std::ranges::all_of(scenario_.faults, is_apart);
@@ -359,20 +415,22 @@ void Simulator::heal(std::uint32_t index) {
   const Duration over = scenario_.faults[index].healing;
   for (const Link& link : active_[index].links) {
     if (over == Duration{}) {
-      world_.network.heal(link);
-      connect(link.from, link.to);
+      heal_link({.fault = index, .link = link});
       continue;
     }
     const auto item = static_cast<std::uint32_t>(healing_.size());
-    healing_.push_back(link);
+    healing_.push_back({.fault = index, .link = link});
     world_.after(random_.between(Duration{}, over - Duration{1}),
                  {.kind = EventKind::link_heals, .item = item});
   }
 }
 
-void Simulator::heal_link(std::uint32_t item) {
-  world_.network.heal(healing_[item]);
-  connect(healing_[item].from, healing_[item].to);
+void Simulator::heal_link(const Healing& healing) {
+  world_.network.heal(healing.link);
+  if (world_.noting()) {
+    world_.notes().cuts(now(), healing.fault, healing.link, false);
+  }
+  connect(healing.link.from, healing.link.to);
 }
 
 /// From now on clients can demand answers, if enough nodes remain.

@@ -15,6 +15,7 @@
 #include "common/sim/node.h"
 #include "common/sim/protocol.h"
 #include "common/sim/scenario.h"
+#include "common/sim/triggers.h"
 #include "common/sim/world.h"
 
 namespace kv::sim {
@@ -51,7 +52,7 @@ class Simulator {
   bool run_until(Instant end);
 
   // Extend the scenario while it runs. The run is the same as if the scenario had contained the
-  // addition from the beginning. check() that its time has not passed.
+  // addition from the beginning. check() that its time has not passed, and that it has no trigger.
 
   /// Returns the fault's number, from 0 on.
   std::uint32_t add(const Fault& fault);
@@ -66,6 +67,10 @@ class Simulator {
   const std::vector<Operation>& history() const { return clients_.history(); }
   /// Null while the node is down.
   const Replica* replica(NodeId node) const { return nodes_.at(node.value - 1)->replica(); }
+  /// When the clock of that node will show `local`.
+  Instant time_of(NodeId node, Instant local) const {
+    return now() + nodes_.at(node.value - 1)->until(local);
+  }
 
  private:
   struct Active {  // what to undo when a fault ends
@@ -74,22 +79,28 @@ class Simulator {
     bool skipped = false;
   };
 
+  struct Healing {  // a link that returns later than its fault ends
+    std::uint32_t fault = 0;
+    Link link;
+  };
+
   void plan_fault(std::uint32_t index);
   void plan_end(std::uint32_t index);
   void plan_ask(std::uint32_t index);
-  void ask(const Asked& asked);
+  void plan_triggered();
+  void ask(std::uint32_t index);
   void step(const Event& event);
   void step_node(const Event& event);
   void begin_fault(std::uint32_t index);
   void begin_node_fault(std::uint32_t index, Active& active);
   DiskDamage damage_of(const Fault& fault, NodeId node) const;
-  void begin_link_fault(const Fault& fault, Active& active);
+  void begin_link_fault(std::uint32_t index, Active& active);
   void end_fault(std::uint32_t index);
   void end_node_fault(std::uint32_t index, const Active& active);
   bool is_undisturbed(const Fault& fault) const;
   bool is_listed(NodeId node) const;
   void heal(std::uint32_t index);
-  void heal_link(std::uint32_t item);
+  void heal_link(const Healing& healing);
   void connect(NodeId one, NodeId other);
   void become_calm();
   void check_cluster(NodeId stepped);
@@ -100,6 +111,7 @@ class Simulator {
   void note_fault(const char* event, const Fault& fault, NodeId node);
 
   Scenario scenario_;  // first, because the others refer to it
+  Triggers triggers_;
   World world_;
   Protocol& protocol_;
   Progress* progress_;
@@ -108,7 +120,7 @@ class Simulator {
   Clients clients_;
   std::vector<const Replica*> replicas_;
   std::vector<Active> active_;
-  std::vector<Link> healing_;  // links that return one by one
+  std::vector<Healing> healing_;
   bool ended_ = false;
 };
 

@@ -49,6 +49,12 @@ class NoteSink {
   virtual void departs(const Departure&) {}
   /// The numbers of records that the node has written and synced since its start.
   virtual void writes(Instant, NodeId, std::uint64_t /*written*/, std::uint64_t /*synced*/) {}
+  /// The scenario's fault with this number begins or ends. The node is 0 if the fault has none.
+  virtual void strikes(Instant, std::uint32_t /*fault*/, NodeId, bool /*begins*/) {}
+  /// That fault cuts a link, or no longer does.
+  virtual void cuts(Instant, std::uint32_t /*fault*/, Link, bool /*begins*/) {}
+  /// A new client sends the scenario's operation with this number to that node.
+  virtual void asks(Instant, std::uint32_t /*asked*/, NodeId) {}
 };
 
 /// How often each thing happened.

@@ -392,6 +392,14 @@ void FaultPlayer::play(const sim::Scenario& scenario, Tell tell, std::function<v
                                                   done();
                                                 }});
   for (const Fault& fault : scenario.faults) {
+    if (!fault.when.empty() || !fault.until.empty()) {
+      after(fault.at, [play, fault] {
+        play->tell(sim::format_duration(fault.at) + " " + describe(fault) +
+                   ": skipped, only the simulator waits for events");
+        play->one_over();
+      });
+      continue;
+    }
     const auto active = std::make_shared<Active>();
     active->fault = fault;
     active->begun = [play, active = active.get()](const std::string& why) {

@@ -130,6 +130,46 @@ BOOST_AUTO_TEST_CASE(what_is_no_operation_is_told_so) {
   BOOST_TEST(bad("end soon").why == "'soon' is no time; say 250us, 20ms or 1.5s");
 }
 
+BOOST_AUTO_TEST_CASE(any_key_and_value_is_written_and_read_again) {
+  std::string all_bytes;
+  for (int byte = 0; byte < 256; ++byte) {
+    all_bytes += static_cast<char>(byte);
+  }
+  Scenario scenario = good("at 1s ask 1 put colour blue");
+  for (const std::string& value :
+       std::vector<std::string>{"", "deep blue", "\"blue\"", "#1", "100%", "a\nend 1s", "größe",
+                                "a\\", all_bytes, std::string(sim::asked_value_bytes_max, '\1')}) {
+    scenario.asked[0].key = "k" + value.substr(0, wire::line_key_bytes_max - 1);
+    scenario.asked[0].value = value;
+    BOOST_TEST((good(sim::format_scenario(scenario)) == scenario));
+  }
+}
+
+BOOST_AUTO_TEST_CASE(quotes_count_only_after_the_word_quoted) {
+  BOOST_TEST(good(R"(at 1s ask 1 put k "a\n")").asked.at(0).value == R"("a\n")");
+  BOOST_TEST(good(R"(at 1s ask 1 put k "a#b")").asked.at(0).value == "\"a");
+  BOOST_TEST(good(R"(at 1s ask 1 quoted put "k" "a#\n" # b)").asked.at(0).value == "a#\n");
+  BOOST_TEST(bad(R"(at 1s ask 1 put k "a b")").why.starts_with("quotes count only after 'quoted'"));
+  BOOST_TEST(bad(R"(at 1s ask 1 quoted get "")").why == "a key has at least one byte");
+  for (const char* key : {"k", "\"k", "\"k\\", R"("\q")", R"("\u0100")", R"("\u004")"}) {
+    BOOST_TEST(
+        bad(std::string{"at 1s ask 1 quoted get "} + key).why.starts_with("a key in quotes"));
+  }
+}
+
+BOOST_AUTO_TEST_CASE(triggers_are_written_and_read_again_and_need_an_end) {
+  const std::string lines =
+      "at 1s when node=1 event=leader then event=crash +2ms until event=start cut 1 2\n"
+      "at 0s when event=leader for 5ms pause 1\nat 0s when event=start ask 1 get colour\n";
+  const Scenario scenario = good("nodes 2\nend 2s\n" + lines);
+  BOOST_TEST(scenario.faults.at(0).when.lines.size() == 2U);
+  BOOST_TEST((good(sim::format_scenario(scenario)) == scenario));
+  BOOST_TEST(bad("nodes 2\n" + lines).why.ends_with("need a line such as 'end 5s'"));
+  BOOST_TEST(bad("end 2s\nat 0s when crash 1").why.starts_with("say which line of the log"));
+  bad("end 2s\nat 0s until event=leader ask 1 get colour");
+  bad("end 2s\nat 0s for 1s until event=leader crash 1");
+}
+
 BOOST_AUTO_TEST_CASE(a_text_that_says_nothing_is_no_scenario) {
   for (const std::string_view text : {"", "\n\n", "# nodes 5\n", "scenario only a title\n"}) {
     BOOST_TEST(bad(text).why.starts_with("it is empty"));

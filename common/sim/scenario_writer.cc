@@ -1,0 +1,100 @@
+// Writes a scenario as text. scenario_text.cc reads it.
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "common/sim/scenario_quotes.h"
+#include "common/sim/scenario_settings.h"
+#include "common/sim/scenario_text.h"
+#include "common/sim/scenario_values.h"
+
+namespace kv::sim {
+namespace {
+
+using text::format;
+
+template <typename Settings, typename T>
+void append_settings(std::string& out, const T& value) {
+  SettingWriter writer{out};
+  Settings::fields(value, writer);
+}
+
+void append_trigger(std::string& out, std::string_view word, const Trigger& trigger) {
+  for (const std::vector<std::string>& fields : trigger.lines) {
+    out.append(1, ' ').append(std::exchange(word, "then"));
+    for (const std::string& field : fields) {
+      out.append(1, ' ').append(field);
+    }
+  }
+  out += trigger.delay == Duration{} ? "" : " +" + format(trigger.delay);
+}
+
+void append_asked(std::string& out, const Asked& asked) {
+  const bool has_value = asked.verb == Verb::put;
+  const bool is_quoted = needs_quotes(asked.key) || (has_value && needs_quotes(asked.value));
+  out += "at " + format(asked.at);
+  append_trigger(out, "when", asked.when);
+  out.append(" ask ").append(asked.who).append(is_quoted ? " quoted " : " ");
+  out.append(name_of(asked.verb))
+      .append(1, ' ')
+      .append(is_quoted ? in_quotes(asked.key) : asked.key);
+  if (has_value) {
+    out.append(1, ' ').append(is_quoted ? in_quotes(asked.value) : asked.value);
+  }
+  out += '\n';
+}
+
+void append_fault(std::string& out, const Fault& fault) {
+  out += "at " + format(fault.at);
+  append_trigger(out, "when", fault.when);
+  append_trigger(out, "until", fault.until);
+  if (fault.lasts) {
+    out += " for " + format(*fault.lasts);
+  }
+  out += ' ';
+  out += name_of(fault.kind);
+  if (fault.kind == FaultKind::kill) {
+    out += ' ' + fault.role + " of";
+  }
+  if (fault.kind == FaultKind::partition) {
+    out += ' ' + (fault.shape == Shape::groups ? format(fault.groups) : format(fault.shape));
+    out += fault.who.empty() ? "" : " of";
+  }
+  out += fault.who.empty() ? "" : ' ' + fault.who;
+  out += fault.one_way ? " to" : "";
+  out += fault.to.empty() ? "" : ' ' + fault.to;
+  if (fault.kind == FaultKind::disk) {
+    out += ' ' + format(fault.state);
+  }
+  append_settings<FaultSettings>(out, fault);
+  out += '\n';
+}
+
+}  // namespace
+
+std::string format_scenario(const Scenario& scenario) {
+  std::string out = "scenario " + scenario.title + "\n";
+  out += "nodes " + std::to_string(scenario.nodes) + "\nload";
+  append_settings<Load>(out, scenario.load);
+  out += "\nnetwork";
+  append_settings<Weather>(out, scenario.weather);
+  out += "\ndisk";
+  append_settings<DiskSpec>(out, scenario.disk);
+  out += '\n';
+  for (const Fault& fault : scenario.faults) {
+    append_fault(out, fault);
+  }
+  for (const Asked& asked : scenario.asked) {
+    append_asked(out, asked);
+  }
+  out += scenario.ends ? "end " + format(*scenario.ends) + '\n' : "";
+  out += scenario.expect.linearizable ? "expect linearizable\n" : "";
+  if (scenario.expect.answers_within) {
+    out += "expect answers within=" + format(*scenario.expect.answers_within);
+    const std::string from = format(scenario.expect.answers_from);
+    out += from.empty() ? "\n" : " from=" + from + "\n";
+  }
+  return out;
+}
+
+}  // namespace kv::sim
