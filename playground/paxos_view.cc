@@ -52,10 +52,7 @@ class PaxosView final : public playground::View {
     const Proposer* proposer = paxos.proposer();
     const Acceptor* acceptor = paxos.acceptor();
     if (proposer != nullptr) {
-      const Ballot& ballot = proposer->ballot();
-      const bool prepares = ballot.node == paxos.self().value && acceptor != nullptr &&
-                            ballot >= acceptor->promised();
-      out("role", proposer->leading() ? "leader" : prepares ? "proposer" : "follower");
+      out("role", role_of(paxos));
     }
     if (acceptor != nullptr) {
       out("epoch", "ballot " + short_text(acceptor->promised()));
@@ -68,9 +65,23 @@ class PaxosView final : public playground::View {
     }
   }
 
+  Instant election_at(const Replica& replica) const override {
+    const auto& paxos = dynamic_cast<const PaxosReplica&>(replica);
+    const bool follows = paxos.proposer() != nullptr && role_of(paxos) == "follower";
+    return follows ? paxos.proposer()->wake_at() : never;
+  }
+
   void message(NodeId, NodeId, ByteView message, JsonObject& out) override;
 
  private:
+  /// Of a replica whose proposer lives.
+  static std::string role_of(const PaxosReplica& paxos) {
+    const Ballot& ballot = paxos.proposer()->ballot();
+    const bool prepares = ballot.node == paxos.self().value && paxos.acceptor() != nullptr &&
+                          ballot >= paxos.acceptor()->promised();
+    return paxos.proposer()->leading() ? "leader" : prepares ? "proposer" : "follower";
+  }
+
   /// The slots that the learner has applied, then those that only the acceptor has.
   static std::vector<EntryShown> log_of(const Learner& learner, const Acceptor* acceptor) {
     std::vector<EntryShown> shown;

@@ -43,6 +43,11 @@ class RaftView final : public playground::View {
                           [&](const std::string& key) { return node->machine().value_of(key); });
   }
 
+  Instant election_at(const Replica& replica) const override {
+    const RaftNode* node = static_cast<const RaftReplica&>(replica).raft_node();
+    return node == nullptr || node->raft().leads() ? never : node->raft().wake_at();
+  }
+
   void message(NodeId from, NodeId to, ByteView bytes, JsonObject& out) override {
     const std::optional<Message> message = decode_message(bytes);
     if (!message) {

@@ -87,6 +87,7 @@ class Run::Watched final : public sim::Protocol {
     return protocol_->serves_with(up, nodes);
   }
   bool may_lose_disk(NodeId node) override { return protocol_->may_lose_disk(node); }
+  void note_at_least(Level level) override { protocol_->note_at_least(level); }
 
  private:
   Run& run_;
@@ -119,7 +120,8 @@ Run::Run(std::unique_ptr<sim::Protocol> protocol, std::unique_ptr<View> view,
     : nodes_(scenario.nodes),
       view_(std::move(view)),
       protocol_(std::make_unique<Watched>(*this, std::move(protocol))),
-      seen_(scenario.nodes) {
+      seen_(scenario.nodes),
+      timers_(scenario.nodes, never) {
   for (const sim::Asked& asked : scenario.asked) {
     know_key(asked.key);
   }
@@ -127,7 +129,7 @@ Run::Run(std::unique_ptr<sim::Protocol> protocol, std::unique_ptr<View> view,
     know_key("k" + std::to_string(key));
   }
   for (const sim::Fault& fault : scenario.faults) {
-    open_.push_back(!fault.lasts);
+    open_.push_back(!fault.lasts && fault.when.empty() && fault.until.empty());
   }
   simulator_ = std::make_unique<sim::Simulator>(*protocol_, std::move(scenario), seed,
                                                 static_cast<sim::NoteSink*>(this));
@@ -158,6 +160,9 @@ std::string Run::act(std::string_view line) {
 std::string Run::refusal_of(const sim::Scenario& added) const {
   if (added.faults.size() + added.asked.size() != 1) {
     return "one line that begins with 'at' is wanted";
+  }
+  if (sim::has_triggers(added)) {
+    return "only the first scenario may have 'when' and 'until'";
   }
   const Duration at = added.faults.empty() ? added.asked.front().at : added.faults.front().at;
   return Instant{} + at > now_ ? "" : "that time has passed";
@@ -221,7 +226,31 @@ void Run::writes(Instant at, NodeId node, std::uint64_t written, std::uint64_t s
   begin(at, "disk")("node", node.value)("written", written)("synced", synced).end();
 }
 
+void Run::strikes(Instant at, std::uint32_t fault, NodeId node, bool begins) {
+  begin(at, "fault")("fault", fault)("node", node.value)("begins", begins).end();
+}
+
+void Run::cuts(Instant at, std::uint32_t fault, sim::Link link, bool begins) {
+  JsonObject event = begin(at, "cut");
+  event("fault", fault)("from", link.from.value)("to", link.to.value)("begins", begins).end();
+}
+
+void Run::asks(Instant at, std::uint32_t asked, NodeId node) {
+  begin(at, "ask")("asked", asked)("node", node.value).end();
+}
+
+void Run::see_timer(NodeId node, const Replica* replica) {
+  const Instant local = replica == nullptr ? never : view_->election_at(*replica);
+  if (local == std::exchange(timers_[node.value - 1], local)) {
+    return;
+  }
+  const auto due =
+      local == never ? std::nullopt : std::optional{micros(simulator_->time_of(node, local))};
+  begin(simulator_->now(), "timer")("node", node.value)("due", due).end();
+}
+
 void Run::see(NodeId node, const Replica* replica) {
+  see_timer(node, replica);
   std::string state;
   JsonObject shown{state};
   shown("node", node.value)("up", replica != nullptr);

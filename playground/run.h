@@ -46,6 +46,10 @@ class Run final : private sim::NoteSink {
   ///   send     from, to, msg, arrives (null: lost), and the fields of View::message()
   ///   node     its state has changed: node, up, and the fields of View::replica()
   ///   disk     node, written, synced: records since the node started
+  ///   timer    node, due: when it will try to become leader (null: it has no such timer)
+  ///   fault    fault (its number), node (0: none), begins (false: it ends)
+  ///   cut      fault, from, to, begins: that fault cuts a link in one direction
+  ///   ask      asked (the operation's number), node: a new client asks that node
   ///   line     node (0: clients and faults), text: a line of the log
   ///   broken   invariant, detail: the run ends here
   const std::string& events() const { return events_; }
@@ -63,6 +67,10 @@ class Run final : private sim::NoteSink {
   void line(Instant at, NodeId node, Level level, std::string_view fields) override;
   void departs(const sim::Departure& departure) override;
   void writes(Instant at, NodeId node, std::uint64_t written, std::uint64_t synced) override;
+  void strikes(Instant at, std::uint32_t fault, NodeId node, bool begins) override;
+  void cuts(Instant at, std::uint32_t fault, sim::Link link, bool begins) override;
+  void asks(Instant at, std::uint32_t asked, NodeId node) override;
+  void see_timer(NodeId node, const Replica* replica);
   void see(NodeId node, const Replica* replica);
   void know_key(const std::string& key);
   JsonObject begin(Instant at, const char* what);
@@ -73,6 +81,7 @@ class Run final : private sim::NoteSink {
   std::unique_ptr<Watched> protocol_;
   std::set<std::string> keys_;
   std::vector<std::string> seen_;  // by node: the last state that was reported
+  std::vector<Instant> timers_;    // by node: the same for its timer, by its own clock
   std::vector<bool> open_;         // by fault: it has no end yet
   std::string events_;
   bool told_broken_ = false;

@@ -8,6 +8,7 @@
 
 #include "common/core/bytes.h"
 #include "common/core/ids.h"
+#include "common/core/time.h"
 #include "common/kv/command.h"
 #include "common/kv/replica.h"
 #include "playground/json.h"
@@ -28,6 +29,8 @@ class View {
   /// and from its `store` the values of `keys`.
   virtual void replica(const Replica& replica, const std::set<std::string>& keys,
                        JsonObject& out) = 0;
+  /// When, by its own clock, the replica will try to become leader unless it hears one.
+  virtual Instant election_at(const Replica&) const { return never; }
   /// Adds `name`, `text`, `fields`, and `quiet` for heartbeats and the like.
   virtual void message(NodeId from, NodeId to, ByteView message, JsonObject& out) = 0;
 };

@@ -125,5 +125,6 @@ endforeach()
 # The page in a headless browser, alone: it measures times.
 check(playground "playground;deep" node playground/tests/page_test.mjs)
 set_tests_properties(playground PROPERTIES PROCESSORS 2)
+check(playground_stories "playground;deep" node playground/tests/story_test.mjs)
 
 add_subdirectory(fuzz)

@@ -40,10 +40,10 @@ class Details {
     const entries = state.log ?? [];
     log.append(entries.length > entriesShownMax ? "… " : "");
     for (const { text, term, chosen } of entries.slice(-entriesShownMax)) {
-      log.append(element("span", { class: chosen ? "is-chosen" : "", title: chosen ? "final" : "can still be replaced" }, text, element("small", {}, term ? ` ${term}` : "")));
+      log.append(element("span", { class: chosen ? "is-chosen" : "", title: chosen ? "final" : "can still be replaced" }, shortened(text), element("small", {}, term ? ` ${term}` : "")));
     }
     for (const { key, promised } of state.locks ?? []) {
-      log.append(element("span", { class: "is-locked" }, promised ? `${key}: promised` : `${key}: locked`));
+      log.append(element("span", { class: "is-locked" }, `${shortened(key)}: ${promised ? "promised" : "locked"}`));
     }
     const waiting = disk ? disk.written - disk.synced : 0;
     return element(
@@ -53,7 +53,7 @@ class Details {
       element("td", {}, state.silent ? "may not vote" : protocols[this.protocol].roles[state.role] || (state.role ?? ""), element("small", {}, ` ${state.epoch ?? ""}`)),
       log,
       element("td", {}, waiting > 0 ? `writing ${waiting}` : `${disk?.synced ?? 0} records`),
-      element("td", {}, Object.entries(state.store ?? {}).map(([name, value]) => `${name} = ${value}`).join(", ")),
+      element("td", {}, Object.entries(state.store ?? {}).map(([name, value]) => shortened(`${name} = ${value}`)).join(", ")),
     );
   }
 

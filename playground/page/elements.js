@@ -25,6 +25,12 @@ function draw(parent, kind, attributes = {}, text = "") {
   return shape;
 }
 
+/** For places that can't grow: a key or value may be long. */
+function shortened(text, lettersMax = 24) {
+  const letters = [...text];
+  return letters.length > lettersMax ? `${letters.slice(0, lettersMax - 1).join("")}…` : text;
+}
+
 /** Calls `act` on a click, and on Enter and the space bar. */
 function onPress(shape, act) {
   shape.addEventListener("click", act);

@@ -2,7 +2,7 @@
 
 class Page {
   constructor(module) {
-    const { setup, actions, look } = readLink(location.hash.slice(1));
+    const { setup, actions, look, story, leftOut } = readLink(location.hash.slice(1));
     this.session = new Session(module, setup, actions, look);
     this.pace = new Pace();
     this.playing = actions.length === 0;
@@ -11,11 +11,16 @@ class Page {
     this.build();
     this.tale = location.hash === "" ? new Invitation(this) : undefined;
     if (this.session.refused) {
-      tell(`This link cannot be played: ${this.session.refused}`);
+      tell(`This link cannot be played: ${shortened(this.session.refused, 200)}`);
+    } else if (leftOut.length > 0) {
+      tell(`The run leaves out what is no action: “${shortened(leftOut[0], 80)}”. An action is like “at 800ms crash 3”.`);
+    }
+    if (story !== undefined) {
+      this.openStory(story, look);
     }
     let before = performance.now();
     const frame = (now) => {
-      this.pass(Math.min((now - before) / 1000, 0.1));
+      this.pass(Math.min(Math.max(now - before, 0) / 1000, 0.1)); // the first frame may begin before `before`
       before = now;
       requestAnimationFrame(frame);
     };
@@ -24,8 +29,7 @@ class Page {
 
   /** The protocols that are shown. */
   get names() {
-    const { show } = this.session.setup;
-    return show === "all" ? Object.keys(protocols) : [show];
+    return this.session.names;
   }
 
   pass(seconds) {
@@ -76,6 +80,7 @@ class Page {
     }
     byId("paxos-choice").hidden = !this.names.includes("paxos");
     byId("legend-log").hidden = setup.show === "2pc";
+    byId("legend-timer").hidden = setup.show === "2pc";
     byId("legend-lock").hidden = !this.names.includes("2pc");
     for (const button of byId("show").children) {
       button.setAttribute("aria-pressed", button.value === setup.show);
@@ -87,8 +92,8 @@ class Page {
     const news = element("p", { class: "news" });
     const card = element("article", { class: "stage", id: `stage-${name}` }, element("h2", {}, title, element("small", {}, idea)), news);
     const stage = new Stage(draw(card, "svg"), name, nodes, {
-      onNode: (number, group) => this.openMenu(number, group),
-      onLink: (one, other) => this.toggle(`cut ${one} ${other}`),
+      onNode: (number, group) => this.openMenu(name, number, group),
+      onLink: (one, other) => this.toggle(this.session.faultBetween(name, one, other) ?? `cut ${one} ${other}`),
     });
     const answers = element("ol", { class: "answers", "aria-label": "What the client asked" });
     card.append(answers);
@@ -138,11 +143,12 @@ class Page {
     byId("clock").textContent = `${(t / 1000).toFixed(1)} ms`;
     byId("play").textContent = this.playing ? "❚❚" : "▶";
     byId("play").setAttribute("aria-label", this.playing ? "Pause" : "Play");
-    const marks = JSON.stringify([session.actions.map(({ at }) => at), slider.max]);
+    const actions = session.timedActions.filter(({ at }) => at <= endOfTime);
+    const marks = JSON.stringify([actions.map(({ at }) => at), slider.max]);
     if (this.marks !== marks) {
       this.marks = marks;
       byId("marks").replaceChildren(
-        ...session.actions.map((action) =>
+        ...actions.map((action) =>
           element("i", { class: isOperation(action) ? "is-operation" : "", style: `left:${(100 * action.at) / slider.max}%` }),
         ),
       );
@@ -159,7 +165,7 @@ class Page {
   /** The slider's end: what was shown, and what is planned. */
   get knownUntil() {
     const { end, actions } = this.session;
-    return Math.max(end, this.tale?.end ?? 0, 1_000_000, ...actions.map(({ at }) => at));
+    return Math.max(end, 1_000_000, ...actions.map(({ at }) => Math.min(at, endOfTime)));
   }
 
   // --- what the visitor does
@@ -227,13 +233,11 @@ class Page {
     tell("");
   }
 
-  /** Words of a scenario are parted by blanks, so a key or value must be one word. */
   ask(verb) {
-    const word = (id) => byId(id).value.trim().replace(/[^\p{L}\p{N}_.-]+/gu, "_");
-    if (!word("key") || (verb === "put" && !word("value"))) {
-      return tell("Please type a key and a value.");
+    if (byId("key").value === "") {
+      return tell("Please type a key.");
     }
-    this.act(["ask", byId("at").value, verb, word("key"), ...(verb === "put" ? [word("value")] : [])].join(" "));
+    this.act(operationText({ node: byId("at").value, verb, key: byId("key").value, value: byId("value").value }));
   }
 
   act(what) {
@@ -256,22 +260,19 @@ class Page {
     }
   }
 
-  openMenu(number, group) {
-    const { session } = this;
-    const pause = `pause ${number}`;
-    const slow = slowDisk(number);
-    const crash = [`crash ${number}`, `crash ${number} disk=wiped`].find((what) => session.has(what));
+  openMenu(name, number, group) {
+    const [crash, pause, disk] = ["crash", "pause", "disk"].map((kind) => this.session.faultOn(name, number, kind));
     const choices = crash
       ? [["Start it again", "It reads its disk, and continues.", crash]]
       : [
           ["Kill it", "It loses its memory, and keeps its disk.", `crash ${number}`],
           ["Kill it and erase its disk", "It loses everything.", `crash ${number} disk=wiped`],
-          session.has(pause)
+          pause
             ? ["Let it continue", "It does not know that time has passed.", pause]
-            : ["Pause it", "It does nothing for a while, like an overloaded computer.", pause],
-          session.has(slow)
-            ? ["Make its disk fast again", "A write takes 1 to 3 ms.", slow]
-            : ["Make its disk slow", "A write takes 40 times as long.", slow],
+            : ["Pause it", "It does nothing for a while, like an overloaded computer.", `pause ${number}`],
+          disk
+            ? ["Make its disk fast again", "A write takes 1 to 3 ms.", disk]
+            : ["Make its disk slow", "A write takes 40 times as long.", slowDisk(number)],
         ];
     const menu = byId("menu");
     menu.replaceChildren(
@@ -302,14 +303,32 @@ class Page {
     byId("story").value = story ? stories.indexOf(story) : "";
     this.tale = undefined;
     if (story) {
-      const actions = story.run.map((line) => readAction(`at ${line}`));
-      this.begin({ ...setupAtFirst, ...story.setup }, actions, story.from * 1000);
+      const { setup, actions, end } = runOf(story);
+      this.begin(setup, actions, end);
       this.tale = new Tale(this, story);
     }
+    if (story || location.hash !== "") {
+      this.keepInAddress();
+    }
+  }
+
+  /** The story that a link names, at the moment `look`. */
+  openStory(name, look) {
+    const story = stories.find((each) => each.name === name);
+    if (!story) {
+      return tell(`There is no story “${shortened(name)}”. There are: ${stories.map((each) => each.name).join(", ")}.`);
+    }
+    this.tell(story);
+    this.session.goTo(Math.max(look, this.session.shown));
+    this.tale.watch(this.session.shown);
+    this.keepInAddress();
   }
 
   get link() {
     const { setup, actions, shown } = this.session;
+    if (this.tale?.link) {
+      return `${location.href.split("#")[0]}#${this.tale.link}`;
+    }
     const past = actions.filter(({ at }) => at <= shown);
     return `${location.href.split("#")[0]}#${linkText(setup, past, shown)}`;
   }

@@ -3,13 +3,13 @@
 /** The visitor's operations up to `t`, each with its answer if that had come by then. */
 function operationsAt(session, recording, t) {
   const others = trafficClients(session.setup);
-  return session.actions
-    .filter(isOperation)
-    .map(({ at, what }, i) => {
+  const operations = session.actions.filter(isOperation);
+  return recording.asks
+    .filter((ask) => ask.t <= t)
+    .map(({ t: at, asked, node }, i) => {
       const answer = recording.answers.get(`c${others + i}.1`);
-      return { at, what, answer: answer && answer.t <= t ? answer : undefined };
-    })
-    .filter(({ at }) => at <= t);
+      return { at, node, what: operations[asked].what, answer: answer && answer.t <= t ? answer : undefined };
+    });
 }
 
 /** `reason()` says why the protocol is blocked. */
@@ -20,7 +20,7 @@ function answerText({ what, answer, at }, t, reason) {
   const after = `${Math.round(answer.us / 1000)} ms`;
   switch (answer.result) {
     case "ok":
-      return { after, kind: "good", text: what.includes(" get ") ? `“${answer.value}”` : "done" };
+      return { after, kind: "good", text: readOperation(what).verb === "get" ? `“${answer.value}”` : "done" };
     case "not_found":
       return { after, kind: "good", text: "nothing there" };
     case "unknown":

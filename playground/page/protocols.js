@@ -97,7 +97,7 @@ function labelOf({ name, text }) {
     Refused: "✗",
     AppendEntries: text,
     Accept: text,
-    Prepare: text?.startsWith("ballot") ? "prepare" : `${text}?`,
+    Prepare: /^ballot [\d.]+$/.test(text) ? "prepare" : `${text}?`,
     RequestVote: "vote?",
     PreVote: "vote?",
     Decision: text,
@@ -112,7 +112,8 @@ function kindOf({ name, text, quiet }) {
   if (quiet) {
     return "quiet";
   }
-  if (name === "Refused" || name === "Inquire" || /^(no|abort|lacks)/.test(text ?? "")) {
+  const hasKeys = ["Prepare", "Accept", "AppendEntries", "Forward"].includes(name); // and a key may be "note"
+  if (name === "Refused" || name === "Inquire" || (!hasKeys && /^(no|abort|lacks)/.test(text ?? ""))) {
     return "no";
   }
   const answers = ["Appended", "Accepted", "Ack", "Vote", "PreVote answer", "Promise", "Forwarded", "ForwardReply", "ReadAt", "ReadGrant"];

@@ -15,6 +15,21 @@ function placeAt(list, t) {
   return low - 1;
 }
 
+/** A line of the log as an object, with its time `t` and its `node`. */
+function fieldsOf({ t, node, text }) {
+  const fields = [...text.matchAll(/(\w+)=("(?:[^"\\]|\\.)*"|[^ ]*)/g)];
+  return { ...Object.fromEntries(fields.map(([, name, value]) => [name, value.startsWith('"') ? withoutQuotes(value) : value])), t, node };
+}
+
+/** Adds a fault or a cut to `spans`, or gives it its end. */
+function beginOrEnd(spans, { t, begins, fault, node, from, to }) {
+  if (begins) {
+    spans.push({ fault, node, from, to, at: t, until: undefined });
+  } else {
+    spans.findLast((span) => span.fault === fault && span.from === from && span.to === to).until = t;
+  }
+}
+
 const lostFlight = 6000; // microseconds for which a lost message is shown
 
 const notStarted = {};
@@ -27,6 +42,11 @@ class Recording {
     this.flightMax = lostFlight;
     this.states = Array.from({ length: nodes }, () => []);
     this.disks = Array.from({ length: nodes }, () => []);
+    this.timers = Array.from({ length: nodes }, () => []);
+    this.lines = []; // of the log
+    this.faults = []; // { fault, node, at, until }: `fault` is its number in the scenario
+    this.cuts = []; // { fault, from, to, at, until }
+    this.asks = []; // { t, asked, node }: `asked` is the operation's number in the scenario
     this.answers = new Map(); // by operation
     this.broken = undefined;
   }
@@ -43,7 +63,13 @@ class Recording {
         this.states[event.state.node - 1].push(event);
       } else if (event.e === "disk") {
         this.disks[event.node - 1].push(event);
-      } else if (event.e === "line" && event.node === 0) {
+      } else if (event.e === "timer") {
+        this.timers[event.node - 1].push(event);
+      } else if (event.e === "fault" || event.e === "cut") {
+        beginOrEnd(event.e === "cut" ? this.cuts : this.faults, event);
+      } else if (event.e === "ask") {
+        this.asks.push(event);
+      } else if (event.e === "line") {
         this.hear(event);
       } else if (event.e === "broken") {
         this.broken = event;
@@ -58,16 +84,42 @@ class Recording {
     return t - before > 400_000;
   }
 
-  hear({ t, text }) {
-    const fields = Object.fromEntries(
-      [...text.matchAll(/(\w+)=("(?:[^"\\]|\\.)*"|\S*)/g)].map(([, key, value]) => [
-        key,
-        value.startsWith('"') ? JSON.parse(value) : value,
-      ]),
-    );
+  hear(line) {
+    this.lines.push(line);
+    const fields = line.node === 0 ? fieldsOf(line) : {};
     if (fields.event === "answered") {
-      this.answers.set(fields.op, { t, result: fields.result, value: fields.value, us: Number(fields.us) });
+      this.answers.set(fields.op, { t: line.t, result: fields.result, value: fields.value, us: Number(fields.us) });
     }
+  }
+
+  /** The lines of the log that have all these fields: "node=5 event=leader". */
+  logged(fields) {
+    const wanted = fields.split(" ").map((field) => field.split("="));
+    return this.lines.map(fieldsOf).filter((line) => wanted.every(([name, value]) => String(line[name]) === value));
+  }
+
+  /** The messages that have all these fields: { from: 5, name: "Vote" }. */
+  sent(fields) {
+    return this.messages.filter((message) => Object.entries(fields).every(([name, value]) => message[name] === value));
+  }
+
+  /** From when on nothing happens but heartbeats. */
+  get quietFrom() {
+    const answer = [...this.answers.values()].findLast(({ result }) => result !== "unknown");
+    const last = [this.talk.at(-1), answer, ...this.states.map((list) => list.at(-1))];
+    return this.broken?.t ?? Math.max(...last.map((event) => event?.arrives ?? event?.t ?? 0));
+  }
+
+  /** How much of a node's election timer is left, from 1 down to 0. Undefined if it has none. */
+  timeLeft(number, t) {
+    const list = this.timers[number - 1];
+    const timer = list[placeAt(list, t)];
+    return timer?.due > timer?.t ? Math.max(0, (timer.due - t) / (timer.due - timer.t)) : undefined;
+  }
+
+  /** The cuts between two nodes at `t`, in either direction. */
+  cutsBetween(one, other, t) {
+    return this.cuts.filter((cut) => ((cut.from === one && cut.to === other) || (cut.from === other && cut.to === one)) && lasts(cut, t));
   }
 
   /** Of node `number`; undefined before its first step. */

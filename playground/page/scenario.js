@@ -2,7 +2,7 @@
 // Times are whole microseconds.
 
 const endOfTime = 120_000_000; // the longest run: two minutes of its own time
-const actionsMax = 500;
+const actionsMax = 10_000; // as many as a scenario may have of each kind
 
 function timeText(micros) {
   if (micros % 1000 === 0 && micros < 1_000_000) {
@@ -14,38 +14,100 @@ function timeText(micros) {
 
 /** Undefined if it is no time. */
 function readTime(text) {
-  const parts = /^(\d{1,9}(?:\.\d{1,6})?)(us|ms|s)$/.exec(text);
+  const parts = /^(\d+(?:\.\d{1,6})?)(us|ms|s)$/.exec(text);
   return parts ? Math.round(Number(parts[1]) * { us: 1, ms: 1000, s: 1_000_000 }[parts[2]]) : undefined;
 }
 
-/** An action: `what` happens at `at`. A fault ends at `until`; without it, never. */
-function actionText({ at, until, what }) {
+/**
+ * An action: `what` happens at `at`. A fault ends at `until`; without it, never. An action that waits for events has
+ * the words that say so in `waits`: "when event=leader for 5ms". Only the run knows its times.
+ */
+function actionText({ at, until, waits, what }) {
   const lasts = until === undefined ? "" : ` for ${timeText(until - at)}`;
-  return `at ${timeText(at)}${lasts} ${what}`;
+  return `at ${timeText(at)}${waits ? ` ${waits}` : lasts} ${what}`;
 }
 
-/** Undefined if the line is no action. The module checks `what`. */
+/** The words of a line before its comment, as the simulator splits them. */
+function wordsOf(line) {
+  const plain = /[ \t\r]*([^ \t\r#]+)/y;
+  const quoted = /[ \t\r]*("(?:[^"\\]|\\.)*"|[^ \t\r#]+)/sy;
+  const words = [];
+  for (let at = 0, pattern = plain, ask; ; at = pattern.lastIndex) {
+    pattern = words[ask + 2] === "quoted" ? quoted : plain;
+    pattern.lastIndex = at;
+    const word = pattern.exec(line)?.[1];
+    if (word === undefined) {
+      return words;
+    }
+    ask ??= word === "ask" ? words.length : undefined;
+    words.push(word);
+  }
+}
+
+/** Undefined if the line is no action. This reads only its times: the simulator judges the rest. */
 function readAction(line) {
-  const parts = /^at (\S+) (?:for (\S+) )?([a-z][\w .=%,|-]{0,300})$/.exec(line);
-  const at = parts && readTime(parts[1]);
-  const lasts = parts && parts[2] && readTime(parts[2]);
-  if (at === undefined || at === null || at > endOfTime || (parts[2] && !lasts)) {
+  const [first, time, ...words] = wordsOf(line);
+  const at = readTime(time ?? "");
+  const start = words.findIndex((word, i) => !/^(when|then|until|for)$|^\+|=/.test(word) && words[i - 1] !== "for");
+  if (first !== "at" || at === undefined || start < 0 || line.includes("\n")) {
     return undefined;
   }
-  return { at, until: lasts ? at + lasts : undefined, what: parts[3] };
+  const what = words.slice(start).join(" ");
+  if (start === 0) {
+    return { at, until: undefined, what };
+  }
+  if (start > 2 || words[0] !== "for") {
+    return { at, until: undefined, waits: words.slice(0, start).join(" "), what };
+  }
+  const lasts = readTime(words[1]);
+  return lasts === undefined ? undefined : { at, until: at + lasts, what };
+}
+
+const escapes = { '"': '"', "\\": "\\", n: "\n", r: "\r", t: "\t" };
+
+/** A key or value in the quotes of scenarios and logs. */
+function inQuotes(text) {
+  const escape = (letter) =>
+    Object.keys(escapes).find((name) => escapes[name] === letter) ?? `u${letter.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  return `"${text.replace(/["\\]|[^ -~\u0080-\uffff]/g, (letter) => `\\${escape(letter)}`)}"`;
+}
+
+/** The reverse. \u00NN is a byte, so several of them may be one character. */
+function withoutQuotes(word) {
+  return word.slice(1, -1).replace(/(?:\\u00[\da-fA-F]{2})+|\\(.)/g, (run, name) => {
+    const bytes = () => Uint8Array.from(run.split("\\u00").slice(1), (digits) => Number.parseInt(digits, 16));
+    return name ? escapes[name] : new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes());
+  });
+}
+
+/** The `what` of an operation with any key and value. Only a put has a value. */
+function operationText({ node, verb, key, value }) {
+  const texts = verb === "put" ? [key, value] : [key];
+  const isPlain = texts.every((text) => /^[!"$-~\u0080-\uffff]+$/.test(text));
+  return ["ask", node, ...(isPlain ? [verb, ...texts] : ["quoted", verb, ...texts.map(inQuotes)])].join(" ");
+}
+
+/** The reverse. */
+function readOperation(what) {
+  const [, node, ...words] = wordsOf(what);
+  const [verb, key, value] = words[0] === "quoted" ? [words[1], ...words.slice(2).map(withoutQuotes)] : words;
+  return { node, verb, key, value };
 }
 
 /** For people: "kill node 3". */
 function titleOf(what) {
-  const [verb, node, second, key, ...value] = what.split(" ");
+  const [kind, node, second, third] = what.split(" ");
   const titles = {
-    ask: () => `${second} ${[key, ...value].join(" = ")} at node ${node}`,
-    crash: () => `kill node ${node}${second ? " and its disk" : ""}`,
+    ask() {
+      const { verb, key, value } = readOperation(what);
+      return `${verb} ${key}${verb === "put" ? ` = ${value || "“”"}` : ""} at node ${node}`;
+    },
+    crash: () => `kill node ${node}${what.includes("disk=wiped") ? " and its disk" : ""}`,
     pause: () => `pause node ${node}`,
-    cut: () => `cut ${node} – ${key ?? second}`,
-    disk: () => `slow disk at node ${node}`,
+    cut: () => `cut ${node} – ${third ?? second}`,
+    disk: () => `${second} disk at node ${node}`,
   };
-  return titles[verb]?.() ?? what;
+  return titles[kind]?.() ?? what;
 }
 
 const traffic = {
@@ -73,15 +135,18 @@ function scenarioText(setup, actions, end = endOfTime) {
   ].join("\n");
 }
 
-/** With the first seed, all nodes are up by then, and leaders are elected. */
+/** With the seed of links, all nodes are up by then, and leaders are elected. */
 const calmFrom = 750_000;
-const setupAtFirst = { show: "all", seed: 2, nodes: 5, traffic: "none", paxos: "" };
+/** For a new visitor. With this seed, the first election has one candidate. */
+const setupAtFirst = { show: "all", seed: 3, nodes: 3, traffic: "none", paxos: "" };
+/** What a link means where it says nothing. Links are kept, so this never changes. */
+const setupOfLinks = { show: "all", seed: 2, nodes: 5, traffic: "none", paxos: "" };
 
 /** The part of a link after #. */
 function linkText(setup, actions, look) {
   const link = new URLSearchParams();
   for (const [name, value] of Object.entries(setup)) {
-    if (value !== setupAtFirst[name]) {
+    if (value !== setupOfLinks[name]) {
       link.append(name, value);
     }
   }
@@ -92,13 +157,16 @@ function linkText(setup, actions, look) {
   return link.toString();
 }
 
-/** Leaves out what is not valid: a link may come from anybody. */
+/** Leaves out what is not valid: a link may come from anybody. `leftOut` has the lines that are no actions. */
 function readLink(text) {
+  if (text === "") {
+    return { setup: setupAtFirst, actions: [], look: 0, leftOut: [] };
+  }
   const link = new URLSearchParams(text);
-  const oneOf = (name, values) => (values.includes(link.get(name)) ? link.get(name) : setupAtFirst[name]);
+  const oneOf = (name, values) => (values.includes(link.get(name)) ? link.get(name) : setupOfLinks[name]);
   const number = (name, least, most) => {
     const value = Number(link.get(name) ?? NaN);
-    return Number.isInteger(value) && value >= least && value <= most ? value : setupAtFirst[name];
+    return Number.isInteger(value) && value >= least && value <= most ? value : setupOfLinks[name];
   };
   const setup = {
     show: oneOf("show", ["all", ...Object.keys(protocols)]),
@@ -107,7 +175,11 @@ function readLink(text) {
     traffic: oneOf("traffic", Object.keys(traffic)),
     paxos: oneOf("paxos", Object.keys(paxosVariants)),
   };
-  const actions = link.getAll("do").slice(0, actionsMax).map(readAction).filter(Boolean);
+  const lines = link.getAll("do");
+  const actions = lines.slice(0, actionsMax).map(readAction).filter(Boolean);
   actions.sort((one, other) => one.at - other.at);
-  return { setup, actions, look: Math.min(readTime(link.get("look") ?? "") ?? calmFrom, endOfTime) };
+  const leftOut = lines.filter((line, i) => i >= actionsMax || !readAction(line));
+  const story = link.get("story") ?? undefined;
+  const look = Math.min(readTime(link.get("look") ?? "") ?? (story ? 0 : calmFrom), endOfTime);
+  return { setup, actions, look, story, leftOut };
 }

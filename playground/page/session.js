@@ -19,6 +19,26 @@ class Session {
     return this.branches[this.branch].actions;
   }
 
+  /** The protocols that are shown. */
+  get names() {
+    return this.setup.show === "all" ? Object.keys(protocols) : [this.setup.show];
+  }
+
+  /** The actions by time. One that waits for an event has the times that it got in the first picture, or is left out. */
+  get timedActions() {
+    const { faults, asks } = this.runs[this.names[0]].recording;
+    const numbers = { faults: 0, asks: 0 };
+    const timed = this.actions.flatMap((action) => {
+      const number = numbers[isOperation(action) ? "asks" : "faults"]++;
+      if (!action.waits) {
+        return [action];
+      }
+      const found = isOperation(action) ? asks.find(({ asked }) => asked === number) : faults.find(({ fault }) => fault === number);
+      return found ? [{ at: found.at ?? found.t, until: found.until, what: action.what }] : [];
+    });
+    return timed.sort((one, other) => one.at - other.at);
+  }
+
   /** Plays everything anew, up to `end`. */
   replay(setup, end) {
     this.setup = setup;
@@ -103,6 +123,9 @@ class Session {
 
   /** `what` as in a scenario: "crash 3", "ask 2 put colour blue". */
   act(what) {
+    if (this.actions.length >= actionsMax) {
+      throw new Error(`a run may have ${actionsMax} actions`);
+    }
     this.beginBranch(titleOf(what));
     const action = { at: this.end + 1, until: undefined, what };
     this.everywhere((module) => module.act(actionText(action)));
@@ -131,10 +154,10 @@ class Session {
   /** Only if something is known to come after the shown time. */
   beginBranch(title) {
     const t = this.shown;
-    if (t === this.end && !this.actions.some(({ at, until }) => at > t || until > t)) {
+    if (t === this.end && !this.actions.some(({ at, until, waits }) => at > t || until > t || waits)) {
       return;
     }
-    const actions = this.actions
+    const actions = this.timedActions
       .filter(({ at }) => at <= t)
       .map((action) => ({ ...action, until: action.until <= t ? action.until : undefined }));
     this.branches.push({ title: `${Math.round(t / 1000)} ms: ${title}`, actions, end: t });
@@ -157,15 +180,31 @@ class Session {
     return broken && broken.t <= this.shown ? broken : undefined;
   }
 
-  /** Whether the fault `what` lasts at `t`. */
-  has(what, t = this.shown) {
-    return this.actions.some((action) => action.what === what && lasts(action, t));
+  /** The faults that last in one protocol at `t`. Each has the node that it struck: `leader` may be another in each. */
+  faultsAt(name, t = this.shown) {
+    const faults = this.actions.filter((action) => !isOperation(action));
+    return this.runs[name].recording.faults.filter((span) => lasts(span, t)).map((span) => ({ ...span, what: faults[span.fault].what }));
+  }
+
+  /** Whether the fault `what` lasts now. */
+  has(what) {
+    return this.names.some((name) => this.faultsAt(name).some((fault) => fault.what === what));
+  }
+
+  /** The `what` of a fault of this kind that lasts on that node. */
+  faultOn(name, node, kind, t = this.shown) {
+    return this.faultsAt(name, t).findLast((fault) => fault.node === node && fault.what.startsWith(`${kind} `))?.what;
+  }
+
+  /** The `what` of a fault that cuts these nodes apart now. */
+  faultBetween(name, one, other) {
+    const cuts = this.runs[name].recording.cutsBetween(one, other, this.shown);
+    return this.faultsAt(name).findLast(({ fault }) => cuts.some((cut) => cut.fault === fault))?.what;
   }
 
   /** Whether messages between these nodes are lost, in one direction at least. */
-  isCut(one, other, t = this.shown) {
-    const faults = [`cut ${one} ${other}`, `cut ${other} ${one}`, `cut ${one} to ${other}`, `cut ${other} to ${one}`];
-    return this.actions.some((action) => faults.includes(action.what) && lasts(action, t));
+  isCut(name, one, other, t = this.shown) {
+    return this.runs[name].recording.cutsBetween(one, other, t).length > 0;
   }
 }
 

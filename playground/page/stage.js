@@ -4,6 +4,7 @@
 const centre = { x: 180, y: 150 };
 const ring = { x: 138, y: 112 };
 const nodeRadius = 34;
+const timerRing = "M0 -31a31 31 0 0 1 0 62a31 31 0 0 1 0 -62"; // within the node, clockwise from the top
 const underNode = 34; // its log and store
 const entriesDrawnMax = 6;
 
@@ -60,6 +61,7 @@ class Stage {
       "aria-label": `node ${number}`,
     });
     draw(group, "circle", { r: nodeRadius });
+    const timer = draw(group, "path", { class: "timer", pathLength: 1, d: timerRing });
     const name = draw(group, "text", { class: "number" }, String(number));
     const role = draw(group, "text", { class: "role", y: 13 });
     const mark = draw(group, "path", { class: "mark", transform: "translate(24 -25)" });
@@ -70,25 +72,30 @@ class Stage {
     });
     const store = draw(group, "text", { class: "store" });
     onPress(group, () => onNode(number, group));
-    return { group, name, role, mark, log, entries, store };
+    return { group, timer, name, role, mark, log, entries, store };
   }
 
   show(session, t) {
     const { recording } = session.runs[this.protocol];
     const operations = operationsAt(session, recording, t);
-    const key = operations.at(-1)?.what.split(" ")[3];
+    const key = operations.length > 0 ? readOperation(operations.at(-1).what).key : undefined;
     recording.statesAt(t).forEach((state, i) => {
       const node = this.nodes[i];
-      const trouble = troubleOf(session, i + 1, state);
+      const trouble = troubleOf(session, this.protocol, i + 1, state);
+      const timeLeft = (recording.timeLeft(i + 1, t) ?? 0).toFixed(2);
+      if (node.timeLeft !== timeLeft) {
+        node.timeLeft = timeLeft;
+        node.timer.setAttribute("stroke-dasharray", `${timeLeft} 1`);
+      }
       if (node.state !== state || node.sign !== trouble.mark || node.key !== key) {
         Object.assign(node, { state, sign: trouble.mark, key });
         this.showNode(node, state, trouble, key);
       }
     });
     for (const { ends, group } of this.links) {
-      group.classList.toggle("is-cut", session.isCut(...ends));
+      group.classList.toggle("is-cut", session.isCut(this.protocol, ...ends));
     }
-    this.showMessages(recording.underWay(t), t);
+    this.showMessages(recording.underWay(t), recording.cuts.filter((cut) => lasts(cut, t)), t);
     this.showAsks(operations);
   }
 
@@ -105,7 +112,7 @@ class Stage {
     const values = Object.entries(state.store ?? {});
     const value = values.find(([name]) => name === key) ?? values.at(-1);
     node.store.setAttribute("y", nodeRadius + (entries.length > 0 ? 27 : 16));
-    node.store.textContent = value ? value.join(" = ") : "";
+    node.store.textContent = value ? shortened(value.join(" = ")) : "";
   }
 
   /** The newest entries of a log: full once they are final. */
@@ -118,18 +125,21 @@ class Stage {
     });
   }
 
-  showMessages(messages, t) {
+  showMessages(messages, cuts, t) {
     const arrived = new Map(this.shapes);
     const labelled = new Set();
     for (const message of messages) {
       arrived.delete(message);
       const shape = this.shapes.get(message) ?? this.launch(message);
       const { x, y } = this.placeOf(message, t);
+      if (cuts.some((cut) => cut.from === message.from && cut.to === message.to)) {
+        shape.group.classList.add("is-lost"); // a cut also loses what is on its way
+      }
       shape.group.setAttribute("transform", `translate(${x.toFixed(1)} ${y.toFixed(1)})`);
       if (!message.quiet) {
         // One label is enough for what a node sends to several others.
         const burst = `${message.from} ${message.t}`;
-        const text = labelled.has(burst) ? "" : labelOf(message);
+        const text = labelled.has(burst) ? "" : shortened(labelOf(message), 32);
         labelled.add(burst);
         if (shape.text !== text) {
           shape.label.textContent = shape.text = text;
@@ -170,7 +180,7 @@ class Stage {
 
   /** A line from the client to each node that owes it an answer. */
   showAsks(operations) {
-    const nodes = new Set(operations.filter(({ answer }) => !answer).map(({ what }) => Number(what.split(" ")[1])));
+    const nodes = new Set(operations.filter(({ answer }) => !answer).map(({ node }) => node));
     for (const [node, line] of this.asks) {
       if (!nodes.has(node)) {
         line.remove();
@@ -195,9 +205,10 @@ const signs = {
 };
 
 /** What is wrong with a node, and its sign: a pause, a lock, an hourglass. */
-function troubleOf(session, number, state) {
+function troubleOf(session, protocol, number, state) {
   const locked = (state.locks ?? []).some(({ promised }) => promised);
-  const sign = session.has(`pause ${number}`) ? "paused" : locked ? "locked" : session.has(slowDisk(number)) ? "slow" : "";
+  const has = (kind) => session.faultOn(protocol, number, kind);
+  const sign = has("pause") ? "paused" : locked ? "locked" : has("disk") ? "slow" : "";
   return { locked, mark: state.up === false ? "" : signs[sign] ?? "" };
 }
 

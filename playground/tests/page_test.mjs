@@ -10,6 +10,7 @@ import { Browser } from "./browser.mjs";
 
 const file = resolve("build/playground.html");
 const page = (link = "") => `file://${file}#${link}`;
+const calm = "look=750ms"; // five nodes, whose leaders are elected
 const frame = "new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))";
 
 /** The answers under a protocol's picture, the newest first. */
@@ -137,7 +138,7 @@ const tests = {
   async "a run that breaks a rule breaks it natively at the same time"(browser) {
     const folder = mkdtempSync(join(tmpdir(), "playground-"));
     try {
-      await browser.value(`page.tell(stories.at(-1)), ${goTo(940)}, page.showAsText()`);
+      await browser.value(`page.tell(stories.at(-1)), ${goTo(1200)}, page.showAsText()`);
       const { t, invariant } = await browser.value("page.session.brokenAt('paxos')");
       writeFileSync(join(folder, "run.scn"), await browser.value("document.getElementById('scenario').textContent"));
       const [program, ...flags] = (await browser.value("document.getElementById('commands').textContent")).split(" ");
@@ -158,6 +159,7 @@ const tests = {
 
   async "every story is told to its end, and comes out as it says"(browser) {
     const ends = {
+      "Raft: three nodes": { raft: [] },
       "An ordinary write": { "2pc": ["aborted", "All must promise, and node 3 cannot.", "done"], paxos: ["done", "done"], raft: ["done", "done"] },
       "Two-phase commit: the coordinator": { "2pc": ["nothing there", "done"] },
       "Paxos: a node dies": { paxos: ["“red”", "done", "done"] },
@@ -185,6 +187,55 @@ const tests = {
     }
   },
 
+  async "a new visitor sees three nodes, whose timers run down until one leads"(browser) {
+    await browser.go(page());
+    assert.equal(await browser.value("document.querySelectorAll('#stage-raft .node').length"), 3);
+    const timers = (milliseconds) =>
+      browser.value(`${goTo(milliseconds)}, [...document.querySelectorAll("#stage-raft .timer")].map((ring) => parseFloat(ring.getAttribute("stroke-dasharray")))`);
+    const [early, later, elected] = [await timers(100), await timers(200), await timers(700)];
+    assert.ok(later.every((left, i) => left > 0 && left < early[i]), `${early}; ${later}`);
+    assert.equal(elected.filter((left) => left === 0).length, 1);
+    await browser.click("#tale .main");
+    assert.equal(await browser.value("location.hash"), "#story=election");
+  },
+
+  async "a link names a story, and a second click on Continue skips to the next text"(browser) {
+    const place = "document.querySelector('#tale h2').textContent";
+    await browser.go(page("story=figure-8"));
+    await browser.value("page.pace.advance = () => 0");
+    assert.match(await browser.value(place), /figure 8.*1 of 8$/);
+    await browser.click("#tale .main");
+    await browser.until("document.querySelector('#tale .main').textContent === 'Continueskips ahead'");
+    await browser.click("#tale .main");
+    assert.match(await browser.value(place), /2 of 8$/);
+    await browser.go(await browser.value("page.link"));
+    assert.match(await browser.value(place), /figure 8.*2 of 8$/);
+    await browser.go(page("story=figure-9"));
+    assert.match(await browser.value("document.getElementById('trouble').textContent"), /^There is no story “figure-9”. There are: election, /);
+  },
+
+  async "a typed key and value come back from the address as they were, and stay text"(browser) {
+    const [key, value] = ['größe #1 <b>', ' <img src=x> "100%" '];
+    await browser.value(`document.getElementById("key").value = ${JSON.stringify(key)}, document.getElementById("value").value = ${JSON.stringify(value)}`);
+    await browser.click("button[value=put]");
+    await browser.value(goTo(1000));
+    await browser.click("button[value=get]");
+    await browser.go(`${await browser.value("location.href")}&show=raft`);
+    await browser.value(goTo(1300));
+    assert.deepEqual(await browser.value(answersOf("raft")), [`“${value}”`, "done"]);
+    assert.equal(await browser.value("document.querySelectorAll('.stage img, .stage :is(td, span, text) b').length"), 0);
+  },
+
+  async "partitions and faults of a role are drawn, and a click ends them"(browser) {
+    const count = (selector) => browser.value(`page.playing = false, page.show(), document.querySelectorAll("${selector}").length`);
+    await browser.go(page("show=raft&do=at+800ms+partition+1|2,3,4,5&do=at+760ms+ask+leader+get+colour&do=at+810ms+crash+leader&look=820ms"));
+    assert.deepEqual([await count(".link.is-cut"), await count(".node.is-down"), await count(".answers .is-good")], [4, 1, 1]);
+    await browser.click(".link.is-cut");
+    await browser.click(".node.is-down");
+    await browser.click("#menu button");
+    assert.deepEqual([await count(".link.is-cut"), await count(".node.is-down")], [0, 0]);
+  },
+
   async "under load no rule breaks, and the shapes of messages are used again"(browser) {
     await browser.go(page("traffic=much&look=1s"));
     const play = Array.from({ length: 100 }, (_, i) => goTo(1000 + 17 * i)).join(", ");
@@ -208,7 +259,7 @@ const tests = {
 let passed = 0;
 let failed = 0;
 for (const [name, test] of Object.entries(tests).filter(([title]) => title.includes(process.argv[2] ?? ""))) {
-  const browser = await Browser.open(page());
+  const browser = await Browser.open(page(calm));
   try {
     await test(browser);
     assert.deepEqual(browser.errors, [], "the console has errors");

@@ -104,7 +104,8 @@ BOOST_AUTO_TEST_CASE(all_that_happens_is_told_as_json) {
         store = boost::json::serialize(fields.at("state").at("store"));
       }
     }
-    BOOST_TEST((kinds == std::set<std::string>{"disk", "line", "node", "send"}), program);
+    BOOST_TEST(kinds.erase("timer") == (program == "phase3_sim" ? 0U : 1U), program);
+    BOOST_TEST((kinds == std::set<std::string>{"ask", "disk", "line", "node", "send"}), program);
     BOOST_TEST(store == R"({"\"c\\o)"
                         "\xef\xbf\xbd"
                         R"(":"blue"})");

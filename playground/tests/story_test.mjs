@@ -1,0 +1,159 @@
+// Plays the page's stories and links without a browser: `make playground_test`. With an argument, only the tests with
+// this text in their names. The last line is `N passed, N failed`.
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+
+import { module, scripts } from "./page_scripts.mjs";
+import { claims } from "./story_claims.mjs";
+import { StoryPart } from "./story_part.mjs";
+
+const { Session, stories, runOf, stopsOf, linkText, readLink, readAction, operationText, operationsAt, scenarioText, setupAtFirst } = scripts;
+
+const sentencesOf = (text) => text.split(/(?<=[.?!])\s+/);
+
+function play(story, change = {}) {
+  const { setup, actions, end } = runOf(story);
+  const session = new Session(module, { ...setup, ...change }, actions, end);
+  assert.equal(session.refused, undefined);
+  return session;
+}
+
+/** The sentences that are not true, each with the reason. */
+function falseSentences(story, session) {
+  const { from, stops } = stopsOf(story, session);
+  const times = [from, ...stops, session.end];
+  const texts = [...story.parts.map(([, text]) => text), `${story.end} ${story.task}`];
+  assert.deepEqual(texts.flatMap(sentencesOf), Object.keys(claims[story.name]), "each sentence has its assertion");
+  return texts.flatMap((text, i) =>
+    sentencesOf(text).flatMap((sentence) => {
+      try {
+        claims[story.name][sentence](new StoryPart(session, times[i], times[i + 1]));
+        return [];
+      } catch (error) {
+        return [`${sentence}: ${error.message}`];
+      }
+    }),
+  );
+}
+
+/** Fails unless the simulators of the shown protocols play the session's run. */
+function assertSameNatively(session) {
+  const folder = mkdtempSync(join(tmpdir(), "playground-"));
+  try {
+    writeFileSync(join(folder, "run.scn"), scenarioText(session.setup, session.actions, session.end));
+    for (const name of session.names) {
+      const { program, recording, module: run } = session.runs[name];
+      const [file, ...flags] = `${program} --seed ${session.setup.seed} --scenario run.scn`.split(" ");
+      const { stdout, stderr, error } = spawnSync(resolve("build/bin", file), flags, { cwd: folder, encoding: "utf8" });
+      assert.ifError(error);
+      const expected = recording.broken ? `broken: ${recording.broken.invariant}` : `fingerprint=${run.fingerprint()}`;
+      assert.ok((stdout + stderr).includes(expected), `${program}: ${stdout}${stderr}`);
+    }
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+}
+
+/** The run that a link to these actions opens. */
+function throughLink(setup, actions, look) {
+  const link = readLink(new URL(`file:///page#${linkText(setup, actions, look)}`).hash.slice(1));
+  assert.deepEqual([link.setup, link.actions, link.look, link.leftOut], [setup, actions, look, []]);
+  const session = new Session(module, link.setup, link.actions, link.look);
+  assert.equal(session.refused, undefined);
+  return session;
+}
+
+const five = { ...setupAtFirst, nodes: 5 };
+
+const tests = {
+  ...Object.fromEntries(
+    stories.map((story) => [
+      `each sentence of the story ${story.name} is true, and the simulator plays the same run`,
+      () => {
+        const session = play(story);
+        assert.deepEqual(falseSentences(story, session), []);
+        assertSameNatively(session);
+      },
+    ]),
+  ),
+
+  "figure 8 happens with other delays too, because its faults wait for events"() {
+    const story = stories.find(({ name }) => name === "figure-8");
+    for (let seed = 10; seed < 20; seed++) {
+      const leaders = play(story, { seed }).runs.raft.recording.logged("event=leader");
+      assert.deepEqual(leaders.map(({ node }) => node), [1, 5, 1], `seed ${seed}`);
+    }
+  },
+
+  "acting within a story keeps its past, and a link holds the new run"() {
+    const story = stories.find(({ name }) => name === "figure-8");
+    const session = play(story);
+    const t = stopsOf(story, session).stops[3];
+    const past = () => session.runs.raft.recording.messages.filter((message) => message.t <= t);
+    const before = past();
+    session.goTo(t);
+    session.act("pause 3");
+    assert.deepEqual(past(), before);
+    assert.equal(throughLink(session.setup, session.actions, session.end).runs.raft.module.fingerprint(), session.runs.raft.module.fingerprint());
+  },
+
+  "any key and value survives a link, the simulator, and the way back to the client"() {
+    const texts = ["deep blue", " a  b ", '"blue"', 'a "b', "#1", "100%20", "a+b&c=d", "a\nend 1s", "\r\t\0\x7f", "größe", "色 🎨", "\u0085\u00a0\u2028\ufeff", "a\\n", "\\", "quoted", "ask", "<b>", "__proto__"];
+    for (const [key, value] of [...texts.map((text) => [text, text]), ["empty", ""], ["k".repeat(250), "\x01".repeat(4096)]]) {
+      const lines = [`at 800ms ${operationText({ node: 1, verb: "put", key, value })}`, `at 1s ${operationText({ node: 2, verb: "get", key })}`];
+      const session = throughLink(setupAtFirst, lines.map(readAction), 1_200_000);
+      for (const { recording } of Object.values(session.runs)) {
+        assert.equal(operationsAt(session, recording, session.end)[1].answer.value, value);
+        assert.deepEqual(Object.entries(recording.state(3, session.end).store), [[key, value]]);
+      }
+      assertSameNatively(session);
+    }
+  },
+
+  "every fault of a scenario survives a link"() {
+    const faults = [
+      "crash leader", "crash 2 point=after_write disk=rot", "pause any", "clock 1 rate=150% jump=20ms", "cut 1 2", "cut leader to 2",
+      "partition 1,2|3,4,5 healing=50ms", "partition bridge of 3", "slow 1 2 delay=30ms per_kib=1ms", "storm loss=5.5% delay=1ms..20ms",
+      "disk 1 slow factor=3", "disk 2 hung", "disk 3 full", "kill acceptor of 2",
+    ];
+    const times = ["800ms", "800ms for 100ms", "800ms for 0s", "0s when event=start +800ms for 1ms", "800ms until event=crash then node=1 event=start +1ms", "1000s"];
+    faults.forEach((fault, i) => assertSameNatively(throughLink(five, [readAction(`at ${times[i % times.length]} ${fault}`)], 1_200_000)));
+  },
+
+  "a line means the same to the page as to the simulator"() {
+    const what = (line) => readAction(line)?.what;
+    assert.equal(what(" at\t1s  crash  2\r # a comment"), "crash 2");
+    assert.equal(what('at 1s ask 1 put "a" "b#c"'), 'ask 1 put "a" "b');
+    assert.equal(what('at 1s ask 1 quoted put "a  #" "\\"" # a comment'), 'ask 1 quoted put "a  #" "\\""');
+    assert.deepEqual(["at 1s crash 2\nnodes 1", "at 1s", "at soon crash 2", "at 1s for ever crash 2", "end 1s"].map(what), Array(5).fill(undefined));
+  },
+
+  "the page begins with three nodes, and a link that names no number means five"() {
+    assert.deepEqual([readLink("").setup.nodes, readLink("").look], [3, 0]);
+    assert.deepEqual(readLink("do=at+800ms+for+100ms+crash+5&look=1s"), {
+      setup: { show: "all", seed: 2, nodes: 5, traffic: "none", paxos: "" },
+      actions: [{ at: 800_000, until: 900_000, what: "crash 5" }],
+      look: 1_000_000,
+      story: undefined,
+      leftOut: [],
+    });
+  },
+};
+
+let passed = 0;
+let failed = 0;
+for (const [name, test] of Object.entries(tests).filter(([title]) => title.includes(process.argv[2] ?? ""))) {
+  try {
+    test();
+    passed++;
+    console.log(`ok ${name}`);
+  } catch (error) {
+    failed++;
+    console.log(`not ok ${name}\n${error.stack}`);
+  }
+}
+console.log(`${passed} passed, ${failed} failed`);
+process.exitCode = failed > 0 ? 1 : 0;
