@@ -110,5 +110,8 @@ rpc::ReplicaProgram quintet::paxos_program() {
       .serving = [](const Replica& replica) { return as_paxos(replica).serves(); },
       .members_change = true,
       .choices = [=] { return "--acceptor " + settings->memory; },
-      .manners = [=] { return "--leader " + settings->leader; }};
+      .manners = [=] { return "--leader " + settings->leader; },
+      .advised = [=] { return "--reads " + settings->reads; },
+      .quorum = rpc::Quorum::majority,
+      .election_max = [=] { return settings->paxos.election_max; }};
 }

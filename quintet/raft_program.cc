@@ -90,5 +90,7 @@ kv::rpc::ReplicaProgram quintet::raft_program() {
           .roles = {"raft"},
           .gauges = raft::gauges(),
           .serving = raft::serving,
-          .members_change = true};
+          .members_change = true,
+          .quorum = kv::rpc::Quorum::majority,
+          .election_max = [=] { return 2 * options->election_timeout; }};
 }

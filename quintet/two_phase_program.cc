@@ -96,5 +96,6 @@ kv::rpc::ReplicaProgram quintet::two_phase_program() {
           .gauges = kv::gauges(),
           .serving = kv::can_serve,
           .members_change = true,
-          .choices = [=] { return "--presumed " + choices->presumed; }};
+          .choices = [=] { return "--presumed " + choices->presumed; },
+          .quorum = kv::rpc::Quorum::all};
 }

@@ -37,6 +37,8 @@ constexpr std::size_t sealed_bytes_max = 256 * 1024;
 /// If connections were accepted but never welcomed, the next one gets twice the time, up to this
 /// many times.
 constexpr std::size_t welcome_doublings_max = 1;
+/// A peer that has not welcomed a connection for so long counts as silent.
+constexpr Duration welcome_usual_max = std::chrono::milliseconds{800};
 
 }  // namespace
 
@@ -51,7 +53,17 @@ PeerLink::PeerLink(asio::io_context& loop, const PeerOptions& options, PeerPlace
       names_(loop),
       random_(options.seed + peer_.node.value),
       back_off_({.first = options.retry_first, .longest = options.retry_max}),
-      socket_(loop) {}
+      socket_(loop),
+      contact_{.node = peer_.node, .address = host::to_text(place()), .heard = host::run_now()} {}
+
+PeerContact PeerLink::contact() const {
+  const std::lock_guard lock{mutex_};
+  PeerContact contact = contact_;
+  if (ready_ || greeting_since_ <= host::run_now() - welcome_usual_max) {
+    contact.fault = LinkFault::silent;
+  }
+  return contact;
+}
 
 void PeerLink::add_to(PeerCounts& counts) const {
   counts.connects += connects_;
@@ -202,7 +214,8 @@ void PeerLink::on_connected() {
       options_.hello_patience * (1 << std::min(hellos_in_vain_++, welcome_doublings_max)));
   {
     const std::lock_guard lock{mutex_};
-    core_.emplace(core, host::run_now());
+    greeting_since_ = host::run_now();
+    core_.emplace(core, greeting_since_);
     if (options_.tls) {
       tls_.emplace(*options_.tls, host::TlsSide::client);
     }
@@ -218,6 +231,7 @@ void PeerLink::fail(const std::string& why) {
   error_code ignored;  // it is closed in any case
   {
     const std::lock_guard lock{mutex_};
+    note_failure_locked(why);
     ++generation_;
     ready_ = false;
     if (tls_ && !waits_for_room_) {  // sends the alert if this side refuses the other
@@ -252,6 +266,26 @@ void PeerLink::fail(const std::string& why) {
     ++place_;
   }
   arm(host::run_now() + back_off_.next(random_));
+}
+
+void PeerLink::note_failure_locked(const std::string& why) {
+  const Instant silent_since = state_ == State::up ? contact_.heard : greeting_since_;
+  greeting_since_ = contact_.connected_since = never;
+  contact_.address = host::to_text(place());
+  contact_.why = why;
+  if (std::exchange(refused_, false)) {
+    contact_.fault = LinkFault::refused;
+  } else if (silent_since <= host::run_now() - options_.hello_patience) {
+    contact_.fault = LinkFault::silent;
+  } else if (state_ != State::greeting || core_->server_is_leaving()) {
+    contact_.fault = LinkFault::unreachable;
+  } else if (greeted_ && !options_.secret.empty()) {
+    // A server closes the connection without a word when the proof is wrong.
+    contact_.fault = LinkFault::refused;
+    contact_.why = "it does not accept this secret: give all replicas the same --cluster-secret";
+  } else {
+    contact_.fault = LinkFault::foreign;
+  }
 }
 
 void PeerLink::close() {
@@ -313,6 +347,7 @@ void PeerLink::look_after(Instant now) {
     const std::lock_guard lock{mutex_};
     if (progress_.gets_on()) {
       core_->alive(now);  // a ping and its answer would wait behind that data
+      contact_.heard = now;
     }
     if (core_->tick(now)) {
       write_locked();
@@ -352,6 +387,14 @@ void PeerLink::on_input(std::size_t count) {
     hear_locked({input_.data(), count});
     write_locked();
     welcome = ready_ && state_ == State::greeting;
+    if (ready_) {
+      contact_.heard = host::run_now();
+    }
+    if (welcome) {
+      greeting_since_ = never;
+      contact_.connected_since = contact_.heard;
+      contact_.address = host::to_text(place());
+    }
   }
   if (welcome) {
     state_ = State::up;
@@ -364,7 +407,8 @@ void PeerLink::on_input(std::size_t count) {
                              .add("peer", peer_.node.value)
                              .add("at", host::to_text(place()))
                              .text());
-    arm(host::run_now() + options_.unacknowledged_max / 4);
+    arm(host::run_now() +
+        std::min(options_.keep_alive.silence_max, options_.unacknowledged_max / 4));
   }
   hand_over_introduction();
   if (end_if_failed(generation)) {
@@ -411,7 +455,9 @@ void PeerLink::say_hello_locked() {
                                              .choices = options_.choices,
                                              .introduction = introductions_.own(),
                                              .address = options_.address,
-                                             .commands = commands_version});
+                                             .commands = commands_version,
+                                             .phase = options_.phase,
+                                             .advised = options_.advised});
   const Instant now = host::run_now();
   CallResult refusal;
   const auto on_welcome = [this](CallResult&& result) { hear_welcome_locked(result); };
@@ -429,7 +475,10 @@ void PeerLink::say_hello_locked() {
 /// Called by feed(), so the lock is held.
 void PeerLink::hear_welcome_locked(const CallResult& result) {
   if (result.code != Code::ok) {
-    failed_ = result.why;
+    refused_ = true;
+    failed_ = result.code == Code::unimplemented
+                  ? "it is no replica of phases 3 to 5: start the same program for all --peers"
+                  : result.why;
     return;
   }
   const auto welcome = wire::decode<PeerWelcome>(result.body);
@@ -445,6 +494,7 @@ void PeerLink::hear_welcome_locked(const CallResult& result) {
     failed_ = why.empty() ? "" : "it runs " + why;
   }
   ready_ = failed_.empty();
+  refused_ = !ready_;
 }
 
 void PeerLink::await_writable(std::uint64_t generation) {

@@ -22,6 +22,7 @@
 #include "phase2_rpc/client_core.h"
 #include "phase2_rpc/name_lookup.h"
 #include "phase2_rpc/retry.h"
+#include "replica_server/peer_contact.h"
 #include "replica_server/peer_options.h"
 
 namespace kv::rpc {
@@ -41,8 +42,8 @@ struct Introductions {
   std::function<void(NodeId peer, const Introduction& introduction)> heard;
 };
 
-/// Call gather() and flush() from the sending thread, ready() and counts() from any thread, and
-/// everything else from the loop's thread.
+/// Call gather() and flush() from the sending thread, ready(), contact() and add_to() from any
+/// thread, and everything else from the loop's thread.
 class PeerLink : public std::enable_shared_from_this<PeerLink> {
  public:
   PeerLink(boost::asio::io_context& loop, const PeerOptions& options, PeerPlaces peer,
@@ -54,6 +55,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   NodeId peer() const { return peer_.node; }
   const PeerPlaces& places() const { return peer_; }
   bool ready() const { return ready_; }
+  PeerContact contact() const;
 
   /// Adds a message for the next flush().
   void gather(ByteView message, std::uint64_t msg);
@@ -82,6 +84,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   void await_writable(std::uint64_t generation);
 
   // With the lock:
+  void note_failure_locked(const std::string& why);
   void say_hello_locked();
   void hear_welcome_locked(const CallResult& result);
   void hear_locked(ByteView arrived);
@@ -113,7 +116,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   bool told_ = false;  // whether the log says that it can't be reached
   std::array<char, 4096> input_;
 
-  std::mutex mutex_;  // guards the socket's sending half and everything below
+  mutable std::mutex mutex_;  // guards the socket's sending half and everything below
   /// Identifies the connection: results of an earlier one are ignored. Only the loop's thread
   /// changes it, and reads it without the lock.
   std::uint64_t generation_ = 0;
@@ -128,6 +131,9 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   bool greeted_ = false;             // peer.hello was sent
   std::string failed_;               // empty, or why the connection must close
   std::optional<Introduction> met_;  // from the peer, until hand_over_introduction()
+  bool refused_ = false;             // the peer has answered the hello with a refusal
+  Instant greeting_since_ = never;   // while a connection waits for its welcome
+  PeerContact contact_;
 
   std::atomic<bool> ready_{false};
   std::atomic<std::uint64_t> connects_{0};

@@ -28,6 +28,8 @@ struct PeerHello {
   Introduction introduction;
   std::string address;         // the address of the caller's RPC; empty: not given
   std::uint32_t commands = 0;  // the caller's commands_version (common/kv/replica.h)
+  std::uint32_t phase = 0;     // 3 to 5; 0: an older version
+  std::string advised;         // flags that should be the same at all replicas
 
   bool operator==(const PeerHello&) const = default;
   static void fields(auto& self, auto& visit) {
@@ -39,6 +41,8 @@ struct PeerHello {
     visit("introduction", self.introduction);
     visit("address", self.address);
     visit("commands", self.commands);
+    visit("phase", self.phase);
+    visit("advised", self.advised);
   }
 };
 

@@ -49,9 +49,12 @@ struct PeerOptions {
   /// A connection closes if sent data is not acknowledged for so long. After a partition, a new
   /// connection is ready long before TCP would retry on the old one.
   Duration unacknowledged_max = std::chrono::seconds{2};
-  KeepAlive::Options keep_alive{.silence_max = std::chrono::seconds{2},
-                                .ping_patience = std::chrono::seconds{2}};
+  /// Pings are frequent, so that a paused peer is missed within a second (PeerContact::heard).
+  KeepAlive::Options keep_alive{.silence_max = std::chrono::milliseconds{200},
+                                .ping_patience = std::chrono::milliseconds{3800}};
   std::uint64_t seed = 1;
+  std::string advised;      // flags that should be the same; a difference is only told
+  std::uint32_t phase = 0;  // 3 to 5; 0: not compared
 };
 
 /// Writes a line to the log.

@@ -76,13 +76,23 @@ class RpcPeerTransport::Intake {
     on_messages_ = nullptr;
   }
   std::uint64_t refused() const { return refused_; }
+  void add_to(PeerContacts& contacts) const;
 
  private:
+  struct Caller {
+    PeerCall call;
+    std::atomic<Instant> sent_at{Instant{}};  // its last messages
+  };
+
   CallResult on_hello(const CallContext& context, ByteView body);
   CallResult on_batch(const CallContext& context, ByteView body);
   bool take_frames(ByteView body, std::vector<host::PeerMessage>& messages) const;
   CallResult refuse(Code code, const std::string& why);
   void note_refusal(const std::string& why);
+  void note_call(const PeerHello& hello, const std::string& refusal);
+  void note_messages(NodeId from);
+  std::string mismatch_of(const PeerHello& hello) const;
+  std::string difference_of(const std::string& theirs, const std::string& ours) const;
   std::string refusal_of(const PeerHello& hello);
   bool knows_locked(NodeId node) const {
     return std::ranges::find(peers_, node) != peers_.end() || guests_.contains(node);
@@ -93,17 +103,19 @@ class RpcPeerTransport::Intake {
   }
 
   static constexpr Duration notice_interval = std::chrono::seconds{1};
+  static constexpr std::size_t callers_max = 256;  // then strangers are forgotten
 
   const Options options_;
   const Notice notice_;
   std::shared_mutex mutex_;  // guards on_messages_
   OnMessages on_messages_;
-  mutable std::shared_mutex peers_mutex_;  // guards the next two; on_messages_ may change them
+  mutable std::shared_mutex peers_mutex_;  // guards the next five; on_messages_ may change them
   std::vector<NodeId> peers_;
   std::set<NodeId>
       guests_;  // other nodes of this cluster: they may know more about it than this replica
   Introduction own_;
   std::map<NodeId, std::string> announced_;
+  std::map<NodeId, Caller> callers_;
   std::atomic<bool> news_{false};
   std::atomic<std::uint64_t> refused_{0};
   std::atomic<Instant> next_notice_{Instant{}};
@@ -127,45 +139,109 @@ CallResult RpcPeerTransport::Intake::on_hello(const CallContext& context, ByteVi
     return refuse(Code::invalid_argument, "a hello is malformed");
   }
   const std::string who = "node " + std::to_string(hello->from.value);
-  if (!options_.secret.empty() && !context.trusted) {
-    return refuse(Code::unauthenticated, who + " does not know this cluster's secret");
-  }
-  if (hello->cluster != options_.cluster) {
-    return refuse(Code::failed_precondition,
-                  who + " is of cluster " + hello->cluster + ", this is " + options_.cluster);
-  }
-  if (hello->to != options_.self) {
-    return refuse(Code::failed_precondition,
-                  who + " looks for node " + std::to_string(hello->to.value) + ", this is node " +
-                      std::to_string(options_.self.value));
-  }
-  const std::uint64_t cluster = own().list.cluster;
-  const bool same_cluster = cluster != 0 && cluster == hello->introduction.list.cluster;
-  if (!same_cluster && !hello->founders.empty() && !options_.founders.empty() &&
-      hello->founders != options_.founders) {
-    return refuse(Code::failed_precondition,
-                  who + " was started with --peers of nodes " + text_of(hello->founders) +
-                      ", node " + std::to_string(options_.self.value) + " with " +
-                      text_of(options_.founders) + ": give all replicas the same");
-  }
-  if (!hello->choices.empty() && !options_.choices.empty() && hello->choices != options_.choices) {
-    return refuse(Code::failed_precondition, who + " was started with " + hello->choices +
-                                                 ", node " + std::to_string(options_.self.value) +
-                                                 " with " + options_.choices +
-                                                 ": give all replicas the same");
-  }
-  if (const std::string why = refusal_of_commands(hello->commands); !why.empty()) {
-    return refuse(Code::failed_precondition, who + " runs " + why);
+  const bool trusted = options_.secret.empty() || context.trusted;
+  const std::string mismatch =
+      trusted ? mismatch_of(*hello)
+              : " does not know this cluster's secret: give all replicas the same --cluster-secret";
+  if (!mismatch.empty()) {
+    note_call(*hello, who + mismatch);
+    return refuse(trusted ? Code::failed_precondition : Code::unauthenticated, who + mismatch);
   }
   hear(hello->from, hello->introduction);
-  const std::string refusal = refusal_of(*hello);
+  std::string refusal = refusal_of(*hello);
   if (!refusal.empty()) {
+    refusal += ": check --node, --peers and --data of both";
     note_refusal(who + ": " + refusal);
   }
+  note_call(*hello, refusal.empty() ? "" : who + ": " + refusal);
   return {.body = wire::encode(PeerWelcome{.node = options_.self,
                                            .introduction = own(),
                                            .refusal = refusal,
                                            .commands = commands_version})};
+}
+
+/// How the caller's flags differ, and what to do. The text follows "node N". Empty: they fit.
+std::string RpcPeerTransport::Intake::mismatch_of(const PeerHello& hello) const {
+  const std::uint32_t self = options_.self.value;
+  if (hello.phase != 0 && options_.phase != 0 && hello.phase != options_.phase) {
+    return fmt::format(
+        " is a phase{}_server, node {} a phase{}_server: start the same program for all --peers",
+        hello.phase, self, options_.phase);
+  }
+  if (hello.cluster != options_.cluster) {
+    return fmt::format(" is of cluster {}, this is {}: give all replicas the same --cluster",
+                       hello.cluster, options_.cluster);
+  }
+  if (hello.to != options_.self) {
+    return fmt::format(
+        " looks for node {}, this is node {}: correct the caller's --peers or --routes, or the "
+        "--node at that address",
+        hello.to.value, self);
+  }
+  const std::uint64_t cluster = own().list.cluster;
+  const bool same_cluster = cluster != 0 && cluster == hello.introduction.list.cluster;
+  if (!same_cluster && !hello.founders.empty() && !options_.founders.empty() &&
+      hello.founders != options_.founders) {
+    return fmt::format(
+        " was started with --peers of nodes {}, node {} with {}: give all replicas the same. A new "
+        "member of a running cluster needs --join and an empty --data",
+        text_of(hello.founders), self, text_of(options_.founders));
+  }
+  if (!hello.choices.empty() && !options_.choices.empty() && hello.choices != options_.choices) {
+    return difference_of(hello.choices, options_.choices);
+  }
+  const std::string commands = refusal_of_commands(hello.commands);
+  return commands.empty() ? "" : " runs " + commands;
+}
+
+std::string RpcPeerTransport::Intake::difference_of(const std::string& theirs,
+                                                    const std::string& ours) const {
+  return fmt::format(" was started with {}, node {} with {}: give all replicas the same", theirs,
+                     options_.self.value, ours);
+}
+
+void RpcPeerTransport::Intake::note_call(const PeerHello& hello, const std::string& refusal) {
+  const Instant now = host::run_now();
+  const std::lock_guard lock{peers_mutex_};
+  if (callers_.size() >= callers_max) {
+    std::erase_if(callers_, [this](const auto& each) { return !knows_locked(each.first); });
+  }
+  Caller& caller = callers_[hello.from];
+  PeerCall& call = caller.call;
+  call.at = now;
+  if (std::exchange(call.refusal, refusal) != refusal) {
+    call.refused_since = now;
+  }
+  const bool differs = !hello.advised.empty() && hello.advised != options_.advised;
+  call.difference = differs ? "node " + std::to_string(hello.from.value) +
+                                  difference_of(hello.advised, options_.advised)
+                            : "";
+}
+
+void RpcPeerTransport::Intake::note_messages(NodeId from) {
+  const std::shared_lock lock{peers_mutex_};
+  if (const auto caller = callers_.find(from); caller != callers_.end()) {
+    caller->second.sent_at.store(host::run_now(), std::memory_order_relaxed);
+  }
+}
+
+/// A hello shows that a peer is back, a moment before the link to it connects. Its messages count
+/// only while it can be answered.
+void RpcPeerTransport::Intake::add_to(PeerContacts& contacts) const {
+  const std::shared_lock lock{peers_mutex_};
+  for (const auto& [node, caller] : callers_) {
+    contacts.calls[node] = caller.call;
+    const auto link = std::ranges::find(contacts.links, node, &PeerContact::node);
+    if (link == contacts.links.end()) {
+      continue;
+    }
+    if (caller.call.refusal.empty()) {
+      link->heard = std::max(link->heard, caller.call.at);
+    }
+    if (link->connected_since != never) {
+      link->heard = std::max(link->heard, caller.sent_at.load(std::memory_order_relaxed));
+    }
+  }
 }
 
 /// Replicas of one cluster accept each other even if one does not know yet that the other has
@@ -212,6 +288,9 @@ CallResult RpcPeerTransport::Intake::on_batch(const CallContext& context, ByteVi
   const std::shared_lock lock{mutex_};
   if (!take_frames(body, messages)) {
     return refuse(Code::data_loss, "messages are damaged, or not from and to these replicas");
+  }
+  if (!messages.empty()) {
+    note_messages(messages.front().from);
   }
   if (on_messages_) {
     on_messages_(messages);
@@ -343,6 +422,18 @@ class RpcPeerTransport::Links {
     return counts;
   }
 
+  std::vector<PeerContact> contacts() const {
+    const std::lock_guard lock{mutex_};
+    std::vector<PeerContact> contacts;
+    contacts.reserve(links_.size());
+    for (const auto& link : links_) {
+      contacts.push_back(link->contact());
+      contacts.back().routed = std::ranges::find(options_.routes, link->peer(),
+                                                 &host::Peer::node) != options_.routes.end();
+    }
+    return contacts;
+  }
+
  private:
   void connect_soon(const std::shared_ptr<PeerLink>& link) {
     asio::post(loop_, [link] { link->connect(); });
@@ -470,6 +561,12 @@ PeerCounts RpcPeerTransport::counts() const {
   PeerCounts counts = links_->counts();
   counts.batches_refused = intake_->refused();
   return counts;
+}
+
+PeerContacts RpcPeerTransport::contacts() const {
+  PeerContacts contacts{.links = links_->contacts()};
+  intake_->add_to(contacts);
+  return contacts;
 }
 
 }  // namespace kv::rpc

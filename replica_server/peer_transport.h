@@ -15,6 +15,7 @@
 #include "common/host/flags.h"
 #include "common/host/peer_transport.h"
 #include "phase2_rpc/dispatcher.h"
+#include "replica_server/peer_contact.h"
 #include "replica_server/peer_options.h"
 
 namespace kv::rpc {
@@ -42,6 +43,8 @@ class RpcPeerTransport final : public host::PeerTransport {
   void stop() override;
 
   PeerCounts counts() const;
+  /// Any thread.
+  PeerContacts contacts() const;
 
  private:
   class Links;

@@ -9,6 +9,7 @@
 
 #include "common/core/ids.h"
 #include "common/core/level.h"
+#include "common/core/time.h"
 #include "common/host/replica_host.h"
 #include "common/host/server_flags.h"
 #include "common/kv/replica.h"
@@ -23,6 +24,13 @@ struct ReplicaSettings {
   std::uint64_t seed = 0;  // different for each start and node
   Level note_level = Level::info;
   bool recorded = false;  // with --record or --replay: the same calls must give the same effects
+};
+
+/// Which replicas a write needs.
+enum class Quorum : std::uint8_t {
+  none,  // not known: the server refuses nothing for a lack of replicas
+  majority,
+  all,
 };
 
 struct ReplicaProgram {
@@ -40,6 +48,11 @@ struct ReplicaProgram {
   std::function<std::string()> choices = [] { return std::string{}; };
   /// The same, but only while the replicas run together.
   std::function<std::string()> manners = [] { return std::string{}; };
+  /// Flags that should be the same. Replicas that differ work together, and say so.
+  std::function<std::string()> advised = [] { return std::string{}; };
+  Quorum quorum = Quorum::none;
+  /// The longest election timeout. Called after parsing.
+  std::function<Duration()> election_max = [] { return Duration{}; };
 };
 
 }  // namespace kv::rpc

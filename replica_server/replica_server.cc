@@ -1,9 +1,14 @@
 #include "replica_server/replica_server.h"
 
 #include <fmt/format.h>
+#include <poll.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
+#include <climits>
 #include <cstdio>
+#include <cstring>
 
 #include "common/core/random.h"
 #include "common/host/clock.h"
@@ -25,8 +30,10 @@
 #include "phase2_rpc/rpc_metrics.h"
 #include "phase2_rpc/rpc_server.h"
 #include "phase2_rpc/server_methods.h"
+#include "replica_server/flag_mistakes.h"
 #include "replica_server/member_methods.h"
 #include "replica_server/peer_transport.h"
+#include "replica_server/peer_watch.h"
 #include "replica_server/replica_figures.h"
 #include "replica_server/replica_recorder.h"
 
@@ -82,12 +89,8 @@ std::string founders_text(const host::ServerFlags& server) {
 /// The address for the other replicas: from --peers, which is the same for all; otherwise the
 /// listening address, unless that is a wildcard.
 std::string address_of(const host::ServerFlags& server, const RpcServer& rpc) {
-  const auto own = std::ranges::find(server.peers, server.node, &host::Peer::node);
-  if (own != server.peers.end() && !own->rpc.off) {
-    return host::to_text(own->rpc);
-  }
-  if (server.rpc.off) {
-    return {};
+  if (std::string entry = own_entry(server); !entry.empty() || server.rpc.off) {
+    return entry;
   }
   const host::Endpoint listens = rpc.address();
   return listens.host == "0.0.0.0" || listens.host == "::" ? "" : host::to_text(listens);
@@ -109,6 +112,19 @@ ReplicaProgram with_roles(ReplicaProgram program) {
                                 },
                             .always_fresh = true});
   return program;
+}
+
+/// Drops the line if nobody reads standard error, because a blocked thread would keep the server
+/// from stopping. The line may quote a peer, so control characters are replaced.
+void print_advice(const std::string& program, const std::string& advice) {
+  std::string line = (program + ": " + advice).substr(0, PIPE_BUF - 1);
+  std::ranges::replace_if(
+      line, [](unsigned char byte) { return byte < ' '; }, '?');
+  line += '\n';
+  pollfd room{.fd = STDERR_FILENO, .events = POLLOUT, .revents = 0};
+  if (::poll(&room, 1, 0) == 1) {
+    std::fputs(line.c_str(), stderr);
+  }
 }
 
 }  // namespace
@@ -134,6 +150,7 @@ void declare(host::Flags& flags, const ReplicaProgram& program, ReplicaFlags& ta
             "DIR");
   program.add_flags(flags);
   flags.finally([&] { return why_no_role(program, target); });
+  flags.finally([&] { return why_another_node(target.server); });
   flags.finally([&]() -> std::string {
     return target.server.joins && !program.members_change
                ? "--join: the members of " + program.name + " cannot change"
@@ -154,6 +171,9 @@ struct ReplicaServer::Parts final : ReplicaServer {
 
   /// Clients first, while peers still help to answer them.
   void stop() override {
+    if (watch) {
+      watch->stop();
+    }
     if (door) {
       door->stop();
     }
@@ -166,8 +186,7 @@ struct ReplicaServer::Parts final : ReplicaServer {
   }
   void reopen_log() override { log->reopen(); }
   std::string ready_line() const override {
-    return door->ready_line() +
-           " rpc=" + (flags.server.rpc.off ? "off" : host::to_text(rpc->address()));
+    return door->ready_line() + " rpc=" + host::to_text(listens());
   }
   host::SocketAddress tcp() const override { return door->tcp(); }
   host::SocketAddress http() const override { return door->http(); }
@@ -179,6 +198,11 @@ struct ReplicaServer::Parts final : ReplicaServer {
   bool take_ports(std::string& why);
   bool open_replica(std::string& why);
   bool open_doors(std::string& why);
+  void make_watch();
+  void start_watch();
+  host::Endpoint listens() const {
+    return flags.server.rpc.off ? host::endpoint_off : rpc->address();
+  }
   host::ReplicaHost::Options host_options(Random& chance) const;
   sockets::FrontDoorOptions door_options() const;
   std::vector<NodeId> peers_now() const;
@@ -194,6 +218,7 @@ struct ReplicaServer::Parts final : ReplicaServer {
   host::SystemDisk disk;
   Dispatcher dispatcher;
   std::unique_ptr<RpcPeerTransport> transport;
+  std::unique_ptr<PeerWatch> watch;
   std::unique_ptr<host::ReplicaHost> replica;
   std::unique_ptr<sockets::RoomService> room;     // the host, with --memory-max
   std::unique_ptr<sockets::ValueService> served;  // the same for protocols that only know values
@@ -221,19 +246,60 @@ bool ReplicaServer::Parts::take_ports(std::string& why) {
   rpc = std::make_unique<RpcServer>(
       rpc_options(), dispatcher,
       [this](Level level, std::string_view fields) { access->write(level, fields); });
-  if (!flags.server.rpc.off) {
-    why = rpc->bind();
+  const host::ServerFlags& server = flags.server;
+  std::vector<std::string> taken;  // all of them, so that one correction is enough
+  const auto note_failure = [&](const std::string& flag, const std::string& failure) {
+    why = why.empty() ? failure : why;
+    if (failure.ends_with(std::strerror(EADDRINUSE))) {
+      taken.push_back(flag);
+    }
+  };
+  why.clear();
+  note_failure("--rpc", server.rpc.off ? "" : rpc->bind());
+  if (why.ends_with(std::strerror(EADDRNOTAVAIL))) {
+    why += ". --rpc must be an address of this machine: check it, and --node";
   }
-  for (const host::Endpoint& each :
-       {flags.server.tcp, flags.server.http, flags.server.resp, flags.server.memcache}) {
-    if (why.empty() && !each.off) {
-      sockets::listen_tcp(each, why);
+  for (const auto& [name, place] : {std::pair{"tcp", server.tcp},
+                                    {"http", server.http},
+                                    {"resp", server.resp},
+                                    {"memcache", server.memcache}}) {
+    if (std::string failure; !place.off && !sockets::listen_tcp(place, failure, name).open()) {
+      note_failure(std::string{"--"} + name, failure);
     }
   }
-  if (why.empty() && !flags.server.udp.off) {
-    sockets::bind_udp(flags.server.udp, 1, why);
+  if (std::string failure; !server.udp.off && sockets::bind_udp(server.udp, 1, failure).empty()) {
+    note_failure("--udp", failure);
+  }
+  if (!taken.empty()) {
+    why += ". " + advice_for_ports(server, taken);
   }
   return why.empty();
+}
+
+void ReplicaServer::Parts::make_watch() {
+  const host::ServerFlags& server = flags.server;
+  ReplicaSetup setup{.self = server.node,
+                     .quorum = program.quorum,
+                     .joins = server.joins,
+                     .listens = host::to_text(listens()),
+                     .address = entry_that_differs(server, listens()),
+                     .data = server.data};
+  setup.silence_max = std::max(setup.silence_max, program.election_max());
+  watch = std::make_unique<PeerWatch>(std::move(setup), *transport, [this](const Advice& advice) {
+    access->write(advice.kind.empty() ? Level::info : Level::warn,
+                  LogFields{}.add("event", "advice").add("why", advice.text).text());
+    if (flags.on_advice) {
+      flags.on_advice(advice.text);
+    }
+  });
+}
+
+void ReplicaServer::Parts::start_watch() {
+  std::vector<Advice> first;
+  if (std::string doubt = doubt_about(flags.server, listens()); !doubt.empty()) {
+    first.push_back({"flags", "doubt", std::move(doubt)});
+  }
+  watch->start(*replica, std::move(first));
 }
 
 bool ReplicaServer::Parts::open_replica(std::string& why) {
@@ -268,9 +334,12 @@ bool ReplicaServer::Parts::open_replica(std::string& why) {
                                 .address = address_of(server, *rpc),
                                 .secret = secret,
                                 .tls = tls,
-                                .seed = chance.next()},
+                                .seed = chance.next(),
+                                .advised = program.advised(),
+                                .phase = static_cast<std::uint32_t>(program.phase)},
       dispatcher, [this](Level level, std::string_view fields) { access->write(level, fields); });
   transport->know(server.peers);
+  make_watch();
   replica = host::ReplicaHost::start(program.make({.self = server.node,
                                                    .nodes = nodes,
                                                    .seed = chance.next(),
@@ -299,7 +368,8 @@ host::ReplicaHost::Options ReplicaServer::Parts::host_options(Random& chance) co
           .serving = program.serving,
           .failures = server.failures,
           .roles = program.roles,
-          .failure_seed = chance.next()};
+          .failure_seed = chance.next(),
+          .outage = [this](const MemberList& members) { return watch->outage(members); }};
 }
 
 RpcServer::Options ReplicaServer::Parts::rpc_options() const {
@@ -383,6 +453,7 @@ std::unique_ptr<ReplicaServer> ReplicaServer::start(const ReplicaProgram& progra
     return nullptr;
   }
   parts->note(LogFields{}.add("event", "ready").add("at", parts->ready_line()));
+  parts->start_watch();
   return parts;
 }
 
@@ -400,6 +471,9 @@ int run_replica_server(const ReplicaProgram& program, int argc, char** argv) {
   }
   if (!again.file.empty()) {
     return replay_recording(program, again);
+  }
+  if (settings.server.log != "-") {  // otherwise standard error has the log's line
+    settings.on_advice = [&program](const std::string& line) { print_advice(program.name, line); };
   }
   host::open_standard_descriptors();
   const host::EndSignals ends;

@@ -14,6 +14,7 @@
 //   }
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -36,6 +37,9 @@ struct ReplicaFlags {
   Duration answer_patience = std::chrono::seconds{5};
   Duration drain_patience = std::chrono::seconds{5};
   std::string record;  // a folder for recordings; empty: none
+  /// Receives what is wrong with the cluster and what to do, a line at a time, on another thread.
+  /// The log has the same lines (`event=advice`).
+  std::function<void(const std::string& line)> on_advice;
 };
 
 /// Declares these flags and the program's own. Refuses a role that the program does not have.

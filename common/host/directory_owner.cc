@@ -71,11 +71,14 @@ bool claim_directory(Disk& disk, const std::string& directory, const DirectoryCl
     std::string stands;  // after the directory's name
     std::string advice;
   } all[] = {
-      {"owner", claims.owner, " belongs to ", ": give this replica its own directory with --data"},
+      {"owner", claims.owner, " belongs to ",
+       ": give this replica its own directory with --data, or correct --node and --cluster"},
       {"founders", claims.founders, " was first started with --peers of ",
-       ": start it with the same nodes as the first time"},
+       ": start it with the same nodes as the first time, and with --join if it had that. If the "
+       "first start was a mistake, delete the directory with all its data"},
       {"choices", claims.choices, " was first started with ",
-       ": this can't change while the disk is used"}};
+       ": this can't change while the disk is used. If the first start was a mistake, delete the "
+       "directory with all its data"}};
   for (const auto& claim : all) {
     std::string there = claim.line;
     if (!claim.line.empty() && !keep_line(disk, directory, claim.name, there, why)) {

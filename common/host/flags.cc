@@ -172,10 +172,11 @@ std::string read_peers(std::string_view text, std::vector<Peer>& peers) {
     Peer peer;
     std::string wrong = read_peer(part, peer);
     if (wrong.empty() && std::ranges::find(read, peer.node, &Peer::node) != read.end()) {
-      wrong = "node " + std::to_string(peer.node.value) + " is there twice";
+      wrong = "node " + std::to_string(peer.node.value) +
+              " is there twice: give each replica its own number";
     }
     if (wrong.empty() && std::ranges::find(read, peer.rpc, &Peer::rpc) != read.end()) {
-      wrong = "address " + to_text(peer.rpc) + " is there twice";
+      wrong = "address " + to_text(peer.rpc) + " is there twice: give each replica its own port";
     }
     read.push_back(std::move(peer));
     return wrong;

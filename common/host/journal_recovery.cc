@@ -29,7 +29,7 @@ bool Journal::State::open(std::string& why) {
   directory_lock = disk.lock(path_of("lock"));
   if (!directory_lock) {
     why = "journal: " + directory + " is in use by another process, or " + path_of("lock") +
-          " cannot be written";
+          " cannot be written: give each replica its own directory with --data";
     return false;
   }
   std::vector<std::string> names;

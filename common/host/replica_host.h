@@ -11,7 +11,8 @@
 // A command that can't be accepted is refused at once, with the reason. An accepted command is
 // answered within `patience`: with `unknown` if the Replica had it by then, else with
 // `unavailable`. When the disk is full, writes are refused and everything else continues. When the
-// journal's reserve is used up too, by messages of peers, everything is refused.
+// journal's reserve is used up too, by messages of peers, everything is refused. During an
+// Outage, requests end at once: with `unknown` if the Replica ever had that write.
 #pragma once
 
 #include <functional>
@@ -41,6 +42,12 @@ struct ReplicaGauge {
   std::function<double(const Replica&)> read;  // called on the protocol's thread
   /// True: read after each step, so `read` must be cheap. False: read once a second.
   bool always_fresh = false;
+};
+
+/// Too many replicas are missing.
+struct Outage {
+  std::string why;       // names them, and what to do; empty: enough replicas answer
+  bool refuses = false;  // false: the Replica still answers, and `why` is added to its refusals
 };
 
 /// Call start() and stop() from one thread. All other calls: from any thread.
@@ -77,6 +84,10 @@ class ReplicaHost : public Service {
     std::uint64_t failure_seed = 1;
     /// See Journal::Options.
     std::function<void(const std::string&)> fatal = die_of_disk;
+    /// Asked on the protocol's thread while requests wait and `serving` is false, and when one
+    /// fails. Empty: there is never an outage.
+    std::function<Outage(const MemberList&)> outage;
+    Duration outage_ask_again = std::chrono::milliseconds{50};  // while requests wait
   };
 
   /// Loads the newest good snapshot and the journal after it, then starts. Returns null, and one

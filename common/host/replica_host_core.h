@@ -1,6 +1,7 @@
 // The inside of a ReplicaHost, shared by the files that implement it: replica_host.cc starts and
 // stops it, replica_host_turn.cc has a turn of the protocol's thread, replica_host_upkeep.cc takes
-// snapshots and watches the disk, and replica_host_roles.cc stops and restarts roles.
+// snapshots and watches the disk, replica_host_outage.cc answers while replicas are missing, and
+// replica_host_roles.cc stops and restarts roles.
 #pragma once
 
 #include <atomic>
@@ -18,6 +19,7 @@
 
 #include "common/core/check.h"
 #include "common/host/clock.h"
+#include "common/host/given_writes.h"
 #include "common/host/replica_counts.h"
 #include "common/host/replica_host.h"
 #include "common/host/replica_host_inbox.h"
@@ -66,10 +68,15 @@ class ReplicaHost::Core final : public ReplicaHost {
   double gauge(std::size_t number) const override { return gauges_[number].load(); }
 
  private:
+  /// `other`: pings and changes of the members. An outage leaves them to the Replica.
+  enum class Kind : std::uint8_t { read, write, other };
   struct Open {  // a request without an answer so far
     Done done;
+    Kind kind = Kind::other;
     bool given = false;
+    bool began_in_outage = false;
   };
+  using OpenRequests = std::unordered_map<RequestId, Open>;
   struct Held {
     RequestId id;
     Command command;
@@ -115,6 +122,11 @@ class ReplicaHost::Core final : public ReplicaHost {
   void count_received(const PeerMessage& message);
   void answer_all(std::vector<Answer>& answers);
   void answer(RequestId id, const Reply& reply);
+  void finish(OpenRequests::iterator request, const Reply& reply);
+  Outage outage_now() const;
+  void look_at_outage();
+  Reply refusal_in_outage(const Command& command) const;
+  std::optional<Reply> explained(const Open& request, const Reply& reply) const;
   void end_patience();
   void refuse_rest();
   void go_on_with_snapshot();
@@ -171,7 +183,9 @@ class ReplicaHost::Core final : public ReplicaHost {
   std::deque<Bytes> own_messages_;  // from the Replica to itself, ready for it
   std::deque<PeerMessage> messages_;
   std::deque<Held> held_;
-  std::unordered_map<RequestId, Open> open_;
+  OpenRequests open_;
+  GivenWrites given_writes_;
+  Outage outage_;  // in this step
   std::deque<std::pair<Instant, RequestId>> patience_ends_;
   std::size_t answered_ = 0;  // in this turn
   std::size_t request_bytes_used_ = 0;

@@ -69,7 +69,11 @@ void ReplicaHost::Core::take_input() {
   for (WaitingRequest& request : input_.requests) {
     counts_.requests.add();
     const RequestId id{counts_.requests.read()};
-    open_.emplace(id, Open{std::move(request.done), false});
+    const Verb verb = request.command.verb;
+    const Kind kind = request.change || verb == Verb::ping ? Kind::other
+                      : changes_something(verb)            ? Kind::write
+                                                           : Kind::read;
+    open_.emplace(id, Open{.done = std::move(request.done), .kind = kind});
     patience_ends_.emplace_back(request.submitted + options_.patience, id);
     held_.push_back({id, std::move(request.command), std::move(request.change), request.submitted});
   }
@@ -99,6 +103,9 @@ Instant ReplicaHost::Core::sleep_until() const {
   if (!patience_ends_.empty()) {
     until = std::min(until, patience_ends_.front().first);
   }
+  if (options_.outage && !serving_ && !open_.empty()) {
+    until = std::min(until, now_ + options_.outage_ask_again);
+  }
   if (next_failure_ && stop_by_ == never) {
     until = std::min(until, next_failure_->at);
   }
@@ -113,6 +120,7 @@ void ReplicaHost::Core::step() {
   look_at_room();
   go_on_with_roles();
   give_messages();
+  look_at_outage();
   give_requests();
   give_tick();
   look_at_members();
@@ -171,7 +179,15 @@ void ReplicaHost::Core::give_requests() {
              {.status = Status::unavailable, .value = {}, .why = journal_->why_no_space()});
       continue;
     }
+    if (outage_.refuses && found->second.kind != Kind::other) {
+      finish(found, refusal_in_outage(request.command));
+      continue;
+    }
+    if (found->second.kind == Kind::write) {
+      given_writes_.add(request.command.origin);
+    }
     found->second.given = true;
+    found->second.began_in_outage = !outage_.why.empty();
     give(request);
   }
 }
@@ -291,8 +307,13 @@ void ReplicaHost::Core::answer(RequestId id, const Reply& reply) {
   if (found == open_.end()) {
     return;
   }
-  const Done done = std::move(found->second.done);
-  open_.erase(found);
+  const std::optional<Reply> longer = explained(found->second, reply);
+  finish(found, longer ? *longer : reply);
+}
+
+void ReplicaHost::Core::finish(OpenRequests::iterator request, const Reply& reply) {
+  const Done done = std::move(request->second.done);
+  open_.erase(request);
   ++answered_;
   counts_.answers[static_cast<std::size_t>(reply.status)].add();
   done(reply);

@@ -58,10 +58,11 @@ void add_replica_flags(Flags& flags, Phase phase, const std::vector<std::string>
     const bool named =
         std::ranges::find(target.peers, target.node, &Peer::node) != target.peers.end();
     if (!target.peers.empty() && !named) {
-      return "--peers: does not name --node " + node;
+      return "--peers: does not name --node " + node + ": add " + node +
+             "=HOST:PORT, or give this replica's number with --node";
     }
     return target.joins && target.peers.size() < 2 && !holds_data(target.data)
-               ? "--join: --peers has no other node"
+               ? "--join: --peers has no other node: name the members there, or leave --join out"
                : "";
   });
 }

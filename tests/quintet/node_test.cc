@@ -122,7 +122,9 @@ BOOST_AUTO_TEST_CASE(what_cannot_be_opened_is_one_line_that_says_why) {
   Options options = world.options(2);
   options.number = 3;
   BOOST_TEST(Node::open(options, world.why) == nullptr);
-  BOOST_TEST(world.why == "phase5_server: --peers: does not name --node 3 (see --help)");
+  BOOST_TEST(world.why ==
+             "phase5_server: --peers: does not name --node 3: add 3=HOST:PORT, or give this "
+             "replica's number with --node (see --help)");
   options = world.options(1);
   options.peers[1] = "127.0.0.1:port";
   BOOST_TEST(Node::open(options, world.why) == nullptr);

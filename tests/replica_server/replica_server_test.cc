@@ -222,7 +222,8 @@ BOOST_AUTO_TEST_CASE(wrong_flags_are_refused_with_what_would_be_right) {
              "2 test_server: --fail: test_server has no role acceptor, but participant, "
              "coordinator, all (see --help)\n");
   BOOST_TEST(parse(program, {"--node", "3", "--peers", "1=a:1,2=b:2"}) ==
-             "2 test_server: --peers: does not name --node 3 (see --help)\n");
+             "2 test_server: --peers: does not name --node 3: add 3=HOST:PORT, or give this "
+             "replica's number with --node (see --help)\n");
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -1,0 +1,216 @@
+#include "replica_server/diagnosis.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "common/core/quorum.h"
+
+namespace kv::rpc {
+namespace {
+
+/// A node is refused for a moment while members change. Only longer refusals are told.
+constexpr Duration refusal_told_after = std::chrono::milliseconds{500};
+
+/// "replica 3", "replicas 3, 4 and 5".
+std::string replicas_text(const std::vector<NodeId>& nodes) {
+  std::string text = nodes.size() == 1 ? "replica " : "replicas ";
+  for (std::size_t i = 0; i < nodes.size(); ++i) {
+    text += i == 0 ? "" : i + 1 == nodes.size() ? " and " : ", ";
+    text += std::to_string(nodes[i].value);
+  }
+  return text;
+}
+
+std::string replicas_do_not(const std::vector<NodeId>& nodes, std::string_view what) {
+  return fmt::format("{} {} not {}", replicas_text(nodes), nodes.size() == 1 ? "does" : "do", what);
+}
+
+bool disk_waits(const MemberList& members) {
+  return members.introduction.standing == DiskStanding::waiting;
+}
+
+/// Which voters can't work with this replica.
+struct Absences {
+  std::size_t voters = 0;
+  std::vector<NodeId> missing;  // they do not answer
+  std::vector<NodeId> astray;   // they answer, but have never called this replica
+  bool flags_suspected = false;
+};
+
+Absences absences_of(const ReplicaSetup& setup, const MemberList& members,
+                     const PeerContacts& contacts, Instant now) {
+  Absences found;
+  for (const Member& member : members.members) {
+    if (member.standing != MemberStanding::voter) {
+      continue;
+    }
+    ++found.voters;
+    const auto link = std::ranges::find(contacts.links, member.node, &PeerContact::node);
+    if (link == contacts.links.end()) {
+      continue;
+    }
+    if (now - link->heard >= setup.silence_max) {
+      found.missing.push_back(member.node);
+      found.flags_suspected = found.flags_suspected || link->fault == LinkFault::refused;
+    } else if (link->connected_since <= now - setup.silence_max &&
+               !contacts.calls.contains(member.node)) {
+      found.astray.push_back(member.node);
+    }
+  }
+  std::ranges::sort(found.missing);
+  std::ranges::sort(found.astray);
+  return found;
+}
+
+std::string why_astray(const ReplicaSetup& setup, const std::vector<NodeId>& astray) {
+  const std::string what = replicas_do_not(astray, "reach this one");
+  if (!setup.address.empty()) {
+    return fmt::format(
+        "{}: its entry in --peers is {}, but it has --rpc {}. Start it with --rpc {}", what,
+        setup.address, setup.listens, setup.address);
+  }
+  return fmt::format("{}: their --peers and --routes must lead to {} for node {}", what,
+                     setup.listens, setup.self.value);
+}
+
+/// A founder speaks when a majority of the other founders has noted its disk (disk_identity.h).
+std::size_t replicas_needed(Quorum quorum, std::size_t voters, bool founding) {
+  if (quorum == Quorum::all) {
+    return voters;
+  }
+  return founding && voters > 1 ? 1 + majority(voters - 1) : majority(voters);
+}
+
+std::string why_too_few(Quorum quorum, const Absences& absent, std::size_t needed) {
+  const std::string remedy =
+      absent.flags_suspected ? ". This server's terminal names flags that differ" : "";
+  if (quorum == Quorum::all) {
+    return fmt::format("two-phase commit needs all {} replicas: start or resume {}{}", needed,
+                       replicas_text(absent.missing), remedy);
+  }
+  const std::size_t present = absent.voters - absent.missing.size();
+  return fmt::format(
+      "{}: {}. {} needs {} of {}: start or resume {}{}",
+      present < majority(absent.voters) ? "no majority" : "too few replicas",
+      replicas_do_not(absent.missing, "answer"),
+      needed > majority(absent.voters) ? "The first start" : "The cluster", needed, absent.voters,
+      absent.missing.size() == 1 ? "it" : fmt::format("{} of them", needed - present), remedy);
+}
+
+Advice advice_for_missing(const PeerContact& link, const std::string& subject) {
+  const std::string who = subject + " at " + link.address;
+  const char* const flag = link.routed ? "--routes" : "--peers";
+  switch (link.fault) {
+    case LinkFault::unreachable:
+      return {subject, "unreachable",
+              fmt::format("{} does not answer ({}): start it. If it runs, its --rpc and its entry "
+                          "in {} must be the same address",
+                          who, link.why.empty() ? "no connection yet" : link.why, flag)};
+    case LinkFault::silent:
+      return {subject, "silent",
+              fmt::format("{} does not answer, although its port is open. It may be starting; if "
+                          "it is paused, resume "
+                          "it (fg, or kill -CONT). Otherwise check that {} has its --rpc port, and "
+                          "not its --tcp port",
+                          who, flag)};
+    case LinkFault::foreign:
+      return {subject, "foreign",
+              fmt::format("{} does not answer as a replica ({}): start it if it is down. Otherwise "
+                          "check that {} has its --rpc port, and give all replicas --tls-cert, "
+                          "--tls-key and the same --tls-ca, or none",
+                          who, link.why, flag)};
+    case LinkFault::refused:
+      break;
+  }
+  return {subject, link.why, fmt::format("{} refuses this one: {}", who, link.why)};
+}
+
+/// One line for each node: a refusal is mostly mutual.
+void advise_on_peers(const ReplicaSetup& setup, const PeerContacts& contacts, Instant now,
+                     std::vector<Advice>& all) {
+  std::map<NodeId, Advice> lines;
+  for (const PeerContact& link : contacts.links) {
+    const std::string subject = replicas_text({link.node});
+    if (now - link.heard >= setup.silence_max) {
+      lines[link.node] = advice_for_missing(link, subject);
+    } else if (link.connected_since != never) {
+      lines[link.node] = {subject, "", subject + " answers now"};
+    }
+  }
+  for (const auto& [node, call] : contacts.calls) {
+    const std::string subject = replicas_text({node});
+    const auto link = std::ranges::find(contacts.links, node, &PeerContact::node);
+    const bool mutual = link != contacts.links.end() && link->fault == LinkFault::refused;
+    if (!mutual && !call.refusal.empty() && call.at - call.refused_since >= refusal_told_after &&
+        now - call.at < setup.silence_max) {
+      lines[node] = {subject, call.refusal, "this replica refuses a call: " + call.refusal};
+    } else if (!call.difference.empty() && lines.contains(node) && lines[node].kind.empty()) {
+      lines[node] = {subject, call.difference, call.difference};
+    }
+  }
+  for (auto& [node, line] : lines) {
+    all.push_back(std::move(line));
+  }
+}
+
+Advice advice_for_disk(const ReplicaSetup& setup, const MemberList& members) {
+  if (!disk_waits(members)) {
+    return {"disk", "", "this replica is a member now"};
+  }
+  if (setup.joins) {
+    return {"disk", "waits",
+            fmt::format("this replica has --join, and serves nobody until it is added: `quintet "
+                        "ctl add {0}`, or members.change over RPC. If it is a founder of a new "
+                        "cluster, delete {1} and start it without --join",
+                        setup.self.value, setup.data)};
+  }
+  return {"disk", "refused",
+          fmt::format("the cluster refuses {1} as the disk of node {0}, so this replica serves "
+                      "nobody. Check --node and --data. If the node lost its disk or was removed: "
+                      "`quintet ctl remove {0}`, then `add {0}`. If a founder of a new cluster had "
+                      "--join, delete all replicas' directories and start all without it",
+                      setup.self.value, setup.data)};
+}
+
+}  // namespace
+
+host::Outage outage_of(const ReplicaSetup& setup, const MemberList& members,
+                       const PeerContacts& contacts, Instant now) {
+  if (setup.quorum == Quorum::none || disk_waits(members)) {
+    return {};
+  }
+  const Absences absent = absences_of(setup, members, contacts, now);
+  const bool founding = members.introduction.standing == DiskStanding::founding;
+  const std::size_t needed = replicas_needed(setup.quorum, absent.voters, founding);
+  const std::size_t present = absent.voters - absent.missing.size();
+  if (absent.voters == 0 || present - absent.astray.size() >= needed) {
+    return {};
+  }
+  return {.why = present >= needed ? why_astray(setup, absent.astray)
+                                   : why_too_few(setup.quorum, absent, needed),
+          // Once two-phase commit has begun, a replica reads alone.
+          .refuses = setup.quorum == Quorum::majority || founding};
+}
+
+std::vector<Advice> advice_for(const ReplicaSetup& setup, const MemberList& members,
+                               const PeerContacts& contacts, bool serves, Instant now) {
+  std::vector<Advice> all;
+  advise_on_peers(setup, contacts, now, all);
+  all.push_back(advice_for_disk(setup, members));
+  const std::vector<NodeId> astray = absences_of(setup, members, contacts, now).astray;
+  const std::string not_called =
+      astray.empty() || disk_waits(members) ? "" : why_astray(setup, astray);
+  if (!not_called.empty()) {
+    all.push_back({"callers", "astray", not_called});
+  }
+  if (serves) {
+    all.push_back({"quorum", "", "enough replicas answer now: this replica serves"});
+  } else if (const std::string why = outage_of(setup, members, contacts, now).why;
+             !why.empty() && why != not_called) {
+    all.push_back({"quorum", why, why});
+  }
+  return all;
+}
+
+}  // namespace kv::rpc

@@ -1,0 +1,44 @@
+// Says in words which replicas are missing, why, and what to do: for clients and for the terminal.
+// These functions are told everything, including the time.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "common/core/ids.h"
+#include "common/core/time.h"
+#include "common/host/replica_host.h"
+#include "common/kv/members.h"
+#include "replica_server/peer_contact.h"
+#include "replica_server/replica_program.h"
+
+namespace kv::rpc {
+
+/// What stays the same while a replica runs.
+struct ReplicaSetup {
+  NodeId self;
+  Quorum quorum = Quorum::none;
+  Duration silence_max = std::chrono::seconds{1};  // then a peer counts as missing
+  bool joins = false;
+  std::string listens;  // the address of its RPC, or "off"
+  std::string address;  // its own entry in --peers, if that may be a mistake; else empty
+  std::string data;     // its directory
+};
+
+/// One line for the terminal.
+struct Advice {
+  std::string subject;  // for example "replica 3"
+  std::string kind;     // tells the troubles of one subject apart; empty: the subject is well
+  std::string text;
+};
+
+/// Empty if enough replicas answer, or if this replica is no member.
+host::Outage outage_of(const ReplicaSetup& setup, const MemberList& members,
+                       const PeerContacts& contacts, Instant now);
+
+/// Everything that is wrong now, and everything that is well. `serves`: a write would succeed.
+std::vector<Advice> advice_for(const ReplicaSetup& setup, const MemberList& members,
+                               const PeerContacts& contacts, bool serves, Instant now);
+
+}  // namespace kv::rpc

@@ -1,0 +1,46 @@
+// What a replica's transport knows about the other replicas: who answers, who calls, and why not.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "common/core/ids.h"
+#include "common/core/time.h"
+
+namespace kv::rpc {
+
+/// Why a peer does not answer, if it doesn't.
+enum class LinkFault : std::uint8_t {
+  unreachable,  // no connection begins
+  silent,       // there is a connection, but nothing arrives
+  foreign,      // the other side closes it, or does not speak as a replica does
+  refused,      // the peer refuses this replica
+};
+
+/// The connection to one peer.
+struct PeerContact {
+  NodeId node;
+  std::string address;              // where it is called
+  bool routed = false;              // the address is from --routes
+  Instant heard{};                  // its last sign of life; at first, when the calls began
+  Instant connected_since = never;  // never: it is not connected now
+  LinkFault fault = LinkFault::unreachable;
+  std::string why;  // the last failure; may be empty
+};
+
+/// The last hello from one node.
+struct PeerCall {
+  Instant at{};
+  std::string refusal;      // empty: it was accepted
+  Instant refused_since{};  // with this refusal
+  std::string difference;   // in flags that should be the same; empty: none
+};
+
+struct PeerContacts {
+  std::vector<PeerContact> links;
+  std::map<NodeId, PeerCall> calls;  // also of nodes that are no peers
+};
+
+}  // namespace kv::rpc
