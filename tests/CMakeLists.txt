@@ -101,6 +101,7 @@ foreach(script ${scripts})
 endforeach()
 set_tests_properties(e2e.replace PROPERTIES LABELS "e2e;deep")  # over a minute
 set_tests_properties(e2e.demo_paxos PROPERTIES LABELS "e2e;deep")  # three clusters
+set_tests_properties(e2e.ctl_status e2e.missing_replicas e2e.wrong_flags PROPERTIES LABELS "e2e;deep")
 
 # A lock that fifty clients take for a minute.
 check(lock_minute deep bash tests/e2e/lock_test.sh 60)

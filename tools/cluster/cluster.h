@@ -79,6 +79,7 @@ class Cluster {
 
   /// The highest node number, now or earlier.
   std::uint32_t size() const { return static_cast<std::uint32_t>(seats_.size()); }
+  sockets::EventLoop& loop() const { return loop_; }
   const Plan& plan() const { return options_.plan; }
   const ReplicaProcess& replica(NodeId node) const { return *seats_.at(node.value - 1)->process; }
   /// Null in phases 1 and 2, and without a proxy.

@@ -7,6 +7,7 @@
 
 #include "common/sim/scenario_text.h"
 #include "common/wire/text_encoding.h"
+#include "tools/cluster/cluster_status.h"
 
 namespace kv::cluster {
 namespace {
@@ -153,26 +154,12 @@ void ControlCommands::play(const Call& call, const std::string& text) {
 }
 
 void ControlCommands::status(const Call& call) {
-  call->say(fmt::format("{:<5} {:<9} {:>8}  {:<22} {:<22} {:<22} {}", "node", "state", "pid", "tcp",
-                        "udp", "rpc", "http"));
-  for (const NodeId node : cluster_.members()) {
-    const ReplicaProcess& replica = cluster_.replica(node);
-    const auto address = [&replica](std::string_view door) -> std::string {
-      const auto found = replica.addresses().find(door);
-      return found == replica.addresses().end() ? "-" : found->second;
-    };
-    call->say(fmt::format("{:<5} {:<9} {:>8}  {:<22} {:<22} {:<22} {}", node.value,
-                          name_of(replica.state()),
-                          replica.pid() == 0 ? "-" : std::to_string(replica.pid()), address("tcp"),
-                          address("udp"), address("rpc"), address("http")));
-  }
-  if (const FaultProxy* const links = cluster_.links()) {
-    call->say(fmt::format("links: {} of {} cut, {} connections, {} bytes passed",
-                          links->cut_links(),
-                          cluster_.members().size() * (cluster_.members().size() - 1),
-                          links->connections(), links->bytes_passed()));
-  }
-  call->end({});
+  ask_status(cluster_, [call](const std::vector<std::string>& lines) {
+    for (const std::string& line : lines) {
+      call->say(line);
+    }
+    call->end({});
+  });
 }
 
 }  // namespace kv::cluster

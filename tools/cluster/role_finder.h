@@ -21,6 +21,9 @@ namespace kv::cluster {
 /// replica does not have the role.
 std::optional<double> claim_of(std::string_view json, std::string_view role);
 
+/// Whether the page has this figure, and it is not 0.
+bool shows(std::string_view json, std::string_view figure);
+
 /// Calls `found` once, when all replicas have answered or `patience` has ended; with 0 if no
 /// replica has the role.
 void find_role(sockets::EventLoop& loop, const Cluster& cluster, const std::string& role,
