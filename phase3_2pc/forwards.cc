@@ -6,6 +6,7 @@
 #include "common/core/check.h"
 #include "common/core/transfer_time.h"
 #include "common/kv/command_bytes.h"
+#include "common/wire/hop_fields.h"
 
 namespace kv::two_phase {
 namespace {
@@ -27,6 +28,9 @@ void Forwards::forward(Instant now, RequestId id, const Command& command, NodeId
   check(fresh);
   waiting_bytes_ += bytes_of(command);
   send_copy(now, place->second);
+  if (options_.note_level <= Level::debug) {
+    out.notes.push_back({Level::debug, wire::hop_fields("forwarded", command.origin, "to", to)});
+  }
   dues_.push_back({now + options_.forward_again_after, id});
 }
 
@@ -49,6 +53,10 @@ void Forwards::on_reply(Instant now, NodeId from, const ForwardReply& reply, Eff
   Waiting& waiting = waiting_.at(copy->second);
   if (waiting.to != from) {
     return;
+  }
+  if (options_.note_level <= Level::debug) {
+    out.notes.push_back(
+        {Level::debug, wire::hop_fields("forward_reply", waiting.command.origin, "from", from)});
   }
   if (!reply.taken && waiting.promised.contains(reply.number)) {
     return;  // a later boot ignored a repeated message; an earlier one accepted it

@@ -7,8 +7,10 @@
 #include "common/core/hash.h"
 #include "common/core/transfer_time.h"
 #include "common/core/varint.h"
+#include "common/wire/hop_fields.h"
 #include "common/wire/line.h"
 #include "common/wire/logfmt.h"
+#include "phase4_paxos/operation_notes.h"
 
 namespace kv::paxos {
 namespace {
@@ -163,6 +165,7 @@ void ClientFrontend::hand_in(Instant now, RoleOutput& output) {
                                   .add("to", leader_.node)
                                   .text());
   }
+  note_forwarded(batch_of(message), self_, {leader_.node}, output);
   output.send({leader_.node}, message, Leaves::at_once);
   open_.push_back({.message = std::move(message),
                    .requests = std::move(next.requests),
@@ -175,7 +178,17 @@ void ClientFrontend::ask(Instant now, RoleOutput& output) {
   asked_ = std::exchange(reads_, {});
   asked_->number = ++last_question_;
   asked_->sent_at = now;
+  note_reads("read_query", "to", output);
   output.send({leader_.node}, pack(ReadAsk{boot_, asked_->number}), Leaves::at_once);
+}
+
+void ClientFrontend::note_reads(const char* event, const char* side, RoleOutput& output) const {
+  if (!asked_ || !output.notes(Level::debug) || leader_.node == self_.value) {
+    return;
+  }
+  for (const auto& read : asked_->reads) {
+    output.note(Level::debug, wire::hop_fields(event, read.command.origin, side, {leader_.node}));
+  }
 }
 
 void ClientFrontend::send_again(Instant now, bool all, RoleOutput& output) {
@@ -188,11 +201,13 @@ void ClientFrontend::send_again(Instant now, bool all, RoleOutput& output) {
   for (Open& open : open_) {
     if (!open.requests.empty() && (all || now - open.sent_at >= patience)) {
       open.sent_at = now;
+      note_forwarded(batch_of(open.message), self_, {leader_.node}, output);
       output.send({leader_.node}, open.message, Leaves::at_once);
     }
   }
   if (asked_ && (all || now - asked_->sent_at >= options_.resend_after)) {
     asked_->sent_at = now;
+    note_reads("read_query", "to", output);
     output.send({leader_.node}, pack(ReadAsk{boot_, asked_->number}), Leaves::at_once);
   }
 }
@@ -339,6 +354,7 @@ void ClientFrontend::on_read_at(Instant now, const ReadAt& read_at, RoleOutput& 
     return;
   }
   asked_->slot = read_at.slot;
+  note_reads("read_grant", "from", output);
   answered_.push_back(*std::exchange(asked_, std::nullopt));
   hand_reads(output);
 }

@@ -116,6 +116,7 @@ class ClientFrontend {
   bool ready() const { return booted_ && may_speak_ && leader_.node != 0; }
   void hand_in(Instant now, RoleOutput& output);
   void ask(Instant now, RoleOutput& output);
+  void note_reads(const char* event, const char* side, RoleOutput& output) const;
   void send_again(Instant now, bool all, RoleOutput& output);
   void give_up(Instant oldest, const char* why_here, const char* why_away, RoleOutput& output);
   void settle(Open& open, RoleOutput& output);

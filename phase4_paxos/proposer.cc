@@ -12,6 +12,7 @@
 #include "common/core/varint.h"
 #include "common/wire/logfmt.h"
 #include "phase4_paxos/acceptor.h"
+#include "phase4_paxos/operation_notes.h"
 
 namespace kv::paxos {
 namespace {
@@ -115,6 +116,7 @@ void Proposer::propose(Instant now, ByteView value, Open open, RoleOutput& outpu
                                   .add("ballot", to_text(ballot_))
                                   .add("bytes", value.size())
                                   .text());
+    note_proposed(value, slot, ballot_, output);
   }
   send_all(std::move(message), output);
 }

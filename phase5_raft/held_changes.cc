@@ -1,6 +1,7 @@
 #include "phase5_raft/held_changes.h"
 
 #include "common/core/transfer_time.h"
+#include "common/wire/hop_fields.h"
 #include "phase5_raft/log_command.h"
 
 namespace kv::raft {
@@ -41,6 +42,16 @@ HeldChanges::Held* HeldChanges::find(std::uint64_t number) {
   }
   Held& found = changes_[number - changes_.front().number];
   return found.done ? nullptr : &found;
+}
+
+void HeldChanges::note_hop(const char* event, const Held& held, const char* side, NodeId peer,
+                           Effects& out) const {
+  if (options_.note_level > Level::debug) {
+    return;
+  }
+  if (const auto command = wire::decode<Command>(held.command)) {
+    out.notes.push_back({Level::debug, wire::hop_fields(event, command->origin, side, peer)});
+  }
 }
 
 void HeldChanges::finish(Held& held, const Reply& reply, Effects& out) {
@@ -122,6 +133,7 @@ void HeldChanges::forward(Instant now, NodeId leader, Term term, Effects& out) {
       send();
     }
     forward.commands.push_back({each.number, each.command});
+    note_hop("forwarded", each, "to", leader, out);
     bytes += each.command.size();
     each.asked = now;
     each.asked_before = each.maybe_taken;
@@ -147,7 +159,7 @@ void HeldChanges::on_new_leader() {
 
 // --- what became of them -------------------------------------------------------------------------
 
-void HeldChanges::on(const Forwarded& forwarded, Effects& out) {
+void HeldChanges::on(NodeId from, const Forwarded& forwarded, Effects& out) {
   if (forwarded.boot != boot_) {
     return;  // an answer for an earlier boot
   }
@@ -156,6 +168,7 @@ void HeldChanges::on(const Forwarded& forwarded, Effects& out) {
     if (asked == nullptr) {
       continue;
     }
+    note_hop("forward_reply", *asked, "from", from, out);
     if (each.not_taken == 0) {
       finish(*asked, each.reply, out);
     } else if (each.not_taken == asked->sequence && !asked->asked_before) {

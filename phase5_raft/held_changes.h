@@ -44,7 +44,7 @@ class HeldChanges {
   using Propose = std::function<void(RequestId id, Instant until, ByteView command)>;
   void hand_over(const Propose& propose);
   void forward(Instant now, NodeId leader, Term term, Effects& out);
-  void on(const Forwarded& forwarded, Effects& out);
+  void on(NodeId from, const Forwarded& forwarded, Effects& out);
 
   void on_new_leader();
   /// The log has `entry`, with this command and this reply. The leader may have crashed before it
@@ -80,6 +80,8 @@ class HeldChanges {
   void close(Held& held);
   void send_again(Held& held);
   void drop_finished();
+  void note_hop(const char* event, const Held& held, const char* side, NodeId peer,
+                Effects& out) const;
   std::size_t forwarded_bytes(Instant now) const;
 
   const RaftReplicaOptions& options_;

@@ -248,10 +248,7 @@ void RaftNode::request(Instant now, RequestId id, const Command& command, Effect
     append_stamp(payload_, stamper_.stamp(now, machine_->time()));
     append_command(payload_, command);
     propose(now, command,
-            {Index{}, raft_.term(), now + options_.request_patience, NodeId{}, id.value});
-    if (noting(Level::debug)) {
-      note_op("propose", raft_.log().last(), command, out);
-    }
+            {Index{}, raft_.term(), now + options_.request_patience, NodeId{}, id.value}, out);
   } else {
     held_.hold(id, command, now + options_.request_patience);
   }

@@ -124,7 +124,7 @@ class RaftNode final : private StateImages {
   void want_flush(Instant now);
 
   // Changes (raft_requests.cc):
-  void propose(Instant now, const Command& command, Waiting who);
+  void propose(Instant now, const Command& command, Waiting who, Effects& out);
   bool join_waiting(const Command& command, const Waiting& who);
   const char* refusal_now() const;
   void flush_held(Instant now, Effects& out);

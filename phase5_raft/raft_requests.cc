@@ -31,7 +31,7 @@ const char* RaftNode::refusal_now() const {
 }
 
 /// payload_, the command with its time stamp, becomes an entry. It leaves with the next tick().
-void RaftNode::propose(Instant now, const Command& command, Waiting who) {
+void RaftNode::propose(Instant now, const Command& command, Waiting who, Effects& out) {
   if (join_waiting(command, who)) {
     return;
   }
@@ -40,6 +40,9 @@ void RaftNode::propose(Instant now, const Command& command, Waiting who) {
     proposed_[hash_of(command.origin)] = who.index;
   }
   waiting_.push_back(who);
+  if (noting(Level::debug)) {
+    note_op("propose", who.index, command, out);
+  }
 }
 
 /// If a client retries a command that is under way, both requests wait for the same one. Otherwise
@@ -86,7 +89,7 @@ void RaftNode::flush_held(Instant now, Effects& out) {
     append_stamp(payload_, stamper_.stamp(now, machine_->time()));
     payload_ += command;
     check(read_log_command(payload_, entry_));  // it was encoded here
-    propose(now, entry_.command, {Index{}, raft_.term(), until, NodeId{}, id.value});
+    propose(now, entry_.command, {Index{}, raft_.term(), until, NodeId{}, id.value}, out);
   });
   want_flush_of_held(now);
 }
@@ -97,8 +100,8 @@ void RaftNode::want_flush_of_held(Instant now) {
   }
 }
 
-void RaftNode::on(Instant now, NodeId, const Forwarded& forwarded, Effects& out) {
-  held_.on(forwarded, out);
+void RaftNode::on(Instant now, NodeId from, const Forwarded& forwarded, Effects& out) {
+  held_.on(from, forwarded, out);
   want_flush_of_held(now);
 }
 
@@ -108,8 +111,8 @@ void RaftNode::on(Instant now, NodeId from, const ReadQuery& query, Effects&) {
   }
 }
 
-void RaftNode::on(Instant, NodeId, const ReadGrant& granted, Effects&) {
-  reads_.on(granted);
+void RaftNode::on(Instant, NodeId from, const ReadGrant& granted, Effects& out) {
+  reads_.on(from, granted, out);
 }
 
 // --- what others ask the leader for --------------------------------------------------------------
@@ -157,10 +160,8 @@ void RaftNode::on(Instant now, NodeId from, const Forward& forward, Effects& out
     }
     propose(
         now, entry_.command,
-        {Index{}, raft_.term(), now + options_.request_patience, from, each.number, forward.boot});
-    if (noting(Level::debug)) {
-      note_op("propose", raft_.log().last(), entry_.command, out);
-    }
+        {Index{}, raft_.term(), now + options_.request_patience, from, each.number, forward.boot},
+        out);
   }
   want_flush(now);
 }

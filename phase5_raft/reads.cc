@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/wire/hop_fields.h"
+
 namespace kv::raft {
 namespace {
 
@@ -44,6 +46,7 @@ void Reads::flush(Instant now, Effects& out) {
                       .asked = now,
                       .reads = std::exchange(fresh_, {}),
                       .remote = {}});
+    note_hop("read_query", asked_.back(), "to", raft_.leader(), out);
     return ask_leader(asked_.back().number, out);
   }
   // Raft 8: a leader has the latest information on which entries are committed only after it has
@@ -64,6 +67,16 @@ void Reads::flush(Instant now, Effects& out) {
 void Reads::ask_leader(std::uint64_t number, Effects& out) const {
   out.sends.push_back(
       {raft_.leader(), encode_message(ReadQuery{.boot = boot_, .number = number}), false});
+}
+
+void Reads::note_hop(const char* event, const Batch& batch, const char* side, NodeId peer,
+                     Effects& out) const {
+  if (options_.note_level > Level::debug) {
+    return;
+  }
+  for (const Read& read : batch.reads) {
+    out.notes.push_back({Level::debug, wire::hop_fields(event, read.command.origin, side, peer)});
+  }
 }
 
 bool Reads::on(NodeId from, const ReadQuery& query) {
@@ -101,7 +114,7 @@ void Reads::grant(Batch&& batch, Effects& out) {
   }
 }
 
-void Reads::on(const ReadGrant& granted) {
+void Reads::on(NodeId from, const ReadGrant& granted, Effects& out) {
   if (granted.boot != boot_) {
     return;  // an answer to an earlier boot's question is not valid for this one's
   }
@@ -110,6 +123,7 @@ void Reads::on(const ReadGrant& granted) {
     return;
   }
   asked->index = granted.index;
+  note_hop("read_grant", *asked, "from", from, out);
   granted_.push_back(std::move(*asked));
   asked_.erase(asked);
   raft_.learn_commit(granted.term, granted.index);

@@ -31,7 +31,7 @@ class Reads {
 
   /// Another replica asks this one, the leader. False: it does not lead, or is asked too much.
   bool on(NodeId from, const ReadQuery& query);
-  void on(const ReadGrant& granted);
+  void on(NodeId from, const ReadGrant& granted, Effects& out);
 
   /// Questions leave with the next tick(), or as soon as the last one has had its time.
   void want_flush() { flush_ = true; }
@@ -65,6 +65,8 @@ class Reads {
 
   Instant due(Instant now) const;
   void flush(Instant now, Effects& out);
+  void note_hop(const char* event, const Batch& batch, const char* side, NodeId peer,
+                Effects& out) const;
   void ask_leader(std::uint64_t number, Effects& out) const;
   void grant(Batch&& batch, Effects& out);
   void drop_expired(std::vector<Read>& reads, Instant now, Effects& out);

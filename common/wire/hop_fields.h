@@ -1,0 +1,29 @@
+// The log lines by which `quintet trace` follows an operation from one replica to another.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "common/core/ids.h"
+#include "common/kv/command.h"
+#include "common/wire/line.h"
+#include "common/wire/logfmt.h"
+
+namespace kv::wire {
+
+/// "event=forwarded op=c.7 to=3". `side` is "to" or "from". Without an ID there is no `op`.
+inline std::string hop_fields(std::string_view event, const Origin& origin, std::string_view side,
+                              NodeId peer) {
+  Bytes op;
+  append_origin(op, origin);
+  LogFields fields;
+  fields.add("event", event);
+  if (!op.empty()) {
+    fields.add("op", op);
+  }
+  fields.add(side, peer.value);
+  return std::move(fields).text();
+}
+
+}  // namespace kv::wire

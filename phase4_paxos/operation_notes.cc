@@ -1,0 +1,52 @@
+#include "phase4_paxos/operation_notes.h"
+
+#include "common/core/varint.h"
+#include "common/wire/hop_fields.h"
+#include "phase4_paxos/command_batch.h"
+
+namespace kv::paxos {
+namespace {
+
+template <typename Take>
+void for_each_origin(ByteView batch, Take take) {
+  if (unpack_change(batch) || !read_batch_id(batch)) {
+    return;
+  }
+  for (Command command; read_command(batch, command);) {
+    take(command.origin);
+  }
+}
+
+}  // namespace
+
+void note_forwarded(ByteView batch, NodeId self, NodeId leader, RoleOutput& output) {
+  if (!output.notes(Level::debug) || leader == self) {
+    return;
+  }
+  for_each_origin(batch, [&](const Origin& origin) {
+    output.note(Level::debug, wire::hop_fields("forwarded", origin, "to", leader));
+  });
+}
+
+void note_proposed(ByteView value, Slot slot, const Ballot& ballot, RoleOutput& output) {
+  if (!output.notes(Level::debug) || value.empty() || !read_time(value)) {
+    return;
+  }
+  while (const auto batch = read_string(value)) {
+    for_each_origin(*batch, [&](const Origin& origin) {
+      Bytes op;
+      wire::append_origin(op, origin);
+      if (!op.empty()) {
+        output.note(Level::debug, wire::LogFields{}
+                                      .add("role", "proposer")
+                                      .add("event", "in_slot")
+                                      .add("op", op)
+                                      .add("slot", slot.value)
+                                      .add("ballot", to_text(ballot))
+                                      .text());
+      }
+    });
+  }
+}
+
+}  // namespace kv::paxos
