@@ -1,7 +1,5 @@
 #include "common/sim/linearizability.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <functional>
 #include <iterator>
@@ -10,6 +8,7 @@
 #include <string_view>
 
 #include "common/sim/key_events.h"
+#include "common/sim/proof.h"
 #include "common/wire/logfmt.h"
 
 namespace kv::sim {
@@ -255,6 +254,30 @@ class Cutter {
   bool offends_ = false;
 };
 
+/// The first return after `at` that can't be explained. It is mostly close, so the search tries
+/// longer and longer steps before it halves them.
+HistoryTime first_failure_after(const std::vector<Operation>& operations, HistoryTime at,
+                                const CheckLimits& limits) {
+  std::vector<HistoryTime> times{HistoryTime::max()};
+  for (const Operation& operation : operations) {
+    if (!is_unknown(operation) && operation.returned > at) {
+      times.push_back(operation.returned);
+    }
+  }
+  std::ranges::sort(times);
+  SearchBudget budget{limits.steps_max, limits.configurations_max};
+  const auto is_explained = [&](HistoryTime time) {
+    return search_key(up_to(operations, time), budget).verdict != Verdict::not_linearizable;
+  };
+  std::size_t count = 1;
+  while (count < times.size() && is_explained(times[count - 1])) {
+    count *= 2;
+  }
+  const auto open = std::span{times}.first(std::min(count, times.size()) - 1);
+  return times[static_cast<std::size_t>(std::ranges::partition_point(open, is_explained) -
+                                        open.begin())];
+}
+
 std::vector<Operation> least_of(const std::vector<Operation>& operations, HistoryTime at,
                                 const CheckLimits& limits) {
   Cutter early{up_to(operations, at), limits};
@@ -262,35 +285,7 @@ std::vector<Operation> least_of(const std::vector<Operation>& operations, Histor
     return early.cut_down();
   }
   // Later operations were used to detect it: rule 5 in key_search.h.
-  return Cutter{up_to(operations, HistoryTime::max()), limits}.cut_down();
-}
-
-std::string outcome(const Operation& operation) {
-  if (is_unknown(operation)) {
-    return "unknown";
-  }
-  std::string text{name_of(operation.result)};
-  if (operation.verb == Verb::get && operation.result == Status::ok) {
-    text += ' ';
-    wire::append_logfmt_value(text, operation.value);
-  }
-  return text;
-}
-
-std::string question(const Operation& operation) {
-  std::string text{name_of(operation.verb)};
-  const auto add = [&text](std::string_view value) {
-    text += ' ';
-    wire::append_logfmt_value(text, value);
-  };
-  add(operation.key);
-  if (operation.verb == Verb::compare_and_set) {
-    add(operation.expected);
-  }
-  if (operation.verb == Verb::put || operation.verb == Verb::compare_and_set) {
-    add(operation.value);
-  }
-  return text;
+  return Cutter{up_to(operations, first_failure_after(operations, at, limits)), limits}.cut_down();
 }
 
 }  // namespace
@@ -325,24 +320,15 @@ CheckResult check_history(const std::vector<Operation>& history, const CheckLimi
 }
 
 std::string describe(const std::vector<Operation>& piece) {
+  std::vector<Citation> citations;
+  citations.reserve(piece.size());
+  for (const Operation& each : piece) {
+    citations.push_back(
+        {.client = std::to_string(each.client), .call = each.call, .returned = each.returned});
+  }
   std::string text;
-  if (piece.empty()) {
-    return text;
-  }
-  HistoryTime first = piece.front().call;
-  std::size_t width = 0;
-  for (const Operation& operation : piece) {
-    first = std::min(first, operation.call);
-    width = std::max(width, question(operation).size());
-  }
-  const auto microseconds = [first](HistoryTime time) {
-    return fmt::format("{:.3f}", static_cast<double>((time - first).count()) / 1000);
-  };
-  for (const Operation& operation : piece) {
-    text += fmt::format("{:>12} .. {:>12} us  client {:<4} {:<{}}  -> {}\n",
-                        microseconds(operation.call),
-                        is_unknown(operation) ? "?" : microseconds(operation.returned),
-                        operation.client, question(operation), width, outcome(operation));
+  for (const std::string& row : rows_of(piece, citations, ProofTimes::from_first_call)) {
+    text += row + "\n";
   }
   return text;
 }

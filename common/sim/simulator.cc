@@ -6,6 +6,7 @@
 #include "common/core/check.h"
 #include "common/kv/members.h"
 #include "common/sim/linearizability.h"
+#include "common/sim/proof.h"
 #include "common/sim/scenario_values.h"
 #include "common/wire/introduction.h"
 #include "common/wire/logfmt.h"
@@ -479,7 +480,7 @@ void Simulator::note_fault(const char* event, const Fault& fault, NodeId on) {
 void Simulator::judge_history() {
   const CheckResult result = check_history(clients_.history(), {.steps_max = judging_steps_max});
   if (result.verdict == Verdict::not_linearizable) {
-    world_.fail("the_history_is_linearizable", "\n" + describe(result.piece));
+    world_.fail("the_history_is_linearizable", "\n" + prove(clients_.history(), result.piece).text);
   } else if (result.verdict == Verdict::cannot_tell) {
     ++world_.counts.histories_not_judged;  // too many unknown results to decide
     world_.note({0}, Level::warn,

@@ -96,8 +96,8 @@ int check_command(int argc, const char* const* argv) {
   host::Flags flags{"quintet check",
                     "Checks whether histories (a JSON object for each operation) or clients' logs "
                     "are linearizable: "
-                    "exits with 0 if they are, 1 if not (and prints the smallest piece that proves "
-                    "it), 2 if it can't decide."};
+                    "exits with 0 if they are, 1 if not (and says which answer is wrong, "
+                    "and why), 2 if it can't decide."};
   flags.add("--steps", limits.steps_max, {.least = 1},
             "how long to search; a million takes about 0.1 s");
   flags.add_positional("FILE", first, "a history, or a client's log; - is standard input");

@@ -8,8 +8,6 @@
 namespace kv::logs {
 namespace {
 
-/// What the resolution of one microsecond may hide, in both directions.
-constexpr std::chrono::microseconds clock_grain{2};
 /// A clock that is being slowed down loses less than this during an operation; one that is set
 /// mostly loses more.
 constexpr Micros slewed_max = 10'000;
@@ -63,6 +61,8 @@ ClientLog::Heard ClientLog::request(Micros at, std::string_view client, std::str
   ClientOperation& open = ended_.mapped();
   open.known = true;
   open.source = source;
+  open.line = line_;
+  open.client = last_client_;
   open.operation.key.clear();
   open.operation.value.clear();
   open.operation.expected.clear();
@@ -115,7 +115,7 @@ ClientLog::Heard ClientLog::request(Micros at, std::string_view client, std::str
 }
 
 ClientLog::Heard ClientLog::end(Micros at, std::string_view fields) {
-  End end{.at = at};
+  End end{.at = at, .line = line_};
   std::optional<Status> status;
   op_.clear();
   Field field;
@@ -158,6 +158,7 @@ ClientLog::Heard ClientLog::complete(Open::node_type open, const End& end) {
   }
   latency_ns_ = end.us * 1000;
   ended.known &= end.known;
+  ended.line = end.line;
   ended.operation.result = end.status;
   if (end.status != Status::unknown) {
     ended.operation.returned = std::max(history_time(end.at), ended.operation.call);

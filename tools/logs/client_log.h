@@ -19,7 +19,12 @@ struct ClientOperation {
   sim::Operation operation;  // with the log's times, in whole microseconds
   bool known = true;         // the log has everything; false if it only has the length of a value
   std::size_t source = 0;    // as passed to line() with the request
+  std::uint64_t line = 0;    // of its result, or of its request if it has none: see at_line()
+  std::string_view client;   // its name; valid as long as the ClientLog
 };
+
+/// What the resolution of one microsecond may hide, in both directions.
+inline constexpr std::chrono::microseconds clock_grain{2};
 
 /// Prepares an operation from a log for the checker. Within a microsecond the order is not known,
 /// so the operation must count as slightly longer than it was.
@@ -39,6 +44,9 @@ class ClientLog {
   static constexpr std::size_t names_max = 10'000;     // different clients
 
   enum class Heard : std::uint8_t { nothing, an_end, not_understood, too_many_alone };
+
+  /// The number of the line that comes next.
+  void at_line(std::uint64_t number) { line_ = number; }
 
   /// Processes a line of `client` with `event`; `fields` is the rest of the line. After an_end,
   /// ended(), ended_op() and latency_ns() describe the operation until the next call.
@@ -74,6 +82,7 @@ class ClientLog {
   };
   struct End {
     Micros at = 0;
+    std::uint64_t line = 0;
     Status status = Status::unknown;
     std::optional<std::string_view> value;  // exactly as in the line
     std::uint64_t us = 0;
@@ -108,6 +117,7 @@ class ClientLog {
   Open::node_type ended_;  // reused for the next request
   std::unordered_map<std::string, LoneEnd> lone_ends_;
   std::uint64_t latency_ns_ = 0;
+  std::uint64_t line_ = 0;
   std::string op_;
   std::map<std::string, Client, std::less<>> clients_;
   std::string_view last_client_;  // a key of clients_

@@ -121,6 +121,8 @@ bool Group::read(const std::string& path, std::string& why) {
   clients_.begin_source();
   file_ = {.path = path, .lines_before = tally_.lines};
   file_.is_borrowed = share_ && share_->borrowed.contains(path);
+  histories_.begin_file(path, tally_.lines);
+  logged_.begin_file(path, tally_.lines);
   wall_ns_ = anchor_of(path).value_or(wall_ns_);
   const std::uint64_t overlong = tally_.overlong;
   const bool read = read_lines(
@@ -307,6 +309,7 @@ void Group::client_line(Micros at, std::string_view client, std::string_view eve
       store_of(op) == RunShare::elsewhere) {
     return event == "request" ? client_log_.pass_over(client, op) : void();
   }
+  client_log_.at_line(tally_.lines);
   const ClientLog::Heard heard = client_log_.line(at, client, event, fields, clients_.source());
   if (client_log_.set_back() > set_back_) {
     set_back_ = client_log_.set_back();
@@ -369,7 +372,7 @@ void Group::hold_logged(ClientOperation& logged, std::string_view op) {
                    .hides = true});
   }
   widen_to_clock_grain(logged.operation);
-  logged_.add(logged.operation);
+  logged_.add(logged.operation, logged.line, logged.client);
 }
 
 // --- a server's ----------------------------------------------------------------------------------
@@ -524,7 +527,7 @@ void Group::history_line(std::string_view text) {
   const std::size_t key_bytes = operation_.key.size();
   const std::uint32_t store = store_at(micros_of(operation_.call) + wall_ns_ / 1000);
   operation_.key = key_in_store(std::move(operation_.key), store);
-  histories_.add(operation_);
+  histories_.add(operation_, tally_.lines);
   operation_.key.resize(key_bytes);
   const std::chrono::nanoseconds wall{wall_ns_};
   operation_.call += wall;

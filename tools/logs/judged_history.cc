@@ -2,9 +2,12 @@
 
 #include <algorithm>
 #include <functional>
+#include <iterator>
 #include <string_view>
 #include <unordered_map>
 #include <utility>
+
+#include "tools/logs/client_log.h"
 
 namespace kv::logs {
 namespace {
@@ -50,14 +53,55 @@ void take_note(Earliest& earliest, const sim::Operation& operation) {
 
 }  // namespace
 
-void JudgedHistory::add(const sim::Operation& operation) {
+void JudgedHistory::begin_file(const std::string& path, std::uint64_t lines_before) {
+  files_.push_back({path == "/dev/stdin" ? "standard input" : path, lines_before});
+}
+
+void JudgedHistory::add(const sim::Operation& operation, std::uint64_t line,
+                        std::string_view client) {
   while (held_.size() >= held_max_) {
     one_key_in_ *= 2;
-    std::erase_if(held_, [this](const sim::Operation& held) { return !is_judged(held); });
+    drop_if([this](const sim::Operation& held) { return !is_judged(held); });
   }
   if (is_judged(operation)) {
     held_.push_back(operation);
+    lines_.push_back(line);
   }
+  if (!client.empty()) {
+    clients_.try_emplace(operation.client, client);
+  }
+}
+
+void JudgedHistory::drop_if(const std::function<bool(const sim::Operation&)>& is_dropped) {
+  std::size_t kept = 0;
+  for (std::size_t i = 0; i < held_.size(); ++i) {
+    if (!is_dropped(held_[i])) {
+      lines_[kept++] = lines_[i];
+    }
+  }
+  lines_.resize(kept);
+  std::erase_if(held_, is_dropped);
+}
+
+sim::Citation JudgedHistory::cite(std::size_t index) const {
+  const sim::Operation& operation = held_[index];
+  sim::Citation citation{.call = operation.call, .returned = operation.returned};
+  const auto next = std::ranges::lower_bound(files_, lines_[index], {}, &File::lines_before);
+  if (next == files_.begin()) {
+    return citation;
+  }
+  citation.file = std::prev(next)->name;
+  citation.line = lines_[index] - std::prev(next)->lines_before;
+  if (const auto named = clients_.find(operation.client); named != clients_.end()) {
+    citation.client = named->second;
+  } else if (operation.client != 0) {
+    citation.client = std::to_string(operation.client);
+  }
+  if (before_ == Before::unknown) {  // from a log: undo widen_to_clock_grain()
+    citation.call += clock_grain;
+    citation.returned -= clock_grain;
+  }
+  return citation;
 }
 
 bool JudgedHistory::is_judged(const sim::Operation& operation) const {
@@ -118,6 +162,7 @@ std::optional<std::string> JudgedHistory::assume_values_from_before() {
     before.push_back(std::move(put));
   }
   held_.insert(held_.end(), before.begin(), before.end());
+  lines_.resize(held_.size());
   return before.empty() ? std::nullopt : std::optional{before.front().key};
 }
 
@@ -125,7 +170,7 @@ std::optional<std::string> JudgedHistory::assume_values_from_before() {
 /// empty if there are none.
 std::string JudgedHistory::leave_out_doubtful() {
   std::string why = doubts_.empty() ? "" : doubts_.front();
-  std::erase_if(held_, [this](const sim::Operation& operation) {
+  drop_if([this](const sim::Operation& operation) {
     return doubts_all_ || doubtful_keys_.contains(operation.key);
   });
   const auto older = before_ == Before::unknown ? assume_values_from_before() : std::nullopt;
@@ -150,7 +195,12 @@ Judgement JudgedHistory::judge(const sim::CheckLimits& limits) {
   const sim::CheckResult& result = judgement.result;
   if (result.verdict == sim::Verdict::not_linearizable) {
     judgement.verdict = Verdict::no;
-    judgement.why = sim::describe(result.piece);
+    sim::Proof proof = sim::prove(
+        held_, result.piece, [this](std::size_t index) { return cite(index); },
+        before_ == Before::unknown ? sim::ProofTimes::from_first_call
+                                   : sim::ProofTimes::as_written);
+    judgement.why = std::move(proof.text);
+    judgement.result.piece = std::move(proof.operations);
   } else if (result.verdict == sim::Verdict::cannot_tell) {
     judgement.why = result.why;
   } else if (!excuse.empty() || !hidden_.empty()) {
@@ -167,6 +217,7 @@ Judgement JudgedHistory::judge(const sim::CheckLimits& limits) {
     judgement.verdict = Verdict::yes;
   }
   held_ = {};
+  lines_ = {};
   return judgement;
 }
 

@@ -6,13 +6,17 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <unordered_set>
 #include <vector>
 
 #include "common/sim/history.h"
 #include "common/sim/linearizability.h"
+#include "common/sim/proof.h"
 
 namespace kv::logs {
 
@@ -20,10 +24,10 @@ enum class Verdict : std::uint8_t { yes, no, cannot_tell, nothing_to_judge };
 
 struct Judgement {
   Verdict verdict = Verdict::nothing_to_judge;
-  std::string why;  // no: the piece that proves it; cannot_tell: the reason
+  std::string why;  // no: the proof; cannot_tell: the reason
   /// Above 1: there were too many operations, so only one in so many keys was judged.
   std::uint64_t one_key_in = 1;
-  sim::CheckResult result;  // for the judged keys
+  sim::CheckResult result;  // for the judged keys; its piece has the operations of the proof
 };
 
 /// Something that was not understood, or is missing.
@@ -43,7 +47,10 @@ class JudgedHistory {
   /// second key is dropped, repeatedly. Keys are judged independently.
   JudgedHistory(Before before, std::size_t held_max) : before_(before), held_max_(held_max) {}
 
-  void add(const sim::Operation& operation);
+  /// Lines are counted through all files. The lines after the first `lines_before` are of `path`.
+  void begin_file(const std::string& path, std::uint64_t lines_before);
+  /// `line` has its answer, or its request if there is none. `client` is the name in a log.
+  void add(const sim::Operation& operation, std::uint64_t line, std::string_view client = {});
   void doubt(Doubt doubt);
   /// A truncated line has `text` of a value of `key`. That is a doubt if a longer value exists.
   void may_be_cut(std::string key, std::string text, std::string why);
@@ -61,9 +68,15 @@ class JudgedHistory {
     std::string text;
     std::string why;
   };
+  struct File {
+    std::string name;
+    std::uint64_t lines_before = 0;
+  };
   static constexpr std::size_t doubts_max = 20;  // how many reasons are kept
 
   bool is_judged(const sim::Operation& operation) const;
+  void drop_if(const std::function<bool(const sim::Operation&)>& is_dropped);
+  sim::Citation cite(std::size_t index) const;
   void weigh_cuts();
   std::optional<std::string> assume_values_from_before();
   std::string leave_out_doubtful();
@@ -71,7 +84,10 @@ class JudgedHistory {
   const Before before_;
   const std::size_t held_max_;
   std::vector<sim::Operation> held_;
-  std::uint64_t one_key_in_ = 1;  // a power of two
+  std::vector<std::uint64_t> lines_;  // of each of them; 0: it is assumed
+  std::vector<File> files_;
+  std::map<std::uint64_t, std::string> clients_;  // their names, by number
+  std::uint64_t one_key_in_ = 1;                  // a power of two
   std::vector<std::string> doubts_;
   std::string hidden_;  // why there may be a failure that can't be seen
   bool doubts_all_ = false;

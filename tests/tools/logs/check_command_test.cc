@@ -85,12 +85,47 @@ BOOST_AUTO_TEST_CASE(a_history_in_several_files_is_one_history) {
 
 BOOST_AUTO_TEST_CASE(what_is_not_linearizable_is_shown) {
   const Files files;
-  const Told told = check({files.add("bad", write_a + read_nothing)});
+  const std::string path = files.add("bad", write_a + read_nothing);
+  const Told told = check({path});
   BOOST_TEST(told.exit_code == 1);
   BOOST_TEST(told.output ==
              "not linearizable: of 2 operations on 1 key, nothing explains these 2:\n"
-             "       0.000 ..        1.000 us  client 1    put k a  -> ok\n"
-             "       2.000 ..        3.000 us  client 2    get k    -> not_found\n");
+             "           0 ..         1000  client 1    put k a  -> ok         " +
+                 path +
+                 ":1\n"
+                 "        2000 ..         3000  client 2    get k    -> not_found  " +
+                 path +
+                 ":2  <- wrong\n"
+                 "The wrong answer is in line 2 of " +
+                 path +
+                 ": get k -> not_found\n"
+                 "A lost write: the get found no key, but put k a (" +
+                 path +
+                 ":1) was acknowledged "
+                 "before it began, and nothing deletes the key between the two.\n");
+}
+
+BOOST_AUTO_TEST_CASE(a_proof_counts_the_lines_of_each_file_from_its_own_beginning) {
+  const Files files;
+  const std::string reader = files.add("reader", "\n\n" + read_nothing);
+  const std::string writer = files.add("writer", "\n" + write_a);
+  const std::string output = check({reader, files.add("empty", ""), writer}).output;
+  BOOST_TEST(output.find("in line 3 of " + reader + ":") != std::string::npos, output);
+  BOOST_TEST(output.find("(" + writer + ":2)") != std::string::npos, output);
+}
+
+BOOST_AUTO_TEST_CASE(a_proof_from_logs_names_the_line_of_the_answer_in_any_order_of_lines) {
+  const Files files;
+  const std::string writer =
+      files.add("writer", log(0, "w event=request op=w.1 verb=put key=k value=a") +
+                              log(10, "w event=answer op=w.1 result=ok us=9000"));
+  const std::string reader =
+      files.add("reader", log(30, "r event=answer op=r.1 result=not_found us=9000") +
+                              log(20, "r event=request op=r.1 verb=get key=k"));
+  const std::string output = check({writer, reader}).output;
+  BOOST_TEST(output.find("in line 1 of " + reader + ":") != std::string::npos, output);
+  BOOST_TEST(output.find("(" + writer + ":2)") != std::string::npos, output);
+  BOOST_TEST(output.find("20000.000 ..    30000.000 us") != std::string::npos, output);
 }
 
 BOOST_AUTO_TEST_CASE(what_cannot_be_read_is_said_with_file_and_line) {
@@ -132,7 +167,7 @@ BOOST_AUTO_TEST_CASE(clients_logs_are_judged_as_a_history_is) {
   BOOST_TEST(check({good}).output == "linearizable: 2 operations on 1 key\n");
   const Told bad = check({files.add("writer", written), files.add("reader", asked + missed)});
   BOOST_TEST(bad.exit_code == 1);
-  BOOST_TEST(bad.output.find("client 2    get k") != std::string::npos, bad.output);
+  BOOST_TEST(bad.output.find("client reader get k") != std::string::npos, bad.output);
   // A put without an answer can take effect later. So it explains the read of its value.
   const std::string open = log(0, "writer event=request op=w.1 verb=put key=k value=\"a b\"");
   BOOST_TEST(check({files.add("open", open + asked + read)}).exit_code == 0);
