@@ -12,6 +12,8 @@
 #include <sstream>
 #include <utility>
 
+#include "tools/logs/stalls.h"
+
 namespace kv::logs {
 namespace {
 
@@ -78,14 +80,9 @@ void add_to(std::vector<Part>& parts, Part part) {
   }
   same->length += part.length;
   same->why_length += part.why_length;
-  if (same->why.empty()) {
+  if (same->why.empty() || part.why_length > same->why_length - part.why_length) {
     same->why = std::move(part.why);
   }
-}
-
-/// Whether it keeps the whole node from working. Other troubles are of links, disks or roles.
-bool stops_node(const Trouble& trouble) {
-  return trouble.node != 0 && (trouble.what == "down" || trouble.what.starts_with("pause"));
 }
 
 /// Whether it is a slow or cut link between the two: "slow 1 4 delay=80ms", "cut 1 to 4".
@@ -124,6 +121,9 @@ std::optional<std::uint32_t> size_of_group(const std::string& what, std::uint32_
 
 Causes::Causes(Run run) : run_(std::move(run)), troubles_(troubles_of(run_.marks, INT64_MAX)) {
   add_dead_roles();
+  for (const Interval& when : shared_stalls(run_.nodes, run_.waits, troubles_)) {
+    stalls_.push_back({when});
+  }
   if (run_.phase >= 4) {
     find_elections();
   }
@@ -220,6 +220,7 @@ Causes::Meanwhile Causes::during(const Interval& when) const {
   pick(elections_, meanwhile.elections);
   pick(run_.doubts, meanwhile.doubts);
   pick(run_.waits, meanwhile.waits);
+  pick(stalls_, meanwhile.stalls);
   return meanwhile;
 }
 
@@ -258,17 +259,52 @@ std::string Causes::reason(const Moment& moment, std::uint32_t waits,
       return ": " + node_text(for_node) + " " + state_of(*trouble);
     }
   }
-  return has_slow_disk(moment, for_node) ? ": the disk of " + node_text(for_node) + " was slow"
-                                         : "";
+  return disk_reason(moment, for_node);
 }
 
-bool Causes::has_slow_disk(const Moment& moment, std::uint32_t node) {
-  return std::ranges::any_of(moment.meanwhile.waits, [&](const Wait* wait) {
-    return wait->kind == Wait::Kind::disk && wait->node == node && lasts_at(wait->when, moment.at);
-  });
+std::set<std::uint32_t> Causes::slow_disks(const Moment& moment) {
+  std::set<std::uint32_t> slow;
+  for (const Wait* const wait : moment.meanwhile.waits) {
+    if (wait->kind == Wait::Kind::disk && lasts_at(wait->when, moment.at)) {
+      slow.insert(wait->node);
+    }
+  }
+  return slow;
+}
+
+/// Empty if the disk of `node` was not slow. Names all disks that were slow with it.
+std::string Causes::disk_reason(const Moment& moment, std::uint32_t node) {
+  const std::set<std::uint32_t> slow = slow_disks(moment);
+  if (!slow.contains(node)) {
+    return {};
+  }
+  return slow.size() == 1
+             ? ": the disk of " + node_text(node) + " was slow"
+             : fmt::format(": the disks of nodes {} were slow together", fmt::join(slow, ", "));
 }
 
 // --- what the operation waited for ---------------------------------------------------------------
+
+/// A node that is down or paused is a cause of its own, unless all are. So with `despite_stopped`
+/// false, only stalls of every node count.
+bool Causes::by_stall(const Moment& moment, bool despite_stopped, Part& part) const {
+  std::set<std::uint32_t> stopped;
+  std::set<std::uint32_t> paused;
+  for (const Trouble* const trouble : moment.meanwhile.troubles) {
+    if (stops_node(*trouble) && lasts_at(trouble->when, moment.at)) {
+      (trouble->what == "down" ? stopped : paused).insert(trouble->node);
+    }
+  }
+  const bool all_run = stopped.empty() && paused.empty();
+  const auto lasts = [&moment](const Stall* stall) { return lasts_at(stall->when, moment.at); };
+  if (run_.nodes > 1 && paused.size() >= run_.nodes) {
+    part.what = "while all nodes were paused together";
+  } else if ((all_run || despite_stopped) && std::ranges::any_of(moment.meanwhile.stalls, lasts)) {
+    part.what =
+        all_run ? "while all nodes stalled together" : "while all running nodes stalled together";
+  }
+  return !part.what.empty();
+}
 
 bool Causes::by_asked_node(const Moment& moment, Part& part) const {
   for (const Trouble* const trouble : moment.meanwhile.troubles) {
@@ -389,12 +425,7 @@ bool Causes::by_wait(const Moment& moment, Part& part) const {
 /// Two-phase commit needs the disk of every node. Paxos and Raft need a majority of the disks, even
 /// for reads, since a replica's confirmation may follow earlier records.
 bool Causes::by_disks(const Moment& moment, Part& part) const {
-  std::set<std::uint32_t> slow;
-  for (const Wait* const wait : moment.meanwhile.waits) {
-    if (wait->kind == Wait::Kind::disk && lasts_at(wait->when, moment.at)) {
-      slow.insert(wait->node);
-    }
-  }
+  const std::set<std::uint32_t> slow = slow_disks(moment);
   const bool enough_without = run_.phase == 3 ? slow.empty() : 2 * slow.size() <= run_.nodes;
   if (run_.phase < 3 || (run_.phase == 3 && !moment.writes) || enough_without) {
     return false;
@@ -430,9 +461,9 @@ void Causes::add_reason(const Moment& moment, Part& part) const {
   if (!part.why.empty() || !part.rule.empty()) {
     return;
   }
-  if (has_slow_disk(moment, part.waits)) {
+  part.why = disk_reason(moment, part.waits);
+  if (!part.why.empty()) {
     part.node = part.waits;
-    part.why = ": the disk of " + node_text(part.node) + " was slow";
   } else if (part.node == 0 && by_disks(moment, disks)) {
     part.node = disks.node;
     part.why = ", and that " + disks.what;
@@ -443,8 +474,14 @@ void Causes::add_reason(const Moment& moment, Part& part) const {
 
 Part Causes::cause_at(const Moment& moment, const Stretch& stretch) const {
   Part part;
+  if (by_stall(moment, false, part)) {
+    return part;
+  }
   if (!stretch.decided && (by_asked_node(moment, part) || by_election(moment, part) ||
                            by_vote(moment, part) || by_doubt(moment, part))) {
+    return part;
+  }
+  if (by_stall(moment, true, part)) {
     return part;
   }
   const bool told = stretch.usual.logged || by_wait(moment, part) || by_disks(moment, part) ||
@@ -469,6 +506,7 @@ std::vector<Part> Causes::divide(const Notable& operation, const std::vector<Ste
   add_changes(meanwhile.elections);
   add_changes(meanwhile.doubts);
   add_changes(meanwhile.waits);
+  add_changes(meanwhile.stalls);
   std::ranges::sort(changes);
   std::vector<Part> parts;
   for (const Stretch& stretch : way_of(run_.phase, whole, steps)) {

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -43,11 +44,15 @@ class Causes {
     std::string what;
     std::uint32_t lost = 0;  // the leader whose trouble made it necessary; 0: not known
   };
+  struct Stall {  // of all nodes
+    Interval when;
+  };
   struct Meanwhile {  // what happened during an operation
     std::vector<const Trouble*> troubles;
     std::vector<const Election*> elections;
     std::vector<const KeyInDoubt*> doubts;
     std::vector<const Wait*> waits;
+    std::vector<const Stall*> stalls;
   };
   struct Moment {  // of an operation's time, in which nothing changed
     const Meanwhile& meanwhile;
@@ -68,9 +73,11 @@ class Causes {
   std::string state_of(const Trouble& trouble) const;
   std::string reason(const Moment& moment, std::uint32_t waits, std::uint32_t for_node) const;
 
-  static bool has_slow_disk(const Moment& moment, std::uint32_t node);
+  static std::set<std::uint32_t> slow_disks(const Moment& moment);
+  static std::string disk_reason(const Moment& moment, std::uint32_t node);
 
   // Each says whether that is what the operation waited for, and how.
+  bool by_stall(const Moment& moment, bool despite_stopped, Part& part) const;
   bool by_asked_node(const Moment& moment, Part& part) const;
   bool by_election(const Moment& moment, Part& part) const;
   bool by_vote(const Moment& moment, Part& part) const;
@@ -84,6 +91,7 @@ class Causes {
   Run run_;
   std::vector<Trouble> troubles_;
   std::vector<Election> elections_;
+  std::vector<Stall> stalls_;
   std::vector<std::pair<Micros, std::uint32_t>> leaders_;  // each leader, with its beginning
 };
 

@@ -41,9 +41,12 @@ std::vector<Notable> choose(const Group& group) {
   return chosen;
 }
 
-/// More than a request and its answer.
+/// More than a request, its answer, and what happened meanwhile.
 bool is_deep(const CloseUp& close_up) {
-  return std::ranges::count_if(close_up.steps, [](const Step& step) { return step.node > 0; }) > 2;
+  return std::ranges::any_of(close_up.steps, [](const Step& step) {
+    const Duty duty = type_of(step).duty;
+    return step.node > 0 && duty != Duty::request && duty != Duty::answer && !concerns_all(duty);
+  });
 }
 
 /// An operation that is in no client's log or history.
@@ -53,13 +56,11 @@ Notable seen_by_servers(const std::string& op, const std::vector<Step>& steps) {
     const auto field = [&step](std::string_view name) {
       return unquoted(find_field(step.rest, name).value_or(""));
     };
-    if (field("transport").empty()) {
-      continue;
-    }
-    if (step.event == "request" && seen.call == 0) {
+    const Duty duty = step.node == 0 ? Duty::none : type_of(step).duty;
+    if (duty == Duty::request && seen.call == 0) {
       seen.what = field("verb") + " " + field("key");
       seen.call = seen.end = step.at;
-    } else if (step.event == "answer") {
+    } else if (duty == Duty::answer) {
       seen.end = step.at;
       seen.status = named<Status>(field("result")).value_or(Status::unknown);
     }

@@ -6,22 +6,16 @@
 namespace kv::logs {
 namespace {
 
-/// The steps by which a phase agrees on a write, by the names of their events.
+/// A phase's words for the steps by which it agrees on a write.
 struct Protocol {
-  std::string_view begins;   // the coordinator or leader asks the others
-  std::string_view agrees;   // it hears that one of them agreed
-  std::string_view decides;  // enough of them have agreed
-  std::string_view queue;    // what the write waits for before that
-  std::string_view votes;    // what an agreement is called
-  std::string_view leads;    // what the node that asks is called
-  std::string_view after;    // what the write waits for after the decision
+  std::string_view queue;  // what the write waits for before the others are asked
+  std::string_view votes;  // what an agreement is called
+  std::string_view leads;  // what the node that asks is called
+  std::string_view after;  // what the write waits for after the decision
   std::string_view rule;
 };
 
 constexpr Protocol two_phase_commit{
-    .begins = "begin",
-    .agrees = "vote",
-    .decides = "decide",
     .queue = "for its turn at the key",
     .votes = "vote",
     .leads = "coordinator",
@@ -29,20 +23,14 @@ constexpr Protocol two_phase_commit{
     .rule =
         "a write commits only when every replica has voted yes: Mohan, Lindsay and Obermarck "
         "1986"};
-constexpr Protocol paxos{.begins = "propose",
-                         .agrees = "accepted",
-                         .decides = "chosen",
-                         .queue = "for the leader to propose it",
+constexpr Protocol paxos{.queue = "for the leader to propose it",
                          .votes = "acceptance",
                          .leads = "leader",
                          .after = "to be applied in its order",
                          .rule =
                              "a value is chosen when a majority has accepted it: Paxos Made "
                              "Simple, 2.2"};
-constexpr Protocol raft{.begins = "propose",
-                        .agrees = "acknowledged",
-                        .decides = "commit",
-                        .queue = "for the leader to append it",
+constexpr Protocol raft{.queue = "for the leader to append it",
                         .votes = "acknowledgement",
                         .leads = "leader",
                         .after = "to be applied in its order",
@@ -53,9 +41,9 @@ const Protocol* protocol_of(std::uint32_t phase) {
   return phase >= 3 && phase <= 5 ? all[phase - 3] : nullptr;
 }
 
-/// Whether a server logged a client's request or its answer.
-bool is_at_door(const Step& step, std::string_view event) {
-  return step.event == event && find_field(step.rest, "transport").has_value();
+Duty duty_in(std::uint32_t phase, const Step& step) {
+  const EventType* const type = declared_event(Author::server, phase, step.event, step.rest);
+  return type == nullptr || step.node == 0 ? Duty::none : type->duty;
 }
 
 Part last_vote(const Protocol& protocol, std::uint32_t waits, std::uint32_t last) {
@@ -71,7 +59,7 @@ class Walk {
   /// `late`: the node that took the request only after its client had the answer from another one;
   /// 0: none.
   Walk(std::uint32_t phase, const std::vector<const Step*>& steps, std::uint32_t late)
-      : protocol_(protocol_of(phase)), steps_(steps), late_(late) {}
+      : phase_(phase), protocol_(protocol_of(phase)), steps_(steps), late_(late) {}
 
   /// What lies before the step of that number.
   Stretch before(std::size_t next) const {
@@ -94,18 +82,19 @@ class Walk {
   }
 
   void take(const Step& step) {
-    if (is_at_door(step, "request")) {
+    const Duty duty = duty_of(step);
+    if (duty == Duty::request) {
       asked_ = step.node;
       stage_ = Stage::asked;
-    } else if (is_at_door(step, "answer") && step.node == asked_) {
+    } else if (duty == Duty::answer && step.node == asked_) {
       stage_ = Stage::on_the_way;
       answer_ = find_field(step.rest, "result").value_or("");
     } else if (protocol_ == nullptr || stage_ == Stage::on_the_way) {
       return;  // after the answer, or when no client waits
-    } else if (step.event == protocol_->begins) {
+    } else if (duty == Duty::begins) {
       stage_ = Stage::voting;
       leads_ = step.node;
-    } else if (step.event == protocol_->decides && stage_ == Stage::voting) {
+    } else if (duty == Duty::decides && stage_ == Stage::voting) {
       const bool aborted = find_field(step.rest, "decision").value_or("") == "abort";
       stage_ = aborted ? Stage::asked : Stage::decided;
     }
@@ -114,12 +103,14 @@ class Walk {
  private:
   enum class Stage : std::uint8_t { on_the_way, asked, voting, decided };
 
+  Duty duty_of(const Step& step) const { return duty_in(phase_, step); }
+
   static Part nothing() { return {.what = "not logged", .logged = false}; }
 
   void on_the_way(std::size_t next, Stretch& stretch) const {
     const auto request =
         std::find_if(steps_.begin() + static_cast<std::ptrdiff_t>(next), steps_.end(),
-                     [](const Step* step) { return is_at_door(*step, "request"); });
+                     [this](const Step* step) { return duty_of(*step) == Duty::request; });
     if (request == steps_.end()) {
       stretch.decided = asked_ != 0;
       stretch.usual =
@@ -139,10 +130,9 @@ class Walk {
   }
 
   Part until_begun(std::size_t next) const {
-    const auto begin = std::find_if(
-        steps_.begin() + static_cast<std::ptrdiff_t>(next), steps_.end(), [this](const Step* step) {
-          return protocol_ != nullptr && step->event == protocol_->begins;
-        });
+    const auto begin =
+        std::find_if(steps_.begin() + static_cast<std::ptrdiff_t>(next), steps_.end(),
+                     [this](const Step* step) { return duty_of(*step) == Duty::begins; });
     if (begin == steps_.end()) {
       return nothing();
     }
@@ -171,15 +161,16 @@ class Walk {
     Part part{.what = "for the " + std::string{protocol_->votes} + "s of the others",
               .rule = protocol_->rule,
               .waits = leads_};
-    for (; next < steps_.size() && steps_[next]->event != protocol_->decides; ++next) {
+    for (; next < steps_.size() && duty_of(*steps_[next]) != Duty::decides; ++next) {
       const Step& step = *steps_[next];
-      if (step.event == protocol_->agrees && step.from != 0) {
+      if (duty_of(step) == Duty::agrees && step.from != 0) {
         part = last_vote(*protocol_, leads_, step.from);
       }
     }
     return part;
   }
 
+  const std::uint32_t phase_;
   const Protocol* protocol_;
   const std::vector<const Step*>& steps_;
   Stage stage_ = Stage::on_the_way;
@@ -196,11 +187,13 @@ std::string node_text(std::uint32_t node) {
 }
 
 std::string_view agreement_rule(std::uint32_t phase) {
-  return protocol_of(phase)->rule;
+  const Protocol* const protocol = protocol_of(phase);
+  return protocol == nullptr ? std::string_view{} : protocol->rule;
 }
 
 Part last_vote(std::uint32_t phase, std::uint32_t waits, std::uint32_t last) {
-  return last_vote(*protocol_of(phase), waits, last);
+  const Protocol* const protocol = protocol_of(phase);
+  return last_vote(protocol == nullptr ? Protocol{.votes = "answer"} : *protocol, waits, last);
 }
 
 std::vector<Stretch> way_of(std::uint32_t phase, const Interval& whole,
@@ -210,7 +203,7 @@ std::vector<Stretch> way_of(std::uint32_t phase, const Interval& whole,
   for (const Step& step : steps) {
     if (step.node > 0 && step.at >= whole.begin && step.at <= whole.end) {
       within.push_back(&step);
-    } else if (step.at > whole.end && late == 0 && is_at_door(step, "request")) {
+    } else if (step.at > whole.end && late == 0 && duty_in(phase, step) == Duty::request) {
       late = step.node;
     }
   }

@@ -23,7 +23,7 @@ struct Part {
 };
 
 std::string node_text(std::uint32_t node);
-/// Why a write of that phase, 3 to 5, must wait for others.
+/// Why a write of that phase must wait for others. Empty if the phase has no replicas.
 std::string_view agreement_rule(std::uint32_t phase);
 /// `waits` needed one more answer, and it came from `last`.
 Part last_vote(std::uint32_t phase, std::uint32_t waits, std::uint32_t last);

@@ -89,9 +89,7 @@ without one.</p>
 
 <section id="near">
 <h2>The same write, three ways</h2>
-<p class="soft">Each column is a node, and time runs down. An arrow is a message, from the sender's
-last step. Squares are forced to disk. A red line is a fault. Click a step to read its log line, or
-use the arrow keys.</p>
+<p class="soft">@LEGEND@</p>
 <p><label>Show <select id="way"><option value="usual">a usual write</option>
 <option value="crash">a write while a server crashes</option></select></label></p>
 <div id="ways" class="ways"></div>

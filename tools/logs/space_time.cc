@@ -1,5 +1,10 @@
 #include "tools/logs/space_time.h"
 
+#include <algorithm>
+#include <optional>
+
+#include "tools/logs/trace_arrows.h"
+
 namespace kv::logs {
 
 namespace json = boost::json;
@@ -9,7 +14,6 @@ constexpr std::string_view space_time_script = R"script(
 function drawSpaceTime(svg, data, tell) {
   const left = 58, apart = 30, row = 19, steps = data.steps, first = steps[0].at;
   const whole = Math.max(1, steps[steps.length - 1].at - first);
-  const forced = /prepare|promise|accept|append|commit|decide|vote|durable|sync/;
   const xOf = node => left + 16 + node * apart, labels = xOf(data.nodes) + 14;
   const text = us => (us / 1000).toFixed(us < 10000 ? 2 : 0) + " ms";
   const add = (tag, fields, content) => {
@@ -19,12 +23,13 @@ function drawSpaceTime(svg, data, tell) {
     svg.append(element);
     return element;
   };
-  const arrow = (x, y, toX, toY) => {
-    const angle = Math.atan2(toY - y, toX - x), part = turn =>
-      " L" + (toX - 6 * Math.cos(angle) - 8 * Math.cos(angle + turn)) + " " +
-      (toY - 6 * Math.sin(angle) - 8 * Math.sin(angle + turn));
-    const tip = " L" + (toX - 6 * Math.cos(angle)) + " " + (toY - 6 * Math.sin(angle));
-    add("path", { class: "arrow", d: "M" + x + " " + y + tip + part(0.4) + part(-0.4) + tip });
+  const arrow = (x, y, toX, toY, look) => {
+    const angle = Math.atan2(toY - y, toX - x), back = (length, turn) =>
+      (toX - 6 * Math.cos(angle) - length * Math.cos(angle + turn)) + " " +
+      (toY - 6 * Math.sin(angle) - length * Math.sin(angle + turn));
+    add("path", { class: "arrow " + look, d: "M" + x + " " + y + " L" + back(4, 0) });
+    add("path", { class: "tip " + look,
+                  d: "M" + back(0, 0) + " L" + back(7, 0.4) + " L" + back(7, -0.4) + " Z" });
   };
   svg.replaceChildren();
   const mark = add("rect", { class: "mark", width: 0, height: row });
@@ -39,26 +44,27 @@ function drawSpaceTime(svg, data, tell) {
     add("text", { x: xOf(node), y: 12, "text-anchor": "middle" }, node || "client");
     add("path", { class: "node", d: "M" + xOf(node) + " 18 V" + (y + 12) });
   }
-  const last = new Map();
-  for (const { step, x, y } of spots) {
-    const sender = step.from !== step.node && step.from && last.get(step.from);
-    if (step.fault) {
-      add("path", { class: "fault", d: "M" + xOf(0) + " " + y + " H" + xOf(data.nodes) });
-    } else if (sender) {
-      arrow(sender.x, sender.y, x, y);
-    } else if (step.node && step.rest.includes("transport=")) {
-      step.event === "answer" ? arrow(x, y, xOf(0), y) : arrow(xOf(0), y, x, y);
+  for (const { from, to, sent, arrived, unseen } of data.arrows) {
+    const begin = spots[sent], end = spots[arrived];  // the page may leave out late steps
+    if (arrived === null ? begin : end) {
+      const look = ((end || begin).step.election ? "election" : "") + (unseen ? " unseen" : "");
+      arrow(xOf(from), begin ? begin.y : end.y - row / 2,
+            xOf(to), end ? end.y : begin.y + row / 2, look);
     }
-    if (!step.fault) last.set(step.node, { x, y });
   }
   spots.forEach(({ step, x, y }, i) => {
-    const rx = forced.test(step.event) ? 0 : 5;
-    if (!step.fault) {
-      add("rect", { class: "step", x: x - 4.5, y: y - 4.5, width: 9, height: 9, rx });
+    const look = "step " + step.kind + (step.election ? " election" : "");
+    if (step.fault) {
+      const [begin, end] = step.node ? [x - 9, x + 9] : [xOf(0), xOf(data.nodes)];
+      add("path", { class: "fault", d: "M" + begin + " " + y + " H" + end });
+    } else if (step.kind === "timer") {
+      add("path", { class: look, d: "M" + x + " " + (y - 6) + " l6 6 l-6 6 l-6 -6 Z" });
+    } else {
+      add("rect", { class: look, x: x - 4.5, y: y - 4.5, width: 9, height: 9,
+                    rx: step.kind === "sync" ? 0 : 5 });
     }
     add("text", { x: left, y: y + 4, "text-anchor": "end" }, text(step.at - first));
-    add("text", { class: step.fault ? "fault" : "", x: labels, y: y + 4 },
-        step.event.replaceAll("_", " ") + (step.on ? " " + step.on : ""));
+    add("text", { class: step.fault ? "fault" : "", x: labels, y: y + 4 }, step.label);
     add("rect", { class: "line", y: y - row / 2, width: "100%", height: row }).onclick =
         () => choose(i);
   });
@@ -77,7 +83,7 @@ function drawSpaceTime(svg, data, tell) {
   svg.setAttribute("tabindex", 0);
   svg.setAttribute("role", "img");
   svg.setAttribute("aria-label", data.words + " The arrow keys read each step.");
-  svg.setAttribute("width", labels + 130);
+  svg.setAttribute("width", labels + 150);
   svg.setAttribute("height", y + row);
 }
 )script";
@@ -103,12 +109,53 @@ body { font: 15px/1.45 system-ui, sans-serif; color: var(--ink); background: var
 .steps { font-size: 12px; max-width: 100%; display: block; }
 .steps text { fill: var(--ink); } .steps .wait { fill: var(--soft); font-style: italic; }
 .steps .node { stroke: var(--line); stroke-width: 2; }
-.steps .step { fill: var(--hue2); }
-.steps .arrow { stroke: var(--hue0); fill: var(--hue0); }
+.steps .step { color: var(--hue2); fill: currentColor; stroke: currentColor; stroke-width: 1.5; }
+.steps .local { fill: var(--paper); }
+.steps .arrow { color: var(--hue0); stroke: currentColor; }
+.steps .tip { color: var(--hue0); fill: currentColor; }
+.steps .election { color: var(--hue1); } .steps .arrow.unseen { stroke-dasharray: 3 3; }
 .steps .fault { stroke: var(--bad); stroke-dasharray: 4 3; }
 .steps text.fault { fill: var(--bad); stroke: none; font-weight: bold; }
 .steps .line { fill: transparent; cursor: pointer; } .steps .mark { fill: var(--band); }
 )style";
+
+constexpr std::string_view space_time_legend =
+    "Each column is a node, and time runs down. An arrow is a message, from the step that caused "
+    "it; it is dashed if no line shows that it arrived. A dot sends or takes a message, a square "
+    "writes a record that must reach the disk, a diamond is a timer, and a ring is a local step. "
+    "Elections are orange, and faults are red. Click a step to read its log line, or use the arrow "
+    "keys.";
+
+namespace {
+
+/// The event, and what tells it from others of its name.
+std::string label_of(const Step& step) {
+  const EventType& type = type_of(step);
+  std::string label = step.event;
+  std::ranges::replace(label, '_', ' ');
+  const auto add = [&](std::string_view words, std::string_view name) {
+    if (const auto value = find_field(step.rest, name)) {
+      label.append(words).append(unquoted(*value));
+    }
+  };
+  if (type.duty == Duty::fault) {
+    add(" ", step.node == 0 ? "on" : "role");
+  } else if (concerns_all(type.duty)) {
+    add(", term ", "term");
+    add(", ballot ", "ballot");
+  } else {
+    add(" ", "decision");
+    add(" ", "says");
+    add(" \u00d7", "times");
+  }
+  return label;
+}
+
+json::value index_json(const std::optional<std::size_t>& index) {
+  return index ? json::value(*index) : json::value();
+}
+
+}  // namespace
 
 std::string fill_page(std::string_view page, const std::string& data) {
   std::string text{page};
@@ -117,6 +164,7 @@ std::string fill_page(std::string_view page, const std::string& data) {
   };
   put("@STYLE@", page_style);
   put("@SPACE_TIME@", space_time_script);
+  put("@LEGEND@", space_time_legend);
   put("@DATA@", data);
   return text;
 }
@@ -125,17 +173,31 @@ json::object space_time_data(const std::string& op, const std::string& words,
                              const std::vector<Step>& steps, std::uint32_t nodes) {
   json::array list;
   for (const Step& step : steps) {
-    const bool fault = step.who == "cluster";
+    const EventType& type = type_of(step);
     list.push_back(json::object{{"at", step.at},
                                 {"node", step.node},
                                 {"who", step.who},
                                 {"event", step.event},
                                 {"rest", step.rest},
                                 {"from", step.from},
-                                {"fault", fault},
-                                {"on", fault ? find_field(step.rest, "on").value_or("") : ""}});
+                                {"kind", kind_name(type.kind)},
+                                {"label", label_of(step)},
+                                {"fault", type.duty == Duty::fault},
+                                {"election", concerns_all(type.duty) && type.duty != Duty::fault}});
   }
-  return {{"op", op}, {"words", words}, {"nodes", nodes}, {"steps", std::move(list)}};
+  json::array arrows;
+  for (const Arrow& arrow : arrows_of(steps)) {
+    arrows.push_back(json::object{{"from", arrow.from},
+                                  {"to", arrow.to},
+                                  {"sent", index_json(arrow.sent)},
+                                  {"arrived", index_json(arrow.arrived)},
+                                  {"unseen", arrow.unseen}});
+  }
+  return {{"op", op},
+          {"words", words},
+          {"nodes", std::max(nodes, nodes_in(steps))},
+          {"steps", std::move(list)},
+          {"arrows", std::move(arrows)}};
 }
 
 std::string script_json(const json::value& value) {

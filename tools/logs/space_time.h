@@ -1,5 +1,5 @@
-// The space-time diagram of the pages: nodes as lines, messages as arrows, syncs as squares, faults
-// as red lines. It can be read by keyboard.
+// The space-time diagram of the pages: nodes as lines, messages as arrows, and a shape for each
+// kind of step. It can be read by keyboard.
 #pragma once
 
 #include <string>
@@ -13,7 +13,8 @@
 namespace kv::logs {
 
 /// Fills in the placeholders of a page. @STYLE@ becomes its colours and basic styles, @SPACE_TIME@
-/// the script that defines drawSpaceTime(svg, data, tell), and @DATA@ the data from script_json().
+/// the script that defines drawSpaceTime(svg, data, tell), @LEGEND@ the words that explain the
+/// diagram, and @DATA@ the data from script_json().
 std::string fill_page(std::string_view page, const std::string& data);
 
 /// The data for drawSpaceTime().

@@ -3,206 +3,202 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <iterator>
 #include <optional>
+#include <set>
+#include <tuple>
 #include <utility>
+
+#include "tools/logs/trace_arrows.h"
+#include "tools/logs/trace_entry.h"
 
 namespace kv::logs {
 namespace {
 
-/// Fields that connect the lines of several operations within one phase.
-constexpr std::array tie_names{std::string_view{"txn"}, std::string_view{"slot"},
-                               std::string_view{"index"}};
-constexpr std::array context_names{std::string_view{"phase"},  std::string_view{"node"},
-                                   std::string_view{"client"}, std::string_view{"process"},
-                                   std::string_view{"event"},  std::string_view{"op"}};
-/// Their lines name a place in the log and are about all entries up to it: Raft's append, commit
-/// and acknowledged, Paxos's chosen and accepted.
-constexpr std::array covering_events{std::string_view{"append"}, std::string_view{"commit"},
-                                     std::string_view{"acknowledged"}, std::string_view{"chosen"},
-                                     std::string_view{"accepted"}};
+/// How long before an operation's first line, and after its last, other lines can be about it.
+/// Beyond that, a cluster with new disks may have used the same numbers.
 constexpr Micros trace_lead = 50'000;
+constexpr Micros trace_trail = 1'000'000;
 
-bool is_one_of(std::string_view name, const auto& names) {
-  return std::ranges::find(names, name) != names.end();
+/// Steps with the same time stand in the order of cause and effect.
+void sort_steps(std::vector<Step>& steps) {
+  std::ranges::stable_sort(steps, {}, [](const Step& step) {
+    const Duty duty = type_of(step).duty;
+    const int rank = duty == Duty::request   ? 0
+                     : duty == Duty::applies ? 2
+                     : duty == Duty::answer  ? 3
+                                             : 1;
+    return std::tuple{step.at, rank, (step.author == Author::client) == (duty == Duty::answer)};
+  });
 }
 
-std::string tie_of(const Field& field) {
-  return std::string{field.name} + "=" + std::string{field.value};
+/// A replica that restarts may apply an entry again.
+void drop_replays(std::vector<Step>& steps) {
+  std::set<std::pair<std::uint32_t, std::uint64_t>> applied;
+  std::erase_if(steps, [&applied](const Step& step) {
+    const EventType& type = type_of(step);
+    const auto place = place_in(type, step.rest);
+    return type.duty == Duty::applies && place && !applied.emplace(step.node, *place).second;
+  });
 }
 
-bool is_fault(const Step& step) {
-  return step.who == "cluster";
-}
-
-/// The sender of a message to a participant, from its transaction NODE.BOOT.NUMBER.
-std::uint32_t coordinator_of(std::string_view txn) {
-  return static_cast<std::uint32_t>(number_of(txn.substr(0, txn.find('.'))).value_or(0));
-}
-
-/// The sender of a message to an acceptor, from its ballot ROUND.NODE.BOOT.
-std::uint32_t proposer_of(std::string_view ballot) {
-  ballot.remove_prefix(std::min(ballot.find('.') + 1, ballot.size()));
-  return static_cast<std::uint32_t>(number_of(ballot.substr(0, ballot.find('.'))).value_or(0));
-}
-
-Step step_of(Micros at, std::string_view fields) {
-  Step step{.at = at, .node = 1, .who = {}, .event = {}, .rest = {}};
-  std::string_view role;
-  Field field;
-  while (next_field(fields, field)) {
-    if (field.name == "event") {
-      step.event = field.value;
-    } else if (field.name == "node") {
-      step.node = static_cast<std::uint32_t>(number_of(field.value).value_or(0));
-    } else if (field.name == "client" || field.name == "process") {
-      step.node = 0;
-      step.who =
-          field.name == "client" ? "client " + std::string{field.value} : std::string{field.value};
-    } else if (field.name == "from") {
-      step.from = static_cast<std::uint32_t>(number_of(field.value).value_or(0));
-    } else if (field.name == "role") {
-      role = field.value;
-    } else if (field.name == "ballot" && role == "acceptor" && step.from == 0) {
-      step.from = proposer_of(field.value);
-    } else if (field.name == "txn" && role == "participant" && step.from == 0) {
-      step.from = coordinator_of(field.value);
+/// Of many copies of a message in a row, the first stands for all but the last: "times=5".
+void fold_resends(std::vector<Step>& steps) {
+  std::vector<Step> folded;
+  for (auto first = steps.begin(); first != steps.end();) {
+    const auto end = std::find_if(first + 1, steps.end(), [&first](const Step& step) {
+      return type_of(step).receiver != OtherEnd::to || step.node != first->node ||
+             step.event != first->event || step.rest != first->rest;
+    });
+    const auto copies = end - first;
+    folded.push_back(std::move(*first));
+    if (copies > 2) {
+      folded.back().rest += fmt::format(" times={}", copies - 1);
     }
-    if (!is_one_of(field.name, context_names)) {
-      step.rest += (step.rest.empty() ? "" : " ") + tie_of(field);
+    first = copies > 2 ? end - 1 : first + 1;
+  }
+  steps = std::move(folded);
+}
+
+/// Within one turn, Raft logs an apply before the commit that caused it.
+void apply_after(const Step& decision, std::uint64_t place, std::vector<Step>& steps) {
+  for (Step& step : steps) {
+    const EventType& type = type_of(step);
+    if (type.duty == Duty::applies && step.node == decision.node &&
+        place_in(type, step.rest) == place) {
+      step.at = std::max(step.at, decision.at);
     }
   }
-  if (step.who.empty()) {
-    step.who = "node " + std::to_string(step.node);
-  }
-  return step;
 }
 
-std::string marker_columns(const Step& step, std::uint32_t nodes) {
-  std::string marks = step.node == 0 ? "  o " : "    ";
+std::string marker_columns(const Step& step, const std::set<std::uint32_t>& senders,
+                           std::uint32_t nodes) {
+  std::string marks = step.node == 0 ? " o " : "   ";
   for (std::uint32_t node = 1; node <= nodes; ++node) {
-    marks += node == step.node ? " o" : node == step.from ? " ." : "  ";
+    marks += node == step.node ? " o" : senders.contains(node) ? " ." : "  ";
   }
   return marks;
 }
 
 }  // namespace
 
-Traces::Traces(const std::vector<std::string>& ops) {
+Traces::Traces(const std::vector<std::string>& ops, std::uint32_t phase) : phase_(phase) {
   for (const std::string& op : ops) {
     ways_[op];
   }
 }
 
 bool Traces::read(const std::vector<std::string>& files, std::string& why) {
-  for (const auto line : {&Traces::own_line, &Traces::tied_line}) {
-    const auto take = [this, line](std::string_view text) { (this->*line)(text); };
-    covered_.clear();
-    for (const std::string& file : files) {
-      FileTally tally;
-      if (!read_log_lines(file, take, tally, why)) {
-        return false;
-      }
-    }
+  if (!read_with(&Traces::own_line, files, why)) {
+    return false;
   }
-  return true;
+  for (auto& [op, way] : ways_) {
+    find_ties(way);
+  }
+  return read_with(&Traces::other_line, files, why);
+}
+
+bool Traces::read_with(void (Traces::*take)(std::string_view),
+                       const std::vector<std::string>& files, std::string& why) {
+  return std::ranges::all_of(files, [&](const std::string& file) {
+    FileTally tally;
+    return read_log_lines(
+        file, [this, take](std::string_view text) { (this->*take)(text); }, tally, why);
+  });
+}
+
+bool Traces::counts(const LineHead& head) const {
+  return phase_ == 0 || head.phase == 0 || head.phase == phase_;
 }
 
 void Traces::own_line(std::string_view text) {
-  std::string_view fields = fields_of(text);
-  const auto op = find_field(fields, "op");
-  const auto found = op ? ways_.find(unquoted(*op)) : ways_.end();
-  if (found == ways_.end()) {
-    return;
-  }
-  Way& way = found->second;
-  Field field;
-  while (next_field(fields, field)) {
-    if (!is_one_of(field.name, tie_names) || way.ties == ties_max) {
-      continue;
-    }
-    Ways& tied = ties_[tie_of(field)];
-    if (std::ranges::find(tied, &way) == tied.end()) {
-      tied.push_back(&way);
-      ++way.ties;
-      if (const auto place = number_of(field.value)) {
-        places_[*place].push_back(&way);
-      }
-    }
-  }
-}
-
-/// Some lines are about all entries up to a place in the log. Adds the operations of those entries
-/// that no earlier line of the same kind was about.
-void Traces::add_covered(std::string_view node, std::string_view event, std::string_view from,
-                         std::uint64_t last, Ways& ways) {
-  const auto [found, first] = covered_.try_emplace(fmt::format("{} {} {}", node, event, from));
-  const std::uint64_t before = first ? last - std::min<std::uint64_t>(last, 1) : found->second;
-  found->second = last;
-  for (auto place = places_.upper_bound(before); place != places_.end() && place->first <= last;
-       ++place) {
-    ways.insert(ways.end(), place->second.begin(), place->second.end());
-  }
-}
-
-/// The operations that a line is about without naming their IDs.
-Traces::Ways Traces::tied_by(std::string_view fields) {
-  Ways ways;
-  std::string_view node;
-  std::string_view event;
-  std::string_view from;
-  std::optional<std::uint64_t> last;
-  Field field;
-  while (next_field(fields, field)) {
-    if (field.name == "node") {
-      node = field.value;
-    } else if (field.name == "event") {
-      event = field.value;
-    } else if (field.name == "from") {
-      from = field.value;
-    } else if (is_one_of(field.name, tie_names) || field.name == "last") {
-      last = number_of(field.value);
-      const std::string_view tie{field.name.data(), field.name.size() + 1 + field.value.size()};
-      if (const auto found = ties_.find(tie); found != ties_.end()) {
-        ways.insert(ways.end(), found->second.begin(), found->second.end());
-      }
-    }
-  }
-  if (last && is_one_of(event, covering_events)) {
-    add_covered(node, event, from, *last, ways);
-  }
-  return ways;
-}
-
-void Traces::tied_line(std::string_view text) {
   const std::string_view fields = fields_of(text);
   const auto op = find_field(fields, "op");
-  const auto own = op ? ways_.find(unquoted(*op)) : ways_.end();
-  const bool fault = text.find(" process=cluster ") != std::string_view::npos;
-  Ways tied = op || fault ? Ways{} : tied_by(fields);
-  if (op && own == ways_.end()) {
-    return;  // of another operation, though perhaps in the same transaction
-  }
-  if (!op && !fault && tied.empty()) {
+  const auto found = op ? ways_.find(unquoted(*op)) : ways_.end();
+  if (found == ways_.end() || !counts(head_of(fields))) {
     return;
   }
   const auto at = time_.read(text);
-  if (!at || seen_.again(text)) {  // some keep copies beside their logs
+  if (at && !seen_.again(text)) {  // some keep copies beside their logs
+    keep(step_of(*at, fields), found->second.own);
+  }
+}
+
+void Traces::find_ties(Way& way) {
+  if (way.own.empty()) {
     return;
   }
-  const Step step = step_of(*at, fields);
-  if (fault) {
-    return keep(step, faults_);
+  sort_steps(way.own);
+  drop_replays(way.own);
+  way.when = {way.own.front().at - trace_lead, way.own.back().at + trace_trail};
+  std::set<std::string_view> transactions;
+  for (const Step& step : way.own) {
+    way.phase = way.phase == 0 ? step.phase : way.phase;
+    const auto txn = find_field(step.rest, "txn");
+    if (txn && transactions.size() < ties_max && transactions.insert(*txn).second) {
+      transactions_.emplace(*txn, &way);
+    }
+    const auto place = place_in(type_of(step), step.rest);
+    if (place && way.entries.size() < ties_max) {
+      way.entries[*place];
+    }
   }
-  if (op) {
-    return keep(step, own->second.own);
+  if (!way.entries.empty()) {
+    with_entries_.push_back(&way);
   }
-  std::ranges::sort(tied);
-  const auto again = std::ranges::unique(tied);
-  tied.erase(again.begin(), again.end());
-  for (Way* const way : tied) {
-    keep(step, way->tied);
+}
+
+/// A line with an ID is about that operation alone.
+void Traces::other_line(std::string_view text) {
+  const std::string_view fields = fields_of(text);
+  const LineHead head = head_of(fields);
+  if (head.author == Author::client || !counts(head) || find_field(fields, "op")) {
+    return;
+  }
+  const auto at = time_.read(text);
+  if (!at) {
+    return;
+  }
+  const EventType* const type = declared_event(head.author, head.phase, head.event, fields);
+  if (type != nullptr && concerns_all(type->duty)) {
+    if (meanwhile_.size() < meanwhile_max && !seen_.again(text)) {
+      meanwhile_.push_back(step_of(*at, fields));
+    }
+  } else if (type != nullptr && !type->place.empty()) {
+    entry_line(*at, fields, *type);
+  } else if (const auto txn = transactions_.empty() ? std::nullopt : find_field(fields, "txn")) {
+    const auto [begin, end] = transactions_.equal_range(*txn);
+    const bool fresh = begin != end && !seen_.again(text);
+    for (auto tied = begin; fresh && tied != end; ++tied) {
+      if (Way& way = *tied->second; *at >= way.when.begin && *at <= way.when.end) {
+        keep(step_of(*at, fields), way.of_transactions);
+      }
+    }
+  }
+}
+
+void Traces::entry_line(Micros at, std::string_view fields, const EventType& type) {
+  const auto place = place_in(type, fields);
+  if (with_entries_.empty() || !place) {
+    return;
+  }
+  Step step = step_of(at, fields);
+  if (type.duty == Duty::begins) {
+    rounds_[step.node] = step.round;
+  } else if (step.round.empty()) {
+    step.round = rounds_[step.node];  // Paxos: a proposer hears only answers to its last ballot
+  }
+  const std::string sort = fmt::format("{} {} {} {}", step.node, step.event, step.from, step.round);
+  for (Way* const way : with_entries_) {
+    if (at < way->when.begin || at > way->when.end || step.phase != way->phase) {
+      continue;
+    }
+    for (auto& [own_place, entry] : way->entries) {
+      if ((type.covers ? own_place <= *place : own_place == *place) &&
+          entry.counts[sort]++ < candidates_max) {
+        keep(step, entry.candidates);
+      }
+    }
   }
 }
 
@@ -213,30 +209,64 @@ void Traces::keep(Step step, std::vector<Step>& steps) {
   }
 }
 
+/// Elections count until the last answer: later ones delay nobody.
+void Traces::add_meanwhile(const Way& way, std::vector<Step>& steps) const {
+  const auto answer = std::find_if(way.own.rbegin(), way.own.rend(), [](const Step& step) {
+    return type_of(step).duty == Duty::answer;
+  });
+  const Interval faults{way.when.begin, way.own.back().at};
+  const Interval elections{way.own.front().at, answer == way.own.rend() ? faults.end : answer->at};
+  for (const Step& step : meanwhile_) {
+    if (step.at < faults.begin || step.at > faults.end || steps.size() >= way_steps_max ||
+        (way.phase != 0 && step.phase != 0 && step.phase != way.phase)) {
+      continue;
+    }
+    if (type_of(step).duty == Duty::fault ||
+        (step.at >= elections.begin && step.at <= elections.end)) {
+      steps.push_back(step);
+    }
+  }
+}
+
 std::vector<Step> Traces::steps_of(std::string_view op) const {
   const auto found = ways_.find(op);
   if (found == ways_.end() || found->second.own.empty()) {
     return {};
   }
   const Way& way = found->second;
-  std::vector<Step> steps = way.own;
-  steps.insert(steps.end(), way.tied.begin(), way.tied.end());
-  const auto [first, last] = std::ranges::minmax_element(way.own, {}, &Step::at);
-  const Micros begin = first->at - trace_lead;
-  const Micros end = last->at;
-  std::ranges::copy_if(faults_, std::back_inserter(steps),
-                       [&](const Step& fault) { return fault.at >= begin && fault.at <= end; });
-  std::ranges::stable_sort(steps, {}, &Step::at);
+  std::vector<Step> steps;
+  add_meanwhile(way, steps);
+  std::ranges::copy_if(way.own, std::back_inserter(steps),
+                       [](const Step& step) { return type_of(step).duty != Duty::names; });
+  steps.insert(steps.end(), way.of_transactions.begin(), way.of_transactions.end());
+  std::set<std::tuple<Micros, std::uint32_t, std::string, std::string>> picked;
+  for (const auto& [place, entry] : way.entries) {
+    std::vector<Step> candidates = entry.candidates;
+    sort_steps(candidates);
+    for (Step& step : steps_of_entry(place, way.own, candidates)) {
+      if (type_of(step).duty == Duty::decides) {
+        apply_after(step, place, steps);
+      }
+      if (picked.emplace(step.at, step.node, step.event, step.rest).second) {
+        steps.push_back(
+            std::move(step));  // one line can be about two entries of a retried operation
+      }
+    }
+  }
+  sort_steps(steps);
+  fold_resends(steps);
   return steps;
 }
 
 std::string wrong_clock(const std::vector<Step>& steps) {
-  const auto client_said = [](std::string_view event) {
-    return [event](const Step& step) { return step.node == 0 && step.event == event; };
+  const auto of_client = [](Duty duty) {
+    return [duty](const Step& step) {
+      return step.author == Author::client && type_of(step).duty == duty;
+    };
   };
-  const auto request = std::ranges::find_if(steps, client_said("request"));
-  const auto answer = std::ranges::find_if(steps, client_said("answer"));
-  return answer != steps.end() && answer < request
+  const auto request = std::ranges::find_if(steps, of_client(Duty::request));
+  const auto answer = std::ranges::find_if(steps, of_client(Duty::answer));
+  return request != steps.end() && answer < request
              ? "the answer comes before its request: a clock was set back, and the order is not "
                "certain\n"
              : "";
@@ -248,14 +278,21 @@ std::string to_text(const std::vector<Step>& steps, std::uint32_t nodes) {
     text += " " + std::to_string(node);
   }
   text += "\n";
-  const auto own = std::ranges::find_if_not(steps, is_fault);
+  std::vector<std::set<std::uint32_t>> senders(steps.size());
+  for (const Arrow& arrow : arrows_of(steps)) {
+    if (arrow.arrived) {
+      senders[*arrow.arrived].insert(arrow.from);
+    }
+  }
+  const auto own = std::ranges::find_if(
+      steps, [](const Step& step) { return type_of(step).duty != Duty::fault; });
   const Micros zero = own == steps.end() ? 0 : own->at;
-  for (const Step& step : steps) {
-    const double ms = static_cast<double>(step.at - zero) * 1e-3;
-    text += is_fault(step)
-                ? fmt::format("{:>12.3f}  ---- {} {}\n", ms, step.event, step.rest)
-                : fmt::format("{:>12.3f}  {}  {} {}\n", ms, marker_columns(step, nodes).substr(1),
-                              step.event, step.rest);
+  for (std::size_t i = 0; i < steps.size(); ++i) {
+    const Step& step = steps[i];
+    const std::string marks =
+        step.author == Author::cluster ? "----" : marker_columns(step, senders[i], nodes) + " ";
+    text += fmt::format("{:>12.3f}  {} {} {}\n", static_cast<double>(step.at - zero) * 1e-3, marks,
+                        step.event, step.rest);
   }
   return text + wrong_clock(steps);
 }

@@ -1,8 +1,7 @@
 // Finds an operation's path through all nodes in the logs.
 //
-// A line belongs to an operation if it has its op=. It also belongs to it if it has the
-// transaction, slot or log index of the operation, which other lines show. Faults that happened
-// meanwhile are added.
+// A line belongs to an operation if it has its op=, or if it is about the operation's transaction
+// or entry (see trace_entry.h). The elections and faults that happened meanwhile are added.
 #pragma once
 
 #include <cstdint>
@@ -15,26 +14,22 @@
 #include "tools/logs/compare_stats.h"
 #include "tools/logs/log_lines.h"
 #include "tools/logs/seen_lines.h"
+#include "tools/logs/trace_step.h"
 
 namespace kv::logs {
-
-struct Step {
-  Micros at = 0;
-  std::uint32_t node = 0;  // 0: a client or the cluster
-  std::string who;         // "node 3", "client tcp_client", "cluster"
-  std::string event;
-  std::string rest;        // the other fields, exactly as in the line
-  std::uint32_t from = 0;  // the sender of a message; 0: no message
-};
 
 /// The paths of several operations, read together.
 class Traces {
  public:
-  static constexpr std::size_t steps_max = 400'000;     // of all operations together
-  static constexpr std::size_t way_steps_max = 20'000;  // of one
-  static constexpr std::size_t ties_max = 64;           // of one
+  static constexpr std::size_t steps_max = 400'000;      // of all operations together
+  static constexpr std::size_t way_steps_max = 20'000;   // of one
+  static constexpr std::size_t ties_max = 64;            // transactions or entries of one
+  static constexpr std::size_t meanwhile_max = 100'000;  // lines of elections and faults
+  /// How many lines of one node, event, sender and round may be about an entry.
+  static constexpr std::size_t candidates_max = 4;
 
-  explicit Traces(const std::vector<std::string>& ops);
+  /// Only servers of `phase` count. 0: those of any phase.
+  explicit Traces(const std::vector<std::string>& ops, std::uint32_t phase = 0);
   Traces(const Traces&) = delete;
   Traces& operator=(const Traces&) = delete;
 
@@ -42,29 +37,38 @@ class Traces {
   /// without its ID. False, with the reason in `why`, if one can't be read.
   bool read(const std::vector<std::string>& files, std::string& why);
 
-  /// Sorted by time. The cluster's own lines only from shortly before the first step to the last.
+  /// Sorted by time. Faults only from shortly before the first step to the last.
   std::vector<Step> steps_of(std::string_view op) const;
 
  private:
-  struct Way {
-    std::size_t ties = 0;
-    std::vector<Step> own;
-    std::vector<Step> tied;
+  struct Entry {
+    std::vector<Step> candidates;
+    std::map<std::string, std::size_t> counts;  // see candidates_max
   };
-  using Ways = std::vector<Way*>;
+  struct Way {
+    std::vector<Step> own;
+    std::uint32_t phase = 0;  // of the servers that logged it
+    Interval when;            // other lines can be about it only then
+    std::vector<Step> of_transactions;
+    std::map<std::uint64_t, Entry> entries;  // by slot or index
+  };
 
+  bool read_with(void (Traces::*take)(std::string_view), const std::vector<std::string>& files,
+                 std::string& why);
+  bool counts(const LineHead& head) const;
   void own_line(std::string_view text);
-  void tied_line(std::string_view text);
-  Ways tied_by(std::string_view fields);
-  void add_covered(std::string_view node, std::string_view event, std::string_view from,
-                   std::uint64_t last, Ways& ways);
+  void find_ties(Way& way);
+  void other_line(std::string_view text);
+  void entry_line(Micros at, std::string_view fields, const EventType& type);
   void keep(Step step, std::vector<Step>& steps);
+  void add_meanwhile(const Way& way, std::vector<Step>& steps) const;
 
+  const std::uint32_t phase_;
   std::map<std::string, Way, std::less<>> ways_;
-  std::map<std::string, Ways, std::less<>> ties_;              // by "txn=1.2.3", "slot=42"
-  std::map<std::uint64_t, Ways> places_;                       // by slot, or index of the log
-  std::map<std::string, std::uint64_t, std::less<>> covered_;  // see add_covered()
-  std::vector<Step> faults_;
+  std::multimap<std::string, Way*, std::less<>> transactions_;
+  std::vector<Way*> with_entries_;
+  std::map<std::uint32_t, std::string> rounds_;  // by node: the last in which it began something
+  std::vector<Step> meanwhile_;
   std::size_t steps_ = 0;
   TimeReader time_;
   SeenLines seen_;

@@ -15,6 +15,7 @@
 #include "tools/logs/log_files.h"
 #include "tools/logs/slow_operations.h"
 #include "tools/logs/trace.h"
+#include "tools/logs/trace_arrows.h"
 #include "tools/logs/trace_page.h"
 
 namespace kv::tools {
@@ -84,10 +85,7 @@ int trace_one(const std::vector<std::string>& folders, const std::string& op,
   if (!find(folders, op, found, why)) {
     return fail(why);
   }
-  std::uint32_t nodes = 1;
-  for (const logs::Step& step : found.steps) {
-    nodes = std::max({nodes, step.node, step.from});
-  }
+  const std::uint32_t nodes = logs::nodes_in(found.steps);
   std::printf("%s\n%s\n%s\n", op.c_str(), to_text(found.steps, nodes).c_str(), found.words.c_str());
   if (!html.empty()) {
     std::ofstream file{html, std::ios::binary};

@@ -11,9 +11,7 @@ constexpr std::string_view page = R"page(<!doctype html>
 <title>Quintet: one operation</title>
 <style>@STYLE@</style></head><body>
 <h1 id="title"></h1>
-<p class="soft">Each column is a node, and time runs down. An arrow is a message, from the sender's
-last step. Squares are forced to disk. A red line is a fault. Click a step to read its log line, or
-use the arrow keys.</p>
+<p class="soft">@LEGEND@</p>
 <p id="words" class="words" aria-live="polite"></p>
 <svg id="space"></svg>
 <script type="application/json" id="data">@DATA@</script>

@@ -143,6 +143,38 @@ BOOST_AUTO_TEST_CASE(one_slow_disk_delays_two_phase_commit_and_a_majority_delays
   BOOST_TEST(slow(5, 3).what == "for the disks of nodes 1, 2, 3");
 }
 
+BOOST_AUTO_TEST_CASE(when_all_nodes_stall_together_no_single_disk_is_blamed) {
+  const std::vector<Step> steps{step(5, 1, "request", "transport=tcp"), step(5, 1, "propose"),
+                                step(5.3, 1, "acknowledged", "", 4), step(5.3, 1, "commit")};
+  const auto words = [&](std::uint32_t slow) {
+    std::vector<Wait> disks;
+    for (std::uint32_t node = 5; node > 5 - slow; --node) {
+      disks.push_back({.when = {at(5 + node * 0.002), at(5.29 + node * 0.002)}, .node = node});
+    }
+    return causes(5, {}, {}, disks).explain(operation("put k", 5, 5.3), steps);
+  };
+  BOOST_TEST(has(words(5), "It waited 298 ms while all nodes stalled together"), words(5));
+  BOOST_TEST(!has(words(5), "disk"), words(5));
+  BOOST_TEST(has(words(3), "the disks of nodes 3, 4, 5 were slow together"), words(3));
+}
+
+BOOST_AUTO_TEST_CASE(when_all_nodes_are_paused_the_one_that_was_asked_is_not_blamed) {
+  std::vector<Mark> marks;
+  for (std::uint32_t node = 1; node <= 5; ++node) {
+    marks.push_back(mark(5, Mark::Kind::fault_begins, node, "pause " + std::to_string(node)));
+  }
+  const Part part =
+      causes(3, marks).divide(operation("put k", 5, 6), {step(5, 1, "request")}).front();
+  BOOST_TEST(part.what == "while all nodes were paused together");
+  BOOST_TEST(part.node == 0U);
+}
+
+BOOST_AUTO_TEST_CASE(a_wait_for_votes_is_explained_even_if_no_line_names_a_phase_with_replicas) {
+  const Wait votes{.when = {at(5), at(5.3)}, .kind = Wait::Kind::votes, .node = 2, .last = 4};
+  BOOST_TEST(causes(1, {}, {}, {votes}).divide(operation("put k", 5, 5.4), {}).front().what ==
+             "for node 4's answer, the last one needed");
+}
+
 BOOST_AUTO_TEST_CASE(without_a_fault_the_last_vote_is_what_it_waited_for) {
   const std::vector<Step> steps{step(5.001, 1, "request", "transport=tcp"),
                                 step(5.003, 1, "begin"),

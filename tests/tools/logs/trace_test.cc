@@ -8,6 +8,7 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include "tools/logs/trace_arrows.h"
 #include "tools/logs/trace_page.h"
 
 namespace kv::logs {
@@ -40,9 +41,124 @@ std::vector<Step> steps_of(const std::string& op, std::string_view text = log) {
   return traces.steps_of(op);
 }
 
+/// Lines of that phase, 2 ms apart.
+std::string log_of(int phase, const std::vector<std::string>& lines) {
+  std::string text;
+  for (std::size_t i = 0; i < lines.size(); ++i) {
+    text += "2026-11-20T12:00:00." + std::to_string(100 + 2 * i) +
+            "000Z debug phase=" + std::to_string(phase) + " " + lines[i] + "\n";
+  }
+  return text;
+}
+
+/// "1:propose 2:append".
+std::string path_of(const std::vector<Step>& steps) {
+  std::string path;
+  for (const Step& step : steps) {
+    path += (path.empty() ? "" : " ") + std::to_string(step.node) + ":" + step.event;
+  }
+  return path;
+}
+
+/// "2:forwarded>1:propose", with "?" for a step that no line shows.
+std::string messages_of(const std::vector<Step>& steps) {
+  std::string text;
+  for (const Arrow& arrow : arrows_of(steps)) {
+    text += std::to_string(arrow.from) + ":" + (arrow.sent ? steps[*arrow.sent].event : "?") +
+            (arrow.unseen ? "~" : ">") + std::to_string(arrow.to) + ":" +
+            (arrow.arrived ? steps[*arrow.arrived].event : "?") + " ";
+  }
+  return text;
+}
+
 }  // namespace
 
 BOOST_AUTO_TEST_SUITE(tools_trace)
+
+BOOST_AUTO_TEST_CASE(only_the_first_commit_that_covers_an_entry_is_its_commit) {
+  const auto steps = steps_of("a.1", log_of(5, {"node=1 event=commit term=1 index=5 from=1",
+                                                "node=1 event=propose op=a.1 index=7 term=1",
+                                                "node=1 event=commit term=1 index=6 from=2",
+                                                "node=1 event=apply op=a.1 index=7 term=1",
+                                                "node=1 event=commit term=1 index=8 from=2",
+                                                "node=1 event=commit term=1 index=9 from=1",
+                                                "node=1 event=commit term=1 index=10 from=3"}));
+  BOOST_TEST_REQUIRE(path_of(steps) == "1:propose 1:commit 1:apply");
+  BOOST_TEST(steps[1].rest == "term=1 index=8 from=2");
+}
+
+BOOST_AUTO_TEST_CASE(an_entry_that_another_term_overwrites_has_none_of_its_steps) {
+  const auto steps = steps_of("a.1", log_of(5, {"node=1 event=propose op=a.1 index=7 term=1",
+                                                "node=3 event=append term=2 from=2 last=7",
+                                                "node=2 event=acknowledged term=2 index=7 from=3",
+                                                "node=2 event=commit term=2 index=7 from=3",
+                                                "node=1 event=append term=2 from=2 last=7"}));
+  BOOST_TEST(path_of(steps) == "1:propose");
+}
+
+BOOST_AUTO_TEST_CASE(an_entry_that_survives_an_election_is_committed_by_the_next_leader) {
+  const auto steps = steps_of(
+      "a.1", log_of(5, {"node=1 event=propose op=a.1 index=7 term=1",
+                        "node=2 event=append term=1 from=1 last=7", "node=2 event=candidate term=2",
+                        "node=3 event=vote term=2 for=2", "node=2 event=leader term=2",
+                        "node=3 event=append term=2 from=2 last=8",
+                        "node=1 event=append term=2 from=2 last=8",
+                        "node=2 event=acknowledged term=2 index=8 from=3",
+                        "node=2 event=commit term=2 index=8 from=3",
+                        "node=2 event=apply op=a.1 index=7 term=2"}));
+  BOOST_TEST(
+      path_of(steps) ==
+      "1:propose 2:append 2:candidate 3:vote 2:leader 3:append 2:acknowledged 2:commit 2:apply");
+  BOOST_TEST(messages_of(steps) ==
+             "1:propose>2:append 2:candidate>3:vote 3:vote>2:leader 2:leader>3:append "
+             "3:append>2:acknowledged ");
+}
+
+BOOST_AUTO_TEST_CASE(another_value_that_an_earlier_ballot_had_in_the_slot_is_left_out) {
+  const auto steps = steps_of(
+      "a.1",
+      log_of(4,
+             {"node=1 event=propose slot=4 ballot=1.1.1", "node=1 event=accept slot=4 ballot=1.1.1",
+              "node=1 event=accepted slot=4 from=1", "node=2 event=propose slot=4 ballot=2.2.1",
+              "node=3 event=accept slot=4 ballot=2.2.1", "node=2 event=accepted slot=4 from=3",
+              "node=2 event=chosen slot=4 ballot=2.2.1 from=3", "node=2 event=apply op=a.1 slot=4",
+              "node=2 event=chosen slot=5 ballot=2.2.1 from=1"}));
+  BOOST_TEST(path_of(steps) == "2:propose 3:accept 2:accepted 2:chosen 2:apply");
+}
+
+BOOST_AUTO_TEST_CASE(a_forwarded_write_goes_to_the_leader_and_back_and_a_lost_copy_is_marked) {
+  const auto steps = steps_of(
+      "a.1", log_of(5, {"node=2 event=forwarded op=a.1 to=3", "node=2 event=forwarded op=a.1 to=1",
+                        "node=1 event=propose op=a.1 index=7 term=2",
+                        "node=1 event=apply op=a.1 index=7 term=2",
+                        "node=2 event=forward_reply op=a.1 from=1"}));
+  BOOST_TEST(messages_of(steps) ==
+             "2:forwarded~3:? 2:forwarded>1:propose 1:apply>2:forward_reply ");
+}
+
+BOOST_AUTO_TEST_CASE(many_copies_of_a_message_in_a_row_are_two_steps) {
+  const auto steps = steps_of("a.1", log_of(4, {6, "node=2 event=read_query op=a.1 to=3"}));
+  BOOST_TEST_REQUIRE(steps.size() == 2U);
+  BOOST_TEST(steps[0].rest == "to=3 times=5");
+}
+
+BOOST_AUTO_TEST_CASE(only_the_fields_before_its_event_say_who_wrote_a_line) {
+  const auto steps = steps_of(
+      "a.1", log_of(1, {"client=cluster event=request op=a.1 value=\"a process=cluster b\"",
+                        "client=b event=request op=b.1 value=\"a process=cluster b\"",
+                        "event=request op=a.1 client=x node=9"}));
+  BOOST_TEST_REQUIRE(path_of(steps) == "0:request 1:request");
+  BOOST_TEST(steps[0].who == "client cluster");
+}
+
+BOOST_AUTO_TEST_CASE(lines_of_another_phase_are_no_steps_even_in_the_same_file) {
+  const std::string raft =
+      log_of(5, {"node=1 event=propose op=a.1 index=7 term=1", "node=1 event=totals",
+                 "node=1 event=apply op=a.1 index=7 term=1"});
+  const std::string paxos =
+      log_of(4, {"node=1 event=chosen slot=7 ballot=1", "node=2 event=leader ballot=1.2.1"});
+  BOOST_TEST(path_of(steps_of("a.1", raft + paxos)) == "1:propose 1:apply");
+}
 
 BOOST_AUTO_TEST_CASE(its_own_lines_those_of_its_transaction_and_the_faults_meanwhile_are_its_way) {
   std::string events;

@@ -1,0 +1,205 @@
+// The table of events against the servers: their sources, and what they log in the simulator.
+#include "tools/logs/event_table.h"
+
+#include <stdlib.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <fstream>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include <boost/test/unit_test.hpp>
+
+#include "common/sim/note_files.h"
+#include "common/sim/scenario_text.h"
+#include "common/sim/simulator.h"
+#include "phase3_2pc/sim_protocol.h"
+#include "phase4_paxos/sim_protocol.h"
+#include "phase5_raft/sim_protocol.h"
+#include "tools/logs/log_files.h"
+#include "tools/logs/trace.h"
+#include "tools/logs/trace_arrows.h"
+
+namespace kv::logs {
+BOOST_AUTO_TEST_SUITE(tools_event_table)
+
+namespace {
+
+/// The names in the argument that follows each `marker`: "a", or x ? "a" : "b".
+void add_names_after(std::string_view marker, const std::string& source,
+                     std::set<std::string>& names) {
+  for (std::size_t at = source.find(marker); at != std::string::npos;
+       at = source.find(marker, at + 1)) {
+    const std::size_t begin = at + marker.size();
+    const std::size_t end = source.find_first_of(",)", begin);
+    for (std::size_t open = source.find('"', begin); open < end;) {
+      const std::size_t close = source.find('"', open + 1);
+      names.insert(source.substr(open + 1, close - open - 1));
+      open = source.find('"', close + 1);
+    }
+  }
+}
+
+std::set<std::string> events_in_sources(const std::string& folder) {
+  std::set<std::string> names;
+  for (const auto& file : std::filesystem::directory_iterator{folder}) {
+    if (file.path().extension() != ".cc") {
+      continue;
+    }
+    std::string source;
+    std::getline(std::ifstream{file.path()}, source, '\0');
+    for (const std::string_view marker :
+         {"add(\"event\",", "coordinator_role,", "participant_role,", "note_op(", "note_hop(",
+          "note_reads(", "hop_fields(", "log_line(", "note_wait(", "note_role(Level::info,"}) {
+      add_names_after(marker, source, names);
+    }
+  }
+  return names;
+}
+
+std::unique_ptr<sim::Protocol> talkative(std::uint32_t phase) {
+  if (phase == 3) {
+    two_phase::TwoPhaseOptions options;
+    options.note_level = Level::debug;
+    return two_phase::make_simulated_two_phase(options, false);
+  }
+  paxos::PaxosOptions options = paxos::simulated_options();
+  options.note_level = Level::debug;
+  return phase == 4 ? paxos::make_simulated_paxos(options, false, false)
+                    : raft::make_simulated_raft(Level::debug, false);
+}
+
+/// A run with faults whose lines lie in a temporary folder.
+class LoggedRun final : public sim::NoteSink {
+ public:
+  explicit LoggedRun(std::uint32_t phase) : phase_(phase) {
+    BOOST_REQUIRE(::mkdtemp(folder_.data()) != nullptr);
+    files_ = std::make_unique<sim::NoteFiles>(folder_, "phase=" + std::to_string(phase), 3);
+    const std::string scenario =
+        "nodes 3\nload clients=4 operations=240 keys=20 think=5ms..40ms\n" +
+        std::string{phase == 3 ? "at 900ms for 300ms crash 2\n"
+                               : "at 900ms for 900ms crash leader\nat 2s for 900ms pause leader\n"};
+    const auto protocol = talkative(phase);
+    sim::Simulator simulator{*protocol, std::get<sim::Scenario>(sim::parse_scenario(scenario)), 1,
+                             this};
+    BOOST_TEST_REQUIRE(!simulator.run().violation.has_value());
+  }
+  LoggedRun(const LoggedRun&) = delete;
+  LoggedRun& operator=(const LoggedRun&) = delete;
+  ~LoggedRun() override {
+    std::error_code ignored;  // a file that remains in a temporary folder does no harm
+    std::filesystem::remove_all(folder_, ignored);
+  }
+
+  void line(Instant at, NodeId node, Level level, std::string_view fields) override {
+    const std::string event{find_field(fields, "event").value_or("")};
+    if (node.value != 0 && declared_event(Author::server, phase_, event) == nullptr) {
+      undeclared.insert(event);
+    }
+    if (event == "answered" && find_field(fields, "result") == "ok") {
+      verbs[std::string{find_field(fields, "op").value_or("")}] =
+          find_field(fields, "verb").value_or("");
+    }
+    if (event != "send" && event != "receive") {
+      files_->line(at, node, level, fields);
+    }
+  }
+
+  std::unique_ptr<Traces> traces() const {
+    std::vector<std::string> ops;
+    ops.reserve(verbs.size());
+    for (const auto& [op, verb] : verbs) {
+      ops.push_back(op);
+    }
+    auto traces = std::make_unique<Traces>(ops);
+    std::string why;
+    BOOST_TEST_REQUIRE(traces->read(files_in(folder_).readable, why), why);
+    return traces;
+  }
+
+  std::set<std::string> undeclared;
+  std::map<std::string, std::string> verbs;  // of the successful operations, by their IDs
+
+ private:
+  std::uint32_t phase_;
+  std::string folder_ = (std::filesystem::temp_directory_path() / "quintet-events-XXXXXX").string();
+  std::unique_ptr<sim::NoteFiles> files_;
+};
+
+std::size_t count_of(Duty duty, const std::vector<Step>& steps) {
+  return static_cast<std::size_t>(std::ranges::count_if(
+      steps, [duty](const Step& step) { return type_of(step).duty == duty; }));
+}
+
+bool has_arrow(const std::vector<Step>& steps, std::uint32_t from, std::uint32_t to,
+               std::string_view event) {
+  return std::ranges::any_of(arrows_of(steps), [&](const Arrow& arrow) {
+    return arrow.from == from && arrow.to == to && arrow.sent && arrow.arrived &&
+           steps[*arrow.sent].event == event;
+  });
+}
+
+/// Checks a write that was asked for and proposed once. Returns whether it was forwarded.
+bool check_plain_write(const std::vector<Step>& steps) {
+  const auto first = [&steps](Duty duty) {
+    return std::ranges::find_if(steps,
+                                [duty](const Step& step) { return type_of(step).duty == duty; });
+  };
+  const std::string text = to_text(steps, 3);
+  BOOST_TEST_REQUIRE(count_of(Duty::decides, steps) == 1U, text);
+  BOOST_TEST((first(Duty::decides) < first(Duty::answer)), text);
+  const std::uint32_t asked = first(Duty::request)->node;
+  const std::uint32_t leads = first(Duty::begins)->node;
+  if (asked != leads) {
+    BOOST_TEST(has_arrow(steps, asked, leads, "forwarded"), text);
+  }
+  return asked != leads;
+}
+
+}  // namespace
+
+BOOST_AUTO_TEST_CASE(every_event_in_the_sources_of_a_replica_is_declared) {
+  const std::map<std::string, std::uint32_t> folders{{"phase3_2pc", 3},  {"phase4_paxos", 4},
+                                                     {"phase5_raft", 5}, {"common/kv", 5},
+                                                     {"common/host", 5}, {"replica_server", 5}};
+  for (const auto& [folder, phase] : folders) {
+    const std::set<std::string> events = events_in_sources(folder);
+    BOOST_TEST(!events.empty(), folder);
+    for (const std::string& event : events) {
+      BOOST_TEST(declared_event(Author::server, phase, event) != nullptr,
+                 folder << " logs " << event << ": declare it in tools/logs/event_table.cc");
+    }
+  }
+}
+
+BOOST_AUTO_TEST_CASE(in_simulated_runs_all_events_are_declared_and_each_write_shows_its_own_steps) {
+  for (const std::uint32_t phase : {3, 4, 5}) {
+    const LoggedRun run{phase};
+    for (const std::string& event : run.undeclared) {
+      BOOST_ERROR("phase " << phase << " logs " << event << ", which is not declared");
+    }
+    const auto traces = run.traces();
+    std::size_t forwarded = 0;
+    std::size_t elections = 0;
+    std::size_t asked_leader = 0;
+    for (const auto& [op, verb] : run.verbs) {
+      const std::vector<Step> steps = traces->steps_of(op);
+      elections += count_of(Duty::leads, steps);
+      asked_leader += std::ranges::count(steps, "read_grant", &Step::event) > 0 ? 1 : 0;
+      if (verb == "put" && count_of(Duty::request, steps) == 1 &&
+          count_of(Duty::begins, steps) == 1) {
+        forwarded += check_plain_write(steps) ? 1 : 0;
+      }
+    }
+    BOOST_TEST(forwarded > 0U, "phase " << phase);
+    BOOST_TEST((phase == 3 || (elections > 0 && asked_leader > 0)), "phase " << phase);
+  }
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+
+}  // namespace kv::logs
