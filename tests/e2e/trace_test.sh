@@ -40,6 +40,35 @@ sentence 'if there is none, trace says so and exits with 1' [ "$status" = 1 -a -
 capture "$quintet" trace "$scratch/made" --between 3s
 sentence 'one time alone is a wrong flag' is "$status" 2
 
+# By hand: the clients' log lies in phase 1's folder, whatever they talked to.
+hand=$scratch/hand
+mkdir -p "$hand"/{phase1_sockets,phase4_paxos,phase5_raft/logs}
+logged() { echo "2026-01-01T12:00:0$1Z info ${*:2}"; }
+for phase in 4 5; do
+  logged "$phase.000000" "phase=1 client=c event=request op=c.$phase verb=put key=k value=v"
+  logged "$phase.020000" "phase=1 client=c event=answer op=c.$phase result=ok us=20000"
+done >"$hand/phase1_sockets/tcp_client.log"
+logged 6.000000 'phase=1 client=d event=request op=d.1 verb=get key=k' >"$hand/phase1_sockets/udp_client.log"
+served() {
+  logged "$1.001000" "phase=$1 node=1 event=request op=c.$1 transport=tcp verb=put key=k"
+  logged "$1.018000" "phase=$1 node=1 event=$2 from=$(($1 - 2)) us=17000"
+  logged "$1.019000" "phase=$1 node=1 event=answer op=c.$1 transport=tcp verb=put result=ok us=18000"
+}
+served 4 'chosen slot=1' >"$hand/phase4_paxos/client.log"
+served 5 'commit index=1' >"$hand/phase5_raft/logs/server-1.log"
+prints() { grep -q -- "$1" "$scratch/out"; }
+TZ=XYZ-2 capture "$quintet" trace "$hand" --op c.5
+sentence 'by hand, an operation has the lines of its client and of its server' \
+  is "$(grep -cE '  (request|answer) ' "$scratch/out")" 4
+sentence 'and is explained by the phase that served it' prints "node 3's acknowledgement"
+sentence 'the time of day is local, and names its zone' prints '14:00:05.000 XYZ'
+capture "$quintet" trace "$hand" --slowest 5
+sentence 'the slowest are listed under the phase that served them' \
+  is "$(sed -n 's|.*trace .*/||p' "$scratch/out" | paste -sd' ' -)" 'phase4_paxos --op=c.4 phase5_raft --op=c.5'
+sentence 'even if its server logs to a file called client.log' prints "node 2's acceptance"
+capture "$quintet" trace "$hand" --op d.1
+sentence 'an operation that reached no server shows the lines of its client' prints '  request verb=get'
+
 for phase in 3 4 5; do
   built "phase${phase}_server"
   dir=$scratch/phase$phase

@@ -77,7 +77,7 @@ bool look_closely(const Group& run, const std::vector<Notable>& operations,
   for (const Notable& each : operations) {
     each.op.empty() ? void() : ops.push_back(each.op);
   }
-  Traces traces{ops};
+  Traces traces{ops, run.phase()};
   if (!ops.empty() && !traces.read(logs_among(run.files().readable), why)) {
     return false;
   }

@@ -120,8 +120,8 @@ int fail(const std::string& why) {
 
 }  // namespace
 
-std::vector<logs::Group> runs_in(const std::string& folder) {
-  return groups_of(logs::find_runs({folder}).runs);
+std::vector<logs::Group> runs_in(const std::vector<std::string>& folders) {
+  return groups_of(logs::find_runs(folders).runs);
 }
 
 bool read_groups(const std::vector<std::string>& folders, std::vector<logs::Group>& groups,

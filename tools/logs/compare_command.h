@@ -8,8 +8,8 @@
 
 namespace kv::tools {
 
-/// The runs in `folder`: see find_runs(). They are not read, but have their names and files.
-std::vector<logs::Group> runs_in(const std::string& folder);
+/// The runs in `folders`: see find_runs(). They are not read, but have their names and files.
+std::vector<logs::Group> runs_in(const std::vector<std::string>& folders);
 
 /// The runs in all of `folders`, read and judged. Only *.log and *.jsonl are read, however deep.
 /// `notes` gets what concerns no single run. False, and a reason in `why`, if there is nothing to

@@ -37,7 +37,7 @@ EventRows events_of_clients() {
   declare(rows, message, "unsolicited malformed refused");
   declare(rows, local,
           "start stop start_failed wrong_line ignored_more connected connect_failed disconnected "
-          "send_failed rpc_unreachable");
+          "send_failed rpc_unreachable moved");
   return rows;
 }
 
@@ -98,7 +98,7 @@ EventRows events_of_two_phase_commit() {
     {.name = "abort", .kind = message, .sender = OtherEnd::coordinator, .sent_at = "decide"}});
   // clang-format on
   declare(rows, timer, "in_doubt");
-  declare(rows, local, "members members_unchanged disk_lost presumptions_differ");
+  declare(rows, local, "retry members members_unchanged disk_lost presumptions_differ");
   return rows;
 }
 

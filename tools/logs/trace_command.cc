@@ -1,7 +1,11 @@
 #include "tools/logs/trace_command.h"
 
+#include <fmt/chrono.h>
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <cstdio>
+#include <ctime>
 #include <fstream>
 #include <iterator>
 #include <optional>
@@ -37,59 +41,109 @@ void name_missed(const logs::Group& run) {
 
 bool read_files(logs::Group& run, std::string& why) {
   const std::vector<std::string> files = run.files().readable;
-  if (files.empty()) {
-    why = "no logs in " + run.folder();
-    return false;
-  }
   const bool read =
       std::ranges::all_of(files, [&](const auto& file) { return run.read(file, why); });
   run.end_reading();
   return read;
 }
 
-// --- by its ID -----------------------------------------------------------------------------------
-
-/// Looks for the operation in one run after the other. False, and a reason in `why`, if it is in
-/// none, or a file cannot be read.
-bool find(const std::vector<std::string>& folders, const std::string& op, logs::CloseUp& found,
-          std::string& why) {
-  why = "no line tells of " + op;
-  for (const std::string& folder : folders) {
-    for (logs::Group& run : tools::runs_in(folder)) {
-      name_missed(run);
-      run.look_for({INT64_MIN, INT64_MAX}, op);
-      std::string failure;
-      std::vector<logs::CloseUp> close_ups;
-      const bool read = read_files(run, failure);
-      std::vector<logs::Notable> seen = run.slow().slowest_first(1);
-      if (seen.empty()) {
-        seen.push_back({.what = {}, .op = op});
-      }
-      if (!read || !look_closely(run, seen, close_ups, failure)) {
-        why = failure;
-        return false;
-      }
-      if (!close_ups.front().steps.empty()) {
-        found = std::move(close_ups.front());
-        return true;
-      }
-    }
+/// Says what the seconds in an explanation count from, in local time.
+std::string zero_text(const logs::Group& run) {
+  constexpr logs::Micros second = 1'000'000;
+  const logs::Micros zero = run.load_span().begin;
+  const auto whole = static_cast<std::time_t>(zero / second);
+  std::tm local{};
+  if (zero <= 0 || ::localtime_r(&whole, &local) == nullptr) {
+    return {};
   }
-  return false;
+  return fmt::format("0 s is {0:%F %T}.{1:03} {0:%Z}.\n", local, zero % second / 1000);
 }
 
+// --- by its ID -----------------------------------------------------------------------------------
+
+struct Found {
+  logs::CloseUp close_up;
+  std::string run;   // its name; empty: the operation belongs to none
+  std::string zero;  // see zero_text()
+};
+
+bool has_servers(const Found& found) {
+  return std::ranges::any_of(found.close_up.steps, [](const logs::Step& step) {
+    return step.node > 0 && !concerns_all(type_of(step).duty);
+  });
+}
+
+/// Adds the operation to `all` if the run's servers or clients logged it.
+bool look_in(logs::Group& run, const std::string& op, std::vector<Found>& all, std::string& why) {
+  name_missed(run);
+  run.look_for({INT64_MIN, INT64_MAX}, op);
+  if (!read_files(run, why)) {
+    return false;
+  }
+  const std::vector<logs::Notable> seen = run.slow().slowest_first(1);
+  std::vector<logs::CloseUp> close_ups;
+  if (!look_closely(run, seen.empty() ? std::vector<logs::Notable>{{.op = op}} : seen, close_ups,
+                    why)) {
+    return false;
+  }
+  Found found{std::move(close_ups.front()), run.name(), zero_text(run)};
+  if (has_servers(found) || (!seen.empty() && !found.close_up.steps.empty())) {
+    all.push_back(std::move(found));
+  }
+  return true;
+}
+
+/// For an operation of no run: its client reached no server, or one whose log is missing.
+bool look_everywhere(const std::vector<std::string>& folders, const std::string& op,
+                     std::vector<Found>& all, std::string& why) {
+  std::vector<std::string> files;
+  for (const std::string& folder : folders) {
+    std::ranges::move(logs::logs_in(folder), std::back_inserter(files));
+  }
+  logs::Traces traces{{op}};
+  if (!traces.read(files, why)) {
+    return false;
+  }
+  Found found{
+      .close_up = {.words = "It belongs to no run in these folders: name its servers' folder.",
+                   .steps = traces.steps_of(op)}};
+  if (!has_servers(found)) {
+    std::erase_if(found.close_up.steps,
+                  [](const logs::Step& step) { return step.author != logs::Author::client; });
+  }
+  if (found.close_up.steps.empty()) {
+    why = files.empty() ? "no logs in " + folders.front() : "no line tells of " + op;
+    return false;
+  }
+  all.push_back(std::move(found));
+  return true;
+}
+
+/// An ID that was typed by hand can occur in several runs. Each is shown alone.
 int trace_one(const std::vector<std::string>& folders, const std::string& op,
               const std::string& html) {
-  logs::CloseUp found;
+  std::vector<Found> all;
   std::string why;
-  if (!find(folders, op, found, why)) {
+  for (logs::Group& run : runs_in(folders)) {
+    if (!look_in(run, op, all, why)) {
+      return fail(why);
+    }
+  }
+  if (all.empty() && !look_everywhere(folders, op, all, why)) {
     return fail(why);
   }
-  const std::uint32_t nodes = logs::nodes_in(found.steps);
-  std::printf("%s\n%s\n%s\n", op.c_str(), to_text(found.steps, nodes).c_str(), found.words.c_str());
+  for (const Found& found : all) {
+    const std::vector<logs::Step>& steps = found.close_up.steps;
+    std::printf("%s%s\n%s\n%s\n%s%s", &found == all.data() ? "" : "\n", op.c_str(),
+                to_text(steps, logs::nodes_in(steps)).c_str(), found.close_up.words.c_str(),
+                found.run.empty() ? "" : ("The run is " + found.run + ". ").c_str(),
+                found.zero.empty() ? "\n" : found.zero.c_str());
+  }
   if (!html.empty()) {
+    const Found& first = all.front();
     std::ofstream file{html, std::ios::binary};
-    file << logs::trace_html(op, found.words, found.steps, nodes) << std::flush;
+    file << logs::trace_html(op, first.close_up.words + " " + first.zero, first.close_up.steps, 1)
+         << std::flush;
     if (!file) {
       return fail(html + ": cannot be written");
     }
@@ -143,7 +197,8 @@ bool print_slowest(const logs::Group& run, const std::vector<logs::Notable>& slo
   if (!look_closely(run, slowest, close_ups, why)) {
     return false;
   }
-  std::printf("%s: %zu operations, the slowest first\n", run.name().c_str(), slowest.size());
+  std::printf("%s: %zu operations, the slowest first\n%s", run.name().c_str(), slowest.size(),
+              zero_text(run).c_str());
   for (const logs::CloseUp& each : close_ups) {
     std::printf("\n%s\n", each.words.c_str());
     if (!each.command.empty()) {
@@ -156,33 +211,31 @@ bool print_slowest(const logs::Group& run, const std::vector<logs::Notable>& slo
 int list_slowest(const std::vector<std::string>& folders, const Search& search) {
   std::string why;
   bool any = false;
-  for (const std::string& folder : folders) {
-    for (logs::Group& run : runs_in(folder)) {
-      name_missed(run);
-      if (!read_files(run, why)) {
+  for (logs::Group& run : runs_in(folders)) {
+    name_missed(run);
+    if (!read_files(run, why)) {
+      return fail(why);
+    }
+    // The beginning of the load is only known now. So read the part that counts again.
+    logs::Group part{run.name(), run.folder()};
+    part.restrict_to(run.share());
+    if (search.within) {
+      const logs::Micros zero = run.load_span().begin;
+      part.look_for({zero + search.within->begin, zero + search.within->end}, {});
+      if (!read_files(part, why)) {
         return fail(why);
       }
-      // The beginning of the load is only known now. So read the part that counts again.
-      logs::Group part{run.name(), run.folder()};
-      part.restrict_to(run.share());
-      if (search.within) {
-        const logs::Micros zero = run.load_span().begin;
-        part.look_for({zero + search.within->begin, zero + search.within->end}, {});
-        if (!read_files(part, why)) {
-          return fail(why);
-        }
-      }
-      const auto slowest = (search.within ? part : run)
-                               .slow()
-                               .slowest_first(search.slowest == 0 ? slowest_usual : search.slowest);
-      if (slowest.empty()) {
-        continue;
-      }
-      std::printf("%s", any ? "\n" : "");
-      any = true;
-      if (!print_slowest(run, slowest, why)) {
-        return fail(why);
-      }
+    }
+    const auto slowest = (search.within ? part : run)
+                             .slow()
+                             .slowest_first(search.slowest == 0 ? slowest_usual : search.slowest);
+    if (slowest.empty()) {
+      continue;
+    }
+    std::printf("%s", any ? "\n" : "");
+    any = true;
+    if (!print_slowest(run, slowest, why)) {
+      return fail(why);
     }
   }
   return any ? 0 : fail("no client's log or history has an operation there");
