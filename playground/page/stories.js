@@ -21,6 +21,11 @@ function sent(fields, ms = 0) {
   return (recording, after) => recording.sent(fields).find(({ t }) => t > after)?.t + ms * 1000;
 }
 
+/** Side by side: the story does not wait for a protocol in which this cue never comes. */
+function ifAny(cue) {
+  return (recording, after) => cue(recording, after) || after;
+}
+
 /** Lets one of five nodes win the first election: until then, the others reach only that node. */
 function firstLeader(node) {
   const others = [1, 2, 3, 4, 5].filter((other) => other !== node);
@@ -58,8 +63,8 @@ const stories = [
     parts: [
       [logged("event=answered", 80), "Here five nodes keep a copy of the same data, with three protocols side by side. The client will write colour = blue at node 2. Watch how it gets to all five."],
       [logged("event=crash", 50), "All three protocols answered “done”. But they waited for different things: two-phase commit for a promise from every node, Paxos and Raft for a majority, which is three of five. Next, node 3 dies."],
-      [logged("event=request", 100), "Node 3 is dead. The client writes again: colour = red. Which protocols will answer?"],
-      [2600, "Paxos and Raft are done: four nodes are left, and a majority is three. Two-phase commit still waits. It needs a promise from every node, and a dead node cannot promise."],
+      [ifAny(logged("event=answered result=ok", 70)), "Node 3 is dead. The client writes again: colour = red. Which protocols will answer?"],
+      [3000, "Paxos and Raft are done: four nodes are left, and a majority is three. Two-phase commit still waits. It needs a promise from every node, and a dead node cannot promise."],
     ],
     end: "After a second, two-phase commit gave up and changed nothing. Every write will fail until node 3 is back. That is why two-phase commit blocks, and Paxos and Raft do not.",
     task: "click more nodes to kill them, and write after each. How many can Paxos and Raft lose? What happens when you start one again?",
@@ -102,7 +107,7 @@ const stories = [
       [logged("event=request", -0.5), "Blue is chosen. The last full square under each node is that entry of its log. Now node 1 dies."],
       [logged("event=start", -0.5), "The client writes colour = red. Node 1 hears nothing of it."],
       [logged("event=request", -0.5), "Red is chosen without node 1. Now node 1 returns. Its disk still has blue. It notices that it missed something, and asks for it."],
-      [1800, "Node 1 has caught up. The client asks it for the colour. Node 1 first asks the leader which entry is the newest, and answers once it has that entry."],
+      [3000, "Node 1 has caught up. The client asks it for the colour. Node 1 first asks the leader which entry is the newest, and answers once it has that entry."],
     ],
     end: "The client never saw the old colour.",
     task: "kill a node and erase its disk. When it returns it will not vote, because it may have forgotten a promise.",

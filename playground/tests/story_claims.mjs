@@ -332,7 +332,7 @@ const noDisk = {
     deepEqual([p.receivers({ from: 3, name: "Prepare", text: "ballot 1.3" }), p.senders({ to: 3, name: "Promise" })], [[1, 4, 5], [4]]),
   "Nodes 2, 3 and 4 are a majority too, so node 3 asks them to accept red.": (p) => deepEqual(p.holding(red, p.until), [2, 3, 4]),
   "Broken: blue was chosen, and now red is chosen in its place."(p) {
-    equal(p.session.brokenAt("paxos").invariant, "learners_learn_only_what_is_chosen");
+    ok(p.recording.broken.t <= p.from);
     deepEqual([p.entry(1, blue, p.from), p.entry(3, red, p.from)].map(({ place, chosen }) => [place, chosen]), [[1, true], [1, true]]);
   },
   "A promise must survive a crash.": noClaim,

@@ -80,11 +80,12 @@ const tests = {
     ]),
   ),
 
-  "figure 8 happens with other delays too, because its faults wait for events"() {
-    const story = stories.find(({ name }) => name === "figure-8");
-    for (let seed = 10; seed < 20; seed++) {
-      const leaders = play(story, { seed }).runs.raft.recording.logged("event=leader");
-      assert.deepEqual(leaders.map(({ node }) => node), [1, 5, 1], `seed ${seed}`);
+  // The other stories show races, such as that of the timers. There the seed is part of the story.
+  "stories whose faults force the outcome are true with other delays too"() {
+    for (const story of stories.filter(({ name }) => ["coordinator-dies", "leader-cut-off", "figure-8", "no-disk"].includes(name))) {
+      for (let seed = 10; seed < 14; seed++) {
+        assert.deepEqual(falseSentences(story, play(story, { seed })), [], `${story.name}, seed ${seed}`);
+      }
     }
   },
 
