@@ -103,6 +103,16 @@ set_tests_properties(e2e.replace PROPERTIES LABELS "e2e;deep")  # over a minute
 set_tests_properties(e2e.demo_paxos PROPERTIES LABELS "e2e;deep")  # three clusters
 set_tests_properties(e2e.ctl_status e2e.missing_replicas e2e.wrong_flags PROPERTIES LABELS "e2e;deep")
 
+# The commands of the manual. The deep tests type them in one fresh clone, and need the usual ports.
+set(python python3 -B)
+check(pages.names pages ${python} tests/pages/names_test.py)
+check(pages.clone "pages;deep" ${python} tests/pages/desk.py)
+set_tests_properties(pages.clone PROPERTIES FIXTURES_SETUP fresh_clone)
+foreach(name by_hand pages)
+  check(pages.${name} "pages;deep" ${python} tests/pages/${name}_test.py)
+  set_tests_properties(pages.${name} PROPERTIES FIXTURES_REQUIRED fresh_clone RUN_SERIAL ON TIMEOUT 1500)
+endforeach()
+
 # A lock that fifty clients take for a minute.
 check(lock_minute deep bash tests/e2e/lock_test.sh 60)
 

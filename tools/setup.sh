@@ -11,10 +11,10 @@ packages_of() {
       echo "libedit-dev liblua5.1-0-dev libboost"
       ;;
     test)
-      echo "clang clang-format libclang-rt-dev openssl shellcheck xfsprogs"
+      echo "clang clang-format libclang-rt-dev openssl shellcheck xfsprogs ccache git python3"
       echo "redis-tools python3-redis libmemcached-tools python3-pymemcache nodejs npm"
       ;;
-    test_deep) echo "dpkg-dev file git pkg-config" ;;
+    test_deep) echo "dpkg-dev file netcat-openbsd pkg-config procps" ;;
     package) echo "dpkg-dev file" ;;
     bench) echo "memcached redis-server redis-tools etcd-server zookeeper" ;;
     bench_rpc)

@@ -1,0 +1,106 @@
+"""A new user's desk: a fresh clone, and terminals in it. `desk.py` alone makes the clone."""
+import os
+import pathlib
+import queue
+import shutil
+import signal
+import subprocess
+import tempfile
+import threading
+
+from pages import ROOT, tree_files
+
+CLONE = ROOT / "build/fresh/quintet"
+SILENCE_S_MAX = 1200  # a build without a cache; only a failure waits as long
+
+
+def make_clone():
+    """With the changes that are not committed yet."""
+    shutil.rmtree(CLONE, ignore_errors=True)
+    subprocess.run(["git", "clone", "--quiet", "--no-checkout", ROOT, CLONE], check=True)
+    for name in tree_files():
+        (CLONE / name).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(ROOT / name, CLONE / name)
+    subprocess.run(["git", "add", "--all"], cwd=CLONE, check=True)
+
+
+class Terminal:
+    """Runs one command until it ends, or prints `ready` and so turns out to be a server."""
+
+    def __init__(self, command, typed, environment):
+        with tempfile.TemporaryFile() as keys:
+            keys.write(typed.encode())
+            keys.seek(0)
+            self.process = subprocess.Popen(
+                ["bash", "-o", "pipefail", "-c", command], cwd=CLONE, env=environment, stdin=keys, text=True,
+                errors="replace", stdout=subprocess.PIPE, stderr=subprocess.STDOUT, start_new_session=True,
+                preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL))
+        self.shown = ""
+        self.status = None  # while it runs
+        self.lines = queue.Queue()
+        threading.Thread(target=self.read, daemon=True).start()
+
+    def read(self):
+        for line in self.process.stdout:
+            self.lines.put(line)
+        self.lines.put(None)
+
+    def wait_for(self, is_wanted, silence_s=SILENCE_S_MAX):
+        """Whether such a line comes before the command ends."""
+        while self.status is None:
+            line = self.lines.get(timeout=silence_s)
+            if line is None:
+                self.status = self.process.wait()
+            else:
+                self.shown += line
+                if is_wanted(line):
+                    return True
+        return False
+
+    def shows(self, text):
+        return text in self.shown or self.wait_for(lambda line: text in line, 60)
+
+    def press_ctrl_c(self):
+        if self.status is None:
+            os.killpg(self.process.pid, signal.SIGINT)
+            self.wait_for(lambda line: False, 60)
+
+
+class Desk:
+    """Begins without programs and logs. The object files stay, so that all tests share one build."""
+
+    def __enter__(self):
+        subprocess.run(["git", "checkout", "--quiet", "."], cwd=CLONE, check=True)
+        subprocess.run(["git", "clean", "-qfdx", "--exclude=/build"], cwd=CLONE, check=True)
+        for programs in CLONE.glob("build/**/bin"):
+            for program in programs.iterdir():
+                program.unlink()
+        self.environment = {name: value for name, value in os.environ.items() if not name.startswith(("MAKE", "MFLAG"))}
+        self.environment["QUINTET_MODE"] = "process"  # deploy.sh leaves this machine's containers alone
+        self.terminals = []
+        return self
+
+    def __exit__(self, *error):
+        for terminal in self.terminals:
+            if terminal.process.poll() is None:
+                os.killpg(terminal.process.pid, signal.SIGKILL)
+
+    def type(self, command, typed=""):
+        """In a new terminal."""
+        terminal = Terminal(command, typed, self.environment)
+        self.terminals.append(terminal)
+        # The demo shows the lines of its clusters, and goes on.
+        terminal.wait_for(lambda line: line.split()[:1] == ["ready"] and not command.startswith("make demo"))
+        return terminal
+
+    def stop_servers(self):
+        for terminal in self.terminals:
+            terminal.press_ctrl_c()
+
+    @staticmethod
+    def read(name):
+        return pathlib.Path(CLONE, name).read_text()
+
+
+if __name__ == "__main__":
+    make_clone()

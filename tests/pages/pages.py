@@ -1,0 +1,62 @@
+"""The pages of the manual, and the commands in them.
+
+A block that begins with ```sh has commands, one a line. pages_test.py types them in order, unless the line
+`<!-- not run: why -->` stands before the block. A comment that begins with `prints` says what the output has, up to a
+semicolon; one that begins with `fails` says that the exit status is not 0.
+"""
+import dataclasses
+import pathlib
+import re
+import subprocess
+import sys
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+failed = False
+
+
+@dataclasses.dataclass
+class Block:
+    line: int
+    language: str
+    is_run: bool
+    lines: list
+    is_closed: bool = False
+
+
+def tree_files():
+    listed = subprocess.check_output(["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"], cwd=ROOT)
+    return [name for name in listed.decode().split("\0") if (ROOT / name).is_file()]
+
+
+def all_pages():
+    return [name for name in tree_files() if name.endswith(".md")]
+
+
+def blocks_of(page):
+    blocks, before = [], ""
+    for number, line in enumerate((ROOT / page).read_text().splitlines(), 1):
+        is_inside = blocks and not blocks[-1].is_closed
+        fence = re.fullmatch(r"\s*```(\w*)", line)
+        if is_inside and fence:
+            blocks[-1].is_closed = True
+        elif is_inside:
+            blocks[-1].lines.append(line.strip())
+        elif fence:
+            is_excused = re.fullmatch(r"\s*<!-- not run: .+ -->", before)
+            blocks.append(Block(number, fence[1], fence[1] == "sh" and not is_excused, []))
+        before = line
+    return blocks
+
+
+def sentence(name, holds, details=""):
+    """As lib.sh's: one test."""
+    global failed
+    print(("ok " if holds else "not ok ") + name, flush=True)
+    if not holds:
+        failed = True
+        print("".join(f"# {line}\n" for line in str(details).splitlines()[-40:]), end="", flush=True)
+    return holds
+
+
+def finish():
+    sys.exit(1 if failed else 0)

@@ -1,0 +1,38 @@
+"""Types the commands of each page, or of those that are named, in a fresh clone.
+
+A page has only the programs that its own commands built. A server runs until the end of its block.
+"""
+import re
+import sys
+
+from desk import Desk
+from pages import all_pages, blocks_of, finish, sentence
+
+
+def type_line(desk, page, line):
+    command, comment = re.fullmatch(r"(.*?)(?:\s+# (.*))?", line).groups("")
+    if variable := re.fullmatch(r"([A-Z]+)=(\S*|\$\(.*\))", command):
+        terminal = desk.type(f'{command} && printf %s "${variable[1]}"')
+        desk.environment[variable[1]] = terminal.shown
+    else:
+        terminal = desk.type(line)
+    holds = bool(terminal.status) == comment.startswith("fails")
+    if claim := re.match(r"prints ([^;]*)", comment):
+        holds = holds and all(terminal.shows(text) for text in claim[1].split(", then "))
+    sentence(f"{page}: {command}", holds, f"{terminal.shown}exit status {terminal.status}")
+
+
+def type_page(page):
+    blocks = [block for block in blocks_of(page) if block.is_run]
+    if not blocks:
+        return
+    with Desk() as desk:
+        for block in blocks:
+            for line in block.lines:
+                type_line(desk, page, line)
+            desk.stop_servers()
+
+
+for name in sys.argv[1:] or all_pages():
+    type_page(name)
+finish()
