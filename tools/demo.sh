@@ -35,7 +35,7 @@ fail() {
   exit 1
 }
 
-# fresh FOLDER: keeps the files of the last demo once, under $logs/before.
+# fresh FOLDER: keeps the files of the last run once, under $logs/before.
 fresh() {
   local name
   name=$(basename "$1")
@@ -204,6 +204,10 @@ demo() {
 
 [ "${#children[@]}" -eq 0 ] || exit 1
 mkdir -p "$logs"
+for name in "${names[@]:1}"; do
+  ! "$bin/quintet" ctl --dir "$logs/$name" status >/dev/null 2>&1 ||
+    fail "a cluster runs in $logs/$name: stop it with Ctrl-C in its terminal"
+done
 played=0
 for phase in $phases; do
   if [ -x "$bin/phase${phase}_server" ]; then
