@@ -62,6 +62,7 @@ void RpcClient::Impl::on_greeted(Connection& connection) {
 
 /// Closes the connection. Its calls end, or wait for a retry. After a pause, the next server is
 /// tried.
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the copy outlives a reset of `current`
 void RpcClient::Impl::end(std::shared_ptr<Connection> connection, const std::string& why) {
   using State = Connection::State;
   const State was = std::exchange(connection->state, State::ended);
@@ -95,6 +96,7 @@ void RpcClient::Impl::end(std::shared_ptr<Connection> connection, const std::str
 }
 
 /// A stopping server still answers its open calls. All new ones go to the next server.
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the copy outlives a reset of `current`
 void RpcClient::Impl::part_if_told(std::shared_ptr<Connection> connection) {
   if (!connection->is_open() || !connection->core->server_is_leaving()) {
     return;

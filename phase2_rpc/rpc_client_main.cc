@@ -52,7 +52,7 @@ std::string find_servers(Settings& settings, const sockets::Patience& patience) 
   for (std::size_t i = 0; i < searches.size(); ++i) {
     searches[i].wait(deadline, patience.stop);
     for (const host::SocketAddress& address : searches[i].addresses()) {
-      const std::string why =
+      std::string why =
           host::why_not_in_plain(address, settings.security.tls, settings.security.insecure);
       if (!why.empty()) {
         return why;
