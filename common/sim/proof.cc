@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <map>
-#include <ranges>
 #include <string_view>
 #include <utility>
 
@@ -90,9 +89,9 @@ std::size_t first_wrong_in(const std::vector<Operation>& piece) {
   std::ranges::stable_sort(answers, {}, [&piece](std::size_t i) { return piece[i].returned; });
   const auto is_explained = [&](std::size_t last) {
     std::vector<Operation> so_far = piece;
-    for (const std::size_t later : answers | std::views::drop(last + 1)) {
-      const bool wrote = so_far[later].result == Status::ok;
-      so_far[later].result = wrote ? Status::unknown : Status::aborted;
+    for (std::size_t later = last + 1; later < answers.size(); ++later) {
+      Status& result = so_far[answers[later]].result;
+      result = result == Status::ok ? Status::unknown : Status::aborted;
     }
     SearchBudget budget = trial_budget;
     return search_key(so_far, budget).verdict != Verdict::not_linearizable;
@@ -229,7 +228,7 @@ void add_named(const WrongAnswer& why, Shown& shown) {
   shown.insert(shown.end(), {why.source, why.witness, rival});
   std::erase(shown, nullptr);
   std::ranges::sort(shown, {}, [](const Operation* each) { return std::pair{each->call, each}; });
-  shown.erase(std::ranges::unique(shown).begin(), shown.end());
+  shown.erase(std::unique(shown.begin(), shown.end()), shown.end());
 }
 
 }  // namespace
