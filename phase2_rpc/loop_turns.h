@@ -23,13 +23,14 @@ namespace kv::rpc {
 /// the write takes longer than the calls; with more, the other side waits needlessly.
 inline constexpr std::size_t early_write_calls = 16;
 
-/// Use it from the loop's thread.
-class LoopTurns {
+/// Use it from the loop's thread. `Loop` has the members of Asio's io_context that run it.
+template <typename Loop>
+class BasicLoopTurns {
  public:
   /// `spin`: how long it looks for the next event before it sleeps, at most; see spin.h.
-  LoopTurns(boost::asio::io_context& loop, Duration spin) : loop_(loop), habit_(spin) {}
-  LoopTurns(const LoopTurns&) = delete;
-  LoopTurns& operator=(const LoopTurns&) = delete;
+  BasicLoopTurns(Loop& loop, Duration spin) : loop_(loop), habit_(spin) {}
+  BasicLoopTurns(const BasicLoopTurns&) = delete;
+  BasicLoopTurns& operator=(const BasicLoopTurns&) = delete;
 
   /// Runs until the loop is stopped or out of work.
   void run() {
@@ -95,11 +96,16 @@ class LoopTurns {
     return usage.ru_nivcsw;
   }
 
-  boost::asio::io_context& loop_;
+  Loop& loop_;
   SpinHabit habit_;
   bool more_expected_ = false;
   bool waiting_ = false;
   long cores_lost_ = 0;
+};
+
+class LoopTurns : public BasicLoopTurns<boost::asio::io_context> {
+ public:
+  using BasicLoopTurns::BasicLoopTurns;
 };
 
 }  // namespace kv::rpc

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <atomic>
-#include <filesystem>
 #include <string>
 #include <thread>
 #include <utility>
@@ -13,6 +12,7 @@
 
 #include "tests/phase1_sockets/door_world.h"
 #include "tests/phase1_sockets/socket_client.h"
+#include "tests/skip.h"
 
 namespace kv::sockets {
 namespace {
@@ -180,11 +180,7 @@ BOOST_AUTO_TEST_CASE(a_host_that_does_not_exist_is_told) {
   BOOST_TEST(why.find("no-such-host.invalid") != std::string::npos);
 }
 
-BOOST_AUTO_TEST_CASE(clients_come_over_ipv6_too) {
-  if (!std::filesystem::exists("/proc/net/if_inet6")) {
-    BOOST_TEST_MESSAGE("skipped: this machine has no IPv6");
-    return;
-  }
+BOOST_AUTO_TEST_CASE(clients_come_over_ipv6_too, *needs_ipv6()) {
   const host::Endpoint six{.host = "::1", .port = 0, .off = false};
   DoorWorld world{FrontDoorOptions{.tcp = six, .udp = six, .threads = 2}};
   BOOST_TEST(TcpTalk{world.door->tcp()}.ask("PUT a 1\n") == "OK\n");

@@ -17,6 +17,7 @@
 #include "common/core/random.h"
 #include "common/wire/legacy.h"
 #include "common/wire/line.h"
+#include "tests/eventually.h"
 #include "tests/phase1_sockets/door_world.h"
 #include "tests/phase1_sockets/socket_client.h"
 
@@ -283,18 +284,14 @@ BOOST_AUTO_TEST_CASE(a_connection_that_is_reset_behind_half_a_request_gives_up_i
   TcpTalk other{world.door->tcp()};
   {
     TcpTalk client{world.door->tcp()};
-    while (world.figure("connections") < 2) {
-      std::this_thread::yield();
-    }
+    BOOST_REQUIRE(eventually([&] { return world.figure("connections") >= 2; }));
     other.send("PING\n");
     service.began.acquire();
     client.send("PUT a");
     client.reset();
   }
   service.go_on.release();
-  while (world.figure("connections") > 1) {
-    std::this_thread::yield();
-  }
+  BOOST_REQUIRE(eventually([&] { return world.figure("connections") <= 1; }));
   BOOST_TEST(other.receive_line() == "OK\n");
 }
 
@@ -341,9 +338,8 @@ BOOST_AUTO_TEST_CASE(a_client_that_never_reads_stays_within_the_limit_and_is_end
     requests += "GET k\n";
   }
   client.send(requests);
-  while (world.figure("timeouts_total", "wait=\"progress\"") < 1) {
-    std::this_thread::yield();
-  }
+  BOOST_REQUIRE(
+      eventually([&] { return world.figure("timeouts_total", "wait=\"progress\"") >= 1; }));
   const double answered = world.figure("requests_total", "verb=\"get\"") * value_bytes;
   BOOST_TEST(answered - world.figure("sent_bytes_total") <= output_bytes_max + value_bytes);
   BOOST_TEST(world.figure("requests_total", "verb=\"get\"") < 2000);
@@ -416,10 +412,10 @@ BOOST_AUTO_TEST_CASE(late_answers_for_a_client_that_never_reads_stay_within_the_
   }
   client.send(requests);
   double held_most = 0;
-  while (world.figure("timeouts_total", "wait=\"progress\"") < 1) {
+  BOOST_REQUIRE(eventually([&] {
     held_most = std::max(held_most, world.figure("answer_bytes_held"));
-    std::this_thread::yield();
-  }
+    return world.figure("timeouts_total", "wait=\"progress\"") >= 1;
+  }));
   BOOST_TEST(held_most > 0);
   BOOST_TEST(held_most <= output_bytes_max + 2 * value_bytes + 100);
   BOOST_TEST(world.figure("reads_put_off_total") > 0);
@@ -493,9 +489,7 @@ BOOST_AUTO_TEST_CASE(of_1001_connections_at_a_limit_of_1000_one_is_told_so) {
   BOOST_TEST(world.figure("connections_refused_total") == 1);
 
   clients.clear();
-  while (world.figure("connections") > 0) {
-    std::this_thread::yield();
-  }
+  BOOST_REQUIRE(eventually([&] { return world.figure("connections") == 0; }));
   BOOST_TEST(is_served(world));
   BOOST_TEST(world.stop_and_read_log().find("event=refused from=127.0.0.1:") != std::string::npos);
 }

@@ -1,6 +1,5 @@
 #include "phase1_sockets/udp_server.h"
 
-#include <filesystem>
 #include <string>
 #include <string_view>
 
@@ -8,6 +7,7 @@
 
 #include "tests/phase1_sockets/door_world.h"
 #include "tests/phase1_sockets/socket_client.h"
+#include "tests/skip.h"
 
 namespace kv::sockets {
 namespace {
@@ -24,14 +24,6 @@ host::SocketAddress at(const std::string& host, const DoorWorld& world) {
                                    SOCK_DGRAM, host::Purpose::connect, why);
   BOOST_REQUIRE_MESSAGE(!found.empty(), why);
   return found.front();
-}
-
-bool has_ipv6() {
-  const bool there = std::filesystem::exists("/proc/net/if_inet6");
-  if (!there) {
-    BOOST_TEST_MESSAGE("skipped: this machine has no IPv6");
-  }
-  return there;
 }
 
 }  // namespace
@@ -183,10 +175,8 @@ BOOST_AUTO_TEST_CASE(a_server_at_all_addresses_answers_from_the_one_that_was_ask
   BOOST_TEST(UdpTalk{at("127.0.0.3", world)}.ask("nonsense").starts_with("ERROR "));
 }
 
-BOOST_AUTO_TEST_CASE(a_server_at_all_addresses_of_ipv6_answers_from_the_one_that_was_asked) {
-  if (!has_ipv6()) {
-    return;
-  }
+BOOST_AUTO_TEST_CASE(a_server_at_all_addresses_of_ipv6_answers_from_the_one_that_was_asked,
+                     *needs_ipv6()) {
   DoorWorld world{everywhere("::")};
   BOOST_TEST(UdpTalk{at("::1", world)}.ask("PUT a 1") == "OK\n");
   BOOST_TEST(UdpTalk{at("127.0.0.2", world)}.ask("GET a") == "VALUE 1\n");

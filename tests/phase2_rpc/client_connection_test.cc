@@ -11,6 +11,7 @@
 #include <boost/test/unit_test.hpp>
 
 #include "phase2_rpc/rpc_client.h"
+#include "tests/eventually.h"
 #include "tests/phase2_rpc/held_names.h"
 #include "tests/phase2_rpc/rpc_world.h"
 
@@ -41,9 +42,10 @@ BOOST_AUTO_TEST_CASE(a_server_that_says_good_bye_answers_what_it_was_asked_and_t
   auto old = client.call_soon(RpcClient::request_of(hold, Text{"old"}, {}), 30s);
   leaving.service.wait_until_held(1);
   std::thread stopping{[&] { leaving.server->stop(30s); }};
-  while (client.counts().connected < 2) {  // until it has the server's good-bye
-    BOOST_REQUIRE(client.call_and_wait(echo, Text{"new"}, {}, 10s).answer.has_value());
-  }
+  BOOST_TEST(eventually([&] {  // until it has the server's good-bye
+    BOOST_TEST(client.call_and_wait(echo, Text{"new"}, {}, 30s).answer.has_value());
+    return client.counts().connected >= 2;
+  }));
   BOOST_TEST((old.wait_for(0s) == std::future_status::timeout));
   leaving.service.held.front()(Text{"by the first"});
   BOOST_TEST(RpcClient::read<Text>(old.get()).answer.value().text == "by the first");
@@ -97,8 +99,7 @@ BOOST_AUTO_TEST_CASE(a_connection_begins_with_a_hello_whatever_the_one_before_ha
       std::promise<void> told;  // while the loop is blocked, the end of a write waits for its turn
       client.call(hold, Text{}, {}, 20ms, [&](const Answered<Text>&) {
         const Instant end = host::run_now() + 6ms;
-        while (host::run_now() < end) {
-        }
+        std::ignore = eventually([end] { return host::run_now() >= end; });
         told.set_value();
       });
       told.get_future().wait();

@@ -7,6 +7,7 @@
 
 #include "phase2_rpc/kv_methods.h"
 #include "replica_server/peer_messages.h"
+#include "tests/eventually.h"
 #include "tests/phase2_rpc/raw_client.h"
 #include "tests/replica_server/peer_world.h"
 
@@ -17,8 +18,7 @@ namespace {
 
 void work_for(Duration duration) {
   const Instant end = host::run_now() + duration;
-  while (host::run_now() < end) {
-  }
+  BOOST_REQUIRE(eventually([end] { return host::run_now() >= end; }));
 }
 
 }  // namespace

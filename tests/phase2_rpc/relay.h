@@ -14,6 +14,7 @@
 
 #include "common/host/address.h"
 #include "phase2_rpc/rpc_frame.h"
+#include "tests/eventually.h"
 
 namespace kv::rpc {
 
@@ -34,11 +35,12 @@ class Relay {
     carry_hello(to_server, from_client);
     from_client.non_blocking(true);
     std::array<char, 4096> bytes{};
-    while (!enough()) {
+    BOOST_REQUIRE(eventually([&] {
       boost::system::error_code error;
       const std::size_t count = from_client.read_some(boost::asio::buffer(bytes), error);
       boost::asio::write(to_server, boost::asio::buffer(bytes, count));
-    }
+      return enough();
+    }));
     from_client.close();
   }
 

@@ -9,6 +9,7 @@
 
 #include "phase2_rpc/rpc_client.h"
 #include "tests/common/host/certificates.h"
+#include "tests/eventually.h"
 #include "tests/phase2_rpc/rpc_world.h"
 
 namespace kv::rpc {
@@ -52,9 +53,8 @@ void restart_under_load(const host::TlsFiles& tls) {
     });
   }
   for (int boot = 0; boot < boots; ++boot) {
-    for (const int before = answered; answered < before + 100;) {
-      std::this_thread::yield();
-    }
+    const int before = answered;
+    BOOST_TEST(eventually([&] { return answered >= before + 100; }));
     server->stop(boot % 2 == 0 ? 0ms : 20ms);
     server = std::make_unique<RpcServer>(options, service.dispatcher, ignore);
     BOOST_REQUIRE_EQUAL(server->start(), "");

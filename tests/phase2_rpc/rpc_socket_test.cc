@@ -10,6 +10,7 @@
 
 #include "phase2_rpc/rpc_awaitable.h"
 #include "phase2_rpc/rpc_client.h"
+#include "tests/eventually.h"
 #include "tests/phase2_rpc/memory_link.h"
 #include "tests/phase2_rpc/relay.h"
 #include "tests/phase2_rpc/rpc_world.h"
@@ -146,9 +147,7 @@ BOOST_AUTO_TEST_CASE(a_thousand_clients_that_vanish_in_the_middle_of_a_call_leav
   }
   RpcClient last{world.to_server(), ignore};
   BOOST_TEST(last.call_and_wait(echo, Text{"still here"}).answer.value().text == "still here");
-  while (world.server->counts().connections > 1) {
-    std::this_thread::yield();
-  }
+  BOOST_REQUIRE(eventually([&] { return world.server->counts().connections <= 1; }));
   for (auto& respond : world.service.held) {
     respond(Text{"to nobody"});
   }
@@ -243,19 +242,15 @@ BOOST_AUTO_TEST_CASE(a_server_that_stops_finishes_what_runs_and_refuses_what_com
   auto running = client.call_soon(RpcClient::request_of(hold, Text{}, {}), 30s);
   world.service.wait_until_held(1);
   std::thread stopping{[&] { world.server->stop(30s); }};
-  const std::string refused_with = [&] {
-    while (true) {  // until the server's go-away has come
-      auto result = client.call_and_wait(RpcClient::request_of(echo, Text{}, {}), 50ms);
-      if (result.code != Code::ok) {
-        return std::string{name_of(result.code)};
-      }
-    }
-  }();
+  Code refused_with = Code::ok;
+  BOOST_TEST(eventually([&] {  // until the server's go-away has come
+    refused_with = client.call_and_wait(RpcClient::request_of(echo, Text{}, {}), 50ms).code;
+    return refused_with != Code::ok;
+  }));
   world.service.held.front()(Text{"finished"});
   stopping.join();
   BOOST_TEST(RpcClient::read<Text>(running.get()).answer.value().text == "finished");
-  BOOST_TEST(refused_with ==
-             "deadline_exceeded");  // it waited for another server, and there was none
+  BOOST_TEST((refused_with == Code::deadline_exceeded));  // there was no other server
 }
 
 BOOST_AUTO_TEST_CASE(garbage_ends_the_connection_and_nothing_else) {
@@ -293,9 +288,8 @@ BOOST_AUTO_TEST_CASE(one_who_says_no_whole_hello_is_dropped) {
       mute.read_some(boost::asio::buffer(sink), error);
     }
     ++dropped;
-    while (world.server->counts().dropped < dropped) {  // counted just after the socket is closed
-      std::this_thread::yield();
-    }
+    // Counted just after the socket is closed.
+    BOOST_REQUIRE(eventually([&] { return world.server->counts().dropped >= dropped; }));
   }
 }
 
@@ -348,31 +342,35 @@ BOOST_AUTO_TEST_CASE(clients_that_never_read_cost_no_more_memory_than_the_limits
     const auto heap = mallinfo2();
     return heap.uordblks + heap.hblkhd;
   };
-  const std::size_t before = in_use();
-  std::size_t most = before;
-  std::uint64_t swallowed = 0;
-  for (int idle_rounds = 0; idle_rounds < 2'000; ++idle_rounds) {
-    for (Glutton& glutton : all) {
-      boost::system::error_code error;
-      const ByteView rest = ByteView{flood}.substr(glutton.sent);
-      const std::size_t count = glutton.socket.write_some(boost::asio::buffer(rest), error);
-      glutton.sent += error ? 0 : count;
-      swallowed += error ? 0 : count;
-      idle_rounds = error ? idle_rounds : 0;
-      if (glutton.sent == flood.size()) {
-        glutton.sent =
-            hello_bytes;  // the same request again: its ID is free, because it was answered
-      }
-    }
-    most = std::max(most, in_use());
-    std::this_thread::yield();
-  }
   // Output up to the limit and one read's answers beyond. Two buffers take turns at it, and both
   // may once have been full; a buffer that grows doubles. Then what was read, with half a request.
-  const std::size_t output = options.output_bytes_max + 128 * 1024;
-  const std::size_t each = 2 * (2 * output) + 2 * (64 * 1024);
-  BOOST_TEST(most - before < gluttons * each);
-  BOOST_TEST(swallowed > gluttons * options.output_bytes_max);  // they did ask for too much
+  const std::size_t output = options.output_bytes_max + std::size_t{128} * 1024;
+  const std::size_t each = 2 * (2 * output) + std::size_t{2} * 64 * 1024;
+  const std::size_t limit = in_use() + gluttons * each;
+  std::size_t most = 0;
+  const auto writes_more = [&](Glutton& glutton) {
+    boost::system::error_code error;
+    const ByteView rest = ByteView{flood}.substr(glutton.sent);
+    const std::size_t count = glutton.socket.write_some(boost::asio::buffer(rest), error);
+    glutton.sent += count;
+    if (glutton.sent == flood.size()) {
+      glutton.sent = hello_bytes;  // the same request again: it was answered, so its ID is free
+    }
+    most = std::max(most, in_use());
+    return !error;
+  };
+  int idle_rounds = 0;
+  BOOST_TEST(eventually([&] {  // until they have asked for too much, and the server reads no more
+    ++idle_rounds;
+    for (Glutton& glutton : all) {
+      while (most < limit && writes_more(glutton)) {
+        idle_rounds = 0;
+      }
+    }
+    return idle_rounds >= 50 &&
+           world.server->counts().bytes_in > gluttons * options.output_bytes_max;
+  }));
+  BOOST_TEST(most < limit);
   BOOST_TEST(world.server->counts().connections == gluttons);
 }
 

@@ -2,7 +2,6 @@
 #include <atomic>
 #include <condition_variable>
 #include <mutex>
-#include <thread>
 
 #include <boost/test/unit_test.hpp>
 
@@ -10,6 +9,7 @@
 #include "phase2_rpc/dispatcher.h"
 #include "phase2_rpc/rpc_server.h"
 #include "phase2_rpc/work_pool.h"
+#include "tests/eventually.h"
 #include "tests/phase2_rpc/raw_client.h"
 
 namespace kv::rpc {
@@ -78,9 +78,7 @@ BOOST_AUTO_TEST_CASE(calls_that_came_together_are_served_as_fast_as_their_answer
   glutton.ask(small, 2'000);  // so that the server reads much at once
   glutton.hear_answers(2'000);
   glutton.ask(big, calls);
-  while (world.served == 0) {
-    std::this_thread::yield();
-  }
+  BOOST_REQUIRE(eventually([&] { return world.served != 0; }));
   RawClient other{world.server};
   other.ask(small);
   other.hear_answers(1);
@@ -94,9 +92,8 @@ BOOST_AUTO_TEST_CASE(calls_in_the_pool_run_as_fast_as_their_answers_are_taken) {
   World world;
   RawClient glutton{world.server};
   glutton.ask(pooled_big, calls);
-  while (world.dispatcher.in_flight() < static_cast<std::int64_t>(calls)) {
-    std::this_thread::yield();
-  }
+  BOOST_REQUIRE(
+      eventually([&] { return world.dispatcher.in_flight() >= static_cast<std::int64_t>(calls); }));
   world.open();
   RawClient other{world.server};
   other.ask(pooled_small);  // behind all of them
@@ -113,17 +110,14 @@ BOOST_AUTO_TEST_CASE(calls_that_wait_for_a_client_that_goes_are_forgotten_with_i
   {
     RawClient glutton{world.server};
     glutton.ask(pooled_big, calls);
-    while (world.dispatcher.in_flight() < static_cast<std::int64_t>(calls)) {
-      std::this_thread::yield();
-    }
+    BOOST_REQUIRE(eventually(
+        [&] { return world.dispatcher.in_flight() >= static_cast<std::int64_t>(calls); }));
     world.open();
     RawClient other{world.server};
     other.ask(pooled_small);
     other.hear_answers(1);
   }
-  while (world.dispatcher.in_flight() > 0) {
-    std::this_thread::yield();
-  }
+  BOOST_REQUIRE(eventually([&] { return world.dispatcher.in_flight() == 0; }));
   BOOST_TEST(world.server.counts().dropped <= 1U);
 }
 

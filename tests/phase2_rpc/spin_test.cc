@@ -1,9 +1,9 @@
 // When a loop looks for its next event, and how it knows whether it waited awake.
 #include "phase2_rpc/spin.h"
 
-#include <boost/asio/io_context.hpp>
-#include <boost/asio/post.hpp>
-#include <boost/asio/steady_timer.hpp>
+#include <cstdint>
+#include <functional>
+
 #include <boost/test/unit_test.hpp>
 
 #include "phase2_rpc/loop_turns.h"
@@ -86,46 +86,70 @@ BOOST_AUTO_TEST_CASE(what_is_found_shortens_the_rests_to_come) {
 
 namespace {
 
+/// A loop with one event. It comes after so many polls, or else while the thread sleeps.
+struct ScriptedLoop {
+  std::size_t poll_one() { return ++polls > polls_in_vain ? handle() : 0; }
+  std::size_t run_one() {
+    slept = true;
+    return handle();
+  }
+  static bool stopped() { return false; }
+  std::size_t handle() const {
+    on_event();
+    return 1;
+  }
+
+  std::uint64_t polls_in_vain = 0;
+  std::function<void()> on_event;
+  std::uint64_t polls = 0;
+  bool slept = false;
+};
+
 struct Seen {
-  bool in_the_posted;
-  bool in_the_timers;
+  bool waited_awake = false;
+  bool slept = false;
 };
 
 enum class More : std::uint8_t { expected, unexpected };
 
-/// What it learns from an event that is there at once, and from one that comes after 5 ms.
-Seen waited_awake(Duration spin, More more) {
-  boost::asio::io_context loop{1};
-  LoopTurns turns{loop, spin};
+Seen wait_for_an_event(Duration spin, More more, std::uint64_t polls_in_vain) {
+  ScriptedLoop loop{.polls_in_vain = polls_in_vain};
+  BasicLoopTurns turns{loop, spin};
   if (more == More::expected) {
     turns.expect_more();
   }
-  Seen seen{};
-  boost::asio::post(loop, [&] { seen.in_the_posted = turns.waited_awake(); });
-  boost::asio::steady_timer timer{loop, 5ms};
-  timer.async_wait([&](boost::system::error_code) { seen.in_the_timers = turns.waited_awake(); });
-  turns.run();  // until it is out of work
+  Seen seen;
+  loop.on_event = [&] { seen = {.waited_awake = turns.waited_awake(), .slept = loop.slept}; };
+  BOOST_REQUIRE(turns.run_one() == 1U);
   return seen;
 }
 
 }  // namespace
 
-BOOST_AUTO_TEST_CASE(a_loop_that_looks_for_long_has_waited_awake_for_what_comes_late_alone) {
-  const Seen seen = waited_awake(10s, More::expected);
-  BOOST_TEST(!seen.in_the_posted);
-  BOOST_TEST(seen.in_the_timers);
+BOOST_AUTO_TEST_CASE(a_loop_has_not_waited_for_an_event_that_is_there_at_once) {
+  const Seen seen = wait_for_an_event(24h, More::expected, 0);
+  BOOST_TEST(!seen.waited_awake);
+  BOOST_TEST(!seen.slept);
+}
+
+BOOST_AUTO_TEST_CASE(a_loop_that_looks_for_long_has_waited_awake_for_what_comes_late) {
+  const Seen seen = wait_for_an_event(24h, More::expected, 1'000);
+  BOOST_TEST(seen.waited_awake);
+  BOOST_TEST(!seen.slept);
 }
 
 BOOST_AUTO_TEST_CASE(a_loop_that_looks_for_a_moment_or_never_has_slept_when_something_comes_late) {
   for (const Duration spin : {1us, 0us}) {
-    const Seen seen = waited_awake(spin, More::expected);
-    BOOST_TEST(!seen.in_the_posted);
-    BOOST_TEST(!seen.in_the_timers);
+    const Seen seen = wait_for_an_event(spin, More::expected, 10'000'000);
+    BOOST_TEST(!seen.waited_awake);
+    BOOST_TEST(seen.slept);
   }
 }
 
 BOOST_AUTO_TEST_CASE(a_loop_without_traffic_sleeps_between_its_timers) {
-  BOOST_TEST(!waited_awake(10s, More::unexpected).in_the_timers);
+  const Seen seen = wait_for_an_event(24h, More::unexpected, 1);
+  BOOST_TEST(!seen.waited_awake);
+  BOOST_TEST(seen.slept);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -56,6 +56,9 @@ class PaxosProtocol final : public sim::Protocol {
     return up >= nodes / 2 + 1 + static_cast<std::uint32_t>(std::ranges::count(silent_, true));
   }
 
+  /// The replicas log from this level on, instead of errors only.
+  void log_from(Level level) { options_.note_level = level; }
+
   const Invariants& invariants() const { return invariants_; }
 
  private:

@@ -319,7 +319,7 @@ BOOST_AUTO_TEST_CASE(a_ping_needs_nobody_and_a_get_needs_a_leader) {
   BOOST_TEST((world.answers[1].reply.status == Status::not_found));
 }
 
-BOOST_AUTO_TEST_CASE(damaged_messages_are_dropped) {
+BOOST_AUTO_TEST_CASE(a_replica_serves_on_after_damaged_messages) {
   World world;
   world.pass(long_enough);
   for (int kind = 0; kind < 40; ++kind) {
@@ -329,6 +329,10 @@ BOOST_AUTO_TEST_CASE(damaged_messages_are_dropped) {
     }
   }
   world.replica.check_invariants();
+  world.put(1);
+  world.pass(long_enough);
+  BOOST_REQUIRE(world.answers.size() == 1U);
+  BOOST_TEST((world.answers[0].reply.status == Status::ok));
 }
 
 BOOST_AUTO_TEST_CASE(a_snapshot_keeps_learned_values_that_wait_behind_a_gap) {

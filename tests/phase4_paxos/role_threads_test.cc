@@ -18,6 +18,7 @@
 #include "phase4_paxos/local_messages.h"
 #include "phase4_paxos/messages.h"
 #include "tests/common/host/memory_disk.h"
+#include "tests/eventually.h"
 
 namespace kv::paxos {
 BOOST_AUTO_TEST_SUITE(phase4_role_threads)
@@ -69,20 +70,20 @@ struct World {
   /// Sends a request to all running replicas until one has done it: the others say that they do not
   /// lead.
   void change(MemberVerb verb, NodeId node) {
-    for (std::uint32_t i = 0;; ++i) {
-      Place& place = places[i % places.size()];
+    std::size_t next = 0;
+    BOOST_REQUIRE(eventually([&] {
+      Place& place = places[next++ % places.size()];
       if (!place.host) {
-        continue;
+        return false;
       }
       const auto promise = std::make_shared<std::promise<Reply>>();
       place.host->change_members({.verb = verb, .node = node, .address = {}},
                                  [promise](const Reply& reply) { promise->set_value(reply); });
       const Reply reply = promise->get_future().get();
-      if (reply.status == Status::ok) {
-        return;
-      }
-      BOOST_REQUIRE_MESSAGE(reply.status == Status::unavailable, reply.why);
-    }
+      BOOST_REQUIRE_MESSAGE(reply.status == Status::ok || reply.status == Status::unavailable,
+                            reply.why);
+      return reply.status == Status::ok;
+    }));
   }
   std::vector<std::uint32_t> voters(NodeId node) {
     std::vector<std::uint32_t> voters;
@@ -119,27 +120,29 @@ class Counter {
   Counter(World& world, NodeId node, std::string name)
       : world_(world), node_(node), name_(std::move(name)) {}
 
-  /// True if it was acknowledged. Then the next number is the next operation.
-  bool count() {
-    const Reply reply = world_.ask(
-        node_, {.verb = Verb::put,
-                .origin = {.client = name_, .sequence = next_, .first_outstanding = next_},
-                .key = name_,
-                .value = std::to_string(next_)});
-    if (reply.status != Status::ok) {
-      return false;
+  /// Writes the next numbers, each until it is acknowledged. False if one never is.
+  bool count(int times = 1) {
+    for (int i = 0; i < times; ++i) {
+      const std::uint64_t next = acknowledged_ + 1;
+      const Command put{.verb = Verb::put,
+                        .origin = {.client = name_, .sequence = next, .first_outstanding = next},
+                        .key = name_,
+                        .value = std::to_string(next)};
+      if (!eventually([&] { return world_.ask(node_, put).status == Status::ok; })) {
+        return false;
+      }
+      acknowledged_ = next;
     }
-    acknowledged_ = next_++;
     return true;
   }
-  /// The value at `node` must be the last acknowledged one, or one that may have come after it.
+  /// Whether the first value that `node` gives is the last acknowledged one.
   bool stands(NodeId node) {
-    const Reply reply = world_.ask(node, {.verb = Verb::get, .key = name_});
-    if (reply.status != Status::ok) {
-      return reply.status != Status::not_found || acknowledged_ == 0;  // or the outcome is unknown
-    }
-    const std::uint64_t found = std::stoull(reply.value);
-    return found == acknowledged_ || found == acknowledged_ + 1;
+    Reply reply;
+    const bool answered = eventually([&] {
+      reply = world_.ask(node, {.verb = Verb::get, .key = name_});
+      return reply.status == Status::ok || reply.status == Status::not_found;
+    });
+    return answered && reply.value == std::to_string(acknowledged_);
   }
   std::uint64_t acknowledged() const { return acknowledged_; }
 
@@ -147,7 +150,6 @@ class Counter {
   World& world_;
   const NodeId node_;
   const std::string name_;
-  std::uint64_t next_ = 1;
   std::uint64_t acknowledged_ = 0;
 };
 
@@ -168,8 +170,9 @@ BOOST_AUTO_TEST_CASE(while_roles_die_on_every_replica_nothing_acknowledged_is_lo
     clients.emplace_back([&world, &lost, i] {
       Counter counter{world, {i % nodes + 1}, "c" + std::to_string(i)};
       while (counter.acknowledged() < 50 || world.snapshots() < 2) {
-        if (counter.count() && !counter.stands({(i + 1) % nodes + 1})) {
+        if (!counter.count() || !counter.stands({(i + 1) % nodes + 1})) {
           ++lost;
+          return;
         }
       }
     });
@@ -183,20 +186,14 @@ BOOST_AUTO_TEST_CASE(while_roles_die_on_every_replica_nothing_acknowledged_is_lo
 BOOST_AUTO_TEST_CASE(a_restarted_replica_has_what_its_roles_wrote_down) {
   World world;
   Counter counter{world, {1}, "c"};
-  while (counter.acknowledged() < 100) {
-    counter.count();
-  }
+  BOOST_REQUIRE(counter.count(100));
   for (std::uint32_t node = 1; node <= nodes; ++node) {
     world.stop({node});
   }
   for (std::uint32_t node = 1; node <= nodes; ++node) {
     world.start({node});
   }
-  Reply reply;
-  do {
-    reply = world.ask({2}, {.verb = Verb::get, .key = "c"});
-  } while (reply.status == Status::unavailable);
-  BOOST_TEST(reply.value == "100");
+  BOOST_TEST(counter.stands({2}));
 }
 
 // Under a sanitizer, a leader takes longer than 100 ms for the window of no-ops after a change.
@@ -205,18 +202,14 @@ constexpr milliseconds patience_with_changes{1000};
 BOOST_AUTO_TEST_CASE(members_come_and_go_while_roles_have_threads_of_their_own) {
   World world{patience_with_changes};
   Counter counter{world, {1}, "c"};
-  while (counter.acknowledged() < 50) {
-    counter.count();
-  }
+  BOOST_REQUIRE(counter.count(50));
   world.start({4});
   world.change(MemberVerb::add, {4});
-  while (!counter.count()) {
-  }
+  BOOST_REQUIRE(counter.count());
   BOOST_TEST(counter.stands({4}));
   world.change(MemberVerb::remove, {3});
   world.stop({3});
-  while (!counter.count()) {
-  }
+  BOOST_REQUIRE(counter.count());
   BOOST_TEST(counter.stands({2}));
   BOOST_TEST((world.voters({2}) == std::vector<std::uint32_t>{1, 2, 4}));
 }
@@ -224,21 +217,20 @@ BOOST_AUTO_TEST_CASE(members_come_and_go_while_roles_have_threads_of_their_own) 
 BOOST_AUTO_TEST_CASE(a_member_that_lost_its_disk_is_let_in_on_its_new_one) {
   World world{patience_with_changes};
   Counter counter{world, {1}, "c"};
-  while (counter.acknowledged() < 20) {
-    counter.count();
-  }
+  BOOST_REQUIRE(counter.count(20));
   world.stop({3});
   world.at({3}).disk = std::make_unique<host::MemoryDisk>();
   world.start({3});
   const Reply lost = world.ask({3}, {.verb = Verb::get, .key = "c"});
   BOOST_TEST((lost.status == Status::unavailable));
-  while (!counter.count()) {
-  }
+  BOOST_REQUIRE(counter.count());
   Reply reply;
-  do {  // the leader may not know that it waits, or it may not know that it is a member
+  // The leader may not know that it waits, or it may not know that it is a member.
+  BOOST_REQUIRE(eventually([&] {
     world.change(MemberVerb::add, {3});
     reply = world.ask({3}, {.verb = Verb::get, .key = "c"});
-  } while (reply.status == Status::unavailable);
+    return reply.status != Status::unavailable;
+  }));
   BOOST_TEST(reply.value == std::to_string(counter.acknowledged()));
 }
 
@@ -285,7 +277,7 @@ BOOST_AUTO_TEST_CASE(no_record_says_that_a_slot_is_applied_before_its_value_is_r
       const Accept accept{{.round = 1, .node = 2, .boot = 1}, slot, /*chosen=*/slot};
       replica.receive(Instant{}, {2}, pack(accept, value), out);
     }
-    while (written < end) {
+    BOOST_REQUIRE(eventually([&] {
       replica.receive(Instant{}, {1}, pack(Ask{}), out);  // the learner records how far it is
       out.clear();
       replica.tick(Instant{}, out);
@@ -296,7 +288,8 @@ BOOST_AUTO_TEST_CASE(no_record_says_that_a_slot_is_applied_before_its_value_is_r
           BOOST_REQUIRE(told->slot <= written);
         }
       }
-    }
+      return written >= end;
+    }));
   }
 }
 

@@ -1,4 +1,7 @@
 // Whole clusters in the simulator: few seeds here, thousands in `make soak`.
+#include <set>
+#include <string>
+
 #include <boost/test/unit_test.hpp>
 
 #include "common/sim/scenario_text.h"
@@ -13,9 +16,12 @@ BOOST_AUTO_TEST_SUITE(phase4_simulated)
 namespace {
 
 sim::Outcome run(const sim::Scenario& scenario, std::uint64_t seed, PaxosOptions options = {},
-                 RolesLive roles = RolesLive::together) {
+                 RolesLive roles = RolesLive::together, sim::NoteSink* log = nullptr) {
   PaxosProtocol protocol{options, roles};
-  sim::Simulator simulator{protocol, scenario, seed};
+  if (log != nullptr) {
+    protocol.log_from(Level::info);
+  }
+  sim::Simulator simulator{protocol, scenario, seed, log};
   const sim::Outcome outcome = simulator.run();
   if (outcome.violation) {
     BOOST_ERROR("seed " << seed << ": " << outcome.violation->invariant << ": "
@@ -27,6 +33,17 @@ sim::Outcome run(const sim::Scenario& scenario, std::uint64_t seed, PaxosOptions
 sim::Scenario scenario(const char* text) {
   return std::get<sim::Scenario>(sim::parse_scenario(text));
 }
+
+/// The nodes that have taken a snapshot from another one.
+struct SnapshotTakers final : sim::NoteSink {
+  void line(Instant, NodeId node, Level, std::string_view fields) override {
+    if (fields.find("event=image_taken") != std::string_view::npos) {
+      nodes.insert(node.value);
+    }
+  }
+
+  std::set<std::uint32_t> nodes;
+};
 
 }  // namespace
 
@@ -67,6 +84,27 @@ BOOST_AUTO_TEST_CASE(acceptors_may_die_and_return_at_any_time) {
       1);
 }
 
+// A role dies every 250 ms, and a process every 1.5 s. A client gives up after 2 s.
+BOOST_AUTO_TEST_CASE(no_client_waits_over_two_seconds_while_a_majority_of_acceptors_is_up) {
+  constexpr const char* roles[] = {"acceptor", "proposer", "learner"};
+  std::string text =
+      "nodes 5\nload clients=8 operations=1000 think=20ms..80ms timeout=500ms patience=2s\n"
+      "expect linearizable\n";
+  for (int i = 0; i < 20; ++i) {
+    text += "at " + std::to_string(500 + 250 * i) + "ms for 500ms kill " + roles[i % 3] + " of " +
+            std::to_string(i % 5 + 1) + "\n";
+  }
+  for (int i = 0; i < 3; ++i) {
+    text += "at " + std::to_string(800 + 1500 * i) + "ms for 700ms crash leader\n";
+  }
+  for (std::uint64_t seed = 1; seed <= 2; ++seed) {
+    const auto outcome = run(scenario(text.c_str()), seed, {}, RolesLive::apart);
+    BOOST_TEST(outcome.counts.crashes > 0U);
+    BOOST_TEST(outcome.counts.operations >= 1000U);
+    BOOST_TEST(outcome.counts.operations_unknown == 0U);
+  }
+}
+
 BOOST_AUTO_TEST_CASE(clients_that_ask_again_sooner_than_a_slot_takes_are_answered) {
   BOOST_TEST(holds("tests/scenarios/impatient_clients.scn", 70015077, {}));
 }
@@ -98,11 +136,13 @@ BOOST_AUTO_TEST_CASE(without_a_disk_a_minority_may_die_one_after_the_other) {
 BOOST_AUTO_TEST_CASE(who_was_away_too_long_for_the_log_is_sent_an_image) {
   PaxosOptions options;
   options.log_slots_max = 16;
+  SnapshotTakers takers;
   const auto outcome = run(scenario("nodes 3\nload clients=4 operations=800\n"
-                                    "at 400ms for 500ms crash 3\n"
+                                    "at 600ms for 500ms crash 3\n"
                                     "expect linearizable\nexpect answers within=2s from=3\n"),
-                           1, options);
+                           1, options, RolesLive::together, &takers);
   BOOST_TEST(outcome.counts.crashes == 1U);
+  BOOST_TEST(takers.nodes.contains(3));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -8,6 +8,7 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include "tests/eventually.h"
 #include "tests/replica_server/replica_world.h"
 
 namespace quintet {
@@ -69,14 +70,16 @@ BOOST_AUTO_TEST_CASE(what_is_written_at_one_node_is_read_at_another) {
     Nodes world{protocol, 3};
     world.open_all();
     Reply put;
-    do {  // until the nodes are connected
+    BOOST_REQUIRE(kv::eventually([&] {  // until the nodes are connected
       put = world.nodes[0]->put("colour", "deep blue");
-    } while (put.status == Status::unavailable);
+      return put.status != Status::unavailable;
+    }));
     BOOST_TEST((put.status == Status::ok), put.why);
     Reply got;
-    do {
+    BOOST_REQUIRE(kv::eventually([&] {
       got = world.nodes[2]->get("colour");
-    } while (got.status == Status::unavailable);
+      return got.status != Status::unavailable;
+    }));
     BOOST_TEST(got.value == "deep blue", got.why);
   }
 }

@@ -15,6 +15,7 @@
 #include "common/wire/frame.h"
 #include "phase2_rpc/rpc_server.h"
 #include "replica_server/peer_transport.h"
+#include "tests/eventually.h"
 
 namespace kv::rpc {
 
@@ -78,15 +79,7 @@ struct Station {
     BOOST_REQUIRE(changed.wait_for(lock, wait_max, [&] { return heard.size() >= count; }));
     return std::move(heard);
   }
-  void wait_until(const std::function<bool()>& holds) {
-    const auto end = std::chrono::steady_clock::now() + wait_max;
-    while (!holds()) {
-      if (std::chrono::steady_clock::now() > end) {
-        BOOST_FAIL("what it waits for does not happen");
-      }
-      std::this_thread::yield();
-    }
-  }
+  void wait_until(const std::function<bool()>& holds) { BOOST_REQUIRE(eventually(holds)); }
   int batches() {
     const std::lock_guard lock{mutex};
     return batches_heard;

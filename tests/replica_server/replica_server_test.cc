@@ -8,6 +8,7 @@
 #include "phase2_rpc/kv_methods.h"
 #include "phase2_rpc/rpc_client.h"
 #include "replica_server/member_methods.h"
+#include "tests/eventually.h"
 #include "tests/replica_server/replica_world.h"
 
 namespace kv::rpc {
@@ -82,12 +83,13 @@ BOOST_AUTO_TEST_CASE(who_lacks_the_secret_gets_no_message) {
   knows = world.flags(2);
   knows.secret_file = world.file("secret");
   BOOST_REQUIRE(world.start(2, knows));
-  while (!world.at(1).connected({2}) || !world.at(2).connected({1})) {
-    std::this_thread::yield();
-  }
+  BOOST_REQUIRE(
+      eventually([&] { return world.at(1).connected({2}) && world.at(2).connected({1}); }));
   std::string answer;
-  while ((answer = world.ask(1, "PUT k v")).starts_with("UNKNOWN")) {
-  }
+  BOOST_REQUIRE(eventually([&] {
+    answer = world.ask(1, "PUT k v");
+    return !answer.starts_with("UNKNOWN");
+  }));
   BOOST_TEST(answer == "OK");
 }
 
@@ -115,9 +117,7 @@ BOOST_AUTO_TEST_CASE(what_all_must_have_alike_stays_as_it_was_chosen_first) {
   const std::string refusal =
       "node 2 was started with --presumed commit, node 1 with --presumed abort: give all replicas "
       "the same";
-  while (world.log_of(2).find(refusal) == std::string::npos) {
-    std::this_thread::yield();
-  }
+  BOOST_REQUIRE(eventually([&] { return world.log_of(2).find(refusal) != std::string::npos; }));
   world.servers[0].reset();
   BOOST_TEST(!world.start(1, world.flags(1)));
   BOOST_TEST(

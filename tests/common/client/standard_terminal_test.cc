@@ -21,6 +21,7 @@
 #include <boost/test/unit_test.hpp>
 
 #include "common/core/check.h"
+#include "tests/eventually.h"
 
 using kv::client::input_line_bytes_max;
 using kv::client::StandardTerminal;
@@ -112,10 +113,11 @@ class Pty {
 
  private:
   void await_listener() const {
-    termios mode{};
-    do {
+    kv::check(kv::eventually([this] {
+      termios mode{};
       kv::check(tcgetattr(person_, &mode) == 0);
-    } while ((mode.c_lflag & ICANON) != 0 && !over_);
+      return (mode.c_lflag & ICANON) == 0 || over_;
+    }));
   }
 
   int person_ = -1;

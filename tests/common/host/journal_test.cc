@@ -376,6 +376,7 @@ BOOST_AUTO_TEST_CASE(a_full_disk_is_told_before_anything_is_promised_and_recover
       ++appended;
     }
     opened.wait_durable();  // accepted records are kept, however full the disk is
+    opened.progress.wait_until([&] { return opened.journal->room() != Journal::Room::wait; });
   }
   BOOST_TEST(appended > 10U);
   disk.set_space(160 * 1024);

@@ -14,6 +14,7 @@
 #include <boost/test/unit_test.hpp>
 
 #include "common/wire/logfmt.h"
+#include "tests/eventually.h"
 
 namespace kv::host {
 namespace {
@@ -103,14 +104,11 @@ BOOST_AUTO_TEST_CASE(after_its_file_was_renamed_a_log_goes_on_in_a_new_one) {
   const auto log = open_log({.path = folder.file("a.log"), .for_owner_alone = true});
   LogWriter writer{*log};
   writer.write(Level::error, "event=before");
-  while (log->bytes_pending() > 0) {
-    std::this_thread::yield();
-  }
+  BOOST_REQUIRE(eventually([&] { return log->bytes_pending() == 0; }));
   std::filesystem::rename(folder.file("a.log"), folder.file("a.log.1"));
   log->reopen();
-  while (!std::filesystem::exists(folder.file("a.log"))) {  // at once, not with the next line
-    std::this_thread::yield();
-  }
+  // At once, not with the next line.
+  BOOST_REQUIRE(eventually([&] { return std::filesystem::exists(folder.file("a.log")); }));
   writer.write(Level::error, "event=after");
   log->close();
   BOOST_TEST(lines_of(folder.file("a.log.1")).at(0).ends_with("event=before"));

@@ -2,12 +2,12 @@
 #include <atomic>
 #include <future>
 #include <memory>
-#include <thread>
 #include <vector>
 
 #include <boost/test/unit_test.hpp>
 
 #include "tests/common/host/running_host.h"
+#include "tests/eventually.h"
 
 namespace kv {
 
@@ -30,11 +30,8 @@ BOOST_AUTO_TEST_CASE(a_full_disk_refuses_writes_serves_reads_and_recovers) {
   BOOST_TEST(!running.host->healthy());
   BOOST_TEST(running.ask(get("k")).value == "v");
   disk.set_space(UINT64_MAX);
-  while (!running.host->healthy()) {
-    std::this_thread::yield();
-  }
-  while (running.ask(put("k", "w")).status != Status::ok) {
-  }
+  BOOST_REQUIRE(eventually([&] { return running.host->healthy(); }));
+  BOOST_REQUIRE(eventually([&] { return running.ask(put("k", "w")).status == Status::ok; }));
   BOOST_TEST(running.ask(get("k")).value == "w");
   BOOST_TEST(running.fatal == "");
 }
@@ -61,9 +58,7 @@ BOOST_AUTO_TEST_CASE(the_replica_is_told_once_when_the_disk_is_full_and_once_whe
   }
   BOOST_TEST(reply.why == "the disk is full");
   disk.set_space(UINT64_MAX);
-  while (told_count < 2) {
-    std::this_thread::yield();
-  }
+  BOOST_REQUIRE(eventually([&] { return told_count >= 2; }));
   running.host->stop();
   BOOST_TEST((told == std::vector<bool>{false, true}));
 }
@@ -93,9 +88,7 @@ BOOST_AUTO_TEST_CASE(when_peers_have_used_up_the_reserve_reads_are_refused_too_a
   Reply reply;
   while (reply.status == Status::ok) {
     auto asked = running.submit(get("k"));
-    while (!ready(asked) && running.host->healthy()) {
-      std::this_thread::yield();
-    }
+    BOOST_REQUIRE(eventually([&] { return ready(asked) || !running.host->healthy(); }));
     if (asked.wait_for(milliseconds{5}) == std::future_status::ready) {
       reply = asked.get();
     } else {

@@ -1,12 +1,12 @@
 // Roles that crash and restart under a real host.
 #include <string>
-#include <thread>
 #include <vector>
 
 #include <boost/test/unit_test.hpp>
 
 #include "tests/common/host/running_host.h"
 #include "tests/common/sim/one_role.h"
+#include "tests/eventually.h"
 
 namespace kv {
 namespace {
@@ -24,9 +24,10 @@ ReplicaHost::Options failing(Running& running, const std::string& role, Duration
 
 Reply ask_until_alive(Running& running, const Command& command) {
   Reply reply;
-  do {
+  BOOST_REQUIRE(eventually([&] {
     reply = running.ask(command);
-  } while (reply.status == Status::unavailable);
+    return reply.status != Status::unavailable;
+  }));
   return reply;
 }
 
@@ -73,16 +74,13 @@ BOOST_AUTO_TEST_CASE(a_role_restarts_only_after_all_records_are_durable) {
                               failing(running, "keeper", milliseconds{1}, microseconds{1})));
   disk.hold_syncs();
   const auto& records = running.host->counts().records;
-  while (records.read() == 0) {
+  BOOST_REQUIRE(eventually([&] {
     const auto written = running.submit(put("k", "v"));
-    while (records.read() == 0 && !ready(written)) {  // or the role was down just then
-      std::this_thread::yield();
-    }
-  }
+    // An answer says that the role was down just then.
+    return eventually([&] { return records.read() > 0 || ready(written); }) && records.read() > 0;
+  }));
   const int restarts = role.restarts;
-  while (role.deaths == restarts) {
-    std::this_thread::yield();
-  }
+  BOOST_REQUIRE(eventually([&] { return role.deaths != restarts; }));
   BOOST_TEST(role.restarts == restarts);
   disk.release_syncs();
   BOOST_TEST(ask_until_alive(running, get("k")).value == "v");  // so it read the record

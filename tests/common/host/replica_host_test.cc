@@ -11,11 +11,11 @@
 #include <mutex>
 #include <optional>
 #include <semaphore>
-#include <thread>
 
 #include <boost/test/unit_test.hpp>
 
 #include "tests/common/host/running_host.h"
+#include "tests/eventually.h"
 
 namespace kv {
 namespace {
@@ -188,14 +188,10 @@ BOOST_AUTO_TEST_CASE(a_snapshot_that_finds_no_descriptor_is_taken_later) {
   for (int i = 1; i < 8; ++i) {
     BOOST_TEST((running.ask(put("k", std::to_string(i))).status == Status::ok));
   }
-  while (disk.refused_opens() < 5) {
-    std::this_thread::yield();
-  }
+  BOOST_REQUIRE(eventually([&] { return disk.refused_opens() >= 5; }));
   BOOST_TEST(running.host->counts().snapshots.read() == 0U);
   disk.set_descriptors(true);
-  while (running.host->counts().snapshots.read() == 0) {
-    std::this_thread::yield();
-  }
+  BOOST_REQUIRE(eventually([&] { return running.host->counts().snapshots.read() != 0; }));
   BOOST_TEST(running.fatal == "");
 }
 

@@ -1,7 +1,11 @@
 // TLS as bytes in memory, without sockets.
 #include "common/host/tls_pipe.h"
 
-#include <chrono>
+#include <sys/resource.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <cstdlib>
 
 #include <boost/test/unit_test.hpp>
 
@@ -58,6 +62,25 @@ struct Pair {
   Bytes server_heard;
   Bytes carried;
 };
+
+/// Whether `work` writes to fewer pages of memory than that. It runs in a child process, where the
+/// first write to each page is a fault that the kernel counts.
+bool writes_fewer_pages_than(long pages, const auto& work) {
+  const auto faults = [] {
+    rusage usage{};
+    ::getrusage(RUSAGE_SELF, &usage);
+    return usage.ru_minflt;
+  };
+  const pid_t child = ::fork();
+  if (child == 0) {
+    const long before = faults();
+    const bool done = work();
+    std::_Exit(done && faults() - before < pages ? 0 : 1);
+  }
+  int status = 0;
+  BOOST_REQUIRE(child > 0 && ::waitpid(child, &status, 0) == child);
+  return status == 0;
+}
 
 }  // namespace
 
@@ -128,28 +151,22 @@ BOOST_AUTO_TEST_CASE(a_peer_is_spoken_to_only_under_the_name_that_was_asked_for)
              wrong.client.why());
 }
 
-BOOST_AUTO_TEST_CASE(small_messages_take_no_longer_after_a_large_one) {
+BOOST_AUTO_TEST_CASE(a_small_message_does_not_touch_the_memory_that_a_large_one_used) {
   Certificates certificates;
   certificates.authority("ours");
   const TlsFiles files = certificates.signed_by("ours", "both");
   Pair pair{files, files};
   BOOST_REQUIRE(pair.carry(1000));
-  const auto quickest_of = [&](int times) {
-    auto quickest = std::chrono::steady_clock::duration::max();
-    for (int i = 0; i < times; ++i) {
-      const auto begin = std::chrono::steady_clock::now();
-      Bytes sealed;
-      BOOST_REQUIRE(pair.client.seal("small"));
-      pair.client.take_output(sealed);
-      quickest = std::min(quickest, std::chrono::steady_clock::now() - begin);
-    }
-    return quickest;
-  };
-  const auto before = quickest_of(100);
+  constexpr long large_bytes = 32 << 20;
   Bytes sealed;
-  BOOST_REQUIRE(pair.client.seal(Bytes(32 << 20, 'x')));
+  BOOST_REQUIRE(pair.client.seal(Bytes(large_bytes, 'x')));
   pair.client.take_output(sealed);
-  BOOST_TEST((quickest_of(100) < 20 * before));
+  BOOST_TEST(writes_fewer_pages_than(large_bytes / ::sysconf(_SC_PAGESIZE) / 2, [&] {
+    Bytes small;
+    const bool is_sealed = pair.client.seal("small");
+    pair.client.take_output(small);
+    return is_sealed && !small.empty();
+  }));
 }
 
 BOOST_AUTO_TEST_CASE(bytes_that_are_no_tls_are_refused) {
