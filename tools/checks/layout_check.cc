@@ -283,6 +283,8 @@ constexpr Impurity impure_tokens[] = {
 
 constexpr std::string_view sleeps[] = {"sleep_for", "sleep_until", "usleep", "nanosleep", "sleep"};
 
+constexpr std::string_view busy_waits[] = {"this_thread::yield", "sched_yield", "do :; done"};
+
 /// They define `eventually`, which pauses between two looks at a condition.
 constexpr std::string_view may_sleep[] = {"tests/e2e/lib.sh", "tests/eventually.h"};
 
@@ -471,6 +473,9 @@ class FileCheck {
       if (sleeping != std::end(sleeps)) {
         add(i, std::string{*sleeping} + " in a test", "no_sleep",
             "wait for the event itself, hand in the time, or use eventually");
+      }
+      if (std::ranges::any_of(busy_waits, [line](auto token) { return has_token(line, token); })) {
+        add(i, "a busy loop in a test", "no_busy_loop", "use eventually");
       }
     }
   }
