@@ -59,9 +59,11 @@ BOOST_AUTO_TEST_CASE(six_seeds_hold_with_roles_that_hear_each_other_late) {
   }
 }
 
+// The first leader is elected after about 700 ms. An earlier fault would meet no operation.
+
 BOOST_AUTO_TEST_CASE(while_a_minority_is_down_every_operation_is_answered) {
   const auto outcome = run(scenario("nodes 5\nload operations=300 timeout=2s patience=5s\n"
-                                    "at 600ms crash 1\nat 610ms crash 4\n"
+                                    "at 850ms crash 1\nat 860ms crash 4\n"
                                     "expect linearizable\nexpect answers within=3s\n"),
                            1);
   BOOST_TEST(outcome.counts.operations_unknown == 0U);
@@ -69,17 +71,18 @@ BOOST_AUTO_TEST_CASE(while_a_minority_is_down_every_operation_is_answered) {
 
 BOOST_AUTO_TEST_CASE(a_killed_leader_is_followed_by_another_within_a_second) {
   for (std::uint64_t seed = 1; seed <= 3; ++seed) {
-    run(scenario("nodes 5\nload operations=400\nat 700ms crash leader\n"
-                 "expect linearizable\nexpect answers within=1s\n"),
-        seed);
+    const auto outcome = run(scenario("nodes 5\nload operations=400\nat 900ms crash leader\n"
+                                      "expect linearizable\nexpect answers within=1s\n"),
+                             seed);
+    BOOST_TEST(outcome.counts.crashes == 1U);
   }
 }
 
 BOOST_AUTO_TEST_CASE(acceptors_may_die_and_return_at_any_time) {
   run(scenario("nodes 3\nload clients=4 operations=600\n"
-               "at 500ms for 100ms kill acceptor of 1\nat 550ms for 100ms kill acceptor of 2\n"
-               "at 600ms for 100ms kill acceptor of 3\nat 700ms for 50ms kill all of 1\n"
-               "at 720ms for 50ms kill all of 2\n"
+               "at 900ms for 100ms kill acceptor of 1\nat 950ms for 100ms kill acceptor of 2\n"
+               "at 1000ms for 100ms kill acceptor of 3\nat 1100ms for 50ms kill all of 1\n"
+               "at 1120ms for 50ms kill all of 2\n"
                "expect linearizable\nexpect answers within=2s\n"),
       1);
 }
@@ -136,9 +139,10 @@ BOOST_AUTO_TEST_CASE(without_a_disk_a_minority_may_die_one_after_the_other) {
 BOOST_AUTO_TEST_CASE(who_was_away_too_long_for_the_log_is_sent_an_image) {
   PaxosOptions options;
   options.log_slots_max = 16;
+  options.read_log_slots_max = 32;  // or the log is kept for a learner that has asked lately
   SnapshotTakers takers;
-  const auto outcome = run(scenario("nodes 3\nload clients=4 operations=800\n"
-                                    "at 600ms for 500ms crash 3\n"
+  const auto outcome = run(scenario("nodes 3\nload clients=4 operations=1400\n"
+                                    "at 900ms for 600ms crash 3\n"
                                     "expect linearizable\nexpect answers within=2s from=3\n"),
                            1, options, RolesLive::together, &takers);
   BOOST_TEST(outcome.counts.crashes == 1U);
