@@ -85,7 +85,8 @@ bool claim_directory(Disk& disk, const std::string& directory, const DirectoryCl
       return false;
     }
     if (there != claim.line) {
-      why = directory + claim.stands + there + ", and this is " + claim.line + claim.advice;
+      why = directory + claim.stands;
+      why.append(there).append(", and this is ").append(claim.line).append(claim.advice);
       return false;
     }
   }

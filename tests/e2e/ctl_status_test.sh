@@ -29,4 +29,8 @@ sentence 'a replica on an empty disk is refused' eventually prints 3 with refuse
 sentence 'and status says how to replace it' says 'disk of node 3 .*remove 3.*add 3'
 ctl pause 1
 sentence 'without a majority it says that no replica leads' eventually says '^no replica leads'
+appears 'no majority' "$dir/logs/server-2.err"
+kill -KILL "$pid"
+sentence 'the end of a killed replica is not blamed on its last advice' \
+  appears 'node 2 ended by itself (signal 9);' "$scratch/cluster.err"
 stop_cluster

@@ -1,9 +1,12 @@
 """Replicas are stopped, paused or never started. Clients and terminals learn which ones."""
+import os
+import pathlib
 import re
 import signal
 import subprocess
+import time
 
-from replicas_by_hand import BIN, TIMEOUT_S, run_tests, test
+from replicas_by_hand import BIN, POLL_S, TIMEOUT_S, run_tests, test
 
 NO_MAJORITY = "no majority: replicas 3, 4 and 5 do not answer.*start or resume 1 of them"
 
@@ -17,6 +20,17 @@ def refuses_at_every_port(cluster, replica, reason):
         [f"{BIN}/rpc_client", cluster.rpc[1], "--no-demo", "--log", "/dev/null", "--timeout", "20s"],
         input="PUT refused 1\n", text=True, capture_output=True, timeout=TIMEOUT_S).stdout
     assert re.search(f"UNAVAILABLE .*{reason}", shown), shown
+
+
+def await_more(history, result):
+    """Waits until the history has twenty more operations with this result."""
+    def count():
+        return pathlib.Path(history).read_text().count(result) if os.path.exists(history) else 0
+    wanted = count() + 20
+    deadline = time.monotonic() + TIMEOUT_S
+    while count() < wanted:
+        assert time.monotonic() < deadline, f"too few operations are {result}"
+        time.sleep(POLL_S)
 
 
 @test(4, 5, size=5)
@@ -47,6 +61,33 @@ def a_write_that_may_be_in_the_log_stays_unknown_while_a_majority_is_paused(clus
     others[0].process.send_signal(signal.SIGCONT)
     one.comes_to_answer("@c.1 PUT k done", "@c.1 OK")
     one.comes_to_answer("GET k", "VALUE done")
+
+
+@test(3, 4, 5, size=5)
+def a_history_with_such_refusals_is_linearizable(cluster):
+    one, two, *others = cluster.start_all()
+    cluster.works()
+    history = f"{cluster.folder}/history.jsonl"
+    target = f"line://127.0.0.1:{one.ports['tcp']},127.0.0.1:{two.ports['tcp']}"
+    bench = subprocess.Popen(
+        [f"{BIN}/quintet", "bench", "--target", target, "--clients", "6", "--ids", "--keys", "20",
+         "--seconds", "600", "--attempt-timeout", "300ms", "--timeout", "700ms", "--seed", "1",
+         "--history", history], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    try:
+        await_more(history, '"ok"')
+        for replica in others:
+            replica.process.send_signal(signal.SIGSTOP)
+        one.says("start or resume")
+        await_more(history, '"unavailable"')
+        for replica in others:
+            replica.process.send_signal(signal.SIGCONT)
+        cluster.works()
+        await_more(history, '"ok"')
+    finally:
+        bench.send_signal(signal.SIGINT)
+        bench.wait()
+    verdict = subprocess.run([f"{BIN}/quintet", "check", history], text=True, capture_output=True)
+    assert verdict.returncode == 0, verdict.stdout + verdict.stderr
 
 
 @test(4, 5, size=5)

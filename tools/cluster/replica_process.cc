@@ -223,6 +223,10 @@ void ReplicaProcess::on_exit() {
   } else {
     end.how = "signal " + std::to_string(WTERMSIG(status));
   }
+  if (was_ready_ &&
+      (end.exit_status == 0 || (WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL))) {
+    end.last_words.clear();  // somebody ended it, and its last line is about its peers
+  }
   process_event_.reset();
   output_event_.reset();
   process_.close();
