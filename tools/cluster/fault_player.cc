@@ -352,7 +352,7 @@ std::shared_ptr<FaultPlayer::Active> FaultPlayer::begin_network(const sim::Weath
   if (const std::string left = left_out(weather); !left.empty()) {
     tell("network: " + left);
   }
-  const auto active = std::make_shared<Active>();
+  auto active = std::make_shared<Active>();
   active->fault.weather = weather;
   begin_weather(active);
   return active;
@@ -426,13 +426,14 @@ void FaultPlayer::restarted(NodeId node) {
 std::string FaultPlayer::resume(NodeId node) {
   std::string why = cluster_.resume(node);
   if (why.empty()) {
-    const auto over = std::ranges::stable_partition(in_force_, [node](const auto& each) {
-      return each->node != node || each->fault.kind != FaultKind::pause;
-    });
-    for (const auto& each : over) {
-      note("fault_ends", *each, {});  // in the words in which it began
+    const auto over =
+        std::stable_partition(in_force_.begin(), in_force_.end(), [node](const auto& each) {
+          return each->node != node || each->fault.kind != FaultKind::pause;
+        });
+    for (auto each = over; each != in_force_.end(); ++each) {
+      note("fault_ends", **each, {});  // in the words in which it began
     }
-    in_force_.erase(over.begin(), over.end());
+    in_force_.erase(over, in_force_.end());
   }
   return why;
 }
