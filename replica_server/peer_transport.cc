@@ -6,7 +6,6 @@
 #include <atomic>
 #include <map>
 #include <mutex>
-#include <ranges>
 #include <set>
 #include <shared_mutex>
 #include <thread>
@@ -32,7 +31,11 @@ namespace asio = boost::asio;
 namespace {
 
 std::string text_of(const std::vector<NodeId>& nodes) {
-  return fmt::format("{}", fmt::join(nodes | std::views::transform(&NodeId::value), ","));
+  std::string text;
+  for (const NodeId node : nodes) {
+    text += (text.empty() ? "" : ",") + std::to_string(node.value);
+  }
+  return text;
 }
 
 }  // namespace

@@ -2,7 +2,8 @@
 
 #include <fmt/format.h>
 
-#include <ranges>
+#include <algorithm>
+#include <span>
 #include <variant>
 
 #include "common/sim/scenario_text.h"
@@ -13,7 +14,8 @@ namespace kv::cluster {
 namespace {
 
 std::string joined(const std::vector<std::string>& words, std::size_t from, const char* separator) {
-  return fmt::format("{}", fmt::join(words | std::views::drop(from), separator));
+  const std::span<const std::string> rest = std::span{words}.subspan(std::min(from, words.size()));
+  return fmt::format("{}", fmt::join(rest, separator));
 }
 
 /// The nodes that `who` names: a number, or all. Empty, with the reason in `why`, if there are
