@@ -1,6 +1,7 @@
 #include "tools/logs/client_join.h"
 
 #include <algorithm>
+#include <cstring>
 #include <filesystem>
 #include <ranges>
 
@@ -42,6 +43,34 @@ LineHead head_of(std::string_view line) {
     }
   }
   return head;
+}
+
+/// Reads the heads of servers' lines. Most are the same as the one before, up to their event.
+class HeadReader {
+ public:
+  LineHead read(std::string_view line) {
+    line.remove_prefix(std::min(line.find(' '), line.size()));
+    if (known_.empty() || !line.starts_with(known_)) {
+      head_ = head_of(line);
+      const bool has_event = !head_.event.empty() && head_.client.empty();
+      known_.assign(line.data(), has_event ? head_.event.data() : line.data());
+      return head_;
+    }
+    line.remove_prefix(known_.size());
+    head_.event = line.substr(0, line.find(' '));
+    head_.rest = line.substr(head_.event.size());
+    return head_;
+  }
+
+ private:
+  std::string known_;  // from behind the time to "event="
+  LineHead head_;
+};
+
+/// A quick look, which may be wrong only in saying yes.
+bool names_a_client(std::string_view line) {
+  constexpr std::string_view name = "client=";
+  return ::memmem(line.data(), line.size(), name.data(), name.size()) != nullptr;
 }
 
 std::string_view id_in_history(std::string_view line) {
@@ -104,7 +133,7 @@ void ClientJoin::read_clients(const std::string& path, std::uint32_t folder) {
       if (history_lines++ < history_ids_max) {
         operation_of(id_in_history(line), 0, none);
       }
-    } else if (!file.has_servers || line.find(" client=") != line.npos) {
+    } else if (!file.has_servers || names_a_client(line)) {
       line = from_time(line);
       const auto at = time.read(line);
       const LineHead head = at ? head_of(line) : LineHead{};
@@ -173,10 +202,11 @@ void ClientJoin::read_servers(std::uint32_t folder) {
       continue;
     }
     TimeReader time;
+    HeadReader heads;
     LogWriterName writer{0, std::filesystem::path{file.path}.parent_path()};
     const auto take = [&](std::string_view line) {
       const auto at = time.read(line);
-      const LineHead head = at ? head_of(line) : LineHead{};
+      const LineHead head = at ? heads.read(line) : LineHead{};
       if (!at || head.event.empty() || !head.client.empty()) {
         return;
       }

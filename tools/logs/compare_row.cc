@@ -66,7 +66,7 @@ Row row_of(const Group& group) {
   Row row{.name = group.name(),
           .seen_by_clients = group.seen_by_clients(),
           .operations = operations.asked(),
-          .per_second = operations.per_second(operations.answered()),
+          .per_second = operations.per_second(),
           .p50_us = quantile_in_us(latency, 0.5),
           .p99_us = quantile_in_us(latency, 0.99),
           .p999_us = quantile_in_us(latency, 0.999),

@@ -27,12 +27,12 @@ bool is_good(Status status) {
 
 // --- moments -------------------------------------------------------------------------------------
 
-void Moments::add(Micros at) {
-  make_room(at);
-  set(floor_divided(at, width_));
-}
-
 void Moments::add(const Interval& interval) {
+  if (interval.begin >= added_.begin && interval.end <= added_.end) {
+    return;
+  }
+  added_ = {floor_divided(interval.begin, width_) * width_,
+            (floor_divided(interval.end, width_) + 1) * width_ - 1};
   for (Micros at = interval.begin; at <= interval.end;) {
     make_room(at);
     const std::int64_t first = floor_divided(at, width_);
@@ -272,7 +272,7 @@ std::vector<WritesMeanwhile> OperationStats::writes_during(
   std::ranges::sort(writes, {}, call_of);
   std::vector<WritesMeanwhile> found;
   for (const Interval& time : times) {
-    const Micros margin = std::min(Standstills::outage_least, time.end / 4 - time.begin / 4);
+    const Micros margin = std::min(outage_least, time.end / 4 - time.begin / 4);
     WritesMeanwhile& meanwhile = found.emplace_back(WritesMeanwhile::none_tried);
     for (auto write = std::ranges::lower_bound(writes, time.begin, {}, call_of);
          write != writes.end() && write->when.begin < time.end - margin; ++write) {

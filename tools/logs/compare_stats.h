@@ -29,7 +29,7 @@ struct Interval {
 /// about 18 hours two, four …
 class Moments {
  public:
-  void add(Micros at);
+  void add(Micros at) { add({at, at}); }
 
   /// All times of the interval.
   void add(const Interval& interval);
@@ -51,6 +51,7 @@ class Moments {
 
   Micros width_ = 1000;  // of one bit
   std::map<std::int64_t, Chunk> chunks_;
+  Interval added_{1, 0};  // what was added last, since the next times are mostly the same
   std::int64_t last_number_ = 0;
   Chunk* last_ = nullptr;  // the chunk that was used last, since the next time is mostly close
 };
@@ -131,6 +132,7 @@ enum class WritesMeanwhile : std::uint8_t { none_tried, failed, acknowledged };
 
 class OperationStats {
  public:
+  static constexpr Micros outage_least = Standstills::outage_least;
   /// If there are more writes, every second one is dropped from the sample, repeatedly.
   static constexpr std::size_t sampled_writes_max = 100'000;
 
@@ -168,7 +170,9 @@ class OperationStats {
   std::vector<Interval> served_spans() const;
   /// For each second of the spans.
   double per_second(std::uint64_t count) const;
-  std::vector<Interval> asked_within(const Interval& span) const { return all_.asked_within(span); }
+  double per_second() const { return per_second(answered()); }
+  const Standstills& writes() const { return writes_; }
+  const Standstills& reads() const { return reads_; }
 
   /// The longest time without a successful operation while a client waited: see Standstills.
   Micros longest_stall() const;

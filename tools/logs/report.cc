@@ -90,6 +90,15 @@ json::array json_of(const std::vector<Trouble>& troubles, const Interval& span) 
   return list;
 }
 
+json::array json_of(const Standstills& requests, const Interval& span) {
+  json::array asked;
+  for (const Interval& time : requests.asked_within(span)) {
+    asked.push_back(json::array{milliseconds_from(time.begin, span.begin),
+                                milliseconds_from(time.end, span.begin)});
+  }
+  return asked;
+}
+
 json::object json_of(const ReportedRun& run) {
   const Group& group = *run.group;
   const Interval span = group.load_span();
@@ -99,12 +108,8 @@ json::object json_of(const ReportedRun& run) {
   object["nodes"] = group.nodes();
   object["series"] = json_of(group.operations().series(), span);
   object["troubles"] = json_of(troubles_of(group.marks(), span.end), span);
-  json::array asked;
-  for (const Interval& time : group.operations().asked_within(span)) {
-    asked.push_back(json::array{milliseconds_from(time.begin, span.begin),
-                                milliseconds_from(time.end, span.begin)});
-  }
-  object["asked"] = std::move(asked);
+  object["reads_asked"] = json_of(group.operations().reads(), span);
+  object["writes_asked"] = json_of(group.operations().writes(), span);
   json::array leaders;
   for (const Mark& mark : group.marks()) {
     if (mark.kind == Mark::Kind::leader && mark.at >= span.begin && mark.at <= span.end) {

@@ -60,8 +60,8 @@ acknowledged write was lost, and no read was stale.</p>
 <span class="soft">Or drag across a chart. All charts show the same time.</span></p>
 
 <h2>When were writes and reads possible?</h2>
-<p class="soft">Each row is one phase, from the start to the end of the load. Below it: when a
-replica was down, or links were cut. A row is blank while no client asked.</p>
+<p class="soft">Each row is one phase's load, and is blank while no client asked. Below it: when a
+replica was down, or links were cut.</p>
 <p class="legend" id="bar-legend"></p>
 <canvas id="bars" role="img" aria-label="The table at the end has the sums."></canvas>
 
@@ -256,14 +256,20 @@ function grid(run) {
   return cells;
 }
 
-function barState(cells, i, width) {
+/// Nothing while no client asked. What nobody asked for is not missing.
+function barState(run, cells, i) {
+  const width = run.width_ms, at = cells[i][0];
+  const asked = times => times.some(([from, to]) => from < at + width && to >= at);
+  if (!asked(run.reads_asked) && !asked(run.writes_asked)) return;
   // A quarter of a second may pass between two answers of a slow but healthy service.
   const reach = Math.max(0, Math.floor(125 / width));
   let reads = 0, writes = 0;
   for (let j = i - reach; j <= i + reach; ++j) {
     if (cells[j]) { reads += cells[j][1]; writes += cells[j][2]; }
   }
-  return reads && writes ? "both" : reads ? "reads" : writes ? "writes" : "none";
+  if (!reads && !writes) return "none";
+  return !writes && asked(run.writes_asked) ? "reads" :
+      !reads && asked(run.reads_asked) ? "writes" : "both";
 }
 
 function bars() {
@@ -279,10 +285,9 @@ function bars() {
     cells.forEach((cell, i) => {
       const x = xOf(Math.max(0, cell[0]), width);
       const wide = xOf(Math.min(run.length_ms, cell[0] + run.width_ms), width) - x;
-      if (!run.asked.some(([from, to]) => from < cell[0] + run.width_ms && to >= cell[0])) return;
-      const [color, from, high] = shades[barState(cells, i, run.width_ms)];
+      const [color, from, high] = shades[barState(run, cells, i)] || [];
       draw.fillStyle = color;
-      if (wide > 0) draw.fillRect(x, top + from, wide + 0.6, high);
+      if (color && wide > 0) draw.fillRect(x, top + from, wide + 0.6, high);
     });
     for (const [begin, end, node, what] of run.troubles) {
       if (end < view[0] || begin > view[1]) continue;
@@ -290,7 +295,8 @@ function bars() {
       const wide = Math.max(3, xOf(Math.min(run.length_ms, end), width) - x);
       draw.fillStyle = soft;
       draw.fillRect(x, top + 26, wide, 4);
-      const state = what.startsWith("pause") ? "paused" : what;
+      const state = what.startsWith("pause") ? "paused" :
+          what.startsWith("partition halves of") ? "in a minority" : what;
       tell(node ? "node " + node + " " + state : what, x, soft);
     }
     draw.font = "13px system-ui, sans-serif";
@@ -513,13 +519,12 @@ function ledger() {
     syncs: "syncs", retried: "retried", aborted: "aborted", unavailable: "unavailable",
     unknown: "unknown", stall_s: "longest stall s", no_writes_s: "no writes s",
     no_reads_s: "no reads s", elections: "elections" };
-  const heads = Object.values(columns), keys = Object.keys(columns);
   const head = make("tr");
-  heads.forEach(text => head.append(make("th", text)));
+  Object.values(columns).forEach(text => head.append(make("th", text)));
   byId("ledger").append(head);
   for (const run of runs) {
     const line = make("tr");
-    keys.forEach(key => {
+    Object.keys(columns).forEach(key => {
       const value = run[key], whole = Number.isInteger(value) || value >= 1000;
       line.append(make("td", value === null ? "–" : typeof value === "string" ? value :
         whole ? Math.round(value).toLocaleString("en") : value.toFixed(2)));
@@ -558,7 +563,7 @@ function drawAll() {
 }
 
 cards();
-legend("bar-legend", Object.entries({ both: "reads and writes", reads: "only reads",
+legend("bar-legend", Object.entries({ both: "all that was asked", reads: "only reads",
                                       writes: "only writes", none: "nothing" })
   .map(([name, text]) => [shades[name][0], text, ...shades[name].slice(1)]));
 legend("phase-legend", runs.map((run, i) =>

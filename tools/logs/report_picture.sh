@@ -17,5 +17,5 @@ flags=(--headless --disable-gpu --disable-quic --no-first-run --disable-backgrou
 if [ "$(id -u)" -eq 0 ]; then
   flags+=(--no-sandbox) # Chromium does not start as root without it
 fi
-"$browser" "${flags[@]}" --window-size=1180,965 --screenshot="$picture" "file://$report" 2>/dev/null
+"$browser" "${flags[@]}" --window-size=1180,1050 --screenshot="$picture" "file://$report" 2>/dev/null
 echo "$picture"

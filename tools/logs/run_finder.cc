@@ -6,6 +6,7 @@
 #include <array>
 #include <filesystem>
 #include <map>
+#include <optional>
 #include <ranges>
 #include <set>
 #include <string_view>
@@ -53,7 +54,8 @@ class RunFinder {
     Kind kind = Kind::run;
     Files files;
     bool has_servers = false;
-    std::vector<std::uint32_t> runs;  // one for each phase in it
+    std::optional<Micros> first_start;  // of its servers, if their logs have it
+    std::vector<std::uint32_t> runs;    // one for each phase in it
   };
   struct FileUse {        // how the operations of a file are placed
     bool shared = false;  // some went to servers in another folder
@@ -170,7 +172,11 @@ void RunFinder::read() {
 void RunFinder::weigh_files() {
   uses_.resize(join_.files().size());
   for (const ClientJoin::Servers& servers : join_.servers()) {
-    folders_[servers.folder].has_servers = true;
+    Folder& folder = folders_[servers.folder];
+    folder.has_servers = true;
+    if (const ServerLife& first = servers.lives.all().front(); first.start_logged) {
+      folder.first_start = std::min(first.when.begin, folder.first_start.value_or(INT64_MAX));
+    }
   }
   for (const Operation& operation : join_.operations()) {
     const ClientJoin::File& file = join_.files()[operation.file];
@@ -254,10 +260,7 @@ bool RunFinder::stays_in_its_folder(std::uint32_t file) const {
   if (!is_default_log(log.path) || join_.servers().empty()) {
     return true;
   }
-  const bool lives_are_known = std::ranges::any_of(join_.servers(), [&log](const auto& servers) {
-    return servers.folder == log.folder && servers.lives.all().front().start_logged;
-  });
-  return uses_[file].answered && !defaults_are_shared_ && !lives_are_known;
+  return uses_[file].answered && !defaults_are_shared_ && !folder.first_start;
 }
 
 std::uint32_t RunFinder::run_of(const Operation& operation) const {
@@ -278,7 +281,8 @@ void RunFinder::share_operations() {
       continue;
     }
     const Folder& home = folders_[join_.files()[operation.file].folder];
-    const bool at_home = operation.servers == no_run && stays[operation.file];
+    const bool at_home = operation.servers == no_run && stays[operation.file] &&
+                         operation.at >= home.first_start.value_or(INT64_MIN);
     const std::uint32_t run = at_home ? home.runs.front() : run_of(operation);
     for (const std::uint32_t other : home.runs) {
       found_.runs[other].share.stores.try_emplace(operation.id, RunShare::elsewhere);

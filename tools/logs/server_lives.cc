@@ -1,6 +1,7 @@
 #include "tools/logs/server_lives.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <filesystem>
 #include <iterator>
 #include <numeric>
@@ -53,7 +54,10 @@ void take_start(ServerLife& life, std::string_view fields) {
 void ServerLives::line(Micros at, const LogWriterName& writer, std::string_view event,
                        std::string_view fields) {
   using Kind = Event::Kind;
-  Lines& lines = lines_[writer];
+  if (last_ == nullptr || last_->first != writer) {
+    last_ = &*lines_.try_emplace(writer).first;
+  }
+  Lines& lines = last_->second;
   std::optional<Kind> kind;
   if (event == "started" || event == "cluster_started") {
     kind = Kind::started;
@@ -76,6 +80,7 @@ void ServerLives::line(Micros at, const LogWriterName& writer, std::string_view 
 }
 
 void ServerLives::finish(bool durable) {
+  last_ = nullptr;
   for (auto& [writer, lines] : std::exchange(lines_, {})) {
     add_lives(writer, lines, durable);
   }

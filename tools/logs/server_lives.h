@@ -74,6 +74,7 @@ class ServerLives {
   bool is_watched(const ServerLife& life) const;
 
   std::map<LogWriterName, Lines> lines_;
+  std::pair<const LogWriterName, Lines>* last_ = nullptr;  // of the last line
   std::size_t events_ = 0;
   std::vector<ServerLife> lives_;
   std::vector<std::pair<std::string, std::string>> rivals_;  // folders of two clusters' data

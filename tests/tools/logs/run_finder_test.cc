@@ -188,6 +188,19 @@ BOOST_AUTO_TEST_CASE(operations_of_a_run_that_was_moved_away_are_left_out_with_a
   BOOST_TEST(notes().find("tcp_client.log: 2 operations are left out") != std::string::npos);
 }
 
+BOOST_AUTO_TEST_CASE(a_log_that_is_older_than_the_servers_beside_it_is_left_out) {
+  log_requests(false);
+  new_client("phase2_rpc/tcp_client.log");
+  put("1");
+  wait(1000);
+  log_requests(true);
+  start(2, "phase2_rpc");
+  new_client();
+  get("");
+  BOOST_TEST(table() == "phase2_rpc 1 yes; ");
+  BOOST_TEST(notes().find("1 operation is left out") != std::string::npos, notes());
+}
+
 BOOST_AUTO_TEST_CASE(a_server_that_is_stopped_by_hand_has_no_outage_and_begins_a_new_store) {
   start(1, "phase1_sockets");
   new_client();
