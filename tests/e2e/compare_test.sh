@@ -46,6 +46,12 @@ sentence 'a report that cannot be written is exit 1' is "$status" 1
 # By hand: servers and clients log where they do by default, and phase 2 runs twice.
 mkdir "$scratch/hand"
 cd "$scratch/hand" || exit 1
+mkdir -p lone/phase1_sockets
+echo '2026-01-01T00:00:01.000000Z info phase=1 client=c event=request op=c.1 verb=get key=a' \
+  >lone/phase1_sockets/tcp_client.log
+capture "$quintet" compare lone
+sentence 'a client that never reached a server is no run of phase 1' \
+  grep -q '1 operation is left out' "$scratch/err"
 for phase in 2 5 1 2; do
   doors=(--tcp 127.0.0.1:0 --udp 127.0.0.1:0)
   [ "$phase" = 1 ] || doors+=(--rpc 127.0.0.1:0)

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cstring>
 #include <filesystem>
-#include <ranges>
 
 #include "common/core/hash.h"
 #include "common/kv/names.h"
@@ -306,7 +305,9 @@ void ClientJoin::place_all_of(Client& client) {
 /// That of the life that logged it. If a node had two at that time, the client's address decides.
 std::uint32_t ClientJoin::store_of(const Operation& logged) const {
   std::optional<std::uint32_t> store;
-  for (const ServerLife& life : servers_[logged.servers].lives.all() | std::views::reverse) {
+  const std::vector<ServerLife>& lives = servers_[logged.servers].lives.all();
+  for (std::size_t i = lives.size(); i-- > 0;) {
+    const ServerLife& life = lives[i];
     if (life.writer.first != logged.node || life.when.begin > logged.logged_at) {
       continue;
     }

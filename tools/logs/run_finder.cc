@@ -7,7 +7,6 @@
 #include <filesystem>
 #include <map>
 #include <optional>
-#include <ranges>
 #include <set>
 #include <string_view>
 #include <utility>
@@ -111,7 +110,7 @@ void RunFinder::add_folder(const fs::path& path) {
   if (std::ranges::none_of(inside, is_phase)) {
     return folders_.push_back({.path = path, .files = files_in(path)});
   }
-  std::ranges::stable_partition(inside, is_phase);
+  std::stable_partition(inside.begin(), inside.end(), is_phase);
   for (const fs::path& each : inside) {
     const bool is_aside = each.filename() == "before" || each.filename() == "close_up";
     const Kind kind = is_phase(each) ? Kind::run : is_aside ? Kind::aside : Kind::other;
@@ -122,7 +121,7 @@ void RunFinder::add_folder(const fs::path& path) {
 
 /// So that `logs/phase5_raft` alone has its clients too.
 void RunFinder::add_default_logs_beside(const fs::path& run) {
-  for (const std::string_view name : phase_folders | std::views::take(2)) {
+  for (const std::string_view name : {phase_folders[0], phase_folders[1]}) {
     const fs::path beside = (run / ".." / name).lexically_normal();
     std::error_code unknown;
     if (std::ranges::none_of(folders_, [&](const Folder& each) {
@@ -257,7 +256,7 @@ bool RunFinder::stays_in_its_folder(std::uint32_t file) const {
   if (folder.runs.empty() || uses_[file].shared) {
     return false;
   }
-  if (!is_default_log(log.path) || join_.servers().empty()) {
+  if (!is_default_log(log.path)) {
     return true;
   }
   return uses_[file].answered && !defaults_are_shared_ && !folder.first_start;

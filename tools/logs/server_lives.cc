@@ -91,7 +91,8 @@ void ServerLives::finish(bool durable) {
 void ServerLives::add_lives(const LogWriterName& writer, Lines& lines, bool durable) {
   using Kind = Event::Kind;
   std::ranges::sort(lines.events);
-  lines.events.erase(std::ranges::unique(lines.events).begin(), lines.events.end());  // copies
+  const auto copies = std::unique(lines.events.begin(), lines.events.end());
+  lines.events.erase(copies, lines.events.end());
   std::ranges::sort(lines.times);
   std::vector<ServerLife> lives{{.writer = writer, .when = {lines.times.front(), 0}}};
   bool has_door = false;
