@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
-#include <ranges>
 #include <utility>
 
 #include "common/core/check.h"
@@ -169,7 +168,8 @@ void Cluster::on_ready(NodeId node) {
 }
 
 void Cluster::on_roll_called(const std::vector<NodeId>& silent) {
-  const auto numbers = silent | std::views::transform(&NodeId::value);
+  std::vector<std::uint32_t> numbers(silent.size());
+  std::ranges::transform(silent, numbers.begin(), &NodeId::value);
   note(silent.empty() ? Level::info : Level::warn,
        wire::LogFields{}
            .add("event", "cluster_ready")

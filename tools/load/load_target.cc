@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <array>
-#include <ranges>
 
 #include "common/host/flags.h"
 
@@ -35,8 +34,10 @@ std::string read_target(std::string_view text, Target& target) {
   const std::string_view name = text.substr(0, std::min(slashes, text.size()));
   const auto* const scheme = std::ranges::find(schemes, name, &Scheme::name);
   if (slashes == std::string_view::npos || scheme == schemes.end()) {
+    std::array<std::string_view, schemes.size()> names;
+    std::ranges::transform(schemes, names.begin(), &Scheme::name);
     return fmt::format("want SCHEME://HOST:PORT[,HOST:PORT...], SCHEME one of {}",
-                       fmt::join(schemes | std::views::transform(&Scheme::name), ", "));
+                       fmt::join(names, ", "));
   }
   std::vector<host::Endpoint> endpoints;
   if (std::string wrong = host::read_endpoints(text.substr(slashes + 3), endpoints);
