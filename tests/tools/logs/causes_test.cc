@@ -79,7 +79,7 @@ BOOST_AUTO_TEST_CASE(in_two_phase_commit_a_write_waits_for_the_vote_of_the_node_
 
 BOOST_AUTO_TEST_CASE(what_happens_after_the_answer_explains_nothing) {
   const std::vector<Mark> later{mark(5.316, Mark::Kind::down, 2), mark(5.5, Mark::Kind::leader, 1)};
-  for (const std::uint32_t phase : {3, 4, 5}) {
+  for (const std::uint32_t phase : {3U, 4U, 5U}) {
     const std::vector<Part> parts = causes(phase, later).divide(operation("put k", 4, 5), {});
     BOOST_TEST_REQUIRE(parts.size() == 1U);
     BOOST_TEST(!parts[0].logged);
@@ -99,7 +99,7 @@ BOOST_AUTO_TEST_CASE(an_election_lasts_from_the_death_of_the_leader_until_anothe
 }
 
 BOOST_AUTO_TEST_CASE(a_follower_that_is_down_delays_neither_paxos_nor_raft) {
-  for (const std::uint32_t phase : {4, 5}) {
+  for (const std::uint32_t phase : {4U, 5U}) {
     const Causes run =
         causes(phase, {mark(1, Mark::Kind::leader, 2), mark(2, Mark::Kind::down, 5)});
     BOOST_TEST(!run.divide(operation("put k", 5, 6), {}).front().logged);

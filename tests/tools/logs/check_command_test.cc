@@ -314,9 +314,11 @@ BOOST_AUTO_TEST_CASE(lines_that_are_lost_may_hide_a_fault) {
   BOOST_TEST(later.exit_code == 2);
   BOOST_TEST(later.error.find("c-120000-x9qap are in no file") != std::string::npos, later.error);
   const std::string zeros(100, '\0');
-  for (const auto& [text, exit_code] :
-       {std::pair{write_a + read_a + zeros, 0}, std::pair{write_a + zeros + "\n" + read_a, 2},
-        std::pair{write_a + std::string(logs::line_bytes_max + 1, 'x') + "\n" + read_a, 2}}) {
+  const std::vector<std::pair<std::string, int>> cases{
+      {write_a + read_a + zeros, 0},
+      {write_a + zeros + "\n" + read_a, 2},
+      {write_a + std::string(logs::line_bytes_max + 1, 'x') + "\n" + read_a, 2}};
+  for (const auto& [text, exit_code] : cases) {
     const Told told = check({files.add("history.jsonl", text)});
     BOOST_TEST(told.exit_code == exit_code);
     BOOST_TEST(std::count(told.error.begin(), told.error.end(), '\n') == 1, told.error);

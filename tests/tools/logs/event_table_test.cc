@@ -177,7 +177,7 @@ BOOST_AUTO_TEST_CASE(every_event_in_the_sources_of_a_replica_is_declared) {
 }
 
 BOOST_AUTO_TEST_CASE(in_simulated_runs_all_events_are_declared_and_each_write_shows_its_own_steps) {
-  for (const std::uint32_t phase : {3, 4, 5}) {
+  for (const std::uint32_t phase : {3U, 4U, 5U}) {
     const LoggedRun run{phase};
     for (const std::string& event : run.undeclared) {
       BOOST_ERROR("phase " << phase << " logs " << event << ", which is not declared");
