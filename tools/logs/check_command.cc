@@ -68,8 +68,11 @@ int check_files(const std::vector<std::string>& files, const sim::CheckLimits& l
       output += "linearizable: " + summary(judgement.result) + "\n";
       return exit_linearizable;
     case logs::Verdict::no:
-      output += "not linearizable: of " + summary(judgement.result) + ", nothing explains these " +
-                std::to_string(judgement.result.piece.size()) + ":\n" + judgement.why;
+      output += "not linearizable: of " + summary(judgement.result) + ", nothing explains " +
+                (judgement.result.piece.size() == 1
+                     ? "this one"
+                     : "these " + std::to_string(judgement.result.piece.size())) +
+                ":\n" + judgement.why;
       if (from_logs) {
         error += "quintet check: this is certain only if these are the logs of all clients\n";
       }

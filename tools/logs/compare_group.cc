@@ -498,6 +498,11 @@ void Group::cluster_line(Micros at, std::string_view event, std::string_view fie
           .what = text_in(fields, "how")});
   } else if (event == "healed") {
     mark({.at = at, .kind = Mark::Kind::healed, .node = 0, .what = "all links are whole"});
+  } else if (event == "cluster_stopped") {
+    mark({.at = at,
+          .kind = Mark::Kind::healed,
+          .node = 0,
+          .what = std::string{cluster_stopped_text}});
   }
 }
 

@@ -1,6 +1,11 @@
 #include "tools/logs/compare_row.h"
 
 #include <algorithm>
+#include <map>
+#include <tuple>
+#include <utility>
+
+#include "common/core/quorum.h"
 
 namespace kv::logs {
 namespace {
@@ -26,13 +31,62 @@ double troubled_seconds(const Group& group) {
   return static_cast<double>(sum) * 1e-6;
 }
 
-/// A slow link stops no write of any phase, so it tests nothing.
-void count_outages(const Group& group, Row& row) {
-  std::vector<Interval> outages;
-  for (const Trouble& trouble : troubles_of(group.marks(), INT64_MAX)) {
-    if (!trouble.what.starts_with("slow") && !trouble.what.starts_with("storm")) {
-      outages.push_back(trouble.when);
+/// When so many of `nodes` replicas were down or paused that the others were no majority. Sorted.
+std::vector<Interval> times_without_majority(const std::vector<Trouble>& troubles,
+                                             std::size_t nodes) {
+  std::vector<std::tuple<Micros, int, std::uint32_t>> changes;
+  for (const Trouble& trouble : troubles) {
+    if (trouble.what == "down" || trouble.what.starts_with("pause")) {
+      changes.emplace_back(trouble.when.begin, 1, trouble.node);
+      changes.emplace_back(trouble.when.end, -1, trouble.node);
     }
+  }
+  std::ranges::sort(changes);
+  std::vector<Interval> times;
+  std::map<std::uint32_t, int> troubles_by_node;
+  bool lacks = false;
+  for (const auto& [at, change, node] : changes) {
+    troubles_by_node[node] += change;
+    const auto missing = static_cast<std::size_t>(
+        std::ranges::count_if(troubles_by_node, [](const auto& each) { return each.second > 0; }));
+    const bool lacked = std::exchange(lacks, nodes > 1 && missing + majority(nodes) > nodes);
+    if (lacks && !lacked) {
+      times.push_back({at, INT64_MAX});
+    } else if (lacked && !lacks) {
+      times.back().end = at;
+    }
+  }
+  return times;
+}
+
+/// Adds the parts of `whole` that lie outside `holes`, which are sorted.
+void add_without(Interval whole, const std::vector<Interval>& holes, std::vector<Interval>& parts) {
+  for (const Interval& hole : holes) {
+    if (hole.begin < whole.end && hole.end > whole.begin) {
+      if (hole.begin > whole.begin) {
+        parts.push_back({whole.begin, hole.begin});
+      }
+      whole.begin = hole.end;
+    }
+  }
+  if (whole.begin < whole.end) {
+    parts.push_back(whole);
+  }
+}
+
+/// A slow link stops no write of any phase, and a lost majority stops those of all. So neither
+/// tests anything.
+void count_outages(const Group& group, Row& row) {
+  const std::vector<Trouble> troubles = troubles_of(group.marks(), INT64_MAX);
+  const std::vector<Interval> hopeless = times_without_majority(troubles, group.nodes());
+  std::vector<Interval> outages;
+  for (const Trouble& trouble : troubles) {
+    if (!trouble.what.starts_with("slow") && !trouble.what.starts_with("storm")) {
+      add_without(trouble.when, hopeless, outages);
+    }
+  }
+  for (const WritesMeanwhile writes : group.operations().writes_during(hopeless)) {
+    row.lacked_majority |= writes == WritesMeanwhile::failed;
   }
   for (const WritesMeanwhile writes : group.operations().writes_during(outages)) {
     row.outages_with_writes += writes != WritesMeanwhile::none_tried ? 1 : 0;

@@ -44,8 +44,9 @@ struct Row {
   double troubled_s = 0;  // how long a replica or link was down or paused while there were requests
   std::uint64_t outages_with_writes = 0;  // of replicas or links, during which a write was tried
   std::uint64_t outages_survived = 0;     // those of them in which one was acknowledged
-  std::uint64_t acceptors_failed = 0;     // how often, by --fail
-  bool went_down = false;                 // a process was killed
+  bool lacked_majority = false;  // a write failed while too many were down; that is no such outage
+  std::uint64_t acceptors_failed = 0;  // how often, by --fail
+  bool went_down = false;              // a process was killed
   Judgement linearizable;
   std::uint64_t not_understood = 0;  // lines
   std::vector<std::string> notes;    // what these lines, and unread files, mean for the verdict

@@ -12,10 +12,16 @@ std::string times_text(std::uint64_t count) {
 /// Only what the run has tested: see Row for the outages.
 Advice advice_of_right_answers(const Row& row) {
   const double stopped = row.without_writes_s.value_or(0);
+  if (row.lacked_majority && row.outages_with_writes == 0) {
+    return {"nothing yet",
+            "Every answer was right. Writes were tried only while no majority of the replicas ran, "
+            "and then every protocol must refuse them. Stop a minority, and write again."};
+  }
   if (row.troubled_s == 0 && row.outages_with_writes == 0) {
     return {"nothing yet",
             row.acceptors_failed == 0
-                ? "Nothing failed while clients asked, so this run only shows speed and cost."
+                ? "Nothing failed while clients asked, so this run only shows speed and cost. A "
+                  "pause by Ctrl-Z is not noticed."
                 : fmt::format("Every answer was right, and acceptors failed {}. But no whole "
                               "replica and no link failed while clients asked.",
                               times_text(row.acceptors_failed))};
@@ -33,12 +39,12 @@ Advice advice_of_right_answers(const Row& row) {
   const std::string how_long =
       row.troubled_s >= 0.05 ? fmt::format(" for {:.1f} s: ", row.troubled_s) : ": ";
   if (2 * row.outages_survived < row.outages_with_writes) {
-    return {
-        "data that must not be lost, if writing may wait",
-        seen + how_long +
-            (stopped > 0
-                 ? fmt::format("writes were impossible for {:.1f} s, until it was back.", stopped)
-                 : "writes failed meanwhile.")};
+    return {"data that must not be lost, if writing may wait",
+            seen + how_long +
+                (stopped > 0
+                     ? fmt::format("writes were impossible for {:.1f} s, until it had recovered.",
+                                   stopped)
+                     : "writes failed meanwhile.")};
   }
   const std::uint64_t fatal = row.outages_with_writes - row.outages_survived;
   return {
@@ -59,8 +65,14 @@ std::string speed_text(const Speed& speed, std::string_view what) {
 
 Advice advice_of(const Row& row) {
   switch (row.linearizable.verdict) {
-    case Verdict::yes:
-      return advice_of_right_answers(row);
+    case Verdict::yes: {
+      Advice advice = advice_of_right_answers(row);
+      if (row.lacked_majority && row.outages_with_writes > 0) {
+        advice.because +=
+            " For a part of that time no majority ran, and no protocol can write then.";
+      }
+      return advice;
+    }
     case Verdict::no:
       if (row.went_down && !row.elections) {
         return {"caches, and data that can be rebuilt",

@@ -131,8 +131,9 @@ std::vector<Trouble> troubles_of(const std::vector<Mark>& marks, Micros end) {
         close(mark.at, SIZE_MAX, paused);
       }
     } else if (mark.kind == Mark::Kind::healed) {
-      close(mark.at, SIZE_MAX,
-            [](const Trouble& each) { return each.what != "down" && !is_pause(each.what); });
+      close(mark.at, SIZE_MAX, [&mark](const Trouble& each) {
+        return mark.what == cluster_stopped_text || (each.what != "down" && !is_pause(each.what));
+      });
     }
   }
   return troubles;

@@ -32,6 +32,9 @@ struct Mark {
   std::string what;        // text for people; in a role's event, the role's name
 };
 
+/// The text of a mark `healed` that ends every trouble, not only those of links.
+inline constexpr std::string_view cluster_stopped_text = "the cluster has stopped";
+
 /// Two-phase commit: `node` does not know how the last write of this key ended.
 struct KeyInDoubt {
   Interval when;

@@ -280,6 +280,42 @@ BOOST_AUTO_TEST_CASE(the_advice_claims_only_what_was_tried_while_a_replica_was_d
   BOOST_TEST(trust().ends_with("must stay writable"));
 }
 
+BOOST_AUTO_TEST_CASE(a_lost_majority_is_not_held_against_the_protocol) {
+  cluster_says("cluster_started replicas=5");
+  start(5, "phase5_raft", "data/node1");
+  new_client();
+  put("1");
+  for (const char* node : {"3", "4", "5"}) {
+    cluster_says(fmt::format(R"(replica_ended on={} how="signal 9" asked=yes)", node));
+  }
+  wait(2000);
+  put("2", "unavailable");
+  wait(2000);
+  BOOST_TEST(table() == "phase5_raft 2 yes; ");
+  BOOST_TEST(advice_of(row()).trust == "nothing yet");
+  BOOST_TEST(advice_of(row()).because.find("no majority") != std::string::npos);
+  cluster_says("replica_ready on=3");
+  wait(1000);
+  put("3");
+  table();
+  BOOST_TEST(advice_of(row()).trust.ends_with("must stay writable"), advice_of(row()).trust);
+  BOOST_TEST(advice_of(row()).because.find("no majority") != std::string::npos);
+}
+
+BOOST_AUTO_TEST_CASE(a_cluster_that_did_not_start_is_no_outage_of_the_next_server) {
+  cluster_says("cluster_started replicas=5");
+  cluster_says(R"(replica_ended on=2 how="exit status 2" asked=no)");
+  cluster_says("cluster_stopped");
+  wait(5000);
+  start(5, "phase5_raft", "data/node1");
+  new_client();
+  put("1");
+  wait(1000);
+  put("2");
+  BOOST_TEST(table() == "phase5_raft 2 yes; ");
+  BOOST_TEST(advice_of(row()).because.starts_with("Nothing failed"), advice_of(row()).because);
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 }  // namespace kv::logs
