@@ -74,10 +74,10 @@ unit_test: tests ## the Boost.Test program alone
 e2e_test: programs ## the scripts of tests/e2e/ alone
 	@tests/run e2e
 
-phase = $(filter phase$(PHASE)_% $(PHASE),$(PHASES))
-run: $(phase) ## PHASE=1 to 5: builds it, starts it, says what to type next; FLAGS go to `quintet run`
-	$(if $(phase),,$(error say which phase, 1 to 5: make run PHASE=4))
-	@exec $(BUILD)/bin/quintet run --phase $(patsubst phase%,%,$(firstword $(subst _, ,$(phase)))) $(FLAGS)
+phase_target = $(filter phase$(PHASE)_% $(PHASE),$(PHASES))
+run: $(phase_target) ## PHASE=1 to 5: builds it, starts it, says what to type next; FLAGS go to `quintet run`
+	$(if $(phase_target),,$(error say which phase, 1 to 5: make run PHASE=4))
+	@exec $(BUILD)/bin/quintet run --phase $(patsubst phase%,%,$(firstword $(subst _, ,$(phase_target)))) $(FLAGS)
 
 # The programs that `make demo` and `make chaos` start.
 cluster_programs = $(build) quintet $(CLIENTS) phase1_server phase2_server phase3_server phase4_server phase5_server

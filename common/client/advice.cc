@@ -53,7 +53,8 @@ std::string advice_no_route() {
 
 std::string advice_silent(Protocol protocol, std::string_view server) {
   return fmt::format(
-      "{} is {}silent, perhaps paused (Ctrl-Z) or waiting for a peer: resume it with fg, or check "
+      "{} is {}silent, perhaps paused (Ctrl-Z) or waiting for a peer: resume it (fg, or quintet "
+      "ctl resume), or check "
       "{}{}",
       server, protocol == Protocol::udp ? "" : "connected but ", where_the_port_is(protocol),
       mixed_up_port(protocol, server));

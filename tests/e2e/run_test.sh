@@ -31,11 +31,20 @@ sentence 'phase 4 starts where the demo ran' start --phase 4 --replicas 3 --seed
 sentence "the demo's files move to before/" test -e logs/before/phase4_paxos/history.jsonl
 sentence 'the log of a replica that was started directly stays' test -e logs/phase4_paxos/server-1.log
 sentence 'the port that it tells serves' eventually prints OK tell 'PUT colour blue'
-sentence 'the terminal names the leader' appears '^..:..:.. node . is the leader$' terminal
+sentence 'the terminal names the leader' appears '^..:..:.. node . is the leader, in ballot [0-9]' terminal
 sentence 'an acceptor fails there' appears 'node .: its acceptor failed$' terminal
 sentence 'and restarts' appears 'node .: its acceptor restarted$' terminal
 sentence 'ctl finds the cluster without flags' "$quintet" ctl kill 2
-sentence 'the terminal shows that too' appears 'node 2 is down$' terminal
+sentence 'the terminal shows that too' appears 'node 2 is down: .*ctl restart 2' terminal
+kill -STOP "$cluster_pid"
+eventually grep -q ') T' "/proc/$cluster_pid/stat"
+capture "$quintet" ctl kill 3
+kill -CONT "$cluster_pid"
+sentence 'after Ctrl-Z, ctl says that the cluster is suspended' grep -q 'suspended.*type fg' err
+sentence 'and its command is not left to run later' "$quintet" ctl pause 3
+sentence 'the terminal says how to resume a replica' appears 'node 3 is paused: .*ctl resume 3' terminal
+sentence 'and relays that the majority is lost' appears '^..:..:.. node 1: no majority' terminal
+sentence "but no advice about the proxy's ports" is "$(grep -c -e --routes terminal)" 0
 capture "$quintet" run --phase 4 --base-port 0 --fresh
 sentence 'a second start is refused' grep -q 'a cluster runs in logs/phase4_paxos already' err
 sentence 'and moves nothing' test -e logs/before/phase4_paxos/history.jsonl
@@ -44,6 +53,9 @@ stop
 sentence 'it starts again' start --phase 4 --replicas 3 --fail learner=1h:1s
 sentence 'with the data of the last run' eventually prints 'VALUE blue' tell 'GET colour'
 stop
+capture "$quintet" run --phase 4 --replicas 3 --base-port 0 --fresh --log-levl debug
+sentence 'a mistyped flag is refused' is "$status" 2
+sentence 'and the last run stays where it was' grep -q 'verb=put key=colour' logs/phase4_paxos/logs/server-1.log
 sentence 'it starts with --fresh' start --phase 4 --replicas 3 --fresh
 sentence 'and is empty' eventually prints NOT_FOUND tell 'GET colour'
 stop

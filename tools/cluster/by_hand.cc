@@ -46,15 +46,24 @@ bool belongs_to_the_run(const Plan& plan, const std::string& name) {
   return name != by_hand_mark && name != control_socket_name;
 }
 
-/// Returns where the files are now. Throws std::filesystem::filesystem_error.
-std::string move_earlier_run(const Plan& plan) {
-  const Path folder = plan.dir;
+std::vector<Path> files_of_the_run(const Plan& plan, const Path& folder) {
   std::vector<Path> files;
   for (const auto& entry : std::filesystem::directory_iterator{folder}) {
     if (belongs_to_the_run(plan, entry.path().filename())) {
       files.push_back(entry.path());
     }
   }
+  return files;
+}
+
+std::string text_of_failure(const std::filesystem::filesystem_error& failure) {
+  return failure.path1().string() + ": " + failure.code().message();
+}
+
+/// Returns where the files are now. Throws std::filesystem::filesystem_error.
+std::string move_earlier_run(const Plan& plan) {
+  const Path folder = plan.dir;
+  const std::vector<Path> files = files_of_the_run(plan, folder);
   if (files.empty()) {
     return {};
   }
@@ -104,14 +113,37 @@ FolderState prepare_folder(const Plan& plan, bool fresh) {
     if (!fresh && is_marked(plan.dir) && std::filesystem::exists(plan.dir + "/data")) {
       return {.continues = true};
     }
+    const bool was_by_hand = is_marked(plan.dir);
     const std::string moved_to = move_earlier_run(plan);
     const Path mark = Path{plan.dir} / by_hand_mark;
     if (!std::ofstream{mark}) {
       return {.error = mark.string() + ": " + std::generic_category().message(errno)};
     }
-    return {.moved_to = moved_to};
+    return {.was_by_hand = was_by_hand, .moved_to = moved_to};
   } catch (const std::filesystem::filesystem_error& failure) {
-    return {.error = failure.path1().string() + ": " + failure.code().message()};
+    return {.error = text_of_failure(failure)};
+  }
+}
+
+std::string restore_folder(const Plan& plan, const FolderState& folder) {
+  if (folder.continues) {
+    return {};
+  }
+  try {
+    for (const Path& file : files_of_the_run(plan, plan.dir)) {
+      std::filesystem::remove_all(file);
+    }
+    if (!folder.was_by_hand) {
+      std::filesystem::remove(Path{plan.dir} / by_hand_mark);
+    }
+    if (!folder.moved_to.empty()) {
+      for (const Path& file : files_of_the_run(plan, folder.moved_to)) {
+        std::filesystem::rename(file, plan.dir / file.filename());
+      }
+    }
+    return {};
+  } catch (const std::filesystem::filesystem_error& failure) {
+    return text_of_failure(failure);
   }
 }
 

@@ -364,7 +364,13 @@ int run(const Settings& settings) {
   if (!log) {
     return fail(settings, why);
   }
-  return Run{settings, folder, *loop, *guard, *log}.play();
+  const int exit_code = Run{settings, folder, *loop, *guard, *log}.play();
+  if (settings.by_hand && exit_code == host::Flags::exit_wrong_flag) {
+    if (why = cluster::restore_folder(plan, folder); !why.empty()) {
+      warn(settings, why);
+    }
+  }
+  return exit_code;
 }
 
 int parse_and_run(Settings settings, const std::string& purpose, int argc,

@@ -7,6 +7,7 @@
 
 #include <cerrno>
 #include <cstdio>
+#include <fstream>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -68,6 +69,19 @@ int print_answer(int socket) {
   }
 }
 
+/// After Ctrl-Z the cluster's socket still takes a command, and nobody answers. 0 if it is awake.
+pid_t suspended_process_at(int socket) {
+  ucred peer{};
+  socklen_t size = sizeof peer;
+  if (::getsockopt(socket, SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0) {
+    return 0;
+  }
+  std::string stat;
+  std::getline(std::ifstream{fmt::format("/proc/{}/stat", peer.pid)}, stat);
+  const std::size_t name_ends = stat.rfind(')');
+  return name_ends != std::string::npos && stat.compare(name_ends, 3, ") T") == 0 ? peer.pid : 0;
+}
+
 /// Without --dir: the cluster in the default folder, or else the one of `quintet run`.
 sockets::Descriptor connect_to_the_running_cluster(std::string& why) {
   if (sockets::Descriptor socket = cluster::connect_control(cluster::Plan{}.dir, why);
@@ -119,6 +133,12 @@ int ctl_command(int argc, const char* const* argv) {
       dir.empty() ? connect_to_the_running_cluster(why) : cluster::connect_control(dir, why);
   if (!socket.open()) {
     return fail(why);
+  }
+  if (const pid_t suspended = suspended_process_at(socket.number()); suspended != 0) {
+    return fail(fmt::format(
+        "the cluster is suspended, with all its links: type fg in its terminal, or kill -CONT {}. "
+        "To pause one replica, take `quintet ctl pause NODE`",
+        suspended));
   }
   if (!send_all(socket.number(),
                 fmt::format("{}{}\n{}", reset ? "reset " : "", fmt::join(words, " "), text))) {

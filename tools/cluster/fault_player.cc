@@ -169,7 +169,8 @@ void FaultPlayer::await_role(const std::string& role, std::function<void(NodeId)
 void FaultPlayer::find_until(const std::string& role, Instant until,
                              std::function<void(NodeId)> found) {
   find_role_(role, [this, role, until, found = std::move(found)](NodeId node) {
-    if (node.value != 0 || role != "leader" || host::run_now() >= until) {
+    const bool may_come = role == "leader" && cluster_.plan().phase != host::Phase::two_phase;
+    if (node.value != 0 || !may_come || host::run_now() >= until) {
       return found(node);
     }
     after(look_again_after, [this, role, until, found] { find_until(role, until, found); });
@@ -183,7 +184,8 @@ void FaultPlayer::strike(const std::shared_ptr<Active>& active, NodeId who, Node
   const bool nobody =
       (!fault.who.empty() && who.value == 0) || (!fault.to.empty() && to.value == 0);
   if (why.empty() && nobody) {
-    why = "no node has the role " + (who.value == 0 ? fault.who : fault.to);
+    why = "no node has the role " + (who.value == 0 ? fault.who : fault.to) +
+          ": `quintet ctl status` shows the roles";
   }
   if (why.empty() && std::max(who.value, to.value) > cluster_.size()) {
     why = "there is no node " + std::to_string(std::max(who.value, to.value));

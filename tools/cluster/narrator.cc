@@ -50,6 +50,18 @@ std::string new_lines_of(const std::string& path, std::uintmax_t& seen_bytes) {
   return text;
 }
 
+/// A replica's advice about a single peer names flags and ports that the person did not choose, and
+/// the cluster knows better what happened to that peer.
+std::string sentence_for_warning(NodeId node, std::string_view line) {
+  const std::size_t name_ends = line.find(": ");
+  const std::string_view text =
+      name_ends == std::string_view::npos ? line : line.substr(name_ends + 2);
+  const bool of_one_peer =
+      text.starts_with("replica ") &&
+      (text.find(" at 127.0.0.1:") != std::string_view::npos || text.ends_with("answers now"));
+  return of_one_peer ? std::string{} : fmt::format("{}: {}", text_of(node), text);
+}
+
 /// The links between the replicas run on this thread, so a pipe that nobody reads must not stop it.
 /// A pipe that polls as writable takes PIPE_BUF bytes at once.
 void tell_if_there_is_room(const std::string& sentence) {
@@ -73,10 +85,16 @@ std::string sentence_for(std::string_view log_line) {
     return fmt::format("node {}: its {} restarted", field(" node="), field(" role="));
   }
   if (event == "leader") {
-    return fmt::format("node {} is the leader", field(" node="));
+    const std::string_view ballot = field(" ballot=");
+    return fmt::format("node {} is the leader, in {} {}", field(" node="),
+                       ballot.empty() ? "term" : "ballot",
+                       ballot.empty() ? field(" term=") : ballot);
   }
   if (event == "replica_ended") {
-    return fmt::format("node {} is down", field(" on="));
+    return fmt::format("node {0} is down: `quintet ctl restart {0}` starts it", field(" on="));
+  }
+  if (event == "fault_begins" && field(" fault=") == "pause") {
+    return fmt::format("node {0} is paused: `quintet ctl resume {0}` wakes it", field(" on="));
   }
   if (event == "replica_ready") {
     return fmt::format("node {} is up", field(" on="));
@@ -109,7 +127,7 @@ void Narrator::poll() {
       rest.remove_prefix(line.size() + 1);
       const std::string sentence = file.error_output_of == NodeId{}
                                        ? sentence_for(line)
-                                       : text_of(file.error_output_of) + ": " + std::string{line};
+                                       : sentence_for_warning(file.error_output_of, line);
       if (!sentence.empty()) {
         tell_if_there_is_room(sentence);
       }
