@@ -17,7 +17,7 @@ constexpr std::uint32_t first_durable_phase = 3;
 constexpr Micros life_slack_us = 100'000;
 
 /// The fields of a log line up to its event.
-struct LineHead {
+struct LineStart {
   std::string_view client;
   std::string_view event;  // empty: it is no log line
   std::string_view rest;
@@ -25,8 +25,8 @@ struct LineHead {
   std::uint32_t node = 1;  // the only process of phases 1 and 2 does not log it
 };
 
-LineHead head_of(std::string_view line) {
-  LineHead head{.rest = fields_of(line)};
+LineStart start_of(std::string_view line) {
+  LineStart head{.rest = fields_of(line)};
   Field field;
   while (head.event.empty() && next_field(head.rest, field)) {
     if (field.name == "event") {
@@ -47,10 +47,10 @@ LineHead head_of(std::string_view line) {
 /// Reads the heads of servers' lines. Most are the same as the one before, up to their event.
 class HeadReader {
  public:
-  LineHead read(std::string_view line) {
+  LineStart read(std::string_view line) {
     line.remove_prefix(std::min(line.find(' '), line.size()));
     if (known_.empty() || !line.starts_with(known_)) {
-      head_ = head_of(line);
+      head_ = start_of(line);
       const bool has_event = !head_.event.empty() && head_.client.empty();
       known_.assign(line.data(), has_event ? head_.event.data() : line.data());
       return head_;
@@ -63,7 +63,7 @@ class HeadReader {
 
  private:
   std::string known_;  // from behind the time to "event="
-  LineHead head_;
+  LineStart head_;
 };
 
 /// A quick look, which may be wrong only in saying yes.
@@ -135,7 +135,7 @@ void ClientJoin::read_clients(const std::string& path, std::uint32_t folder) {
     } else if (!file.has_servers || names_a_client(line)) {
       line = from_time(line);
       const auto at = time.read(line);
-      const LineHead head = at ? head_of(line) : LineHead{};
+      const LineStart head = at ? start_of(line) : LineStart{};
       file.has_servers |= !head.event.empty() && head.client.empty();
       if (at && !head.client.empty()) {
         client_line(*at, head.client, head.event, head.rest);
@@ -205,7 +205,7 @@ void ClientJoin::read_servers(std::uint32_t folder) {
     LogWriterName writer{0, std::filesystem::path{file.path}.parent_path()};
     const auto take = [&](std::string_view line) {
       const auto at = time.read(line);
-      const LineHead head = at ? heads.read(line) : LineHead{};
+      const LineStart head = at ? heads.read(line) : LineStart{};
       if (!at || head.event.empty() || !head.client.empty()) {
         return;
       }
