@@ -90,7 +90,7 @@ Files files_below(const std::string& folder, bool any_depth) {
     if (!any_depth && entry->is_directory(unknown)) {
       entry.disable_recursion_pending();
     } else if (entry->is_directory(unknown)) {
-      fs::directory_iterator{path, unknown};
+      const fs::directory_iterator opened{path, unknown};  // only to learn whether it can be
       unknown ? files.missed.push_back(path.string() + ": " + unknown.message()) : void();
     } else if (parts_of(plain_name(path)) && entry->is_regular_file(unknown)) {
       std::string why = why_unreadable(path);
