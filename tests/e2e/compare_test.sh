@@ -34,7 +34,7 @@ sentence 'a client log is judged by check too' \
 mkdir -p "$scratch/large"
 answer='2026-01-01T00:00:01.000030Z info phase=1 event=answer to=127.0.0.1:9 transport=tcp'
 seq -f "$answer verb=get result=ok us=30 op=c.%.0f" 3500000 >"$scratch/large/server-1.log"
-(ulimit -v 300000 && patience_s=300 capture "$quintet" compare "$scratch/large" &&
+(ulimit -v 300000 && capture "$quintet" compare "$scratch/large" &&
   [ "$status" = 0 ] && cp "$scratch/out" "$scratch/large.out")
 sentence 'a log that is larger than the memory is compared' \
   grep -q '^large \* *3500000' "$scratch/large.out"
