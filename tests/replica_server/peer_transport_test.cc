@@ -246,7 +246,7 @@ BOOST_AUTO_TEST_CASE(replicas_of_two_clusters_are_introduced_and_exchange_nothin
   one.transport->meet(list(11, 7));
   two.transport->meet(list(22, 8));
   Station stranger{2, {}, "", "quintet"};  // from now on, node 1 looks for node 2 here
-  stranger.peers_at({one.server->address(), stranger.server->address()});
+  stranger.peers_at({});                   // it calls nobody before it has its introduction
   stranger.transport->meet(list(22, 8));
   const auto heard = one.wait_for(1);
   const auto introduction = wire::introduction_in(heard.front().bytes);
