@@ -1,6 +1,11 @@
-// Opens a server's listening sockets.
+// Opens a server's listening sockets: at every address of a name, or at none.
+//
+// All addresses get the same port, also if the kernel picks it. An address that this machine lacks
+// is left out, such as ::1 without IPv6, but one must remain. Every other failure fails the whole
+// port, so two servers can't divide a name between them. All sockets are non-blocking.
 #pragma once
 
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -10,15 +15,33 @@
 
 namespace kv::sockets {
 
-/// Listens on the first of the endpoint's addresses that works. Closed, with the reason in `why`,
-/// if none does. Accepted connections send without delay and detect dead clients. `what` is served
-/// there, as the flag is called.
+/// How often a server lets the kernel pick a port, if that one is taken at another address.
+inline constexpr int port_picks_max = 64;
+
+/// The sockets of one port, in the order of their addresses. Without any, the rest says why.
+struct OpenPort {
+  std::vector<Descriptor> sockets;
+  host::SocketAddress failed_at;
+  int error = 0;  // an errno
+};
+
+/// Listens for TCP at `addresses`, which host::resolve() gave. Accepted connections send without
+/// delay, and probe a silent client (tcp_peer.h).
+OpenPort listen_at(std::span<const host::SocketAddress> addresses);
+
+/// The same for a name. None, with the reason in `why`, if it fails. `what` is served there, as the
+/// flag is called.
+std::vector<Descriptor> listen_tcp_all(const host::Endpoint& endpoint, std::string& why,
+                                       std::string_view what = "tcp");
+
+/// Only the first of those sockets, or a closed one: for a numeric address, or to try a port.
 Descriptor listen_tcp(const host::Endpoint& endpoint, std::string& why,
                       std::string_view what = "tcp");
 
-/// `count` sockets on one port; the kernel divides the clients among them. None, with the reason in
-/// `why`, if the port is in use, also by another program that would share it. Sockets on a wildcard
-/// address report each datagram's destination (datagram_source.h).
+/// `count` sockets for the first address, then `count` for the next; the kernel divides the clients
+/// among them. None, with the reason in `why`, if the port is in use, also by another program that
+/// would share it. Sockets on a wildcard address report each datagram's destination
+/// (datagram_source.h).
 std::vector<Descriptor> bind_udp(const host::Endpoint& endpoint, std::size_t count,
                                  std::string& why);
 
