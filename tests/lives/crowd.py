@@ -162,6 +162,9 @@ class Crowd:
         """So many clients arrive and live, in a random order. Some are still there at the end."""
         for _ in range(arrivals):
             self.arrive()
+            if self.server.peer and self.run.chance(0.1):
+                self.run.tell("the peer is killed, and starts again")
+                self.server.restart_peer()
             for _ in range(self.run.random.randint(0, 6)):
                 if talkers := self.talkers():
                     visitor = self.run.random.choice(talkers)

@@ -226,13 +226,13 @@ class Rpc(Dialect):
 
 
 class Peer(Rpc):
-    """Node 2 introduces itself to node 1, and sends messages that are damaged. Any answer is right."""
+    """Node 3, a stranger, introduces itself to node 1, and sends messages that are damaged. Any answer is right."""
     stores = False
 
     def call_of(self, request):
         if request.silent:
             return rpc.PEER_MESSAGES, request.value
-        return rpc.PEER_HELLO, rpc.fields(b"quintet", 2, 1)
+        return rpc.PEER_HELLO, rpc.fields(b"quintet", 3, 1)
 
     def judge(self, request, answer):
         return DONE if answer.number == request.number else None

@@ -6,7 +6,7 @@ import socket
 import ssl
 
 import rpc_frames as rpc
-from link import HOST, READ_BYTES_MAX, Link, tls_context
+from link import READ_BYTES_MAX, Link, reserve_port, tls_context
 
 SESSION_EXPIRED = ("UNKNOWN", b"session expired")
 
@@ -53,12 +53,8 @@ class RudeServer:
         self.listener = None
         self.links = []
         self.late = []  # functions that send an answer
-        self.reservation = socket.socket(type=self.socket_type)
-        self.reservation.bind((HOST, 0))
-        self.reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        self.address = self.reservation.getsockname()
-        if self.socket_type == socket.SOCK_DGRAM:
-            self.reservation.connect(self.address)  # so the kernel refuses the datagrams of others
+        run.at_end.callback(self.stop)
+        self.address = run.keep(reserve_port(self.socket_type)).getsockname()
 
     def start(self):
         if not self.listener:

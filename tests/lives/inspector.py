@@ -67,6 +67,8 @@ class Inspector:
         gauges = {name.decode(): float(value) for name, value in GAUGES.findall(page or b"")}
         require("connections_open" in gauges, SERVES, f"/metrics is {str(page)[:200]}")
         gauges["connections_open"] -= 1  # the inspector
+        if self.server.peer:
+            gauges["rpc_connections_open"] -= 1
         return {name: value for name, value in gauges.items() if value}
 
     def _await_descriptors(self):
@@ -89,7 +91,7 @@ class Inspector:
         """Takes every place. Then more clients come, and all leave rudely."""
         doors = [dialects.Line, dialects.Resp, dialects.Memcache]
         kinds = [dialects.Rpc] if self.server.phase > 1 and self.run.chance(0.5) else doors
-        free = self.server.connections_max - (kinds is doors)
+        free = self.server.connections_max - (kinds is doors or bool(self.server.peer))
         self.run.tell(f"{free} clients take all places of {kinds[0].port}, and 3 more are refused")
         guests = []
         for place in range(free):

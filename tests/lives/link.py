@@ -24,6 +24,16 @@ def tls_context(certificate, version=ssl.TLSVersion.TLSv1_3, protocol=ssl.PROTOC
     return context
 
 
+def reserve_port(socket_type=socket.SOCK_STREAM):
+    """A socket that keeps a free port from other programs. Only a server with SO_REUSEADDR can use it."""
+    reservation = socket.socket(type=socket_type)
+    reservation.bind((HOST, 0))
+    reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    if socket_type == socket.SOCK_DGRAM:
+        reservation.connect(reservation.getsockname())  # so the kernel refuses the datagrams of others
+    return reservation
+
+
 def wait_until(condition, timeout_s, parties):
     """Serves `parties()` until `condition()` holds. False after the timeout.
 

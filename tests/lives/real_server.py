@@ -9,6 +9,7 @@ import signal
 import subprocess
 import threading
 
+from link import HOST, reserve_port
 from seeds import require
 
 PIPE_BYTES = 4096
@@ -18,7 +19,10 @@ TIME_STAMP = re.compile(rb"\dT[\d:.]{15}Z (?:debug|info|warn|error) ")
 
 
 class Server:
-    """`log_to` is file, pipe, nonblocking_pipe or unread_pipe. A pipe is its standard error."""
+    """`log_to` is file, pipe, nonblocking_pipe or unread_pipe. A pipe is its standard error.
+
+    Some replicas have a real `peer`, node 2, which no client talks to.
+    """
 
     def __init__(self, run, connections_max, drain_s):
         self.run = run
@@ -30,7 +34,10 @@ class Server:
         self.tls_ports = []
         self.flags = self._draw_flags()
         self.paused = False
-        self._start()
+        self.peer = None
+        if self.phase == 5 and run.chance(0.3):
+            self._found_cluster()
+        self._launch()
 
     def _draw_flags(self):
         run = self.run
@@ -48,7 +55,22 @@ class Server:
             return flags + ["--handlers", run.random.choice(["reading-thread", "pool"])]
         return flags + ["--output-max", run.random.choice(["64KiB", "1MiB"])] + ["--legacy"] * self.legacy
 
-    def _start(self):
+    def _found_cluster(self):
+        own, other = (f"{HOST}:{self.run.keep(reserve_port()).getsockname()[1]}" for _ in range(2))
+        shared = ["--peers", f"1={own},2={other}", "--election-timeout", "100ms"]
+        self.flags += ["--rpc", own, *shared]
+        self._peer_flags = ["--node", 2, "--rpc", other, "--tcp", "off", "--udp", "off", "--data", "peer",
+                            "--log", "peer.log", *shared, *self.run.tls_flags() * bool(self.tls_ports)]
+        self.restart_peer()
+
+    def restart_peer(self):
+        if self.peer:
+            self.peer.kill()
+            self.peer.wait()
+        self.peer = self.run.start("phase5_server", self._peer_flags, stdout=subprocess.DEVNULL,
+                                   stderr=subprocess.DEVNULL)
+
+    def _launch(self):
         self._errors, writing = os.pipe()
         fcntl.fcntl(writing, fcntl.F_SETPIPE_SZ, PIPE_BYTES)
         os.set_blocking(writing, self.log_to != "nonblocking_pipe")
@@ -60,11 +82,12 @@ class Server:
         self._reader = threading.Thread(target=self._read_errors, daemon=True)
         if self.log_to != "unread_pipe":
             self._reader.start()
-        has_spoken = select.select([self.process.stdout], [], [], self.run.timeout_s)[0]
-        ready = self.process.stdout.readline().decode() if has_spoken else ""
+        self._proc = pathlib.Path(f"/proc/{self.process.pid}")
+
+    def await_ready(self):
+        ready = self.process.stdout.readline().decode() if self._has_printed(self.run.timeout_s) else ""
         require(ready.startswith("ready "), "a server starts", f"it printed {ready!r}")
         self.ports = {name: int(port) for name, port in re.findall(r"(\w+)=\S+:(\d+)", ready)}
-        self._proc = pathlib.Path(f"/proc/{self.process.pid}")
 
     def _read_errors(self):
         with open(self._errors, "rb") as errors:
@@ -72,7 +95,8 @@ class Server:
 
     def restart(self):
         self.log_to = "file"
-        self._start()
+        self._launch()
+        self.await_ready()
 
     def pause(self):
         """What clients do now reaches the server all at once, as on a busy machine."""
@@ -89,6 +113,14 @@ class Server:
 
     def has_ended(self):
         return self.process.poll() is not None
+
+    def awaits(self, ending):
+        """Whether it has taken this signal over. Before that, the signal kills any program."""
+        masks = re.findall(r"Sig(?:Blk|Cgt):\s*(\w+)", (self._proc / "status").read_text())
+        return any(int(mask, 16) >> (ending - 1) & 1 for mask in masks) or bool(self._has_printed(0))
+
+    def _has_printed(self, timeout_s):
+        return select.select([self.process.stdout], [], [], timeout_s)[0]
 
     def descriptors(self):
         """Without those of the journal, which opens and closes its files at its own times."""

@@ -127,19 +127,27 @@ def second_act(run, crowd, inspector, hurried):
             visitor.check_store(store)
 
 
+def interrupt_start(run, crowd):
+    ending = run.random.choice([signal.SIGTERM, signal.SIGINT])
+    crowd.wait(lambda: crowd.server.awaits(ending), ENDS, lambda: f"it ignores {ending.name}")
+    run.tell(f"the server gets {ending.name} while it starts")
+    crowd.signalled = True
+    crowd.server.process.send_signal(ending)
+    await_end(run, crowd, hurried=False)
+
+
 def play(run):
     hurried = run.chance(0.2)
     server = Server(run, connections_max=ARRIVALS_MAX + 2, drain_s=SHORT_DRAIN_S if hurried else LONG_DRAIN_S)
     crowd = Crowd(run, server)
-    try:
-        inspector = Inspector(crowd)
-        inspector.fill_store()
-        if run.chance(0.8):
-            first_act(run, crowd, inspector)
-        second_act(run, crowd, inspector, hurried)
-    finally:
-        for visitor in crowd.visitors:
-            visitor.link.close()
+    if run.chance(0.03):
+        return interrupt_start(run, crowd)
+    server.await_ready()
+    inspector = Inspector(crowd)
+    inspector.fill_store()
+    if run.chance(0.8):
+        first_act(run, crowd, inspector)
+    second_act(run, crowd, inspector, hurried)
 
 
 if __name__ == "__main__":

@@ -5,6 +5,7 @@ The test types one operation at a time, deals the servers a few misdeeds, and co
 what the servers saw. At the end the servers are polite again, and the client must find them. Then its input ends, or
 it gets SIGTERM or SIGINT.
 """
+import fcntl
 import os
 import random
 import re
@@ -29,6 +30,7 @@ ENDS = "SIGTERM, SIGINT and the end of its input end a client"
 SPEAKS = "a client prints a result for each operation"
 
 CLIENT_TIMEOUT_MS = 60  # the checks also hold if a polite answer takes longer
+PIPE_BYTES = 4096
 SERVERS = {"tcp_client": TcpServer, "udp_client": UdpServer, "rpc_client": RpcServer}
 MISDEEDS = ["drop", "silence", "late", "twice", "garbage", "strangers_answer", "unavailable", "unknown",
             "unknown_unexecuted", "expire", "expire", "lose_and_expire", "lose_and_expire", "crash", "restart"]
@@ -76,6 +78,7 @@ class Script:
         self.client = run.start(self.program, [addresses, *flags], bufsize=0, stdin=subprocess.PIPE,
                                 stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
         self.printed = b""
+        self.reads = True
 
     # --- for the servers ---------------------------------------------------------------------------------------------
 
@@ -103,7 +106,7 @@ class Script:
         return self.client.stdout.fileno()
 
     def events(self):
-        return 0 if self.client.stdout.closed else select.POLLIN
+        return select.POLLIN if self.reads and not self.client.stdout.closed else 0
 
     def serve(self):
         text = os.read(self.fileno(), 65536)
@@ -143,6 +146,13 @@ class Script:
         for server in self.servers:
             server.answer_late()
         return operation
+
+    def stop_reading(self):
+        self.run.tell("nobody reads the client's output, and it has more to print than the pipe holds")
+        self.reads = False
+        fcntl.fcntl(self.client.stdout, fcntl.F_SETPIPE_SZ, PIPE_BYTES)
+        self.client.stdin.write(b"HELP\n" * 200)
+        self.wait(lambda: select.select([self.client.stdout], [], [], 0)[0], SPEAKS, "it prints no help")
 
     def disturb(self):
         """Between two operations."""
@@ -211,7 +221,9 @@ def come_back(run, script):
 
 def end_client(run, script):
     ending = run.random.choice([None, signal.SIGTERM, signal.SIGINT])
-    if run.chance(0.5):
+    if ending and run.chance(0.1):
+        script.stop_reading()
+    elif run.chance(0.5):
         script.type_in("PUT", script.new_key(), ["silence"] * 9)
         if run.chance(0.7):
             script.wait(lambda: script.operation.names or script.operation.key in script.printed, SPEAKS, "it hangs")
@@ -226,22 +238,15 @@ def end_client(run, script):
 
 def play(run):
     script = Script(run)
-    try:
-        play_operations(run, script)
-        come_back(run, script)
-        end_client(run, script)
-        while serve_ready(script.parties()):
-            pass
-        finished = [operation for operation in script.operations if operation.result]
-        for operation in finished:
-            judge(operation)
-        judge_sessions(finished)
-    finally:
-        script.client.kill()  # before its servers' ports are free for others
-        script.client.wait()
-        for server in script.servers:
-            server.stop()
-            server.reservation.close()
+    play_operations(run, script)
+    come_back(run, script)
+    end_client(run, script)
+    while serve_ready(script.parties()):
+        pass
+    finished = [operation for operation in script.operations if operation.result]
+    for operation in finished:
+        judge(operation)
+    judge_sessions(finished)
 
 
 if __name__ == "__main__":

@@ -5,6 +5,7 @@ A seed fixes every choice of the test. The kernel schedules the programs, so a f
 import argparse
 import collections
 import concurrent.futures
+import contextlib
 import os
 import pathlib
 import random
@@ -16,7 +17,7 @@ import traceback
 
 STORIES_MAX = 5
 MEMORY_FOLDER = "/dev/shm"
-FOLDER_BYTES_MAX = 256 << 20  # of one seed: a replica reserves two segments of its journal
+FOLDER_BYTES_MAX = 384 << 20  # of one seed: each of two replicas reserves segments of its journal
 
 
 class Fault(Exception):
@@ -43,6 +44,11 @@ class Run:
         self.folder = pathlib.Path(folder)
         self.story = []
         self.processes = []
+        self.at_end = contextlib.ExitStack()  # runs after the processes have ended
+
+    def keep(self, closable):
+        self.at_end.callback(closable.close)
+        return closable
 
     def tell(self, sentence):
         self.story.append(sentence)
@@ -89,6 +95,7 @@ def play_seed(play, options, seed):
             for process in run.processes:
                 process.kill()
                 process.wait()
+            run.at_end.close()
 
 
 def parse_options(purpose):

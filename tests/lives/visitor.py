@@ -24,9 +24,9 @@ class Visitor:
         self.title = f"{name} (phase {server.phase}, {type(dialect).__name__}"
         self.title += f", {self.tls_version.name})" if self.tls_version else ")"
         if dialect.datagrams:
-            self.link = DatagramLink(server.ports[dialect.port])
+            self.link = server.run.keep(DatagramLink(server.ports[dialect.port]))
             return
-        connection = socket.socket()
+        connection = server.run.keep(socket.socket())
         if receive_bytes:
             connection.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, receive_bytes)
         connection.connect((HOST, server.ports[dialect.port]))
