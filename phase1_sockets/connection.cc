@@ -2,6 +2,7 @@
 
 #include <sys/socket.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <utility>
 
@@ -50,9 +51,33 @@ void Connection::refuse(std::string_view line) {
 void Connection::drain() {
   if (socket_.open()) {
     draining_ = true;
+    arrived_bytes_ = static_cast<std::uint32_t>(unread_bytes(socket_.number()));
     readable_ = true;  // an event may be on its way
     serve();
   }
+}
+
+void Connection::stop_executing() {
+  if (socket_.open()) {
+    finish_input();
+    serve();
+  }
+}
+
+void Connection::check_client() {
+  if (!socket_.open()) {
+    return;
+  }
+  if (has_vanished(socket_.number(), home_.limits.silence_max)) {
+    return end("vanished");
+  }
+  if (!leaving_) {
+    return;
+  }
+  if (draining_ && is_delivered(socket_.number()) && !std::exchange(heard_, false)) {
+    return end(ending());
+  }
+  discard_input();
 }
 
 void Connection::abandon() {
@@ -65,6 +90,9 @@ void Connection::abandon() {
 void Connection::end(std::string_view why) {
   context_.log.closed(speaker(), why);
   event_del(&event_);
+  if (!input_over_) {
+    discard_unread(socket_.number());
+  }
   socket_.close();
   context_.deadlines.stop(*this);
   context_.loop->forget(*this);
@@ -107,11 +135,11 @@ void Connection::serve() {
     return discard_input();
   }
   Bytes& out = tls_ ? tls_->answers : unsent_.empty() ? context_.output : unsent_;
-  if (!backlogged() && !refused_) {
+  if (state_ == State::finished) {
+    receive();  // a client may send on before it reads
+  } else if (!backlogged()) {
     const ByteView bytes = state_ == State::hungry ? decrypt(receive()) : ByteView{};
     state_ = feed(bytes, out);
-    // libevent reports a reset like input. After half a request, only another read finds it.
-    readable_ |= !bytes.empty() && state_ == State::hungry && held_bytes() > 0;
   }
   if (broken_ != nullptr || !encrypt() || !send_output(tls_ ? unsent_ : out)) {
     context_.output.clear();
@@ -127,9 +155,11 @@ ByteView Connection::receive() {
   }
   const bool ended = tls_ && tls_->pipe.input_ended();
   const ssize_t got = ended ? 0 : ::recv(socket_.number(), context_.input.get(), read_bytes_max, 0);
+  may_hide_reset_ = got > 0;
   if (got > 0) [[likely]] {
     const auto bytes = static_cast<std::size_t>(got);
     context_.counters.bytes_in.add(bytes);
+    arrived_bytes_ -= std::min(arrived_bytes_, static_cast<std::uint32_t>(bytes));
     readable_ = bytes == read_bytes_max || fin_announced_;
     return {context_.input.get(), bytes};
   }
@@ -174,7 +204,8 @@ bool Connection::encrypt() {
   if (!tls_) {
     return true;
   }
-  const bool sealed = tls_->answers.empty() || tls_->pipe.seal(tls_->answers);
+  const bool sealed =
+      tls_->answers.empty() || (tls_->pipe.established() && tls_->pipe.seal(tls_->answers));
   free_bytes(tls_->answers);
   tls_->pipe.take_output(unsent_);
   return sealed;
@@ -201,6 +232,7 @@ bool Connection::send_output(Bytes& out) {
     return false;
   }
   const std::size_t sent = taken < 0 ? 0 : static_cast<std::size_t>(taken);
+  may_hide_reset_ = false;
   context_.counters.bytes_out.add(sent);
   blocked_ = sent < out.size();
   progressed_ = sent > 0;
@@ -223,17 +255,19 @@ void Connection::keep_unsent(Bytes& out, std::size_t sent) {
 
 /// Decides how to continue after this turn: read on, wait, or close.
 void Connection::go_on() {
-  const bool hungry = state_ == State::hungry;
-  if (hungry && draining_ && !readable_) {
-    close_input();
-    state_ = State::finished;
+  if (draining_ && state_ == State::hungry && (!readable_ || arrived_bytes_ == 0)) {
+    finish_input();
   }
   if (state_ == State::finished && unsent_.empty() && quiet()) {
     return take_leave();
   }
+  // libevent reports a reset like input, so one event may stand for both. A send finds the reset.
+  // If no send is to come, another read must.
+  readable_ |= may_hide_reset_ && unsent_.empty() && quiet();
   const bool full_no_more = state_ == State::full && quiet();
-  const bool has_more = state_ == State::paused || full_no_more || (hungry && readable_);
-  if (has_more && !backlogged()) {
+  const bool has_more =
+      state_ == State::paused || full_no_more || (state_ == State::hungry && readable_);
+  if ((has_more && !backlogged()) || (state_ == State::finished && readable_)) {
     context_.loop->again(*this);
   }
   if (const std::size_t most = home_.limits.output_bytes_max; unsent_.size() < most) {
@@ -243,33 +277,48 @@ void Connection::go_on() {
   set_deadline();
 }
 
-/// Closing with unread input would reset the connection, and the client could lose the last
-/// answers. So we first send our end, and the client closes first.
+void Connection::finish_input() {
+  close_input();
+  state_ = State::finished;
+}
+
+/// Input that meets a closed socket causes a reset, and the client could lose the last answers. So
+/// we first send our end, and the client closes first.
 void Connection::take_leave() {
-  if (tls_) {
+  if (tls_ && !std::exchange(tls_->output_ended, true)) {
     tls_->pipe.end_output();
-    send_last(tls_->pipe);
+    tls_->pipe.take_output(unsent_);
+    if (!send_output(unsent_)) {
+      return end(ending());
+    }
   }
-  if (input_over_ || draining_) {
+  publish_held();
+  if (!unsent_.empty()) {
+    return set_deadline();
+  }
+  if (input_over_) {
     return end(ending());
   }
   ::shutdown(socket_.number(), SHUT_WR);
+  if (expired_ && is_delivered(socket_.number())) {
+    return end(ending());
+  }
   leaving_ = true;
-  wait_for(Wait::farewell, true);
+  heard_ = true;
   discard_input();
 }
 
+/// Until the client has everything, it has as much time as any slow reader.
 void Connection::discard_input() {
-  if (!readable_) {
-    return;
-  }
-  const ByteView unwanted = receive();
-  if (input_over_ || broken_ != nullptr || draining_) {
+  heard_ |= !receive().empty();
+  if (input_over_ || broken_ != nullptr) {
     return end(ending());
   }
-  if (readable_ && !unwanted.empty()) {
+  readable_ |= may_hide_reset_;
+  if (readable_) {
     context_.loop->again(*this);
   }
+  wait_for(is_delivered(socket_.number()) ? Wait::farewell : Wait::progress, false);
 }
 
 // --- answers outside of a turn -------------------------------------------------------------------
@@ -315,7 +364,6 @@ std::uint64_t Connection::bytes_moved(Wait wait) const {
     case Wait::request:
       return held_bytes();
     case Wait::progress:
-    case Wait::farewell:
       return host::acknowledged_bytes(socket_.number());
     default:
       return 0;
@@ -343,7 +391,12 @@ void Connection::on_deadline(Wait wait) {
   if (wait == Wait::farewell) {
     return end(ending());
   }
-  end(std::string{"deadline_"}.append(name_of(wait)));
+  if (wait == Wait::progress) {
+    return end("deadline_progress");
+  }
+  waits_ = false;
+  expired_ = wait;
+  stop_executing();  // earlier answers may still be on their way
 }
 
 // --- questions -----------------------------------------------------------------------------------
@@ -366,6 +419,9 @@ void Connection::publish_held() {
 std::string_view Connection::ending() const {
   if (refused_) {
     return "refused";
+  }
+  if (expired_) {
+    return expired_ == Wait::idle ? "deadline_idle" : "deadline_request";
   }
   const std::string_view why = why_over();
   if (!why.empty()) {

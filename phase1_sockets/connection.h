@@ -6,6 +6,9 @@
 // end. A read that does not fill the buffer has emptied the socket; if the event reported the FIN,
 // one more read finds it. While too much output waits, the connection reads nothing. So a client
 // that does not take its answers stops itself.
+//
+// A connection ends in steps, so that no answer is lost: it executes no more requests, sends all
+// answers and its own end, and drops input until the client closes (tcp_peer.h).
 #pragma once
 
 #include <event2/event.h>
@@ -15,6 +18,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -23,6 +27,7 @@
 #include "common/host/tls_pipe.h"
 #include "phase1_sockets/loop_context.h"
 #include "phase1_sockets/session.h"
+#include "phase1_sockets/tcp_peer.h"
 
 namespace kv::sockets {
 
@@ -35,6 +40,9 @@ struct TcpLimits {
   std::size_t output_bytes_max = 1024 * 1024;
   /// Requests of one connection before the others get their turn.
   std::size_t requests_per_turn = 512;
+  /// For has_vanished(), and how often it is called.
+  Duration silence_max = peer_silence_max;
+  Duration check_interval = vanish_check_interval;
   /// Values up to this size always have room: repeating the request would save nothing.
   static constexpr std::size_t short_value_bytes = 1024;
   /// At its deadline, an incomplete request gets more time if it has grown by so many bytes.
@@ -87,8 +95,13 @@ class Connection : private Again,
   void open();
   /// Sends `line` as the reason, and closes. With TLS it only closes.
   void refuse(std::string_view line);
-  /// Answers all complete requests, then closes.
+  /// Answers the complete requests that have arrived by now, then closes.
   void drain();
+  /// Drops the requests that have not begun, answers the others, then closes.
+  void stop_executing();
+  /// Closes if the client has vanished, or, after drain(), if it has everything and is silent. No
+  /// event reports these, so call it regularly.
+  void check_client();
   /// Closes now. Unsent answers are lost.
   void abandon();
 
@@ -148,6 +161,7 @@ class Connection : private Again,
     explicit Tls(boost::asio::ssl::context& context) : pipe(context, host::TlsSide::server) {}
     host::TlsPipe pipe;
     Bytes answers;  // not encrypted yet: until the end of the turn
+    bool output_ended = false;
   };
 
   static void on_event(evutil_socket_t, short what, void* self);
@@ -163,6 +177,7 @@ class Connection : private Again,
   bool send_output(Bytes& out);
   void keep_unsent(Bytes& out, std::size_t sent);
   void go_on();
+  void finish_input();
   void take_leave();
   void discard_input();
   void set_deadline();
@@ -182,15 +197,19 @@ class Connection : private Again,
   Wait wait_ = Wait::idle;
   std::uint64_t moved_ = 0;           // bytes_moved() when the wait began
   std::atomic<std::size_t> held_{0};  // output, as it is published
+  std::uint32_t arrived_bytes_ = 0;   // what drain() found in the socket, and is still unread
   bool waits_ = false;
-  bool readable_ = false;       // a read may find something
-  bool fin_announced_ = false;  // read until it is found
-  bool blocked_ = false;        // the kernel took less than it was offered
-  bool progressed_ = false;     // the client took something in this turn
-  bool leaving_ = false;        // the last byte was sent
+  bool readable_ = false;        // a read may find something
+  bool fin_announced_ = false;   // read until it is found
+  bool may_hide_reset_ = false;  // the last call on the socket was a read that found bytes
+  bool heard_ = false;           // since the last check_client()
+  bool blocked_ = false;         // the kernel took less than it was offered
+  bool progressed_ = false;      // the client took something in this turn
+  bool leaving_ = false;         // the last byte was sent
   bool input_over_ = false;
   bool draining_ = false;
   bool refused_ = false;
+  std::optional<Wait> expired_;   // the deadline that ended the input
   const char* broken_ = nullptr;  // the socket failed; the reason
 };
 

@@ -20,7 +20,7 @@ enum class Wait : std::uint8_t {
   request,   // from the first byte of a request to the last
   progress,  // until the client takes some of its output
   idle,      // between requests
-  farewell,  // after our last byte, until the client closes
+  farewell,  // after the client has our last byte, until it closes
   dialect,   // for a byte that tells an empty line from a legacy frame; closes nothing
 };
 inline constexpr std::size_t wait_count = 5;

@@ -6,9 +6,11 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdio>
 #include <cstring>
 
 #include "common/core/check.h"
+#include "common/host/clock.h"
 
 namespace kv::sockets {
 
@@ -48,6 +50,14 @@ bool has_descriptors(std::size_t count) {
   return true;
 }
 
+/// libevent warns of calls that fail, and their callers here report those. An error ends the
+/// process.
+void print_only_errors(int severity, const char* message) {
+  if (severity == EVENT_LOG_ERR) {
+    std::fprintf(stderr, "libevent: %s\n", message);
+  }
+}
+
 }  // namespace
 
 std::unique_ptr<EventLoop> EventLoop::open(std::string& why) {
@@ -56,19 +66,30 @@ std::unique_ptr<EventLoop> EventLoop::open(std::string& why) {
           "; raise the limit (ulimit -n) or take fewer --threads";
     return nullptr;
   }
+  static std::once_flag once;
+  std::call_once(once, event_set_log_callback, print_only_errors);
   const std::unique_ptr<event_config, Release<event_config_free>> config{event_config_new()};
-  std::unique_ptr<EventLoop> loop{new EventLoop};
-  loop->wake_ = Descriptor{::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)};
   event_config_set_flag(config.get(), EVENT_BASE_FLAG_NOLOCK);
   event_config_set_flag(config.get(), EVENT_BASE_FLAG_NO_CACHE_TIME);
   event_config_set_flag(config.get(), EVENT_BASE_FLAG_IGNORE_ENV);
   event_config_require_features(config.get(), EV_FEATURE_ET | EV_FEATURE_EARLY_CLOSE);
-  loop->base_.reset(event_base_new_with_config(config.get()));
-  if (!loop->wake_.open() || !loop->base_) {
+  std::unique_ptr<EventLoop> loop{new EventLoop};
+  loop->wake_ = Descriptor{::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)};
+  loop->timer_ = Descriptor{::timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC)};
+  if (loop->wake_.open() && loop->timer_.open()) {
+    loop->base_.reset(event_base_new_with_config(config.get()));
+  }
+  if (!loop->base_) {
     why = std::string{"no event loop: "} + std::strerror(errno);
     return nullptr;
   }
-  loop->wake_event_ = loop->watch<&EventLoop::deliver>(loop->wake_, *loop);
+  try {
+    loop->wake_event_ = loop->watch<&EventLoop::deliver>(loop->wake_, *loop);
+    loop->timer_event_ = loop->watch<&EventLoop::ring_alarms>(loop->timer_, *loop);
+  } catch (const std::system_error& refusal) {
+    why = std::string{"no event loop: "} + refusal.what();
+    return nullptr;
+  }
   loop->tasks_ = std::make_unique<Tasks>(*loop);
   return loop;
 }
@@ -108,41 +129,41 @@ void EventLoop::post(std::function<void()> task) {
   tasks_->inbox.put(std::move(task));
 }
 
-Alarm::Alarm(EventLoop& loop, std::function<void()> ring)
-    : timer_(::timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC)),
-      ring_(std::move(ring)) {
-  check(timer_.open());
-  event_ = loop.watch<&Alarm::on_time>(timer_, *this);
-}
-
-void Alarm::on_time() {
+/// Only those that are due now. One that is armed again waits for the next turn.
+void EventLoop::ring_alarms() {
   std::uint64_t times = 0;
-  if (::read(timer_.number(), &times, sizeof times) == sizeof times &&
-      std::exchange(armed_, false)) {
-    ring_();
+  [[maybe_unused]] const auto got = ::read(timer_.number(), &times, sizeof times);
+  const Instant now = host::run_now();
+  while (!alarms_.empty() && alarms_.front().due_ < now) {
+    const Alarm& due = alarms_.front();
+    alarms_.pop_front();
+    due.ring_();
   }
+  set_timer();
 }
 
-void Alarm::arm(Duration after) {
-  if (armed_) {
+void EventLoop::set_timer() {
+  if (alarms_.empty()) {
     return;
   }
-  armed_ = true;
-  const auto whole = std::chrono::duration_cast<std::chrono::seconds>(after);
-  const auto rest = std::chrono::duration_cast<std::chrono::nanoseconds>(after - whole);
-  itimerspec at{};
-  at.it_value.tv_sec = whole.count();
-  at.it_value.tv_nsec = std::max<long>(rest.count(), whole.count() == 0 ? 1 : 0);
+  const Duration left = alarms_.front().due_ - host::run_now();
+  const itimerspec at{.it_interval = {},
+                      .it_value = host::timespec_of(std::max(left, Duration{1}))};  // 0: never
   check(::timerfd_settime(timer_.number(), 0, &at, nullptr) == 0);
 }
 
-void Alarm::disarm() {
-  if (!armed_) {
+void Alarm::arm(Duration after) {
+  if (armed()) {
     return;
   }
-  armed_ = false;
-  const itimerspec none{};
-  check(::timerfd_settime(timer_.number(), 0, &none, nullptr) == 0);
+  const Instant now = host::run_now();
+  due_ = now + std::min(after, Instant::max() - now);
+  auto& alarms = loop_.alarms_;
+  const auto is_later = [this](const Alarm& other) { return other.due_ > due_; };
+  alarms.insert(std::find_if(alarms.begin(), alarms.end(), is_later), *this);
+  if (&alarms.front() == this) {
+    loop_.set_timer();
+  }
 }
 
 }  // namespace kv::sockets

@@ -2,17 +2,19 @@
 // turn), Alarm (after some time) and Inbox (from another thread).
 //
 // libevent's base has no locks, since only one thread uses it. Other threads use an Inbox, which
-// wakes the loop through a descriptor. Alarms are timer descriptors: while the base has no timers
-// of its own, its sleep needs one system call less.
+// wakes the loop through a descriptor. Alarms share one timer descriptor: while the base has no
+// timers of its own, its sleep needs one system call less.
 #pragma once
 
 #include <event2/event.h>
 
 #include <atomic>
+#include <cerrno>
 #include <functional>
 #include <memory>
 #include <mutex>
 #include <string>
+#include <system_error>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -48,6 +50,26 @@ class Again : public AutoUnlink {
 
 class EventLoop;
 
+/// Calls once after each arm().
+class Alarm : public AutoUnlink {
+ public:
+  Alarm(EventLoop& loop, std::function<void()> ring) : loop_(loop), ring_(std::move(ring)) {}
+  Alarm(const Alarm&) = delete;
+  Alarm& operator=(const Alarm&) = delete;
+
+  /// Does nothing if it is already armed.
+  void arm(Duration after);
+  void disarm() { unlink(); }
+  bool armed() const { return is_linked(); }
+
+ private:
+  friend class EventLoop;
+
+  EventLoop& loop_;
+  std::function<void()> ring_;
+  Instant due_{};
+};
+
 class InboxBase {
  public:
   InboxBase(const InboxBase&) = delete;
@@ -66,11 +88,10 @@ class InboxBase {
 /// Use it from its own thread, except where another rule is given.
 class EventLoop {
  public:
-  /// How many descriptors a loop and its alarms need at most.
+  /// How many descriptors must be free: for the loop, its ports and their first clients.
   static constexpr std::size_t descriptors_max = 16;
 
-  /// Null, with the reason in `why`, if there are not enough descriptors. It reserves those for
-  /// later Alarms too.
+  /// Null, with the reason in `why`, if the system lacks descriptors or refuses one.
   static std::unique_ptr<EventLoop> open(std::string& why);
   EventLoop(const EventLoop&) = delete;
   EventLoop& operator=(const EventLoop&) = delete;
@@ -79,12 +100,15 @@ class EventLoop {
   event_base* base() const { return base_.get(); }
 
   /// Calls `who.method()` whenever the descriptor is readable, until the event is destroyed.
+  /// Throws std::system_error if the kernel refuses; the open() functions make a reason of that.
   template <auto method, typename Who>
   EventPointer watch(const Descriptor& descriptor, Who& who, short more = 0) const {
     EventPointer event{event_new(
         base(), descriptor.number(), static_cast<short>(EV_READ | EV_PERSIST | more),
         [](evutil_socket_t, short, void* self) { (static_cast<Who*>(self)->*method)(); }, &who)};
-    check(event != nullptr && event_add(event.get(), nullptr) == 0);
+    if (event == nullptr || event_add(event.get(), nullptr) != 0) {
+      throw std::system_error{errno, std::generic_category(), "cannot watch a descriptor"};
+    }
     return event;
   }
 
@@ -118,16 +142,22 @@ class EventLoop {
   void post(std::function<void()> task);
 
  private:
+  friend class Alarm;
   friend class InboxBase;
   using AgainList = boost::intrusive::list<Again, boost::intrusive::constant_time_size<false>>;
 
   EventLoop();
   void run_again();
   void deliver();
+  void ring_alarms();
+  void set_timer();
 
   std::unique_ptr<event_base, Release<event_base_free>> base_;
   Descriptor wake_;  // an eventfd
   EventPointer wake_event_;
+  Descriptor timer_;  // a timerfd, for the first of the alarms
+  EventPointer timer_event_;
+  boost::intrusive::list<Alarm, boost::intrusive::constant_time_size<false>> alarms_;  // by time
   std::atomic<std::thread::id> thread_{};
   std::vector<InboxBase*> inboxes_;
   AgainList again_;
@@ -174,25 +204,6 @@ class Inbox final : public InboxBase {
   std::mutex mutex_;  // guards letters_
   std::vector<T> letters_;
   std::vector<T> reading_;
-};
-
-/// Calls once after each arm().
-class Alarm {
- public:
-  Alarm(EventLoop& loop, std::function<void()> ring);
-
-  /// Does nothing if it is already armed.
-  void arm(Duration after);
-  void disarm();
-  bool armed() const { return armed_; }
-
- private:
-  void on_time();
-
-  Descriptor timer_;
-  EventPointer event_;
-  std::function<void()> ring_;
-  bool armed_ = false;
 };
 
 }  // namespace kv::sockets

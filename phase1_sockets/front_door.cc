@@ -1,5 +1,6 @@
 #include "phase1_sockets/front_door.h"
 
+#include <system_error>
 #include <utility>
 
 #include "common/core/check.h"
@@ -20,6 +21,10 @@ constexpr std::size_t udp_answer_bytes_max_elsewhere = 1400;
 
 std::string text_of(const host::SocketAddress& address) {
   return address.length == 0 ? "off" : host::to_text(address);
+}
+
+std::string_view flag_of(Protocol protocol) {
+  return protocol == Protocol::line ? "tcp" : protocol == Protocol::resp ? "resp" : "memcache";
 }
 
 Deadlines::Patience patience_of(const FrontDoorOptions& options) {
@@ -44,6 +49,7 @@ struct FrontDoor::Station {
   Station(std::unique_ptr<EventLoop> loop, FrontDoor& door)
       : context(std::move(loop), door.items_, door.values_, door.log_, patience_of(door.options_)),
         connections(context, door.options_.tcp_limits, door.occupancy_, door.server_),
+        half_time(*context.loop, [this] { connections.stop_executing(); }),
         give_up(*context.loop, [this] {
           context.log.write(Level::warn, "event=drain_deadline");
           connections.end_all();
@@ -52,17 +58,20 @@ struct FrontDoor::Station {
 
   /// Stops the loop when all are served, or at the deadline.
   void drain(Duration patience) {
+    half_time.arm(patience / 2);
     give_up.arm(patience);
-    draining = 1;
-    if (udp) {
-      ++draining;
-      udp->drain([this] { one_is_drained(); });
+    const auto done = [this] { one_is_drained(); };
+    draining = 1 + udp.size() + memcache_udp.size() + (http ? 1 : 0);
+    for (const auto& server : udp) {
+      server->drain(done);
     }
-    if (memcache_udp) {
-      ++draining;
-      memcache_udp->drain([this] { one_is_drained(); });
+    for (const auto& server : memcache_udp) {
+      server->drain(done);
     }
-    connections.drain([this] { one_is_drained(); });
+    if (http) {
+      http->drain(done);
+    }
+    connections.drain(done);
   }
 
   void one_is_drained() {
@@ -73,10 +82,12 @@ struct FrontDoor::Station {
 
   LoopContext context;
   TcpShare connections;
-  std::unique_ptr<UdpServer> udp;
-  std::unique_ptr<MemcacheUdp> memcache_udp;  // the first context's
+  std::vector<std::unique_ptr<UdpServer>> udp;             // one for each address
+  std::vector<std::unique_ptr<MemcacheUdp>> memcache_udp;  // the first loop's
+  std::unique_ptr<HttpServer> http;                        // the first loop's
+  Alarm half_time;
   Alarm give_up;
-  int draining = 0;
+  std::size_t draining = 0;
 };
 
 std::unique_ptr<FrontDoor> FrontDoor::open(Service& items, host::Log& log, FrontDoorOptions options,
@@ -86,9 +97,7 @@ std::unique_ptr<FrontDoor> FrontDoor::open(Service& items, host::Log& log, Front
   if (files.wanted() && !(door->tls_ = host::open_tls(files, host::TlsSide::server, why))) {
     return nullptr;
   }
-  const bool open = door->open_contexts(why) && door->open_tcp(why) &&
-                    door->open_memcache_udp(why) && door->open_udp(why) && door->open_http(why);
-  return open ? std::move(door) : nullptr;
+  return door->open_contexts(why) && door->open_ports(why) ? std::move(door) : nullptr;
 }
 
 FrontDoor::FrontDoor(Service& items, host::Log& log, FrontDoorOptions options)
@@ -122,39 +131,62 @@ bool FrontDoor::open_contexts(std::string& why) {
   return true;
 }
 
-bool FrontDoor::open_tcp(std::string& why) {
-  listener_ = listen(options_.tcp, Protocol::line, tcp_, why);
-  resp_listener_ = listen(options_.resp, Protocol::resp, resp_, why);
-  memcache_listener_ = listen(options_.memcache, Protocol::memcache, memcache_, why);
-  return why.empty();
+bool FrontDoor::open_ports(std::string& why) {
+  try {
+    return listen(options_.tcp, Protocol::line, tcp_, why) &&
+           listen(options_.resp, Protocol::resp, resp_, why) && open_memcache(why) &&
+           open_udp(why) && open_http(why);
+  } catch (const std::system_error& refusal) {
+    why = refusal.what();
+    return false;
+  }
 }
 
-std::unique_ptr<TcpServer> FrontDoor::listen(const host::Endpoint& where, Protocol protocol,
-                                             host::SocketAddress& address, std::string& why) {
-  if (where.off || !why.empty()) {
-    return nullptr;
+bool FrontDoor::listen(const host::Endpoint& where, Protocol protocol, host::SocketAddress& address,
+                       std::string& why) {
+  if (where.off) {
+    return true;
   }
-  Descriptor listening = listen_tcp(where, why);
-  if (!listening.open()) {
-    return nullptr;
+  std::vector<Descriptor> sockets = listen_tcp_all(where, why, flag_of(protocol));
+  if (sockets.empty()) {
+    return false;
   }
-  why.clear();  // another of its addresses may have been in use
-  address = host::address_of(listening.number());
+  address = host::address_of(sockets.front().number());
   boost::asio::ssl::context* const tls = tls_for(protocol);
   const bool is_guarded =
       tls != nullptr || !options_.password.empty() || options_.security.insecure;
-  if (protocol != Protocol::line && !is_guarded && !host::is_loopback(address)) {
-    why = text_of(address) +
-          " is for other machines too: give --requirepass-file or --tls-cert, --tls-key and "
-          "--tls-ca, or --insecure to let everybody in";
-    return nullptr;
-  }
   std::vector<TcpShare*> shares;
   for (const auto& station : stations_) {
     shares.push_back(&station->connections);
   }
-  return std::make_unique<TcpServer>(stations_.front()->context, std::move(listening),
-                                     std::move(shares), occupancy_, protocol, tls);
+  for (Descriptor& socket : sockets) {
+    const host::SocketAddress bound = host::address_of(socket.number());
+    if (protocol != Protocol::line && !is_guarded && !host::is_loopback(bound)) {
+      why = text_of(bound) +
+            " is for other machines too: give --requirepass-file or --tls-cert, --tls-key and "
+            "--tls-ca, or --insecure to let everybody in";
+      return false;
+    }
+    listeners_.push_back(std::make_unique<TcpServer>(stations_.front()->context, std::move(socket),
+                                                     shares, occupancy_, protocol, tls));
+  }
+  return true;
+}
+
+/// A port that the kernel picks for TCP may be taken for UDP. Then it picks again.
+bool FrontDoor::open_memcache(std::string& why) {
+  const std::size_t others = listeners_.size();
+  for (int picks = options_.memcache.port == 0 ? port_picks_max : 1; picks > 0; --picks) {
+    listeners_.resize(others);
+    if (!listen(options_.memcache, Protocol::memcache, memcache_, why)) {
+      return false;
+    }
+    if (open_memcache_udp(why)) {
+      why.clear();
+      return true;
+    }
+  }
+  return false;
 }
 
 boost::asio::ssl::context* FrontDoor::tls_for(Protocol protocol) const {
@@ -173,13 +205,12 @@ bool FrontDoor::open_memcache_udp(std::string& why) {
   host::Endpoint where = options_.memcache;
   where.port = memcache_.port();
   std::vector<Descriptor> sockets = bind_udp(where, 1, why);
-  if (sockets.empty()) {
-    return false;
-  }
   Station& first = *stations_.front();
-  first.memcache_udp =
-      std::make_unique<MemcacheUdp>(first.context, std::move(sockets.front()), server_);
-  return true;
+  for (Descriptor& socket : sockets) {
+    first.memcache_udp.push_back(
+        std::make_unique<MemcacheUdp>(first.context, std::move(socket), server_));
+  }
+  return !sockets.empty();
 }
 
 bool FrontDoor::open_udp(std::string& why) {
@@ -191,15 +222,17 @@ bool FrontDoor::open_udp(std::string& why) {
     return false;
   }
   udp_ = host::address_of(sockets.front().number());
-  UdpLimits limits{.legacy = options_.udp_legacy,
-                   .answer_bytes_max = options_.udp_answer_bytes_max};
-  if (limits.answer_bytes_max == 0) {
-    limits.answer_bytes_max =
-        is_loopback(udp_) ? datagram_bytes_max : udp_answer_bytes_max_elsewhere;
-  }
-  for (std::size_t i = 0; i < stations_.size(); ++i) {
-    stations_[i]->udp =
-        std::make_unique<UdpServer>(stations_[i]->context, std::move(sockets[i]), i, limits);
+  for (std::size_t i = 0; i < sockets.size(); ++i) {
+    UdpLimits limits{.legacy = options_.udp_legacy,
+                     .answer_bytes_max = options_.udp_answer_bytes_max};
+    if (limits.answer_bytes_max == 0) {
+      limits.answer_bytes_max = is_loopback(host::address_of(sockets[i].number()))
+                                    ? datagram_bytes_max
+                                    : udp_answer_bytes_max_elsewhere;
+    }
+    Station& station = *stations_[i % stations_.size()];
+    station.udp.push_back(
+        std::make_unique<UdpServer>(station.context, std::move(sockets[i]), i, limits));
   }
   return true;
 }
@@ -211,12 +244,13 @@ bool FrontDoor::open_http(std::string& why) {
   HttpPages pages{.metrics = [this] { return to_prometheus(figures()); },
                   .status = [this] { return to_json(figures()); },
                   .healthy = [this] { return items_.healthy(); }};
-  http_ = HttpServer::listen(stations_.front()->context.loop->base(), options_.http,
-                             std::move(pages), why, {}, options_.tls_ports.http ? tls_ : nullptr);
-  if (!http_) {
+  Station& first = *stations_.front();
+  first.http = HttpServer::listen(first.context.loop->base(), options_.http, std::move(pages), why,
+                                  {}, options_.tls_ports.http ? tls_ : nullptr);
+  if (!first.http) {
     return false;
   }
-  http_address_ = http_->address();
+  http_address_ = first.http->address();
   return true;
 }
 
@@ -284,9 +318,7 @@ void FrontDoor::stop() {
     return;
   }
   stations_.front()->context.loop->post([this] {
-    listener_.reset();
-    resp_listener_.reset();
-    memcache_listener_.reset();
+    listeners_.clear();
     sweeper_->stop();
   });
   for (const auto& station : stations_) {

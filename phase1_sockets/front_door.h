@@ -70,8 +70,8 @@ struct FrontDoorOptions {
 /// Use it from the thread that created it.
 class FrontDoor {
  public:
-  /// Binds all sockets, but does not serve yet. Null, with the reason in `why`, if one can't be
-  /// bound. `items` (common/kv/item.h) and `log` must outlive the door.
+  /// Binds every port at all addresses of its name, but does not serve yet. Null, with the reason
+  /// in `why`, if one can't be bound. `items` (common/kv/item.h) and `log` must outlive the door.
   static std::unique_ptr<FrontDoor> open(Service& items, host::Log& log, FrontDoorOptions options,
                                          std::string& why);
   FrontDoor(const FrontDoor&) = delete;
@@ -80,7 +80,7 @@ class FrontDoor {
   /// and then stop a service that answers late.
   ~FrontDoor();
 
-  /// The bound address with its real port. Length 0 if it is off.
+  /// The first address of a port's name, with its real port. Length 0 if it is off.
   const host::SocketAddress& tcp() const { return tcp_; }
   const host::SocketAddress& udp() const { return udp_; }
   const host::SocketAddress& http() const { return http_address_; }
@@ -93,24 +93,26 @@ class FrontDoor {
   /// The content of /metrics and /status. From any thread, if `more_figures` allows it.
   std::vector<host::Figure> figures() const;
 
-  /// Starts the threads.
+  /// Starts the threads. Throws std::system_error if the system refuses one.
   void start();
-  /// Accepts no new connections, answers all complete requests, sends the answers, and ends the
-  /// threads. Takes drain_patience at most.
+  /// Accepts no new connections, answers the complete requests that have arrived, and ends the
+  /// threads when the clients have the answers. Takes drain_patience at most. Requests that have
+  /// not begun after half of that time are dropped.
   void stop();
 
  private:
-  struct Station;  // a loop with its connections and its UDP socket
+  struct Station;  // a loop with its connections and its UDP sockets
 
   FrontDoor(Service& items, host::Log& log, FrontDoorOptions options);
   bool open_contexts(std::string& why);
-  bool open_tcp(std::string& why);
+  bool open_ports(std::string& why);
+  bool open_memcache(std::string& why);
   bool open_memcache_udp(std::string& why);
   bool open_udp(std::string& why);
   bool open_http(std::string& why);
-  /// Leaves where it is in `address`; null, and not an error, if it is off.
-  std::unique_ptr<TcpServer> listen(const host::Endpoint& where, Protocol protocol,
-                                    host::SocketAddress& address, std::string& why);
+  /// Leaves where it is in `address`. A port that is off is no error.
+  bool listen(const host::Endpoint& where, Protocol protocol, host::SocketAddress& address,
+              std::string& why);
   /// Null: this protocol's port is not encrypted.
   boost::asio::ssl::context* tls_for(Protocol protocol) const;
   std::string info() const;
@@ -124,11 +126,8 @@ class FrontDoor {
   commands::Server server_;
   std::shared_ptr<boost::asio::ssl::context> tls_;  // null without a certificate
   std::vector<std::unique_ptr<Station>> stations_;
-  std::unique_ptr<TcpServer> listener_;
-  std::unique_ptr<TcpServer> resp_listener_;
-  std::unique_ptr<TcpServer> memcache_listener_;
+  std::vector<std::unique_ptr<TcpServer>> listeners_;
   std::unique_ptr<ExpirySweeper> sweeper_;
-  std::unique_ptr<HttpServer> http_;
   host::SocketAddress tcp_;
   host::SocketAddress udp_;
   host::SocketAddress http_address_;

@@ -1,232 +1,274 @@
 #include "phase1_sockets/http_server.h"
 
-#include <event2/buffer.h>
-#include <event2/bufferevent.h>
-#include <event2/bufferevent_ssl.h>
 #include <event2/event.h>
-#include <event2/http.h>
-#include <event2/keyvalq_struct.h>
-#include <event2/listener.h>
+#include <sys/socket.h>
 
 #include <algorithm>
-#include <string_view>
-#include <unordered_map>
-
-#include <boost/asio/ssl/context.hpp>
+#include <array>
+#include <cerrno>
+#include <cstring>
+#include <list>
+#include <utility>
+#include <vector>
 
 #include "common/core/check.h"
 #include "common/host/clock.h"
 #include "common/host/descriptor.h"
+#include "common/host/tls_pipe.h"
 #include "phase1_sockets/event_loop.h"
 #include "phase1_sockets/listen.h"
+#include "phase1_sockets/tcp_peer.h"
 
 namespace kv::sockets {
 namespace {
 
-void answer(evhttp_request* request, int code, const char* reason, const char* type,
-            std::string_view body) {
-  evkeyvalq* headers = evhttp_request_get_output_headers(request);
-  evhttp_add_header(headers, "Content-Type", type);
-  evhttp_add_header(headers, "Cache-Control", "no-store");
-  evhttp_add_header(headers, "Connection", "close");
-  if (evhttp_request_get_command(request) ==
-      EVHTTP_REQ_HEAD) {  // because libevent would send a body
-    evhttp_add_header(headers, "Content-Length", std::to_string(body.size()).c_str());
-  } else {
-    evbuffer_add(evhttp_request_get_output_buffer(request), body.data(), body.size());
-  }
-  evhttp_send_reply(request, code, reason, nullptr);
+EventPointer new_event(event_base* base, int socket, short what, event_callback_fn call,
+                       void* self) {
+  EventPointer made{event_new(base, socket, what, call, self)};
+  check(made != nullptr);  // it can only fail without memory
+  return made;
 }
 
-constexpr char plain_text[] = "text/plain; charset=utf-8";
-
-void answer_page(evhttp_request* request, const HttpPages& pages) {
-  const evhttp_cmd_type method = evhttp_request_get_command(request);
-  if (method != EVHTTP_REQ_GET && method != EVHTTP_REQ_HEAD) {
-    evhttp_add_header(evhttp_request_get_output_headers(request), "Allow", "GET, HEAD");
-    answer(request, HTTP_BADMETHOD, "Method Not Allowed", plain_text, "only GET and HEAD\n");
-    return;
-  }
-  const char* path_text = evhttp_uri_get_path(evhttp_request_get_evhttp_uri(request));
-  const std::string_view path = path_text != nullptr ? path_text : "";
-  if (path == "/metrics") {
-    answer(request, HTTP_OK, "OK", "text/plain; version=0.0.4; charset=utf-8", pages.metrics());
-  } else if (path == "/status") {
-    answer(request, HTTP_OK, "OK", "application/json", pages.status());
-  } else if (path != "/healthz") {
-    answer(request, HTTP_NOTFOUND, "Not Found", plain_text,
-           "there are /metrics, /status and /healthz\n");
-  } else if (pages.healthy()) {
-    answer(request, HTTP_OK, "OK", plain_text, "ok\n");
-  } else {
-    answer(request, HTTP_SERVUNAVAIL, "Service Unavailable", plain_text, "no write can succeed\n");
-  }
+void start_timer(const EventPointer& timer, Duration after) {
+  const timeval time = host::timeval_of(after);
+  check(event_add(timer.get(), &time) == 0);
 }
 
 }  // namespace
 
-/// A connection from accept to its end. evhttp owns the stream, and this holds a reference. So its
-/// descriptor can't be reused while the deadline is active.
-struct HttpServer::Connection {
-  Connection(Door& owner, bufferevent* shared, std::uint64_t accepted)
-      : door{owner}, stream{shared}, number{accepted} {
-    bufferevent_incref(stream);
-  }
-  Connection(const Connection&) = delete;
-  Connection& operator=(const Connection&) = delete;
-  ~Connection() { bufferevent_decref(stream); }
-
-  Door& door;
-  bufferevent* stream;
-  const std::uint64_t number;  // lower numbers are older
-  EventPointer deadline;
-};
-
 struct HttpServer::Door final : HttpServer {
-  Door(event_base* loop, evconnlistener* socket,
+  Door(event_base* loop, std::vector<Descriptor> sockets,
        std::shared_ptr<boost::asio::ssl::context> encryption, HttpPages what,
-       const HttpLimits& bounds)
-      : base{loop},
-        listener{socket},
-        tls{std::move(encryption)},
-        pages{std::move(what)},
-        limits{bounds},
-        http{evhttp_new(base)},
-        tick{event_new(base, -1, EV_PERSIST, on_tick, this)},
-        resume{event_new(base, -1, 0, on_resume, this)} {
-    evhttp_set_max_headers_size(http.get(), static_cast<ev_ssize_t>(limits.header_bytes_max));
-    evhttp_set_max_body_size(http.get(), static_cast<ev_ssize_t>(limits.body_bytes_max));
-    evhttp_set_allowed_methods(http.get(),
-                               UINT16_MAX);  // on_request refuses them with the right status
-    evhttp_set_gencb(http.get(), on_request, this);
-    evhttp_set_bevcb(http.get(), on_accept, this);
-    evhttp_bind_listener(http.get(), listener);
-    evconnlistener_set_error_cb(listener, on_accept_error);
-    const timeval interval = host::timeval_of(limits.sweep_interval);
-    event_add(tick.get(), &interval);
-  }
-  ~Door() override { http.reset(); }  // it calls on_close, which needs the other members
+       const HttpLimits& bounds);
 
   host::SocketAddress address() const override {
-    return host::address_of(evconnlistener_get_fd(listener));
+    return host::address_of(listeners.front().number());
   }
   int connections() const override { return static_cast<int>(open.size()); }
+  void drain(std::function<void()> done) override;
 
-  /// Gives evhttp the stream of a new connection.
-  static bufferevent* on_accept(event_base* base, void* context) {
-    auto& door = *static_cast<Door*>(context);
-    door.make_room();
-    bufferevent* const stream =
-        door.tls ? bufferevent_openssl_socket_new(base, -1, SSL_new(door.tls->native_handle()),
-                                                  BUFFEREVENT_SSL_ACCEPTING, BEV_OPT_CLOSE_ON_FREE)
-                 : bufferevent_socket_new(base, -1, BEV_OPT_CLOSE_ON_FREE);
-    check(stream != nullptr);  // it can only fail without memory
-    bufferevent_setwatermark(stream, EV_READ, 0,
-                             2 * (door.limits.header_bytes_max + door.limits.body_bytes_max));
-    auto connection = std::make_unique<Connection>(door, stream, ++door.accepted);
-    connection->deadline.reset(event_new(base, -1, 0, on_deadline, connection.get()));
-    const timeval patience = host::timeval_of(door.limits.connection_deadline);
-    event_add(connection->deadline.get(), &patience);
-    door.open.emplace(stream, std::move(connection));
-    return stream;
-  }
+  bool start_accepting();
+  void accept_one(int listener);
+  void make_room(bool needs_reserve);
+  void close(const Connection& connection);
+  void sweep();
 
-  static void on_deadline(evutil_socket_t, short, void* context) {
-    const auto& connection = *static_cast<Connection*>(context);
-    connection.door.end(connection.stream);
-  }
-
-  /// Ends the connection as if its client had closed it. evhttp notices that and cleans up.
-  void end(bufferevent* stream) {
-    shutdown(bufferevent_getfd(stream), SHUT_RDWR);
-    forget(stream);
-  }
-
-  void make_room() {
-    const auto reserved = std::ranges::count_if(open, [](const auto& entry) {
-      return !host::is_for_clients(bufferevent_getfd(entry.first));
-    });
-    const bool scarce = reserved >= limits.reserved_max;
-    if (std::ssize(open) >= limits.connections_max || scarce) {
-      end(std::ranges::min_element(open, {}, [](const auto& entry) {
-            return entry.second->number;
-          })->first);
-    }
-    if (scarce) {
-      rest();
-    }
-  }
-
-  /// Pauses the listener until the descriptor of the ended connection is free. Otherwise it would
-  /// take the last ones.
-  void rest() {
-    evconnlistener_disable(listener);
-    const timeval soon = host::timeval_of(std::chrono::milliseconds{1});
-    event_add(resume.get(), &soon);
-  }
-
-  static void on_resume(evutil_socket_t, short, void* context) {
-    evconnlistener_enable(static_cast<Door*>(context)->listener);
-  }
-
-  /// Called for connections with a complete request. The regular check finds the others.
-  static void on_close(evhttp_connection* gone, void* context) {
-    static_cast<Door*>(context)->forget(evhttp_connection_get_bufferevent(gone));
-  }
-
-  /// Most likely there are no descriptors left, and accept() would fail again and again. So the
-  /// listener pauses until the next tick. (libevent passes evhttp's loop here, not ours.)
-  static void on_accept_error(evconnlistener* listener, void*) { evconnlistener_disable(listener); }
-
-  /// libevent does not report a connection that ends before its first complete request. But it
-  /// removes its callbacks from the stream.
-  static void on_tick(evutil_socket_t, short, void* context) {
-    auto& door = *static_cast<Door*>(context);
-    std::erase_if(door.open, [](const auto& entry) {
-      bufferevent_event_cb on_event = nullptr;
-      bufferevent_getcb(entry.first, nullptr, nullptr, &on_event, nullptr);
-      return on_event == nullptr;
-    });
-    evconnlistener_enable(door.listener);
-  }
-
-  static void on_request(evhttp_request* request, void* context) {
-    const auto& door = *static_cast<Door*>(context);
-    evhttp_connection* const connection = evhttp_request_get_connection(request);
-    evhttp_connection_set_closecb(connection, on_close, context);
-    answer_page(request, door.pages);
-    // If the client closes its sending side, evhttp would take this for the end of the connection
-    // and drop the rest of a long answer.
-    bufferevent_disable(evhttp_connection_get_bufferevent(connection), EV_READ);
-  }
-
-  void forget(bufferevent* stream) { open.erase(stream); }
-
-  event_base* base;
-  evconnlistener* listener;
+  event_base* const base;
   const std::shared_ptr<boost::asio::ssl::context> tls;  // null: plain HTTP
-  HttpPages pages;
-  HttpLimits limits;
-  std::uint64_t accepted = 0;
-  std::unordered_map<bufferevent*, std::unique_ptr<Connection>> open;
-  std::unique_ptr<evhttp, Release<evhttp_free>> http;
+  const HttpPages pages;
+  const HttpLimits limits;
+  std::vector<Descriptor> listeners;
+  std::vector<EventPointer> arrivals;  // one for each listener
+  std::list<Connection> open;          // the oldest first
   EventPointer tick;
-  EventPointer resume;
+  std::function<void()> drained;
 };
+
+/// Reads one request, sends the answer and its own end, and drops input until the client closes.
+/// To close earlier could destroy the page (tcp_peer.h).
+struct HttpServer::Connection {
+  Connection(Door& owner, Descriptor accepted)
+      : door{owner},
+        socket{std::move(accepted)},
+        tls{door.tls ? std::make_unique<host::TlsPipe>(*door.tls, host::TlsSide::server) : nullptr},
+        readable{new_event(door.base, socket.number(), EV_READ | EV_PERSIST, on_event, this)},
+        writable{new_event(door.base, socket.number(), EV_WRITE, on_event, this)},
+        deadline{new_event(door.base, -1, 0, on_event, this)} {}
+  Connection(const Connection&) = delete;
+  Connection& operator=(const Connection&) = delete;
+  ~Connection() { discard_unread(socket.number()); }
+
+  static void on_event(evutil_socket_t, short what, void* self) {
+    auto& connection = *static_cast<Connection*>(self);
+    if ((what & EV_TIMEOUT) != 0 || !connection.receive() || !connection.send()) {
+      connection.door.close(connection);
+    }
+  }
+
+  /// False if the socket has failed.
+  bool receive() {
+    std::array<char, std::size_t{16} * 1024> bytes;
+    const ssize_t got = ::recv(socket.number(), bytes.data(), bytes.size(), 0);
+    if (got < 0) {
+      return errno == EAGAIN || errno == EINTR;
+    }
+    heard = true;
+    if (got == 0) {
+      input_over = true;
+      event_del(readable.get());
+      finish({});
+    } else if (!finished) {
+      take({bytes.data(), static_cast<std::size_t>(got)});
+    }
+    return true;
+  }
+
+  void take(ByteView bytes) {
+    bool more_may_come = true;
+    if (tls) {
+      more_may_come = tls->feed(bytes, request);
+      tls->take_output(output);
+    } else {
+      request += bytes;
+    }
+    const std::optional<Bytes> answer = answer_http(request, door.pages, door.limits);
+    if (answer || !more_may_come) {
+      finish(answer ? ByteView{*answer} : ByteView{});
+    }
+  }
+
+  /// Appends the last output, unless that was done before.
+  void finish(ByteView answer) {
+    if (std::exchange(finished, true)) {
+      return;
+    }
+    if (!tls) {
+      output += answer;
+    } else if (tls->established() && tls->seal(answer)) {
+      tls->end_output();
+      tls->take_output(output);
+    }
+  }
+
+  /// False if the connection is over.
+  bool send() {
+    if (sent < output.size()) {
+      const ssize_t taken =
+          ::send(socket.number(), output.data() + sent, output.size() - sent, MSG_NOSIGNAL);
+      if (taken < 0 && errno != EAGAIN) {
+        return false;
+      }
+      sent += taken < 0 ? 0 : static_cast<std::size_t>(taken);
+    }
+    if (sent < output.size()) {
+      return event_add(writable.get(), nullptr) == 0;
+    }
+    if (finished && !std::exchange(leaving, true)) {
+      ::shutdown(socket.number(), SHUT_WR);
+    }
+    return !input_over;
+  }
+
+  bool has_everything() const { return leaving && is_delivered(socket.number()); }
+  bool uses_reserve() const { return !host::is_for_clients(socket.number()); }
+
+  Door& door;
+  const Descriptor socket;
+  const std::unique_ptr<host::TlsPipe> tls;  // null: plain HTTP
+  const EventPointer readable;
+  const EventPointer writable;
+  const EventPointer deadline;
+  Bytes request;
+  Bytes output;
+  std::size_t sent = 0;   // of the output
+  bool finished = false;  // the output is complete
+  bool leaving = false;   // and it is sent
+  bool input_over = false;
+  bool heard = false;  // input came since the last sweep
+};
+
+HttpServer::Door::Door(event_base* loop, std::vector<Descriptor> sockets,
+                       std::shared_ptr<boost::asio::ssl::context> encryption, HttpPages what,
+                       const HttpLimits& bounds)
+    : base{loop},
+      tls{std::move(encryption)},
+      pages{std::move(what)},
+      limits{bounds},
+      listeners{std::move(sockets)} {
+  const auto on_arrival = [](evutil_socket_t listener, short, void* self) {
+    static_cast<Door*>(self)->accept_one(listener);
+  };
+  for (const Descriptor& listener : listeners) {
+    arrivals.push_back(new_event(base, listener.number(), EV_READ | EV_PERSIST, on_arrival, this));
+  }
+  const auto on_tick = [](evutil_socket_t, short, void* self) {
+    static_cast<Door*>(self)->sweep();
+  };
+  tick = new_event(base, -1, EV_PERSIST, on_tick, this);
+  start_timer(tick, limits.sweep_interval);
+}
+
+bool HttpServer::Door::start_accepting() {
+  return std::ranges::all_of(
+      arrivals, [](const EventPointer& arrival) { return event_add(arrival.get(), nullptr) == 0; });
+}
+
+void HttpServer::Door::accept_one(int listener) {
+  Descriptor socket{::accept4(listener, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC)};
+  if (!socket.open()) {
+    if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
+      // accept() would fail again and again, so the listeners pause until the next sweep.
+      for (const EventPointer& arrival : arrivals) {
+        event_del(arrival.get());
+      }
+    }
+    return;
+  }
+  make_room(!host::is_for_clients(socket.number()));
+  const Connection& connection = open.emplace_back(*this, std::move(socket));
+  start_timer(connection.deadline, limits.connection_deadline);
+  if (event_add(connection.readable.get(), nullptr) != 0) {
+    close(connection);
+  }
+}
+
+/// At a limit, closes a connection that has its page, or else the oldest.
+void HttpServer::Door::make_room(bool needs_reserve) {
+  const bool scarce = needs_reserve &&
+                      std::ranges::count_if(open, &Connection::uses_reserve) >= limits.reserved_max;
+  if (!scarce && std::ssize(open) < limits.connections_max) {
+    return;
+  }
+  const auto helps = [scarce](const Connection& one) { return !scarce || one.uses_reserve(); };
+  auto found = std::ranges::find_if(
+      open, [&helps](const Connection& one) { return helps(one) && one.has_everything(); });
+  found = found != open.end() ? found : std::ranges::find_if(open, helps);
+  if (found != open.end()) {
+    open.erase(found);
+  }
+}
+
+void HttpServer::Door::close(const Connection& connection) {
+  open.remove_if([&connection](const Connection& one) { return &one == &connection; });
+}
+
+void HttpServer::Door::sweep() {
+  open.remove_if(
+      [](Connection& one) { return one.has_everything() && !std::exchange(one.heard, false); });
+  start_accepting();  // if it fails, the next sweep tries again
+  if (drained && open.empty()) {
+    std::exchange(drained, nullptr)();
+  }
+}
+
+void HttpServer::Door::drain(std::function<void()> done) {
+  arrivals.clear();
+  listeners.clear();
+  open.remove_if([](Connection& one) {
+    const bool works = one.receive();
+    one.finish({});
+    return !works || !one.send();
+  });
+  drained = std::move(done);
+  start_timer(tick, stop_check_interval);
+  sweep();
+}
 
 std::unique_ptr<HttpServer> HttpServer::listen(event_base* base, const host::Endpoint& endpoint,
                                                HttpPages pages, std::string& why,
                                                const HttpLimits& limits,
                                                std::shared_ptr<boost::asio::ssl::context> tls) {
-  Descriptor listening = listen_tcp(endpoint, why, "http");
-  if (!listening.open()) {
+  std::vector<Descriptor> sockets = listen_tcp_all(endpoint, why, "http");
+  if (sockets.empty()) {
     return nullptr;
   }
-  evconnlistener* listener =
-      evconnlistener_new(base, nullptr, nullptr, LEV_OPT_CLOSE_ON_FREE | LEV_OPT_CLOSE_ON_EXEC, 0,
-                         listening.release());
-  check(listener != nullptr);  // it can only fail without memory
-  return std::make_unique<Door>(base, listener, std::move(tls), std::move(pages), limits);
+  auto door =
+      std::make_unique<Door>(base, std::move(sockets), std::move(tls), std::move(pages), limits);
+  if (!door->start_accepting()) {
+    why = std::string{"cannot watch the http port: "} + std::strerror(errno);
+    return nullptr;
+  }
+  return door;
 }
 
 }  // namespace kv::sockets

@@ -13,29 +13,13 @@
 #include "common/core/time.h"
 #include "common/host/address.h"
 #include "common/host/tls.h"
+#include "phase1_sockets/http_answer.h"
 
 struct event_base;
 
 namespace kv::sockets {
 
-/// Called on the loop's thread, once for each request.
-struct HttpPages {
-  std::function<std::string()> metrics;  // Prometheus text, version 0.0.4
-  std::function<std::string()> status;   // JSON
-  std::function<bool()> healthy;         // whether a write could succeed
-};
-
-struct HttpLimits {
-  int connections_max = 64;
-  int reserved_max = 4;  // connections with reserved descriptors
-  std::size_t header_bytes_max = std::size_t{8} * 1024;
-  std::size_t body_bytes_max = 1024;  // no page needs a body
-  Duration connection_deadline = std::chrono::seconds{10};
-  Duration sweep_interval = std::chrono::seconds{1};  // how soon closed connections are forgotten
-};
-
-/// Use it on its loop's thread. Its destruction closes the listener and all connections. The
-/// process must ignore SIGPIPE.
+/// Use it on its loop's thread. Its destruction closes the listeners and all connections.
 class HttpServer {
  public:
   /// Null, with the reason in `why`, if the endpoint can't be used. check() that it is not off.
@@ -50,8 +34,11 @@ class HttpServer {
   HttpServer& operator=(const HttpServer&) = delete;
   virtual ~HttpServer() = default;
 
+  /// The first of its addresses. Not after drain().
   virtual host::SocketAddress address() const = 0;
   virtual int connections() const = 0;
+  /// Stops accepting, answers what has arrived, and calls `done` when every client has its page.
+  virtual void drain(std::function<void()> done) = 0;
 
  private:
   struct Connection;

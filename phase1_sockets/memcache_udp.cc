@@ -91,10 +91,19 @@ void MemcacheUdp::drain(std::function<void()> done) {
 }
 
 void MemcacheUdp::again() {
-  for (int i = 0; i < datagrams_per_turn && receive(); ++i) {
+  bool has_more = event_ != nullptr;
+  for (int i = 0; i < datagrams_per_turn && has_more; ++i) {
+    has_more = receive();
   }
   close_done();
-  if (drained_ && exchanges_.empty()) {
+  if (!drained_) {
+    return;
+  }
+  if (has_more && ++last_turns_ < last_turns_max) {
+    return context_.loop->again(*this);
+  }
+  event_.reset();  // the loop may end before a later request has its answer
+  if (exchanges_.empty()) {
     std::exchange(drained_, nullptr)();
   }
 }

@@ -28,6 +28,8 @@ class MemcacheUdp final : private Again {
   /// Requests that may wait for a late service; more are dropped.
   static constexpr std::size_t in_flight_max = 1024;
   static constexpr int datagrams_per_turn = 64;
+  /// After drain() it reads until the socket is empty, but for no more turns than this.
+  static constexpr int last_turns_max = 256;
 
   MemcacheUdp(LoopContext& context, Descriptor socket, const commands::Server& server);
   MemcacheUdp(const MemcacheUdp&) = delete;
@@ -53,12 +55,13 @@ class MemcacheUdp final : private Again {
 
   LoopContext& context_;
   Descriptor socket_;
-  EventPointer event_;
+  EventPointer event_;  // null: it reads no more
   const commands::Server& server_;
   std::unique_ptr<char[]> input_;
   std::list<Exchange> exchanges_;
   Inbox<Late> late_;
   std::function<void()> drained_;
+  int last_turns_ = 0;
 };
 
 }  // namespace kv::sockets

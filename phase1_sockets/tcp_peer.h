@@ -18,6 +18,8 @@ namespace kv::sockets {
 inline constexpr std::chrono::seconds peer_silence_max{120};
 /// How often the owner of a connection calls has_vanished().
 inline constexpr std::chrono::seconds vanish_check_interval{15};
+/// A server that stops closes a connection when all is delivered and no input came for so long.
+inline constexpr std::chrono::milliseconds stop_check_interval{25};
 
 /// Makes the kernel probe a silent connection, and fail it after peer_silence_max. Accepted sockets
 /// inherit this from their listener. False, with errno, if the kernel refuses.

@@ -48,7 +48,8 @@ TcpShare::TcpShare(LoopContext& context, const TcpLimits& limits, Occupancy& occ
                        late.connection->deliver(late.number, late.reply, late.room);
                      }},
             .remove = [this](Connection& connection) { remove(connection); }},
-      arrivals_(*context.loop, [this](Accepted& accepted) { take(accepted); }) {}
+      arrivals_(*context.loop, [this](Accepted& accepted) { take(accepted); }),
+      check_(*context.loop, [this] { check_clients(); }) {}
 
 TcpShare::~TcpShare() {
   drained_ = nullptr;
@@ -75,6 +76,7 @@ void TcpShare::take(Accepted& accepted) {
   }
   Connection* const connection = connect(accepted).release();
   connections_.push_back(*connection);
+  check_.arm(home_.limits.check_interval);
   if (accepted.refused) {
     return connection->refuse(refusal_in(accepted.protocol));
   }
@@ -117,21 +119,37 @@ void TcpShare::remove(Connection& connection) {
   }
 }
 
+/// The step may remove its connection.
+void TcpShare::for_each(void (Connection::*step)()) {
+  for (auto next = connections_.begin(); next != connections_.end();) {
+    std::invoke(step, *next++);
+  }
+}
+
+void TcpShare::check_clients() {
+  for_each(&Connection::check_client);
+  if (!connections_.empty()) {
+    check_.arm(draining_ ? Duration{stop_check_interval} : home_.limits.check_interval);
+  }
+}
+
 void TcpShare::drain(std::function<void()> done) {
   draining_ = true;
-  for (auto next = connections_.begin(); next != connections_.end();) {
-    (next++)->drain();
-  }
+  for_each(&Connection::drain);
   if (connections_.empty()) {
     return done();
   }
   drained_ = std::move(done);
+  check_.disarm();
+  check_clients();
+}
+
+void TcpShare::stop_executing() {
+  for_each(&Connection::stop_executing);
 }
 
 void TcpShare::end_all() {
-  for (auto next = connections_.begin(); next != connections_.end();) {
-    (next++)->abandon();
-  }
+  for_each(&Connection::abandon);
 }
 
 // --- the listener --------------------------------------------------------------------------------

@@ -1,4 +1,4 @@
-// The TCP server: one listener on the first loop, which gives new connections to the loops in turn,
+// The TCP server: listeners on the first loop, which give new connections to the loops in turn,
 // and the connections of each loop.
 #pragma once
 
@@ -56,6 +56,8 @@ class TcpShare {
 
   /// Answers what has arrived whole, closes, and calls `done` when no connection is left.
   void drain(std::function<void()> done);
+  /// After drain(): drops the requests that have not begun, to leave time for the answers.
+  void stop_executing();
   /// Closes all connections now, even with open requests.
   void end_all();
 
@@ -67,6 +69,8 @@ class TcpShare {
   void take(Accepted& accepted);
   std::unique_ptr<Connection> connect(Accepted& accepted);
   void remove(Connection& connection);
+  void for_each(void (Connection::*step)());
+  void check_clients();
 
   LoopContext& context_;
   Occupancy& occupancy_;
@@ -74,14 +78,15 @@ class TcpShare {
   ConnectionHome home_;
   Connections connections_;
   Inbox<Accepted> arrivals_;
+  Alarm check_;  // armed while there are connections
   bool draining_ = false;
   std::function<void()> drained_;
 };
 
-/// The listener. Use it from the first loop's thread.
+/// The listener at one address. Use it from the first loop's thread.
 class TcpServer {
  public:
-  /// `listening` is what listen_tcp() gave; `shares` take the sockets in turn.
+  /// `listening` is one of those that listen_tcp_all() gave; `shares` take the sockets in turn.
   TcpServer(LoopContext& context, Descriptor listening, std::vector<TcpShare*> shares,
             Occupancy& occupancy, Protocol protocol = Protocol::line,
             boost::asio::ssl::context* tls = nullptr);

@@ -86,8 +86,11 @@ void UdpServer::drain(std::function<void()> done) {
 // --- one turn ------------------------------------------------------------------------------------
 
 void UdpServer::again() {
-  const bool has_more = socket_.open() && receive_batch();
+  const bool has_more = event_ && receive_batch();
   send_all();
+  if (drained_ && (!has_more || ++last_batches_ == last_batches_max)) {
+    event_.reset();  // the loop may end before a later request has its answer
+  }
   if (has_more) {
     return context_.loop->again(*this);
   }

@@ -41,6 +41,9 @@ class UdpServer final : private Again {
   static constexpr std::size_t in_flight_max = 4096;
   static constexpr std::size_t batch_max = 64;
 
+  /// After drain() it reads until the socket is empty, but no more batches than its buffer holds.
+  static constexpr std::size_t last_batches_max = 256;
+
   /// Answers what has arrived, stops reading, and calls `done`.
   void drain(std::function<void()> done);
 
@@ -87,7 +90,7 @@ class UdpServer final : private Again {
 
   LoopContext& context_;
   Descriptor socket_;
-  EventPointer event_;
+  EventPointer event_;  // null: it reads no more
   const std::uint64_t id_;
   const UdpLimits limits_;
   std::uint64_t last_number_ = 0;
@@ -112,6 +115,7 @@ class UdpServer final : private Again {
   std::size_t unanswered_ = 0;
   Inbox<Late> late_;
   std::function<void()> drained_;
+  std::size_t last_batches_ = 0;
 };
 
 }  // namespace kv::sockets

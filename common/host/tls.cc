@@ -108,6 +108,13 @@ std::shared_ptr<ssl::context> open_tls(const TlsFiles& files, TlsSide side, std:
                            ssl::context::no_tlsv1_1,
                        error);
   context->set_verify_mode(ssl::verify_peer | ssl::verify_fail_if_no_peer_cert, error);
+  if (side == TlsSide::server) {
+    // A server that verifies clients fails every resumed handshake without this name. Sessions
+    // resume by tickets, which the clients keep: a cache here would outlive the connections.
+    constexpr unsigned char name[] = "quintet";
+    SSL_CTX_set_session_id_context(context->native_handle(), name, sizeof name);
+    SSL_CTX_set_session_cache_mode(context->native_handle(), SSL_SESS_CACHE_OFF);
+  }
   bool encrypted = false;
   SSL_CTX_set_default_passwd_cb(context->native_handle(), ask_for_passphrase);
   SSL_CTX_set_default_passwd_cb_userdata(context->native_handle(), &encrypted);

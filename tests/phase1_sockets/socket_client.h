@@ -74,6 +74,8 @@ class TcpTalk {
     socket_.close();
   }
 
+  int number() const { return socket_.number(); }
+
   void half_close() { need(::shutdown(socket_.number(), SHUT_WR) == 0); }
 
   /// The next `count` bytes, or fewer if the server closes.

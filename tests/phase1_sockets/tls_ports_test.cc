@@ -1,4 +1,8 @@
 // TLS on the front door's ports: the same clients, the same answers.
+#include <fcntl.h>
+#include <openssl/ssl.h>
+
+#include <boost/asio/ssl/context.hpp>
 #include <boost/test/unit_test.hpp>
 
 #include "common/host/tls_pipe.h"
@@ -52,6 +56,8 @@ class TlsTalk {
     }
     return received_;
   }
+  /// Whether the server has sent close_notify.
+  bool ended_properly() const { return pipe_.input_ended(); }
 
  private:
   bool carry() {
@@ -103,6 +109,38 @@ BOOST_AUTO_TEST_CASE(who_says_that_no_more_comes_gets_all_answers) {
     gets += "GET v\r\n";
   }
   BOOST_TEST(client.ask_last(gets).size() == 100 * (60'000 + 10));
+}
+
+BOOST_AUTO_TEST_CASE(a_page_has_its_length_and_a_proper_end) {
+  World world;
+  const host::TlsFiles files = world.certificates.signed_by("ours", "client");
+  for (const char* request : {"GET /healthz HTTP/1.0\r\n\r\n", "HEAD /healthz HTTP/1.1\r\n\r\n"}) {
+    TlsTalk client{files, world.door.door->http()};
+    BOOST_TEST(client.ask_last(request).find("Content-Length: 3\r\n") != std::string::npos);
+    BOOST_TEST(client.ended_properly());
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_client_resumes_its_session) {
+  World world;
+  std::string why;
+  const auto context =
+      host::open_tls(world.certificates.signed_by("ours", "client"), host::TlsSide::client, why);
+  std::unique_ptr<SSL_SESSION, Release<SSL_SESSION_free>> session;
+  for (const int resumed : {0, 1}) {
+    const TcpTalk client{world.door.door->resp()};
+    BOOST_REQUIRE(::fcntl(client.number(), F_SETFL, 0) == 0);  // blocking
+    const std::unique_ptr<SSL, Release<SSL_free>> ssl{SSL_new(context->native_handle())};
+    SSL_set_fd(ssl.get(), client.number());
+    SSL_set_session(ssl.get(), session.get());
+    BOOST_REQUIRE(SSL_connect(ssl.get()) == 1);
+    char answer[7];
+    BOOST_REQUIRE(SSL_write(ssl.get(), "PING\r\n", 6) == 6);
+    BOOST_TEST(SSL_read(ssl.get(), answer, sizeof answer) == 7);
+    BOOST_TEST(SSL_session_reused(ssl.get()) == resumed);
+    session.reset(SSL_get1_session(ssl.get()));
+    SSL_shutdown(ssl.get());
+  }
 }
 
 BOOST_AUTO_TEST_CASE(who_has_no_certificate_of_the_authority_is_closed_and_logged) {

@@ -1,0 +1,35 @@
+// The little HTTP that the operators' pages need, without a socket: a request's bytes come in, and
+// the whole answer goes out. Every answer has its length, and says that the connection closes.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "common/core/bytes.h"
+#include "common/core/time.h"
+
+namespace kv::sockets {
+
+/// Called on the loop's thread, once for each request.
+struct HttpPages {
+  std::function<std::string()> metrics;  // Prometheus text, version 0.0.4
+  std::function<std::string()> status;   // JSON
+  std::function<bool()> healthy;         // whether a write could succeed
+};
+
+struct HttpLimits {
+  int connections_max = 64;
+  int reserved_max = 4;  // connections with reserved descriptors
+  std::size_t header_bytes_max = std::size_t{8} * 1024;
+  std::size_t body_bytes_max = 1024;  // no page needs a body
+  Duration connection_deadline = std::chrono::seconds{10};
+  Duration sweep_interval = std::chrono::seconds{1};  // closes those that have their page
+};
+
+/// The answer to the first request in `input`; none while its headers are incomplete. It does not
+/// wait for a body, since no page needs one.
+std::optional<Bytes> answer_http(ByteView input, const HttpPages& pages, const HttpLimits& limits);
+
+}  // namespace kv::sockets

@@ -1,0 +1,228 @@
+// How a connection ends: with rude clients, with vanished ones, and when the server stops.
+#include "phase1_sockets/connection.h"
+
+#include <linux/filter.h>
+#include <netinet/tcp.h>
+
+#include <algorithm>
+#include <future>
+#include <semaphore>
+#include <string>
+#include <thread>
+
+#include <boost/test/unit_test.hpp>
+
+#include "phase1_sockets/listen.h"
+#include "tests/eventually.h"
+#include "tests/phase1_sockets/door_world.h"
+#include "tests/phase1_sockets/socket_client.h"
+
+namespace kv::sockets {
+BOOST_AUTO_TEST_SUITE(sockets_connection)
+
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr int small_buffer_bytes = 4096;
+
+FrontDoorOptions on_all_ports(FrontDoorOptions options = {}) {
+  options = on_free_ports(options);
+  options.resp = options.memcache = options.http = options.tcp;
+  return options;
+}
+
+/// A PING blocks the loop until the test lets it continue.
+class BlockingService final : public Service {
+ public:
+  void submit(const Command& command, Done done) override {
+    if (command.verb == Verb::ping) {
+      began.release();
+      go_on.acquire();
+    }
+    done({});
+  }
+  bool healthy() const override { return true; }
+
+  std::binary_semaphore began{0};
+  std::binary_semaphore go_on{0};
+};
+
+/// Stops a door on another thread. It has begun to drain when the constructor returns.
+struct Stopping {
+  explicit Stopping(DoorWorld& world) {
+    TcpTalk witness{world.door->tcp()};
+    need(witness.ask("\r\n\r\n").starts_with("ERROR"));
+    done = std::async(std::launch::async, [&world] { world.door->stop(); });
+    witness.receive_until_closed();
+  }
+  std::future<void> done;  // its destructor waits
+};
+
+/// Asks for an answer that the server's kernel takes whole, but the client's does not.
+std::string ask_for_much(const DoorWorld& world, TcpTalk& client) {
+  const std::string value(40'000, 'v');
+  client.send("PUT k " + value + "\nGET k\n");
+  BOOST_REQUIRE(eventually([&] { return world.figure("requests_total") >= 2; }));
+  return "OK\nVALUE " + value + "\n";
+}
+
+/// Sends `more` before each read, until the server closes.
+std::string receive_while_sending(TcpTalk& client, std::string_view more) {
+  std::string received;
+  for (std::string piece = "."; !piece.empty(); received += piece) {
+    client.send_some(more);
+    piece = client.receive(small_buffer_bytes);
+  }
+  return received;
+}
+
+/// From now on the client's kernel drops whatever arrives, as if its machine were gone.
+void vanish(const TcpTalk& client) {
+  sock_filter drop{.code = BPF_RET | BPF_K, .jt = 0, .jf = 0, .k = 0};
+  const sock_fprog program{.len = 1, .filter = &drop};
+  need(::setsockopt(client.number(), SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof program) == 0);
+}
+
+}  // namespace
+
+BOOST_AUTO_TEST_CASE(a_reset_behind_a_request_without_an_answer_frees_the_place) {
+  BlockingService service;
+  DoorWorld world{&service, on_all_ports()};
+  TcpTalk other{world.door->tcp()};
+  TcpTalk memcache{world.door->memcache()};
+  TcpTalk redis{world.door->resp()};
+  BOOST_REQUIRE(eventually([&] { return world.figure("connections") == 3; }));
+  other.send("PING\n");
+  service.began.acquire();
+  memcache.send("set k 0 0 1 noreply\r\nx\r\n");
+  memcache.reset();
+  redis.send("\r\n");
+  redis.reset();
+  service.go_on.release();
+  BOOST_TEST(eventually([&] { return world.figure("connections") == 1; }));
+}
+
+BOOST_AUTO_TEST_CASE(a_client_that_sends_on_during_a_stop_gets_every_answer) {
+  DoorWorld world{FrontDoorOptions{.drain_patience = 1h}};
+  TcpTalk client{world.door->tcp(), small_buffer_bytes};
+  const std::string expected = ask_for_much(world, client);
+  const Stopping stopping{world};
+  BOOST_TEST((receive_while_sending(client, "PING\n") == expected));
+}
+
+BOOST_AUTO_TEST_CASE(a_client_that_sends_on_after_exit_has_the_time_of_a_slow_reader) {
+  DoorWorld world{FrontDoorOptions{.farewell_patience = 5ms}};
+  TcpTalk client{world.door->tcp(), small_buffer_bytes};
+  const std::string expected = ask_for_much(world, client);
+  client.send("EXIT\n");
+  for (int ended = 1; ended <= 4; ++ended) {  // so much time passes
+    TcpTalk other{world.door->tcp()};
+    other.send("EXIT\n");
+    BOOST_REQUIRE(eventually([&] { return world.figure("timeouts_total") >= ended; }));
+  }
+  BOOST_TEST((receive_while_sending(client, "PING\n") == expected));
+}
+
+BOOST_AUTO_TEST_CASE(a_timeout_keeps_the_answers_that_are_on_their_way) {
+  PatientService service;
+  DoorWorld world{&service, FrontDoorOptions{.request_patience = 20ms}};
+  TcpTalk client{world.door->tcp()};
+  client.send("GET a\nGET hal");
+  BOOST_REQUIRE(eventually([&] { return world.figure("timeouts_total") == 1; }));
+  service.answer(0);
+  BOOST_TEST(client.receive_until_closed() == "VALUE a\n");
+}
+
+BOOST_AUTO_TEST_CASE(a_stop_executes_no_datagram_that_comes_later) {
+  PatientService service;
+  DoorWorld world{&service, on_all_ports({.drain_patience = 1h})};
+  TcpTalk client{world.door->tcp()};
+  UdpTalk line{world.door->udp()};
+  UdpTalk memcache{world.door->memcache()};
+  client.send("GET a\nGET b\n");
+  service.wait_for(2);
+  const Stopping stopping{world};
+  service.answer(0);
+  BOOST_TEST(client.receive_line() == "VALUE a\n");  // the loop has had a turn
+  line.send("GET c");
+  memcache.send(std::string{"\0\1\0\0\0\1\0\0", 8} + "get d\r\n");
+  service.answer(1);
+  BOOST_TEST(client.receive_until_closed() == "VALUE b\n");
+  stopping.done.wait();
+  BOOST_TEST(service.count() == 2U);
+}
+
+BOOST_AUTO_TEST_CASE(late_in_a_stop_only_the_requests_that_have_begun_are_answered) {
+  PatientService service;
+  LogFile file{Level::info};
+  std::string why;
+  LoopContext context{EventLoop::open(why), service, service, file.log(), {}};
+  Occupancy occupancy{1};
+  const commands::Server server;
+  TcpShare share{context, {}, occupancy, server};
+  Descriptor listening = listen_tcp({}, why);
+  TcpTalk client{host::address_of(listening.number())};
+  const TcpServer listener{context, std::move(listening), {&share}, occupancy};
+  const std::jthread thread{[&context] { context.loop->run(); }};
+  client.send("GET a\nPUT b 1\n");  // the write waits for the read
+  service.wait_for(1);
+  context.loop->post([&] {
+    share.drain([&context] { context.loop->stop(); });
+    share.stop_executing();
+    service.answer(0);
+  });
+  BOOST_TEST(client.receive_until_closed() == "VALUE a\n");
+  BOOST_TEST(service.count() == 1U);
+}
+
+BOOST_AUTO_TEST_CASE(a_stop_waits_until_a_page_has_arrived) {
+  FrontDoorOptions options = on_all_ports({.drain_patience = 1h});
+  options.more_figures = [](std::vector<Figure>& figures) {
+    figures.resize(2000, {Figure::Kind::gauge, "items", "Keys in the store", {}, 7});
+  };
+  DoorWorld world{options};
+  TcpTalk client{world.door->http(), small_buffer_bytes};
+  BOOST_TEST(client.ask("GET /metrics HTTP/1.1\r\n\r\n") == "HTTP/1.1 200 OK\r\n");
+  const Stopping stopping{world};
+  const std::string page = receive_while_sending(client, "GET /status HTTP/1.1\r\n\r\n");
+  const std::size_t body_bytes = page.size() - page.find("\r\n\r\n") - 4;
+  BOOST_TEST(page.find("Content-Length: " + std::to_string(body_bytes) + "\r\n") != page.npos);
+}
+
+BOOST_AUTO_TEST_CASE(a_vanished_client_with_answers_owed_loses_its_place_and_a_paused_one_stays) {
+  DoorWorld world{FrontDoorOptions{.tcp_limits = {.silence_max = 600ms, .check_interval = 5ms},
+                                   .progress_patience = 0ms}};
+  TcpTalk paused{world.door->tcp(), small_buffer_bytes};
+  const std::string expected = ask_for_much(world, paused);
+  TcpTalk gone{world.door->tcp()};
+  vanish(gone);
+  gone.send("PING\n");
+  BOOST_REQUIRE(eventually(
+      [&] { return world.figure("requests_total") == 3 && world.figure("connections") == 1; }));
+  BOOST_TEST((paused.receive(expected.size()) == expected));
+  BOOST_TEST(paused.ask("PING\n") == "OK\n");
+  gone.reset();
+  BOOST_TEST(world.stop_and_read_log().find("why=vanished") != std::string::npos);
+}
+
+BOOST_AUTO_TEST_CASE(a_silent_client_is_probed_after_a_minute) {
+  std::string why;
+  const Descriptor listening = listen_tcp({}, why);
+  const TcpTalk client{host::address_of(listening.number())};
+  need(wait_until(listening.number(), POLLIN));
+  const Descriptor accepted{::accept(listening.number(), nullptr, nullptr)};
+  const auto option = [&accepted](int level, int name) {
+    int value = 0;
+    socklen_t size = sizeof value;
+    need(::getsockopt(accepted.number(), level, name, &value, &size) == 0);
+    return value;
+  };
+  BOOST_TEST(option(SOL_SOCKET, SO_KEEPALIVE) == 1);
+  BOOST_TEST(option(IPPROTO_TCP, TCP_KEEPIDLE) == 60);
+  BOOST_TEST(option(IPPROTO_TCP, TCP_KEEPINTVL) * option(IPPROTO_TCP, TCP_KEEPCNT) == 60);
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+
+}  // namespace kv::sockets
