@@ -1,6 +1,7 @@
 #include "common/host/address.h"
 
 #include <arpa/inet.h>
+#include <net/if.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <poll.h>
@@ -12,6 +13,7 @@
 #include <cstring>
 #include <memory>
 #include <mutex>
+#include <system_error>
 #include <thread>
 #include <utility>
 
@@ -66,6 +68,33 @@ std::string split(std::string_view text, std::string_view& host, std::string_vie
   return {};
 }
 
+/// "%eth0". A link-local address can't be reached without it. Empty for other addresses.
+std::string zone_of(const sockaddr_in6& address) {
+  if (address.sin6_scope_id == 0) {
+    return {};
+  }
+  char name[IF_NAMESIZE];
+  const bool named = if_indextoname(address.sin6_scope_id, name) != nullptr;
+  return "%" + (named ? std::string{name} : std::to_string(address.sin6_scope_id));
+}
+
+/// A ready line may show a wildcard. As a destination it means this machine, as in the kernel.
+void replace_wildcard_by_loopback(SocketAddress& address) {
+  if (!is_wildcard(address)) {
+    return;
+  }
+  if (address.family() == AF_INET) {
+    reinterpret_cast<sockaddr_in*>(&address.storage)->sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    return;
+  }
+  in6_addr& host = reinterpret_cast<sockaddr_in6*>(&address.storage)->sin6_addr;
+  host.s6_addr32[3] = htonl(IN6_IS_ADDR_V4MAPPED(&host) ? INADDR_LOOPBACK : 1);
+}
+
+std::string why_unresolved(const Endpoint& endpoint, const std::string& reason) {
+  return "cannot resolve host '" + endpoint.host + "': " + reason;
+}
+
 }  // namespace
 
 std::string read_endpoint(std::string_view text, Endpoint& endpoint) {
@@ -107,7 +136,7 @@ std::string to_text(const SocketAddress& address) {
   if (address.family() == AF_INET6) {
     const auto* in6 = reinterpret_cast<const sockaddr_in6*>(&address.storage);
     inet_ntop(AF_INET6, &in6->sin6_addr, text, sizeof text);
-    return "[" + std::string{text} + "]:" + std::to_string(address.port());
+    return "[" + std::string{text} + zone_of(*in6) + "]:" + std::to_string(address.port());
   }
   const auto* in = reinterpret_cast<const sockaddr_in*>(&address.storage);
   inet_ntop(AF_INET, &in->sin_addr, text, sizeof text);
@@ -120,7 +149,8 @@ bool is_loopback(const SocketAddress& address) {
     return ntohl(v4->sin_addr.s_addr) >> 24 == 127;
   }
   const auto* const v6 = reinterpret_cast<const sockaddr_in6*>(address.get());
-  return IN6_IS_ADDR_LOOPBACK(&v6->sin6_addr);
+  return IN6_IS_ADDR_LOOPBACK(&v6->sin6_addr) ||
+         (IN6_IS_ADDR_V4MAPPED(&v6->sin6_addr) && v6->sin6_addr.s6_addr[12] == 127);
 }
 
 bool is_wildcard(const SocketAddress& address) {
@@ -144,8 +174,8 @@ std::vector<SocketAddress> resolve(const Endpoint& endpoint, int socket_type, Pu
   const int error =
       getaddrinfo(endpoint.host.c_str(), std::to_string(endpoint.port).c_str(), &wish, &list);
   if (error != 0) {
-    why = "cannot resolve host '" + endpoint.host +
-          "': " + (error == EAI_SYSTEM ? std::strerror(errno) : gai_strerror(error));
+    why =
+        why_unresolved(endpoint, error == EAI_SYSTEM ? std::strerror(errno) : gai_strerror(error));
     return {};
   }
   const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> owner{list, freeaddrinfo};
@@ -155,6 +185,9 @@ std::vector<SocketAddress> resolve(const Endpoint& endpoint, int socket_type, Pu
     check(entry->ai_addrlen <= sizeof address.storage);
     std::memcpy(&address.storage, entry->ai_addr, entry->ai_addrlen);
     address.length = entry->ai_addrlen;
+    if (purpose == Purpose::connect) {
+      replace_wildcard_by_loopback(address);
+    }
     addresses.push_back(address);
   }
   return addresses;
@@ -164,13 +197,18 @@ void resolve_apart(const Endpoint& endpoint, int socket_type, AddressesFound fou
   sigset_t all;
   sigset_t before;
   sigfillset(&all);
-  pthread_sigmask(SIG_SETMASK, &all,
-                  &before);  // the new thread inherits this: signals are for the caller's threads
-  std::thread{[endpoint, socket_type, found = std::move(found)] {
-    std::string why;
-    auto addresses = resolve(endpoint, socket_type, Purpose::connect, why);
-    found(std::move(addresses), std::move(why));
-  }}.detach();
+  // The new thread inherits the mask: signals are for the caller's threads.
+  pthread_sigmask(SIG_SETMASK, &all, &before);
+  const auto shared = std::make_shared<AddressesFound>(std::move(found));
+  try {
+    std::thread{[endpoint, socket_type, shared] {
+      std::string why;
+      auto addresses = resolve(endpoint, socket_type, Purpose::connect, why);
+      (*shared)(std::move(addresses), std::move(why));
+    }}.detach();
+  } catch (const std::system_error& error) {
+    (*shared)({}, why_unresolved(endpoint, "no thread for it: " + error.code().message()));
+  }
   pthread_sigmask(SIG_SETMASK, &before, nullptr);
 }
 
@@ -183,7 +221,11 @@ struct AddressSearch::Result {
 
 AddressSearch::AddressSearch(const Endpoint& endpoint, int socket_type)
     : result_(std::make_shared<Result>()),
-      why_("cannot resolve host '" + endpoint.host + "': no name server has answered in time") {
+      why_(why_unresolved(endpoint, "no name server has answered in time")) {
+  if (!result_->done.open()) {
+    why_ = why_unresolved(endpoint, "too many open files");
+    return;
+  }
   resolve_apart(endpoint, socket_type,
                 [result = result_](std::vector<SocketAddress> addresses, std::string why) {
                   const std::lock_guard lock{result->mutex};
@@ -194,7 +236,7 @@ AddressSearch::AddressSearch(const Endpoint& endpoint, int socket_type)
 }
 
 bool AddressSearch::wait(Instant deadline, int stop) {
-  for (;;) {
+  while (result_->done.open()) {
     pollfd entries[] = {{.fd = result_->done.number(), .events = POLLIN, .revents = 0},
                         {.fd = stop, .events = POLLIN, .revents = 0}};
     const Duration left = std::max(deadline - run_now(), Duration::zero());
@@ -210,6 +252,7 @@ bool AddressSearch::wait(Instant deadline, int stop) {
       return false;
     }
   }
+  return true;
 }
 
 SocketAddress address_of(int socket) {

@@ -69,7 +69,7 @@ int serve(const kv::host::Endpoint& where) {
   asio::io_context loop{1};
   tcp::acceptor acceptor{loop, endpoint_of(where)};
   accept(acceptor);
-  std::printf("ready tcp=%s:%u\n", where.host.c_str(), acceptor.local_endpoint().port());
+  std::printf("ready tcp=%s\n", to_text(kv::host::address_of(acceptor.native_handle())).c_str());
   std::fflush(stdout);
   loop.run();
   return 0;

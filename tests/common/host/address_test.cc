@@ -86,6 +86,33 @@ BOOST_AUTO_TEST_CASE(a_wildcard_is_told_from_an_address) {
   }
 }
 
+BOOST_AUTO_TEST_CASE(a_printed_address_is_read_as_the_same_address) {
+  for (const std::string printed : {"127.0.0.1:1", "0.0.0.0:1", "[::1]:1", "[::]:1",
+                                    "[::ffff:127.0.0.1]:1", "[fe80::1%lo]:1"}) {
+    Endpoint endpoint;
+    std::string why = read_endpoint(printed, endpoint);
+    BOOST_TEST(to_text(endpoint) == printed);
+    const auto found = resolve(endpoint, SOCK_STREAM, Purpose::listen, why);
+    BOOST_TEST_REQUIRE(found.size() == 1U, why);
+    BOOST_TEST(to_text(found[0]) == printed);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_wildcard_or_a_mapped_loopback_address_leads_to_this_machine) {
+  const auto is_here = [](const char* numeric) {
+    std::string why;
+    return is_loopback(
+        resolve({.host = numeric, .port = 1, .off = false}, SOCK_STREAM, Purpose::connect, why)
+            .at(0));
+  };
+  for (const char* here : {"0.0.0.0", "::", "::ffff:0.0.0.0", "::ffff:127.0.0.2"}) {
+    BOOST_TEST(is_here(here), here);
+  }
+  for (const char* elsewhere : {"192.0.2.127", "::ffff:192.0.2.127", "2001:db8::7f00:1"}) {
+    BOOST_TEST(!is_here(elsewhere), elsewhere);
+  }
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 }  // namespace kv::host
