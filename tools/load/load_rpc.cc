@@ -6,6 +6,7 @@
 
 #include <boost/asio/steady_timer.hpp>
 
+#include "common/kv/session_expiry.h"
 #include "common/sim/interrupts.h"
 #include "phase2_rpc/server_methods.h"
 
@@ -69,6 +70,7 @@ bool RpcLoad::connect_all(std::string& why) {
   }
   loop_->run_until([&] { return answered == plan_.clients; });
   metadata_.resize(plan_.clients);
+  renewed_at_.resize(plan_.clients);
   for (std::uint32_t i = 0; plan_.mix.with_ids && i < plan_.clients; ++i) {
     metadata_[i].origin.client = run_ + "-" + std::to_string(i);
   }
@@ -151,13 +153,15 @@ bool RpcLoad::start_one(Slot& slot, Moment now) {
   const auto done = [&slot](const rpc::Answered<Reply>& answered) {
     slot.load->on_done(slot, answered.result, answered.answer);
   };
+  const rpc::Metadata& metadata = metadata_of(slot.client);
+  slot.sequence = metadata.origin.sequence;
   if (slot.get) {
     set_key(slot.ask_get.key, slot.key);
-    client.call(rpc::kv_get, slot.ask_get, metadata_of(slot.client), call_patience_, done);
+    client.call(rpc::kv_get, slot.ask_get, metadata, call_patience_, done);
   } else {
     set_key(slot.ask_put.key, slot.key);
     slot.ask_put.value = value_of(slot.key);
-    client.call(rpc::kv_put, slot.ask_put, metadata_of(slot.client), call_patience_, done);
+    client.call(rpc::kv_put, slot.ask_put, metadata, call_patience_, done);
   }
   return true;
 }
@@ -182,6 +186,9 @@ void RpcLoad::judge(const Slot& slot, const rpc::CallResult& result,
   } else if (reply->status != Status::ok) {
     outcome_.count_error(1, std::string{name_of(reply->status)} + " " + reply->why);
     outcome_.count_status(reply->status);
+    if (is_session_expired(*reply)) {
+      renew_session(slot);
+    }
   } else if (slot.get && reply->value != value_of(slot.key)) {
     outcome_.count_wrong_answer(reply->value, value_of(slot.key));
   } else {
@@ -220,6 +227,16 @@ const rpc::Metadata& RpcLoad::metadata_of(std::uint32_t client) {
     ++metadata.origin.sequence;
   }
   return metadata;
+}
+
+/// All calls in flight get "session expired". One new session is enough for them.
+void RpcLoad::renew_session(const Slot& slot) {
+  if (slot.sequence > renewed_at_[slot.client]) {
+    Origin& origin = metadata_[slot.client].origin;
+    renewed_at_[slot.client] = origin.sequence;
+    origin.client =
+        run_ + "-" + std::to_string(slot.client) + "_" + std::to_string(origin.sequence);
+  }
 }
 
 ByteView RpcLoad::value_of(std::uint64_t key) const {

@@ -33,6 +33,7 @@ class RpcLoad final : public Load {
     RpcLoad* load;
     std::uint32_t client;
     std::uint64_t key = 0;
+    std::uint64_t sequence = 0;
     bool get = false;
     Moment due;
     rpc::Get ask_get;  // the strings keep their capacity
@@ -49,6 +50,7 @@ class RpcLoad final : public Load {
   void tell_progress(Moment begun);
   Nanoseconds wait_max(Moment now) const;
   const rpc::Metadata& metadata_of(std::uint32_t client);
+  void renew_session(const Slot& slot);
   ByteView value_of(std::uint64_t key) const;
 
   Plan plan_;
@@ -58,7 +60,8 @@ class RpcLoad final : public Load {
   Random random_;
   std::shared_ptr<rpc::RpcLoop> loop_;
   std::vector<std::unique_ptr<rpc::RpcClient>> clients_;
-  std::vector<rpc::Metadata> metadata_;  // for each client
+  std::vector<rpc::Metadata> metadata_;    // for each client
+  std::vector<std::uint64_t> renewed_at_;  // for each client: the last sequence of its old session
   std::vector<Slot> slots_;
   std::deque<Slot*> idle_;
   Outcome outcome_;

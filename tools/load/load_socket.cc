@@ -12,6 +12,8 @@
 #include <string_view>
 #include <system_error>
 
+#include "common/host/self_connection.h"
+
 namespace kv::load {
 namespace {
 
@@ -48,7 +50,7 @@ Descriptor connect_socket(const host::SocketAddress& address, Transport transpor
   if (made.open() && transport == Transport::tcp) {
     setsockopt(made.number(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
   }
-  bool connected = made.open() && connect(made.number(), address.get(), address.length) == 0;
+  bool connected = made.open() && host::connect_to_another(made.number(), address) == 0;
   if (made.open() && !connected && errno == EINPROGRESS) {
     connected = waiting == Waiting::no || await_connection(made.number());
   }

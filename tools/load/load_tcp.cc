@@ -157,8 +157,12 @@ void TcpLoad::examine(ClientIndex index, ByteView bytes) {
       return;
     }
     const ByteView got = rest.substr(0, length);
-    got == wanted ? void(++outcome().ops)
-                  : outcome().count_wrong_answer(plan().mix.dialect, got, wanted);
+    if (got == wanted) {
+      ++outcome().ops;
+    } else {
+      outcome().count_wrong_answer(plan().mix.dialect, got, wanted);
+      client.state.note_wrong_answer(got);
+    }
     client.examined_bytes += length;
     ++client.examined_answers;
   }

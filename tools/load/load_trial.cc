@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/core/check.h"
+#include "common/kv/session_expiry.h"
 
 namespace kv::load {
 
@@ -39,17 +40,24 @@ void Trial::start(Verb verb, std::uint64_t key, sim::HistoryTime now) {
   settled_ = false;
   operation_ = {.client = client_, .verb = verb, .call = now};
   operation_.key = mix_.run + ":" + std::to_string(key);
-  Command command;
-  command.verb = verb;
-  command.key = operation_.key;
   if (verb == Verb::put || verb == Verb::compare_and_set) {
-    command.value = operation_.value = unique_value();
+    operation_.value = unique_value();
   }
   if (verb == Verb::compare_and_set) {
-    command.expected = operation_.expected = last_value_.empty() ? "nothing" : last_value_;
+    operation_.expected = last_value_.empty() ? "nothing" : last_value_;
   }
+  make_line();
+}
+
+void Trial::make_line() {
+  Command command;
+  command.verb = operation_.verb;
+  command.key = operation_.key;
+  command.value = operation_.value;
+  command.expected = operation_.expected;
   if (mix_.with_ids) {
     command.origin = {.client = mix_.run + "-" + std::to_string(client_), .sequence = sequence_};
+    command.origin.client += sessions_ > 1 ? "-" + std::to_string(sessions_) : "";
   }
   origin_ = command.origin;
   line_.clear();
@@ -73,6 +81,14 @@ std::string Trial::id() const {
 }
 
 Trial::Next Trial::answered(const wire::LineAnswer& answer) {
+  if (mix_.with_ids && is_session_expired(answer.reply)) {
+    ++sessions_;
+    if (open_) {
+      return settle(Status::unknown);
+    }
+    make_line();
+    return Next::again;
+  }
   switch (answer.reply.status) {
     case Status::ok:
     case Status::not_found:

@@ -5,6 +5,9 @@
 // the server's answer; or as unknown, if it was sent and no answer came; or as unavailable, if it
 // was never sent. After an attempt without an answer, a later refusal proves nothing. Only an
 // answer that shows an effect, or its absence, is definite.
+//
+// After "session expired" the client takes a new name. It repeats the write under that name only
+// if no earlier attempt is open.
 #pragma once
 
 #include <cstdint>
@@ -38,7 +41,7 @@ class Trial {
   /// The same, but a read of this key.
   void begin_read(sim::HistoryTime now, std::uint64_t key);
 
-  /// The request line with its LF; the same for each attempt.
+  /// The request line with its LF; the same for each attempt in one session.
   const std::string& line() const { return line_; }
 
   enum class Next : std::uint8_t { over, again };
@@ -62,6 +65,7 @@ class Trial {
 
  private:
   void start(Verb verb, std::uint64_t key, sim::HistoryTime now);
+  void make_line();
   std::string unique_value();
   bool may_repeat() const { return mix_.with_ids || operation_.verb == Verb::get; }
   Next settle(Status status);
@@ -71,6 +75,7 @@ class Trial {
   const std::uint64_t client_;
   Random random_;
   std::uint64_t sequence_ = 0;
+  std::uint64_t sessions_ = 1;
   std::string last_value_;  // the expected value for a compare-and-set
   sim::Operation operation_;
   Origin origin_;

@@ -129,8 +129,12 @@ bool UdpLoad::accept(ClientIndex index, ByteView datagram, Moment now) {
     return false;
   }
   const ByteView wanted = client.batch.answer(request);
-  datagram == wanted ? void(++outcome().ops)
-                     : outcome().count_wrong_answer(plan().mix.dialect, datagram, wanted);
+  if (datagram == wanted) {
+    ++outcome().ops;
+  } else {
+    outcome().count_wrong_answer(plan().mix.dialect, datagram, wanted);
+    client.state.note_wrong_answer(datagram);
+  }
   record(client.leave, request, now);
   client.answered[request] = true;
   if (--client.open > 0) {

@@ -4,8 +4,11 @@
 
 #include <algorithm>
 #include <random>
+#include <utility>
 
 #include "common/core/check.h"
+#include "common/kv/session_expiry.h"
+#include "common/wire/line.h"
 
 namespace kv::load {
 namespace {
@@ -62,6 +65,12 @@ ByteView Batch::requests() const {
 
 ByteView Batch::answers() const {
   return pieces(exchange->answers, exchange->answer_ends, first, count);
+}
+
+void ClientState::note_wrong_answer(ByteView answer) {
+  wire::LineAnswer read;
+  expired |= wire::parse_line_answer(answer.substr(0, answer.find_first_of("\r\n")), read) &&
+             is_session_expired(read.reply);
 }
 
 Workload::Workload(const Mix& mix)
@@ -132,6 +141,9 @@ void Workload::begin_marked(ClientState& client) const {
     append_memcache_header(client.scratch.requests, static_cast<std::uint16_t>(sequence));
     append_memcache_header(client.scratch.answers, static_cast<std::uint16_t>(sequence));
     return;
+  }
+  if (std::exchange(client.expired, false)) [[unlikely]] {
+    client.id = client.id.substr(0, client.id.find('_')) + "_" + std::to_string(++client.sessions);
   }
   const std::string id = "@" + client.id + "." + std::to_string(sequence) + " ";
   client.scratch.requests += id;

@@ -59,6 +59,11 @@ struct ClientState {
   std::uint64_t sequence = 0;
   std::size_t next = 0;
   Exchange scratch;
+  std::uint64_t sessions = 1;
+  bool expired = false;  // its next request begins a new session
+
+  /// Call it with each wrong answer, which may say that the session has expired.
+  void note_wrong_answer(ByteView answer);
 };
 
 class Workload {

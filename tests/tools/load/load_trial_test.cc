@@ -145,6 +145,19 @@ BOOST_AUTO_TEST_CASE(the_mix_is_as_asked_for) {
   BOOST_TEST(std::abs(drawn[Verb::compare_and_set] - 1000) < 200);
 }
 
+BOOST_AUTO_TEST_CASE(after_session_expired_a_write_is_repeated_only_if_no_attempt_is_open) {
+  wire::LineAnswer expired = answer(Status::unknown);
+  expired.reply.why = "session expired";
+  Trial trial = begun(puts());
+  BOOST_TEST((trial.answered(expired) == Trial::Next::again));
+  BOOST_TEST(trial.line().starts_with("@r-7-2.1 PUT "));
+  BOOST_TEST((trial.attempt_failed(true) == Trial::Next::again));
+  BOOST_TEST((trial.answered(expired) == Trial::Next::over));
+  BOOST_TEST((trial.result() == Status::unknown));
+  trial.begin(later);
+  BOOST_TEST(trial.id() == "r-7-3.2");
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 }  // namespace kv::load
