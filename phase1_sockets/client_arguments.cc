@@ -32,21 +32,22 @@ bool lacks_port(std::string_view server) {
           server.find_first_not_of("0123456789 ") != std::string_view::npos);
 }
 
-std::string add_each_port(std::string name, std::string_view ports,
+std::string add_each_port(const std::string& name, std::string_view ports,
                           std::vector<host::Endpoint>& servers) {
-  if (name.starts_with('[') && name.ends_with(']')) {
-    name = name.substr(1, name.size() - 2);
-  }
-  if (name.empty()) {
+  if (name.empty() || name == "[]") {
     return std::string{"a host is empty: "} + server_forms;
   }
+  const std::string bracketed = name.starts_with('[') ? name : "[" + name + "]";
   for (const std::string& port : split_at_commas(ports)) {
     std::uint64_t number = 0;
     if (const std::string why = host::read_number(port, {.least = 1, .most = UINT16_MAX}, number);
         !why.empty()) {
       return "PORT: " + why;
     }
-    servers.push_back({.host = name, .port = static_cast<std::uint16_t>(number), .off = false});
+    const std::string server = bracketed + ":" + std::to_string(number);
+    if (std::string why = host::read_endpoint(server, servers.emplace_back()); !why.empty()) {
+      return why;
+    }
   }
   return {};
 }

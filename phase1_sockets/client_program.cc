@@ -8,8 +8,10 @@
 #include <cstdio>
 #include <cstring>
 #include <ctime>
+#include <thread>
 
 #include "common/client/console.h"
+#include "common/client/end_signal.h"
 #include "common/client/standard_terminal.h"
 #include "common/core/random.h"
 #include "common/host/clock.h"
@@ -17,6 +19,7 @@
 #include "common/host/server_process.h"
 #include "common/host/standard_output.h"
 #include "common/wire/logfmt.h"
+#include "phase1_sockets/blocked_call_breaker.h"
 #include "phase1_sockets/client_socket.h"
 
 namespace kv::sockets {
@@ -113,11 +116,49 @@ int run_console(const ClientProgram& program, const ClientFlags& flags, client::
 
 }  // namespace
 
+std::vector<ServerAddresses> look_up(const std::vector<host::Endpoint>& servers, int socket_type,
+                                     const Patience& patience, std::string& why) {
+  std::vector<ServerAddresses> found;
+  found.reserve(servers.size());
+  for (const host::Endpoint& server : servers) {
+    found.emplace_back(server, socket_type);
+  }
+  const Instant deadline = host::run_now() + patience.time;
+  bool any = false;
+  for (ServerAddresses& addresses : found) {
+    if (addresses.await_first(deadline, patience.stop)) {
+      any = true;
+    } else {
+      why = addresses.why();
+    }
+  }
+  if (!any) {
+    found.clear();
+  }
+  return found;
+}
+
+std::unique_ptr<client::Transport> as_one_transport(
+    std::vector<std::unique_ptr<client::Transport>> transports, std::string name,
+    bool waits_for_start, client::EventSink& events, int stop) {
+  if (transports.size() == 1) {
+    return std::move(transports.front());
+  }
+  client::Failover::Options options{
+      .name = std::move(name), .now = host::run_now, .pause = {}, .should_end = [stop] {
+        return client::is_signalled(stop);
+      }};
+  if (waits_for_start) {
+    options.pause = [](Duration time) { std::this_thread::sleep_for(time); };
+  }
+  return std::make_unique<client::Failover>(std::move(transports), std::move(options), events);
+}
+
 int run_client(const ClientProgram& program, int argc, char** argv) {
   host::open_standard_descriptors();  // otherwise a log could receive the printed text
   if (std::setlocale(LC_CTYPE, "") == nullptr ||
       std::strcmp(std::setlocale(LC_CTYPE, nullptr), "C") == 0) {
-    std::setlocale(LC_CTYPE, "C.UTF-8");  // so that libedit accepts all characters
+    std::setlocale(LC_CTYPE, "C.UTF-8");  // for the widths of typed characters
   }
   ClientFlags flags;
   flags.log = program.log;
@@ -132,6 +173,7 @@ int run_client(const ClientProgram& program, int argc, char** argv) {
   flags.console.demo = !flags.no_demo;
   const host::EndSignals ends;
   const Descriptor stop{signalfd(-1, &ends.set(), SFD_CLOEXEC | SFD_NONBLOCK)};
+  const BlockedCallBreaker breaker{stop.number()};
   std::string why;
   host::Log::Options options{.path = flags.log,
                              .context = program.context + " client=" + flags.console.name,

@@ -2,8 +2,6 @@
 // program adds the arguments for its server and the transport.
 #pragma once
 
-#include <algorithm>
-#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -16,6 +14,7 @@
 #include "common/host/clock.h"
 #include "common/host/flags.h"
 #include "phase1_sockets/client_arguments.h"
+#include "phase1_sockets/server_addresses.h"
 
 namespace kv::sockets {
 
@@ -23,8 +22,6 @@ namespace kv::sockets {
 struct Patience {
   Duration time{};
   int stop = -1;  // a descriptor that becomes readable when the client should end
-
-  bool wait(host::AddressSearch& search) const { return search.wait(host::run_now() + time, stop); }
 };
 
 struct ClientProgram {
@@ -45,88 +42,41 @@ struct ClientProgram {
 };
 
 /// Runs the program and returns its exit status: 0 if every operation was answered, 1 if one was
-/// not or the client could not start, 2 for a wrong flag. SIGINT, SIGTERM and SIGHUP end it after
-/// the current operation.
+/// not or the client could not start, 2 for a wrong flag. SIGINT, SIGTERM and SIGHUP end it at
+/// once: see CallDeadline.
 int run_client(const ClientProgram& program, int argc, char** argv);
 
-/// A transport to a server whose address is not known yet, because no name server has answered.
-/// Operations wait for the address, each within its own timeout.
-template <typename SocketTransport>
-class TransportByName final : public client::Transport {
- public:
-  TransportByName(host::AddressSearch search, std::string server, client::EventSink& events,
-                  int stop)
-      : search_(std::move(search)), server_(std::move(server)), events_(events), stop_(stop) {}
+/// Looks up all `servers` at once. Empty, with the reason in `why`, if every look-up failed: that
+/// is mostly a typing error. Otherwise a server without an address stays in the list, since its
+/// name may appear later.
+std::vector<ServerAddresses> look_up(const std::vector<host::Endpoint>& servers, int socket_type,
+                                     const Patience& patience, std::string& why);
 
-  client::CallResult call(const Command& command, Duration timeout) override {
-    return when_found(&client::Transport::call, command, timeout);
-  }
-  client::CallResult try_call(const Command& command, Duration timeout) override {
-    return when_found(&client::Transport::try_call, command, timeout);
-  }
-  std::string server() const override { return server_; }
+/// The only transport, or a Failover over all. It waits for servers to start if `waits_for_start`.
+std::unique_ptr<client::Transport> as_one_transport(
+    std::vector<std::unique_ptr<client::Transport>> transports, std::string name,
+    bool waits_for_start, client::EventSink& events, int stop);
 
- private:
-  client::CallResult when_found(decltype(&client::Transport::call) way, const Command& command,
-                                Duration timeout) {
-    const Instant now = host::run_now();
-    const Instant deadline = now + timeout;
-    const bool first = std::exchange(first_, false);
-    if (!transport_ && search_.wait(first ? now : deadline, stop_) &&
-        !search_.addresses().empty()) {
-      transport_ = std::make_unique<SocketTransport>(search_.addresses(), server_, events_);
-    }
-    if (!transport_) {
-      return client::not_sent(search_.why(), client::Obstacle::server, {});
-    }
-    return (*transport_.*way)(command, std::max(deadline - host::run_now(), Duration{1}));
-  }
-
-  host::AddressSearch search_;
-  const std::string server_;
-  client::EventSink& events_;
-  const int stop_;
-  bool first_ = true;
-  std::unique_ptr<SocketTransport> transport_;
-};
-
-/// A transport to those of `servers` that have an address, or may still get one. Null, with the
-/// reason in `why`, if there is none.
+/// Null, with the reason in `why`, if look_up() finds no server.
 template <typename SocketTransport>
 std::unique_ptr<client::Transport> connect_sockets(const std::vector<host::Endpoint>& servers,
                                                    int socket_type, client::EventSink& events,
                                                    const Patience& patience, std::string& why) {
-  std::vector<host::AddressSearch> searches;
-  searches.reserve(servers.size());
-  for (const host::Endpoint& server : servers) {
-    searches.emplace_back(server, socket_type);
+  std::vector<ServerAddresses> found = look_up(servers, socket_type, patience, why);
+  if (found.empty()) {
+    return nullptr;
   }
-  const Instant deadline = host::run_now() + patience.time;
-  std::vector<std::unique_ptr<client::Transport>> transports;
-  for (std::size_t i = 0; i < servers.size(); ++i) {
-    const std::string name = to_text(servers[i]);
-    if (!searches[i].wait(deadline, patience.stop)) {
-      transports.push_back(std::make_unique<TransportByName<SocketTransport>>(
-          std::move(searches[i]), name, events, patience.stop));
-    } else if (searches[i].addresses().empty()) {
-      why = searches[i].why();
-    } else {
-      transports.push_back(
-          std::make_unique<SocketTransport>(searches[i].addresses(), name, events));
-    }
-  }
-  if (transports.size() < servers.size() && !transports.empty()) {
+  if (!why.empty()) {
     events.tell(why + "; the other servers are used");
   }
-  if (transports.size() <= 1) {
-    return transports.empty() ? nullptr : std::move(transports.front());
+  std::vector<std::unique_ptr<client::Transport>> transports;
+  for (std::size_t i = 0; i < found.size(); ++i) {
+    transports.push_back(std::make_unique<SocketTransport>(std::move(found[i]), to_text(servers[i]),
+                                                           events, patience.stop));
   }
   const std::string protocol = socket_type == SOCK_STREAM ? "tcp " : "udp ";
-  return std::make_unique<client::Failover>(
-      std::move(transports),
-      client::Failover::Options{
-          .name = protocol + names_of(servers), .now = host::run_now, .pause = {}},
-      events);
+  return as_one_transport(std::move(transports), protocol + names_of(servers),
+                          /*waits_for_start=*/false, events, patience.stop);
 }
 
 /// A program whose only arguments name its servers. The transport's constructor must have the same

@@ -1,9 +1,8 @@
-// Socket functions for the TCP and the UDP client: connecting, and waiting with a deadline.
+// Socket functions for the TCP and the UDP client.
 #pragma once
 
 #include <string>
 
-#include "common/core/time.h"
 #include "common/host/address.h"
 #include "common/host/descriptor.h"
 
@@ -11,18 +10,15 @@ namespace kv::sockets {
 
 using host::Descriptor;
 
-/// Waits until the socket is readable (POLLIN) or writable (POLLOUT), or has failed. False if the
-/// deadline passed first.
-bool wait_until(const Descriptor& socket, short events, Instant deadline);
-
 /// The text for an error number: "Connection refused".
 std::string reason_of(int error);
 
 /// A non-blocking socket that connects to `to`. If that fails at once, it is closed and `error` has
-/// the reason. A TCP connection is established when connection_error() says so.
+/// the reason. It never connects to itself. A TCP connection is established when
+/// connection_error() says so.
 Descriptor begin_connect(const host::SocketAddress& to, int socket_type, int& error);
 
 /// Call it when a connecting TCP socket is writable. Returns the error number; 0: connected.
-int connection_error(const Descriptor& socket, const host::SocketAddress& to);
+int connection_error(const Descriptor& socket);
 
 }  // namespace kv::sockets

@@ -3,12 +3,11 @@
 #include <poll.h>
 #include <sys/socket.h>
 
-#include <algorithm>
 #include <cerrno>
 #include <utility>
+#include <vector>
 
 #include "common/client/advice.h"
-#include "common/core/check.h"
 #include "common/host/clock.h"
 #include "common/wire/line.h"
 #include "common/wire/logfmt.h"
@@ -23,6 +22,9 @@ using client::Outcome;
 namespace {
 
 constexpr std::size_t receive_bytes = std::size_t{64} * 1024;
+
+/// A server says this instead of reading a new connection.
+constexpr std::string_view complaint_of_full_server = "too many connections";
 
 /// Recognizes the other ports of a Quintet server by their first bytes. None of them executes a
 /// line that begins with an ID. Empty for anything else.
@@ -43,40 +45,33 @@ std::string_view other_protocol_of(ByteView first) {
 
 }  // namespace
 
-TcpTransport::TcpTransport(std::vector<host::SocketAddress> addresses, std::string server,
-                           client::EventSink& events)
+TcpTransport::TcpTransport(ServerAddresses addresses, std::string server, client::EventSink& events,
+                           int stop)
     : addresses_(std::move(addresses)),
       server_(std::move(server)),
       events_(events),
+      stop_(stop),
       filter_(events),
-      chunk_(receive_bytes, '\0') {
-  check(!addresses_.empty());
-}
+      chunk_(receive_bytes, '\0') {}
 
 CallResult TcpTransport::call(const Command& command, Duration timeout) {
-  const Instant deadline = host::run_now() + timeout;
-  heard_ = false;
+  CallDeadline deadline{host::run_now() + timeout, stop_};
   CallResult result = exchange(command, deadline);
   filter_.settle();
   return result;
 }
 
-CallResult TcpTransport::exchange(const Command& command, Instant deadline) {
+CallResult TcpTransport::exchange(const Command& command, CallDeadline& deadline) {
   if (!wire::fits_line(command)) {
     return not_sent("the line protocol cannot carry this key or value");
   }
-  if (socket_.open()) {  // late answers, or the end of the connection
-    const std::string why = receive();
-    take_answer();
-    if (!why.empty()) {
-      disconnect(why);
-    }
-  }
+  receive_stale(deadline);
   if (!socket_.open()) {
     if (auto failure = connect(deadline)) {
       return *std::move(failure);
     }
   }
+  heard_ = false;
   filter_.expect(command);
   request_.clear();
   wire::append_line_request(request_, command);
@@ -89,14 +84,19 @@ CallResult TcpTransport::exchange(const Command& command, Instant deadline) {
 // --- connecting ----------------------------------------------------------------------------------
 
 /// Nothing when connected.
-std::optional<CallResult> TcpTransport::connect(Instant deadline) {
+std::optional<CallResult> TcpTransport::connect(CallDeadline& deadline) {
+  addresses_.refresh(deadline);
+  const std::vector<host::SocketAddress>& addresses = addresses_.all();
+  if (addresses.empty()) {
+    return not_sent(addresses_.why(), Obstacle::server, {});
+  }
   std::string why;
   bool refused = false;
-  for (std::size_t i = 0; i < addresses_.size(); ++i) {
+  for (std::size_t i = 0; i < addresses.size(); ++i) {
     const Instant now = host::run_now();
-    const auto left = static_cast<Duration::rep>(addresses_.size() - i);
-    const int error = connect_to(addresses_[i], now + (deadline - now) / left);
-    const std::string to = to_text(addresses_[i]);
+    const auto left = static_cast<Duration::rep>(addresses.size() - i);
+    const int error = connect_to(addresses.front(), deadline, now + (deadline.at() - now) / left);
+    const std::string to = to_text(addresses.front());
     if (error == 0) {
       peer_ = to;
       events_.event(Level::info, wire::LogFields{}
@@ -111,24 +111,27 @@ std::optional<CallResult> TcpTransport::connect(Instant deadline) {
     events_.event(
         Level::warn,
         wire::LogFields{}.add("event", "connect_failed").add("to", to).add("why", why).text());
+    addresses_.rotate();
   }
   why = "no connection to " + server_ + ": " + why;
+  why += addresses_.why().empty() ? "" : "; " + addresses_.why();
   return refused ? not_sent(why, Obstacle::no_listener,
                             client::advice_no_listener(client::Protocol::tcp, server_))
                  : not_sent(why, Obstacle::server, client::advice_no_route());
 }
 
 /// Returns 0 or the error number.
-int TcpTransport::connect_to(const host::SocketAddress& address, Instant deadline) {
+int TcpTransport::connect_to(const host::SocketAddress& address, CallDeadline& deadline,
+                             Instant until) {
   int failed_at_once = 0;
   Descriptor socket = begin_connect(address, SOCK_STREAM, failed_at_once);
   if (!socket.open()) {
     return failed_at_once;
   }
-  if (!wait_until(socket, POLLOUT, deadline)) {
+  if (!deadline.wait(socket.number(), POLLOUT, until)) {
     return ETIMEDOUT;
   }
-  if (const int error = connection_error(socket, address); error != 0) {
+  if (const int error = connection_error(socket); error != 0) {
     return error;
   }
   socket_ = std::move(socket);
@@ -149,7 +152,7 @@ void TcpTransport::disconnect(std::string_view why) {
 // --- one operation -------------------------------------------------------------------------------
 
 /// Nothing when the whole request was sent.
-std::optional<CallResult> TcpTransport::send_request(Instant deadline) {
+std::optional<CallResult> TcpTransport::send_request(CallDeadline& deadline) {
   std::size_t sent = 0;
   while (sent < request_.size()) {
     const ssize_t count =
@@ -157,32 +160,30 @@ std::optional<CallResult> TcpTransport::send_request(Instant deadline) {
     if (count >= 0) {
       sent += static_cast<std::size_t>(count);
     } else if (errno != EAGAIN && errno != EINTR) {
-      return sending_failed(sent == 0 ? Outcome::not_sent : Outcome::lost, reason_of(errno));
-    } else if (!wait_until(socket_, POLLOUT, deadline)) {
-      return sending_failed(sent == 0 ? Outcome::not_sent : Outcome::timed_out,
-                            "the server does not read");
+      return sending_failed(reason_of(errno));
+    } else if (!deadline.wait(socket_.number(), POLLOUT) || deadline.has_passed()) {
+      return sending_failed("the server does not read");
     }
   }
   return std::nullopt;
 }
 
-/// The connection may have half a request, so nothing else can be sent on it. The server may have
-/// sent the reason why it stopped reading.
-CallResult TcpTransport::sending_failed(Outcome outcome, const std::string& why) {
+/// The connection may have half a request, so nothing else can be sent on it. A server executes no
+/// line without its end. It may have sent the reason why it stopped reading.
+CallResult TcpTransport::sending_failed(const std::string& why) {
   receive();
   auto reply = take_answer();
   disconnect(why);
   if (reply) {
     return {.outcome = Outcome::answered, .reply = *std::move(reply), .why = {}};
   }
-  return {
-      .outcome = outcome, .reply = {}, .why = with_complaint(why), .obstacle = Obstacle::server};
+  return not_sent(with_complaint(why), Obstacle::server, {});
 }
 
-CallResult TcpTransport::await_answer(Instant deadline) {
-  client::WaitNotice notice{host::run_now(), deadline};
+CallResult TcpTransport::await_answer(CallDeadline& deadline) {
+  client::WaitNotice notice{host::run_now(), deadline.at()};
   for (;;) {
-    const bool readable = wait_until(socket_, POLLIN, std::min(deadline, notice.due()));
+    const bool readable = deadline.wait(socket_.number(), POLLIN, notice.due());
     std::string why = readable ? receive() : "";
     if (auto reply = take_answer()) {
       silent_calls_ = 0;
@@ -198,13 +199,9 @@ CallResult TcpTransport::await_answer(Instant deadline) {
       why = "it sends no line ends";
     }
     if (!why.empty()) {
-      disconnect(why);
-      return {.outcome = Outcome::lost,
-              .reply = {},
-              .why = with_complaint("the connection was lost, " + why),
-              .advice = fresh_ ? client::advice_wrong_port(client::Protocol::tcp) : ""};
+      return connection_lost(why);
     }
-    if (host::run_now() >= deadline) {
+    if (deadline.has_passed()) {
       return give_up();
     }
     if (!readable) {
@@ -213,10 +210,23 @@ CallResult TcpTransport::await_answer(Instant deadline) {
   }
 }
 
+CallResult TcpTransport::connection_lost(const std::string& why) {
+  disconnect(why);
+  const std::string text = with_complaint("the connection was lost, " + why);
+  if (filter_.complaint() == complaint_of_full_server) {
+    return not_sent(text, Obstacle::server, {});
+  }
+  return {.outcome = Outcome::lost,
+          .reply = {},
+          .why = text,
+          .advice = fresh_ ? client::advice_wrong_port(client::Protocol::tcp) : ""};
+}
+
 CallResult TcpTransport::give_up() {
   silent_calls_ = heard_ ? 0 : silent_calls_ + 1;
   if (silent_calls_ >= silent_calls_max) {
     disconnect("nothing came for several operations");
+    addresses_.rotate();
   }
   return {.outcome = Outcome::timed_out,
           .reply = {},
@@ -227,10 +237,26 @@ CallResult TcpTransport::give_up() {
 CallResult TcpTransport::wrong_port() {
   const std::string why = server_ + " speaks " + std::string{other_protocol_};
   disconnect(why);
+  addresses_.rotate();
   return not_sent(why, Obstacle::server, client::advice_wrong_port(client::Protocol::tcp));
 }
 
 // --- what comes in -------------------------------------------------------------------------------
+
+/// Reads all late answers, because the end of the connection may be behind them. A request that is
+/// sent after that end would be unknown, although no server can get it.
+void TcpTransport::receive_stale(const CallDeadline& deadline) {
+  for (heard_ = true; socket_.open() && std::exchange(heard_, false);) {
+    std::string why = receive();
+    take_answer();
+    if (why.empty() && heard_ && (deadline.has_passed() || incoming_.size() > answer_bytes_max)) {
+      why = "it sends without a request";
+    }
+    if (!why.empty()) {
+      disconnect(why);
+    }
+  }
+}
 
 /// Reads once without waiting. Returns the reason if the connection has ended.
 std::string TcpTransport::receive() {

@@ -8,22 +8,24 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "common/client/transport.h"
 #include "common/core/bytes.h"
 #include "common/host/address.h"
 #include "common/wire/line.h"
 #include "phase1_sockets/answer_filter.h"
+#include "phase1_sockets/call_deadline.h"
 #include "phase1_sockets/client_socket.h"
+#include "phase1_sockets/server_addresses.h"
 
 namespace kv::sockets {
 
 class TcpTransport final : public client::Transport {
  public:
-  /// Tries `addresses` in order; there must be at least one. `server` is their name for people.
-  TcpTransport(std::vector<host::SocketAddress> addresses, std::string server,
-               client::EventSink& events);
+  /// Each connection begins with a look-up, and tries all `addresses` in order. `server` is their
+  /// name for people. `stop`: see CallDeadline.
+  TcpTransport(ServerAddresses addresses, std::string server, client::EventSink& events,
+               int stop = -1);
 
   client::CallResult call(const Command& command, Duration timeout) override;
   std::string server() const override { return "tcp " + server_; }
@@ -31,27 +33,31 @@ class TcpTransport final : public client::Transport {
   /// A server that sends more without a line end is not a Quintet server.
   static constexpr std::size_t answer_bytes_max = wire::line_bytes_max;
 
-  /// After so many operations in a row without a single byte, the connection is replaced.
+  /// After so many operations in a row without a single byte, the connection is replaced,
+  /// beginning at the next address.
   static constexpr int silent_calls_max = 2;
 
  private:
-  client::CallResult exchange(const Command& command, Instant deadline);
-  std::optional<client::CallResult> connect(Instant deadline);
-  int connect_to(const host::SocketAddress& address, Instant deadline);
-  std::optional<client::CallResult> send_request(Instant deadline);
-  client::CallResult sending_failed(client::Outcome outcome, const std::string& why);
-  client::CallResult await_answer(Instant deadline);
+  client::CallResult exchange(const Command& command, CallDeadline& deadline);
+  std::optional<client::CallResult> connect(CallDeadline& deadline);
+  int connect_to(const host::SocketAddress& address, CallDeadline& deadline, Instant until);
+  std::optional<client::CallResult> send_request(CallDeadline& deadline);
+  client::CallResult sending_failed(const std::string& why);
+  client::CallResult await_answer(CallDeadline& deadline);
+  client::CallResult connection_lost(const std::string& why);
   client::CallResult give_up();
   client::CallResult wrong_port();
 
+  void receive_stale(const CallDeadline& deadline);
   std::string receive();
   std::optional<Reply> take_answer();
   void disconnect(std::string_view why);
   std::string with_complaint(const std::string& why) const;
 
-  std::vector<host::SocketAddress> addresses_;
+  ServerAddresses addresses_;
   std::string server_;
   client::EventSink& events_;
+  int stop_;
   AnswerFilter filter_;
 
   Descriptor socket_;
@@ -59,7 +65,7 @@ class TcpTransport final : public client::Transport {
   Bytes request_;
   Bytes chunk_;         // the buffer for one read
   Bytes incoming_;      // received, not yet split into lines
-  bool heard_ = false;  // a byte came during this call
+  bool heard_ = false;  // a byte came since the request
   int silent_calls_ = 0;
   bool fresh_ = true;                // nothing came on this connection yet
   std::string_view other_protocol_;  // its name, if the connection's first bytes showed one

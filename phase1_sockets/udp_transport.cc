@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "common/client/advice.h"
-#include "common/core/check.h"
 #include "common/host/clock.h"
 #include "common/wire/line.h"
 #include "common/wire/logfmt.h"
@@ -36,22 +35,21 @@ struct UdpTransport::Attempts {
   int sent = 0;  // number of datagrams
   int refused = 0;
   bool newest_refused = false;
-  std::size_t addresses_failed = 0;
-  std::string failure;  // why the last one could not be sent
+  std::size_t addresses_failed = 0;  // since the last pause
+  std::string failure;               // why the last one could not be sent
 
   /// Whether no program has received a datagram.
   bool all_failed() const { return refused >= sent; }
 };
 
-UdpTransport::UdpTransport(std::vector<host::SocketAddress> addresses, std::string server,
-                           client::EventSink& events)
+UdpTransport::UdpTransport(ServerAddresses addresses, std::string server, client::EventSink& events,
+                           int stop)
     : addresses_(std::move(addresses)),
       server_(std::move(server)),
       events_(events),
+      stop_(stop),
       filter_(events),
-      datagram_(datagram_room, '\0') {
-  check(!addresses_.empty());
-}
+      datagram_(datagram_room, '\0') {}
 
 CallResult UdpTransport::call(const Command& command, Duration timeout) {
   return perform(command, timeout, true);
@@ -64,15 +62,16 @@ CallResult UdpTransport::try_call(const Command& command, Duration timeout) {
 CallResult UdpTransport::perform(const Command& command, Duration timeout, bool waits_for_start) {
   CallResult result = exchange(command, timeout, waits_for_start);
   filter_.settle();
-  if (result.outcome == Outcome::timed_out && !heard_) {
-    next_address();
+  if (result.outcome == Outcome::timed_out) {
+    is_lost_ = true;
+    addresses_.rotate();
   }
   return result;
 }
 
 CallResult UdpTransport::exchange(const Command& command, Duration timeout, bool waits_for_start) {
   const Instant begin = host::run_now();
-  const Instant deadline = begin + timeout;
+  CallDeadline deadline{begin + timeout, stop_};
   if (!wire::fits_line(command)) {
     return not_sent("the line protocol cannot carry this key or value");
   }
@@ -87,25 +86,27 @@ CallResult UdpTransport::exchange(const Command& command, Duration timeout, bool
   wire::append_origin(attempts.op, command.origin);
   attempts.next = begin;
   attempts.interval = std::clamp(timeout / 15, interval_min, resend_interval_max_at_first);
-  client::WaitNotice notice{begin, deadline};
+  client::WaitNotice notice{begin, deadline.at()};
   for (;;) {
-    send_if_due(attempts);
-    const bool last_sent = attempts.next + interval_min >= deadline;
+    send_if_due(attempts, deadline);
+    const bool last_sent = attempts.next + interval_min >= deadline.at();
     const bool no_address_left = attempts.next > host::run_now();
-    if (waits_for_start ? last_sent && attempts.all_failed()
+    if (waits_for_start ? last_sent && no_address_left && attempts.all_failed()
                         : no_address_left && (attempts.all_failed() || attempts.newest_refused)) {
       return give_up(attempts);
     }
-    if (wait_until(socket_, POLLIN, std::min({attempts.next, notice.due(), deadline}))) {
+    if (deadline.wait(socket_.number(), POLLIN, std::min(attempts.next, notice.due()))) {
       if (auto reply = receive(attempts)) {
-        heard_ = true;
-        return {.outcome = Outcome::answered,
-                .reply = *std::move(reply),
-                .why = {},
-                .copies_under_way = attempts.sent - attempts.refused > 1};
+        is_lost_ = false;
+        CallResult result{.outcome = Outcome::answered, .reply = *std::move(reply), .why = {}};
+        if (attempts.sent - attempts.refused > 1) {
+          result.copies_under_way = true;
+          client::note_sent_twice(command.verb, result);
+        }
+        return result;
       }
     }
-    if (host::run_now() >= deadline) {
+    if (deadline.has_passed()) {
       return give_up(attempts);
     }
     if (host::run_now() >= notice.due()) {
@@ -115,9 +116,13 @@ CallResult UdpTransport::exchange(const Command& command, Duration timeout, bool
 }
 
 CallResult UdpTransport::give_up(const Attempts& attempts) {
-  if (attempts.sent == 0) {
-    return not_sent("no datagram left for " + server_ + ": " + attempts.failure, Obstacle::server,
-                    advice(attempts));
+  if (addresses_.all().empty()) {
+    return not_sent(addresses_.why(), Obstacle::server, {});
+  }
+  if (attempts.all_failed() && !attempts.newest_refused) {
+    return not_sent((attempts.sent == 0 ? "no datagram left for " : "no datagram reached ") +
+                        server_ + ": " + attempts.failure,
+                    Obstacle::server, advice(attempts));
   }
   if (attempts.all_failed()) {
     return not_sent("every datagram to " + server_ + " was refused", Obstacle::no_listener,
@@ -144,19 +149,26 @@ std::string UdpTransport::advice(const Attempts& attempts) const {
 
 // --- sending -------------------------------------------------------------------------------------
 
-void UdpTransport::send_if_due(Attempts& attempts) {
-  const Instant now = host::run_now();
-  if (now < attempts.next) {
+void UdpTransport::send_if_due(Attempts& attempts, CallDeadline& deadline) {
+  if (host::run_now() < attempts.next) {
     return;
   }
-  attempts.next = now + attempts.interval;
+  if (is_lost_ && attempts.all_failed()) {
+    find_server(attempts, deadline);
+  }
+  attempts.next = host::run_now() + attempts.interval;
   attempts.interval *= 2;
-  if (const int error = send_once(); error != 0) {
+  if (addresses_.all().empty()) {
+    return;
+  }
+  if (const int error = send_once(attempts); error != 0) {
+    socket_.close();  // this machine may have another address now
     attempts.failure = reason_of(error);
+    attempts.newest_refused = error == ECONNREFUSED;
     events_.event(Level::warn, wire::LogFields{}
                                    .add("event", "send_failed")
                                    .add("op", attempts.op)
-                                   .add("to", to_text(addresses_[address_]))
+                                   .add("to", peer_)
                                    .add("why", attempts.failure)
                                    .text());
     try_next_address(attempts);
@@ -174,18 +186,29 @@ void UdpTransport::send_if_due(Attempts& attempts) {
   }
 }
 
+/// Call it only while no program has received the operation.
+void UdpTransport::find_server(const Attempts& attempts, CallDeadline& deadline) {
+  if (attempts.addresses_failed == 0) {
+    addresses_.refresh(deadline);
+  }
+  if (addresses_.all().empty() || to_text(addresses_.all().front()) != peer_) {
+    socket_.close();
+  }
+}
+
 /// Returns 0 or the error number.
-int UdpTransport::send_once() {
+int UdpTransport::send_once(Attempts& attempts) {
   if (!socket_.open()) {
     int error = 0;
-    socket_ = begin_connect(addresses_[address_], SOCK_DGRAM, error);
+    peer_ = to_text(addresses_.all().front());
+    socket_ = begin_connect(addresses_.all().front(), SOCK_DGRAM, error);
     if (!socket_.open()) {
       return error;
     }
-    peer_ = to_text(addresses_[address_]);
   }
   ssize_t count = send(socket_.number(), request_.data(), request_.size(), MSG_NOSIGNAL);
   if (count < 0 && errno == ECONNREFUSED) {  // the error belongs to an earlier datagram
+    attempts.refused += attempts.all_failed() ? 0 : 1;
     count = send(socket_.number(), request_.data(), request_.size(), MSG_NOSIGNAL);
   }
   return count < 0 ? errno : 0;
@@ -205,18 +228,15 @@ void UdpTransport::on_refused(Attempts& attempts) {
 
 /// Only if no program has received the operation, since another address may be another store.
 void UdpTransport::try_next_address(Attempts& attempts) {
-  ++attempts.addresses_failed;
-  if (heard_ || !attempts.all_failed() || attempts.addresses_failed >= addresses_.size()) {
+  is_lost_ = true;
+  if (!attempts.all_failed()) {
     return;
   }
-  next_address();
-  attempts.next = host::run_now();
-}
-
-void UdpTransport::next_address() {
-  if (addresses_.size() > 1) {
-    address_ = (address_ + 1) % addresses_.size();
-    socket_.close();
+  addresses_.rotate();
+  attempts.addresses_failed = (attempts.addresses_failed + 1) % addresses_.all().size();
+  if (attempts.addresses_failed > 0) {
+    attempts.interval /= 2;  // a round of all addresses counts as one attempt
+    attempts.next = host::run_now();
   }
 }
 
@@ -230,9 +250,11 @@ std::optional<Reply> UdpTransport::receive(Attempts& attempts) {
   }
   if (errno == ECONNREFUSED) {
     on_refused(attempts);
-  } else if (errno != EAGAIN && errno != EINTR) {
+  } else if (errno != EAGAIN && errno != EINTR) {  // a router or a firewall rejected it
     attempts.failure = reason_of(errno);
+    ++attempts.refused;
     socket_.close();  // the next attempt opens another one
+    try_next_address(attempts);
   }
   return std::nullopt;
 }

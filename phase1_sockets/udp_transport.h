@@ -8,23 +8,25 @@
 
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "common/client/transport.h"
 #include "common/core/bytes.h"
 #include "common/host/address.h"
 #include "phase1_sockets/answer_filter.h"
+#include "phase1_sockets/call_deadline.h"
 #include "phase1_sockets/client_socket.h"
+#include "phase1_sockets/server_addresses.h"
 
 namespace kv::sockets {
 
 class UdpTransport final : public client::Transport {
  public:
-  /// Tries `addresses` in order until one has answered; there must be at least one. It goes to the
-  /// next one at once if no program listens at an address, and with the next operation if one is
-  /// silent. So two servers with the same name never get the same operation.
-  UdpTransport(std::vector<host::SocketAddress> addresses, std::string server,
-               client::EventSink& events);
+  /// Stays with an address while it answers. It goes to the next one at once if no program listens
+  /// at an address, and with the next operation if one is silent. So two servers with the same name
+  /// never get the same operation. After such a failure it looks the name up again. `stop`: see
+  /// CallDeadline.
+  UdpTransport(ServerAddresses addresses, std::string server, client::EventSink& events,
+               int stop = -1);
 
   client::CallResult call(const Command& command, Duration timeout) override;
   client::CallResult try_call(const Command& command, Duration timeout) override;
@@ -39,25 +41,25 @@ class UdpTransport final : public client::Transport {
 
   client::CallResult perform(const Command& command, Duration timeout, bool waits_for_start);
   client::CallResult exchange(const Command& command, Duration timeout, bool waits_for_start);
-  void send_if_due(Attempts& attempts);
-  int send_once();
+  void send_if_due(Attempts& attempts, CallDeadline& deadline);
+  void find_server(const Attempts& attempts, CallDeadline& deadline);
+  int send_once(Attempts& attempts);
   std::optional<Reply> receive(Attempts& attempts);
   void receive_stale();
   std::optional<Reply> take_datagram(std::size_t length);
 
   void on_refused(Attempts& attempts);
   void try_next_address(Attempts& attempts);
-  void next_address();
   client::CallResult give_up(const Attempts& attempts);
   std::string advice(const Attempts& attempts) const;
 
-  std::vector<host::SocketAddress> addresses_;
+  ServerAddresses addresses_;  // the first is the current one
   std::string server_;
   client::EventSink& events_;
+  int stop_;
   AnswerFilter filter_;
 
-  std::size_t address_ = 0;  // the index of the current one
-  bool heard_ = false;       // an answer came from it
+  bool is_lost_ = true;  // the server has not answered since the last failure
   Descriptor socket_;
   std::string peer_;
   Bytes request_;

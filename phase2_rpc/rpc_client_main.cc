@@ -4,10 +4,9 @@
 #include <cstdio>
 #include <memory>
 #include <string>
-#include <thread>
+#include <utility>
 #include <vector>
 
-#include "common/client/failover.h"
 #include "common/host/address.h"
 #include "common/host/server_process.h"
 #include "common/host/standard_output.h"
@@ -37,36 +36,73 @@ void declare(host::Flags& flags, Settings& settings) {
   flags.add_switch("--list", settings.list, "lists the server's methods, and ends");
 }
 
-/// Looks up all servers at once and keeps those with an address. Returns the empty string, or the
-/// reason why none can be used: no address, or TLS is required.
-std::string find_servers(Settings& settings, const sockets::Patience& patience) {
-  std::vector<host::AddressSearch> searches;
-  for (const host::Endpoint& server : settings.servers) {
-    searches.emplace_back(server, SOCK_STREAM);
+/// Empty if the client may talk to all addresses that the server has now. Without an address, it
+/// can't tell whether TLS is required.
+std::string why_not_to_call(const sockets::ServerAddresses& server,
+                            const host::Security& security) {
+  for (const host::SocketAddress& address : server.all()) {
+    if (std::string why = host::why_not_in_plain(address, security.tls, security.insecure);
+        !why.empty()) {
+      return why;
+    }
   }
-  const Instant deadline = host::run_now() + patience.time;
-  const bool anywhere = settings.security.tls.wanted() || settings.security.insecure;
-  std::vector<host::Endpoint> kept;
+  return server.all().empty() && !security.tls.wanted() && !security.insecure ? server.why() : "";
+}
+
+/// A server whose name had no address at the start. It gets calls when why_not_to_call() allows it.
+class LateServer final : public client::Transport {
+ public:
+  LateServer(std::unique_ptr<client::Transport> transport, sockets::ServerAddresses addresses,
+             host::Security security, int stop)
+      : transport_(std::move(transport)),
+        addresses_(std::move(addresses)),
+        security_(std::move(security)),
+        stop_(stop) {}
+
+  client::CallResult call(const Command& command, Duration timeout) override {
+    if (is_allowed_) {
+      return transport_->try_call(command, timeout);
+    }
+    sockets::CallDeadline deadline{host::run_now() + timeout, stop_};
+    addresses_.refresh(deadline);
+    if (std::string why = why_not_to_call(addresses_, security_); !why.empty()) {
+      return client::not_sent(std::move(why), client::Obstacle::server, {});
+    }
+    is_allowed_ = true;
+    return transport_->try_call(command, std::max(deadline.at() - host::run_now(), Duration{1}));
+  }
+  std::string memory() const override { return transport_->memory(); }
+  std::string server() const override { return transport_->server(); }
+
+ private:
+  const std::unique_ptr<client::Transport> transport_;
+  sockets::ServerAddresses addresses_;
+  const host::Security security_;
+  const int stop_;
+  bool is_allowed_ = false;
+};
+
+/// Empty, with the reason in `why`, if no server has an address, or if one requires TLS.
+std::vector<sockets::ServerAddresses> find_servers(const Settings& settings,
+                                                   const sockets::Patience& patience,
+                                                   std::string& why) {
+  auto found = sockets::look_up(settings.servers, SOCK_STREAM, patience, why);
   bool any = false;
-  std::string why_none;
-  for (std::size_t i = 0; i < searches.size(); ++i) {
-    searches[i].wait(deadline, patience.stop);
-    for (const host::SocketAddress& address : searches[i].addresses()) {
-      std::string why =
-          host::why_not_in_plain(address, settings.security.tls, settings.security.insecure);
-      if (!why.empty()) {
-        return why;
-      }
+  for (const sockets::ServerAddresses& server : found) {
+    if (server.all().empty()) {
+      continue;
     }
-    const bool has_address = !searches[i].addresses().empty();
-    any |= has_address;
-    why_none = has_address ? why_none : searches[i].why();
-    if (has_address || anywhere) {
-      kept.push_back(settings.servers[i]);
+    any = true;
+    why = why_not_to_call(server, settings.security);
+    if (!why.empty()) {
+      return {};
     }
   }
-  settings.servers = std::move(kept);
-  return any ? std::string{} : why_none;
+  if (!any && !found.empty()) {
+    why = found.back().why();
+    found.clear();
+  }
+  return found;
 }
 
 RpcClient::Options options_of(const Settings& settings) {
@@ -82,9 +118,18 @@ int fail(const std::string& why) {
 }
 
 int list_methods(Settings& settings) {
-  if (const std::string why = find_servers(settings, {.time = list_patience}); !why.empty()) {
+  std::string why;
+  const auto found = find_servers(settings, {.time = list_patience}, why);
+  if (found.empty()) {
     return fail(why);
   }
+  std::vector<host::Endpoint> usable;
+  for (std::size_t i = 0; i < found.size(); ++i) {
+    if (why_not_to_call(found[i], settings.security).empty()) {
+      usable.push_back(settings.servers[i]);
+    }
+  }
+  settings.servers = std::move(usable);
   RpcClient client{options_of(settings),
                    [](Level, std::string_view) {}};  // its results have all the information
   if (!client.why_unusable().empty()) {
@@ -105,33 +150,32 @@ int list_methods(Settings& settings) {
 
 std::unique_ptr<client::Transport> connect(Settings& settings, client::EventSink& events,
                                            const sockets::Patience& patience, std::string& why) {
-  why = find_servers(settings, patience);
-  if (!why.empty()) {
+  auto found = find_servers(settings, patience, why);
+  if (found.empty()) {
     return nullptr;
   }
   std::vector<std::unique_ptr<client::Transport>> transports;
-  for (const host::Endpoint& server : settings.servers) {
+  for (std::size_t i = 0; i < found.size(); ++i) {
+    const host::Endpoint& server = settings.servers[i];
     RpcClient::Options options = options_of(settings);
     options.servers = {server};
     if (settings.servers.size() > 1) {  // a server that is down must not hold up the round
       options.back_off.longest = options.back_off.first;
     }
-    auto transport = std::make_unique<RpcTransport>(options, to_text(server), events);
+    auto transport =
+        std::make_unique<RpcTransport>(options, to_text(server), events, patience.stop);
     why = transport->why_unusable();
     if (!why.empty()) {
       return nullptr;
     }
     transports.push_back(std::move(transport));
+    if (!why_not_to_call(found[i], settings.security).empty()) {
+      transports.back() = std::make_unique<LateServer>(
+          std::move(transports.back()), std::move(found[i]), settings.security, patience.stop);
+    }
   }
-  if (transports.size() == 1) {
-    return std::move(transports.front());
-  }
-  return std::make_unique<client::Failover>(
-      std::move(transports),
-      client::Failover::Options{.name = "rpc " + names_of(settings.servers),
-                                .now = host::run_now,
-                                .pause = [](Duration time) { std::this_thread::sleep_for(time); }},
-      events);
+  return sockets::as_one_transport(std::move(transports), "rpc " + names_of(settings.servers),
+                                   /*waits_for_start=*/true, events, patience.stop);
 }
 
 int run(int argc, char** argv) {

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/client/advice.h"
+#include "common/client/end_signal.h"
 #include "common/core/check.h"
 #include "common/host/clock.h"
 #include "common/wire/line.h"
@@ -19,6 +20,9 @@ namespace {
 using client::Obstacle;
 using client::Outcome;
 using client::Protocol;
+
+/// The loop can't watch for a signal. So a call that waits looks for one this often.
+constexpr Duration signal_check_interval = std::chrono::milliseconds{100};
 
 /// What is certain about a call without a reply from the store.
 Outcome outcome_without_reply(const CallResult& result) {
@@ -87,8 +91,9 @@ client::CallResult outcome_of(Verb verb, const CallResult& result) {
 }
 
 RpcTransport::RpcTransport(const RpcClient::Options& options, std::string servers,
-                           client::EventSink& events)
+                           client::EventSink& events, int stop)
     : events_(events),
+      stop_(stop),
       loop_(std::make_shared<RpcLoop>(RpcLoop::Drive::caller)),
       client_(on_loop(options, loop_),
               [this](Level level, std::string_view fields) {
@@ -113,10 +118,8 @@ client::CallResult RpcTransport::perform(const Command& command, Duration timeou
   const CallResult ended = await(request_of(command), timeout, start_timeout);
   client::CallResult result = outcome_of(command.verb, ended);
   if (result.outcome == Outcome::answered) {
-    // "Not executed" holds for the last attempt only. An earlier one lost its answer.
-    if (changes_something(command.verb) && client_.counts().retried > retried_before &&
-        !client::is_from_the_store(result)) {
-      result.reply.status = Status::unknown;
+    if (client_.counts().retried > retried_before) {
+      client::note_sent_twice(command.verb, result);
     }
     return result;
   }
@@ -132,7 +135,8 @@ client::CallResult RpcTransport::perform(const Command& command, Duration timeou
   return result;
 }
 
-/// Cancels the call if the server is unreachable when `start_timeout` has passed.
+/// Cancels the call if the server is unreachable when `start_timeout` has passed, or soon after a
+/// signal.
 CallResult RpcTransport::await(Request request, Duration timeout, Duration start_timeout) {
   const Instant begin = host::run_now();
   const Instant start_deadline = begin + start_timeout;
@@ -142,13 +146,14 @@ CallResult RpcTransport::await(Request request, Duration timeout, Duration start
       std::move(request), timeout, [&ended](CallResult&& result) { ended = std::move(result); });
   while (!ended) {
     const Instant now = host::run_now();
-    if (now >= start_deadline && std::exchange(unreachable_, false) && !client_.connected()) {
+    if ((now >= start_deadline && std::exchange(unreachable_, false) && !client_.connected()) ||
+        (now >= begin + client::signal_grace && client::is_signalled(stop_))) {
       client_.cancel(number);
     } else if (now >= notice.due()) {
       notice.tell(events_, advice());
     }
-    const Instant wake =
-        std::min(notice.due(), now < start_deadline ? start_deadline : now + timeout);
+    const Instant wake = std::min(
+        {notice.due(), now + signal_check_interval, now < start_deadline ? start_deadline : never});
     loop_->run_some(wake - now);
   }
   return *std::move(ended);

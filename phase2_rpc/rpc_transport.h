@@ -19,8 +19,9 @@ client::CallResult outcome_of(Verb verb, const CallResult& result);
 class RpcTransport final : public client::Transport {
  public:
   /// `servers` is the name for people. Check why_unusable() before use. The transport runs the
-  /// client's loop itself, whatever `options` say.
-  RpcTransport(const RpcClient::Options& options, std::string servers, client::EventSink& events);
+  /// client's loop itself, whatever `options` say. `stop`: see end_signal.h.
+  RpcTransport(const RpcClient::Options& options, std::string servers, client::EventSink& events,
+               int stop = -1);
 
   client::CallResult call(const Command& command, Duration timeout) override;
   client::CallResult try_call(const Command& command, Duration timeout) override;
@@ -35,6 +36,7 @@ class RpcTransport final : public client::Transport {
   std::string advice() const;
 
   client::EventSink& events_;
+  int stop_;
   bool unreachable_ = false;  // a connection could not be made during this call
   std::shared_ptr<RpcLoop> loop_;
   RpcClient client_;

@@ -6,6 +6,7 @@
 
 #include "common/client/wording.h"
 #include "common/core/check.h"
+#include "common/kv/session_expiry.h"
 #include "common/wire/line.h"
 #include "common/wire/logfmt.h"
 
@@ -79,6 +80,10 @@ std::string_view event_of(Outcome outcome) {
       return "not_sent";
   }
   return "?";
+}
+
+bool has_expired(const CallResult& result) {
+  return result.outcome == Outcome::answered && is_session_expired(result.reply);
 }
 
 /// The client's own conclusion, as a status that servers use.
@@ -249,34 +254,43 @@ void Console::refuse_line(std::string_view line, std::string_view why) {
                                  .text());
 }
 
-void Console::renew_session_after_pause(Instant now) {
+void Console::renew_session() {
   constexpr std::uint64_t numbers = 10'000'000;  // with session_digits_max digits
-  if (last_change_ != never && now - last_change_ > session_pause_max) {
-    sessions_ = sessions_ % (numbers - 1) + 1;
-    session_ = options_.name + "-" + options_.run + "-" + std::to_string(sessions_);
-  }
+  sessions_ = sessions_ % (numbers - 1) + 1;
+  session_ = options_.name + "-" + options_.run + "-" + std::to_string(sessions_);
 }
 
 CallResult Console::perform(Command command) {
   ++operations_;
   const Instant begin = now_();
-  const bool changes = changes_something(command.verb);
-  if (changes) {
-    renew_session_after_pause(begin);
+  Instant end = begin;
+  CallResult result = call_in_session(command, begin, end);
+  if (has_expired(result) && !result.sent_twice) {
+    result = call_in_session(command, end, end);  // a new session can't have expired
   }
+  if (result.outcome == Outcome::answered) {
+    ++answered_;
+  }
+  print_result(command, result, end - begin);
+  return result;
+}
+
+/// One request with its result, as the log shows it. `end` becomes the time of the result.
+CallResult Console::call_in_session(Command& command, Instant begin, Instant& end) {
   command.origin = {.client = session_,
                     .sequence = operations_,
                     .first_outstanding = operations_};  // one at a time, so older ones are complete
   log_request(command);
   CallResult result = transport_.call(command, options_.timeout);
-  const Instant end = now_();
-  const Duration took = end - begin;
-  last_change_ = changes ? end : last_change_;
-  if (result.outcome == Outcome::answered) {
-    ++answered_;
+  end = now_();
+  if (result.outcome != Outcome::answered && terminal_.ended() == "signal") {
+    result.why = "a signal ended the client";
+    result.advice.clear();
   }
-  log_result(command, result, took);
-  print_result(command, result, took);
+  log_result(command, result, end - begin);
+  if (has_expired(result)) {
+    renew_session();
+  }
   return result;
 }
 

@@ -7,8 +7,9 @@
 // client continues with the next. Only the demo stops when an operation can't be sent at all.
 //
 // A replicated store remembers each client in a session, and forgets it after an hour without a
-// change, or when many others write. A person at a prompt would then be refused forever. So a
-// change after a pause begins a new session: `NAME-RUN-2.N`, then `-3` …
+// change, or when many others write. It then answers "session expired", and the client begins a new
+// session: `NAME-RUN-2.N`, then `-3` … It sends the write again in the new session, unless an
+// earlier attempt may have been executed. Such a write stays unknown.
 #pragma once
 
 #include <cstdint>
@@ -28,9 +29,6 @@ inline constexpr std::size_t name_bytes_max = 40;
 inline constexpr std::size_t session_digits_max = 7;
 inline constexpr std::size_t run_bytes_max =
     origin_part_bytes_max - name_bytes_max - session_digits_max - 2;
-
-/// In so short a pause other clients can't write enough to push a session out.
-inline constexpr Duration session_pause_max = std::chrono::milliseconds{100};
 
 inline constexpr std::string_view prompt =
     "Enter command (PUT key value / GET key / DELETE key / EXIT): ";
@@ -70,7 +68,8 @@ class Console {
   void refuse_line(std::string_view line, std::string_view why);
 
   CallResult perform(Command command);
-  void renew_session_after_pause(Instant now);
+  CallResult call_in_session(Command& command, Instant begin, Instant& end);
+  void renew_session();
   void log_request(const Command& command);
   void log_result(const Command& command, const CallResult& result, Duration took);
   void print_result(const Command& command, const CallResult& result, Duration took);
@@ -83,7 +82,6 @@ class Console {
   std::function<Instant()> now_;
   std::string session_;
   std::uint64_t sessions_ = 1;
-  Instant last_change_ = never;  // when it was answered or given up
   std::uint64_t operations_ = 0;
   std::uint64_t answered_ = 0;
   std::uint64_t lines_ = 0;     // read so far, empty ones too

@@ -6,6 +6,7 @@
 
 #include "common/client/wording.h"
 #include "common/core/check.h"
+#include "common/kv/session_expiry.h"
 #include "common/wire/logfmt.h"
 
 namespace kv::client {
@@ -18,6 +19,9 @@ constexpr int timeout_parts = 10;
 bool is_settled(const CallResult& result) {
   if (result.outcome != Outcome::answered) {
     return result.outcome == Outcome::not_sent && result.obstacle == Obstacle::request;
+  }
+  if (is_session_expired(result.reply)) {
+    return true;
   }
   // A full store still has the client's keys, and serves reads and deletes.
   return result.reply.status == Status::unavailable ? result.reply.why == why_store_is_full
@@ -80,7 +84,7 @@ CallResult Failover::call(const Command& command, Duration timeout) {
   const Instant begin = options_.now();
   for (;;) {
     CallResult result = go_round(command, begin + timeout, timeout);
-    if (result.obstacle != Obstacle::no_listener || !options_.pause ||
+    if (result.obstacle != Obstacle::no_listener || !options_.pause || should_end() ||
         options_.now() + round_pause >= begin + start_wait(timeout)) {
       return result;
     }
@@ -111,7 +115,7 @@ CallResult Failover::go_round(const Command& command, Instant deadline, Duration
         is_write && result.outcome == Outcome::answered && end - begin > deadline - end;
     round.note(std::move(result), is_write);
     if (may_be_repeated || refused_slowly || (round.doubt && round.memory.empty()) ||
-        deadline - end < timeout / timeout_parts) {
+        deadline - end < timeout / timeout_parts || should_end()) {
       break;
     }
   }

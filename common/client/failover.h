@@ -29,9 +29,12 @@ class Failover final : public Transport {
     std::function<Instant()> now;
     /// Sleeps. If it is set, an operation waits for servers to start: see start_wait().
     std::function<void(Duration)> pause;
+    /// If it is set and returns true, an operation goes to no further server.
+    std::function<bool()> should_end = {};
   };
 
-  /// A server that answered so recently gets the next operation without a PING.
+  /// A server that answered so recently gets the next operation without a PING. This only
+  /// saves a round trip: no result depends on it.
   static constexpr Duration silence_trusted_max = std::chrono::milliseconds{100};
   /// A PING or a read may take half of the time that is left, and a PING no more than this. The
   /// last server of a round, and a write, get all the time.
@@ -53,6 +56,7 @@ class Failover final : public Transport {
   CallResult ask_current(const Command& command, Round& round);
   CallResult send_operation(const Command& command, Round& round);
   std::optional<CallResult> failure_of_ping(const Command& command, Duration timeout);
+  bool should_end() const { return options_.should_end && options_.should_end(); }
   Duration time_left(const Round& round) const;
   void leave_current(const CallResult& failure);
   void announce_move();

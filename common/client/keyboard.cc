@@ -46,13 +46,27 @@ void handle(int signal, void (*handler)(int), int flags, struct sigaction* befor
   check(sigaction(signal, &action, before) == 0);
 }
 
+bool is_in_front(int terminal) {
+  const pid_t front = tcgetpgrp(terminal);
+  return front < 0 || front == getpgrp();  // no shell controls a terminal of another session
+}
+
 /// Ctrl-Z: restores the terminal for the shell, and then stops the process as usual.
 void on_suspend(int) {
   const int error = errno;
-  tcsetattr(signalled.terminal, TCSADRAIN, &signalled.found);
+  termios mode{};
+  const bool was_in_front =
+      is_in_front(signalled.terminal) && tcgetattr(signalled.terminal, &mode) == 0;
+  if (was_in_front) {
+    tcsetattr(signalled.terminal, TCSANOW, &signalled.found);
+  }
   handle(SIGTSTP, SIG_DFL, 0, nullptr);
   raise(SIGTSTP);  // the signal is not blocked here: the process stops in this line
   handle(SIGTSTP, on_suspend, SA_RESTART | SA_NODEFER, nullptr);
+  if (was_in_front && is_in_front(signalled.terminal)) {  // now: the kernel would cut a line that
+                                                          // is pasted during an operation
+    tcsetattr(signalled.terminal, TCSANOW, &mode);
+  }
   errno = error;
 }
 
@@ -74,7 +88,7 @@ Keyboard::Keyboard(int terminal, int stop) : terminal_(terminal), stop_(stop) {
 
 Keyboard::~Keyboard() {
   if (is_ours()) {
-    tcsetattr(terminal_, TCSADRAIN, &signalled.found);
+    tcsetattr(terminal_, TCSANOW, &signalled.found);
   }
   sigaction(SIGWINCH, &resize_before_, nullptr);
   sigaction(SIGCONT, &continue_before_, nullptr);
@@ -85,9 +99,7 @@ Keyboard::~Keyboard() {
 }
 
 bool Keyboard::is_ours() const {
-  const pid_t front = tcgetpgrp(terminal_);
-  return front < 0 ||
-         front == getpgrp();  // the terminal belongs to another session, so no shell controls it
+  return is_in_front(terminal_);
 }
 
 bool Keyboard::wait_until_ours() const {
@@ -107,12 +119,14 @@ bool Keyboard::wait_until_ours() const {
   return true;
 }
 
-void Keyboard::listen() const {
+void Keyboard::listen(bool quoting) const {
   termios mode = signalled.found;
-  mode.c_lflag &= ~static_cast<tcflag_t>(ICANON | ECHO | IEXTEN);
+  mode.c_lflag &= ~static_cast<tcflag_t>(ICANON | ECHO | IEXTEN | (quoting ? ISIG : 0));
+  mode.c_iflag &= ~static_cast<tcflag_t>(INLCR | IGNCR | ISTRIP | (quoting ? IXON : 0));
+  mode.c_iflag |= ICRNL;
   mode.c_cc[VMIN] = 1;
   mode.c_cc[VTIME] = 0;
-  tcsetattr(terminal_, TCSADRAIN, &mode);
+  tcsetattr(terminal_, TCSANOW, &mode);
 }
 
 int Keyboard::changes() const {

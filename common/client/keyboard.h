@@ -28,7 +28,8 @@ class Keyboard {
   bool wait_until_ours() const;
 
   /// Switches to single keys. Call it when the terminal becomes ours, and after each change.
-  void listen() const;
+  /// `quoting`, for the key after Ctrl-V: even Ctrl-C and Ctrl-S arrive as bytes.
+  void listen(bool quoting = false) const;
 
   /// Becomes readable when the screen may be wrong: the window has a new size, or the process was
   /// stopped. take_changes() tells which, and resets it.

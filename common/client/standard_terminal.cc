@@ -1,177 +1,47 @@
 #include "common/client/standard_terminal.h"
 
-#include <fcntl.h>
-#include <histedit.h>
+#include <langinfo.h>
 #include <poll.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
-#include <cwchar>
+#include <cstdlib>
 #include <utility>
 
-#include "common/core/check.h"
-#include "common/core/utf8.h"
+#include "common/client/end_signal.h"
+#include "common/client/typed_text.h"
 
 namespace kv::client {
 namespace {
 
 bool readable_now(int descriptor) {
   pollfd entry{.fd = descriptor, .events = POLLIN, .revents = 0};
-  return descriptor >= 0 && poll(&entry, 1, 0) > 0;
+  return poll(&entry, 1, 0) > 0;
 }
 
-std::FILE* stream_of(int descriptor, const char* mode) {
-  std::FILE* stream = fdopen(fcntl(descriptor, F_DUPFD_CLOEXEC, 0), mode);
-  check(stream != nullptr);
-  return stream;
+bool knows_escape_sequences() {
+  const char* const kind = std::getenv("TERM");
+  return kind != nullptr && *kind != '\0' && std::string_view{kind} != "dumb";
 }
 
-/// Converts typed bytes to characters. Each invalid byte becomes a lone surrogate, which no valid
-/// text has. So it can be converted back.
-class TypedCharacters {
- public:
-  void add(char byte) { bytes_ += byte; }
-
-  /// False while more bytes are needed.
-  bool take(wchar_t& character) {
-    const std::size_t length = utf8_length(bytes_);
-    if (length == 0 && may_begin_character(bytes_)) {
-      return false;
-    }
-    if (length == 0) {
-      character = raw_byte + static_cast<unsigned char>(bytes_.front());
-    } else {
-      std::mbstate_t state{};
-      std::mbrtowc(&character, bytes_.data(), length, &state);
-    }
-    bytes_.erase(0, std::max<std::size_t>(length, 1));
-    return true;
+LineDisplay::Size window_size(int terminal) {
+  if (!knows_escape_sequences()) {
+    return {.columns = 4096, .rows = 1};
   }
-
-  static std::string bytes_of(std::wstring_view text) {
-    std::string bytes;
-    for (const wchar_t character : text) {
-      char encoded[MB_LEN_MAX];
-      std::mbstate_t state{};
-      const std::size_t length = std::wcrtomb(encoded, character, &state);
-      if (character >= raw_byte && character < raw_byte + 256) {
-        bytes += static_cast<char>(character - raw_byte);
-      } else if (length != static_cast<std::size_t>(-1)) {
-        bytes.append(encoded, length);
-      }
-    }
-    return bytes;
+  winsize size{};
+  if (ioctl(terminal, TIOCGWINSZ, &size) != 0 || size.ws_col < 2 || size.ws_row == 0) {
+    return {};
   }
+  return {.columns = size.ws_col, .rows = size.ws_row};
+}
 
- private:
-  static constexpr wchar_t raw_byte = 0xdc00;
-
-  static bool may_begin_character(const std::string& bytes) {
-    return bytes.empty() || utf8_length(bytes + "\x80\x80\x80") > bytes.size() ||
-           utf8_length(bytes + "\xbf\xbf\xbf") > bytes.size();
-  }
-
-  std::string bytes_;
-};
+bool is_control_byte(char byte) {
+  return static_cast<unsigned char>(byte) < ' ' && byte != '\t';
+}
 
 }  // namespace
-
-// --- libedit -------------------------------------------------------------------------------------
-
-// Uses libedit's own interface. The one that imitates readline has no place for `this`.
-struct StandardTerminal::Editor {
-  explicit Editor(StandardTerminal& owner)
-      : terminal(owner),
-        input(stream_of(owner.input_, "r")),
-        output(stream_of(owner.output_, "w")) {
-    line = el_init("quintet", input, output, output);
-    past = history_winit();
-    check(line != nullptr && past != nullptr);
-    HistEventW event;
-    history_w(past, &event, H_SETSIZE, history_lines_max);
-    history_w(past, &event, H_SETUNIQUE, 1);
-    el_set(line, EL_CLIENTDATA, this);
-    el_set(line, EL_PROMPT, &Editor::prompt_of);
-    el_set(line, EL_EDITOR, "emacs");
-    el_set(line, EL_BIND, "^R", "em-inc-search-prev", nullptr);
-    el_set(line, EL_BIND, "^I", "ed-insert", nullptr);  // otherwise Tab would do nothing
-    el_wset(line, EL_HIST, history_w, past);
-    el_set(line, EL_GETCFN, &Editor::read_character);
-    el_set(line, EL_SETTY, "-x", "-icanon", "-echo", nullptr);  // between lines, as in Keyboard
-  }
-  Editor(const Editor&) = delete;
-  Editor& operator=(const Editor&) = delete;
-
-  ~Editor() {
-    el_set(line, EL_EDITMODE, 0);  // otherwise it would discard what was typed for the shell
-    el_end(line);
-    history_wend(past);
-    std::fclose(input);
-    std::fclose(output);
-  }
-
-  std::optional<std::string> read_line(std::string_view shown) {
-    shown_prompt = shown;
-    typed = 0;
-    el_resize(line);
-    int count = 0;
-    const wchar_t* const text = el_wgets(line, &count);
-    if (text == nullptr || count <= 0) {
-      return std::nullopt;
-    }
-    HistEventW event;
-    if (text[0] != L'\n') {
-      history_w(past, &event, H_ENTER, text);
-    }
-    std::string bytes = TypedCharacters::bytes_of({text, static_cast<std::size_t>(count)});
-    if (bytes.ends_with('\n')) {
-      bytes.pop_back();
-    }
-    return bytes;
-  }
-
-  /// After the shell used the terminal: the mode has changed, and the line is no longer visible.
-  void show_anew() const {
-    el_set(line, EL_PREP_TERM, 0);
-    el_set(line, EL_PREP_TERM, 1);
-    el_resize(line);
-    el_set(line, EL_REFRESH);
-  }
-
-  static Editor& of(EditLine* line) {
-    void* self = nullptr;
-    el_get(line, EL_CLIENTDATA, &self);
-    return *static_cast<Editor*>(self);
-  }
-
-  static char* prompt_of(EditLine* line) { return of(line).shown_prompt.data(); }
-
-  /// libedit's hook for input: 1 and a character, or 0 at the end. The default would only wait for
-  /// the input.
-  static int read_character(EditLine* line, wchar_t* character) {
-    Editor& self = of(line);
-    while (!self.characters.take(*character)) {
-      char byte = 0;
-      if (!self.terminal.read_key(byte)) {
-        return 0;
-      }
-      if (++self.typed <= input_line_bytes_max + 1 || byte == '\n') {
-        self.characters.add(byte);
-      }
-    }
-    return 1;
-  }
-
-  StandardTerminal& terminal;
-  std::FILE* input;
-  std::FILE* output;
-  EditLine* line = nullptr;
-  HistoryW* past = nullptr;
-  std::string shown_prompt;
-  TypedCharacters characters;
-  std::size_t typed = 0;  // bytes in this line
-};
 
 // --- a terminal without an editor ----------------------------------------------------------------
 
@@ -214,14 +84,13 @@ struct StandardTerminal::TypedLine {
     if (text.size() <= input_line_bytes_max) {
       text += key;
     }
-    show({&key, 1});
+    // As in the kernel, an arrow key shows as ^[[A. It is part of the line, so it must be visible.
+    show(is_control_byte(key) ? std::string{'^', static_cast<char>(key + '@')} : std::string{key});
   }
 
   void erase_character() {
-    for (bool begins = false; !begins && !text.empty(); text.pop_back()) {
-      begins = (static_cast<unsigned char>(text.back()) & 0xc0) != 0x80;
-    }
-    show("\b \b");
+    show(is_control_byte(text.back()) ? "\b\b  \b\b" : "\b \b");
+    text.resize(previous_character(text, text.size()));
   }
   void erase_word() {
     while (text.ends_with(' ')) {
@@ -233,13 +102,17 @@ struct StandardTerminal::TypedLine {
   }
 
   /// To the terminal with the keyboard; the program's output goes elsewhere.
-  void show(std::string_view echo) const {
-    [[maybe_unused]] const auto shown = write(terminal.input_, echo.data(), echo.size());
+  void show(std::string_view echo) {
+    if (!is_blocked) {
+      is_blocked =
+          write(terminal.input_, echo.data(), echo.size()) < 0 && is_signalled(terminal.stop_);
+    }
   }
 
   StandardTerminal& terminal;
   std::string text;
-  bool quoted = false;  // the next key is an ordinary character
+  bool is_blocked = false;  // the terminal takes no echo, and the client should end
+  bool quoted = false;      // the next key is an ordinary character
 };
 
 // --- the terminal --------------------------------------------------------------------------------
@@ -254,25 +127,21 @@ StandardTerminal::StandardTerminal(int input, int output, int stop)
   }
 }
 
-StandardTerminal::~StandardTerminal() {
-  editor_.reset();  // before the keyboard restores the terminal's mode
-}
+StandardTerminal::~StandardTerminal() = default;
 
 /// False if the client should end, or will never get the terminal.
 bool StandardTerminal::take_terminal() {
   if (!keyboard_->wait_until_ours()) {
     return false;
   }
-  // In an encoding where every byte is a character, libedit would drop those above 0x7e. The simple
-  // editor keeps them.
-  const bool edits_any_text = MB_CUR_MAX > 1;
-  if (editor_) {
-    editor_->show_anew();
-  } else if (isatty(output_) != 0 && edits_any_text) {
-    editor_ = std::make_unique<Editor>(*this);
+  keyboard_->listen();
+  if (editor_ || typed_) {
+    return true;
+  }
+  if (isatty(output_) != 0 && std::string_view{nl_langinfo(CODESET)} == "UTF-8") {
+    editor_.emplace();
   } else {
-    keyboard_->listen();
-    typed_ = typed_ ? std::move(typed_) : std::make_unique<TypedLine>(*this);
+    typed_ = std::make_unique<TypedLine>(*this);
   }
   return true;
 }
@@ -282,17 +151,13 @@ std::optional<std::string> StandardTerminal::read_line(std::string_view shown) {
     return std::nullopt;
   }
   if (keyboard_) {
-    if (!keyboard_->wait_until_ours() || (!editor_ && !take_terminal())) {
+    if (!take_terminal()) {
       return std::nullopt;
     }
     keyboard_->take_changes();  // the next line is shown from its beginning
   }
   if (editor_) {
-    auto line = editor_->read_line(shown);
-    if (!line) {
-      print("\n");  // so that the shell's prompt begins a new line
-    }
-    return line;
+    return read_edited_line(shown);
   }
   if (typed_) {
     print(shown);
@@ -301,20 +166,55 @@ std::optional<std::string> StandardTerminal::read_line(std::string_view shown) {
   return read_plain_line();
 }
 
+std::optional<std::string> StandardTerminal::read_edited_line(std::string_view shown) {
+  using Result = LineEditor::Result;
+  prompt_ = shown;
+  display_.begin(window_size(output_));
+  Result result = Result::edited;
+  bool has_rung = false;  // a refused paste rings once
+  for (char key = 0; result != Result::entered && result != Result::input_ended && read_key(key);) {
+    const bool was_quoting = editor_->is_quoting();
+    result = editor_->feed(key);
+    if (editor_->is_quoting() != was_quoting) {
+      keyboard_->listen(!was_quoting);
+    }
+    if (result == Result::refused && !has_rung) {
+      print("\a");
+    } else if (result == Result::clear_screen && knows_escape_sequences()) {
+      print("\x1b[H\x1b[2J");
+      display_.begin(window_size(output_));
+    }
+    has_rung = result == Result::refused;
+  }
+  if (keyboard_->is_ours()) {
+    show_edited_line();
+    print(display_.end_line());
+  }
+  std::string line = editor_->take_line();
+  return result == Result::entered ? std::optional{std::move(line)} : std::nullopt;
+}
+
+void StandardTerminal::show_edited_line() {
+  const auto& searched = editor_->searched();
+  print(display_.resize(window_size(output_)));
+  print(display_.show(searched ? "search for '" + *searched + "': " : prompt_, editor_->text(),
+                      editor_->cursor()));
+}
+
 void StandardTerminal::print(std::string_view text) {
-  while (!text.empty() && output_error_ == 0) {
+  while (!text.empty() && output_error_ == 0 && !output_given_up_) {
     const ssize_t count = write(output_, text.data(), text.size());
     if (count >= 0) {
       text.remove_prefix(static_cast<std::size_t>(count));
     } else if (errno == EAGAIN) {
-      pollfd entry{.fd = output_, .events = POLLOUT, .revents = 0};
-      poll(&entry, 1, -1);
+      pollfd entries[] = {{.fd = output_, .events = POLLOUT, .revents = 0},
+                          {.fd = stop_, .events = POLLIN, .revents = 0}};
+      poll(entries, 2, -1);
     } else if (errno != EINTR) {
       output_error_ = errno;
-    } else if (readable_now(stop_)) {
-      return;  // in the background, where output may be forbidden, another attempt would stop the
-               // process again
     }
+    // Another attempt would wait again. In the background it may stop the process again.
+    output_given_up_ = !text.empty() && is_signalled(stop_);
   }
 }
 
@@ -322,7 +222,7 @@ std::string_view StandardTerminal::ended() const {
   if (output_error_ != 0) {
     return "output_closed";
   }
-  return readable_now(stop_) ? "signal" : "";
+  return is_signalled(stop_) ? "signal" : "";
 }
 
 /// False when the client should end.
@@ -332,7 +232,13 @@ bool StandardTerminal::wait_for_input() {
     pollfd entries[] = {{.fd = input_, .events = POLLIN, .revents = 0},
                         {.fd = stop_, .events = POLLIN, .revents = 0},
                         {.fd = changes, .events = POLLIN, .revents = 0}};
-    const int count = poll(entries, 3, -1);
+    int count = editor_ ? poll(entries, 3, 0) : 0;
+    if (count == 0) {
+      if (editor_) {
+        show_edited_line();  // only now, so that a paste is shown once
+      }
+      count = poll(entries, 3, -1);
+    }
     if (count < 0 && errno == EINTR) {
       continue;
     }
@@ -342,12 +248,15 @@ bool StandardTerminal::wait_for_input() {
     if (entries[2].revents == 0) {
       return true;
     }
-    const bool was_stopped = keyboard_->take_changes();
-    if (editor_) {
-      el_resize(editor_->line);
+    if (!keyboard_->take_changes()) {
+      continue;
     }
-    if (was_stopped && !take_terminal()) {
+    if (!take_terminal()) {
       return false;
+    }
+    if (editor_) {  // the shell has used the terminal
+      print("\r");
+      display_.begin(window_size(output_));
     }
   }
 }
@@ -384,22 +293,26 @@ std::optional<std::string> StandardTerminal::read_plain_line() {
 
 /// False at the end of input, or when the client should end.
 bool StandardTerminal::fill_buffer() {
-  while (!input_ended_ && wait_for_input()) {
+  // A long first line may have a CR within it. Its LF must be seen before CR counts as a line end.
+  const auto wants_more = [this] {
+    return buffer_.empty() || (line_end_ == '\0' && buffer_.find('\n') == buffer_.npos &&
+                               buffer_.size() <= input_line_bytes_max && readable_now(input_));
+  };
+  while (!input_ended_ && wants_more() && wait_for_input()) {
     char chunk[16 * 1024];
     const ssize_t count = read(input_, chunk, sizeof chunk);
     if (count > 0) {
-      buffer_ = decoder_.decode({chunk, static_cast<std::size_t>(count)});
-      if (!buffer_.empty()) {
-        const bool old_mac =
-            buffer_.find('\n') == buffer_.npos && buffer_.find('\r') < buffer_.size() - 1;
-        line_end_ = line_end_ != '\0' ? line_end_ : old_mac ? '\r' : '\n';
-        return true;
-      }
-      continue;
+      buffer_ += decoder_.decode({chunk, static_cast<std::size_t>(count)});
+    } else {
+      input_ended_ = count == 0 || (errno != EINTR && errno != EAGAIN);
     }
-    input_ended_ = count == 0 || (errno != EINTR && errno != EAGAIN);
   }
-  return false;
+  if (line_end_ == '\0' && !buffer_.empty()) {
+    const bool old_mac =
+        buffer_.find('\n') == buffer_.npos && buffer_.find('\r') < buffer_.size() - 1;
+    line_end_ = old_mac ? '\r' : '\n';
+  }
+  return !buffer_.empty();
 }
 
 }  // namespace kv::client

@@ -36,6 +36,7 @@ struct CallResult {
   Obstacle obstacle = Obstacle::request;  // not_sent
   std::string advice = {};                // for people: see advice.h
   bool copies_under_way = false;  // answered: it was sent repeatedly, and a copy may still arrive
+  bool sent_twice = false;        // answered: an earlier attempt may have been executed
 
   bool operator==(const CallResult&) const = default;
 };
@@ -56,6 +57,15 @@ inline bool is_from_the_store(const CallResult& result) {
   const Status status = result.reply.status;
   return result.outcome == Outcome::answered &&
          (status == Status::ok || status == Status::not_found || status == Status::conflict);
+}
+
+/// For the answer to an operation that was sent more than once. "Not executed" holds for one
+/// attempt only, and another one may have lost its answer. So a refused write becomes unknown.
+inline void note_sent_twice(Verb verb, CallResult& result) {
+  result.sent_twice = true;
+  if (changes_something(verb) && !is_from_the_store(result)) {
+    result.reply.status = Status::unknown;
+  }
 }
 
 /// How long an operation waits for a server to start. People hear of it before the timeout.

@@ -27,8 +27,8 @@ class Replica:
         self.process = subprocess.Popen(words, cwd=folder, stdin=subprocess.DEVNULL, bufsize=0,
                                         stdout=subprocess.PIPE, stderr=subprocess.PIPE)
         self.terminal = ""
-        ready = self.process.stdout.readline().decode()
-        self.ports = {name: int(port) for name, port in re.findall(r"(\w+)=\S+:(\d+)", ready)}
+        self.ready = self.process.stdout.readline().decode()
+        self.ports = {name: int(port) for name, port in re.findall(r"(\w+)=\S+:(\d+)", self.ready)}
 
     def says(self, pattern):
         """Waits until standard error has the pattern, and returns the match."""

@@ -198,6 +198,23 @@ BOOST_AUTO_TEST_CASE(a_connection_that_ended_between_operations_costs_none) {
   BOOST_TEST(client.events.count("event=disconnected") == 1U);
 }
 
+BOOST_AUTO_TEST_CASE(the_end_of_a_connection_is_seen_behind_a_late_answer) {
+  std::latch timed_out{1};
+  std::latch closed{1};
+  FakeTcpServer server{{[&](FakeConnection& connection) {
+                          timed_out.wait();
+                          connection.answer("OK");
+                          connection.close();
+                          closed.count_down();
+                        },
+                        [](FakeConnection& connection) { connection.answer("OK"); }}};
+  Client client{server};
+  BOOST_TEST((client.call(Verb::put, 1, soon_over).outcome == Outcome::timed_out));
+  timed_out.count_down();
+  closed.wait();
+  BOOST_TEST(answered_with(client.call(Verb::put, 2), Status::ok));
+}
+
 BOOST_AUTO_TEST_CASE(where_nobody_listens_nothing_is_sent) {
   Client client{{unused_address(SOCK_STREAM)}};
   const CallResult result = client.call(Verb::put, 1);
@@ -240,7 +257,7 @@ BOOST_AUTO_TEST_CASE(after_half_a_request_the_connection_is_not_used_again) {
   large.value.assign(value_bytes_max, 'v');
   const CallResult result = client.transport.call(large, soon_over);
   end.set_value();
-  BOOST_TEST((result.outcome == Outcome::timed_out));
+  BOOST_TEST((result.outcome == Outcome::not_sent));
   BOOST_TEST(has(result.why, "the server does not read"));
   BOOST_TEST(answered_with(client.call(Verb::put, 2), Status::ok));
 }
@@ -266,7 +283,7 @@ BOOST_AUTO_TEST_CASE(what_a_server_says_before_it_closes_is_handed_on) {
   }}};
   Client client{server};
   const CallResult result = client.call(Verb::put, 1);
-  BOOST_TEST((result.outcome == Outcome::lost));
+  BOOST_TEST((result.outcome == Outcome::not_sent));
   BOOST_TEST(has(result.why, "its last message: too many connections"));
 }
 

@@ -80,6 +80,15 @@ BOOST_AUTO_TEST_CASE(a_lost_datagram_is_sent_again_with_the_same_id) {
   BOOST_TEST(client.events.count("event=resend op=me.1") >= 2U);
 }
 
+BOOST_AUTO_TEST_CASE(a_write_is_unknown_if_only_its_second_datagram_is_refused) {
+  FakeUdpServer server{[](FakeUdpSocket& socket) {
+    socket.read();
+    socket.answer(socket.read(), "UNAVAILABLE it has restarted");
+  }};
+  Client client{server};
+  BOOST_TEST(answered_with(client.call(Verb::put, 1), Status::unknown));
+}
+
 BOOST_AUTO_TEST_CASE(the_intervals_grow_so_that_silence_costs_few_datagrams) {
   FakeUdpServer server{[](FakeUdpSocket& socket) {
     while (!socket.read().empty()) {
@@ -182,6 +191,16 @@ BOOST_AUTO_TEST_CASE(the_next_address_is_tried_at_once_where_nobody_listens) {
   FakeUdpServer server{[](FakeUdpSocket& socket) { socket.answer(socket.read(), "OK"); }};
   Client client{{unused_address(SOCK_DGRAM), server.address()}};
   BOOST_TEST(answered_with(client.call(Verb::put, 1), Status::ok));
+}
+
+BOOST_AUTO_TEST_CASE(an_address_that_answered_is_left_when_nobody_listens_there) {
+  auto first = std::make_unique<FakeUdpServer>(
+      [](FakeUdpSocket& socket) { socket.answer(socket.read(), "OK"); });
+  FakeUdpServer second{[](FakeUdpSocket& socket) { socket.answer(socket.read(), "OK"); }};
+  Client client{{first->address(), second.address()}};
+  BOOST_TEST(answered_with(client.call(Verb::put, 1), Status::ok));
+  first.reset();
+  BOOST_TEST(answered_with(client.call(Verb::put, 2), Status::ok));
 }
 
 BOOST_AUTO_TEST_CASE(where_an_address_is_silent_the_next_operation_goes_to_the_next_one) {

@@ -228,22 +228,25 @@ BOOST_AUTO_TEST_CASE(every_operation_has_an_id_of_its_own_that_names_client_and_
   BOOST_TEST(world.events.count("event=answer op=alice-r1.2 result=not_found us=50") == 1U);
 }
 
-BOOST_AUTO_TEST_CASE(a_change_after_a_pause_begins_a_session_that_no_server_has_forgotten) {
-  World world;
-  world.terminal.lines = {"PUT a 1", "PUT a 2", "GET a", "PUT a 3", "GET a", "DELETE a"};
-  world.transport.answer = [&](const Command& command) {
-    world.time += command.verb == Verb::get ? session_pause_max : Duration::zero();
-    return world.transport.answer_as_a_store(command);
-  };
-  world.console().run();
-  std::vector<std::string> sessions;
-  for (const Command& command : world.transport.commands) {
-    sessions.push_back(command.origin.client);
+BOOST_AUTO_TEST_CASE(after_session_expired_only_a_write_that_was_sent_once_is_repeated) {
+  for (const bool sent_twice : {false, true}) {
+    World world;
+    world.terminal.lines = {"PUT a 1", "PUT b 2"};
+    world.transport.answer = [&](const Command& command) {
+      if (command.origin.client != "alice-r1") {
+        BOOST_TEST(command.origin.client == "alice-r1-2");
+        return world.transport.answer_as_a_store(command);
+      }
+      return CallResult{.outcome = Outcome::answered,
+                        .reply = {.status = Status::unknown, .why = "session expired"},
+                        .sent_twice = sent_twice};
+    };
+    BOOST_TEST(world.console().run());
+    BOOST_TEST(world.transport.store.contains("a") == !sent_twice);
+    BOOST_TEST(world.terminal.shows(sent_twice ? "PUT a 1 -> UNKNOWN" : "PUT a 1 -> OK"));
+    BOOST_TEST(world.terminal.shows("PUT b 2 -> OK"));
+    BOOST_TEST(world.terminal.shows("2 operations, 2 answered"));
   }
-  BOOST_TEST(sessions == (std::vector<std::string>{"alice-r1", "alice-r1", "alice-r1", "alice-r1-2",
-                                                   "alice-r1-2", "alice-r1-3"}),
-             boost::test_tools::per_element());
-  BOOST_TEST(world.transport.commands.back().origin.sequence == 6U);
 }
 
 BOOST_AUTO_TEST_CASE(an_operation_without_an_answer_is_logged_and_the_rest_go_on) {
