@@ -7,8 +7,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <cerrno>
+#include <cstdint>
 #include <string_view>
 #include <system_error>
 
@@ -27,17 +27,25 @@ bool await_connection(int socket) {
   return errno == 0;
 }
 
-bool is_served(const host::SocketAddress& address, Transport transport) {
+/// In order of preference. A UDP server may be too busy to answer a probe in time.
+enum class Probed : std::uint8_t { served, silent, refused };
+
+Probed probe_address(const host::SocketAddress& address, Transport transport) {
   std::string why;
   const Descriptor probe = connect_socket(address, transport, Waiting::yes, why);
   if (!probe.open() || transport != Transport::udp) {
-    return probe.open();
+    return probe.open() ? Probed::served : Probed::refused;
   }
   constexpr std::string_view ping = "GET ping\n";
   constexpr int answer_milliseconds_max = 200;
   pollfd answer{.fd = probe.number(), .events = POLLIN, .revents = 0};
-  return send(probe.number(), ping.data(), ping.size(), MSG_NOSIGNAL) > 0 &&
-         poll(&answer, 1, answer_milliseconds_max) > 0 && error_of(probe.number()) == 0;
+  if (send(probe.number(), ping.data(), ping.size(), MSG_NOSIGNAL) < 0) {
+    return Probed::refused;
+  }
+  if (poll(&answer, 1, answer_milliseconds_max) <= 0) {
+    return Probed::silent;
+  }
+  return error_of(probe.number()) == 0 ? Probed::served : Probed::refused;
 }
 
 }  // namespace
@@ -63,9 +71,15 @@ Descriptor connect_socket(const host::SocketAddress& address, Transport transpor
 
 const host::SocketAddress& first_served(const std::vector<host::SocketAddress>& addresses,
                                         Transport transport) {
-  const auto served = std::ranges::find_if(
-      addresses, [transport](const auto& address) { return is_served(address, transport); });
-  return served == addresses.end() ? addresses.front() : *served;
+  std::size_t best = 0;
+  Probed best_probed = Probed::refused;
+  for (std::size_t i = 0; i < addresses.size() && best_probed != Probed::served; ++i) {
+    if (const Probed probed = probe_address(addresses[i], transport); probed < best_probed) {
+      best = i;
+      best_probed = probed;
+    }
+  }
+  return addresses[best];
 }
 
 bool resolve_all(const Target& target, std::vector<host::SocketAddress>& addresses,

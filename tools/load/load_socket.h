@@ -20,7 +20,7 @@ Descriptor connect_socket(const host::SocketAddress& address, Transport transpor
                           std::string& why);
 
 /// A name may have several addresses, and its server may listen on only one. Returns the first one
-/// that answers, or else the first.
+/// that answers, else the first that does not refuse, else the first.
 const host::SocketAddress& first_served(const std::vector<host::SocketAddress>& addresses,
                                         Transport transport);
 
