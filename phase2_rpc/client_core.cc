@@ -54,8 +54,7 @@ std::optional<CallId> ClientCore::start(Instant now, const OutgoingCall& call, D
   }
   const std::size_t index = free_slot();
   Slot& slot = slots_[index];
-  slot.serial = next_serial_++;
-  slot.id = (slot.serial << slot_bits) | index;
+  slot.id = (next_serial_++ << slot_bits) | index;
   slot.number = call.number;
   slot.deadline = call.deadline;
   slot.bytes = call.metadata.size() + call.body.size();
@@ -65,6 +64,7 @@ std::optional<CallId> ClientCore::start(Instant now, const OutgoingCall& call, D
   bytes_in_flight_ += slot.bytes;
   ++counts_.started;
   append_request(now, call, 0, slot.id);
+  slot.sent_at_byte = taken_bytes_ + output_.size();
   return slot.id;
 }
 
@@ -97,7 +97,7 @@ void ClientCore::append_request(Instant now, const OutgoingCall& call, std::uint
 void ClientCore::swap_output(Bytes& empty) {
   check(empty.empty());
   output_.swap(empty);
-  serials_taken_before_ = std::exchange(serials_taken_end_, next_serial_);
+  taken_bytes_before_ = std::exchange(taken_bytes_, taken_bytes_ + empty.size());
 }
 
 std::size_t ClientCore::free_slot() {
@@ -274,7 +274,7 @@ void ClientCore::lost(std::string_view why) {
   for (std::size_t index = 0; index < slots_.size(); ++index) {
     Slot& slot = slots_[index];
     if (slot.id != 0) {
-      const Executed executed = slot.serial < serials_taken_end_ ? Executed::maybe : Executed::no;
+      const Executed executed = slot.sent_at_byte <= taken_bytes_ ? Executed::maybe : Executed::no;
       end(slot, failure(Code::unavailable, executed, why));
     }
   }

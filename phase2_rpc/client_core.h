@@ -85,7 +85,7 @@ class ClientCore {
   void alive(Instant now) { keep_alive_.heard(now); }
   Instant wake_at() const;
 
-  /// The connection is lost. All open calls end as unavailable. Calls that were never sent are
+  /// The connection is lost. All open calls end as unavailable. Calls that were not sent whole are
   /// marked as not executed; for the others it is unknown.
   void lost(std::string_view why);
 
@@ -93,8 +93,11 @@ class ClientCore {
   /// these calls may have reached the server.
   bool has_output() const { return !output_.empty(); }
   void swap_output(Bytes& empty);
-  /// Nothing of the last swap_output() was sent, and nothing will be. lost() must follow.
-  void output_not_taken() { serials_taken_end_ = serials_taken_before_; }
+  /// So many bytes at the end of the last swap_output() were not sent, and will never be. lost()
+  /// must follow.
+  void output_not_taken(std::size_t bytes) { taken_bytes_ -= bytes; }
+  /// The same for all of them.
+  void output_not_taken() { taken_bytes_ = taken_bytes_before_; }
 
   std::size_t calls_in_flight() const { return in_flight_; }
   std::size_t bytes_in_flight() const { return bytes_in_flight_; }
@@ -108,8 +111,8 @@ class ClientCore {
 
  private:
   struct Slot {
-    CallId id = 0;  // 0: not in use
-    std::uint64_t serial = 0;
+    CallId id = 0;                   // 0: not in use
+    std::uint64_t sent_at_byte = 0;  // where its request ends, in all output of the connection
     std::uint64_t number = 0;
     Instant deadline = never;
     std::size_t bytes = 0;
@@ -136,9 +139,9 @@ class ClientCore {
   std::size_t bytes_in_flight_ = 0;
   std::size_t one_way_bytes_ = 0;  // since the last ping that was sent for them
   std::uint64_t next_serial_ = 1;
-  std::uint64_t serials_taken_end_ = 1;     // calls with lower numbers may have reached the server
-  std::uint64_t serials_taken_before_ = 1;  // its value before the last swap_output()
-  Instant next_deadline_ = never;           // no call ends earlier
+  std::uint64_t taken_bytes_ = 0;         // of all output: they may have reached the server
+  std::uint64_t taken_bytes_before_ = 0;  // its value before the last swap_output()
+  Instant next_deadline_ = never;         // no call ends earlier
   KeepAlive keep_alive_;
   bool leaving_ = false;
   bool greeted_ = false;

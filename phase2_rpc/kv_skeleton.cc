@@ -88,7 +88,7 @@ void answer(To&& to, const ReplyView& reply) {
   wire::encode_to(reply, result.body);
   to(result);
   if (result.body.capacity() > kept_bytes_max) {
-    result.body = Bytes{};
+    Bytes{}.swap(result.body);
   }
 }
 

@@ -104,6 +104,9 @@ bool RpcClient::Impl::take_mail() {
     cancel_all(numbers, taken);
   }
   const Instant now = host::run_now();
+  if (drive == Drive::caller && takes_calls() && now - heard_at >= options.silence_trusted) {
+    current->look_for_hang_up();
+  }
   for (auto& pending : taken) {
     admit(now, std::move(pending));
   }
@@ -163,6 +166,7 @@ void RpcClient::Impl::admit(Instant now, std::unique_ptr<Pending> pending) {
     return;
   }
   if (pending->one_way) {
+    connect();  // for the next one
     return;
   }
   if (waiting.size() >= options.core.calls_in_flight_max ||
@@ -292,7 +296,7 @@ void RpcClient::Impl::send_waiting(Instant now) {
 
 /// Wakes the loop when the next thing is due.
 void RpcClient::Impl::arm() {
-  Instant due = current && current->core ? current->core->wake_at() : never;
+  Instant due = current && current->is_open() ? current->core->wake_at() : never;
   for (const auto& connection : parting) {
     due = std::min(due, connection->core->wake_at());
   }

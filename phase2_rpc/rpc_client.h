@@ -68,8 +68,8 @@ class RpcClient {
     Drive drive = Drive::own_thread;      // for a loop of its own …
     std::shared_ptr<RpcLoop> loop;        // … or a shared loop, which has its own drive and spin
     /// Drive::caller: after so much silence, a call first checks the connection, because no thread
-    /// has watched it.
-    Duration silence_trusted = std::chrono::seconds{1};
+    /// has watched it. Calls that follow each other at once save the system call.
+    Duration silence_trusted = std::chrono::microseconds{200};
     Duration spin = SpinHabit::spin_default;  // at most; zero: sleeps at once; see spin.h
     ClientCore::Options core;
     /// For each server, until its hello has come. It doubles with each failed round of the list. A
@@ -90,6 +90,7 @@ class RpcClient {
   static constexpr Duration patience_most = std::chrono::hours{24 * 365 * 100};
   static constexpr std::size_t body_bytes_usual = 128;  // of a request; allocated in advance
 
+  /// Throws a std::exception if the process has too few descriptors or threads for the loop.
   RpcClient(const Options& options, Notice notice);
   RpcClient(const RpcClient&) = delete;
   RpcClient& operator=(const RpcClient&) = delete;

@@ -1,12 +1,14 @@
 // The connections of an RpcClient: how it goes through its servers, and what it sends and receives.
+#include <poll.h>
+#include <sys/socket.h>
+
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include <boost/asio/buffer.hpp>
-#include <boost/asio/write.hpp>
 
 #include "common/host/clock.h"
-#include "common/host/tls.h"
 #include "common/wire/logfmt.h"
 #include "phase2_rpc/open_socket.h"
 #include "phase2_rpc/rpc_client_impl.h"
@@ -78,10 +80,7 @@ void RpcClient::Impl::end(std::shared_ptr<Connection> connection, const std::str
     ++tries_in_vain;
   }
   last_failure = why;
-  if (connection->stream) {
-    error_code ignored;  // it is closed in any case
-    connection->socket().close(ignored);
-  }
+  connection->close();
   if (connection == current) {
     names.cancel();
     leave_current();
@@ -118,77 +117,77 @@ void RpcClient::Impl::leave_current() {
 
 // --- one connection ------------------------------------------------------------------------------
 
+RpcClient::Connection::Connection(std::shared_ptr<Impl> its_client)
+    : client(std::move(its_client)), socket(client->loop) {}
+
 void RpcClient::Connection::end(const std::string& why) {
   client->end(shared_from_this(), why);
 }
 
-/// Connects to the last address; if it refuses, to the ones before.
+/// Sends TLS's close_notify or its alert, if no call waits before it.
+void RpcClient::Connection::close() {
+  if (stream && stream->held_bytes() == 0) {
+    std::ignore = stream->end_output();
+  } else if (stream) {
+    core->output_not_taken(stream->unsent_bytes());
+  }
+  error_code ignored;  // it is closed in any case
+  socket.close(ignored);
+}
+
+/// Connects to the last address; if that fails, to the ones before.
 void RpcClient::Connection::connect_to(std::vector<tcp::endpoint> addresses) {
   const tcp::endpoint next = addresses.back();
   addresses.pop_back();
   sends_before_hello = addresses.empty() && client->may_send_before_hello();
-  if (client->tls) {
-    stream.emplace(std::in_place_type<TlsStream>, client->loop, *client->tls);
-  } else {
-    stream.emplace(std::in_place_type<PlainStream>, client->loop);
-  }
-  error_code not_opened;
-  open_socket(socket(), next.protocol(), not_opened);
-  if (not_opened) {
-    end(not_opened.message());
+  if (const error_code error = open_to_connect(socket, next.protocol())) {
+    try_others(std::move(addresses), error);
     return;
   }
-  socket().async_connect(next, [this, self = shared_from_this(),
-                                others = std::move(addresses)](error_code error) mutable {
+  socket.async_connect(next, [this, self = shared_from_this(),
+                              others = std::move(addresses)](error_code error) mutable {
     if (state != State::connecting) {
       return;
     }
-    if (error && !others.empty()) {
-      connect_to(std::move(others));
-    } else if (error) {
-      end(error.message());
-    } else if (client->tls) {
-      shake_hands();
-    } else {
-      on_connected();
-    }
+    error = error ? error : confirm_connection(socket);
+    error ? try_others(std::move(others), error) : on_connected();
   });
 }
 
-void RpcClient::Connection::shake_hands() {
-  auto& secure = std::get<TlsStream>(*stream);
-  secure.async_handshake(asio::ssl::stream_base::client,
-                         [this, self = shared_from_this(), &secure](error_code error) {
-                           if (state != State::connecting) {
-                             return;
-                           }
-                           if (error) {
-                             end(host::tls_failure(secure.native_handle(), error.message()));
-                           } else {
-                             on_connected();
-                           }
-                         });
+void RpcClient::Connection::try_others(std::vector<tcp::endpoint> addresses, error_code error) {
+  if (addresses.empty()) {
+    end(error.message());
+    return;
+  }
+  socket.close(error);
+  connect_to(std::move(addresses));
 }
 
 void RpcClient::Connection::on_connected() {
-  error_code ignored;  // optional: without them the socket is only slower
-  socket().set_option(tcp::no_delay{true}, ignored);
-  socket().non_blocking(true, ignored);
-  state = State::greeting;
+  stream.emplace(socket.native_handle(), client->tls.get(), host::TlsSide::client);
   ClientCore::Options options = client->options.core;
   options.on_greeted = [this] { client->on_greeted(*this); };
   core.emplace(options, host::run_now());
-  client->send_waiting(host::run_now());
+  greet();
   write();
   read();
   client->arm();
+}
+
+/// Frames may flow as soon as the TLS handshake is done.
+void RpcClient::Connection::greet() {
+  if (state == State::connecting && stream->established()) {
+    state = State::greeting;
+    core->alive(host::run_now());
+    client->send_waiting(host::run_now());
+  }
 }
 
 /// False if the server is dead; then the connection has ended.
 bool RpcClient::Connection::tick(Instant now) {
   // On a slow link, a ping and its answer may wait long behind megabytes of data.
   if (now >= core->wake_at()) {
-    progress.look(socket().native_handle(), now);
+    progress.look(socket.native_handle(), now);
     if (progress.gets_on()) {
       core->alive(now);
     }
@@ -200,24 +199,20 @@ bool RpcClient::Connection::tick(Instant now) {
 }
 
 void RpcClient::Connection::read() {
-  if (!is_open()) {
+  if (state == State::ended) {
     return;
   }
-  const auto on_some = [this, self = shared_from_this()](error_code error, std::size_t count) {
-    if (is_open()) {
-      on_read(error, count);
-    }
-  };
-  std::visit([&](auto& open) { open.async_read_some(asio::buffer(input), on_some); }, *stream);
+  socket.async_read_some(asio::buffer(input),
+                         [this, self = shared_from_this()](error_code error, std::size_t count) {
+                           if (state != State::ended) {
+                             on_read(error, count);
+                           }
+                         });
 }
 
-std::string RpcClient::Connection::why_of(error_code error) {
-  if (error == asio::error::eof || error == asio::ssl::error::stream_truncated) {
-    return "the server closed the connection";
-  }
-  auto* secure = std::get_if<TlsStream>(&*stream);
-  return secure != nullptr ? host::tls_failure(secure->native_handle(), error.message())
-                           : error.message();
+std::string RpcClient::Connection::why_of(error_code error) const {
+  return (stream->established() ? "" : "TLS: ") +
+         (error == asio::error::eof ? "the server closed the connection" : error.message());
 }
 
 void RpcClient::Connection::on_read(error_code error, std::size_t count) {
@@ -225,17 +220,17 @@ void RpcClient::Connection::on_read(error_code error, std::size_t count) {
     end(why_of(error));
     return;
   }
-  const bool was_up = state == State::up;
-  client->promise_to_look();  // callbacks often start calls, which leave with this turn's …
-                              // … write.
-  Impl::turn_of_this_thread = client.get();
-  client->heard_at = host::run_now();
-  const bool good = core->feed(client->heard_at, {input.data(), count});
-  Impl::turn_of_this_thread = nullptr;
-  if (!good) {
-    end(core->why());
-  } else if (!was_up && state == State::up) {
-    client->send_waiting(host::run_now());
+  const ByteView bytes = stream->decode({input.data(), count});
+  greet();
+  client->promise_to_look();  // callbacks often start calls, which leave with this turn's write
+  sends = sends && stream->tls_failure().empty() && !stream->input_ended();
+  if (is_open()) {
+    take_frames(bytes);
+  }
+  if (!stream->tls_failure().empty()) {
+    end(stream->tls_failure());
+  } else if (stream->input_ended()) {
+    end(core->server_is_leaving() ? "the server is going away" : why_of(asio::error::eof));
   }
   client->take_mail();
   write();
@@ -247,57 +242,61 @@ void RpcClient::Connection::on_read(error_code error, std::size_t count) {
   client->arm();
 }
 
+void RpcClient::Connection::take_frames(ByteView bytes) {
+  const bool was_up = state == State::up;
+  Impl::turn_of_this_thread = client.get();
+  client->heard_at = host::run_now();
+  const bool good = core->feed(client->heard_at, bytes);
+  Impl::turn_of_this_thread = nullptr;
+  if (!good) {
+    end(core->why());
+  } else if (!was_up && state == State::up) {
+    client->send_waiting(host::run_now());
+  }
+}
+
+/// A call that is written to a connection which the server has closed would end as maybe executed.
+void RpcClient::Connection::look_for_hang_up() {
+  pollfd entry{.fd = socket.native_handle(), .events = POLLRDHUP, .revents = 0};
+  if (::poll(&entry, 1, 0) == 1) {
+    stop_sending();
+  }
+}
+
 void RpcClient::Connection::write() {
-  if (!is_open() || writing || (!core->has_output() && !early_failure)) {
+  if (state == State::ended || !stream || writing || !sends) {
     return;
   }
-  if (const error_code error = early_failure ? early_failure : write_output()) {
-    end(error.message());
+  if (core->has_output()) {
+    client->turns.expect_more();
+  }
+  calls_unsent = 0;
+  const SocketStream::Sent sent = stream->send(*core);
+  if (sent == SocketStream::Sent::failed) {
+    stop_sending();
+  } else if (sent == SocketStream::Sent::no_room) {
+    writing = true;
+    socket.async_wait(tcp::socket::wait_write, [this, self = shared_from_this()](error_code error) {
+      writing = false;
+      error ? stop_sending() : write();
+    });
   }
 }
 
 /// During callbacks, before the next call: the server can start with the earlier ones.
 void RpcClient::Connection::write_early() {
-  if (calls_unsent >= early_write_calls && client->turns.waited_awake() && !writing &&
-      !early_failure) {
-    early_failure = write_output();  // don't close yet: the core is still passing on answers
+  if (calls_unsent >= early_write_calls && client->turns.waited_awake()) {
+    write();
   }
 }
 
-/// After an error, don't use the stream any more.
-error_code RpcClient::Connection::write_output() {
-  client->turns.expect_more();
-  calls_unsent = 0;
-  output.clear();
-  core->swap_output(output);
-  auto* plain = std::get_if<PlainStream>(&*stream);
-  if (plain == nullptr) {
-    write_rest(0);
-    return {};
+/// The reads go on to the end of what has arrived: it may have answers, or the reason, such as a
+/// TLS alert.
+void RpcClient::Connection::stop_sending() {
+  sends = false;
+  if (socket.is_open()) {
+    ::shutdown(socket.native_handle(), SHUT_RD);
   }
-  error_code error;
-  const std::size_t done = plain->write_some(asio::buffer(output), error);
-  if (error && error != asio::error::would_block) {
-    core->output_not_taken();
-    return error;
-  }
-  if (done < output.size()) {
-    write_rest(done);
-  }
-  return {};
-}
-
-void RpcClient::Connection::write_rest(std::size_t done) {
-  writing = true;
-  const auto on_written = [this, self = shared_from_this()](error_code error, std::size_t) {
-    // After a failed write, read what is there: it may have the reason, such as a TLS alert.
-    if (is_open() && !error) {
-      writing = false;
-      write();
-    }
-  };
-  std::visit([&](auto& open) { asio::async_write(open, asio::buffer(output) + done, on_written); },
-             *stream);
 }
 
 }  // namespace kv::rpc

@@ -10,12 +10,10 @@
 #include <optional>
 #include <string>
 #include <utility>
-#include <variant>
 #include <vector>
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
-#include <boost/asio/ssl/stream.hpp>
 #include <boost/asio/steady_timer.hpp>
 
 #include "common/core/check.h"
@@ -24,14 +22,13 @@
 #include "phase2_rpc/loop_turns.h"
 #include "phase2_rpc/name_lookup.h"
 #include "phase2_rpc/rpc_client.h"
+#include "phase2_rpc/socket_stream.h"
 
 namespace kv::rpc {
 
 namespace asio = boost::asio;
 using boost::asio::ip::tcp;
 using boost::system::error_code;
-using PlainStream = tcp::socket;
-using TlsStream = asio::ssl::stream<tcp::socket>;
 
 /// A call that waits for a connection, is in flight, or waits for a retry.
 struct RpcClient::Pending {
@@ -97,26 +94,29 @@ class RpcClient::SparePendings {
 /// One attempt to reach a server, and its conversation. Its operations on the loop keep it alive,
 /// and it keeps its client alive. So an old connection can't affect the next one.
 struct RpcClient::Connection : std::enable_shared_from_this<RpcClient::Connection> {
-  explicit Connection(std::shared_ptr<Impl> its_client) : client(std::move(its_client)) {}
+  explicit Connection(std::shared_ptr<Impl> its_client);
 
   void connect_to(std::vector<tcp::endpoint> addresses);
-  void shake_hands();
+  void try_others(std::vector<tcp::endpoint> addresses, error_code error);
   void on_connected();
+  void greet();
   bool tick(Instant now);
   void end(const std::string& why);
+  void close();
 
   // The stream:
   void read();
   void on_read(error_code error, std::size_t count);
-  std::string why_of(error_code error);
+  void take_frames(ByteView bytes);
+  std::string why_of(error_code error) const;
+  void look_for_hang_up();
   void write();
   void write_early();
-  error_code write_output();
-  void write_rest(std::size_t done);
+  void stop_sending();
 
   bool is_open() const { return state == State::greeting || state == State::up; }
   bool takes_calls() const {
-    return (state == State::up || (state == State::greeting && sends_before_hello)) &&
+    return (state == State::up || (state == State::greeting && sends_before_hello)) && sends &&
            !core->server_is_leaving();
   }
   bool takes(const Pending& call) const {
@@ -126,23 +126,19 @@ struct RpcClient::Connection : std::enable_shared_from_this<RpcClient::Connectio
   bool must_be_up_in_time() const {
     return state == State::connecting || (state == State::greeting && !sends_before_hello);
   }
-  tcp::socket& socket() {
-    auto* secure = std::get_if<TlsStream>(&*stream);
-    return secure != nullptr ? secure->next_layer() : std::get<PlainStream>(*stream);
-  }
 
   const std::shared_ptr<Impl> client;
-  std::optional<std::variant<PlainStream, TlsStream>> stream;
-  std::optional<ClientCore> core;  // from `greeting` on
+  tcp::socket socket;
+  std::optional<SocketStream> stream;  // once the socket is connected
+  std::optional<ClientCore> core;      // the same
   /// greeting: connected, with TLS if used, but the server has not said hello.
   enum class State : std::uint8_t { connecting, greeting, up, ended } state = State::connecting;
   bool sends_before_hello = false;  // see may_send_before_hello()
   host::SendProgress progress;
   std::array<char, 64 * 1024> input;
-  Bytes output;
-  bool writing = false;
+  bool sends = true;             // false: the connection ends when its input is read
+  bool writing = false;          // it waits for room in the socket
   std::size_t calls_unsent = 0;  // from the callbacks of one read
-  error_code early_failure;      // of a write during the callbacks: the connection ends after them
 };
 
 /// Only the loop's thread uses this, except the mail. Each operation on the loop keeps it alive,

@@ -1,31 +1,30 @@
 #include "phase2_rpc/rpc_server.h"
 
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include <atomic>
 #include <cerrno>
 #include <condition_variable>
-#include <cstring>
+#include <exception>
+#include <list>
 #include <map>
 #include <mutex>
-#include <optional>
 #include <system_error>
 #include <thread>
 #include <utility>
 #include <vector>
 
 #include <boost/asio/ip/tcp.hpp>
-#include <boost/asio/ssl/context.hpp>
+#include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 
 #include "common/core/check.h"
 #include "common/host/descriptor.h"
 #include "common/host/thread_name.h"
 #include "common/wire/logfmt.h"
+#include "phase1_sockets/listen.h"
 #include "phase2_rpc/cluster_secret.h"
 #include "phase2_rpc/loop_turns.h"
-#include "phase2_rpc/open_socket.h"
 #include "phase2_rpc/server_connection.h"
 
 namespace kv::rpc {
@@ -38,6 +37,16 @@ constexpr int accepted_at_once_max = 64;
 host::Endpoint as_endpoint(const tcp::endpoint& endpoint) {
   return {.host = endpoint.address().to_string(), .port = endpoint.port()};
 }
+
+/// The socket at one address of the port.
+struct Listener {
+  Listener(asio::io_context& loop, int family)
+      : protocol(family == AF_INET6 ? tcp::v6() : tcp::v4()), acceptor(loop), retry_timer(loop) {}
+
+  const tcp protocol;
+  tcp::acceptor acceptor;
+  asio::steady_timer retry_timer;
+};
 
 }  // namespace
 
@@ -54,6 +63,7 @@ struct RpcServer::Impl {
                 .clients = clients,
                 .gate = std::make_shared<AnswerGate>(loop),
                 .dispatcher = server.dispatcher,
+                .tls = server.tls.get(),
                 .output_bytes_max = server.options.output_bytes_max,
                 .write_patience = server.options.write_patience,
                 .hello_patience = server.options.hello_patience,
@@ -65,8 +75,9 @@ struct RpcServer::Impl {
     /// `act` may close connections, which changes `open`.
     void each(const auto& act) {
       std::vector<std::shared_ptr<ServerConnection>> all;
-      for (const auto& [key, held] : open) {
-        all.push_back(held.first);
+      all.reserve(open.size());
+      for (const auto& [key, connection] : open) {
+        all.push_back(connection);
       }
       for (const auto& connection : all) {
         act(*connection);
@@ -78,31 +89,32 @@ struct RpcServer::Impl {
     ClientTurns clients;
     asio::steady_timer timer;
     ConnectionWorld world;
-    std::map<ServerConnection*, std::pair<std::shared_ptr<ServerConnection>, std::string>> open;
+    std::map<ServerConnection*, std::shared_ptr<ServerConnection>> open;
     std::thread thread;
-    bool leaving = false;
     bool closed = false;
   };
 
   Impl(const Options& its_options, Dispatcher& its_dispatcher, Notice its_notice)
       : options(its_options), dispatcher(its_dispatcher), notice(std::move(its_notice)) {
     check(options.threads > 0);
-    for (std::size_t i = 0; i < options.threads; ++i) {
-      contexts.push_back(std::make_unique<LoopContext>(*this));
-    }
-    acceptor.emplace(contexts.front()->loop);
-    accept_timer.emplace(contexts.front()->loop);
   }
 
   std::string listen();
-  void accept();
-  void accept_waiting();
-  void take(int descriptor);
-  void adopt(LoopContext& context, int descriptor, bool for_peers);
+  void open_loops(std::vector<host::Descriptor> sockets);
+  void start_threads();
+  void accept(Listener& listener);
+  void accept_waiting(Listener& listener);
+  void accept_later(Listener& listener, const std::string& why);
+  void note_accept_failure(const std::string& why) const;
+  void take(host::Descriptor descriptor, const tcp& protocol);
+  void adopt(LoopContext& context, host::Descriptor descriptor, const tcp& protocol,
+             bool for_peers);
+  void count_closed();
   void forget(LoopContext& context, ServerConnection& connection, const std::string& why);
   void tick(LoopContext& context);
-  void leave(LoopContext& context);
+  void leave();
   void close_all(LoopContext& context);
+  void join();
   ServerCore::Options core_options() const;
 
   const Options options;
@@ -111,11 +123,11 @@ struct RpcServer::Impl {
   const Notice notice;
   std::shared_ptr<asio::ssl::context> tls;
   std::vector<std::unique_ptr<LoopContext>> contexts;
-  std::optional<tcp::acceptor> acceptor;
-  tcp protocol = tcp::v4();  // of the acceptor
-  std::optional<asio::steady_timer> accept_timer;
+  std::list<Listener> listeners;  // on the first context's loop
+  host::Endpoint address = host::endpoint_off;
   std::size_t next_context = 0;
-  bool stopped = false;
+  bool running = false;
+  bool stopping = false;
 
   std::atomic<std::uint64_t> connections{0};
   std::atomic<std::uint64_t> connections_ever{0};
@@ -128,6 +140,7 @@ struct RpcServer::Impl {
 
   std::mutex mutex;  // only for waiting until the last connection is closed
   std::condition_variable none_left;
+  bool accepts = true;  // guarded by the mutex
 };
 
 RpcServer::RpcServer(const Options& options, Dispatcher& dispatcher, Notice notice)
@@ -151,103 +164,128 @@ std::string RpcServer::bind() {
 }
 
 std::string RpcServer::start() {
-  std::string why = impl_->acceptor->is_open() ? std::string{} : bind();
+  std::string why = impl_->listeners.empty() ? bind() : std::string{};
   if (!why.empty()) {
     return why;
   }
-  impl_->accept();
-  for (auto& context : impl_->contexts) {
-    impl_->tick(*context);
+  try {
+    impl_->start_threads();
+  } catch (const std::exception& error) {
+    impl_->join();
+    impl_->listeners.clear();
+    return std::string{"cannot start a thread for RPC: "} + error.what();
+  }
+  impl_->running = true;
+  asio::post(impl_->contexts.front()->loop, [&impl = *impl_] {
+    for (Listener& listener : impl.listeners) {
+      impl.accept(listener);
+    }
+  });
+  return {};
+}
+
+std::string RpcServer::Impl::listen() {
+  std::string why;
+  const auto addresses = host::resolve(options.listen, SOCK_STREAM, host::Purpose::listen, why);
+  for (std::size_t i = 0; i < addresses.size() && why.empty(); ++i) {
+    why = host::why_not_in_plain(addresses[i], options.tls, options.insecure);
+  }
+  if (!why.empty()) {
+    return why;
+  }
+  sockets::OpenPort port = sockets::listen_at(addresses);
+  if (port.sockets.empty()) {
+    return "cannot serve RPC at " + host::to_text(port.failed_at) + ": " +
+           std::system_category().message(port.error);
+  }
+  try {
+    open_loops(std::move(port.sockets));
+  } catch (const boost::system::system_error& error) {
+    listeners.clear();
+    contexts.clear();
+    return "cannot make an event loop for RPC: " + error.code().message();
+  }
+  return {};
+}
+
+/// Throws if descriptors are lacking: Asio's constructors have no other way.
+void RpcServer::Impl::open_loops(std::vector<host::Descriptor> sockets) {
+  contexts.clear();
+  for (std::size_t i = 0; i < options.threads; ++i) {
+    contexts.push_back(std::make_unique<LoopContext>(*this));
+  }
+  for (host::Descriptor& socket : sockets) {
+    Listener& listener =
+        listeners.emplace_back(contexts.front()->loop, host::address_of(socket.number()).family());
+    listener.acceptor.assign(listener.protocol, socket.number());
+    socket.release();
+  }
+  address = as_endpoint(listeners.front().acceptor.local_endpoint());
+}
+
+void RpcServer::Impl::start_threads() {
+  for (auto& context : contexts) {
+    tick(*context);
     context->thread = std::thread{[&context = *context] {
       host::name_this_thread("rpc");
       context.world.gate->i_am_the_loop();
       context.turns.run();
     }};
   }
-  return {};
-}
-
-std::string RpcServer::Impl::listen() {
-  std::string why;
-  for (const host::SocketAddress& address :
-       host::resolve(options.listen, SOCK_STREAM, host::Purpose::listen, why)) {
-    why = host::why_not_in_plain(address, options.tls, options.insecure);
-    if (!why.empty()) {
-      return why;
-    }
-    tcp::endpoint endpoint;
-    endpoint.resize(address.length);
-    std::memcpy(endpoint.data(), address.get(), address.length);
-    boost::system::error_code error;
-    open_socket(*acceptor, endpoint.protocol(), error);
-    if (error) {
-      return "cannot open a socket: " + error.message();
-    }
-    acceptor->set_option(tcp::acceptor::reuse_address{true}, error);
-    acceptor->bind(endpoint, error);
-    if (!error) {
-      acceptor->listen(asio::socket_base::max_listen_connections, error);
-      acceptor->non_blocking(true, error);  // a waiting client may be gone before it is accepted
-    }
-    if (!error) {
-      protocol = endpoint.protocol();
-      return {};
-    }
-    why = "cannot serve RPC at " + host::to_text(as_endpoint(endpoint)) + ": " + error.message();
-    acceptor->close(error);
-  }
-  return why;
 }
 
 host::Endpoint RpcServer::address() const {
-  boost::system::error_code error;
-  const tcp::endpoint bound = impl_->acceptor->local_endpoint(error);
-  check(!error);
-  return as_endpoint(bound);
+  check(!impl_->address.off);
+  return impl_->address;
 }
 
 // --- connections ---------------------------------------------------------------------------------
 
-void RpcServer::Impl::accept() {
-  acceptor->async_wait(tcp::acceptor::wait_read, [this](boost::system::error_code error) {
-    if (!error && acceptor->is_open()) {
-      accept_waiting();
-    }
-  });
+void RpcServer::Impl::accept(Listener& listener) {
+  if (!listener.acceptor.is_open()) {
+    return;
+  }
+  listener.acceptor.async_wait(
+      tcp::acceptor::wait_read, [this, &listener](boost::system::error_code error) {
+        if (listener.acceptor.is_open()) {
+          error ? accept_later(listener, error.message()) : accept_waiting(listener);
+        }
+      });
 }
 
 /// Accepts all waiting clients, up to a limit. On a busy loop, one in each turn would take seconds.
-void RpcServer::Impl::accept_waiting() {
+void RpcServer::Impl::accept_waiting(Listener& listener) {
   for (int i = 0; i < accepted_at_once_max; ++i) {
-    const int descriptor = ::accept4(acceptor->native_handle(), nullptr, nullptr, SOCK_CLOEXEC);
+    const int descriptor =
+        ::accept4(listener.acceptor.native_handle(), nullptr, nullptr, SOCK_CLOEXEC);
     if (descriptor >= 0) {
-      take(descriptor);
+      take(host::Descriptor{descriptor}, listener.protocol);
     } else if (errno == EAGAIN) {
       break;
     } else if (errno != EINTR && errno != ECONNABORTED) {
-      // Most likely there are no descriptors left. An immediate retry would only use processor
-      // time.
-      notice(Level::warn, wire::LogFields{}
-                              .add("event", "accept_failed")
-                              .add("why", std::system_category().message(errno))
-                              .text());
-      accept_timer->expires_after(accept_retry_interval);
-      accept_timer->async_wait([this](boost::system::error_code cancelled) {
-        if (!cancelled) {
-          accept();
-        }
-      });
+      accept_later(listener, std::system_category().message(errno));
       return;
     }
   }
-  accept();
+  accept(listener);
 }
 
-void RpcServer::Impl::take(int descriptor) {
+/// Most likely there are no descriptors left. An immediate retry would only use processor time.
+void RpcServer::Impl::accept_later(Listener& listener, const std::string& why) {
+  note_accept_failure(why);
+  listener.retry_timer.expires_after(accept_retry_interval);
+  listener.retry_timer.async_wait(
+      [this, &listener](boost::system::error_code) { accept(listener); });
+}
+
+void RpcServer::Impl::note_accept_failure(const std::string& why) const {
+  notice(Level::warn, wire::LogFields{}.add("event", "accept_failed").add("why", why).text());
+}
+
+void RpcServer::Impl::take(host::Descriptor descriptor, const tcp& protocol) {
   const std::uint64_t open = connections.load();
-  const bool descriptors_left = host::is_for_peers(descriptor);
+  const bool descriptors_left = host::is_for_peers(descriptor.number());
   if (open >= options.connections_max + options.peer_connections_max || !descriptors_left) {
-    ::close(descriptor);
     ++refused;
     wire::LogFields line;
     line.add("event", "connection_refused").add("connections_max", options.connections_max);
@@ -260,9 +298,12 @@ void RpcServer::Impl::take(int descriptor) {
   ++accepted;
   ++connections;
   LoopContext& context = *contexts[next_context++ % contexts.size()];
-  const bool for_peers = open >= options.connections_max || !host::is_for_clients(descriptor);
+  const bool for_peers =
+      open >= options.connections_max || !host::is_for_clients(descriptor.number());
   asio::post(context.loop,
-             [this, &context, descriptor, for_peers] { adopt(context, descriptor, for_peers); });
+             [this, &context, descriptor = std::move(descriptor), protocol, for_peers]() mutable {
+               adopt(context, std::move(descriptor), protocol, for_peers);
+             });
 }
 
 ServerCore::Options RpcServer::Impl::core_options() const {
@@ -279,32 +320,27 @@ ServerCore::Options RpcServer::Impl::core_options() const {
   return core;
 }
 
-void RpcServer::Impl::adopt(LoopContext& context, int descriptor, bool for_peers) {
+void RpcServer::Impl::adopt(LoopContext& context, host::Descriptor descriptor, const tcp& protocol,
+                            bool for_peers) {
   boost::system::error_code error;
-  tcp::socket socket{context.loop, protocol, descriptor};
-  const Caller caller{.address = host::to_text(as_endpoint(socket.remote_endpoint(error))),
-                      .connection = ++connections_ever};
-  const auto closed = [this, &context](ServerConnection& connection, const std::string& why) {
-    forget(context, connection, why);
-  };
-  std::shared_ptr<ServerConnection> connection;
-  if (tls) {
-    connection = std::make_shared<StreamConnection<TlsStream>>(TlsStream{std::move(socket), *tls},
-                                                               context.world, core_options(),
-                                                               caller, for_peers, closed);
-  } else {
-    connection = std::make_shared<StreamConnection<PlainStream>>(
-        std::move(socket), context.world, core_options(), caller, for_peers, closed);
-  }
-  context.open.emplace(connection.get(), std::pair{connection, caller.address});
-  if (context.closed) {
-    connection->close({});
+  tcp::socket socket{context.loop};
+  socket.assign(protocol, descriptor.number(), error);
+  if (error) {
+    note_accept_failure(error.message());
+    count_closed();
     return;
   }
+  descriptor.release();
+  // If the client has gone already, it has no address, and the first read ends the connection.
+  Caller caller{.address = host::to_text(as_endpoint(socket.remote_endpoint(error))),
+                .connection = ++connections_ever};
+  const auto connection = std::make_shared<ServerConnection>(
+      std::move(socket), context.world, core_options(), std::move(caller), for_peers,
+      [this, &context](ServerConnection& closed, const std::string& why) {
+        forget(context, closed, why);
+      });
+  context.open.emplace(connection.get(), connection);
   connection->start();
-  if (context.leaving) {
-    connection->go_away();
-  }
 }
 
 void RpcServer::Impl::forget(LoopContext& context, ServerConnection& connection,
@@ -316,13 +352,17 @@ void RpcServer::Impl::forget(LoopContext& context, ServerConnection& connection,
     const Level level = why == secret_unknown ? Level::warn : Level::info;
     notice(level, wire::LogFields{}
                       .add("event", "rpc_dropped")
-                      .add("from", found->second.second)
+                      .add("from", connection.caller().address)
                       .add("why", why)
                       .text());
   }
   // Not destroyed here, because this connection is the caller.
-  asio::post(context.loop, [kept = std::move(found->second.first)] {});
+  asio::post(context.loop, [kept = std::move(found->second)] {});
   context.open.erase(found);
+  count_closed();
+}
+
+void RpcServer::Impl::count_closed() {
   if (--connections == 0) {
     const std::lock_guard lock{mutex};
     none_left.notify_all();
@@ -342,44 +382,75 @@ void RpcServer::Impl::tick(LoopContext& context) {
 
 // --- stopping ------------------------------------------------------------------------------------
 
-void RpcServer::Impl::leave(LoopContext& context) {
-  context.leaving = true;
-  context.each([](ServerConnection& connection) { connection.go_away(); });
+/// On the loop that accepts. So every other loop gets its last connection before it is told.
+void RpcServer::Impl::leave() {
+  for (Listener& listener : listeners) {
+    accept_waiting(listener);           // their calls are refused; a reset would leave them unknown
+    boost::system::error_code ignored;  // it is closed in any case
+    listener.acceptor.close(ignored);
+    listener.retry_timer.cancel();
+  }
+  for (auto& context : contexts) {
+    asio::post(context->loop, [&context = *context] {
+      context.each([](ServerConnection& connection) { connection.go_away(); });
+    });
+  }
+  const std::lock_guard lock{mutex};
+  accepts = false;
+  none_left.notify_all();
 }
 
 void RpcServer::Impl::close_all(LoopContext& context) {
   context.closed = true;
-  while (!context.open.empty()) {
-    const std::shared_ptr<ServerConnection> connection = context.open.begin()->second.first;
-    connection->close({});
-  }
+  context.each([](ServerConnection& connection) { connection.close({}); });
   context.timer.cancel();
 }
 
-void RpcServer::stop(Duration patience) {
-  if (std::exchange(impl_->stopped, true) || !impl_->contexts.front()->thread.joinable()) {
-    return;
+/// Closes all connections, and ends the threads that run.
+void RpcServer::Impl::join() {
+  for (auto& context : contexts) {
+    asio::post(context->loop, [this, &context = *context] { close_all(context); });
   }
-  Impl& impl = *impl_;
-  asio::post(impl.contexts.front()->loop, [&impl] {
-    boost::system::error_code ignored;  // it is closed in any case
-    impl.acceptor->close(ignored);
-    impl.accept_timer->cancel();
-  });
-  for (auto& context : impl.contexts) {
-    asio::post(context->loop, [&impl, &context = *context] { impl.leave(context); });
-  }
-  {
-    std::unique_lock lock{impl.mutex};
-    impl.none_left.wait_for(lock, patience, [&] { return impl.connections.load() == 0; });
-  }
-  for (auto& context : impl.contexts) {
-    asio::post(context->loop, [&impl, &context = *context] { impl.close_all(context); });
-  }
-  for (auto& context : impl.contexts) {
-    context->thread.join();
+  for (auto& context : contexts) {
+    if (context->thread.joinable()) {
+      context->thread.join();
+    }
     context->world.gate->shut();
   }
+}
+
+void RpcServer::dismiss_clients() {
+  for (auto& context : impl_->contexts) {
+    asio::post(context->loop, [&context = *context] {
+      context.world.clients_dismissed = true;
+      context.each([](ServerConnection& connection) {
+        if (connection.is_of_a_client()) {
+          connection.go_away();
+        }
+      });
+    });
+  }
+}
+
+void RpcServer::begin_stop() {
+  if (impl_->running && !std::exchange(impl_->stopping, true)) {
+    asio::post(impl_->contexts.front()->loop, [&impl = *impl_] { impl.leave(); });
+  }
+}
+
+void RpcServer::stop(Duration patience) {
+  begin_stop();
+  Impl& impl = *impl_;
+  if (!std::exchange(impl.running, false)) {
+    return;
+  }
+  {
+    const auto deadline = std::chrono::steady_clock::now() + patience;
+    std::unique_lock lock{impl.mutex};
+    impl.none_left.wait(lock, [&] { return !impl.accepts; });
+    impl.none_left.wait_until(lock, deadline, [&] { return impl.connections.load() == 0; });
+  }
+  impl.join();
 }
 
 ServerCounts RpcServer::counts() const {

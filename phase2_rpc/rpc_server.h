@@ -60,15 +60,22 @@ class RpcServer {
   RpcServer& operator=(const RpcServer&) = delete;
   ~RpcServer();  // as stop(0)
 
-  /// Binds the port, but does not serve yet: new connections wait. Returns the empty string, or the
-  /// reason in one line. Call it once.
+  /// Listens at every address of the name, but does not serve yet: new connections wait. Returns
+  /// the empty string, or the reason in one line, such as too few descriptors. Call it once.
   std::string bind();
-  /// Binds the port if that is not done, and starts to serve. Returns the same.
+  /// Binds the port if that is not done, and starts to serve. Returns the same. After a failure no
+  /// thread runs, and the port is free.
   std::string start();
-  host::Endpoint address() const;  // with its real port
+  host::Endpoint address() const;  // the first one, with its real port
 
-  /// Accepts no more connections and calls. Running calls may finish within `patience`. Returns
-  /// when all connections are closed. Later answers are dropped safely.
+  /// The first step of a replica's stop: refuses new calls of clients, and returns at once. Other
+  /// replicas are still served, because they help to answer the calls that run.
+  void dismiss_clients();
+  /// Accepts no more connections and calls, and returns at once. stop() must follow.
+  void begin_stop();
+  /// Accepts no more connections and calls. Running calls may finish, and clients may take their
+  /// answers, within `patience`. Returns when all connections are closed. Later answers are dropped
+  /// safely.
   void stop(Duration patience);
 
   ServerCounts counts() const;

@@ -166,13 +166,17 @@ bool ServerCore::tick(Instant now) {
     case KeepAlive::Verdict::alive:
       break;
     case KeepAlive::Verdict::ping_now:
-      append_frame(output_, {.type = FrameType::ping}, {}, {});
+      ping();
       break;
     case KeepAlive::Verdict::dead:
       why_ = "the client answers no ping";
       break;
   }
   return why_.empty();
+}
+
+void ServerCore::ping() {
+  append_frame(output_, {.type = FrameType::ping}, {}, {});
 }
 
 void ServerCore::go_away() {
@@ -183,9 +187,9 @@ void ServerCore::go_away() {
 
 void ServerCore::release_buffers() {
   check(output_.empty());
-  output_ = Bytes{};
+  Bytes{}.swap(output_);  // an assignment would keep the memory
   if (waiting_.empty()) {
-    waiting_ = {};
+    decltype(waiting_){}.swap(waiting_);
   }
 }
 

@@ -71,7 +71,7 @@ class ServerCore {
   ServerCore& operator=(const ServerCore&) = delete;
 
   /// Processes frames that were held back, then new bytes, if any. False, with the reason in why():
-  /// close the connection.
+  /// feed no more, and close the connection when the open calls are answered.
   bool feed(Instant now, ByteView bytes);
   /// Whether frames wait for may_go_on(). Until then, nothing needs to be read from the client.
   bool holds_back() const { return stream_.stopped(); }
@@ -79,6 +79,8 @@ class ServerCore {
   bool tick(Instant now);
   /// The client is alive, although we don't read from it at present.
   void alive(Instant now) { keep_alive_.heard(now); }
+  /// Sends a ping, and expects no reply.
+  void ping();
   /// Whether the client's hello has arrived completely.
   bool greeted() const { return greeted_; }
   Instant wake_at() const { return keep_alive_.wake_at(); }

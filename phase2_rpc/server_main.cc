@@ -149,8 +149,10 @@ int run(const Settings& settings) {
   if (told) {
     ends.wait([&log] { log->reopen(); });
   }
-  rpc.server.stop(settings.drain_patience);
+  const Instant deadline = host::run_now() + settings.drain_patience;  // for both together
+  rpc.server.begin_stop();
   door->stop();
+  rpc.server.stop(deadline - host::run_now());
   return told ? 0 : fail(why);
 }
 

@@ -1,6 +1,7 @@
 #include "phase2_rpc/work_pool.h"
 
 #include <algorithm>
+#include <system_error>
 #include <utility>
 
 #include "common/core/check.h"
@@ -11,12 +12,21 @@ WorkPool::WorkPool(std::size_t threads, std::size_t queue_max) : queue_max_(queu
   for (std::size_t i = 0; i < threads; ++i) {
     shares_.push_back(std::make_unique<Share>());
   }
-  for (const auto& share : shares_) {
-    threads_.emplace_back([this, &mine = *share] { serve(mine); });
+  try {
+    for (const auto& share : shares_) {
+      threads_.emplace_back([this, &mine = *share] { serve(mine); });
+    }
+  } catch (const std::system_error& error) {
+    join();  // no destructor runs, and a thread that is not joined ends the process
+    throw std::system_error{error.code(), "cannot start a thread"};
   }
 }
 
 WorkPool::~WorkPool() {
+  join();
+}
+
+void WorkPool::join() {
   {
     const std::lock_guard lock{mutex_};
     closing_ = true;

@@ -21,7 +21,8 @@ class WorkPool {
  public:
   using Work = std::function<void()>;
 
-  /// Needs at least one thread. At most `queue_max` tasks wait.
+  /// Needs at least one thread. At most `queue_max` tasks wait. Throws std::system_error if a
+  /// thread can't be started; then none runs.
   WorkPool(std::size_t threads, std::size_t queue_max);
   WorkPool(const WorkPool&) = delete;
   WorkPool& operator=(const WorkPool&) = delete;
@@ -44,6 +45,7 @@ class WorkPool {
     std::atomic<std::size_t> next{0};  // the next unclaimed task, up to count
   };
 
+  void join();
   void serve(Share& mine);
   bool take_share(Share& mine);
   bool take_from_others(Work& work);

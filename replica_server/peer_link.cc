@@ -181,16 +181,15 @@ void PeerLink::connect() {
 
 void PeerLink::connect_to(const tcp::endpoint& endpoint) {
   arm(host::run_now() + options_.connect_patience);
-  error_code not_opened;
-  open_socket(socket_, endpoint.protocol(), not_opened);
-  if (not_opened) {
-    fail(not_opened.message());
+  if (const error_code error = open_to_connect(socket_, endpoint.protocol())) {
+    fail(error.message());
     return;
   }
   socket_.async_connect(endpoint, [this, generation = generation_](error_code error) {
     if (generation != generation_) {
       return;
     }
+    error = error ? error : confirm_connection(socket_);
     if (error) {
       fail(error.message());
     } else {
@@ -200,8 +199,6 @@ void PeerLink::connect_to(const tcp::endpoint& endpoint) {
 }
 
 void PeerLink::on_connected() {
-  error_code ignored;  // optional: without them the socket is only slower
-  socket_.set_option(tcp::no_delay{true}, ignored);
   ClientCore::Options core{.bytes_in_flight_max = options_.queue_bytes_max,
                            .keep_alive = options_.keep_alive,
                            .prove = {}};
@@ -234,8 +231,9 @@ void PeerLink::fail(const std::string& why) {
     note_failure_locked(why);
     ++generation_;
     ready_ = false;
-    if (tls_ && !waits_for_room_) {  // sends the alert if this side refuses the other
+    if (tls_ && !waits_for_room_) {  // sends close_notify, or the alert of a refusal
       output_.clear();
+      tls_->end_output();
       tls_->take_output(output_);
       std::ignore = ::send(socket_.native_handle(), output_.data(), output_.size(),
                            MSG_NOSIGNAL | MSG_DONTWAIT);
@@ -430,17 +428,14 @@ void PeerLink::hand_over_introduction() {
 
 void PeerLink::hear_locked(ByteView arrived) {
   Bytes plain;
-  if (tls_) {
-    if (!tls_->feed(arrived, plain)) {
-      failed_ = tls_->why();
-      return;
-    }
-    arrived = plain;
-  }
-  if (!core_->feed(host::run_now(), arrived)) {
+  const bool goes_on = !tls_ || tls_->feed(arrived, plain);
+  // What came before the end of TLS may tell why the peer ends it.
+  if (!core_->feed(host::run_now(), tls_ ? ByteView{plain} : arrived)) {
     failed_ = core_->why();
   } else if (core_->server_is_leaving()) {
     failed_ = "the peer is stopping";
+  } else if (!goes_on) {
+    failed_ = failed_.empty() ? tls_->why() : failed_;
   } else if (core_->greeted() && !std::exchange(greeted_, true)) {
     say_hello_locked();
   }

@@ -14,6 +14,7 @@
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
+#include <boost/asio/steady_timer.hpp>
 
 #include "common/core/check.h"
 #include "common/host/clock.h"
@@ -337,7 +338,10 @@ class RpcPeerTransport::Links {
       : options_(std::move(options)),
         introductions_(std::move(introductions)),
         notice_(std::move(notice)),
-        loop_(1) {}
+        loop_(1) {
+    // A loop opens its descriptors at its first use. That must fail now, not when a peer is added.
+    const asio::steady_timer first_use{loop_};
+  }
   Links(const Links&) = delete;
   Links& operator=(const Links&) = delete;
   ~Links() { stop(); }

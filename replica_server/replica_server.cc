@@ -42,8 +42,6 @@ namespace {
 
 using wire::LogFields;
 
-constexpr Duration farewell_patience = std::chrono::milliseconds{500};
-
 std::string why_no_role(const ReplicaProgram& program, const ReplicaFlags& flags) {
   for (const host::RoleFailure& failure : flags.server.failures) {
     if (failure.role != "all" &&
@@ -171,6 +169,10 @@ struct ReplicaServer::Parts final : ReplicaServer {
 
   /// Clients first, while peers still help to answer them.
   void stop() override {
+    const Instant deadline = host::run_now() + flags.drain_patience;
+    if (rpc) {
+      rpc->dismiss_clients();
+    }
     if (watch) {
       watch->stop();
     }
@@ -181,7 +183,7 @@ struct ReplicaServer::Parts final : ReplicaServer {
       replica->stop();
     }
     if (rpc) {
-      rpc->stop(farewell_patience);
+      rpc->stop(deadline - host::run_now());
     }
   }
   void reopen_log() override { log->reopen(); }

@@ -201,6 +201,10 @@ bool may_include(std::string_view path, std::string_view target) {
   if (path == "phase2_rpc/peer_transport.h") {
     return true;  // only for programs that include it by the name it had before it moved
   }
+  if (is_in(path, "phase2_rpc") &&
+      (target == "phase1_sockets/listen.h" || target == "phase1_sockets/tcp_peer.h")) {
+    return true;  // all ports listen and end their connections in the same way
+  }
   const FolderRule* const from = rule_of(path);
   return from != nullptr && to != nullptr &&
          (from == to || has_folder(from->includes, to->folder) ||
