@@ -2,6 +2,7 @@
 
 #include <sys/socket.h>
 
+#include <algorithm>
 #include <cstring>
 #include <mutex>
 #include <optional>
@@ -36,19 +37,23 @@ std::vector<tcp::endpoint> as_endpoints(const std::vector<host::SocketAddress>& 
 struct NameLookup::Search {
   explicit Search(host::Endpoint wanted) : endpoint(std::move(wanted)) {}
 
-  /// False if the look-up is finished.
-  bool await(io_context& on, Found& then) {
+  /// True if no look-up runs: the caller must start one.
+  bool await(io_context& on, Found then) {
     const std::lock_guard lock{mutex};
-    if (!over) {
-      loop.emplace(on.get_executor());
-      found = std::move(then);
-    }
-    return !over;
+    loop.emplace(on.get_executor());
+    found = std::move(then);
+    return !std::exchange(runs, true);
   }
 
   void answer(std::vector<tcp::endpoint> addresses, std::string why, bool is_over) {
     const std::lock_guard lock{mutex};
-    over |= is_over;
+    runs = runs && !is_over;
+    if (!addresses.empty()) {
+      if (!std::ranges::is_permutation(addresses, known)) {
+        known = addresses;
+      }
+      addresses = known;
+    }
     if (found) {
       boost::asio::post(loop->get_executor(),
                         [then = std::exchange(found, nullptr), addresses = std::move(addresses),
@@ -67,7 +72,8 @@ struct NameLookup::Search {
   std::mutex mutex;  // guards everything below
   std::optional<boost::asio::executor_work_guard<io_context::executor_type>> loop;
   Found found;
-  bool over = false;
+  std::vector<tcp::endpoint> known;  // the last addresses, in the order in which they first came
+  bool runs = false;
 };
 
 NameLookup::~NameLookup() {
@@ -83,17 +89,13 @@ void NameLookup::start(const host::Endpoint& endpoint, Found found) {
     found({{address, endpoint.port}}, {});
     return;
   }
-  std::erase_if(searches_, [](const auto& search) {
-    const std::lock_guard lock{search->mutex};
-    return search->over;
-  });
-  for (const auto& search : searches_) {
-    if (search->endpoint == endpoint && search->await(loop_, found)) {
-      return;
-    }
+  const auto earlier = std::ranges::find(searches_, endpoint, &Search::endpoint);
+  const auto search = earlier != searches_.end()
+                          ? *earlier
+                          : searches_.emplace_back(std::make_shared<Search>(endpoint));
+  if (!search->await(loop_, std::move(found))) {
+    return;
   }
-  const auto search = searches_.emplace_back(std::make_shared<Search>(endpoint));
-  search->await(loop_, found);
   host::resolve_apart(endpoint, SOCK_STREAM,
                       [search](const std::vector<host::SocketAddress>& addresses, std::string why) {
                         search->answer(as_endpoints(addresses), std::move(why), true);

@@ -18,7 +18,9 @@ namespace kv::rpc {
 /// shares it. Use it from the loop's thread, and destroy it before the loop.
 class NameLookup {
  public:
-  /// The addresses in the order in which to try them; or none, with the reason.
+  /// The addresses in the order in which to try them; or none, with the reason. While a name has
+  /// the same addresses, their order stays, even if the name server rotates them. So a caller that
+  /// begins with another one each time gets to all of them.
   using Found = std::function<void(const std::vector<boost::asio::ip::tcp::endpoint>& addresses,
                                    const std::string& why)>;
 
@@ -36,7 +38,7 @@ class NameLookup {
   struct Search;
 
   boost::asio::io_context& loop_;
-  std::vector<std::shared_ptr<Search>> searches_;  // running, or done since the last start()
+  std::vector<std::shared_ptr<Search>> searches_;  // one for each name
 };
 
 }  // namespace kv::rpc

@@ -254,6 +254,7 @@ void RpcClient::Impl::ended(std::unique_ptr<Pending> pending, CallResult&& resul
     const Instant now = host::run_now();
     if (now < pending->deadline && budget.take()) {
       ++retried;
+      retried_in_doubt += result.executed == Executed::no ? 0 : 1;
       if (result.executed != Executed::no && !std::exchange(pending->sent, true)) {
         pending->sent_to = core.server_memory();
       }
@@ -505,7 +506,8 @@ ClientCountsAll RpcClient::counts() const {
   return {.started = impl_->started,
           .retried = impl_->retried,
           .connected = impl_->connects,
-          .answers_unasked = impl_->unasked};
+          .answers_unasked = impl_->unasked,
+          .retried_in_doubt = impl_->retried_in_doubt};
 }
 
 }  // namespace kv::rpc

@@ -58,6 +58,7 @@ struct ClientCountsAll {
   std::uint64_t retried = 0;
   std::uint64_t connected = 0;
   std::uint64_t answers_unasked = 0;
+  std::uint64_t retried_in_doubt = 0;  // of `retried`: after an attempt that may have been executed
 };
 
 class RpcClient {

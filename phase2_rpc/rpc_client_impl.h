@@ -250,6 +250,7 @@ struct RpcClient::Impl : std::enable_shared_from_this<RpcClient::Impl> {
   std::atomic<bool> connected{false};
   std::atomic<std::uint64_t> started{0};
   std::atomic<std::uint64_t> retried{0};
+  std::atomic<std::uint64_t> retried_in_doubt{0};
   std::atomic<std::uint64_t> connects{0};
   std::atomic<std::uint64_t> unasked{0};
 };

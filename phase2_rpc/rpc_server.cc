@@ -38,19 +38,19 @@ host::Endpoint as_endpoint(const tcp::endpoint& endpoint) {
   return {.host = endpoint.address().to_string(), .port = endpoint.port()};
 }
 
-/// The socket at one address of the port.
-struct Listener {
-  Listener(asio::io_context& loop, int family)
-      : protocol(family == AF_INET6 ? tcp::v6() : tcp::v4()), acceptor(loop), retry_timer(loop) {}
-
-  const tcp protocol;
-  tcp::acceptor acceptor;
-  asio::steady_timer retry_timer;
-};
-
 }  // namespace
 
 struct RpcServer::Impl {
+  /// The socket at one address of the port.
+  struct Listener {
+    Listener(asio::io_context& loop, int family)
+        : protocol(family == AF_INET6 ? tcp::v6() : tcp::v4()), acceptor(loop), retry_timer(loop) {}
+
+    const tcp protocol;
+    tcp::acceptor acceptor;
+    asio::steady_timer retry_timer;
+  };
+
   /// One thread with its loop and connections. Only the thread uses them, except for `loop`.
   struct LoopContext {
     explicit LoopContext(Impl& server)
@@ -177,7 +177,7 @@ std::string RpcServer::start() {
   }
   impl_->running = true;
   asio::post(impl_->contexts.front()->loop, [&impl = *impl_] {
-    for (Listener& listener : impl.listeners) {
+    for (Impl::Listener& listener : impl.listeners) {
       impl.accept(listener);
     }
   });

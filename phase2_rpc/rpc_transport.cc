@@ -114,11 +114,11 @@ client::CallResult RpcTransport::perform(const Command& command, Duration timeou
                                          Duration start_timeout) {
   loop_->run_some(Duration::zero());  // the connection may have ended since the last call
   unreachable_ = false;
-  const std::uint64_t retried_before = client_.counts().retried;
+  const std::uint64_t retried_before = client_.counts().retried_in_doubt;
   const CallResult ended = await(request_of(command), timeout, start_timeout);
   client::CallResult result = outcome_of(command.verb, ended);
   if (result.outcome == Outcome::answered) {
-    if (client_.counts().retried > retried_before) {
+    if (client_.counts().retried_in_doubt > retried_before) {
       client::note_sent_twice(command.verb, result);
     }
     return result;

@@ -22,5 +22,7 @@ class HeldName {
 
 /// The name of a host that is 127.0.0.1 and also 127.0.0.2.
 inline constexpr const char* name_of_two_addresses = "two.invalid";
+/// The same, but each look-up gives them in the other order.
+inline constexpr const char* name_of_rotating_addresses = "rotating.invalid";
 
 }  // namespace kv::rpc

@@ -1,5 +1,6 @@
 // A server listens at all addresses of its name, or says why not. A client knows what a server may
 // have got, and leaves the server's port free.
+#include <pthread.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 
@@ -42,6 +43,27 @@ class FewDescriptors {
   rlimit before_{};
 };
 
+/// While it exists, no thread can start: its stack would be larger than the address space.
+class NoThreads {
+ public:
+  NoThreads() {
+    pthread_attr_t huge;
+    BOOST_REQUIRE(::pthread_getattr_default_np(&before_) == 0 && ::pthread_attr_init(&huge) == 0 &&
+                  ::pthread_attr_setstacksize(&huge, std::size_t{1} << 60) == 0 &&
+                  ::pthread_setattr_default_np(&huge) == 0);
+    ::pthread_attr_destroy(&huge);
+  }
+  NoThreads(const NoThreads&) = delete;
+  NoThreads& operator=(const NoThreads&) = delete;
+  ~NoThreads() {
+    ::pthread_setattr_default_np(&before_);
+    ::pthread_attr_destroy(&before_);
+  }
+
+ private:
+  pthread_attr_t before_{};
+};
+
 /// Replaces the world's server by a new one at the same port.
 void restart_server(World& world) {
   auto same = on_free_port();
@@ -81,6 +103,32 @@ BOOST_AUTO_TEST_CASE(a_server_with_too_few_descriptors_says_so) {
       why = RpcServer{on_free_port(4), service.dispatcher, ignore}.start();
     }
     BOOST_TEST(why.ends_with("Too many open files"), why);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_server_without_threads_says_so_and_frees_its_port) {
+  TextService service;
+  RpcServer first{on_free_port(2), service.dispatcher, ignore};
+  {
+    const NoThreads none;
+    BOOST_TEST(first.start().starts_with("cannot start a thread for RPC: "));
+  }
+  BOOST_TEST(RpcServer({.listen = first.address()}, service.dispatcher, ignore).start() == "");
+}
+
+BOOST_AUTO_TEST_CASE(a_client_gets_to_every_address_of_a_name_whose_addresses_rotate) {
+  for (const auto& [silent, serving] :
+       {std::pair{"127.0.0.1", "127.0.0.2"}, {"127.0.0.2", "127.0.0.1"}}) {
+    World world{{.listen = {.host = serving, .port = 0}}};
+    const std::uint16_t port = world.server->address().port;
+    RpcServer frozen{{.listen = {.host = silent, .port = port}}, world.service.dispatcher, ignore};
+    BOOST_REQUIRE_EQUAL(frozen.bind(), "");
+    for (int clients = 0; clients < 2; ++clients) {  // their first answers differ in order
+      RpcClient client{{.servers = {{.host = name_of_rotating_addresses, .port = port}},
+                        .connect_patience = 50ms},
+                       ignore};
+      BOOST_TEST(client.call_and_wait(echo, Text{}, {}, 30s).answer.has_value());
+    }
   }
 }
 
@@ -134,6 +182,7 @@ BOOST_AUTO_TEST_CASE(a_call_that_never_left_the_client_is_not_executed) {
   client.cancel(numbers.back());  // it waits for another server
   client.drive([&] { return ends.size() >= 2; });
   BOOST_TEST((ends == std::vector{Executed::maybe, Executed::no}));
+  BOOST_TEST((client.counts().retried == 3 && client.counts().retried_in_doubt == 0));
 }
 
 BOOST_AUTO_TEST_CASE(a_client_driven_by_its_caller_sends_no_call_to_a_server_that_has_hung_up) {

@@ -1,6 +1,7 @@
 #include <dlfcn.h>
 #include <netdb.h>
 
+#include <atomic>
 #include <condition_variable>
 #include <mutex>
 #include <string_view>
@@ -57,10 +58,15 @@ extern "C" int getaddrinfo(const char* name, const char* service, const addrinfo
   }
   using Function = int (*)(const char*, const char*, const addrinfo*, addrinfo**);
   static const auto next = reinterpret_cast<Function>(dlsym(RTLD_NEXT, "getaddrinfo"));
-  if (name != nullptr && std::string_view{name} == kv::rpc::name_of_two_addresses) {
+  const bool rotates =
+      name != nullptr && std::string_view{name} == kv::rpc::name_of_rotating_addresses;
+  if (rotates || (name != nullptr && std::string_view{name} == kv::rpc::name_of_two_addresses)) {
+    static std::atomic<unsigned> rotations{0};
+    const unsigned first = rotates ? rotations++ % 2 : 0;
+    const char* const hosts[] = {"127.0.0.1", "127.0.0.2"};
     const addrinfo one{.ai_family = AF_INET, .ai_socktype = SOCK_STREAM};
-    const int failed = next("127.0.0.1", service, &one, list);
-    return failed != 0 ? failed : next("127.0.0.2", service, &one, &(*list)->ai_next);
+    const int failed = next(hosts[first], service, &one, list);
+    return failed != 0 ? failed : next(hosts[1 - first], service, &one, &(*list)->ai_next);
   }
   return next(name, service, wish, list);
 }
