@@ -32,7 +32,7 @@ void ServerAddresses::refresh(CallDeadline& deadline) {
 
 void ServerAddresses::rotate() {
   if (!addresses_.empty()) {
-    std::ranges::rotate(addresses_, addresses_.begin() + 1);
+    std::rotate(addresses_.begin(), addresses_.begin() + 1, addresses_.end());
   }
 }
 
@@ -52,7 +52,7 @@ void ServerAddresses::await_search(Instant deadline, int stop) {
   }
   const std::string first = addresses_.empty() ? "" : to_text(addresses_.front());
   const auto is_first = [&first](const auto& address) { return to_text(address) == first; };
-  std::ranges::rotate(found, std::ranges::find_if(found, is_first));
+  std::rotate(found.begin(), std::ranges::find_if(found, is_first), found.end());
   addresses_ = std::move(found);
 }
 
