@@ -6,6 +6,7 @@
 #include "common/core/check.h"
 #include "common/core/transfer_time.h"
 #include "common/kv/command_bytes.h"
+#include "common/kv/session_expiry.h"
 #include "common/wire/hop_fields.h"
 
 namespace kv::two_phase {
@@ -36,6 +37,7 @@ void Forwards::forward(Instant now, RequestId id, const Command& command, NodeId
 
 void Forwards::send_copy(Instant now, Waiting& waiting) {
   waiting.sent_at = now;
+  ++waiting.copies_sent;
   const std::uint64_t number = ++last_number_;
   copies_.emplace(number, waiting.id);
   waiting.copies.push_back(number);
@@ -82,8 +84,8 @@ void Forwards::end(RequestId id, Reply reply, Effects& out) {
     copies_.erase(number);
   }
   waiting_bytes_ -= bytes_of(found->second.command);
+  out.answers.push_back({id, reply_after(found->second.copies_sent > 1, std::move(reply))});
   waiting_.erase(found);
-  out.answers.push_back({id, std::move(reply)});
 }
 
 bool Forwards::promise(const Asker& asker) {

@@ -66,6 +66,7 @@ class Forwards {
     NodeId to;
     Instant deadline{};
     Instant sent_at{};
+    std::uint64_t copies_sent = 0;
     std::vector<std::uint64_t> copies;  // that have no reply
     std::set<std::uint64_t> promised;   // the copies that became a transaction with unknown outcome
   };

@@ -7,6 +7,7 @@
 #include "common/core/hash.h"
 #include "common/core/transfer_time.h"
 #include "common/core/varint.h"
+#include "common/kv/session_expiry.h"
 #include "common/wire/hop_fields.h"
 #include "common/wire/line.h"
 #include "common/wire/logfmt.h"
@@ -170,7 +171,8 @@ void ClientFrontend::hand_in(Instant now, RoleOutput& output) {
   open_.push_back({.message = std::move(message),
                    .requests = std::move(next.requests),
                    .since = next.since,
-                   .sent_at = now});
+                   .sent_at = now,
+                   .took_effect = next.took_effect});
   gathered_.pop_front();
 }
 
@@ -276,7 +278,7 @@ void ClientFrontend::on_replied(const Replied& done, RoleOutput& output) {
   } else {
     const std::size_t count = std::min(open.requests.size(), done.replies.size());
     for (std::size_t i = 0; i < count; ++i) {
-      answer(open.requests[i], done.replies[i], output);
+      answer(open.requests[i], reply_after(open.took_effect, done.replies[i]), output);
     }
     close(open);
   }

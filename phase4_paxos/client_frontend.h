@@ -84,6 +84,7 @@ class ClientFrontend {
     std::vector<RequestId> requests;  // empty: all are answered
     Instant since;
     Instant sent_at;
+    bool took_effect = false;  // as in Gathered
   };
   struct Read {
     RequestId request;

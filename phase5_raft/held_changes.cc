@@ -1,6 +1,7 @@
 #include "phase5_raft/held_changes.h"
 
 #include "common/core/transfer_time.h"
+#include "common/kv/session_expiry.h"
 #include "common/wire/hop_fields.h"
 #include "phase5_raft/log_command.h"
 
@@ -55,7 +56,7 @@ void HeldChanges::note_hop(const char* event, const Held& held, const char* side
 }
 
 void HeldChanges::finish(Held& held, const Reply& reply, Effects& out) {
-  out.answers.push_back({held.request, reply});
+  out.answers.push_back({held.request, reply_after(held.asked_before, reply)});
   close(held);
 }
 
@@ -89,7 +90,7 @@ void HeldChanges::hand_over(const Propose& propose) {
     }
     if (each.unsent) {
       bytes += each.command.size();
-      propose(each.request, each.until, each.command);
+      propose(each.request, each.until, each.command, each.maybe_taken);
       close(each);  // it is now answered like any other command
     }
   }

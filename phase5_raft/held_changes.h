@@ -40,8 +40,8 @@ class HeldChanges {
   bool has_unsent() const { return unsent_ > 0; }
 
   /// This replica leads now and proposes them itself. It is given a part of them, so that its disk
-  /// gets them in parts.
-  using Propose = std::function<void(RequestId id, Instant until, ByteView command)>;
+  /// gets them in parts. `repeated`: an earlier leader may have the command.
+  using Propose = std::function<void(RequestId id, Instant until, ByteView command, bool repeated)>;
   void hand_over(const Propose& propose);
   void forward(Instant now, NodeId leader, Term term, Effects& out);
   void on(NodeId from, const Forwarded& forwarded, Effects& out);

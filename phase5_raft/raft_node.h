@@ -74,6 +74,7 @@ class RaftNode final : private StateImages {
     NodeId from;               // the node that forwarded it; 0: it is a request here …
     std::uint64_t number = 0;  // … with this number; else the forwarder's number …
     std::uint64_t boot = 0;    // … in this boot
+    bool repeated = false;     // an earlier leader may have got it from here
 
     bool is_same_asker(const Waiting& other) const {
       return from == other.from && number == other.number && boot == other.boot;

@@ -4,6 +4,7 @@
 
 #include "common/core/check.h"
 #include "common/core/hash.h"
+#include "common/kv/session_expiry.h"
 #include "phase5_raft/log_command.h"
 #include "phase5_raft/raft_node.h"
 
@@ -84,12 +85,13 @@ void RaftNode::flush_held(Instant now, Effects& out) {
   if (!raft_.may_propose()) {
     return;  // leadership is being transferred: the next leader will be asked
   }
-  held_.hand_over([&](RequestId id, Instant until, ByteView command) {
+  held_.hand_over([&](RequestId id, Instant until, ByteView command, bool repeated) {
     payload_.clear();
     append_stamp(payload_, stamper_.stamp(now, machine_->time()));
     payload_ += command;
     check(read_log_command(payload_, entry_));  // it was encoded here
-    propose(now, entry_.command, {Index{}, raft_.term(), until, NodeId{}, id.value}, out);
+    propose(now, entry_.command,
+            {.term = raft_.term(), .until = until, .number = id.value, .repeated = repeated}, out);
   });
   want_flush_of_held(now);
 }
@@ -245,7 +247,8 @@ void RaftNode::apply_one(const EntryView& entry, Effects& out) {
 
 void RaftNode::tell(const Waiting& waiting, Reply&& reply, Effects& out) {
   if (waiting.from.value == 0) {
-    out.answers.push_back({RequestId{waiting.number}, std::move(reply)});
+    out.answers.push_back(
+        {RequestId{waiting.number}, reply_after(waiting.repeated, std::move(reply))});
   } else {
     reply_to(waiting.from, {.number = waiting.number, .not_taken = 0, .reply = std::move(reply)},
              waiting.boot);

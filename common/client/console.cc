@@ -265,7 +265,7 @@ CallResult Console::perform(Command command) {
   const Instant begin = now_();
   Instant end = begin;
   CallResult result = call_in_session(command, begin, end);
-  if (has_expired(result) && !result.sent_twice) {
+  if (has_expired(result) && expired_before_request(result.reply) && !result.sent_twice) {
     result = call_in_session(command, end, end);  // a new session can't have expired
   }
   if (result.outcome == Outcome::answered) {

@@ -10,11 +10,27 @@ namespace kv {
 /// A server may add more to this reason.
 inline constexpr std::string_view why_session_expired = "session expired";
 
-/// If so, this attempt was not executed, and no later write with the same client name will be. The
-/// client takes a new name. It may send the write again under that name only if this was its first
-/// attempt: an earlier one may have been executed before the session expired.
+inline constexpr std::string_view why_expired_at_repeat =
+    "session expired after a replica had passed the write on";
+
+/// If so, no later write with the same client name will be executed. The client takes a new name.
 inline bool is_session_expired(const Reply& reply) {
   return reply.status == Status::unknown && reply.why.starts_with(why_session_expired);
+}
+
+/// If so, the expired session has not executed this request. A client that has sent the write only
+/// once may send it again under its new name. An earlier attempt may have been executed.
+inline bool expired_before_request(const Reply& reply) {
+  return is_session_expired(reply) && !reply.why.starts_with(why_expired_at_repeat);
+}
+
+/// The reply for the client, if this replica has `repeated` the write on its own. The first copy
+/// may have been executed before the session expired.
+inline Reply reply_after(bool repeated, Reply reply) {
+  if (repeated && is_session_expired(reply)) {
+    reply.why = why_expired_at_repeat;
+  }
+  return reply;
 }
 
 }  // namespace kv

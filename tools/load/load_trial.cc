@@ -83,7 +83,7 @@ std::string Trial::id() const {
 Trial::Next Trial::answered(const wire::LineAnswer& answer) {
   if (mix_.with_ids && is_session_expired(answer.reply)) {
     ++sessions_;
-    if (open_) {
+    if (open_ || !expired_before_request(answer.reply)) {
       return settle(Status::unknown);
     }
     make_line();
