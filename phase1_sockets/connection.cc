@@ -52,6 +52,9 @@ void Connection::drain() {
   if (socket_.open()) {
     draining_ = true;
     arrived_bytes_ = static_cast<std::uint32_t>(unread_bytes(socket_.number()));
+    if (state_ != State::finished) {
+      limit_unsent(socket_.number(), TcpLimits::draining_queue_bytes);
+    }
     readable_ = true;  // an event may be on its way
     serve();
   }
@@ -82,6 +85,8 @@ void Connection::check_client() {
 
 void Connection::abandon() {
   if (socket_.open()) {
+    blocked_ = false;
+    send_output(unsent_);  // the kernel delivers what it takes, even after the process has ended
     end("abandoned");
   }
 }
@@ -280,6 +285,8 @@ void Connection::go_on() {
 void Connection::finish_input() {
   close_input();
   state_ = State::finished;
+  limit_unsent(socket_.number(), 0);
+  blocked_ = false;
 }
 
 /// Input that meets a closed socket causes a reset, and the client could lose the last answers. So

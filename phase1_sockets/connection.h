@@ -47,6 +47,9 @@ struct TcpLimits {
   static constexpr std::size_t short_value_bytes = 1024;
   /// At its deadline, an incomplete request gets more time if it has grown by so many bytes.
   static constexpr std::size_t request_step_bytes = 4096;
+  /// While a stop still executes requests, the kernel queues no more than this for a client. So the
+  /// server is never further ahead of a slow reader than the rest of the stop can deliver.
+  static constexpr int draining_queue_bytes = 128 * 1024;
 };
 
 class Connection;
@@ -102,7 +105,7 @@ class Connection : private Again,
   /// Closes if the client has vanished, or, after drain(), if it has everything and is silent. No
   /// event reports these, so call it regularly.
   void check_client();
-  /// Closes now. Unsent answers are lost.
+  /// Closes now. Answers that the kernel does not take are lost.
   void abandon();
 
   using Room = ReplyRoom;

@@ -46,11 +46,11 @@ bool read_request_line(ByteView line, HttpRequest& request) {
   const std::size_t first = line.find(' ');
   const std::size_t last = line.rfind(' ');
   const ByteView version = line.substr(last + 1);
-  if (first == last || !version.starts_with("HTTP/1.")) {
+  if (first == last || !(version.starts_with("HTTP/1.") || version == "HTTP/0.9")) {
     return false;
   }
   request.method = line.substr(0, first);
-  request.version = version == "HTTP/1.0" ? version : request.version;
+  request.version = version == "HTTP/1.0" || version == "HTTP/0.9" ? version : request.version;
   const std::string target{line.substr(first + 1, last - first - 1)};
   const std::unique_ptr<evhttp_uri, Release<evhttp_uri_free>> uri{
       evhttp_uri_parse_with_flags(target.c_str(), EVHTTP_URI_NONCONFORMANT)};
@@ -82,11 +82,8 @@ std::optional<HttpPage> refuse_header(ByteView line, const HttpLimits& limits) {
 }
 
 HttpPage page_for(const HttpRequest& request, const HttpPages& pages) {
-  constexpr std::array<std::string_view, 7> other_methods{"POST",  "PUT",     "DELETE", "OPTIONS",
-                                                          "TRACE", "CONNECT", "PATCH"};
   if (request.method != "GET" && request.method != "HEAD") {
-    const bool known = std::ranges::count(other_methods, request.method) > 0;
-    return {known ? http_bad_method : "501 Not Implemented", "only GET and HEAD\n"};
+    return {http_bad_method, "only GET and HEAD\n"};
   }
   if (request.path == "/metrics") {
     return {http_ok, pages.metrics(), "text/plain; version=0.0.4; charset=utf-8"};

@@ -37,6 +37,10 @@ bool is_delivered(int socket) {
   return ::ioctl(socket, SIOCOUTQ, &queued_bytes) != 0 || queued_bytes <= 1;  // the FIN counts as 1
 }
 
+void limit_unsent(int socket, int bytes) {
+  ::setsockopt(socket, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, sizeof bytes);  // best effort
+}
+
 std::size_t unread_bytes(int socket) {
   int bytes = 0;
   return ::ioctl(socket, SIOCINQ, &bytes) == 0 ? static_cast<std::size_t>(bytes) : 0;

@@ -33,6 +33,10 @@ bool has_vanished(int socket, Duration silence_max = peer_silence_max);
 /// close is unsafe: more input would cause a reset, which destroys the rest.
 bool is_delivered(int socket);
 
+/// From now on the kernel takes output only while it holds fewer than `bytes` that it could not
+/// send yet. 0: as much as its buffer holds, which is megabytes.
+void limit_unsent(int socket, int bytes);
+
 /// How many bytes have arrived and were not read yet.
 std::size_t unread_bytes(int socket);
 

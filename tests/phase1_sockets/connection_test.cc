@@ -4,11 +4,11 @@
 #include <linux/filter.h>
 #include <netinet/tcp.h>
 
-#include <algorithm>
 #include <future>
 #include <semaphore>
 #include <string>
 #include <thread>
+#include <utility>
 
 #include <boost/test/unit_test.hpp>
 
@@ -46,6 +46,22 @@ class BlockingService final : public Service {
 
   std::binary_semaphore began{0};
   std::binary_semaphore go_on{0};
+};
+
+/// Answers reads at once with a long value. Writes wait for the test.
+class LongValueService final : public Service {
+ public:
+  static constexpr std::size_t value_bytes = 100'000;
+
+  void submit(const Command& command, Done done) override {
+    if (command.verb == Verb::put) {
+      return writes.submit(command, std::move(done));
+    }
+    done({.status = Status::ok, .value = std::string(value_bytes, 'v'), .why = {}});
+  }
+  bool healthy() const override { return true; }
+
+  PatientService writes;
 };
 
 /// Stops a door on another thread. It has begun to drain when the constructor returns.
@@ -174,6 +190,25 @@ BOOST_AUTO_TEST_CASE(late_in_a_stop_only_the_requests_that_have_begun_are_answer
   });
   BOOST_TEST(client.receive_until_closed() == "VALUE a\n");
   BOOST_TEST(service.count() == 1U);
+}
+
+BOOST_AUTO_TEST_CASE(a_stop_stays_only_a_little_ahead_of_a_slow_reader) {
+  constexpr std::size_t answer_bytes = LongValueService::value_bytes + 7;
+  LongValueService service;
+  DoorWorld world{&service, FrontDoorOptions{.tcp_limits = {.output_bytes_max = answer_bytes},
+                                             .drain_patience = 1h}};
+  TcpTalk client{world.door->tcp(), small_buffer_bytes};
+  std::string requests = "PUT a 1\n";
+  for (int i = 0; i < 30; ++i) {
+    requests += "GET k\n";
+  }
+  client.send(requests);
+  service.writes.wait_for(1);
+  const Stopping stopping{world};
+  service.writes.answer(0);
+  client.receive(3 + 5 * answer_bytes);
+  BOOST_TEST(world.figure("requests_total", "verb=\"get\"") <= 10);
+  BOOST_TEST(client.receive_until_closed().size() == 25 * answer_bytes);
 }
 
 BOOST_AUTO_TEST_CASE(a_stop_waits_until_a_page_has_arrived) {
