@@ -262,7 +262,8 @@ void Coordinator::abort(Instant now, Entry& entry, Effects& out) {
   outbox_.abort(txn);
   participant_.release(now, entry.ticket, out);
   if (const auto operation = operations_.find(entry.ticket); operation != operations_.end()) {
-    operation->second.aborted = std::exchange(operation->second.sequence, 0);
+    operation->second.aborted.push_back(txn);
+    operation->second.sequence = 0;
   }
   entry.begun = now;
   if (presumes_commit()) {
@@ -317,8 +318,8 @@ void Coordinator::abort_all(Instant now, Effects& out) {
 // --- acknowledgements ----------------------------------------------------------------------------
 
 void Coordinator::on_ack(NodeId from, const TxnId& txn, Effects& out) {
-  denials_.on_ack(
-      txn, [&](const Asker& asker, Reply reply) { send_answer(asker, std::move(reply), out); });
+  const auto tell = [&](const Asker& to, Reply reply) { send_answer(to, std::move(reply), out); };
+  denials_.on_ack(from, txn, tell);
   if (const auto old = old_.find(txn); old != old_.end()) {
     old->second |= bit_of(from);
     if (old->second == all_peers()) {
@@ -384,19 +385,18 @@ void Coordinator::answer(Instant now, std::uint64_t ticket, Reply reply, Effects
   if (operation.empty()) {
     return;
   }
-  const bool done = reply.status != Status::aborted && reply.status != Status::unavailable;
-  const std::uint64_t aborted = done ? 0 : operation.mapped().aborted;
-  deny(now, operation.mapped().asker,
-       aborted == 0 ? std::nullopt : std::optional{TxnId{self_, boot_, aborted}}, std::move(reply),
-       out);
+  if (reply.status != Status::aborted && reply.status != Status::unavailable &&
+      reply.status != Status::bad_request) {
+    return send_answer(operation.mapped().asker, std::move(reply), out);
+  }
+  deny(now, operation.mapped().asker, operation.mapped().aborted, std::move(reply), out);
 }
 
-/// Answers at once if no transaction was `aborted`; otherwise when another replica has the abort on
-/// disk.
-void Coordinator::deny(Instant now, const Asker& asker, std::optional<TxnId> aborted, Reply reply,
-                       Effects& out) {
-  if (aborted && !outbox_.peers().empty()) {
-    denials_.add(now, *aborted, asker, std::move(reply));
+/// Answers at once if no transaction was `aborted`; otherwise when all replicas have confirmed it.
+void Coordinator::deny(Instant now, const Asker& asker, const std::vector<TxnId>& aborted,
+                       Reply reply, Effects& out) {
+  if (!aborted.empty() && !outbox_.peers().empty()) {
+    denials_.add(now, aborted, asker, std::move(reply));
   } else {
     send_answer(asker, std::move(reply), out);
   }

@@ -18,7 +18,6 @@
 #include <cstdint>
 #include <deque>
 #include <map>
-#include <optional>
 #include <set>
 #include <string>
 #include <unordered_map>
@@ -119,7 +118,7 @@ class Coordinator {
     Instant deadline{};
     unsigned tries = 0;
     std::uint64_t sequence = 0;  // of its transaction; 0: none yet
-    std::uint64_t aborted = 0;   // of its last transaction that aborted
+    std::vector<TxnId> aborted;  // its earlier transactions
   };
   struct Entry {  // an element of entries_
     State state = State::open;
@@ -144,7 +143,7 @@ class Coordinator {
   struct Orphan {
     Asker asker;
     Status status;
-    std::optional<TxnId> aborted;
+    std::vector<TxnId> aborted;
   };
   struct Flushed {
     std::uint64_t flush;
@@ -168,7 +167,7 @@ class Coordinator {
   void finish(Entry& entry);
   void forget_finished();
   void answer(Instant now, std::uint64_t ticket, Reply reply, Effects& out);
-  void deny(Instant now, const Asker& asker, std::optional<TxnId> aborted, Reply reply,
+  void deny(Instant now, const Asker& asker, const std::vector<TxnId>& aborted, Reply reply,
             Effects& out);
   void refuse(Asker asker, Status status, std::string why, Effects& out);
   void send_answer(Asker asker, Reply reply, Effects& out);

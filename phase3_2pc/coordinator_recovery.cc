@@ -1,5 +1,6 @@
 // How a coordinator restarts from a snapshot and records, and what it writes to a snapshot.
 #include <algorithm>
+#include <utility>
 
 #include "common/core/check.h"
 #include "phase3_2pc/coordinator.h"
@@ -69,13 +70,15 @@ void Coordinator::die() {
   for (const auto& [ticket, operation] : operations_) {
     const Entry* entry =
         operation.sequence == 0 ? nullptr : find({self_, boot_, operation.sequence});
-    const bool committed = entry != nullptr && entry->commit;
-    const std::uint64_t begun = std::max(operation.sequence, operation.aborted);
-    orphans_.push_back({.asker = operation.asker,
-                        .status = committed ? Status::unknown : Status::aborted,
-                        .aborted = committed || begun == 0
-                                       ? std::nullopt
-                                       : std::optional{TxnId{self_, boot_, begun}}});
+    Orphan orphan{.asker = operation.asker, .status = Status::unknown, .aborted = {}};
+    if (entry == nullptr || !entry->commit) {
+      orphan.status = Status::aborted;
+      orphan.aborted = operation.aborted;
+      if (entry != nullptr) {
+        orphan.aborted.push_back(entry->transaction.id);
+      }
+    }
+    orphans_.push_back(std::move(orphan));
   }
   operations_.clear();
   to_begin_.clear();
@@ -97,7 +100,7 @@ void Coordinator::die() {
 
 void Coordinator::leave() {
   for (const auto& [ticket, operation] : operations_) {
-    const bool begun = operation.sequence != 0 || operation.aborted != 0;
+    const bool begun = operation.sequence != 0 || !operation.aborted.empty();
     orphans_.push_back({.asker = operation.asker,
                         .status = begun ? Status::unknown : Status::unavailable,
                         .aborted = {}});

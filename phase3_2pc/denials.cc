@@ -1,20 +1,28 @@
 #include "phase3_2pc/denials.h"
 
-#include <algorithm>
 #include <utility>
 
 namespace kv::two_phase {
 
-void Denials::add(Instant now, const TxnId& txn, const Asker& asker, Reply reply) {
+void Denials::add(Instant now, const std::vector<TxnId>& aborted, const Asker& asker, Reply reply) {
   look_at_ = waiting_.empty() ? now + options_.resend_after : look_at_;
-  waiting_[txn] = {
-      .asker = asker, .reply = std::move(reply), .until = now + options_.denial_patience};
-  outbox_.abort_for_certain(txn);
+  waiting_[++last_number_] = {.asker = asker,
+                              .reply = std::move(reply),
+                              .until = now + options_.denial_patience,
+                              .acks_missing = aborted.size() * outbox_.peers().size()};
+  for (const TxnId& txn : aborted) {
+    outbox_.abort_for_certain(txn);
+    for (const NodeId peer : outbox_.peers()) {
+      unconfirmed_[{txn, peer}] = last_number_;
+    }
+  }
 }
 
-void Denials::on_ack(const TxnId& txn, const Answer& answer) {
-  if (auto found = waiting_.extract(txn)) {
-    answer(found.mapped().asker, std::move(found.mapped().reply));
+void Denials::on_ack(NodeId from, const TxnId& txn, const Answer& answer) {
+  const auto confirmed = unconfirmed_.extract({txn, from});
+  if (confirmed && --waiting_.at(confirmed.mapped()).acks_missing == 0) {
+    const auto done = waiting_.extract(confirmed.mapped());
+    answer(done.mapped().asker, std::move(done.mapped().reply));
   }
 }
 
@@ -23,15 +31,14 @@ void Denials::tick(Instant now, const Answer& answer) {
     return;
   }
   look_at_ = now + options_.resend_after;
-  for (auto each = waiting_.begin(); each != waiting_.end();) {
-    if (now < each->second.until) {
-      outbox_.abort_for_certain(each->first);
-      ++each;
-      continue;
-    }
-    each->second.reply.status = Status::unknown;
-    answer(each->second.asker, std::move(each->second.reply));
-    each = waiting_.erase(each);
+  while (!waiting_.empty() && waiting_.begin()->second.until <= now) {
+    const auto late = waiting_.extract(waiting_.begin());
+    late.mapped().reply.status = Status::unknown;
+    answer(late.mapped().asker, std::move(late.mapped().reply));
+  }
+  std::erase_if(unconfirmed_, [this](const auto& each) { return !waiting_.contains(each.second); });
+  for (const auto& [ack, number] : unconfirmed_) {
+    outbox_.decide(ack.second, {.txn = ack.first, .commit = false, .for_certain = true});
   }
 }
 

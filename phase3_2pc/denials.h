@@ -1,18 +1,19 @@
-// Delays the answer "not done" of a begun update until another replica has the abort on disk.
+// Delays the answer "not done" of a begun update until nothing can commit it any more.
 //
-// Otherwise the coordinator could be lost right after its answer, while all others are in doubt and
-// can't know what it answered. When an operator then removes the lost coordinator, the others
-// commit everything that all of them promised (see MemberChanges). That would contradict the
-// answer. If no replica confirms in time, the client gets `unknown`.
-//
-// So the answer survives the loss of one replica. To survive more, it would have to wait for all,
-// and most aborts happen because one is silent.
+// When an operator removes a lost coordinator, the remaining members commit everything that all of
+// them promised (see MemberChanges). Any member may be the only one that remains, and a silent one
+// may have promised. So the answer waits until every other member has the abort on disk, for each
+// transaction that the update began. If one does not confirm in time, the client gets `unknown`.
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <map>
-#include <string>
+#include <utility>
+#include <vector>
 
+#include "common/core/ids.h"
 #include "common/core/time.h"
 #include "common/kv/command.h"
 #include "phase3_2pc/messages.h"
@@ -27,24 +28,27 @@ class Denials {
 
   Denials(const TwoPhaseOptions& options, Outbox& outbox) : options_(options), outbox_(outbox) {}
 
-  /// `txn` will never be committed. `asker` gets `reply` when another replica has the abort.
-  void add(Instant now, const TxnId& txn, const Asker& asker, Reply reply);
-  /// Another replica has the abort of `txn` on disk.
-  void on_ack(const TxnId& txn, const Answer& answer);
+  /// `asker` gets `reply` when all peers have confirmed all `aborted`. There is at least one peer
+  /// and one transaction.
+  void add(Instant now, const std::vector<TxnId>& aborted, const Asker& asker, Reply reply);
+  /// `from` has the abort of `txn` on disk.
+  void on_ack(NodeId from, const TxnId& txn, const Answer& answer);
   void tick(Instant now, const Answer& answer);
   Instant wake_at() const { return waiting_.empty() ? never : look_at_; }
-  std::size_t waiting() const { return waiting_.size(); }
 
  private:
   struct Waiting {
     Asker asker;
     Reply reply;
     Instant until{};
+    std::size_t acks_missing = 0;
   };
 
   const TwoPhaseOptions& options_;
   Outbox& outbox_;
-  std::map<TxnId, Waiting> waiting_;
+  std::map<std::uint64_t, Waiting> waiting_;                       // by number, oldest first
+  std::map<std::pair<TxnId, NodeId>, std::uint64_t> unconfirmed_;  // the number that waits for it
+  std::uint64_t last_number_ = 0;
   Instant look_at_ = never;
 };
 

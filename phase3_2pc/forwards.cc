@@ -66,6 +66,7 @@ void Forwards::on_reply(Instant now, NodeId from, const ForwardReply& reply, Eff
   if (reply.taken && !is_certainly_not_done(reply.reply.status)) {
     return end(waiting.id, reply.reply, out);
   }
+  waiting.home_restarted = waiting.home_restarted || !reply.taken;
   std::erase(waiting.copies, reply.number);
   waiting.promised.erase(reply.number);
   copies_.erase(copy);
@@ -73,7 +74,8 @@ void Forwards::on_reply(Instant now, NodeId from, const ForwardReply& reply, Eff
     return;  // another copy may still be executed
   }
   if (reply.taken) {
-    return end(waiting.id, reply.reply, out);
+    const Status status = waiting.home_restarted ? Status::unknown : reply.reply.status;
+    return end(waiting.id, {status, {}, reply.reply.why}, out);
   }
   send_copy(now, waiting);  // by now the receiver's boot is known
 }
@@ -111,11 +113,6 @@ void Forwards::on_outcome(const Asker& asker, bool commit, Status outcome, Effec
   waiting_.at(copy->second).promised.erase(asker.number);  // its home may retry
 }
 
-/// The answer if it is given up now: is it certain that no copy was executed, or will be?
-Status Forwards::status_now(const Waiting& waiting) {
-  return waiting.promised.empty() ? Status::unavailable : Status::unknown;
-}
-
 bool Forwards::accept(NodeId from, std::uint64_t from_boot, std::uint64_t boot,
                       const Forward& forward) {
   Seen& seen = seen_[from];
@@ -150,7 +147,7 @@ void Forwards::drop_homes(const std::vector<NodeId>& left, Effects& out) {
   std::vector<Answer> dropped;
   for (const auto& [id, waiting] : waiting_) {
     if (std::ranges::find(left, waiting.to) != left.end()) {
-      dropped.push_back({id, {status_now(waiting), {}, "the key's home is no member any more"}});
+      dropped.push_back({id, {Status::unknown, {}, "the key's home is no member any more"}});
     }
   }
   std::ranges::sort(dropped, {}, &Answer::request);
@@ -172,7 +169,7 @@ void Forwards::tick(Instant now, Effects& out) {
     }
     Waiting& waiting = found->second;
     if (now >= waiting.deadline) {
-      end(id, {status_now(waiting), {}, "the key's home does not answer"}, out);
+      end(id, {Status::unknown, {}, "the key's home does not answer"}, out);
       continue;
     }
     const bool may_be_lost = !waiting.command.origin.client.empty() &&
@@ -193,7 +190,7 @@ Instant Forwards::wake_at() const {
 
 void Forwards::die() {
   for (const auto& [id, waiting] : waiting_) {
-    orphans_.push_back({id, {status_now(waiting), {}, "the coordinator crashed"}});
+    orphans_.push_back({id, {Status::unknown, {}, "the coordinator crashed"}});
   }
   std::ranges::sort(orphans_, {}, &Answer::request);
   boot_ = 0;

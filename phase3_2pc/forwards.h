@@ -6,11 +6,10 @@
 // no reply comes; the session makes sure that it is executed once. A reply that says "not done"
 // goes to the client only when no other copy can still be executed.
 //
-// If a home crashes, its clients still get a definite answer where possible. A forwarded update
-// becomes a transaction that this node must promise too. If the home is silent for too long and
-// this node has promised nothing, the client is told that nothing was done. From then on the
-// participant, which asks here first, refuses that promise. If this node did promise, the Commit
-// that arrives later is the client's answer.
+// A forwarded update becomes a transaction that this node must promise too, and the Commit is the
+// client's answer. If the home is silent for too long, the answer is `unknown`, even if this node
+// has promised nothing: another member may have, and may be the only one that remains (see
+// Denials). From then on the participant, which asks here first, refuses that promise.
 #pragma once
 
 #include <cstdint>
@@ -69,6 +68,7 @@ class Forwards {
     std::uint64_t copies_sent = 0;
     std::vector<std::uint64_t> copies;  // that have no reply
     std::set<std::uint64_t> promised;   // the copies that became a transaction with unknown outcome
+    bool home_restarted = false;        // an earlier boot of the home may have begun a copy
   };
   struct Due {
     Instant at;
@@ -81,7 +81,6 @@ class Forwards {
   };
 
   void send_copy(Instant now, Waiting& waiting);
-  static Status status_now(const Waiting& waiting);
   void end(RequestId id, Reply reply, Effects& out);
 
   const NodeId self_;

@@ -15,7 +15,7 @@
 //    its old copy.)
 // 4. If a dead coordinator left a transaction in doubt, and all remaining members promised it, it
 //    is committed with the list. Its client may have been told that it was done, but can't have
-//    been told that it was not, unless a second member is removed with it: see Denials.
+//    been told that it was not: see Denials.
 // 5. A new member promises when it has a copy of the others' state on its disk.
 // 6. A member that has promised waits for the proposer. If the proposer is lost, a change that
 //    removes it can replace its change. For that, another member of the promised list must answer

@@ -74,8 +74,7 @@ struct Part {
 };
 
 /// Who gets the answer: a client of the coordinator's node, or the node that forwarded the update.
-/// That node takes part in the transaction. Until it has promised it, it can refuse it, and then it
-/// is certain that nothing was done.
+/// That node takes part in the transaction, and refuses it if its client no longer waits.
 struct Asker {
   NodeId node;
   std::uint64_t number = 0;  // a RequestId, or the number of the forwarded copy
@@ -118,7 +117,7 @@ enum class VoteValue : std::uint8_t {
   busy,       // another transaction has a key: abort, and retry with the same age
   refused,    // a participant in doubt was told that this will never be committed
   diverged,   // the key has another value here
-  withdrawn,  // it was forwarded from here, and its client was told that nothing was done
+  withdrawn,  // it was forwarded from here, and its client no longer waits
   no_room,    // the disk is full
 };
 constexpr VoteValue last_of(VoteValue) {

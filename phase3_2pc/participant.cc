@@ -152,10 +152,10 @@ void Participant::on_decision(Instant now, const Decision& decision, Effects& ou
   } else {
     return;  // impossible without this vote: the sender is wrong
   }
-  if (decision.for_certain && has_room_) {
+  if (decision.for_certain) {  // on a full disk too: the journal's reserve has room for it
     outbox_.record(RecordKind::refused, txn);
   }
-  if (decision.commit != presumes_commit(options_) || (decision.for_certain && has_room_)) {
+  if (decision.commit != presumes_commit(options_) || decision.for_certain) {
     outbox_.ack(txn.coordinator, txn);  // so that the coordinator can forget it
   }
 }

@@ -19,9 +19,6 @@ constexpr Duration change_patience = milliseconds{500};
 struct Sight {
   std::set<NodeId> up;     // running processes
   std::set<NodeId> waits;  // nodes that wait to join
-  /// Aborts that two replicas knew, so that their clients may have been told: see Denials.
-  std::set<TxnId> denied;
-  bool is_stuck = false;  // members were not removed because of one of them
 };
 
 /// A replica with an operator who changes the members.
@@ -67,13 +64,6 @@ class OperatedReplica final : public TwoPhaseReplica {
   /// first all are removed.
   void act(Instant now, Effects& out) {
     const std::vector<NodeId> gone = this->gone();
-    // Both replicas that know of an abort may be gone. Their removal would commit the update.
-    if (gone.size() > 1 && std::ranges::any_of(sight_.denied, [this](const TxnId& txn) {
-          return participant().holds(txn);
-        })) {
-      sight_.is_stuck = true;
-      return;
-    }
     if (gone.size() > 1) {  // the next request must not be refused because this one still waits
       acts_at_ = now + change_patience + pause() / 4;
     } else if (gone.empty()) {  // each change holds all writes, so needless ones become rarer
@@ -141,9 +131,7 @@ class TwoPhaseSimulation final : public sim::Protocol, public Witness {
   }
 
   /// An operator replaces missing nodes, except the last two.
-  bool serves_with(std::uint32_t up, std::uint32_t nodes) const override {
-    return up == nodes && !sight_.is_stuck;
-  }
+  bool serves_with(std::uint32_t up, std::uint32_t nodes) const override { return up == nodes; }
 
   std::optional<sim::Violation> check(std::span<const Replica* const> replicas,
                                       NodeId stepped) override;
@@ -191,17 +179,16 @@ class TwoPhaseSimulation final : public sim::Protocol, public Witness {
   Found check_ended(std::span<const Replica* const> replicas);
   Found check_checksums(std::span<const Replica* const> replicas, NodeId stepped);
 
-  /// When a node is removed that is down or lost its disk, the others commit what all of them
-  /// promised, even if that node had aborted it.
+  /// When a coordinator is removed that is down or lost its disk, the others commit what all of
+  /// them promised, even if removed nodes had aborted it. The history shows whether a client knew
+  /// that.
   void forget_abort(const TxnId& txn) {
-    for (auto& [node, aborted] : aborted_by_one_) {
-      const bool is_gone = !sight_.up.contains(node) || sight_.waits.contains(node);
-      if (auto found = aborted.find(txn); operated_ && is_gone && found != aborted.end()) {
-        decisions_.erase(txn);
-        open_.emplace(txn, std::move(found->second));
-        aborted.erase(found);
-        return;
-      }
+    const bool is_gone =
+        !sight_.up.contains(txn.coordinator) || sight_.waits.contains(txn.coordinator);
+    if (operated_ && is_gone && aborted_.contains(txn)) {
+      decisions_.erase(txn);
+      open_.insert(aborted_.extract(txn));
+      overruled_.insert(txn);
     }
   }
 
@@ -221,7 +208,8 @@ class TwoPhaseSimulation final : public sim::Protocol, public Witness {
   std::set<NodeId> changing_;              // proposed or promised another list
   std::unordered_map<TxnId, bool> decisions_;
   std::unordered_map<TxnId, Transaction> open_;  // begun and not known to be committed
-  std::map<NodeId, std::map<TxnId, Transaction>> aborted_by_one_;  // nobody else knows it
+  std::unordered_map<TxnId, Transaction> aborted_;
+  std::set<TxnId> overruled_;  // aborted by nodes that were removed, and committed by the others
   std::unordered_map<std::string, std::uint64_t>
       prints_;  // for each key: the hash of its last committed value
   std::set<std::pair<NodeId, std::string>> touched_;
@@ -233,16 +221,11 @@ class TwoPhaseSimulation final : public sim::Protocol, public Witness {
 };
 
 void TwoPhaseSimulation::decided(NodeId at, const TxnId& txn, bool commit) {
-  const auto begun = open_.find(txn);
-  if (!commit && begun != open_.end()) {
-    aborted_by_one_[at].emplace(txn, std::move(begun->second));
-    open_.erase(begun);
-  } else if (!commit) {
-    for (auto& [node, aborted] : aborted_by_one_) {
-      if (node != at && aborted.erase(txn) > 0) {
-        sight_.denied.insert(txn);
-      }
-    }
+  if (!commit && overruled_.contains(txn)) {
+    return;  // a removed node reads its records
+  }
+  if (!commit && open_.contains(txn)) {
+    aborted_.insert(open_.extract(txn));
   }
   const auto [known, fresh] = decisions_.try_emplace(txn, commit);
   if (!fresh && known->second != commit && !broken_) {

@@ -160,7 +160,7 @@ const tests = {
   async "every story is told to its end, and comes out as it says"(browser) {
     const ends = {
       "Raft: three nodes": { raft: [] },
-      "An ordinary write": { "2pc": ["aborted", "All must promise, and node 3 cannot.", "done"], paxos: ["done", "done"], raft: ["done", "done"] },
+      "An ordinary write": { "2pc": ["gave up", "It may have happened or not.", "done"], paxos: ["done", "done"], raft: ["done", "done"] },
       "Two-phase commit: the coordinator": { "2pc": ["nothing there", "done"] },
       "Paxos: a node dies": { paxos: ["“red”", "done", "done"] },
       "Paxos: two nodes": { paxos: ["done", "done"] },

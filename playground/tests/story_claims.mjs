@@ -80,7 +80,7 @@ const deadNode = {
   },
   "After a second, two-phase commit gave up and changed nothing."(p) {
     const twoPhase = p.of("2pc");
-    deepEqual([twoPhase.result(1, p.from), Math.round(twoPhase.answer(1).us / 1e6), twoPhase.storing("blue", p.from)], ["aborted", 1, [1, 2, 4, 5]]);
+    deepEqual([twoPhase.result(1, p.from), Math.round(twoPhase.answer(1).us / 1e6), twoPhase.storing("blue", p.from)], ["unknown", 1, [1, 2, 4, 5]]);
   },
   "Every write will fail until node 3 is back."(p) {
     const after = p.afterActing((session) => {

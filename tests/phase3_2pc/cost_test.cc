@@ -129,17 +129,17 @@ BOOST_AUTO_TEST_CASE(a_hundred_writes_of_one_turn_share_their_messages_and_force
   BOOST_TEST(until.coordinator == 1);
 }
 
-BOOST_AUTO_TEST_CASE(an_abort_costs_its_coordinator_no_record_and_is_told_with_the_first_ack) {
+BOOST_AUTO_TEST_CASE(an_abort_costs_its_coordinator_no_record_and_each_participant_one_ack) {
   Cluster cluster{3};
   const std::string key = cluster.key_of_home(1);
-  cluster.crash({3});
+  cluster.loses = [](const Cluster::Mail& mail) { return mail.is(MessageKind::vote, {3}, {1}); };
   const RequestId request = cluster.ask(1, put(key, "v"));
   cluster.pass(std::chrono::seconds{2});
   BOOST_TEST((cluster.answers[request].status == Status::aborted));
   for (const auto& [node, kind] : cluster.log) {
     BOOST_TEST((node != NodeId{1}));
   }
-  BOOST_TEST(cluster.messages[MessageKind::ack] == 1);
+  BOOST_TEST(cluster.messages[MessageKind::ack] == 2);
 }
 
 BOOST_AUTO_TEST_CASE(presumed_commit_saves_the_acks_and_forces_once_before_it_begins) {

@@ -137,7 +137,7 @@ BOOST_AUTO_TEST_CASE(who_waits_at_a_replica_that_is_found_to_be_lost_is_told_at_
   BOOST_TEST((cluster.answers.contains(own) && cluster.answers.contains(forwarded)));
   BOOST_TEST(
       (cluster.answers[own].status == Status::unavailable));  // 1 has not recorded this process
-  BOOST_TEST((cluster.answers[forwarded].status == Status::unavailable));
+  BOOST_TEST((cluster.answers[forwarded].status == Status::unknown));
 }
 
 BOOST_AUTO_TEST_CASE(any_peer_that_knows_a_later_boot_recognises_an_older_copy_of_a_disk) {

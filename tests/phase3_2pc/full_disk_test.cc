@@ -22,7 +22,8 @@ BOOST_AUTO_TEST_CASE(while_a_disk_is_full_updates_are_refused_at_once_and_reads_
   BOOST_TEST(first.why == "the disk of replica 3 is full");
   cluster.pass({});
   for (const auto& [node, record] : cluster.log) {
-    BOOST_TEST((node != NodeId{3}), "it wrote record " << static_cast<int>(record));
+    BOOST_TEST((node != NodeId{3} || record == RecordKind::refused),
+               "it wrote record " << static_cast<int>(record));
   }
   cluster.forget_counts();
   for (std::uint32_t i = 1; i <= 3; ++i) {

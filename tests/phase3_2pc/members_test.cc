@@ -1,5 +1,7 @@
 // While the members change, no data is lost, and no client gets an answer that turns out to be
 // wrong.
+#include <algorithm>
+
 #include <boost/test/unit_test.hpp>
 
 #include "phase3_2pc/two_phase_replica.h"
@@ -26,6 +28,16 @@ Reply change(Cluster& cluster, std::uint32_t at, MemberVerb verb, std::uint32_t 
 
 bool is_listed(Cluster& cluster, std::uint32_t at, std::uint32_t node) {
   return cluster.at(at).changes().now().find({node}) != nullptr;
+}
+
+/// Nodes 1 and 2 are lost. Node 3 removes them and reads `key`.
+std::string read_of_survivor(Cluster& cluster, const std::string& key) {
+  cluster.wipe({1});
+  cluster.wipe({2});
+  cluster.pass(seconds{2});
+  change(cluster, 3, MemberVerb::remove, 1);
+  BOOST_TEST((change(cluster, 3, MemberVerb::remove, 2).status == Status::ok));
+  return cluster.told(3, get(key)).value;
 }
 
 }  // namespace
@@ -335,6 +347,59 @@ BOOST_AUTO_TEST_CASE(nobody_is_told_that_it_was_not_done_before_another_replica_
   BOOST_TEST((change(cluster, 1, MemberVerb::remove, 3).status == Status::ok));
   cluster.settle();
   BOOST_TEST(cluster.told(1, get(key)).value == "v");
+}
+
+BOOST_AUTO_TEST_CASE(a_write_that_a_cut_off_member_has_promised_is_unknown_at_every_replica) {
+  for (const std::uint32_t asked_at : {1U, 2U}) {
+    Cluster cluster{3};
+    const std::string key = cluster.key_of_home(1);
+    cluster.cut = {{{3}, {1}}, {{3}, {2}}};
+    if (asked_at == 2) {
+      cluster.cut.insert({{1}, {2}});  // it forwards the write, and never promises it
+    }
+    const RequestId asked = cluster.ask(asked_at, put(key, "v"));
+    cluster.settle();
+    cluster.cut.insert({{{1}, {3}}, {{2}, {3}}});
+    cluster.pass(seconds{2});
+    BOOST_TEST((cluster.answers.at(asked).status == Status::unknown));
+    BOOST_TEST(read_of_survivor(cluster, key) == "v");
+  }
+}
+
+BOOST_AUTO_TEST_CASE(an_aborted_write_stays_aborted_although_a_member_promised_its_first_attempt) {
+  Cluster cluster{3};
+  const std::string key = cluster.key_of_home(1);
+  cluster.cut = {{{1}, {2}}, {{2}, {3}}};
+  cluster.loses = [](const Cluster::Mail& mail) {  // 3 learns only of aborts for certain
+    if (!mail.is(MessageKind::decide, {1}, {3})) {
+      return false;
+    }
+    const auto decisions = wire::decode<ListMessage<Decision>>(ByteView{mail.message}.substr(1));
+    return !decisions || std::ranges::none_of(decisions->items, &Decision::for_certain);
+  };
+  const RequestId asked = cluster.ask(1, put(key, "v"));
+  cluster.pass(milliseconds{200});  // 3 has asked 2, which refuses the first attempt
+  cluster.cut.erase({{1}, {2}});
+  cluster.pass(seconds{2});
+  BOOST_TEST(cluster.retries > 0);
+  BOOST_TEST((cluster.answers.at(asked).status == Status::aborted));
+  BOOST_TEST(read_of_survivor(cluster, key).empty());
+}
+
+BOOST_AUTO_TEST_CASE(a_refusal_of_a_restarted_home_says_nothing_about_its_earlier_boot) {
+  Cluster cluster{3};
+  const std::string key = cluster.key_of_home(1);
+  cluster.cut = {{{1}, {2}}, {{3}, {1}}, {{3}, {2}}};
+  const RequestId asked = cluster.ask(2, put(key, "v"));
+  cluster.settle();
+  cluster.cut = {{{1}, {3}}, {{3}, {1}}, {{3}, {2}}};
+  cluster.crash({1});
+  cluster.start({1});
+  cluster.pass(milliseconds{100});
+  cluster.at(1).kill_role("participant");  // so that it refuses the next copy at once
+  cluster.bring_again(MessageKind::forward, {2}, {1});
+  BOOST_TEST((cluster.answers.at(asked).status == Status::unknown));
+  BOOST_TEST(read_of_survivor(cluster, key) == "v");
 }
 
 BOOST_AUTO_TEST_CASE(who_has_promised_a_list_waits_for_the_replica_that_makes_it) {

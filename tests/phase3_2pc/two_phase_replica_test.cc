@@ -83,7 +83,7 @@ BOOST_AUTO_TEST_CASE(while_a_replica_is_down_updates_end_and_reads_go_on) {
   cluster.crash({3});
   const RequestId first = cluster.ask(1, put(key, "w"));
   cluster.pass(seconds{2});
-  BOOST_TEST((cluster.answers[first].status == Status::aborted));
+  BOOST_TEST((cluster.answers[first].status == Status::unknown));  // 3 may have promised it
   BOOST_TEST((cluster.told(1, put(key, "x")).status == Status::unavailable));  // at once
   BOOST_TEST(cluster.told(1, get(key)).value == "v");
   BOOST_TEST(cluster.told(2, get(key)).value == "v");
@@ -93,13 +93,13 @@ BOOST_AUTO_TEST_CASE(while_a_replica_is_down_updates_end_and_reads_go_on) {
   check_alike(cluster, 3);
 }
 
-BOOST_AUTO_TEST_CASE(a_home_that_is_down_did_nothing_that_was_not_promised_here) {
+BOOST_AUTO_TEST_CASE(a_home_that_is_down_may_have_begun_an_update_until_it_counts_as_silent) {
   Cluster cluster{3};
   const std::string key = cluster.key_of_home(3);
   cluster.crash({3});
   const RequestId request = cluster.ask(1, put(key, "v"));
   cluster.pass(client_patience);
-  BOOST_TEST((cluster.answers[request].status == Status::unavailable));
+  BOOST_TEST((cluster.answers[request].status == Status::unknown));
   BOOST_TEST((cluster.told(1, put(key, "w")).status == Status::unavailable));  // at once
 }
 
@@ -109,7 +109,7 @@ BOOST_AUTO_TEST_CASE(what_was_given_up_is_promised_no_more_however_late_it_comes
   cluster.cut = {{{3}, {1}}};
   const RequestId request = cluster.ask(1, put(key, "v"));
   cluster.pass(milliseconds{300});
-  BOOST_TEST((cluster.answers[request].status == Status::unavailable));
+  BOOST_TEST((cluster.answers[request].status == Status::unknown));
   BOOST_TEST(cluster.at(2).participant().prepared() == 1);  // its home is still working on it
   cluster.cut.clear();
   cluster.pass(seconds{1});
@@ -123,7 +123,7 @@ BOOST_AUTO_TEST_CASE(what_a_restarted_replica_gave_up_before_is_promised_no_more
   cluster.cut = {{{3}, {1}}};
   const RequestId request = cluster.ask(1, put(key, "v"));
   cluster.pass(milliseconds{300});
-  BOOST_TEST((cluster.answers[request].status == Status::unavailable));
+  BOOST_TEST((cluster.answers[request].status == Status::unknown));
   cluster.crash({1});
   cluster.start({1});
   cluster.cut.clear();
@@ -144,7 +144,7 @@ BOOST_AUTO_TEST_CASE(a_home_that_dies_with_every_promise_leaves_the_outcome_unkn
   BOOST_TEST((cluster.answers[request].status == Status::unknown));
 }
 
-BOOST_AUTO_TEST_CASE(a_promise_that_the_others_agreed_to_abort_is_certainly_not_done) {
+BOOST_AUTO_TEST_CASE(a_promise_that_the_others_agreed_to_abort_frees_its_key) {
   Cluster cluster{3};
   const std::string key = cluster.key_of_home(3);
   cluster.cut = {{{3}, {2}}};  // 2 hears no Prepare, and refuses when 1 asks
@@ -152,7 +152,7 @@ BOOST_AUTO_TEST_CASE(a_promise_that_the_others_agreed_to_abort_is_certainly_not_
   cluster.settle();
   cluster.crash({3});
   cluster.pass(client_patience);
-  BOOST_TEST((cluster.answers[request].status == Status::unavailable));
+  BOOST_TEST((cluster.answers[request].status == Status::unknown));
   BOOST_TEST(cluster.at(1).participant().prepared() == 0);
 }
 
