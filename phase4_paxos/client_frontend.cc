@@ -8,6 +8,7 @@
 #include "common/core/transfer_time.h"
 #include "common/core/varint.h"
 #include "common/kv/session_expiry.h"
+#include "common/kv/sessions.h"
 #include "common/wire/hop_fields.h"
 #include "common/wire/line.h"
 #include "common/wire/logfmt.h"
@@ -63,19 +64,22 @@ void ClientFrontend::request(Instant now, RequestId id, const Command& command,
     reads_.reads.push_back({id, command});
     return;
   }
-  if (!waits_already(id, command.origin)) {
+  if (!waits_already(id, command)) {
     gather(now, id, command);
   }
 }
 
 /// If a client retries an operation that is still waiting here, both requests wait for the same
 /// one. Otherwise, if slots take longer than the clients' timeouts, copies would fill the log, and
-/// later operations would always time out.
-bool ClientFrontend::waits_already(RequestId id, const Origin& origin) {
+/// later operations would always time out. Another command with the same ID is no retry: it goes
+/// into the log, where the session refuses one of the two.
+bool ClientFrontend::waits_already(RequestId id, const Command& command) {
+  const Origin& origin = command.origin;
   if (origin.client.empty()) {
     return false;
   }
-  const auto [operation, fresh] = numbered_.try_emplace({origin.client, origin.sequence}, id);
+  const auto [operation, fresh] =
+      numbered_.try_emplace({origin.client, origin.sequence, fingerprint_of(command)}, id);
   if (fresh) {
     repeated_[id.value].operation = operation;
   } else {

@@ -15,6 +15,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <tuple>
 #include <unordered_map>
 #include <utility>
 #include <vector>
@@ -99,14 +100,15 @@ class ClientFrontend {
     bool handed = false;       // passed to the learner
   };
 
-  /// Operations with a client's ID, and the first request for each.
-  using Numbered = std::map<std::pair<std::string, std::uint64_t>, RequestId>;
+  /// Operations with a client's ID, and the first request for each. The key is the client, the
+  /// sequence and the command's fingerprint.
+  using Numbered = std::map<std::tuple<std::string, std::uint64_t, std::uint32_t>, RequestId>;
   struct Repeated {
     Numbered::iterator operation;
     std::vector<RequestId> again;
   };
 
-  bool waits_already(RequestId id, const Origin& origin);
+  bool waits_already(RequestId id, const Command& command);
   void answer(RequestId id, const Reply& reply, RoleOutput& output);
   void gather(Instant now, RequestId id, const Command& command, bool took_effect = false);
   bool can_hand_in() const {

@@ -68,6 +68,17 @@ BOOST_AUTO_TEST_CASE(a_batch_comes_back_with_its_replies) {
   BOOST_TEST(!open.frontend.is_older_copy());
 }
 
+BOOST_AUTO_TEST_CASE(another_command_with_the_id_of_a_waiting_one_does_not_get_its_answer) {
+  Open open;
+  open.hand_in(42, put("v"));
+  const Bytes first = open.batch();
+  open.hand_in(43, put("w"));
+  BOOST_TEST(open.batch() != first);
+  open.frontend.on_replied(replied(boot, 1, first), open.said.output);
+  BOOST_REQUIRE(open.said.effects.answers.size() == 1U);
+  BOOST_TEST(open.said.effects.answers.front().request.value == 42U);
+}
+
 BOOST_AUTO_TEST_CASE(who_asks_again_while_its_operation_waits_waits_for_the_same_one) {
   Open open;
   open.hand_in(42, put("v"));
