@@ -116,6 +116,8 @@ bool DiskIdentity::names_this_disk(const DisksOfCluster& list) const {
   return member != nullptr && member->disk == disk();
 }
 
+// When a member is removed, since_ becomes the version of the list without it. The replica's own
+// state may still have an older list that names the disk, and that one must not end the wait.
 void DiskIdentity::learn(const DisksOfCluster& list, IdentityOutput& output) {
   if (list.cluster == 0 || (list.cluster == list_.cluster && list.version <= list_.version)) {
     return;
@@ -123,10 +125,11 @@ void DiskIdentity::learn(const DisksOfCluster& list, IdentityOutput& output) {
   list_ = list;
   const DiskOfMember* const member = list_.find(self_);
   if (names_this_disk(list_)) {
-    if (!is_member()) {
+    if (!is_member() && list_.version >= since_) {
       speak(list_.version, output);
     }
   } else if (is_member() && list_.version > since_ && (member == nullptr || member->disk != 0)) {
+    since_ = list_.version;
     wait(removed, {}, output);
   }
 }
@@ -165,7 +168,7 @@ void DiskIdentity::hear_list(NodeId from, const Introduction& introduction,
   }
   switch (standing_) {
     case DiskStanding::waiting:
-      expected_ = expected_ || names_it;
+      expected_ = expected_ || (names_it && list.version >= since_);
       if (!names_it && member != nullptr && member->disk != 0) {
         complain(lost_disk, from, output);
       }
@@ -186,6 +189,7 @@ void DiskIdentity::hear_list(NodeId from, const Introduction& introduction,
       if ((list_.cluster != 0 || first_disk_of(from) == introduction.disk) &&
           list.version > std::max(list_.version, since_) && !names_it &&
           (member == nullptr || member->disk != 0)) {
+        since_ = list.version;
         wait(removed, from, output);
       }
       return;

@@ -414,6 +414,26 @@ BOOST_FIXTURE_TEST_CASE(the_next_disk_of_a_node_is_no_older_copy, Compared) {
   BOOST_TEST(speaks(1));
 }
 
+BOOST_AUTO_TEST_CASE(a_removed_disk_waits_after_a_restart_until_a_newer_list_names_it) {
+  Places places;
+  for (std::uint32_t node = 1; node <= 3; ++node) {
+    places.start(node, three);
+  }
+  places.run(seconds{2});
+  const DisksOfCluster before = places.list_of(1, {1, 2, 3});
+  places.learn(3, before);
+  places.learn(1, places.list_of(5, {1, 2}));
+  places.connect(1, 3);
+  places.run(seconds{1});
+  BOOST_REQUIRE(!places.speaks(3));
+  places.start(3, three, before);
+  BOOST_TEST(!places.speaks(3));
+  places.learn(3, places.list_of(4, {1, 2, 3}));  // its log catches up
+  BOOST_TEST(!places.speaks(3));
+  places.learn(3, places.list_of(6, {1, 2, 3}));
+  BOOST_TEST(places.speaks(3));
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 }  // namespace kv
