@@ -110,6 +110,11 @@ std::string MemberChanges::add(Instant now, Effects& out) {
   if (!raft_.settled() || !raft_.knows_commit()) {
     return "the last change of the members is under way";
   }
+  if (has_lost_disk(now, node)) {
+    end(Status::aborted, text_of(node) + " is a member with another disk: remove it, then add it",
+        out);
+    return {};
+  }
   Membership next = raft_.completed_membership();
   const auto facts = std::ranges::find(next.facts, node, &MemberFacts::node);
   if (facts != next.facts.end() && members.includes(node) &&
@@ -118,6 +123,9 @@ std::string MemberChanges::add(Instant now, Effects& out) {
     return begin(now, next, out);
   }
   if (members.votes(node)) {
+    if (!hears(node, change_->since, now)) {
+      return text_of(node) + " is a member, but does not answer";
+    }
     end(Status::ok, {}, out);
     return {};
   }
@@ -145,8 +153,23 @@ std::string MemberChanges::add(Instant now, Effects& out) {
   return begin(now, next, out);
 }
 
+/// Whether the member's own disk has answered after `since`, and within an election timeout.
+bool MemberChanges::hears(NodeId node, Instant since, Instant now) const {
+  return raft_.hears_quorum_of(voters_only({node}), since, now);
+}
+
+bool MemberChanges::has_lost_disk(Instant now, NodeId node) const {
+  const auto heard = strangers_.find(node);
+  const std::uint64_t listed = raft_.membership().disk_of(node);
+  return heard != strangers_.end() && listed != 0 && heard->second != listed &&
+         !hears(node, {}, now);
+}
+
 std::string MemberChanges::remove(Instant now, Effects& out) {
   const NodeId node = change_->what.node;
+  if (joining_ && joining_->node == node) {
+    join(std::nullopt);  // an add that never heard of it
+  }
   const Membership next = without(raft_.completed_membership(), node);
   if (next.voters.empty()) {
     end(Status::bad_request, "the last voter cannot leave", out);
@@ -214,8 +237,9 @@ void MemberChanges::on_stranger(NodeId node, std::uint64_t disk) {
   if (joining_ && joining_->node == node && strangers_.size() >= members_max) {
     strangers_.clear();
   }
-  if (!raft_.membership().includes(node) && disk != 0 &&
-      (strangers_.size() < members_max || strangers_.contains(node))) {
+  if (disk != 0 && disk == raft_.membership().disk_of(node)) {
+    strangers_.erase(node);
+  } else if (disk != 0 && (strangers_.size() < members_max || strangers_.contains(node))) {
     strangers_[node] = disk;
   }
 }

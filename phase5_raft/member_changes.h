@@ -25,7 +25,7 @@ class MemberChanges {
       : self_(self), raft_(raft), identity_(identity), options_(options) {}
 
   void ask(Instant now, RequestId id, const MemberChange& change, Effects& out);
-  /// A node that is no member says which disk it has.
+  /// A node says which disk it has. Only disks that are not in the member list are remembered.
   void on_stranger(NodeId node, std::uint64_t disk);
 
   /// After each step of Raft. `moved`: there is another configuration.
@@ -54,6 +54,8 @@ class MemberChanges {
   std::string remove(Instant now, Effects& out);
   std::string transfer(Instant now, Effects& out);
   std::string begin(Instant now, const Membership& next, Effects& out);
+  bool hears(NodeId node, Instant since, Instant now) const;
+  bool has_lost_disk(Instant now, NodeId node) const;
   void end(Status status, const std::string& why, Effects& out);
   void join(std::optional<Member> node);
 
@@ -63,7 +65,7 @@ class MemberChanges {
   const RaftReplicaOptions& options_;
   std::optional<Change> change_;
   std::optional<Member> joining_;
-  std::map<NodeId, std::uint64_t> strangers_;  // disks of nodes that are no members
+  std::map<NodeId, std::uint64_t> strangers_;  // disks that are not in the member list
   std::uint64_t version_ = 0;
 };
 

@@ -332,6 +332,32 @@ BOOST_AUTO_TEST_CASE(a_node_is_added_however_many_were_removed_before) {
   }
 }
 
+BOOST_AUTO_TEST_CASE(a_voter_that_is_down_or_has_another_disk_is_not_called_added) {
+  RaftGroup group{3};
+  Operator op{group};
+  BOOST_REQUIRE(group.make_leader(1));
+  group.run(seconds{1});
+  group.crash(3);
+  BOOST_TEST(op.change(1, MemberVerb::add, 3) == "unknown node 3 is a member, but does not answer");
+  group.wipe(3);
+  group.start(3);
+  BOOST_TEST(op.change(1, MemberVerb::add, 3) ==
+             "aborted node 3 is a member with another disk: remove it, then add it");
+  BOOST_TEST(op.change(1, MemberVerb::remove, 3) == "ok ");
+  BOOST_TEST(op.change(1, MemberVerb::add, 3) == "ok ");
+  BOOST_TEST(group.speaks(3));
+}
+
+BOOST_AUTO_TEST_CASE(a_node_that_was_never_heard_is_not_listed_after_its_removal) {
+  RaftGroup group{4, {}, 3};
+  Operator op{group};
+  BOOST_REQUIRE(group.make_leader(1));
+  group.crash(4);
+  BOOST_TEST(op.change(1, MemberVerb::add, 4) == "unknown node 4 was not heard from 10.0.0.4:7111");
+  BOOST_TEST(op.change(1, MemberVerb::remove, 4) == "ok ");
+  BOOST_TEST(listed(group, 1) == "1=voter 2=voter 3=voter");
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 }  // namespace kv::raft
