@@ -275,7 +275,9 @@ void MemberChanges::begin(Instant now, DisksOfCluster next, std::optional<NodeId
     newest = std::max(newest, promised.to.next.now.version);
   }
   next.version = ((newest >> count_shift) + 1) << count_shift | self_.value;
-  next.cluster = next.cluster == 0 ? Random{options_.seed ^ next.version}.next() | 1 : next.cluster;
+  if (next.cluster == 0) {
+    next.cluster = Random{identity_.disk() ^ next.version}.next() | 1;
+  }
   for (DiskOfMember& member : next.members) {
     member.disk = disk_of(member);
   }

@@ -57,9 +57,15 @@ void TwoPhaseReplica::recover_disk(const KnownDisk& known) {
   }
 }
 
+/// Never 0. Includes the time, because other replicas and later starts may have the same --seed.
+std::uint64_t TwoPhaseReplica::fresh_id(Instant now) {
+  const auto time = static_cast<std::uint64_t>(now.time_since_epoch().count());
+  return (random_.next() ^ time) << 1 | 1;
+}
+
 void TwoPhaseReplica::start_disk(Instant now) {
   EffectsOutput output{*this};
-  identity_.start(now, random_.next() | 1, changes_.now(), output);
+  identity_.start(now, fresh_id(now), changes_.now(), output);
 }
 
 void TwoPhaseReplica::tick_disk(Instant now) {
@@ -75,7 +81,7 @@ void TwoPhaseReplica::hear(Instant now, NodeId from, const Introduction& introdu
   identity_.hear(now, from, introduction, output);
   members_version_ += identity_.newest_list().version == newest ? 0 : 1;
   if (identity_.speaks() && changes_.has_lost_promise_of(introduction.list)) {
-    disown(from, out);
+    disown(now, from, out);
   }
   if (introduction.standing == DiskStanding::waiting) {
     changes_.on_applicant(now, from, introduction.disk);
@@ -98,22 +104,24 @@ void TwoPhaseReplica::note_lost_disk(NodeId of, NodeId from, Effects& out) const
 
 /// Nothing is committed without this replica's promise, which is on its disk before it is sent. So
 /// everything that another replica has committed is applied or promised here.
-void TwoPhaseReplica::leave_if_older_copy(NodeId from, const Pulse& pulse, Effects& out) {
+void TwoPhaseReplica::leave_if_older_copy(Instant now, NodeId from, const Pulse& pulse,
+                                          Effects& out) {
   if (identity_.speaks() && alive_.participant &&
       pulse.committed > participant_.state().applied() + participant_.prepared()) {
-    disown(from, out);
+    disown(now, from, out);
   }
 }
 
 /// Learns whether this disk has seen all processes of its node, and tells the sender the same about
 /// its disk.
-void TwoPhaseReplica::compare_processes(NodeId from, const Pulse& pulse, Effects& out) {
+void TwoPhaseReplica::compare_processes(Instant now, NodeId from, const Pulse& pulse,
+                                        Effects& out) {
   if (is_out()) {
     return;
   }
   if (pulse.answers == process_id_) {
     if (!processes_.on_answer(from, pulse.known)) {
-      return disown(from, out);
+      return disown(now, from, out);
     }
     heard_ = heard_ || pulse.tells;
   }
@@ -129,9 +137,9 @@ void TwoPhaseReplica::compare_processes(NodeId from, const Pulse& pulse, Effects
   }
 }
 
-void TwoPhaseReplica::disown(NodeId from, Effects& out) {
+void TwoPhaseReplica::disown(Instant now, NodeId from, Effects& out) {
   EffectsOutput output{*this};
-  identity_.disown(random_.next() | 1, {}, output);
+  identity_.disown(fresh_id(now), {}, output);
   changes_.forget_promises();
   leave();
   note_lost_disk(self_, from, out);

@@ -38,7 +38,6 @@ TwoPhaseReplica::TwoPhaseReplica(NodeId self, const std::vector<NodeId>& members
     : self_(self),
       options_(options),
       random_(options_.seed),
-      process_id_(random_.next() | 1),
       outbox_(without(members, self)),
       peer_health_(outbox_.peers(), options_.silence),
       forwards_(self, options_, outbox_),
@@ -52,6 +51,7 @@ TwoPhaseReplica::TwoPhaseReplica(NodeId self, const std::vector<NodeId>& members
 }
 
 void TwoPhaseReplica::start(Instant now, Effects& out) {
+  process_id_ = fresh_id(now);
   outbox_.set_peers(peers());
   peer_health_.set_peers(now, outbox_.peers());
   start_disk(now);
@@ -270,9 +270,9 @@ void TwoPhaseReplica::on_pulse(Instant now, NodeId from, const Pulse& pulse, Eff
   if (disk != 0 && pulse.disk != disk) {
     return;
   }
-  leave_if_older_copy(from, pulse, out);
+  leave_if_older_copy(now, from, pulse, out);
   on_header(now, from, pulse.header);
-  compare_processes(from, pulse, out);
+  compare_processes(now, from, pulse, out);
   peer_health_.see_room(from, !pulse.full);
   if (!alive_.participant || !takes_part()) {
     return;

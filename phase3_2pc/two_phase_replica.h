@@ -117,12 +117,13 @@ class TwoPhaseReplica : public Replica, public Roles, public Members {
   void see_to_early(Instant now, Effects& out);
   void recover_members(RecordKind kind, ByteView record);
   void recover_disk(const KnownDisk& known);
+  std::uint64_t fresh_id(Instant now);
   void start_disk(Instant now);
   void tick_disk(Instant now);
   void note_lost_disk(NodeId of, NodeId from, Effects& out) const;
-  void compare_processes(NodeId from, const Pulse& pulse, Effects& out);
-  void leave_if_older_copy(NodeId from, const Pulse& pulse, Effects& out);
-  void disown(NodeId from, Effects& out);
+  void compare_processes(Instant now, NodeId from, const Pulse& pulse, Effects& out);
+  void leave_if_older_copy(Instant now, NodeId from, const Pulse& pulse, Effects& out);
+  void disown(Instant now, NodeId from, Effects& out);
   void hear(Instant now, NodeId from, const Introduction& introduction, Effects& out);
   bool route_about_members(Instant now, NodeId from, MessageKind kind, ByteView body);
   void on_copy(NodeId from, const CopyPiece& copy);
@@ -148,7 +149,7 @@ class TwoPhaseReplica : public Replica, public Roles, public Members {
   const NodeId self_;
   const TwoPhaseOptions options_;
   Random random_;
-  const std::uint64_t process_id_;
+  std::uint64_t process_id_ = 0;  // drawn by start()
   Outbox outbox_;
   PeerHealth peer_health_;
   Forwards forwards_;

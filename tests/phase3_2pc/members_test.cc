@@ -55,6 +55,20 @@ BOOST_AUTO_TEST_CASE(founders_agree_on_their_disks_and_on_a_name_for_the_cluster
   }
 }
 
+BOOST_AUTO_TEST_CASE(two_foundings_with_the_same_seed_have_different_ids) {
+  const auto founded_at = [](Instant now) {
+    TwoPhaseReplica replica{{1}, {NodeId{1}}, {.seed = 7, .listen = {}}};
+    Effects out;
+    replica.start(now, out);
+    replica.tick(now, out);
+    return replica.changes().now();
+  };
+  const DisksOfCluster first = founded_at(Instant{seconds{1}});
+  const DisksOfCluster second = founded_at(Instant{seconds{2}});
+  BOOST_TEST(first.cluster != second.cluster);
+  BOOST_TEST(first.members.at(0).disk != second.members.at(0).disk);
+}
+
 BOOST_AUTO_TEST_CASE(a_node_is_added_with_all_that_the_others_hold) {
   Cluster cluster{2};
   cluster.pass(seconds{1});
