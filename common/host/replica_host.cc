@@ -69,16 +69,18 @@ bool ReplicaHost::Core::open_snapshot(const OnPiece& on_piece, std::uint64_t& fr
                                       std::string& why) {
   while (!snapshots_->kept().empty()) {
     const SnapshotFiles::Kept newest = snapshots_->kept().front();
+    std::string problem;  // not in `why`: an older snapshot may still lead to success
     const auto verdict = snapshots_->read(
-        newest, [](ByteView) {}, why);
+        newest, [](ByteView) {}, problem);
     if (verdict == SnapshotFiles::Verdict::whole) {
       from = newest.record;
       return snapshots_->read(newest, on_piece, why) == verdict;
     }
     if (verdict == SnapshotFiles::Verdict::not_read) {
+      why = problem;
       return false;
     }
-    note(Level::error, LogFields{}.add("event", "snapshot_damaged").add("why", why));
+    note(Level::error, LogFields{}.add("event", "snapshot_damaged").add("why", problem));
     snapshots_->forget(newest);
   }
   return true;

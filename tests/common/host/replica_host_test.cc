@@ -371,6 +371,7 @@ BOOST_AUTO_TEST_CASE(a_damaged_newest_snapshot_costs_nothing_but_time_and_two_ar
   {
     Running again{disk};
     BOOST_REQUIRE_MESSAGE(again.start(), again.why);
+    BOOST_TEST(again.why == "");  // callers take any text for a failure
     check_values(again, values);
   }
   damage(names[0]);
