@@ -26,11 +26,12 @@ std::error_code last_error() {
 
 class SystemFile final : public File {
  public:
-  explicit SystemFile(int number) : descriptor_(number) {}
+  explicit SystemFile(int number) : descriptor_(number), counts_names_(has_name()) {}
 
   std::error_code write_at(std::uint64_t offset, ByteView bytes) override {
     go(Way::cached);
-    return write_all(offset, bytes);
+    const std::error_code error = write_all(offset, bytes);
+    return error ? error : error_if_deleted();
   }
 
   /// A disk may need larger blocks than ours, and a file system may not support direct writes.
@@ -71,7 +72,7 @@ class SystemFile final : public File {
   }
 
   std::error_code sync() override {
-    return ::fdatasync(descriptor_.number()) == 0 ? std::error_code{} : last_error();
+    return ::fdatasync(descriptor_.number()) == 0 ? error_if_deleted() : last_error();
   }
 
   std::error_code read_synced(std::uint64_t offset, std::size_t count, Bytes& out) override {
@@ -100,6 +101,17 @@ class SystemFile final : public File {
 
  private:
   enum class Way : std::uint8_t { cached, direct };
+
+  bool has_name() const {
+    struct stat status {};
+    return ::fstat(descriptor_.number(), &status) != 0 || status.st_nlink > 0;
+  }
+
+  /// Writes and syncs of a deleted file succeed, but the data ends with the process.
+  std::error_code error_if_deleted() const {
+    return counts_names_ && !has_name() ? std::make_error_code(std::errc::no_such_file_or_directory)
+                                        : std::error_code{};
+  }
 
   /// Makes btrfs overwrite in place, which it only allows while the file is empty. Other file
   /// systems ignore the flag.
@@ -142,6 +154,7 @@ class SystemFile final : public File {
   }
 
   Descriptor descriptor_;
+  const bool counts_names_;  // some file systems report no names for any file
   Way way_ = Way::cached;
   bool knows_direct_ = true;
 };

@@ -60,6 +60,19 @@ BOOST_AUTO_TEST_CASE(what_is_written_directly_and_what_is_not_are_one_file) {
   }
 }
 
+BOOST_AUTO_TEST_CASE(a_file_whose_directory_was_deleted_can_not_be_written_or_synced) {
+  const TemporaryDirectory directory;
+  SystemDisk disk;
+  std::unique_ptr<File> file;
+  BOOST_REQUIRE(!disk.open(directory.path + "/file", Disk::Open::create, file));
+  BOOST_REQUIRE(!disk.rename(directory.path + "/file", directory.path + "/renamed"));
+  BOOST_TEST(!file->write_at(0, "kept"));
+  BOOST_TEST(!file->sync());
+  std::filesystem::remove_all(directory.path);
+  BOOST_TEST((file->write_at(0, "lost") == std::errc::no_such_file_or_directory));
+  BOOST_TEST((file->sync() == std::errc::no_such_file_or_directory));
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 }  // namespace kv::host
