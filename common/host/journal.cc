@@ -209,7 +209,7 @@ bool Journal::State::begin_segment(Spare next) {
       !insist("sync", options.directory, [&] { return sync_directory(); })) {
     return false;
   }
-  if (file && file_is_current && !tell_that_another_follows()) {
+  if (file && path != file_path && !tell_that_another_follows()) {
     return false;
   }
   file = std::move(next.file);
@@ -227,6 +227,12 @@ bool Journal::State::begin_segment(Spare next) {
 /// Marks the end of the current segment, unless the marker of an orderly stop is there. It is not
 /// synced: if it is lost, and the next segment too, that segment had nothing in it.
 bool Journal::State::tell_that_another_follows() {
+  if (!file_is_current) {
+    std::unique_lock lock{mutex};
+    const SegmentHeader old = segments.back().header;
+    lock.unlock();
+    return good(end_old_segment(old), "write", file_path);
+  }
   if (offset > batches_end()) {
     return true;
   }
@@ -234,6 +240,18 @@ bool Journal::State::tell_that_another_follows() {
   wire::write_journal_turn(turn, place);
   const std::error_code error = file->write_at(offset, {turn, wire::journal_unit_bytes});
   return may_pass(error) || good(error, "write", file_path);
+}
+
+/// Marks the end of `file`, a segment of version 1 that ends at `place`, unless it is full. If
+/// space is missing, the next start does it.
+std::error_code Journal::State::end_old_segment(const SegmentHeader& header) {
+  const std::uint64_t end = (1 + place.block - header.start.block) * wire::journal_block_bytes;
+  if (end >= header.bytes) {
+    return {};
+  }
+  std::error_code error = file->write_at(end, wire::encode_journal_turn_of_version_1(place));
+  error = error ? error : sync_file(*file);
+  return may_pass(error) ? std::error_code{} : error;
 }
 
 void Journal::State::close() {

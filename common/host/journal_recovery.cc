@@ -142,7 +142,8 @@ bool Journal::State::recover_segment(std::size_t number, std::uint64_t from,
                                      std::string& why) {
   const auto& [path, header] = segments[number];
   const bool last = number + 1 == segments.size();
-  auto error = disk.open(path, last ? Disk::Open::write : Disk::Open::read, file);
+  const bool is_old = !is_current(segments[number]);
+  auto error = disk.open(path, last || is_old ? Disk::Open::write : Disk::Open::read, file);
   std::uint64_t bytes = 0;
   if (!error) {
     error = file->size(bytes);
@@ -182,6 +183,8 @@ bool Journal::State::recover_segment(std::size_t number, std::uint64_t from,
   bytes_written += end.offset - begin.value_or(end.offset);
   if (last) {
     error = settle_end(reading, end);
+  } else if (is_old && !end.turns) {
+    error = end_old_segment(header);  // release 0.2.0 continued it without the marker
   }
   if (error) {
     why = failed("write", path, error);

@@ -95,6 +95,7 @@ struct Journal::State {
   bool take_spare(Spare& spare);
   bool begin_segment(Spare spare);
   bool tell_that_another_follows();
+  std::error_code end_old_segment(const wire::SegmentHeader& header);
   void close();
 
   // --- the maker's thread

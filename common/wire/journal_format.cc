@@ -81,9 +81,9 @@ std::uint64_t seal_block(char* block, std::uint64_t number, std::uint64_t chain)
 }
 
 void write_batch_head(RoomWriter& writer, std::uint32_t records, std::uint64_t first,
-                      std::uint64_t record_bytes) {
+                      std::uint64_t record_bytes, std::uint32_t of_version = version) {
   char head[batch_head_bytes];
-  put_fixed(head, version);
+  put_fixed(head, of_version);
   put_fixed(head + 4, records);
   put_fixed(head + 8, first);
   put_fixed(head + 16, record_bytes);
@@ -183,6 +183,14 @@ void write_journal_turn(char* at, JournalPlace place) {
   RoomWriter writer{at};
   write_batch_head(writer, turns, place.record, 0);
   seal(writer, at, unit_blocks, place);
+}
+
+Bytes encode_journal_turn_of_version_1(JournalPlace place) {
+  Bytes block(journal_block_bytes, '\0');
+  RoomWriter writer{block.data()};
+  write_batch_head(writer, turns, place.record, 0, 1);
+  seal(writer, block.data(), 1, place);
+  return block;
 }
 
 SegmentReader::SegmentReader(ByteView segment, Extent extent) : segment_(segment) {

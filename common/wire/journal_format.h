@@ -19,8 +19,8 @@
 // If another segment follows, the segment ends with a special batch: its number of records is
 // 0xffffffff, it has no records, and it does not count as a block or record.
 //
-// All numbers are little-endian. In version 1 a unit is one block. Version 1 is read but no longer
-// written.
+// All numbers are little-endian. In version 1 a unit is one block. Version 1 is read; the only
+// thing that is still written to such a segment is the batch that says that another one follows.
 //
 // How to judge the end. The journal writes one batch at a time and syncs before the next. So a
 // crash can leave at most one batch that was not acknowledged: the last one. Each block of it is
@@ -98,6 +98,8 @@ void write_journal_batch(char* at, JournalPlace& place, std::span<const Bytes> r
 /// Writes the unit that says that another segment follows. Call it only when that segment exists
 /// durably.
 void write_journal_turn(char* at, JournalPlace place);
+/// The same for a segment of version 1: one block.
+Bytes encode_journal_turn_of_version_1(JournalPlace place);
 
 enum class SegmentVerdict : std::uint8_t {
   whole,    // the last good batch is the last one that was written
