@@ -33,7 +33,8 @@ std::string MemberChanges::text_of(NodeId node) {
 }
 
 std::string MemberChanges::may_have_gone_on(NodeId maker) {
-  return text_of(maker) + " may have continued without the others: restart it";
+  return text_of(maker) +
+         " may have continued without the others: restart it, on an empty disk if its own is lost";
 }
 
 MemberChanges::MemberChanges(NodeId self, const std::vector<NodeId>& members,
@@ -131,7 +132,7 @@ std::string MemberChanges::propose(Instant now, Effects& out) {
       return "another change of the members is under way";
     }
     const auto is_there = [&](NodeId node) { return node == self_ || !is_silent(node); };
-    if (!is_held_up(promised, is_there)) {
+    if (!is_held_up(promised, is_there) && !has_lost_all_disks(now, promised)) {
       return may_have_gone_on(maker);
     }
   }
@@ -464,6 +465,14 @@ bool MemberChanges::is_held_up(const Promised& promised,
   return std::ranges::any_of(proposal.next.now.members, [&](const DiskOfMember& member) {
     return member.node != proposal.id.coordinator && now().find(member.node) != nullptr &&
            is_there(member.node);
+  });
+}
+
+/// Whether every member of the promised list waits on another disk than the one in that list.
+bool MemberChanges::has_lost_all_disks(Instant now, const Promised& promised) const {
+  return std::ranges::all_of(promised.to.next.now.members, [&](const DiskOfMember& member) {
+    const std::uint64_t disk = disk_of_applicant(now, member.node);
+    return disk != 0 && disk != member.disk;
   });
 }
 

@@ -19,8 +19,8 @@
 // 5. A new member promises when it has a copy of the others' state on its disk.
 // 6. A member that has promised waits for the proposer. If the proposer is lost, a change that
 //    removes it can replace its change. For that, another member of the promised list must answer
-//    and not know the list: then nothing was committed under it. If the new change fails, the older
-//    promise is valid again.
+//    and not know the list: then nothing was committed under it. Or all its members wait on other
+//    disks: then nothing is left of it. If the new change fails, the older promise is valid again.
 //
 // The founders begin with a list without disk IDs and cluster ID. The first founder completes it
 // when all of them are there.
@@ -173,8 +173,9 @@ class MemberChanges {
   void keep_promise(Instant now, bool roles_live);
   void record_promises();
   bool is_held_up(const Promised& promised, const std::function<bool(NodeId)>& is_there) const;
+  bool has_lost_all_disks(Instant now, const Promised& promised) const;
   bool has_promised(const DisksOfCluster& list) const;
-  std::string refusal_of(const Proposal& proposal, DeadMember& lived) const;
+  std::string refusal_of(Instant now, const Proposal& proposal, DeadMember& lived) const;
   bool is_silent(NodeId node) const { return peer_health_.silent().contains(node); }
   std::optional<std::uint64_t> holds(const std::vector<DeadMember>& dead) const;
   void answer(Status status, const std::string& why, Effects& out);

@@ -41,7 +41,7 @@ void MemberChanges::on_proposal(Instant now, NodeId from, const Proposal& propos
   }
   if (promises_.empty() || promises_.back().to.id != proposal.id) {
     Promise no{.id = proposal.id};
-    no.refusal = refusal_of(proposal, no.lived);
+    no.refusal = refusal_of(now, proposal, no.lived);
     if (!no.refusal.empty()) {
       return outbox_.tell(from, MessageKind::promise, no);
     }
@@ -52,7 +52,8 @@ void MemberChanges::on_proposal(Instant now, NodeId from, const Proposal& propos
 }
 
 /// Why this replica does not promise it; empty: it does.
-std::string MemberChanges::refusal_of(const Proposal& proposal, DeadMember& lived) const {
+std::string MemberChanges::refusal_of(Instant now, const Proposal& proposal,
+                                      DeadMember& lived) const {
   if (!identity_.speaks()) {
     const DiskOfMember* const member = proposal.next.now.find(self_);
     if (member == nullptr || member->disk != identity_.disk()) {
@@ -60,10 +61,10 @@ std::string MemberChanges::refusal_of(const Proposal& proposal, DeadMember& live
     }
     return copied_ == proposal.id ? "" : "it has no copy of the others' data";
   }
-  if (proposal.base != now().version) {
+  if (proposal.base != this->now().version) {
     return "the list of members has changed";
   }
-  if (now().find(proposal.id.coordinator) == nullptr) {
+  if (this->now().find(proposal.id.coordinator) == nullptr) {
     return "only a member changes the members";
   }
   const bool busy = proposal_ || std::ranges::any_of(promises_, [&](const Promised& each) {
@@ -73,7 +74,8 @@ std::string MemberChanges::refusal_of(const Proposal& proposal, DeadMember& live
     return "another change of the members is under way";
   }
   for (const Promised& promised : promises_) {
-    if (!is_held_up(promised, [&](NodeId node) { return !proposal.is_dead(node); })) {
+    const auto is_there = [&](NodeId node) { return !proposal.is_dead(node); };
+    if (!is_held_up(promised, is_there) && !has_lost_all_disks(now, promised)) {
       return may_have_gone_on(promised.to.id.coordinator);
     }
   }

@@ -138,8 +138,7 @@ class TwoPhaseSimulation final : public sim::Protocol, public Witness {
 
   /// The founders have met, and another disk has everything that was ever committed. An older copy
   /// from a time when the node was the only member does not count: nothing on it says that there
-  /// are others. If the node has just proposed a list without the others, they may still promise
-  /// it, and then never know whether it went on alone.
+  /// are others.
   bool may_lose_disk(NodeId node) override {
     std::uint64_t newest = 0;
     for (const auto& [each, list] : lists_) {
@@ -148,9 +147,8 @@ class TwoPhaseSimulation final : public sim::Protocol, public Witness {
     const auto holds_all = [&](const auto& each) {
       return each.first != node && each.second == newest;
     };
-    const bool may =
-        !operated_ || (newest != 0 && !alone_.contains(node) && !changing_.contains(node) &&
-                       std::ranges::any_of(lists_, holds_all));
+    const bool may = !operated_ || (newest != 0 && !alone_.contains(node) &&
+                                    std::ranges::any_of(lists_, holds_all));
     if (may) {
       lost_.insert(node);
       lists_.erase(node);
@@ -205,7 +203,6 @@ class TwoPhaseSimulation final : public sim::Protocol, public Witness {
   Sight sight_;
   std::map<NodeId, std::uint64_t> lists_;  // of members whose disks have everything
   std::set<NodeId> alone_;                 // the only member when their process started, or later
-  std::set<NodeId> changing_;              // proposed or promised another list
   std::unordered_map<TxnId, bool> decisions_;
   std::unordered_map<TxnId, Transaction> open_;  // begun and not known to be committed
   std::unordered_map<TxnId, Transaction> aborted_;
@@ -268,10 +265,6 @@ std::optional<sim::Violation> TwoPhaseSimulation::check(std::span<const Replica*
     lists_.erase(stepped);  // another list may be valid already
   } else if (replica != nullptr && replica->takes_part()) {
     lists_[stepped] = replica->changes().now().version;
-  }
-  if (replica != nullptr) {
-    replica->changes().holds_still() ? void(changing_.insert(stepped))
-                                     : void(changing_.erase(stepped));
   }
   if (replica == nullptr) {
     alone_.erase(stepped);

@@ -471,7 +471,27 @@ BOOST_AUTO_TEST_CASE(who_promised_to_leave_takes_no_cluster_over_that_may_have_g
   cluster.pass(seconds{2});
   const Reply reply = change(cluster, 2, MemberVerb::remove, 1);
   BOOST_TEST((reply.status == Status::unavailable));
-  BOOST_TEST(reply.why == "replica 1 may have continued without the others: restart it");
+  BOOST_TEST(reply.why.starts_with("replica 1 may have continued without the others: restart it"));
+}
+
+BOOST_AUTO_TEST_CASE(who_promised_to_leave_goes_on_when_the_only_other_disk_is_lost) {
+  for (const MemberVerb verb : {MemberVerb::add, MemberVerb::remove}) {
+    Cluster cluster{2};
+    cluster.told(1, put("k", "old"));
+    cluster.pass(seconds{1});
+    cluster.cut = {{{2}, {1}}};
+    cluster.change(1, {.verb = MemberVerb::remove, .node = {2}, .address = {}});
+    cluster.pass(milliseconds{100});
+    BOOST_REQUIRE(cluster.at(2).changes().is_leaving());
+    cluster.wipe({1});
+    cluster.cut.clear();
+    cluster.start({1});
+    cluster.pass(seconds{2});
+    BOOST_TEST((change(cluster, 2, verb, 1).status == Status::ok));
+    cluster.pass(seconds{1});
+    BOOST_TEST(cluster.told(2, get("k")).value == "old");
+    BOOST_TEST((cluster.told(2, put("k", "new")).status == Status::ok));
+  }
 }
 
 BOOST_AUTO_TEST_CASE(a_removed_node_ends_the_change_that_it_was_asked_for) {
