@@ -380,24 +380,29 @@ BOOST_AUTO_TEST_CASE(a_write_that_a_cut_off_member_has_promised_is_unknown_at_ev
   }
 }
 
-BOOST_AUTO_TEST_CASE(an_aborted_write_stays_aborted_although_a_member_promised_its_first_attempt) {
-  Cluster cluster{3};
-  const std::string key = cluster.key_of_home(1);
-  cluster.cut = {{{1}, {2}}, {{2}, {3}}};
+BOOST_AUTO_TEST_CASE(a_write_is_called_aborted_when_no_member_holds_any_of_its_attempts) {
+  Cluster cluster{3, {.inquire_after = seconds{10}}};
   cluster.loses = [](const Cluster::Mail& mail) {  // 3 learns only of aborts for certain
     if (!mail.is(MessageKind::decide, {1}, {3})) {
-      return false;
+      return mail.is(MessageKind::prepare, {1}, {2});
     }
     const auto decisions = wire::decode<ListMessage<Decision>>(ByteView{mail.message}.substr(1));
     return !decisions || std::ranges::none_of(decisions->items, &Decision::for_certain);
   };
-  const RequestId asked = cluster.ask(1, put(key, "v"));
-  cluster.pass(milliseconds{200});  // 3 has asked 2, which refuses the first attempt
-  cluster.cut.erase({{1}, {2}});
-  cluster.pass(seconds{2});
+  const RequestId asked = cluster.ask(1, put(cluster.key_of_home(1), "v"));
+  cluster.settle();
+  const TxnId first = cluster.at(1).coordinator().mark();
+  const ListMessage<Vote> busy{.header = {.list = cluster.at(1).changes().now().version},
+                               .items = {{first, VoteValue::busy}}};
+  Effects out;
+  cluster.at(1).receive(cluster.now(), {2}, encode_as(MessageKind::vote, busy), out);
+  cluster.end_turn({1}, out);
+  cluster.pass(milliseconds{100});
   BOOST_TEST(cluster.retries > 0);
+  BOOST_TEST(cluster.at(3).participant().holds(first));
+  cluster.pass(seconds{2});
   BOOST_TEST((cluster.answers.at(asked).status == Status::aborted));
-  BOOST_TEST(read_of_survivor(cluster, key).empty());
+  BOOST_TEST(!cluster.at(3).participant().holds(first));
 }
 
 BOOST_AUTO_TEST_CASE(a_refusal_of_a_restarted_home_says_nothing_about_its_earlier_boot) {
