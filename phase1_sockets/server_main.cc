@@ -1,14 +1,16 @@
 // phase1_server: one store behind the front door.
-#include <cstdio>
 #include <memory>
 #include <string>
 #include <vector>
 
+#include "common/host/before_main.h"
 #include "common/host/log.h"
 #include "common/host/secret_file.h"
 #include "common/host/server_flags.h"
 #include "common/host/server_process.h"
+#include "common/host/signal_watch.h"
 #include "common/host/standard_output.h"
+#include "common/host/start_failure.h"
 #include "common/host/version.h"
 #include "common/wire/logfmt.h"
 #include "phase1_sockets/backend.h"
@@ -57,14 +59,12 @@ void declare(host::Flags& flags, Settings& settings) {
 }
 
 int fail(const std::string& why) {
-  std::fprintf(stderr, "phase1_server: %s\n", why.c_str());
+  host::print_error({"phase1_server: ", why});
   return 1;
 }
 
 int run(Settings& settings) {
-  host::open_standard_descriptors();
-  const host::EndSignals ends;
-  host::raise_descriptor_limit();
+  host::SignalWatch signals{"phase1_server", settings.door.drain_patience};
   std::string why;
   const std::unique_ptr<host::Log> log = host::Log::open(
       {.path = settings.server.log, .context = "phase=1", .level = settings.server.log_level}, why);
@@ -91,14 +91,14 @@ int run(Settings& settings) {
                        .value = static_cast<double>(backend.room->evicted())});
   };
   const std::unique_ptr<FrontDoor> door = FrontDoor::open(*backend.room, *log, settings.door, why);
-  if (!door) {
+  if (!door || !host::has_descriptors_to_serve(0, why)) {
     return fail(why);
   }
   door->start();
-  if (!host::print_now(door->ready_line() + "\n", why)) {
+  if (!host::has_memory_to_serve(why) || !host::print_now(door->ready_line() + "\n", why)) {
     return fail(why);
   }
-  ends.wait([&log] { log->reopen(); });
+  signals.wait([&log] { log->reopen(); });
   return 0;
 }
 
@@ -107,6 +107,7 @@ int run(Settings& settings) {
 
 int main(int argc, char** argv) {
   using namespace kv;
+  host::prepare_server_process("phase1_server");
   sockets::Settings settings;
   host::Flags flags{"phase1_server", "A key-value store over TCP and UDP."};
   sockets::declare(flags, settings);

@@ -1,15 +1,17 @@
 // phase2_server: one store behind RPC and behind the front door of phase 1.
-#include <cstdio>
 #include <memory>
 #include <string>
 #include <vector>
 
+#include "common/host/before_main.h"
 #include "common/host/clock.h"
 #include "common/host/log.h"
 #include "common/host/secret_file.h"
 #include "common/host/server_flags.h"
 #include "common/host/server_process.h"
+#include "common/host/signal_watch.h"
 #include "common/host/standard_output.h"
+#include "common/host/start_failure.h"
 #include "common/host/version.h"
 #include "common/wire/logfmt.h"
 #include "phase1_sockets/backend.h"
@@ -72,6 +74,10 @@ struct RpcSide {
   }
 
   std::string start(const host::Endpoint& where) {
+    std::string why = where.off ? std::string{} : server.bind();
+    if (!why.empty() || !host::has_descriptors_to_serve(0, why)) {
+      return why;
+    }
     return where.off ? std::string{} : server.start();
   }
   std::string address(const host::Endpoint& where) const {
@@ -85,7 +91,7 @@ struct RpcSide {
 };
 
 int fail(const std::string& why) {
-  std::fprintf(stderr, "phase2_server: %s\n", why.c_str());
+  host::print_error({"phase2_server: ", why});
   return 1;
 }
 
@@ -105,9 +111,7 @@ sockets::FrontDoorOptions door_options(const Settings& settings, const sockets::
 }
 
 int run(const Settings& settings) {
-  host::open_standard_descriptors();
-  const host::EndSignals ends;
-  host::raise_descriptor_limit();
+  host::SignalWatch signals{"phase2_server", settings.drain_patience};
   std::string why;
   const std::unique_ptr<host::Log> log = host::Log::open(
       {.path = settings.server.log, .context = "phase=2", .level = settings.server.log_level}, why);
@@ -145,9 +149,10 @@ int run(const Settings& settings) {
                        .add("rpc", address)
                        .add("tls", settings.server.security.tls.wanted() ? "mutual" : "none")
                        .text());
-  const bool told = host::print_now(door->ready_line() + " rpc=" + address + "\n", why);
+  const bool told = host::has_memory_to_serve(why) &&
+                    host::print_now(door->ready_line() + " rpc=" + address + "\n", why);
   if (told) {
-    ends.wait([&log] { log->reopen(); });
+    signals.wait([&log] { log->reopen(); });
   }
   const Instant deadline = host::run_now() + settings.drain_patience;  // for both together
   rpc.server.begin_stop();
@@ -161,6 +166,7 @@ int run(const Settings& settings) {
 
 int main(int argc, char** argv) {
   using namespace kv;
+  host::prepare_server_process("phase2_server");
   rpc::Settings settings;
   host::Flags flags{"phase2_server", "A key-value store over RPC, TCP and UDP, multi-threaded."};
   rpc::declare(flags, settings);

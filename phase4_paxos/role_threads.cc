@@ -28,7 +28,9 @@ std::size_t bytes_of(const Effects& effects) {
 class RoleThreads::RoleThread {
  public:
   RoleThread(RoleThreads& replica, Part part, Level note_level)
-      : replica_(replica), part_(part), note_level_(note_level) {}
+      : replica_(replica), part_(part), note_level_(note_level) {
+    start_thread();
+  }
   RoleThread(const RoleThread&) = delete;
   RoleThread& operator=(const RoleThread&) = delete;
   ~RoleThread() { end(); }
@@ -43,6 +45,8 @@ class RoleThreads::RoleThread {
   std::mutex& steps() { return steps_; }
 
  private:
+  void start_thread();
+  bool await_role();
   void live();
   bool wait_for_letters(std::vector<Letter>& letters, Instant until);
   bool step(const std::vector<Letter>& letters, RoleOutput& output, Effects& saying,
@@ -61,20 +65,36 @@ class RoleThreads::RoleThread {
   std::size_t mailbox_bytes_ = 0;
   bool hasty_ = false;  // has a message that must be read now
   bool alive_ = false;
+  bool unused_ = true;  // the first thread waits for its role
   std::thread thread_;  // only for the caller of begin() and end()
 };
 
-void RoleThreads::RoleThread::begin(Role& role) {
+void RoleThreads::RoleThread::start_thread() {
   check(!thread_.joinable());
-  role_ = &role;
-  {
-    const std::lock_guard lock{mutex_};
-    alive_ = true;
-  }
   thread_ = std::thread{[this] {
     host::name_this_thread(name_of(part_).data());
-    live();
+    if (await_role()) {
+      live();
+    }
   }};
+}
+
+/// False if the thread must end.
+bool RoleThreads::RoleThread::await_role() {
+  std::unique_lock lock{mutex_};
+  wakes_.wait(lock, [this] { return !unused_; });
+  return alive_;
+}
+
+void RoleThreads::RoleThread::begin(Role& role) {
+  role_ = &role;
+  std::unique_lock lock{mutex_};
+  alive_ = true;
+  if (std::exchange(unused_, false)) {
+    return wakes_.notify_all();
+  }
+  lock.unlock();
+  start_thread();
 }
 
 /// If the role's own thread is collecting, it ends after that.
@@ -82,6 +102,7 @@ void RoleThreads::RoleThread::end() {
   {
     const std::lock_guard lock{mutex_};
     alive_ = false;
+    unused_ = false;
     mailbox_.clear();
     mailbox_bytes_ = 0;
     wakes_.notify_all();

@@ -28,6 +28,8 @@ class RoleThreads final : public RolesApart, public host::Threaded {
   /// The roles pause while so many bytes of their effects are not collected.
   static constexpr std::size_t outbox_bytes_max = 64 * 1024 * 1024;
 
+  /// Starts the first thread of each role, so that a lack of threads shows before the server says
+  /// `ready`. Throws std::system_error then.
   RoleThreads(NodeId self, std::vector<NodeId> members, PaxosOptions options);
   ~RoleThreads() override;  // as stop_threads()
 

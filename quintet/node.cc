@@ -4,6 +4,7 @@
 #include <future>
 #include <utility>
 
+#include "common/host/start_failure.h"
 #include "quintet/programs.h"
 #include "replica_server/replica_server.h"
 
@@ -72,6 +73,9 @@ struct Node::Server {
 };
 
 std::unique_ptr<Node> Node::open(const Options& options, std::string& why) {
+  if (!kv::host::has_memory_to_serve(why)) {  // even reading the flags needs some
+    return nullptr;
+  }
   auto parts = std::make_unique<Server>();
   parts->program = program_of(options.protocol);
   kv::rpc::ReplicaFlags settings;

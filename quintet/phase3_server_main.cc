@@ -1,3 +1,4 @@
+#include "common/host/before_main.h"
 #include "quintet/programs.h"
 
 int main(int argc, char** argv) {

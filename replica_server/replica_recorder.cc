@@ -42,8 +42,8 @@ class RecordingFile {
 
  private:
   void give_up() {
-    std::fprintf(stderr, "--record: %s: %s; nothing more is recorded\n", path_.c_str(),
-                 std::strerror(errno));
+    host::print_warning(
+        {"--record: ", path_, ": ", std::strerror(errno), "; nothing more is recorded"});
     file_.close();
   }
 

@@ -1,13 +1,9 @@
 #include "replica_server/replica_server.h"
 
 #include <fmt/format.h>
-#include <poll.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
-#include <climits>
-#include <cstdio>
 #include <cstring>
 
 #include "common/core/random.h"
@@ -17,7 +13,9 @@
 #include "common/host/log.h"
 #include "common/host/secret_file.h"
 #include "common/host/server_process.h"
+#include "common/host/signal_watch.h"
 #include "common/host/standard_output.h"
+#include "common/host/start_failure.h"
 #include "common/host/version.h"
 #include "common/kv/roles.h"
 #include "common/wire/logfmt.h"
@@ -41,6 +39,9 @@ namespace kv::rpc {
 namespace {
 
 using wire::LogFields;
+
+constexpr std::size_t descriptors_for_files = 2;  // the next segment and a snapshot
+constexpr std::size_t descriptors_a_peer = 2;     // a connection in each direction
 
 std::string why_no_role(const ReplicaProgram& program, const ReplicaFlags& flags) {
   for (const host::RoleFailure& failure : flags.server.failures) {
@@ -110,19 +111,6 @@ ReplicaProgram with_roles(ReplicaProgram program) {
                                 },
                             .always_fresh = true});
   return program;
-}
-
-/// Drops the line if nobody reads standard error, because a blocked thread would keep the server
-/// from stopping. The line may quote a peer, so control characters are replaced.
-void print_advice(const std::string& program, const std::string& advice) {
-  std::string line = (program + ": " + advice).substr(0, PIPE_BUF - 1);
-  std::ranges::replace_if(
-      line, [](unsigned char byte) { return byte < ' '; }, '?');
-  line += '\n';
-  pollfd room{.fd = STDERR_FILENO, .events = POLLOUT, .revents = 0};
-  if (::poll(&room, 1, 0) == 1) {
-    std::fputs(line.c_str(), stderr);
-  }
 }
 
 }  // namespace
@@ -428,7 +416,8 @@ bool ReplicaServer::Parts::open_doors(std::string& why) {
   serve_server_methods(dispatcher, [this] { return room->healthy(); });
   access->attach(dispatcher);
   door = sockets::FrontDoor::open(*room, *log, door_options(), why);
-  if (!door) {
+  const std::size_t to_come = descriptors_for_files + descriptors_a_peer * peers_now().size();
+  if (!door || !host::has_descriptors_to_serve(to_come, why)) {
     return false;
   }
   if (!flags.server.rpc.off) {
@@ -445,21 +434,37 @@ bool ReplicaServer::Parts::open_doors(std::string& why) {
 
 std::unique_ptr<ReplicaServer> ReplicaServer::start(const ReplicaProgram& program,
                                                     const ReplicaFlags& flags, std::string& why) {
-  auto parts = std::make_unique<Parts>(program, flags);
-  if (!parts->open_log(why)) {
+  std::unique_ptr<Parts> parts;
+  const auto open_log = [&] {
+    parts = std::make_unique<Parts>(program, flags);
+    return parts->open_log(why);
+  };
+  const auto open_rest = [&] {
+    // Asked again later. But where too little is left even now, the data directory stays untouched.
+    if (!parts->take_ports(why) || !host::has_descriptors_to_serve(descriptors_for_files, why) ||
+        !host::has_memory_to_serve(why) || !parts->open_replica(why) || !parts->open_doors(why)) {
+      return false;
+    }
+    parts->start_watch();
+    if (!host::has_memory_to_serve(why)) {
+      return false;
+    }
+    parts->note(LogFields{}.add("event", "ready").add("at", parts->ready_line()));
+    return true;
+  };
+  if (!host::try_start(open_log, why)) {
     return nullptr;
   }
-  if (!parts->take_ports(why) || !parts->open_replica(why) || !parts->open_doors(why)) {
+  if (!host::try_start(open_rest, why)) {
     parts->access->write(Level::error,
                          LogFields{}.add("event", "not_started").add("why", why).text());
     return nullptr;
   }
-  parts->note(LogFields{}.add("event", "ready").add("at", parts->ready_line()));
-  parts->start_watch();
   return parts;
 }
 
 int run_replica_server(const ReplicaProgram& program, int argc, char** argv) {
+  host::exit_when_resources_lack(program.name);
   ReplicaFlags settings;
   ReplayFlags again;
   host::Flags flags{program.name, program.purpose};
@@ -475,11 +480,13 @@ int run_replica_server(const ReplicaProgram& program, int argc, char** argv) {
     return replay_recording(program, again);
   }
   if (settings.server.log != "-") {  // otherwise standard error has the log's line
-    settings.on_advice = [&program](const std::string& line) { print_advice(program.name, line); };
+    settings.on_advice = [&program](const std::string& line) {
+      host::print_warning({program.name, ": ", line});
+    };
   }
-  host::open_standard_descriptors();
-  const host::EndSignals ends;
-  host::raise_descriptor_limit();
+  host::prepare_server_process(program.name);
+  // The front door drains first, then the host.
+  host::SignalWatch signals{program.name, 2 * settings.drain_patience};
   std::string why;
   const auto server = ReplicaServer::start(
       settings.record.empty()
@@ -487,10 +494,10 @@ int run_replica_server(const ReplicaProgram& program, int argc, char** argv) {
           : recording_program(program, settings.record, {argv + 1, argv + argc}),
       settings, why);
   if (!server || !host::print_now(server->ready_line() + "\n", why)) {
-    std::fprintf(stderr, "%s: %s\n", program.name.c_str(), why.c_str());
+    host::print_error({program.name, ": ", why});
     return 1;
   }
-  ends.wait([&server] { server->reopen_log(); });
+  signals.wait([&server] { server->reopen_log(); });
   return 0;
 }
 

@@ -16,6 +16,7 @@
 
 #include "common/core/check.h"
 #include "common/host/descriptor.h"
+#include "common/host/standard_output.h"
 
 namespace kv::host {
 namespace {
@@ -240,7 +241,7 @@ std::unique_ptr<DirectoryLock> SystemDisk::lock(const std::string& path) {
 }
 
 void die_of_disk(const std::string& what) {
-  std::fprintf(stderr, "fatal: %s\n", what.c_str());
+  print_error({"fatal: ", what});
   std::_Exit(EXIT_FAILURE);
 }
 

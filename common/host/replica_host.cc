@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "common/host/replica_host_core.h"
+#include "common/host/start_failure.h"
 #include "common/host/thread_name.h"
 #include "common/kv/command_bytes.h"
 
@@ -187,12 +188,16 @@ bool ReplicaHost::Core::drained() const {
 std::unique_ptr<ReplicaHost> ReplicaHost::start(std::unique_ptr<Replica> replica, Disk& disk,
                                                 PeerTransport& transport, Log& log, Options options,
                                                 std::string& why) {
-  auto core = std::make_unique<Core>(std::move(replica), disk, transport, log, std::move(options));
-  if (!core->prepare_failures(why) || !core->recover(why)) {
-    return nullptr;
-  }
-  core->start();
-  return core;
+  std::unique_ptr<Core> core;
+  const auto start_core = [&] {
+    core = std::make_unique<Core>(std::move(replica), disk, transport, log, std::move(options));
+    if (!core->prepare_failures(why) || !core->recover(why)) {
+      return false;
+    }
+    core->start();
+    return true;
+  };
+  return try_start(start_core, why) ? std::move(core) : nullptr;
 }
 
 }  // namespace kv::host

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <string>
 
 namespace kv::host {
 
@@ -28,6 +29,9 @@ class EndSignals {
   /// a new log file is needed.
   int wait(const std::function<void()>& reopen_log) const;
 
+  /// Whether this signal of set() asks the process to end.
+  bool ends(int signal) const { return signal != SIGHUP || has_terminal_; }
+
   /// For a signalfd, instead of wait().
   const sigset_t& set() const { return signals_; }
 
@@ -39,6 +43,13 @@ class EndSignals {
 /// Opens closed standard descriptors on /dev/null. Otherwise the first socket or the log would get
 /// their numbers, and receive what is printed.
 void open_standard_descriptors();
+
+/// The same for a program whose output is its result: printing there still fails.
+void reserve_standard_descriptors();
+
+/// Call it first in a server's main(). It opens the standard descriptors, raises the limit of
+/// descriptors, and makes a lack of resources end the process with 1 and one line.
+void prepare_server_process(const std::string& program);
 
 /// Raises the soft limit for descriptors to the hard limit, since every client needs one.
 void raise_descriptor_limit();

@@ -1,10 +1,19 @@
 #include "common/host/standard_output.h"
 
+#include <poll.h>
 #include <stdio_ext.h>
+#include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
+#include <climits>
 #include <cstdio>
 #include <cstring>
+#include <mutex>
+#include <span>
+#include <utility>
+
+#include "common/host/clock.h"
 
 namespace kv::host {
 namespace {
@@ -15,6 +24,44 @@ void forget_lost_output() {
   std::clearerr(stdout);
 }
 
+/// The descriptor may be non-blocking: any process that shares it can make it so. False, with the
+/// reason in errno, if a write fails or there is no room by the deadline.
+bool write_when_room(int descriptor, std::string_view text, Instant deadline) {
+  for (bool waits = deadline != never; !text.empty(); waits = true) {
+    pollfd room{.fd = descriptor, .events = POLLOUT, .revents = 0};
+    const timespec left = timespec_of(std::max(deadline - run_now(), Duration::zero()));
+    if (waits && ::ppoll(&room, 1, deadline == never ? nullptr : &left, nullptr) == 0) {
+      errno = EAGAIN;
+      return false;
+    }
+    const ssize_t written = ::write(descriptor, text.data(), text.size());
+    if (written < 0 && errno != EAGAIN && errno != EINTR) {
+      return false;
+    }
+    text.remove_prefix(static_cast<std::size_t>(std::max<ssize_t>(written, 0)));
+  }
+  return true;
+}
+
+/// Joins the parts, and cuts them to fit.
+std::string_view error_line(std::initializer_list<std::string_view> parts, std::span<char> room) {
+  std::size_t used = 0;
+  for (const std::string_view part : parts) {
+    used += part.copy(room.data() + used, room.size() - 1 - used);
+  }
+  std::ranges::replace_if(
+      room.first(used), [](unsigned char byte) { return byte < ' '; }, '?');
+  room[used++] = '\n';
+  return {room.data(), used};
+}
+
+struct HeldWarnings {
+  std::mutex mutex;  // guards everything below
+  bool holding = false;
+  std::size_t used = 0;
+  char lines[PIPE_BUF] = {};
+} held_warnings;
+
 }  // namespace
 
 std::string why_output_lost(int error) {
@@ -24,12 +71,40 @@ std::string why_output_lost(int error) {
 
 bool print_now(std::string_view text, std::string& why) {
   errno = 0;
-  if (std::fwrite(text.data(), 1, text.size(), stdout) == text.size() && std::fflush(stdout) == 0) {
+  if (std::fflush(stdout) == 0 && write_when_room(STDOUT_FILENO, text, never)) {
     return true;
   }
   why = why_output_lost(errno);
   forget_lost_output();
   return false;
+}
+
+void print_error(std::initializer_list<std::string_view> parts, Duration timeout) {
+  char room[PIPE_BUF];
+  write_when_room(STDERR_FILENO, error_line(parts, room), run_now() + timeout);
+}
+
+void print_warning(std::initializer_list<std::string_view> parts) {
+  std::unique_lock lock{held_warnings.mutex};
+  if (!held_warnings.holding) {
+    lock.unlock();
+    return print_error(parts, Duration::zero());
+  }
+  const auto room = std::span<char>{held_warnings.lines}.subspan(held_warnings.used);
+  held_warnings.used += room.empty() ? 0 : error_line(parts, room).size();
+}
+
+void hold_warnings() {
+  const std::lock_guard lock{held_warnings.mutex};
+  held_warnings.holding = true;
+}
+
+void release_warnings() {
+  std::unique_lock lock{held_warnings.mutex};
+  held_warnings.holding = false;
+  const std::string lines{held_warnings.lines, std::exchange(held_warnings.used, 0)};
+  lock.unlock();
+  write_when_room(STDERR_FILENO, lines, run_now());
 }
 
 int exit_when_printed(const std::string& program, int exit_code, int exit_lost) {

@@ -2,8 +2,12 @@
 // exit status must not take an empty file for a result.
 #pragma once
 
+#include <chrono>
+#include <initializer_list>
 #include <string>
 #include <string_view>
+
+#include "common/core/time.h"
 
 namespace kv::host {
 
@@ -13,6 +17,20 @@ std::string why_output_lost(int error);
 /// Prints and flushes. False, with the reason in `why`, if not everything was written. The caller
 /// reports it. (A script that waits for a `ready` line which is lost would wait forever.)
 bool print_now(std::string_view text, std::string& why);
+
+/// Prints the parts as one line on standard error, in one piece of at most PIPE_BUF bytes. Control
+/// characters are replaced. Drops the line if there is no room within `timeout`, because a reader
+/// that has stopped must not stop a server. Needs no memory.
+void print_error(std::initializer_list<std::string_view> parts,
+                 Duration timeout = std::chrono::seconds{1});
+
+/// As print_error(), for trouble that the program survives. It never waits for room.
+void print_warning(std::initializer_list<std::string_view> parts);
+
+/// Warnings between these two calls are printed at the second one, up to PIPE_BUF bytes. So a start
+/// that fails prints only its reason.
+void hold_warnings();
+void release_warnings();
 
 /// The exit status of a program that has printed everything. It is `exit_code`, or `exit_lost` if
 /// that is 0 and standard output did not take everything. Then it also prints one line on standard

@@ -8,9 +8,11 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <charconv>
 #include <csignal>
 #include <cstdio>
+#include <cstring>
 #include <random>
 #include <string>
 #include <string_view>
@@ -18,6 +20,7 @@
 
 #include "common/host/clock.h"
 #include "common/host/standard_output.h"
+#include "common/host/start_failure.h"
 #include "common/host/version.h"
 #include "phase5_raft/cs3700/cs3700_replica.h"
 
@@ -150,7 +153,7 @@ int run(const std::vector<std::string>& arguments) {
   const int signals = end_signals();
   const int socket = connected_socket(port);
   if (socket < 0 || signals < 0) {
-    std::perror("cs3700_replica: socket");
+    host::print_error({"cs3700_replica: socket: ", std::strerror(errno)});
     return 1;
   }
   std::random_device chance;
@@ -164,5 +167,6 @@ int run(const std::vector<std::string>& arguments) {
 }  // namespace kv::raft
 
 int main(int argc, char** argv) {
+  kv::host::exit_when_resources_lack("cs3700_replica");
   return kv::raft::run({argv + 1, argv + argc});
 }
