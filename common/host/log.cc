@@ -1,37 +1,43 @@
 #include "common/host/log.h"
 
-#include <fcntl.h>
-#include <poll.h>
 #include <pthread.h>
 #include <spdlog/async.h>
 #include <spdlog/async_logger.h>
 #include <spdlog/sinks/base_sink.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include <algorithm>
+#include <condition_variable>
 #include <csignal>
 #include <cstring>
-#include <filesystem>
+#include <mutex>
+#include <new>
 #include <optional>
-#include <stdexcept>
 
 #include "common/core/check.h"
 #include "common/host/clock.h"
-#include "common/host/descriptor.h"
+#include "common/host/log_file.h"
+#include "common/host/signal_watch.h"
+#include "common/host/standard_output.h"
 #include "common/wire/logfmt.h"
 
 namespace kv::host {
 namespace {
 
 constexpr Duration complaint_interval = std::chrono::minutes{1};
-constexpr int poll_interval_ms = 50;
-constexpr std::size_t batch_room = 4096;       // for the line that completes a batch
-constexpr std::size_t pipe_step_bytes = 4096;  // a pipe that is ready for output accepts this much
+constexpr std::size_t batch_room = 4096;  // for the line that completes a batch
+
+// So long before the deadline of the process, a slow reader gets no more lines, and then not even
+// the count of those that were dropped.
+constexpr Duration lines_end_early = std::chrono::milliseconds{1000};
+constexpr Duration notice_ends_early = std::chrono::milliseconds{200};
+
+constexpr Duration close_look_interval = std::chrono::milliseconds{50};
+constexpr Duration held_write_timeout_min = std::chrono::seconds{1};
 
 /// The header of each message from a writer to the sink.
 struct BatchHead {
   std::uint64_t dropped_before = 0;  // lines to report before the batch
+  bool is_last = false;              // from close()
 };
 
 void put_digits(char* at, int digits, std::int64_t value) {
@@ -48,42 +54,6 @@ void block_signals() {
   sigset_t all;
   sigfillset(&all);
   pthread_sigmask(SIG_SETMASK, &all, nullptr);
-}
-
-struct OpenFile {
-  Descriptor file;
-  bool regular = false;
-};
-
-/// A crash or a full disk may have cut the last line.
-void end_last_line(const std::string& path, int log, off_t size) {
-  const Descriptor reader{size > 0 ? ::open(path.c_str(), O_RDONLY | O_CLOEXEC) : -1};
-  char last = '\n';
-  if (reader.open() && ::pread(reader.number(), &last, 1, size - 1) == 1 && last != '\n') {
-    [[maybe_unused]] const ssize_t written = ::write(log, "\n", 1);  // the next line reports errors
-  }
-}
-
-/// Creates missing folders. If it fails, the result is closed and `why` has the reason.
-OpenFile open_file(const Log::Options& options, std::string& why) {
-  const auto folder = std::filesystem::path{options.path}.parent_path();
-  std::error_code error;
-  if (!folder.empty() && !std::filesystem::create_directories(folder, error) && error) {
-    why = "cannot make the log's folder " + folder.string() + ": " + error.message();
-    return {};
-  }
-  // Without O_NONBLOCK, opening a pipe would wait for a reader.
-  constexpr int flags = O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NONBLOCK;
-  OpenFile opened{
-      Descriptor{::open(options.path.c_str(), flags, options.for_owner_alone ? 0600 : 0644)}};
-  struct stat status {};
-  if (!opened.file.open() || fstat(opened.file.number(), &status) != 0) {
-    why = "cannot open log " + options.path + ": " + std::strerror(errno);
-    return {};
-  }
-  opened.regular = S_ISREG(status.st_mode);
-  end_last_line(options.path, opened.file.number(), opened.regular ? status.st_size : 0);
-  return opened;
 }
 
 std::uint64_t lines_in(std::string_view text) {
@@ -124,118 +94,81 @@ std::string_view TimeStamp::of(WallTime time) {
 
 /// Runs on spdlog's thread, except where another rule is given.
 struct Log::Sink : spdlog::sinks::base_sink<spdlog::details::null_mutex> {
-  Sink(const Options& from, OpenFile opened)
+  explicit Sink(const Options& from)
       : options{from},
-        after_time{" warn " + options.context + (options.context.empty() ? "" : " ")},
-        file{std::move(opened.file)},
-        regular{opened.regular} {}
+        after_time{" warn " + options.context + (options.context.empty() ? "" : " ")} {}
   Sink(const Sink&) = delete;
   Sink& operator=(const Sink&) = delete;
 
-  int fd() const { return file.open() ? file.number() : STDERR_FILENO; }
-
   void sink_it_(const spdlog::details::log_msg& message) override {
-    if (reopen_wanted.exchange(false) && file.open()) {
+    if (reopen_wanted.exchange(false)) {
       reopen();
     }
     const std::string_view payload{message.payload.data(), message.payload.size()};
     BatchHead head;
     std::memcpy(&head, payload.data(), sizeof head);
-    if (head.dropped_before > 0 && !write_notice(head.dropped_before)) {
-      unreported += head.dropped_before;
+    if (head.is_last) {
+      return finish();
     }
+    report(head.dropped_before);
     const std::string_view lines = payload.substr(sizeof head);
-    const std::size_t written = write_all(lines);
-    if (written < lines.size()) {
-      count_dropped(lines_in(lines.substr(written)));
-    }
+    const std::size_t written = write(lines, lines_end_early);
+    count_dropped(lines_in(lines.substr(written)));
     bytes_pending -= payload.size();
-    --batches_pending;
+    if (--batches_pending == 0 && written == lines.size()) {
+      report(unreported.exchange(0));  // an idle server has no next batch
+    }
   }
   void flush_() override {}
 
   void reopen() {
-    std::string why;
-    OpenFile opened = open_file(options, why);
-    if (opened.file.open()) {
-      file = std::move(opened.file);
-      regular = opened.regular;
-      torn = false;
-    } else {
-      std::fprintf(stderr, "log: %s; continuing in the old file\n", why.c_str());
+    if (std::string why; !file.open(options.path, options.for_owner_alone, why)) {
+      print_warning({"log: ", why, "; continuing in the old file"});
     }
   }
 
-  bool write_notice(std::uint64_t count) {
+  /// Writes how many lines were dropped. If that fails, they count as unreported again.
+  void report(std::uint64_t count, Duration ends_early = lines_end_early) {
+    if (count == 0) {
+      return;
+    }
     std::string line{stamp.of(wall_now())};
     line += after_time;
     line += wire::LogFields{}.add("event", "dropped_lines").add("count", count).text();
     line += '\n';
-    return write_all(line) == line.size();
+    if (write(line, ends_early) < line.size()) {
+      unreported += count;
+    }
   }
 
-  void write_last_notice() {
-    const std::uint64_t count = unreported.exchange(0);
-    if (count > 0 && !write_notice(count)) {
-      std::fprintf(stderr, "log: %llu lines are missing at the end of %s\n",
-                   static_cast<unsigned long long>(count), options.path.c_str());
+  void finish() {
+    report(unreported.exchange(0), notice_ends_early);
+    if (unreported > 0) {
+      print_warning(
+          {"log: ", std::to_string(unreported), " lines are missing at the end of ", options.path});
     }
+    const std::lock_guard lock{finish_mutex};
+    finished = true;
+    finish_came.notify_all();
   }
 
   /// Returns how many bytes were written: all, unless there was an error, which it has reported.
-  std::size_t write_all(std::string_view text) {
-    std::size_t done = 0;
-    if (torn && !text.empty() && write_some("\n") != 1) {
-      return 0;
+  std::size_t write(std::string_view lines, Duration ends_early) {
+    const auto gives_up = [this, ends_early](bool has_room, bool within_line) {
+      const Instant closing = closing_since;
+      const Instant now = run_now();
+      const Instant deadline = process_deadline();
+      return (deadline != never &&
+              now >= deadline - (within_line ? notice_ends_early : ends_early)) ||
+             (!has_room && closing != never &&
+              now - std::max(file.last_progress(), closing) >= options.close_patience);
+    };
+    const char* why = "";
+    const std::size_t written = file.write(lines, gives_up, why);
+    if (written < lines.size()) {
+      complain(why);
     }
-    torn = false;
-    while (done < text.size()) {
-      const ssize_t n = write_some(text.substr(done));
-      if (n < 0) {
-        break;
-      }
-      done += static_cast<std::size_t>(n);
-    }
-    torn = done > 0 && text[done - 1] != '\n';
-    return done;
-  }
-
-  /// As write(2), but waits for a pipe until the timeout of close().
-  ssize_t write_some(std::string_view text) {
-    text = text.substr(0, regular ? text.size() : pipe_step_bytes);
-    ssize_t n = 0;
-    do {
-      if (!regular && !wait_for_room()) {
-        return -1;
-      }
-      n = ::write(fd(), text.data(), text.size());
-    } while (n < 0 && (errno == EINTR || errno == EAGAIN));
-    if (n <= 0) {
-      complain(n < 0 ? std::strerror(errno) : "nothing was written");
-      return -1;
-    }
-    last_progress = run_now();
-    return n;
-  }
-
-  bool wait_for_room() {
-    pollfd wanted{.fd = fd(), .events = POLLOUT, .revents = 0};
-    while (true) {
-      const bool given_up = patience_is_over();
-      if (poll(&wanted, 1, given_up ? 0 : poll_interval_ms) > 0) {
-        return true;
-      }
-      if (given_up) {
-        complain("no program reads it");
-        return false;
-      }
-    }
-  }
-
-  bool patience_is_over() const {
-    const Instant closing = closing_since;
-    return closing != never &&
-           run_now() - std::max(last_progress, closing) >= options.close_patience;
+    return written;
   }
 
   void complain(const char* why) {
@@ -244,8 +177,22 @@ struct Log::Sink : spdlog::sinks::base_sink<spdlog::details::null_mutex> {
       return;
     }
     complained = now;
-    std::fprintf(stderr, "log: cannot write %s: %s; lines are dropped and counted\n",
-                 options.path.c_str(), why);
+    print_warning(
+        {"log: cannot write ", options.path, ": ", why, "; lines are dropped and counted"});
+  }
+
+  /// For the thread that closes. False if the writing thread is stuck in a write. That happens with
+  /// a blocking standard error: poll() promises room for a byte, not for a line.
+  bool await_finish() {
+    const Duration timeout = std::max(options.close_patience, held_write_timeout_min);
+    std::unique_lock lock{finish_mutex};
+    while (!finish_came.wait_for(lock, close_look_interval, [this] { return finished; })) {
+      const Instant held = file.held_since();
+      if (held != never && run_now() - std::max(held, closing_since.load()) >= timeout) {
+        return false;
+      }
+    }
+    return true;
   }
 
   /// From any thread.
@@ -256,8 +203,7 @@ struct Log::Sink : spdlog::sinks::base_sink<spdlog::details::null_mutex> {
 
   const Options options;
   const std::string after_time;
-  Descriptor file;  // closed: standard error
-  bool regular;
+  LogFile file;
   std::atomic<bool> reopen_wanted{false};
 
   std::atomic<std::size_t> bytes_pending{0};
@@ -266,9 +212,12 @@ struct Log::Sink : spdlog::sinks::base_sink<spdlog::details::null_mutex> {
   std::atomic<std::uint64_t> unreported{0};   // dropped and not reported in the log yet
   std::atomic<Instant> closing_since{never};  // the time of close()
 
+  std::mutex finish_mutex;  // guards `finished`
+  std::condition_variable finish_came;
+  bool finished = false;
+  const Queue* abandoned = nullptr;  // stays until the process ends, with its thread and this sink
+
   TimeStamp stamp;
-  bool torn = false;  // the last line in the file is incomplete
-  Instant last_progress{};
   std::optional<Instant> complained;
 };
 
@@ -276,11 +225,11 @@ struct Log::Sink : spdlog::sinks::base_sink<spdlog::details::null_mutex> {
 /// pending_batches_max. So it is never full, and adding never waits.
 struct Log::Queue {
   explicit Queue(const std::shared_ptr<Sink>& sink)
-      : pool{std::make_shared<spdlog::details::thread_pool>(
-            pending_batches_max + 2, 1, block_signals, [sink] { sink->write_last_notice(); })},
+      : pool{std::make_shared<spdlog::details::thread_pool>(pending_batches_max + 3, 1,
+                                                            block_signals)},
         logger{std::make_shared<spdlog::async_logger>("log", sink, pool)} {
     // This only happens if there is no memory, which ends the process.
-    logger->set_error_handler([](const std::string& why) { throw std::runtime_error{why}; });
+    logger->set_error_handler([](const std::string&) { throw std::bad_alloc{}; });
   }
 
   std::shared_ptr<spdlog::details::thread_pool> pool;  // its destructor empties the ring
@@ -290,14 +239,11 @@ struct Log::Queue {
 // --- Log -----------------------------------------------------------------------------------------
 
 std::unique_ptr<Log> Log::open(const Options& options, std::string& why) {
-  OpenFile opened;
-  if (options.path == "-") {
-    struct stat status {};
-    opened.regular = fstat(STDERR_FILENO, &status) == 0 && S_ISREG(status.st_mode);
-  } else if (opened = open_file(options, why); !opened.file.open()) {
+  auto sink = std::make_shared<Sink>(options);
+  if (!sink->file.open(options.path, options.for_owner_alone, why)) {
     return nullptr;
   }
-  return std::unique_ptr<Log>{new Log{options, std::make_shared<Sink>(options, std::move(opened))}};
+  return std::unique_ptr<Log>{new Log{options, std::move(sink)}};
 }
 
 Log::Log(Options options, std::shared_ptr<Sink> sink)
@@ -312,7 +258,14 @@ void Log::close() {
     return;
   }
   sink_->closing_since = run_now();
-  queue_.reset();
+  const BatchHead last{.is_last = true};
+  queue_->logger->log(spdlog::level::info,
+                      spdlog::string_view_t{reinterpret_cast<const char*>(&last), sizeof last});
+  if (sink_->await_finish()) {
+    queue_.reset();
+  } else {
+    sink_->abandoned = queue_.release();  // its destructor would wait for the thread
+  }
 }
 
 void Log::reopen() {
