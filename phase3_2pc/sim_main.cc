@@ -3,12 +3,14 @@
 
 #include "common/host/flags.h"
 #include "common/host/standard_output.h"
+#include "common/sim/interrupts.h"
 #include "common/sim/runner.h"
 #include "common/sim/runner_flags.h"
 #include "phase3_2pc/choices.h"
 #include "phase3_2pc/sim_protocol.h"
 
 int main(int argc, char** argv) {
+  kv::sim::end_program_at_signals();
   kv::sim::RunnerOptions options{.program = argv[0]};
   kv::two_phase::Choices choices;
   kv::host::Flags flags{"phase3_sim", "Simulates two-phase commit under faults."};

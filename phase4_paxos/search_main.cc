@@ -6,10 +6,12 @@
 #include <string>
 
 #include "common/host/flags.h"
+#include "common/sim/interrupts.h"
 #include "phase4_paxos/search.h"
 
 int main(int argc, char** argv) {
   using namespace kv;
+  sim::end_program_at_signals();
   host::Flags flags{"phase4_search",
                     "Takes every step from every state of a small Paxos: exit 0 if at most one "
                     "value is ever chosen, 1 if not."};

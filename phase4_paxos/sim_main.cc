@@ -4,6 +4,7 @@
 
 #include "common/host/flags.h"
 #include "common/host/standard_output.h"
+#include "common/sim/interrupts.h"
 #include "common/sim/runner.h"
 #include "common/sim/runner_flags.h"
 #include "phase4_paxos/sim_protocol.h"
@@ -11,6 +12,7 @@
 using namespace kv;
 
 int main(int argc, char** argv) {
+  kv::sim::end_program_at_signals();
   host::Flags flags{"phase4_sim", "Runs replicas under Multi-Paxos in the simulator."};
   sim::RunnerOptions options{.program = argv[0]};
   sim::add_runner_flags(flags, options);

@@ -1,11 +1,13 @@
 // phase5_sim: the store on Raft in the simulator, with faults.
 #include "common/host/flags.h"
 #include "common/host/standard_output.h"
+#include "common/sim/interrupts.h"
 #include "common/sim/runner.h"
 #include "common/sim/runner_flags.h"
 #include "phase5_raft/sim_protocol.h"
 
 int main(int argc, char** argv) {
+  kv::sim::end_program_at_signals();
   kv::sim::RunnerOptions options{.program = argv[0]};
   kv::host::Flags flags{"phase5_sim", "Simulates the store on Raft, with faults."};
   kv::sim::add_runner_flags(flags, options);

@@ -103,7 +103,7 @@ foreach(script ${scripts})
 endforeach()
 set_tests_properties(e2e.replace PROPERTIES LABELS "e2e;deep")  # over a minute
 set_tests_properties(e2e.demo_paxos PROPERTIES LABELS "e2e;deep")  # three clusters
-set_tests_properties(e2e.ctl_status e2e.missing_replicas e2e.wrong_flags PROPERTIES LABELS "e2e;deep")
+set_tests_properties(e2e.ctl_status e2e.missing_replicas e2e.process_life e2e.wrong_flags PROPERTIES LABELS "e2e;deep")
 
 # The commands of the manual. The deep tests type them in one fresh clone, and need the usual ports.
 set(python python3 -B)

@@ -5,8 +5,11 @@
 #include <string>
 #include <string_view>
 
+#include "common/host/server_process.h"
 #include "common/host/standard_output.h"
+#include "common/host/start_failure.h"
 #include "common/host/version.h"
+#include "common/sim/interrupts.h"
 #include "tools/cluster/cluster_command.h"
 #include "tools/cluster/ctl_command.h"
 #include "tools/cluster/replay_command.h"
@@ -21,12 +24,15 @@ struct Subcommand {
   std::string_view name;
   std::string_view purpose;
   int (*run)(int argc, const char* const* argv);  // argv[0] is the subcommand's name
+  int exit_failed = 1;
+  bool serves = false;  // then it may run without standard output
 };
 
 constexpr std::array subcommands = {
     Subcommand{"run", "runs a phase on the usual ports, and says what to type next",
-               kv::tools::run_command},
-    Subcommand{"cluster", "runs the replicas of a phase as processes", kv::tools::cluster_command},
+               kv::tools::run_command, 1, true},
+    Subcommand{"cluster", "runs the replicas of a phase as processes", kv::tools::cluster_command,
+               1, true},
     Subcommand{"ctl", "kills, pauses, separates and heals replicas of a running cluster",
                kv::tools::ctl_command},
     Subcommand{"bench", "puts load on a server and prints the results", kv::tools::bench_command},
@@ -34,7 +40,7 @@ constexpr std::array subcommands = {
     Subcommand{"replay", "repeats the recorded input of a replica", kv::tools::replay_command},
     Subcommand{"trace", "shows one operation's way through all nodes", kv::tools::trace_command},
     Subcommand{"check", "checks whether recorded histories are linearizable",
-               kv::tools::check_command},
+               kv::tools::check_command, 2},
 };
 
 constexpr int exit_wrong_use = 2;
@@ -49,6 +55,17 @@ void print_help() {
   std::printf("\nSee `quintet SUBCOMMAND --help`. --version prints the version.\n");
 }
 
+int run(const Subcommand& subcommand, int argc, char** argv) {
+  const std::string program = "quintet " + std::string{subcommand.name};
+  if (subcommand.serves) {
+    kv::host::prepare_server_process(program);
+  } else {
+    kv::host::exit_when_resources_lack(program, subcommand.exit_failed);
+    kv::host::reserve_standard_descriptors();
+  }
+  return kv::host::exit_when_printed(program, subcommand.run(argc, argv));
+}
+
 int wrong_use(const std::string& why) {
   std::fprintf(stderr, "quintet: %s; try `quintet --help`\n", why.c_str());
   return exit_wrong_use;
@@ -57,6 +74,7 @@ int wrong_use(const std::string& why) {
 }  // namespace
 
 int main(int argc, char** argv) {
+  kv::sim::end_program_at_signals();
   const std::string_view word = argc > 1 ? argv[1] : "";
   if (word.empty()) {
     return wrong_use("which subcommand?");
@@ -71,8 +89,7 @@ int main(int argc, char** argv) {
   }
   for (const Subcommand& subcommand : subcommands) {
     if (subcommand.name == word) {
-      return kv::host::exit_when_printed("quintet " + std::string{word},
-                                         subcommand.run(argc - 1, argv + 1));
+      return run(subcommand, argc - 1, argv + 1);
     }
   }
   return wrong_use("'" + std::string{word} + "' is no subcommand");

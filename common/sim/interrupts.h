@@ -1,40 +1,38 @@
 // Ctrl-C and SIGTERM end a run and not the process, so that its results are printed.
 #pragma once
 
+#include <chrono>
 #include <csignal>
-#include <ctime>
+
+#include "common/core/time.h"
 
 namespace kv::sim {
 
-/// Holds back these signals as long as it exists. Only for runs that look for them.
+/// Notes these signals as long as it exists. Only for runs that look for them, on one thread. A
+/// signal may interrupt a call that waits, such as poll().
 class Interrupts {
  public:
-  Interrupts() {
-    sigemptyset(&ends_);
-    sigaddset(&ends_, SIGINT);
-    sigaddset(&ends_, SIGTERM);
-    pthread_sigmask(SIG_BLOCK, &ends_, &before_);
-  }
+  Interrupts();
   Interrupts(const Interrupts&) = delete;
   Interrupts& operator=(const Interrupts&) = delete;
-  ~Interrupts() {
-    came();  // otherwise the second of two would end the process now
-    pthread_sigmask(SIG_SETMASK, &before_, nullptr);
-  }
+  ~Interrupts();
 
   /// Whether one has come since the last call.
-  bool came() const {
-    constexpr timespec at_once{};
-    bool any = false;
-    while (sigtimedwait(&ends_, nullptr, &at_once) > 0) {
-      any = true;
-    }
-    return any;
-  }
+  bool came() const;
 
  private:
-  sigset_t ends_{};
-  sigset_t before_{};
+  struct sigaction interrupt_before_ {};
+  struct sigaction terminate_before_ {};
 };
+
+/// How long a program may take to print its results after a signal.
+inline constexpr Duration results_timeout = std::chrono::seconds{3};
+
+/// For main(). From now on these signals end the program at once, also if it inherited them as
+/// ignored or blocked. If an Interrupts notes one, the signal ends it after results_timeout.
+void end_program_at_signals();
+
+/// Adds to results_timeout, for a run that first waits so long for its answers.
+void allow_after_interrupt(Duration time);
 
 }  // namespace kv::sim

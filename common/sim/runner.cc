@@ -1,6 +1,8 @@
 #include "common/sim/runner.h"
 
 #include <fmt/format.h>
+#include <poll.h>
+#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -29,12 +31,14 @@ namespace kv::sim {
 namespace {
 
 constexpr unsigned run_seconds_max = 600;  // real time: after that a run counts as endless
+constexpr int interrupt_poll_ms = 100;
 
 /// A child's report to its parent, in shared memory, so that it survives an abort().
 struct Report {
   Progress progress;
   bool ended = false;
   bool broken = false;
+  bool interrupted = false;
   bool log_lost = false;  // some log lines could not be written
   Counts counts;
   std::uint64_t fingerprint = 0;
@@ -59,17 +63,14 @@ class Runner {
     if (!options_.scenario.empty() && !load_scenario()) {
       return exit_wrong_use;
     }
+    std::optional<Interrupts> interrupts{std::in_place};
     for (std::uint64_t i = 0; i < options_.seeds; ++i) {
       const std::uint64_t seed = options_.seed + i;
       const Scenario scenario = scenario_ ? *scenario_ : draw_scenario(traits_, seed);
-      Report report;
-      {
-        const Interrupts interrupts;
-        report = run_one(scenario, seed, log_folder(seed));
-        if (interrupts.came()) {
-          tell_good(i);
-          return exit_interrupted;
-        }
+      const Report report = run_one(scenario, seed, log_folder(seed), &*interrupts);
+      if (report.interrupted || interrupts->came()) {
+        tell_good(i);
+        return exit_interrupted;
       }
       add(report);
       if (report.log_lost) {
@@ -77,6 +78,7 @@ class Runner {
                      log_folder(seed).c_str());
       }
       if (report.broken) {
+        interrupts.reset();  // the failure is printed first, so a signal may end the shrinking
         tell_broken(scenario, seed, report);
         return exit_broken;
       }
@@ -90,7 +92,8 @@ class Runner {
 
  private:
   bool load_scenario();
-  Report run_one(const Scenario& scenario, std::uint64_t seed, const std::string& log);
+  Report run_one(const Scenario& scenario, std::uint64_t seed, const std::string& log,
+                 const Interrupts* interrupts = nullptr);
   [[noreturn]] void be_child(const Scenario& scenario, std::uint64_t seed, const std::string& log,
                              int errors, Report& report);
   static void judge_death(int status, const std::string& errors, Report& report);
@@ -132,42 +135,63 @@ bool Runner::load_scenario() {
   return true;
 }
 
-std::string read_all(int descriptor) {
+/// What a child says until it ends. Nothing if a signal comes first.
+std::optional<std::string> read_all(int descriptor, const Interrupts* interrupts) {
   std::string text;
   char buffer[4096];
-  while (true) {
+  while (interrupts == nullptr || !interrupts->came()) {
+    pollfd said{.fd = descriptor, .events = POLLIN, .revents = 0};
+    if (::poll(&said, 1, interrupt_poll_ms) <= 0) {
+      continue;
+    }
     const ssize_t count = ::read(descriptor, buffer, sizeof buffer);
-    if (count > 0) {
-      text.append(buffer, static_cast<std::size_t>(count));
-    } else if (count == 0 || errno != EINTR) {
+    if (count <= 0) {
       return text;
     }
+    text.append(buffer, static_cast<std::size_t>(count));
+  }
+  return std::nullopt;
+}
+
+/// The system has no process or descriptor for a run.
+struct NoProcess : std::system_error {
+  using system_error::system_error;
+};
+
+void throw_unless(bool done, const char* call) {
+  if (!done) {
+    throw NoProcess{errno, std::generic_category(), call};
   }
 }
 
 /// Runs in its own child process.
-Report Runner::run_one(const Scenario& scenario, std::uint64_t seed, const std::string& log) {
+Report Runner::run_one(const Scenario& scenario, std::uint64_t seed, const std::string& log,
+                       const Interrupts* interrupts) {
   const boost::interprocess::mapped_region shared =
       boost::interprocess::anonymous_shared_memory(sizeof(Report));
   Report& report = *new (shared.get_address()) Report{};
   int errors[2];
-  check(::pipe(errors) == 0);
+  throw_unless(::pipe(errors) == 0, "pipe");
   std::fflush(nullptr);  // otherwise the child would print pending output again
   const pid_t child = ::fork();
-  check(child >= 0);
+  throw_unless(child >= 0, "fork");
   if (child == 0) {
     ::close(errors[0]);
     be_child(scenario, seed, log, errors[1], report);
   }
   ::close(errors[1]);
-  const std::string said = read_all(errors[0]);
+  const std::optional<std::string> said = read_all(errors[0], interrupts);
+  if (!said) {
+    ::kill(child, SIGKILL);
+  }
   ::close(errors[0]);
   int status = 0;
   while (::waitpid(child, &status, 0) < 0) {
     check(errno == EINTR);
   }
-  if (!report.ended) {
-    judge_death(status, said, report);
+  report.interrupted = !said;
+  if (said && !report.ended) {
+    judge_death(status, *said, report);
   }
   return report;
 }
@@ -185,14 +209,17 @@ bool write_history(const std::string& folder, const std::vector<Operation>& hist
 
 void Runner::be_child(const Scenario& scenario, std::uint64_t seed, const std::string& log,
                       int errors, Report& report) {
-  for (const int signal : {SIGABRT, SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGALRM}) {
+  for (const int signal : {SIGABRT, SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGALRM, SIGINT, SIGTERM}) {
     std::signal(signal, SIG_DFL);  // the parent may handle them; here they must end this run
   }
   sigset_t none;
   sigemptyset(&none);
   ::pthread_sigmask(SIG_SETMASK, &none, nullptr);  // Ctrl-C ends a run at once
-  ::dup2(errors, STDERR_FILENO);
-  ::close(errors);
+  ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+  if (errors != STDERR_FILENO) {
+    ::dup2(errors, STDERR_FILENO);
+    ::close(errors);
+  }
   ::alarm(run_seconds_max);
   {
     std::unique_ptr<NoteFiles> notes;
@@ -318,7 +345,12 @@ std::string Runner::log_folder(std::uint64_t seed) const {
 
 int run_simulations(const ProtocolTraits& traits, const MakeProtocol& make,
                     const RunnerOptions& options) {
-  return Runner{traits, make, options}.run();
+  try {
+    return Runner{traits, make, options}.run();
+  } catch (const NoProcess& error) {
+    std::fprintf(stderr, "%s: cannot start a run: %s\n", options.program.c_str(), error.what());
+    return exit_wrong_use;
+  }
 }
 
 }  // namespace kv::sim

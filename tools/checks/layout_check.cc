@@ -164,7 +164,7 @@ constexpr FolderRule folder_rules[] = {
     {"tools/logs", "common/core common/kv common/wire common/host common/sim tools/load"},
     {"tools/bench", "common/core common/kv common/wire common/host common/sim tools/load"},
     {"tools/checks", "common/host common/sim"},
-    {"tools", "common/host tools/cluster tools/load tools/logs"},
+    {"tools", "common/host common/sim tools/cluster tools/load tools/logs"},
 };
 
 bool is_in(std::string_view path, std::string_view folder) {

@@ -2,11 +2,13 @@
 // the simulator itself.
 #include "common/host/flags.h"
 #include "common/host/standard_output.h"
+#include "common/sim/interrupts.h"
 #include "common/sim/journaling_protocol.h"
 #include "common/sim/runner.h"
 #include "common/sim/runner_flags.h"
 
 int main(int argc, char** argv) {
+  kv::sim::end_program_at_signals();
   kv::sim::RunnerOptions options{.program = argv[0]};
   kv::host::Flags flags{"trivial_sim", "Simulates one replica that journals and applies."};
   kv::sim::add_runner_flags(flags, options);

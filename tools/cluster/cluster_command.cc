@@ -5,13 +5,12 @@
 #include <algorithm>
 #include <array>
 #include <csignal>
-#include <cstdio>
 #include <filesystem>
 
-#include "common/core/check.h"
 #include "common/host/flags.h"
 #include "common/host/log.h"
 #include "common/host/server_process.h"
+#include "common/host/signal_watch.h"
 #include "common/host/standard_output.h"
 #include "tools/cluster/by_hand.h"
 #include "tools/cluster/cluster.h"
@@ -31,6 +30,7 @@ using cluster::ClusterOptions;
 
 constexpr int exit_failed = 1;
 constexpr Duration role_patience = std::chrono::milliseconds{500};
+constexpr Duration warning_timeout = std::chrono::milliseconds{50};
 constexpr std::array own_switches{"--help", "--version", "-h", "--fresh"};
 constexpr std::array own_values{"--phase", "--replicas", "--dir",   "--base-port",
                                 "--seed",  "--server",   "--links", "--ready-within"};
@@ -149,12 +149,13 @@ void declare(host::Flags& flags, Settings& settings) {
   flags.finally([&settings] { return combination_error(settings); });
 }
 
+/// The links run on the caller's thread, so a line waits for its reader only briefly.
 void warn(const Settings& settings, const std::string& text) {
-  std::fprintf(stderr, "%s: %s\n", settings.command().c_str(), text.c_str());
+  host::print_error({settings.command(), ": ", text}, warning_timeout);
 }
 
 int fail(const Settings& settings, const std::string& why) {
-  warn(settings, why);
+  host::print_error({settings.command(), ": ", why});
   return exit_failed;
 }
 
@@ -165,16 +166,15 @@ class Run {
       cluster::ProcessGuard& guard, host::Log& log)
       : settings_(settings), folder_(std::move(folder)), loop_(loop), guard_(guard), log_(log) {}
 
-  int play();
+  int play(host::SignalWatch& signals);
 
  private:
   bool open(const ClusterOptions& options, std::string& why);
   void on_ready(const std::vector<NodeId>& silent);
   void on_failed(const Cluster::Failure& failure);
   void on_lost(NodeId node, const cluster::ReplicaProcess::End& end);
-  void on_signal(int number);
+  void on_signal(host::SignalWatch::Request request);
   void stop(std::function<void()> stopped);
-  sockets::EventPointer watch_signal(int number);
 
   const Settings& settings_;
   const cluster::FolderState folder_;  // of a run by hand
@@ -188,12 +188,11 @@ class Run {
   std::unique_ptr<cluster::ControlServer> control_;
   std::optional<cluster::Narrator> narrator_;  // of a run by hand
   std::vector<std::function<void()>> when_stopped_;
-  const bool has_terminal_ = host::has_terminal();
   bool stopping_ = false;
   int exit_code_ = 0;
 };
 
-int Run::play() {
+int Run::play(host::SignalWatch& signals) {
   std::string why;
   if (!open(settings_.options, why)) {
     return fail(settings_, why);
@@ -201,12 +200,10 @@ int Run::play() {
   if (settings_.by_hand) {
     narrator_.emplace(loop_, cluster_->plan());
   }
-  std::vector<sockets::EventPointer> signals;
-  for (const int signal : {SIGINT, SIGTERM, SIGHUP}) {
-    if (signal != SIGHUP || !host::is_ignored(signal)) {  // started by nohup
-      signals.push_back(watch_signal(signal));
-    }
-  }
+  // A task only runs while this object exists, but a signal may come later.
+  signals.tell([this, &signals, &loop = loop_] {
+    loop.post([this, &signals] { on_signal(signals.take()); });
+  });
   cluster_->start();
   loop_.run();
   return exit_code_;
@@ -243,15 +240,6 @@ bool Run::open(const ClusterOptions& options, std::string& why) {
   return control_ != nullptr;
 }
 
-sockets::EventPointer Run::watch_signal(int number) {
-  sockets::EventPointer event{evsignal_new(
-      loop_.base(), number,
-      [](evutil_socket_t signal, short, void* self) { static_cast<Run*>(self)->on_signal(signal); },
-      this)};
-  check(event != nullptr && event_add(event.get(), nullptr) == 0);
-  return event;
-}
-
 void Run::on_ready(const std::vector<NodeId>& silent) {
   for (const NodeId node : silent) {
     warn(settings_, cluster::text_of(node) + " cannot serve yet; see " +
@@ -272,7 +260,7 @@ void Run::on_ready(const std::vector<NodeId>& silent) {
 }
 
 void Run::on_failed(const Cluster::Failure& failure) {
-  warn(settings_, failure.why);
+  fail(settings_, failure.why);
   exit_code_ = failure.wrong_flag ? host::Flags::exit_wrong_flag : exit_failed;
   stop([] {});
 }
@@ -286,8 +274,8 @@ void Run::on_lost(NodeId node, const cluster::ReplicaProcess::End& end) {
 }
 
 /// The first signal stops in order. The second one kills. SIGHUP works as for servers.
-void Run::on_signal(int number) {
-  if (number == SIGHUP && !has_terminal_) {
+void Run::on_signal(host::SignalWatch::Request request) {
+  if (request == host::SignalWatch::Request::reopen_log) {
     log_.reopen();
     return cluster_->reopen_logs();
   }
@@ -333,9 +321,7 @@ std::string obstacle(const Settings& settings) {
 }
 
 int run(const Settings& settings) {
-  std::signal(SIGPIPE, SIG_IGN);
-  std::signal(SIGCHLD, SIG_DFL);   // if our parent ignores it, children can't be awaited
-  host::raise_descriptor_limit();  // for the links, and for the replicas, which inherit the limit
+  std::signal(SIGCHLD, SIG_DFL);  // if our parent ignores it, children can't be awaited
   const cluster::Plan& plan = settings.options.plan;
   std::string why = obstacle(settings);
   if (!why.empty()) {
@@ -357,6 +343,7 @@ int run(const Settings& settings) {
   if (!guard || !loop) {
     return fail(settings, why);
   }
+  host::SignalWatch signals{settings.command(), settings.options.stop_patience};
   const auto log =
       host::Log::open({.path = cluster::cluster_log_file(plan),
                        .context = "phase=" + std::to_string(settings.phase) + " process=cluster"},
@@ -364,7 +351,7 @@ int run(const Settings& settings) {
   if (!log) {
     return fail(settings, why);
   }
-  const int exit_code = Run{settings, folder, *loop, *guard, *log}.play();
+  const int exit_code = Run{settings, folder, *loop, *guard, *log}.play(signals);
   if (settings.by_hand && exit_code == host::Flags::exit_wrong_flag) {
     if (why = cluster::restore_folder(plan, folder); !why.empty()) {
       warn(settings, why);

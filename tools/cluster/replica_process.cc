@@ -83,10 +83,15 @@ ReplicaProcess::ReplicaProcess(sockets::EventLoop& loop, ProcessGuard& guard, Ev
     : loop_(loop), guard_(guard), events_(std::move(events)) {}
 
 ReplicaProcess::~ReplicaProcess() {
+  end_at_once();
+}
+
+void ReplicaProcess::end_at_once() {
   if (pid_ != 0) {
     ::kill(pid_, SIGKILL);
     ::waitpid(pid_, nullptr, 0);
     guard_.forget(pid_);
+    pid_ = 0;
   }
 }
 
@@ -117,7 +122,11 @@ bool ReplicaProcess::start(const Launch& launch, std::string& why) {
   }
   guard_.watch(pid_);
   process_ = host::Descriptor{::pidfd_open(pid_, 0)};
-  check(process_.open());
+  if (!process_.open()) {
+    why = std::string{"cannot watch the process: "} + std::strerror(errno);
+    end_at_once();
+    return false;
+  }
   state_ = State::starting;
   was_ready_ = false;
   was_asked_ = false;

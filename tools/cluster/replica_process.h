@@ -64,6 +64,7 @@ class ReplicaProcess {
   void on_output();
   void on_line(std::string_view line);
   void on_exit();
+  void end_at_once();
   bool signal(int number);
   std::string last_words() const;
 

@@ -12,6 +12,7 @@
 #include "common/host/flags.h"
 #include "common/host/server_process.h"
 #include "common/kv/command.h"
+#include "common/sim/interrupts.h"
 #include "tools/load/load_connections.h"
 #include "tools/load/load_json.h"
 #include "tools/load/load_process.h"
@@ -307,6 +308,7 @@ int bench_command(int argc, const char* const* argv) {
     return *exit_code;
   }
   host::raise_descriptor_limit();
+  sim::allow_after_interrupt(settings.plan.patience);
   return settings.idle + settings.accepts > 0 ? play_connections(settings) : play(settings);
 }
 
