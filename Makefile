@@ -14,7 +14,7 @@ build = cmake --build $(BUILD) --parallel $$(nproc) --target
 
 .PHONY: all programs tests help setup clean test test_deep unit_test e2e_test demo run bench compare fuzz fuzz_short fuzzers lint \
         format peers phase1_sockets phase2_rpc phase3_2pc phase4_paxos phase5_raft soak bench_journal \
-        bench_sim bench_pages sim_soak mutants chaos install package playground playground_test FORCE
+        bench_sim bench_pages sim_soak mutants chaos lives install package playground playground_test FORCE
 
 all: $(BUILD)/build.ninja compile_commands.json ## builds everything into build/
 	@$(build) all
@@ -92,6 +92,12 @@ chaos: $(BUILD)/build.ninja ## real processes killed, paused, parted, their powe
 	@for run in chaos_test network_chaos; do \
 	  bash tests/e2e/$$run.sh $(or $(SECONDS),60) $(or $(SEED),1); \
 	done | tee build/chaos.log; ! grep -q '^not ok' build/chaos.log
+
+lives: $(BUILD)/build.ninja ## rude clients against the servers, and rude servers against the clients; SEED=1 SEEDS=200
+	@$(build) $(CLIENTS) phase1_server phase2_server phase5_server
+	@status=0; for script in rude_clients rude_servers; do \
+	  tests/lives/$$script.py $(BUILD)/bin --seed $(or $(SEED),1) --seeds $(or $(SEEDS),200) || status=1; \
+	done; exit $$status
 
 compare: build/bin/quintet ## the comparison over whatever logs/ holds
 	@$< compare logs --html logs/report.html

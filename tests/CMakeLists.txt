@@ -105,6 +105,12 @@ set_tests_properties(e2e.replace PROPERTIES LABELS "e2e;deep")  # over a minute
 set_tests_properties(e2e.demo_paxos PROPERTIES LABELS "e2e;deep")  # three clusters
 set_tests_properties(e2e.ctl_status e2e.missing_replicas e2e.process_life e2e.wrong_flags PROPERTIES LABELS "e2e;deep")
 
+# Rude clients against real servers, and rude servers against the clients.
+foreach(name rude_clients rude_servers)
+  check(lives.${name} "lives;deep" tests/lives/${name}.py $<TARGET_FILE_DIR:phase1_server> --seeds 60)
+  set_tests_properties(lives.${name} PROPERTIES PROCESSORS 2)
+endforeach()
+
 # The commands of the manual. The deep tests type them in one fresh clone, and need the usual ports.
 set(python python3 -B)
 check(pages.names pages ${python} tests/pages/names_test.py)

@@ -8,8 +8,6 @@ import ssl
 import rpc_frames as rpc
 from link import READ_BYTES_MAX, Link, reserve_port, tls_context
 
-SESSION_EXPIRED = ("UNKNOWN", b"session expired")
-
 # `name` is the client's in the operation's ID. `encode` makes the bytes of an answer from a status and a text.
 Call = collections.namedtuple("Call", "name sequence verb key value encode")
 
@@ -36,7 +34,7 @@ class Store:
         if call.verb == "GET":
             return ("VALUE", self.values[call.key]) if call.key in self.values else ("NOT_FOUND", b"")
         if call.name in self.expired:
-            return SESSION_EXPIRED
+            return "UNKNOWN", b"session expired"
         if (call.name, call.sequence) not in self.replies:
             operation.executions += 1
             self.values[call.key] = call.value

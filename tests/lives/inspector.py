@@ -4,7 +4,7 @@ import re
 import dialects
 from crowd import KNOWN, SERVES
 from dialects import DONE
-from seeds import require
+from seeds import Fault, require
 from visitor import Visitor
 
 FREED = "when the clients are gone, descriptors, memory and connections_open are back where they began"
@@ -12,9 +12,10 @@ PLACES = "when the clients are gone, every place under --connections-max is free
 PROBED = "a client whose machine vanished loses its place within minutes"
 KEEPALIVE_S_MAX = 600
 GAUGES = re.compile(rb"^quintet_(\w*connections_open|answer_bytes_held|rpc_in_flight) (\S+)$", re.M)
-REPEATS = 60
+ROUNDS_MAX = 8
+REPEATS = 20  # in a round
 HELD_BYTES = 800_000  # by each repeated client
-GROWTH_BYTES_MAX = REPEATS * HELD_BYTES // 3  # the allocator keeps some memory
+GROWTH_BYTES_MAX = 1 << 20  # in a round
 
 
 class Inspector:
@@ -120,19 +121,25 @@ class Inspector:
         require(seconds <= KEEPALIVE_S_MAX, PROBED, f"{guest.title} is first probed in {seconds:.0f} s")
 
     def check_memory(self):
-        """The same rude client comes many times. Each leaves half a request or unread answers in the server."""
+        """The same rude client comes many times. Each leaves half a request or unread answers in the server.
+
+        The allocator keeps some memory for each thread, but only a leak grows in every round.
+        """
         dialect = self.run.random.choice([dialects.Line, dialects.Resp, dialects.Memcache]
                                          + [dialects.Rpc] * 2 * (self.server.phase > 1))
         leave = self.run.random.choice([self._leave_half_a_request, self._leave_answers])
-        self.run.tell(f"{REPEATS} clients of {dialect.__name__}, one after another:{leave.__name__.replace('_', ' ')}")
-        before = self.server.memory_bytes()
-        for _ in range(REPEATS):
-            visitor = Visitor("a repeated client", self.server, dialect(), receive_bytes=16384)
-            require(self._is_admitted(visitor), PLACES, f"{visitor.title} is refused")
-            leave(visitor)
-            self._await_descriptors()
-        self.crowd.wait(lambda: self.server.memory_bytes() - before <= GROWTH_BYTES_MAX, FREED,
-                        lambda: f"{visitor.title}: the memory grew by {self.server.memory_bytes() - before} bytes")
+        for _ in range(ROUNDS_MAX):
+            before = self.server.memory_bytes()
+            for _ in range(REPEATS):
+                visitor = Visitor("a repeated client", self.server, dialect(), receive_bytes=16384)
+                require(self._is_admitted(visitor), PLACES, f"{visitor.title} is refused")
+                leave(visitor)
+                self._await_descriptors()
+            growth = self.server.memory_bytes() - before
+            self.run.tell(f"{REPEATS} clients{leave.__name__.replace('_', ' ')}; the memory grows by {growth} bytes")
+            if growth <= GROWTH_BYTES_MAX:
+                return
+        raise Fault(FREED, f"{visitor.title}: the memory grows in every round")
 
     def _leave_half_a_request(self, visitor):
         visitor.send([visitor.new_request("put", b"never", b"x" * HELD_BYTES)], 0.99)

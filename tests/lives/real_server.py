@@ -13,13 +13,14 @@ from link import HOST, reserve_port
 from seeds import require
 
 PIPE_BYTES = 4096
+UNREAD = ("unread_pipe", "full_pipe")  # until the server has ended
 KEEPALIVE_TIMER = 2
 LOG_LINE = re.compile(rb'\d{4}-\d\d-\d\dT[\d:.]{15}Z (debug|info|warn|error)( [\w.]+=("([^"\\]|\\.)*"|[^ "]*))+\n')
 TIME_STAMP = re.compile(rb"\dT[\d:.]{15}Z (?:debug|info|warn|error) ")
 
 
 class Server:
-    """`log_to` is file, pipe, nonblocking_pipe or unread_pipe. A pipe is its standard error.
+    """`log_to` is file, pipe, nonblocking_pipe, unread_pipe or full_pipe. A pipe is its standard error.
 
     Some replicas have a real `peer`, node 2, which no client talks to.
     """
@@ -30,7 +31,7 @@ class Server:
         self.connections_max = connections_max
         self.drain_s = drain_s
         self.legacy = self.phase == 1 and run.chance(0.5)
-        self.log_to = run.pick(file=30, pipe=4, nonblocking_pipe=4, unread_pipe=1)
+        self.log_to = run.pick(file=30, pipe=4, nonblocking_pipe=4, unread_pipe=1, full_pipe=1)
         self.tls_ports = []
         self.flags = self._draw_flags()
         self.paused = False
@@ -73,6 +74,8 @@ class Server:
     def _launch(self):
         self._errors, writing = os.pipe()
         fcntl.fcntl(writing, fcntl.F_SETPIPE_SZ, PIPE_BYTES)
+        if self.log_to == "full_pipe":
+            os.write(writing, b"x" * (fcntl.fcntl(writing, fcntl.F_GETPIPE_SZ) - 1) + b"\n")
         os.set_blocking(writing, self.log_to != "nonblocking_pipe")
         log = ["--log", "server.log" if self.log_to == "file" else "-"]
         self.process = self.run.start(f"phase{self.phase}_server", self.flags + log, stdin=subprocess.DEVNULL,
@@ -80,7 +83,7 @@ class Server:
         os.close(writing)
         self.run.tell(f"its log goes to: {self.log_to}")
         self._reader = threading.Thread(target=self._read_errors, daemon=True)
-        if self.log_to != "unread_pipe":
+        if self.log_to not in UNREAD:
             self._reader.start()
         self._proc = pathlib.Path(f"/proc/{self.process.pid}")
 
@@ -144,7 +147,7 @@ class Server:
 
     def read_log(self):
         """After the server's end. Checks that each line is whole."""
-        if self.log_to == "unread_pipe":
+        if self.log_to in UNREAD:
             self._reader.start()
         self._reader.join()
         log = (self.run.folder / "server.log").read_bytes() if self.log_to == "file" else self.errors
@@ -153,7 +156,7 @@ class Server:
             is_remark = self.log_to != "file" and re.fullmatch(rb"[a-z].*\n", line) and not TIME_STAMP.search(line)
             require(is_remark or LOG_LINE.fullmatch(line) and len(TIME_STAMP.findall(line)) == 1, rule,
                     f"{self.log_to}: {line[:300]}")
-        if self.log_to != "unread_pipe":
+        if self.log_to not in UNREAD:
             require(b" event=stopped" in log and b" event=dropped_lines" not in log, rule,
                     f"{self.log_to}: lines are missing; the log ends with {log[-200:]}")
         return log

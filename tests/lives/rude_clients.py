@@ -44,7 +44,7 @@ def first_act(run, crowd, inspector):
         visitor.check_store(store)
     if run.chance(0.3):
         inspector.check_places()
-    if run.chance(0.04):
+    if run.chance(0.08):
         inspector.check_memory()
 
 

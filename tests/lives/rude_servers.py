@@ -17,7 +17,7 @@ import sys
 sys.dont_write_bytecode = True
 
 import seeds  # noqa: E402
-from fake_server import SESSION_EXPIRED, RpcServer, Store, TcpServer, UdpServer  # noqa: E402
+from fake_server import RpcServer, Store, TcpServer, UdpServer  # noqa: E402
 from link import HOST, Link, serve_ready, wait_until  # noqa: E402
 from seeds import require  # noqa: E402
 
@@ -31,6 +31,7 @@ SPEAKS = "a client prints a result for each operation"
 
 CLIENT_TIMEOUT_MS = 60  # the checks also hold if a polite answer takes longer
 PIPE_BYTES = 4096
+EXPIRED = "UNKNOWN session expired"
 SERVERS = {"tcp_client": TcpServer, "udp_client": UdpServer, "rpc_client": RpcServer}
 MISDEEDS = ["drop", "silence", "late", "twice", "garbage", "strangers_answer", "unavailable", "unknown",
             "unknown_unexecuted", "expire", "expire", "lose_and_expire", "lose_and_expire", "crash", "restart"]
@@ -177,8 +178,8 @@ def judge(operation):
     require(operation.executions <= 1, ONCE, f"{detail}; executed {operation.executions} times")
     if result.startswith("UNKNOWN") or ": unknown, " in result:
         require(operation.names or operation.may_have_arrived, DOUBTS, f"{detail}; no server got it")
-        is_refused_once = operation.replies == [SESSION_EXPIRED] and len(operation.names) == 1
-        require(not (is_refused_once and "session expired" in result), RENEWS, f"{detail}; it was sent once")
+        may_be_sent_twice = len(operation.names) > 1 or operation.may_have_arrived
+        require(may_be_sent_twice or not result.startswith(EXPIRED), RENEWS, f"{detail}; it was sent once")
     elif result.startswith(("not done", "UNAVAILABLE", "ABORTED", "ERROR")):
         require(operation.executions == 0, TRUE, f"{detail}; it was executed")
     elif result.startswith(("OK", "VALUE", "NOT_FOUND")):
@@ -193,8 +194,8 @@ def judge_sessions(operations):
     for operation in operations:
         if operation.verb == "PUT":
             require(not refused & set(operation.names), RENEWS, f"{operation} comes from a session that has expired")
-            if "session expired" in operation.result:
-                refused.add(operation.names[0])
+            if operation.result.startswith(EXPIRED):
+                refused.add(operation.names[-1])
 
 
 def play_operations(run, script):

@@ -65,6 +65,7 @@ class Visitor:
         self.rest = b""
         if last_share < 1:
             sent = max(1, int(last_share * (len(parts[-1]) - 2)))  # some dialects need only a part of CR LF
+            sent -= sent == 2  # a legacy length that ends in LF, and then silence, is a line
             parts[-1], self.rest = parts[-1][:sent], parts[-1][sent:]
             completed.pop().whole = False
         for request in completed:
