@@ -28,7 +28,9 @@ void Forwards::forward(Instant now, RequestId id, const Command& command, NodeId
       Waiting{.id = id, .command = command, .to = to, .deadline = now + options_.forward_patience});
   check(fresh);
   waiting_bytes_ += bytes_of(command);
-  send_copy(now, place->second);
+  if (ready_.contains(to)) {
+    send_copy(now, place->second);
+  }
   if (options_.note_level <= Level::debug) {
     out.notes.push_back({Level::debug, wire::hop_fields("forwarded", command.origin, "to", to)});
   }
@@ -113,6 +115,11 @@ void Forwards::on_outcome(const Asker& asker, bool commit, Status outcome, Effec
   waiting_.at(copy->second).promised.erase(asker.number);  // its home may retry
 }
 
+/// The answer if it is given up now.
+Status Forwards::status_now(const Waiting& waiting) {
+  return waiting.copies.empty() ? Status::unavailable : Status::unknown;
+}
+
 bool Forwards::accept(NodeId from, std::uint64_t from_boot, std::uint64_t boot,
                       const Forward& forward) {
   Seen& seen = seen_[from];
@@ -143,11 +150,27 @@ void Forwards::on_header(NodeId from, const Header& header) {
   boot = std::max(boot, header.boot);
 }
 
+void Forwards::see_ready(Instant now, NodeId home, bool is_ready) {
+  if (!is_ready) {
+    ready_.erase(home);
+  } else if (ready_.insert(home).second) {
+    for (const Due& due : dues_) {
+      const auto found = waiting_.find(due.id);
+      if (found != waiting_.end() && found->second.to == home && found->second.copies.empty()) {
+        send_copy(now, found->second);
+      }
+    }
+  }
+}
+
 void Forwards::drop_homes(const std::vector<NodeId>& left, Effects& out) {
+  for (const NodeId node : left) {
+    ready_.erase(node);
+  }
   std::vector<Answer> dropped;
   for (const auto& [id, waiting] : waiting_) {
     if (std::ranges::find(left, waiting.to) != left.end()) {
-      dropped.push_back({id, {Status::unknown, {}, "the key's home is no member any more"}});
+      dropped.push_back({id, {status_now(waiting), {}, "the key's home is no member any more"}});
     }
   }
   std::ranges::sort(dropped, {}, &Answer::request);
@@ -169,12 +192,12 @@ void Forwards::tick(Instant now, Effects& out) {
     }
     Waiting& waiting = found->second;
     if (now >= waiting.deadline) {
-      end(id, {Status::unknown, {}, "the key's home does not answer"}, out);
+      end(id, {status_now(waiting), {}, "the key's home does not answer"}, out);
       continue;
     }
     const bool may_be_lost = !waiting.command.origin.client.empty() &&
                              now - waiting.sent_at >= transfer_time(waiting_bytes_);
-    if (waiting.copies.empty() || may_be_lost) {
+    if (may_be_lost && ready_.contains(waiting.to)) {
       send_copy(now, waiting);
     }
     dues_.push_back({now + options_.forward_again_after, id});
@@ -190,7 +213,7 @@ Instant Forwards::wake_at() const {
 
 void Forwards::die() {
   for (const auto& [id, waiting] : waiting_) {
-    orphans_.push_back({id, {Status::unknown, {}, "the coordinator crashed"}});
+    orphans_.push_back({id, {status_now(waiting), {}, "the coordinator crashed"}});
   }
   std::ranges::sort(orphans_, {}, &Answer::request);
   boot_ = 0;

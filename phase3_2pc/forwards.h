@@ -10,6 +10,9 @@
 // client's answer. If the home is silent for too long, the answer is `unknown`, even if this node
 // has promised nothing: another member may have, and may be the only one that remains (see
 // Denials). From then on the participant, which asks here first, refuses that promise.
+//
+// A home that has just started drops updates. So they wait here until it is ready, and an update
+// that never left is certainly not done.
 #pragma once
 
 #include <cstdint>
@@ -41,6 +44,8 @@ class Forwards {
   /// Whether this copy is new and meant for this boot. Otherwise ignore it.
   bool accept(NodeId from, std::uint64_t from_boot, std::uint64_t boot, const Forward& forward);
   void on_header(NodeId from, const Header& header);
+  /// Whether `home` takes updates, according to its last pulse.
+  void see_ready(Instant now, NodeId home, bool is_ready);
   /// These homes left the cluster and will not reply.
   void drop_homes(const std::vector<NodeId>& left, Effects& out);
 
@@ -81,6 +86,7 @@ class Forwards {
   };
 
   void send_copy(Instant now, Waiting& waiting);
+  static Status status_now(const Waiting& waiting);
   void end(RequestId id, Reply reply, Effects& out);
 
   const NodeId self_;
@@ -93,6 +99,7 @@ class Forwards {
   std::map<std::uint64_t, RequestId> copies_;  // by number
   std::deque<Due> dues_;
   std::map<NodeId, std::uint64_t> boots_;
+  std::set<NodeId> ready_;  // homes
   std::map<NodeId, Seen> seen_;
   std::vector<Answer> orphans_;
 };

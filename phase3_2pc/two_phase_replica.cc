@@ -274,6 +274,9 @@ void TwoPhaseReplica::on_pulse(Instant now, NodeId from, const Pulse& pulse, Eff
   on_header(now, from, pulse.header);
   compare_processes(now, from, pulse, out);
   peer_health_.see_room(from, !pulse.full);
+  if (pulse.answers == 0 || pulse.header.list != 0) {  // a founder answers before it takes part
+    forwards_.see_ready(now, from, !pulse.asks);
+  }
   if (!alive_.participant || !takes_part()) {
     return;
   }

@@ -405,6 +405,23 @@ BOOST_AUTO_TEST_CASE(a_write_is_called_aborted_when_no_member_holds_any_of_its_a
   BOOST_TEST(!cluster.at(3).participant().holds(first));
 }
 
+BOOST_AUTO_TEST_CASE(a_write_waits_for_a_home_that_is_starting_and_is_not_done_if_it_never_left) {
+  Cluster cluster{3};
+  const std::string key = cluster.key_of_home(1);
+  cluster.crash({1});
+  cluster.cut = {{{2}, {1}}, {{3}, {1}}};
+  cluster.start({1});
+  cluster.settle();
+  const RequestId early = cluster.ask(2, put(key, "early"));
+  cluster.pass(seconds{2});
+  BOOST_TEST((cluster.answers.at(early).status == Status::unavailable));
+  const RequestId timely = cluster.ask(2, put(key, "timely"));
+  cluster.settle();
+  cluster.cut.clear();
+  cluster.pass(seconds{1});
+  BOOST_TEST((cluster.answers.at(timely).status == Status::ok));
+}
+
 BOOST_AUTO_TEST_CASE(a_refusal_of_a_restarted_home_says_nothing_about_its_earlier_boot) {
   Cluster cluster{3};
   const std::string key = cluster.key_of_home(1);

@@ -39,6 +39,7 @@ BOOST_AUTO_TEST_CASE(two_phase_commit_tells_whether_it_repeated_the_write) {
     two_phase::Outbox outbox{{other_replica}};
     two_phase::Forwards forwards{NodeId{1}, options, outbox};
     Effects out;
+    forwards.see_ready(handed_in_at, other_replica, true);
     forwards.forward(handed_in_at, RequestId{1}, write_with_id(), other_replica, out);
     if (repeated) {
       forwards.tick(forwards.wake_at(), out);
