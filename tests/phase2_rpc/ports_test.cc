@@ -168,7 +168,7 @@ BOOST_AUTO_TEST_CASE(a_call_that_never_left_the_client_is_not_executed) {
   std::vector<Executed> ends;
   RpcClient client{options, ignore};
   std::vector<CallNumber> numbers;
-  for (const std::size_t bytes : {1, 7 << 20, 7 << 20, 1}) {  // more than a kernel takes
+  for (const std::size_t bytes : {1U, 7U << 20, 7U << 20, 1U}) {  // more than a kernel takes
     numbers.push_back(client.call(RpcClient::request_of(hold, Text{std::string(bytes, 'x')}, {}),
                                   1h, [&](CallResult&& end) { ends.push_back(end.executed); }));
   }
