@@ -356,10 +356,12 @@ std::error_code Journal::State::open_spare(Spare& made) {
 
 std::error_code Journal::State::fill_with_zeros(File& made) const {
   std::error_code error = made.reserve(options.segment_bytes);
-  const Bytes zeros(std::min<std::uint64_t>(zeros_at_once, options.segment_bytes), '\0');
+  // Not allocated: this thread starts while a node may still be running out of memory.
+  static char room[zeros_at_once];
+  const ByteView zeros{room, sizeof room};
   for (std::uint64_t at = 0; !error && at < options.segment_bytes; at += zeros.size()) {
     const auto count = std::min<std::uint64_t>(zeros.size(), options.segment_bytes - at);
-    error = made.write_at(at, ByteView{zeros}.substr(0, count));
+    error = made.write_at(at, zeros.substr(0, count));
     if (!error) {
       error = sync_file(made);  // in small steps, because the appends' syncs share the disk
     }
