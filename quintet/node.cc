@@ -14,6 +14,8 @@ namespace {
 using kv::Command;
 using kv::Verb;
 
+constexpr std::size_t node_threads_max = 13;  // with the three roles of Paxos
+
 kv::rpc::ReplicaProgram program_of(Protocol protocol) {
   switch (protocol) {
     case Protocol::two_phase_commit:
@@ -73,7 +75,8 @@ struct Node::Server {
 };
 
 std::unique_ptr<Node> Node::open(const Options& options, std::string& why) {
-  if (!kv::host::has_memory_to_serve(why)) {  // even reading the flags needs some
+  // First of all, because a thread that finds no memory would end the whole program.
+  if (!kv::host::has_memory_to_serve(why, node_threads_max)) {
     return nullptr;
   }
   auto parts = std::make_unique<Server>();

@@ -1,5 +1,6 @@
 #include "common/host/start_failure.h"
 
+#include <pthread.h>
 #include <sys/eventfd.h>
 #include <sys/mman.h>
 #include <unistd.h>
@@ -109,14 +110,21 @@ bool has_descriptors_to_serve(std::size_t descriptors_to_come, std::string& why)
   return true;
 }
 
-bool has_memory_to_serve(std::string& why) {
-  void* const spare = ::mmap(nullptr, spare_memory_bytes, PROT_READ | PROT_WRITE,
-                             MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+bool has_memory_to_serve(std::string& why, std::size_t threads_to_come) {
+  std::size_t stack_bytes = 0;
+  if (pthread_attr_t usual; ::pthread_attr_init(&usual) == 0) {
+    ::pthread_attr_getstacksize(&usual, &stack_bytes);
+    ::pthread_attr_destroy(&usual);
+  }
+  const std::size_t bytes = spare_memory_bytes + threads_to_come * stack_bytes;
+  // Stacks are mostly unused, so only their addresses count.
+  const int flags = MAP_PRIVATE | MAP_ANONYMOUS | (threads_to_come > 0 ? MAP_NORESERVE : 0);
+  void* const spare = ::mmap(nullptr, bytes, PROT_READ | PROT_WRITE, flags, -1, 0);
   if (spare == MAP_FAILED) {
     why = memory_lacks;
     return false;
   }
-  ::munmap(spare, spare_memory_bytes);
+  ::munmap(spare, bytes);
   return true;
 }
 

@@ -24,7 +24,7 @@ bool try_start(const std::function<bool()>& start, std::string& why);
 /// False has its reason in `why`. Ask before the first client is accepted.
 bool has_descriptors_to_serve(std::size_t descriptors_to_come, std::string& why);
 
-/// Whether spare_memory_bytes are left. Ask when all threads run.
-bool has_memory_to_serve(std::string& why);
+/// Whether spare_memory_bytes are left, besides the stacks of so many more threads.
+bool has_memory_to_serve(std::string& why, std::size_t threads_to_come = 0);
 
 }  // namespace kv::host
