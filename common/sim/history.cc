@@ -93,7 +93,7 @@ class Fields {
       return !text.empty() && failure == std::errc{} && end == text.data() + text.size();
     }
     constexpr double exact_max = 9007199254740992.0;  // 2^53: larger doubles are not exact
-    json::error_code error;
+    boost::system::error_code error;
     number = value.to_number<Number>(error);
     return !error && (!value.is_double() || std::abs(value.get_double()) <= exact_max);
   }
@@ -200,7 +200,7 @@ bool read_operation(ByteView line, Operation& operation, std::string& why) {
   }
   unsigned char buffer[4096];
   json::monotonic_resource memory{buffer, sizeof buffer};
-  json::error_code error;
+  boost::system::error_code error;
   const json::value read = json::parse({line.data(), line.size()}, error, &memory);
   if (error || !read.is_object()) {
     why = R"(no JSON object: a history is one JSON object a line, as {"op":"get","key":"k",)"

@@ -76,7 +76,7 @@ std::string ascii(const std::string& json) {
 }  // namespace
 
 std::optional<Cs3700Message> parse_cs3700(std::string_view datagram) {
-  boost::json::error_code error;
+  boost::system::error_code error;
   const boost::json::value parsed = boost::json::parse({datagram.data(), datagram.size()}, error);
   if (error || !parsed.is_object()) {
     return std::nullopt;

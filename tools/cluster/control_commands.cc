@@ -1,6 +1,7 @@
 #include "tools/cluster/control_commands.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <span>

@@ -65,8 +65,10 @@ std::string sentence_for_warning(NodeId node, std::string_view line) {
 /// The links between the replicas run on this thread, so a pipe that nobody reads must not stop it.
 /// A pipe that polls as writable takes PIPE_BUF bytes at once.
 void tell_if_there_is_room(const std::string& sentence) {
-  const std::string line = fmt::format("{:%H:%M:%S} {:.{}}\n", fmt::localtime(std::time(nullptr)),
-                                       sentence, PIPE_BUF / 8);
+  const std::time_t now = std::time(nullptr);
+  std::tm local{};
+  ::localtime_r(&now, &local);
+  const std::string line = fmt::format("{:%H:%M:%S} {:.{}}\n", local, sentence, PIPE_BUF / 8);
   pollfd output{.fd = STDOUT_FILENO, .events = POLLOUT};
   if (::poll(&output, 1, 0) == 1) {
     [[maybe_unused]] const ssize_t told = ::write(STDOUT_FILENO, line.data(), line.size());

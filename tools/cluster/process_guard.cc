@@ -1,12 +1,9 @@
 #include "tools/cluster/process_guard.h"
 
 #include <fcntl.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
-
-extern "C" {
-#include <sys/pidfd.h>  // in glibc 2.36, its header lacks this for C++
-}
 
 #include <cerrno>
 #include <csignal>
@@ -15,6 +12,11 @@ extern "C" {
 #include <utility>
 
 namespace kv::cluster {
+
+host::Descriptor open_process(pid_t pid) {
+  // glibc has functions for pidfds only from 2.36 on.
+  return host::Descriptor{static_cast<int>(::syscall(SYS_pidfd_open, pid, 0))};
+}
 
 std::unique_ptr<ProcessGuard> ProcessGuard::start(const std::string& leftover, std::string& why) {
   int ends[2];
@@ -84,7 +86,7 @@ void ProcessGuard::stand_guard(int words, const std::string& leftover) {
     }
     switch (word.kind) {
       case Word::Kind::watch:
-        watched[word.pid] = host::Descriptor{::pidfd_open(word.pid, 0)};
+        watched[word.pid] = open_process(word.pid);
         break;
       case Word::Kind::forget:
         watched.erase(word.pid);
@@ -96,7 +98,7 @@ void ProcessGuard::stand_guard(int words, const std::string& leftover) {
   }
   if (!released) {
     for (const auto& [pid, process] : watched) {
-      ::pidfd_send_signal(process.number(), SIGKILL, nullptr, 0);
+      ::syscall(SYS_pidfd_send_signal, process.number(), SIGKILL, nullptr, 0);
     }
     ::unlink(leftover.c_str());
   }

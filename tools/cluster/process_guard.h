@@ -14,6 +14,9 @@
 
 namespace kv::cluster {
 
+/// A pidfd, which is readable once the process has ended. Closed if it failed.
+host::Descriptor open_process(pid_t pid);
+
 class ProcessGuard {
  public:
   /// Forks, so call it before any thread starts. `leftover` is the path of the file that the guard

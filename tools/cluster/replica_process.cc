@@ -6,10 +6,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-extern "C" {
-#include <sys/pidfd.h>  // in glibc 2.36, its header lacks this for C++
-}
-
 #include <cerrno>
 #include <csignal>
 #include <cstring>
@@ -121,7 +117,7 @@ bool ReplicaProcess::start(const Launch& launch, std::string& why) {
     return false;
   }
   guard_.watch(pid_);
-  process_ = host::Descriptor{::pidfd_open(pid_, 0)};
+  process_ = open_process(pid_);
   if (!process_.open()) {
     why = std::string{"cannot watch the process: "} + std::strerror(errno);
     end_at_once();

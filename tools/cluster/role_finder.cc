@@ -54,7 +54,7 @@ bool names(const json::object& page, std::string_view member, std::string_view r
 }  // namespace
 
 std::optional<double> claim_of(std::string_view text, std::string_view role) {
-  json::error_code error;
+  boost::system::error_code error;
   const json::value page = json::parse({text.data(), text.size()}, error);
   if (error || !page.is_object()) {
     return std::nullopt;
@@ -68,7 +68,7 @@ std::optional<double> claim_of(std::string_view text, std::string_view role) {
 }
 
 bool shows(std::string_view text, std::string_view figure) {
-  json::error_code error;
+  boost::system::error_code error;
   const json::value page = json::parse({text.data(), text.size()}, error);
   return !error && page.is_object() && figure_in(page.get_object(), figure) != 0;
 }

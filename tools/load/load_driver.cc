@@ -120,9 +120,7 @@ void Driver::wait(Moment now) {
   if (pacer_->is_open_loop() && !idle_.empty() && !pacer_->is_over(now)) {
     patience = std::clamp<Nanoseconds>(pacer_->due_next() - now, Nanoseconds{0}, tick);
   }
-  const timespec timeout{0, static_cast<long>(patience.count())};
-  const int count = epoll_pwait2(epoll_.number(), events_.data(), static_cast<int>(events_.size()),
-                                 &timeout, nullptr);
+  const int count = wait_for_events(epoll_, events_, patience);
   for (int i = 0; i < count; ++i) {
     const epoll_event& event = events_[static_cast<std::size_t>(i)];
     on_ready(event.data.u32, event.events);

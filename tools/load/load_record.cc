@@ -175,9 +175,8 @@ void RecordLoad::loop(const std::function<bool(Client&, Moment)>& begin,
     if (busy_ == 0 && (!wanted || interrupted_)) {
       return;
     }
-    const timespec patience{0, plan_.rate > 0 ? 200'000 : static_cast<long>(record_tick.count())};
-    const int count = epoll_pwait2(epoll_.number(), events.data(), static_cast<int>(events.size()),
-                                   &patience, nullptr);
+    const Nanoseconds timeout = plan_.rate > 0 ? std::chrono::microseconds{200} : record_tick;
+    const int count = wait_for_events(epoll_, events, timeout);
     for (int i = 0; i < count; ++i) {
       const epoll_event& event = events[static_cast<std::size_t>(i)];
       on_ready(clients_[event.data.u32], event.events);

@@ -105,6 +105,22 @@ Descriptor make_epoll() {
   return Descriptor{epoll_create1(EPOLL_CLOEXEC)};
 }
 
+/// Without epoll_pwait2(), which needs Linux 5.11 and glibc 2.35.
+int wait_for_events(const Descriptor& epoll, std::span<epoll_event> events,
+                    std::chrono::nanoseconds timeout) {
+  const auto take = [&](std::chrono::milliseconds wait) {
+    return epoll_wait(epoll.number(), events.data(), static_cast<int>(events.size()),
+                      static_cast<int>(wait.count()));
+  };
+  const auto whole = std::chrono::floor<std::chrono::milliseconds>(timeout);
+  if (whole == timeout) {
+    return take(whole);
+  }
+  pollfd watched{.fd = epoll.number(), .events = POLLIN};
+  const timespec exact{.tv_nsec = static_cast<long>(timeout.count())};
+  return ppoll(&watched, 1, &exact, nullptr) > 0 ? take({}) : 0;
+}
+
 std::string errno_text(const std::string& what) {
   return what + ": " + std::generic_category().message(errno);
 }

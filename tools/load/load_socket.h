@@ -1,6 +1,10 @@
 // Socket functions of the load generator.
 #pragma once
 
+#include <sys/epoll.h>
+
+#include <chrono>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -34,6 +38,10 @@ int error_of(int socket);
 
 /// An epoll instance. Closed if the process has too many open files.
 Descriptor make_epoll();
+
+/// Like epoll_wait(), with a timeout of less than a second that need not be whole milliseconds.
+int wait_for_events(const Descriptor& epoll, std::span<epoll_event> events,
+                    std::chrono::nanoseconds timeout);
 
 /// "WHAT: the error's text" from errno.
 std::string errno_text(const std::string& what);

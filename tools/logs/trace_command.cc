@@ -82,8 +82,8 @@ bool look_in(logs::Group& run, const std::string& op, std::vector<Found>& all, s
   }
   const std::vector<logs::Notable> seen = run.slow().slowest_first(1);
   std::vector<logs::CloseUp> close_ups;
-  if (!look_closely(run, seen.empty() ? std::vector<logs::Notable>{{.op = op}} : seen, close_ups,
-                    why)) {
+  const std::vector<logs::Notable> by_name{{.op = op}};
+  if (!look_closely(run, seen.empty() ? by_name : seen, close_ups, why)) {
     return false;
   }
   Found found{std::move(close_ups.front()), run.name(), zero_text(run)};

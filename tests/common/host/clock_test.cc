@@ -1,5 +1,6 @@
 #include "common/host/clock.h"
 
+#include <linux/sched.h>
 #include <sched.h>
 #include <sys/wait.h>
 #include <unistd.h>

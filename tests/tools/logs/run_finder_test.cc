@@ -2,6 +2,7 @@
 #include "tools/logs/run_finder.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <unistd.h>
 
 #include <filesystem>
