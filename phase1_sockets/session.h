@@ -34,10 +34,7 @@
 
 namespace kv::sockets {
 
-/// Frees the memory too; assigning an empty string would keep it.
-inline void free_bytes(Bytes& bytes) {
-  Bytes{}.swap(bytes);
-}
+using kv::free_bytes;
 
 class Session {
  public:

@@ -65,7 +65,7 @@ void HeldChanges::close(Held& held) {
   held.unsent = false;
   held.done = true;
   bytes_ -= held.command.size();
-  held.command = {};
+  free_bytes(held.command);
   --open_;
 }
 

@@ -141,7 +141,7 @@ void RaftLog::drop_unused_chunks() {
     ++first_chunk_;
   }
   if (spare_.capacity() > 2 * chunk_bytes) {
-    spare_ = {};  // a chunk with one long entry
+    free_bytes(spare_);  // a chunk with one long entry
   }
 }
 

@@ -24,7 +24,7 @@ Conversation::State Conversation::feed(ByteView bytes, Bytes& out, Owner& owner)
 
 void Conversation::close_input() {
   if (!running_) {  // it reads its words there
-    held_ = Bytes{};
+    free_bytes(held_);
     unread_ = {};
   }
   if (ending_.empty()) {
@@ -44,9 +44,9 @@ void Conversation::take(ByteView bytes) {
 /// Copies the rest, because the caller's bytes end. A running request reads its words there.
 void Conversation::keep_rest() {
   if (unread_.empty()) {
-    held_ = Bytes{};
+    free_bytes(held_);
   } else if (held_.empty() || unread_.size() < held_.size()) {
-    held_ = Bytes{unread_};
+    Bytes{unread_}.swap(held_);
   }
   unread_ = held_;
 }

@@ -9,4 +9,9 @@ namespace kv {
 using Bytes = std::string;
 using ByteView = std::string_view;
 
+/// Frees the memory too. `clear()` keeps it, and so does assigning an empty string.
+inline void free_bytes(Bytes& bytes) {
+  Bytes{}.swap(bytes);
+}
+
 }  // namespace kv

@@ -55,16 +55,17 @@ bool Journal::State::read_headers(const std::vector<std::string>& names, std::st
     }
     const std::string path = path_of(name);
     std::unique_ptr<File> segment;
+    Bytes block;
     auto error = disk.open(path, Disk::Open::read, segment);
     if (!error) {
-      error = segment->read_at(0, wire::journal_block_bytes, reading);  // reports all other errors
+      error = segment->read_at(0, wire::journal_block_bytes, block);  // reports all other errors
     }
     if (error) {
       why = failed("read", path, error);
       return false;
     }
     std::string what;
-    const auto header = wire::decode_segment_header(reading, what);
+    const auto header = wire::decode_segment_header(block, what);
     if (!header || segment_name(header->start.block) != name) {
       why = damage(path, 0, header ? "belongs under another name" : what);
       return false;
@@ -130,7 +131,6 @@ bool Journal::State::recover(std::uint64_t from, const std::function<void(ByteVi
           "this replica join again as a new member";
     return false;
   }
-  reading = {};
   handed_over = place.record;
   durable = place.record;
   start_threads();
@@ -145,11 +145,12 @@ bool Journal::State::recover_segment(std::size_t number, std::uint64_t from,
   const bool is_old = !is_current(segments[number]);
   auto error = disk.open(path, last || is_old ? Disk::Open::write : Disk::Open::read, file);
   std::uint64_t bytes = 0;
+  Bytes content;
   if (!error) {
     error = file->size(bytes);
   }
   if (!error) {
-    error = file->read_at(0, bytes, reading);
+    error = file->read_at(0, bytes, content);
   }
   if (error) {
     why = failed("read", path, error);
@@ -161,7 +162,7 @@ bool Journal::State::recover_segment(std::size_t number, std::uint64_t from,
                      std::to_string(place.record));
     return false;
   }
-  wire::SegmentReader reader{reading};
+  wire::SegmentReader reader{content};
   std::uint64_t record = place.record;
   std::optional<std::size_t> begin;  // of the batches that were passed on
   while (const auto body = reader.next()) {
@@ -182,7 +183,7 @@ bool Journal::State::recover_segment(std::size_t number, std::uint64_t from,
   place = end.place;  // the next segment begins there: a torn end was dropped earlier
   bytes_written += end.offset - begin.value_or(end.offset);
   if (last) {
-    error = settle_end(reading, end);
+    error = settle_end(content, end);
   } else if (is_old && !end.turns) {
     error = end_old_segment(header);  // release 0.2.0 continued it without the marker
   }

@@ -132,7 +132,6 @@ struct Journal::State {
   Options options;
   std::unique_ptr<DirectoryLock> directory_lock;
   std::uint64_t journal_id = 0;
-  Bytes reading;
 
   // Used by the writer's thread only, once it runs.
   std::unique_ptr<File> file;

@@ -88,7 +88,7 @@ void RespReader::next() {
   words_.clear();
   words_of_ = nullptr;
   if (unquoted_.capacity() > resp_line_bytes_max) {
-    unquoted_ = Bytes{};
+    free_bytes(unquoted_);
   }
   unquoted_.clear();
 }
