@@ -1,9 +1,13 @@
 # Builds everything into build/: `cmake -B build && cmake --build build`, or `make`, which asks CMake.
 cmake_minimum_required(VERSION 3.25)
+if("${CMAKE_CURRENT_SOURCE_DIR}${CMAKE_CURRENT_BINARY_DIR}" MATCHES "[#;\"<>|]")
+  message(FATAL_ERROR "CMake can't build in a folder with '${CMAKE_MATCH_0}' in its path. Run `make`: it uses a link.")
+endif()
 project(Quintet VERSION 0.3.0 LANGUAGES CXX
   DESCRIPTION "One key-value store, served five ways")
 
 include(cmake/modes.cmake)
+include(cmake/dependencies.cmake)
 include(cmake/folders.cmake)
 
 # A folder is a library of its *.cc files, and each *_main.cc is a program. A new file needs no
@@ -32,12 +36,11 @@ quintet_folder(tools/bench USES tools/load)
 quintet_folder(tools/checks USES common/sim common/host)
 quintet_folder(tools USES tools/cluster tools/logs)
 
-# Their private names collide in a unity build. Compiled alone from the start, they need no second
-# try.
-file(GLOB alone CONFIGURE_DEPENDS tools/*/*_command.cc tools/bench/*_calls.cc)
+# Their private names would collide in a unity build.
+find_files(alone GLOB tools/*/*_command.cc tools/bench/*_calls.cc)
 set_source_files_properties(${alone} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 # Servers link these folders too, and must not get the simulator with them.
-file(GLOB simulated CONFIGURE_DEPENDS phase*/sim_protocol.cc)
+find_files(simulated GLOB phase*/sim_protocol.cc)
 # And a program may use the replicas' connections without their server.
 list(APPEND simulated replica_server/peer_transport.cc replica_server/peer_link.cc)
 set_source_files_properties(${simulated} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

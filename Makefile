@@ -10,7 +10,8 @@ endif
 .SUFFIXES:
 .NOTPARALLEL: # each call of CMake uses all cores
 
-build = cmake --build $(BUILD) --parallel $$(nproc) --target
+root = "$$(cmake/plain_root.sh)"
+build = cmake --build $(root)/$(BUILD) --parallel $$(nproc) --target
 
 .PHONY: all programs tests help setup clean test test_deep unit_test e2e_test demo run bench compare fuzz fuzz_short fuzzers lint \
         format peers phase1_sockets phase2_rpc phase3_2pc phase4_paxos phase5_raft soak bench_journal \
@@ -41,11 +42,13 @@ compiler = $(if $(filter-out default,$(origin CXX)),-DCMAKE_CXX_COMPILER='$(stri
 $(BUILD)/build.ninja:
 	@tools/setup.sh build
 	@rm -rf $(BUILD)/obj $(BUILD)/lib $(BUILD)/bin  # of a build before CMake
-	@cmake -S . -B $(BUILD) -G Ninja -DCMAKE_BUILD_TYPE=$(MODE) $(compiler)
+	@cmake -S $(root) -B $(root)/$(BUILD) -G Ninja -DCMAKE_BUILD_TYPE=$(MODE) $(compiler)
 
-# For clang's tools: each source compiled alone, without flags that only GCC understands.
+# For clang's tools: each source compiled alone, without flags that only GCC understands. It takes
+# the compiler and the libraries of build/.
 compile_commands.json: build/build.ninja
-	@cmake -S . -B build/database -G Ninja -DCMAKE_BUILD_TYPE=debug -DCMAKE_UNITY_BUILD=OFF \
+	@sed -nE 's/^CMAKE_(PREFIX_PATH|CXX_COMPILER):/-D&/p' build/CMakeCache.txt | xargs -d '\n' \
+	  cmake -S $(root) -B $(root)/build/database -G Ninja -DCMAKE_BUILD_TYPE=debug -DCMAKE_UNITY_BUILD=OFF \
 	  -DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON >/dev/null
 	@cp build/database/$@ $@
 
@@ -156,7 +159,7 @@ playground_test: $(BUILD)/build.ninja ## that page in a headless browser, and it
 	@tests/run playground
 
 install: all ## PREFIX=/usr/local DESTDIR=: programs, libraries, headers, man pages, completion, units
-	@DESTDIR='$(DESTDIR)' cmake --install $(BUILD) --prefix $(or $(PREFIX),/usr/local) >$(BUILD)/install.log
+	@DESTDIR='$(DESTDIR)' cmake --install $(BUILD) --prefix '$(or $(PREFIX),/usr/local)' >$(BUILD)/install.log
 
 package: ## a Debian package of the same: build/quintet_VERSION_ARCHITECTURE.deb
 	@tools/setup.sh build package

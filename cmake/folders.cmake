@@ -1,8 +1,14 @@
 # quintet_folder(FOLDER [USES FOLDER...] [FAST] [PROGRAMS STEM=NAME...]): the targets of a folder,
 # a library quintet_FOLDER and its programs.
 
-# The system's libraries, for all folders: the linker leaves out what a program does not use.
-set(system_libraries spdlog fmt event_pthreads event_core event_extra event_openssl xxhash edit ssl crypto boost_json lua5.1-c++)
+# find_files(VARIABLE GLOB|GLOB_RECURSE PATTERN...): the files below the current folder, as relative
+# paths. The folder's own name is no pattern, even if it has brackets.
+function(find_files variable how)
+  string(REGEX REPLACE "([[*?])" "[\\1]" here "${CMAKE_CURRENT_SOURCE_DIR}")
+  list(TRANSFORM ARGN PREPEND ${here}/ OUTPUT_VARIABLE patterns)
+  file(${how} found CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} ${patterns})
+  set(${variable} ${found} PARENT_SCOPE)
+endfunction()
 
 # The standard headers that most sources include, compiled once for all folders. A source still
 # includes what it uses, because clang's tools read it without this.
@@ -22,7 +28,7 @@ function(quintet_folder folder)
   list(TRANSFORM arg_USES REPLACE / _)
   list(TRANSFORM arg_USES PREPEND quintet_)
 
-  file(GLOB sources CONFIGURE_DEPENDS ${folder}/*.cc)
+  find_files(sources GLOB ${folder}/*.cc)
   set(mains ${sources})
   list(FILTER mains INCLUDE REGEX _main\\.cc$)
   list(FILTER sources EXCLUDE REGEX _main\\.cc$)
@@ -37,9 +43,8 @@ function(quintet_folder folder)
   add_library(Quintet::${name} ALIAS ${library})
   set_target_properties(${library} PROPERTIES EXPORT_NAME ${name})
   target_include_directories(${library} ${scope} $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}>)
-  target_compile_definitions(${library} ${scope} SPDLOG_COMPILED_LIB SPDLOG_FMT_EXTERNAL)
   target_compile_features(${library} ${scope} cxx_std_20)
-  target_link_libraries(${library} ${scope} ${arg_USES} ${system_libraries})
+  target_link_libraries(${library} ${scope} ${arg_USES} quintet_dependencies)
   if(arg_FAST)
     # It makes the path of a request through parser, store and session 6 % shorter, and nothing else
     # faster. At -O3, g++ 12 reports overlaps in std::string that do not exist (GCC bug 105651).

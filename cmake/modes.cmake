@@ -3,10 +3,10 @@ if(PROJECT_IS_TOP_LEVEL)
   include(cmake/own_modes.cmake)
 endif()
 
-# Sixteen files of a folder are compiled together, which takes less than half the time.
+# Sixteen files of a folder are compiled together, which takes less than half the time. So the
+# private names of a folder's files must differ.
 option(CMAKE_UNITY_BUILD "compile several files as one" ON)
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 16)
-set(CMAKE_CXX_COMPILER_LAUNCHER ${PROJECT_SOURCE_DIR}/cmake/compile.sh ${PROJECT_SOURCE_DIR})
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_UNITY_BUILD)
   # In a unity build, a file's own types look as if they came from a header. The second flag is for
   # ccache. With the third one the compiler collects its garbage at half a GiB, which saves 7 to 14

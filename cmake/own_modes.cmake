@@ -1,4 +1,4 @@
-# The build types release, debug, asan, tsan and fuzz; warnings; the linker.
+# The build types release, debug, asan, tsan and fuzz; warnings; the linker; ccache.
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
@@ -23,13 +23,28 @@ set(CMAKE_CXX_FLAGS_FUZZ "-O1 -g -fno-omit-frame-pointer -fno-sanitize-recover=a
 -fsanitize=fuzzer-no-link,address,undefined")
 
 # -Wno-missing-field-initializers: a designated initializer names the fields that it sets.
-add_compile_options(-Wall -Wextra -Wpedantic -Wconversion -Wshadow -Wno-missing-field-initializers -Werror)
+add_compile_options(-Wall -Wextra -Wpedantic -Wconversion -Wshadow -Wno-missing-field-initializers)
+# A newer compiler has new warnings, which must not stop a user's build. .ci/run sets the variable.
+option(CMAKE_COMPILE_WARNING_AS_ERROR "a warning stops the build" $ENV{QUINTET_WERROR})
 # check() names a path from the root. The second map is for ccache, which makes paths relative.
 file(RELATIVE_PATH root_from_build ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR}/)
 add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/= -fmacro-prefix-map=${root_from_build}=)
 
 add_link_options(-pthread -Wl,--as-needed)
-find_program(LLD ld.lld)
-if(LLD)
+include(CheckLinkerFlag)
+check_linker_flag(CXX -fuse-ld=lld LLD_WORKS)
+if(LLD_WORKS)
   add_link_options(-fuse-ld=lld)
+endif()
+
+# Uses ccache if it is installed and can write its cache. With these settings it takes precompiled
+# headers, and clones in different folders share the cache.
+if(NOT CMAKE_CXX_COMPILER_LAUNCHER)
+  file(CONFIGURE OUTPUT empty.cc CONTENT "")
+  execute_process(COMMAND ccache ${CMAKE_CXX_COMPILER} -c empty.cc WORKING_DIRECTORY ${PROJECT_BINARY_DIR}
+    RESULT_VARIABLE ccache_status OUTPUT_QUIET ERROR_QUIET)
+  if(ccache_status EQUAL 0)
+    set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_ABSSTDERR=1
+      CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ccache)
+  endif()
 endif()

@@ -1,5 +1,5 @@
 # For the tests: the module as a native library. build.mk builds the page.
-file(GLOB sources CONFIGURE_DEPENDS *.cc)
+find_files(sources GLOB *.cc)
 list(FILTER sources EXCLUDE REGEX _main\\.cc$)
 add_library(quintet_playground STATIC EXCLUDE_FROM_ALL ${sources})
 target_link_libraries(quintet_playground PUBLIC quintet_phase3_2pc quintet_phase4_paxos quintet_phase5_raft)

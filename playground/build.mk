@@ -14,7 +14,7 @@ sources_of = $(filter-out %_main.cc $(left_out),$(wildcard $1/*.cc)) $(wildcard 
 name_of = $(subst /,_,$1)
 objects := $(foreach folder,$(folders),$(out)/$(call name_of,$(folder)).o)
 
-compile := clang++-19 --target=wasm32-wasi -std=c++20 -Os -fno-exceptions -DFMT_HEADER_ONLY -DFMT_EXCEPTIONS=0 \
+compile := $(if $(shell command -v ccache),ccache) clang++-19 --target=wasm32-wasi -std=c++20 -Os -fno-exceptions -DFMT_HEADER_ONLY -DFMT_EXCEPTIONS=0 \
   -DBOOST_NO_EXCEPTIONS -Wall -Wextra -Wno-missing-designated-field-initializers -I. -isystem $(out)/include
 
 parts := $(addprefix playground/page/,page.html page.css)
@@ -39,7 +39,7 @@ $(out)/Unity/unity_$(call name_of,$1).cc: $(call sources_of,$1) playground/build
 	@mkdir -p $$(@D)
 	@printf '#include "%s"\n' $(call sources_of,$1) > $$@
 $(out)/$(call name_of,$1).o: $(out)/Unity/unity_$(call name_of,$1).cc
-	@LD=wasm-ld-19 cmake/compile.sh $(CURDIR) $$(compile) -MMD -MP -MT $$@ -MF $$(@:.o=.d) -o $$@ -c $$<
+	@$$(compile) -MMD -MP -MT $$@ -MF $$(@:.o=.d) -o $$@ -c $$<
 endef
 $(foreach folder,$(folders),$(eval $(call unit,$(folder))))
 -include $(objects:.o=.d)

@@ -1,6 +1,6 @@
 # build/bin/tests has every *_test.cc and test_*.cc under tests/. A new file or folder needs no
 # change here.
-file(GLOB_RECURSE sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *_test.cc test_*.cc)
+find_files(sources GLOB_RECURSE *_test.cc test_*.cc)
 if(mode STREQUAL tsan)
   # Only tests with threads. The others can't have races, and would be many times slower.
   list(FILTER sources INCLUDE REGEX "^common/(client|host)/|^phase[12]_|^replica_server|sharded_store_test|role_threads_test|\
@@ -11,9 +11,12 @@ endif()
 # libraries.
 add_library(test_settings INTERFACE)
 target_compile_options(test_settings INTERFACE -O0 $<$<CONFIG:release>:-g0>)
+if(Boost_VERSION VERSION_GREATER 1.81.0)  # in 1.91, each BOOST_TEST with a message causes this warning
+  target_compile_options(test_settings INTERFACE -Wno-conversion)
+endif()
 target_compile_definitions(test_settings INTERFACE BOOST_TEST_DYN_LINK)
 target_link_libraries(test_settings INTERFACE quintet_tools quintet_tools_bench quintet_tools_checks
-  quintet_quintet quintet_phase5_raft_cs3700 quintet_playground boost_unit_test_framework)
+  quintet_quintet quintet_phase5_raft_cs3700 quintet_playground Boost::unit_test_framework)
 
 add_library(tests_precompiled OBJECT ${PROJECT_BINARY_DIR}/precompiled.cc)
 target_link_libraries(tests_precompiled PRIVATE test_settings)
@@ -95,7 +98,7 @@ foreach(phase 4 5)
   scenario(${phase} narrow_link 3)
 endforeach()
 
-file(GLOB scripts CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} e2e/*_test.sh)
+find_files(scripts GLOB e2e/*_test.sh)
 foreach(script ${scripts})
   cmake_path(GET script STEM name)
   string(REPLACE _test "" name ${name})
@@ -103,7 +106,7 @@ foreach(script ${scripts})
 endforeach()
 set_tests_properties(e2e.replace PROPERTIES LABELS "e2e;deep")  # over a minute
 set_tests_properties(e2e.demo_paxos PROPERTIES LABELS "e2e;deep")  # three clusters
-set_tests_properties(e2e.ctl_status e2e.missing_replicas e2e.process_life e2e.wrong_flags PROPERTIES LABELS "e2e;deep")
+set_tests_properties(e2e.checkout e2e.ctl_status e2e.missing_replicas e2e.process_life e2e.wrong_flags PROPERTIES LABELS "e2e;deep")
 
 # Rude clients against real servers, and rude servers against the clients.
 foreach(name rude_clients rude_servers)

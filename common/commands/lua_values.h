@@ -1,7 +1,7 @@
 // Converts between Redis's answers and Lua's values, by Redis's rules.
 #pragma once
 
-#include <lua5.1/lua.hpp>
+#include <lua.hpp>
 
 #include "common/core/bytes.h"
 #include "common/wire/resp.h"

@@ -1,7 +1,8 @@
 #include <cstdlib>
 #include <memory>
+#include <type_traits>
 
-#include <lua5.1/lua.hpp>
+#include <lua.hpp>
 
 #include "common/commands/command_table.h"
 #include "common/commands/lua_values.h"
@@ -11,14 +12,16 @@
 namespace kv::commands {
 namespace {
 
-/// One run of a script. Lua's library is the one that throws instead of jumping, so what stands on
-/// the stack of a function that Lua calls is cleaned up when it fails.
+/// One run of a script. Lua raises an error by longjmp(), which runs no destructors. So the
+/// functions that Lua calls keep their buffers here.
 struct ScriptRun {
   explicit ScriptRun(Call& its_call) : call(its_call) {}
 
   Call& call;
   std::size_t bytes = 0;
   int steps = 0;
+  std::vector<ByteView> words;  // of the command that the script calls; they are on Lua's stack
+  Bytes answer;
 };
 
 void* allocate(void* self, void* old, std::size_t old_bytes, std::size_t bytes) {
@@ -59,8 +62,8 @@ void count_steps(lua_State* lua, lua_Debug*) {
 
 // --- what a script may call ----------------------------------------------------------------------
 
-std::vector<std::string> words_on_stack(lua_State* lua) {
-  std::vector<std::string> words;
+void read_words(lua_State* lua, std::vector<ByteView>& words) {
+  words.clear();
   for (int i = 1; i <= lua_gettop(lua); ++i) {
     const int type = lua_type(lua, i);
     if (type != LUA_TSTRING && type != LUA_TNUMBER) {
@@ -73,18 +76,18 @@ std::vector<std::string> words_on_stack(lua_State* lua) {
   if (words.empty()) {
     luaL_error(lua, "Please specify at least one argument for this redis lib call");
   }
-  return words;
 }
 
 /// Leaves the command's answer on the stack; whether it was an error.
 bool call_command(lua_State* lua) {
   ScriptRun& run = run_of(lua);
-  const std::vector<std::string> words = words_on_stack(lua);
-  const std::vector<ByteView> views{words.begin(), words.end()};
-  Bytes answer;
-  wire::RespWriter out{answer};
-  Call inner{views, run.call.items, out, run.call.client, run.call.server};
-  const CommandInfo* const command = command_named(views[0]);
+  read_words(lua, run.words);
+  run.answer.clear();
+  wire::RespWriter out{run.answer};
+  Call inner{run.words, run.call.items, out, run.call.client, run.call.server};
+  static_assert(std::is_trivially_destructible_v<wire::RespWriter> &&
+                std::is_trivially_destructible_v<Call>);
+  const CommandInfo* const command = command_named(run.words[0]);
   if (command != nullptr && command->needs == CommandInfo::no_script) {
     out.error("ERR This Redis command is not allowed from script");
   } else {
@@ -93,7 +96,7 @@ bool call_command(lua_State* lua) {
   if (inner.items.misses() || inner.items.failure()) {
     luaL_error(lua, "not known yet");  // the run does not count
   }
-  ByteView rest = answer;
+  ByteView rest = run.answer;
   return push_answer(lua, rest);
 }
 
@@ -125,7 +128,8 @@ int redis_status_reply(lua_State* lua) {
 int redis_sha1hex(lua_State* lua) {
   std::size_t bytes = 0;
   const char* const begin = luaL_checklstring(lua, 1, &bytes);
-  const std::string name = sha1_of({begin, bytes});
+  Bytes& name = run_of(lua).answer;
+  name = sha1_of({begin, bytes});
   lua_pushlstring(lua, name.data(), name.size());
   return 1;
 }

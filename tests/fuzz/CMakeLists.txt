@@ -4,14 +4,13 @@ set(tested common/kv/store.cc common/kv/segment.cc common/kv/item.cc common/kv/s
   phase1_sockets/session.cc phase1_sockets/open_batch.cc phase1_sockets/value_service.cc
   phase2_rpc/rpc_frame.cc phase2_rpc/client_core.cc phase2_rpc/server_core.cc)
 list(TRANSFORM tested PREPEND ${PROJECT_SOURCE_DIR}/)
-file(GLOB wire CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/common/wire/*.cc)
-file(GLOB commands CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/common/commands/*.cc)
-add_library(fuzzed STATIC EXCLUDE_FROM_ALL ${tested} ${wire} ${commands})
+find_files(decoders GLOB ../../common/wire/*.cc ../../common/commands/*.cc)
+add_library(fuzzed STATIC EXCLUDE_FROM_ALL ${tested} ${decoders})
 target_include_directories(fuzzed PUBLIC ${PROJECT_SOURCE_DIR})
-target_link_libraries(fuzzed PUBLIC xxhash crypto lua5.1-c++)
+target_link_libraries(fuzzed PUBLIC quintet_dependencies)
 
 add_custom_target(fuzzers)
-file(GLOB mains CONFIGURE_DEPENDS *_fuzz.cc)
+find_files(mains GLOB *_fuzz.cc)
 foreach(main ${mains})
   cmake_path(GET main STEM program)
   add_executable(${program} EXCLUDE_FROM_ALL ${main})
