@@ -104,7 +104,7 @@ int check_command(int argc, const char* const* argv) {
   flags.add("--steps", limits.steps_max, {.least = 1},
             "how long to search; a million takes about 0.1 s");
   flags.add_positional("FILE", first, "a history, or a client's log; - is standard input");
-  flags.add_rest("FILE", files, "more of the same history, with times of the same clock");
+  flags.add_rest("MORE", files, "more files of the same history, with times of the same clock");
   if (const auto exit_code = flags.parse(argc, argv)) {
     return *exit_code;
   }
