@@ -331,7 +331,9 @@ BOOST_AUTO_TEST_CASE(a_leader_whose_own_acceptor_promised_more_does_not_count_it
   lead();
   for (int ms = 1000; ms < 2000; ms += 50) {
     proposer.tick(at(ms), said.output);
-    proposer.on_confirmed(at(ms), two, {mine, said.to<Beat>(two)->round}, said.output);
+    if (const auto beat = said.to<Beat>(two)) {
+      proposer.on_confirmed(at(ms), two, {mine, beat->round}, said.output);
+    }
     proposer.on_refused(at(ms), {mine, ballot(50, 3)}, said.output);  // says its own, and three
     said.clear();
   }
@@ -342,9 +344,10 @@ BOOST_AUTO_TEST_CASE(a_leader_whose_own_acceptor_and_one_more_follow_goes_on) {
   lead();
   for (int ms = 1000; ms < 2000; ms += 50) {
     proposer.tick(at(ms), said.output);
-    const std::uint64_t round = said.to<Beat>(two)->round;
-    proposer.on_confirmed(at(ms), one, {mine, round}, said.output);
-    proposer.on_confirmed(at(ms), two, {mine, round}, said.output);
+    if (const auto beat = said.to<Beat>(two)) {
+      proposer.on_confirmed(at(ms), one, {mine, beat->round}, said.output);
+      proposer.on_confirmed(at(ms), two, {mine, beat->round}, said.output);
+    }
     said.clear();
   }
   BOOST_TEST(proposer.leading());

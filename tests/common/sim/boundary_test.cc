@@ -95,7 +95,8 @@ sim::Outcome run(const std::string& scenario, std::uint64_t seed, bool refuses,
   const auto parsed = sim::parse_scenario(scenario);
   sim::Simulator simulator{protocol, std::get<sim::Scenario>(parsed), seed, notes};
   const sim::Outcome outcome = simulator.run();
-  BOOST_TEST(!outcome.violation.has_value(), "seed " << seed << ": " << outcome.violation->detail);
+  const sim::Violation found = outcome.violation.value_or(sim::Violation{});
+  BOOST_TEST(!outcome.violation.has_value(), "seed " << seed << ": " << found.detail);
   return outcome;
 }
 

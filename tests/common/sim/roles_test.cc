@@ -46,8 +46,8 @@ BOOST_AUTO_TEST_CASE(a_role_that_dies_loses_nothing_that_it_gave_out) {
     } count;
     sim::Simulator simulator{protocol, std::get<sim::Scenario>(scenario), seed, &count};
     const auto outcome = simulator.run();
-    BOOST_TEST(!outcome.violation.has_value(),
-               "seed " << seed << ": " << outcome.violation->detail);
+    const sim::Violation found = outcome.violation.value_or(sim::Violation{});
+    BOOST_TEST(!outcome.violation.has_value(), "seed " << seed << ": " << found.detail);
     BOOST_TEST(count.deaths == 3);
     BOOST_TEST(count.restarts == 3);
   }

@@ -42,9 +42,9 @@ BOOST_AUTO_TEST_CASE(every_scenario_is_understood_and_those_for_one_node_hold) {
       sim::JournalingProtocol protocol;
       sim::Simulator simulator{protocol, *scenario, seed};
       const auto outcome = simulator.run();
-      BOOST_TEST(!outcome.violation.has_value(), file << " seed " << seed << ": "
-                                                      << outcome.violation->invariant << ": "
-                                                      << outcome.violation->detail);
+      const sim::Violation found = outcome.violation.value_or(sim::Violation{});
+      BOOST_TEST(!outcome.violation.has_value(),
+                 file << " seed " << seed << ": " << found.invariant << ": " << found.detail);
       ++played;
     }
   }
