@@ -44,7 +44,6 @@ need_package(OpenSSL 3.0 libssl-dev)
 foreach(part core extra openssl pthreads)
   need_library(event_${part} libevent-dev HEADER event2/event.h MODULES libevent_${part})
 endforeach()
-need_library(edit libedit-dev HEADER histedit.h MODULES libedit)
 need_library(xxhash libxxhash-dev HEADER xxhash.h MODULES libxxhash)
 need_library(lua5.1 liblua5.1-0-dev HEADER lua.hpp MODULES lua5.1 lua-5.1 lua51 lua)
 if(lua5.1_INCLUDE_DIR)
@@ -62,7 +61,7 @@ if(missing)
 endif()
 
 set(dependencies spdlog::spdlog fmt::fmt quintet::event_pthreads quintet::event_core quintet::event_extra
-  quintet::event_openssl quintet::xxhash quintet::edit OpenSSL::SSL OpenSSL::Crypto Boost::json quintet::lua5.1)
+  quintet::event_openssl quintet::xxhash OpenSSL::SSL OpenSSL::Crypto Boost::json quintet::lua5.1)
 
 # fmt, spdlog and Boost change their binary interfaces. So an installed Quintet doesn't search again:
 # its package and quintet.pc name the libraries that it was compiled with.

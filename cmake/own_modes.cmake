@@ -27,7 +27,8 @@ add_compile_options(-Wall -Wextra -Wpedantic -Wconversion -Wshadow -Wno-missing-
 # A newer compiler has new warnings, which must not stop a user's build. .ci/run sets the variable.
 option(CMAKE_COMPILE_WARNING_AS_ERROR "a warning stops the build" $ENV{QUINTET_WERROR})
 # check() names a path from the root. The second map is for ccache, which makes paths relative.
-file(RELATIVE_PATH root_from_build ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR}/)
+file(RELATIVE_PATH root_from_build ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR})
+cmake_path(APPEND root_from_build "")  # ends with a slash
 add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/= -fmacro-prefix-map=${root_from_build}=)
 
 add_link_options(-pthread -Wl,--as-needed)

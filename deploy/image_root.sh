@@ -14,13 +14,6 @@ for library in $(ldd "$@" | grep -o '/[^ :]*\.so[^ :]*' | sort -u); do
 done
 cp "$(command -v busybox)" "$root/bin/busybox"
 ln -s busybox "$root/bin/sh"
-for terminal in a/ansi d/dumb l/linux s/screen s/screen-256color t/tmux t/tmux-256color v/vt100 \
-  x/xterm x/xterm-256color; do
-  if [ -e "/lib/terminfo/$terminal" ]; then
-    mkdir -p "$root/lib/terminfo/${terminal%/*}"
-    cp -L "/lib/terminfo/$terminal" "$root/lib/terminfo/$terminal"
-  fi
-done
 # So that people can type more than ASCII.
 mkdir -p "$root/usr/lib/locale/C.utf8"
 cp /usr/lib/locale/C.utf8/LC_CTYPE "$root/usr/lib/locale/C.utf8/"

@@ -8,7 +8,7 @@ packages_of() {
   case "$1" in
     build)
       echo "g++ make cmake ninja-build libevent-dev libspdlog-dev libfmt-dev libcli11-dev libxxhash-dev libssl-dev"
-      echo "libedit-dev liblua5.1-0-dev libboost"
+      echo "liblua5.1-0-dev libboost"
       ;;
     test)
       echo "clang clang-format libclang-rt-dev openssl shellcheck xfsprogs ccache git python3"
