@@ -41,7 +41,7 @@ need_package(fmt 9 libfmt-dev)
 need_package(spdlog 1.10 libspdlog-dev)
 need_package(CLI11 2.1 libcli11-dev)
 need_package(OpenSSL 3.0 libssl-dev)
-foreach(part core extra openssl pthreads)
+foreach(part core extra pthreads)
   need_library(event_${part} libevent-dev HEADER event2/event.h MODULES libevent_${part})
 endforeach()
 need_library(xxhash libxxhash-dev HEADER xxhash.h MODULES libxxhash)
@@ -61,7 +61,7 @@ if(missing)
 endif()
 
 set(dependencies spdlog::spdlog fmt::fmt quintet::event_pthreads quintet::event_core quintet::event_extra
-  quintet::event_openssl quintet::xxhash OpenSSL::SSL OpenSSL::Crypto Boost::json quintet::lua5.1)
+  quintet::xxhash OpenSSL::SSL OpenSSL::Crypto Boost::json quintet::lua5.1)
 
 # fmt, spdlog and Boost change their binary interfaces. So an installed Quintet doesn't search again:
 # its package and quintet.pc name the libraries that it was compiled with.
