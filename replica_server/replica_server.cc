@@ -1,6 +1,7 @@
 #include "replica_server/replica_server.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <cerrno>
