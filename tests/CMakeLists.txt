@@ -14,7 +14,7 @@ target_compile_options(test_settings INTERFACE -O0 $<$<CONFIG:release>:-g0>)
 if(Boost_VERSION VERSION_GREATER 1.81.0)  # in 1.91, each BOOST_TEST with a message causes this warning
   target_compile_options(test_settings INTERFACE -Wno-conversion)
 endif()
-target_compile_definitions(test_settings INTERFACE BOOST_TEST_DYN_LINK)
+target_compile_definitions(test_settings INTERFACE BOOST_TEST_DYN_LINK _GLIBCXX_ASSERTIONS)  # the default of newer GCCs at -O0
 target_link_libraries(test_settings INTERFACE quintet_tools quintet_tools_bench quintet_tools_checks
   quintet_quintet quintet_phase5_raft_cs3700 quintet_playground Boost::unit_test_framework)
 

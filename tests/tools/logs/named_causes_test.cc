@@ -197,7 +197,8 @@ BOOST_AUTO_TEST_CASE(at_least_95_of_100_injected_delays_are_named_and_nobody_els
     BOOST_TEST(all.slow >= 5 * seeds);
     BOOST_TEST(100 * all.named >= 95 * all.slow,
                "phase " << phase << ": " << all.named << " of " << all.slow);
-    BOOST_TEST(all.wrong.empty(), all.wrong.size() << " are wrong, first " << all.wrong.front());
+    BOOST_TEST(all.wrong.empty(), all.wrong.size() << " are wrong, first "
+                                                   << (all.wrong.empty() ? "" : all.wrong.front()));
   }
   std::filesystem::remove_all(folder);
 }
