@@ -103,9 +103,11 @@ class SystemFile final : public File {
  private:
   enum class Way : std::uint8_t { cached, direct };
 
+  /// It doesn't ask for the file's times: after that, newer kernels update them at the next write.
   bool has_name() const {
-    struct stat status {};
-    return ::fstat(descriptor_.number(), &status) != 0 || status.st_nlink > 0;
+    struct statx status {};
+    return ::statx(descriptor_.number(), "", AT_EMPTY_PATH, STATX_NLINK, &status) != 0 ||
+           status.stx_nlink > 0;
   }
 
   /// Writes and syncs of a deleted file succeed, but the data ends with the process.
