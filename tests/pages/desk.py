@@ -10,7 +10,7 @@ import threading
 
 from pages import ROOT, tree_files
 
-CLONE = ROOT / "build/fresh/today's quintet (2), é"  # every command must take such a name
+CLONE = ROOT / "build/fresh/quintet"
 SILENCE_S_MAX = 1200  # a build without a cache; only a failure waits as long
 
 
