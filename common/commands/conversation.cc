@@ -98,7 +98,11 @@ bool Conversation::serve_next(Bytes& out, Owner& owner, State& state) {
     return false;
   }
   if (plain) {
-    return serve_plain(plain_, out, owner);
+    const bool goes_on = serve_plain(plain_, out, owner);
+    if (plain_.command.value.capacity() > repeated_bytes_max) {
+      free_bytes(plain_.command.value);  // the connection may be idle from now on
+    }
+    return goes_on;
   }
   running_.emplace(owner);
   run_on(out, owner);
