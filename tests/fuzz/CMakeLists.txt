@@ -6,6 +6,7 @@ set(tested common/kv/store.cc common/kv/segment.cc common/kv/item.cc common/kv/s
 list(TRANSFORM tested PREPEND ${PROJECT_SOURCE_DIR}/)
 find_files(decoders GLOB ../../common/wire/*.cc ../../common/commands/*.cc)
 add_library(fuzzed STATIC EXCLUDE_FROM_ALL ${tested} ${decoders})
+set_target_properties(fuzzed PROPERTIES UNITY_BUILD OFF)  # files of different folders may share private names
 target_include_directories(fuzzed PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(fuzzed PUBLIC quintet_dependencies)
 
