@@ -1,6 +1,7 @@
 #include "common/wire/legacy.h"
 
 #include <algorithm>
+#include <array>
 #include <string>
 
 #include "common/core/check.h"
