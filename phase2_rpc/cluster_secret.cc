@@ -3,7 +3,7 @@
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
-#include <openssl/rand.h>
+#include <unistd.h>
 
 #include <array>
 
@@ -20,7 +20,8 @@ const unsigned char* raw(ByteView bytes) {
 
 Bytes draw_nonce() {
   std::array<unsigned char, nonce_bytes> drawn{};
-  check(RAND_bytes(drawn.data(), static_cast<int>(drawn.size())) == 1);
+  // From the kernel: OpenSSL's generator allocates, so it fails when memory is scarce.
+  check(::getentropy(drawn.data(), drawn.size()) == 0);
   return {drawn.begin(), drawn.end()};
 }
 
