@@ -5,6 +5,7 @@
 //   from    the cue at which the story begins
 //   parts   [until, text]: the visitor reads the text, and the run goes on up to the cue `until`. The last part has
 //           milliseconds there: the run ends then, and the story when nothing more happens
+//   endsAt  optional: the cue at which the story ends instead
 //   end     the result
 //   task    what to try now
 //
@@ -66,7 +67,8 @@ const stories = [
       [ifAny(logged("event=answered result=ok", 70)), "Node 3 is dead. The client writes again: colour = red. Which protocols will answer?"],
       [3000, "Paxos and Raft are done: four nodes are left, and a majority is three. Two-phase commit still waits. It needs a promise from every node, and a dead node cannot promise."],
     ],
-    end: "After a second, two-phase commit gave up and changed nothing. Every write will fail until node 3 is back. That is why two-phase commit blocks, and Paxos and Raft do not.",
+    endsAt: ifAny(logged("event=answered result=unknown", 1)),
+    end: "After a second, two-phase commit gave up, and the living nodes changed nothing. Every write will fail until node 3 is back. That is why two-phase commit blocks, and Paxos and Raft do not.",
     task: "click more nodes to kill them, and write after each. How many can Paxos and Raft lose? What happens when you start one again?",
   },
   {
@@ -220,7 +222,7 @@ function stopsOf(story, session) {
   for (const [cue] of story.parts.slice(0, -1)) {
     stops.push(timeOf(cue, stops.at(-1)));
   }
-  stops.push(timeOf((recording) => Math.min(recording.quietFrom, session.end), stops.at(-1)));
+  stops.push(timeOf(story.endsAt ?? ((recording) => Math.min(recording.quietFrom, session.end)), stops.at(-1)));
   return { from: stops[0], stops: stops.slice(1) };
 }
 

@@ -78,7 +78,7 @@ const deadNode = {
     const since = (fields) => p.of("2pc").recording.sent(fields).filter(({ t }) => t > p.of("2pc").asked(1).at);
     deepEqual([since({ name: "Vote", from: 3 }), since({ name: "Decision", text: "commit" })], [[], []]);
   },
-  "After a second, two-phase commit gave up and changed nothing."(p) {
+  "After a second, two-phase commit gave up, and the living nodes changed nothing."(p) {
     const twoPhase = p.of("2pc");
     deepEqual([twoPhase.result(1, p.from), Math.round(twoPhase.answer(1).us / 1e6), twoPhase.storing("blue", p.from)], ["unknown", 1, [1, 2, 4, 5]]);
   },
