@@ -49,7 +49,7 @@ $(BUILD)/build.ninja:
 compile_commands.json: build/build.ninja
 	@sed -nE 's/^CMAKE_(PREFIX_PATH|CXX_COMPILER):/-D&/p' build/CMakeCache.txt | xargs -d '\n' \
 	  cmake -S $(root) -B $(root)/build/database -G Ninja -DCMAKE_BUILD_TYPE=debug -DCMAKE_UNITY_BUILD=OFF \
-	  -DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON >/dev/null
+	  -DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON -DCMAKE_COMPILE_WARNING_AS_ERROR=ON >/dev/null
 	@cp build/database/$@ $@
 
 # --- what people type ----------------------------------------------------------------------------

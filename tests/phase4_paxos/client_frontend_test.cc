@@ -196,22 +196,22 @@ std::vector<Bytes> records_of_first_boot() {
 }  // namespace
 
 BOOST_AUTO_TEST_CASE(a_replica_on_an_older_copy_of_its_disk_is_silent_once_the_log_shows_it) {
-  Third boot{records_of_first_boot()};  // its second boot; the real disk had a third one
-  BOOST_TEST(boot.replica.speaks());
-  boot.learn_batch_of(3);
-  BOOST_TEST(boot.replica.refuses());
-  BOOST_TEST(boot.notes.find("event=refused") != std::string::npos);
-  boot.replica.request(at(2), {1}, put("v"), boot.out);
-  BOOST_TEST((boot.out.answers.at(0).reply.status == Status::unavailable));
-  Third next{boot.records};  // the copy has caught up, and is recognised anyway
+  Third process{records_of_first_boot()};  // its second boot; the real disk had a third one
+  BOOST_TEST(process.replica.speaks());
+  process.learn_batch_of(3);
+  BOOST_TEST(process.replica.refuses());
+  BOOST_TEST(process.notes.find("event=refused") != std::string::npos);
+  process.replica.request(at(2), {1}, put("v"), process.out);
+  BOOST_TEST((process.out.answers.at(0).reply.status == Status::unavailable));
+  Third next{process.records};  // the copy has caught up, and is recognised anyway
   BOOST_TEST(!next.replica.speaks());
 }
 
 BOOST_AUTO_TEST_CASE(a_replica_that_learns_of_its_earlier_boots_goes_on) {
-  Third boot{records_of_first_boot()};
-  boot.learn_batch_of(1);
-  BOOST_TEST(!boot.replica.refuses());
-  BOOST_TEST(boot.notes == "");
+  Third process{records_of_first_boot()};
+  process.learn_batch_of(1);
+  BOOST_TEST(!process.replica.refuses());
+  BOOST_TEST(process.notes == "");
 }
 
 BOOST_AUTO_TEST_SUITE_END()
