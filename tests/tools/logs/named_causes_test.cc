@@ -84,7 +84,7 @@ class RunLog final : public sim::NoteSink {
   void answered(Micros at, const auto& text) {
     const auto us = static_cast<Micros>(number_of(text("us")).value_or(0));
     const Status status = named<Status>(text("result")).value_or(Status::unknown);
-    const Micros call = start_ + at - us;
+    const Micros call = start_us + at - us;
     if (std::min(at, fault_time_.end) - std::max(at - us, fault_time_.begin) >= slow_least &&
         status <= Status::conflict) {
       operations.push_back({.what = text("verb") + " " + text("key"),
@@ -97,7 +97,7 @@ class RunLog final : public sim::NoteSink {
     }
   }
 
-  static constexpr Micros start_ = 946'684'800'000'000;  // 2000-01-01
+  static constexpr Micros start_us = 946'684'800'000'000;  // 2000-01-01
   sim::NoteFiles files_;
   std::string fault_;
   Interval fault_time_{INT64_MAX / 2, INT64_MAX / 2};
@@ -179,7 +179,7 @@ BOOST_AUTO_TEST_CASE(at_least_95_of_100_injected_delays_are_named_and_nobody_els
   const std::uint64_t seeds = text == nullptr ? 1 : number_of(text).value_or(1);
   std::string folder = (std::filesystem::temp_directory_path() / "quintet-causes-XXXXXX").string();
   BOOST_REQUIRE(::mkdtemp(folder.data()) != nullptr);
-  for (const std::uint32_t phase : {3, 4, 5}) {
+  for (const std::uint32_t phase : {3U, 4U, 5U}) {
     Score all;
     for (std::size_t i = 0; i < delays_of(phase, 1, 2).size(); ++i) {
       Score score;
