@@ -315,7 +315,7 @@ void Connection::take_leave() {
   discard_input();
 }
 
-/// Until the client has everything, it has as much time as any slow reader.
+/// The timeout for slow readers applies until the client has acknowledged every byte.
 void Connection::discard_input() {
   heard_ |= !receive().empty();
   if (input_over_ || broken_ != nullptr) {
