@@ -18,7 +18,7 @@ function(peer name schema)
   add_dependencies(peers ${name}_peer)
 endfunction()
 
-peer(grpc kv.proto GENERATED kv.pb.cc kv.grpc.pb.cc LIBRARIES grpc++ grpc gpr protobuf
+peer(grpc kv.proto GENERATED kv.pb.cc kv.grpc.pb.cc LIBRARIES grpc++ grpc gpr absl_synchronization protobuf
   COMMAND sh -c "exec protoc --cpp_out=$0 --grpc_out=$0 --plugin=protoc-gen-grpc=$(command -v grpc_cpp_plugin) kv.proto" ${peers})
 peer(thrift kv.thrift GENERATED Store.cpp kv_types.cpp LIBRARIES thriftnb thrift event
   COMMAND thrift --gen cpp -out ${peers} kv.thrift)
