@@ -118,13 +118,13 @@ def the_screen_shows_the_line_that_is_stored(cluster):
     client = TerminalClient(cluster, server.ports["tcp"])
     chance = random.Random(1)
     texts = [b"a", b"0123456789" * 3, "é".encode(), "字字".encode()]
-    edits = [LEFT * 35 + b"x", RIGHT * 9 + b"y", b"\x7f" * 3, ctrl("K") + b"z", ctrl("T") + b"t"]
+    edits = [LEFT * 35, RIGHT * 9, b"\x7f" * 4, ctrl("K"), ctrl("T")]
     for _ in range(5):
         client.type(b"PUT k " + b"." * 290)
         shown = client.shows(rb"PUT k (\.\s*){290}")
-        for _ in range(8):
-            client.type(chance.choice(texts) + chance.choice(edits))
-            shown += client.shows(rb"(?s).+")
+        for letter in "αβγδεζηθ":  # a new letter on the screen tells that the edit before it is drawn
+            client.type(chance.choice(texts) + chance.choice(edits) + letter.encode())
+            shown += client.shows(letter.encode())
         client.type(b"\r")
         shown += client.shows(b" -> OK.*\n")
         line = screen_after(shown, 80).replace(" ", "").split("):PUTk")[1].split("PUTk")[0]
