@@ -22,5 +22,6 @@ peer(grpc kv.proto GENERATED kv.pb.cc kv.grpc.pb.cc LIBRARIES grpc++ grpc gpr ab
   COMMAND sh -c "exec protoc --cpp_out=$0 --grpc_out=$0 --plugin=protoc-gen-grpc=$(command -v grpc_cpp_plugin) kv.proto" ${peers})
 peer(thrift kv.thrift GENERATED Store.cpp kv_types.cpp LIBRARIES thriftnb thrift event
   COMMAND thrift --gen cpp -out ${peers} kv.thrift)
+target_link_options(thrift_peer PRIVATE -Wl,--no-as-needed)  # Debian's libthriftnb uses libevent, but doesn't name it
 peer(capnp kv.capnp GENERATED kv.capnp.c++ LIBRARIES capnp-rpc capnp kj-async kj
   COMMAND capnp compile -oc++:${peers} kv.capnp)
