@@ -202,7 +202,7 @@ std::vector<Advice> advice_for(const ReplicaSetup& setup, const MemberList& memb
   const std::string not_called =
       astray.empty() || disk_waits(members) ? "" : why_astray(setup, astray);
   if (!not_called.empty()) {
-    all.push_back({"callers", "astray", not_called});
+    all.push_back({"callers", not_called, not_called});
   }
   if (serves) {
     all.push_back({"quorum", "", "enough replicas answer now: this replica serves"});
