@@ -40,6 +40,18 @@ constexpr std::size_t welcome_doublings_max = 1;
 /// A peer that has not welcomed a connection for so long counts as silent.
 constexpr Duration welcome_usual_max = std::chrono::milliseconds{800};
 
+/// Why a hello was answered with an error.
+std::string refusal_in(const CallResult& result) {
+  switch (result.code) {
+    case Code::unimplemented:
+      return "it is no replica of phases 3 to 5: start the same program for all --peers";
+    case Code::failed_precondition:  // later versions refuse in a welcome
+      return "it runs " + refusal_of_versions({});
+    default:
+      return result.why;
+  }
+}
+
 }  // namespace
 
 PeerLink::PeerLink(asio::io_context& loop, const PeerOptions& options, PeerPlaces peer,
@@ -452,7 +464,8 @@ void PeerLink::say_hello_locked() {
                                              .address = options_.address,
                                              .commands = commands_version,
                                              .phase = options_.phase,
-                                             .advised = options_.advised});
+                                             .advised = options_.advised,
+                                             .versions = peer_versions});
   const Instant now = host::run_now();
   CallResult refusal;
   const auto on_welcome = [this](CallResult&& result) { hear_welcome_locked(result); };
@@ -471,9 +484,7 @@ void PeerLink::say_hello_locked() {
 void PeerLink::hear_welcome_locked(const CallResult& result) {
   if (result.code != Code::ok) {
     refused_ = true;
-    failed_ = result.code == Code::unimplemented
-                  ? "it is no replica of phases 3 to 5: start the same program for all --peers"
-                  : result.why;
+    failed_ = refusal_in(result);
     return;
   }
   const auto welcome = wire::decode<PeerWelcome>(result.body);
@@ -481,12 +492,11 @@ void PeerLink::hear_welcome_locked(const CallResult& result) {
     failed_ = "the answer to the hello is malformed";
     return;
   }
-  if (welcome->introduction.disk != 0) {
+  if (const std::string why = refusal_of_versions(welcome->versions); !why.empty()) {
+    failed_ = "it runs " + why;
+  } else {
     met_ = welcome->introduction;
-  }
-  failed_ = welcome->refusal;
-  if (const std::string why = refusal_of_commands(welcome->commands); failed_.empty()) {
-    failed_ = why.empty() ? "" : "it runs " + why;
+    failed_ = welcome->refusal;
   }
   ready_ = failed_.empty();
   refused_ = !ready_;

@@ -13,6 +13,7 @@
 #include "common/kv/disk_identity.h"
 #include "common/kv/replica.h"
 #include "phase2_rpc/method.h"
+#include "replica_server/peer_versions.h"
 
 namespace kv::rpc {
 
@@ -30,6 +31,7 @@ struct PeerHello {
   std::uint32_t commands = 0;  // the caller's commands_version (common/kv/replica.h)
   std::uint32_t phase = 0;     // 3 to 5; 0: an older version
   std::string advised;         // flags that should be the same at all replicas
+  PeerVersions versions;
 
   bool operator==(const PeerHello&) const = default;
   static void fields(auto& self, auto& visit) {
@@ -43,6 +45,7 @@ struct PeerHello {
     visit("commands", self.commands);
     visit("phase", self.phase);
     visit("advised", self.advised);
+    visit("versions", self.versions);
   }
 };
 
@@ -51,12 +54,14 @@ struct PeerWelcome {
   Introduction introduction;
   std::string refusal;  // not empty: the reason why no messages may follow
   std::uint32_t commands = 0;
+  PeerVersions versions;
 
   static void fields(auto& self, auto& visit) {
     visit("node", self.node);
     visit("introduction", self.introduction);
     visit("refusal", self.refusal);
     visit("commands", self.commands);
+    visit("versions", self.versions);
   }
 };
 

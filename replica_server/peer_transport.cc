@@ -147,9 +147,16 @@ CallResult RpcPeerTransport::Intake::on_hello(const CallContext& context, ByteVi
   const std::string mismatch =
       trusted ? mismatch_of(*hello)
               : " does not know this cluster's secret: give all replicas the same --cluster-secret";
+  PeerWelcome welcome{
+      .node = options_.self, .commands = commands_version, .versions = peer_versions};
   if (!mismatch.empty()) {
-    note_call(*hello, who + mismatch);
-    return refuse(trusted ? Code::failed_precondition : Code::unauthenticated, who + mismatch);
+    welcome.refusal = who + mismatch;
+    note_call(*hello, welcome.refusal);
+    const CallResult error =
+        refuse(trusted ? Code::failed_precondition : Code::unauthenticated, welcome.refusal);
+    // Version 0.1.0 takes every welcome for a yes.
+    return trusted && hello->versions.newest != 0 ? CallResult{.body = wire::encode(welcome)}
+                                                  : error;
   }
   hear(hello->from, hello->introduction);
   std::string refusal = refusal_of(*hello);
@@ -158,15 +165,17 @@ CallResult RpcPeerTransport::Intake::on_hello(const CallContext& context, ByteVi
     note_refusal(who + ": " + refusal);
   }
   note_call(*hello, refusal.empty() ? "" : who + ": " + refusal);
-  return {.body = wire::encode(PeerWelcome{.node = options_.self,
-                                           .introduction = own(),
-                                           .refusal = refusal,
-                                           .commands = commands_version})};
+  welcome.introduction = own();
+  welcome.refusal = refusal;
+  return {.body = wire::encode(welcome)};
 }
 
 /// How the caller's flags differ, and what to do. The text follows "node N". Empty: they fit.
 std::string RpcPeerTransport::Intake::mismatch_of(const PeerHello& hello) const {
   const std::uint32_t self = options_.self.value;
+  if (const std::string versions = refusal_of_versions(hello.versions); !versions.empty()) {
+    return " runs " + versions;
+  }
   if (hello.phase != 0 && options_.phase != 0 && hello.phase != options_.phase) {
     return fmt::format(
         " is a phase{}_server, node {} a phase{}_server: start the same program for all --peers",

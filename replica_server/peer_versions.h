@@ -1,0 +1,45 @@
+// The versions of the messages between replicas. Each side of a connection names the range that it
+// speaks, and both use the newest version in both ranges.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+
+namespace kv::rpc {
+
+/// Both are 0 for Quintet 0.2.0 and before, which name no range.
+struct PeerVersions {
+  std::uint32_t oldest = 0;
+  std::uint32_t newest = 0;
+
+  bool operator==(const PeerVersions&) const = default;
+  static void fields(auto& self, auto& visit) {
+    visit("oldest", self.oldest);
+    visit("newest", self.newest);
+  }
+};
+
+/// Raise `newest` when a message changes, and `oldest` when the code for a version is deleted.
+/// 1: Quintet 0.3.0.
+inline constexpr PeerVersions peer_versions{.oldest = 1, .newest = 1};
+
+/// Why a replica with `theirs` can't work with this one, and what to do. The text follows "it
+/// runs". Empty: the ranges have a version in common.
+inline std::string refusal_of_versions(PeerVersions theirs, PeerVersions ours = peer_versions) {
+  if (std::max(theirs.oldest, ours.oldest) <= std::min(theirs.newest, ours.newest)) {
+    return {};
+  }
+  const auto text_of = [](PeerVersions range) {
+    return std::to_string(range.oldest) + " to " + std::to_string(range.newest);
+  };
+  const std::string which =
+      theirs.newest == 0
+          ? "0.2.0 or before, whose messages this one does not speak"
+          : "which speaks message versions " + text_of(theirs) + ", and this one " + text_of(ours);
+  return std::string{theirs.newest < ours.oldest ? "an older" : "a newer"} +
+         " version of Quintet, " + which +
+         ": stop all replicas, then start all with the same version";
+}
+
+}  // namespace kv::rpc
