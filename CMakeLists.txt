@@ -42,7 +42,8 @@ set_source_files_properties(${alone} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 # Servers link these folders too, and must not get the simulator with them.
 find_files(simulated GLOB phase*/sim_protocol.cc)
 # And a program may use the replicas' connections without their server.
-list(APPEND simulated replica_server/peer_transport.cc replica_server/peer_link.cc)
+list(APPEND simulated replica_server/peer_transport.cc replica_server/peer_link.cc
+  replica_server/peer_intake.cc replica_server/return_queues.cc)
 set_source_files_properties(${simulated} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 # CLI11 takes long to compile, so this file is compiled beside the others of its folder.
 set_source_files_properties(common/host/flags.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

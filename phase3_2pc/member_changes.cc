@@ -222,6 +222,13 @@ std::vector<Member> MemberChanges::members() const {
   return members;
 }
 
+std::vector<Member> MemberChanges::invited() const {
+  if (!wish_ || wish_->what.verb != MemberVerb::add) {
+    return {};
+  }
+  return {{wish_->what.node, wish_->what.address, MemberStanding::joining}};
+}
+
 void MemberChanges::on_applicant(Instant now, NodeId node, std::uint64_t disk) {
   applicants_[node] = {.disk = disk, .heard = now};
   if (proposal_ && proposal_->newcomer == node &&

@@ -92,6 +92,8 @@ class MemberChanges {
   void ask(Instant now, RequestId id, const MemberChange& change, Effects& out);
   /// The members, and nodes that join or leave.
   std::vector<Member> members() const;
+  /// The node that this replica is adding, if any.
+  std::vector<Member> invited() const;
   /// Rises whenever members() changes.
   std::uint64_t version() const { return version_; }
 

@@ -158,7 +158,8 @@ void TwoPhaseReplica::leave() {
 MemberList TwoPhaseReplica::members() const {
   MemberList list{.leader = identity_.speaks() ? self_ : NodeId{},
                   .members = changes_.members(),
-                  .introduction = identity_.introduction()};
+                  .introduction = identity_.introduction(),
+                  .invited = changes_.invited()};
   for (const DiskOfMember& member : identity_.newest_list().members) {
     if (std::ranges::find(list.members, member.node, &Member::node) == list.members.end()) {
       list.members.push_back({member.node, member.address, MemberStanding::voter});

@@ -128,6 +128,7 @@ MemberList PaxosReplica::members() const {
     }
   }
   list.introduction = disk_.identity().introduction();
+  list.invited = joining_;
   return list;
 }
 

@@ -57,6 +57,7 @@ void MemberChanges::ask(Instant now, RequestId id, const MemberChange& change, E
     if (!raft_.membership().includes(change.node)) {
       strangers_.erase(change.node);  // it may come with another disk than before
     }
+    ++version_;
   }
   change_->asked.push_back(id);
   go_on(now, out);
@@ -246,6 +247,7 @@ void MemberChanges::on_stranger(NodeId node, std::uint64_t disk) {
 
 void MemberChanges::end(Status status, const std::string& why, Effects& out) {
   const Change ended = *std::exchange(change_, std::nullopt);
+  ++version_;
   for (const RequestId id : ended.asked) {
     out.answers.push_back({id, {.status = status, .value = {}, .why = why}});
   }

@@ -34,7 +34,12 @@ class MemberChanges {
 
   /// A node that is about to be added: it must be reached, to be asked for its disk.
   const std::optional<Member>& joining() const { return joining_; }
-  /// Rises whenever joining() changes.
+  /// Whether an `add` still waits for joining().
+  bool invites() const {
+    return joining_ && change_ && change_->what.verb == MemberVerb::add &&
+           change_->what.node == joining_->node;
+  }
+  /// Rises whenever joining() or invites() changes.
   std::uint64_t version() const { return version_; }
 
  private:

@@ -123,6 +123,9 @@ MemberList RaftNode::members() const {
   };
   if (changes_.joining()) {
     add_if_new(*changes_.joining());
+    if (changes_.invites()) {
+      list.invited.push_back(*changes_.joining());
+    }
   }
   if (started_) {
     list.introduction = identity_.introduction();

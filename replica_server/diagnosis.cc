@@ -50,7 +50,7 @@ Absences absences_of(const ReplicaSetup& setup, const MemberList& members,
     if (link == contacts.links.end()) {
       continue;
     }
-    if (now - link->heard >= setup.silence_max) {
+    if (now - std::max(link->heard, link->polled) >= setup.silence_max) {
       found.missing.push_back(member.node);
       found.flags_suspected = found.flags_suspected || link->fault == LinkFault::refused;
     } else if (link->connected_since <= now - setup.silence_max &&
@@ -184,7 +184,8 @@ host::Outage outage_of(const ReplicaSetup& setup, const MemberList& members,
   const bool founding = members.introduction.standing == DiskStanding::founding;
   const std::size_t needed = replicas_needed(setup.quorum, absent.voters, founding);
   const std::size_t present = absent.voters - absent.missing.size();
-  if (absent.voters == 0 || present - absent.astray.size() >= needed) {
+  // Others answer a member over its own connections, but must reach a founder (peer_table.h).
+  if (absent.voters == 0 || present - (founding ? absent.astray.size() : 0) >= needed) {
     return {};
   }
   return {.why = present >= needed ? why_astray(setup, absent.astray)

@@ -27,7 +27,8 @@ struct PeerContact {
   Instant heard{};                  // its last sign of life; at first, when the calls began
   Instant connected_since = never;  // never: it is not connected now
   LinkFault fault = LinkFault::unreachable;
-  std::string why;  // the last failure; may be empty
+  std::string why;   // the last failure; may be empty
+  Instant polled{};  // its last poll, while messages go back over its own connection
 };
 
 /// The last hello from one node.

@@ -30,8 +30,6 @@ static_assert(peer_message_bytes_max <= wire::frame_body_bytes_max);
 
 namespace {
 
-/// The size of one call, except for a larger single message. Pings can only be sent between calls.
-constexpr std::size_t batch_bytes_usual = 256 * 1024;
 /// With TLS: how much is encrypted at a time, while the sender waits.
 constexpr std::size_t sealed_bytes_max = 256 * 1024;
 /// If connections were accepted but never welcomed, the next one gets twice the time, up to this
@@ -39,6 +37,10 @@ constexpr std::size_t sealed_bytes_max = 256 * 1024;
 constexpr std::size_t welcome_doublings_max = 1;
 /// A peer that has not welcomed a connection for so long counts as silent.
 constexpr Duration welcome_usual_max = std::chrono::milliseconds{800};
+
+/// Polls take the place of pings. The peer holds one while the next is on its way.
+constexpr Duration poll_interval = std::chrono::milliseconds{180};
+constexpr std::size_t polls_open_max = 2;
 
 /// Why a hello was answered with an error.
 std::string refusal_in(const CallResult& result) {
@@ -55,11 +57,11 @@ std::string refusal_in(const CallResult& result) {
 }  // namespace
 
 PeerLink::PeerLink(asio::io_context& loop, const PeerOptions& options, PeerPlaces peer,
-                   const Introductions& introductions, PeerNotice notice)
+                   PeerIntake& intake, PeerNotice notice)
     : loop_(loop),
       options_(options),
       peer_(std::move(peer)),
-      introductions_(introductions),
+      intake_(intake),
       notice_(std::move(notice)),
       timer_(loop),
       names_(loop),
@@ -95,7 +97,7 @@ void PeerLink::gather(ByteView message, std::uint64_t msg) {
                               .text());
     return;
   }
-  if (batch_.size() + message.size() + wire::frame_header_bytes > batch_bytes_usual) {
+  if (batch_.size() + message.size() + wire::frame_header_bytes > peer_batch_bytes_usual) {
     flush();
   }
   wire::append_frame(batch_,
@@ -259,6 +261,7 @@ void PeerLink::fail(const std::string& why) {
     waits_for_room_ = greeted_ = false;
     failed_.clear();
   }
+  intake_.on_link_lost(peer_.node);
   const bool was_up = std::exchange(state_, State::idle) == State::up;
   if (closing_) {
     return;
@@ -359,9 +362,12 @@ void PeerLink::look_after(Instant now) {
       core_->alive(now);  // a ping and its answer would wait behind that data
       contact_.heard = now;
     }
+    if (now >= poll_at_) {
+      poll_locked();
+    }
     if (core_->tick(now)) {
       write_locked();
-      next = std::min(core_->wake_at(), now + options_.unacknowledged_max / 4);
+      next = std::min({core_->wake_at(), poll_at_, now + options_.unacknowledged_max / 4});
     } else {
       failed_ = core_->why();
     }
@@ -417,24 +423,28 @@ void PeerLink::on_input(std::size_t count) {
                              .add("peer", peer_.node.value)
                              .add("at", host::to_text(place()))
                              .text());
-    arm(host::run_now() +
-        std::min(options_.keep_alive.silence_max, options_.unacknowledged_max / 4));
+    arm(host::run_now() + std::min(options_.keep_alive.silence_max, poll_interval));
   }
-  hand_over_introduction();
+  hand_over();
   if (end_if_failed(generation)) {
     read();
   }
 }
 
 /// Without the lock, because the replica may answer at once through this link.
-void PeerLink::hand_over_introduction() {
+void PeerLink::hand_over() {
   std::optional<Introduction> met;
+  std::vector<Bytes> returned;
   {
     const std::lock_guard lock{mutex_};
     met = std::exchange(met_, std::nullopt);
+    returned.swap(returned_);
   }
   if (met) {
-    introductions_.heard(peer_.node, *met);
+    intake_.hear(peer_.node, *met);
+  }
+  for (const Bytes& frames : returned) {
+    intake_.hear_returned(peer_.node, frames);
   }
 }
 
@@ -455,17 +465,19 @@ void PeerLink::hear_locked(ByteView arrived) {
 
 /// After the peer's hello, so that the proof of the secret is sent first.
 void PeerLink::say_hello_locked() {
+  nonce_ = options_.secret.empty() ? Bytes{} : draw_nonce();
   const Bytes hello = wire::encode(PeerHello{.cluster = options_.cluster,
                                              .from = options_.self,
                                              .to = peer_.node,
                                              .founders = options_.founders,
                                              .choices = options_.choices,
-                                             .introduction = introductions_.own(),
+                                             .introduction = intake_.own(),
                                              .address = options_.address,
                                              .commands = commands_version,
                                              .phase = options_.phase,
                                              .advised = options_.advised,
-                                             .versions = peer_versions});
+                                             .versions = peer_versions,
+                                             .nonce = nonce_});
   const Instant now = host::run_now();
   CallResult refusal;
   const auto on_welcome = [this](CallResult&& result) { hear_welcome_locked(result); };
@@ -494,12 +506,67 @@ void PeerLink::hear_welcome_locked(const CallResult& result) {
   }
   if (const std::string why = refusal_of_versions(welcome->versions); !why.empty()) {
     failed_ = "it runs " + why;
+  } else if (!options_.secret.empty() &&
+             !secret_is_proved(welcome_key(options_.secret), nonce_, welcome->proof)) {
+    failed_ = welcome->refusal.empty() ? std::string{"it"} + lacks_secret : welcome->refusal;
   } else {
-    met_ = welcome->introduction;
-    failed_ = welcome->refusal;
+    const PeerTable::Verdict verdict =
+        intake_.on_welcome(peer_.node, place(), welcome->introduction);
+    if (verdict.introduces) {
+      met_ = welcome->introduction;
+    }
+    failed_ = welcome->refusal.empty() && verdict.refusal != nullptr ? with_remedy(verdict.refusal)
+                                                                     : welcome->refusal;
   }
-  ready_ = failed_.empty();
-  refused_ = !ready_;
+  refused_ = !failed_.empty();
+  if (!refused_) {
+    ready_ = true;
+    poll_locked();  // before any message, because it may have an invitation
+  }
+}
+
+void PeerLink::poll() {
+  const std::lock_guard lock{mutex_};
+  if (ready_) {
+    poll_locked();
+    write_locked();
+  }
+}
+
+/// A poll that can't start now is left out: the next one follows soon.
+void PeerLink::poll_locked() {
+  const Instant now = host::run_now();
+  poll_at_ = now + poll_interval;
+  if (core_->calls_in_flight() >= polls_open_max) {
+    return;
+  }
+  const Bytes poll = wire::encode(intake_.poll_for(peer_.node, place()));
+  CallResult refusal;
+  std::ignore = core_->start(
+      now, {.method = peer_poll.id, .metadata = {}, .body = poll},
+      [this](CallResult&& result) { hear_poll_answer_locked(result); }, refusal);
+}
+
+/// Called by feed(), so the lock is held. After a refusal, the next hello tells both sides more.
+void PeerLink::hear_poll_answer_locked(const CallResult& result) {
+  if (result.code != Code::ok) {
+    failed_ = result.code == Code::failed_precondition ? result.why : failed_;
+    return;
+  }
+  auto answer = wire::decode<PeerPollAnswer>(result.body);
+  if (!answer) {
+    failed_ = "the answer to a poll is malformed";
+    return;
+  }
+  const char* const refusal =
+      answer->introduction ? intake_.on_welcome(peer_.node, place(), *answer->introduction).refusal
+                           : nullptr;
+  if (refusal != nullptr) {
+    failed_ = refusal;
+  } else if (!answer->frames.empty()) {
+    returned_.push_back(std::move(answer->frames));
+    poll_locked();
+  }
 }
 
 void PeerLink::await_writable(std::uint64_t generation) {

@@ -1,10 +1,9 @@
 // The connection from one replica to one peer: it connects, says hello, sends batches of messages,
-// and reconnects when the connection is lost. Only for files that include Asio.
+// polls, and reconnects when the connection is lost. Only for files that include Asio.
 #pragma once
 
 #include <array>
 #include <atomic>
-#include <functional>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -23,31 +22,17 @@
 #include "phase2_rpc/name_lookup.h"
 #include "phase2_rpc/retry.h"
 #include "replica_server/peer_contact.h"
+#include "replica_server/peer_intake.h"
 #include "replica_server/peer_options.h"
 
 namespace kv::rpc {
-
-/// A peer and its possible addresses, to be tried in turn.
-struct PeerPlaces {
-  NodeId node;
-  std::vector<host::Endpoint> at;  // at least one
-
-  bool operator==(const PeerPlaces&) const = default;
-};
-
-/// How a link introduces its replica, and who receives the peer's introduction. Called on the
-/// loop's thread.
-struct Introductions {
-  std::function<Introduction()> own;
-  std::function<void(NodeId peer, const Introduction& introduction)> heard;
-};
 
 /// Call gather() and flush() from the sending thread, ready(), contact() and add_to() from any
 /// thread, and everything else from the loop's thread.
 class PeerLink : public std::enable_shared_from_this<PeerLink> {
  public:
   PeerLink(boost::asio::io_context& loop, const PeerOptions& options, PeerPlaces peer,
-           const Introductions& introductions, PeerNotice notice);
+           PeerIntake& intake, PeerNotice notice);
   PeerLink(const PeerLink&) = delete;
   PeerLink& operator=(const PeerLink&) = delete;
   ~PeerLink() = default;
@@ -62,6 +47,8 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   void flush();
 
   void connect();
+  /// Polls now, if the link is up.
+  void poll();
   void close();
 
   void add_to(PeerCounts& counts) const;
@@ -75,7 +62,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   void read();
   void on_input(std::size_t count);
   void on_timer();
-  void hand_over_introduction();
+  void hand_over();
   const host::Endpoint& place() const { return peer_.at[place_ % peer_.at.size()]; }
   void look_after(Instant now);
   void fail(const std::string& why);
@@ -87,6 +74,8 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   void note_failure_locked(const std::string& why);
   void say_hello_locked();
   void hear_welcome_locked(const CallResult& result);
+  void poll_locked();
+  void hear_poll_answer_locked(const CallResult& result);
   void hear_locked(ByteView arrived);
   void write_locked();
   bool refill_locked();
@@ -94,7 +83,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   boost::asio::io_context& loop_;
   const PeerOptions& options_;
   const PeerPlaces peer_;
-  const Introductions& introductions_;
+  PeerIntake& intake_;
   const PeerNotice notice_;
 
   // For the sending thread only:
@@ -129,10 +118,13 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   std::size_t output_begin_ = 0;     // what the socket has accepted
   bool waits_for_room_ = false;      // the loop continues when the socket is writable
   bool greeted_ = false;             // peer.hello was sent
+  Bytes nonce_;                      // in that hello
   std::string failed_;               // empty, or why the connection must close
-  std::optional<Introduction> met_;  // from the peer, until hand_over_introduction()
-  bool refused_ = false;             // the peer has answered the hello with a refusal
-  Instant greeting_since_ = never;   // while a connection waits for its welcome
+  std::optional<Introduction> met_;  // from the peer, until hand_over()
+  std::vector<Bytes> returned_;      // the same for frames in the answers to polls
+  Instant poll_at_ = never;
+  bool refused_ = false;            // the peer has answered the hello with a refusal
+  Instant greeting_since_ = never;  // while a connection waits for its welcome
   PeerContact contact_;
 
   std::atomic<bool> ready_{false};

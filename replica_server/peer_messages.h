@@ -1,11 +1,12 @@
 // The RPC methods between replicas: an introduction for each connection, and then messages.
 //
-// A connection carries messages in one direction: the replica that opened it sends. `peer.hello`
-// must be answered with ok and without a refusal before the first `peer.messages`. That is a
-// one-way call. Its body has peer frames (common/wire/frame.h), all from the same replica to the
-// same other one.
+// `peer.hello` must be answered with ok and without a refusal before any other call. Then the
+// replica that opened the connection sends its messages by `peer.messages`. That is a one-way call.
+// Its body has peer frames (common/wire/frame.h), all from the same replica to the same other one.
+// It also calls `peer.poll` a few times a second, whose answer can bring messages back.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -32,6 +33,7 @@ struct PeerHello {
   std::uint32_t phase = 0;     // 3 to 5; 0: an older version
   std::string advised;         // flags that should be the same at all replicas
   PeerVersions versions;
+  Bytes nonce;  // for the proof in the welcome; empty: the caller has no secret
 
   bool operator==(const PeerHello&) const = default;
   static void fields(auto& self, auto& visit) {
@@ -46,6 +48,7 @@ struct PeerHello {
     visit("phase", self.phase);
     visit("advised", self.advised);
     visit("versions", self.versions);
+    visit("nonce", self.nonce);
   }
 };
 
@@ -55,6 +58,7 @@ struct PeerWelcome {
   std::string refusal;  // not empty: the reason why no messages may follow
   std::uint32_t commands = 0;
   PeerVersions versions;
+  Bytes proof;  // of the secret, since messages may come back over this connection
 
   static void fields(auto& self, auto& visit) {
     visit("node", self.node);
@@ -62,8 +66,50 @@ struct PeerWelcome {
     visit("refusal", self.refusal);
     visit("commands", self.commands);
     visit("versions", self.versions);
+    visit("proof", self.proof);
   }
 };
+
+/// The key for the proof in a welcome. It differs from the secret, under which a caller proves any
+/// nonce to any server.
+inline std::string welcome_key(const std::string& secret) {
+  return "welcome " + secret;
+}
+
+/// It follows "node N" or "it".
+inline constexpr const char* lacks_secret =
+    " does not know this cluster's secret: give all replicas the same --cluster-secret";
+
+/// Disks and member lists change while a connection lasts, so each poll introduces both sides
+/// again.
+struct PeerPoll {
+  Introduction introduction;
+  bool invites = false;  // the caller is adding the called node to its cluster
+
+  static void fields(auto& self, auto& visit) {
+    visit("introduction", self.introduction);
+    visit("invites", self.invites);
+  }
+};
+
+struct PeerPollAnswer {
+  std::optional<Introduction> introduction;
+  Bytes frames;  // messages for the caller, as in `peer.messages`
+
+  static void fields(auto& self, auto& visit) {
+    visit("introduction", self.introduction);
+    visit("frames", self.frames);
+  }
+};
+
+/// The size of one batch of frames, except for a larger single message. Pings can only be sent
+/// between batches.
+inline constexpr std::size_t peer_batch_bytes_usual = 256 * 1024;
+
+/// A refusal by the peer table, with what to do.
+inline std::string with_remedy(const char* refusal) {
+  return std::string{refusal} + ": check --node, --peers and --data of both";
+}
 
 /// What a replica says of one with another commands_version; empty if there is nothing to say.
 inline std::string refusal_of_commands(std::uint32_t others) {
@@ -76,6 +122,8 @@ inline std::string refusal_of_commands(std::uint32_t others) {
 
 inline constexpr Method<PeerHello, PeerWelcome> peer_hello{
     .id = 8, .name = "peer.hello", .safety = Safety::idempotent};
+inline constexpr Method<PeerPoll, PeerPollAnswer> peer_poll{
+    .id = 12, .name = "peer.poll", .safety = Safety::never};
 inline constexpr std::uint16_t peer_messages_method = 9;
 inline constexpr std::string_view peer_messages_name = "peer.messages";
 

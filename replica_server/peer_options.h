@@ -23,6 +23,14 @@ namespace kv::rpc {
 /// Larger messages are not sent, and an error in the log reports them.
 inline constexpr std::size_t peer_message_bytes_max = 8 * 1024 * 1024 - 64;
 
+/// A peer and its possible addresses, to be tried in turn.
+struct PeerPlaces {
+  NodeId node;
+  std::vector<host::Endpoint> at;  // at least one
+
+  bool operator==(const PeerPlaces&) const = default;
+};
+
 struct PeerCounts {
   std::uint64_t connects = 0;          // to all peers together
   std::uint64_t calls = 0;             // batches that were written, unless a socket was full

@@ -5,8 +5,8 @@
 // transport's own thread connects, says hello, pings, and writes what a full socket did not accept.
 // The RPC server's threads receive messages from peers, a batch at a time.
 //
-// An unreachable peer is tried again forever, with pauses below retry_max. Messages for it are
-// dropped meanwhile.
+// An unreachable peer is tried again forever, with pauses below retry_max. Meanwhile messages for
+// it go back over its own connection, or are dropped. common/kv/peer_table.h has the rules.
 #pragma once
 
 #include <memory>
@@ -19,6 +19,8 @@
 #include "replica_server/peer_options.h"
 
 namespace kv::rpc {
+
+class PeerIntake;
 
 class RpcPeerTransport final : public host::PeerTransport {
  public:
@@ -33,11 +35,10 @@ class RpcPeerTransport final : public host::PeerTransport {
   /// All replicas; this one is ignored. Call it before start(): until then no peer is heard.
   void know(const std::vector<host::Peer>& peers);
 
-  /// The address of a peer is, in this order: its route, the address that it reports itself, the
-  /// member's address, the address from know(). Without any of them it is heard but not reached.
   void meet(const MemberList& list) override;
   void start(OnMessages on_messages) override;
   void send(std::vector<Send>& sends, std::uint64_t first_msg) override;
+  /// Only this replica's own connection counts.
   bool connected(NodeId peer) const override;
   bool lends_threads() const override { return true; }
   void stop() override;
@@ -48,15 +49,8 @@ class RpcPeerTransport final : public host::PeerTransport {
 
  private:
   class Links;
-  class Intake;
-  void reach();
-  std::vector<host::Endpoint> places_of(const Member& member) const;
 
-  const NodeId self_;
-  const std::vector<host::Peer> routes_;
-  std::vector<host::Peer> known_;  // from know()
-  std::vector<Member> members_;
-  std::unique_ptr<Intake> intake_;
+  std::unique_ptr<PeerIntake> intake_;
   std::unique_ptr<Links> links_;
 };
 

@@ -63,6 +63,9 @@ struct MemberList {
   std::vector<Member> members;
   /// What this replica tells others about its disk. For the host; operators don't see it.
   Introduction introduction;
+  /// The nodes that this replica is adding now, at the addresses that the operator gave. They are
+  /// in `members` too. Also for the host only.
+  std::vector<Member> invited;
 
   bool operator==(const MemberList&) const = default;
   static void fields(auto& self, auto& visit) {

@@ -75,6 +75,8 @@ BOOST_FIXTURE_TEST_CASE(two_phase_commit_misses_one_replica_and_still_reads, Fir
 
 BOOST_FIXTURE_TEST_CASE(peers_that_answer_but_never_call_point_to_the_own_rpc, FirstOfFive) {
   contacts.calls.clear();
+  BOOST_TEST(outage().why.empty());  // they answer a member over its own connections
+  members.introduction.standing = DiskStanding::founding;
   BOOST_TEST(outage().why.ends_with("but it has --rpc a:2. Start it with --rpc a:1"));
 }
 

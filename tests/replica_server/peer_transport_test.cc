@@ -14,6 +14,7 @@
 #include "common/wire/introduction.h"
 #include "phase2_rpc/rpc_client.h"
 #include "phase2_rpc/rpc_server.h"
+#include "replica_server/peer_messages.h"
 #include "tests/replica_server/peer_world.h"
 
 namespace kv::rpc {
@@ -130,11 +131,13 @@ BOOST_AUTO_TEST_CASE(who_does_not_know_the_secret_is_refused_and_who_knows_it_he
 BOOST_AUTO_TEST_CASE(who_says_nothing_of_the_secret_is_refused_too) {
   Station one{1, {}, "open sesame"};
   Station stranger{2};
-  one.peers_at({one.server->address(), stranger.server->address()});
   stranger.peers_at({one.server->address(), stranger.server->address()});
+  one.peers_at({one.server->address(), stranger.server->address()});
   one.wait_until([&] { return one.said("node 2 does not know this cluster's secret"); });
   BOOST_TEST(!stranger.transport->connected({1}));
   BOOST_TEST(one.transport->counts().batches_refused >= 1U);
+  one.wait_until([&] { return one.said("it does not know this cluster's secret"); });
+  BOOST_TEST(!one.transport->connected({2}));  // messages could come back over this link
 }
 
 BOOST_AUTO_TEST_CASE(a_replica_of_another_cluster_or_at_another_address_is_told_so) {
@@ -200,6 +203,66 @@ BOOST_AUTO_TEST_CASE(a_replica_of_version_0_1_0_gets_no_message) {
   BOOST_TEST(!one.transport->connected({2}));
   old.stop(Duration::zero());
   BOOST_TEST(messages == 0);
+}
+
+BOOST_AUTO_TEST_CASE(a_replica_of_version_0_2_0_is_named_whatever_it_answers) {
+  const PeerWelcome its_welcome{.node = {2}, .commands = commands_version};
+  for (const CallResult& answer :
+       {CallResult{.body = wire::encode(its_welcome)},
+        failure(Code::failed_precondition, Executed::no, "node 1 was started with other flags")}) {
+    Dispatcher its_methods{[] { return host::run_now(); }, [](auto) { return false; }};
+    its_methods.add(8, "peer.hello", Safety::idempotent, {.comes_first = true},
+                    Dispatcher::Handler{[&](const CallContext&, ByteView) { return answer; }});
+    RpcServer old{{}, its_methods, [](Level, std::string_view) {}};
+    BOOST_REQUIRE_EQUAL(old.start(), "");
+    Station one{1};
+    one.peers_at({one.server->address(), old.address()});
+    one.wait_until([&] { return one.said("it runs an older version of Quintet, 0.2.0"); });
+    BOOST_TEST(!one.transport->connected({2}));
+    old.stop(Duration::zero());
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_later_version_is_welcome_while_it_also_speaks_this_one) {
+  Station one{1};
+  one.peers_at({one.server->address(), one.server->address()});
+  RpcClient client{{.servers = {one.server->address()}, .drive = RpcClient::Drive::caller},
+                   nullptr};
+  const auto refusal_of = [&](PeerVersions versions) {
+    const Bytes hello = wire::encode(PeerHello{.cluster = "quintet",
+                                               .from = {2},
+                                               .to = {1},
+                                               .commands = commands_version,
+                                               .versions = versions}) +
+                        "\3new";  // a field of that version
+    const CallResult answer =
+        client.call_and_wait({.method = 8, .body = hello}, std::chrono::seconds{30});
+    return wire::decode<PeerWelcome>(answer.body).value_or(PeerWelcome{.refusal = "?"}).refusal;
+  };
+  BOOST_TEST(refusal_of({.oldest = peer_versions.newest, .newest = 99}) == "");
+  BOOST_TEST(refusal_of({.oldest = 98, .newest = 99})
+                 .starts_with("node 2 runs a newer version of Quintet, which speaks message "
+                              "versions 98 to 99"));
+}
+
+BOOST_AUTO_TEST_CASE(a_peer_that_cannot_be_dialled_is_answered_over_its_own_connection) {
+  Station one{1};
+  Station two{2};
+  one.peers_at({one.server->address(), one.server->address()});
+  two.peers_at({one.server->address(), two.server->address()});
+  one.wait_until([&] { return one.transport->contacts().links.front().polled != Instant{}; });
+  std::vector<Send> sends{{.to = {2}, .message = "a"},
+                          {.to = {2}, .message = Bytes(1024 * 1024, 'b')},
+                          {.to = {2}, .message = "c"}};
+  one.transport->send(sends, 10);
+  const auto heard = two.wait_for(3);
+  BOOST_TEST((heard[0].from == NodeId{1}));
+  BOOST_TEST(heard[0].bytes == "a");
+  BOOST_TEST(heard[1].bytes.size() == 1024U * 1024U);
+  BOOST_TEST(heard[2].msg == 12U);
+  BOOST_TEST(one.transport->counts().connects == 0U);
+  one.transport->stop();
+  one.wait_until([&] { return one.dispatcher.in_flight() == 0; });
 }
 
 BOOST_AUTO_TEST_CASE(an_added_member_is_connected_and_a_removed_member_is_cut_off) {
@@ -304,7 +367,15 @@ BOOST_AUTO_TEST_CASE(a_message_that_is_damaged_or_not_its_senders_is_refused) {
     wire::append_frame(bytes, {.from = {from}, .to = {to}, .msg = 1, .body = "m"});
     return bytes;
   };
+  BOOST_TEST((code_of(frame(2, 1)) == Code::data_loss));  // before the hello
+  const Bytes hello = wire::encode(PeerHello{.cluster = "quintet",
+                                             .from = {2},
+                                             .to = {1},
+                                             .commands = commands_version,
+                                             .versions = peer_versions});
+  client.call_and_wait({.method = 8, .body = hello}, std::chrono::seconds{10});
   BOOST_TEST((code_of(frame(2, 1)) == Code::ok));
+  BOOST_TEST((code_of(frame(3, 1)) == Code::data_loss));
   BOOST_TEST((code_of(frame(2, 1) + frame(3, 1)) == Code::data_loss));
   BOOST_TEST((code_of(frame(1, 1)) == Code::data_loss));
   BOOST_TEST((code_of(frame(2, 3)) == Code::data_loss));
