@@ -6,7 +6,7 @@ page := build/playground.html
 headers := /usr/include
 
 # Each folder is compiled as one source, without the files that need threads, processes or a disk.
-folders := common/kv common/wire common/sim phase3_2pc phase4_paxos phase5_raft playground
+folders := common/kv common/wire common/storage common/sim phase3_2pc phase4_paxos phase5_raft playground
 left_out := %/sharded_store.cc common/sim/runner.cc common/sim/note_files.cc common/sim/history.cc \
   common/sim/plain_history.cc common/sim/swarm.cc common/sim/shrink.cc common/sim/interrupts.cc \
   phase4_paxos/role_threads.cc phase4_paxos/search.cc phase5_raft/cs3700_%
@@ -15,7 +15,7 @@ name_of = $(subst /,_,$1)
 objects := $(foreach folder,$(folders),$(out)/$(call name_of,$(folder)).o)
 
 compile := $(if $(shell command -v ccache),ccache) clang++-19 --target=wasm32-wasi -std=c++20 -Os -fno-exceptions -DFMT_HEADER_ONLY -DFMT_EXCEPTIONS=0 \
-  -DBOOST_NO_EXCEPTIONS -Wall -Wextra -Wno-missing-designated-field-initializers -I. -isystem $(out)/include
+  -DBOOST_NO_EXCEPTIONS -DBOOST_SYSTEM_DISABLE_THREADS -Wall -Wextra -Wno-missing-designated-field-initializers -I. -isystem $(out)/include
 
 parts := $(addprefix playground/page/,page.html page.css)
 scripts := $(patsubst %,playground/page/%.js,elements module protocols scenario recording session pace operations reasons stage details stories main)

@@ -1,77 +1,119 @@
 #include "common/host/journal.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <atomic>
+#include <condition_variable>
+#include <deque>
 #include <iterator>
+#include <mutex>
+#include <optional>
+#include <span>
+#include <thread>
 #include <utility>
 
 #include "common/core/check.h"
-#include "common/host/journal_state.h"
 #include "common/host/thread_name.h"
+#include "common/storage/journal_files.h"
 
 namespace kv::host {
-namespace {
 
-using wire::SegmentHeader;
+struct Journal::State {
+  State(storage::JournalFiles the_files, Options the_options)
+      : options(std::move(the_options)), files(std::move(the_files)) {}
 
-constexpr std::size_t zeros_at_once = 256 * 1024;
+  // The writer's thread, which owns files.writer().
+  void write_all_that_comes();
+  bool write_records(std::span<const Bytes> records);
+  bool write_batch(std::span<const Bytes> batch);
+  bool begin_segment(std::span<const Bytes> batch);
+  std::optional<storage::Spare> take_spare();
+  template <typename Step>
+  bool insist(Step step);
+  void publish_position_locked();
+  void tell_progress(bool more_to_write);
 
-}  // namespace
+  // The maker's thread, which owns files.spares().
+  void make_what_is_needed();
+  Result<> make_spare();
 
-std::string segment_name(std::uint64_t first_block) {
-  return fmt::format("{}{:016x}", segment_prefix, first_block);
-}
-
-std::string failed(std::string_view what, const std::string& path, std::error_code error) {
-  return "journal: cannot " + std::string{what} + " " + path + ": " + error.message();
-}
-
-void Journal::State::start_threads() {
-  running = true;
-  writer = std::thread{[this] {
-    name_this_thread("journal");
-    write_all_that_comes();
-  }};
-  maker = std::thread{[this] {
-    name_this_thread("segments");
-    make_what_is_needed();
-  }};
-}
-
-/// False if there was an error; then it was reported to `fatal`.
-bool Journal::State::good(std::error_code error, std::string_view what, const std::string& path) {
-  if (!error) {
-    return true;
+  void die(const Error& error);
+  void close();
+  /// What a new segment has for batches.
+  std::uint64_t segment_room() const {
+    return std::max(options.segment_bytes, storage::JournalFiles::segment_bytes_least) -
+           2 * wire::journal_unit_bytes;
   }
+  std::uint64_t room_left_locked() const;
+  void free_old_locked();
+
+  const Options options;
+  storage::JournalFiles files;
+
+  mutable std::mutex mutex;  // guards files.segments() and everything below
+  std::condition_variable writer_wakes;
+  std::condition_variable maker_wakes;
+  std::vector<Bytes> queue;
+  std::vector<Bytes> spent;       // written; the thread that allocated them frees them cheapest
+  std::size_t pending_bytes = 0;  // appended and not durable yet
+  std::uint64_t used_bytes = 0;   // of the last segment
+  std::uint64_t room_bytes = 0;
+  std::deque<storage::SegmentFile> freed;
+  std::uint64_t unneeded = 0;  // lower records can be deleted …
+  bool being_read = false;     // … but not while this is true
+  std::optional<storage::Spare> spare;
+  bool writer_sleeps = false;
+  bool writer_starves = false;  // it needs a spare segment
+  std::error_code no_spare;     // why there is no spare, while the maker retries
+  std::error_code no_write;     // the same while the writer retries; only the writer changes it
+  bool was_full = false;        // when room() was asked last
+  bool closing = false;         // the writer ends when all is written
+  bool closed = false;          // the maker ends
+  bool dead = false;
+
+  std::atomic<std::uint64_t> handed_over{0};
+  std::atomic<std::uint64_t> durable{0};
+  std::atomic<std::uint64_t> syncs{0};
+  std::atomic<std::uint64_t> bytes_written{0};
+  std::thread writer;
+  std::thread maker;
+};
+
+/// Reports the first error to `fatal`.
+void Journal::State::die(const Error& error) {
   {
     const std::lock_guard lock{mutex};
     if (std::exchange(dead, true)) {
-      return false;
+      return;
     }
     writer_wakes.notify_all();
     maker_wakes.notify_all();
   }
-  options.fatal(failed(what, path, error));
-  return false;
+  options.fatal(error.message);
 }
 
-/// Repeats a step while space or descriptors are missing. False if it failed in another way, which
-/// is reported to `fatal`, or if the journal is closed meanwhile.
+// --- the writer's thread -------------------------------------------------------------------------
+
+/// Repeats a step while its error may pass. False if it failed in another way, or if the journal is
+/// closed meanwhile.
 template <typename Step>
-bool Journal::State::insist(std::string_view what, const std::string& path, Step step) {
+bool Journal::State::insist(Step step) {
   for (;;) {
-    const std::error_code error = step();
-    const bool again = running && may_pass(error);
-    if (no_write != (again ? error : std::error_code{})) {
+    const Result<> done = step();
+    const std::error_code passing =
+        !done && may_pass(done.error().code) ? done.error().code : std::error_code{};
+    if (no_write != passing) {
       {
         const std::lock_guard lock{mutex};
-        no_write = again ? error : std::error_code{};
+        no_write = passing;
       }
       options.on_progress();
     }
-    if (!again) {
-      return good(error, what, path);
+    if (done) {
+      return true;
+    }
+    if (!passing) {
+      die(done.error());
+      return false;
     }
     std::unique_lock lock{mutex};
     if (writer_wakes.wait_for(lock, options.full_retry, [this] { return dead || closing; })) {
@@ -79,18 +121,6 @@ bool Journal::State::insist(std::string_view what, const std::string& path, Step
     }
   }
 }
-
-/// Writes and syncs. A sync that found no space may have dropped the data, so it is written again.
-/// Everything before it was synced.
-template <typename Write>
-bool Journal::State::insist_on_writing(File& to_write, const std::string& path, Write write) {
-  return insist("write", path, [&] {
-    const std::error_code error = write();
-    return error ? error : sync_file(to_write);
-  });
-}
-
-// --- the writer's thread -------------------------------------------------------------------------
 
 void Journal::State::write_all_that_comes() {
   for (;;) {
@@ -113,57 +143,76 @@ void Journal::State::write_all_that_comes() {
   }
 }
 
-/// Writes the records in batches of allowed size. False if the journal has failed, or is closed
+/// Writes the records in batches that fit a segment. False if the journal has failed, or is closed
 /// while the disk is full.
 bool Journal::State::write_records(std::span<const Bytes> records) {
-  const std::size_t room_max = std::min<std::size_t>(wire::journal_batch_bytes_max,
-                                                     batches_end() - wire::journal_unit_bytes);
+  const std::size_t bytes_max =
+      std::min<std::size_t>(wire::journal_batch_bytes_max, segment_room()) / 2;
   while (!records.empty()) {
-    std::size_t count = 0;
-    std::size_t bytes = 0;
-    while (count < records.size() && (count == 0 || bytes + records[count].size() < room_max / 2)) {
-      bytes += records[count].size() + sizeof(std::uint32_t);
-      ++count;
-    }
-    if (!write_batch(records.first(count))) {
+    const std::span<const Bytes> batch = storage::next_batch(records, bytes_max);
+    if (!write_batch(batch)) {
       return false;
     }
-    records = records.subspan(count);
+    records = records.subspan(batch.size());
     tell_progress(!records.empty());
   }
   return true;
 }
 
-bool Journal::State::write_batch(std::span<const Bytes> records) {
-  const std::size_t bytes = wire::journal_batch_bytes(records);
-  check(bytes <= batches_end() - wire::journal_unit_bytes);
-  const std::size_t end = records.empty() ? options.segment_bytes : batches_end();
-  if (offset + bytes > end && !roll()) {
+bool Journal::State::write_batch(std::span<const Bytes> batch) {
+  storage::SegmentWriter& segment = files.writer();
+  if (!segment.fits(batch) && !begin_segment(batch)) {
     return false;
   }
-  char* const batch = encoded.room(bytes);
-  wire::write_journal_batch(batch, place, records);
-  // Without a sync, the data should stay in the page cache.
-  const ByteView whole{batch, bytes};
-  if (!insist_on_writing(*file, file_path, [&] {
-        return options.sync == Sync::always ? file->write_directly(offset, whole)
-                                            : file->write_at(offset, whole);
+  const std::uint64_t used_before = segment.used_bytes();
+  if (!insist([&] {
+        const Result<> written = segment.write(batch);
+        return written ? segment.sync() : written;
       })) {
     return false;
   }
   syncs.fetch_add(1, std::memory_order_relaxed);
-  bytes_written.fetch_add(bytes, std::memory_order_relaxed);
-  std::size_t handed = 0;
-  for (const Bytes& record : records) {
-    handed += record.size();
+  bytes_written.fetch_add(segment.used_bytes() - used_before, std::memory_order_relaxed);
+  std::size_t bytes = 0;
+  for (const Bytes& record : batch) {
+    bytes += record.size();
   }
-  {
-    const std::lock_guard lock{mutex};
-    offset += bytes;
-    pending_bytes -= handed;
-    durable.store(place.record, std::memory_order_release);
-  }
+  const std::lock_guard lock{mutex};
+  pending_bytes -= bytes;
+  publish_position_locked();
   return true;
+}
+
+bool Journal::State::begin_segment(std::span<const Bytes> batch) {
+  std::optional<storage::Spare> next = take_spare();
+  if (!next) {
+    return false;
+  }
+  return insist([this, batch, &taken = *next]() -> Result<> {
+    const auto begun = files.writer().begin_segment(taken, batch);
+    if (!begun) {
+      return begun.error();
+    }
+    const std::lock_guard lock{mutex};
+    files.segments().add(*begun);
+    publish_position_locked();
+    return {};
+  });
+}
+
+std::optional<storage::Spare> Journal::State::take_spare() {
+  std::unique_lock lock{mutex};
+  writer_starves = true;  // the maker reports a full disk
+  writer_wakes.wait(lock, [&] { return dead || spare || (closing && no_spare); });
+  writer_starves = false;
+  maker_wakes.notify_all();
+  return dead ? std::nullopt : std::exchange(spare, std::nullopt);
+}
+
+void Journal::State::publish_position_locked() {
+  used_bytes = files.writer().used_bytes();
+  room_bytes = files.writer().room_bytes();
+  durable.store(files.writer().synced_records(), std::memory_order_release);
 }
 
 void Journal::State::tell_progress(bool more_to_write) {
@@ -176,82 +225,6 @@ void Journal::State::tell_progress(bool more_to_write) {
   } else {
     options.on_progress();
   }
-}
-
-/// Continues in a new segment. Call it only after the sync of the last batch: the existence of a
-/// named segment proves that the one before is complete.
-bool Journal::State::roll() {
-  Spare next;
-  return take_spare(next) && begin_segment(std::move(next));
-}
-
-bool Journal::State::take_spare(Spare& next) {
-  std::unique_lock lock{mutex};
-  writer_starves = true;  // the maker reports a full disk
-  writer_wakes.wait(lock, [&] { return dead || spare || (closing && no_spare); });
-  writer_starves = false;
-  if (dead || !spare) {
-    return false;
-  }
-  next = std::move(*spare);
-  spare.reset();
-  maker_wakes.notify_all();
-  return true;
-}
-
-bool Journal::State::begin_segment(Spare next) {
-  const SegmentHeader header{.journal = journal_id, .bytes = options.segment_bytes, .start = place};
-  const std::string path = path_of(segment_name(place.block));
-  if (!insist_on_writing(
-          *next.file, next.path,
-          [&] { return next.file->write_at(0, wire::encode_segment_header(header)); }) ||
-      !insist("rename", next.path, [&] { return disk.rename(next.path, path); }) ||
-      !insist("sync", options.directory, [&] { return sync_directory(); })) {
-    return false;
-  }
-  if (file && path != file_path && !tell_that_another_follows()) {
-    return false;
-  }
-  file = std::move(next.file);
-  file_path = path;
-  file_is_current = true;
-  const std::lock_guard lock{mutex};
-  if (!segments.empty() && segments.back().path == path) {
-    segments.pop_back();  // it was of an older format and empty, and the new one has its name
-  }
-  segments.push_back({path, header});
-  offset = wire::journal_unit_bytes;
-  return true;
-}
-
-/// Marks the end of the current segment, unless the marker of an orderly stop is there. It is not
-/// synced: if it is lost, and the next segment too, that segment had nothing in it.
-bool Journal::State::tell_that_another_follows() {
-  if (!file_is_current) {
-    std::unique_lock lock{mutex};
-    const SegmentHeader old = segments.back().header;
-    lock.unlock();
-    return good(end_old_segment(old), "write", file_path);
-  }
-  if (offset > batches_end()) {
-    return true;
-  }
-  char* const turn = encoded.room(wire::journal_unit_bytes);
-  wire::write_journal_turn(turn, place);
-  const std::error_code error = file->write_at(offset, {turn, wire::journal_unit_bytes});
-  return may_pass(error) || good(error, "write", file_path);
-}
-
-/// Marks the end of `file`, a segment of version 1 that ends at `place`, unless it is full. If
-/// space is missing, the next start does it.
-std::error_code Journal::State::end_old_segment(const SegmentHeader& header) {
-  const std::uint64_t end = (1 + place.block - header.start.block) * wire::journal_block_bytes;
-  if (end >= header.bytes) {
-    return {};
-  }
-  std::error_code error = file->write_at(end, wire::encode_journal_turn_of_version_1(place));
-  error = error ? error : sync_file(*file);
-  return may_pass(error) ? std::error_code{} : error;
 }
 
 void Journal::State::close() {
@@ -268,8 +241,7 @@ void Journal::State::close() {
     const std::lock_guard lock{mutex};
     closed = true;
     maker_wakes.notify_all();
-    orderly = file && !dead && pending_bytes == 0 &&
-              offset + wire::journal_unit_bytes <= options.segment_bytes;
+    orderly = !dead && pending_bytes == 0 && files.writer().fits({});
   }
   if (maker.joinable()) {
     maker.join();
@@ -277,8 +249,7 @@ void Journal::State::close() {
       write_batch({});  // proves that the last batch was acknowledged
     }
   }
-  file.reset();
-  directory_lock.reset();
+  files.close();
 }
 
 // --- the maker's thread --------------------------------------------------------------------------
@@ -290,114 +261,54 @@ void Journal::State::make_what_is_needed() {
       maker_wakes.wait(lock);
       continue;
     }
-    const bool frees = !freed.empty();
-    Segment segment = frees ? std::move(freed.front()) : Segment{};
-    if (frees) {
-      freed.pop_front();
-    }
+    // Others only append to the deque, which leaves its first element in place.
+    storage::SegmentFile* const old = freed.empty() ? nullptr : &freed.front();
     lock.unlock();
-    const std::error_code error = frees ? free_segment(segment) : make_spare();
-    if (error && !may_pass(error)) {
-      good(error, frees ? "free" : "make a segment in", frees ? segment.path : options.directory);
-      return;
+    const Result<> done = old != nullptr ? files.spares().free(*old) : make_spare();
+    if (!done && !may_pass(done.error().code)) {
+      return die(done.error());
     }
     lock.lock();
-    if (error && frees) {
-      freed.push_front(std::move(segment));
+    if (done && old != nullptr) {
+      freed.pop_front();
     }
-    if (error && (frees || freed.empty()) && !closed && !dead) {
+    if (!done && (old != nullptr || freed.empty()) && !closed && !dead) {
       maker_wakes.wait_for(lock, options.full_retry);
     }
   }
 }
 
 /// Creates the spare segment, or tells the writer why there is none.
-std::error_code Journal::State::make_spare() {
-  Spare made;
-  const std::error_code error = open_spare(made);
+Result<> Journal::State::make_spare() {
+  Result<storage::Spare> made = files.spares().make();
   {
     const std::lock_guard lock{mutex};
-    no_spare = error;
-    if (!error) {
-      spare = std::make_unique<Spare>(std::move(made));
+    no_spare = made ? std::error_code{} : made.error().code;
+    if (made) {
+      spare = std::move(*made);
     }
     writer_wakes.notify_all();
   }
   options.on_progress();
-  return error;
-}
-
-/// Creates a file with the space of a segment and writes all of it, so that later syncs only write
-/// data.
-std::error_code Journal::State::open_spare(Spare& made) {
-  if (!reusable.empty()) {
-    made.path = reusable;
-    const std::error_code error = disk.open(made.path, Disk::Open::write, made.file);
-    if (!error) {
-      reusable.clear();
-    }
-    return error;
-  }
-  made.path = path_of(std::string{spare_prefix} + std::to_string(spares_made));
-  std::error_code error = disk.open(made.path, Disk::Open::create, made.file);
-  if (error) {
-    return error;
-  }
-  error = fill_with_zeros(*made.file);
-  if (error) {
-    made.file.reset();
-    /// If the file stays, it is created again.
-    const std::error_code removed = disk.remove(made.path);
-    return removed && !may_pass(removed) ? removed : error;
-  }
-  ++spares_made;
-  return {};
-}
-
-std::error_code Journal::State::fill_with_zeros(File& made) const {
-  std::error_code error = made.reserve(options.segment_bytes);
-  // Not allocated: this thread starts while a node may still be running out of memory.
-  static char room[zeros_at_once];
-  const ByteView zeros{room, sizeof room};
-  for (std::uint64_t at = 0; !error && at < options.segment_bytes; at += zeros.size()) {
-    const auto count = std::min<std::uint64_t>(zeros.size(), options.segment_bytes - at);
-    error = made.write_at(at, zeros.substr(0, count));
-    if (!error) {
-      error = sync_file(made);  // in small steps, because the appends' syncs share the disk
-    }
-  }
-  return error;
-}
-
-/// Renames the segment first, durably, so that a crash leaves no gap in the sequence of segments.
-/// May be called again after an error.
-std::error_code Journal::State::free_segment(Segment& segment) {
-  const std::string path = path_of(std::string{spare_prefix} + std::to_string(spares_made));
-  if (const auto error = disk.rename(segment.path, path)) {
-    return error;
-  }
-  ++spares_made;
-  segment.path = path;
-  if (const auto error = sync_directory()) {
-    return error;
-  }
-  const SegmentHeader& header = segment.header;
-  if (reusable.empty() && header.bytes == options.segment_bytes && is_current(segment)) {
-    reusable = path;
-    return {};
-  }
-  return disk.remove(path);
+  return made ? Result<>{} : Result<>{made.error()};
 }
 
 // --- the journal ---------------------------------------------------------------------------------
 
-std::unique_ptr<Journal> Journal::open(Disk& disk, Options options, std::string& why) {
-  check(options.segment_bytes % wire::journal_unit_bytes == 0);
-  auto state = std::make_unique<State>(disk, std::move(options));
-  if (!state->open(why)) {
-    return nullptr;
+Result<std::unique_ptr<Journal>> Journal::open(Disk& disk, Options options) {
+  auto files = storage::JournalFiles::open(
+      {disk, options.directory, options.sync},
+      {.id = options.id, .segment_bytes = options.segment_bytes, .companions = options.companions});
+  if (!files) {
+    return files.error();
   }
-  return std::unique_ptr<Journal>{new Journal{std::move(state)}};
+  return std::unique_ptr<Journal>{
+      new Journal{std::make_unique<State>(std::move(*files), std::move(options))}};
+}
+
+std::unique_ptr<Journal> Journal::open(Disk& disk, Options options, std::string& why) {
+  auto opened = open(disk, std::move(options));
+  return opened.succeeded(why) ? std::move(*opened) : nullptr;
 }
 
 Journal::Journal(std::unique_ptr<State> state) : state_(std::move(state)) {}
@@ -411,18 +322,49 @@ void Journal::close() {
 }
 
 std::uint64_t Journal::id() const {
-  return state_->journal_id;
+  return state_->files.id();
 }
 
 std::uint64_t Journal::first_record() const {
   const std::lock_guard lock{state_->mutex};
-  return state_->segments.empty() ? 0 : state_->segments.front().header.start.record;
+  return state_->files.segments().first_record();
 }
 
-bool Journal::recover(std::uint64_t from, const std::function<void(ByteView)>& on_record,
-                      std::string& why) {
-  check(!state_->writer.joinable());
-  return state_->recover(from, on_record, why);
+Result<> Journal::recover(std::uint64_t from, const std::function<void(ByteView)>& on_record) {
+  State& state = *state_;
+  check(!state.writer.joinable());
+  const auto recovery = state.files.recover(from, on_record);
+  if (!recovery) {
+    return recovery.error();
+  }
+  state.bytes_written = recovery->bytes;
+  state.publish_position_locked();  // no other thread runs yet
+  state.handed_over = state.durable.load();
+  state.writer = std::thread{[&state] {
+    name_this_thread("journal");
+    state.write_all_that_comes();
+  }};
+  state.maker = std::thread{[&state] {
+    name_this_thread("segments");
+    state.make_what_is_needed();
+  }};
+  return {};
+}
+
+Result<> Journal::read(std::uint64_t from, const std::function<void(ByteView)>& on_record) {
+  State& state = *state_;
+  std::unique_lock lock{state.mutex};
+  const storage::JournalFiles::Range range{
+      .from = from, .until = state.durable, .last_bytes = state.used_bytes};
+  check(range.until == state.handed_over && from <= range.until);
+  state.being_read = true;
+  const storage::SegmentList segments = state.files.segments();
+  lock.unlock();
+  Result<> done = state.files.read(segments, range, on_record);
+  lock.lock();
+  state.being_read = false;
+  state.free_old_locked();
+  return done;
 }
 
 void Journal::append(std::vector<Bytes>& records) {
@@ -466,8 +408,7 @@ std::uint64_t Journal::durable_records() const {
 /// A lower bound. Pending records need two batches at most, and each adds the headers of its blocks
 /// and padding.
 std::uint64_t Journal::State::room_left_locked() const {
-  const std::uint64_t room =
-      batches_end() - std::min(batches_end(), offset) + (spare ? batches_end() : 0);
+  const std::uint64_t room = room_bytes + (spare ? segment_room() : 0);
   const std::uint64_t cost =
       pending_bytes == 0 ? 0 : 2 * (pending_bytes + wire::journal_unit_bytes);
   return room - std::min(room, cost);
@@ -516,16 +457,10 @@ void Journal::truncate_before(std::uint64_t record) {
 
 /// A freed segment is soon overwritten, so no one may be reading it.
 void Journal::State::free_old_locked() {
-  while (!being_read && segments.size() > 1 && segments[1].header.start.record <= unneeded) {
-    freed.push_back(std::move(segments.front()));
-    segments.pop_front();
+  if (!being_read) {
+    std::ranges::move(files.segments().take_before(unneeded), std::back_inserter(freed));
   }
   maker_wakes.notify_all();
-}
-
-bool Journal::read(std::uint64_t from, const std::function<void(ByteView)>& on_record,
-                   std::string& why) {
-  return state_->read(from, on_record, why);
 }
 
 }  // namespace kv::host

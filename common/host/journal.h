@@ -1,10 +1,9 @@
 // Stores a replica's records on disk: appended in order, durable in order, and read again after a
 // crash.
 //
-// common/wire/journal_format.h defines the bytes and the rules for the journal's end. This class
-// does the I/O. One thread creates segments before they are needed; another appends and syncs.
-// Records that arrive during a sync share the next one. So a single record is written at once, and
-// many records share one sync.
+// It runs storage::JournalFiles on two threads. One creates segments before they are needed; the
+// other appends and syncs. Records that arrive during a sync share the next one. So a single record
+// is written at once, and many records share one sync.
 //
 // If a write or sync fails, the process ends: see die_of_disk(). Errors that may_pass() are
 // retried. Space is reserved in advance, so room() reports a full disk while the accepted records
@@ -19,14 +18,16 @@
 #include <vector>
 
 #include "common/core/bytes.h"
+#include "common/core/result.h"
 #include "common/core/time.h"
 #include "common/host/disk.h"
+#include "common/storage/journal_directory.h"
 
 namespace kv::host {
 
 class Journal {
  public:
-  enum class Sync : std::uint8_t { always, never };
+  using Sync = storage::Sync;
 
   /// What may be appended now.
   enum class Room : std::uint8_t {
@@ -59,9 +60,9 @@ class Journal {
     std::function<void(const std::string&)> fatal = die_of_disk;
   };
 
-  /// Locks the directory and finds the journal, or creates one. Returns null, and one line in `why`
-  /// with the problem and what to do, if another process has the directory, the journal is damaged,
-  /// or only its companions are there.
+  /// Locks the directory and finds the journal, or creates one. It fails if another process has the
+  /// directory, the journal is damaged, or only its companions are there.
+  static Result<std::unique_ptr<Journal>> open(Disk& disk, Options options);
   static std::unique_ptr<Journal> open(Disk& disk, Options options, std::string& why);
 
   Journal(const Journal&) = delete;
@@ -73,15 +74,21 @@ class Journal {
   std::uint64_t first_record() const;
 
   /// Reads every record from number `from` on, in order, drops a torn end, and prepares the journal
-  /// for append(). Call it once, before anything else. False, with the reason, if there is damage
-  /// or `from` is not in the journal. Then don't use what was read.
+  /// for append(). Call it once, before anything else. It fails if there is damage or `from` is not
+  /// in the journal. Then don't use what was read.
+  Result<> recover(std::uint64_t from, const std::function<void(ByteView)>& on_record);
   bool recover(std::uint64_t from, const std::function<void(ByteView)>& on_record,
-               std::string& why);
+               std::string& why) {
+    return recover(from, on_record).succeeded(why);
+  }
 
   /// Reads every record from number `from` on again, in order. Call it only while all records are
-  /// durable, from the thread that appends. False, with the reason, if the disk fails or the
-  /// records are missing (damaged or truncated).
-  bool read(std::uint64_t from, const std::function<void(ByteView)>& on_record, std::string& why);
+  /// durable, from the thread that appends. It fails if the disk does, or if the records are
+  /// missing (damaged or truncated).
+  Result<> read(std::uint64_t from, const std::function<void(ByteView)>& on_record);
+  bool read(std::uint64_t from, const std::function<void(ByteView)>& on_record, std::string& why) {
+    return read(from, on_record).succeeded(why);
+  }
 
   /// Appends records in order, and empties `records`. Each has at most wire::record_bytes_max
   /// bytes. Call it from one thread.

@@ -16,40 +16,48 @@ using wire::LogFields;
 
 // --- recovery ------------------------------------------------------------------------------------
 
-bool ReplicaHost::Core::recover(std::string& why) {
-  journal_ = Journal::open(
-      disk_,
-      {.directory = options_.directory,
-       .id = options_.journal_id,
-       .segment_bytes = options_.segment_bytes,
-       .sync = options_.sync,
-       .full_retry = options_.full_retry,
-       .companions = {std::string{SnapshotFiles::prefix}, "owner", "founders", "choices"},
-       .on_progress = [this] { inbox_.poke(); },
-       .on_rest =
-           [this] {
-             std::vector<PeerMessage> none;
-             bring(none);
-           },
-       .fatal = options_.fatal},
-      why);
-  if (!journal_ || !claim_directory(disk_, options_.directory, options_.claims, why)) {
-    return false;
+Result<> ReplicaHost::Core::open_directory() {
+  auto opened = Journal::open(
+      disk_, {.directory = options_.directory,
+              .id = options_.journal_id,
+              .segment_bytes = options_.segment_bytes,
+              .sync = options_.sync,
+              .full_retry = options_.full_retry,
+              .companions = {std::string{SnapshotFiles::prefix}, "owner", "founders", "choices"},
+              .on_progress = [this] { inbox_.poke(); },
+              .on_rest =
+                  [this] {
+                    std::vector<PeerMessage> none;
+                    bring(none);
+                  },
+              .fatal = options_.fatal});
+  if (!opened) {
+    return opened.error();
+  }
+  journal_ = std::move(*opened);
+  if (std::string why; !claim_directory(disk_, options_.directory, options_.claims, why)) {
+    return Error{why};
   }
   snapshots_ = std::make_unique<SnapshotFiles>(disk_, options_.directory, journal_->id());
-  std::uint64_t from = 0;
-  const auto restore = [this](ByteView piece) { replica_->restore(piece); };
-  if (!snapshots_->find(why) || !open_snapshot(restore, from, why)) {
-    return false;
+  return snapshots_->find();
+}
+
+Result<> ReplicaHost::Core::recover() {
+  if (auto opened = open_directory(); !opened) {
+    return opened;
   }
-  if (!journal_->recover(
-          from, [this](ByteView record) { replica_->recover(record); }, why)) {
-    return false;
+  const auto from = restore_snapshot([this](ByteView piece) { replica_->restore(piece); });
+  if (!from) {
+    return from.error();
+  }
+  if (auto read = journal_->recover(*from, [this](ByteView record) { replica_->recover(record); });
+      !read) {
+    return read;
   }
   note(Level::info, LogFields{}
                         .add("event", "recovered")
-                        .add("snapshot_record", from)
-                        .add("records", journal_->next_record() - from));
+                        .add("snapshot_record", *from)
+                        .add("records", journal_->next_record() - *from));
   if (options_.sync == Journal::Sync::never) {
     note(Level::warn, LogFields{}
                           .add("event", "no_sync")
@@ -61,30 +69,14 @@ bool ReplicaHost::Core::recover(std::string& why) {
           .on_finished = [this](std::uint64_t needed) { journal_->truncate_before(needed); },
           .on_progress = [this] { inbox_.poke(); },
           .fatal = options_.fatal});
-  return true;
+  return {};
 }
 
-/// Passes on the pieces of the newest good snapshot. The journal checks whether it reaches back far
-/// enough for an older one.
-bool ReplicaHost::Core::open_snapshot(const OnPiece& on_piece, std::uint64_t& from,
-                                      std::string& why) {
-  while (!snapshots_->kept().empty()) {
-    const SnapshotFiles::Kept newest = snapshots_->kept().front();
-    std::string problem;  // not in `why`: an older snapshot may still lead to success
-    const auto verdict = snapshots_->read(
-        newest, [](ByteView) {}, problem);
-    if (verdict == SnapshotFiles::Verdict::whole) {
-      from = newest.record;
-      return snapshots_->read(newest, on_piece, why) == verdict;
-    }
-    if (verdict == SnapshotFiles::Verdict::not_read) {
-      why = problem;
-      return false;
-    }
-    note(Level::error, LogFields{}.add("event", "snapshot_damaged").add("why", problem));
-    snapshots_->forget(newest);
-  }
-  return true;
+/// The journal checks whether it reaches back far enough, if the newest snapshot is damaged.
+Result<std::uint64_t> ReplicaHost::Core::restore_snapshot(const OnPiece& on_piece) {
+  return snapshots_->restore(on_piece, [this](const std::string& why) {
+    note(Level::error, LogFields{}.add("event", "snapshot_damaged").add("why", why));
+  });
 }
 
 void ReplicaHost::Core::start() {
@@ -191,7 +183,7 @@ std::unique_ptr<ReplicaHost> ReplicaHost::start(std::unique_ptr<Replica> replica
   std::unique_ptr<Core> core;
   const auto start_core = [&] {
     core = std::make_unique<Core>(std::move(replica), disk, transport, log, std::move(options));
-    if (!core->prepare_failures(why) || !core->recover(why)) {
+    if (!core->prepare_failures(why) || !core->recover().succeeded(why)) {
       return false;
     }
     core->start();

@@ -49,7 +49,7 @@ class ReplicaHost::Core final : public ReplicaHost {
   ~Core() override { stop(); }
 
   bool prepare_failures(std::string& why);
-  bool recover(std::string& why);
+  Result<> recover();
   void start();
   void stop() override;
 
@@ -99,7 +99,8 @@ class ReplicaHost::Core final : public ReplicaHost {
 
   void add(WaitingRequest request, ReplicaInbox::Wake wake);
   using OnPiece = std::function<void(ByteView)>;
-  bool open_snapshot(const OnPiece& on_piece, std::uint64_t& from, std::string& why);
+  Result<> open_directory();
+  Result<std::uint64_t> restore_snapshot(const OnPiece& on_piece);
 
   void run();
   void bring(std::vector<PeerMessage>& messages);

@@ -84,12 +84,11 @@ bool ReplicaHost::Core::may_restart_role() const {
 
 void ReplicaHost::Core::restart_role(const std::string& role) {
   const Instant begun = run_now();
-  std::string why;
-  std::uint64_t from = 0;
   const auto restore = [&](ByteView piece) { roles_->restore_role(role, piece); };
   const auto recover = [&](ByteView record) { roles_->recover_role(role, record); };
-  if (!open_snapshot(restore, from, why) || !journal_->read(from, recover, why)) {
-    options_.fatal(why);  // its promises can't be read: it must not run without them
+  const Result<std::uint64_t> from = restore_snapshot(restore);
+  if (const auto read = from ? journal_->read(*from, recover) : Result<>{from.error()}; !read) {
+    options_.fatal(read.error().message);  // it must not run without its promises
     return;
   }
   now_ = run_now();
@@ -97,8 +96,8 @@ void ReplicaHost::Core::restart_role(const std::string& role) {
   note(Level::warn, LogFields{}
                         .add("event", "role_born")
                         .add("role", role)
-                        .add("snapshot_record", from)
-                        .add("records", journal_->next_record() - from)
+                        .add("snapshot_record", *from)
+                        .add("records", journal_->next_record() - *from)
                         .add("us", (now_ - begun).count()));
 }
 

@@ -1,96 +1,11 @@
-// Stores snapshots on disk: complete or not at all. The two newest are kept.
-//
-// A snapshot is written under a temporary name, synced and renamed; then the directory is synced.
-// Its name has the number of the first record that it does not cover.
-//
-// Little-endian. Head: "QTSNAP01" (8) · version (4) · 0 (4) · journal (8) · record (8) · checksum
-// of these (8). Then the pieces: length (4) · number, from 0 on (4) · checksum (8) · bytes. At the
-// end: 0xffffffff (4) · number of pieces (4) · checksum (8). Each checksum covers the length,
-// number and bytes of its piece, and the checksum before. So each piece is verified when it is
-// read, and the last one verifies the whole.
-//
-// Keep the journal from needed_from() on, the record of the older snapshot. If the newest one is
-// damaged, the older one and the journal still have everything.
+// The path and name that SnapshotFiles had in release 0.2.0.
 #pragma once
 
-#include <cstdint>
-#include <functional>
-#include <memory>
-#include <string>
-#include <string_view>
-#include <vector>
-
-#include "common/core/bytes.h"
 #include "common/host/disk.h"
+#include "common/storage/snapshot_files.h"
 
 namespace kv::host {
 
-/// Use it from one thread at a time.
-class SnapshotFiles {
- public:
-  /// The beginning of their file names.
-  static constexpr std::string_view prefix = "snapshot-";
-  static constexpr std::size_t kept_max = 2;
-
-  struct Kept {
-    std::uint64_t record = 0;  // the first record that it does not cover
-    std::string path;
-  };
-
-  /// Snapshots that belong to the journal with this ID. The directory must exist.
-  SnapshotFiles(Disk& disk, std::string directory, std::uint64_t journal);
-  SnapshotFiles(const SnapshotFiles&) = delete;
-  SnapshotFiles& operator=(const SnapshotFiles&) = delete;
-  ~SnapshotFiles();  // drops an unfinished snapshot
-
-  /// Lists the snapshots, and removes unfinished ones of earlier runs. False, with the reason, if
-  /// the directory can't be read.
-  bool find(std::string& why);
-
-  /// The newest comes first.
-  const std::vector<Kept>& kept() const { return kept_; }
-
-  /// The journal is needed from this record on; 0 if there are fewer than kept_max snapshots.
-  std::uint64_t needed_from() const;
-
-  enum class Verdict : std::uint8_t {
-    whole,
-    damaged,
-    not_read,  // it may be good: the system could not read it
-  };
-  /// Reads a snapshot and passes the pieces on in order. Unless it is whole, `why` has the reason,
-  /// and some pieces may have been passed on. To check it first, call this with a function that
-  /// does nothing.
-  Verdict read(const Kept& snapshot, const std::function<void(ByteView)>& on_piece,
-               std::string& why) const;
-
-  /// It is damaged: ignore it, and remove it with the next finish().
-  void forget(const Kept& snapshot);
-
-  /// To write a snapshot: begin(), add() for each piece (none is empty), finish(). After an error
-  /// only begin() may follow. After errors that may_pass() nothing has changed.
-  std::error_code begin(std::uint64_t record);
-  std::error_code add(ByteView piece);
-  std::error_code finish();
-  void abandon();
-
- private:
-  std::string path_of(std::uint64_t record) const;
-  std::error_code end_unless_good(std::error_code error);
-  std::error_code remove_old();
-
-  Disk& disk_;
-  std::string directory_;
-  std::uint64_t journal_;
-  std::vector<Kept> kept_;
-  std::vector<std::string> unneeded_;  // paths; removed when the next snapshot is finished
-
-  std::unique_ptr<File> file_;  // being written
-  std::uint64_t record_ = 0;
-  std::uint64_t offset_ = 0;
-  std::uint64_t synced_ = 0;
-  std::uint64_t chain_ = 0;
-  std::uint32_t pieces_ = 0;
-};
+using storage::SnapshotFiles;
 
 }  // namespace kv::host

@@ -7,22 +7,34 @@
 
 namespace kv::sim {
 
-void Disk::write(const std::string& name, std::size_t offset, ByteView bytes, std::size_t zeros) {
-  if (!holds(name)) {
-    change({.removed = "", .added = name, .file = std::make_shared<File>()});
-  }
-  File& target = file(name);
-  const Extent extent{offset, offset + bytes.size() + zeros};
-  target.unsynced.push_back({extent, Bytes{target.seen.stored(extent)}, target.seen.length});
-  target.seen.put(offset, bytes, zeros);
+Disk::FileRef Disk::create(const std::string& name) {
+  auto created = std::make_shared<File>();
+  change({.removed = "", .added = name, .file = created});
+  return created;
 }
 
-void Disk::sync(const std::string& name) {
-  const FileRef& target = folder_.at(name);
-  if (!target->unsynced.empty()) {
-    youngest_ = {.file = target, .extent = target->unsynced.back().extent};
+Bytes Disk::read(const FileRef& file, std::size_t offset, std::size_t count) {
+  const std::size_t end = std::max(offset, std::min(offset + count, file->seen.length));
+  Bytes bytes{file->seen.stored({offset, end})};
+  bytes.resize(end - offset);
+  return bytes;
+}
+
+void Disk::write(const FileRef& file, std::size_t offset, ByteView bytes, std::size_t zeros) {
+  const Extent extent{offset, offset + bytes.size() + zeros};
+  file->unsynced.push_back({extent, Bytes{file->seen.stored(extent)}, file->seen.length});
+  file->seen.put(offset, bytes, zeros);
+}
+
+void Disk::write(const std::string& name, std::size_t offset, ByteView bytes, std::size_t zeros) {
+  write(holds(name) ? open(name) : create(name), offset, bytes, zeros);
+}
+
+void Disk::sync(const FileRef& file) {
+  if (!file->unsynced.empty()) {
+    youngest_ = {.file = file, .extent = file->unsynced.back().extent};
   }
-  target->unsynced.clear();
+  file->unsynced.clear();
 }
 
 void Disk::rename(const std::string& from, const std::string& to) {

@@ -24,11 +24,24 @@ inline constexpr std::size_t sector_bytes = 512;
 inline constexpr std::size_t unit_bytes = 8 * sector_bytes;
 
 class Disk {
+  struct File;
+
  public:
+  /// An open file. It keeps its content when it is renamed or removed.
+  using FileRef = std::shared_ptr<File>;
+
+  FileRef create(const std::string& name);  // empty; replaces a file of that name
+  FileRef open(const std::string& name) const { return folder_.at(name); }
+  static std::size_t length(const FileRef& file) { return file->seen.length; }
+  /// Up to `count` bytes: fewer only at the end of the file.
+  static Bytes read(const FileRef& file, std::size_t offset, std::size_t count);
+  static void write(const FileRef& file, std::size_t offset, ByteView bytes, std::size_t zeros);
+  void sync(const FileRef& file);
+
   /// Creates the file if necessary. `offset` is at most its length. Zeros after the bytes, as in a
   /// preallocated file, cost nothing.
   void write(const std::string& name, std::size_t offset, ByteView bytes, std::size_t zeros = 0);
-  void sync(const std::string& name);
+  void sync(const std::string& name) { sync(open(name)); }
   void rename(const std::string& from, const std::string& to);  // replaces `to` if it exists
   void remove(const std::string& name);
   void sync_folder();
@@ -74,7 +87,6 @@ class Disk {
 
     Content medium() const;
   };
-  using FileRef = std::shared_ptr<File>;  // a file exists as long as a name points to it
   struct FolderChange {
     std::string removed;  // a removed name; may be empty
     std::string added;    // a new name; may be empty

@@ -24,8 +24,7 @@ Node::Node(World& world, Protocol& protocol, const Scenario& scenario, NodeId se
       scenario_(scenario),
       self_(self),
       random_(world.random_for("node", self.value)),
-      journal_(disk_, scenario.disk.segment_bytes),
-      snapshots_(disk_) {}
+      storage_(disk_, scenario.disk.segment_bytes) {}
 
 void Node::handle(const Event& event) {
   if (event.kind == EventKind::message || event.kind == EventKind::request) {
@@ -244,10 +243,12 @@ void Node::write_records() {
   if (!up() || syncing_ || unwritten_.empty()) {
     return;
   }
+  const std::span<const Bytes> batch =
+      storage::next_batch(unwritten_, wire::journal_batch_bytes_max / 2);
+  const std::size_t count = batch.size();
   std::size_t bytes = 0;
-  std::size_t count = 0;
-  while (count < unwritten_.size() && (count == 0 || bytes < wire::journal_batch_bytes_max / 2)) {
-    bytes += unwritten_[count++].size();
+  for (const Bytes& record : batch) {
+    bytes += record.size();
   }
   if (disk_state_ == DiskState::full) {
     if (bytes > reserve_left_) {
@@ -255,10 +256,9 @@ void Node::write_records() {
     }
     reserve_left_ -= bytes;
   }
-  const auto end = unwritten_.begin() + static_cast<std::ptrdiff_t>(count);
-  writing_.assign(std::make_move_iterator(unwritten_.begin()), std::make_move_iterator(end));
-  unwritten_.erase(unwritten_.begin(), end);
-  journal_.write(writing_);
+  plan_power_loss(CrashPoint::after_write, 1, 13);  // the changes for a new, longer segment
+  expect_success(storage_.write(batch));
+  unwritten_.erase(unwritten_.begin(), unwritten_.begin() + static_cast<std::ptrdiff_t>(count));
   // Not the size on the disk: most of that is padding, and there would be too many snapshots.
   bytes_since_snapshot_ += bytes + wire::journal_block_bytes;
   world_.counts.records += count;
@@ -279,7 +279,7 @@ void Node::finish_sync() {
   if (dies_at(CrashPoint::sync_fails)) {
     return;
   }
-  journal_.sync();
+  expect_success(storage_.sync());
   ++world_.counts.syncs;
   syncing_ = false;
   note_writes();
@@ -300,7 +300,7 @@ void Node::try_held_sync() {
 }
 
 void Node::release() {
-  while (up() && !waiting_.empty() && waiting_.front().needs <= journal_.synced()) {
+  while (up() && !waiting_.empty() && waiting_.front().needs <= storage_.synced()) {
     if (!release_one(waiting_.front())) {
       return;
     }
@@ -372,7 +372,7 @@ void Node::schedule(EventKind kind, Duration delay) {
 
 void Node::note_writes() const {
   if (world_.noting()) {
-    world_.notes().writes(world_.now(), self_, journal_.written(), journal_.synced());
+    world_.notes().writes(world_.now(), self_, storage_.written(), storage_.synced());
   }
 }
 

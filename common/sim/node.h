@@ -1,5 +1,5 @@
-// The simulated host of one replica. It does with events what host::ReplicaHost does with threads,
-// sockets and a disk.
+// The simulated host of one replica. It does with events what host::ReplicaHost does with threads
+// and sockets. Both run the same journal and snapshot files.
 //
 // Input collects until the node runs. Then the replica gets all of it, and its effects are handled
 // as common/kv/replica.h promises. Sends that need not wait leave at once; those to itself become
@@ -21,8 +21,7 @@
 #include "common/kv/replica.h"
 #include "common/kv/roles.h"
 #include "common/sim/disk.h"
-#include "common/sim/disk_journal.h"
-#include "common/sim/disk_snapshots.h"
+#include "common/sim/node_storage.h"
 #include "common/sim/protocol.h"
 #include "common/sim/scenario.h"
 #include "common/sim/world.h"
@@ -111,11 +110,15 @@ class Node {
   void plan_wake();
 
   // Restarts:
-  bool recover(const Snapshot* snapshot);
+  bool recover();
   void crash(const Armed& armed);
   void refuse(const std::string& why);
+  void note_damaged_snapshot(const std::string& why);
   void drop_memory();
   bool dies_at(CrashPoint point);
+  void plan_power_loss(CrashPoint point, std::uint64_t changes_least, std::uint64_t changes_max);
+  void expect_success(const Result<>& step);
+  void expect_success(std::error_code error);
 
   // Snapshots:
   void begin_snapshot_if_due();
@@ -142,8 +145,7 @@ class Node {
   Disk disk_;
   std::optional<Disk>
       older_disk_;  // as it was at the last start; only if a fault will bring it back
-  DiskJournal journal_;
-  DiskSnapshots snapshots_;
+  NodeStorage storage_;
   std::vector<Armed> armed_;
   std::vector<std::uint32_t> held_down_by_;  // faults
   std::uint64_t boot_ = 0;
@@ -161,7 +163,6 @@ class Node {
   std::vector<Input> inputs_;  // of the current run
   Effects effects_;
   std::vector<Bytes> unwritten_;
-  std::vector<Bytes> writing_;
   std::deque<Waiting> waiting_;
   boost::unordered_flat_set<std::uint64_t> open_requests_;
   std::map<std::uint64_t, std::string> ops_;  // of open requests; only for the log

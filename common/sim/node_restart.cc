@@ -27,57 +27,64 @@ void Node::start() {
     older_disk_ = disk_.copy();
   }
   replica_ = protocol_.make(self_, scenario_.nodes, random_.next());
-  std::string why;
-  const std::optional<Snapshot> snapshot = snapshots_.load(why);
-  if (!recover(snapshot ? &*snapshot : nullptr)) {
+  if (!recover()) {
     return;
   }
-  given_out_ = journal_.written();
+  given_out_ = storage_.written();
   replica_->start(local_now(), effects_);
   after_call();
   ship();
 }
 
 /// False if the process ended: because of damage, or because a fault ends it here.
-bool Node::recover(const Snapshot* snapshot) {
-  std::uint64_t first = 0;
-  if (snapshot != nullptr) {
-    first = snapshot->record;
-    for (const Bytes& piece : snapshot->pieces) {
-      replica_->restore(piece);
-      snapshot_bytes_ += piece.size();
-    }
-  }
-  const Recovery recovery = journal_.open(first, [this](ByteView record) {
-    bytes_since_snapshot_ += record.size();
-    replica_->recover(record);
+bool Node::recover() {
+  plan_power_loss(CrashPoint::during_recovery, 0, 12);
+  const auto recovery = storage_.open({
+      .on_piece =
+          [this](ByteView piece) {
+            snapshot_bytes_ += piece.size();
+            replica_->restore(piece);
+          },
+      .on_record =
+          [this](ByteView record) {
+            bytes_since_snapshot_ += record.size();
+            replica_->recover(record);
+          },
+      .on_damaged_snapshot = [this](const std::string& why) { note_damaged_snapshot(why); },
   });
-  if (!journal_.broken_promise().empty()) {
-    world_.fail("what_was_synced_is_recovered", journal_.broken_promise());
+  if (!storage_.broken_promise().empty()) {
+    world_.fail("what_was_synced_is_recovered", storage_.broken_promise());
   }
-  world_.counts.torn_tails += recovery.torn_bytes > 0 ? 1 : 0;
-  if (!recovery.good) {
-    refuse(recovery.why);
+  if (!recovery && !(recovery.error().code && storage_.lost_power())) {
+    refuse(recovery.error().message);
     return false;
   }
   if (dies_at(CrashPoint::during_recovery)) {
     return false;
   }
+  world_.counts.torn_tails += recovery->torn_bytes > 0 ? 1 : 0;
   world_.note(self_, Level::info,
               wire::LogFields{}
                   .add("event", "start")
-                  .add("snapshot", first)
-                  .add("records", recovery.records)
-                  .add("torn_bytes", recovery.torn_bytes)
+                  .add("snapshot", recovery->snapshot_record)
+                  .add("records", storage_.written() - recovery->snapshot_record)
+                  .add("torn_bytes", recovery->torn_bytes)
                   .text());
   return true;
+}
+
+void Node::note_damaged_snapshot(const std::string& why) {
+  note_event(Level::error, "snapshot_damaged", "why", why);
+  if (disk_.rotten().empty()) {
+    world_.fail("what_a_crash_leaves_is_recovered", why);
+  }
 }
 
 void Node::refuse(const std::string& why) {
   ++world_.counts.refused_starts;
   note_event(Level::error, "refused", "why", why);
   const std::set<std::string>& rotten = disk_.rotten();
-  const bool spared = rotten.size() == 1 && DiskSnapshots::owns(*rotten.begin());
+  const bool spared = rotten.size() == 1 && NodeStorage::is_snapshot(*rotten.begin());
   if (rotten.empty()) {
     world_.fail("what_a_crash_leaves_is_recovered", why);
   } else if (spared) {
@@ -93,18 +100,17 @@ void Node::crash(const Armed& armed) {
     ++world_.counts.crashes;
     note_event(Level::warn, "crash", "point", name_of(armed.point));
     drop_memory();
-    disk_.crash(random_);
   }
   disk_waited_ = disk_waited_ && armed.damage == DiskDamage::none;
   if (armed.damage == DiskDamage::rot) {
     note_event(Level::warn, "disk_rot", "file", disk_.rot(random_));
   } else if (armed.damage == DiskDamage::wiped) {
     disk_.wipe();
-    journal_.forget();
+    storage_.forget();
     note_event(Level::warn, "disk_wiped");
   } else if (armed.damage == DiskDamage::older && older_disk_) {
     disk_ = older_disk_->copy();
-    journal_.forget();
+    storage_.forget();
     note_event(Level::warn, "disk_older");
   }
 }
@@ -136,7 +142,32 @@ bool Node::dies_at(CrashPoint point) {
   return true;
 }
 
+/// If a crash is armed for `point`, the power fails during the next step: after a drawn number of
+/// changes to the disk, or at its end. dies_at() must follow the step.
+void Node::plan_power_loss(CrashPoint point, std::uint64_t changes_least,
+                           std::uint64_t changes_max) {
+  if (std::ranges::find(armed_, point, &Armed::point) != armed_.end()) {
+    storage_.lose_power_after(random_.between(changes_least, changes_max));
+  }
+}
+
+/// While it has power, the simulated disk does everything that it is asked.
+void Node::expect_success(const Result<>& step) {
+  if (!step && !storage_.lost_power()) {
+    world_.fail("the_files_work_on_a_sound_disk", step.error().message);
+  }
+}
+
+void Node::expect_success(std::error_code error) {
+  if (error) {
+    expect_success(Error{"snapshot: " + error.message(), error});
+  }
+}
+
+/// The process ends, and the disk loses some of what was not synced.
 void Node::drop_memory() {
+  storage_.close();
+  disk_.crash(random_);
   ++boot_;
   replica_.reset();
   for (const Input& input : inbox_) {
@@ -223,7 +254,7 @@ void Node::begin_snapshot_if_due() {
   snapshot_complete_ = false;
   bytes_since_snapshot_ = 0;
   snapshot_bytes_ = 0;
-  snapshots_.begin(given_out_);
+  expect_success(storage_.snapshots().begin(given_out_));
   plan_snapshot_piece();
 }
 
@@ -248,34 +279,30 @@ void Node::take_snapshot_piece() {
     const Bytes piece = replica_->next_snapshot_piece();
     snapshot_complete_ = piece.empty();
     if (!piece.empty()) {
-      snapshots_.add(piece);
+      expect_success(storage_.snapshots().add(piece));
       snapshot_bytes_ += piece.size();
     }
   }
   // The journal must have everything that the snapshot covers. Otherwise it would end before the
   // snapshot.
   const bool disk_works = disk_state_ == DiskState::healthy || disk_state_ == DiskState::slow;
-  if (snapshot_complete_ && pauses_ == 0 && disk_works && journal_.synced() >= *snapshot_record_) {
+  if (snapshot_complete_ && pauses_ == 0 && disk_works && storage_.synced() >= *snapshot_record_) {
     return keep_snapshot();
   }
   plan_snapshot_piece();
 }
 
 void Node::keep_snapshot() {
-  snapshots_.seal();
-  if (dies_at(CrashPoint::before_rename)) {
+  // finish() writes, syncs, renames, and syncs the folder. The earlier point wins.
+  plan_power_loss(CrashPoint::after_rename, 3, 3);
+  plan_power_loss(CrashPoint::before_rename, 0, 2);
+  expect_success(storage_.snapshots().finish());
+  if (dies_at(CrashPoint::before_rename) || dies_at(CrashPoint::after_rename) ||
+      dies_at(CrashPoint::before_truncate)) {
     return;
   }
-  snapshots_.rename();
-  if (dies_at(CrashPoint::after_rename)) {
-    return;
-  }
-  snapshots_.sync_folder();
-  if (dies_at(CrashPoint::before_truncate)) {
-    return;
-  }
-  snapshots_.drop_old();
-  journal_.truncate(snapshots_.covered());
+  plan_power_loss(CrashPoint::after_truncate, 1, 8);
+  expect_success(storage_.truncate());
   if (dies_at(CrashPoint::after_truncate)) {
     return;
   }
@@ -310,20 +337,18 @@ void Node::start_role(const std::string& role) {
 
 /// A restarted role reads the journal, so the records of the old one must be there.
 void Node::start_waiting_roles() {
-  if (!up() || roles_to_start_.empty() || journal_.synced() < given_out_) {
+  if (!up() || roles_to_start_.empty() || storage_.synced() < given_out_) {
     return;
   }
-  std::string why;
-  const std::optional<Snapshot> snapshot = snapshots_.load(why);
   const std::vector<std::string> names = std::move(roles_to_start_);
   roles_to_start_.clear();
   for (const std::string& role : names) {
     note_event(Level::warn, "role_born", "role", role);
-    for (const Bytes& piece : snapshot ? snapshot->pieces : std::vector<Bytes>{}) {
-      roles()->restore_role(role, piece);
-    }
-    journal_.replay(snapshot ? snapshot->record : 0,
-                    [&](ByteView record) { roles()->recover_role(role, record); });
+    expect_success(storage_.replay({
+        .on_piece = [&](ByteView piece) { roles()->restore_role(role, piece); },
+        .on_record = [&](ByteView record) { roles()->recover_role(role, record); },
+        .on_damaged_snapshot = [this](const std::string& why) { note_damaged_snapshot(why); },
+    }));
     roles()->start_role(role, local_now(), effects_);
     after_call();
   }

@@ -5,85 +5,18 @@
 
 #include <algorithm>
 #include <array>
-#include <condition_variable>
 #include <filesystem>
-#include <mutex>
 
 #include <boost/test/unit_test.hpp>
 
 #include "common/wire/journal_format.h"
 #include "tests/common/host/memory_disk.h"
+#include "tests/common/host/opened_journal.h"
 
-namespace kv {
+namespace kv::opened_journal {
 namespace {
 
-using host::Journal;
-using host::MemoryDisk;
-using Records = std::vector<Bytes>;
-
 constexpr std::ptrdiff_t unit = wire::journal_unit_bytes;
-
-/// Waits, without a clock, until something is true about a journal.
-class Progress {
- public:
-  void happened() {
-    const std::lock_guard lock{mutex_};
-    changed_.notify_all();
-  }
-
-  template <typename Condition>
-  void wait_until(Condition condition) {
-    std::unique_lock lock{mutex_};
-    while (!condition()) {
-      changed_.wait_for(lock, std::chrono::milliseconds{1});
-    }
-  }
-
- private:
-  std::mutex mutex_;  // only for the waiting
-  std::condition_variable changed_;
-};
-
-/// A journal on a disk, with the records that it read when it was opened.
-struct Opened {
-  Progress progress;
-  std::string fatal;
-  std::unique_ptr<Journal> journal;
-  Records read;
-  std::string why;
-
-  bool open(host::Disk& disk, std::uint64_t from = 0, std::uint64_t segment_bytes = 16 * 1024,
-            const std::string& directory = "d") {
-    journal = Journal::open(disk,
-                            {.directory = directory,
-                             .id = 9,
-                             .segment_bytes = segment_bytes,
-                             .queue_bytes_max = 8 * 1024,
-                             .full_retry = std::chrono::milliseconds{1},
-                             .on_progress = [this] { progress.happened(); },
-                             .fatal = [this](const std::string& what) { fatal = what; }},
-                            why);
-    return journal && journal->recover(
-                          from, [this](ByteView record) { read.emplace_back(record); }, why);
-  }
-
-  void append(Records records) { journal->append(records); }
-  void append_durably(Records records) {
-    append(std::move(records));
-    wait_durable();
-  }
-  void wait_durable() {
-    progress.wait_until([&] { return journal->durable_records() == journal->next_record(); });
-  }
-};
-
-Records numbered(std::uint64_t from, std::uint64_t to, std::size_t length = 0) {
-  Records records;
-  for (; from < to; ++from) {
-    records.push_back(std::to_string(from) + Bytes(length, '.'));
-  }
-  return records;
-}
 
 std::vector<std::string> segments_of(MemoryDisk& disk) {
   std::vector<std::string> names;
@@ -364,86 +297,17 @@ BOOST_AUTO_TEST_CASE(space_is_used_again_so_that_a_truncated_journal_stays_small
   BOOST_TEST((again.read == numbered(399, 400, 900)));
 }
 
-BOOST_AUTO_TEST_CASE(a_full_disk_is_told_before_anything_is_promised_and_recovers) {
+BOOST_AUTO_TEST_CASE(a_record_that_is_longer_than_a_segment_gets_a_longer_one) {
   MemoryDisk disk;
-  disk.set_space(80 * 1024);
-  Opened opened;
-  BOOST_REQUIRE(opened.open(disk, 0, 32 * 1024));
-  std::uint64_t appended = 0;
-  while (opened.journal->room() != Journal::Room::full) {
-    if (opened.journal->room() == Journal::Room::free) {
-      opened.append(numbered(appended, appended + 1, 900));
-      ++appended;
-    }
-    opened.wait_durable();  // accepted records are kept, however full the disk is
-    opened.progress.wait_until([&] { return opened.journal->room() != Journal::Room::wait; });
-  }
-  BOOST_TEST(appended > 10U);
-  disk.set_space(160 * 1024);
-  opened.progress.wait_until([&] { return opened.journal->room() == Journal::Room::free; });
-  opened.append_durably(numbered(appended, appended + 10, 900));
-  BOOST_TEST(opened.fatal == "");
-}
-
-BOOST_AUTO_TEST_CASE(records_given_to_a_full_disk_wait_and_are_written_when_space_returns) {
-  MemoryDisk disk;
-  disk.set_space(20 * 1024);
-  Opened opened;
-  BOOST_REQUIRE(opened.open(disk));
-  opened.append(numbered(0, 30, 900));
-  opened.progress.wait_until([&] { return opened.journal->room() == Journal::Room::none; });
-  BOOST_TEST(opened.journal->durable_records() < 30U);
-  disk.set_space(1024 * 1024);
-  opened.wait_durable();
-}
-
-BOOST_AUTO_TEST_CASE(where_each_write_takes_new_blocks_a_full_disk_is_waited_for) {
-  MemoryDisk disk;
-  Opened opened;
-  BOOST_REQUIRE(opened.open(disk));
-  opened.append_durably({"before"});
-  disk.copy_on_write();
-  disk.set_space(disk.bytes_used());
-  opened.append({"waits"});
-  opened.progress.wait_until([&] { return opened.journal->room() == Journal::Room::none; });
-  BOOST_TEST(opened.journal->durable_records() == 1U);
-  disk.set_space(1024 * 1024);
-  opened.wait_durable();
-  opened.progress.wait_until([&] { return opened.journal->room() == Journal::Room::free; });
-  BOOST_TEST(opened.fatal == "");
-  opened.journal.reset();
-  Opened again;
-  BOOST_REQUIRE(again.open(disk));
-  BOOST_TEST((again.read == Records{"before", "waits"}));
-}
-
-BOOST_AUTO_TEST_CASE(without_descriptors_a_new_segment_is_waited_for) {
-  MemoryDisk disk;
-  Opened opened;
-  BOOST_REQUIRE(opened.open(disk));
-  opened.append_durably({"before"});
-  disk.set_descriptors(false);
-  opened.append(numbered(0, 40, 900));  // more than the segment and its spare
-  opened.progress.wait_until([&] { return opened.journal->room() == Journal::Room::none; });
-  BOOST_TEST(opened.journal->why_no_space().starts_with("the disk cannot be written: "));
-  BOOST_TEST(opened.journal->durable_records() < 41U);
-  disk.set_descriptors(true);
-  opened.wait_durable();
-  BOOST_TEST(opened.fatal == "");
-}
-
-BOOST_AUTO_TEST_CASE(an_end_while_the_disk_is_full_waits_for_nobody) {
-  MemoryDisk disk;
-  disk.set_space(20 * 1024);
+  const Records records{"before", Bytes(100'000, 'x'), "after"};
   {
     Opened opened;
     BOOST_REQUIRE(opened.open(disk));
-    opened.append(numbered(0, 30, 900));
-    opened.progress.wait_until([&] { return opened.journal->room() == Journal::Room::none; });
+    opened.append_durably(records);
   }
   Opened again;
-  BOOST_REQUIRE(again.open(disk));
-  BOOST_TEST(again.read.size() < 30U);
+  BOOST_REQUIRE_MESSAGE(again.open(disk), again.why);
+  BOOST_TEST((again.read == records));
 }
 
 BOOST_AUTO_TEST_CASE(a_failed_sync_is_fatal_once_and_nothing_becomes_durable_after_it) {
@@ -593,4 +457,4 @@ BOOST_AUTO_TEST_CASE(a_segment_that_is_being_read_is_freed_only_afterwards) {
 
 BOOST_AUTO_TEST_SUITE_END()
 
-}  // namespace kv
+}  // namespace kv::opened_journal

@@ -34,6 +34,7 @@ class MemoryDisk final : public Disk {
 
   void set_space(std::uint64_t bytes);  // of all files together
   void copy_on_write();                 // from now on, overwriting takes new space too
+  void set_read_only(bool read_only);   // writes fail
   void set_descriptors(bool there_are_some);
   std::uint64_t refused_opens() const;  // because there were no descriptors
   void fail_next_sync();  // reported once, as by kernels: no later sync writes that data
@@ -73,6 +74,7 @@ class MemoryDisk final : public Disk {
   std::uint64_t syncs_ = 0;
   std::uint64_t refused_opens_ = 0;
   bool copy_on_write_ = false;
+  bool read_only_ = false;
   bool descriptors_ = true;
   bool held_ = false;
   bool failing_ = false;

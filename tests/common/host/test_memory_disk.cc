@@ -28,6 +28,9 @@ class MemoryFile final : public File {
 
   std::error_code write_at(std::uint64_t offset, ByteView bytes) override {
     const std::lock_guard lock{disk_.mutex_};
+    if (disk_.read_only_) {
+      return std::make_error_code(std::errc::read_only_file_system);
+    }
     if (disk_.copy_on_write_ && disk_.bytes_used_locked() + bytes.size() > disk_.space_) {
       return std::make_error_code(std::errc::no_space_on_device);
     }
@@ -235,6 +238,11 @@ void MemoryDisk::set_space(std::uint64_t bytes) {
 void MemoryDisk::copy_on_write() {
   const std::lock_guard lock{mutex_};
   copy_on_write_ = true;
+}
+
+void MemoryDisk::set_read_only(bool read_only) {
+  const std::lock_guard lock{mutex_};
+  read_only_ = read_only;
 }
 
 void MemoryDisk::set_descriptors(bool there_are_some) {

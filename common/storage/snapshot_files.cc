@@ -1,4 +1,4 @@
-#include "common/host/snapshot_files.h"
+#include "common/storage/snapshot_files.h"
 
 #include <fmt/format.h>
 
@@ -10,7 +10,7 @@
 #include "common/wire/checksum.h"
 #include "common/wire/fixed.h"
 
-namespace kv::host {
+namespace kv::storage {
 namespace {
 
 constexpr std::string_view unfinished_name = "unfinished-snapshot";
@@ -133,19 +133,17 @@ std::string SnapshotFiles::path_of(std::uint64_t record) const {
   return fmt::format("{}/{}{:016x}", directory_, prefix, record);
 }
 
-bool SnapshotFiles::find(std::string& why) {
+Result<> SnapshotFiles::find() {
   kept_.clear();
   std::vector<std::string> names;
   if (const auto error = disk_.list(directory_, names)) {
-    why = "snapshot: cannot read " + directory_ + ": " + error.message();
-    return false;
+    return Error{"snapshot: cannot read " + directory_ + ": " + error.message(), error};
   }
   for (const std::string& name : names) {
     const std::string path = directory_ + "/" + name;
     if (name == unfinished_name) {
       if (const auto error = disk_.remove(path)) {
-        why = "snapshot: cannot remove " + path + ": " + error.message();
-        return false;
+        return Error{"snapshot: cannot remove " + path + ": " + error.message(), error};
       }
     }
     if (!name.starts_with(prefix)) {
@@ -158,7 +156,27 @@ bool SnapshotFiles::find(std::string& why) {
       kept_.insert(kept_.begin(), {record, path});
     }
   }
-  return true;
+  return {};
+}
+
+Result<std::uint64_t> SnapshotFiles::restore(
+    const std::function<void(ByteView)>& on_piece,
+    const std::function<void(const std::string&)>& on_damage) {
+  const auto only_check = [](ByteView) {};
+  while (!kept_.empty()) {
+    const Kept newest = kept_.front();
+    std::string why;
+    const Verdict verdict = read(newest, only_check, why);
+    if (verdict == Verdict::whole && read(newest, on_piece, why) == Verdict::whole) {
+      return newest.record;
+    }
+    if (verdict != Verdict::damaged) {
+      return Error{why};
+    }
+    on_damage(why);
+    forget(newest);
+  }
+  return std::uint64_t{0};
 }
 
 std::uint64_t SnapshotFiles::needed_from() const {
@@ -274,4 +292,4 @@ void SnapshotFiles::abandon() {
   }
 }
 
-}  // namespace kv::host
+}  // namespace kv::storage

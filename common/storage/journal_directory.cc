@@ -1,0 +1,36 @@
+#include "common/storage/journal_directory.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace kv::storage {
+
+std::string JournalDirectory::segment_path(std::uint64_t first_block) const {
+  return fmt::format("{}/{}{:016x}", path_, segment_prefix, first_block);
+}
+
+std::error_code JournalDirectory::fill_with_zeros(File& file, std::uint64_t bytes) const {
+  // Not allocated: a journal's thread starts while a node may still be running out of memory.
+  static char room[256 * 1024];
+  const ByteView zeros{room, sizeof room};
+  std::error_code error = file.reserve(bytes);
+  for (std::uint64_t at = 0; !error && at < bytes; at += zeros.size()) {
+    const auto count = static_cast<std::size_t>(std::min<std::uint64_t>(zeros.size(), bytes - at));
+    error = file.write_at(at, zeros.substr(0, count));
+    if (!error) {
+      error = sync(file);  // in small steps, because the appends' syncs share the disk
+    }
+  }
+  return error;
+}
+
+Error journal_error(std::string_view action, const std::string& path, std::error_code error) {
+  return {fmt::format("journal: cannot {} {}: {}", action, path, error.message()), error};
+}
+
+Result<> journal_result(std::string_view action, const std::string& path, std::error_code error) {
+  return error ? Result<>{journal_error(action, path, error)} : Result<>{};
+}
+
+}  // namespace kv::storage

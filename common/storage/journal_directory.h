@@ -1,0 +1,62 @@
+// The directory of a journal: the names of its files, and whether they are synced.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <system_error>
+#include <utility>
+
+#include "common/core/result.h"
+#include "common/storage/disk.h"
+#include "common/wire/journal_format.h"
+
+namespace kv::storage {
+
+enum class Sync : std::uint8_t { always, never };
+
+inline constexpr std::string_view segment_prefix = "segment-";
+inline constexpr std::string_view spare_prefix = "spare-";
+
+/// A segment of the journal, under its final name.
+struct SegmentFile {
+  std::string path;
+  wire::SegmentHeader header;
+
+  /// A segment of an older format is read, but not continued or reused.
+  bool has_current_format() const { return header.version == wire::SegmentHeader{}.version; }
+};
+
+/// It never changes, so any thread may use it. `disk` must outlive it.
+class JournalDirectory {
+ public:
+  JournalDirectory(Disk& disk, std::string path, Sync sync)
+      : disk_(disk), path_(std::move(path)), sync_(sync) {}
+
+  Disk& disk() const { return disk_; }
+  const std::string& path() const { return path_; }
+  std::string path_of(std::string_view name) const { return path_ + "/" + std::string{name}; }
+  /// These paths sort in the order of the segments.
+  std::string segment_path(std::uint64_t first_block) const;
+
+  bool syncs() const { return sync_ == Sync::always; }
+  std::error_code sync(File& file) const { return syncs() ? file.sync() : std::error_code{}; }
+  std::error_code sync_names() const {
+    return syncs() ? disk_.sync_directory(path_) : std::error_code{};
+  }
+
+  /// Allocates `bytes` of `file` and writes zeros to them, so that later syncs only write data.
+  std::error_code fill_with_zeros(File& file, std::uint64_t bytes) const;
+
+ private:
+  Disk& disk_;
+  std::string path_;
+  Sync sync_;
+};
+
+/// `journal: cannot ACTION PATH: REASON`.
+Error journal_error(std::string_view action, const std::string& path, std::error_code error);
+/// The same, or success if there is no error.
+Result<> journal_result(std::string_view action, const std::string& path, std::error_code error);
+
+}  // namespace kv::storage

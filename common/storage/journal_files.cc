@@ -1,0 +1,289 @@
+#include "common/storage/journal_files.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "common/core/check.h"
+
+namespace kv::storage {
+namespace {
+
+using Names = std::vector<std::string>;
+
+Error damage(const std::string& path, std::uint64_t offset, std::string_view what) {
+  return {
+      fmt::format("journal: {} at offset {} {}; acknowledged records may be lost, so this "
+                  "replica must not continue with its ID: move its directory away and let it "
+                  "join again as a new member",
+                  path, offset, what)};
+}
+
+/// Up to `bytes_max` from the beginning of the file.
+Result<Bytes> read_beginning(Disk& disk, const std::string& path, std::uint64_t bytes_max) {
+  std::unique_ptr<File> file;
+  Bytes content;
+  auto error = disk.open(path, Disk::Open::read, file);
+  if (!error) {
+    error = file->read_at(0, static_cast<std::size_t>(bytes_max), content);
+  }
+  if (error) {
+    return journal_error("read", path, error);
+  }
+  return content;
+}
+
+/// Reads the headers of the segments among `names`, and removes the spares of earlier runs.
+Result<SegmentList> find_segments(const JournalDirectory& directory, const Names& names) {
+  SegmentList segments;
+  for (const std::string& name : names) {
+    const std::string path = directory.path_of(name);
+    if (name.starts_with(spare_prefix)) {
+      if (const auto error = directory.disk().remove(path)) {
+        return journal_error("remove", path, error);
+      }
+    }
+    if (!name.starts_with(segment_prefix)) {
+      continue;
+    }
+    const auto block = read_beginning(directory.disk(), path, wire::journal_block_bytes);
+    if (!block) {
+      return block.error();
+    }
+    std::string what;
+    const auto header = wire::decode_segment_header(*block, what);
+    if (!header || directory.segment_path(header->start.block) != path) {
+      return damage(path, 0, header ? "belongs under another name" : what);
+    }
+    if (!segments.empty() && header->journal != segments.front().header.journal) {
+      return damage(path, 0, "belongs to another journal");
+    }
+    segments.add({path, *header});
+  }
+  return segments;
+}
+
+/// The first segment is created before any other file. So a companion without a segment shows that
+/// the journal was lost.
+Result<> refuse_companions(const JournalDirectory& directory, const Names& names,
+                           const Names& companions) {
+  for (const std::string& name : names) {
+    if (std::ranges::any_of(companions,
+                            [&](const auto& begins) { return name.starts_with(begins); })) {
+      return Error{fmt::format(
+          "journal: {} has {}, but the journal's files ({}…) are gone, and with them acknowledged "
+          "writes: put them back, or all of the directory as it was when this replica last ended; "
+          "if they are lost, move the directory away and let this replica join again as a new "
+          "member",
+          directory.path(), name, segment_prefix)};
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+// --- opening -------------------------------------------------------------------------------------
+
+Result<JournalFiles> JournalFiles::open(const JournalDirectory& directory, const Options& options) {
+  check(options.segment_bytes % wire::journal_unit_bytes == 0);
+  Disk& disk = directory.disk();
+  if (const auto error = disk.make_directory(directory.path())) {
+    return journal_error("make", directory.path(), error);
+  }
+  auto lock = disk.lock(directory.path_of("lock"));
+  if (!lock) {
+    return Error{
+        fmt::format("journal: {} is in use by another process, or {} cannot be written: "
+                    "give each replica its own directory with --data",
+                    directory.path(), directory.path_of("lock"))};
+  }
+  Names names;
+  if (const auto error = disk.list(directory.path(), names)) {
+    return journal_error("read", directory.path(), error);
+  }
+  auto segments = find_segments(directory, names);
+  if (!segments) {
+    return segments.error();
+  }
+  JournalFiles files{directory, options, std::move(*segments), std::move(lock)};
+  if (files.segments_.empty()) {
+    const auto is_new = refuse_companions(directory, names, options.companions);
+    if (const auto begun = is_new ? files.begin_first_segment() : is_new; !begun) {
+      return begun.error();
+    }
+  }
+  return files;
+}
+
+JournalFiles::JournalFiles(const JournalDirectory& directory, const Options& options,
+                           SegmentList segments, std::unique_ptr<DirectoryLock> lock)
+    : directory_(directory),
+      lock_(std::move(lock)),
+      id_(segments.empty() ? options.id : segments.front().header.journal),
+      segments_(std::move(segments)),
+      writer_(directory, id_),
+      spares_(directory, std::max(options.segment_bytes, segment_bytes_least)) {}
+
+Result<> JournalFiles::begin_first_segment() {
+  auto spare = spares_.make();
+  if (!spare) {
+    return spare.error();
+  }
+  const auto first = writer_.begin_segment(*spare, {});
+  if (!first) {
+    return first.error();
+  }
+  segments_.add(*first);
+  return {};
+}
+
+void JournalFiles::close() {
+  writer_.close();
+  lock_.reset();
+}
+
+// --- recovery ------------------------------------------------------------------------------------
+
+Result<JournalFiles::Recovery> JournalFiles::recover(std::uint64_t from,
+                                                     const OnRecord& on_record) {
+  if (from < segments_.first_record()) {
+    return Error{fmt::format(
+        "journal: {} begins at record {} but is needed from record {} on: the snapshot for the "
+        "earlier records is missing or damaged; let this replica join again as a new member",
+        directory_.path(), segments_.first_record(), from)};
+  }
+  Recovery recovery;
+  const std::vector<SegmentFile> needed = segments_.from(from);
+  wire::JournalPlace place = needed.front().header.start;
+  for (const SegmentFile& segment : needed) {
+    if (segment.header.start != place) {
+      return damage(segment.path, 0,
+                    fmt::format("does not follow the segment before it, which ends at record {}",
+                                place.record));
+    }
+    const auto end =
+        recover_segment(segment, &segment == &needed.back(), from, on_record, recovery);
+    if (!end) {
+      return end.error();
+    }
+    place = end->place;  // the next segment begins there: a torn end was dropped earlier
+  }
+  if (place.record < from) {
+    return Error{
+        fmt::format("journal: {} ends at record {}, before the snapshot at record {}: its "
+                    "end is lost; let this replica join again as a new member",
+                    directory_.path(), place.record, from)};
+  }
+  return recovery;
+}
+
+Result<wire::SegmentEnd> JournalFiles::recover_segment(const SegmentFile& segment, bool last,
+                                                       std::uint64_t from,
+                                                       const OnRecord& on_record,
+                                                       Recovery& recovery) {
+  const bool is_old = !segment.has_current_format();
+  std::unique_ptr<File> file;
+  std::uint64_t bytes = 0;
+  Bytes content;
+  auto error = directory_.disk().open(segment.path,
+                                      last || is_old ? Disk::Open::write : Disk::Open::read, file);
+  error = error ? error : file->size(bytes);
+  error = error ? error : file->read_at(0, static_cast<std::size_t>(bytes), content);
+  if (error) {
+    return journal_error("read", segment.path, error);
+  }
+  wire::SegmentReader reader{content};
+  std::uint64_t record = segment.header.start.record;
+  std::optional<std::uint64_t> begin;  // of the batches that were passed on
+  while (const auto body = reader.next()) {
+    if (record++ >= from) {
+      begin = begin.value_or(reader.batch_offset());
+      on_record(*body);
+    }
+  }
+  const wire::SegmentEnd& end = reader.end();
+  if (end.verdict == wire::SegmentVerdict::damaged) {
+    return damage(segment.path, end.offset, end.what);
+  }
+  if (last && end.turns) {
+    return damage(segment.path, end.offset, "is not the last segment, but those after it are gone");
+  }
+  recovery.bytes += end.offset - begin.value_or(end.offset);
+  if (last) {
+    recovery.torn_bytes = end.torn_bytes;
+    error = settle_end(*file, segment, content, end);
+    writer_.resume(segment, std::move(file), end);
+  } else if (is_old && !end.turns) {  // release 0.2.0 continued it without the marker
+    error = end_old_segment(directory_, *file, segment.header, end.place);
+  }
+  if (error) {
+    return journal_error("write", segment.path, error);
+  }
+  return end;
+}
+
+/// Makes sure that the end of the last segment is on the disk. The last batch may exist only in the
+/// page cache, if its sync failed before the restart. Then it was never acknowledged, and it is
+/// written again.
+std::error_code JournalFiles::settle_end(File& file, const SegmentFile& segment, ByteView content,
+                                         const wire::SegmentEnd& end) const {
+  const ByteView batch = content.substr(static_cast<std::size_t>(end.last_batch),
+                                        static_cast<std::size_t>(end.offset - end.last_batch));
+  std::error_code error;
+  if (directory_.syncs() && !batch.empty()) {
+    Bytes on_disk;
+    error = file.read_synced(end.last_batch, batch.size(), on_disk);
+    if (!error && on_disk != batch) {
+      error = file.write_at(end.last_batch, batch);
+    }
+  }
+  if (!error && end.torn_bytes > 0 && segment.has_current_format()) {
+    error = file.write_at(end.offset, Bytes(static_cast<std::size_t>(end.torn_bytes), '\0'));
+  }
+  error = error ? error : directory_.sync(file);
+  return error ? error : directory_.sync_names();
+}
+
+// --- reading again -------------------------------------------------------------------------------
+
+Result<> JournalFiles::read(const SegmentList& segments, Range range,
+                            const OnRecord& on_record) const {
+  if (range.from < segments.first_record()) {
+    return Error{fmt::format("journal: {} no longer has record {}", directory_.path(), range.from)};
+  }
+  const std::vector<SegmentFile> needed = segments.from(range.from);
+  for (std::size_t i = 0; i + 1 < needed.size(); ++i) {
+    const Range all{.from = range.from,
+                    .until = needed[i + 1].header.start.record,
+                    .last_bytes = needed[i].header.bytes};
+    if (auto done = read_segment(needed[i], all, on_record); !done) {
+      return done;
+    }
+  }
+  return read_segment(needed.back(), range, on_record);
+}
+
+Result<> JournalFiles::read_segment(const SegmentFile& segment, Range range,
+                                    const OnRecord& on_record) const {
+  const auto content = read_beginning(directory_.disk(), segment.path, range.last_bytes);
+  if (!content) {
+    return content.error();
+  }
+  wire::SegmentReader reader{*content, wire::SegmentReader::Extent::beginning};
+  for (std::uint64_t record = segment.header.start.record; record < range.until; ++record) {
+    const auto body = reader.next();
+    if (!body) {
+      return damage(segment.path, reader.end().offset,
+                    fmt::format("ends before record {}", range.until));
+    }
+    if (record >= range.from) {
+      on_record(*body);
+    }
+  }
+  return {};
+}
+
+}  // namespace kv::storage

@@ -1,0 +1,89 @@
+// The files of a journal: it finds or creates them, checks them after a crash, and reads them.
+//
+// common/wire/journal_format.h defines the bytes and the rules for the journal's end. This class
+// and its parts do the I/O, without threads or clocks. Two drivers run them: host::Journal on
+// threads and the real disk, and sim::NodeStorage in the simulator.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "common/core/bytes.h"
+#include "common/core/result.h"
+#include "common/storage/journal_directory.h"
+#include "common/storage/segment_list.h"
+#include "common/storage/segment_writer.h"
+#include "common/storage/spare_segments.h"
+
+namespace kv::storage {
+
+/// After recover(), each of segments(), writer() and spares() may be used by another thread.
+class JournalFiles {
+ public:
+  using OnRecord = std::function<void(ByteView)>;
+
+  /// A header, a batch, and the marker at the end.
+  static constexpr std::uint64_t segment_bytes_least = 3 * wire::journal_unit_bytes;
+
+  struct Options {
+    std::uint64_t id = 1;                               // for a new journal; draw it at random
+    std::uint64_t segment_bytes = segment_bytes_least;  // of new segments; whole units
+    /// Names, or beginnings of names, of files that only exist if there was a journal.
+    std::vector<std::string> companions;
+  };
+  struct Recovery {
+    std::uint64_t bytes = 0;       // on disk, of the batches that were passed on
+    std::uint64_t torn_bytes = 0;  // dropped: they were never acknowledged
+  };
+  /// The records from `from` to before `until`, which end at `last_bytes` in the last segment.
+  struct Range {
+    std::uint64_t from = 0;
+    std::uint64_t until = 0;
+    std::uint64_t last_bytes = 0;
+  };
+
+  /// Creates and locks the directory, and finds the journal or creates one. It fails if another
+  /// process has the directory, if a header is damaged, or if only the companions are there.
+  static Result<JournalFiles> open(const JournalDirectory& directory, const Options& options);
+
+  /// Reads every record from number `from` on, in order, drops a torn end, and prepares writer().
+  /// Call it once. It fails if there is damage or `from` is not in the journal. Then don't use what
+  /// was read.
+  Result<Recovery> recover(std::uint64_t from, const OnRecord& on_record);
+
+  /// Reads synced records again, on any thread. `segments` is segments() or a copy of it, and none
+  /// of them may be freed meanwhile.
+  Result<> read(const SegmentList& segments, Range range, const OnRecord& on_record) const;
+
+  /// Closes the last segment and unlocks the directory.
+  void close();
+
+  std::uint64_t id() const { return id_; }
+  SegmentList& segments() { return segments_; }
+  SegmentWriter& writer() { return writer_; }
+  SpareSegments& spares() { return spares_; }
+
+ private:
+  JournalFiles(const JournalDirectory& directory, const Options& options, SegmentList segments,
+               std::unique_ptr<DirectoryLock> lock);
+
+  Result<> begin_first_segment();
+  Result<wire::SegmentEnd> recover_segment(const SegmentFile& segment, bool last,
+                                           std::uint64_t from, const OnRecord& on_record,
+                                           Recovery& recovery);
+  std::error_code settle_end(File& file, const SegmentFile& segment, ByteView content,
+                             const wire::SegmentEnd& end) const;
+  Result<> read_segment(const SegmentFile& segment, Range range, const OnRecord& on_record) const;
+
+  JournalDirectory directory_;
+  std::unique_ptr<DirectoryLock> lock_;
+  std::uint64_t id_;
+  SegmentList segments_;
+  SegmentWriter writer_;
+  SpareSegments spares_;
+};
+
+}  // namespace kv::storage

@@ -1,0 +1,79 @@
+// Appends batches to the journal's last segment, and begins the next segment.
+//
+//   if (!writer.fits(batch)) segments.add(*writer.begin_segment(spare, batch));
+//   writer.write(batch);
+//   writer.sync();  // the records are durable here
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <new>
+#include <span>
+
+#include "common/core/bytes.h"
+#include "common/core/result.h"
+#include "common/storage/journal_directory.h"
+#include "common/storage/spare_segments.h"
+#include "common/wire/journal_format.h"
+
+namespace kv::storage {
+
+/// The first of `records` that share a batch: at least one, and otherwise less than `bytes_max`.
+std::span<const Bytes> next_batch(std::span<const Bytes> records, std::size_t bytes_max);
+
+/// Use it from one thread at a time. After an error that may_pass(), repeat begin_segment(), or
+/// write() and sync(): a sync that failed may have dropped the data. After any other error, stop.
+class SegmentWriter {
+ public:
+  /// It has no segment yet. The first one gets the first record of a new journal.
+  SegmentWriter(JournalDirectory directory, std::uint64_t journal_id);
+
+  /// Continues at the end of `segment`, which is open as `file` and durable up to there.
+  void resume(SegmentFile segment, std::unique_ptr<File> file, const wire::SegmentEnd& end);
+
+  /// Whether the segment has room for this batch. An empty batch marks an orderly stop.
+  bool fits(std::span<const Bytes> batch) const;
+  /// Makes `spare` the next segment, and longer if `batch` needs that. Call it only after the sync
+  /// of the last batch: the existence of a segment proves that the one before is complete.
+  Result<SegmentFile> begin_segment(Spare& spare, std::span<const Bytes> batch);
+
+  /// Writes a batch that fits, after the last one that was synced.
+  Result<> write(std::span<const Bytes> batch);
+  Result<> sync();
+
+  /// All records below this number are synced.
+  std::uint64_t synced_records() const { return place_.record; }
+  /// How much of the segment is synced, and how much is left for batches.
+  std::uint64_t used_bytes() const { return offset_; }
+  std::uint64_t room_bytes() const;
+
+  void close() { file_.reset(); }
+
+ private:
+  static constexpr std::align_val_t alignment{direct_memory_alignment};
+  struct FreeAligned {
+    void operator()(char* memory) const { ::operator delete[](memory, alignment); }
+  };
+
+  Result<> name_segment(Spare& spare, const SegmentFile& next);
+  std::error_code mark_that_another_follows();
+  char* buffer_for(std::size_t bytes);
+
+  JournalDirectory directory_;
+  std::uint64_t journal_id_;
+  SegmentFile segment_;
+  std::unique_ptr<File> file_;
+  std::uint64_t offset_ = 0;  // where the next batch goes
+  wire::JournalPlace place_;
+  std::size_t written_bytes_ = 0;  // of the batch that waits for its sync
+  wire::JournalPlace place_after_written_;
+  std::unique_ptr<char[], FreeAligned> buffer_;  // aligned, for direct writes
+  std::size_t buffer_bytes_ = 0;
+};
+
+/// Marks the end of a segment of version 1 whose batches end at `place`, unless it is full. If
+/// space is missing, the next start does it.
+std::error_code end_old_segment(const JournalDirectory& directory, File& file,
+                                const wire::SegmentHeader& header, wire::JournalPlace place);
+
+}  // namespace kv::storage
