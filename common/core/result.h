@@ -2,11 +2,14 @@
 #pragma once
 
 #include <concepts>
+#include <cstdlib>
 #include <string>
 #include <system_error>
 #include <utility>
 
 #include <boost/system/result.hpp>
+
+#include "common/core/check.h"
 
 namespace kv {
 
@@ -14,6 +17,13 @@ struct Error {
   std::string message;     // one line for a person: what failed, and what to do
   std::error_code code{};  // the system's error, if it caused this one
 };
+
+/// Boost calls this if our own bug reads the value of a failed Result.
+[[noreturn]] inline void throw_exception_from_error(const Error& /*error*/,
+                                                    const boost::source_location& /*place*/) {
+  check(false);
+  std::abort();
+}
 
 /// True if it has a value: `if (!opened) return opened.error();`. `Result<>` has no value, and
 /// `return {};` is its success.
