@@ -36,7 +36,7 @@ class [[nodiscard]] Result : public boost::system::result<T, Error> {
   Result() = default;
   Result(Error error) : Base(boost::system::in_place_error, std::move(error)) {}
   template <std::convertible_to<T> Value>
-  Result(Value&& value) : Base(boost::system::in_place_value, std::forward<Value>(value)) {}
+  Result(Value value) : Base(boost::system::in_place_value, std::move(value)) {}
 
   /// For functions of earlier releases, which return false and a reason.
   bool succeeded(std::string& why) const {
