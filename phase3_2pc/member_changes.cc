@@ -5,6 +5,7 @@
 
 #include "common/core/check.h"
 #include "common/core/hash.h"
+#include "common/core/quorum.h"
 #include "common/core/random.h"
 #include "phase3_2pc/notes.h"
 
@@ -46,6 +47,7 @@ MemberChanges::MemberChanges(NodeId self, const std::vector<NodeId>& members,
       peer_health_(others.peer_health),
       identity_(others.identity),
       processes_(others.processes),
+      lease_(others.lease),
       outbox_(others.outbox) {
   for (const NodeId node : members) {
     configured_.now.members.push_back({.node = node, .disk = 0, .address = {}});
@@ -120,6 +122,11 @@ std::string MemberChanges::propose(Instant now, Effects& out) {
   if (!wish_ || !why.empty()) {
     return why;
   }
+  if (const std::string refusal = refusal_to_force(now, next); !refusal.empty()) {
+    dead_.erase(wish_->what.node);
+    end(Status::bad_request, refusal, out);
+    return {};
+  }
   for (const DiskOfMember& member : next.members) {
     if (member.node != newcomer && is_silent(member.node)) {
       return text_of(member.node) + " does not answer";
@@ -155,6 +162,9 @@ std::string MemberChanges::plan_add(Instant now, DisksOfCluster& next,
     }
     member->address = what.address;
     return {};
+  }
+  if (member != next.members.end() && !is_silent(what.node)) {
+    return text_of(what.node) + " still answers on its old disk: stop it, or remove it first";
   }
   newcomer = what.node;
   const DiskOfMember fresh{what.node, disk, what.address};
@@ -199,6 +209,36 @@ std::string MemberChanges::plan_remove(Instant now, DisksOfCluster& next, Effect
   std::erase_if(next.members, [&](const DiskOfMember& member) {
     return member.node == node || dead_.contains(member.node);
   });
+  return {};
+}
+
+/// Without a majority, a silent member may hold a lease that no member here knows of. A promised
+/// list counts too, because it may be valid at the silent member.
+std::string MemberChanges::refusal_to_force(Instant now, const DisksOfCluster& next) const {
+  const MemberChange& what = wish_->what;
+  const auto lacks_majority = [this](const DisksOfCluster& list) {
+    const auto answering = std::ranges::count_if(list.members, [this](const DiskOfMember& member) {
+      const DiskOfMember* const known = this->now().find(member.node);
+      return known != nullptr && disk_of(*known) == disk_of(member) && !is_silent(member.node);
+    });
+    return static_cast<std::size_t>(answering) < majority(list.members.size());
+  };
+  const auto is_short = [&](const Promised& each) { return lacks_majority(each.to.next.now); };
+  if (!what.dead || !(lacks_majority(this->now()) || std::ranges::any_of(promises_, is_short))) {
+    return {};
+  }
+  for (const DiskOfMember& member : this->now().members) {
+    const DiskOfMember* const stays = next.find(member.node);
+    const bool leaves = stays == nullptr || stays->disk != member.disk;
+    // The empty disk of an `add` proves nothing: it may be another machine's.
+    const bool is_dead = std::ranges::find(*what.dead, member.node) != what.dead->end() ||
+                         (stays == nullptr && has_lost_disk(now, member.node));
+    if (leaves && is_silent(member.node) && !is_dead) {
+      return text_of(member.node) +
+             " does not answer, and the others are no majority. If it still runs, it can serve old "
+             "values for ever. Stop it first, or use --force if it is dead";
+    }
+  }
   return {};
 }
 
@@ -333,7 +373,7 @@ void MemberChanges::drive(Instant now, bool roles_live, Effects& out) {
     });
     return give_up(now, why, out);
   }
-  const auto mine = roles_live ? holds(proposal_->proposal.dead) : std::nullopt;
+  const auto mine = roles_live ? holds(now, proposal_->proposal.dead) : std::nullopt;
   if (mine && have_all_promised(*mine) && (!proposal_->newcomer || proposal_->copied)) {
     return commit(now, out);
   }
@@ -369,11 +409,11 @@ bool MemberChanges::have_all_promised(std::uint64_t holds) const {
   });
 }
 
-std::optional<MemberChanges::Newcomer> MemberChanges::wants_copy() const {
+std::optional<MemberChanges::Newcomer> MemberChanges::wants_copy(Instant now) const {
   if (!proposal_ || !proposal_->newcomer || proposal_->copied) {
     return std::nullopt;
   }
-  const auto mine = holds(proposal_->proposal.dead);
+  const auto mine = holds(now, proposal_->proposal.dead);
   return mine && have_all_promised(*mine)
              ? std::optional{Newcomer{*proposal_->newcomer, proposal_->proposal.id}}
              : std::nullopt;

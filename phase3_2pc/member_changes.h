@@ -9,10 +9,10 @@
 //    of another list are ignored.
 // 2. A list is committed when no transaction is running and all its members hold the same state.
 //    Each promise includes a hash of the state.
-// 3. A removed member must promise too, and then serves nobody. Only if it is silent, it counts as
-//    dead: with the removal the operator confirms that its process has ended and will stay stopped.
-//    (Nobody can tell a dead replica from one that is cut off, and that one would answer GETs from
-//    its old copy.)
+// 3. A removed member must promise too, and then serves nobody. If it is silent, it counts as
+//    dead. It may only be cut off, so each member stops granting it a ReadLease, and promises when
+//    its last grant has ended. Without a majority of the old list, that proves nothing. Such a
+//    change is forced: the operator confirms that the silent members have ended and stay stopped.
 // 4. If a dead coordinator left a transaction in doubt, and all remaining members promised it, it
 //    is committed with the list. Its client may have been told that it was done, but can't have
 //    been told that it was not: see Denials.
@@ -48,6 +48,7 @@
 #include "phase3_2pc/outbox.h"
 #include "phase3_2pc/participant.h"
 #include "phase3_2pc/peer_health.h"
+#include "phase3_2pc/read_lease.h"
 
 namespace kv::two_phase {
 
@@ -60,6 +61,7 @@ class MemberChanges {
     const PeerHealth& peer_health;
     const DiskIdentity& identity;
     const KnownProcesses& processes;
+    const ReadLease& lease;
     Outbox& outbox;
   };
   MemberChanges(NodeId self, const std::vector<NodeId>& members, const TwoPhaseOptions& options,
@@ -78,6 +80,8 @@ class MemberChanges {
 
   /// The members according to this replica's durable state.
   const DisksOfCluster& now() const { return configured_.now; }
+  /// The lists that it has promised or will promise.
+  const std::vector<Promised>& pending() const { return promises_; }
   /// Transactions neither begin nor get promises.
   bool holds_still() const { return proposal_ || !promises_.empty(); }
   /// This member promised a list without itself, or has just learned that one is valid.
@@ -115,7 +119,7 @@ class MemberChanges {
     NodeId node;
     TxnId change;
   };
-  std::optional<Newcomer> wants_copy() const;
+  std::optional<Newcomer> wants_copy(Instant now) const;
   /// It received more of the copy, or all of it.
   void on_copied(Instant now, bool all);
   /// This replica is the new member and has the complete copy for `change`; empty: it has none.
@@ -161,6 +165,7 @@ class MemberChanges {
                        Effects& out);
   std::uint64_t disk_of(const DiskOfMember& member) const;
   std::string plan_remove(Instant now, DisksOfCluster& next, Effects& out);
+  std::string refusal_to_force(Instant now, const DisksOfCluster& next) const;
   std::uint64_t disk_of_applicant(Instant now, NodeId node) const;
   bool has_lost_disk(Instant now, NodeId node) const;
   void begin(Instant now, DisksOfCluster next, std::optional<NodeId> newcomer);
@@ -179,7 +184,7 @@ class MemberChanges {
   bool has_promised(const DisksOfCluster& list) const;
   std::string refusal_of(Instant now, const Proposal& proposal, DeadMember& lived) const;
   bool is_silent(NodeId node) const { return peer_health_.silent().contains(node); }
-  std::optional<std::uint64_t> holds(const std::vector<DeadMember>& dead) const;
+  std::optional<std::uint64_t> holds(Instant now, const std::vector<DeadMember>& dead) const;
   void answer(Status status, const std::string& why, Effects& out);
   void end(Status status, const std::string& why, Effects& out);
 
@@ -190,6 +195,7 @@ class MemberChanges {
   const PeerHealth& peer_health_;
   const DiskIdentity& identity_;
   const KnownProcesses& processes_;
+  const ReadLease& lease_;
   Outbox& outbox_;
 
   Configured configured_;

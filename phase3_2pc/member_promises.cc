@@ -102,7 +102,7 @@ void MemberChanges::keep_promise(Instant now, bool roles_live) {
     promises_.pop_back();
     return;
   }
-  const auto mine = roles_live ? holds(last.to.dead) : std::nullopt;
+  const auto mine = roles_live ? holds(now, last.to.dead) : std::nullopt;
   if (mine && !last.given) {
     last.given = true;
     record_promises();
@@ -154,11 +154,18 @@ Promises MemberChanges::promises() const {
   return given;
 }
 
-/// Nothing while transactions are running, or while a remaining member has not recorded this
-/// process.
-std::optional<std::uint64_t> MemberChanges::holds(const std::vector<DeadMember>& dead) const {
+/// Nothing while transactions are running, while a remaining member has not recorded this process,
+/// or while a member that counts as dead may still read under a grant from here.
+std::optional<std::uint64_t> MemberChanges::holds(Instant now,
+                                                  const std::vector<DeadMember>& dead) const {
+  const auto may_read = [&](const DeadMember& each) {
+    return lease_.is_granted_to(now, each.node);
+  };
+  if (identity_.speaks() && std::ranges::any_of(dead, may_read)) {
+    return std::nullopt;
+  }
   auto in_doubt = participant_.promised_to(dead);
-  const bool are_told = std::ranges::all_of(now().members, [&](const DiskOfMember& member) {
+  const bool are_told = std::ranges::all_of(this->now().members, [&](const DiskOfMember& member) {
     return !identity_.speaks() || member.node == self_ || processes_.is_told(member.node) ||
            std::ranges::find(dead, member.node, &DeadMember::node) != dead.end();
   });

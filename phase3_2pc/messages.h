@@ -14,6 +14,7 @@
 
 #include "common/core/bytes.h"
 #include "common/core/ids.h"
+#include "common/core/time.h"
 #include "common/kv/command.h"
 #include "common/kv/disk_identity.h"
 #include "common/wire/fields.h"
@@ -160,6 +161,8 @@ enum class MessageKind : std::uint8_t {
   list_news,
   copy,
   taken,
+  lease_request,
+  lease_grant,
 };
 
 /// A vote on a transaction. Decisions and questions have the same form.
@@ -333,8 +336,8 @@ struct Configured {
   }
 };
 
-/// A silent member that is being removed. The operator confirms that its process has ended. `boot`
-/// was its last known boot; a later one may be serving clients.
+/// A silent member that is being removed. `boot` was its last known boot; a later one shows that it
+/// is not dead.
 struct DeadMember {
   NodeId node;
   std::uint64_t boot = 0;
@@ -430,6 +433,19 @@ struct CopyTaken {
   static void fields(auto& self, auto& visit) {
     visit("change", self.change);
     visit("place", self.place);
+  }
+};
+
+/// Asks for a lease, or grants it: see ReadLease. A grant repeats `process` and `asked`.
+struct LeaseMessage {
+  std::uint64_t disk = 0;     // the sender's
+  std::uint64_t process = 0;  // the ID of the process that asks
+  Instant asked{};            // by its clock
+
+  static void fields(auto& self, auto& visit) {
+    visit("disk", self.disk);
+    visit("process", self.process);
+    visit("asked", self.asked);
   }
 };
 

@@ -32,6 +32,8 @@ class Witness {
   virtual void begun(const Transaction& transaction) = 0;
   /// Its commit record is on disk. May be called more than once.
   virtual void committed(const TxnId& txn) = 0;
+  /// Its coordinator is removed, and the others commit it. Removed nodes may abort it all the same.
+  virtual void inherited(const TxnId& txn) = 0;
   /// All members have acknowledged it, so the coordinator forgets it.
   virtual void ended(const TxnId& txn) = 0;
   /// The lock or the value of `key` changed at node `at`.
@@ -58,6 +60,9 @@ struct TwoPhaseOptions {
   Duration pulse_every = std::chrono::milliseconds{250};
   Duration join_pulse_every = std::chrono::milliseconds{50};  // on a new disk
   Duration alarm_every = std::chrono::seconds{10};            // about one replica
+  /// See ReadLease. The same at all replicas, and below change_stall, because a removal waits for
+  /// it.
+  Duration lease = std::chrono::milliseconds{1500};
   /// After a lost conflict; doubles up to 16 times.
   Duration retry_pause_max = std::chrono::milliseconds{4};
 

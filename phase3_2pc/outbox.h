@@ -72,6 +72,11 @@ class Outbox {
     told_.push_back({to, std::move(message), true});
     gathered_ = true;
   }
+  /// The message depends on no record, so it leaves also while the disk hangs.
+  void tell_at_once(NodeId to, Bytes message) {
+    told_.push_back({to, std::move(message), false});
+    gathered_ = true;
+  }
   /// Comes back to this replica when everything recorded so far is on disk.
   void tell_self_when_durable(const Durable& durable);
 

@@ -17,9 +17,16 @@ constexpr Duration change_patience = milliseconds{500};
 
 /// What an operator knows about the nodes.
 struct Sight {
-  std::set<NodeId> up;     // running processes
-  std::set<NodeId> waits;  // nodes that wait to join
+  std::set<NodeId> up;           // running processes
+  std::set<NodeId> waits;        // nodes that wait to join
+  bool clocks_are_good = false;  // in the whole run they are as exact as a lease needs
 };
+
+bool breaks_leases(const sim::Fault& fault) {
+  return fault.kind == sim::FaultKind::clock &&
+         (fault.jump > Duration{} || fault.rate < sim::percent(95) ||
+          fault.rate > sim::percent(105));
+}
 
 /// A replica with an operator who changes the members.
 class OperatedReplica final : public TwoPhaseReplica {
@@ -53,11 +60,15 @@ class OperatedReplica final : public TwoPhaseReplica {
   std::vector<NodeId> gone() const {
     std::vector<NodeId> gone;
     for (const DiskOfMember& member : changes().now().members) {
-      if (sight_.waits.contains(member.node) || !sight_.up.contains(member.node)) {
+      const bool is_silent = peer_health().silent().contains(member.node);
+      if (is_dead(member.node) || (is_silent && sight_.clocks_are_good)) {
         gone.push_back(member.node);
       }
     }
     return gone;
+  }
+  bool is_dead(NodeId node) const {
+    return sight_.waits.contains(node) || !sight_.up.contains(node);
   }
 
   /// A refused change is tried again later. If several members are missing, none can be replaced:
@@ -74,17 +85,19 @@ class OperatedReplica final : public TwoPhaseReplica {
                             : gone[turn_++ % gone.size()];
     const bool listed = changes().now().find(node) != nullptr;
     const bool is_up = sight_.up.contains(node);
-    // A node that is up but silent is cut off. If it were removed, it would serve its old state
-    // forever.
-    const bool may_go = is_up != peer_health().silent().contains(node);
+    const bool is_silent = peer_health().silent().contains(node);
+    const bool may_go = is_silent ? !is_up || sight_.clocks_are_good : is_up;
     if (gone.size() < 2 && (sight_.waits.contains(node) || (!listed && is_up))) {
-      ask(now, {.verb = MemberVerb::add, .node = node, .address = {}}, out);
-    } else if (listed && (gone.size() > 1 || (may_go && (!is_up || random_.chance(0.4))))) {
-      ask(now, {.verb = MemberVerb::remove, .node = node, .address = {}}, out);
+      ask(now, MemberVerb::add, node, out);
+    } else if (listed && (gone.size() > 1 || (may_go && (is_silent || random_.chance(0.4))))) {
+      ask(now, MemberVerb::remove, node, out);
     }
   }
-  void ask(Instant now, const MemberChange& change, Effects& out) {
-    change_members(now, {own_ids + ++asked_}, change, out);
+  /// As `quintet ctl` without --force.
+  void ask(Instant now, MemberVerb verb, NodeId node, Effects& out) {
+    std::vector<NodeId> dead = gone();
+    std::erase_if(dead, [this](NodeId each) { return !is_dead(each); });
+    change_members(now, {own_ids + ++asked_}, {.verb = verb, .node = node, .dead = dead}, out);
   }
 
   static constexpr std::uint64_t own_ids = std::uint64_t{1} << 63;
@@ -111,6 +124,10 @@ class TwoPhaseSimulation final : public sim::Protocol, public Witness {
     options_.listen = milliseconds{10};  // because a run lasts seconds
     options_.change_patience = change_patience;
     options_.open_bytes_max = 64 * 1024;  // because values are short
+  }
+
+  void see_scenario(const sim::Scenario& scenario) override {
+    sight_.clocks_are_good = std::ranges::none_of(scenario.faults, breaks_leases);
   }
 
   std::unique_ptr<Replica> make(NodeId self, std::uint32_t nodes, std::uint64_t seed) override {
@@ -161,6 +178,7 @@ class TwoPhaseSimulation final : public sim::Protocol, public Witness {
     open_.emplace(transaction.id, transaction);
   }
   void committed(const TxnId& txn) override;
+  void inherited(const TxnId& txn) override;
   void ended(const TxnId& txn) override { ended_.push_back(txn); }
   void touched(NodeId at, std::string_view key) override {
     touched_.insert({at, std::string{key}});
@@ -176,19 +194,6 @@ class TwoPhaseSimulation final : public sim::Protocol, public Witness {
   Found check_touched(const TwoPhaseReplica& replica, NodeId node);
   Found check_ended(std::span<const Replica* const> replicas);
   Found check_checksums(std::span<const Replica* const> replicas, NodeId stepped);
-
-  /// When a coordinator is removed that is down or lost its disk, the others commit what all of
-  /// them promised, even if removed nodes had aborted it. The history shows whether a client knew
-  /// that.
-  void forget_abort(const TxnId& txn) {
-    const bool is_gone =
-        !sight_.up.contains(txn.coordinator) || sight_.waits.contains(txn.coordinator);
-    if (operated_ && is_gone && aborted_.contains(txn)) {
-      decisions_.erase(txn);
-      open_.insert(aborted_.extract(txn));
-      overruled_.insert(txn);
-    }
-  }
 
   void see(NodeId node, bool is_up, bool waits) {
     const auto put = [node](std::set<NodeId>& nodes, bool in) {
@@ -206,7 +211,7 @@ class TwoPhaseSimulation final : public sim::Protocol, public Witness {
   std::unordered_map<TxnId, bool> decisions_;
   std::unordered_map<TxnId, Transaction> open_;  // begun and not known to be committed
   std::unordered_map<TxnId, Transaction> aborted_;
-  std::set<TxnId> overruled_;  // aborted by nodes that were removed, and committed by the others
+  std::set<TxnId> overruled_;  // committed by the others when their coordinator was removed
   std::unordered_map<std::string, std::uint64_t>
       prints_;  // for each key: the hash of its last committed value
   std::set<std::pair<NodeId, std::string>> touched_;
@@ -219,7 +224,7 @@ class TwoPhaseSimulation final : public sim::Protocol, public Witness {
 
 void TwoPhaseSimulation::decided(NodeId at, const TxnId& txn, bool commit) {
   if (!commit && overruled_.contains(txn)) {
-    return;  // a removed node reads its records
+    return;  // a removed node gives it up, or reads its records
   }
   if (!commit && open_.contains(txn)) {
     aborted_.insert(open_.extract(txn));
@@ -233,8 +238,18 @@ void TwoPhaseSimulation::decided(NodeId at, const TxnId& txn, bool commit) {
   }
 }
 
+/// The remaining members commit what all of them promised, even if removed nodes abort it. The
+/// history shows whether a client knew of the abort.
+void TwoPhaseSimulation::inherited(const TxnId& txn) {
+  if (aborted_.contains(txn)) {
+    decisions_.erase(txn);
+    open_.insert(aborted_.extract(txn));
+  }
+  overruled_.insert(txn);
+  committed(txn);
+}
+
 void TwoPhaseSimulation::committed(const TxnId& txn) {
-  forget_abort(txn);
   const auto begun = open_.find(txn);
   if (begun == open_.end()) {
     return;  // known already
@@ -275,7 +290,7 @@ std::optional<sim::Violation> TwoPhaseSimulation::check(std::span<const Replica*
     return sim::Violation{.invariant = "no_disk_is_called_lost",
                           .detail = "node " + std::to_string(stepped.value)};
   }
-  if (replica == nullptr || !replica->participant_runs() || !replica->serves()) {
+  if (replica == nullptr || !replica->participant_runs() || !replica->reads()) {
     return std::nullopt;
   }
   const std::uint64_t boot = replica->coordinator().boot();

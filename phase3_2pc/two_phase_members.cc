@@ -210,8 +210,27 @@ bool TwoPhaseReplica::route_about_members(Instant now, NodeId from, MessageKind 
           changes_.on_copied(now, false);
         }
       });
+    case MessageKind::lease_request:
+    case MessageKind::lease_grant:
+      return with(wire::decode<LeaseMessage>(body),
+                  [&](const LeaseMessage& message) { on_lease(now, from, kind, message); });
     default:
       return false;
+  }
+}
+
+/// Only members grant and get leases, and only on the disk that the list names.
+void TwoPhaseReplica::on_lease(Instant now, NodeId from, MessageKind kind,
+                               const LeaseMessage& message) {
+  const DiskOfMember* const member = changes_.now().find(from);
+  if (member == nullptr || (member->disk != 0 && member->disk != message.disk)) {
+    return;
+  }
+  if (kind == MessageKind::lease_grant) {
+    lease_.on_grant(now, from, message);
+    lease_.count_grants(changes_.now(), changes_.pending());
+  } else if (takes_part() && !changes_.takes_for_dead(from)) {
+    lease_.grant(now, from, message, identity_.disk());
   }
 }
 
@@ -248,6 +267,7 @@ void TwoPhaseReplica::adopt(Instant now, const Configured& configured, Effects& 
   identity_.learn(configured.now, output);
   outbox_.set_peers(peers());
   peer_health_.set_peers(now, outbox_.peers());
+  lease_.renew_at_once();
   for (const NodeId node : configured.left) {
     peer_health_.on_heard(now, node);  // it may be there on another disk
   }
@@ -275,7 +295,7 @@ void TwoPhaseReplica::adopt(Instant now, const Configured& configured, Effects& 
 // --- a newcomer's copy ---------------------------------------------------------------------------
 
 void TwoPhaseReplica::go_on_with_copy(Instant now) {
-  const auto newcomer = changes_.wants_copy();
+  const auto newcomer = changes_.wants_copy(now);
   if (copy_.sends() && (!newcomer || newcomer->change != copy_.change())) {
     end_copy();
   }

@@ -228,6 +228,7 @@ void TwoPhaseReplica::recover_role(std::string_view role, ByteView record) {
 
 void TwoPhaseReplica::start_role(std::string_view role, Instant now, Effects& out) {
   kill_role(role);
+  lease_.see_time(now);
   if (role == coordinator_role) {
     alive_.coordinator = true;
     killed_.coordinator = false;

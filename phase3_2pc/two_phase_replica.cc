@@ -24,6 +24,12 @@ bool is_about_members(MessageKind kind) {
   return kind > MessageKind::durable;
 }
 
+/// Reads, and updates that need no transaction if they change nothing: see CommittedState::plan().
+bool may_be_answered_alone(const Command& command) {
+  return !changes_something(command.verb) ||
+         (command.verb != Verb::put && command.origin.client.empty());
+}
+
 /// Why `update` can't be sent to its key's home; null if it can. A message that is too long would
 /// be lost, with all updates in it.
 const char* refusal_to_forward(const Command& update) {
@@ -44,14 +50,17 @@ TwoPhaseReplica::TwoPhaseReplica(NodeId self, const std::vector<NodeId>& members
       participant_(self, options_, forwards_, outbox_),
       coordinator_(self, options_, participant_, peer_health_, outbox_),
       identity_(self, members, {.all_founders = true, .listen = options_.listen}),
+      lease_(options_, outbox_),
       changes_(self, members, options_,
-               {participant_, coordinator_, peer_health_, identity_, processes_, outbox_}),
+               {participant_, coordinator_, peer_health_, identity_, processes_, lease_, outbox_}),
       copy_(options_, outbox_) {
   check(members.size() <= members_max);
 }
 
 void TwoPhaseReplica::start(Instant now, Effects& out) {
   process_id_ = fresh_id(now);
+  lease_.start(now, process_id_);
+  lease_.count_grants(changes_.now(), changes_.pending());
   outbox_.set_peers(peers());
   peer_health_.set_peers(now, outbox_.peers());
   start_disk(now);
@@ -77,8 +86,9 @@ NodeId TwoPhaseReplica::home_of(std::string_view key) const {
 
 void TwoPhaseReplica::request(Instant now, RequestId id, const Command& command, Effects& out) {
   participant_.catch_up(now, out);
-  if (!serves()) {
-    if (may_serve_yet() && early_.size() < early_requests_max) {
+  lease_.see_time(now);
+  if (!can_take(command)) {
+    if (must_wait(command) && early_.size() < early_requests_max) {
       early_.push_back({now + options_.request_patience, id, command});
     } else {
       refuse_early(id, out);
@@ -95,19 +105,31 @@ void TwoPhaseReplica::request(Instant now, RequestId id, const Command& command,
   participant_.read(now, id, command, out);
 }
 
+/// The lease is needed when a request arrives. If the answer comes later, it still shows a state
+/// from after that instant, and from before this replica's removal.
+bool TwoPhaseReplica::can_take(const Command& command) const {
+  return serves() && (lease_.is_held() || !may_be_answered_alone(command));
+}
+
 void TwoPhaseReplica::refuse_early(RequestId id, Effects& out) const {
-  const char* const why = is_out() ? "this replica is no member: it lost its disk or the data on "
-                                     "it, or was removed, or is not added yet"
-                                   : "some replicas have not answered yet";
+  const char* why = "some replicas have not answered yet";
+  if (is_out()) {
+    why =
+        "this replica is no member: it lost its disk or the data on it, or was removed, or is not "
+        "added yet";
+  } else if (serves()) {
+    why = "this replica has no lease: too few others answer, and they may have removed it";
+  }
   out.answers.push_back({id, {Status::unavailable, {}, why}});
 }
 
-/// Requests from before this replica took part: it does now, it never will, or they have timed out.
+/// Requests that waited: this replica can take them now, it never will, or they have timed out.
 void TwoPhaseReplica::see_to_early(Instant now, Effects& out) {
-  while (!early_.empty() && (!may_serve_yet() || early_.front().deadline <= now)) {
+  while (!early_.empty() &&
+         (!must_wait(early_.front().command) || early_.front().deadline <= now)) {
     const Early early = std::move(early_.front());
     early_.pop_front();
-    if (serves()) {
+    if (can_take(early.command)) {
       request(now, early.id, early.command, out);
     } else {
       refuse_early(early.id, out);
@@ -138,6 +160,7 @@ void TwoPhaseReplica::update(Instant now, RequestId id, const Command& command, 
 
 void TwoPhaseReplica::receive(Instant now, NodeId from, ByteView message, Effects& out) {
   participant_.catch_up(now, out);
+  lease_.see_time(now);
   if (message.empty()) {
     return note_malformed(from, out);
   }
@@ -343,6 +366,8 @@ void TwoPhaseReplica::tick(Instant now, Effects& out) {
   peer_health_.tick(now);
   tick_disk(now);
   go_on_with_changes(now, out);
+  lease_.see_time(now);
+  lease_.count_grants(changes_.now(), changes_.pending());
   see_to_early(now, out);
   coordinator_.tell_orphans(now, out);
   participant_.tick(now, out);
@@ -366,6 +391,9 @@ void TwoPhaseReplica::flush(Instant now, Effects& out) {
     });
     pulse_at_ = now + (takes_part() && !asks ? options_.pulse_every : options_.join_pulse_every);
     outbox_.pulse(pulse());
+  }
+  if (identity_.speaks()) {
+    lease_.renew(now, identity_.disk());
   }
   const bool late = outbox_.has_later() && now >= later_at_;
   if (!outbox_.empty() || late) {
@@ -398,11 +426,13 @@ void TwoPhaseReplica::see_room(bool has_room) {
 
 Instant TwoPhaseReplica::wake_at() const {
   const bool undated = outbox_.has_later() && later_at_ == never;  // flush() sets the time
-  if (!outbox_.empty() || undated || !notes_.empty() || (!early_.empty() && !may_serve_yet())) {
+  const bool early_goes_on = !early_.empty() && !must_wait(early_.front().command);
+  if (!outbox_.empty() || undated || !notes_.empty() || early_goes_on) {
     return Instant{};
   }
   const Instant early = early_.empty() ? never : early_.front().deadline;
-  const Instant at = std::min({early, pulse_at_, later_at_, participant_.wake_at(),
+  const Instant renews = identity_.speaks() ? lease_.renew_at() : never;
+  const Instant at = std::min({early, renews, pulse_at_, later_at_, participant_.wake_at(),
                                forwards_.wake_at(), identity_.wake_at(), changes_.wake_at(),
                                coordinator_.orphans_due(), copy_.wake_at()});
   return alive_.coordinator ? std::min(at, coordinator_.wake_at()) : at;

@@ -1,12 +1,12 @@
 // Two-phase commit as a Replica: one of N copies of the store that change together or not at all.
 //
-// Any replica serves a GET from its own copy. It waits only for a key that it has promised to
-// change, since no client can have seen a change before every replica promised it. An update goes
-// to its key's home, whose coordinator queues updates of the same key. (Without homes, the replica
-// that received it coordinates, and wait-die resolves conflicts.) The update becomes a transaction
-// that all replicas must promise. So if one replica is down, no update is possible, while reads
-// continue. If a coordinator crashes between the promises and its decision, the keys stay in doubt
-// until it is back.
+// Any replica serves a GET from its own copy, while it holds a ReadLease. It waits only for a key
+// that it has promised to change, since no client can have seen a change before every replica
+// promised it. An update goes to its key's home, whose coordinator queues updates of the same key.
+// (Without homes, the replica that received it coordinates, and wait-die resolves conflicts.) The
+// update becomes a transaction that all replicas must promise. So if one replica is down, no update
+// is possible, while reads continue. If a coordinator crashes between the promises and its
+// decision, the keys stay in doubt until it is back.
 //
 // A turn collects messages and records; tick() sends them: one message for each peer and kind, and
 // few records.
@@ -35,6 +35,7 @@
 #include "phase3_2pc/outbox.h"
 #include "phase3_2pc/participant.h"
 #include "phase3_2pc/peer_health.h"
+#include "phase3_2pc/read_lease.h"
 
 namespace kv::two_phase {
 
@@ -86,6 +87,8 @@ class TwoPhaseReplica : public Replica, public Roles, public Members {
   }
   /// Whether it serves clients. It does not while it may have been removed.
   bool serves() const { return takes_part() && !changes_.is_leaving(); }
+  /// Whether it also answers from its own copy, as of the last call that told the time.
+  bool reads() const { return serves() && lease_.is_held(); }
 
  private:
   enum class Piece : std::uint8_t { head = 1, items, end };
@@ -95,7 +98,7 @@ class TwoPhaseReplica : public Replica, public Roles, public Members {
     bool coordinator;
     bool participant;
   };
-  struct Early {  // a request from before this replica took part
+  struct Early {  // a request that waits until this replica takes part, or has a lease
     Instant deadline;
     RequestId id;
     Command command;
@@ -126,6 +129,7 @@ class TwoPhaseReplica : public Replica, public Roles, public Members {
   void disown(Instant now, NodeId from, Effects& out);
   void hear(Instant now, NodeId from, const Introduction& introduction, Effects& out);
   bool route_about_members(Instant now, NodeId from, MessageKind kind, ByteView body);
+  void on_lease(Instant now, NodeId from, MessageKind kind, const LeaseMessage& message);
   void on_copy(NodeId from, const CopyPiece& copy);
   void go_on_with_changes(Instant now, Effects& out);
   void go_on_with_copy(Instant now);
@@ -137,7 +141,8 @@ class TwoPhaseReplica : public Replica, public Roles, public Members {
   Pulse pulse() const;
   /// Not a member until a list names its disk.
   bool is_out() const { return identity_.standing() == DiskStanding::waiting; }
-  bool may_serve_yet() const { return !serves() && !is_out(); }
+  bool can_take(const Command& command) const;
+  bool must_wait(const Command& command) const { return !can_take(command) && !is_out(); }
   std::vector<NodeId> peers() const;
   bool alarm_due(Instant now, NodeId about);
   void flush(Instant now, Effects& out);
@@ -158,6 +163,7 @@ class TwoPhaseReplica : public Replica, public Roles, public Members {
   DiskIdentity identity_;
   KnownProcesses processes_;
   std::uint64_t old_disk_ = 0;  // this replica's disk ID as commit d3b186c wrote it
+  ReadLease lease_;
   MemberChanges changes_;
   std::uint64_t members_version_ = 0;
   CopySender copy_;

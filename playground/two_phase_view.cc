@@ -118,6 +118,10 @@ class TwoPhaseView final : public playground::View {
       case MessageKind::pulse:
         out("name", "heartbeat")("quiet", true);
         return;
+      case MessageKind::lease_request:
+      case MessageKind::lease_grant:
+        out("name", "lease")("quiet", true);
+        return;
       default:
         out("name", "Introduction")("quiet", true);
     }

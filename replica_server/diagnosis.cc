@@ -190,7 +190,7 @@ host::Outage outage_of(const ReplicaSetup& setup, const MemberList& members,
   }
   return {.why = present >= needed ? why_astray(setup, absent.astray)
                                    : why_too_few(setup.quorum, absent, needed),
-          // Once two-phase commit has begun, a replica reads alone.
+          // Once two-phase commit has begun, it reads while it has a lease.
           .refuses = setup.quorum == Quorum::majority || founding};
 }
 

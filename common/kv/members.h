@@ -11,6 +11,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -87,12 +88,16 @@ struct MemberChange {
   MemberVerb verb = MemberVerb::add;
   NodeId node;
   std::string address;  // add: HOST:PORT of its RPC, as the other members reach it
+  /// Only for phase 3, where a minority can remove silent members by force. The nodes that the
+  /// caller knows to be dead: only they are forced out. Nothing: all silent members are dead.
+  std::optional<std::vector<NodeId>> dead;
 
   bool operator==(const MemberChange&) const = default;
   static void fields(auto& self, auto& visit) {
     visit("verb", self.verb);
     visit("node", self.node.value);
     visit("address", self.address);
+    visit("dead", self.dead);
   }
 };
 

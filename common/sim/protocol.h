@@ -23,6 +23,9 @@ class Protocol {
   Protocol& operator=(const Protocol&) = delete;
   virtual ~Protocol() = default;
 
+  /// Called before the first replica is made. Faults that are added later are not in `scenario`.
+  virtual void see_scenario(const Scenario&) {}
+
   /// Creates replica `self` of nodes 1 to `nodes`, at each start of the node with another seed.
   virtual std::unique_ptr<Replica> make(NodeId self, std::uint32_t nodes, std::uint64_t seed) = 0;
 
@@ -58,6 +61,9 @@ struct ProtocolTraits {
   bool tells_the_certain = false;  // answers "certainly not executed" before clients give up
   /// An operator replaces lost disks, so any number may be lost one after another.
   bool members_change = false;
+  /// The operator removes silent members that are alive. So some stay cut off or paused for
+  /// seconds.
+  bool removes_the_living = false;
 };
 
 }  // namespace kv::sim

@@ -43,6 +43,7 @@ Simulator::Simulator(Protocol& protocol, Scenario scenario, std::uint64_t seed, 
       clients_(world_, scenario_),
       replicas_(scenario_.nodes),
       active_(scenario_.faults.size()) {
+  protocol.see_scenario(scenario_);
   if (has_triggers(scenario_)) {
     check(scenario_.ends.has_value());
     protocol.note_at_least(Triggers::level_least);

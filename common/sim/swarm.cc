@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "common/core/quorum.h"
 #include "common/core/random.h"
 #include "common/wire/checksum.h"
 
@@ -42,6 +43,7 @@ class Swarm {
       scenario_.faults.push_back(draw_fault());
     }
     draw_relapses();
+    draw_long_absence();
     draw_member_faults();
     std::ranges::stable_sort(scenario_.faults, {}, &Fault::at);
     return scenario_;
@@ -56,6 +58,7 @@ class Swarm {
   CrashPoint draw_point();
   void draw_crash(Fault& fault);
   void draw_relapses();
+  void draw_long_absence();
   void draw_member_faults();
   void draw_quiet_loss(Random& random);
   void draw_last_deaths(Random& random);
@@ -255,6 +258,25 @@ void Swarm::draw_relapses() {
     again.point = random.chance(0.5) ? CrashPoint::after_write : CrashPoint::after_sync;
     scenario_.faults.push_back(again);
   }
+}
+
+/// Nodes are cut off or paused for long enough to be removed, while clients still reach them.
+void Swarm::draw_long_absence() {
+  Random random{wire::checksum("absence", seed_)};
+  if (!protocol_.removes_the_living || scenario_.nodes < 3 || !random.chance(0.4)) {
+    return;
+  }
+  Fault fault;
+  fault.at = random.between(horizon_ / 2, horizon_);
+  fault.lasts = random.between(milliseconds{2000}, milliseconds{5000});
+  fault.kind = random.chance(0.2) ? FaultKind::pause : FaultKind::partition;
+  if (fault.kind == FaultKind::partition) {
+    fault.shape = random.chance(0.5) ? Shape::alone : Shape::halves;
+  }
+  if (fault.shape != Shape::halves) {
+    fault.who = std::to_string(random.between(1, majority(scenario_.nodes)));
+  }
+  scenario_.faults.push_back(fault);
 }
 
 /// If an operator replaces lost disks, disks are lost all the time, on links that are slow for a

@@ -3,7 +3,7 @@
 const usualAnswer = 60_000; // microseconds
 
 /** Empty if the protocol could make progress at that time. */
-function whyBlocked(session, protocol, { at, node: asked, answer }, t) {
+function whyBlocked(session, protocol, { at, node: asked, what, answer }, t) {
   if (!answer && t - at < usualAnswer) {
     return "";
   }
@@ -13,7 +13,16 @@ function whyBlocked(session, protocol, { at, node: asked, answer }, t) {
   if (!able.includes(asked)) {
     return `Node ${asked} ${then.states[asked - 1].silent ? "may not vote" : "does not answer"}.`;
   }
-  return protocol === "2pc" ? missingPromise(then, nodes, able) : missingMajority(then, nodes, able, asked);
+  if (protocol !== "2pc") {
+    return missingMajority(then, nodes, able, asked);
+  }
+  return (readOperation(what).verb === "get" && missingLease(then, nodes, able, asked)) || missingPromise(then, nodes, able);
+}
+
+function missingLease({ session, protocol, t }, nodes, able, asked) {
+  const reached = able.filter((other) => other === asked || !session.isCut(protocol, asked, other, t));
+  const needed = Math.ceil(nodes.length / 2);
+  return reached.length < needed ? `Node ${asked} reaches ${reached.length} of ${nodes.length} nodes. A lease for reading needs ${needed}.` : "";
 }
 
 function missingPromise({ session, protocol, states, t }, nodes, able) {

@@ -65,6 +65,7 @@ void ControlCommands::handle(const std::shared_ptr<ControlCall>& call,
                              const ControlRequest& request) {
   const std::string word = request.words.empty() ? "" : request.words.front();
   const std::string who = request.words.size() > 1 ? request.words[1] : "";
+  const bool force = request.words.size() > 2 && request.words[2] == "force";
   if (word == "status") {
     status(call);
   } else if (word == "restart") {
@@ -77,10 +78,10 @@ void ControlCommands::handle(const std::shared_ptr<ControlCall>& call,
   } else if (word == "play") {
     play(call, request.text);
   } else if (word == "add") {
-    members_.add(who, [call](const std::string& why) { call->end(why); });
+    members_.add(who, force, [call](const std::string& why) { call->end(why); });
   } else if (word == "remove") {
     members_.remove(
-        who, [call](const std::string& line) { call->say(line); },
+        who, force, [call](const std::string& line) { call->say(line); },
         [call](const std::string& why) { call->end(why); });
   } else if (word == "transfer") {
     members_.transfer(who, [call](const std::string& why) { call->end(why); });

@@ -105,6 +105,7 @@ constexpr std::size_t scenario_bytes_max = std::size_t{64} * 1024 * 1024;
 int ctl_command(int argc, const char* const* argv) {
   std::string dir;
   bool reset = false;
+  bool force = false;
   std::vector<std::string> words;
   host::Flags flags{"quintet ctl",
                     "Faults and members of a running cluster: " + list_of_verbs() +
@@ -115,10 +116,19 @@ int ctl_command(int argc, const char* const* argv) {
             "DIR");
   flags.add_switch("--reset", reset,
                    "links that are cut break their connections, instead of falling silent");
+  flags.add_switch("--force", force,
+                   "add or remove in phase 3 without a majority: the silent members are dead");
   flags.add_rest("WORD", words, "what to do");
-  flags.finally([&words] { return wrong_with(words); });
+  flags.finally([&words, &force] {
+    const std::string wrong = wrong_with(words);
+    const bool is_misplaced = wrong.empty() && force && words[0] != "add" && words[0] != "remove";
+    return is_misplaced ? "--force is only for add and remove" : wrong;
+  });
   if (const auto exit_code = flags.parse(argc, argv)) {
     return *exit_code;
+  }
+  if (force) {
+    words.emplace_back("force");
   }
   std::string text;
   if (words.front() == "play") {

@@ -46,6 +46,7 @@ struct MemberCommands::Change {
   std::string last_why;
   bool asked = false;      // a leader was asked, so the replicas may know of the change
   bool if_listed = false;  // first check whether the replicas have this member
+  bool force = false;      // the operator says that all silent members are dead
 };
 
 MemberCommands::MemberCommands(sockets::EventLoop& loop, Cluster& cluster, FindRole find_role,
@@ -77,7 +78,7 @@ std::string MemberCommands::refusal(const std::string& verb, const std::string& 
   return {};
 }
 
-void MemberCommands::add(const std::string& who, const Cluster::Done& done) {
+void MemberCommands::add(const std::string& who, bool force, const Cluster::Done& done) {
   NodeId node;
   std::string why = refusal("add", who, node);
   if (why.empty() && cluster_.is_member(node)) {
@@ -93,6 +94,7 @@ void MemberCommands::add(const std::string& who, const Cluster::Done& done) {
     take_back(node, failure, done);
   };
   begin(MemberVerb::add, node, added);
+  change_->force = force;
   cluster_.seat(node, [this](const std::string& failure) {
     if (failure.empty()) {
       ask();
@@ -119,14 +121,15 @@ void MemberCommands::take_back(NodeId node, const std::string& failure, const Cl
   ask();
 }
 
-void MemberCommands::remove(const std::string& who, const Tell& tell, Cluster::Done done) {
+void MemberCommands::remove(const std::string& who, bool force, const Tell& tell,
+                            Cluster::Done done) {
   if (!who.empty() && who.find_first_not_of("abcdefghijklmnopqrstuvwxyz_") == std::string::npos) {
-    return await_role_(who, [this, who, tell, done = std::move(done)](NodeId node) {
+    return await_role_(who, [this, who, force, tell, done = std::move(done)](NodeId node) {
       if (node.value == 0) {
         done("no node has the role " + who);
       } else {
         tell(who + " is " + text_of(node));
-        remove(std::to_string(node.value), tell, done);
+        remove(std::to_string(node.value), force, tell, done);
       }
     });
   }
@@ -145,6 +148,7 @@ void MemberCommands::remove(const std::string& who, const Tell& tell, Cluster::D
         });
   // Without a process here it may still be a member: the replicas' log has the members.
   change_->if_listed = !runs_here;
+  change_->force = force;
   ask();
 }
 
@@ -210,6 +214,13 @@ bool MemberCommands::is_down(NodeId node) const {
   return !cluster_.is_member(node) || cluster_.replica(node).state() == ReplicaProcess::State::down;
 }
 
+/// A member without a process here may run on another machine.
+std::vector<NodeId> MemberCommands::known_dead() const {
+  std::vector<NodeId> dead = cluster_.members();
+  std::erase_if(dead, [this](NodeId node) { return !is_down(node); });
+  return dead;
+}
+
 void MemberCommands::ask(NodeId leader) {
   const auto& addresses = cluster_.replica(leader).addresses();
   const auto rpc = addresses.find("rpc");
@@ -234,6 +245,9 @@ void MemberCommands::ask(NodeId leader) {
     return look_for_member(leader);
   }
   change_->asked = true;
+  if (plan.phase == host::Phase::two_phase && !change_->force) {
+    change_->what.dead = known_dead();
+  }
   client_->call(rpc::members_change, change_->what, {}, call_patience,
                 [this, asked = std::weak_ptr<Change>{change_}](rpc::Answered<Reply>&& answered) {
                   const Reply reply = answered.answer.value_or(

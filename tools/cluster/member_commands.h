@@ -10,6 +10,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "common/kv/command.h"
 #include "common/kv/members.h"
@@ -37,14 +38,15 @@ class MemberCommands {
 
   // `done` is called once, with the empty string or the reason why not. Only one change at a time;
   // others are refused meanwhile. `who` is a node's number; for `remove` also a role such as
-  // `leader`.
+  // `leader`. Without `force`, a minority of phase 3 can only drop members whose processes have
+  // ended here.
 
   /// Starts the node's process with an empty disk. If the cluster does not accept it, the change is
   /// undone and the process ends.
-  void add(const std::string& who, const Cluster::Done& done);
+  void add(const std::string& who, bool force, const Cluster::Done& done);
   /// Stops the process when the others work without it, and renames its data folder. It also
   /// removes members that only the replicas know. If `who` is a role, `tell` first gets the node.
-  void remove(const std::string& who, const Tell& tell, Cluster::Done done);
+  void remove(const std::string& who, bool force, const Tell& tell, Cluster::Done done);
   void transfer(const std::string& who, Cluster::Done done);
 
  private:
@@ -57,6 +59,7 @@ class MemberCommands {
   void ask_another();
   void ask(NodeId leader);
   bool is_down(NodeId node) const;
+  std::vector<NodeId> known_dead() const;
   void look_for_member(NodeId leader);
   void on_reply(const Reply& reply);
   void on_list(NodeId leader, const std::optional<MemberList>& list, const std::string& why);
