@@ -59,6 +59,8 @@ for port in --resp --memcache; do
 done
 sentence 'a port that nobody knows is a wrong flag' \
   grep -q "'smtp' is not tcp" <(everywhere --resp 0 "${server_flags[@]}" --tls-ports resp,smtp)
+sentence 'and so is a port that should speak TLS without a certificate' \
+  grep -q -- '--tls-ports: TLS needs' <(everywhere --resp 0 --tls-ports tcp)
 start_server "$bin/phase1_server" --tcp off --udp off --resp 0.0.0.0:0 "${server_flags[@]}"
 sentence 'with TLS they may come' is "$(cli ping)" PONG
 stop_server
@@ -68,7 +70,8 @@ openssl pkey -aes256 -passout pass:secret -in "$scratch/server.key" -out "$scrat
 sentence 'an encrypted key without a terminal is said to be one' grep -q 'locked.key: is encrypted.*openssl pkey' \
   <(setsid -w "$bin/phase1_server" --tcp off --udp off --resp 0 --log - "${server_flags[@]}" \
     --tls-key "$scratch/locked.key" 2>&1 </dev/null)
-# In the background of a terminal, asking would stop it. `timeout` puts it there.
+# In the background of a terminal, asking would stop it. `timeout` puts it there, unless it is the
+# last command: then bash becomes it, and it stays in the foreground.
 sentence 'and neither does it wait for one in the background' grep -q 'locked.key: is encrypted' \
   <(timeout "$patience_s" script -qec "timeout 20 $bin/phase1_server --tcp off --udp off --resp 0 --log - \
-    ${server_flags[*]} --tls-key $scratch/locked.key" /dev/null </dev/null)
+    ${server_flags[*]} --tls-key $scratch/locked.key; true" /dev/null </dev/null)
