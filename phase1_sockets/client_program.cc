@@ -18,6 +18,7 @@
 #include "common/host/log.h"
 #include "common/host/server_process.h"
 #include "common/host/standard_output.h"
+#include "common/host/start_failure.h"
 #include "common/wire/logfmt.h"
 #include "phase1_sockets/blocked_call_breaker.h"
 #include "phase1_sockets/client_socket.h"
@@ -155,6 +156,7 @@ std::unique_ptr<client::Transport> as_one_transport(
 }
 
 int run_client(const ClientProgram& program, int argc, char** argv) {
+  host::exit_when_resources_lack(program.name);
   host::open_standard_descriptors();  // otherwise a log could receive the printed text
   if (std::setlocale(LC_CTYPE, "") == nullptr ||
       std::strcmp(std::setlocale(LC_CTYPE, nullptr), "C") == 0) {

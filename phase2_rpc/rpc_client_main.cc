@@ -10,6 +10,7 @@
 #include "common/host/address.h"
 #include "common/host/server_process.h"
 #include "common/host/standard_output.h"
+#include "common/host/start_failure.h"
 #include "common/host/tls.h"
 #include "phase1_sockets/client_arguments.h"
 #include "phase1_sockets/client_program.h"
@@ -183,6 +184,7 @@ int run(int argc, char** argv) {
   const bool list = std::any_of(argv, argv + argc,
                                 [](const char* word) { return std::string{word} == "--list"; });
   if (list) {  // only the list, without the console's flags
+    host::exit_when_resources_lack("rpc_client");
     host::Flags flags{"rpc_client", "Lists the methods of an RPC server."};
     declare(flags, settings);
     const auto exit_code = flags.parse(argc, argv);

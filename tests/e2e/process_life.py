@@ -158,6 +158,18 @@ def with_any_memory_a_server_serves_or_says_why_not(cluster):
     assert any(serves_under(cluster, f"--as={most * MIB}") for most in range(32, 1024, 3))
 
 
+@test(2)
+def with_few_descriptors_or_little_memory_a_client_works_or_says_why_not(cluster):
+    port = port_of(start(cluster, server(cluster, log="log")))
+    limits = [f"--nofile={most}" for most in range(4, 12)] + [f"--as={most * MIB}" for most in range(20, 60, 5)]
+    for name in ("tcp_client", "udp_client", "rpc_client"):  # only the first has the right port
+        for limit in limits:
+            ended = subprocess.run(["prlimit", limit, f"{BIN}/{name}", f"127.0.0.1:{port}", "--ping",
+                                    "--timeout", "20ms", "--log", "/dev/null"], capture_output=True, timeout=TIMEOUT_S)
+            assert ended.returncode in (0, 1, EXIT_OF_THE_LOADER), (name, limit, ended)
+            assert ended.returncode == 0 or ended.stdout or ended.stderr, (name, limit)
+
+
 @test(4)
 def a_paxos_server_has_the_threads_of_its_roles_when_it_is_ready(cluster):
     process = cluster.start(1).process  # without its peers, some roles can't begin
