@@ -19,7 +19,8 @@ void add_log_flags(Flags& flags, Phase phase, ServerFlags& target) {
         target.log = text;
         return std::string{text.empty() ? "is empty" : ""};
       },
-      "where requests and answers are logged; - is standard error");
+      "where requests and answers are logged, except those of --resp and --memcache; - is standard "
+      "error");
   flags.add("--log-level", target.log_level, "the least level that is logged");
   flags.finally([&target, folder] {
     if (target.log.empty()) {
@@ -109,6 +110,12 @@ void add_server_flags(Flags& flags, Phase phase, ServerFlags& target,
             "clients of --resp and --memcache must give the password in this file", "FILE");
   add_security_flags(flags, target.security);
   add_tls_ports_flag(flags, target.tls_ports);
+  flags.finally([&target]() -> std::string {
+    const bool asked = target.tls_ports.tcp || target.tls_ports.http;  // the others are the default
+    return asked && !target.security.tls.wanted()
+               ? "--tls-ports: TLS needs all of --tls-cert, --tls-key and --tls-ca"
+               : "";
+  });
   flags.add("--memory-max", target.memory_max,
             "of the store: beyond it writes are refused, and deletes go on; 0: no limit");
   flags.add("--http", target.http, "/metrics, /status and /healthz");
