@@ -63,7 +63,7 @@ void print_only_errors(int severity, const char* message) {
 std::unique_ptr<EventLoop> EventLoop::open(std::string& why) {
   if (!has_descriptors(descriptors_max)) {
     why = std::string{"no descriptors for an event loop: "} + std::strerror(errno) +
-          "; raise the limit (ulimit -n) or take fewer --threads";
+          "; raise the limit (ulimit -n)";
     return nullptr;
   }
   static std::once_flag once;

@@ -205,6 +205,9 @@ bool FrontDoor::open_memcache_udp(std::string& why) {
   host::Endpoint where = options_.memcache;
   where.port = memcache_.port();
   std::vector<Descriptor> sockets = bind_udp(where, 1, why);
+  if (sockets.empty()) {
+    why += "; --memcache takes this port for UDP too";
+  }
   Station& first = *stations_.front();
   for (Descriptor& socket : sockets) {
     first.memcache_udp.push_back(

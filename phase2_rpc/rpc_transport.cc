@@ -168,14 +168,16 @@ std::string RpcTransport::advice() const {
   if (is_refused()) {
     return client::advice_no_listener(Protocol::rpc, servers_);
   }
+  // A full server closes the connection, or sends the client away. Both look like other faults.
+  constexpr const char* or_full = ". Or the server has too many connections (--connections-max)";
   if (failure.empty() || failure == why_no_hello) {
-    return client::advice_silent(Protocol::rpc, servers_);
+    return client::advice_silent(Protocol::rpc, servers_) + (failure.empty() ? or_full : "");
   }
   if (client_.counts().connected > 0) {
     return "The server worked before: see its log";
   }
   return client::advice_wrong_port(Protocol::rpc) +
-         ", the address, and the TLS flags of both sides";
+         ", the address, and the TLS flags of both sides" + or_full;
 }
 
 }  // namespace kv::rpc

@@ -57,7 +57,8 @@ Descriptor open_to_append(const std::string& path, bool for_owner_alone, std::st
   constexpr int flags = O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NONBLOCK | O_NOCTTY;
   Descriptor file{::open(path.c_str(), flags, for_owner_alone ? 0600 : 0644)};
   if (!file.open()) {
-    why = "cannot open log " + path + ": " + std::strerror(errno);
+    const char* const reason = errno == ENXIO ? "nothing reads this pipe" : std::strerror(errno);
+    why = "cannot open log " + path + ": " + reason;
   }
   return file;
 }
