@@ -1,9 +1,9 @@
 // Remembers the last process of each member, to recognise older copies of a disk.
 //
-// Each start of a member is a process. Its number is one higher than the last one on its disk. The
-// process tells its number to every other member, and each records it before it answers. Until all
-// have answered, the process promises nothing. If a disk is restored to an earlier state, the next
-// process starts with a number that the others know already, but with another ID.
+// Each start of a member is a process. It tells every other member its number, its ID and its
+// history (common/kv/start_history.h), and each records it before it answers. Until all have
+// answered, the process promises nothing. If a disk is restored to an earlier state, its history
+// lacks the process that the others know.
 #pragma once
 
 #include <algorithm>
@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "common/core/ids.h"
+#include "common/kv/start_history.h"
 #include "phase3_2pc/messages.h"
 
 namespace kv::two_phase {
@@ -21,11 +22,15 @@ class KnownProcesses {
  public:
   // The last processes of the other members.
 
-  /// True if this process is new, and must be recorded.
-  bool hear(const ProcessOfNode& heard) {
-    Process& known = last_[heard.node];
-    const bool is_later = heard.process.number > known.number;
-    known = is_later ? heard.process : known;
+  void recover(const ProcessOfNode& recorded) {
+    Process& known = last_[recorded.node];
+    known = recorded.process.number > known.number ? recorded.process : known;
+  }
+  /// True if this process is new, and must be recorded. False for an older copy.
+  bool hear(NodeId node, const Process& process, const StartHistory& history) {
+    Process& known = last_[node];
+    const bool is_later = known != process && history.includes(as_start(known), as_start(process));
+    known = is_later ? process : known;
     return is_later;
   }
   Process last_of(NodeId node) const {
@@ -36,25 +41,36 @@ class KnownProcesses {
   std::vector<ProcessOfNode> all() const {
     std::vector<ProcessOfNode> all;
     for (const auto& [node, process] : last_) {
-      all.push_back({node, process});
+      all.push_back({.node = node, .process = process, .history = {}});
     }
     return all;
   }
 
   // The process of this replica.
 
+  void recover_own(const ProcessOfNode& recorded) {
+    own_ = recorded.process;
+    history_ = recorded.history;
+  }
+  /// Record own() and history() before a message has them.
   void begin(const Process& own) {
+    history_.add(as_start(own_));
     own_ = own;
     told_.clear();
   }
+  /// While this disk is no member's, the others may know processes of another disk of its node.
+  void forget_own() { recover_own({}); }
+  /// True if the history has changed, and must be recorded.
+  bool trim_history(const std::vector<NodeId>& peers) { return are_told(peers) && history_.trim(); }
   const Process& own() const { return own_; }
-  /// `node` has recorded `known` as the last process of this node. False if that one is later than
-  /// this process: then this disk is an older copy.
+  const StartHistory& history() const { return history_; }
+  /// `node` has recorded `known` as the last process of this node. False if this disk does not
+  /// have that one: then it is an older copy.
   bool on_answer(NodeId node, const Process& known) {
     if (known == own_) {
       told_.insert(node);
     }
-    return known == own_ || known.number < own_.number;
+    return history_.includes(as_start(known), as_start(own_));
   }
   bool is_told(NodeId node) const { return told_.contains(node); }
   bool are_told(const std::vector<NodeId>& nodes) const {
@@ -62,8 +78,13 @@ class KnownProcesses {
   }
 
  private:
+  static DiskStart as_start(const Process& process) {
+    return {.number = process.number, .id = process.id};
+  }
+
   std::map<NodeId, Process> last_;
   Process own_;
+  StartHistory history_;
   std::set<NodeId> told_;
 };
 

@@ -272,10 +272,12 @@ struct Process {
 struct ProcessOfNode {
   NodeId node;
   Process process;
+  StartHistory history;  // only of this replica's own node
 
   static void fields(auto& self, auto& visit) {
     visit("node", self.node.value);
     visit("process", self.process);
+    visit("history", self.history);
   }
 };
 
@@ -293,7 +295,8 @@ struct Pulse {
   bool tells = false;           // both its roles run, so `committed` is known
   Process process;              // the sender's
   std::uint64_t answers = 0;    // the receiver's process whose pulse this answers; 0: none
-  Process known;  // in an answer: the receiver's last process that the sender has recorded
+  Process known;         // in an answer: the receiver's last process that the sender has recorded
+  StartHistory history;  // with `asks`: the sender's earlier processes
 
   static void fields(auto& self, auto& visit) {
     visit("header", self.header);
@@ -308,6 +311,7 @@ struct Pulse {
     visit("process", self.process);
     visit("answers", self.answers);
     visit("known", self.known);
+    visit("history", self.history);
   }
 };
 

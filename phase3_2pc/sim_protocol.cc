@@ -6,6 +6,7 @@
 #include <unordered_map>
 
 #include "common/core/hash.h"
+#include "common/sim/older_copies.h"
 #include "phase3_2pc/two_phase_replica.h"
 
 namespace kv::two_phase {
@@ -141,6 +142,7 @@ class TwoPhaseSimulation final : public sim::Protocol, public Witness {
       options_.open_bytes_max = TwoPhaseOptions{}.open_bytes_max >> Random{seed}.below(16);
     }
     restarted_.insert(self);
+    copies_.restart(self);
     if (operated_ && nodes > 1) {
       return std::make_unique<OperatedReplica>(self, members, nodes, options_, sight_);
     }
@@ -168,6 +170,7 @@ class TwoPhaseSimulation final : public sim::Protocol, public Witness {
                                     std::ranges::any_of(lists_, holds_all));
     if (may) {
       lost_.insert(node);
+      copies_.lose_disk(node);
       lists_.erase(node);
     }
     return may;
@@ -189,6 +192,7 @@ class TwoPhaseSimulation final : public sim::Protocol, public Witness {
 
   Found check_key(const TwoPhaseReplica& replica, NodeId node, const std::string& key,
                   const char* invariant) const;
+  Found check_copies(const TwoPhaseReplica& replica, NodeId node);
   Found check_restarted(const TwoPhaseReplica& replica, NodeId node);
   void learn_from_snapshot(const TwoPhaseReplica& replica, NodeId node);
   Found check_touched(const TwoPhaseReplica& replica, NodeId node);
@@ -206,6 +210,7 @@ class TwoPhaseSimulation final : public sim::Protocol, public Witness {
   TwoPhaseOptions options_;
   const bool operated_;
   Sight sight_;
+  sim::OlderCopies copies_;
   std::map<NodeId, std::uint64_t> lists_;  // of members whose disks have everything
   std::set<NodeId> alone_;                 // the only member when their process started, or later
   std::unordered_map<TxnId, bool> decisions_;
@@ -262,6 +267,19 @@ void TwoPhaseSimulation::committed(const TxnId& txn) {
   open_.erase(begun);
 }
 
+TwoPhaseSimulation::Found TwoPhaseSimulation::check_copies(const TwoPhaseReplica& replica,
+                                                           NodeId node) {
+  const KnownProcesses& processes = replica.processes();
+  // The upper half of a process's number differs for each disk of a node. A newcomer takes over
+  // what its copy knows.
+  const auto start_of = [&](NodeId other) {
+    const Process last = replica.identity().speaks() ? processes.last_of(other) : Process{};
+    return DiskStart{.disk = last.id == 0 ? 0 : (last.number >> 32) + 1, .id = last.id};
+  };
+  return copies_.check(node, {.disk = replica.identity().disk(), .id = processes.own().id},
+                       start_of);
+}
+
 std::optional<sim::Violation> TwoPhaseSimulation::check(std::span<const Replica* const> replicas,
                                                         NodeId stepped) {
   if (broken_) {
@@ -285,6 +303,9 @@ std::optional<sim::Violation> TwoPhaseSimulation::check(std::span<const Replica*
     alone_.erase(stepped);
   } else if (replica->changes().now().members.size() == 1) {
     alone_.insert(stepped);
+  }
+  if (Found found = operated_ && replica != nullptr ? check_copies(*replica, stepped) : Found{}) {
+    return found;
   }
   if (waits && !operated_ && !lost_.contains(stepped)) {
     return sim::Violation{.invariant = "no_disk_is_called_lost",

@@ -112,6 +112,18 @@ void TwoPhaseReplica::leave_if_older_copy(Instant now, NodeId from, const Pulse&
   }
 }
 
+void TwoPhaseReplica::begin_process() {
+  if (is_out()) {
+    processes_.forget_own();
+  }
+  processes_.begin({coordinator_.boot(), process_id_});
+  outbox_.record(RecordKind::processes, own_process());
+}
+
+ProcessOfNode TwoPhaseReplica::own_process() const {
+  return {.node = self_, .process = processes_.own(), .history = processes_.history()};
+}
+
 /// Learns whether this disk has seen all processes of its node, and tells the sender the same about
 /// its disk.
 void TwoPhaseReplica::compare_processes(Instant now, NodeId from, const Pulse& pulse,
@@ -123,11 +135,15 @@ void TwoPhaseReplica::compare_processes(Instant now, NodeId from, const Pulse& p
     if (!processes_.on_answer(from, pulse.known)) {
       return disown(now, from, out);
     }
+    if (processes_.trim_history(outbox_.peers())) {
+      outbox_.record(RecordKind::processes, own_process());
+    }
     heard_ = heard_ || pulse.tells;
   }
   if (pulse.asks) {
-    if (const ProcessOfNode process{from, pulse.process}; processes_.hear(process)) {
-      outbox_.record(RecordKind::processes, process);
+    if (processes_.hear(from, pulse.process, pulse.history)) {
+      outbox_.record(RecordKind::processes,
+                     ProcessOfNode{.node = from, .process = pulse.process, .history = {}});
     }
     Pulse answer = this->pulse();
     answer.asks = !processes_.is_told(from);
@@ -285,7 +301,8 @@ void TwoPhaseReplica::adopt(Instant now, const Configured& configured, Effects& 
   coordinator_.begin_after(now,
                            identity_.since() >> boots_of_a_disk_shift << boots_of_a_disk_shift);
   forwards_.start(coordinator_.boot());
-  processes_.begin({coordinator_.boot(), process_id_});
+  processes_.forget_own();
+  begin_process();
   if (killed_.coordinator) {  // it begins on the disk only
     coordinator_.die();
     forwards_.die();

@@ -54,7 +54,11 @@ void TwoPhaseReplica::recover_members(RecordKind kind, ByteView record) {
     }
   } else if (kind == RecordKind::processes) {
     for (const ProcessOfNode& process : items_of<ProcessOfNode>(record)) {
-      processes_.hear(process);
+      if (process.node == self_) {
+        processes_.recover_own(process);
+      } else {
+        processes_.recover(process);
+      }
     }
   } else if (kind == RecordKind::promises) {
     changes_.recover(items_of<Promises>(record).back());
@@ -70,6 +74,7 @@ struct TwoPhaseReplica::Head {
   Configured configured;  // version 0: the founders
   Promises promises;
   std::vector<ProcessOfNode> processes;
+  ProcessOfNode own;
 
   static void fields(auto& self, auto& visit) {
     visit("coordinator", self.coordinator);
@@ -78,6 +83,7 @@ struct TwoPhaseReplica::Head {
     visit("configured", self.configured);
     visit("promises", self.promises);
     visit("processes", self.processes);
+    visit("own", self.own);
   }
 };
 
@@ -107,6 +113,7 @@ bool TwoPhaseReplica::open_image() {
   head.configured = changes_.configured();
   head.promises = changes_.promises();
   head.processes = processes_.all();
+  head.own = own_process();
   coordinator_.encode_head(head.coordinator);
   participant_.begin_snapshot(head.participant);
   head_out_ = wire::encode(head);
@@ -165,10 +172,11 @@ void TwoPhaseReplica::restore_piece(ByteView piece, std::optional<Part> only, By
     if (!only) {
       changes_.recover(head->configured);
       changes_.recover(head->promises);
+      processes_.recover_own(head->own);
       std::ranges::for_each(head->known, [this](const KnownDisk& known) { recover_disk(known); });
     }
     for (const ProcessOfNode& process : head->processes) {
-      processes_.hear(process);  // a new member's copy has them too
+      processes_.recover(process);  // a new member's copy has them too
     }
     check(only == Part::participant || coordinator_.restore_head(head->coordinator));
     check(only == Part::coordinator || participant_.restore_head(head->participant));

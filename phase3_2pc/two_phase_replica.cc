@@ -72,7 +72,7 @@ void TwoPhaseReplica::start(Instant now, Effects& out) {
     coordinator_.start(now);
     forwards_.start(coordinator_.boot());
   }
-  processes_.begin({coordinator_.boot(), process_id_});
+  begin_process();
   pulse_at_ = now;
   flush(now, out);
 }
@@ -329,18 +329,20 @@ bool TwoPhaseReplica::alarm_due(Instant now, NodeId about) {
 
 Pulse TwoPhaseReplica::pulse() const {
   const bool can_tell = alive_.coordinator && alive_.participant;
+  const bool asks = !takes_part() || !processes_.are_told(outbox_.peers());
   return {.header = header(),
           .applied = participant_.state().applied(),
           .checksum = participant_.state().checksum(),
           .presumes_commit = options_.presumed == Presumed::commit,
           .disk = identity_.disk(),
-          .asks = !takes_part() || !processes_.are_told(outbox_.peers()),
+          .asks = asks,
           .committed = can_tell ? participant_.state().applied() - coordinator_.unsecured() : 0,
           .full = peer_health_.full().contains(self_),
           .tells = can_tell,
           .process = processes_.own(),
           .answers = 0,
-          .known = {}};
+          .known = {},
+          .history = asks ? processes_.history() : StartHistory{}};
 }
 
 bool TwoPhaseReplica::is_member(NodeId node) const {

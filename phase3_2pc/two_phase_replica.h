@@ -74,6 +74,7 @@ class TwoPhaseReplica : public Replica, public Roles, public Members {
 
   const Participant& participant() const { return participant_; }
   const Coordinator& coordinator() const { return coordinator_; }
+  const KnownProcesses& processes() const { return processes_; }
   const DiskIdentity& identity() const { return identity_; }
   const MemberChanges& changes() const { return changes_; }
   const PeerHealth& peer_health() const { return peer_health_; }
@@ -126,6 +127,8 @@ class TwoPhaseReplica : public Replica, public Roles, public Members {
   void note_lost_disk(NodeId of, NodeId from, Effects& out) const;
   void compare_processes(Instant now, NodeId from, const Pulse& pulse, Effects& out);
   void leave_if_older_copy(Instant now, NodeId from, const Pulse& pulse, Effects& out);
+  void begin_process();
+  ProcessOfNode own_process() const;
   void disown(Instant now, NodeId from, Effects& out);
   void hear(Instant now, NodeId from, const Introduction& introduction, Effects& out);
   bool route_about_members(Instant now, NodeId from, MessageKind kind, ByteView body);

@@ -383,6 +383,7 @@ struct Met {
   std::uint64_t since = 0;
   bool voted = false;  // its acceptor has spoken, and forgot nothing
   DiskStart start;
+  StartHistory history;
 
   static void fields(auto& self, auto& visit) {
     visit("node", self.node);
@@ -393,6 +394,7 @@ struct Met {
     visit("since", self.since);
     visit("voted", self.voted);
     visit("start", self.start);
+    visit("history", self.history);
   }
 };
 

@@ -97,6 +97,7 @@ struct PaxosOptions {
   std::size_t read_log_slots_max = 512 * 1024;
 
   SessionBounds sessions;
+  Duration mark_after{};  // see DiskIdentity::Options
 
   /// For simulations: the acceptor reports to itself what has become durable.
   bool watch_durability = false;

@@ -16,7 +16,8 @@ void OwnDisk::recover(const Met& met) {
                      .start = met.start,
                      .speaks = met.speaks,
                      .waited = met.waited || disowned,
-                     .since = met.since});
+                     .since = met.since,
+                     .history = met.history});
   if (own) {
     voted_ = met.speaks || met.voted ? met.disk : voted_;
     incarnation_ = met.incarnation;
@@ -73,7 +74,8 @@ Met OwnDisk::as_met(const DiskNote& note) const {
           .waited = note.waited,
           .since = note.since,
           .voted = own && note.disk == voted_,
-          .start = note.start};
+          .start = note.start,
+          .history = note.history};
 }
 
 void OwnDisk::record(const DiskNote& note) {

@@ -23,9 +23,11 @@ namespace kv::paxos {
 class OwnDisk final : private IdentityOutput {
  public:
   /// `members` are the founders, if `self` is among them; otherwise the nodes to ask.
-  OwnDisk(NodeId self, const std::vector<NodeId>& members, RoleOutput& output)
+  OwnDisk(NodeId self, const std::vector<NodeId>& members, RoleOutput& output,
+          Duration mark_after = {})
       : self_(self),
-        identity_(self, members, {.silent_at_start = std::chrono::milliseconds{400}}),
+        identity_(self, members,
+                  {.silent_at_start = std::chrono::milliseconds{400}, .mark_after = mark_after}),
         output_(output) {}
 
   void recover(const Met& met);
@@ -35,6 +37,7 @@ class OwnDisk final : private IdentityOutput {
   void learn(const Configurations& configurations, Slot applied);
   void hear(Instant now, NodeId from, const Introduction& introduction);
   void tick(Instant now) { identity_.tick(now, *this); }
+  void see_write(Instant now) { identity_.see_write(now); }
   Instant wake_at() const { return identity_.wake_at(); }
   void disown(std::uint64_t fresh) { identity_.disown(fresh, {}, *this); }
 

@@ -23,7 +23,7 @@ PaxosReplica::PaxosReplica(NodeId self, std::vector<NodeId> members, PaxosOption
       options_(options),
       random_(options.seed),
       output_(self, options.note_level),
-      disk_(self, members_, output_),
+      disk_(self, members_, output_, options.mark_after),
       join_requests_(options_),
       frontend_(self, options_),
       member_requests_(options_) {
@@ -133,6 +133,9 @@ void PaxosReplica::hear_at_home(Instant now, NodeId from, ByteView message) {
 void PaxosReplica::hear_progress(const Progress& progress) {
   diverged_ = diverged_ || progress.diverged;
   if (!diverged_) {
+    if (progress.applied > applied_) {
+      disk_.see_write(now_);
+    }
     applied_ = progress.applied;
     frontend_.on_progress(applied_, output_);
   }

@@ -10,6 +10,7 @@
 #include "common/core/quorum.h"
 #include "common/core/random.h"
 #include "common/sim/founders.h"
+#include "common/sim/older_copies.h"
 #include "phase4_paxos/invariants.h"
 #include "phase4_paxos/late_roles.h"
 #include "phase4_paxos/paxos_replica.h"
@@ -81,7 +82,9 @@ class PaxosSimulation final : public sim::Protocol {
   std::unique_ptr<Replica> make(NodeId self, std::uint32_t nodes, std::uint64_t seed) override {
     std::vector<NodeId> members = founders_.flags_of(self, nodes, seed);
     options_.seed = seed;
+    options_.mark_after = operated_ ? servers_mark_after : Duration{};
     invariants_.on_restart(self);
+    copies_.restart(self);
     silent_.resize(nodes);
     seen_.resize(nodes);
     if (operated_ && apart_) {
@@ -120,6 +123,11 @@ class PaxosSimulation final : public sim::Protocol {
     if (auto broken = seen_[i].incarnation ? check_voter(*replicas_[i]) : std::nullopt) {
       return broken;
     }
+    if (operated_ && replicas_[i] != nullptr) {
+      if (auto broken = copies_.check(stepped, replicas_[i]->disk().identity())) {
+        return broken;
+      }
+    }
     const Learner* learner = seen_[i].incarnation ? replicas_[i]->learner() : nullptr;
     if (learner != nullptr && learner->applied() >= seen_applied_) {
       seen_applied_ = learner->applied();
@@ -153,6 +161,7 @@ class PaxosSimulation final : public sim::Protocol {
     }
     std::erase_if(durable_, [node](const auto& each) { return each.first.first == node; });
     founders_.lose_disk(node);
+    copies_.lose_disk(node);
     invariants_.forgot(node);
     return true;
   }
@@ -214,6 +223,7 @@ class PaxosSimulation final : public sim::Protocol {
 
   PaxosOptions options_;
   sim::Founders founders_;
+  sim::OlderCopies copies_;
   /// For each acceptor's disk: everything chosen up to this slot is on it.
   std::map<std::pair<NodeId, std::uint64_t>, Slot> durable_;
   std::vector<Seen> seen_;

@@ -278,6 +278,7 @@ struct Met {
     visit("waited", self.disk.waited);
     visit("since", self.disk.since);
     visit("start", self.disk.start);
+    visit("history", self.disk.history);
   }
 };
 

@@ -304,6 +304,9 @@ void RaftNode::after_step(Instant now, Effects& out) {
     seen_truncations_ = raft_.log().truncations();
     look_for_truncated();
   }
+  if (applied_ < raft_.commit()) {
+    identity_.see_write(now);
+  }
   apply_committed(out);
   if (diverged_) {
     return;

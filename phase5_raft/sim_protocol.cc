@@ -10,6 +10,7 @@
 #include "common/core/quorum.h"
 #include "common/core/random.h"
 #include "common/sim/founders.h"
+#include "common/sim/older_copies.h"
 #include "phase5_raft/effect_rules.h"
 #include "phase5_raft/members_seen.h"
 #include "phase5_raft/raft_properties.h"
@@ -136,7 +137,9 @@ class RaftSimulation final : public sim::Protocol {
   std::unique_ptr<Replica> make(NodeId self, std::uint32_t nodes, std::uint64_t seed) override {
     raft_nodes_.erase(self.value);
     silent_.resize(nodes);
-    const RaftReplicaOptions options = options_for(seed, note_level_);
+    copies_.restart(self);
+    RaftReplicaOptions options = options_for(seed, note_level_);
+    options.disks.mark_after = operated_ ? servers_mark_after : Duration{};
     std::vector<NodeId> flags = founders_.flags_of(self, nodes, seed);
     if (operated_) {
       return std::make_unique<OperatedReplica>(self, std::move(flags), silent_, options);
@@ -164,6 +167,9 @@ class RaftSimulation final : public sim::Protocol {
     if (auto broken = check_disk(stepped, raft_node->identity())) {
       return broken;
     }
+    if (auto broken = operated_ ? copies_.check(stepped, raft_node->identity()) : std::nullopt) {
+      return broken;
+    }
     const bool fresh = std::exchange(raft_nodes_[stepped.value], raft_node) != raft_node;
     if (auto broken = properties_.after_step(raft_node->raft(), fresh, raft_node->applied(),
                                              raft_node->checksum())) {
@@ -181,6 +187,7 @@ class RaftSimulation final : public sim::Protocol {
     }
     members_.lose_disk(node);
     founders_.lose_disk(node);
+    copies_.lose_disk(node);
     return true;
   }
 
@@ -215,6 +222,7 @@ class RaftSimulation final : public sim::Protocol {
   bool operated_;
   std::map<std::uint32_t, const RaftNode*> raft_nodes_;
   sim::Founders founders_;
+  sim::OlderCopies copies_;
   MembersSeen members_;
   std::vector<bool> silent_;  // may not take part yet, or never will on its new disk
   std::map<std::uint32_t, std::uint64_t> disks_;  // by node: the disk on which it took part

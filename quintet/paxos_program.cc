@@ -79,6 +79,7 @@ std::unique_ptr<Replica> make(const rpc::ReplicaSettings& given, const Settings&
   paxos::PaxosOptions options = settings.paxos;
   options.seed = given.seed;
   options.note_level = given.note_level;
+  options.mark_after = given.syncs ? servers_mark_after : Duration{};
   if (settings.colocate || given.recorded) {
     return std::make_unique<paxos::PaxosReplica>(given.self, given.nodes, options);
   }

@@ -34,6 +34,7 @@ std::unique_ptr<Replica> make(const rpc::ReplicaSettings& settings, RaftReplicaO
   options.heartbeat_every = options.election_timeout / 8;
   options.seed = settings.seed;
   options.note_level = settings.note_level;
+  options.disks.mark_after = settings.syncs ? servers_mark_after : Duration{};
   return std::make_unique<RaftReplica>(settings.self, settings.nodes, options);
 }
 

@@ -24,6 +24,7 @@ struct ReplicaSettings {
   std::uint64_t seed = 0;  // different for each start and node
   Level note_level = Level::info;
   bool recorded = false;  // with --record or --replay: the same calls must give the same effects
+  bool syncs = true;      // false: a loss of power can take records that were called durable
 };
 
 /// Which replicas a write needs.

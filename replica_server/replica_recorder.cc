@@ -126,7 +126,8 @@ int replay_recording(const ReplicaProgram& program, const ReplayFlags& flags) {
                                      .nodes = head->nodes,
                                      .seed = head->seed,
                                      .note_level = static_cast<Level>(head->note_level),
-                                     .recorded = true});
+                                     .recorded = true,
+                                     .syncs = flags.syncs});
   const host::ReplayOutcome outcome = host::replay(recording, *replica,
                                                    {.until = flags.until,
                                                     .before_last =

@@ -19,6 +19,7 @@ struct ReplayFlags {
   std::string file;   // empty: serve
   std::string until;  // an operation's ID: stop after it
   bool trap = false;  // stop in the debugger right before it
+  bool syncs = true;  // as in ReplicaSettings, from the recorded flags
 };
 
 /// Prints the replica's log lines with their original times. Returns the exit status: 0 if every

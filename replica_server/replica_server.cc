@@ -334,7 +334,8 @@ bool ReplicaServer::Parts::open_replica(std::string& why) {
   replica = host::ReplicaHost::start(program.make({.self = server.node,
                                                    .nodes = nodes,
                                                    .seed = chance.next(),
-                                                   .note_level = server.log_level}),
+                                                   .note_level = server.log_level,
+                                                   .syncs = server.sync != "never"}),
                                      disk, *transport, *log, host_options(chance), why);
   return replica != nullptr;
 }
@@ -478,6 +479,7 @@ int run_replica_server(const ReplicaProgram& program, int argc, char** argv) {
     return *exit_code;
   }
   if (!again.file.empty()) {
+    again.syncs = settings.server.sync != "never";
     return replay_recording(program, again);
   }
   if (settings.server.log != "-") {  // otherwise standard error has the log's line

@@ -77,6 +77,7 @@ void DiskIdentity::recover(const DiskNote& note) {
                               : DiskStanding::founding;
     waited_ = note.waited;
     since_ = note.since;
+    history_ = note.history;
   }
 }
 
@@ -89,6 +90,9 @@ void DiskIdentity::start(Instant now, std::uint64_t fresh, const DisksOfCluster&
     waited_ = true;
   }
   DiskStart& own = starts_[self_];
+  if (compares_starts()) {
+    history_.add(own);
+  }
   own = {.disk = disk(), .number = own.disk == disk() ? own.number + 1 : 1, .id = fresh};
   if (is_new || compares_starts()) {
     record_own(output);
@@ -145,7 +149,7 @@ void DiskIdentity::hear(Instant now, NodeId from, const Introduction& introducti
   remember_start(from, introduction, output);
   if (introduction.answers) {
     hear_answer(now, from, introduction.noted, output);
-    compare_start(from, introduction);
+    compare_start(from, introduction, output);
   }
   if (introduction.asks) {
     answer(from, introduction, output);
@@ -201,6 +205,7 @@ void DiskIdentity::answer(NodeId from, const Introduction& asked, IdentityOutput
   Introduction told = introduction();
   told.answers = true;
   told.start = own_start();
+  told.history = history_;
   told.known = start_of(from);
   if (member != nullptr && member->disk != 0) {
     told.noted = member->disk;
@@ -243,27 +248,48 @@ void DiskIdentity::remember_start(NodeId of, const Introduction& introduction,
                                   IdentityOutput& output) {
   const DiskStart& start = introduction.start;
   const DiskOfMember* const member = list_.find(of);
-  if (start.number == 0 || introduction.standing != DiskStanding::member ||
-      (member != nullptr && member->disk != 0 && member->disk != start.disk)) {
-    return;  // it does not say, or is no member's disk
+  const bool is_members = member != nullptr && member->disk != 0
+                              ? member->disk == start.disk
+                              : introduction.standing == DiskStanding::member;
+  if (start.number == 0 || !is_members) {
+    return;
   }
   DiskStart& known = starts_[of];
-  if (known.disk != start.disk || known.number < start.number) {
+  if (known.disk != start.disk || (known != start && introduction.history.includes(known, start))) {
     known = start;
     output.record(note_of(of));
   }
 }
 
-void DiskIdentity::compare_start(NodeId with, const Introduction& answer) {
+// A waiting disk may be a copy too: from before the list that accepted it.
+void DiskIdentity::compare_start(NodeId with, const Introduction& answer, IdentityOutput& output) {
   const DiskStart own = own_start();
   const DiskStart& known = answer.known;
-  if (known == own || answer.start.number == 0) {
-    compared_.insert(with);
-  } else if (known.disk == own.disk && known.number >= own.number && is_member()) {
+  if (known.disk == own.disk && !history_.includes(known, own)) {
     is_older_copy_ = true;
+    return;
+  }
+  if ((known.disk == own.disk && known.number == own.number) || answer.start.number == 0) {
+    compared_.insert(with);
   }
   if (std::ranges::all_of(others(), [this](NodeId node) { return compared_.contains(node); })) {
     silent_until_ = {};
+    if (is_member() && history_.trim()) {
+      record_own(output);
+    }
+  }
+}
+
+void DiskIdentity::raise_mark(IdentityOutput& output) {
+  mark_at_ = never;
+  const std::vector<NodeId> nodes = others();
+  if (!is_member() || nodes.empty()) {
+    return;
+  }
+  ++starts_[self_].mark;
+  record_own(output);
+  for (const NodeId node : nodes) {
+    output.send(node, question());
   }
 }
 
@@ -352,6 +378,9 @@ void DiskIdentity::disown(std::uint64_t fresh, std::string_view why, IdentityOut
 }
 
 void DiskIdentity::tick(Instant now, IdentityOutput& output) {
+  if (now >= mark_at_) {
+    raise_mark(output);
+  }
   speak_if_vouched_for(now, output);
   silent_until_ = now < silent_until_ ? silent_until_ : Instant{};
   if (speaks() || now < ask_at_) {
@@ -368,6 +397,7 @@ Introduction DiskIdentity::question() const {
   Introduction question = introduction();
   question.asks = true;
   question.start = own_start();
+  question.history = history_;
   return question;
 }
 
@@ -391,7 +421,7 @@ std::vector<NodeId> DiskIdentity::those_to_ask() const {
 
 Instant DiskIdentity::wake_at() const {
   if (is_member()) {
-    return speaks() ? never : std::min(silent_until_, ask_at_);
+    return speaks() ? mark_at_ : std::min(silent_until_, ask_at_);
   }
   const bool listens = standing_ == DiskStanding::founding && vouchers_.size() >= vouchers_needed();
   return listens ? std::min(founds_at_, ask_at_) : ask_at_;
@@ -427,7 +457,8 @@ DiskNote DiskIdentity::note_of(NodeId node) const {
           .start = start_of(node),
           .speaks = own && is_member(),
           .waited = own && waited_,
-          .since = own ? since_ : 0};
+          .since = own ? since_ : 0,
+          .history = own ? history_ : StartHistory{}};
 }
 
 std::vector<DiskNote> DiskIdentity::notes() const {

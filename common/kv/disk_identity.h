@@ -14,11 +14,11 @@
 // 4. A disk that was refused, disowned or removed waits, also after a restart. Only a list that
 //    names the disk ends this.
 //
-// 5. A disk may be an older copy of itself, which has forgotten promises. So each start of a disk
-//    has a number, and the others remember the last one. A member that starts asks them for it, and
-//    speaks when all have answered, or after some time, because members may be down. If they know a
-//    start that the disk does not know, its promises are lost, and it waits. (Phase 3 needs all
-//    answers, and compares processes itself. In phase 4, acceptors answer from the beginning.)
+// 5. A disk may be an older copy of itself, which has forgotten promises. So the others remember
+//    its last start, and accept a later one only with a history that includes it (start_history.h).
+//    A member that starts asks them, and speaks when all have answered, or after some time, because
+//    members may be down. If they know a start or a mark that the disk lacks, it waits. (Phase 3
+//    needs all answers, and compares processes itself. In phase 4, acceptors answer at once.)
 //
 // In addition, each protocol counts a vote or an acknowledgement only for the disk in its own
 // member list. A promise of one disk never counts for another disk of the same node.
@@ -36,6 +36,7 @@
 #include "common/core/ids.h"
 #include "common/core/level.h"
 #include "common/core/time.h"
+#include "common/kv/start_history.h"
 
 namespace kv {
 
@@ -47,20 +48,6 @@ enum class DiskStanding : std::uint8_t {
 constexpr DiskStanding last_of(DiskStanding) {
   return DiskStanding::member;
 }
-
-/// Numbers rise with each start of the same disk; `id` is random.
-struct DiskStart {
-  std::uint64_t disk = 0;
-  std::uint64_t number = 0;
-  std::uint64_t id = 0;
-
-  bool operator==(const DiskStart&) const = default;
-  static void fields(auto& self, auto& visit) {
-    visit("disk", self.disk);
-    visit("number", self.number);
-    visit("id", self.id);
-  }
-};
 
 /// The disk and the address of a member.
 struct DiskOfMember {
@@ -103,9 +90,10 @@ struct Introduction {
   bool answers = false;  // this is an answer: `noted` is the first disk …
   /// … of the receiver's node that the sender knows; 0: the sender can't tell.
   std::uint64_t noted = 0;
-  DisksOfCluster list;  // the newest one that is durable at the sender
-  DiskStart start;      // the sender's last one, in questions and answers; number 0: none
-  DiskStart known;      // an answer: the last start of the receiver's node as a member
+  DisksOfCluster list;   // the newest one that is durable at the sender
+  DiskStart start;       // the sender's last one, in questions and answers; number 0: none
+  DiskStart known;       // an answer: the last start of the receiver's node as a member
+  StartHistory history;  // before `start`
 
   bool operator==(const Introduction&) const = default;
   static void fields(auto& self, auto& visit) {
@@ -117,6 +105,7 @@ struct Introduction {
     visit("list", self.list);
     visit("start", self.start);
     visit("known", self.known);
+    visit("history", self.history);
   }
 };
 
@@ -130,6 +119,7 @@ struct DiskNote {
   bool speaks = false;      // it is a member's disk
   bool waited = false;      // it can't be a founder's first disk any more
   std::uint64_t since = 0;  // the version of the list that accepted it; 0: it is a founder's
+  StartHistory history;     // before `start`
 
   bool operator==(const DiskNote&) const = default;
 };
@@ -150,6 +140,9 @@ class IdentityOutput {
   virtual void note(Level level, std::string_view fields) = 0;
 };
 
+/// DiskIdentity::Options::mark_after of the servers.
+inline constexpr Duration servers_mark_after = std::chrono::milliseconds{500};
+
 class DiskIdentity {
  public:
   struct Options {
@@ -160,6 +153,8 @@ class DiskIdentity {
     Duration ask_every = std::chrono::milliseconds{100};  // while it may not speak
     /// How long a member that starts is silent if others do not answer; 0: it does not ask them.
     Duration silent_at_start{};
+    /// How long after a write a member raises its mark (DiskStart), and tells the others; 0: never.
+    Duration mark_after{};
   };
 
   /// `founders`: all founders by number, with `self`. If `self` is not among them, it joins an
@@ -179,6 +174,12 @@ class DiskIdentity {
   void learn(const DisksOfCluster& list, IdentityOutput& output);
   void hear(Instant now, NodeId from, const Introduction& introduction, IdentityOutput& output);
   void tick(Instant now, IdentityOutput& output);
+  /// The replica has applied a write.
+  void see_write(Instant now) {
+    if (mark_at_ == never && options_.mark_after > Duration{}) {
+      mark_at_ = now + options_.mark_after;
+    }
+  }
   Instant wake_at() const;
   /// The disk is an old copy of itself and has lost later promises. From now on it waits, under a
   /// new ID: `fresh`, not 0.
@@ -200,6 +201,8 @@ class DiskIdentity {
   bool is_expected() const { return expected_; }
   /// The first disk of a founder, as noted here; 0: not known.
   std::uint64_t first_disk_of(NodeId node) const;
+  /// The last start of that node that is known here.
+  DiskStart start_of(NodeId node) const;
   /// The newest list known, from this replica or another one. Use it to find the others, not to
   /// count votes.
   const DisksOfCluster& newest_list() const;
@@ -218,9 +221,9 @@ class DiskIdentity {
   void hear_answer(Instant now, NodeId from, std::uint64_t noted, IdentityOutput& output);
   bool compares_starts() const { return options_.silent_at_start > Duration{}; }
   void remember_start(NodeId of, const Introduction& introduction, IdentityOutput& output);
-  void compare_start(NodeId with, const Introduction& answer);
+  void compare_start(NodeId with, const Introduction& answer, IdentityOutput& output);
   DiskStart own_start() const;
-  DiskStart start_of(NodeId node) const;
+  void raise_mark(IdentityOutput& output);
   Introduction question() const;
   DiskNote note_of(NodeId node) const;
   std::vector<NodeId> others() const;
@@ -242,6 +245,7 @@ class DiskIdentity {
   bool expected_ = false;
   bool complained_ = false;
   std::map<NodeId, DiskStart> starts_;  // the last ones as members, and this disk's own
+  StartHistory history_;                // of this disk
   std::set<NodeId> compared_;           // who answered a member that has just started
   Instant silent_until_{};              // 0: it may speak
   bool is_older_copy_ = false;
@@ -251,6 +255,7 @@ class DiskIdentity {
   std::set<NodeId> strangers_;  // founders that can't tell
   Instant founds_at_ = never;
   Instant ask_at_ = never;
+  Instant mark_at_ = never;
 };
 
 }  // namespace kv

@@ -23,6 +23,7 @@ constexpr std::uint32_t long_writes_max = 300;
 constexpr Duration quiet_around_loss = std::chrono::seconds{1};
 constexpr std::uint32_t operations_drawn_max = 4000;
 constexpr std::uint32_t faults_drawn_max = 12;
+constexpr std::uint32_t unheard_starts_max = 3;
 
 class Swarm {
  public:
@@ -61,6 +62,7 @@ class Swarm {
   void draw_long_absence();
   void draw_member_faults();
   void draw_quiet_loss(Random& random);
+  void draw_unheard_starts(Random& random, const Fault& loss);
   void draw_last_deaths(Random& random);
   void draw_clock(Fault& fault);
   void draw_partition(Fault& fault);
@@ -347,6 +349,21 @@ void Swarm::draw_quiet_loss(Random& random) {
   Fault third = first;
   third.at = second.at + *second.lasts + quiet_around_loss;
   scenario_.faults.insert(scenario_.faults.end(), {first, second, third});
+  if (second.damage == DiskDamage::older) {
+    draw_unheard_starts(random, second);
+  }
+}
+
+/// After `loss`, the node's first processes end before anybody hears of them.
+void Swarm::draw_unheard_starts(Random& random, const Fault& loss) {
+  Fault crash = loss;
+  crash.damage = DiskDamage::none;
+  crash.point = CrashPoint::after_sync;
+  for (std::uint64_t left = random.below(unheard_starts_max + 1); left > 0; --left) {
+    crash.at += milliseconds{1};
+    crash.lasts = crash.lasts.value_or(Duration{}) + milliseconds{20};
+    scenario_.faults.push_back(crash);
+  }
 }
 
 void Swarm::draw_clock(Fault& fault) {

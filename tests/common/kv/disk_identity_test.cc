@@ -93,6 +93,7 @@ class Places {
 
   DiskIdentity& at(std::uint32_t node) { return *places_.at(node)->identity; }
   Place& place(std::uint32_t node) { return *places_.at(node); }
+  void write(std::uint32_t node) { at(node).see_write(now_); }
   bool speaks(std::uint32_t node) { return at(node).speaks(); }
   DisksOfCluster list_of(std::uint64_t version, const std::vector<std::uint32_t>& nodes) {
     DisksOfCluster list{.cluster = 77, .version = version, .members = {}};
@@ -322,7 +323,7 @@ namespace {
 
 /// Three members that compare their starts.
 struct Compared : Places {
-  Compared() : Places{{.silent_at_start = milliseconds{400}}} {
+  Compared() : Places{{.silent_at_start = milliseconds{400}, .mark_after = milliseconds{500}}} {
     for (std::uint32_t node = 1; node <= 3; ++node) {
       start(node, three);
     }
@@ -330,6 +331,14 @@ struct Compared : Places {
     list = list_of(1, {1, 2, 3});
     for (std::uint32_t node = 1; node <= 3; ++node) {
       learn(node, list);
+    }
+  }
+  /// Each run is long enough for the others to answer.
+  void restart(std::uint32_t node, std::size_t times = 1) {
+    for (std::size_t i = 0; i < times; ++i) {
+      place(node).notes = at(node).notes();  // as a snapshot does
+      start(node, three, list);
+      run(milliseconds{10});
     }
   }
   DisksOfCluster list;
@@ -386,6 +395,65 @@ BOOST_FIXTURE_TEST_CASE(an_older_copy_is_told_so_also_by_one_that_comes_later, C
   connect(1, 2);
   run(milliseconds{20});
   BOOST_TEST(at(1).is_older_copy());
+}
+
+BOOST_AUTO_TEST_CASE(an_older_copy_is_refused_however_often_it_was_started_out_of_reach) {
+  for (const std::size_t starts : {std::size_t{1}, std::size_t{20}, StartHistory::starts_max + 9}) {
+    Compared places;
+    const std::vector<DiskNote> copy = places.place(1).notes;
+    places.restart(1);
+    places.stop(3);
+    places.stop(2);
+    places.place(1).notes = copy;
+    places.start(1, three, places.list);
+    places.restart(1, starts);
+    BOOST_TEST(!places.at(1).is_older_copy());
+    places.start(3, three, places.list);
+    places.connect(1, 3);
+    places.run(milliseconds{20});
+    BOOST_TEST(places.at(1).is_older_copy());
+  }
+}
+
+BOOST_FIXTURE_TEST_CASE(a_disk_is_no_copy_to_a_member_that_missed_many_of_its_starts, Compared) {
+  restart(1, 3);
+  stop(3);
+  restart(1, StartHistory::starts_max + 9);
+  stop(2);
+  restart(1, 2);
+  start(2, three, list);
+  start(3, three, list);
+  restart(1);
+  BOOST_TEST(speaks(1));
+  BOOST_TEST(!at(1).is_older_copy());
+  BOOST_TEST((place(1).notes.back().history == StartHistory{}));
+}
+
+BOOST_FIXTURE_TEST_CASE(a_copy_from_within_a_run_is_refused_if_the_run_wrote_later, Compared) {
+  restart(1);
+  write(1);
+  run(seconds{1});
+  const std::vector<DiskNote> copy = place(1).notes;
+  write(1);
+  run(seconds{1});
+  BOOST_TEST(!at(1).is_older_copy());
+  place(1).notes = copy;
+  start(1, three, list);
+  run(milliseconds{20});
+  BOOST_TEST(at(1).is_older_copy());
+}
+
+BOOST_FIXTURE_TEST_CASE(a_copy_from_before_a_disk_was_added_is_refused, Compared) {
+  start(4, three);
+  const std::vector<DiskNote> copy = place(4).notes;
+  const DisksOfCluster next = list_of(2, {1, 2, 3, 4});
+  learn(1, next);
+  start(4, three, next);
+  run(milliseconds{20});
+  place(4).notes = copy;
+  start(4, three);
+  run(milliseconds{20});
+  BOOST_TEST(at(4).is_older_copy());
 }
 
 BOOST_FIXTURE_TEST_CASE(a_start_that_did_not_reach_the_disk_accuses_nobody, Compared) {
