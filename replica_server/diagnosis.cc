@@ -162,7 +162,7 @@ Advice advice_for_disk(const ReplicaSetup& setup, const MemberList& members) {
     return {"disk", "waits",
             fmt::format("this replica has --join, and serves nobody until it is added: `quintet "
                         "ctl add {0}`, or members.change over RPC. If it is a founder of a new "
-                        "cluster, delete {1} and start it without --join",
+                        "cluster, delete {1} and start it without --join, or after --found",
                         setup.self.value, setup.data)};
   }
   return {"disk", "refused",

@@ -240,6 +240,12 @@ CallResult PeerIntake::on_hello(const CallContext& context, ByteView body) {
   }
   const std::string who = "node " + std::to_string(hello->from.value);
   const bool trusted = options_.secret.empty() || context.trusted;
+  // Before the flags are compared: a second cluster may have other founders.
+  if (trusted && hello->listed_here && hello->to == options_.self &&
+      hello->phase == options_.phase && hello->cluster == options_.cluster &&
+      options_.hooks.on_listed) {
+    options_.hooks.on_listed(own(), hello->introduction.list);
+  }
   const std::string mismatch = trusted ? mismatch_of(*hello) : lacks_secret;
   PeerWelcome welcome{
       .node = options_.self, .commands = commands_version, .versions = peer_versions};

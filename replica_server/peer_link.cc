@@ -466,18 +466,22 @@ void PeerLink::hear_locked(ByteView arrived) {
 /// After the peer's hello, so that the proof of the secret is sent first.
 void PeerLink::say_hello_locked() {
   nonce_ = options_.secret.empty() ? Bytes{} : draw_nonce();
+  const Introduction own = intake_.own();
+  const bool listed_here = options_.hooks.is_listed_at &&
+                           options_.hooks.is_listed_at(own, peer_.node, host::to_text(place()));
   const Bytes hello = wire::encode(PeerHello{.cluster = options_.cluster,
                                              .from = options_.self,
                                              .to = peer_.node,
                                              .founders = options_.founders,
                                              .choices = options_.choices,
-                                             .introduction = intake_.own(),
+                                             .introduction = own,
                                              .address = options_.address,
                                              .commands = commands_version,
                                              .phase = options_.phase,
                                              .advised = options_.advised,
                                              .versions = peer_versions,
-                                             .nonce = nonce_});
+                                             .nonce = nonce_,
+                                             .listed_here = listed_here});
   const Instant now = host::run_now();
   CallResult refusal;
   const auto on_welcome = [this](CallResult&& result) { hear_welcome_locked(result); };
@@ -512,6 +516,10 @@ void PeerLink::hear_welcome_locked(const CallResult& result) {
   } else {
     const PeerTable::Verdict verdict =
         intake_.on_welcome(peer_.node, place(), welcome->introduction);
+    if (options_.hooks.on_welcome) {
+      options_.hooks.on_welcome(intake_.own(), peer_.node, welcome->introduction.disk,
+                                host::to_text(place()));
+    }
     if (verdict.introduces) {
       met_ = welcome->introduction;
     }

@@ -33,7 +33,8 @@ struct PeerHello {
   std::uint32_t phase = 0;     // 3 to 5; 0: an older version
   std::string advised;         // flags that should be the same at all replicas
   PeerVersions versions;
-  Bytes nonce;  // for the proof in the welcome; empty: the caller has no secret
+  Bytes nonce;               // for the proof in the welcome; empty: the caller has no secret
+  bool listed_here = false;  // the caller's committed list has node `to` at the dialled address
 
   bool operator==(const PeerHello&) const = default;
   static void fields(auto& self, auto& visit) {
@@ -49,6 +50,7 @@ struct PeerHello {
     visit("advised", self.advised);
     visit("versions", self.versions);
     visit("nonce", self.nonce);
+    visit("listed_here", self.listed_here);
   }
 };
 

@@ -12,6 +12,7 @@
 #include "common/core/level.h"
 #include "common/core/time.h"
 #include "common/host/flags.h"
+#include "common/kv/disk_identity.h"
 #include "phase2_rpc/keep_alive.h"
 
 namespace boost::asio::ssl {
@@ -36,6 +37,16 @@ struct PeerCounts {
   std::uint64_t calls = 0;             // batches that were written, unless a socket was full
   std::uint64_t messages_dropped = 0;  // because there was no connection, or its queue was full
   std::uint64_t batches_refused = 0;   // from strangers, or damaged
+};
+
+/// For SecondClusterGuard (second_cluster.h). Called from several threads; each may be empty.
+struct AddressHooks {
+  std::function<void(const Introduction& own, NodeId node, std::uint64_t disk,
+                     const std::string& address)>
+      on_welcome;
+  std::function<bool(const Introduction& own, NodeId node, const std::string& address)>
+      is_listed_at;
+  std::function<void(const Introduction& own, const DisksOfCluster& list)> on_listed;
 };
 
 struct PeerOptions {
@@ -63,6 +74,7 @@ struct PeerOptions {
   std::uint64_t seed = 1;
   std::string advised;      // flags that should be the same; a difference is only told
   std::uint32_t phase = 0;  // 3 to 5; 0: not compared
+  AddressHooks hooks;
 };
 
 /// Writes a line to the log.

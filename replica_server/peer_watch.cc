@@ -18,8 +18,10 @@ void PeerWatch::start(const host::ReplicaHost& host, std::vector<Advice> first) 
       for (const Advice& advice : std::exchange(first, {})) {
         tell_(advice);
       }
+      guard_.persist();
       look(host);
     }
+    guard_.persist();
   }};
 }
 
@@ -45,11 +47,17 @@ bool PeerWatch::may_judge(Instant now) const {
 }
 
 host::Outage PeerWatch::outage(const MemberList& members) const {
+  if (guard_.has_stopped()) {
+    return {.why = guard_.why(), .refuses = true};
+  }
   const Instant now = host::run_now();
   return may_judge(now) ? outage_of(setup_, members, transport_.contacts(), now) : host::Outage{};
 }
 
 void PeerWatch::look(const host::ReplicaHost& host) {
+  if (guard_.has_stopped()) {
+    return tell_if_new({"disk", "second_cluster", guard_.why()});
+  }
   const Instant now = host::run_now();
   if (now - looked_at_.load() >= pause_least) {
     judges_from_ = std::max(judges_from_.load(), now + resume_grace);

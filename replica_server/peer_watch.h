@@ -14,6 +14,7 @@
 #include "common/host/replica_host.h"
 #include "replica_server/diagnosis.h"
 #include "replica_server/peer_transport.h"
+#include "replica_server/second_cluster.h"
 
 namespace kv::rpc {
 
@@ -31,9 +32,10 @@ class PeerWatch {
   /// Of troubles that were told and have not ended. Beyond it they are told again.
   static constexpr std::size_t told_max = 1024;
 
-  /// `transport` must outlive the watch.
-  PeerWatch(ReplicaSetup setup, const RpcPeerTransport& transport, Tell tell)
-      : setup_(std::move(setup)), transport_(transport), tell_(std::move(tell)) {}
+  /// `transport` and `guard` must outlive the watch. It persists the guard's addresses.
+  PeerWatch(ReplicaSetup setup, const RpcPeerTransport& transport, SecondClusterGuard& guard,
+            Tell tell)
+      : setup_(std::move(setup)), transport_(transport), guard_(guard), tell_(std::move(tell)) {}
   PeerWatch(const PeerWatch&) = delete;
   PeerWatch& operator=(const PeerWatch&) = delete;
   ~PeerWatch() { stop(); }
@@ -42,7 +44,7 @@ class PeerWatch {
   void start(const host::ReplicaHost& host, std::vector<Advice> first);
   void stop();
 
-  /// For ReplicaHost::Options. Any thread. Empty unless the watch runs.
+  /// For ReplicaHost::Options. Any thread. Only the guard's reason unless the watch runs.
   host::Outage outage(const MemberList& members) const;
 
  private:
@@ -53,6 +55,7 @@ class PeerWatch {
 
   const ReplicaSetup setup_;
   const RpcPeerTransport& transport_;
+  SecondClusterGuard& guard_;
   const Tell tell_;
   std::atomic<Instant> looked_at_{Instant{}};
   std::atomic<Instant> judges_from_{never};

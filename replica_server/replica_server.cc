@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <functional>
 
 #include "common/core/random.h"
 #include "common/host/clock.h"
@@ -30,11 +31,13 @@
 #include "phase2_rpc/rpc_server.h"
 #include "phase2_rpc/server_methods.h"
 #include "replica_server/flag_mistakes.h"
+#include "replica_server/founding.h"
 #include "replica_server/member_methods.h"
 #include "replica_server/peer_transport.h"
 #include "replica_server/peer_watch.h"
 #include "replica_server/replica_figures.h"
 #include "replica_server/replica_recorder.h"
+#include "replica_server/second_cluster.h"
 
 namespace kv::rpc {
 namespace {
@@ -79,11 +82,23 @@ std::vector<NodeId> founders_of(const host::ServerFlags& server) {
 
 /// As in the data directory.
 std::string founders_text(const host::ServerFlags& server) {
-  std::string text;
-  for (const NodeId node : founders_of(server)) {
-    text += (text.empty() ? "nodes " : ",") + std::to_string(node.value);
+  return server.joins ? "a cluster that this node joins" : founders_line(founders_of(server));
+}
+
+/// --found. Returns the exit status.
+int found(const ReplicaProgram& program, host::ServerFlags server) {
+  server.joins = false;
+  host::SystemDisk disk;
+  const Result<> founded = found_directory(disk, server.data, founders_of(server));
+  std::string why;
+  if (!founded.succeeded(why) ||
+      !host::print_now(fmt::format("{} is a founder's now, of {}. Start the replica with --join\n",
+                                   server.data, founders_text(server)),
+                       why)) {
+    host::print_error({program.name, ": ", why});
+    return 1;
   }
-  return server.joins ? "a cluster that this node joins" : text;
+  return 0;
 }
 
 /// The address for the other replicas: from --peers, which is the same for all; otherwise the
@@ -139,6 +154,13 @@ void declare(host::Flags& flags, const ReplicaProgram& program, ReplicaFlags& ta
   flags.finally([&] { return why_no_role(program, target); });
   flags.finally([&] { return why_another_node(target.server); });
   flags.finally([&]() -> std::string {
+    const host::ServerFlags& server = target.server;
+    return server.joins && !target.founds && server.peers.size() < 2 &&
+                   !host::holds_data(server.data)
+               ? "--join: --peers has no other node: name the members there, or leave --join out"
+               : "";
+  });
+  flags.finally([&]() -> std::string {
     return target.server.joins && !program.members_change
                ? "--join: the members of " + program.name + " cannot change"
                : "";
@@ -152,6 +174,7 @@ struct ReplicaServer::Parts final : ReplicaServer {
   Parts(const ReplicaProgram& its_program, const ReplicaFlags& its_flags)
       : program(with_roles(its_program)),
         flags(its_flags),
+        guard(flags.server.node, disk, flags.server.data),
         dispatcher([] { return host::run_now(); }, [](auto&&) { return false; }) {}
 
   ~Parts() override { stop(); }
@@ -187,6 +210,11 @@ struct ReplicaServer::Parts final : ReplicaServer {
 
   bool open_log(std::string& why);
   bool take_ports(std::string& why);
+  Result<> find_founders();
+  bool joins() const { return flags.server.joins && !founded_by_step; }
+  RpcPeerTransport::Options transport_options(std::shared_ptr<boost::asio::ssl::context> tls,
+                                              std::uint64_t seed);
+  void on_listed(const Introduction& own, const DisksOfCluster& list);
   bool open_replica(std::string& why);
   bool open_doors(std::string& why);
   void make_watch();
@@ -207,6 +235,10 @@ struct ReplicaServer::Parts final : ReplicaServer {
   std::unique_ptr<host::Log> log;
   std::unique_ptr<AccessLog> access;
   host::SystemDisk disk;
+  std::vector<NodeId> founders;  // if it joins: the nodes to ask
+  bool founded_by_step = false;
+  bool founded_by_flags = false;
+  SecondClusterGuard guard;
   Dispatcher dispatcher;
   std::unique_ptr<RpcPeerTransport> transport;
   std::unique_ptr<PeerWatch> watch;
@@ -271,18 +303,19 @@ void ReplicaServer::Parts::make_watch() {
   const host::ServerFlags& server = flags.server;
   ReplicaSetup setup{.self = server.node,
                      .quorum = program.quorum,
-                     .joins = server.joins,
+                     .joins = joins(),
                      .listens = host::to_text(listens()),
                      .address = entry_that_differs(server, listens()),
                      .data = server.data};
   setup.silence_max = std::max(setup.silence_max, program.election_max());
-  watch = std::make_unique<PeerWatch>(std::move(setup), *transport, [this](const Advice& advice) {
-    access->write(advice.kind.empty() ? Level::info : Level::warn,
-                  LogFields{}.add("event", "advice").add("why", advice.text).text());
-    if (flags.on_advice) {
-      flags.on_advice(advice.text);
-    }
-  });
+  watch = std::make_unique<PeerWatch>(
+      std::move(setup), *transport, guard, [this](const Advice& advice) {
+        access->write(advice.kind.empty() ? Level::info : Level::warn,
+                      LogFields{}.add("event", "advice").add("why", advice.text).text());
+        if (flags.on_advice) {
+          flags.on_advice(advice.text);
+        }
+      });
 }
 
 void ReplicaServer::Parts::start_watch() {
@@ -293,6 +326,51 @@ void ReplicaServer::Parts::start_watch() {
   watch->start(*replica, std::move(first));
 }
 
+Result<> ReplicaServer::Parts::find_founders() {
+  const host::ServerFlags& server = flags.server;
+  const auto noted = founders_by_step(disk, server.data);
+  if (!noted) {
+    return noted.error();
+  }
+  founded_by_step = !noted->empty();
+  founders = founded_by_step ? *noted : founders_of(server);
+  if (!server.joins && founders != founders_of(server)) {
+    return Error{
+        fmt::format("{} was founded with --peers of {}, and this is {}: start it with the same "
+                    "nodes, or with --join",
+                    server.data, founders_line(founders), founders_text(server))};
+  }
+  return {};
+}
+
+RpcPeerTransport::Options ReplicaServer::Parts::transport_options(
+    std::shared_ptr<boost::asio::ssl::context> tls, std::uint64_t seed) {
+  const host::ServerFlags& server = flags.server;
+  return {.self = server.node,
+          .cluster = flags.cluster,
+          .founders = joins() ? std::vector<NodeId>{} : founders,
+          .choices = alike(program),
+          .routes = server.routes,
+          .address = address_of(server, *rpc),
+          .secret = secret,
+          .tls = std::move(tls),
+          .seed = seed,
+          .advised = program.advised(),
+          .phase = static_cast<std::uint32_t>(program.phase),
+          .hooks = {.on_welcome = std::bind_front(&SecondClusterGuard::on_welcome, &guard),
+                    .is_listed_at = std::bind_front(&SecondClusterGuard::is_listed_at, &guard),
+                    .on_listed = std::bind_front(&Parts::on_listed, this)}};
+}
+
+void ReplicaServer::Parts::on_listed(const Introduction& own, const DisksOfCluster& list) {
+  if (founded_by_flags && guard.on_listed(own, list)) {
+    access->write(Level::error,
+                  LogFields{}.add("event", "second_cluster").add("why", guard.why()).text());
+    // The host asks `serving` at the end of a step, so it must take one before the next client's.
+    replica->submit({.verb = Verb::get, .key = "any"}, [](const Reply&) {});
+  }
+}
+
 bool ReplicaServer::Parts::open_replica(std::string& why) {
   const host::ServerFlags& server = flags.server;
   const std::uint64_t seed = host::seed_or_drawn(server.seed);
@@ -300,7 +378,6 @@ bool ReplicaServer::Parts::open_replica(std::string& why) {
   for (std::uint32_t i = 0; i < server.node.value; ++i) {
     chance = Random{chance.next()};  // nodes with the same --seed still get different numbers
   }
-  const std::vector<NodeId> nodes = founders_of(server);
   std::shared_ptr<boost::asio::ssl::context> tls;
   if (flags.server.security.tls.wanted() &&
       !(tls = host::open_tls(flags.server.security.tls, host::TlsSide::client, why))) {
@@ -309,7 +386,7 @@ bool ReplicaServer::Parts::open_replica(std::string& why) {
   note(LogFields{}
            .add("event", "started")
            .add("version", host::version())
-           .add("nodes", nodes.size())
+           .add("nodes", founders.size())
            .add("cluster", flags.cluster)
            .add("secret", secret.empty() ? "none" : "given")
            .add("tls", tls ? "mutual" : "none")
@@ -317,26 +394,17 @@ bool ReplicaServer::Parts::open_replica(std::string& why) {
            .add("data", server.data)
            .add("seed", seed));
   transport = std::make_unique<RpcPeerTransport>(
-      RpcPeerTransport::Options{.self = server.node,
-                                .cluster = flags.cluster,
-                                .founders = server.joins ? std::vector<NodeId>{} : nodes,
-                                .choices = alike(program),
-                                .routes = server.routes,
-                                .address = address_of(server, *rpc),
-                                .secret = secret,
-                                .tls = tls,
-                                .seed = chance.next(),
-                                .advised = program.advised(),
-                                .phase = static_cast<std::uint32_t>(program.phase)},
-      dispatcher, [this](Level level, std::string_view fields) { access->write(level, fields); });
+      transport_options(tls, chance.next()), dispatcher,
+      [this](Level level, std::string_view fields) { access->write(level, fields); });
   transport->know(server.peers);
   make_watch();
   replica = host::ReplicaHost::start(program.make({.self = server.node,
-                                                   .nodes = nodes,
+                                                   .nodes = founders,
                                                    .seed = chance.next(),
                                                    .note_level = server.log_level,
                                                    .syncs = server.sync != "never"}),
                                      disk, *transport, *log, host_options(chance), why);
+  founded_by_flags = !founded_by_step && began_as_founder(disk, server.data);
   return replica != nullptr;
 }
 
@@ -357,7 +425,10 @@ host::ReplicaHost::Options ReplicaServer::Parts::host_options(Random& chance) co
           .drain_patience = flags.drain_patience,
           .snapshot_every_bytes = flags.snapshot_every.value,
           .gauges = program.gauges,
-          .serving = program.serving,
+          .serving =
+              [this](const Replica& own) {
+                return !guard.has_stopped() && (!program.serving || program.serving(own));
+              },
           .failures = server.failures,
           .roles = program.roles,
           .failure_seed = chance.next(),
@@ -383,7 +454,7 @@ std::vector<NodeId> ReplicaServer::Parts::peers_now() const {
     peers.push_back(member.node);
   }
   if (peers.empty()) {
-    peers = founders_of(flags.server);
+    peers = founders;
   }
   std::erase(peers, flags.server.node);
   return peers;
@@ -444,7 +515,8 @@ std::unique_ptr<ReplicaServer> ReplicaServer::start(const ReplicaProgram& progra
   const auto open_rest = [&] {
     // Asked again later. But where too little is left even now, the data directory stays untouched.
     if (!parts->take_ports(why) || !host::has_descriptors_to_serve(descriptors_for_files, why) ||
-        !host::has_memory_to_serve(why) || !parts->open_replica(why) || !parts->open_doors(why)) {
+        !host::has_memory_to_serve(why) || !parts->find_founders().succeeded(why) ||
+        !parts->open_replica(why) || !parts->open_doors(why)) {
       return false;
     }
     parts->start_watch();
@@ -471,6 +543,9 @@ int run_replica_server(const ReplicaProgram& program, int argc, char** argv) {
   ReplayFlags again;
   host::Flags flags{program.name, program.purpose};
   declare(flags, program, settings);
+  flags.add_switch("--found", settings.founds,
+                   "once for each founder of a new cluster: prepares its --data and ends. Then "
+                   "start it with --join");
   flags.add("--replay", again.file, "for quintet replay: replays this recording instead of serving",
             "FILE");
   flags.add("--until", again.until, "with --replay: the last request to replay", "OP");
@@ -481,6 +556,9 @@ int run_replica_server(const ReplicaProgram& program, int argc, char** argv) {
   if (!again.file.empty()) {
     again.syncs = settings.server.sync != "never";
     return replay_recording(program, again);
+  }
+  if (settings.founds) {
+    return found(program, settings.server);
   }
   if (settings.server.log != "-") {  // otherwise standard error has the log's line
     settings.on_advice = [&program](const std::string& line) {

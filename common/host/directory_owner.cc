@@ -8,36 +8,7 @@
 namespace kv::host {
 namespace {
 
-constexpr std::size_t line_bytes_max = 1024;
-
-std::error_code read_line(Disk& disk, const std::string& path, std::string& owner) {
-  std::unique_ptr<File> file;
-  Bytes bytes;
-  auto error = disk.open(path, Disk::Open::read, file);
-  if (!error) {
-    error = file->read_at(0, line_bytes_max, bytes);
-  }
-  owner = bytes.substr(0, bytes.find('\n'));
-  return error;
-}
-
-/// Writes to another name first, so that a crash leaves the whole line or no file.
-std::error_code write_line(Disk& disk, const std::string& directory, const std::string& path,
-                           const std::string& owner) {
-  const std::string fresh = path + ".new";
-  std::unique_ptr<File> file;
-  auto error = disk.open(fresh, Disk::Open::create, file);
-  if (!error) {
-    error = file->write_at(0, owner + "\n");
-  }
-  if (!error) {
-    error = file->sync();
-  }
-  if (!error) {
-    error = disk.rename(fresh, path);
-  }
-  return error ? error : disk.sync_directory(directory);
-}
+constexpr std::size_t line_bytes_max = 32 * 1024;
 
 /// Replaces `line` with the one in the directory's file `name`. If there is no file, writes it.
 bool keep_line(Disk& disk, const std::string& directory, const std::string& name, std::string& line,
@@ -47,7 +18,7 @@ bool keep_line(Disk& disk, const std::string& directory, const std::string& name
   std::error_code error = disk.list(directory, names);
   const bool there = !error && std::ranges::find(names, name) != names.end();
   if (!error) {
-    error = there ? read_line(disk, path, line) : write_line(disk, directory, path, line);
+    error = there ? read_line(disk, path, line) : write_line(disk, directory, name, line);
   }
   if (error) {
     why = "cannot read or write " + path + ": " + error.message();
@@ -56,6 +27,36 @@ bool keep_line(Disk& disk, const std::string& directory, const std::string& name
 }
 
 }  // namespace
+
+std::error_code read_line(Disk& disk, const std::string& path, std::string& line) {
+  std::unique_ptr<File> file;
+  Bytes bytes;
+  auto error = disk.open(path, Disk::Open::read, file);
+  if (!error) {
+    error = file->read_at(0, line_bytes_max, bytes);
+  }
+  line = bytes.substr(0, bytes.find('\n'));
+  return error;
+}
+
+/// Writes to another name first, so that a crash leaves the whole line or no file.
+std::error_code write_line(Disk& disk, const std::string& directory, const std::string& name,
+                           const std::string& line) {
+  const std::string path = directory + "/" + name;
+  const std::string fresh = path + ".new";
+  std::unique_ptr<File> file;
+  auto error = disk.open(fresh, Disk::Open::create, file);
+  if (!error) {
+    error = file->write_at(0, line + "\n");
+  }
+  if (!error) {
+    error = file->sync();
+  }
+  if (!error) {
+    error = disk.rename(fresh, path);
+  }
+  return error ? error : disk.sync_directory(directory);
+}
 
 bool holds_data(const std::string& directory) {
   std::error_code none;  // an unreadable file is noticed when it is opened

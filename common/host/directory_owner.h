@@ -11,6 +11,12 @@ namespace kv::host {
 /// Whether the directory has files. False if it does not exist.
 bool holds_data(const std::string& directory);
 
+/// The first line of a small file.
+std::error_code read_line(Disk& disk, const std::string& path, std::string& line);
+/// Durably replaces the directory's file `name` with one line.
+std::error_code write_line(Disk& disk, const std::string& directory, const std::string& name,
+                           const std::string& line);
+
 /// What a directory keeps from its first start on, a line each. Empty: no check.
 struct DirectoryClaims {
   std::string owner;

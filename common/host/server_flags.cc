@@ -4,7 +4,6 @@
 #include <thread>
 
 #include "common/core/check.h"
-#include "common/host/directory_owner.h"
 
 namespace kv::host {
 namespace {
@@ -36,8 +35,8 @@ void add_replica_flags(Flags& flags, Phase phase, const std::vector<std::string>
   flags.add("--peers", target.peers, "the RPC addresses of all replicas, this one among them");
   if (phase >= Phase::two_phase) {
     flags.add_switch("--join", target.joins,
-                     "this replica is not a founder: it waits with an empty "
-                     "disk until it is added to its peers' cluster");
+                     "on an empty disk this replica founds nothing: it waits until it is added to "
+                     "its peers' cluster");
     flags.add("--routes", target.routes, "addresses of other replicas for this replica only");
   }
   flags.add("--data", target.data, "journal and snapshots; by default data/phaseN/nodeN", "DIR");
@@ -62,9 +61,7 @@ void add_replica_flags(Flags& flags, Phase phase, const std::vector<std::string>
       return "--peers: does not name --node " + node + ": add " + node +
              "=HOST:PORT, or give this replica's number with --node";
     }
-    return target.joins && target.peers.size() < 2 && !holds_data(target.data)
-               ? "--join: --peers has no other node: name the members there, or leave --join out"
-               : "";
+    return std::string{};
   });
 }
 

@@ -12,6 +12,7 @@
 #include "common/host/address.h"
 #include "common/host/directory_owner.h"
 #include "common/wire/logfmt.h"
+#include "replica_server/founding.h"
 
 namespace kv::cluster {
 namespace {
@@ -30,6 +31,19 @@ bool make_folder(const std::string& path, std::string& why) {
     why = path + ": " + failure.message();
   }
   return !failure;
+}
+
+/// The step of --found. Folders with data stay as they are: an earlier run ended while it started.
+Result<> found_empty_folders(const Plan& plan) {
+  host::SystemDisk disk;
+  const std::vector<NodeId> founders = founders_company(plan, /*through_proxy=*/false).peers;
+  for (const NodeId node : founders) {
+    Result<> founded = rpc::found_directory(disk, data_folder(plan, node), founders);
+    if (!founded && founded.error().code) {
+      return founded;
+    }
+  }
+  return {};
 }
 
 }  // namespace
@@ -77,7 +91,7 @@ bool Cluster::prepare(std::string& why) {
       return false;
     }
   }
-  return true;
+  return founded_ || !has_peers(plan.phase) || found_empty_folders(plan).succeeded(why);
 }
 
 void Cluster::add_seat() {

@@ -13,8 +13,8 @@
 namespace kv::cluster {
 namespace {
 
-constexpr std::array own_flags{"--node", "--peers", "--join", "--routes", "--data", "--log",
-                               "--tcp",  "--udp",   "--rpc",  "--resp",   "--http"};
+constexpr std::array own_flags{"--node", "--peers", "--join", "--found", "--routes", "--data",
+                               "--log",  "--tcp",   "--udp",  "--rpc",   "--resp",   "--http"};
 constexpr std::array doors{Door::tcp, Door::udp, Door::rpc, Door::resp, Door::memcache, Door::http};
 
 // Below the range from which the kernel assigns ports.

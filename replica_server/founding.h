@@ -1,0 +1,29 @@
+// Founding as a one-time step (--found). It notes in an empty data directory that this disk is a
+// founder's. A replica with --join then founds its cluster on this directory, and on no other one.
+// So the same flags are safe at every start, also after the disk was lost.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "common/core/ids.h"
+#include "common/core/result.h"
+#include "common/host/disk.h"
+
+namespace kv::rpc {
+
+/// `nodes 1,2,3`, as in a data directory.
+std::string founders_line(const std::vector<NodeId>& founders);
+
+/// The step. Creates `directory` if it is missing. If a replica has used it, the error has
+/// no `code`.
+Result<> found_directory(host::Disk& disk, const std::string& directory,
+                         const std::vector<NodeId>& founders);
+
+/// The founders that the step noted. Empty if `directory` did not get the step.
+Result<std::vector<NodeId>> founders_by_step(host::Disk& disk, const std::string& directory);
+
+/// Whether the first start on `directory` was a founder's, with or without the step.
+bool began_as_founder(host::Disk& disk, const std::string& directory);
+
+}  // namespace kv::rpc

@@ -1,0 +1,111 @@
+#include "replica_server/second_cluster.h"
+
+#include <fmt/format.h>
+
+#include <sstream>
+#include <utility>
+
+#include "common/host/address.h"
+#include "common/host/directory_owner.h"
+#include "common/host/flags.h"
+
+namespace kv::rpc {
+namespace {
+
+constexpr const char* addresses_file = "addresses";  // NODE DISK HOST:PORT, for each node
+constexpr const char* second_cluster_file = "second_cluster";
+
+/// 0: the list does not have one.
+std::uint64_t listed_disk_of(NodeId node, const DisksOfCluster& list) {
+  const DiskOfMember* const member = list.find(node);
+  return list.cluster == 0 || member == nullptr ? 0 : member->disk;
+}
+
+}  // namespace
+
+SecondClusterGuard::SecondClusterGuard(NodeId self, host::Disk& disk, std::string directory)
+    : self_(self), disk_(disk), directory_(std::move(directory)) {
+  std::string line;
+  stopped_ = !host::read_line(disk_, directory_ + "/" + second_cluster_file, line);
+  if (host::read_line(disk_, directory_ + "/" + addresses_file, line)) {
+    return;  // each member answers again
+  }
+  std::istringstream words{line};
+  NodeId node;
+  for (Answered each; words >> node.value >> each.disk >> each.address;) {
+    answered_[node] = each;
+  }
+}
+
+void SecondClusterGuard::on_welcome(const Introduction& own, NodeId node, std::uint64_t disk,
+                                    const std::string& address) {
+  const std::uint64_t listed = listed_disk_of(node, own.list);
+  if (disk == 0 || (listed != 0 && listed != disk)) {
+    return;
+  }
+  const std::lock_guard lock{mutex_};
+  if (answered_.size() >= addresses_max) {
+    std::erase_if(answered_,
+                  [&own](const auto& each) { return own.list.find(each.first) == nullptr; });
+  }
+  const Answered now{.disk = disk, .address = address};
+  changed_ = std::exchange(answered_[node], now) != now || changed_;
+}
+
+bool SecondClusterGuard::is_listed_at(const Introduction& own, NodeId node,
+                                      const std::string& address) const {
+  const std::uint64_t listed = listed_disk_of(node, own.list);
+  if (listed == 0 || own.standing != DiskStanding::member || stopped_) {
+    return false;
+  }
+  const std::lock_guard lock{mutex_};
+  const auto last = answered_.find(node);
+  if (last != answered_.end() && last->second.disk == listed) {
+    return address == last->second.address;
+  }
+  const std::string& text = own.list.find(node)->address;
+  host::Endpoint place;
+  return !text.empty() && host::read_endpoint(text, place).empty() &&
+         address == host::to_text(place);
+}
+
+void SecondClusterGuard::persist() {
+  std::string line;
+  {
+    const std::lock_guard lock{mutex_};
+    if (!std::exchange(changed_, false)) {
+      return;
+    }
+    for (const auto& [node, each] : answered_) {
+      line += fmt::format("{} {} {} ", node.value, each.disk, each.address);
+    }
+  }
+  if (host::write_line(disk_, directory_, addresses_file, line)) {
+    const std::lock_guard lock{mutex_};
+    changed_ = true;  // the disk may have space later
+  }
+}
+
+// A disk that does not speak yet has founded nothing: DiskIdentity makes it wait.
+bool SecondClusterGuard::on_listed(const Introduction& own, const DisksOfCluster& list) {
+  const std::uint64_t listed = listed_disk_of(self_, list);
+  if (own.standing != DiskStanding::member || list.cluster == own.list.cluster || listed == 0 ||
+      listed == own.disk || stopped_ || stopping_.exchange(true)) {
+    return false;
+  }
+  // If this fails, the next hello stops the next start.
+  static_cast<void>(host::write_line(disk_, directory_, second_cluster_file,
+                                     fmt::format("cluster {}", list.cluster)));
+  stopped_ = true;
+  return true;
+}
+
+std::string SecondClusterGuard::why() const {
+  return fmt::format(
+      "this replica founded a second cluster, and serves nobody: another cluster has node {0} at "
+      "its address. Move {1} away, start it with --join, and replace node {0} there. If the other "
+      "cluster is obsolete, stop it, delete {1}/{2} and restart this replica",
+      self_.value, directory_, second_cluster_file);
+}
+
+}  // namespace kv::rpc
