@@ -15,6 +15,7 @@ namespace {
 constexpr unsigned count_shift = 32;  // in a list's version: see DisksOfCluster
 constexpr std::size_t address_bytes_max = 256;
 constexpr std::size_t askers_max = 16;
+constexpr const char* still_answers = " still answers on its old disk: stop it, or remove it first";
 constexpr const char* under_way = "the change is under way";
 
 const char* refusal_of(const MemberChange& change) {
@@ -164,7 +165,7 @@ std::string MemberChanges::plan_add(Instant now, DisksOfCluster& next,
     return {};
   }
   if (member != next.members.end() && !is_silent(what.node)) {
-    return text_of(what.node) + " still answers on its old disk: stop it, or remove it first";
+    return text_of(what.node) + still_answers;
   }
   newcomer = what.node;
   const DiskOfMember fresh{what.node, disk, what.address};
@@ -462,7 +463,10 @@ void MemberChanges::tell_voters(const ListNews& news) {
 void MemberChanges::on_promise(Instant now, NodeId from, const Promise& promise) {
   if (proposal_ && promise.id == proposal_->proposal.id) {
     if (!promise.refusal.empty()) {
-      proposal_->refused = promise.refusal;
+      // An `add` that looked like a move has found a new disk at the member's new address.
+      const bool is_second = promise.refusal == another_disk && wish_ && !proposal_->newcomer &&
+                             wish_->what.verb == MemberVerb::add && wish_->what.node == from;
+      proposal_->refused = is_second ? text_of(from) + still_answers : promise.refusal;
       std::uint64_t& lived = lived_[promise.lived.node];
       lived = std::max(lived, promise.lived.boot);
       proposal_->needs_operator = promise.lived.node.value != 0;
