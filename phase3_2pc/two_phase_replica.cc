@@ -289,9 +289,10 @@ void TwoPhaseReplica::on_inquiry(Instant now, NodeId from, const TxnId& txn, Eff
 /// If two replicas have applied the same number of transactions, and this one has no undecided
 /// promise, both have applied the same ones. Then their states must be equal.
 void TwoPhaseReplica::on_pulse(Instant now, NodeId from, const Pulse& pulse, Effects& out) {
-  const std::uint64_t disk = changes_.now().find(from)->disk;
+  const std::uint64_t listed = changes_.now().find(from)->disk;
+  const std::uint64_t disk = listed != 0 ? listed : identity_.first_disk_of(from);
   if (disk != 0 && pulse.disk != disk) {
-    return;
+    return;  // before the first list, nothing else keeps out a node of another cluster
   }
   leave_if_older_copy(now, from, pulse, out);
   on_header(now, from, pulse.header);

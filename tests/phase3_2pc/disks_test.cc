@@ -53,6 +53,28 @@ BOOST_AUTO_TEST_CASE(a_lost_disk_is_found_out_where_nothing_was_ever_committed) 
   BOOST_TEST((cluster.at(3).identity().standing() == DiskStanding::waiting));
 }
 
+BOOST_AUTO_TEST_CASE(before_the_first_list_a_busier_node_of_another_cluster_puts_nobody_out) {
+  Cluster cluster{3};
+  cluster.loses = [](const Cluster::Mail& mail) {
+    return static_cast<MessageKind>(mail.message.front()) == MessageKind::proposal;
+  };
+  for (const NodeId node : {NodeId{1}, NodeId{2}, NodeId{3}}) {
+    cluster.wipe(node);
+  }
+  for (const NodeId node : {NodeId{1}, NodeId{2}, NodeId{3}}) {
+    cluster.start(node);
+  }
+  cluster.pass(seconds{1});
+  TwoPhaseReplica& founder = cluster.at(1);
+  BOOST_TEST_REQUIRE((founder.identity().speaks() && founder.changes().now().cluster == 0));
+  Pulse strangers{};
+  strangers.disk = cluster.at(3).identity().disk() + 2;
+  strangers.applied = strangers.committed = 10;
+  Effects effects;
+  founder.receive(cluster.now(), {3}, encode_as(MessageKind::pulse, strangers), effects);
+  BOOST_TEST(founder.identity().speaks());
+}
+
 BOOST_AUTO_TEST_CASE(a_replica_on_an_older_copy_of_its_disk_serves_nothing_and_says_so) {
   Cluster cluster{3};
   const std::string key = cluster.key_of_home(3);
