@@ -513,6 +513,8 @@ void PeerLink::hear_welcome_locked(const CallResult& result) {
   } else if (!options_.secret.empty() &&
              !secret_is_proved(welcome_key(options_.secret), nonce_, welcome->proof)) {
     failed_ = welcome->refusal.empty() ? std::string{"it"} + lacks_secret : welcome->refusal;
+  } else if (!welcome->refusal.empty() && welcome->introduction.disk == 0) {
+    failed_ = welcome->refusal;  // not for the table: a link would close the node's return path
   } else {
     const PeerTable::Verdict verdict =
         intake_.on_welcome(peer_.node, place(), welcome->introduction);
