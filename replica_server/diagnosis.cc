@@ -188,10 +188,11 @@ host::Outage outage_of(const ReplicaSetup& setup, const MemberList& members,
   if (absent.voters == 0 || present - (founding ? absent.astray.size() : 0) >= needed) {
     return {};
   }
+  // Once two-phase commit has begun, a replica reads alone, under a lease from half of all.
+  const bool gets_lease = 2 * present >= absent.voters;
   return {.why = present >= needed ? why_astray(setup, absent.astray)
                                    : why_too_few(setup.quorum, absent, needed),
-          // Once two-phase commit has begun, it reads while it has a lease.
-          .refuses = setup.quorum == Quorum::majority || founding};
+          .refuses = setup.quorum == Quorum::majority || founding || !gets_lease};
 }
 
 std::vector<Advice> advice_for(const ReplicaSetup& setup, const MemberList& members,
