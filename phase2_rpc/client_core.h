@@ -104,6 +104,8 @@ class ClientCore {
   bool server_is_leaving() const { return leaving_; }
   /// The server's hello has come. If it asked for a proof of the secret, that is in the output.
   bool greeted() const { return greeted_; }
+  /// Whether only a part of a frame has come so far.
+  bool in_the_middle() const { return stream_.in_the_middle(); }
   /// From the server's hello, see feature_memory. Empty: not there, or not yet.
   const Bytes& server_memory() const { return server_memory_; }
   const ClientCounts& counts() const { return counts_; }

@@ -180,6 +180,20 @@ void Dispatcher::add(std::uint16_t id, std::string_view name, Safety safety, Pla
                   .counts = std::make_unique<MethodCounts>()};
 }
 
+void Dispatcher::watch_arriving(std::uint16_t id, OnArriving on_arriving) {
+  check(entry_of(id) != nullptr);
+  entries_[id].on_arriving = std::move(on_arriving);
+}
+
+bool Dispatcher::tell_arriving(const Caller& caller, std::uint16_t method, ByteView body) const {
+  const Entry* const entry = entry_of(method);
+  if (entry == nullptr || !entry->on_arriving) {
+    return false;
+  }
+  entry->on_arriving(caller, body);
+  return true;
+}
+
 void Dispatcher::intercept(Before before, After after) {
   interceptors_.emplace_back(std::move(before), std::move(after));
 }

@@ -239,6 +239,14 @@ class Dispatcher {
            AnyHandler handler);
   static constexpr std::uint16_t methods_max = 1'024;
 
+  /// Gets the beginning of a one-way call that is still arriving, on the reading thread, from time
+  /// to time.
+  using OnArriving = std::function<void(const Caller& caller, ByteView body)>;
+  /// For a method that was added.
+  void watch_arriving(std::uint16_t id, OnArriving on_arriving);
+  /// False if nobody watches that method.
+  bool tell_arriving(const Caller& caller, std::uint16_t method, ByteView body) const;
+
   void intercept(Before before, After after);
 
   void dispatch(const IncomingCall& call, const RespondTo& respond_to);
@@ -265,6 +273,7 @@ class Dispatcher {
     Placement placement;
     AnyHandler handler;
     std::unique_ptr<MethodCounts> counts;
+    OnArriving on_arriving = nullptr;
   };
 
   static bool is_once(const Entry& entry, const CallContext& context);

@@ -110,6 +110,14 @@ Frame FrameStream::split(ByteView whole) const {
           .body = whole.substr(header_bytes + header_.metadata_bytes)};
 }
 
+std::optional<Frame> FrameStream::incomplete() const {
+  const std::size_t body_at = header_bytes + header_.metadata_bytes;
+  if (stopped_ || !why_.empty() || partial_.size() <= body_at) {
+    return std::nullopt;
+  }
+  return Frame{.header = header_, .metadata = {}, .body = ByteView{partial_}.substr(body_at)};
+}
+
 std::uint32_t patience_us(Instant now, Instant deadline) {
   if (deadline == never) {
     return patience_unlimited_us;

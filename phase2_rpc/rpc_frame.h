@@ -121,6 +121,9 @@ class FrameStream {
   bool stopped() const { return stopped_; }
   const std::string& why() const { return why_; }
   bool in_the_middle() const { return !partial_.empty(); }
+  /// The frame that is arriving, with as much of its body as has come. Nothing before its body
+  /// begins. Its views are valid until the next feed().
+  std::optional<Frame> incomplete() const;
 
  private:
   /// Moves bytes from the front of `bytes` until partial_ has `size` of them.

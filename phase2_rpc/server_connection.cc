@@ -83,6 +83,10 @@ void ServerConnection::on_cancel(CallId id) {
   path_->give_up(id);
 }
 
+bool ServerConnection::on_arriving(std::uint16_t method, ByteView body) {
+  return world_.dispatcher.tell_arriving(caller(), method, body);
+}
+
 bool ServerConnection::may_go_on() const {
   return core_.output_bytes() + stream_.held_bytes() <= world_.output_bytes_max;
 }

@@ -101,6 +101,7 @@ class ServerConnection final : public std::enable_shared_from_this<ServerConnect
   // Calls and answers:
   void on_call(const IncomingCall& call) override;
   void on_cancel(CallId id) override;
+  bool on_arriving(std::uint16_t method, ByteView body) override;
   bool may_go_on() const override;
   void answer(CallId id, const CallResult& result);
   void answer_late(CallId id, const CallResult& result) override;

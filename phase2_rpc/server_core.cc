@@ -4,6 +4,7 @@
 
 #include "common/core/check.h"
 #include "common/wire/fields.h"
+#include "common/wire/link_signal.h"
 
 namespace kv::rpc {
 
@@ -31,7 +32,22 @@ bool ServerCore::feed(Instant now, ByteView bytes) {
   if (!framed && why_.empty()) {
     why_ = stream_.why();
   }
+  if (stream_.in_the_middle() && !bytes.empty() && now >= report_at_) {
+    report_arriving(now);
+  }
   return why_.empty();
+}
+
+void ServerCore::report_arriving(Instant now) {
+  const std::optional<Frame> frame = stream_.incomplete();
+  if (!frame || !greeted_ || !why_.empty() || frame->header.type != FrameType::request ||
+      (frame->header.flags & frame_one_way) == 0) {
+    return;
+  }
+  report_at_ = now + wire::arriving_interval;
+  if (calls_.on_arriving(frame->header.method, frame->body)) {
+    append_frame(output_, {.type = FrameType::pong}, {}, {});
+  }
 }
 
 void ServerCore::on_frame(Instant now, const Frame& frame) {

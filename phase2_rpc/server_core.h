@@ -50,6 +50,10 @@ class ServerCore {
     virtual void on_call(const IncomingCall& call) = 0;
     /// The caller has given up on an unanswered call. It may still be answered.
     virtual void on_cancel(CallId id) = 0;
+    /// A one-way call is still arriving, and `body` is its beginning. Called at most every
+    /// wire::arriving_interval. True: the client gets a pong, because its ping would wait behind
+    /// the call.
+    virtual bool on_arriving(std::uint16_t /*method*/, ByteView /*body*/) { return false; }
     /// Called before each frame is handled. False: this frame and the following ones wait in the
     /// core until feed() is called again.
     virtual bool may_go_on() const { return true; }
@@ -113,6 +117,7 @@ class ServerCore {
   static constexpr CallId one_way_id_least = CallId{1} << 63;
 
   void on_frame(Instant now, const Frame& frame);
+  void report_arriving(Instant now);
   void on_hello(const Frame& frame);
   void on_request(Instant now, const Frame& frame);
   bool has_room_for(const FrameHeader& header) const;
@@ -129,7 +134,8 @@ class ServerCore {
   CallId announced_ = 0;  // the call of the running on_call(), until it is answered
   CallId next_one_way_ = one_way_id_least;
   KeepAlive keep_alive_;
-  Instant fed_at_;  // when the held-back frames arrived
+  Instant fed_at_;       // when the held-back frames arrived
+  Instant report_at_{};  // the earliest next on_arriving()
   bool greeted_ = false;
   bool proof_seen_ = false;
   bool trusted_ = false;

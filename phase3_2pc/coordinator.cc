@@ -1,11 +1,9 @@
 #include "phase3_2pc/coordinator.h"
 
 #include <algorithm>
-#include <bit>
 #include <iterator>
 
 #include "common/core/check.h"
-#include "common/core/transfer_time.h"
 #include "common/kv/sessions.h"
 #include "common/kv/store.h"
 #include "phase3_2pc/notes.h"
@@ -14,11 +12,6 @@ namespace kv::two_phase {
 namespace {
 
 constexpr unsigned pause_doublings_max = 4;
-
-/// Repeats at the first, second, fourth, eighth … opportunity, and then at every 16th.
-bool is_worth_sending(unsigned time) {
-  return time % 16 == 0 || (time < 16 && std::has_single_bit(time));
-}
 
 }  // namespace
 
@@ -431,64 +424,6 @@ void Coordinator::tell_orphans(Instant now, Effects& out) {
   }
   denials_.tick(
       now, [&](const Asker& asker, Reply reply) { send_answer(asker, std::move(reply), out); });
-}
-
-void Coordinator::send_again(Instant now, Effects& out) {
-  while (!send_dues_.empty() && send_dues_.front().at <= now) {
-    const std::uint64_t sequence = send_dues_.front().sequence;
-    send_dues_.pop_front();
-    if (Entry* entry = find({self_, boot_, sequence})) {
-      send_again(now, *entry, out);
-    }
-  }
-}
-
-void Coordinator::send_again(Instant now, Entry& entry, Effects& out) {
-  const bool open = entry.state == State::open;
-  if (!open && entry.state != State::telling) {
-    return;  // the decision has its own round, or there is none
-  }
-  const std::uint64_t heard = open ? entry.votes : entry.acks;
-  const auto& peers = outbox_.peers();
-  const bool unanswered = now - entry.begun >= options_.vote_patience;
-  if (open && (unanswered || now >= operations_.at(entry.ticket).deadline)) {
-    const auto quiet = static_cast<std::size_t>(std::countr_one(heard));
-    if (unanswered) {
-      peer_health_.suspect(peers[quiet]);
-    }
-    return abort_and_answer(
-        now, entry, Status::aborted,
-        "replica " + std::to_string(peers[quiet].value) + " did not answer in time", out);
-  }
-  // A decision is short; a Prepare may just be late.
-  const bool due = !open || now - entry.sent_at >= transfer_time(participant_.locks().own_bytes());
-  const bool worth = is_worth_sending(++entry.sent) && due;
-  entry.sent_at = worth ? now : entry.sent_at;
-  for (std::size_t i = 0; worth && i < peers.size(); ++i) {
-    if ((heard >> i & 1) == 0 && open) {
-      outbox_.prepare_again(peers[i], entry.transaction);
-    } else if ((heard >> i & 1) == 0) {
-      outbox_.decide(peers[i], {entry.transaction.id, entry.commit});
-    }
-  }
-  send_dues_.push_back({now + options_.resend_after, entry.transaction.id.sequence});
-}
-
-void Coordinator::tell_old_again(Instant now) {
-  if (old_.empty() || now < old_due_) {
-    return;
-  }
-  old_due_ = now + options_.resend_after;
-  if (!is_worth_sending(++old_sent_)) {
-    return;
-  }
-  for (const auto& [txn, acks] : old_) {
-    for (const NodeId peer : outbox_.peers()) {
-      if ((acks & bit_of(peer)) == 0) {
-        outbox_.decide(peer, {txn, !presumes_commit()});
-      }
-    }
-  }
 }
 
 void Coordinator::retry_whose_pause_is_over(Instant now, Effects& out) {

@@ -174,6 +174,8 @@ class Coordinator {
 
   void send_again(Instant now, Effects& out);
   void send_again(Instant now, Entry& entry, Effects& out);
+  bool abort_if_late(Instant now, Entry& entry, Effects& out);
+  void prepare_again(Instant now, Entry& entry);
   void tell_old_again(Instant now);
   void retry_whose_pause_is_over(Instant now, Effects& out);
   void give_up_late_operations(Instant now, Effects& out);

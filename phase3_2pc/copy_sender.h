@@ -42,7 +42,8 @@ class CopySender {
       if (!complete_) {
         pieces_.push_back({change_, first_ + pieces_.size(), std::move(piece)});
         outbox_.tell(to_, MessageKind::copy, pieces_.back());
-        waits_since_ = now;
+        progress_at_ = now;
+        wait(now);
       }
     }
     if (now >= wake_at()) {
@@ -58,27 +59,35 @@ class CopySender {
     if (first_ == before) {
       return false;
     }
-    waits_since_ = now;
+    progress_at_ = now;
+    wait(now);
     return true;
   }
-  bool done() const { return complete_ && pieces_.empty(); }
-  Instant wake_at() const {
-    if (pieces_.empty()) {
-      return never;
-    }
-    // A piece of the usual length may take half the time that a change waits for progress.
-    const std::size_t bytes = pieces_.front().piece.size();
-    const Duration late = options_.change_stall / 2 * static_cast<Duration::rep>(bytes) /
-                          Duration::rep{snapshot_piece_bytes_max};
-    return waits_since_ + options_.resend_after * 4 + late;
+  /// Bytes move to or from `peer`. Whether they hold up pieces that were sent for the first time.
+  bool is_delayed(Instant now, NodeId peer) {
+    return peer == to_ && !pieces_.empty() && outbox_.is_delayed(now, to_, progress_at_, {});
   }
+  bool done() const { return complete_ && pieces_.empty(); }
+  Instant wake_at() const { return pieces_.empty() ? never : look_at_; }
 
  private:
+  void wait(Instant now) {
+    waits_since_ = now;
+    look_at_ = now + options_.resend_after * 4;
+  }
   void send_again(Instant now) {
+    std::size_t bytes = 0;
+    for (const CopyPiece& piece : pieces_) {
+      bytes += piece.piece.size();
+    }
+    if (!outbox_.may_repeat(now, to_, waits_since_, bytes)) {
+      look_at_ = now + options_.resend_after;
+      return;
+    }
     for (const CopyPiece& piece : pieces_) {
       outbox_.tell(to_, MessageKind::copy, piece);
     }
-    waits_since_ = now;
+    wait(now);
   }
 
   const TwoPhaseOptions& options_;
@@ -89,6 +98,8 @@ class CopySender {
   std::uint64_t first_ = 0;
   bool complete_ = false;  // the last piece was made
   Instant waits_since_{};  // the last piece that was sent or taken
+  Instant progress_at_{};  // the same without repetitions
+  Instant look_at_{};      // when to check whether pieces are lost
 };
 
 }  // namespace kv::two_phase

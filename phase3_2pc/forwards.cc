@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "common/core/check.h"
-#include "common/core/transfer_time.h"
 #include "common/kv/command_bytes.h"
 #include "common/kv/session_expiry.h"
 #include "common/wire/hop_fields.h"
@@ -23,9 +22,12 @@ void Forwards::forward(Instant now, RequestId id, const Command& command, NodeId
     out.answers.push_back({id, {Status::unavailable, {}, "too many updates wait for their home"}});
     return;
   }
-  const auto [place, fresh] = waiting_.emplace(
-      id,
-      Waiting{.id = id, .command = command, .to = to, .deadline = now + options_.forward_patience});
+  const auto [place, fresh] =
+      waiting_.emplace(id, Waiting{.id = id,
+                                   .command = command,
+                                   .to = to,
+                                   .began = now,
+                                   .deadline = now + options_.forward_patience});
   check(fresh);
   waiting_bytes_ += bytes_of(command);
   if (ready_.contains(to)) {
@@ -191,13 +193,17 @@ void Forwards::tick(Instant now, Effects& out) {
       continue;
     }
     Waiting& waiting = found->second;
+    if (outbox_.is_delayed(now, waiting.to, waiting.began, options_.silence)) {
+      // The update or its Prepare is still under way, and the votes come after that.
+      const Duration rest = options_.forward_patience - options_.silence;
+      waiting.deadline = std::max(waiting.deadline, now + rest);
+    }
     if (now >= waiting.deadline) {
       end(id, {status_now(waiting), {}, "the key's home does not answer"}, out);
       continue;
     }
-    const bool may_be_lost = !waiting.command.origin.client.empty() &&
-                             now - waiting.sent_at >= transfer_time(waiting_bytes_);
-    if (may_be_lost && ready_.contains(waiting.to)) {
+    const bool may_be_lost = !waiting.command.origin.client.empty() && ready_.contains(waiting.to);
+    if (may_be_lost && outbox_.may_repeat(now, waiting.to, waiting.sent_at, waiting_bytes_)) {
       send_copy(now, waiting);
     }
     dues_.push_back({now + options_.forward_again_after, id});

@@ -68,6 +68,7 @@ class Forwards {
     RequestId id;
     Command command;
     NodeId to;
+    Instant began{};
     Instant deadline{};
     Instant sent_at{};
     std::uint64_t copies_sent = 0;

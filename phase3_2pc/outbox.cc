@@ -81,6 +81,19 @@ void Outbox::tell_self_when_durable(const Durable& durable) {
   gathered_ = true;
 }
 
+void Outbox::on_link_signal(Instant now, NodeId from, const wire::LinkSignal& signal) {
+  links_.hear(now, from, signal);
+  wire::answer_link_signal(from, signal, told_);
+}
+
+bool Outbox::may_repeat(Instant now, NodeId to, Instant sent_at, std::size_t unanswered_bytes) {
+  return links_.may_repeat(now, to, sent_at, unanswered_bytes, told_);
+}
+
+bool Outbox::is_delayed(Instant now, NodeId to, Instant sent_at, Duration window) {
+  return links_.transfers(now, to, window) && !links_.is_overdue(now, to, sent_at, told_);
+}
+
 void Outbox::flush(NodeId self, const Header& header, Later later, Effects& out) {
   const bool with_records = records_urge_ || later == Later::leaves_too;
   if (with_records) {

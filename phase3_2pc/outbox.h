@@ -14,6 +14,7 @@
 
 #include "common/core/ids.h"
 #include "common/kv/replica.h"
+#include "common/wire/link_monitor.h"
 #include "phase3_2pc/messages.h"
 
 namespace kv::two_phase {
@@ -80,8 +81,17 @@ class Outbox {
   /// Comes back to this replica when everything recorded so far is on disk.
   void tell_self_when_durable(const Durable& durable);
 
+  // Whether messages that have left are still on their way: see wire::LinkMonitor.
+  void on_link_signal(Instant now, NodeId from, const wire::LinkSignal& signal);
+  const wire::LinkMonitor& links() const { return links_; }
+  /// Whether to repeat a message whose timeout is over.
+  bool may_repeat(Instant now, NodeId to, Instant sent_at, std::size_t unanswered_bytes);
+  /// Whether a message, or its answer, may be among bytes that moved in the last `window`, or
+  /// behind them.
+  bool is_delayed(Instant now, NodeId to, Instant sent_at, Duration window);
+
   /// Nothing urgent waits.
-  bool empty() const { return !gathered_; }
+  bool empty() const { return !gathered_ && told_.empty(); }
   /// Something waits that is not urgent.
   bool has_later() const { return has_acks_ || !records_.empty(); }
   enum class Later : std::uint8_t { may_wait, leaves_too };
@@ -140,6 +150,7 @@ class Outbox {
   std::vector<Box> boxes_;  // in the order of peers_
   Box nowhere_;
   std::vector<Send> told_;
+  wire::LinkMonitor links_;
   std::vector<Record> records_;
   Lists prepares_;
   Lists aborts_;

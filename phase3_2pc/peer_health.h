@@ -57,6 +57,13 @@ class PeerHealth {
       silent_.erase(from);
     }
   }
+  /// Bytes of a long message move, and its pulses may queue behind them. A silent peer stays
+  /// silent: the bytes may be those of another disk with its number.
+  void on_transfer(Instant now, NodeId peer) {
+    if (!silent_.contains(peer)) {
+      on_heard(now, peer);
+    }
+  }
   /// The disk of `node` has space or is full. `node` may be this replica.
   void see_room(NodeId node, bool has_room) {
     if (has_room) {

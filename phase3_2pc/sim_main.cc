@@ -37,7 +37,8 @@ int main(int argc, char** argv) {
       .survives_wiped_disk = operated,
       .tells_the_certain = true,
       .members_change = operated,
-      .removes_the_living = operated};
+      .removes_the_living = operated,
+      .survives_narrow_links = true};
   const int exit_code = kv::sim::run_simulations(
       traits, [&] { return kv::two_phase::make_simulated_two_phase(protocol, operated); }, options);
   return kv::host::exit_when_printed("phase3_sim", exit_code, kv::sim::exit_wrong_use);

@@ -167,6 +167,9 @@ void TwoPhaseReplica::receive(Instant now, NodeId from, ByteView message, Effect
   if (const auto introduction = wire::introduction_in(message)) {
     return hear(now, from, *introduction, out);
   }
+  if (const auto signal = wire::link_signal_in(message)) {
+    return on_link_signal(now, from, *signal);
+  }
   const auto kind = static_cast<MessageKind>(message.front());
   message.remove_prefix(1);
   if (from != self_) {
@@ -176,6 +179,16 @@ void TwoPhaseReplica::receive(Instant now, NodeId from, ByteView message, Effect
   check(kind == MessageKind::durable && durable.has_value());
   if (alive_.coordinator) {
     coordinator_.on_durable(now, *durable, out);
+  }
+}
+
+void TwoPhaseReplica::on_link_signal(Instant now, NodeId from, const wire::LinkSignal& signal) {
+  outbox_.on_link_signal(now, from, signal);
+  if (signal.shows_transfer()) {
+    peer_health_.on_transfer(now, from);
+    if (copy_.is_delayed(now, from)) {
+      changes_.on_copied(now, false);
+    }
   }
 }
 
@@ -278,7 +291,9 @@ void TwoPhaseReplica::on_inquiry(Instant now, NodeId from, const TxnId& txn, Eff
   if (!is_member(txn.coordinator)) {
     note_malformed(from, out);
   } else if (txn.coordinator != self_) {
-    if (alive_.participant) {
+    // The Prepare may still be arriving here. An answer would refuse it, and abort the transaction.
+    if (alive_.participant &&
+        !outbox_.links().transfers(now, txn.coordinator, options_.silence / 2)) {
       participant_.on_inquiry(now, from, txn, out);
     }
   } else if (alive_.coordinator) {

@@ -147,6 +147,7 @@ class TwoPhaseReplica : public Replica, public Roles, public Members {
   bool can_take(const Command& command) const;
   bool must_wait(const Command& command) const { return !can_take(command) && !is_out(); }
   std::vector<NodeId> peers() const;
+  void on_link_signal(Instant now, NodeId from, const wire::LinkSignal& signal);
   bool alarm_due(Instant now, NodeId about);
   void flush(Instant now, Effects& out);
   Header header() const;

@@ -50,6 +50,16 @@ void Acceptor::receive(Instant now, NodeId from, ByteView message, RoleOutput& o
     on_recover_ask(from, *ask, output);
   } else if (const auto become = unpack<Become>(message)) {
     be(become->incarnation);
+  } else if (const auto signal = wire::link_signal_in(message)) {
+    on_link_signal(now, from, *signal);
+  }
+}
+
+/// The leader's heartbeats queue behind its long message. This extends no lease.
+void Acceptor::on_link_signal(Instant now, NodeId from, const wire::LinkSignal& signal) {
+  links_.hear(now, from, signal);
+  if (from == node_of(leader_) && signal.event == wire::LinkEvent::arriving) {
+    leader_at_ = now;
   }
 }
 
@@ -151,6 +161,11 @@ Duration Acceptor::grant(Instant now, const Ballot& ballot) {
 /// P1a and P2c: reports what was accepted under lower numbers, so that the proposer proposes
 /// nothing else where something may be chosen. Long answers are sent in parts.
 void Acceptor::tell_promise(Instant now, NodeId to, const Prepare& prepare, RoleOutput& output) {
+  if (const auto last = long_answers_.find(to);
+      last != long_answers_.end() && prepare.from <= last->second.from &&
+      !links_.has_passed(now, to, last->second.sent_at, output.sends())) {
+    return;  // copies would fill the link, and every later ballot would time out behind them
+  }
   Promise promise{.ballot = promised_,
                   .from = prepare.from,
                   .floor = floor_,
@@ -158,16 +173,15 @@ void Acceptor::tell_promise(Instant now, NodeId to, const Prepare& prepare, Role
                   .incarnation = incarnation_};
   promise.next = collect(prepare.from, promise.accepted);
   Bytes message = pack(promise);
-  if (message.size() >= LongPromise::bytes_min) {
-    LongAnswer& last = long_answers_[to];
-    if (now < last.arrives_by && prepare.from <= last.from) {
-      return;  // copies would fill the link, and every later ballot would time out behind them
-    }
-    const LongPromise coming{promised_, static_cast<std::uint32_t>(message.size())};
-    last = {prepare.from, now + coming.time_allowed()};
-    output.send(to, pack(coming), Leaves::at_once);
+  const bool is_long = message.size() >= wire::long_message_bytes && to != output.self();
+  if (is_long) {
+    output.send(to, pack(LongPromise{promised_}), Leaves::at_once);
   }
   output.send(to, std::move(message), after_memory());
+  if (is_long) {
+    long_answers_[to] = {prepare.from, now};
+    links_.probe(now, to, output.sends());
+  }
   if (options_.watch_durability) {
     output.send(output.self(), pack(Stored{promised_, {}, incarnation_}), after_memory());
   }

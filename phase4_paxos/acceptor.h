@@ -15,6 +15,7 @@
 
 #include "common/core/bytes.h"
 #include "common/core/time.h"
+#include "common/wire/link_monitor.h"
 #include "phase4_paxos/acceptor_recovery.h"
 #include "phase4_paxos/ballot.h"
 #include "phase4_paxos/messages.h"
@@ -85,7 +86,7 @@ class Acceptor final : public Role {
  private:
   struct LongAnswer {  // the last long Promise to a proposer
     Slot from;
-    Instant arrives_by;
+    Instant sent_at;
   };
   struct Entry {
     Ballot ballot;
@@ -93,6 +94,7 @@ class Acceptor final : public Role {
   };
 
   bool recovers(Instant now, NodeId from, ByteView message, RoleOutput& output);
+  void on_link_signal(Instant now, NodeId from, const wire::LinkSignal& signal);
   bool follows_another(Instant now, const Ballot& ballot) const;
   bool granted_to_another(Instant now, const Ballot& ballot) const;
   bool has_to_learn(const Prepare& prepare) const;
@@ -126,6 +128,7 @@ class Acceptor final : public Role {
   Ballot news_of_;          // accepted under this ballot and not reported yet:
   std::vector<Slot> news_;  // in these slots
   std::map<NodeId, LongAnswer> long_answers_;
+  wire::LinkMonitor links_;
 };
 
 }  // namespace kv::paxos

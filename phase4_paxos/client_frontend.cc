@@ -5,7 +5,6 @@
 
 #include "common/core/check.h"
 #include "common/core/hash.h"
-#include "common/core/transfer_time.h"
 #include "common/core/varint.h"
 #include "common/kv/session_expiry.h"
 #include "common/kv/sessions.h"
@@ -128,6 +127,13 @@ void ClientFrontend::on_leader(Instant now, const Ballot& ballot) {
   }
 }
 
+void ClientFrontend::on_link_signal(Instant now, NodeId from, const wire::LinkSignal& signal) {
+  links_.hear(now, from, signal);
+  if (from == leader() && signal.event == wire::LinkEvent::arriving) {
+    heard_at_ = now;
+  }
+}
+
 // --- out -----------------------------------------------------------------------------------------
 
 void ClientFrontend::tick(Instant now, RoleOutput& output) {
@@ -201,11 +207,12 @@ void ClientFrontend::send_again(Instant now, bool all, RoleOutput& output) {
   if (!ready()) {
     return;
   }
-  // The other frontends send as much, and the leader forwards all of it.
-  const Duration patience =
-      sends_before_again * options_.resend_after + transfer_time(8 * open_bytes_);
+  const auto is_lost = [&](const Open& open) {
+    return now - open.sent_at >= sends_before_again * options_.resend_after &&
+           links_.may_repeat(now, leader(), open.sent_at, open_bytes_, output.sends());
+  };
   for (Open& open : open_) {
-    if (!open.requests.empty() && (all || now - open.sent_at >= patience)) {
+    if (!open.requests.empty() && (all || is_lost(open))) {
       open.sent_at = now;
       note_forwarded(batch_of(open.message), self_, {leader_.node}, output);
       output.send({leader_.node}, open.message, Leaves::at_once);

@@ -22,6 +22,7 @@
 
 #include "common/core/time.h"
 #include "common/kv/command.h"
+#include "common/wire/link_monitor.h"
 #include "phase4_paxos/command_batch.h"
 #include "phase4_paxos/local_messages.h"
 #include "phase4_paxos/messages.h"
@@ -46,6 +47,7 @@ class ClientFrontend {
 
   void request(Instant now, RequestId id, const Command& command, RoleOutput& output);
   void on_leader(Instant now, const Ballot& ballot);
+  void on_link_signal(Instant now, NodeId from, const wire::LinkSignal& signal);
   /// Whether the leader was heard recently.
   bool has_leader(Instant now) const {
     return leader_.node != 0 && now - heard_at_ < options_.election_max;
@@ -142,6 +144,7 @@ class ClientFrontend {
   Ballot leader_;
   Instant heard_at_{};
   bool leader_is_new_ = false;
+  wire::LinkMonitor links_;
 
   std::deque<Gathered> gathered_;
   std::deque<Open> open_;  // batch first_ and the following ones

@@ -55,6 +55,8 @@ void Learner::receive(Instant now, NodeId from, ByteView message, RoleOutput& ou
     reach(now, asked->slot);
   } else if (const auto whom = unpack<AnswerFor>(message)) {
     answer_for(whom->boot, whom->first);
+  } else if (const auto signal = wire::link_signal_in(message)) {
+    on_link_signal(now, from, *signal, output);
   }
   report(output);
 }

@@ -24,6 +24,7 @@
 #include "common/core/random.h"
 #include "common/core/time.h"
 #include "common/kv/state_machine.h"
+#include "common/wire/link_monitor.h"
 #include "phase4_paxos/acceptor.h"
 #include "phase4_paxos/ballot.h"
 #include "phase4_paxos/command_batch.h"
@@ -118,6 +119,8 @@ class Learner final : public Role {
     Slot from;
     Instant asked_at;
     std::size_t bytes = 64 * 1024;  // the size of its next Learned
+    Instant answered_at{};          // with values or pieces
+    Slot long_until{};              // if the last Learned was long: the slot after it
   };
   struct Chosen {  // the leader of `ballot` says that all slots up to `slot` are chosen
     Ballot ballot;
@@ -139,6 +142,8 @@ class Learner final : public Role {
   bool lacks_something() const { return applied_ < reach_; }
   void seek(Instant now);
   NodeId whom_to_ask();
+  void ask_peer(Instant now, NodeId whom, Bytes question, Leaves leaves, RoleOutput& output);
+  void on_link_signal(Instant now, NodeId from, const wire::LinkSignal& signal, RoleOutput& output);
   void compare(Slot at, std::uint64_t checksum, RoleOutput& output);
   bool take_piece(const ImagePiece& piece, ByteView body);
   bool image_is_needless() const;
@@ -182,7 +187,10 @@ class Learner final : public Role {
 
   Instant seek_at_ = never;  // when to ask for missing values
   RetryTimer retry_;
-  std::size_t asked_ = 0;  // how often, without progress
+  std::size_t asked_ = 0;    // how often, without progress
+  NodeId awaited_;           // the learner that was asked last …
+  Instant awaited_since_{};  // … and when
+  wire::LinkMonitor links_;
   NodeId leader_;
   std::optional<TakenImage> taken_;
   bool restoring_ = false;  // its own snapshot is not read completely

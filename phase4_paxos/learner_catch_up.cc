@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/core/transfer_time.h"
 #include "common/wire/logfmt.h"
 #include "phase4_paxos/learner.h"
 
@@ -23,7 +22,9 @@ void Learner::seek(Instant now) {
       retry_.done();
     }
   } else if (seek_at_ == never) {
-    seek_at_ = now + options_.learn_after + transfer_time(4 * value_bytes_);
+    // The acceptor's thread may still hold a large value, and a copy of it would cost much.
+    const bool large = value_bytes_ >= options_.batch_bytes;
+    seek_at_ = now + options_.learn_after + (large ? 2 * options_.resend_after : Duration{});
   }
 }
 
@@ -48,6 +49,29 @@ NodeId Learner::whom_to_ask() {
   return any == self_ ? peers[(random_.below(peers.size()))] : any;
 }
 
+void Learner::ask_peer(Instant now, NodeId whom, Bytes question, Leaves leaves,
+                       RoleOutput& output) {
+  awaited_ = whom;
+  awaited_since_ = now;
+  output.send(whom, std::move(question), leaves);
+}
+
+/// A reader can't ask for more while the last answer is still on its way.
+void Learner::on_link_signal(Instant now, NodeId from, const wire::LinkSignal& signal,
+                             RoleOutput& output) {
+  links_.hear(now, from, signal);
+  const auto reader = readers_.find(from);
+  if (reader == readers_.end() || !signal.shows_transfer() ||
+      now - reader->second.asked_at < options_.election_min ||
+      links_.has_passed(now, from, reader->second.answered_at, output.sends())) {
+    return;
+  }
+  reader->second.asked_at = now;
+  if (lent_ && lent_->to() == from) {
+    lent_->asked(now);
+  }
+}
+
 void Learner::tick(Instant now, RoleOutput& output) {
   std::erase_if(readers_, [&](const auto& each) {
     return now - each.second.asked_at >= options_.image_patience;
@@ -56,6 +80,11 @@ void Learner::tick(Instant now, RoleOutput& output) {
     lent_.reset();
   }
   if (now < seek_at_) {
+    return;
+  }
+  if (links_.transfers(now, awaited_, options_.election_max) &&
+      !links_.has_passed(now, awaited_, awaited_since_, output.sends())) {
+    seek_at_ = now + options_.learn_after;  // the answer may be among those bytes, or behind them
     return;
   }
   if (taken_) {
@@ -70,9 +99,9 @@ void Learner::tick(Instant now, RoleOutput& output) {
     seek_at_ = never;
     return;
   }
-  seek_at_ = retry_.asked(now) + transfer_time(4 * value_bytes_);
+  seek_at_ = retry_.asked(now);
   if (const NodeId whom = whom_to_ask(); whom != self_) {
-    output.send(whom, pack(Learn{applied_ + 1}), Leaves::at_once);
+    ask_peer(now, whom, pack(Learn{applied_ + 1}), Leaves::at_once, output);
   }
 }
 
@@ -91,14 +120,19 @@ void Learner::on_learn(Instant now, NodeId from, const Learn& learn, RoleOutput&
   if (learn.from > applied_ || diverged_) {
     return;  // it knows as much as this learner
   }
-  // Answers grow only while they arrive quickly. On a narrow link, a long one would hold up the
-  // leader's beats until the reader starts an election.
   Reader& reader = readers_[from];
+  if (learn.from < reader.long_until &&
+      !links_.has_passed(now, from, reader.answered_at, output.sends())) {
+    return;  // these values may still be on their way
+  }
+  // Answers grow only while they arrive quickly. On a narrow link, a long one would hold up the
+  // leader's other messages.
   const bool goes_on = learn.from > reader.from;
-  const bool quick = goes_on && now - reader.asked_at < options_.election_min / 2;
+  const bool quick = goes_on && now - reader.answered_at < options_.election_min / 2;
   reader = {.from = learn.from,
             .asked_at = now,
-            .bytes = quick ? std::min(2 * reader.bytes, reply_bytes_max) : Reader{}.bytes};
+            .bytes = quick ? std::min(2 * reader.bytes, reply_bytes_max) : Reader{}.bytes,
+            .answered_at = now};
   Learned learned{.first = learn.from, .values = {}, .kept_from = base_, .applied = applied_};
   std::size_t bytes = 0;
   for (Slot slot = learn.from; slot >= base_ && slot <= applied_ && bytes < reader.bytes;
@@ -107,6 +141,10 @@ void Learner::on_learn(Instant now, NodeId from, const Learn& learn, RoleOutput&
     bytes += learned.values.back().size();
   }
   output.send(from, pack(learned), Leaves::at_once);
+  if (bytes >= wire::long_message_bytes) {
+    reader.long_until = learn.from + learned.values.size();
+    links_.probe(now, from, output.sends());
+  }
 }
 
 void Learner::on_learned(Instant now, NodeId from, const Learned& learned, ByteView record,
@@ -138,8 +176,8 @@ void Learner::on_learned(Instant now, NodeId from, const Learned& learned, ByteV
   }
   if (awaited && !diverged_ && lacks_something() && learned.applied > applied_) {
     seek_at_ = retry_.asked(now);
-    output.send(from, pack(Learn{applied_ + 1}),
-                Leaves::after_records);  // not faster than our disk
+    // Not faster than our disk.
+    ask_peer(now, from, pack(Learn{applied_ + 1}), Leaves::after_records, output);
   }
   seek(now);
 }
@@ -185,7 +223,7 @@ void Learner::on_image_ask(Instant now, NodeId from, const ImageAsk& ask, RoleOu
                                  .text());
   }
   lent_->asked(now);
-  readers_[from].asked_at = now;
+  readers_[from].asked_at = readers_[from].answered_at = now;
   const std::uint64_t first = same ? ask.piece : 0;
   const std::uint64_t end = same ? ask.end : 1;
   const std::uint64_t kept_from = first - std::min(first, image_window);  // they may be lost
@@ -203,7 +241,7 @@ void Learner::ask_for_pieces(Instant now, std::uint64_t end, RoleOutput& output,
   seek_at_ = retry_.asked(now);
   const std::uint64_t first = std::max(taken_->next, taken_->asked);
   taken_->asked = end;
-  output.send(taken_->from, pack(ImageAsk{taken_->id, first, end}), leaves);
+  ask_peer(now, taken_->from, pack(ImageAsk{taken_->id, first, end}), leaves, output);
 }
 
 void Learner::on_image_piece(Instant now, const ImagePiece& piece, ByteView body, ByteView record,
@@ -225,7 +263,7 @@ void Learner::on_image_piece(Instant now, const ImagePiece& piece, ByteView body
     seek_at_ = retry_.asked(now);
     apply_chosen(&output);
     // Also tells the sender that the image has arrived, so that it can serve the next learner.
-    output.send({piece.from}, pack(Learn{applied_ + 1}), Leaves::after_records);
+    ask_peer(now, {piece.from}, pack(Learn{applied_ + 1}), Leaves::after_records, output);
     seek(now);
   } else if (taken_->asked <= taken_->next + image_window / 2) {
     // Few at first, since the speed of the link is not known.

@@ -30,7 +30,6 @@
 
 #include "common/core/bytes.h"
 #include "common/core/check.h"
-#include "common/core/transfer_time.h"
 #include "common/core/varint.h"
 #include "common/wire/fields.h"
 #include "phase4_paxos/ballot.h"
@@ -83,6 +82,8 @@ enum class Kind : std::uint8_t {
   complete,
   // The disks of replicas and members, in all protocols: common/wire/introduction.h.
   introduction = 0xff,
+  // The state of a link, in all protocols: common/wire/link_signal.h.
+  link_signal = 0xfe,
 };
 
 struct Prepare {
@@ -114,21 +115,13 @@ struct Proposal {
 /// acceptors without stable storage have one; otherwise it is empty.
 using Boots = std::vector<std::uint64_t>;
 
-/// Announces a Promise that may take longer than an election timeout. The ballot's proposer passes
-/// it on to the other proposers.
+/// Announces a Promise that may take longer than an election timeout. While its bytes arrive, the
+/// ballot's proposer repeats this to the other proposers.
 struct LongPromise {
   static constexpr Kind kind = Kind::long_promise;
-  static constexpr std::size_t bytes_min = 128 * 1024;
   Ballot ballot;
-  std::uint32_t bytes = 0;
 
-  /// How long the Promise may take. This allows for a link with a quarter of the assumed speed.
-  Duration time_allowed() const { return transfer_time(4 * std::size_t{bytes}); }
-
-  static void fields(auto& self, auto& visit) {
-    Ballot::fields(self.ballot, visit);
-    visit("bytes", self.bytes);
-  }
+  static void fields(auto& self, auto& visit) { Ballot::fields(self.ballot, visit); }
 };
 
 /// The answer to a Prepare with the same `from`. Has everything accepted in the slots from `from`
@@ -504,7 +497,7 @@ inline std::optional<Kind> kind_of(ByteView message) {
   }
   const auto kind = static_cast<Kind>(message[0]);
   const bool known = (kind >= Kind::prepare && kind <= Kind::long_promise) ||
-                     (kind >= Kind::ask && kind <= Kind::complete) || kind == Kind::introduction;
+                     (kind >= Kind::ask && kind <= Kind::complete) || kind >= Kind::link_signal;
   return known ? std::optional{kind} : std::nullopt;
 }
 

@@ -40,7 +40,8 @@ struct PaxosOptions {
   /// loss. 0: no pause, which shows the live-lock.
   Duration back_off = std::chrono::milliseconds{2};
 
-  /// A proposer that hears no leader for a time drawn from this range starts phase 1.
+  /// A proposer that hears no leader for a time drawn from this range starts phase 1. After
+  /// failed ballots on slow links it waits longer: see Proposer::stretched().
   Duration election_min = std::chrono::milliseconds{250};
   Duration election_max = std::chrono::milliseconds{450};
   Duration beat_every = std::chrono::milliseconds{40};

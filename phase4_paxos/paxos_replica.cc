@@ -5,6 +5,7 @@
 
 #include "common/core/check.h"
 #include "common/wire/introduction.h"
+#include "common/wire/link_monitor.h"
 #include "phase4_paxos/messages.h"
 
 namespace kv::paxos {
@@ -124,6 +125,9 @@ void PaxosReplica::hear_at_home(Instant now, NodeId from, ByteView message) {
     disk_.hear(now, from, *introduction);
     leave_if_older_copy();
     heed_disk(now);
+  } else if (const auto signal = wire::link_signal_in(message)) {
+    wire::answer_link_signal(from, *signal, output_.sends());
+    frontend_.on_link_signal(now, from, *signal);
   } else if (auto stored = unpack<Stored>(message)) {
     witnessed_.push_back(std::move(*stored));
   }

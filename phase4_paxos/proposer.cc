@@ -8,7 +8,6 @@
 #include "common/core/check.h"
 #include "common/core/hash.h"
 #include "common/core/slow_wait.h"
-#include "common/core/transfer_time.h"
 #include "common/core/varint.h"
 #include "common/wire/logfmt.h"
 #include "phase4_paxos/acceptor.h"
@@ -55,10 +54,15 @@ void Proposer::receive(Instant now, NodeId from, ByteView message, RoleOutput& o
     on_progress(now, *progress);
   } else if (const auto beat = unpack<Beat>(message)) {
     on_leader(now, beat->ballot, beat->chosen, output);
+    if (beat->round > 0 && beat->ballot == leader_ && from != self_) {
+      reset_timeouts();  // heartbeats come through, behind the values that this leader adopted
+    }
   } else if (const auto promise = unpack<Promise>(message)) {
     on_promise(now, from, *promise, output);
   } else if (const auto coming = unpack<LongPromise>(message)) {
-    on_long_promise(now, *coming, output);
+    on_long_promise(now, from, *coming, output);
+  } else if (const auto signal = wire::link_signal_in(message)) {
+    on_link_signal(now, from, *signal, output);
   } else if (const auto refused = unpack<Refused>(message)) {
     on_refused(now, *refused, output);
   } else if (const auto deciders = unpack<Deciders>(message)) {
@@ -199,14 +203,16 @@ void Proposer::tell_news(RoleOutput& output) {
 }
 
 void Proposer::resend(Instant now, RoleOutput& output) {
-  const Duration patience = options_.resend_after + transfer_time(4 * open_bytes_);
   for (Open& open : open_) {
-    if (now - open.sent_at < patience) {
+    if (now - open.sent_at < options_.resend_after) {
       continue;
     }
-    open.sent_at = now;
     for (const NodeId node : quorums_.nodes()) {
-      if ((open.accepted & quorums_.of(node)) != quorums_.of(node)) {
+      Instant& sent_at = open.resent_at.try_emplace(node, open.sent_at).first->second;
+      if ((open.accepted & quorums_.of(node)) != quorums_.of(node) &&
+          now - sent_at >= options_.resend_after &&
+          links_.may_repeat(now, node, sent_at, open_bytes_, output.sends())) {
+        sent_at = now;
         output.send(node, open.message, Leaves::at_once);
       }
     }
@@ -322,11 +328,19 @@ void Proposer::keep_leading(Instant now, RoleOutput& output) {
   // The acceptor beside it answers at once, however long the whole replica was paused. If it has
   // not answered, it has crashed, or has promised a greater ballot.
   Seats alive = own_round_ + 1 >= beat_round_ ? own_seat_ : 0;
+  Seats confirmed = 0;  // since it leads
+  const Duration timeout = stretched(options_.election_max);
   for (std::size_t i = 0; i < confirmed_at_.size(); ++i) {
-    alive |= now - confirmed_at_[i] <= options_.election_max ? Seats{1} << i : 0;
+    const bool heard = now - confirmed_at_[i] <= timeout ||
+                       links_.transfers(now, quorums_.seats()[i].node, timeout);
+    alive |= heard ? Seats{1} << i : 0;
+    confirmed |= confirmed_at_[i] > heard_at_ ? Seats{1} << i : 0;
   }
   if (!quorums_.decide_from(chosen_ + 1, alive)) {
     return follow(now, "no majority answers", output);
+  }
+  if (chosen_ >= adopted_end_ && quorums_.decide_from(chosen_ + 1, confirmed)) {
+    reset_timeouts();
   }
   if (applied_ >= chosen_) {
     learner_at_ = now;
@@ -465,7 +479,7 @@ Instant Proposer::wake_at() const {
         return wants_ballot() ? retry_at_ : never;
       }
       // A proposer with many missing slots lets others go first.
-      return heard_at_ + (chosen_heard_ > applied_ + lagging_slots ? 2 : 1) * patience_;
+      return heard_at_ + (chosen_heard_ > applied_ + lagging_slots ? 2 : 1) * stretched(patience_);
     case Stage::preparing:
       return reconfigured() ? now_ : std::min(prepare_until_, resend_at_);
     case Stage::leading: {
@@ -476,10 +490,6 @@ Instant Proposer::wake_at() const {
     }
   }
   return never;
-}
-
-Duration Proposer::draw_patience() {
-  return random_.between(options_.election_min, options_.election_max);
 }
 
 // --- small things --------------------------------------------------------------------------------

@@ -19,12 +19,14 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "common/core/gathering.h"
 #include "common/core/random.h"
 #include "common/core/time.h"
 #include "common/kv/state_machine.h"
+#include "common/wire/link_monitor.h"
 #include "phase4_paxos/ballot.h"
 #include "phase4_paxos/command_batch.h"
 #include "phase4_paxos/configuration.h"
@@ -110,6 +112,7 @@ class Proposer final : public Role {
     Seats wanted = 0;            // acceptors whose clients wait for it
     std::uint64_t commands = 0;  // in batches; without values from earlier leaders
     Instant sent_at;
+    std::map<NodeId, Instant> resent_at{};
   };
   struct Queued {
     Bytes batch;
@@ -136,8 +139,7 @@ class Proposer final : public Role {
   void prepare(Instant now, RoleOutput& output);
   void ask_for_promises(RoleOutput& output);
   void ask_for_news(RoleOutput& output) const;
-  void extend_ballot(Instant expected_by);
-  void on_long_promise(Instant now, const LongPromise& coming, RoleOutput& output);
+  void extend_ballot(Instant now);
   void adopt(const Promise& promise);
   bool counts(std::size_t seat, const Boots& boots);
   void discount(std::size_t seat);
@@ -157,6 +159,15 @@ class Proposer final : public Role {
   }
   bool needs_own_promise() const;
   void prepare_again(Instant now, RoleOutput& output);
+
+  // Slow links, in proposer_timeouts.cc:
+  void on_link_signal(Instant now, NodeId from, const wire::LinkSignal& signal, RoleOutput& output);
+  void on_long_promise(Instant now, NodeId from, const LongPromise& coming, RoleOutput& output);
+  void await_long_promise(Instant now, RoleOutput& output);
+  void count_failed_ballot();
+  void reset_timeouts();
+  Duration stretched(Duration timeout) const;
+  Duration draw_patience();
 
   // Phase 2:
   void propose_adopted(Instant now, RoleOutput& output);
@@ -199,7 +210,6 @@ class Proposer final : public Role {
   Slot read_slot() const { return std::max(chosen_, adopted_end_); }
   /// never: there is nothing to propose, or no room.
   Instant propose_at() const { return may_open() ? gathering_.due(now_, queue_commands_) : never; }
-  Duration draw_patience();
   void note_role(Level level, const char* event, const char* why, RoleOutput& output) const;
 
   const NodeId self_;
@@ -217,6 +227,11 @@ class Proposer final : public Role {
   Slot chosen_heard_;
   Instant retry_at_{};        // with Leadership::none: the earliest next ballot
   std::uint32_t losses_ = 0;  // lost ballots in a row
+
+  wire::LinkMonitor links_;
+  std::set<NodeId> long_promises_;   // these acceptors have announced one, and it has not come
+  bool links_are_slow_ = false;      // seen since the last failed ballot or working leader
+  std::uint32_t slow_failures_ = 0;  // ballots that failed on slow links, since a leader worked
 
   // preparing and leading:
   Ballot ballot_;

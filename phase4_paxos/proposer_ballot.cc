@@ -46,7 +46,7 @@ void Proposer::prepare(Instant now, RoleOutput& output) {
   }
   want_news_ = 0;
   challenge_round_ = 0;
-  prepare_until_ = now + options_.election_min;
+  prepare_until_ = now + stretched(options_.election_min);
   note_role(Level::info, "prepare", "", output);
   ask_for_promises(output);
   ask_for_news(output);
@@ -94,7 +94,9 @@ void Proposer::prepare_again(Instant now, RoleOutput& output) {
 
 void Proposer::on_promise(Instant now, NodeId from, const Promise& promise, RoleOutput& output) {
   now_ = now;
+  long_promises_.erase(from);
   if (stage_ != Stage::preparing || promise.ballot != ballot_) {
+    links_are_slow_ = links_are_slow_ || stage_ != Stage::leading;
     return;
   }
   const Seats who = quorums_.of(from, promise.incarnation);
@@ -111,7 +113,7 @@ void Proposer::on_promise(Instant now, NodeId from, const Promise& promise, Role
   }
   if (promise.next > promise.from) {
     ask_from_[i] = promise.next;
-    extend_ballot(now + options_.election_min);
+    extend_ballot(now);
     return output.send(from, pack(Prepare{ballot_, promise.next}), Leaves::at_once);
   }
   promised_ |= who;
@@ -121,27 +123,6 @@ void Proposer::on_promise(Instant now, NodeId from, const Promise& promise, Role
   if (!own_asked_ && needs_own_promise()) {
     own_asked_ = true;
     output.send(self_, pack(Prepare{ballot_, from_}), Leaves::at_once);
-  }
-}
-
-/// Waits longer for a Promise that is on its way. A new ballot would have to fetch it again.
-void Proposer::extend_ballot(Instant expected_by) {
-  resend_at_ = std::max(resend_at_, expected_by);
-  prepare_until_ = resend_at_ + options_.election_min;
-}
-
-/// No proposer starts a new ballot while a long Promise is on its way.
-void Proposer::on_long_promise(Instant now, const LongPromise& coming, RoleOutput& output) {
-  const Instant until = now + coming.time_allowed();
-  if (coming.ballot.node != self_.value) {
-    heard_at_ = std::max(heard_at_, until);
-  } else if (stage_ == Stage::preparing && coming.ballot == ballot_) {
-    extend_ballot(until);
-    for (const NodeId node : quorums_.nodes()) {
-      if (node != self_) {
-        output.send(node, pack(coming), Leaves::at_once);
-      }
-    }
   }
 }
 
@@ -200,6 +181,11 @@ void Proposer::lead(Instant now, RoleOutput& output) {
   adopted_.erase(adopted_.begin(), adopted_.upper_bound(chosen_));
   adopted_end_ = adopted_.empty() ? chosen_ : adopted_.rbegin()->first;
   note_role(Level::info, "leader", "", output);
+  if (std::ranges::any_of(adopted_, [](const auto& each) {
+        return each.second.value.size() >= wire::long_message_bytes;
+      })) {
+    send_all(pack(news()), output);  // the others must know whose bytes are a sign of life
+  }
   propose_adopted(now, output);
   learner_at_ = now;
   beat_at_ = now + options_.beat_every;
@@ -209,6 +195,7 @@ void Proposer::lead(Instant now, RoleOutput& output) {
 void Proposer::follow(Instant now, const char* why, RoleOutput& output) {
   if (stage_ != Stage::following) {
     note_role(Level::info, "follow", why, output);
+    count_failed_ballot();
   }
   stage_ = Stage::following;
   if (duels()) {
@@ -226,7 +213,7 @@ void Proposer::follow(Instant now, const char* why, RoleOutput& output) {
   adopted_.clear();
   want_news_ = 0;
   challenge_round_ = 0;
-  heard_at_ = std::max(heard_at_, now);  // see on_long_promise()
+  heard_at_ = now;
   patience_ = draw_patience();
 }
 

@@ -16,6 +16,7 @@ Parts row_of(Kind kind) {
     case Kind::accept:  // the acceptor passes it to the learner when it is recorded
       return {.home = true, .proposer = true, .acceptor = true};
     case Kind::beat:
+    case Kind::link_signal:
       return {.home = true, .proposer = true, .acceptor = true, .learner = true};
     case Kind::applied:
     case Kind::prepare:

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "common/core/ids.h"
 #include "common/core/level.h"
@@ -36,6 +37,9 @@ class RoleOutput {
       out_->sends.push_back({to, std::move(message), leaves == Leaves::after_records});
     }
   }
+
+  /// For link signals, which always leave through the host.
+  std::vector<Send>& sends() { return out_->sends; }
 
   void record(Bytes record) { out_->records.push_back(std::move(record)); }
   void answer(RequestId request, Reply reply) {

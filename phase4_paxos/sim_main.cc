@@ -75,7 +75,8 @@ int main(int argc, char** argv) {
       .roles = {"proposer", "acceptor", "learner", "all"},
       .survives_wiped_disk = true,
       .clock_off_max = paxos.reads == paxos::ReadsBy::lease ? sim::percent(5) : sim::Share{},
-      .members_change = operated};
+      .members_change = operated,
+      .survives_narrow_links = true};
   const int exit_code = sim::run_simulations(
       traits, [&] { return paxos::make_simulated_paxos(paxos, apart, operated); }, options);
   return host::exit_when_printed("phase4_sim", exit_code, sim::exit_wrong_use);

@@ -1,6 +1,5 @@
 #include "phase5_raft/held_changes.h"
 
-#include "common/core/transfer_time.h"
 #include "common/kv/session_expiry.h"
 #include "common/wire/hop_fields.h"
 #include "phase5_raft/log_command.h"
@@ -112,6 +111,7 @@ std::size_t HeldChanges::forwarded_bytes(Instant now) const {
 /// One message for all collected commands, or a few. Not too many, because acknowledgements for the
 /// leader's entries, which it needs to stay leader, are queued behind them.
 void HeldChanges::forward(Instant now, NodeId leader, Term term, Effects& out) {
+  forwarded_to_ = leader;
   std::size_t on_their_way = forwarded_bytes(now);
   Forward forward{.term = term, .boot = boot_, .sequence = 0, .commands = {}};
   std::size_t bytes = 0;
@@ -214,8 +214,6 @@ void HeldChanges::on_image() {
 }
 
 void HeldChanges::end_patience(Instant now, Effects& out) {
-  // The other replicas forward as much, and the leader sends all of it on.
-  const Duration lost_after = options_.ask_again_after + transfer_time(8 * forwarded_bytes(now));
   for (Held& each : changes_) {
     if (each.done) {
       continue;
@@ -225,8 +223,9 @@ void HeldChanges::end_patience(Instant now, Effects& out) {
              each.maybe_taken ? outcome(Status::unknown, "the leader did not answer in time")
                               : outcome(Status::unavailable, "there is no leader"),
              out);
-    } else if (!each.unsent && now - each.asked >= lost_after &&
-               (each.repeatable || !each.maybe_taken)) {
+    } else if (!each.unsent && now - each.asked >= options_.ask_again_after &&
+               (each.repeatable || !each.maybe_taken) &&
+               links_.may_repeat(now, forwarded_to_, each.asked, bytes_, out.sends)) {
       send_again(each);
     }
   }

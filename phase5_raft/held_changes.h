@@ -15,6 +15,7 @@
 #include "common/core/time.h"
 #include "common/kv/command.h"
 #include "common/kv/replica.h"
+#include "common/wire/link_monitor.h"
 #include "phase5_raft/messages.h"
 #include "phase5_raft/raft_log.h"
 #include "phase5_raft/replica_options.h"
@@ -45,6 +46,9 @@ class HeldChanges {
   void hand_over(const Propose& propose);
   void forward(Instant now, NodeId leader, Term term, Effects& out);
   void on(NodeId from, const Forwarded& forwarded, Effects& out);
+  void on(Instant now, NodeId from, const wire::LinkSignal& signal) {
+    links_.hear(now, from, signal);
+  }
 
   void on_new_leader();
   /// The log has `entry`, with this command and this reply. The leader may have crashed before it
@@ -86,6 +90,8 @@ class HeldChanges {
 
   const RaftReplicaOptions& options_;
   std::uint64_t boot_ = 0;
+  NodeId forwarded_to_;  // last
+  wire::LinkMonitor links_;
   std::deque<Held> changes_;  // sorted by number
   std::uint64_t next_number_ = 1;
   std::uint64_t next_sequence_ = 1;

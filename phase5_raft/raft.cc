@@ -122,6 +122,24 @@ void Raft::tick(Instant now, Effects& out) {
   }
 }
 
+void Raft::on(Instant now, NodeId from, const wire::LinkSignal& signal) {
+  now_ = now;
+  if (Peer* const each = peer(from); each != nullptr && signal.shows_transfer()) {
+    each->moved = now;
+    if (outgoing_ && outgoing_->to == from && each->round < outgoing_->round) {
+      outgoing_->progress = now;  // pieces are still on their way
+    }
+  }
+  // That the leader receives our bytes does not show that it still leads.
+  if (role_ == Role::follower && from == leader_ && signal.event == wire::LinkEvent::arriving) {
+    heard_at_ = now;
+    reset_election_timer(now);
+    if (incoming_ && commit_ < incoming_->last_index) {
+      incoming_->progress = now;
+    }
+  }
+}
+
 Instant Raft::wake_at() const {
   if (!leads()) {
     return owes_answer_ ? now_ : std::min(election_due_at(), ask_votes_at_);
@@ -129,12 +147,12 @@ Instant Raft::wake_at() const {
   if (round_wanted_ || (dirty_ && !gathers(now_))) {
     return now_;
   }
-  Instant at = std::min(quorum_heard(now_) + max_age(), send_again_at(now_));
+  Instant at = std::min(quorum_heard(now_) + current_timeout(), send_again_at(now_));
   if (dirty_) {
     at = std::min(at, gathering_.due(now_, log_.last() - recorded_));
   }
   if (own_match_ < recorded_) {
-    at = std::min(at, disk_progress_ + max_age());
+    at = std::min(at, disk_progress_ + options_.election_timeout);
   }
   for (const Peer& each : peers_) {
     at = std::min(at, each.sent + options_.heartbeat_every);
@@ -148,6 +166,7 @@ Instant Raft::wake_at() const {
 /// to the larger value. Figure 2: voted_for is that of the current term.
 void Raft::adopt_term(Term term) {
   check(term > term_);
+  terms_in_vain_ = term_has_committed() ? 0 : terms_in_vain_ + 1;
   term_ = term;
   voted_for_ = {};
   leader_ = {};
@@ -249,7 +268,7 @@ void Raft::trim_log(std::size_t bytes_kept, std::size_t bytes_for_image) {
 Index Raft::last_that_no_image_needs() const {
   Index last = outgoing_ ? std::min(applied_, outgoing_->head.last_index) : applied_;
   for (const Peer& each : peers_) {
-    if (each.catches_up && now_ - each.heard < options_.image_patience) {
+    if (each.catches_up && now_ - std::max(each.heard, each.moved) < options_.image_patience) {
       last = std::min(last, each.match);
     }
   }

@@ -24,6 +24,7 @@
 #include "common/core/random.h"
 #include "common/core/time.h"
 #include "common/kv/replica.h"
+#include "common/wire/link_signal.h"
 #include "common/wire/logfmt.h"
 #include "phase5_raft/membership.h"
 #include "phase5_raft/messages.h"
@@ -36,7 +37,8 @@ struct RaftOptions {
   Level note_level = Level::info;
   Duration heartbeat_every = std::chrono::milliseconds{50};
   /// A follower waits between this time and twice this time before it asks for votes. A leader
-  /// steps down after this time without a majority, or without its own disk.
+  /// steps down after this time without a majority, or without its own disk. After terms that
+  /// committed nothing, both wait longer: see Raft::current_timeout().
   Duration election_timeout = std::chrono::milliseconds{400};
   /// A candidate repeats its question after this time to voters that have not answered, then after
   /// twice the time, four times in all (Raft 5.1). 0: it waits for the next election.
@@ -130,6 +132,8 @@ class Raft {
   void on(Instant now, NodeId from, const InstallSnapshot& install, Effects& out);
   void on(Instant now, NodeId from, const Installed& installed, Effects& out);
   void on(Instant now, NodeId from, const TimeoutNow& timeout, Effects& out);
+  /// Heartbeats and their answers queue behind a long message, so its bytes count in their place.
+  void on(Instant now, NodeId from, const wire::LinkSignal& signal);
   void tick(Instant now, Effects& out);
   Instant wake_at() const;
 
@@ -244,13 +248,13 @@ class Raft {
     bool catches_up = false;  // it has taken an image, and needs more log than others
     std::deque<InFlight> in_flight;
     std::size_t in_flight_bytes = 0;
-    std::uint64_t round = 0;       // the last that it confirmed
-    Instant heard{};               // its last answer in this term
-    std::uint32_t unanswered = 0;  // messages since then that need an answer
-    Instant sent{};                // the last message to it
-    Instant probed{};              // the last message with entries to a position that may not match
-    std::size_t probe_bytes = 0;   // the size of that message
-    Instant failed_at{};           // the last failed transfer of leadership to it
+    std::uint64_t round = 0;        // the last that it confirmed
+    Instant heard{};                // its last answer in this term
+    std::uint32_t unanswered = 0;   // messages since then that need an answer
+    Instant sent{};                 // the last message to it
+    Instant moved{};                // when bytes of a long message last moved to or from it
+    std::uint64_t probe_round = 0;  // if the last probe was long: the round after it; else 0
+    Instant failed_at{};            // the last failed transfer of leadership to it
   };
 
   // What cs3700/cs3700_raft.h does differently, because there each message costs:
@@ -289,6 +293,7 @@ class Raft {
     std::uint64_t image = 0;
     std::uint64_t next = 0;
     Instant progress{};
+    Index last_index{};  // of the image
   };
   struct Outgoing {
     NodeId to;
@@ -313,6 +318,8 @@ class Raft {
   void save_hard_state(Effects& out) const;
 
   // Elections:
+  Duration current_timeout() const;
+  bool term_has_committed() const { return log_.term_at(commit_) == term_; }
   void reset_election_timer(Instant now);
   bool may_campaign() const;
   Instant election_due_at() const;
@@ -385,7 +392,6 @@ class Raft {
   void note(Effects& out, Level level, wire::LogFields fields) const {
     out.notes.push_back({level, std::move(fields).text()});
   }
-  Duration max_age() const { return options_.election_timeout; }
 
   const NodeId self_;
   std::uint64_t disk_ = 0;
@@ -416,6 +422,8 @@ class Raft {
   Duration ask_votes_after_{};    // … and how long to wait after that
   std::uint32_t votes_asked_ = 0;
   std::uint32_t elections_in_vain_ = 0;  // since a leader was last heard
+
+  std::uint32_t terms_in_vain_ = 0;  // in a row before this one: they committed nothing
 
   // For a follower:
   Index matched_;

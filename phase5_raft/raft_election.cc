@@ -9,14 +9,27 @@
 namespace kv::raft {
 namespace {
 
-constexpr std::uint32_t votes_asked_max = 5;  // including the first
+constexpr std::uint32_t votes_asked_max = 5;      // including the first
+constexpr std::uint32_t terms_in_vain_usual = 1;  // a split vote says nothing about the network
+constexpr std::uint32_t timeout_doublings_max = 4;
 
 }  // namespace
+
+/// Raft 5.6: the time for a broadcast must be far below the election timeout. If term after term
+/// commits nothing, it may not be, so the timeout doubles until a term does. A partition causes no
+/// terms (PreVote), so it leaves the timeout as it is.
+Duration Raft::current_timeout() const {
+  if (terms_in_vain_ <= terms_in_vain_usual || term_has_committed()) {
+    return options_.election_timeout;
+  }
+  return options_.election_timeout *
+         (1 << std::min(terms_in_vain_ - terms_in_vain_usual, timeout_doublings_max));
+}
 
 /// Raft 5.2: election timeouts are chosen randomly from a fixed interval, so that in most cases
 /// only a single server will time out.
 void Raft::reset_election_timer(Instant now) {
-  const Duration least = options_.election_timeout * (elections_in_vain_ > 1 ? 2 : 1);
+  const Duration least = current_timeout() * (elections_in_vain_ > 1 ? 2 : 1);
   election_at_ = now + random_.between(least, 2 * least);
 }
 

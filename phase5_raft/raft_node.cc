@@ -5,6 +5,7 @@
 #include "common/core/check.h"
 #include "common/wire/introduction.h"
 #include "common/wire/line.h"
+#include "common/wire/link_monitor.h"
 #include "phase5_raft/log_command.h"
 
 namespace kv::raft {
@@ -194,6 +195,11 @@ void RaftNode::receive(Instant now, NodeId from, ByteView message, Effects& out)
   }
   if (!takes_part()) {
     return;  // it can't know what it has forgotten
+  }
+  if (const auto signal = wire::link_signal_in(message)) {
+    wire::answer_link_signal(from, *signal, out.sends);
+    held_.on(now, from, *signal);
+    return raft_.on(now, from, *signal);
   }
   const std::optional<Message> decoded = decode_message(message);
   if (!decoded) {

@@ -7,7 +7,7 @@
 
 #include "common/core/check.h"
 #include "common/core/slow_wait.h"
-#include "common/core/transfer_time.h"
+#include "common/wire/link_monitor.h"
 #include "phase5_raft/raft.h"
 
 namespace kv::raft {
@@ -78,7 +78,7 @@ void Raft::lead(Instant now, Effects& out) {
   }
   // Thesis 6.2: a leader steps down if an election timeout elapses without a successful round of
   // heartbeats to a majority of its cluster.
-  if (now - quorum_heard(now) >= options_.election_timeout) {
+  if (now - quorum_heard(now) >= current_timeout()) {
     return step_down(now, "no_majority", out);
   }
   dirty_ = dirty_ || now >= send_again_at(now);
@@ -95,7 +95,10 @@ bool Raft::disk_hangs(Instant now) const {
 Instant Raft::quorum_heard(Instant now) const {
   return membership().quorum_value([&](NodeId node) {
     const Peer* found = speaking_peer(node);
-    return found != nullptr ? found->heard : node == self_ ? now : Instant{};
+    if (found != nullptr) {
+      return std::max(found->heard, found->moved);
+    }
+    return node == self_ ? now : Instant{};
   });
 }
 
@@ -161,7 +164,8 @@ void Raft::begin_round() {
 
 void Raft::tell(Peer& each, Instant now, Effects& out) {
   const bool beat = beat_due(each, now);
-  if (beat && now - each.probed >= transfer_time(4 * each.probe_bytes)) {
+  // A long probe may just be late, until the follower answers a heartbeat that left after it.
+  if (beat && each.round >= each.probe_round) {
     each.probing = false;  // the probe or its answer counts as lost
   }
   if (each.pace != Pace::image && each.next <= log_.base()) {
@@ -202,8 +206,7 @@ void Raft::send_entries(Peer& each, Instant now, Effects& out) {
   each.unanswered += each.quiet ? 0 : 1;
   if (each.pace == Pace::probe) {
     each.probing = true;
-    each.probed = now;
-    each.probe_bytes = message.size();
+    each.probe_round = message.size() < wire::long_message_bytes ? 0 : round_ + 1;
     return;
   }
   each.in_flight.push_back({encoded_.last, message.size()});

@@ -172,7 +172,8 @@ void Raft::on(Instant now, NodeId from, const InstallSnapshot& install, Effects&
 StateImages::Taken Raft::take_image_piece(const InstallSnapshot& install) {
   check(images_ != nullptr);
   if (install.number == 0) {
-    incoming_ = Incoming{.image = install.image, .next = 0, .progress = now_};
+    incoming_ = Incoming{
+        .image = install.image, .next = 0, .progress = now_, .last_index = install.last_index};
   }
   check(incoming_ && incoming_->image == install.image && incoming_->next == install.number);
   const StateImages::Taken taken = images_->take_piece(install.piece, install.number == 0);

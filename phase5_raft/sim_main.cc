@@ -26,7 +26,8 @@ int main(int argc, char** argv) {
                                  .cluster_sizes = {1, 3, 5, 5, 5, 7},
                                  .roles = {"raft"},
                                  .survives_wiped_disk = true,
-                                 .members_change = operated};
+                                 .members_change = operated,
+                                 .survives_narrow_links = true};
   if (operated) {
     traits.cluster_sizes = {1, 2, 3, 4, 5, 6, 7};
   }

@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "common/sim/scenario_text.h"
+#include "common/wire/link_signal.h"
 #include "phase3_2pc/choices.h"
 #include "phase3_2pc/sim_protocol.h"
 #include "phase4_paxos/sim_protocol.h"
@@ -218,7 +219,11 @@ void Run::departs(const sim::Departure& departure) {
   JsonObject event = begin(departure.at, "send");
   event("from", departure.from.value)("to", departure.to.value)("msg", departure.msg);
   event("arrives", departure.arrives ? std::optional{micros(*departure.arrives)} : std::nullopt);
-  view_->message(departure.from, departure.to, departure.message, event);
+  if (wire::link_signal_in(departure.message)) {
+    event("name", "LinkSignal")("quiet", true);
+  } else {
+    view_->message(departure.from, departure.to, departure.message, event);
+  }
   event.end();
 }
 

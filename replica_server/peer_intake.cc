@@ -9,6 +9,7 @@
 #include "common/host/clock.h"
 #include "common/wire/frame.h"
 #include "common/wire/introduction.h"
+#include "common/wire/link_signal.h"
 #include "common/wire/logfmt.h"
 #include "phase2_rpc/cluster_secret.h"
 
@@ -60,6 +61,9 @@ PeerIntake::PeerIntake(const PeerOptions& options, Dispatcher& dispatcher, PeerN
                  Dispatcher::Handler{[this](const CallContext& context, ByteView body) {
                    return on_batch(context, body);
                  }});
+  dispatcher.watch_arriving(peer_messages_method, [this](const Caller& caller, ByteView body) {
+    on_arriving(caller, body);
+  });
   dispatcher.add(peer_poll.id, peer_poll.name, peer_poll.safety, {},
                  Dispatcher::LateHandler{[this](const CallContext& context, ByteView body,
                                                 Dispatcher::Respond respond) {
@@ -231,6 +235,14 @@ void PeerIntake::hear_returned(NodeId from, ByteView frames) {
   deliver(messages);
 }
 
+void PeerIntake::hear_returning(NodeId from) {
+  std::shared_lock lock{table_mutex_};
+  if (table_.uses_link(from)) {
+    lock.unlock();
+    deliver_arriving(from);
+  }
+}
+
 // --- hellos --------------------------------------------------------------------------------------
 
 CallResult PeerIntake::on_hello(const CallContext& context, ByteView body) {
@@ -390,6 +402,30 @@ CallResult PeerIntake::on_batch(const CallContext& context, ByteView body) {
   lock.unlock();
   deliver(messages);
   return {};
+}
+
+/// The table only hears connections whose hello has proved the secret.
+void PeerIntake::on_arriving(const Caller& caller, ByteView body) {
+  const std::optional<NodeId> from = wire::sender_of_frame(body);
+  std::shared_lock lock{table_mutex_};
+  if (!from || !table_.hears(caller.connection, *from)) {
+    return;
+  }
+  if (const auto call = calls_.find(*from); call != calls_.end()) {
+    call->second.sent_at.store(host::run_now(), std::memory_order_relaxed);
+  }
+  lock.unlock();
+  deliver_arriving(*from);
+}
+
+/// A part of a message is a sign of life: see common/wire/link_monitor.h.
+void PeerIntake::deliver_arriving(NodeId from) {
+  if (options_.phase == 0) {
+    return;  // other protocols only know their own messages
+  }
+  std::vector<host::PeerMessage> messages{
+      {.from = from, .msg = 0, .bytes = wire::encode_link_signal({})}};
+  deliver(messages);
 }
 
 /// False unless all are whole, from one node, and for this replica.

@@ -61,6 +61,8 @@ class PeerIntake {
   void hear(NodeId from, const Introduction& introduction);
   /// The frames in the answer to a poll.
   void hear_returned(NodeId from, ByteView frames);
+  /// Only a part of such an answer has come so far.
+  void hear_returning(NodeId from);
 
  private:
   struct LastCall {
@@ -73,6 +75,8 @@ class PeerIntake {
   CallResult on_hello(const CallContext& context, ByteView body);
   void on_poll(const CallContext& context, ByteView body, Dispatcher::Respond respond);
   CallResult on_batch(const CallContext& context, ByteView body);
+  void on_arriving(const Caller& caller, ByteView body);
+  void deliver_arriving(NodeId from);
   bool take_frames(ByteView body, std::vector<host::PeerMessage>& messages) const;
   void deliver(std::vector<host::PeerMessage>& messages);
   void after_change_locked();

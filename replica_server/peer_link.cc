@@ -14,6 +14,7 @@
 #include "common/host/clock.h"
 #include "common/wire/fields.h"
 #include "common/wire/frame.h"
+#include "common/wire/link_signal.h"
 #include "common/wire/logfmt.h"
 #include "phase2_rpc/cluster_secret.h"
 #include "phase2_rpc/open_socket.h"
@@ -435,16 +436,22 @@ void PeerLink::on_input(std::size_t count) {
 void PeerLink::hand_over() {
   std::optional<Introduction> met;
   std::vector<Bytes> returned;
+  bool returning = false;
   {
     const std::lock_guard lock{mutex_};
     met = std::exchange(met_, std::nullopt);
     returned.swap(returned_);
+    returning = ready_ && core_->in_the_middle() && contact_.heard >= report_at_;
+    report_at_ = returning ? contact_.heard + wire::arriving_interval : report_at_;
   }
   if (met) {
     intake_.hear(peer_.node, *met);
   }
   for (const Bytes& frames : returned) {
     intake_.hear_returned(peer_.node, frames);
+  }
+  if (returning) {
+    intake_.hear_returning(peer_.node);
   }
 }
 

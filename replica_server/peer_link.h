@@ -123,6 +123,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   std::optional<Introduction> met_;  // from the peer, until hand_over()
   std::vector<Bytes> returned_;      // the same for frames in the answers to polls
   Instant poll_at_ = never;
+  Instant report_at_{};             // the earliest next PeerIntake::hear_returning()
   bool refused_ = false;            // the peer has answered the hello with a refusal
   Instant greeting_since_ = never;  // while a connection waits for its welcome
   PeerContact contact_;

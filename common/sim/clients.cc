@@ -27,6 +27,19 @@ bool store_spoke(Status status) {
   return status == Status::ok || status == Status::not_found || status == Status::conflict;
 }
 
+/// What does not fit into one value goes to the keys KEY.1, KEY.2 …
+void pad_put(Command& put, std::size_t bytes) {
+  if (bytes <= value_bytes_max) {
+    return put.value.resize(std::max(bytes, put.value.size()), '.');
+  }
+  put.verb = Verb::batch;
+  for (std::size_t done = 0; done < bytes; done += value_bytes_max) {
+    const std::string suffix = done == 0 ? "" : "." + std::to_string(put.writes.size());
+    put.writes.push_back({.key = put.key + suffix, .value = put.value});
+    put.writes.back().value.resize(std::min(bytes - done, value_bytes_max), '.');
+  }
+}
+
 }  // namespace
 
 Clients::Clients(World& world, const Scenario& scenario) : world_(world), scenario_(scenario) {
@@ -63,6 +76,7 @@ void Clients::ask(NodeId node, const Asked& asked) {
   client.command.verb = asked.verb;
   client.command.key = asked.key;
   client.command.value = asked.value;
+  pad_put(client.command, asked.padded_bytes);
   begin(number, client);
 }
 

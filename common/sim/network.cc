@@ -47,6 +47,8 @@ Fate Network::fate(Instant now, Link link, std::size_t bytes) {
   const Duration passing = line.per_kib * static_cast<Duration::rep>(bytes) / 1024;
   line.free_at = now + queue + passing;
   fate.delay = queue + passing + draw_delay(line);
+  fate.passing = passing;
+  fate.per_part = line.per_kib * Duration::rep{link_part_kib};
   fate.flipped = happens(weather_.flip);
   if (happens(weather_.repeat)) {
     fate.repeated = draw_delay(line);

@@ -25,12 +25,17 @@ struct Link {
 /// A message that would wait longer than this on a narrow link is dropped.
 inline constexpr Duration link_queue_max = std::chrono::seconds{5};
 
+/// A narrow link delivers a message in parts of this size, as TLS does.
+inline constexpr std::size_t link_part_kib = 16;
+
 /// What happens to one message.
 struct Fate {
   bool lost = false;
   bool flipped = false;
   Duration delay{};
   std::optional<Duration> repeated;  // it arrives again after this time
+  Duration passing{};                // the end of `delay`, during which its parts arrive …
+  Duration per_part{};               // … this far apart
 };
 
 class Network {

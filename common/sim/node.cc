@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/core/check.h"
+#include "common/kv/members.h"
 #include "common/wire/frame.h"
 #include "common/wire/introduction.h"
 #include "common/wire/line.h"
@@ -129,7 +130,11 @@ void Node::tell_message(std::uint32_t item) {
     ++world_.counts.messages_lost;  // the link was cut meanwhile
     return;
   }
-  if (world_.noting() && !envelope.own) {
+  const bool from_transport = frame.msg == 0;
+  if (from_transport && dynamic_cast<const Members*>(replica_.get()) == nullptr) {
+    return;  // such a protocol only knows its own messages
+  }
+  if (world_.noting() && !envelope.own && !from_transport) {
     world_.trace(self_, Level::debug,
                  wire::LogFields{}
                      .add("event", "receive")

@@ -64,6 +64,8 @@ struct ProtocolTraits {
   /// The operator removes silent members that are alive. So some stay cut off or paused for
   /// seconds.
   bool removes_the_living = false;
+  /// It serves at any bandwidth, so some runs have long commands on narrow links.
+  bool survives_narrow_links = false;
 };
 
 }  // namespace kv::sim

@@ -24,6 +24,7 @@ inline constexpr std::uint32_t keys_max = 1'000'000;
 inline constexpr std::size_t faults_max = 10'000;
 inline constexpr std::size_t asked_max = 10'000;
 inline constexpr std::size_t asked_value_bytes_max = 4096;
+inline constexpr std::uint32_t asked_padded_bytes_max = 4'190'000;  // a batch has room for its keys
 
 /// A probability or a rate, in parts per million. So converting it to text and back changes
 /// nothing.
@@ -220,6 +221,9 @@ struct Asked {
   std::string key;
   std::string value;  // put
   Trigger when;       // as a fault's
+  /// put: the value is padded to this size. If one value can't hold it, a batch writes several
+  /// keys.
+  std::uint32_t padded_bytes = 0;
 
   bool operator==(const Asked&) const = default;
 };

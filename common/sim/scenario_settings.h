@@ -89,6 +89,10 @@ struct FaultSettings {
   }
 };
 
+struct PutSettings {
+  static void fields(auto& asked, auto& visit) { visit("bytes", asked.padded_bytes); }
+};
+
 struct ExpectSettings {
   static void fields(auto& expect, auto& visit) {
     visit("within", *expect.answers_within);

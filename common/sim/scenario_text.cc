@@ -218,6 +218,9 @@ void Parser::parse_asked(Asked asked) {
   if (!is_quoted && !at_end() && (asked.key.starts_with('"') || asked.value.starts_with('"'))) {
     fail(R"(quotes count only after 'quoted': ask 2 quoted put "colour" "deep blue")");
   }
+  if (asked.verb == Verb::put && peek().starts_with("bytes=")) {
+    parse_settings<PutSettings>(asked);
+  }
   if (!failed()) {
     check_who(asked.who);
   }
@@ -227,6 +230,8 @@ void Parser::parse_asked(Asked asked) {
     fail("a key has up to " + std::to_string(wire::line_key_bytes_max) + " bytes");
   } else if (asked.value.size() > asked_value_bytes_max) {
     fail("a value has up to " + std::to_string(asked_value_bytes_max) + " bytes");
+  } else if (asked.padded_bytes > asked_padded_bytes_max) {
+    fail("a put is padded to at most " + std::to_string(asked_padded_bytes_max) + " bytes");
   }
   scenario_.asked.push_back(std::move(asked));
 }

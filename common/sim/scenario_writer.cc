@@ -41,6 +41,9 @@ void append_asked(std::string& out, const Asked& asked) {
   if (has_value) {
     out.append(1, ' ').append(is_quoted ? in_quotes(asked.value) : asked.value);
   }
+  if (asked.padded_bytes > 0) {
+    out += " bytes=" + std::to_string(asked.padded_bytes);
+  }
   out += '\n';
 }
 

@@ -24,6 +24,12 @@ constexpr Duration quiet_around_loss = std::chrono::seconds{1};
 constexpr std::uint32_t operations_drawn_max = 4000;
 constexpr std::uint32_t faults_drawn_max = 12;
 constexpr std::uint32_t unheard_starts_max = 3;
+constexpr double narrow_links_chance = 0.04;
+constexpr Duration narrow_per_kib_least = microseconds{150};  // 6.8 MB/s, and up to 256 times less
+constexpr Duration long_transfer_max = std::chrono::seconds{8};
+/// How often a long command may cross a link before all clients are answered: to the leader, to the
+/// followers, and again after an election or as part of an image.
+constexpr int long_transfers_allowed = 8;
 
 class Swarm {
  public:
@@ -46,6 +52,7 @@ class Swarm {
     draw_relapses();
     draw_long_absence();
     draw_member_faults();
+    draw_narrow_links();
     std::ranges::stable_sort(scenario_.faults, {}, &Fault::at);
     return scenario_;
   }
@@ -61,6 +68,7 @@ class Swarm {
   void draw_relapses();
   void draw_long_absence();
   void draw_member_faults();
+  void draw_narrow_links();
   void draw_quiet_loss(Random& random);
   void draw_unheard_starts(Random& random, const Fault& loss);
   void draw_last_deaths(Random& random);
@@ -314,6 +322,50 @@ void Swarm::draw_member_faults() {
     draw_quiet_loss(random);
   } else if (scenario_.nodes > 1 && random.chance(0.5)) {
     draw_last_deaths(random);
+  }
+}
+
+/// Links stay narrow for the whole run, and one or two commands need seconds to cross them. The
+/// other load is light, and lasts until those commands are through.
+void Swarm::draw_narrow_links() {
+  Random random{wire::checksum("narrow", seed_)};
+  if (!protocol_.survives_narrow_links || scenario_.nodes == 1 ||
+      !random.chance(narrow_links_chance)) {
+    return;
+  }
+  const Duration least = narrow_per_kib_least * (1 << random.below(8));
+  const Duration per_kib = random.between(least, 2 * least);
+  const bool even = random.chance(0.5);
+  for (std::uint32_t one = 1; one <= scenario_.nodes; ++one) {
+    for (std::uint32_t other = one + 1; other <= scenario_.nodes; ++other) {
+      scenario_.faults.push_back({.kind = FaultKind::slow,
+                                  .who = std::to_string(one),
+                                  .to = std::to_string(other),
+                                  .per_kib = even ? per_kib : random.between({}, per_kib)});
+    }
+  }
+  const auto kib =
+      std::min<Duration::rep>(long_transfer_max / per_kib, asked_padded_bytes_max / 1024);
+  const int commands = random.chance(0.5) ? 1 : 2;
+  for (int i = 0; i < commands; ++i) {
+    scenario_.asked.push_back(
+        {.at = random.between(milliseconds{500}, horizon_ + milliseconds{500}),
+         .who = std::to_string(random.between(1, scenario_.nodes)),
+         .verb = Verb::put,
+         .key = "long" + std::to_string(i),
+         .value = "v",
+         .padded_bytes = static_cast<std::uint32_t>(kib * 1024)});
+  }
+  const Duration transfer = per_kib * kib;
+  Load& load = scenario_.load;
+  load.clients = std::min(load.clients, 3U);
+  load.value_bytes = std::min(load.value_bytes, 64U);
+  load.think = {milliseconds{100}, milliseconds{100} + transfer / 4};
+  load.timeout += milliseconds{500};
+  load.patience = load.timeout * 4;
+  load.after = 20;
+  if (auto& within = scenario_.expect.answers_within) {
+    *within += transfer * commands * long_transfers_allowed;
   }
 }
 

@@ -1,8 +1,11 @@
 #include "common/sim/world.h"
 
+#include <algorithm>
+
 #include "common/core/check.h"
 #include "common/wire/checksum.h"
 #include "common/wire/frame.h"
+#include "common/wire/link_signal.h"
 #include "common/wire/logfmt.h"
 
 namespace kv::sim {
@@ -70,11 +73,20 @@ void World::send(NodeId from, const Send& send) {
     return;
   }
   const std::optional<Duration> repeated = fate.repeated;
+  report_parts(from, send.to, fate);
   deliver(from, send, msg, fate);
   if (repeated) {
     ++counts.messages_repeated;
     fate = {.lost = false, .flipped = false, .delay = *repeated, .repeated = std::nullopt};
     deliver(from, send, msg, fate);
+  }
+}
+
+/// As the real transport does while a message is incomplete.
+void World::report_parts(NodeId from, NodeId to, const Fate& fate) {
+  const Duration interval = std::max(fate.per_part, wire::arriving_interval);
+  for (Duration at = fate.delay - fate.passing + interval; at < fate.delay; at += interval) {
+    deliver(from, {to, wire::encode_link_signal({})}, 0, {.delay = at});
   }
 }
 

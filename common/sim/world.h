@@ -207,6 +207,7 @@ class World {
  private:
   std::uint32_t enclose(NodeId from, const Send& send, std::uint64_t msg);
   void deliver(NodeId from, const Send& send, std::uint64_t msg, const Fate& fate);
+  void report_parts(NodeId from, NodeId to, const Fate& fate);
   Duration door_delay();
 
   std::uint64_t seed_;

@@ -55,4 +55,11 @@ FrameVerdict take_frame(ByteView& stream, Frame& frame) {
   return FrameVerdict::whole;
 }
 
+std::optional<NodeId> sender_of_frame(ByteView stream) {
+  if (stream.size() < frame_header_bytes || !stream.starts_with(magic)) {
+    return std::nullopt;
+  }
+  return NodeId{get_fixed<std::uint32_t>(stream, 8)};
+}
+
 }  // namespace kv::wire

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "common/core/bytes.h"
 #include "common/core/ids.h"
@@ -35,5 +36,9 @@ enum class FrameVerdict : std::uint8_t {
 
 /// Takes one frame from the front of `stream`. Its body points into the stream's bytes.
 FrameVerdict take_frame(ByteView& stream, Frame& frame);
+
+/// The sender that the first frame of `stream` names, if its header is there. No checksum has
+/// confirmed it yet.
+std::optional<NodeId> sender_of_frame(ByteView stream);
 
 }  // namespace kv::wire

@@ -17,14 +17,14 @@ using namespace std::chrono_literals;
 
 constexpr int pieces = 30;
 
-/// Copies over a link that takes `each` for a piece, and loses message number `lost`. Returns how
-/// many messages that took, or 0 if there was no progress for so long that the change would end.
+/// Copies over a link that takes `each` for a piece, and loses piece number `lost`. Returns how
+/// many pieces that took, or 0 if there was no progress for so long that the change would end.
 int messages_for_a_copy(Duration each, int lost) {
   const TwoPhaseOptions options;
   Outbox outbox{{}};
   CopySender sender{options, outbox};
   CopyReceiver receiver;
-  std::deque<std::pair<Instant, CopyPiece>> link;
+  std::deque<std::pair<Instant, Bytes>> link;
   int made = 0;
   int sent = 0;
   sender.begin(NodeId{2}, {NodeId{1}, 1, 1});
@@ -33,8 +33,12 @@ int messages_for_a_copy(Duration each, int lost) {
       return 0;
     }
     for (; !link.empty() && link.front().first <= now; link.pop_front()) {
-      if (receiver.on_piece(link.front().second, [](const Bytes&) {}) &&
-          sender.on_taken(now, receiver.taken())) {
+      const ByteView message = link.front().second;
+      if (const auto probe = wire::link_signal_in(message)) {
+        outbox.on_link_signal(now, NodeId{2}, {wire::LinkEvent::echo, probe->probed_at});
+      } else if (receiver.on_piece(wire::decode<CopyPiece>(message.substr(1)).value(),
+                                   [](const Bytes&) {}) &&
+                 sender.on_taken(now, receiver.taken())) {
         progress = now;
       }
     }
@@ -42,9 +46,11 @@ int messages_for_a_copy(Duration each, int lost) {
     Effects out;
     outbox.flush(NodeId{1}, {}, Outbox::Later::leaves_too, out);
     for (const Send& send : out.sends) {
-      if (++sent != lost) {
-        link.emplace_back((link.empty() ? now : link.back().first) + each,
-                          wire::decode<CopyPiece>(ByteView{send.message}.substr(1)).value());
+      const Instant free_at = link.empty() ? now : link.back().first;
+      if (wire::link_signal_in(send.message)) {
+        link.emplace_back(free_at, send.message);
+      } else if (++sent != lost) {
+        link.emplace_back(free_at + each, send.message);
       }
     }
   }
@@ -54,7 +60,7 @@ int messages_for_a_copy(Duration each, int lost) {
 }  // namespace
 
 BOOST_AUTO_TEST_CASE(a_narrow_link_is_not_filled_with_pieces_that_are_only_late) {
-  for (const Duration each : {10ms, 200ms, 500ms, 800ms}) {
+  for (const Duration each : {10ms, 200ms, 800ms, 1900ms}) {
     BOOST_TEST(messages_for_a_copy(each, 0) == pieces);
   }
 }

@@ -157,13 +157,15 @@ BOOST_AUTO_TEST_CASE(a_beat_is_confirmed_only_while_nothing_greater_was_promised
   BOOST_TEST(said.to<Refused>(one).has_value());
 }
 
-BOOST_AUTO_TEST_CASE(a_long_promise_is_announced_and_repeated_only_after_its_transfer_time) {
-  accept(ballot(1, 1), {1}, Bytes(LongPromise::bytes_min, 'x').c_str());
+BOOST_AUTO_TEST_CASE(a_long_promise_is_announced_and_repeated_only_after_it_has_passed_the_link) {
+  accept(ballot(1, 1), {1}, Bytes(wire::long_message_bytes, 'x').c_str());
   prepare(ballot(2, 1), one);
   BOOST_TEST(said.to<LongPromise>(one).has_value());
-  prepare(ballot(2, 1), one, {1}, 10);
+  prepare(ballot(2, 1), one, {1}, 60'000);
   BOOST_TEST(!said.to<Promise>(one).has_value());
-  prepare(ballot(2, 1), one, {1}, 100);
+  acceptor.receive(at(60'001), one, wire::encode_link_signal({wire::LinkEvent::echo, at(0)}),
+                   said.output);
+  prepare(ballot(2, 1), one, {1}, 60'002);
   BOOST_TEST(said.to<Promise>(one).has_value());
 }
 

@@ -476,13 +476,18 @@ BOOST_AUTO_TEST_CASE(a_leader_that_learns_of_a_change_wins_a_ballot_anew) {
 
 BOOST_AUTO_TEST_CASE(a_ballot_lasts_while_a_long_promise_is_on_its_way) {
   prepare();
-  proposer.receive(at(1001), two, pack(LongPromise{mine, 4'000'000}), said.output);
-  BOOST_TEST((proposer.wake_at() > at(2000)));
-  BOOST_TEST(said.to<LongPromise>(three).has_value());
+  proposer.receive(at(1001), two, pack(LongPromise{mine}), said.output);
+  for (int ms = 1100; ms < 9000; ms += 100) {
+    said.clear();
+    proposer.receive(at(ms), two, wire::encode_link_signal({}), said.output);
+    BOOST_TEST(said.to<LongPromise>(three).has_value());
+    proposer.tick(at(ms), said.output);
+  }
+  BOOST_TEST((proposer.ballot() == mine));
 }
 
 BOOST_AUTO_TEST_CASE(it_starts_no_ballot_while_another_proposer_fetches_a_long_promise) {
-  proposer.receive(at(1), two, pack(LongPromise{ballot(1, 2), 4'000'000}), said.output);
+  proposer.receive(at(1000), two, pack(LongPromise{ballot(1, 2)}), said.output);
   BOOST_TEST((proposer.wake_at() > at(1000)));
 }
 

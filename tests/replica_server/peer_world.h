@@ -24,12 +24,13 @@ struct Station {
   explicit Station(std::uint32_t number, const host::Endpoint& listen = {},
                    std::string its_secret = "", std::string its_cluster = "quintet",
                    const host::TlsFiles& tls = {}, std::vector<NodeId> founders = {},
-                   RpcServer::Options options = {})
+                   RpcServer::Options options = {}, std::uint32_t phase = 0)
       : self{number}, secret(std::move(its_secret)), cluster(std::move(its_cluster)) {
     const auto notice = [this](Level, std::string_view fields) { note(fields); };
     RpcPeerTransport::Options ours;
     ours.self = self;
     ours.cluster = cluster;
+    ours.phase = phase;
     ours.secret = secret;
     ours.founders = std::move(founders);
     if (tls.wanted()) {

@@ -1,0 +1,58 @@
+// Short messages that tell a protocol how the link to a peer is doing. They are the same for all
+// protocols, and no other message has the same first byte. They only influence timeouts.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+
+#include "common/core/bytes.h"
+#include "common/core/time.h"
+#include "common/wire/fields.h"
+
+namespace kv::wire {
+
+inline constexpr char link_signal_tag = '\xfe';
+
+/// How often the transport reports a message that is still arriving, at most.
+inline constexpr Duration arriving_interval = std::chrono::milliseconds{20};
+
+enum class LinkEvent : std::uint8_t {
+  arriving,   // from this replica's transport: a part of the peer's message has arrived
+  receiving,  // the answer to `arriving`: a part of your message has arrived
+  probe,      // follows earlier messages on the link
+  echo,       // the answer to `probe`
+};
+constexpr LinkEvent last_of(LinkEvent) {
+  return LinkEvent::echo;
+}
+
+struct LinkSignal {
+  LinkEvent event = LinkEvent::arriving;
+  Instant probed_at{};  // probe and echo: by the clock of the replica that probes
+
+  /// Whether it shows that bytes of a long message move, in either direction.
+  bool shows_transfer() const {
+    return event == LinkEvent::arriving || event == LinkEvent::receiving;
+  }
+  static void fields(auto& self, auto& visit) {
+    visit("event", self.event);
+    visit("probed_at", self.probed_at);
+  }
+};
+
+inline Bytes encode_link_signal(const LinkSignal& signal) {
+  Bytes message(1, link_signal_tag);
+  encode_to(signal, message);
+  return message;
+}
+
+/// Nothing if `message` is another message, or damaged.
+inline std::optional<LinkSignal> link_signal_in(ByteView message) {
+  if (message.empty() || message.front() != link_signal_tag) {
+    return std::nullopt;
+  }
+  return decode<LinkSignal>(message.substr(1));
+}
+
+}  // namespace kv::wire
