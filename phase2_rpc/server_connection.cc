@@ -87,8 +87,10 @@ bool ServerConnection::on_arriving(std::uint16_t method, ByteView body) {
   return world_.dispatcher.tell_arriving(caller(), method, body);
 }
 
+/// A replica must be heard while it receives a long message in the answer to its poll.
 bool ServerConnection::may_go_on() const {
-  return core_.output_bytes() + stream_.held_bytes() <= world_.output_bytes_max;
+  const std::size_t bytes_max = world_.output_bytes_max + (comes_first_ ? payload_bytes_max : 0);
+  return core_.output_bytes() + stream_.held_bytes() <= bytes_max;
 }
 
 void ServerConnection::answer(CallId id, const CallResult& result) {

@@ -9,7 +9,6 @@
 #include "common/host/clock.h"
 #include "common/wire/frame.h"
 #include "common/wire/introduction.h"
-#include "common/wire/link_signal.h"
 #include "common/wire/logfmt.h"
 #include "phase2_rpc/cluster_secret.h"
 
@@ -235,11 +234,11 @@ void PeerIntake::hear_returned(NodeId from, ByteView frames) {
   deliver(messages);
 }
 
-void PeerIntake::hear_returning(NodeId from) {
+void PeerIntake::hear_transfer(NodeId from, wire::LinkEvent event) {
   std::shared_lock lock{table_mutex_};
   if (table_.uses_link(from)) {
     lock.unlock();
-    deliver_arriving(from);
+    deliver_signal(from, event);
   }
 }
 
@@ -390,16 +389,9 @@ CallResult PeerIntake::on_batch(const CallContext& context, ByteView body) {
   if (messages.empty()) {
     return {};
   }
-  const NodeId from = messages.front().from;
-  std::shared_lock lock{table_mutex_};
-  if (!table_.hears(context.caller.connection, from)) {
-    lock.unlock();
+  if (!hear_caller(context.arrived, context.caller.connection, messages.front().from)) {
     return refuse(Code::data_loss, frames_refused);
   }
-  if (const auto call = calls_.find(from); call != calls_.end()) {
-    call->second.sent_at.store(context.arrived, std::memory_order_relaxed);
-  }
-  lock.unlock();
   deliver(messages);
   return {};
 }
@@ -407,24 +399,34 @@ CallResult PeerIntake::on_batch(const CallContext& context, ByteView body) {
 /// The table only hears connections whose hello has proved the secret.
 void PeerIntake::on_arriving(const Caller& caller, ByteView body) {
   const std::optional<NodeId> from = wire::sender_of_frame(body);
-  std::shared_lock lock{table_mutex_};
-  if (!from || !table_.hears(caller.connection, *from)) {
-    return;
+  if (from && hear_caller(host::run_now(), caller.connection, *from)) {
+    deliver_signal(*from, wire::LinkEvent::arriving);
   }
-  if (const auto call = calls_.find(*from); call != calls_.end()) {
-    call->second.sent_at.store(host::run_now(), std::memory_order_relaxed);
+}
+
+/// Notes a sign of life. False: `from` may not send over this connection.
+bool PeerIntake::hear_caller(Instant now, PeerTable::Connection connection, NodeId from) {
+  if (!uses_only_links_) {
+    const std::lock_guard lock{table_mutex_};
+    table_.on_bytes(now, connection);
   }
-  lock.unlock();
-  deliver_arriving(*from);
+  const std::shared_lock lock{table_mutex_};
+  if (!table_.hears(connection, from)) {
+    return false;
+  }
+  if (const auto call = calls_.find(from); call != calls_.end()) {
+    call->second.sent_at.store(now, std::memory_order_relaxed);
+  }
+  return true;
 }
 
 /// A part of a message is a sign of life: see common/wire/link_monitor.h.
-void PeerIntake::deliver_arriving(NodeId from) {
+void PeerIntake::deliver_signal(NodeId from, wire::LinkEvent event) {
   if (options_.phase == 0) {
     return;  // other protocols only know their own messages
   }
   std::vector<host::PeerMessage> messages{
-      {.from = from, .msg = 0, .bytes = wire::encode_link_signal({})}};
+      {.from = from, .msg = 0, .bytes = wire::encode_link_signal({.event = event})}};
   deliver(messages);
 }
 

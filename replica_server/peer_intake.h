@@ -11,6 +11,7 @@
 
 #include "common/host/peer_transport.h"
 #include "common/kv/peer_table.h"
+#include "common/wire/link_signal.h"
 #include "phase2_rpc/dispatcher.h"
 #include "replica_server/peer_contact.h"
 #include "replica_server/peer_messages.h"
@@ -61,8 +62,8 @@ class PeerIntake {
   void hear(NodeId from, const Introduction& introduction);
   /// The frames in the answer to a poll.
   void hear_returned(NodeId from, ByteView frames);
-  /// Only a part of such an answer has come so far.
-  void hear_returning(NodeId from);
+  /// Bytes of a long message move over a link that is the peer's return path.
+  void hear_transfer(NodeId from, wire::LinkEvent event);
 
  private:
   struct LastCall {
@@ -76,7 +77,8 @@ class PeerIntake {
   void on_poll(const CallContext& context, ByteView body, Dispatcher::Respond respond);
   CallResult on_batch(const CallContext& context, ByteView body);
   void on_arriving(const Caller& caller, ByteView body);
-  void deliver_arriving(NodeId from);
+  bool hear_caller(Instant now, PeerTable::Connection connection, NodeId from);
+  void deliver_signal(NodeId from, wire::LinkEvent event);
   bool take_frames(ByteView body, std::vector<host::PeerMessage>& messages) const;
   void deliver(std::vector<host::PeerMessage>& messages);
   void after_change_locked();

@@ -14,7 +14,6 @@
 #include "common/host/clock.h"
 #include "common/wire/fields.h"
 #include "common/wire/frame.h"
-#include "common/wire/link_signal.h"
 #include "common/wire/logfmt.h"
 #include "phase2_rpc/cluster_secret.h"
 #include "phase2_rpc/open_socket.h"
@@ -259,7 +258,7 @@ void PeerLink::fail(const std::string& why) {
     output_.clear();
     plain_.clear();
     output_begin_ = plain_begin_ = 0;
-    waits_for_room_ = greeted_ = false;
+    waits_for_room_ = greeted_ = is_return_path_ = false;
     failed_.clear();
   }
   intake_.on_link_lost(peer_.node);
@@ -436,13 +435,12 @@ void PeerLink::on_input(std::size_t count) {
 void PeerLink::hand_over() {
   std::optional<Introduction> met;
   std::vector<Bytes> returned;
-  bool returning = false;
+  std::optional<wire::LinkEvent> transfer;
   {
     const std::lock_guard lock{mutex_};
     met = std::exchange(met_, std::nullopt);
+    transfer = transfer_locked();
     returned.swap(returned_);
-    returning = ready_ && core_->in_the_middle() && contact_.heard >= report_at_;
-    report_at_ = returning ? contact_.heard + wire::arriving_interval : report_at_;
   }
   if (met) {
     intake_.hear(peer_.node, *met);
@@ -450,9 +448,23 @@ void PeerLink::hand_over() {
   for (const Bytes& frames : returned) {
     intake_.hear_returned(peer_.node, frames);
   }
-  if (returning) {
-    intake_.hear_returning(peer_.node);
+  if (transfer) {
+    intake_.hear_transfer(peer_.node, *transfer);
   }
+}
+
+/// What the last input shows of a long message. While one leaves, the polls wait behind it. Then a
+/// peer that needs them can send nothing, and only the pongs of its server show that it receives.
+std::optional<wire::LinkEvent> PeerLink::transfer_locked() {
+  if (!ready_ || contact_.heard < report_at_) {
+    return std::nullopt;
+  }
+  const bool is_arriving = core_->in_the_middle();
+  if (!is_arriving && !(is_return_path_ && returned_.empty())) {
+    return std::nullopt;
+  }
+  report_at_ = contact_.heard + wire::arriving_interval;
+  return is_arriving ? wire::LinkEvent::arriving : wire::LinkEvent::receiving;
 }
 
 void PeerLink::hear_locked(ByteView arrived) {
@@ -578,9 +590,10 @@ void PeerLink::hear_poll_answer_locked(const CallResult& result) {
   const char* const refusal =
       answer->introduction ? intake_.on_welcome(peer_.node, place(), *answer->introduction).refusal
                            : nullptr;
+  is_return_path_ = !answer->frames.empty();
   if (refusal != nullptr) {
     failed_ = refusal;
-  } else if (!answer->frames.empty()) {
+  } else if (is_return_path_) {
     returned_.push_back(std::move(answer->frames));
     poll_locked();
   }

@@ -18,6 +18,7 @@
 #include "common/host/send_progress.h"
 #include "common/host/tls_pipe.h"
 #include "common/kv/disk_identity.h"
+#include "common/wire/link_signal.h"
 #include "phase2_rpc/client_core.h"
 #include "phase2_rpc/name_lookup.h"
 #include "phase2_rpc/retry.h"
@@ -63,6 +64,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   void on_input(std::size_t count);
   void on_timer();
   void hand_over();
+  std::optional<wire::LinkEvent> transfer_locked();
   const host::Endpoint& place() const { return peer_.at[place_ % peer_.at.size()]; }
   void look_after(Instant now);
   void fail(const std::string& why);
@@ -123,7 +125,8 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   std::optional<Introduction> met_;  // from the peer, until hand_over()
   std::vector<Bytes> returned_;      // the same for frames in the answers to polls
   Instant poll_at_ = never;
-  Instant report_at_{};             // the earliest next PeerIntake::hear_returning()
+  Instant report_at_{};             // the earliest next PeerIntake::hear_transfer()
+  bool is_return_path_ = false;     // the last answer to a poll had messages
   bool refused_ = false;            // the peer has answered the hello with a refusal
   Instant greeting_since_ = never;  // while a connection waits for its welcome
   PeerContact contact_;

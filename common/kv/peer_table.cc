@@ -192,6 +192,12 @@ const char* PeerTable::on_poll(Instant now, Connection connection, const Introdu
   return nullptr;
 }
 
+void PeerTable::on_bytes(Instant now, Connection connection) {
+  if (const auto caller = callers_.find(connection); caller != callers_.end()) {
+    caller->second.heard = now;
+  }
+}
+
 void PeerTable::tick(Instant now) {
   for (auto& [connection, caller] : callers_) {
     caller.returns = caller.returns && now - caller.heard < return_path_timeout;

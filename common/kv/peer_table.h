@@ -40,7 +40,7 @@ class PeerTable {
 
   /// Beyond it, the caller that was silent longest is forgotten, and must say hello again.
   static constexpr std::size_t callers_max = 256;
-  /// A return path closes when its caller has not polled for so long.
+  /// A return path closes when its caller was silent for so long.
   static constexpr Duration return_path_timeout = std::chrono::seconds{5};
 
   struct Verdict {
@@ -66,6 +66,8 @@ class PeerTable {
   /// refusal, or null.
   const char* on_poll(Instant now, Connection connection, const Introduction& introduction,
                       bool invites);
+  /// Messages arrive, or a part of them. Polls may wait behind a long one, in either direction.
+  void on_bytes(Instant now, Connection connection);
   /// Closes the return paths that have timed out.
   void tick(Instant now);
 
@@ -92,7 +94,7 @@ class PeerTable {
   /// Where messages for `node` go instead of its link.
   std::optional<Connection> return_path(NodeId node) const;
   bool is_return_path(Connection connection) const;
-  /// When the return path of `node` was last polled. Instant{} if it has none.
+  /// When the return path of `node` was last polled, or brought bytes. Instant{} if it has none.
   Instant polled_at(NodeId node) const;
   /// True: every message may pass, and goes over its link if that is up. So a sender need not ask.
   bool uses_only_links() const;
