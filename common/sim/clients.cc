@@ -27,17 +27,21 @@ bool store_spoke(Status status) {
   return status == Status::ok || status == Status::not_found || status == Status::conflict;
 }
 
-/// What does not fit into one value goes to the keys KEY.1, KEY.2 …
+/// What does not fit into one value goes to the keys KEY.1, KEY.2 … What does not fit into a batch
+/// goes to the command's own value, which a batch carries and ignores.
 void pad_put(Command& put, std::size_t bytes) {
+  constexpr std::size_t written_bytes_max = batch_bytes_max - 4096;  // leaves room for the keys
   if (bytes <= value_bytes_max) {
     return put.value.resize(std::max(bytes, put.value.size()), '.');
   }
   put.verb = Verb::batch;
-  for (std::size_t done = 0; done < bytes; done += value_bytes_max) {
+  const std::size_t written = std::min(bytes, written_bytes_max);
+  for (std::size_t done = 0; done < written; done += value_bytes_max) {
     const std::string suffix = done == 0 ? "" : "." + std::to_string(put.writes.size());
     put.writes.push_back({.key = put.key + suffix, .value = put.value});
-    put.writes.back().value.resize(std::min(bytes - done, value_bytes_max), '.');
+    put.writes.back().value.resize(std::min(written - done, value_bytes_max), '.');
   }
+  put.value.resize(bytes - written, '.');
 }
 
 }  // namespace

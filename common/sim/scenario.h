@@ -24,7 +24,7 @@ inline constexpr std::uint32_t keys_max = 1'000'000;
 inline constexpr std::size_t faults_max = 10'000;
 inline constexpr std::size_t asked_max = 10'000;
 inline constexpr std::size_t asked_value_bytes_max = 4096;
-inline constexpr std::uint32_t asked_padded_bytes_max = 4'190'000;  // a batch has room for its keys
+inline constexpr std::uint32_t asked_padded_bytes_max = 5'230'000;  // leaves room for the keys
 
 /// A probability or a rate, in parts per million. So converting it to text and back changes
 /// nothing.

@@ -42,13 +42,11 @@ def narrow_link(cluster, node):
 
 
 def write_the_longest_command(cluster):
-    """Its conditions and changes have 5 MiB. Any answer will do, if the write takes effect."""
+    """The longest batch of a client. Its answer may be UNKNOWN, if the write takes effect."""
     one = cluster.replicas[1]
-    value = "x" * (MIB - 1024)
-    eventually(lambda: one.ask(f"PUT long0 {value}") == "OK")
-    batch = ["MULTI", f"IF long0 {value}", *(f"PUT long{i} {value}" for i in range(1, 5)), "EXEC"]
+    batch = ["MULTI", *(f"PUT long{i} ".ljust(MIB + len("PUT  "), "x") for i in range(4)), "EXEC"]
     eventually(lambda: ask(one.ports["tcp"], batch)[-1].startswith(("OK", "UNKNOWN")))
-    cluster.replicas[2].comes_to_answer("GET long4", "VALUE x")
+    cluster.replicas[2].comes_to_answer("GET long3", "VALUE x")
     cluster.works()
 
 

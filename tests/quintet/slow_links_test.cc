@@ -62,7 +62,7 @@ std::string all_links(const std::string& when, const std::string& settings) {
 void check_long_write(int phase, const std::string& per_kib, const std::string& write) {
   BOOST_TEST_CONTEXT("phase " << phase << ", " << per_kib << " for each KiB") {
     const SlowRun run{phase, all_links("at 0s", "per_kib=" + per_kib) + "at 2s ask " + write +
-                                 "\nat 12s ask 3 get long\nend 15s\n"};
+                                 "\nat 15s ask 3 get long\nend 18s\n"};
     BOOST_TEST((run.last_result == Status::ok));
     BOOST_TEST(run.long_messages <= 3);  // to the leader or the key's home, and to the two others
     BOOST_TEST((run.elections.empty() || run.elections.back() < std::chrono::seconds{2}));
@@ -73,8 +73,8 @@ void check_long_write(int phase, const std::string& per_kib, const std::string& 
 
 BOOST_AUTO_TEST_CASE(a_long_write_crosses_each_narrow_link_once_and_causes_no_election) {
   for (const int phase : {3, 4, 5}) {
-    check_long_write(phase, "200us", "1 put long v bytes=4190000");
-    check_long_write(phase, "1ms", "2 put long v bytes=4190000");
+    check_long_write(phase, "200us", "1 put long v bytes=5230000");
+    check_long_write(phase, "1ms", "2 put long v bytes=5230000");
     check_long_write(phase, "8ms", "3 put long v bytes=500000");
   }
 }

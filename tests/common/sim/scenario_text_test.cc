@@ -122,10 +122,10 @@ BOOST_AUTO_TEST_CASE(operations_can_be_spelled_out_and_the_end_too) {
 BOOST_AUTO_TEST_CASE(what_is_no_operation_is_told_so) {
   BOOST_TEST(bad("at 1s ask 2 take colour").why ==
              "one can ask for get, put or delete, not 'take'");
-  const sim::Scenario padded = good("at 1s ask 1 put k v bytes=4190000");
-  BOOST_TEST(good(sim::format_scenario(padded)).asked.at(0).padded_bytes == 4'190'000U);
-  BOOST_TEST(bad("at 1s ask 1 put k v bytes=4190001").why ==
-             "a put is padded to at most 4190000 bytes");
+  const sim::Scenario padded = good("at 1s ask 1 put k v bytes=5230000");
+  BOOST_TEST(good(sim::format_scenario(padded)).asked.at(0).padded_bytes == 5'230'000U);
+  BOOST_TEST(bad("at 1s ask 1 put k v bytes=5230001").why ==
+             "a put is padded to at most 5230000 bytes");
   BOOST_TEST(bad("at 1s ask 2 put colour").why == "a value is missing");
   BOOST_TEST(bad("at 1s ask 2 get colour blue").why == "'blue' is too much");
   BOOST_TEST(bad("at 1s ask 2 get " + std::string(wire::line_key_bytes_max + 1, 'k')).why ==
