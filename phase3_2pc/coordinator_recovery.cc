@@ -98,7 +98,12 @@ void Coordinator::die() {
   boot_durable_ = false;
 }
 
+/// The others may commit what it has aborted, and would confirm the abort after it has joined again.
 void Coordinator::leave() {
+  denials_.give_up();
+  for (Orphan& orphan : orphans_) {
+    orphan.status = std::exchange(orphan.aborted, {}).empty() ? orphan.status : Status::unknown;
+  }
   for (const auto& [ticket, operation] : operations_) {
     const bool begun = operation.sequence != 0 || !operation.aborted.empty();
     orphans_.push_back({.asker = operation.asker,

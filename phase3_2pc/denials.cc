@@ -8,6 +8,7 @@ void Denials::add(Instant now, const std::vector<TxnId>& aborted, const Asker& a
   look_at_ = waiting_.empty() ? now + options_.resend_after : look_at_;
   waiting_[++last_number_] = {.asker = asker,
                               .reply = std::move(reply),
+                              .aborted = aborted,
                               .until = now + options_.denial_patience,
                               .acks_missing = aborted.size() * outbox_.peers().size()};
   for (const TxnId& txn : aborted) {
@@ -22,8 +23,21 @@ void Denials::on_ack(NodeId from, const TxnId& txn, const Answer& answer) {
   const auto confirmed = unconfirmed_.extract({txn, from});
   if (confirmed && --waiting_.at(confirmed.mapped()).acks_missing == 0) {
     const auto done = waiting_.extract(confirmed.mapped());
+    if (options_.witness != nullptr) {
+      for (const TxnId& each : done.mapped().aborted) {
+        options_.witness->denied(each);
+      }
+    }
     answer(done.mapped().asker, std::move(done.mapped().reply));
   }
+}
+
+void Denials::give_up() {
+  for (auto& [number, waiting] : waiting_) {
+    waiting.until = Instant{};
+  }
+  unconfirmed_.clear();
+  look_at_ = Instant{};
 }
 
 void Denials::tick(Instant now, const Answer& answer) {

@@ -4,6 +4,13 @@
 // them promised (see MemberChanges). Any member may be the only one that remains, and a silent one
 // may have promised. So the answer waits until every other member has the abort on disk, for each
 // transaction that the update began. If one does not confirm in time, the client gets `unknown`.
+//
+// So a coordinator that is only cut off may abort what the others commit, and no client learns it:
+//  - A member commits the transaction only if it still held it when it promised the new list. From
+//    that promise on it ignores the coordinator, so its confirmation never comes.
+//  - Confirmations that come after the coordinator has joined again don't count: see give_up().
+//  - Reads at the removed replicas don't show the write. They needed a ReadLease, which ended before
+//    the commit.
 #pragma once
 
 #include <cstddef>
@@ -33,6 +40,8 @@ class Denials {
   void add(Instant now, const std::vector<TxnId>& aborted, const Asker& asker, Reply reply);
   /// `from` has the abort of `txn` on disk.
   void on_ack(NodeId from, const TxnId& txn, const Answer& answer);
+  /// This replica is no member any more. The next tick() answers all with `unknown`.
+  void give_up();
   void tick(Instant now, const Answer& answer);
   Instant wake_at() const { return waiting_.empty() ? never : look_at_; }
 
@@ -40,6 +49,7 @@ class Denials {
   struct Waiting {
     Asker asker;
     Reply reply;
+    std::vector<TxnId> aborted;
     Instant until{};
     std::size_t acks_missing = 0;
   };

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
+#include <vector>
 
 #include "common/core/ids.h"
 #include "common/core/level.h"
@@ -32,8 +33,11 @@ class Witness {
   virtual void begun(const Transaction& transaction) = 0;
   /// Its commit record is on disk. May be called more than once.
   virtual void committed(const TxnId& txn) = 0;
-  /// Its coordinator is removed, and the others commit it. Removed nodes may abort it all the same.
-  virtual void inherited(const TxnId& txn) = 0;
+  /// Its coordinator is among the nodes that have `left`, and the others commit it. Those nodes may
+  /// be cut off, and abort it all the same.
+  virtual void inherited(const TxnId& txn, const std::vector<NodeId>& left) = 0;
+  /// Its client is told that it is not done.
+  virtual void denied(const TxnId& txn) = 0;
   /// All members have acknowledged it, so the coordinator forgets it.
   virtual void ended(const TxnId& txn) = 0;
   /// The lock or the value of `key` changed at node `at`.

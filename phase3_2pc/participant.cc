@@ -403,7 +403,7 @@ std::vector<TxnId> Participant::held_of(const std::vector<NodeId>& coordinators)
 void Participant::settle_left(Instant now, const std::vector<NodeId>& left, Effects& out) {
   for (const TxnId& txn : held_of(left)) {
     if (options_.witness != nullptr) {
-      options_.witness->inherited(txn);
+      options_.witness->inherited(txn, left);
     }
     decide(now, *held_.at(txn), true, out);
   }

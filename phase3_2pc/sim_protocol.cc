@@ -181,7 +181,8 @@ class TwoPhaseSimulation final : public sim::Protocol, public Witness {
     open_.emplace(transaction.id, transaction);
   }
   void committed(const TxnId& txn) override;
-  void inherited(const TxnId& txn) override;
+  void inherited(const TxnId& txn, const std::vector<NodeId>& left) override;
+  void denied(const TxnId& txn) override;
   void ended(const TxnId& txn) override { ended_.push_back(txn); }
   void touched(NodeId at, std::string_view key) override {
     touched_.insert({at, std::string{key}});
@@ -190,6 +191,7 @@ class TwoPhaseSimulation final : public sim::Protocol, public Witness {
  private:
   using Found = std::optional<sim::Violation>;
 
+  void check_denial(const TxnId& txn);
   Found check_key(const TwoPhaseReplica& replica, NodeId node, const std::string& key,
                   const char* invariant) const;
   Found check_copies(const TwoPhaseReplica& replica, NodeId node);
@@ -216,7 +218,8 @@ class TwoPhaseSimulation final : public sim::Protocol, public Witness {
   std::unordered_map<TxnId, bool> decisions_;
   std::unordered_map<TxnId, Transaction> open_;  // begun and not known to be committed
   std::unordered_map<TxnId, Transaction> aborted_;
-  std::set<TxnId> overruled_;  // committed by the others when their coordinator was removed
+  std::map<TxnId, std::set<NodeId>> overruled_;  // committed when these nodes were removed
+  std::set<TxnId> denied_;
   std::unordered_map<std::string, std::uint64_t>
       prints_;  // for each key: the hash of its last committed value
   std::set<std::pair<NodeId, std::string>> touched_;
@@ -228,7 +231,8 @@ class TwoPhaseSimulation final : public sim::Protocol, public Witness {
 };
 
 void TwoPhaseSimulation::decided(NodeId at, const TxnId& txn, bool commit) {
-  if (!commit && overruled_.contains(txn)) {
+  const auto overruled = overruled_.find(txn);
+  if (!commit && overruled != overruled_.end() && overruled->second.contains(at)) {
     return;  // a removed node gives it up, or reads its records
   }
   if (!commit && open_.contains(txn)) {
@@ -243,15 +247,29 @@ void TwoPhaseSimulation::decided(NodeId at, const TxnId& txn, bool commit) {
   }
 }
 
-/// The remaining members commit what all of them promised, even if removed nodes abort it. The
-/// history shows whether a client knew of the abort.
-void TwoPhaseSimulation::inherited(const TxnId& txn) {
+/// The remaining members commit what all of them promised, even if removed nodes abort it. No client
+/// may know of that abort: see Denials.
+void TwoPhaseSimulation::inherited(const TxnId& txn, const std::vector<NodeId>& left) {
   if (aborted_.contains(txn)) {
     decisions_.erase(txn);
     open_.insert(aborted_.extract(txn));
   }
-  overruled_.insert(txn);
+  overruled_[txn].insert(left.begin(), left.end());
   committed(txn);
+  check_denial(txn);
+}
+
+void TwoPhaseSimulation::denied(const TxnId& txn) {
+  denied_.insert(txn);
+  check_denial(txn);
+}
+
+void TwoPhaseSimulation::check_denial(const TxnId& txn) {
+  if (denied_.contains(txn) && overruled_.contains(txn) && !broken_) {
+    broken_ = {.invariant = "atomicity",
+               .detail = "transaction " + text_of(txn) +
+                         " is committed, and its client is told that it is not done"};
+  }
 }
 
 void TwoPhaseSimulation::committed(const TxnId& txn) {

@@ -191,6 +191,25 @@ BOOST_AUTO_TEST_CASE(a_minority_removes_only_members_that_the_caller_calls_dead)
   }
 }
 
+BOOST_AUTO_TEST_CASE(a_removed_coordinator_that_joins_again_does_not_deny_what_the_others_commit) {
+  TwoPhaseOptions options;
+  options.denial_patience = std::chrono::minutes{1};  // so it still waits when it is back
+  Cluster cluster{3, options};
+  const std::string key = cluster.key_of_home(3);
+  cluster.cut = {{{1}, {3}}, {{2}, {3}}};
+  const RequestId write = cluster.ask(3, put(key, "new"));
+  cluster.settle();
+  cut_off(cluster, {3}, 3);
+  cluster.pass(past_every_lease);
+  BOOST_TEST((removal_of(cluster, 3, std::vector<NodeId>{}) == Status::ok));
+  BOOST_TEST(cluster.told(1, get(key)).value == "new");
+  cluster.cut.clear();
+  cluster.introduce({1}, {3});
+  const RequestId add = cluster.change(1, {.verb = MemberVerb::add, .node = {3}});
+  BOOST_TEST((await_answer(cluster, add).status == Status::ok));
+  BOOST_TEST((await_answer(cluster, write).status == Status::unknown));
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 }  // namespace kv::two_phase
