@@ -98,7 +98,8 @@ void Coordinator::die() {
   boot_durable_ = false;
 }
 
-/// The others may commit what it has aborted, and would confirm the abort after it has joined again.
+/// The others may commit what it has aborted, and would confirm the abort after it has joined
+/// again.
 void Coordinator::leave() {
   denials_.give_up();
   for (Orphan& orphan : orphans_) {

@@ -247,8 +247,8 @@ void TwoPhaseSimulation::decided(NodeId at, const TxnId& txn, bool commit) {
   }
 }
 
-/// The remaining members commit what all of them promised, even if removed nodes abort it. No client
-/// may know of that abort: see Denials.
+/// The remaining members commit what all of them promised, even if removed nodes abort it. No
+/// client may know of that abort: see Denials.
 void TwoPhaseSimulation::inherited(const TxnId& txn, const std::vector<NodeId>& left) {
   if (aborted_.contains(txn)) {
     decisions_.erase(txn);

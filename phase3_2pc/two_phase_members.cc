@@ -182,6 +182,13 @@ MemberList TwoPhaseReplica::members() const {
     }
   }
   std::ranges::sort(list.members, {}, &Member::node);
+  if (DisksOfCluster& founders = list.introduction.list; founders.cluster == 0) {
+    // Every founder has noted a disk before it speaks. So the transport can keep all others out.
+    founders.members = changes_.now().members;
+    for (DiskOfMember& founder : founders.members) {
+      founder.disk = identity_.first_disk_of(founder.node);
+    }
+  }
   return list;
 }
 

@@ -307,7 +307,7 @@ void TwoPhaseReplica::on_pulse(Instant now, NodeId from, const Pulse& pulse, Eff
   const std::uint64_t listed = changes_.now().find(from)->disk;
   const std::uint64_t disk = listed != 0 ? listed : identity_.first_disk_of(from);
   if (disk != 0 && pulse.disk != disk) {
-    return;  // before the first list, nothing else keeps out a node of another cluster
+    return;  // a node of another cluster
   }
   leave_if_older_copy(now, from, pulse, out);
   on_header(now, from, pulse.header);

@@ -7,6 +7,7 @@ namespace kv {
 namespace {
 
 constexpr const char* joins_another_cluster = "another cluster has begun to add the new replica";
+constexpr const char* of_another_founding = "they belong to different clusters";
 constexpr const char* no_peer = "it is not one of this replica's peers";
 constexpr const char* not_the_listed_disk = "the member list has another disk for that node";
 constexpr const char* not_the_invited_disk = "that node is being added at another address";
@@ -90,7 +91,14 @@ const char* PeerTable::refusal_of_cluster(const Process& process) const {
       !is_listed(process)) {
     return joins_another_cluster;
   }
-  return refusal_between(process.node, process.introduction, self_, own_);
+  const Introduction& its = process.introduction;
+  const DiskOfMember* const met = own_.list.find(process.node);
+  if (own_.list.cluster == 0 && its.list.cluster == 0 && own_.standing != DiskStanding::waiting &&
+      its.standing == DiskStanding::member && met != nullptr && met->disk != 0 &&
+      met->disk != its.disk) {
+    return of_another_founding;
+  }
+  return refusal_between(process.node, its, self_, own_);
 }
 
 bool PeerTable::reaches_listed_disk(NodeId node) const {

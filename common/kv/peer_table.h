@@ -4,7 +4,8 @@
 // So the table knows a process by its cluster, node and disk. A disk is *listed* if the newest
 // known member list of this cluster names it for its node. The rules:
 //
-// 1. Processes of another cluster are refused.
+// 1. Processes of another cluster are refused. Before its first list, a replica may name the disks
+//    that it has met. Then a member on another disk is of another cluster.
 // 2. Only a listed disk changes the address of its node. While it is reached, other disks with its
 //    number are refused.
 // 3. A replica that adds a node *invites* the process at the address that the operator gave.

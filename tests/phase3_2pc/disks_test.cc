@@ -67,6 +67,8 @@ BOOST_AUTO_TEST_CASE(before_the_first_list_a_busier_node_of_another_cluster_puts
   cluster.pass(seconds{1});
   TwoPhaseReplica& founder = cluster.at(1);
   BOOST_TEST_REQUIRE((founder.identity().speaks() && founder.changes().now().cluster == 0));
+  BOOST_TEST(founder.members().introduction.list.find({3})->disk ==
+             cluster.at(3).identity().disk());
   Pulse strangers{};
   strangers.disk = cluster.at(3).identity().disk() + 2;
   strangers.applied = strangers.committed = 10;

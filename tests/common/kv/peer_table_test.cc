@@ -76,6 +76,15 @@ BOOST_FIXTURE_TEST_CASE(only_the_listed_disk_changes_the_address_of_its_node, Ta
   BOOST_TEST(table.dials()[{3}] == (Texts{"moved", "new", "flag"}));
 }
 
+BOOST_AUTO_TEST_CASE(before_the_first_list_a_member_is_heard_only_on_the_disk_that_was_met) {
+  const DisksOfCluster met{.members = {{{1}, 0, ""}, {{3}, 30, ""}}};
+  TableOfNode one{{1}, member_on(10, met)};
+  BOOST_TEST(one.call({3}, member_on(83, {}), "foreign") == 0U);
+  BOOST_TEST(!one.dial({3}, member_on(83, {}), "foreign"));
+  BOOST_TEST(one.call({3}, member_on(30, {}), "met") != 0U);
+  BOOST_TEST(one.call({3}, waiting_on(99), "empty") != 0U);
+}
+
 BOOST_AUTO_TEST_CASE(the_address_of_a_disk_is_dropped_when_the_disk_is_replaced) {
   TableOfNode one{{1}, member_on(10, old_list())};
   one.call({3}, member_on(30, old_list()), "old");
