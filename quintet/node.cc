@@ -1,6 +1,5 @@
 #include "quintet/node.h"
 
-#include <algorithm>
 #include <future>
 #include <utility>
 
@@ -47,6 +46,19 @@ std::vector<std::string> arguments_of(const Options& options) {
   return arguments;
 }
 
+kv::Result<> read_flags(const Options& options, const kv::rpc::ReplicaProgram& program,
+                        kv::rpc::ReplicaFlags& settings) {
+  kv::host::Flags flags{program.name, program.purpose};
+  kv::rpc::declare(flags, program, settings);
+  std::string output;  // for --help and --version, which start nothing
+  std::string why;
+  if (flags.parse(arguments_of(options), output, why)) {
+    why += output;
+    return kv::Error{why.substr(0, why.find('\n'))};
+  }
+  return {};
+}
+
 Command command(Verb verb, std::string_view key, std::string_view value = {},
                 std::string_view expected = {}) {
   Command command;
@@ -82,12 +94,7 @@ std::unique_ptr<Node> Node::open(const Options& options, std::string& why) {
   auto parts = std::make_unique<Server>();
   parts->program = program_of(options.protocol);
   kv::rpc::ReplicaFlags settings;
-  kv::host::Flags flags{parts->program.name, parts->program.purpose};
-  kv::rpc::declare(flags, parts->program, settings);
-  std::string output;  // for --help and --version, which start nothing
-  if (flags.parse(arguments_of(options), output, why)) {
-    why += output;
-    why.resize(std::min(why.find('\n'), why.size()));
+  if (!read_flags(options, parts->program, settings).succeeded(why)) {
     return nullptr;
   }
   if (options.peers
@@ -96,6 +103,14 @@ std::unique_ptr<Node> Node::open(const Options& options, std::string& why) {
   }
   parts->server = kv::rpc::ReplicaServer::start(parts->program, settings, why);
   return parts->server ? std::unique_ptr<Node>{new Node{std::move(parts)}} : nullptr;
+}
+
+bool Node::found(const Options& options, std::string& why) {
+  const kv::rpc::ReplicaProgram program = program_of(options.protocol);
+  kv::rpc::ReplicaFlags settings;
+  settings.founds = true;
+  return read_flags(options, program, settings).succeeded(why) &&
+         kv::rpc::found_replica(settings.server).succeeded(why);
 }
 
 Node::Node(std::unique_ptr<Server> server) : server_(std::move(server)) {}

@@ -88,10 +88,8 @@ std::string founders_text(const host::ServerFlags& server) {
 /// --found. Returns the exit status.
 int found(const ReplicaProgram& program, host::ServerFlags server) {
   server.joins = false;
-  host::SystemDisk disk;
-  const Result<> founded = found_directory(disk, server.data, founders_of(server));
   std::string why;
-  if (!founded.succeeded(why) ||
+  if (!found_replica(server).succeeded(why) ||
       !host::print_now(fmt::format("{} is a founder's now, of {}. Start the replica with --join\n",
                                    server.data, founders_text(server)),
                        why)) {
@@ -130,6 +128,12 @@ ReplicaProgram with_roles(ReplicaProgram program) {
 }
 
 }  // namespace
+
+Result<> found_replica(host::ServerFlags server) {
+  server.joins = false;
+  host::SystemDisk disk;
+  return found_directory(disk, server.data, founders_of(server));
+}
 
 void declare(host::Flags& flags, const ReplicaProgram& program, ReplicaFlags& target) {
   host::add_server_flags(flags, program.phase, target.server, program.roles);

@@ -19,6 +19,7 @@
 #include <string>
 
 #include "common/core/ids.h"
+#include "common/core/result.h"
 #include "common/host/address.h"
 #include "common/host/replica_host.h"
 #include "common/host/server_flags.h"
@@ -45,6 +46,9 @@ struct ReplicaFlags {
 
 /// Declares these flags and the program's own. Refuses a role that the program does not have.
 void declare(host::Flags& flags, const ReplicaProgram& program, ReplicaFlags& target);
+
+/// The step of founding.h, for the node, peers and directory of these flags.
+Result<> found_replica(host::ServerFlags server);
 
 /// Use it from one thread.
 class ReplicaServer {

@@ -99,6 +99,20 @@ BOOST_AUTO_TEST_CASE(a_node_alone_has_all_operations_and_remembers_them) {
   BOOST_TEST((world.nodes[0]->get("gone").status == Status::not_found));
 }
 
+BOOST_AUTO_TEST_CASE(a_node_is_founded_once_and_not_again_when_its_folder_is_lost) {
+  Nodes world{Protocol::raft, 1};
+  Options options = world.options(1);
+  options.flags = {"--join"};
+  BOOST_REQUIRE_MESSAGE(Node::found(options, world.why), world.why);
+  auto node = Node::open(options, world.why);
+  BOOST_REQUIRE_MESSAGE(node != nullptr, world.why);
+  BOOST_TEST((node->put("k", "v").status == Status::ok));
+  node.reset();
+  BOOST_TEST(!Node::found(options, world.why));
+  std::filesystem::remove_all(options.data);
+  BOOST_TEST(Node::open(options, world.why) == nullptr);
+}
+
 BOOST_AUTO_TEST_CASE(a_callback_may_begin_the_next_operation) {
   Nodes world{Protocol::raft, 1};
   world.open_all();
