@@ -28,6 +28,9 @@ struct Holding {
 }  // namespace
 
 void MemberChanges::on_proposal(Instant now, NodeId from, const Proposal& proposal) {
+  if (identity_.standing() == DiskStanding::founding) {
+    return;  // it speaks soon; after a refusal, writes would begin without the first list
+  }
   const auto last = std::ranges::find_if(
       promises_, [&](const Promised& each) { return each.to.id.coordinator == from; });
   const bool has_list = !identity_.speaks() || proposal.base == this->now().version;

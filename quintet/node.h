@@ -54,8 +54,8 @@ class Node {
   /// there, operations end as `unavailable` and are not executed.
   static std::unique_ptr<Node> open(const Options& options, std::string& why);
   /// As --found: once for each founder of a new cluster, before its first open(). From then on give
-  /// it the flag `--join`, so that it begins no second cluster if its folder is lost. False, with the
-  /// reason in `why`, if the options are wrong, or a node has used the folder.
+  /// it the flag `--join`, so that it begins no second cluster if its folder is lost. False, with
+  /// the reason in `why`, if the options are wrong, or a node has used the folder.
   static bool found(const Options& options, std::string& why);
   Node(const Node&) = delete;
   Node& operator=(const Node&) = delete;

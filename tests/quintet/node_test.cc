@@ -113,6 +113,24 @@ BOOST_AUTO_TEST_CASE(a_node_is_founded_once_and_not_again_when_its_folder_is_los
   BOOST_TEST(Node::open(options, world.why) == nullptr);
 }
 
+BOOST_AUTO_TEST_CASE(a_node_that_began_a_second_cluster_stops_when_a_member_of_the_first_calls) {
+  Nodes world{Protocol::raft, 2};
+  world.open_all();
+  for (const char* const key : {"a", "b", "c"}) {  // later records say that the list is committed
+    BOOST_REQUIRE(
+        kv::eventually([&] { return world.nodes[1]->put(key, "v").status == Status::ok; }));
+  }
+  world.nodes.clear();
+  Options alone = world.options(1);
+  alone.peers.erase(2);
+  std::filesystem::remove_all(alone.data);
+  const auto one = Node::open(alone, world.why);
+  BOOST_REQUIRE_MESSAGE(one != nullptr, world.why);
+  BOOST_REQUIRE(kv::eventually([&] { return one->get("a").status == Status::not_found; }));
+  const auto two = Node::open(world.options(2), world.why);
+  BOOST_TEST(kv::eventually([&] { return one->get("a").status == Status::unavailable; }));
+}
+
 BOOST_AUTO_TEST_CASE(a_callback_may_begin_the_next_operation) {
   Nodes world{Protocol::raft, 1};
   world.open_all();
