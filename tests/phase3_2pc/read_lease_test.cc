@@ -204,7 +204,9 @@ BOOST_AUTO_TEST_CASE(a_removed_coordinator_that_joins_again_does_not_deny_what_t
   BOOST_TEST((removal_of(cluster, 3, std::vector<NodeId>{}) == Status::ok));
   BOOST_TEST(cluster.told(1, get(key)).value == "new");
   cluster.cut.clear();
-  cluster.introduce({1}, {3});
+  cluster.introduce({1}, {3});  // it learns of its removal …
+  cluster.settle();
+  cluster.introduce({3}, {1});  // … and applies
   const RequestId add = cluster.change(1, {.verb = MemberVerb::add, .node = {3}});
   BOOST_TEST((await_answer(cluster, add).status == Status::ok));
   BOOST_TEST((await_answer(cluster, write).status == Status::unknown));
