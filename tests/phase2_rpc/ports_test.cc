@@ -146,19 +146,28 @@ BOOST_AUTO_TEST_CASE(a_socket_that_reached_itself_counts_as_refused_and_leaves_i
 }
 
 BOOST_AUTO_TEST_CASE(a_server_starts_at_a_port_that_the_kernel_gave_to_a_client) {
-  World world;
-  std::promise<std::string> from;
-  world.service.dispatcher.intercept(
-      [&](const CallContext& context) {
-        from.set_value(context.caller.address);
-        return std::optional<CallResult>{};
-      },
-      nullptr);
-  RpcClient client{world.to_server(), ignore};
-  BOOST_REQUIRE(client.call_and_wait(echo, Text{}, {}, 30s).answer.has_value());
-  auto options = on_free_port();
-  BOOST_REQUIRE_EQUAL(host::read_endpoint(from.get_future().get(), options.listen), "");
-  BOOST_TEST(RpcServer(options, world.service.dispatcher, ignore).start() == "");
+  const auto start_at_a_clients_port = [] {
+    World world;
+    std::promise<std::string> from;
+    world.service.dispatcher.intercept(
+        [&](const CallContext& context) {
+          from.set_value(context.caller.address);
+          return std::optional<CallResult>{};
+        },
+        nullptr);
+    RpcClient client{world.to_server(), ignore};
+    BOOST_REQUIRE(client.call_and_wait(echo, Text{}, {}, 30s).answer.has_value());
+    auto options = on_free_port();
+    BOOST_REQUIRE_EQUAL(host::read_endpoint(from.get_future().get(), options.listen), "");
+    return RpcServer(options, world.service.dispatcher, ignore).start();
+  };
+  // The kernel may have given the same port to another program's connection, which keeps servers
+  // away. If our client did that, every attempt would fail.
+  std::string why = start_at_a_clients_port();
+  for (int attempt = 0; attempt < 50 && !why.empty(); ++attempt) {
+    why = start_at_a_clients_port();
+  }
+  BOOST_TEST(why == "");
 }
 
 BOOST_AUTO_TEST_CASE(a_call_that_never_left_the_client_is_not_executed) {
