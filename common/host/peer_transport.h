@@ -10,16 +10,11 @@
 
 #include "common/core/bytes.h"
 #include "common/core/ids.h"
+#include "common/host_core/input_queue.h"
 #include "common/kv/members.h"
 #include "common/kv/replica.h"
 
 namespace kv::host {
-
-struct PeerMessage {
-  NodeId from;
-  std::uint64_t msg = 0;  // the sender's number for it: `msg` in the log lines of both ends
-  Bytes bytes;
-};
 
 class PeerTransport {
  public:

@@ -2,98 +2,142 @@
 
 #include <utility>
 
-#include "common/host/replica_host_core.h"
+#include "common/host/replica_host_driver.h"
 #include "common/host/start_failure.h"
 #include "common/host/thread_name.h"
 #include "common/kv/command_bytes.h"
+#include "common/wire/logfmt.h"
 
 namespace kv::host {
 namespace {
 
-using wire::LogFields;
+constexpr std::size_t snapshot_pieces_waiting_max = 4;
 
 }  // namespace
 
-// --- recovery ------------------------------------------------------------------------------------
+std::unique_ptr<ReplicaHost> ReplicaHost::start(std::unique_ptr<Replica> replica, Disk& disk,
+                                                PeerTransport& transport, Log& log, Options options,
+                                                std::string& why) {
+  std::unique_ptr<Driver> driver;
+  const auto start_driver = [&] {
+    driver = std::make_unique<Driver>(std::move(replica), transport, log, std::move(options));
+    if (!driver->prepare_failures().succeeded(why) || !driver->recover(disk).succeeded(why)) {
+      return false;
+    }
+    driver->start();
+    return true;
+  };
+  return try_start(start_driver, why) ? std::move(driver) : nullptr;
+}
 
-Result<> ReplicaHost::Core::open_directory() {
-  auto opened = Journal::open(
-      disk_, {.directory = options_.directory,
-              .id = options_.journal_id,
-              .segment_bytes = options_.segment_bytes,
-              .sync = options_.sync,
-              .full_retry = options_.full_retry,
-              .companions = {std::string{SnapshotFiles::prefix}, "owner", "founders", "choices"},
-              .on_progress = [this] { inbox_.poke(); },
-              .on_rest =
-                  [this] {
-                    std::vector<PeerMessage> none;
-                    bring(none);
-                  },
-              .fatal = options_.fatal});
+// --- start and stop ------------------------------------------------------------------------------
+
+ReplicaHost::Driver::Driver(std::unique_ptr<Replica> replica, PeerTransport& transport, Log& log,
+                            Options options)
+    : replica_(std::move(replica)),
+      transport_(transport),
+      options_(std::move(options)),
+      inbox_({options_.requests_max, options_.request_bytes_max, options_.message_bytes_max}),
+      snapshot_thread_({.on_progress = [this] { inbox_.poke(); }, .fatal = options_.fatal}),
+      gauges_(options_.gauges.size()),
+      writer_(log) {}
+
+Result<> ReplicaHost::Driver::prepare_failures() {
+  if (options_.failures.empty()) {
+    return {};
+  }
+  const auto* const roles = dynamic_cast<const Roles*>(replica_.get());
+  std::vector<std::string> wanted = options_.roles;
+  for (const RoleFailure& failure : options_.failures) {
+    if (failure.role != RoleFailures::all_roles) {
+      wanted.push_back(failure.role);
+    }
+  }
+  for (const std::string& role : wanted) {
+    if (roles == nullptr || !roles->has_role(role)) {
+      return Error{"this replica has no role " + role + " that could fail"};
+    }
+  }
+  failures_.emplace(options_.failures, options_.failure_seed, run_now());
+  next_failure_ = failures_->next();
+  return {};
+}
+
+Result<> ReplicaHost::Driver::open_directory(Disk& disk) {
+  auto opened = Journal::open(disk, {.directory = options_.directory,
+                                     .id = options_.journal_id,
+                                     .segment_bytes = options_.segment_bytes,
+                                     .sync = options_.sync,
+                                     .full_retry = options_.full_retry,
+                                     .companions = {std::string{storage::SnapshotFiles::prefix},
+                                                    "owner", "founders", "choices"},
+                                     .on_progress = [this] { inbox_.poke(); },
+                                     .on_rest = [this] { bring_news(); },
+                                     .fatal = options_.fatal});
   if (!opened) {
     return opened.error();
   }
   journal_ = std::move(*opened);
-  if (std::string why; !claim_directory(disk_, options_.directory, options_.claims, why)) {
+  if (std::string why; !claim_directory(disk, options_.directory, options_.claims, why)) {
     return Error{why};
   }
-  snapshots_ = std::make_unique<SnapshotFiles>(disk_, options_.directory, journal_->id());
-  return snapshots_->find();
-}
-
-Result<> ReplicaHost::Core::recover() {
-  if (auto opened = open_directory(); !opened) {
-    return opened;
-  }
-  const auto from = restore_snapshot([this](ByteView piece) { replica_->restore(piece); });
-  if (!from) {
-    return from.error();
-  }
-  if (auto read = journal_->recover(*from, [this](ByteView record) { replica_->recover(record); });
-      !read) {
-    return read;
-  }
-  note(Level::info, LogFields{}
-                        .add("event", "recovered")
-                        .add("snapshot_record", *from)
-                        .add("records", journal_->next_record() - *from));
-  if (options_.sync == Journal::Sync::never) {
-    note(Level::warn, LogFields{}
-                          .add("event", "no_sync")
-                          .add("why", "with --sync never nothing survives a crash of the machine"));
-  }
-  taker_ = std::make_unique<SnapshotTaker>(
-      *snapshots_,
-      SnapshotTaker::Ends{
-          .on_finished = [this](std::uint64_t needed) { journal_->truncate_before(needed); },
-          .on_progress = [this] { inbox_.poke(); },
-          .fatal = options_.fatal});
+  snapshot_files_ =
+      std::make_unique<storage::SnapshotFiles>(disk, options_.directory, journal_->id());
+  snapshot_writer_ = std::make_unique<storage::SnapshotWriter>(
+      *snapshot_files_, *journal_, snapshot_thread_, snapshot_pieces_waiting_max);
+  snapshot_thread_.start(storage::DiskJob::snapshot, "snapshot",
+                         [this] { return snapshot_writer_->write(); });
   return {};
 }
 
-/// The journal checks whether it reaches back far enough, if the newest snapshot is damaged.
-Result<std::uint64_t> ReplicaHost::Core::restore_snapshot(const OnPiece& on_piece) {
-  return snapshots_->restore(on_piece, [this](const std::string& why) {
-    note(Level::error, LogFields{}.add("event", "snapshot_damaged").add("why", why));
-  });
+HostCore::Options ReplicaHost::Driver::core_options() const {
+  const auto is_due = [this](const JournalGrowth& growth) {
+    return growth.disk_bytes >= options_.snapshot_every_bytes;
+  };
+  return {.self = options_.self,
+          .request_timeout = options_.patience,
+          .drain_timeout = options_.drain_patience,
+          .outage_ask_again = options_.outage_ask_again,
+          .snapshots = {.is_due = is_due,
+                        .retry = options_.snapshot_retry,
+                        .ask_again = options_.snapshot_ask_again,
+                        .late = options_.snapshot_late}};
 }
 
-void ReplicaHost::Core::start() {
+Result<> ReplicaHost::Driver::recover(Disk& disk) {
+  if (auto opened = open_directory(disk); !opened) {
+    return opened;
+  }
+  HostDriver& driver = *this;
+  core_ =
+      std::make_unique<HostCore>(*replica_, *journal_, *snapshot_writer_, driver, core_options());
+  const auto recovery = core_->recover();
+  if (!recovery) {
+    return recovery.error();
+  }
+  note(Level::info, wire::LogFields{}
+                        .add("event", "recovered")
+                        .add("snapshot_record", recovery->snapshot_record)
+                        .add("records", recovery->records)
+                        .text());
+  if (options_.sync == Journal::Sync::never) {
+    note(Level::warn, wire::LogFields{}
+                          .add("event", "no_sync")
+                          .add("why", "with --sync never nothing survives a crash of the machine")
+                          .text());
+  }
+  return {};
+}
+
+void ReplicaHost::Driver::start() {
   threaded_ = dynamic_cast<Threaded*>(replica_.get());
   if (threaded_ != nullptr) {
-    threaded_->tell_news([this] {
-      std::vector<PeerMessage> none;
-      bring(none);
-    });
+    threaded_->tell_news([this] { bring_news(); });
   }
-  now_ = run_now();
   // Differs between runs, unless two starts are closer than one microsecond for each message in
   // between.
   next_msg_ = static_cast<std::uint64_t>(wall_now().time_since_epoch().count());
-  replica_->start(now_, effects_);
-  // Before the first connection, which begins with the IDs of both clusters.
-  look_at_members();
+  core_->start();  // before the first connection, which begins with the IDs of both clusters
   thread_ = std::thread{[this] {
     name_this_thread("protocol");
     run();
@@ -105,40 +149,7 @@ void ReplicaHost::Core::start() {
   }
 }
 
-// --- the front door ------------------------------------------------------------------------------
-
-void ReplicaHost::Core::add(WaitingRequest request, ReplicaInbox::Wake wake) {
-  if (bytes_of(request.command) > command_bytes_max) {
-    return request.done(
-        {.status = Status::bad_request, .value = {}, .why = "the command is too long"});
-  }
-  if (const char* const why = inbox_.add(request, wake)) {
-    counts_.refused.fetch_add(1, std::memory_order_relaxed);
-    request.done({.status = Status::unavailable, .value = {}, .why = why});
-  }
-}
-
-void ReplicaHost::Core::change_members(const MemberChange& change, Done done) {
-  if (members_ == nullptr) {
-    return done({.status = Status::bad_request,
-                 .value = {},
-                 .why = "the members of this cluster cannot change: they are those of --peers"});
-  }
-  WaitingRequest request{
-      {}, std::move(done), run_now(), std::make_unique<const MemberChange>(change)};
-  add(std::move(request), ReplicaInbox::Wake::now);
-}
-
-MemberList ReplicaHost::Core::members() const {
-  const std::lock_guard lock{member_list_mutex_};
-  return member_list_;
-}
-
-bool ReplicaHost::Core::healthy() const {
-  return serving_ && !inbox_.stopping() && Journal::has_space(journal_->room());
-}
-
-void ReplicaHost::Core::stop() {
+void ReplicaHost::Driver::stop() {
   inbox_.stop();
   if (thread_.joinable()) {
     thread_.join();
@@ -147,49 +158,44 @@ void ReplicaHost::Core::stop() {
   if (threaded_ != nullptr) {
     threaded_->stop_threads();
   }
-  taker_.reset();
+  if (snapshot_writer_) {
+    snapshot_writer_->end();
+    snapshot_thread_.join(storage::DiskJob::snapshot);
+  }
   if (journal_) {
     journal_->close();
   }
 }
 
-// --- the protocol's thread -----------------------------------------------------------------------
+// --- the front door ------------------------------------------------------------------------------
 
-void ReplicaHost::Core::run() {
-  settle();
-  look_at_service();
-  while (!drained()) {
-    inbox_.rest(due(), nullptr);
-    inbox_.take(input_);
-    turn();
+void ReplicaHost::Driver::add(WaitingRequest request, ReplicaInbox::Wake wake) {
+  if (bytes_of(request.command) > command_bytes_max) {
+    return request.done({.status = Status::bad_request, .why = "the command is too long"});
   }
-  refuse_rest();
-  if (counts_.activity() > 0) {
-    writer_.write(Level::info, totals_line(counts_, journal_->syncs()));
+  if (const char* const why = inbox_.add(request, wake)) {
+    counts_.refused.fetch_add(1, std::memory_order_relaxed);
+    request.done({.status = Status::unavailable, .why = why});
   }
-  note(Level::info, LogFields{}.add("event", "stopped").add("records", journal_->next_record()));
-  writer_.flush();
 }
 
-bool ReplicaHost::Core::drained() const {
-  return stop_by_ != never && ((open_.empty() && withheld_.empty()) || now_ >= stop_by_);
+void ReplicaHost::Driver::change_members(const MemberChange& change, Done done) {
+  if (core_->members() == nullptr) {
+    return done({.status = Status::bad_request,
+                 .why = "the members of this cluster cannot change: they are those of --peers"});
+  }
+  WaitingRequest request{
+      {}, std::move(done), run_now(), std::make_unique<const MemberChange>(change)};
+  add(std::move(request), ReplicaInbox::Wake::now);
 }
 
-// --- the host ------------------------------------------------------------------------------------
+MemberList ReplicaHost::Driver::members() const {
+  const std::lock_guard lock{member_list_mutex_};
+  return member_list_;
+}
 
-std::unique_ptr<ReplicaHost> ReplicaHost::start(std::unique_ptr<Replica> replica, Disk& disk,
-                                                PeerTransport& transport, Log& log, Options options,
-                                                std::string& why) {
-  std::unique_ptr<Core> core;
-  const auto start_core = [&] {
-    core = std::make_unique<Core>(std::move(replica), disk, transport, log, std::move(options));
-    if (!core->prepare_failures(why) || !core->recover().succeeded(why)) {
-      return false;
-    }
-    core->start();
-    return true;
-  };
-  return try_start(start_core, why) ? std::move(core) : nullptr;
+bool ReplicaHost::Driver::healthy() const {
+  return serving_ && !inbox_.stopping() && Journal::has_space(journal_->room());
 }
 
 }  // namespace kv::host

@@ -1,18 +1,13 @@
 // Runs a Replica on real threads, disks and sockets. The front door uses it as its Service.
 //
-// One thread at a time works for the protocol. Mostly it is the host's own thread. But a thread
-// that brings messages from peers, or news from the disk, does the work itself if no other thread
-// is working. The worker takes everything that has arrived, and calls the Replica, which returns
-// one batch of effects. Records go to the journal. Sends that don't depend on them leave at once.
-// Everything else leaves in order when the journal reports that the records are durable; meanwhile
-// the Replica works on the next batch. So a single command is never delayed, and many commands
-// share one sync. Messages from a Replica to itself stay on this thread.
+// It drives a HostCore, which does the work in turns. One thread at a time takes a turn: the one
+// that brings requests, messages from peers or news from the disk, unless another is working. The
+// host's own thread takes the turns that timers cause, and those that may take long.
 //
 // A command that can't be accepted is refused at once, with the reason. An accepted command is
 // answered within `patience`: with `unknown` if the Replica had it by then, else with
-// `unavailable`. When the disk is full, writes are refused and everything else continues. When the
-// journal's reserve is used up too, by messages of peers, everything is refused. During an
-// Outage, requests end at once: with `unknown` if the Replica ever had that write.
+// `unavailable`. During an Outage, requests end at once: with `unknown` if the Replica ever had
+// that write. common/host_core/host_core.h says what a full disk does.
 #pragma once
 
 #include <functional>
@@ -29,6 +24,7 @@
 #include "common/host/log.h"
 #include "common/host/peer_transport.h"
 #include "common/host/replica_counts.h"
+#include "common/host_core/host_driver.h"
 #include "common/kv/members.h"
 #include "common/kv/replica.h"
 #include "common/kv/service.h"
@@ -42,12 +38,6 @@ struct ReplicaGauge {
   std::function<double(const Replica&)> read;  // called on the protocol's thread
   /// True: read after each step, so `read` must be cheap. False: read once a second.
   bool always_fresh = false;
-};
-
-/// Too many replicas are missing.
-struct Outage {
-  std::string why;       // names them, and what to do; empty: enough replicas answer
-  bool refuses = false;  // false: the Replica still answers, and `why` is added to its refusals
 };
 
 /// Call start() and stop() from one thread. All other calls: from any thread.
@@ -123,7 +113,7 @@ class ReplicaHost : public Service {
   virtual double gauge(std::size_t number) const = 0;
 
  private:
-  class Core;
+  class Driver;
   ReplicaHost() = default;
 };
 

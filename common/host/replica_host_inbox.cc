@@ -1,29 +1,19 @@
 #include "common/host/replica_host_inbox.h"
 
+#include <utility>
+
 #include "common/core/check.h"
 #include "common/host/clock.h"
 
 namespace kv::host {
 
 const char* ReplicaInbox::add(WaitingRequest& request, Wake wake) {
-  const std::size_t bytes = bytes_of(request.command);
   const std::lock_guard lock{mutex_};
-  if (batch_.stopping) {
-    return "this replica is stopping";
-  }
-  if (requests_open_ >= limits_.requests_max) {
-    return "too many requests wait for an answer";
-  }
-  if (request_bytes_ + bytes > limits_.request_bytes_max && request_bytes_ > 0) {
-    return "too many bytes of requests wait";
-  }
-  ++requests_open_;
-  request_bytes_ += bytes;
-  batch_.requests.push_back(std::move(request));
-  if (wake == Wake::now) {
+  const char* const refusal = queue_.add(request);
+  if (refusal == nullptr && wake == Wake::now) {
     wake_locked();
   }
-  return nullptr;
+  return refusal;
 }
 
 void ReplicaInbox::add(std::vector<PeerMessage>& messages) {
@@ -54,12 +44,7 @@ bool ReplicaInbox::work_if_something(Batch& batch) {
 
 void ReplicaInbox::add_locked(std::vector<PeerMessage>& messages) {
   for (PeerMessage& message : messages) {
-    if (message_bytes_ + message.bytes.size() > limits_.message_bytes_max && message_bytes_ > 0) {
-      ++batch_.messages_dropped;
-      continue;
-    }
-    message_bytes_ += message.bytes.size();
-    batch_.messages.push_back(std::move(message));
+    queue_.add(std::move(message));
   }
 }
 
@@ -71,14 +56,14 @@ void ReplicaInbox::poke() {
 
 void ReplicaInbox::stop() {
   const std::lock_guard lock{mutex_};
-  batch_.stopping = true;
+  queue_.stop();
   poked_ = true;
   wake_locked();
 }
 
 bool ReplicaInbox::stopping() const {
   const std::lock_guard lock{mutex_};
-  return batch_.stopping;
+  return queue_.stopping();
 }
 
 /// Not while another thread works: it checks again at the end.
@@ -90,17 +75,13 @@ void ReplicaInbox::wake_locked() {
 }
 
 bool ReplicaInbox::something_waits_locked() const {
-  return poked_ || !batch_.requests.empty() || !batch_.messages.empty();
+  return poked_ || !queue_.empty();
 }
 
 void ReplicaInbox::begin_work_locked(Batch& batch) {
   working_ = true;
   poked_ = false;
-  batch.requests.clear();
-  batch.messages.clear();
-  std::swap(batch, batch_);
-  batch_.stopping = batch.stopping;
-  batch_.messages_dropped = 0;
+  queue_.take(batch);
 }
 
 void ReplicaInbox::take(Batch& batch) {
@@ -137,14 +118,9 @@ bool ReplicaInbox::rest(Instant due, Batch* batch) {
   return false;
 }
 
-void ReplicaInbox::took(std::size_t answered, std::size_t request_bytes,
-                        std::size_t message_bytes) {
+void ReplicaInbox::make_room(const InputUsed& used) {
   const std::lock_guard lock{mutex_};
-  check(answered <= requests_open_ && request_bytes <= request_bytes_ &&
-        message_bytes <= message_bytes_);
-  requests_open_ -= answered;
-  request_bytes_ -= request_bytes;
-  message_bytes_ -= message_bytes;
+  queue_.make_room(used);
 }
 
 }  // namespace kv::host

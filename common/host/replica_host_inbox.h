@@ -1,4 +1,4 @@
-// The queue of work for the Replica. It also decides which thread does the work.
+// The InputQueue of a ReplicaHost, for several threads. It also decides which thread does the work.
 //
 // One thread works at a time. Mostly it is the protocol's thread, which is woken once for
 // everything that has arrived. But a thread that brings messages from peers, or news from the disk,
@@ -7,45 +7,22 @@
 #pragma once
 
 #include <condition_variable>
-#include <memory>
 #include <mutex>
 #include <vector>
 
-#include "common/core/bytes.h"
-#include "common/core/ids.h"
 #include "common/core/time.h"
-#include "common/host/peer_transport.h"
-#include "common/kv/command.h"
-#include "common/kv/command_bytes.h"
-#include "common/kv/members.h"
-#include "common/kv/service.h"
+#include "common/host_core/input_queue.h"
 
 namespace kv::host {
 
-struct WaitingRequest {
-  Command command;
-  Service::Done done;
-  Instant submitted;
-  std::unique_ptr<const MemberChange> change;  // a change of the members; null: `command` counts
-};
-
-/// took() and rest() are for the thread that works, take() for the protocol's thread, the rest for
-/// any.
+/// make_room() and rest() are for the thread that works, take() for the protocol's thread, the rest
+/// for any.
 class ReplicaInbox {
  public:
-  struct Limits {
-    std::size_t requests_max;
-    std::size_t request_bytes_max;
-    std::size_t message_bytes_max;
-  };
-  struct Batch {
-    std::vector<WaitingRequest> requests;
-    std::vector<PeerMessage> messages;
-    std::uint64_t messages_dropped = 0;
-    bool stopping = false;
-  };
+  using Limits = InputQueue::Limits;
+  using Batch = TurnInput;
 
-  explicit ReplicaInbox(Limits limits) : limits_(limits) {}
+  explicit ReplicaInbox(Limits limits) : queue_(limits) {}
 
   enum class Wake : bool { now, later };
 
@@ -70,9 +47,7 @@ class ReplicaInbox {
   /// The caller stops working; the next work is due at `due`. True if something arrived meanwhile
   /// and `batch` is not null: then the caller continues with that batch.
   bool rest(Instant due, Batch* batch);
-  /// Makes room: so many requests were answered, and so many bytes of requests and messages were
-  /// passed to the Replica or dropped.
-  void took(std::size_t answered, std::size_t request_bytes, std::size_t message_bytes);
+  void make_room(const InputUsed& used);
 
  private:
   void add_locked(std::vector<PeerMessage>& messages);
@@ -80,13 +55,9 @@ class ReplicaInbox {
   void begin_work_locked(Batch& batch);
   void wake_locked();
 
-  const Limits limits_;
   mutable std::mutex mutex_;  // guards everything below
   std::condition_variable wakes_;
-  Batch batch_;
-  std::size_t requests_open_ = 0;
-  std::size_t request_bytes_ = 0;
-  std::size_t message_bytes_ = 0;
+  InputQueue queue_;
   bool poked_ = false;
   bool working_ = true;           // a thread is working; at first the protocol's thread
   bool asleep_ = false;           // the protocol's thread …

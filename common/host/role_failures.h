@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "common/core/random.h"
@@ -15,6 +16,9 @@ namespace kv::host {
 /// Draws exponential times with the means of --fail. The same seed gives the same schedule.
 class RoleFailures {
  public:
+  /// As the name of a role: each of them.
+  static constexpr std::string_view all_roles = "all";
+
   struct Event {
     Instant at;
     std::string role;

@@ -20,7 +20,7 @@ enum class EventKind : std::uint8_t {
   run,           // node `target` processes its collected input
   sync_done,     // the disk of node `target` has finished its sync
   wake,          // node `target` wakes up, as its replica asked
-  snapshot,      // node `target` takes the next piece of its snapshot
+  snapshot,      // node `target` writes the next piece of its snapshot
   start,         // node `target` restarts
   answer,        // reaches client `target`; `item` is the reply
   issue,         // client `target` begins its next operation
@@ -30,6 +30,7 @@ enum class EventKind : std::uint8_t {
   link_heals,    // `item` is a link that was cut
   calm,          // the last fault has ended
   ask,           // the scenario's operation number `item` begins
+  segment,       // node `target` creates or frees a segment of its journal
 };
 
 /// Planned events have places below this.

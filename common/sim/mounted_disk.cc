@@ -18,9 +18,13 @@ std::error_code no_such_file() {
 }  // namespace
 
 template <typename Change>
-std::error_code MountedDisk::with_power(Change change) {
+std::error_code MountedDisk::with_power(Change change, bool grows) {
   if (lost_power()) {
     return std::make_error_code(std::errc::io_error);
+  }
+  if (read_only_ || (full_ && grows)) {
+    return std::make_error_code(read_only_ ? std::errc::read_only_file_system
+                                           : std::errc::no_space_on_device);
   }
   if (changes_left_) {
     --*changes_left_;
@@ -35,9 +39,10 @@ class MountedDisk::OpenFile final : public storage::File {
 
   std::error_code write_at(std::uint64_t offset, ByteView bytes) override {
     const std::size_t zeros = is_all_zeros(bytes) ? bytes.size() : 0;  // they take no memory
-    return owner_.with_power([&] {
+    const auto write = [&] {
       sim::Disk::write(file_, static_cast<std::size_t>(offset), bytes.substr(zeros), zeros);
-    });
+    };
+    return owner_.with_power(write, offset + bytes.size() > sim::Disk::length(file_));
   }
 
   std::error_code read_at(std::uint64_t offset, std::size_t count, Bytes& out) override {
@@ -52,7 +57,7 @@ class MountedDisk::OpenFile final : public storage::File {
   std::error_code reserve(std::uint64_t bytes) override {
     const std::size_t length = sim::Disk::length(file_);
     const std::size_t more = bytes > length ? static_cast<std::size_t>(bytes) - length : 0;
-    return owner_.with_power([&] { sim::Disk::write(file_, length, {}, more); });
+    return owner_.with_power([&] { sim::Disk::write(file_, length, {}, more); }, more > 0);
   }
 
   std::error_code size(std::uint64_t& bytes) const override {

@@ -25,6 +25,10 @@ class MountedDisk final : public storage::Disk {
   void lose_power_after(std::uint64_t changes) { changes_left_ = changes; }
   void restore_power() { changes_left_.reset(); }
   bool lost_power() const { return changes_left_ == 0; }
+  /// No file can grow. Space that a file has stays usable.
+  void set_full(bool full) { full_ = full; }
+  /// Nothing can be changed or synced.
+  void set_read_only(bool read_only) { read_only_ = read_only; }
 
   std::error_code open(const std::string& path, Open how,
                        std::unique_ptr<storage::File>& file) override;
@@ -39,10 +43,12 @@ class MountedDisk final : public storage::Disk {
   class OpenFile;
 
   template <typename Change>
-  std::error_code with_power(Change change);
+  std::error_code with_power(Change change, bool grows = false);
 
   sim::Disk& disk_;
   std::optional<std::uint64_t> changes_left_;
+  bool full_ = false;
+  bool read_only_ = false;
 };
 
 }  // namespace kv::sim

@@ -1,9 +1,8 @@
 #include "common/sim/node.h"
 
-#include <algorithm>
+#include <utility>
 
 #include "common/core/check.h"
-#include "common/kv/members.h"
 #include "common/wire/frame.h"
 #include "common/wire/introduction.h"
 #include "common/wire/line.h"
@@ -16,6 +15,7 @@ using std::chrono::hours;
 using std::chrono::microseconds;
 
 constexpr Duration wake_ahead_max = hours{24};
+constexpr std::uint64_t link_signal_msg = 0;  // the transport makes them, so they have no number
 
 }  // namespace
 
@@ -24,97 +24,50 @@ Node::Node(World& world, Protocol& protocol, const Scenario& scenario, NodeId se
       protocol_(protocol),
       scenario_(scenario),
       self_(self),
-      random_(world.random_for("node", self.value)),
-      storage_(disk_, scenario.disk.segment_bytes) {}
+      random_(world.random_for("node", self.value)) {}
 
 void Node::handle(const Event& event) {
-  if (event.kind == EventKind::message || event.kind == EventKind::request) {
-    return gather({.is_request = event.kind == EventKind::request, .item = event.item});
+  if (event.kind == EventKind::message) {
+    receive(world_.envelopes[event.item]);
+    return world_.envelopes.give(event.item);
+  }
+  if (event.kind == EventKind::request) {
+    accept(world_.asks[event.item]);
+    return world_.asks.give(event.item);
   }
   if (event.boot != boot_) {
     return;
   }
   switch (event.kind) {
     case EventKind::wake:
-      wake_planned_ = wake_planned_ == world_.now() ? never : wake_planned_;
-      return run();
+      if (process_->wake_planned != world_.now()) {
+        return;  // an earlier one has replaced it
+      }
+      process_->wake_planned = never;
+      break;
     case EventKind::run:
-      run_planned_ = false;
-      return run();
+      process_->run_planned = false;
+      break;
     case EventKind::sync_done:
-      return finish_sync();
+      return take_step(storage::DiskJob::records);
+    case EventKind::segment:
+      return take_step(storage::DiskJob::segments);
     case EventKind::snapshot:
-      return take_snapshot_piece();
+      return take_step(storage::DiskJob::snapshot);
     default:
       check(false);
   }
-}
-
-// --- a run ---------------------------------------------------------------------------------------
-
-void Node::gather(Input input) {
-  if (up() && inbox_.size() < inbox_max) {
-    inbox_.push_back(input);
-    return plan_run();
-  }
-  if (input.is_request) {
-    refuse_request(world_.asks[input.item].id, up() ? "too many requests wait" : "no connection");
-  }
-  give_back(input);
-}
-
-void Node::plan_run() {
-  if (!run_planned_) {
-    run_planned_ = true;
-    schedule(EventKind::run, random_.between(microseconds{1}, microseconds{30}));
+  if (pauses_ == 0) {
+    take_turn();
   }
 }
 
-void Node::run() {
-  if (pauses_ > 0) {
-    run_missed_ = true;
+// --- input ---------------------------------------------------------------------------------------
+
+void Node::receive(const Envelope& envelope) {
+  if (!up()) {
     return;
   }
-  inputs_.swap(inbox_);
-  tell_room();
-  const bool tick_first = random_.chance(0.5);
-  if (tick_first) {
-    tick_if_due();
-  }
-  for (const Input& input : inputs_) {
-    tell(input);
-  }
-  inputs_.clear();
-  if (!tick_first) {
-    tick_if_due();
-  }
-  ship();
-}
-
-void Node::tell(const Input& input) {
-  if (input.is_request) {
-    tell_request(input.item);
-  } else {
-    tell_message(input.item);
-  }
-  give_back(input);
-}
-
-void Node::give_back(const Input& input) {
-  if (input.is_request) {
-    world_.asks.give(input.item);
-  } else {
-    world_.envelopes.give(input.item);
-  }
-}
-
-void Node::refuse_request(RequestId id, std::string why) {
-  world_.answer({.request = id,
-                 .reply = {.status = Status::unavailable, .value = {}, .why = std::move(why)}});
-}
-
-void Node::tell_message(std::uint32_t item) {
-  const Envelope& envelope = world_.envelopes[item];
   ByteView stream = envelope.frame;
   wire::Frame frame;
   const bool whole = wire::take_frame(stream, frame) == wire::FrameVerdict::whole;
@@ -126,200 +79,114 @@ void Node::tell_message(std::uint32_t item) {
     return;
   }
   check(whole && stream.empty() && frame.to == self_);
-  if (!envelope.own && !world_.network.open({frame.from, self_})) {
+  if (!world_.network.open({frame.from, self_})) {
     ++world_.counts.messages_lost;  // the link was cut meanwhile
     return;
   }
-  const bool from_transport = frame.msg == 0;
-  if (from_transport && dynamic_cast<const Members*>(replica_.get()) == nullptr) {
+  if (frame.msg == link_signal_msg && process_->core->members() == nullptr) {
     return;  // such a protocol only knows its own messages
   }
-  if (world_.noting() && !envelope.own && !from_transport) {
-    world_.trace(self_, Level::debug,
-                 wire::LogFields{}
-                     .add("event", "receive")
-                     .add("msg", frame.msg)
-                     .add("from", frame.from.value)
-                     .text());
-  }
-  replica_->receive(local_now(), frame.from, frame.body, effects_);
-  after_call();
+  process_->queue.add({.from = frame.from, .msg = frame.msg, .bytes = Bytes{frame.body}});
+  plan_run();
 }
 
-void Node::tell_request(std::uint32_t item) {
-  const Ask& ask = world_.asks[item];
-  if (disk_state_ == DiskState::full && changes_something(ask.command.verb)) {
-    return refuse_request(ask.id, "the disk is full");
+void Node::accept(Ask& ask) {
+  host::WaitingRequest request{.command = std::move(ask.command), .id = ask.id};
+  const char* const refusal = up() ? process_->queue.add(request) : "no connection";
+  if (refusal != nullptr) {
+    return world_.answer({ask.id, {.status = Status::unavailable, .why = refusal}});
   }
-  if (open_requests_.size() >= waiting_requests_max) {
-    return refuse_request(ask.id, "too many requests wait");
-  }
-  check(open_requests_.insert(ask.id.value).second);
-  if (world_.noting()) {
-    trace_request(ask);
-  }
-  replica_->request(local_now(), ask.id, ask.command, effects_);
-  after_call();
+  plan_run();
 }
 
-void Node::trace_request(const Ask& ask) {
-  std::string& op = ops_[ask.id.value];
-  wire::append_origin(op, ask.command.origin);
-  world_.trace(self_, Level::info,
-               wire::LogFields{}
-                   .add("event", "request")
-                   .add("op", op)
-                   .add("verb", name_of(ask.command.verb))
-                   .add("key", ask.command.key)
-                   .text());
-}
+// --- turns ---------------------------------------------------------------------------------------
 
-void Node::trace_answer(const Answer& answer) {
-  const auto op = ops_.find(answer.request.value);
-  world_.trace(self_, Level::info,
-               wire::LogFields{}
-                   .add("event", "answer")
-                   .add("op", op == ops_.end() ? "" : op->second)
-                   .add("result", name_of(answer.reply.status))
-                   .text());
-  ops_.erase(answer.request.value);
-}
-
-void Node::tick_if_due() {
-  if (local_now() >= replica_->wake_at()) {
-    replica_->tick(local_now(), effects_);
-    after_call();
+void Node::plan_run() {
+  if (!std::exchange(process_->run_planned, true)) {
+    schedule(EventKind::run, random_.between(microseconds{1}, microseconds{30}));
   }
 }
 
-/// Tells the replica if this has changed since the last time.
-void Node::tell_room() {
-  const bool has_room = disk_state_ != DiskState::full;
-  if (has_room != std::exchange(told_room_, has_room)) {
-    replica_->see_room(has_room);
-    after_call();
+void Node::take_turn() {
+  Process& process = *process_;
+  process.queue.take(process.input);
+  for (host::WaitingRequest& request : process.input.requests) {
+    request.submitted = now();  // a paused process has not read its sockets
   }
+  if (random_.chance(0.5)) {
+    process.core->tick_if_due();  // a protocol must be right in any order
+  }
+  process.queue.make_room(process.core->turn(process.input, host::HostCore::Pace::any));
+  finish_event();
 }
 
-void Node::after_call() {
-  replica_->check_invariants();
-  ++world_.counts.calls;
-}
-
-/// Handles all effects of a run, in the order that common/kv/replica.h promises.
-void Node::ship() {
-  for (const Note& note : effects_.notes) {
-    world_.note(self_, note.level, note.fields);
+/// The production code has returned. Only now can its process end.
+void Node::finish_event() {
+  Process& process = *process_;
+  if (std::exchange(process.released, false)) {
+    dies_at(CrashPoint::after_send);
   }
-  if (!effects_.records.empty() && dies_at(CrashPoint::before_write)) {
-    return;
+  if (!process.struck) {
+    write_records();
   }
-  take_answers();
-  given_out_ += effects_.records.size();
-  std::ranges::move(effects_.records, std::back_inserter(unwritten_));
-  Waiting waiting{.needs = given_out_, .sends = {}, .answers = std::move(effects_.answers)};
-  for (Send& send : effects_.sends) {
-    if (send.after_records) {
-      waiting.sends.push_back(std::move(send));
-    } else {
-      this->send(send);
-    }
+  if (const std::optional<Armed> struck = process.struck) {
+    return crash(*struck);
   }
-  effects_.clear();
-  if (!waiting.sends.empty() || !waiting.answers.empty()) {
-    waiting_.push_back(std::move(waiting));
-  }
-  write_records();
-  release();
-  begin_snapshot_if_due();
   plan_wake();
 }
 
-void Node::take_answers() {
-  for (const Answer& answer : effects_.answers) {
-    if (open_requests_.erase(answer.request.value) == 0) {
-      world_.fail("each_request_is_answered_once",
-                  "request " + std::to_string(answer.request.value) + " is answered again");
-    }
+void Node::plan_wake() {
+  const Instant due = up() ? process_->core->due() : never;
+  if (due == never || due - now() > wake_ahead_max) {
+    return;
+  }
+  const Duration delay = until(due);
+  if (delay == Duration{}) {
+    plan_run();
+  } else if (world_.now() + delay < process_->wake_planned) {
+    process_->wake_planned = world_.now() + delay;
+    schedule(EventKind::wake, delay);
   }
 }
 
-void Node::write_records() {
-  if (!up() || syncing_ || unwritten_.empty()) {
-    return;
-  }
-  const std::span<const Bytes> batch =
-      storage::next_batch(unwritten_, wire::journal_batch_bytes_max / 2);
-  const std::size_t count = batch.size();
-  std::size_t bytes = 0;
-  for (const Bytes& record : batch) {
-    bytes += record.size();
-  }
-  if (disk_state_ == DiskState::full) {
-    if (bytes > reserve_left_) {
+void Node::schedule(EventKind kind, Duration delay) {
+  world_.after(delay, {.boot = boot_, .kind = kind, .target = self_.value});
+}
+
+// --- what the core asks for ----------------------------------------------------------------------
+
+void Node::send(std::vector<Send>& sends) {
+  for (const Send& send : sends) {
+    if (send.after_records ? dies_releasing() : process_->struck.has_value()) {
       return;
     }
-    reserve_left_ -= bytes;
-  }
-  plan_power_loss(CrashPoint::after_write, 1, 13);  // the changes for a new, longer segment
-  expect_success(storage_.write(batch));
-  unwritten_.erase(unwritten_.begin(), unwritten_.begin() + static_cast<std::ptrdiff_t>(count));
-  // Not the size on the disk: most of that is padding, and there would be too many snapshots.
-  bytes_since_snapshot_ += bytes + wire::journal_block_bytes;
-  world_.counts.records += count;
-  syncing_ = true;
-  note_writes();
-  if (dies_at(CrashPoint::after_write)) {
-    return;
-  }
-  const Duration latency = random_.between(scenario_.disk.sync.low, scenario_.disk.sync.high);
-  schedule(EventKind::sync_done, disk_state_ == DiskState::slow ? latency * disk_factor_ : latency);
-}
-
-void Node::finish_sync() {
-  if (pauses_ > 0 || disk_state_ == DiskState::hung) {
-    sync_held_ = true;
-    return;
-  }
-  if (dies_at(CrashPoint::sync_fails)) {
-    return;
-  }
-  expect_success(storage_.sync());
-  ++world_.counts.syncs;
-  syncing_ = false;
-  note_writes();
-  if (dies_at(CrashPoint::after_sync)) {
-    return;
-  }
-  release();
-  write_records();
-  start_waiting_roles();
-}
-
-/// The reason for the held sync may be gone. If not, the event notices it.
-void Node::try_held_sync() {
-  if (up() && sync_held_) {
-    sync_held_ = false;
-    schedule(EventKind::sync_done, Duration{});
-  }
-}
-
-void Node::release() {
-  while (up() && !waiting_.empty() && waiting_.front().needs <= storage_.synced()) {
-    if (!release_one(waiting_.front())) {
-      return;
-    }
-    waiting_.pop_front();
-  }
-}
-
-void Node::send(const Send& send) {
-  if (send.to != self_) {
     check_standing(send);
-    return world_.send(self_, send);
+    world_.send(self_, send);
   }
-  inbox_.push_back({.is_request = false, .item = world_.enclose(self_, send)});
-  plan_run();
+}
+
+void Node::answer(RequestId id, const Reply& reply, const Service::Done& /*done*/) {
+  if (dies_releasing()) {
+    return;
+  }
+  if (const auto op = process_->ops.extract(id.value)) {
+    world_.trace(self_, Level::info,
+                 wire::LogFields{}
+                     .add("event", "answer")
+                     .add("op", op.mapped())
+                     .add("result", name_of(reply.status))
+                     .text());
+  }
+  world_.answer({id, reply});
+}
+
+/// An effect that waited for the disk is about to leave. True if the process is dead by then.
+bool Node::dies_releasing() {
+  if (is_armed(CrashPoint::during_send) && random_.chance(0.5)) {
+    dies_at(CrashPoint::during_send);
+  }
+  process_->released = true;
+  return process_->struck.has_value();
 }
 
 /// Rule 4 of common/kv/disk_identity.h. Only a message that waited for the records shows the disk.
@@ -332,52 +199,24 @@ void Node::check_standing(const Send& send) {
   }
 }
 
-/// False if the process died during it.
-bool Node::release_one(Waiting& waiting) {
-  std::size_t left = 0;
-  const std::size_t half = (waiting.sends.size() + waiting.answers.size()) / 2;
-  for (const Send& send : waiting.sends) {
-    if (left++ == half && dies_at(CrashPoint::during_send)) {
-      return false;
-    }
-    this->send(send);
+/// A server only suspects an outage. So its answers must be right whenever it does.
+host::Outage Node::outage() {
+  if (!may_be_in_outage() || random_.below(percent(100).ppm) >= scenario_.host.outages.ppm) {
+    return {};
   }
-  for (const Answer& answer : waiting.answers) {
-    if (left++ == half && dies_at(CrashPoint::during_send)) {
-      return false;
-    }
-    if (world_.noting()) {
-      trace_answer(answer);
-    }
-    world_.answer(answer);
-  }
-  return !dies_at(CrashPoint::after_send);
+  return {.why = "replicas seem to be missing", .refuses = random_.chance(0.5)};
 }
 
-void Node::plan_wake() {
-  if (!up()) {
-    return;
-  }
-  const Instant local = replica_->wake_at();
-  if (local == never || local - local_now() > wake_ahead_max) {
-    return;
-  }
-  const Duration delay = until(local);
-  if (world_.now() + delay < wake_planned_) {
-    wake_planned_ = world_.now() + delay;
-    schedule(EventKind::wake, delay);
+/// While it has power, the simulated disk only gives errors that pass.
+void Node::fail(const std::string& why) {
+  if (!mounted_.lost_power()) {
+    world_.fail("the_files_work_on_a_sound_disk", why);
   }
 }
 
-// --- small things --------------------------------------------------------------------------------
-
-void Node::schedule(EventKind kind, Duration delay) {
-  world_.after(delay, {.boot = boot_, .kind = kind, .target = self_.value});
-}
-
-void Node::note_writes() const {
-  if (world_.noting()) {
-    world_.notes().writes(world_.now(), self_, storage_.written(), storage_.synced());
+void Node::note(Level level, std::string_view fields) {
+  if (!process_->struck) {
+    world_.note(self_, level, fields);
   }
 }
 
@@ -389,6 +228,62 @@ void Node::note_event(Level level, std::string_view event, std::string_view key,
     fields.add(key, value);
   }
   world_.note(self_, level, fields.text());
+}
+
+// --- traces and checks ---------------------------------------------------------------------------
+
+void Node::see_message(const host::PeerMessage& message) {
+  if (world_.noting() && !process_->struck && message.msg != link_signal_msg) {
+    world_.trace(self_, Level::debug,
+                 wire::LogFields{}
+                     .add("event", "receive")
+                     .add("msg", message.msg)
+                     .add("from", message.from.value)
+                     .text());
+  }
+}
+
+void Node::see_request(const host::WaitingRequest& request) {
+  check(process_->unanswered.insert(request.id.value).second);
+  if (world_.noting() && !process_->struck) {
+    std::string& op = process_->ops[request.id.value];
+    wire::append_origin(op, request.command.origin);
+    world_.trace(self_, Level::info,
+                 wire::LogFields{}
+                     .add("event", "request")
+                     .add("op", op)
+                     .add("verb", name_of(request.command.verb))
+                     .add("key", request.command.key)
+                     .text());
+  }
+}
+
+void Node::see_call() {
+  process_->replica->check_invariants();
+  ++world_.counts.calls;
+}
+
+void Node::see_effects(const Effects& effects) {
+  if (!effects.records.empty()) {
+    dies_at(CrashPoint::before_write);
+  }
+  for (const Bytes& record : effects.records) {
+    ledger_.see_appended(record);
+  }
+  for (const Answer& answer : effects.answers) {
+    if (process_->unanswered.erase(answer.request.value) == 0) {
+      world_.fail("each_request_is_answered_once",
+                  "request " + std::to_string(answer.request.value) + " is answered again");
+    }
+  }
+}
+
+void Node::see_snapshot(host::SnapshotEvent event) {
+  world_.counts.snapshots += event == host::SnapshotEvent::taken ? 1 : 0;
+  world_.counts.snapshots_put_off += event == host::SnapshotEvent::put_off ? 1 : 0;
+  if (event == host::SnapshotEvent::damaged && disk_.rotten().empty()) {
+    world_.fail("what_a_crash_leaves_is_recovered", "a snapshot is damaged");
+  }
 }
 
 }  // namespace kv::sim

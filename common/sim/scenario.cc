@@ -55,7 +55,8 @@ std::string_view name_of(DiskDamage damage) {
 }
 
 std::string_view name_of(DiskState state) {
-  static constexpr std::array<std::string_view, 4> names{"healthy", "slow", "hung", "full"};
+  static constexpr std::array<std::string_view, 5> names{"healthy", "slow", "hung", "full",
+                                                         "read_only"};
   return pick(names, state);
 }
 

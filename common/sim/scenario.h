@@ -114,6 +114,28 @@ struct DiskSpec {
   }
 };
 
+/// The limits of each node's host. The defaults are those of a server.
+struct HostSpec {
+  std::uint32_t requests = 64 * 1024;              // accepted and not answered; more are refused
+  std::uint32_t input_bytes = 64 * 1024 * 1024;    // of waiting requests, and of waiting messages
+  std::uint32_t journal_bytes = 16 * 1024 * 1024;  // that wait for the disk; then input waits too
+  std::uint32_t turn_requests = 512;               // the most input of one turn
+  std::uint32_t turn_bytes = 1024 * 1024;
+  Duration timeout = std::chrono::seconds{5};  // then the host answers a request itself
+  Share outages;  // of its turns: it believes that replicas are missing
+
+  bool operator==(const HostSpec&) const = default;
+  static void fields(auto& self, auto& visit) {
+    visit("requests", self.requests);
+    visit("input_bytes", self.input_bytes);
+    visit("journal_bytes", self.journal_bytes);
+    visit("turn_requests", self.turn_requests);
+    visit("turn_bytes", self.turn_bytes);
+    visit("timeout", self.timeout);
+    visit("outages", self.outages);
+  }
+};
+
 enum class FaultKind : std::uint8_t {
   crash,      // the process ends; it restarts after the fault
   pause,      // the process stops, and then finds that time has jumped
@@ -122,7 +144,7 @@ enum class FaultKind : std::uint8_t {
   partition,  // many links, by groups or by shape
   slow,       // a link is slower
   storm,      // other faults on all links
-  disk,       // slow, hung or full
+  disk,       // slow, hung, full or read-only
   kill,       // one role of a node ends; it restarts after the fault
 };
 constexpr FaultKind last_of(FaultKind) {
@@ -159,9 +181,9 @@ constexpr DiskDamage last_of(DiskDamage) {
   return DiskDamage::older;
 }
 
-enum class DiskState : std::uint8_t { healthy, slow, hung, full };
+enum class DiskState : std::uint8_t { healthy, slow, hung, full, read_only };
 constexpr DiskState last_of(DiskState) {
-  return DiskState::full;
+  return DiskState::read_only;
 }
 
 enum class Shape : std::uint8_t {
@@ -250,6 +272,7 @@ struct Scenario {
   /// each client has read every key.
   std::optional<Duration> ends;
   Expectations expect;
+  HostSpec host;
 
   bool operator==(const Scenario&) const = default;
 };

@@ -38,6 +38,7 @@ class Parser {
   void parse_line(std::string_view text);
   void parse_directive();
   void parse_nodes();
+  void parse_host();
   void parse_event();
   void parse_fault(Fault fault);
   Trigger parse_trigger();
@@ -148,9 +149,24 @@ void Parser::parse_directive() {
     if (scenario_.disk.segment_bytes < 4096) {
       fail("segment_bytes: at least 4096");
     }
+  } else if (word == "host") {
+    parse_host();
   } else {
-    fail("'" + word +
-         "' is no directive; there are scenario, nodes, load, network, disk, at, end, expect");
+    fail(
+        "'" + word +
+        "' is no directive; there are scenario, nodes, load, network, disk, host, at, end, expect");
+  }
+}
+
+void Parser::parse_host() {
+  HostSpec& host = scenario_.host;
+  parse_settings<HostSpec>(host);
+  if (std::min({host.requests, host.input_bytes, host.journal_bytes, host.turn_requests,
+                host.turn_bytes}) == 0 ||
+      host.timeout == Duration{}) {
+    fail("the limits of a host are above 0");
+  } else if (host.outages > percent(100)) {
+    fail("outages: at most 100%");
   }
 }
 
@@ -273,9 +289,9 @@ void Parser::parse_fault_words(Fault& fault) {
       return;
     case FaultKind::disk: {
       fault.who = take("a node");
-      const std::string_view state = take("slow, hung or full");
+      const std::string_view state = take("slow, hung, full or read_only");
       if (!failed() && (!read(state, fault.state) || fault.state == DiskState::healthy)) {
-        fail("a disk is slow, hung or full, not '" + std::string{state} + "'");
+        fail("a disk is slow, hung, full or read_only, not '" + std::string{state} + "'");
       }
       return;
     }

@@ -83,6 +83,10 @@ std::string format_scenario(const Scenario& scenario) {
   append_settings<Weather>(out, scenario.weather);
   out += "\ndisk";
   append_settings<DiskSpec>(out, scenario.disk);
+  if (scenario.host != HostSpec{}) {
+    out += "\nhost";
+    append_settings<HostSpec>(out, scenario.host);
+  }
   out += '\n';
   for (const Fault& fault : scenario.faults) {
     append_fault(out, fault);

@@ -179,6 +179,7 @@ void Simulator::step(const Event& event) {
     case EventKind::sync_done:
     case EventKind::wake:
     case EventKind::snapshot:
+    case EventKind::segment:
     case EventKind::start:
       return step_node(event);
     case EventKind::answer:

@@ -23,6 +23,7 @@ constexpr std::uint32_t long_writes_max = 300;
 constexpr Duration quiet_around_loss = std::chrono::seconds{1};
 constexpr std::uint32_t operations_drawn_max = 4000;
 constexpr std::uint32_t faults_drawn_max = 12;
+constexpr double small_limits_chance = 0.25;
 constexpr std::uint32_t unheard_starts_max = 3;
 constexpr double narrow_links_chance = 0.04;
 constexpr Duration narrow_per_kib_least = microseconds{150};  // 6.8 MB/s, and up to 256 times less
@@ -44,6 +45,7 @@ class Swarm {
     draw_load();
     draw_weather(scenario_.weather);
     draw_disk();
+    draw_host();
     draw_kinds();
     const std::uint64_t faults = random_.below(faults_drawn_max + 1);
     for (std::uint64_t i = 0; i < faults; ++i) {
@@ -61,6 +63,7 @@ class Swarm {
   void draw_load();
   void draw_weather(Weather& weather);
   void draw_disk();
+  void draw_host();
   void draw_kinds();
   Fault draw_fault();
   CrashPoint draw_point();
@@ -153,6 +156,27 @@ void Swarm::draw_disk() {
   disk.snapshot_after = random_.chance(0.2) ? 0 : magnitude(4096, 1024 * 1024);
 }
 
+/// In some runs, limits are so small that the load reaches them.
+void Swarm::draw_host() {
+  Random random{wire::checksum("host", seed_)};
+  if (!random.chance(small_limits_chance)) {
+    return;
+  }
+  const auto maybe = [&random](std::uint32_t& limit, std::uint32_t low, std::uint32_t high) {
+    limit = random.chance(0.5) ? static_cast<std::uint32_t>(random.between(low, high)) : limit;
+  };
+  HostSpec& host = scenario_.host;
+  maybe(host.requests, scenario_.load.clients / 2 + 1, scenario_.load.clients + 1);
+  maybe(host.input_bytes, 1000, 20'000);
+  maybe(host.journal_bytes, 1, 5000);
+  maybe(host.turn_requests, 1, 3);
+  maybe(host.turn_bytes, 1, 1000);
+  maybe(host.outages.ppm, 1, percent(2).ppm);
+  if (random.chance(0.5)) {
+    host.timeout = random.between(milliseconds{100}, milliseconds{1000});
+  }
+}
+
 void Swarm::draw_kinds() {
   std::vector<FaultKind> possible{FaultKind::crash, FaultKind::pause, FaultKind::clock,
                                   FaultKind::disk, FaultKind::storm};
@@ -207,7 +231,7 @@ Fault Swarm::draw_fault() {
       break;
     case FaultKind::disk:
       fault.who = any_node();
-      fault.state = static_cast<DiskState>(number(1, 3));
+      fault.state = static_cast<DiskState>(number(1, 4));
       fault.factor = fault.state == DiskState::slow ? magnitude(2, 1000) : fault.factor;
       break;
     case FaultKind::kill:

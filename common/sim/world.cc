@@ -98,14 +98,6 @@ std::uint32_t World::enclose(NodeId from, const Send& send, std::uint64_t msg) {
                      {.from = from, .to = send.to, .msg = msg, .body = send.message});
   witness(envelope.frame);
   envelope.flipped = false;
-  envelope.own = false;
-  return item;
-}
-
-std::uint32_t World::enclose(NodeId self, const Send& send) {
-  check(send.to == self);
-  const std::uint32_t item = enclose(self, send, ++last_msg_);
-  envelopes[item].own = true;
   return item;
 }
 

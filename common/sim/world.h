@@ -130,7 +130,6 @@ class Pool {
 struct Envelope {
   Bytes frame;
   bool flipped = false;
-  bool own = false;  // from a node to itself
 };
 
 /// A client's request in flight.
@@ -170,8 +169,6 @@ class World {
 
   /// Sends a message: frames it and lets the network decide what happens to it.
   void send(NodeId from, const Send& send);
-  /// Stores a message from a node to itself, without the network, and returns its envelope.
-  std::uint32_t enclose(NodeId self, const Send& send);
   void answer(const Answer& answer);
   /// Sends a client's request to the front door of `to`.
   void ask(NodeId to, RequestId id, const Command& command);

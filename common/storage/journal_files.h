@@ -1,8 +1,7 @@
 // The files of a journal: it finds or creates them, checks them after a crash, and reads them.
 //
 // common/wire/journal_format.h defines the bytes and the rules for the journal's end. This class
-// and its parts do the I/O, without threads or clocks. Two drivers run them: host::Journal on
-// threads and the real disk, and sim::NodeStorage in the simulator.
+// and its parts do the I/O. storage::Journal decides when.
 #pragma once
 
 #include <cstdint>
@@ -63,6 +62,7 @@ class JournalFiles {
 
   std::uint64_t id() const { return id_; }
   SegmentList& segments() { return segments_; }
+  const SegmentList& segments() const { return segments_; }
   SegmentWriter& writer() { return writer_; }
   SpareSegments& spares() { return spares_; }
 

@@ -370,6 +370,7 @@ std::string not_played(const sim::Scenario& scenario) {
   };
   add(scenario.load != sim::Load{}, "load");
   add(scenario.disk != sim::DiskSpec{}, "disk");
+  add(scenario.host != sim::HostSpec{}, "host");
   add(!scenario.asked.empty(), "ask");
   add(scenario.ends.has_value(), "end");
   add(scenario.expect.linearizable || scenario.expect.answers_within, "expect");

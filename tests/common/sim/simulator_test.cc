@@ -173,6 +173,7 @@ BOOST_AUTO_TEST_CASE(a_process_can_die_at_every_named_point) {
 BOOST_AUTO_TEST_CASE(a_full_disk_refuses_writes_and_serves_reads_until_space_returns) {
   const Scenario scenario = scenario_of(
       "nodes 1\nload operations=2000 clients=2 gets=1 puts=1 deletes=0 swaps=0 patience=20ms\n"
+      "disk segment_bytes=16384\n"  // so its free space is used up within 10 ms
       "at 50ms for 200ms disk 1 full\n"
       "expect answers within=100ms\n");
   sim::JournalingProtocol protocol;
@@ -189,6 +190,31 @@ BOOST_AUTO_TEST_CASE(a_full_disk_refuses_writes_and_serves_reads_until_space_ret
   }
   BOOST_TEST(reads > 5);
   BOOST_TEST(refused > 5);
+}
+
+BOOST_AUTO_TEST_CASE(a_node_waits_for_a_read_only_disk_while_it_runs_and_when_it_starts) {
+  Notes notes;
+  run(scenario_of("nodes 1\nload operations=600\nat 50ms for 200ms disk 1 read_only\n"
+                  "at 100ms for 10ms crash 1\nexpect linearizable\nexpect answers within=100ms\n"),
+      1, &notes);
+  BOOST_TEST(notes.contain("event=disk_full why=\"the disk cannot be written: Read-only"));
+  BOOST_TEST(notes.contain("event=refused"));
+}
+
+BOOST_AUTO_TEST_CASE(the_host_answers_a_write_itself_when_its_timeout_ends) {
+  sim::JournalingProtocol protocol;
+  sim::Simulator simulator{protocol,
+                           scenario_of("load operations=0\nhost timeout=50ms requests=1\n"
+                                       "at 10ms disk 1 hung\nat 20ms ask 1 put a 1\n"
+                                       "at 30ms ask 1 put b 2\nend 200ms"),
+                           1};
+  BOOST_TEST(!simulator.run().violation.has_value());
+  const std::vector<sim::Operation>& history = simulator.history();
+  BOOST_TEST_REQUIRE(history.size() == 2U);
+  BOOST_TEST((history[0].result == Status::unknown));
+  BOOST_TEST((history[0].returned > Instant{milliseconds{70}}));
+  BOOST_TEST((history[0].returned < Instant{milliseconds{71}}));
+  BOOST_TEST((history[1].result == Status::unavailable));  // the first had the only place
 }
 
 BOOST_AUTO_TEST_CASE(a_batch_stands_in_the_history_as_an_operation_for_each_key) {
@@ -225,7 +251,7 @@ BOOST_AUTO_TEST_CASE(a_hung_disk_answers_nothing_that_needs_it_and_then_everythi
 
 BOOST_AUTO_TEST_CASE(an_older_copy_of_a_disk_holds_the_state_at_the_start_of_the_last_boot) {
   const Scenario scenario = scenario_of(
-      "nodes 1\nload operations=300 clients=1 gets=0 puts=1 deletes=0 swaps=0 keys=1\n"
+      "nodes 1\nload operations=300 clients=1 gets=0 puts=1 deletes=0 swaps=0 keys=1 timeout=20ms\n"
       "at 100ms for 1ms crash 1\nat 250ms for 1ms crash 1 disk=older\n");
   sim::JournalingProtocol protocol;
   sim::Simulator simulator{protocol, scenario, 1};

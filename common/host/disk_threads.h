@@ -1,0 +1,55 @@
+// Runs the disk jobs of a journal or a snapshot writer, each on a thread of its own.
+#pragma once
+
+#include <array>
+#include <condition_variable>
+#include <functional>
+#include <mutex>
+#include <string>
+#include <thread>
+#include <utility>
+
+#include "common/core/time.h"
+#include "common/storage/disk_driver.h"
+
+namespace kv::host {
+
+class DiskThreads final : public storage::DiskDriver {
+ public:
+  /// The functions are called on the jobs' threads: see DiskDriver.
+  struct Options {
+    Duration retry{};  // after a step found no space
+    std::function<void()> on_progress;
+    std::function<void()> on_rest;  // optional: instead of on_progress, when all is durable
+    std::function<void(const std::string&)> fatal;
+  };
+
+  explicit DiskThreads(Options options) : options_(std::move(options)) {}
+
+  /// The thread takes steps after the first wake(), until one has `ended`. Then call join().
+  void start(storage::DiskJob job, const char* name, std::function<storage::DiskStep()> step);
+  /// Does nothing if the job has no thread.
+  void join(storage::DiskJob job);
+
+  void lock() override { mutex_.lock(); }
+  void unlock() override { mutex_.unlock(); }
+  void wake(storage::DiskJob job) override;
+  void tell_progress(bool at_rest) override;
+  void fail(const std::string& why) override { options_.fatal(why); }
+
+ private:
+  struct Worker {
+    std::thread thread;
+    std::condition_variable wakes;
+    bool woken = false;
+  };
+
+  Worker& worker_of(storage::DiskJob job) { return workers_.at(static_cast<std::size_t>(job)); }
+  void wait(Worker& worker, storage::DiskStep after);
+
+  const Options options_;
+  std::mutex mutex_;  // also guards Worker::woken
+  std::array<Worker, storage::disk_jobs> workers_;
+};
+
+}  // namespace kv::host

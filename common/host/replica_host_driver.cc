@@ -1,0 +1,220 @@
+// Takes the turns of a HostCore on real threads, and connects it to the transport, the log and the
+// metrics.
+#include "common/host/replica_host_driver.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/wire/logfmt.h"
+
+namespace kv::host {
+namespace {
+
+/// How many turns a lent thread takes at a time, since it has other work.
+constexpr int turns_lent_max = 4;
+
+constexpr Duration totals_interval = std::chrono::seconds{1};
+
+}  // namespace
+
+/// The host's own thread.
+void ReplicaHost::Driver::run() {
+  turn(HostCore::Pace::any);
+  while (!core_->drained()) {
+    inbox_.rest(due(), nullptr);
+    inbox_.take(input_);
+    turn(HostCore::Pace::any);
+  }
+  core_->refuse_rest();
+  if (counts_.activity() > 0) {
+    note(Level::info, totals_line(counts_, journal_->syncs()));
+  }
+  note(Level::info,
+       wire::LogFields{}.add("event", "stopped").add("records", journal_->next_record()).text());
+  writer_.flush();
+}
+
+/// On the thread that brought `messages`. It does the work itself if no other thread is working.
+void ReplicaHost::Driver::bring(std::vector<PeerMessage>& messages) {
+  if (inbox_.add_and_work(messages, input_)) {
+    work_a_while();
+  }
+}
+
+/// On a thread of the journal or of a role.
+void ReplicaHost::Driver::bring_news() {
+  std::vector<PeerMessage> none;
+  bring(none);
+}
+
+/// On the thread that collected requests.
+void ReplicaHost::Driver::begin() {
+  if (inbox_.work_if_something(input_)) {
+    work_a_while();
+  }
+}
+
+void ReplicaHost::Driver::work_a_while() {
+  for (int turns = 1;; ++turns) {
+    turn(HostCore::Pace::quick);
+    if (!inbox_.rest(due(), turns < turns_lent_max ? &input_ : nullptr)) {
+      return;
+    }
+  }
+}
+
+void ReplicaHost::Driver::turn(HostCore::Pace pace) {
+  // Not on a lent thread, which may belong to the role that is being stopped.
+  if (pace == HostCore::Pace::any && !input_.stopping) {
+    carry_out_failures();
+  }
+  counts_.messages_dropped.add(input_.messages_dropped);
+  for (WaitingRequest& request : input_.requests) {
+    counts_.requests.add();
+    request.id = {counts_.requests.read()};
+  }
+  inbox_.make_room(core_->turn(input_, pace));
+  const Instant now = run_now();
+  publish_state(now);
+  tell_totals(now);
+  flush_log(now);
+}
+
+Instant ReplicaHost::Driver::due() const {
+  const Instant failure = next_failure_ && !core_->stopping() ? next_failure_->at : never;
+  return std::min({core_->due(), failure, log_due_, totals_due_});
+}
+
+/// --fail.
+void ReplicaHost::Driver::carry_out_failures() {
+  if (!failures_) {
+    return;
+  }
+  for (const Instant now = run_now(); next_failure_ && next_failure_->at <= now;) {
+    const RoleFailures::Event event = *next_failure_;
+    next_failure_ = failures_->next();
+    const bool all = event.role == RoleFailures::all_roles;
+    for (const std::string& role : all ? options_.roles : std::vector{event.role}) {
+      if (event.dies) {
+        core_->kill_role(role);
+      } else {
+        core_->revive_role(role);
+      }
+    }
+  }
+}
+
+// --- what the core asks for ----------------------------------------------------------------------
+
+void ReplicaHost::Driver::send(std::vector<Send>& sends) {
+  const std::uint64_t first_msg = next_msg_;
+  for (const Send& send : sends) {
+    const std::uint64_t msg = next_msg_++;
+    ReplicaCounts::Peer& peer = counts_.peer(send.to);
+    peer.messages_sent.add();
+    peer.bytes_sent.add(send.message.size());
+    if (writer_.wants(Level::debug)) {
+      note(Level::debug, wire::LogFields{}
+                             .add("event", "send")
+                             .add("msg", msg)
+                             .add("to", send.to.value)
+                             .add("bytes", send.message.size())
+                             .text());
+    }
+  }
+  transport_.send(sends, first_msg);
+}
+
+void ReplicaHost::Driver::see_message(const PeerMessage& message) {
+  ReplicaCounts::Peer& peer = counts_.peer(message.from);
+  peer.messages_received.add();
+  peer.bytes_received.add(message.bytes.size());
+  if (writer_.wants(Level::debug)) {
+    note(Level::debug, wire::LogFields{}
+                           .add("event", "receive")
+                           .add("msg", message.msg)
+                           .add("from", message.from.value)
+                           .add("bytes", message.bytes.size())
+                           .text());
+  }
+}
+
+void ReplicaHost::Driver::answer(RequestId /*id*/, const Reply& reply, const Done& done) {
+  counts_.answers[static_cast<std::size_t>(reply.status)].add();
+  done(reply);
+}
+
+void ReplicaHost::Driver::meet(const MemberList& members) {
+  publish_members(members);
+  transport_.meet(members);
+}
+
+Outage ReplicaHost::Driver::outage() {
+  // No lock: only the thread that works changes member_list_.
+  return options_.outage ? options_.outage(member_list_) : Outage{};
+}
+
+void ReplicaHost::Driver::see_effects(const Effects& effects) {
+  counts_.records.add(effects.records.size());
+  for (const Bytes& record : effects.records) {
+    counts_.record_bytes.add(record.size());
+  }
+}
+
+void ReplicaHost::Driver::see_snapshot(SnapshotEvent event) {
+  counts_.snapshots.add(event == SnapshotEvent::taken ? 1 : 0);
+}
+
+// --- after a turn --------------------------------------------------------------------------------
+
+/// For other threads.
+void ReplicaHost::Driver::publish_state(Instant now) {
+  counts_.requests_open.set(core_->requests_open());
+  counts_.requests_waiting.set(core_->requests_waiting());
+  counts_.batches_withheld.set(core_->batches_withheld());
+  const bool serving = !options_.serving || options_.serving(*replica_);
+  if (serving != serving_.load(std::memory_order_relaxed)) {
+    serving_.store(serving, std::memory_order_relaxed);
+  }
+  const bool due = now >= gauges_due_;
+  for (std::size_t i = 0; i < options_.gauges.size(); ++i) {
+    if (due || options_.gauges[i].always_fresh) {
+      gauges_[i].store(options_.gauges[i].read(*replica_), std::memory_order_relaxed);
+    }
+  }
+  if (due) {
+    gauges_due_ = now + totals_interval;
+    if (core_->members() != nullptr) {
+      publish_members(core_->members()->members());
+    }
+  }
+}
+
+void ReplicaHost::Driver::publish_members(MemberList members) {
+  const std::lock_guard lock{member_list_mutex_};
+  member_list_ = std::move(members);
+}
+
+/// Once a second, if something has changed.
+void ReplicaHost::Driver::tell_totals(Instant now) {
+  if (totals_due_ == never) {
+    totals_due_ = counts_.activity() == activity_told_ ? never : now + totals_interval;
+  } else if (now >= totals_due_) {
+    activity_told_ = counts_.activity();
+    totals_due_ = never;
+    note(Level::info, totals_line(counts_, journal_->syncs()));
+  }
+}
+
+void ReplicaHost::Driver::flush_log(Instant now) {
+  if (!writer_.holds_lines()) {
+    log_due_ = never;
+  } else if (log_due_ == never) {
+    log_due_ = now + LogWriter::flush_interval;
+  } else if (now >= log_due_) {
+    writer_.flush();
+    log_due_ = never;
+  }
+}
+
+}  // namespace kv::host

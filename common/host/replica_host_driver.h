@@ -1,0 +1,109 @@
+// The inside of a ReplicaHost: the real driver of a HostCore. replica_host.cc starts and stops it,
+// and replica_host_driver.cc takes its turns.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "common/host/clock.h"
+#include "common/host/disk_threads.h"
+#include "common/host/replica_counts.h"
+#include "common/host/replica_host.h"
+#include "common/host/replica_host_inbox.h"
+#include "common/host/role_failures.h"
+#include "common/host/threaded.h"
+#include "common/host_core/host_core.h"
+
+namespace kv::host {
+
+class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
+ public:
+  Driver(std::unique_ptr<Replica> replica, PeerTransport& transport, Log& log, Options options);
+  ~Driver() override { stop(); }
+
+  Result<> prepare_failures();
+  Result<> recover(Disk& disk);
+  void start();
+  void stop() override;
+
+  void submit(const Command& command, Done done) override {
+    add({command, std::move(done), run_now(), nullptr}, ReplicaInbox::Wake::now);
+  }
+  void gather(const Command& command, Done done) override {
+    add({command, std::move(done), run_now(), nullptr}, ReplicaInbox::Wake::later);
+  }
+  void begin() override;
+  void change_members(const MemberChange& change, Done done) override;
+  MemberList members() const override;
+  bool healthy() const override;
+  const ReplicaCounts& counts() const override { return counts_; }
+  std::uint64_t syncs() const override { return journal_->syncs(); }
+  double gauge(std::size_t number) const override { return gauges_[number].load(); }
+
+ private:
+  // HostDriver
+  Instant now() const override { return run_now(); }
+  void note(Level level, std::string_view fields) override { writer_.write(level, fields); }
+  void send(std::vector<Send>& sends) override;
+  void answer(RequestId id, const Reply& reply, const Done& done) override;
+  void meet(const MemberList& members) override;
+  bool may_be_in_outage() const override { return options_.outage && !serving_; }
+  Outage outage() override;
+  void fail(const std::string& why) override { options_.fatal(why); }
+  void see_message(const PeerMessage& message) override;
+  void see_effects(const Effects& effects) override;
+  void see_snapshot(SnapshotEvent event) override;
+
+  Result<> open_directory(Disk& disk);
+  HostCore::Options core_options() const;
+  void add(WaitingRequest request, ReplicaInbox::Wake wake);
+
+  void run();
+  void bring(std::vector<PeerMessage>& messages);
+  void bring_news();
+  void work_a_while();
+  void turn(HostCore::Pace pace);
+  Instant due() const;
+  void carry_out_failures();
+  void publish_state(Instant now);
+  void publish_members(MemberList members);
+  void tell_totals(Instant now);
+  void flush_log(Instant now);
+
+  std::unique_ptr<Replica> replica_;
+  PeerTransport& transport_;
+  const Options options_;
+  ReplicaInbox inbox_;
+  std::unique_ptr<Journal> journal_;
+  DiskThreads snapshot_thread_;
+  std::unique_ptr<storage::SnapshotFiles> snapshot_files_;
+  std::unique_ptr<storage::SnapshotWriter> snapshot_writer_;
+  Threaded* threaded_ = nullptr;  // the Replica, if it has threads
+  std::thread thread_;
+  ReplicaCounts counts_;
+  std::vector<std::atomic<double>> gauges_;
+  std::atomic<bool> serving_{false};
+  mutable std::mutex member_list_mutex_;  // guards member_list_
+  MemberList member_list_;                // updated now and then
+
+  // Only for the thread that works (see ReplicaInbox).
+  std::unique_ptr<HostCore> core_;
+  TurnInput input_;
+  LogWriter writer_;
+  Instant log_due_ = never;
+  Instant totals_due_ = never;
+  Instant gauges_due_{};
+  std::uint64_t activity_told_ = 0;
+  std::uint64_t next_msg_ = 0;
+  std::optional<RoleFailures> failures_;
+  std::optional<RoleFailures::Event> next_failure_;
+};
+
+}  // namespace kv::host

@@ -1,0 +1,254 @@
+// A turn: it passes the input to the Replica, and releases the effects in the order that keeps
+// "records before messages".
+#include "common/host_core/host_core.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "common/core/check.h"
+#include "common/core/slow_wait.h"
+#include "common/kv/command_bytes.h"
+#include "common/wire/logfmt.h"
+
+namespace kv::host {
+
+HostCore::HostCore(Replica& replica, storage::Journal& journal, storage::SnapshotWriter& snapshots,
+                   HostDriver& driver, const Options& options)
+    : replica_(replica),
+      journal_(journal),
+      snapshot_files_(snapshots.files()),
+      driver_(driver),
+      options_(options),
+      members_(dynamic_cast<Members*>(&replica)),
+      roles_(dynamic_cast<Roles*>(&replica)),
+      open_(driver, options.request_timeout),
+      snapshots_(replica, journal, snapshots, driver, options.snapshots) {
+  check(options.self != NodeId{});
+  if (members_ != nullptr && !members_->may_change()) {
+    members_ = nullptr;
+  }
+}
+
+void HostCore::start() {
+  now_ = driver_.now();
+  replica_.start(now_, effects_);
+  driver_.see_call();
+  look_at_members();
+}
+
+InputUsed HostCore::turn(TurnInput& input, Pace pace) {
+  now_ = driver_.now();
+  take_input(input);
+  release_durable();
+  look_at_room();
+  go_on_with_roles(pace);
+  give_messages();
+  open_.look_at_outage();
+  give_requests();
+  give_tick();
+  settle();
+  open_.expire(now_);
+  snapshots_.go_on(now_, may_begin_snapshot());
+  used_.answered = open_.take_answered();
+  return std::exchange(used_, {});
+}
+
+/// A turn ends at its limits. The rest follows in the next one, without a pause.
+Instant HostCore::due() const {
+  const bool input_waits =
+      !own_messages_.empty() || !messages_.empty() || (!requests_.empty() && room_ != Room::wait);
+  if ((input_waits && !held_back()) || may_restart_role() || drained()) {
+    return now_;
+  }
+  const bool awaits_outage = !open_.empty() && driver_.may_be_in_outage();
+  return std::min({stop_by_, open_.due(), snapshots_.due(now_, may_begin_snapshot()),
+                   held_back() ? never : replica_.wake_at(),
+                   awaits_outage ? now_ + options_.outage_ask_again : never});
+}
+
+bool HostCore::drained() const {
+  return stopping() && ((open_.empty() && withheld_.empty()) || now_ >= stop_by_);
+}
+
+// --- input ---------------------------------------------------------------------------------------
+
+void HostCore::take_input(TurnInput& input) {
+  if (input.stopping && !stopping()) {
+    stop_by_ = now_ + options_.drain_timeout;
+  }
+  if (input.messages_dropped > 0) {
+    driver_.note(Level::warn, wire::LogFields{}
+                                  .add("event", "dropped_messages")
+                                  .add("count", input.messages_dropped)
+                                  .add("why", "this replica is behind")
+                                  .text());
+  }
+  std::ranges::move(input.messages, std::back_inserter(messages_));
+  for (WaitingRequest& request : input.requests) {
+    open_.add(request);
+    requests_.push_back(std::move(request));
+  }
+}
+
+void HostCore::look_at_room() {
+  const bool had_space = storage::Journal::has_space(std::exchange(room_, journal_.room()));
+  const bool has_space = storage::Journal::has_space(room_);
+  backlogged_ = journal_.backlogged();
+  if (has_space == had_space) {
+    return;
+  }
+  replica_.see_room(has_space);
+  driver_.see_call();
+  const std::string why = has_space
+                              ? "commands are taken again"
+                              : journal_.why_no_space() +
+                                    ": commands that change something are refused until it is not";
+  driver_.note(has_space ? Level::info : Level::error,
+               wire::LogFields{}
+                   .add("event", has_space ? "disk_has_room" : "disk_full")
+                   .add("why", why)
+                   .text());
+}
+
+void HostCore::give_messages() {
+  if (held_back()) {
+    return;
+  }
+  for (; !own_messages_.empty(); own_messages_.pop_front()) {
+    replica_.receive(now_, options_.self, own_messages_.front(), effects_);
+    driver_.see_call();
+  }
+  for (std::size_t bytes = 0; !messages_.empty() && bytes < options_.turn_bytes_max;) {
+    const PeerMessage& message = messages_.front();
+    driver_.see_message(message);
+    replica_.receive(now_, message.from, message.bytes, effects_);
+    driver_.see_call();
+    used_.message_bytes += message.bytes.size();
+    bytes += message.bytes.size() + 1;
+    messages_.pop_front();
+  }
+}
+
+void HostCore::give_requests() {
+  if (requests_.empty() || (room_ != Room::none && (held_back() || room_ == Room::wait))) {
+    return;
+  }
+  note_wait("slow_queue", requests_.front().submitted);  // the later ones waited less
+  std::size_t bytes = 0;
+  for (std::size_t count = 0;
+       !requests_.empty() && count < options_.turn_requests_max && bytes < options_.turn_bytes_max;
+       ++count) {
+    bytes += bytes_of(requests_.front().command);
+    give(requests_.front());
+    requests_.pop_front();
+  }
+  used_.request_bytes += bytes;
+}
+
+void HostCore::give(const WaitingRequest& request) {
+  const bool writes = request.change != nullptr || changes_something(request.command.verb);
+  if (room_ == Room::none || (writes && room_ == Room::full)) {
+    return open_.answer(request.id,
+                        {.status = Status::unavailable, .why = journal_.why_no_space()});
+  }
+  if (!open_.admit(request)) {
+    return;
+  }
+  driver_.see_request(request);
+  if (request.change) {
+    members_->change_members(now_, request.id, *request.change, effects_);
+  } else {
+    replica_.request(now_, request.id, request.command, effects_);
+  }
+  driver_.see_call();
+}
+
+void HostCore::tick_if_due() {
+  now_ = driver_.now();
+  give_tick();
+}
+
+void HostCore::give_tick() {
+  if (!held_back() && now_ >= replica_.wake_at()) {
+    replica_.tick(now_, effects_);
+    driver_.see_call();
+  }
+}
+
+// --- effects -------------------------------------------------------------------------------------
+
+/// Handles all effects of this turn. The rule "records before messages" is implemented here.
+void HostCore::settle() {
+  look_at_members();
+  for (const Note& note : effects_.notes) {
+    driver_.note(note.level, note.fields);
+  }
+  driver_.see_effects(effects_);
+  for (const Bytes& record : effects_.records) {
+    snapshots_.count_record(record);
+  }
+  journal_.append(effects_.records);
+  std::vector<Send> later;
+  std::erase_if(effects_.sends, [&later](Send& send) {
+    const bool waits = send.after_records;
+    if (waits) {
+      later.push_back(std::move(send));
+    }
+    return waits;
+  });
+  dispatch(effects_.sends);
+  if (!later.empty() || !effects_.answers.empty()) {
+    withheld_.push_back(
+        {journal_.next_record(), std::move(later), std::move(effects_.answers), now_});
+  }
+  effects_.clear();
+  release_durable();
+}
+
+void HostCore::look_at_members() {
+  if (members_ != nullptr && members_met_ != members_->members_version()) {
+    members_met_ = members_->members_version();
+    driver_.meet(members_->members());
+  }
+}
+
+void HostCore::release_durable() {
+  if (withheld_.empty()) {
+    return;
+  }
+  const std::uint64_t durable = journal_.durable_records();
+  if (withheld_.front().records <= durable) {
+    note_wait("slow_disk", withheld_.front().since);
+  }
+  for (; !withheld_.empty() && withheld_.front().records <= durable; withheld_.pop_front()) {
+    dispatch(withheld_.front().sends);
+    for (const Answer& answer : withheld_.front().answers) {
+      open_.answer(answer.request, answer.reply);
+    }
+  }
+}
+
+/// Sends to peers, and to the Replica itself in its next turn.
+void HostCore::dispatch(std::vector<Send>& sends) {
+  std::erase_if(sends, [this](Send& send) {
+    const bool own = send.to == options_.self;
+    if (own) {
+      own_messages_.push_back(std::move(send.message));
+    }
+    return own;
+  });
+  if (!sends.empty()) {
+    driver_.send(sends);
+  }
+}
+
+/// `quintet trace` explains slow operations with it.
+void HostCore::note_wait(std::string_view event, Instant since) {
+  const Duration took = driver_.now() - since;
+  if (took >= slow_wait_least) {
+    driver_.note(Level::info, wire::LogFields{}.add("event", event).add("us", took.count()).text());
+  }
+}
+
+}  // namespace kv::host

@@ -1,0 +1,80 @@
+// What has arrived for a Replica and waits for the next turn, within limits.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <vector>
+
+#include "common/core/bytes.h"
+#include "common/core/ids.h"
+#include "common/core/time.h"
+#include "common/kv/command.h"
+#include "common/kv/members.h"
+#include "common/kv/service.h"
+
+namespace kv::host {
+
+struct PeerMessage {
+  NodeId from;
+  std::uint64_t msg = 0;  // the sender's number for it: `msg` in the log lines of both ends
+  Bytes bytes;
+};
+
+struct WaitingRequest {
+  Command command;
+  Service::Done done;
+  Instant submitted;
+  std::unique_ptr<const MemberChange> change;  // a change of the members; null: `command` counts
+  RequestId id{};                              // the driver sets it before the turn
+};
+
+/// The input of one turn.
+struct TurnInput {
+  std::vector<WaitingRequest> requests;
+  std::vector<PeerMessage> messages;
+  std::uint64_t messages_dropped = 0;
+  bool stopping = false;
+};
+
+/// So many requests were answered, and so many bytes were passed to the Replica or dropped.
+struct InputUsed {
+  std::size_t answered = 0;
+  std::size_t request_bytes = 0;
+  std::size_t message_bytes = 0;
+};
+
+/// Use it from one thread at a time.
+class InputQueue {
+ public:
+  /// A single request or message always fits.
+  struct Limits {
+    std::size_t requests_max;       // accepted and not answered
+    std::size_t request_bytes_max;  // accepted and not yet passed to the Replica
+    std::size_t message_bytes_max;  // the same for messages of peers; more are dropped
+  };
+
+  explicit InputQueue(Limits limits) : limits_(limits) {}
+
+  /// Null if the request was accepted; else the reason, and `request` is unchanged.
+  const char* add(WaitingRequest& request);
+  void add(PeerMessage message);
+  /// Refuses all further requests.
+  void stop() { waiting_.stopping = true; }
+
+  bool stopping() const { return waiting_.stopping; }
+  bool empty() const { return waiting_.requests.empty() && waiting_.messages.empty(); }
+
+  /// Replaces `input` with what waits. It counts against the limits until make_room().
+  void take(TurnInput& input);
+  void make_room(const InputUsed& used);
+
+ private:
+  const Limits limits_;
+  TurnInput waiting_;
+  std::size_t requests_open_ = 0;
+  std::size_t request_bytes_ = 0;
+  std::size_t message_bytes_ = 0;
+};
+
+}  // namespace kv::host

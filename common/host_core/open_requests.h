@@ -1,0 +1,71 @@
+// The requests that a host has accepted and not answered. Each gets exactly one answer: the
+// Replica's, or one from here when its time is over or too many replicas are missing.
+//
+// An answer from here never guesses. It is `unavailable` only if the write is certainly not done,
+// and otherwise `unknown`.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <unordered_map>
+#include <utility>
+
+#include "common/core/ids.h"
+#include "common/core/time.h"
+#include "common/host_core/given_writes.h"
+#include "common/host_core/host_driver.h"
+#include "common/host_core/input_queue.h"
+
+namespace kv::host {
+
+class OpenRequests {
+ public:
+  /// `timeout` counts from a request's submission. `driver` must outlive it.
+  OpenRequests(HostDriver& driver, Duration timeout) : driver_(driver), timeout_(timeout) {}
+
+  /// Takes `request.done`.
+  void add(WaitingRequest& request);
+  /// Whether the Replica may get this request now. If not, the request has its answer.
+  bool admit(const WaitingRequest& request);
+  /// Further answers to the same request are ignored.
+  void answer(RequestId id, const Reply& reply);
+
+  /// Call it once a turn, before admit(). During an outage, the protocol would keep requests for
+  /// seconds, and clients would give up before they learn the reason. So they end at once.
+  void look_at_outage();
+  /// Answers the requests whose time is over at `now`.
+  void expire(Instant now);
+  /// When expire() is due.
+  Instant due() const { return deadlines_.empty() ? never : deadlines_.front().first; }
+
+  std::size_t size() const { return open_.size(); }
+  bool empty() const { return open_.empty(); }
+  /// How many were answered since the last call.
+  std::size_t take_answered() { return std::exchange(answered_, 0); }
+
+ private:
+  /// `other`: pings and changes of the members. An outage leaves them to the Replica.
+  enum class Kind : std::uint8_t { read, write, other };
+  struct Open {
+    Service::Done done;
+    Kind kind = Kind::other;
+    bool given = false;  // to the Replica
+    bool began_in_outage = false;
+  };
+  using Table = std::unordered_map<RequestId, Open>;
+
+  void finish(Table::iterator request, const Reply& reply);
+  std::optional<Reply> explained(const Open& request, const Reply& reply) const;
+
+  HostDriver& driver_;
+  const Duration timeout_;
+  Table open_;
+  std::deque<std::pair<Instant, RequestId>> deadlines_;
+  GivenWrites given_writes_;
+  Outage outage_;  // in this turn
+  std::size_t answered_ = 0;
+};
+
+}  // namespace kv::host

@@ -1,0 +1,75 @@
+// Decides when a Replica takes a snapshot, and passes its pieces to the disk, one in each turn.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <optional>
+
+#include "common/core/result.h"
+#include "common/core/time.h"
+#include "common/host_core/host_driver.h"
+#include "common/kv/replica.h"
+#include "common/storage/journal.h"
+#include "common/storage/snapshot_writer.h"
+
+namespace kv::host {
+
+/// What the journal got since the last snapshot began.
+struct JournalGrowth {
+  std::uint64_t disk_bytes = 0;    // with headers and padding
+  std::uint64_t record_bytes = 0;  // without
+  std::uint64_t batches = 0;
+  std::uint64_t snapshot_bytes = 0;  // the size of that snapshot
+};
+
+class SnapshotTaker {
+ public:
+  struct Options {
+    std::function<bool(const JournalGrowth&)> is_due;
+    Duration retry{};      // after a snapshot found no space
+    Duration ask_again{};  // after the Replica could not begin one
+    Duration late{};       // warn each time that it could not for so long
+  };
+
+  /// All but the options must outlive it.
+  SnapshotTaker(Replica& replica, storage::Journal& journal, storage::SnapshotWriter& writer,
+                HostDriver& driver, Options options);
+
+  /// Count what is recovered, and what is appended.
+  void count_record(ByteView record) { record_bytes_ += record.size(); }
+  void count_piece(ByteView piece) { snapshot_bytes_ += piece.size(); }
+
+  /// Call it once a turn, after the turn's records were appended.
+  void go_on(Instant now, bool may_begin);
+  /// When go_on() is due, unless the disk reports progress earlier.
+  Instant due(Instant now, bool may_begin) const;
+  bool idle() const { return stage_ == Stage::idle; }
+
+ private:
+  enum class Stage : std::uint8_t { idle, pulling, awaiting_records, finishing };
+
+  JournalGrowth growth() const;
+  bool wanted() const { return failed_ || options_.is_due(growth()); }
+  void begin(Instant now);
+  void put_off(Instant now);
+  void pull_piece();
+  void end(Instant now, const Result<>& outcome);
+
+  Replica& replica_;
+  storage::Journal& journal_;
+  storage::SnapshotWriter& writer_;
+  HostDriver& driver_;
+  const Options options_;
+  Stage stage_ = Stage::idle;
+  std::uint64_t record_ = 0;  // the first one that the snapshot does not cover
+  std::uint64_t disk_bytes_before_ = 0;
+  std::uint64_t batches_before_ = 0;
+  std::uint64_t record_bytes_ = 0;
+  std::uint64_t snapshot_bytes_ = 0;
+  bool failed_ = false;
+  Instant not_before_{};
+  std::optional<Instant> put_off_since_;  // restarts with each warning
+};
+
+}  // namespace kv::host

@@ -1,0 +1,62 @@
+// What the journal and the snapshot writer need from the code that runs them.
+//
+// They start no thread and never wait. Their disk work comes in steps, and a driver takes the
+// steps: host::DiskThreads on a thread for each job, sim::Node as events in virtual time.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+namespace kv::storage {
+
+/// Steps of different jobs may run at the same time.
+enum class DiskJob : std::uint8_t {
+  records,   // Journal::write() and sync()
+  segments,  // Journal::prepare_segments()
+  snapshot,  // SnapshotWriter::write()
+};
+inline constexpr std::size_t disk_jobs = 3;
+
+/// How a step ended, and so when the next one is due.
+enum class DiskStep : std::uint8_t {
+  done,   // at once
+  idle,   // after wake(). Each job begins like this
+  retry,  // after a while, or after wake(): the disk is full or read-only
+  ended,  // never
+};
+
+/// Any thread may call it, and the other calls never come between lock() and unlock().
+class DiskDriver {
+ public:
+  /// Holds the driver's lock while it exists.
+  class Guard {
+   public:
+    explicit Guard(DiskDriver& driver) : driver_(driver) { driver_.lock(); }
+    Guard(const Guard&) = delete;
+    Guard& operator=(const Guard&) = delete;
+    ~Guard() { driver_.unlock(); }
+
+   private:
+    DiskDriver& driver_;
+  };
+
+  DiskDriver() = default;
+  DiskDriver(const DiskDriver&) = delete;
+  DiskDriver& operator=(const DiskDriver&) = delete;
+  virtual ~DiskDriver() = default;
+
+  /// They guard what the jobs and the host share. A driver with one thread needs no lock.
+  virtual void lock() {}
+  virtual void unlock() {}
+
+  /// The job has work. Take its next step soon, but not during this call.
+  virtual void wake(DiskJob job) = 0;
+  /// The host should look again: records are durable, the room has changed, or a snapshot went on.
+  /// `at_rest`: all records are durable, so the calling job has nothing else to do.
+  virtual void tell_progress(bool at_rest) = 0;
+  /// The disk has failed, so the process must end.
+  virtual void fail(const std::string& why) = 0;
+};
+
+}  // namespace kv::storage

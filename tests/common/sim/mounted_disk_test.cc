@@ -1,0 +1,215 @@
+// The real journal and snapshot files on a simulated disk.
+#include "common/sim/mounted_disk.h"
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include <boost/test/unit_test.hpp>
+
+#include "common/sim/record_ledger.h"
+#include "common/storage/journal.h"
+#include "common/storage/snapshot_files.h"
+
+namespace kv::sim {
+namespace {
+
+/// Takes each step of the disk at once.
+struct Machine final : storage::DiskDriver {
+  static constexpr std::uint64_t segment_bytes = 5 * wire::journal_unit_bytes;
+
+  explicit Machine(std::uint64_t seed = 1) : random(seed) {}
+
+  void wake(storage::DiskJob /*job*/) override {}
+  void tell_progress(bool /*at_rest*/) override {}
+  void fail(const std::string& why) override { BOOST_TEST(mounted.lost_power(), why); }
+
+  /// Returns how many torn bytes it dropped.
+  Result<std::uint64_t> open() {
+    records.clear();
+    pieces.clear();
+    auto files = storage::JournalFiles::open({mounted, "data", storage::Sync::always},
+                                             {.segment_bytes = segment_bytes});
+    if (!files) {
+      return files.error();
+    }
+    journal = std::make_unique<storage::Journal>(
+        std::move(*files), storage::Journal::Limits{segment_bytes, 1'000'000}, *this);
+    snapshots = std::make_unique<storage::SnapshotFiles>(mounted, "data", journal->id());
+    if (const auto found = snapshots->find(); !found) {
+      return found.error();
+    }
+    const auto from = snapshots->restore([this](ByteView piece) { pieces.emplace_back(piece); },
+                                         [this](const std::string& why) { damage = why; });
+    return from ? recover(*from) : from.error();
+  }
+  Result<std::uint64_t> recover(std::uint64_t from) {
+    ledger.begin_recovery();
+    const auto recovery = journal->recover(from, [this](ByteView record) {
+      records.emplace_back(record);
+      ledger.see_recovered(record);
+    });
+    if (!recovery) {
+      return recovery.error();
+    }
+    ledger.end_recovery(from).succeeded(broken_promise);
+    return recovery->torn_bytes;
+  }
+  std::uint64_t start() {
+    const auto torn_bytes = open();
+    BOOST_REQUIRE_MESSAGE(torn_bytes.has_value(), (torn_bytes ? "" : torn_bytes.error().message));
+    BOOST_TEST(broken_promise == "");
+    return *torn_bytes;
+  }
+  void crash() {
+    mounted.lose_power_after(0);
+    snapshots.reset();
+    journal.reset();
+    mounted.restore_power();
+    disk.crash(random);
+  }
+
+  /// False if the power failed, or the disk refuses.
+  bool append_synced(std::uint64_t batches, std::size_t bytes = 700) {
+    for (; batches > 0; --batches) {
+      std::vector<Bytes> batch{std::to_string(journal->next_record()), Bytes(bytes, 'x')};
+      for (const Bytes& record : batch) {
+        ledger.see_appended(record);
+      }
+      journal->append(batch);
+      if (!sync_all()) {
+        return false;
+      }
+    }
+    return true;
+  }
+  bool sync_all() {
+    using storage::DiskStep;
+    while (journal->durable_records() < journal->next_record()) {
+      DiskStep step = journal->write();
+      if (step == DiskStep::done) {
+        step = journal->sync();
+      } else if (step == DiskStep::idle) {
+        step = journal->prepare_segments();
+      }
+      ledger.see_synced(journal->durable_records());
+      if (step != DiskStep::done) {
+        return false;
+      }
+    }
+    return true;
+  }
+  bool take_snapshot() {
+    const std::uint64_t record = journal->durable_records();
+    if (snapshots->begin(record) || snapshots->add(std::to_string(record)) || snapshots->finish()) {
+      return false;
+    }
+    journal->truncate_before(snapshots->needed_from());
+    return true;
+  }
+
+  Random random;
+  Disk disk;
+  MountedDisk mounted{disk};
+  RecordLedger ledger;
+  std::unique_ptr<storage::Journal> journal;
+  std::unique_ptr<storage::SnapshotFiles> snapshots;
+  std::vector<Bytes> records;
+  std::vector<Bytes> pieces;
+  std::string damage;
+  std::string broken_promise;
+};
+
+}  // namespace
+
+BOOST_AUTO_TEST_SUITE(sim_mounted_disk)
+
+BOOST_AUTO_TEST_CASE(what_was_synced_is_recovered_over_many_segments) {
+  Machine machine;
+  machine.start();
+  BOOST_TEST(machine.append_synced(20));
+  machine.crash();
+  machine.start();
+  BOOST_REQUIRE(machine.records.size() == 40);
+  BOOST_TEST(machine.records[38] == "38");
+  BOOST_TEST(machine.disk.names().size() > 3);
+}
+
+BOOST_AUTO_TEST_CASE(a_loss_of_power_at_any_change_of_the_disk_costs_no_synced_record) {
+  std::size_t torn = 0;
+  for (std::uint64_t seed = 0; seed < 300; ++seed) {
+    Machine machine{seed};
+    Random& random = machine.random;
+    for (int boot = 0; boot < 4; ++boot) {
+      machine.mounted.lose_power_after(random.below(150));
+      bool has_power = machine.open().has_value();
+      while (has_power) {
+        // Some batches are longer than a segment.
+        has_power =
+            machine.append_synced(random.below(6), random.below(20'000)) && machine.take_snapshot();
+      }
+      BOOST_REQUIRE(machine.mounted.lost_power());
+      machine.crash();
+    }
+    torn += machine.start() > 0 ? 1 : 0;
+    BOOST_TEST(machine.damage == "");
+    machine.crash();
+    BOOST_TEST(machine.start() == 0U);
+  }
+  BOOST_TEST(torn > 5U);
+}
+
+BOOST_AUTO_TEST_CASE(a_flipped_bit_is_refused_wherever_it_is) {
+  for (std::uint64_t seed = 0; seed < 500; ++seed) {
+    Machine machine{seed};
+    machine.start();
+    BOOST_TEST(machine.append_synced(5));
+    machine.crash();
+    machine.disk.rot(machine.random);
+    BOOST_TEST(!machine.open(), "seed " << seed);
+    BOOST_TEST(machine.broken_promise == "");
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_lost_record_is_noticed_whatever_the_journal_says) {
+  Machine machine;
+  machine.start();
+  BOOST_TEST(machine.append_synced(1));
+  machine.crash();
+  machine.disk.write(machine.disk.names().front(), unit_bytes, Bytes(unit_bytes, '\0'));
+  BOOST_TEST(machine.open().has_value());
+  BOOST_TEST(machine.broken_promise != "");
+}
+
+BOOST_AUTO_TEST_CASE(a_damaged_newest_snapshot_falls_back_to_the_one_before) {
+  Machine machine;
+  machine.start();
+  for (int snapshots = 0; snapshots < 3; ++snapshots) {
+    BOOST_TEST((machine.append_synced(5) && machine.take_snapshot()));
+  }
+  machine.crash();
+  machine.disk.write(machine.disk.names("data/snapshot-").back(), 3, "?");
+  machine.start();
+  BOOST_TEST((machine.pieces == std::vector<Bytes>{"20"}));
+  BOOST_TEST(machine.records.size() == 10U);
+  BOOST_TEST(machine.damage.find("has another head") != std::string::npos);
+}
+
+BOOST_AUTO_TEST_CASE(a_segment_that_cannot_be_freed_is_reported_like_one_that_cannot_be_made) {
+  Machine machine;
+  machine.start();
+  for (int snapshots = 0; snapshots < 2; ++snapshots) {
+    BOOST_TEST((machine.append_synced(6) && machine.take_snapshot()));
+  }
+  machine.mounted.set_read_only(true);
+  BOOST_TEST(!machine.append_synced(1));
+  BOOST_TEST((machine.journal->room() == storage::Journal::Room::none));
+  machine.mounted.set_read_only(false);
+  BOOST_TEST(machine.sync_all());
+  BOOST_TEST(storage::Journal::has_space(machine.journal->room()));
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+
+}  // namespace kv::sim
