@@ -3,11 +3,32 @@
 
 #include "common/host/flags.h"
 #include "common/host/standard_output.h"
+#include "common/sim/coverage.h"
 #include "common/sim/interrupts.h"
 #include "common/sim/runner.h"
 #include "common/sim/runner_flags.h"
 #include "phase3_2pc/choices.h"
 #include "phase3_2pc/sim_protocol.h"
+
+namespace {
+
+/// What runs with an operator must reach.
+std::vector<kv::sim::RareBranch> rare_branches() {
+  return kv::sim::with_common_branches({
+      {"operations_max", "too many updates wait"},
+      {"transactions_max", "too many transactions"},
+      {"forwards_max", "wait for their home"},
+      {"reads_waiting_max", "too many reads wait"},
+      {"no_lease", "has no lease"},
+      {"in_doubt", "event=in_doubt;"},
+      {"retry", "event=retry;"},
+      {"disk_lost", "event=disk_lost;"},
+      {"force_needed", "use --force"},
+      {"lost_proposer", "may have continued without"},
+  });
+}
+
+}  // namespace
 
 int main(int argc, char** argv) {
   kv::sim::end_program_at_signals();
@@ -38,7 +59,9 @@ int main(int argc, char** argv) {
       .tells_the_certain = true,
       .members_change = operated,
       .removes_the_living = operated,
-      .survives_narrow_links = true};
+      .survives_narrow_links = true,
+      .one_disk_is_enough = true,
+      .branches = operated ? rare_branches() : std::vector<kv::sim::RareBranch>{}};
   const int exit_code = kv::sim::run_simulations(
       traits, [&] { return kv::two_phase::make_simulated_two_phase(protocol, operated); }, options);
   return kv::host::exit_when_printed("phase3_sim", exit_code, kv::sim::exit_wrong_use);

@@ -7,6 +7,7 @@
 
 #include "common/core/hash.h"
 #include "common/sim/older_copies.h"
+#include "common/sim/operated_protocol.h"
 #include "phase3_2pc/two_phase_replica.h"
 
 namespace kv::two_phase {
@@ -16,164 +17,62 @@ using std::chrono::milliseconds;
 
 constexpr Duration change_patience = milliseconds{500};
 
-/// What an operator knows about the nodes.
-struct Sight {
-  std::set<NodeId> up;           // running processes
-  std::set<NodeId> waits;        // nodes that wait to join
-  bool clocks_are_good = false;  // in the whole run they are as exact as a lease needs
-};
-
-bool breaks_leases(const sim::Fault& fault) {
-  return fault.kind == sim::FaultKind::clock &&
-         (fault.jump > Duration{} || fault.rate < sim::percent(95) ||
-          fault.rate > sim::percent(105));
+/// In a run with an operator, some processes have limits so small that clients reach them.
+TwoPhaseOptions with_drawn_limits(TwoPhaseOptions options) {
+  Random random{options.seed};
+  options.open_bytes_max = TwoPhaseOptions{}.open_bytes_max >> random.below(16);
+  for (std::size_t* const limit : {&options.operations_max, &options.transactions_max,
+                                   &options.forwards_max, &options.reads_waiting_max}) {
+    *limit = random.chance(0.1) ? random.between(2, 8) : *limit;
+  }
+  return options;
 }
-
-/// A replica with an operator who changes the members.
-class OperatedReplica final : public TwoPhaseReplica {
- public:
-  OperatedReplica(NodeId self, const std::vector<NodeId>& founders, std::uint32_t nodes,
-                  const TwoPhaseOptions& options, Sight& sight)
-      : TwoPhaseReplica(self, founders, options),
-        nodes_(nodes),
-        sight_(sight),
-        random_(~options.seed) {}
-
-  void start(Instant now, Effects& out) override {
-    TwoPhaseReplica::start(now, out);
-    acts_at_ = now + pause();
-  }
-  void tick(Instant now, Effects& out) override {
-    if (now >= acts_at_) {
-      acts_at_ = now + pause();
-      act(now, out);
-    }
-    TwoPhaseReplica::tick(now, out);
-    std::erase_if(out.answers,
-                  [](const Answer& answer) { return answer.request.value >= own_ids; });
-  }
-  Instant wake_at() const override { return std::min(acts_at_, TwoPhaseReplica::wake_at()); }
-
- private:
-  Duration pause() { return random_.between(milliseconds{100}, milliseconds{1500}); }
-
-  /// Missing members, which prevent all updates.
-  std::vector<NodeId> gone() const {
-    std::vector<NodeId> gone;
-    for (const DiskOfMember& member : changes().now().members) {
-      const bool is_silent = peer_health().silent().contains(member.node);
-      if (is_dead(member.node) || (is_silent && sight_.clocks_are_good)) {
-        gone.push_back(member.node);
-      }
-    }
-    return gone;
-  }
-  bool is_dead(NodeId node) const {
-    return sight_.waits.contains(node) || !sight_.up.contains(node);
-  }
-
-  /// A refused change is tried again later. If several members are missing, none can be replaced:
-  /// first all are removed.
-  void act(Instant now, Effects& out) {
-    const std::vector<NodeId> gone = this->gone();
-    if (gone.size() > 1) {  // the next request must not be refused because this one still waits
-      acts_at_ = now + change_patience + pause() / 4;
-    } else if (gone.empty()) {  // each change holds all writes, so needless ones become rarer
-      acts_at_ += milliseconds{300} * std::min(needless_++, 8);
-    }
-    const NodeId node = gone.empty()
-                            ? NodeId{static_cast<std::uint32_t>(random_.between(1, nodes_))}
-                            : gone[turn_++ % gone.size()];
-    const bool listed = changes().now().find(node) != nullptr;
-    const bool is_up = sight_.up.contains(node);
-    const bool is_silent = peer_health().silent().contains(node);
-    const bool may_go = is_silent ? !is_up || sight_.clocks_are_good : is_up;
-    if (gone.size() < 2 && (sight_.waits.contains(node) || (!listed && is_up))) {
-      ask(now, MemberVerb::add, node, out);
-    } else if (listed && (gone.size() > 1 || (may_go && (is_silent || random_.chance(0.4))))) {
-      ask(now, MemberVerb::remove, node, out);
-    }
-  }
-  /// As `quintet ctl` without --force.
-  void ask(Instant now, MemberVerb verb, NodeId node, Effects& out) {
-    std::vector<NodeId> dead = gone();
-    std::erase_if(dead, [this](NodeId each) { return !is_dead(each); });
-    change_members(now, {own_ids + ++asked_}, {.verb = verb, .node = node, .dead = dead}, out);
-  }
-
-  static constexpr std::uint64_t own_ids = std::uint64_t{1} << 63;
-
-  const std::uint32_t nodes_;
-  Sight& sight_;
-  Random random_;
-  Instant acts_at_ = never;
-  std::size_t turn_ = 0;  // missing members take turns, so that none is forgotten
-  int needless_ = 0;
-  std::uint64_t asked_ = 0;
-};
 
 /// The value of CommittedState::print_of() for the key after `part`, a change, is applied.
 std::uint64_t print_after(const Part& part) {
   return part.change == Change::put ? hash_of(part.value) | 1 : 0;
 }
 
-class TwoPhaseSimulation final : public sim::Protocol, public Witness {
+class TwoPhaseSimulation final : public sim::OperatedProtocol, public Witness {
  public:
   TwoPhaseSimulation(TwoPhaseOptions options, bool operated)
-      : options_(options), operated_(operated) {
+      : OperatedProtocol(operated), options_(options) {
     options_.witness = this;
     options_.listen = milliseconds{10};  // because a run lasts seconds
     options_.change_patience = change_patience;
     options_.open_bytes_max = 64 * 1024;  // because values are short
   }
 
-  void see_scenario(const sim::Scenario& scenario) override {
-    sight_.clocks_are_good = std::ranges::none_of(scenario.faults, breaks_leases);
-  }
-
   std::unique_ptr<Replica> make(NodeId self, std::uint32_t nodes, std::uint64_t seed) override {
-    std::vector<NodeId> members;
-    const std::uint32_t founders = operated_ ? std::min(nodes, nodes / 2 + 1) : nodes;
-    for (std::uint32_t i = 1; i <= founders; ++i) {
-      members.push_back({i});
-    }
-    options_.seed = seed;
-    if (operated_) {  // from one update at a time to the servers' limit
-      options_.open_bytes_max = TwoPhaseOptions{}.open_bytes_max >> Random{seed}.below(16);
-    }
+    const Flags flags = flags_of(self, nodes, seed);
+    options_.seed = flags.seed;
     restarted_.insert(self);
     copies_.restart(self);
-    if (operated_ && nodes > 1) {
-      return std::make_unique<OperatedReplica>(self, members, nodes, options_, sight_);
-    }
-    return std::make_unique<TwoPhaseReplica>(self, members, options_);
+    return std::make_unique<TwoPhaseReplica>(self, flags.nodes,
+                                             operated() ? with_drawn_limits(options_) : options_);
   }
 
-  /// An operator replaces missing nodes, except the last two.
   bool serves_with(std::uint32_t up, std::uint32_t nodes) const override { return up == nodes; }
 
   std::optional<sim::Violation> check(std::span<const Replica* const> replicas,
                                       NodeId stepped) override;
 
-  /// The founders have met, and another disk has everything that was ever committed. An older copy
-  /// from a time when the node was the only member does not count: nothing on it says that there
-  /// are others.
   bool may_lose_disk(NodeId node) override {
-    std::uint64_t newest = 0;
-    for (const auto& [each, list] : lists_) {
-      newest = std::max(newest, list);
-    }
-    const auto holds_all = [&](const auto& each) {
-      return each.first != node && each.second == newest;
-    };
-    const bool may = !operated_ || (newest != 0 && !alone_.contains(node) &&
-                                    std::ranges::any_of(lists_, holds_all));
-    if (may) {
-      lost_.insert(node);
-      copies_.lose_disk(node);
-      lists_.erase(node);
-    }
-    return may;
+    lost_.insert(node);
+    copies_.lose_disk(node);
+    return true;
+  }
+
+  /// The flags of a node that joins are no list.
+  std::vector<DisksOfCluster> voters_in_use(const Replica& replica) const override {
+    const auto& own = static_cast<const TwoPhaseReplica&>(replica);
+    const DisksOfCluster& list = own.changes().now();
+    const bool joins = list.cluster == 0 && own.identity().standing() == DiskStanding::waiting;
+    return joins ? std::vector<DisksOfCluster>{} : std::vector{list};
+  }
+  bool needs_majority() const override { return false; }
+  bool reads_alone(const Replica& replica) const override {
+    return static_cast<const TwoPhaseReplica&>(replica).serves();
   }
 
   void decided(NodeId at, const TxnId& txn, bool commit) override;
@@ -201,20 +100,8 @@ class TwoPhaseSimulation final : public sim::Protocol, public Witness {
   Found check_ended(std::span<const Replica* const> replicas);
   Found check_checksums(std::span<const Replica* const> replicas, NodeId stepped);
 
-  void see(NodeId node, bool is_up, bool waits) {
-    const auto put = [node](std::set<NodeId>& nodes, bool in) {
-      in ? void(nodes.insert(node)) : void(nodes.erase(node));
-    };
-    put(sight_.up, is_up);
-    put(sight_.waits, waits);
-  }
-
   TwoPhaseOptions options_;
-  const bool operated_;
-  Sight sight_;
   sim::OlderCopies copies_;
-  std::map<NodeId, std::uint64_t> lists_;  // of members whose disks have everything
-  std::set<NodeId> alone_;                 // the only member when their process started, or later
   std::unordered_map<TxnId, bool> decisions_;
   std::unordered_map<TxnId, Transaction> open_;  // begun and not known to be committed
   std::unordered_map<TxnId, Transaction> aborted_;
@@ -308,24 +195,13 @@ std::optional<sim::Violation> TwoPhaseSimulation::check(std::span<const Replica*
   }
   const auto* replica = static_cast<const TwoPhaseReplica*>(replicas[stepped.value - 1]);
   const bool waits = replica != nullptr && replica->identity().standing() == DiskStanding::waiting;
-  see(stepped, replica != nullptr, waits);
   if (waits) {
     restarted_.insert(stepped);  // so that all keys of its copy are checked
   }
-  if (waits || (replica != nullptr && replica->changes().holds_still())) {
-    lists_.erase(stepped);  // another list may be valid already
-  } else if (replica != nullptr && replica->takes_part()) {
-    lists_[stepped] = replica->changes().now().version;
-  }
-  if (replica == nullptr) {
-    alone_.erase(stepped);
-  } else if (replica->changes().now().members.size() == 1) {
-    alone_.insert(stepped);
-  }
-  if (Found found = operated_ && replica != nullptr ? check_copies(*replica, stepped) : Found{}) {
+  if (Found found = operated() && replica != nullptr ? check_copies(*replica, stepped) : Found{}) {
     return found;
   }
-  if (waits && !operated_ && !lost_.contains(stepped)) {
+  if (waits && !operated() && !lost_.contains(stepped)) {
     return sim::Violation{.invariant = "no_disk_is_called_lost",
                           .detail = "node " + std::to_string(stepped.value)};
   }

@@ -4,12 +4,28 @@
 
 #include "common/host/flags.h"
 #include "common/host/standard_output.h"
+#include "common/sim/coverage.h"
 #include "common/sim/interrupts.h"
 #include "common/sim/runner.h"
 #include "common/sim/runner_flags.h"
 #include "phase4_paxos/sim_protocol.h"
 
 using namespace kv;
+
+namespace {
+
+/// What runs with an operator must reach.
+std::vector<sim::RareBranch> rare_branches() {
+  return sim::with_common_branches({
+      {"frontend_bytes_max", "too many commands wait"},
+      {"image_lent", "event=image_lent;"},
+      {"image_taken", "event=image_taken;"},
+      {"older_copy", "has an older copy"},
+      {"no_member", "is no member"},
+  });
+}
+
+}  // namespace
 
 int main(int argc, char** argv) {
   kv::sim::end_program_at_signals();
@@ -66,6 +82,7 @@ int main(int argc, char** argv) {
   options.program += apart ? " --apart" : "";
   options.program += memory == "durable" ? "" : " --acceptor " + memory;
   paxos.window_slots = operated ? 16 : paxos.window_slots;
+  paxos.note_level = operated ? Level::info : paxos.note_level;  // for rare_branches()
   paxos.note_level = options.log.empty() ? paxos.note_level : Level::debug;
   const sim::ProtocolTraits traits{
       .name = "paxos",
@@ -76,7 +93,8 @@ int main(int argc, char** argv) {
       .survives_wiped_disk = true,
       .clock_off_max = paxos.reads == paxos::ReadsBy::lease ? sim::percent(5) : sim::Share{},
       .members_change = operated,
-      .survives_narrow_links = true};
+      .survives_narrow_links = true,
+      .branches = operated ? rare_branches() : std::vector<sim::RareBranch>{}};
   const int exit_code = sim::run_simulations(
       traits, [&] { return paxos::make_simulated_paxos(paxos, apart, operated); }, options);
   return host::exit_when_printed("phase4_sim", exit_code, sim::exit_wrong_use);

@@ -1,10 +1,30 @@
 // phase5_sim: the store on Raft in the simulator, with faults.
+#include <vector>
+
 #include "common/host/flags.h"
 #include "common/host/standard_output.h"
+#include "common/sim/coverage.h"
 #include "common/sim/interrupts.h"
 #include "common/sim/runner.h"
 #include "common/sim/runner_flags.h"
 #include "phase5_raft/sim_protocol.h"
+
+namespace {
+
+/// What runs with an operator must reach.
+std::vector<kv::sim::RareBranch> rare_branches() {
+  return kv::sim::with_common_branches({
+      {"requests_max", "too many requests wait;"},
+      {"commit_lag_bytes_max", "too much is not committed"},
+      {"image_taken", "event=image_taken;"},
+      {"image_given_up", "event=image_given_up;"},
+      {"step_down", "event=step_down;"},
+      {"transfer", "event=transfer;"},
+      {"transfer_aborted", "event=transfer_aborted;"},
+  });
+}
+
+}  // namespace
 
 int main(int argc, char** argv) {
   kv::sim::end_program_at_signals();
@@ -30,6 +50,7 @@ int main(int argc, char** argv) {
                                  .survives_narrow_links = true};
   if (operated) {
     traits.cluster_sizes = {1, 2, 3, 4, 5, 6, 7};
+    traits.branches = rare_branches();
   }
   const kv::Level level = options.log.empty() ? kv::Level::info : kv::Level::debug;
   const int exit_code = kv::sim::run_simulations(

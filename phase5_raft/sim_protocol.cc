@@ -9,10 +9,9 @@
 
 #include "common/core/quorum.h"
 #include "common/core/random.h"
-#include "common/sim/founders.h"
 #include "common/sim/older_copies.h"
+#include "common/sim/operated_protocol.h"
 #include "phase5_raft/effect_rules.h"
-#include "phase5_raft/members_seen.h"
 #include "phase5_raft/raft_properties.h"
 #include "phase5_raft/raft_replica.h"
 
@@ -44,23 +43,33 @@ RaftReplicaOptions options_for(std::uint64_t seed, Level note_level) {
   return options;
 }
 
-/// A replica with an operator, who changes the members, their disks and the leader while this
-/// replica leads.
-class OperatedReplica final : public RaftReplica {
- public:
-  /// `silent`: by node, whether it is up on a disk that may not speak. Their logs say so.
-  OperatedReplica(NodeId self, std::vector<NodeId> founders, const std::vector<bool>& silent,
-                  const RaftReplicaOptions& options)
-      : RaftReplica(self, std::move(founders), options),
-        rules_(options),
-        silent_(silent),
-        random_(~options.seed),
-        fewest_(random_.between(1, 3)) {}
-
-  void start(Instant now, Effects& out) override {
-    RaftReplica::start(now, out);
-    acts_at_ = now + pause();
+/// In a run with an operator, some processes have limits so small that clients reach them.
+RaftReplicaOptions with_drawn_limits(RaftReplicaOptions options) {
+  Random random{options.seed};
+  for (std::size_t* const limit : {&options.commit_lag_bytes_max, &options.forward_bytes_max,
+                                   &options.forwarded_bytes_max, &options.early_bytes_max}) {
+    *limit = random.chance(0.1) ? random.between(1024, 16 * 1024) : *limit;
   }
+  options.requests_max = random.chance(0.1) ? random.between(2, 8) : options.requests_max;
+  options.disks.mark_after = servers_mark_after;
+  return options;
+}
+
+DisksOfCluster list_of(const Membership& membership, const std::vector<NodeId>& voters,
+                       Index index) {
+  DisksOfCluster list{.cluster = membership.cluster, .version = index.value, .members = {}};
+  for (const NodeId node : voters) {
+    list.members.push_back({.node = node, .disk = membership.disk_of(node), .address = {}});
+  }
+  return list;
+}
+
+/// A replica whose effects are checked after each call.
+class RuledReplica final : public RaftReplica {
+ public:
+  RuledReplica(NodeId self, std::vector<NodeId> founders, const RaftReplicaOptions& options)
+      : RaftReplica(self, std::move(founders), options), rules_(options) {}
+
   void receive(Instant now, NodeId from, ByteView message, Effects& out) override {
     rules_.before(out);
     RaftReplica::receive(now, from, message, out);
@@ -68,14 +77,15 @@ class OperatedReplica final : public RaftReplica {
   }
   void tick(Instant now, Effects& out) override {
     rules_.before(out);
-    if (now >= acts_at_) {
-      acts_at_ = now + pause();
-      act(now, out);
-    }
     RaftReplica::tick(now, out);
     after_call(now, {}, out);
   }
-  Instant wake_at() const override { return std::min(acts_at_, RaftReplica::wake_at()); }
+  void change_members(Instant now, RequestId id, const MemberChange& change,
+                      Effects& out) override {
+    rules_.before(out);
+    RaftReplica::change_members(now, id, change, out);
+    after_call(now, {}, out);
+  }
   bool begin_snapshot() override {
     const bool begun = RaftReplica::begin_snapshot();
     if (!begun && raft_node() != nullptr) {
@@ -87,73 +97,36 @@ class OperatedReplica final : public RaftReplica {
   const EffectRules& rules() const { return rules_; }
 
  private:
-  Duration pause() { return random_.between(milliseconds{50}, milliseconds{600}); }
-
-  /// A change that is refused now is tried again later.
-  void act(Instant now, Effects& out) {
-    if (raft_node() == nullptr || !raft_node()->raft().leads()) {
-      return;
-    }
-    const NodeId node{static_cast<std::uint32_t>(random_.between(1, silent_.size()))};
-    if (random_.chance(0.2)) {
-      return ask(now, {.verb = MemberVerb::transfer, .node = node, .address = {}}, out);
-    }
-    const Membership& members = raft_node()->raft().membership();
-    const bool is_silent = silent_[node.value - 1];
-    if (!members.votes(node) && (is_silent || members.has_learner(node))) {
-      ask(now, {.verb = MemberVerb::add, .node = node, .address = "anywhere"}, out);
-    } else if (is_silent || members.voters.size() > fewest_) {
-      ask(now, {.verb = MemberVerb::remove, .node = node, .address = {}}, out);
-    }
-  }
-
-  void ask(Instant now, const MemberChange& change, Effects& out) {
-    change_members(now, {own_ids_begin + ++asked_}, change, out);
-  }
-  /// Checks the effects, and takes the operator's answers out of them.
-  void after_call(Instant now, ByteView received, Effects& out) {
+  void after_call(Instant now, ByteView received, const Effects& out) {
     if (raft_node() != nullptr) {
       rules_.after(now, *raft_node(), received, out);
     }
-    std::erase_if(out.answers,
-                  [](const Answer& answer) { return answer.request.value >= own_ids_begin; });
   }
 
-  static constexpr std::uint64_t own_ids_begin = std::uint64_t{1} << 63;
-
   EffectRules rules_;
-  const std::vector<bool>& silent_;
-  Random random_;
-  const std::size_t fewest_;  // members that it leaves
-  Instant acts_at_ = never;
-  std::uint64_t asked_ = 0;
 };
 
-class RaftSimulation final : public sim::Protocol {
+class RaftSimulation final : public sim::OperatedProtocol {
  public:
   RaftSimulation(Level note_level, bool operated)
-      : note_level_(note_level), operated_(operated), founders_(operated) {}
+      : OperatedProtocol(operated), note_level_(note_level) {}
 
   std::unique_ptr<Replica> make(NodeId self, std::uint32_t nodes, std::uint64_t seed) override {
     raft_nodes_.erase(self.value);
     silent_.resize(nodes);
     copies_.restart(self);
-    RaftReplicaOptions options = options_for(seed, note_level_);
-    options.disks.mark_after = operated_ ? servers_mark_after : Duration{};
-    std::vector<NodeId> flags = founders_.flags_of(self, nodes, seed);
-    if (operated_) {
-      return std::make_unique<OperatedReplica>(self, std::move(flags), silent_, options);
+    const Flags flags = flags_of(self, nodes, seed);
+    const RaftReplicaOptions options = options_for(flags.seed, note_level_);
+    if (operated()) {
+      return std::make_unique<RuledReplica>(self, flags.nodes, with_drawn_limits(options));
     }
-    return std::make_unique<RaftReplica>(self, std::move(flags), options);
+    return std::make_unique<RaftReplica>(self, flags.nodes, options);
   }
 
   std::optional<sim::Violation> check(std::span<const Replica* const> replicas,
                                       NodeId stepped) override {
     const auto* replica = static_cast<const RaftReplica*>(replicas[stepped.value - 1]);
     const RaftNode* raft_node = replica == nullptr ? nullptr : replica->raft_node();
-    if (operated_) {
-      members_.see(stepped, raft_node);
-    }
     if (raft_node == nullptr) {
       silent_[stepped.value - 1] = false;
       properties_.down(stepped);
@@ -161,13 +134,13 @@ class RaftSimulation final : public sim::Protocol {
     }
     silent_[stepped.value - 1] = !raft_node->identity().speaks();
     if (const char* const rule =
-            operated_ ? static_cast<const OperatedReplica*>(replica)->rules().broken() : nullptr) {
+            operated() ? static_cast<const RuledReplica*>(replica)->rules().broken() : nullptr) {
       return sim::Violation{.invariant = rule, .detail = "node " + std::to_string(stepped.value)};
     }
     if (auto broken = check_disk(stepped, raft_node->identity())) {
       return broken;
     }
-    if (auto broken = operated_ ? copies_.check(stepped, raft_node->identity()) : std::nullopt) {
+    if (auto broken = operated() ? copies_.check(stepped, raft_node->identity()) : std::nullopt) {
       return broken;
     }
     const bool fresh = std::exchange(raft_nodes_[stepped.value], raft_node) != raft_node;
@@ -179,24 +152,30 @@ class RaftSimulation final : public sim::Protocol {
   }
 
   bool may_lose_disk(NodeId node) override {
-    if (!operated_) {
-      return true;
-    }
-    if (!members_.can_spare_disk(node)) {
-      return false;
-    }
-    members_.lose_disk(node);
-    founders_.lose_disk(node);
     copies_.lose_disk(node);
     return true;
   }
 
-  void will_be_reached(NodeId node) override { founders_.will_be_reached(node); }
+  std::vector<DisksOfCluster> voters_in_use(const Replica& replica) const override {
+    const RaftNode* const raft_node = static_cast<const RaftReplica&>(replica).raft_node();
+    std::vector<DisksOfCluster> lists;
+    if (raft_node == nullptr) {
+      return lists;
+    }
+    const Raft& raft = raft_node->raft();
+    const auto add = [&lists](Index index, const Membership& membership) {
+      for (const std::vector<NodeId>* voters : {&membership.outgoing, &membership.voters}) {
+        if (!voters->empty()) {
+          lists.push_back(list_of(membership, *voters, index));
+        }
+      }
+    };
+    add(raft.configuration_mark().committed, raft.committed_membership().second);
+    add(raft.configuration_mark().last, raft.membership());
+    return lists;
+  }
 
   bool serves_with(std::uint32_t up, std::uint32_t nodes) const override {
-    if (operated_) {
-      return members_.can_decide();
-    }
     const auto silent = static_cast<std::uint32_t>(std::ranges::count(silent_, true));
     return up >= majority(nodes) + silent;
   }
@@ -205,7 +184,7 @@ class RaftSimulation final : public sim::Protocol {
   /// Thesis 3.8: a server that lost its promises must not return under the same identity. Without
   /// an operator all nodes are founders, which never take part on a second disk.
   std::optional<sim::Violation> check_disk(NodeId node, const DiskIdentity& identity) {
-    if (operated_ || !identity.speaks() ||
+    if (operated() || !identity.speaks() ||
         silent_.size() == 1) {  // a single node speaks before its disk ID is durable
       return std::nullopt;
     }
@@ -219,11 +198,8 @@ class RaftSimulation final : public sim::Protocol {
   }
 
   Level note_level_;
-  bool operated_;
   std::map<std::uint32_t, const RaftNode*> raft_nodes_;
-  sim::Founders founders_;
   sim::OlderCopies copies_;
-  MembersSeen members_;
   std::vector<bool> silent_;  // may not take part yet, or never will on its new disk
   std::map<std::uint32_t, std::uint64_t> disks_;  // by node: the disk on which it took part
   RaftProperties properties_;

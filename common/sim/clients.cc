@@ -193,13 +193,26 @@ void Clients::draw_batch(Client& client) {
   }
 }
 
+/// Only for a put, whose value can make it another command than the last one.
+bool Clients::draw_reuse(Client& client) const {
+  const std::uint32_t reuses = scenario_.load.reuses.ppm;
+  if (!std::exchange(client.may_reuse, false) || reuses == 0 || client.command.verb != Verb::put ||
+      client.random.below(1'000'000) >= reuses) {
+    return false;
+  }
+  client.command.value.front() = 'r';
+  return true;
+}
+
 void Clients::begin(std::uint32_t number, Client& client) {
-  ++client.sequence;
+  client.reuses = draw_reuse(client);
+  client.sequence += client.reuses ? 0 : 1;
   client.busy = true;
   client.maybe_done = false;
   const std::uint32_t once = scenario_.load.once.ppm;
-  client.once = client.asked_for || (once > 0 && client.random.below(1'000'000) < once);
-  const bool numbered = !client.once || client.sequence % 2 != 0;
+  client.once =
+      client.asked_for || client.reuses || (once > 0 && client.random.below(1'000'000) < once);
+  const bool numbered = !client.once || client.reuses || client.sequence % 2 != 0;
   client.command.origin = {.client = numbered ? client.name : "",
                            .sequence = numbered ? client.sequence : 0,
                            .first_outstanding = numbered ? client.sequence : 0};
@@ -291,6 +304,9 @@ void Clients::on_answer(std::uint32_t number, const Told& told) {
   if (store_spoke(status)) {
     return end(number, client, status, told.reply.value);
   }
+  if (status == Status::bad_request && client.reuses) {
+    return end(number, client, Status::aborted, "");
+  }
   if (status == Status::bad_request && !client.maybe_done) {
     return world_.fail("a_good_request_is_not_called_bad", told.reply.why);
   }
@@ -354,6 +370,7 @@ void Clients::end(std::uint32_t number, Client& client, Status status, const std
       client.name = "c" + std::to_string(number) + "-" + std::to_string(++client.names);
       client.sequence = 0;
     }
+    client.may_reuse = client.sequence != 0 && !client.reuses;
   }
   plan_issue(number, client.random.between(scenario_.load.think.low, scenario_.load.think.high));
 }

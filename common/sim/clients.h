@@ -58,6 +58,8 @@ class Clients {
     bool maybe_done = false;  // an attempt got no answer
     bool asked_for = false;   // for one operation of the scenario
     bool once = false;        // never retries
+    bool may_reuse = false;   // the last outcome is unknown, and its ID was used once
+    bool reuses = false;      // this operation has the ID of the last one
     bool attempt_open = false;
     Instant called{};
     Instant look_at{};  // when the attempt times out, or the next one is due
@@ -76,6 +78,7 @@ class Clients {
   void draw_batch(Client& client);
   void write_down(std::uint32_t number, Client& client);
   void write_down_end(const Client& client, Status status, const std::string& value);
+  bool draw_reuse(Client& client) const;
   void begin(std::uint32_t number, Client& client);
   void attempt(std::uint32_t number, Client& client);
   void choose_node(Client& client);

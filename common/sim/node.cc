@@ -92,6 +92,9 @@ void Node::receive(const Envelope& envelope) {
 
 void Node::accept(Ask& ask) {
   host::WaitingRequest request{.command = std::move(ask.command), .id = ask.id};
+  if (ask.change) {
+    request.change = std::make_unique<const MemberChange>(*ask.change);
+  }
   const char* const refusal = up() ? process_->queue.add(request) : "no connection";
   if (refusal != nullptr) {
     return world_.answer({ask.id, {.status = Status::unavailable, .why = refusal}});

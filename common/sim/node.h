@@ -55,6 +55,7 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   void start_role(const std::string& role);
 
   bool up() const { return process_ != nullptr; }
+  bool paused() const { return pauses_ > 0; }
   bool held_down() const { return !held_down_by_.empty(); }
   /// Its disk is damaged and the node reported it: it does not serve.
   bool refused() const { return refused_; }

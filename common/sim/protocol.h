@@ -23,9 +23,6 @@ class Protocol {
   Protocol& operator=(const Protocol&) = delete;
   virtual ~Protocol() = default;
 
-  /// Called before the first replica is made. Faults that are added later are not in `scenario`.
-  virtual void see_scenario(const Scenario&) {}
-
   /// Creates replica `self` of nodes 1 to `nodes`, at each start of the node with another seed.
   virtual std::unique_ptr<Replica> make(NodeId self, std::uint32_t nodes, std::uint64_t seed) = 0;
 
@@ -37,8 +34,8 @@ class Protocol {
   /// Whether requests can be served while only `up` of `nodes` run permanently.
   virtual bool serves_with(std::uint32_t up, std::uint32_t nodes) const = 0;
 
-  /// A fault is about to erase that node's disk. False: not now, because the other nodes do not
-  /// have everything that matters. Then only the process ends.
+  /// A fault is about to erase that node's disk. False: only the process ends. The protocols of
+  /// this project never say that.
   virtual bool may_lose_disk(NodeId) { return true; }
 
   /// That node is about to restart without its disk's latest state. A running member has its former
@@ -50,6 +47,12 @@ class Protocol {
   virtual void note_at_least(Level) {}
 };
 
+/// A limit or a rare branch that random runs must reach.
+struct RareBranch {
+  std::string_view name;
+  std::string_view mark;  // a part of one of the run's Marks
+};
+
 /// What random scenarios may include for a protocol, and the beginning of its log lines.
 struct ProtocolTraits {
   std::string_view name;
@@ -59,13 +62,15 @@ struct ProtocolTraits {
   bool survives_wiped_disk = false;     // of one node, which may then stay away for good
   Share clock_off_max{};  // not 0: no clock is faster or slower than by this, and none jumps
   bool tells_the_certain = false;  // answers "certainly not executed" before clients give up
-  /// An operator replaces lost disks, so any number may be lost one after another.
+  /// An operator replaces lost disks, so several may be lost one after another.
   bool members_change = false;
   /// The operator removes silent members that are alive. So some stay cut off or paused for
   /// seconds.
   bool removes_the_living = false;
   /// It serves at any bandwidth, so some runs have long commands on narrow links.
   bool survives_narrow_links = false;
+  bool one_disk_is_enough = false;  // for the operator to repair the cluster; or else a majority
+  std::vector<RareBranch> branches{};
 };
 
 }  // namespace kv::sim

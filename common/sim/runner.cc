@@ -18,6 +18,7 @@
 #include <boost/interprocess/anonymous_shared_memory.hpp>
 
 #include "common/core/check.h"
+#include "common/sim/coverage.h"
 #include "common/sim/history.h"
 #include "common/sim/interrupts.h"
 #include "common/sim/note_files.h"
@@ -42,6 +43,8 @@ struct Report {
   bool log_lost = false;  // some log lines could not be written
   Counts counts;
   std::uint64_t fingerprint = 0;
+  Excuse excuse = Excuse::none;
+  std::uint64_t reached = 0;  // see branches_reached()
   char invariant[128] = {};
   char detail[8192] = {};  // large enough for a history
 };
@@ -56,7 +59,7 @@ void put_text(char (&to)[size], std::string_view text) {
 class Runner {
  public:
   Runner(const ProtocolTraits& traits, const MakeProtocol& make, const RunnerOptions& options)
-      : traits_(traits), make_(make), options_(options) {}
+      : traits_(traits), make_(make), options_(options), coverage_(traits) {}
 
   int run() {
     std::signal(SIGCHLD, SIG_DFL);  // if our parent ignores it, children can't be awaited
@@ -87,7 +90,9 @@ class Runner {
       }
     }
     tell_good(options_.seeds);
-    return exit_all_hold;
+    const std::string shortfall = scenario_ ? "" : coverage_.shortfall(options_.reach_all);
+    tell("{}", shortfall);
+    return shortfall.empty() ? exit_all_hold : exit_broken;
   }
 
  private:
@@ -113,6 +118,7 @@ class Runner {
   const RunnerOptions& options_;
   std::optional<Scenario> scenario_;
   Counts sum_;
+  Coverage coverage_;
   std::uint64_t fingerprint_ = 0;
 };
 
@@ -232,6 +238,8 @@ void Runner::be_child(const Scenario& scenario, std::uint64_t seed, const std::s
     const Outcome outcome = simulator.run();
     report.counts = outcome.counts;
     report.fingerprint = outcome.fingerprint;
+    report.excuse = outcome.excuse;
+    report.reached = branches_reached(traits_.branches, simulator.marks());
     report.broken = outcome.violation.has_value();
     if (outcome.violation) {
       put_text(report.invariant, outcome.violation->invariant);
@@ -302,6 +310,7 @@ void Runner::tell_good(std::uint64_t seeds) const {
   };
   Counts::fields(sum_, print);
   tell(" fingerprint={:016x}\n", fingerprint_);
+  tell("{}", coverage_.text());
   if (scenario_) {
     tell_left_out();
   }
@@ -332,6 +341,7 @@ void Runner::add(const Report& report) {
   std::size_t next = 0;
   const auto sum = [&](std::string_view, std::uint64_t& count) { count += counts[next++]; };
   Counts::fields(sum_, sum);
+  coverage_.add(report.excuse, report.reached);
   fingerprint_ = add_fingerprint(fingerprint_, report.fingerprint);
 }
 

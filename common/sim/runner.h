@@ -25,6 +25,7 @@ struct RunnerOptions {
   std::string failures = "logs/sim";  // a folder for the shrunk scenarios of failures
   std::uint32_t shrink_runs_max = 300;
   std::FILE* out = stdout;
+  bool reach_all = false;  // fail if no run reaches one of ProtocolTraits::branches
 };
 
 using MakeProtocol = std::function<std::unique_ptr<Protocol>()>;

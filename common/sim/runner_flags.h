@@ -13,6 +13,8 @@ void add_runner_flags(auto& flags, RunnerOptions& options) {
             "FILE");
   flags.add("--log", options.log, "writes the log of every node into this folder", "DIR");
   flags.add("--shrink", options.shrink_runs_max, {}, "how many runs a failure may take to shrink");
+  flags.add_switch("--reach-all", options.reach_all,
+                   "fails if no seed reaches one of the limits and rare branches that are counted");
 }
 
 }  // namespace kv::sim

@@ -59,6 +59,7 @@ struct Load {
   Share batches;  // of the puts: several keys at once, sometimes on condition that one has the
                   // value seen before
   std::uint32_t after = 0;  // operations of each client after the last fault; 0: the rest
+  Share reuses;  // of the writes after an unknown outcome: by mistake they have the same ID
 
   bool operator==(const Load&) const = default;
   static void fields(auto& self, auto& visit) {
@@ -76,6 +77,7 @@ struct Load {
     visit("once", self.once);
     visit("batches", self.batches);
     visit("after", self.after);
+    visit("reuses", self.reuses);
   }
 };
 

@@ -6,6 +6,7 @@
 #include "common/core/check.h"
 #include "common/kv/members.h"
 #include "common/sim/linearizability.h"
+#include "common/sim/operated_cluster.h"
 #include "common/sim/proof.h"
 #include "common/sim/scenario_values.h"
 #include "common/wire/introduction.h"
@@ -16,6 +17,8 @@ namespace {
 
 /// After this time, new replicas can certainly serve.
 constexpr Duration time_to_begin = std::chrono::seconds{1};
+/// An operator changes the members for so long, even without faults.
+constexpr Duration operated_least = std::chrono::milliseconds{1500};
 constexpr std::uint64_t judging_steps_max = 20'000'000;  // about two seconds
 
 // Places of what is planned: see EventQueue.
@@ -43,7 +46,6 @@ Simulator::Simulator(Protocol& protocol, Scenario scenario, std::uint64_t seed, 
       clients_(world_, scenario_),
       replicas_(scenario_.nodes),
       active_(scenario_.faults.size()) {
-  protocol.see_scenario(scenario_);
   if (has_triggers(scenario_)) {
     check(scenario_.ends.has_value());
     protocol.note_at_least(Triggers::level_least);
@@ -63,6 +65,20 @@ Simulator::Simulator(Protocol& protocol, Scenario scenario, std::uint64_t seed, 
                  {.kind = EventKind::calm});
   }
   clients_.start();
+  call_operator(seed);
+}
+
+Simulator::~Simulator() = default;
+
+void Simulator::call_operator(std::uint64_t seed) {
+  auto* const protocol = dynamic_cast<OperatedProtocol*>(&protocol_);
+  if (protocol != nullptr && protocol->operated()) {
+    operated_ = std::make_unique<OperatedCluster>(
+        world_, *protocol, nodes_, draw_habits(scenario_.nodes, seed),
+        OperatedCluster::Callbacks{.after_step = [this](NodeId node) { check_cluster(node); },
+                                   .after_repair = [this](bool serves) { demand_answers(serves); },
+                                   .add_fault = [this](const Fault& fault) { add(fault); }});
+  }
 }
 
 void Simulator::plan_fault(std::uint32_t index) {
@@ -150,7 +166,8 @@ Outcome Simulator::run() {
   return {.violation = violation(),
           .ended = now(),
           .counts = counts(),
-          .fingerprint = world_.fingerprint()};
+          .fingerprint = world_.fingerprint(),
+          .excuse = operated_ ? operated_->excuse() : Excuse::none};
 }
 
 bool Simulator::run_until(Instant end) {
@@ -166,7 +183,8 @@ bool Simulator::run_until(Instant end) {
     if (progress_ != nullptr) {
       *progress_ = {.now = now(), .steps = world_.counts.steps};
     }
-    ended_ = clients_.done() || world_.violation().has_value();
+    ended_ =
+        clients_.done() || world_.violation().has_value() || (operated_ && operated_->is_void());
   }
   return false;
 }
@@ -182,7 +200,10 @@ void Simulator::step(const Event& event) {
     case EventKind::segment:
     case EventKind::start:
       return step_node(event);
+    case EventKind::operate:
+      return operated_->handle(event);
     case EventKind::answer:
+      return event.target == operator_client ? operated_->handle(event) : clients_.handle(event);
     case EventKind::issue:
     case EventKind::patience:
       return clients_.handle(event);
@@ -230,7 +251,10 @@ void Simulator::check_cluster(NodeId stepped) {
       connect(stepped, each->id());
     }
   }
-  if (world_.violation()) {
+  if (operated_) {
+    operated_->see(stepped);
+  }
+  if (world_.violation() || (operated_ && operated_->is_void())) {
     return;
   }
   if (auto violation = protocol_.check(replicas_, stepped)) {
@@ -288,6 +312,9 @@ void Simulator::begin_fault(std::uint32_t index) {
 void Simulator::begin_node_fault(std::uint32_t index, Active& active) {
   const Fault& fault = scenario_.faults[index];
   Node& victim = node(active.node);
+  if (operated_) {
+    operated_->see_fault(index, fault, active.node);
+  }
   switch (fault.kind) {
     case FaultKind::crash:
       return victim.arm(index, fault.point, damage_of(fault, active.node));
@@ -377,6 +404,9 @@ void Simulator::end_node_fault(std::uint32_t index, const Active& active) {
     case FaultKind::crash:
       if (fault.damage != DiskDamage::none && is_undisturbed(fault) && is_listed(active.node)) {
         protocol_.will_be_reached(active.node);
+        if (operated_) {
+          operated_->will_be_reached(active.node);
+        }
       }
       return victim.lift(index);
     case FaultKind::pause:
@@ -401,7 +431,7 @@ bool Simulator::is_undisturbed(const Fault& fault) const {
             other.at + *other.lasts + other.healing + time_to_begin <= fault.at);
   };
   return weather.loss == Share{} && weather.flip == Share{} && weather.late == Share{} &&
-         std::ranges::all_of(scenario_.faults, is_apart);
+         scenario_.host == HostSpec{} && std::ranges::all_of(scenario_.faults, is_apart);
 }
 
 /// Whether a running replica has a disk of that node in its member list.
@@ -436,20 +466,31 @@ void Simulator::heal_link(const Healing& healing) {
   connect(healing.link.from, healing.link.to);
 }
 
-/// From now on clients can demand answers, if enough nodes remain.
+std::uint32_t Simulator::nodes_up() const {
+  return static_cast<std::uint32_t>(std::ranges::count_if(
+      nodes_, [](const auto& each) { return each->up() && !each->held_down(); }));
+}
+
+/// Clients can demand answers: after the operator's repair, or now if enough nodes remain.
 void Simulator::become_calm() {
-  std::uint32_t up = 0;
-  for (const auto& each : nodes_) {
-    up += each->up() && !each->held_down() ? 1 : 0;
+  if (operated_ && now() < Instant{} + operated_least) {
+    return world_.after(Instant{} + operated_least - now(), {.kind = EventKind::calm});
   }
-  const bool serves = protocol_.serves_with(up, scenario_.nodes);
+  if (operated_) {
+    return operated_->begin_repair(scenario_.expect.answers_within.value_or(Duration{}));
+  }
+  const bool serves = protocol_.serves_with(nodes_up(), scenario_.nodes);
   if (!serves && now() < Instant{} + time_to_begin) {  // they may still be starting
     return world_.after(Instant{} + time_to_begin - now(), {.kind = EventKind::calm});
   }
+  demand_answers(serves);
+}
+
+void Simulator::demand_answers(bool serves) {
   world_.note({0}, Level::info,
               wire::LogFields{}
                   .add("event", "calm")
-                  .add("up", up)
+                  .add("up", nodes_up())
                   .add("serves", serves ? "yes" : "no")
                   .text());
   clients_.calm(serves, scenario_.expect.answers_within);

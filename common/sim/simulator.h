@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "common/sim/clients.h"
+#include "common/sim/excuse.h"
 #include "common/sim/node.h"
 #include "common/sim/protocol.h"
 #include "common/sim/scenario.h"
@@ -20,11 +21,14 @@
 
 namespace kv::sim {
 
+class OperatedCluster;
+
 struct Outcome {
   std::optional<Violation> violation;
   Instant ended{};
   Counts counts;
   std::uint64_t fingerprint = 0;  // a hash of everything that happened
+  Excuse excuse = Excuse::none;   // only with an operator
 };
 
 /// Combines the fingerprints of several runs as phaseN_sim prints them. `all` is 0 at first.
@@ -43,6 +47,7 @@ class Simulator {
   /// Everything except the scenario must outlive the simulator. `notes` and `progress` may be null.
   Simulator(Protocol& protocol, Scenario scenario, std::uint64_t seed, NoteSink* notes = nullptr,
             Progress* progress = nullptr);
+  ~Simulator();
 
   /// Runs to the end: every operation has ended and, after the last fault, every key was read; or
   /// an invariant broke. The outcome includes the verdict on the history.
@@ -63,6 +68,7 @@ class Simulator {
   Instant now() const { return world_.now(); }
   const std::optional<Violation>& violation() const { return world_.violation(); }
   const Counts& counts() const { return world_.counts; }
+  const Marks& marks() const { return world_.marks; }
   std::uint64_t fingerprint() const { return world_.fingerprint(); }
   const std::vector<Operation>& history() const { return clients_.history(); }
   /// Null while the node is down.
@@ -84,6 +90,7 @@ class Simulator {
     Link link;
   };
 
+  void call_operator(std::uint64_t seed);
   void plan_fault(std::uint32_t index);
   void plan_end(std::uint32_t index);
   void plan_ask(std::uint32_t index);
@@ -103,6 +110,8 @@ class Simulator {
   void heal_link(const Healing& healing);
   void connect(NodeId one, NodeId other);
   void become_calm();
+  void demand_answers(bool serves);
+  std::uint32_t nodes_up() const;
   void check_cluster(NodeId stepped);
   void judge_history();
 
@@ -118,6 +127,7 @@ class Simulator {
   Random random_;  // for faults
   std::vector<std::unique_ptr<Node>> nodes_;
   Clients clients_;
+  std::unique_ptr<OperatedCluster> operated_;  // null without an operator
   std::vector<const Replica*> replicas_;
   std::vector<Active> active_;
   std::vector<Healing> healing_;

@@ -5,6 +5,7 @@
 
 #include "common/core/quorum.h"
 #include "common/core/random.h"
+#include "common/sim/operator_habits.h"
 #include "common/wire/checksum.h"
 
 namespace kv::sim {
@@ -21,6 +22,8 @@ constexpr std::uint32_t relapse_value_bytes = 2000;      // several sectors
 constexpr Duration per_kib_drawn_max = milliseconds{2};  // half a MB a second
 constexpr std::uint32_t long_writes_max = 300;
 constexpr Duration quiet_around_loss = std::chrono::seconds{1};
+/// By then most clusters have been founded.
+constexpr Duration founded_at = milliseconds{700};
 constexpr std::uint32_t operations_drawn_max = 4000;
 constexpr std::uint32_t faults_drawn_max = 12;
 constexpr double small_limits_chance = 0.25;
@@ -74,7 +77,9 @@ class Swarm {
   void draw_narrow_links();
   void draw_quiet_loss(Random& random);
   void draw_unheard_starts(Random& random, const Fault& loss);
-  void draw_last_deaths(Random& random);
+  void draw_losses(Random& random);
+  void draw_loss(Random& random);
+  void draw_last_deaths(Random& random, std::uint32_t deaths);
   void draw_clock(Fault& fault);
   void draw_partition(Fault& fault);
 
@@ -194,7 +199,7 @@ void Swarm::draw_kinds() {
   if (kinds_.empty()) {
     kinds_.push_back(FaultKind::crash);
   }
-  rots_ = random_.chance(0.3);
+  rots_ = random_.chance(0.3) && !protocol_.members_change;  // see draw_losses()
 }
 
 Fault Swarm::draw_fault() {
@@ -313,7 +318,7 @@ void Swarm::draw_long_absence() {
   scenario_.faults.push_back(fault);
 }
 
-/// If an operator replaces lost disks, disks are lost all the time, on links that are slow for a
+/// If an operator replaces lost disks, disks are lost often, on links that are slow for a
 /// whole state, and during long writes.
 void Swarm::draw_member_faults() {
   if (!protocol_.members_change) {
@@ -323,10 +328,6 @@ void Swarm::draw_member_faults() {
   for (Fault& fault : scenario_.faults) {
     if (fault.kind == FaultKind::slow && random.chance(0.5)) {
       fault.per_kib = random.between(Duration{}, per_kib_drawn_max);
-    } else if (fault.kind == FaultKind::crash && fault.damage == DiskDamage::none &&
-               random.chance(0.3)) {
-      fault.point = CrashPoint::now;
-      fault.damage = DiskDamage::wiped;
     }
   }
   if (random.chance(0.1)) {
@@ -342,10 +343,26 @@ void Swarm::draw_member_faults() {
   if (random.chance(0.4)) {  // so that images and crashes meet snapshots
     scenario_.disk.snapshot_piece.high = random.between(milliseconds{1}, milliseconds{500});
   }
-  if (scenario_.nodes > 2 && random.chance(0.25)) {
+  scenario_.load.reuses = random.chance(0.5) ? percent(50) : Share{};
+  draw_losses(random);
+}
+
+/// Mostly no more losses than the operator's smallest cluster survives at once. Runs with more are
+/// often excused, so they are rare.
+void Swarm::draw_losses(Random& random) {
+  const std::uint32_t least = draw_habits(scenario_.nodes, seed_).members_least;
+  const std::uint32_t spare = protocol_.one_disk_is_enough ? least - 1 : (least - 1) / 2;
+  const auto drawn = static_cast<std::uint32_t>(random.between(std::min(spare, 1U), spare));
+  const std::uint32_t losses = (random.chance(0.8) ? drawn : 0) + (random.chance(0.015) ? 1 : 0);
+  const auto deaths =
+      static_cast<std::uint32_t>(random.chance(0.3) ? random.between(0, losses) : 0);
+  for (std::uint32_t i = deaths; i < losses; ++i) {
+    draw_loss(random);
+  }
+  if (deaths == 0 && random.chance(spare > 0 ? 0.4 : 0.01)) {
     draw_quiet_loss(random);
-  } else if (scenario_.nodes > 1 && random.chance(0.5)) {
-    draw_last_deaths(random);
+  } else if (deaths > 0 || random.chance(0.4)) {
+    draw_last_deaths(random, deaths);
   }
 }
 
@@ -393,13 +410,25 @@ void Swarm::draw_narrow_links() {
   }
 }
 
+void Swarm::draw_loss(Random& random) {
+  Fault fault;
+  fault.who = random.chance(0.3) ? "leader" : std::to_string(random.between(1, scenario_.nodes));
+  fault.at = random.between(first_fault_at, first_fault_at + horizon_) +
+             (random.chance(0.96) ? founded_at : Duration{});
+  fault.lasts = random.between(milliseconds{5}, milliseconds{800});
+  fault.damage = random.chance(0.75) ? DiskDamage::wiped : DiskDamage::rot;
+  scenario_.faults.push_back(fault);
+}
+
 /// Some nodes die for good, and others restart at that moment. The rest must continue with what is
-/// on their disks, without help from former members.
-void Swarm::draw_last_deaths(Random& random) {
-  const Duration at = random.between(horizon_ / 2, horizon_ * 2);
+/// on their disks.
+void Swarm::draw_last_deaths(Random& random, std::uint32_t deaths) {
+  const Duration at = founded_at + random.between(Duration{}, horizon_ * 3 / 2);
   for (std::uint32_t node = 1; node <= scenario_.nodes; ++node) {
     Fault fault{.at = at, .who = std::to_string(node)};
-    if (random.chance(0.65)) {
+    if (random.below(scenario_.nodes - node + 1) < deaths) {
+      --deaths;
+    } else {
       fault.lasts = random.between(milliseconds{5}, milliseconds{500});
     }
     if (!fault.lasts || random.chance(0.7)) {
@@ -412,7 +441,7 @@ void Swarm::draw_last_deaths(Random& random) {
 /// everything else works: what the disk said before it forgot counts until this is noticed, so the
 /// others must have all of it. Later the process crashes once more.
 void Swarm::draw_quiet_loss(Random& random) {
-  if (random.chance(0.3)) {  // then a founder keeps its flags: see founders.h
+  if (random.chance(0.3)) {  // then a founder's old flags must do no harm
     scenario_.weather.loss = scenario_.weather.flip = scenario_.weather.late = {};
   }
   Fault first;
@@ -444,7 +473,10 @@ void Swarm::draw_unheard_starts(Random& random, const Fault& loss) {
 
 void Swarm::draw_clock(Fault& fault) {
   fault.who = any_node();
-  if (const std::uint64_t off = protocol_.clock_off_max.ppm; off != 0) {
+  // A wrong clock excuses the removal of a living member, so most such runs have good clocks.
+  const bool fit_leases =
+      protocol_.removes_the_living && Random{wire::checksum("clocks", seed_)}.chance(0.85);
+  if (const std::uint64_t off = (fit_leases ? percent(5) : protocol_.clock_off_max).ppm; off != 0) {
     const std::uint64_t whole = percent(100).ppm;
     fault.rate = {number(whole - off, whole + off)};
   } else if (random_.chance(0.5)) {

@@ -113,6 +113,9 @@ void World::deliver(NodeId from, const Send& send, std::uint64_t msg, const Fate
 }
 
 void World::answer(const Answer& answer) {
+  if (!answer.reply.why.empty()) {
+    marks.insert(answer.reply.why + ';');
+  }
   if (network.breaks_at_door()) {
     ++counts.broken_connections;
     return;
@@ -126,7 +129,8 @@ void World::answer(const Answer& answer) {
         {.kind = EventKind::answer, .target = client_of(answer.request), .item = item});
 }
 
-void World::ask(NodeId to, RequestId id, const Command& command) {
+void World::ask(NodeId to, RequestId id, const Command& command,
+                const std::optional<MemberChange>& change) {
   ++counts.requests;
   if (network.breaks_at_door()) {
     ++counts.broken_connections;
@@ -135,6 +139,7 @@ void World::ask(NodeId to, RequestId id, const Command& command) {
   const std::uint32_t item = asks.take();
   asks[item].id = id;
   asks[item].command = command;
+  asks[item].change = change;
   after(door_delay(), {.kind = EventKind::request, .target = to.value, .item = item});
 }
 
@@ -144,8 +149,15 @@ Duration World::door_delay() {
 
 void World::note(NodeId node, Level level, std::string_view fields) {
   witness(fields);
+  mark_event(fields);
   if (notes_ != nullptr) {
     notes_->line(now_, node, level, fields);
+  }
+}
+
+void World::mark_event(std::string_view fields) {
+  if (const std::size_t at = fields.find("event="); at != std::string_view::npos) {
+    marks.insert(std::string{fields.substr(at, fields.find(' ', at) - at)} + ';');
   }
 }
 

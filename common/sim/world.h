@@ -4,7 +4,9 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,6 +16,7 @@
 #include "common/core/level.h"
 #include "common/core/random.h"
 #include "common/kv/command.h"
+#include "common/kv/members.h"
 #include "common/kv/replica.h"
 #include "common/sim/event_queue.h"
 #include "common/sim/network.h"
@@ -105,6 +108,9 @@ struct Counts {
   }
 };
 
+/// What a run has shown, each once: `event=NAME;` for a log line, `REASON;` for a refusal.
+using Marks = std::set<std::string, std::less<>>;
+
 /// Objects in flight. They are reused, so their strings keep their capacity.
 template <typename T>
 class Pool {
@@ -136,6 +142,7 @@ struct Envelope {
 struct Ask {
   RequestId id;
   Command command;
+  std::optional<MemberChange> change;  // instead of the command
 };
 
 /// An answer in flight.
@@ -171,7 +178,8 @@ class World {
   void send(NodeId from, const Send& send);
   void answer(const Answer& answer);
   /// Sends a client's request to the front door of `to`.
-  void ask(NodeId to, RequestId id, const Command& command);
+  void ask(NodeId to, RequestId id, const Command& command,
+           const std::optional<MemberChange>& change = std::nullopt);
 
   void note(NodeId node, Level level, std::string_view fields);
   /// A log line that is not part of the fingerprint, because it depends on the log level.
@@ -200,8 +208,10 @@ class World {
   Pool<Ask> asks;
   Pool<Told> tells;
   Counts counts;
+  Marks marks;
 
  private:
+  void mark_event(std::string_view fields);
   std::uint32_t enclose(NodeId from, const Send& send, std::uint64_t msg);
   void deliver(NodeId from, const Send& send, std::uint64_t msg, const Fate& fate);
   void report_parts(NodeId from, NodeId to, const Fate& fate);

@@ -1,0 +1,226 @@
+#include "common/sim/operated_cluster.h"
+
+#include <utility>
+
+#include "common/wire/logfmt.h"
+
+namespace kv::sim {
+namespace {
+
+/// To a node, the operator's stop is a fault with this number.
+constexpr auto stopped_by_operator = static_cast<std::uint32_t>(faults_max);
+
+RequestId operators_request(std::uint64_t number) {
+  return {std::uint64_t{operator_client} << request_client_shift | number};
+}
+
+bool breaks_leases(const Fault& fault) {
+  return fault.kind == FaultKind::clock &&
+         (fault.jump > Duration{} || fault.rate < percent(95) || fault.rate > percent(105));
+}
+
+}  // namespace
+
+OperatedCluster::OperatedCluster(World& world, OperatedProtocol& protocol,
+                                 const std::vector<std::unique_ptr<Node>>& nodes,
+                                 const OperatorHabits& habits, Callbacks callbacks)
+    : world_(world),
+      protocol_(protocol),
+      nodes_(nodes),
+      habits_(habits),
+      callbacks_(std::move(callbacks)),
+      random_(world.random_for("flags", 0)),
+      machines_(nodes.size()),
+      finder_(protocol, habits.founders),
+      operator_(*this, static_cast<std::uint32_t>(nodes.size()), habits,
+                world.random_for("operator", 0)),
+      strikes_(random_.chance(0.3)),
+      strike_loses_disk_(random_.chance(protocol.needs_majority() ? 0.03 : 0.3)) {
+  for (std::uint32_t i = 0; i < machines_.size(); ++i) {
+    machines_[i].flags = i < habits_.founders ? Flags::founder : Flags::join;
+  }
+  protocol.take_flags_from(
+      [this](NodeId self, std::uint64_t seed) { return flags_of(self, seed); });
+  world_.after(std::chrono::milliseconds{50}, {.kind = EventKind::operate});
+}
+
+void OperatedCluster::handle(const Event& event) {
+  if (event.kind == EventKind::operate) {
+    return look();
+  }
+  const Told told = world_.tells[event.item];
+  world_.tells.give(event.item);
+  operator_.on_answer(told.id.value - operators_request(0).value, told.reply);
+}
+
+void OperatedCluster::begin_repair(Duration within) {
+  repair_until_ = world_.now() + within + repair_time_max;
+  operator_.begin_repair();
+}
+
+void OperatedCluster::look() {
+  const Duration pause = operator_.look(world_.now());
+  if (operator_.is_done()) {
+    return callbacks_.after_repair(true);
+  }
+  if (repair_until_ != never && finder_.lacks_disks()) {
+    note_excuse(Excuse::disks_lost);
+    return callbacks_.after_repair(false);
+  }
+  if (world_.now() > repair_until_) {
+    return world_.fail("every_member_answers_after_the_repair",
+                       "the operator waits: " + operator_.waits_for());
+  }
+  world_.after(pause, {.kind = EventKind::operate});
+}
+
+// --- what only the simulator sees ----------------------------------------------------------------
+
+void OperatedCluster::see(NodeId node) {
+  const Node& stepped = this->node(node);
+  finder_.see(node, stepped.replica());
+  if (stepped.refused() && !machine(node).was_refused) {
+    finder_.lose_disk(node, false);
+  }
+  machine(node).was_refused = stepped.refused();
+  if (is_void() && excuse_ == Excuse::none) {
+    note_excuse(finder_.for_wrong_answers());
+  }
+}
+
+void OperatedCluster::see_fault(std::uint32_t index, const Fault& fault, NodeId node) {
+  if (breaks_leases(fault)) {
+    finder_.void_leases();
+  }
+  Machine& struck = machine(node);
+  if (fault.kind == FaultKind::crash && !fault.lasts && fault.until.empty()) {
+    struck.deaths.push_back(index);
+    finder_.lose_disk(node, false);
+  }
+  if (fault.damage == DiskDamage::wiped || fault.damage == DiskDamage::older) {
+    const bool is_older = fault.damage == DiskDamage::older;
+    finder_.lose_disk(node, is_older);
+    finder_.replace_directory(node);
+    struck.flags = is_older ? struck.flags_at_last_start : Flags::undecided;
+  }
+}
+
+void OperatedCluster::note_excuse(Excuse excuse) {
+  excuse_ = excuse;
+  world_.note({0}, Level::warn,
+              wire::LogFields{}.add("event", "excused").add("why", name_of(excuse)).text());
+}
+
+/// The manual says --join. A founder's old flags are a mistake, which is drawn more often where it
+/// must do no harm.
+OperatedProtocol::Flags OperatedCluster::flags_of(NodeId self, std::uint64_t seed) {
+  Machine& starting = machine(self);
+  const bool is_reached = std::exchange(starting.is_reached, false);
+  if (starting.flags == Flags::undecided) {
+    const double often = is_reached ? 0.8 : 0.1;
+    starting.flags =
+        self.value <= habits_.founders && random_.chance(often) ? Flags::founder : Flags::join;
+  }
+  starting.flags_at_last_start = starting.flags;
+  // A replica without peers can't be started with --join.
+  const bool founds = starting.flags == Flags::founder || nodes_.size() == 1;
+  if (founds) {
+    finder_.start_as_founder(self, is_reached);
+  }
+  std::vector<NodeId> named;
+  for (std::uint32_t each = 1; each <= (founds ? habits_.founders : nodes_.size()); ++each) {
+    if (founds || each != self.value) {
+      named.push_back({each});
+    }
+  }
+  starting.first_seed = starting.first_seed == 0 ? seed : starting.first_seed;
+  return {.nodes = std::move(named), .seed = habits_.keeps_seed ? starting.first_seed : seed};
+}
+
+// --- the console ---------------------------------------------------------------------------------
+
+NodeStatus OperatedCluster::status(NodeId id) const {
+  using enum NodeStatus::State;
+  const Node& asked = node(id);
+  NodeStatus status;
+  if (!asked.up() || asked.paused()) {
+    status.state = asked.up() ? silent : asked.refused() ? damaged : down;
+    return status;
+  }
+  MemberList list = dynamic_cast<const Members&>(*asked.replica()).members();
+  status.state = list.introduction.standing == DiskStanding::waiting ? refused : running;
+  status.leader = list.leader;
+  status.members = std::move(list.members);
+  for (const auto& peer : nodes_) {
+    if (!peer->up() || peer->paused() || !world_.network.open({id, peer->id()}) ||
+        !world_.network.open({peer->id(), id})) {
+      status.missing.push_back(peer->id());
+    }
+  }
+  return status;
+}
+
+void OperatedCluster::stop(NodeId id) {
+  note_command("stop", id);
+  node(id).arm(stopped_by_operator, CrashPoint::now, DiskDamage::none);
+  callbacks_.after_step(id);
+}
+
+void OperatedCluster::start(NodeId id) {
+  note_command("start", id);
+  node(id).lift(stopped_by_operator);
+  callbacks_.after_step(id);
+}
+
+void OperatedCluster::start_empty(NodeId id) {
+  static_cast<void>(protocol_.may_lose_disk(id));  // so that its invariants know
+  node(id).arm(stopped_by_operator, CrashPoint::now, DiskDamage::wiped);
+  callbacks_.after_step(id);
+  finder_.give_up_disk(id);
+  finder_.replace_directory(id);
+  machine(id).flags = random_.chance(0.2) ? Flags::undecided : Flags::join;
+  for (const std::uint32_t death : std::exchange(machine(id).deaths, {})) {
+    node(id).lift(death);
+  }
+  start(id);
+}
+
+void OperatedCluster::change(NodeId at, std::uint64_t number, const MemberChange& change) {
+  note_command(command_of(change.verb), change.node, at);
+  if (!change.dead) {
+    finder_.void_leases();
+  }
+  world_.ask(at, operators_request(number), {}, change);
+  if (strikes_ && repair_until_ == never && random_.chance(0.4)) {
+    strike_during_change(at, change.node);
+  }
+}
+
+/// A change takes milliseconds, so the scenario's faults rarely meet one.
+void OperatedCluster::strike_during_change(NodeId at, NodeId on) {
+  using std::chrono::milliseconds;
+  Fault crash;
+  crash.who = std::to_string((random_.chance(0.7) ? at : on).value);
+  crash.at = world_.now().time_since_epoch() +
+             random_.between(Duration{1}, Duration{milliseconds{1 << random_.below(6)}});
+  crash.lasts = random_.between(milliseconds{5}, milliseconds{300});
+  if (random_.chance(0.5) && std::exchange(strike_loses_disk_, false)) {
+    crash.damage = DiskDamage::wiped;
+  }
+  callbacks_.add_fault(crash);
+}
+
+void OperatedCluster::request(NodeId at, std::uint64_t number, const Command& command) {
+  world_.ask(at, operators_request(number), command);
+}
+
+void OperatedCluster::note_command(std::string_view verb, NodeId on, NodeId at) {
+  wire::LogFields fields;
+  fields.add("event", "operator").add("verb", verb).add("on", on.value);
+  if (at.value != 0) {
+    fields.add("at", at.value);
+  }
+  world_.note({0}, Level::info, fields.text());
+}
+
+}  // namespace kv::sim
