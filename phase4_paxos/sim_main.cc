@@ -20,7 +20,6 @@ std::vector<sim::RareBranch> rare_branches() {
       {"frontend_bytes_max", "too many commands wait"},
       {"image_lent", "event=image_lent;"},
       {"image_taken", "event=image_taken;"},
-      {"older_copy", "has an older copy"},
       {"no_member", "is no member"},
   });
 }

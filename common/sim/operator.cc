@@ -143,6 +143,9 @@ void Operator::repair(NodeId node) {
     seen.failures = 0;
     return console_.start_empty(node);  // phase 3 may need to hear that the disk is gone
   }
+  if (seen.status.state == State::refused && std::exchange(seen.is_refused_removal, false)) {
+    return console_.stop(node);  // phase 3 forces out only what has stopped
+  }
   const bool may_add = standing_of(node) && !seen.missing_since && !has_no_process(seen.status) &&
                        seen.failures % (3 * failures_max) < failures_max;
   if (may_add && (seen.unfinished == MemberVerb::add || random_.chance(0.5))) {

@@ -28,7 +28,7 @@ inline OperatorHabits draw_habits(std::uint32_t nodes, std::uint64_t seed) {
   habits.members_least = random.chance(0.35)  ? from(1, 2)
                          : random.chance(0.7) ? from(3, 3)
                                               : from(4, 5);
-  habits.founders = from(random.chance(0.7) ? habits.members_least : 1, nodes);
+  habits.founders = from(random.chance(0.8) ? habits.members_least : 1, nodes);
   habits.missing_max = random.between(std::chrono::milliseconds{100}, std::chrono::seconds{2});
   habits.forces = random.chance(0.05);
   habits.keeps_seed = random.chance(0.2);

@@ -73,8 +73,10 @@ Simulator::~Simulator() = default;
 void Simulator::call_operator(std::uint64_t seed) {
   auto* const protocol = dynamic_cast<OperatedProtocol*>(&protocol_);
   if (protocol != nullptr && protocol->operated()) {
+    OperatorHabits habits = draw_habits(scenario_.nodes, seed);
+    habits.missing_max *= protocol->needs_majority() ? 3 : 1;  // writes continue meanwhile
     operated_ = std::make_unique<OperatedCluster>(
-        world_, *protocol, nodes_, draw_habits(scenario_.nodes, seed),
+        world_, *protocol, nodes_, habits,
         OperatedCluster::Callbacks{.after_step = [this](NodeId node) { check_cluster(node); },
                                    .after_repair = [this](bool serves) { demand_answers(serves); },
                                    .add_fault = [this](const Fault& fault) { add(fault); }});

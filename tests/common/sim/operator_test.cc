@@ -1,0 +1,89 @@
+// The simulated operator, the runs that are excused, and what many runs must show.
+#include <string>
+#include <variant>
+
+#include <boost/test/unit_test.hpp>
+
+#include "common/sim/coverage.h"
+#include "common/sim/operator_habits.h"
+#include "common/sim/scenario_text.h"
+#include "common/sim/simulator.h"
+#include "phase5_raft/sim_protocol.h"
+
+BOOST_AUTO_TEST_SUITE(sim_operator)
+
+namespace {
+
+using namespace kv;
+
+struct OperatedRun {
+  sim::Outcome outcome;
+  sim::Marks marks;
+};
+
+/// Three founders under Raft, and an operator who keeps all three.
+OperatedRun run_operated(const std::string& faults) {
+  std::uint64_t seed = 1;
+  while (sim::draw_habits(3, seed).members_least < 3 || sim::draw_habits(3, seed).founders < 3) {
+    ++seed;
+  }
+  const auto parsed =
+      sim::parse_scenario("nodes 3\nload clients=1 operations=10 keys=1\n" + faults +
+                          "expect linearizable\nexpect answers within=10s\n");
+  const auto* const scenario = std::get_if<sim::Scenario>(&parsed);
+  BOOST_REQUIRE(scenario != nullptr);
+  const auto protocol = raft::make_simulated_raft(Level::info, true);
+  sim::Simulator simulator{*protocol, *scenario, seed};
+  return {.outcome = simulator.run(), .marks = simulator.marks()};
+}
+
+const sim::ProtocolTraits counted_traits{
+    .name = "counted",
+    .members_change = true,
+    .branches = {{"full", "too many"}, {"image", "event=image;"}}};
+
+}  // namespace
+
+BOOST_AUTO_TEST_CASE(all_disks_can_be_lost_one_after_another_without_an_excuse) {
+  const OperatedRun run = run_operated(
+      "at 1s for 100ms crash 1 disk=wiped\nat 5s for 100ms crash 2 disk=wiped\nat 9s crash 3\n");
+  BOOST_TEST(!run.outcome.violation.has_value());
+  BOOST_TEST(name_of(run.outcome.excuse) == "none");
+  BOOST_TEST(run.marks.contains("event=removed;") || run.marks.contains("event=refused;"));
+}
+
+BOOST_AUTO_TEST_CASE(the_disks_of_a_majority_are_lost_as_drawn_and_excuse_the_run) {
+  const OperatedRun run =
+      run_operated("at 1s for 100ms crash 1 disk=wiped\nat 1s for 100ms crash 2 disk=wiped\n");
+  BOOST_TEST(!run.outcome.violation.has_value());
+  BOOST_TEST(name_of(run.outcome.excuse) == "disks_lost");
+}
+
+BOOST_AUTO_TEST_CASE(a_cluster_that_stands_still_without_an_excuse_fails_its_run) {
+  const OperatedRun run = run_operated("at 1s cut 1 2\nat 1s cut 1 3\nat 1s cut 2 3\n");
+  BOOST_TEST(run.outcome.violation.value_or(sim::Violation{}).invariant ==
+             "every_member_answers_after_the_repair");
+}
+
+BOOST_AUTO_TEST_CASE(many_runs_fall_short_if_more_than_one_in_twenty_is_excused) {
+  sim::Coverage coverage{counted_traits};
+  for (int run = 0; run < 1000; ++run) {
+    coverage.add(run < 50 ? sim::Excuse::disks_lost : sim::Excuse::none, 0);
+    BOOST_REQUIRE(coverage.shortfall(false).empty());
+  }
+  coverage.add(sim::Excuse::second_founding, 0);
+  BOOST_TEST(coverage.shortfall(false).starts_with("too few runs demand progress"));
+  BOOST_TEST(coverage.text().starts_with(
+      "excused: 51 of 1001 runs; disks_lost=50 forced_removal=0 second_founding=1\n"));
+}
+
+BOOST_AUTO_TEST_CASE(a_branch_that_no_run_reaches_is_named) {
+  sim::Coverage coverage{counted_traits};
+  coverage.add(sim::Excuse::none, sim::branches_reached(counted_traits.branches,
+                                                        {"too many wait;", "event=image_taken;"}));
+  BOOST_TEST(coverage.text().ends_with("runs that reached: full=1 image=0\n"));
+  BOOST_TEST(coverage.shortfall(true) == "never reached: image\n");
+  BOOST_TEST(coverage.shortfall(false).empty());
+}
+
+BOOST_AUTO_TEST_SUITE_END()
