@@ -389,10 +389,10 @@ void Coordinator::answer(Instant now, std::uint64_t ticket, Reply reply, Effects
 void Coordinator::deny(Instant now, const Asker& asker, const std::vector<TxnId>& aborted,
                        Reply reply, Effects& out) {
   if (!aborted.empty() && !outbox_.peers().empty()) {
-    denials_.add(now, aborted, asker, std::move(reply));
-  } else {
-    send_answer(asker, std::move(reply), out);
+    return denials_.add(now, aborted, asker, std::move(reply));
   }
+  witness_denial(options_, aborted);
+  send_answer(asker, std::move(reply), out);
 }
 
 void Coordinator::refuse(Asker asker, Status status, std::string why, Effects& out) {

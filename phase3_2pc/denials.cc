@@ -4,6 +4,14 @@
 
 namespace kv::two_phase {
 
+void witness_denial(const TwoPhaseOptions& options, const std::vector<TxnId>& aborted) {
+  if (options.witness != nullptr) {
+    for (const TxnId& txn : aborted) {
+      options.witness->denied(txn);
+    }
+  }
+}
+
 void Denials::add(Instant now, const std::vector<TxnId>& aborted, const Asker& asker, Reply reply) {
   look_at_ = waiting_.empty() ? now + options_.resend_after : look_at_;
   waiting_[++last_number_] = {.asker = asker,
@@ -23,11 +31,7 @@ void Denials::on_ack(NodeId from, const TxnId& txn, const Answer& answer) {
   const auto confirmed = unconfirmed_.extract({txn, from});
   if (confirmed && --waiting_.at(confirmed.mapped()).acks_missing == 0) {
     const auto done = waiting_.extract(confirmed.mapped());
-    if (options_.witness != nullptr) {
-      for (const TxnId& each : done.mapped().aborted) {
-        options_.witness->denied(each);
-      }
-    }
+    witness_denial(options_, done.mapped().aborted);
     answer(done.mapped().asker, std::move(done.mapped().reply));
   }
 }

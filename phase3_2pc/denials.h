@@ -63,4 +63,7 @@ class Denials {
   Instant look_at_ = never;
 };
 
+/// Tells the Witness, if there is one, that a client hears of these aborts.
+void witness_denial(const TwoPhaseOptions& options, const std::vector<TxnId>& aborted);
+
 }  // namespace kv::two_phase

@@ -341,6 +341,7 @@ void DiskIdentity::speak_if_vouched_for(Instant now, IdentityOutput& output) {
 }
 
 void DiskIdentity::speak(std::uint64_t since, IdentityOutput& output) {
+  check(since >= since_);  // rule 4: no older list ends a wait
   standing_ = DiskStanding::member;
   since_ = since;
   expected_ = false;

@@ -33,6 +33,10 @@ class ExcuseFinder {
   /// The operator has used --force, or a clock is too wrong for a lease.
   void void_leases() { leases_are_void_ = true; }
 
+  /// The ID of the node's directory; 0: none yet.
+  std::uint64_t disk_of(NodeId node) const {
+    return seen_.contains(node) ? seen_.at(node).disk : 0;
+  }
   /// An event after which answers may be wrong, so that the run proves nothing more.
   Excuse for_wrong_answers() const { return for_wrong_answers_; }
   /// Whether too few disks are left for any operator to continue.

@@ -35,7 +35,7 @@ OperatedCluster::OperatedCluster(World& world, OperatedProtocol& protocol,
       operator_(*this, static_cast<std::uint32_t>(nodes.size()), habits,
                 world.random_for("operator", 0)),
       strikes_(random_.chance(0.3)),
-      strike_loses_disk_(random_.chance(protocol.needs_majority() ? 0.02 : 0.3)) {
+      strike_loses_disk_(random_.chance(protocol.needs_majority() ? 0.02 : 0.2)) {
   for (std::uint32_t i = 0; i < machines_.size(); ++i) {
     machines_[i].flags = i < habits_.founders ? Flags::founder : Flags::join;
   }
@@ -79,6 +79,10 @@ void OperatedCluster::look() {
 void OperatedCluster::see(NodeId node) {
   const Node& stepped = this->node(node);
   finder_.see(node, stepped.replica());
+  if (const std::uint64_t old = machine(node).emptied_disk;
+      old != 0 && finder_.disk_of(node) == old) {
+    world_.fail("an_empty_disk_gets_a_new_id", "node " + std::to_string(node.value));
+  }
   if (stepped.refused() && !machine(node).was_refused) {
     finder_.lose_disk(node, false);
   }
@@ -99,6 +103,7 @@ void OperatedCluster::see_fault(std::uint32_t index, const Fault& fault, NodeId 
   }
   if (fault.damage == DiskDamage::wiped || fault.damage == DiskDamage::older) {
     const bool is_older = fault.damage == DiskDamage::older;
+    struck.emptied_disk = is_older ? 0 : finder_.disk_of(node);
     finder_.lose_disk(node, is_older);
     finder_.replace_directory(node);
     struck.flags = is_older ? struck.flags_at_last_start : Flags::undecided;
@@ -176,6 +181,7 @@ void OperatedCluster::start_empty(NodeId id) {
   static_cast<void>(protocol_.may_lose_disk(id));  // so that its invariants know
   node(id).arm(stopped_by_operator, CrashPoint::now, DiskDamage::wiped);
   callbacks_.after_step(id);
+  machine(id).emptied_disk = finder_.disk_of(id);
   finder_.give_up_disk(id);
   finder_.replace_directory(id);
   machine(id).flags = random_.chance(0.2) ? Flags::undecided : Flags::join;
@@ -191,20 +197,26 @@ void OperatedCluster::change(NodeId at, std::uint64_t number, const MemberChange
     finder_.void_leases();
   }
   world_.ask(at, operators_request(number), {}, change);
-  if (strikes_ && repair_until_ == never && random_.chance(0.4)) {
-    strike_during_change(at, change.node);
+  if (repair_until_ == never) {
+    strike_during_change(at, change);
   }
 }
 
 /// A change takes milliseconds, so the scenario's faults rarely meet one.
-void OperatedCluster::strike_during_change(NodeId at, NodeId on) {
-  using std::chrono::milliseconds;
+void OperatedCluster::strike_during_change(NodeId at, const MemberChange& change) {
+  using std::chrono::microseconds;
+  // Where one disk is enough, the hardest loss is that of the only member that was to stay.
+  const bool strikes_last = !protocol_.needs_majority() && change.verb == MemberVerb::remove &&
+                            status(at).members.size() == 2 && random_.chance(0.1);
+  if (!strikes_last && !(strikes_ && random_.chance(0.4))) {
+    return;
+  }
+  const Duration delay_max = microseconds{1000} * (1 << (strikes_last ? 0 : random_.below(6)));
   Fault crash;
-  crash.who = std::to_string((random_.chance(0.7) ? at : on).value);
-  crash.at = world_.now().time_since_epoch() +
-             random_.between(Duration{1}, Duration{milliseconds{1 << random_.below(6)}});
-  crash.lasts = random_.between(milliseconds{5}, milliseconds{300});
-  if (random_.chance(0.5) && std::exchange(strike_loses_disk_, false)) {
+  crash.who = std::to_string((strikes_last || random_.chance(0.7) ? at : change.node).value);
+  crash.at = world_.now().time_since_epoch() + random_.between(microseconds{250}, delay_max);
+  crash.lasts = random_.between(microseconds{5000}, microseconds{300'000});
+  if (strikes_last || (random_.chance(0.5) && std::exchange(strike_loses_disk_, false))) {
     crash.damage = DiskDamage::wiped;
   }
   callbacks_.add_fault(crash);

@@ -52,6 +52,7 @@ class OperatedCluster final : private Console {
     Flags flags = Flags::undecided;  // they belong to the directory
     Flags flags_at_last_start = Flags::undecided;
     std::uint64_t first_seed = 0;
+    std::uint64_t emptied_disk = 0;  // the ID that its directory had before it was emptied
     bool is_reached = false;
     bool was_refused = false;
     std::vector<std::uint32_t> deaths;  // the faults that keep it down for good
@@ -66,7 +67,7 @@ class OperatedCluster final : private Console {
 
   void look();
   OperatedProtocol::Flags flags_of(NodeId self, std::uint64_t seed);
-  void strike_during_change(NodeId at, NodeId on);
+  void strike_during_change(NodeId at, const MemberChange& change);
   void note_command(std::string_view verb, NodeId on, NodeId at = {});
   void note_excuse(Excuse excuse);
   Node& node(NodeId id) const { return *nodes_.at(id.value - 1); }
