@@ -49,7 +49,7 @@ BOOST_AUTO_TEST_CASE(all_disks_can_be_lost_one_after_another_without_an_excuse) 
       "at 1s for 100ms crash 1 disk=wiped\nat 5s for 100ms crash 2 disk=wiped\nat 9s crash 3\n");
   BOOST_TEST(!run.outcome.violation.has_value());
   BOOST_TEST(name_of(run.outcome.excuse) == "none");
-  BOOST_TEST(run.marks.contains("event=removed;") || run.marks.contains("event=refused;"));
+  BOOST_TEST(run.marks.contains("event=disk_wiped;"));
 }
 
 BOOST_AUTO_TEST_CASE(the_disks_of_a_majority_are_lost_as_drawn_and_excuse_the_run) {
