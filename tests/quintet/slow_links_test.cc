@@ -33,7 +33,8 @@ struct SlowRun final : sim::NoteSink {
         events));
     sim::Simulator simulator{*protocol, scenario, 1, this};
     BOOST_TEST(!simulator.run().violation.has_value());
-    last_result = simulator.history().back().result;
+    const sim::Operation& last = simulator.history().back();
+    last_result = last.key == "long" ? last.result : Status::unknown;  // otherwise nobody was asked
   }
 
   void line(Instant at, NodeId, Level, std::string_view fields) override {
@@ -90,7 +91,7 @@ BOOST_AUTO_TEST_CASE(election_timeouts_grow_until_a_leader_works_and_then_are_no
   for (const int phase : {4, 5}) {
     BOOST_TEST_CONTEXT("phase " << phase) {
       const std::string events = all_links("at 2s for 38s", "delay=300ms") +
-                                 "at 2s for 1s crash leader\nat 30s ask leader put k v\n";
+                                 "at 2s for 1s crash leader\nat 30s ask leader put long v\n";
       BOOST_TEST((SlowRun{phase, events + "end 39s\n"}.last_result == Status::ok));
       const SlowRun later{phase, events + "at 42s crash leader\nend 42600ms\n"};
       BOOST_TEST((later.elections.back() > std::chrono::seconds{42}));
