@@ -122,6 +122,7 @@ struct Station {
 /// Station i is node i + 1. Each knows all addresses, and is connected to all.
 inline void connect_all(const std::vector<Station*>& stations) {
   std::vector<host::Endpoint> addresses;
+  addresses.reserve(stations.size());
   for (const Station* station : stations) {
     addresses.push_back(station->server->address());
   }
