@@ -7,35 +7,19 @@
 #include "common/core/hash.h"
 #include "common/core/quorum.h"
 #include "common/core/random.h"
+#include "common/kv/fresh_id.h"
+#include "common/wire/introduction.h"
 #include "phase3_2pc/notes.h"
 
 namespace kv::two_phase {
 namespace {
 
 constexpr unsigned count_shift = 32;  // in a list's version: see DisksOfCluster
-constexpr std::size_t address_bytes_max = 256;
-constexpr std::size_t askers_max = 16;
-constexpr const char* still_answers = " still answers on its old disk: stop it, or remove it first";
-constexpr const char* under_way = "the change is under way";
-
-const char* refusal_of(const MemberChange& change) {
-  if (change.verb == MemberVerb::transfer) {
-    return "two-phase commit has no leader to hand over";
-  }
-  if (change.node.value == 0) {
-    return "nodes are numbered from 1";
-  }
-  return change.address.size() > address_bytes_max ? "the address is too long" : nullptr;
-}
 
 }  // namespace
 
-std::string MemberChanges::text_of(NodeId node) {
-  return "replica " + std::to_string(node.value);
-}
-
 std::string MemberChanges::may_have_gone_on(NodeId maker) {
-  return text_of(maker) +
+  return node_text(maker) +
          " may have continued without the others: restart it, on an empty disk if its own is lost";
 }
 
@@ -62,82 +46,89 @@ void MemberChanges::ask(Instant now, RequestId id, const MemberChange& change, E
   const auto refuse = [&](Status status, std::string why) {
     out.answers.push_back({id, {.status = status, .value = {}, .why = std::move(why)}});
   };
-  if (const char* const why = two_phase::refusal_of(change)) {
-    return refuse(Status::bad_request, why);
+  if (change.verb == MemberVerb::transfer) {
+    return refuse(Status::bad_request, "two-phase commit has no leader to hand over");
   }
   if (!identity_.speaks()) {
     return refuse(Status::unavailable, "this replica is no member");
   }
-  if (wish_ && (wish_->what != change || wish_->asked.size() >= askers_max)) {
-    return refuse(Status::unavailable, "another change of the members is under way");
-  }
-  if (!wish_) {
-    wish_ = {.what = change,
-             .asked = {},
-             .was_silent = is_silent(change.node) || has_lost_disk(now, change.node),
-             .boot = std::max(participant_.boot_of(change.node), lived_[change.node])};
-    ++version_;  // from now on this replica accepts messages from the new node
-  }
-  wish_->asked.push_back(id);
-  wish_->until = now + options_.change_patience;
-}
-
-void MemberChanges::answer(Status status, const std::string& why, Effects& out) {
-  for (const RequestId id : std::exchange(wish_->asked, {})) {
-    out.answers.push_back({id, {.status = status, .value = {}, .why = why}});
+  if (request_.ask(now, options_.change_patience, id, change, out.answers)) {
+    was_silent_ = is_silent(change.node) || has_lost_disk(now, change.node);
+    boot_ = std::max(participant_.boot_of(change.node), lived_[change.node]);
+    waits_for_ = another_change_runs;
   }
 }
 
 void MemberChanges::end(Status status, const std::string& why, Effects& out) {
   if (status != Status::ok) {
-    note(
-        out, options_.note_level, Level::warn, coordinator_role, "members_unchanged",
-        [&](wire::LogFields& fields) { fields.add("on", wish_->what.node.value).add("why", why); });
+    note(out, options_.note_level, Level::warn, coordinator_role, "members_unchanged",
+         [&](wire::LogFields& fields) {
+           fields.add("on", request_.what().node.value).add("why", why);
+         });
   }
-  answer(status, why, out);
-  wish_.reset();
-  ++version_;
+  request_.end(status, why, out.answers);
 }
 
 /// Continues a proposed change, also if its client no longer waits.
 void MemberChanges::go_on(Instant now, Effects& out) {
-  const bool in_time = now < wish_->until;
-  if (!proposal_ && in_time) {
-    const std::string why = propose(now, out);
-    if (wish_) {
-      wish_->waits_for = why;
-    }
-  } else if (proposal_ && !in_time) {
-    answer(Status::unavailable, under_way, out);
-  } else if (!in_time) {
-    end(Status::unavailable, std::string{wish_->waits_for}, out);
+  if (!request_.is_late(now)) {
+    waits_for_ = proposal_ ? waits_for_ : propose(now, out);
+  } else if (request_.has_begun()) {
+    request_.answer(Status::unknown, change_not_committed, out.answers);
+  } else {
+    end(Status::unavailable, waits_for_, out);
   }
+}
+
+ChangeFacts MemberChanges::facts(Instant now) const {
+  const NodeId node = request_.what().node;
+  ChangeFacts facts{.list = this->now(),
+                    .learners = {},
+                    .replies = request_.replies(now, identity_),
+                    .answers = !is_silent(node),
+                    .members_max = members_max,
+                    .has_log = false};
+  for (DiskOfMember& member : facts.list.members) {
+    member.disk = disk_of(member);
+    const Announcement* const said = identity_.announcement_of(member.node, member.disk);
+    if (member.node == node && said != nullptr) {
+      facts.answered_since = facts.answers && said->heard >= request_.since();
+    }
+  }
+  return facts;
 }
 
 /// Returns what the change still waits for.
 std::string MemberChanges::propose(Instant now, Effects& out) {
-  DisksOfCluster next = this->now();
-  std::optional<NodeId> newcomer;
-  std::string why = wish_->what.verb == MemberVerb::add ? plan_add(now, next, newcomer, out)
-                                                        : plan_remove(now, next, out);
-  if (!wish_ || !why.empty()) {
-    return why;
+  for (const NodeId node : request_.take_questions(now, identity_)) {
+    outbox_.tell(node, wire::encode_introduction(identity_.question()));
   }
+  Ruling ruling = rule_on(request_.what(), facts(now));
+  DisksOfCluster& next = ruling.next;
+  if (const auto status = ruling.status()) {
+    end(*status, ruling.why, out);
+  } else if (ruling.step == ChangeStep::remove) {
+    ruling.why = plan_remove(now, next, out);
+  }
+  if (!request_ || !ruling.why.empty()) {
+    return ruling.why;
+  }
+  const auto newcomer = ruling.admits() ? std::optional{request_.what().node} : std::nullopt;
   if (const std::string refusal = refusal_to_force(now, next); !refusal.empty()) {
-    dead_.erase(wish_->what.node);
+    dead_.erase(request_.what().node);
     end(Status::bad_request, refusal, out);
     return {};
   }
   for (const DiskOfMember& member : next.members) {
     if (member.node != newcomer && is_silent(member.node)) {
-      return text_of(member.node) + " does not answer";
+      return node_text(member.node) + " does not answer";
     }
   }
   for (const Promised& promised : promises_) {
     const NodeId maker = promised.to.id.coordinator;
     const bool is_lost = maker == newcomer || (is_silent(maker) && next.find(maker) == nullptr);
     if (!is_lost) {
-      return "another change of the members is under way";
+      return another_change_runs;
     }
     const auto is_there = [&](NodeId node) { return node == self_ || !is_silent(node); };
     if (!is_held_up(promised, is_there) && !has_lost_all_disks(now, promised)) {
@@ -145,78 +136,40 @@ std::string MemberChanges::propose(Instant now, Effects& out) {
     }
   }
   begin(now, std::move(next), newcomer);
-  return under_way;
-}
-
-std::string MemberChanges::plan_add(Instant now, DisksOfCluster& next,
-                                    std::optional<NodeId>& newcomer, Effects& out) {
-  const MemberChange& what = wish_->what;
-  const auto member = std::ranges::find(next.members, what.node, &DiskOfMember::node);
-  const std::uint64_t disk = disk_of_applicant(now, what.node);
-  if (disk == 0) {
-    if (member == next.members.end() || is_silent(what.node)) {
-      return text_of(what.node) + " does not answer: start it on an empty disk";
-    }
-    if (what.address.empty() || what.address == member->address) {
-      end(Status::ok, {}, out);
-      return {};
-    }
-    member->address = what.address;
-    return {};
-  }
-  if (member != next.members.end() && !is_silent(what.node)) {
-    return text_of(what.node) + still_answers;
-  }
-  newcomer = what.node;
-  const DiskOfMember fresh{what.node, disk, what.address};
-  if (member != next.members.end()) {
-    *member = fresh;
-  } else if (next.members.size() >= members_max) {
-    end(Status::bad_request, "a cluster can't have more members", out);
-  } else {
-    next.members.insert(std::ranges::upper_bound(next.members, what.node, {}, &DiskOfMember::node),
-                        fresh);
-  }
-  return {};
+  request_.begin();
+  return change_not_committed;
 }
 
 /// Also removes other dead members whose removal was requested, because a list needs all its
 /// members.
 std::string MemberChanges::plan_remove(Instant now, DisksOfCluster& next, Effects& out) {
-  const NodeId node = wish_->what.node;
-  if (next.find(node) == nullptr) {
-    end(Status::ok, {}, out);
-    return {};
-  }
+  const NodeId node = request_.what().node;
   if (node == self_) {
-    const bool last = next.members.size() == 1;
-    end(last ? Status::bad_request : Status::unavailable,
-        last ? "it is the last member" : "ask another replica to remove this one", out);
+    end(Status::unavailable, "ask another replica to remove this one", out);
     return {};
   }
   if (!is_silent(node) && has_lost_disk(now, node)) {
-    return text_of(node) + " answered just now, before it lost its disk";
+    return node_text(node) + " answered just now, before it lost its disk";
   }
   if (is_silent(node)) {
-    if (!wish_->was_silent || participant_.boot_of(node) > wish_->boot) {
-      end(Status::aborted, text_of(node) + " does not answer: stop it, and try again", out);
+    if (!was_silent_ || participant_.boot_of(node) > boot_) {
+      end(Status::aborted, node_text(node) + " does not answer: stop it, and try again", out);
       return {};
     }
-    dead_[node] = wish_->boot;
+    dead_[node] = boot_;
   }
   std::erase_if(dead_, [this](const auto& dead) {
     return !is_silent(dead.first) || participant_.boot_of(dead.first) > dead.second;
   });
-  std::erase_if(next.members, [&](const DiskOfMember& member) {
-    return member.node == node || dead_.contains(member.node);
-  });
+  std::erase_if(next.members,
+                [this](const DiskOfMember& member) { return dead_.contains(member.node); });
   return {};
 }
 
 /// Without a majority, a silent member may hold a lease that no member here knows of. A promised
 /// list counts too, because it may be valid at the silent member.
 std::string MemberChanges::refusal_to_force(Instant now, const DisksOfCluster& next) const {
-  const MemberChange& what = wish_->what;
+  const MemberChange& what = request_.what();
   const auto lacks_majority = [this](const DisksOfCluster& list) {
     const auto answering = std::ranges::count_if(list.members, [this](const DiskOfMember& member) {
       const DiskOfMember* const known = this->now().find(member.node);
@@ -230,12 +183,12 @@ std::string MemberChanges::refusal_to_force(Instant now, const DisksOfCluster& n
   }
   for (const DiskOfMember& member : this->now().members) {
     const DiskOfMember* const stays = next.find(member.node);
-    const bool leaves = stays == nullptr || stays->disk != member.disk;
+    const bool leaves = stays == nullptr || stays->disk != disk_of(member);
     // The empty disk of an `add` proves nothing: it may be another machine's.
     const bool is_dead = std::ranges::find(*what.dead, member.node) != what.dead->end() ||
                          (stays == nullptr && has_lost_disk(now, member.node));
     if (leaves && is_silent(member.node) && !is_dead) {
-      return text_of(member.node) +
+      return node_text(member.node) +
              " does not answer, and the others are no majority. If it still runs, it can serve old "
              "values for ever. Stop it first, or use --force if it is dead";
     }
@@ -251,27 +204,16 @@ std::vector<Member> MemberChanges::members() const {
   for (const auto& [node, leaving] : left_) {
     members.push_back({node, leaving.address, MemberStanding::leaving});
   }
-  if (wish_ && wish_->what.verb == MemberVerb::add) {
-    const auto member = std::ranges::find(members, wish_->what.node, &Member::node);
-    if (member == members.end()) {
-      members.push_back({wish_->what.node, wish_->what.address, MemberStanding::joining});
-    } else if (!wish_->what.address.empty()) {
-      member->address = wish_->what.address;  // it may replace a lost node
+  for (const Member& comer : invited()) {
+    if (std::ranges::find(members, comer.node, &Member::node) == members.end()) {
+      members.push_back(comer);
     }
   }
   std::ranges::sort(members, {}, &Member::node);
   return members;
 }
 
-std::vector<Member> MemberChanges::invited() const {
-  if (!wish_ || wish_->what.verb != MemberVerb::add) {
-    return {};
-  }
-  return {{wish_->what.node, wish_->what.address, MemberStanding::joining}};
-}
-
-void MemberChanges::on_applicant(Instant now, NodeId node, std::uint64_t disk) {
-  applicants_[node] = {.disk = disk, .heard = now};
+void MemberChanges::on_applicant(NodeId node, std::uint64_t disk) {
   if (proposal_ && proposal_->newcomer == node &&
       proposal_->proposal.next.now.find(node)->disk != disk) {
     proposal_->refused = another_disk;
@@ -280,10 +222,8 @@ void MemberChanges::on_applicant(Instant now, NodeId node, std::uint64_t disk) {
 
 /// 0: `node` does not wait to become a member.
 std::uint64_t MemberChanges::disk_of_applicant(Instant now, NodeId node) const {
-  const auto applicant = applicants_.find(node);
-  const bool applies =
-      applicant != applicants_.end() && now - applicant->second.heard < options_.silence;
-  return applies ? applicant->second.disk : 0;
+  const Announcement* const applicant = identity_.applicants().of(now, node);
+  return applicant == nullptr ? 0 : applicant->disk;
 }
 
 /// A member waits on another disk than its own. Its last messages may have come a moment ago.
@@ -295,10 +235,16 @@ bool MemberChanges::has_lost_disk(Instant now, NodeId node) const {
 
 // --- the one who makes the change ----------------------------------------------------------------
 
-void MemberChanges::complete_first_list(Instant now) {
+void MemberChanges::complete_list(Instant now) {
   const std::vector<DiskOfMember>& members = this->now().members;
-  if (this->now().cluster != 0 || !identity_.speaks() || members.front().node != self_ ||
-      holds_still() || now < completes_at_) {
+  if (!identity_.speaks() || members.front().node != self_ || holds_still() ||
+      now < completes_at_) {
+    return;
+  }
+  const auto lacks_address = [this](const DiskOfMember& member) {
+    return member.address.empty() && !identity_.address_of(member.node, member.disk).empty();
+  };
+  if (this->now().cluster != 0 && std::ranges::none_of(members, lacks_address)) {
     return;
   }
   const bool all_there = std::ranges::none_of(members, [this](const DiskOfMember& member) {
@@ -316,6 +262,25 @@ std::uint64_t MemberChanges::disk_of(const DiskOfMember& member) const {
   return member.node == self_ ? identity_.disk() : identity_.first_disk_of(member.node);
 }
 
+FeatureLevel MemberChanges::promised_level() const {
+  FeatureLevel level = now().feature_level;
+  for (const Promised& promised : promises_) {
+    level = std::max(level, promised.to.next.now.feature_level);
+  }
+  return level;
+}
+
+/// A lost proposer may have committed its raise, so the list that replaces it keeps the level. But
+/// a member with an older program has not promised that raise.
+FeatureLevel MemberChanges::level_to_keep() const {
+  const FeatureLevel promised = promised_level();
+  const bool is_supported = std::ranges::all_of(now().members, [&](const DiskOfMember& member) {
+    const Announcement* const said = identity_.announcement_of(member.node, member.disk);
+    return said == nullptr || said->feature_level_max >= promised;
+  });
+  return is_supported ? promised : now().feature_level;
+}
+
 /// The version is higher than that of any list that was promised here.
 void MemberChanges::begin(Instant now, DisksOfCluster next, std::optional<NodeId> newcomer) {
   const DisksOfCluster& base = this->now();
@@ -325,10 +290,15 @@ void MemberChanges::begin(Instant now, DisksOfCluster next, std::optional<NodeId
   }
   next.version = ((newest >> count_shift) + 1) << count_shift | self_.value;
   if (next.cluster == 0) {
-    next.cluster = Random{identity_.disk() ^ next.version}.next() | 1;
+    Random random{identity_.disk()};
+    next.cluster = fresh_id(random, now);
   }
+  next.feature_level = std::max(next.feature_level, level_to_keep());
   for (DiskOfMember& member : next.members) {
     member.disk = disk_of(member);
+    if (member.address.empty()) {
+      member.address = identity_.address_of(member.node, member.disk);
+    }
   }
   Proposal proposal{.id = {self_, coordinator_.boot(), ++last_proposal_},
                     .base = base.version,
@@ -340,7 +310,7 @@ void MemberChanges::begin(Instant now, DisksOfCluster next, std::optional<NodeId
       proposal.next.left.push_back(member.node);
       if (is_silent(member.node) || member.node == newcomer) {
         const auto dead = dead_.find(member.node);
-        proposal.dead.push_back({member.node, dead == dead_.end() ? wish_->boot : dead->second});
+        proposal.dead.push_back({member.node, dead == dead_.end() ? boot_ : dead->second});
       }
     }
   }
@@ -396,7 +366,7 @@ std::string MemberChanges::trouble(Instant now) const {
   }
   for (const NodeId voter : voters()) {
     if (voter != proposal_->newcomer && is_silent(voter)) {
-      return text_of(voter) + " does not answer";
+      return node_text(voter) + " does not answer";
     }
   }
   return now - proposal_->progress >= options_.change_stall ? "not all members have promised it"
@@ -438,7 +408,7 @@ void MemberChanges::commit(Instant now, Effects& out) {
   tell_voters(news);
   proposal_.reset();
   install(news.now);
-  if (wish_) {
+  if (request_.has_begun()) {
     end(Status::ok, {}, out);
   }
 }
@@ -448,7 +418,7 @@ void MemberChanges::give_up(Instant now, const std::string& why, Effects& out) {
   const bool needs_operator = proposal_->needs_operator;
   proposal_.reset();
   completes_at_ = now + options_.silence;
-  if (wish_) {
+  if (request_.has_begun()) {
     // Only an operator can say whether a silent node has stopped, not a program that retries.
     end(needs_operator ? Status::aborted : Status::unavailable, why, out);
   }
@@ -463,10 +433,7 @@ void MemberChanges::tell_voters(const ListNews& news) {
 void MemberChanges::on_promise(Instant now, NodeId from, const Promise& promise) {
   if (proposal_ && promise.id == proposal_->proposal.id) {
     if (!promise.refusal.empty()) {
-      // An `add` that looked like a move has found a new disk at the member's new address.
-      const bool is_second = promise.refusal == another_disk && wish_ && !proposal_->newcomer &&
-                             wish_->what.verb == MemberVerb::add && wish_->what.node == from;
-      proposal_->refused = is_second ? text_of(from) + still_answers : promise.refusal;
+      proposal_->refused = promise.refusal;
       std::uint64_t& lived = lived_[promise.lived.node];
       lived = std::max(lived, promise.lived.boot);
       proposal_->needs_operator = promise.lived.node.value != 0;
@@ -551,13 +518,13 @@ void MemberChanges::tick(Instant now, bool roles_live, Effects& out) {
   if (std::erase_if(left_, [now](const auto& each) { return now >= each.second.until; }) > 0) {
     ++version_;
   }
-  complete_first_list(now);
+  complete_list(now);
   // The identity learns only later of a list that came by news.
   const bool is_member = identity_.speaks() && this->now().find(self_) != nullptr;
-  if (wish_ && !is_member) {
-    end(Status::unavailable, "this replica is no member", out);
+  if (request_ && !is_member) {
+    end(request_.undecided(), "this replica is no member", out);
   }
-  if (wish_) {
+  if (request_) {
     go_on(now, out);
   }
   if (proposal_) {
@@ -570,7 +537,7 @@ void MemberChanges::tick(Instant now, bool roles_live, Effects& out) {
 }
 
 Instant MemberChanges::wake_at() const {
-  const bool looks = wish_ || proposal_ || !left_.empty();
+  const bool looks = request_ || proposal_ || !left_.empty();
   return std::min(looks ? look_at_ : never, promises_.empty() ? never : promise_at_);
 }
 

@@ -22,8 +22,8 @@
 //    and not know the list: then nothing was committed under it. Or all its members wait on other
 //    disks: then nothing is left of it. If the new change fails, the older promise is valid again.
 //
-// The founders begin with a list without disk IDs and cluster ID. The first founder completes it
-// when all of them are there.
+// The founders begin with a list without disk IDs, addresses and cluster ID. The first member
+// completes it when all of them are there.
 //
 // Use it from one thread.
 #pragma once
@@ -40,6 +40,7 @@
 #include "common/core/time.h"
 #include "common/kv/disk_identity.h"
 #include "common/kv/members.h"
+#include "common/kv/pending_change.h"
 #include "common/kv/replica.h"
 #include "phase3_2pc/coordinator.h"
 #include "phase3_2pc/known_processes.h"
@@ -82,6 +83,8 @@ class MemberChanges {
   const DisksOfCluster& now() const { return configured_.now; }
   /// The lists that it has promised or will promise.
   const std::vector<Promised>& pending() const { return promises_; }
+  /// The highest feature level of the valid list and the promised ones.
+  FeatureLevel promised_level() const;
   /// Transactions neither begin nor get promises.
   bool holds_still() const { return proposal_ || !promises_.empty(); }
   /// This member promised a list without itself, or has just learned that one is valid.
@@ -97,12 +100,12 @@ class MemberChanges {
   /// The members, and nodes that join or leave.
   std::vector<Member> members() const;
   /// The node that this replica is adding, if any.
-  std::vector<Member> invited() const;
+  std::vector<Member> invited() const { return request_.invited(); }
   /// Rises whenever members() changes.
-  std::uint64_t version() const { return version_; }
+  std::uint64_t version() const { return version_ + request_.version(); }
 
   /// `node` waits on `disk` to become a member.
-  void on_applicant(Instant now, NodeId node, std::uint64_t disk);
+  void on_applicant(NodeId node, std::uint64_t disk);
   void on_proposal(Instant now, NodeId from, const Proposal& proposal);
   void on_promise(Instant now, NodeId from, const Promise& promise);
   void on_news(NodeId from, const ListNews& news);
@@ -126,18 +129,6 @@ class MemberChanges {
   void see_copied(const TxnId& change) { copied_ = change; }
 
  private:
-  struct Wish {
-    MemberChange what;
-    std::vector<RequestId> asked;
-    Instant until{};
-    bool was_silent = false;  // whether the node was silent when the change was requested …
-    std::uint64_t boot = 0;   // … and its last known boot
-    std::string waits_for = "it has not begun in time";
-  };
-  struct Applicant {
-    std::uint64_t disk = 0;
-    Instant heard{};
-  };
   struct Proposing {
     Proposal proposal;
     std::optional<NodeId> newcomer;
@@ -156,15 +147,14 @@ class MemberChanges {
 
   static constexpr const char* another_disk = "it has another disk now";
 
-  static std::string text_of(NodeId node);
   static std::string may_have_gone_on(NodeId maker);
-  void complete_first_list(Instant now);
+  void complete_list(Instant now);
   void go_on(Instant now, Effects& out);
   std::string propose(Instant now, Effects& out);
-  std::string plan_add(Instant now, DisksOfCluster& next, std::optional<NodeId>& newcomer,
-                       Effects& out);
+  ChangeFacts facts(Instant now) const;
   std::uint64_t disk_of(const DiskOfMember& member) const;
   std::string plan_remove(Instant now, DisksOfCluster& next, Effects& out);
+  FeatureLevel level_to_keep() const;
   std::string refusal_to_force(Instant now, const DisksOfCluster& next) const;
   std::uint64_t disk_of_applicant(Instant now, NodeId node) const;
   bool has_lost_disk(Instant now, NodeId node) const;
@@ -185,7 +175,6 @@ class MemberChanges {
   std::string refusal_of(Instant now, const Proposal& proposal, DeadMember& lived) const;
   bool is_silent(NodeId node) const { return peer_health_.silent().contains(node); }
   std::optional<std::uint64_t> holds(Instant now, const std::vector<DeadMember>& dead) const;
-  void answer(Status status, const std::string& why, Effects& out);
   void end(Status status, const std::string& why, Effects& out);
 
   const NodeId self_;
@@ -205,10 +194,12 @@ class MemberChanges {
   unsigned promised_times_ = 0;
   TxnId copied_;  // this replica is new, and has the complete copy for that change
 
-  std::optional<Wish> wish_;
+  PendingChange request_;
+  bool was_silent_ = false;  // whether its node was silent when it was requested …
+  std::uint64_t boot_ = 0;   // … and that node's last known boot
+  std::string waits_for_;
   std::optional<Proposing> proposal_;
   std::uint64_t last_proposal_ = 0;
-  std::map<NodeId, Applicant> applicants_;
   std::map<NodeId, std::uint64_t>
       dead_;  // silent nodes whose removal was requested, with their last boots
   std::map<NodeId, std::uint64_t> lived_;  // later boots that others know of
@@ -216,7 +207,7 @@ class MemberChanges {
       left_;  // nodes that were alive when they were removed: they must be told
   std::uint64_t version_ = 0;
   Instant look_at_{};
-  Instant completes_at_{};  // the earliest time for the first list
+  Instant completes_at_{};  // the earliest time to complete the list
 };
 
 }  // namespace kv::two_phase

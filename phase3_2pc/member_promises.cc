@@ -57,6 +57,9 @@ void MemberChanges::on_proposal(Instant now, NodeId from, const Proposal& propos
 /// Why this replica does not promise it; empty: it does.
 std::string MemberChanges::refusal_of(Instant now, const Proposal& proposal,
                                       DeadMember& lived) const {
+  if (const FeatureLevel level = proposal.next.now.feature_level; !identity_.supports(level)) {
+    return why_unsupported(self_, options_.feature_level_max, level);
+  }
   if (!identity_.speaks()) {
     const DiskOfMember* const member = proposal.next.now.find(self_);
     if (member == nullptr || member->disk != identity_.disk()) {
@@ -74,7 +77,7 @@ std::string MemberChanges::refusal_of(Instant now, const Proposal& proposal,
                       return !proposal.is_dead(each.to.id.coordinator);
                     });
   if (busy) {
-    return "another change of the members is under way";
+    return another_change_runs;
   }
   for (const Promised& promised : promises_) {
     const auto is_there = [&](NodeId node) { return !proposal.is_dead(node); };
@@ -86,10 +89,10 @@ std::string MemberChanges::refusal_of(Instant now, const Proposal& proposal,
     const std::uint64_t boot = participant_.boot_of(dead.node);
     if (boot > dead.boot) {
       lived = {dead.node, boot};
-      return text_of(dead.node) + " was restarted meanwhile: stop it, and try again";
+      return node_text(dead.node) + " was restarted meanwhile: stop it, and try again";
     }
     if (!is_silent(dead.node)) {
-      return text_of(dead.node) + " answered just now";
+      return node_text(dead.node) + " answered just now";
     }
   }
   return {};

@@ -9,6 +9,7 @@
 #include "common/core/ids.h"
 #include "common/core/level.h"
 #include "common/core/time.h"
+#include "common/kv/feature_level.h"
 #include "common/kv/store.h"
 #include "phase3_2pc/lock_table.h"
 #include "phase3_2pc/messages.h"
@@ -52,6 +53,7 @@ struct TwoPhaseOptions {
   Witness* witness = nullptr;  // must outlive the replica
   std::uint64_t hash_seed = Store::default_hash_seed;
   OutcomeBounds outcomes;
+  FeatureLevel feature_level_max = newest_feature_level;  // the highest that it supports
 
   // Times. A lost message is repeated after resend_after, then less and less often.
   Duration resend_after = std::chrono::milliseconds{30};

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/core/check.h"
+#include "common/kv/fresh_id.h"
 #include "common/wire/introduction.h"
 #include "phase3_2pc/notes.h"
 #include "phase3_2pc/two_phase_replica.h"
@@ -57,15 +58,9 @@ void TwoPhaseReplica::recover_disk(const KnownDisk& known) {
   }
 }
 
-/// Never 0. Includes the time, because other replicas and later starts may have the same --seed.
-std::uint64_t TwoPhaseReplica::fresh_id(Instant now) {
-  const auto time = static_cast<std::uint64_t>(now.time_since_epoch().count());
-  return (random_.next() ^ time) << 1 | 1;
-}
-
 void TwoPhaseReplica::start_disk(Instant now) {
   EffectsOutput output{*this};
-  identity_.start(now, fresh_id(now), changes_.now(), output);
+  identity_.start(now, fresh_id(random_, now), changes_.now(), output);
 }
 
 void TwoPhaseReplica::tick_disk(Instant now) {
@@ -84,7 +79,7 @@ void TwoPhaseReplica::hear(Instant now, NodeId from, const Introduction& introdu
     disown(now, from, out);
   }
   if (introduction.standing == DiskStanding::waiting) {
-    changes_.on_applicant(now, from, introduction.disk);
+    changes_.on_applicant(from, introduction.disk);
   }
   const DiskOfMember* const member = changes_.now().find(from);
   const bool replaced = identity_.speaks() && introduction.standing == DiskStanding::waiting &&
@@ -155,7 +150,7 @@ void TwoPhaseReplica::compare_processes(Instant now, NodeId from, const Pulse& p
 
 void TwoPhaseReplica::disown(Instant now, NodeId from, Effects& out) {
   EffectsOutput output{*this};
-  identity_.disown(fresh_id(now), {}, output);
+  identity_.disown(fresh_id(random_, now), {}, output);
   changes_.forget_promises();
   leave();
   note_lost_disk(self_, from, out);
@@ -175,7 +170,8 @@ MemberList TwoPhaseReplica::members() const {
   MemberList list{.leader = identity_.speaks() ? self_ : NodeId{},
                   .members = changes_.members(),
                   .introduction = identity_.introduction(),
-                  .invited = changes_.invited()};
+                  .invited = changes_.invited(),
+                  .feature_level = feature_level()};
   for (const DiskOfMember& member : identity_.newest_list().members) {
     if (std::ranges::find(list.members, member.node, &Member::node) == list.members.end()) {
       list.members.push_back({member.node, member.address, MemberStanding::voter});
@@ -190,6 +186,11 @@ MemberList TwoPhaseReplica::members() const {
     }
   }
   return list;
+}
+
+void TwoPhaseReplica::change_members(Instant now, RequestId id, const MemberChange& change,
+                                     Effects& out) {
+  is_halted() ? refuse_early(id, out) : changes_.ask(now, id, change, out);
 }
 
 std::vector<NodeId> TwoPhaseReplica::peers() const {
@@ -348,7 +349,7 @@ void TwoPhaseReplica::end_copy() {
 
 /// This replica is the new member. Its old state is worthless.
 void TwoPhaseReplica::on_copy(NodeId from, const CopyPiece& copy) {
-  if (!is_out() || killed_.participant) {
+  if (!is_out() || killed_.participant || !identity_.supports(feature_level())) {
     return;
   }
   const auto keep = [this](const std::string& piece) {

@@ -25,6 +25,9 @@ void TwoPhaseReplica::recover(ByteView record) {
 }
 
 void TwoPhaseReplica::recover_record(ByteView record, std::optional<Part> only) {
+  if (is_halted()) {
+    return;
+  }
   check(!record.empty());
   const auto kind = static_cast<RecordKind>(record.front());
   record.remove_prefix(1);
@@ -64,6 +67,7 @@ void TwoPhaseReplica::recover_members(RecordKind kind, ByteView record) {
     changes_.recover(items_of<Promises>(record).back());
   } else if (kind == RecordKind::configured) {
     changes_.recover(items_of<Configured>(record).back());
+    identity_.see_feature_level(changes_.now().feature_level);
   }
 }
 
@@ -91,7 +95,7 @@ struct TwoPhaseReplica::Head {
 /// ahead of them. (Records that are not urgent may wait: repeating them changes nothing.)
 bool TwoPhaseReplica::begin_snapshot() {
   const bool head_is_only_in_records = is_out() && !copied_head_.empty();
-  snapshot_open_ = !copy_.sends() && !head_is_only_in_records && open_image();
+  snapshot_open_ = !is_halted() && !copy_.sends() && !head_is_only_in_records && open_image();
   return snapshot_open_;
 }
 
@@ -159,6 +163,9 @@ void TwoPhaseReplica::restore_copied(ByteView piece) {
 
 /// The host has verified the file's checksums, so an error here means that it was written wrongly.
 void TwoPhaseReplica::restore_piece(ByteView piece, std::optional<Part> only, Bytes& head_so_far) {
+  if (is_halted()) {
+    return;
+  }
   check(!piece.empty());
   const auto kind = static_cast<Piece>(piece.front());
   piece.remove_prefix(1);
@@ -169,6 +176,9 @@ void TwoPhaseReplica::restore_piece(ByteView piece, std::optional<Part> only, By
   if (!head_so_far.empty()) {  // it is complete, since another piece has come
     const auto head = wire::decode<Head>(std::exchange(head_so_far, {}));
     check(head.has_value());
+    if (identity_.see_feature_level(head->configured.now.feature_level)) {
+      return;
+    }
     if (!only) {
       changes_.recover(head->configured);
       changes_.recover(head->promises);
@@ -236,6 +246,9 @@ void TwoPhaseReplica::recover_role(std::string_view role, ByteView record) {
 
 void TwoPhaseReplica::start_role(std::string_view role, Instant now, Effects& out) {
   kill_role(role);
+  if (is_halted()) {
+    return;
+  }
   lease_.see_time(now);
   if (role == coordinator_role) {
     alive_.coordinator = true;

@@ -6,6 +6,7 @@
 #include "common/core/hash.h"
 #include "common/core/random.h"
 #include "common/kv/command_bytes.h"
+#include "common/kv/fresh_id.h"
 #include "common/kv/store.h"
 #include "common/wire/introduction.h"
 #include "phase3_2pc/notes.h"
@@ -49,7 +50,10 @@ TwoPhaseReplica::TwoPhaseReplica(NodeId self, const std::vector<NodeId>& members
       forwards_(self, options_, outbox_),
       participant_(self, options_, forwards_, outbox_),
       coordinator_(self, options_, participant_, peer_health_, outbox_),
-      identity_(self, members, {.all_founders = true, .listen = options_.listen}),
+      identity_(self, members,
+                {.all_founders = true,
+                 .listen = options_.listen,
+                 .feature_level_max = options_.feature_level_max}),
       lease_(options_, outbox_),
       changes_(self, members, options_,
                {participant_, coordinator_, peer_health_, identity_, processes_, lease_, outbox_}),
@@ -58,7 +62,10 @@ TwoPhaseReplica::TwoPhaseReplica(NodeId self, const std::vector<NodeId>& members
 }
 
 void TwoPhaseReplica::start(Instant now, Effects& out) {
-  process_id_ = fresh_id(now);
+  if (identity_.see_feature_level(changes_.promised_level())) {
+    return;  // a promised list may be valid by now
+  }
+  process_id_ = fresh_id(random_, now);
   lease_.start(now, process_id_);
   lease_.count_grants(changes_.now(), changes_.pending());
   outbox_.set_peers(peers());
@@ -85,6 +92,9 @@ NodeId TwoPhaseReplica::home_of(std::string_view key) const {
 // --- requests ------------------------------------------------------------------------------------
 
 void TwoPhaseReplica::request(Instant now, RequestId id, const Command& command, Effects& out) {
+  if (is_halted()) {
+    return refuse_early(id, out);
+  }
   participant_.catch_up(now, out);
   lease_.see_time(now);
   if (!can_take(command)) {
@@ -112,15 +122,17 @@ bool TwoPhaseReplica::can_take(const Command& command) const {
 }
 
 void TwoPhaseReplica::refuse_early(RequestId id, Effects& out) const {
-  const char* why = "some replicas have not answered yet";
-  if (is_out()) {
+  std::string why = "some replicas have not answered yet";
+  if (is_halted()) {
+    why = why_too_old(feature_level(), options_.feature_level_max);
+  } else if (is_out()) {
     why =
         "this replica is no member: it lost its disk or the data on it, or was removed, or is not "
         "added yet";
   } else if (serves()) {
     why = "this replica has no lease: too few others answer, and they may have removed it";
   }
-  out.answers.push_back({id, {Status::unavailable, {}, why}});
+  out.answers.push_back({id, {Status::unavailable, {}, std::move(why)}});
 }
 
 /// Requests that waited: this replica can take them now, it never will, or they have timed out.
@@ -159,6 +171,9 @@ void TwoPhaseReplica::update(Instant now, RequestId id, const Command& command, 
 // --- messages ------------------------------------------------------------------------------------
 
 void TwoPhaseReplica::receive(Instant now, NodeId from, ByteView message, Effects& out) {
+  if (is_halted()) {
+    return;
+  }
   participant_.catch_up(now, out);
   lease_.see_time(now);
   if (message.empty()) {
@@ -380,6 +395,9 @@ void TwoPhaseReplica::note_malformed(NodeId from, Effects& out) const {
 // --- time ----------------------------------------------------------------------------------------
 
 void TwoPhaseReplica::tick(Instant now, Effects& out) {
+  if (is_halted()) {
+    return;
+  }
   participant_.catch_up(now, out);
   peer_health_.tick(now);
   tick_disk(now);
@@ -443,6 +461,9 @@ void TwoPhaseReplica::see_room(bool has_room) {
 }
 
 Instant TwoPhaseReplica::wake_at() const {
+  if (is_halted()) {
+    return never;
+  }
   const bool undated = outbox_.has_later() && later_at_ == never;  // flush() sets the time
   const bool early_goes_on = !early_.empty() && !must_wait(early_.front().command);
   if (!outbox_.empty() || undated || !notes_.empty() || early_goes_on) {

@@ -67,10 +67,10 @@ class TwoPhaseReplica : public Replica, public Roles, public Members {
 
   MemberList members() const override;
   std::uint64_t members_version() const override { return members_version_ + changes_.version(); }
-  void change_members(Instant now, RequestId id, const MemberChange& change,
-                      Effects& out) override {
-    changes_.ask(now, id, change, out);
-  }
+  void change_members(Instant now, RequestId id, const MemberChange& change, Effects& out) override;
+  FeatureLevel feature_level() const override { return identity_.feature_level(); }
+  /// Before start(). See DiskIdentity.
+  void set_address(const std::string& address) { identity_.set_address(address); }
 
   const Participant& participant() const { return participant_; }
   const Coordinator& coordinator() const { return coordinator_; }
@@ -84,7 +84,7 @@ class TwoPhaseReplica : public Replica, public Roles, public Members {
   /// This replica is a member, and no peer that has answered since the start knows more than it
   /// does.
   bool takes_part() const {
-    return identity_.speaks() && (heard_ || changes_.now().members.size() == 1);
+    return identity_.speaks() && (heard_ || changes_.now().members.size() == 1) && !is_halted();
   }
   /// Whether it serves clients. It does not while it may have been removed.
   bool serves() const { return takes_part() && !changes_.is_leaving(); }
@@ -121,7 +121,6 @@ class TwoPhaseReplica : public Replica, public Roles, public Members {
   void see_to_early(Instant now, Effects& out);
   void recover_members(RecordKind kind, ByteView record);
   void recover_disk(const KnownDisk& known);
-  std::uint64_t fresh_id(Instant now);
   void start_disk(Instant now);
   void tick_disk(Instant now);
   void note_lost_disk(NodeId of, NodeId from, Effects& out) const;
@@ -144,6 +143,8 @@ class TwoPhaseReplica : public Replica, public Roles, public Members {
   Pulse pulse() const;
   /// Not a member until a list names its disk.
   bool is_out() const { return identity_.standing() == DiskStanding::waiting; }
+  /// Its data is of a feature level that this program does not support. It does nothing.
+  bool is_halted() const { return identity_.has_too_new_data(); }
   bool can_take(const Command& command) const;
   bool must_wait(const Command& command) const { return !can_take(command) && !is_out(); }
   std::vector<NodeId> peers() const;

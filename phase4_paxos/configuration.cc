@@ -69,7 +69,8 @@ DisksOfCluster Configurations::disks(Slot applied) const {
   const bool decides = latest().from <= applied + 1;
   DisksOfCluster disks{.cluster = latest().cluster,
                        .version = 2 * latest().number + (decides ? 1 : 0),
-                       .members = {}};
+                       .members = {},
+                       .feature_level = latest().feature_level};
   for (auto each = all_.rbegin(); each != all_.rend() && (!decides || each == all_.rbegin());
        ++each) {
     for (const Voter& voter : each->voters) {
@@ -112,7 +113,8 @@ bool Configurations::apply(Slot at, const Reconfigure& change, std::uint64_t win
   all_.push_back({.number = number + 1,
                   .from = at + (at_once ? 1 : window_slots),
                   .voters = change.voters,
-                  .cluster = change.cluster});
+                  .cluster = change.cluster,
+                  .feature_level = std::max(all_.back().feature_level, change.feature_level)});
   return true;
 }
 

@@ -10,7 +10,7 @@
 // incarnation, and count only for that one.
 //
 // A change that keeps the voters and only adds information (the cluster's ID, a disk, a new
-// address) takes effect at once, since the majorities stay the same.
+// address, a feature level) takes effect at once, since the majorities stay the same.
 #pragma once
 
 #include <cstdint>
@@ -45,6 +45,7 @@ struct Configuration {
   Slot from{1};
   std::vector<Voter> voters;  // sorted by node
   std::uint64_t cluster = 0;  // the cluster's ID; 0: none yet
+  FeatureLevel feature_level = first_feature_level;
 
   bool operator==(const Configuration&) const = default;
   static void fields(auto& self, auto& visit) {
@@ -52,6 +53,7 @@ struct Configuration {
     visit("from", self.from.value);
     visit("voters", self.voters);
     visit("cluster", self.cluster);
+    visit("feature_level", self.feature_level);
   }
   const Voter* find(NodeId node) const;
   /// "1, 2, 3.4" for log lines; with incarnations, except for founders.
@@ -66,12 +68,14 @@ struct Reconfigure {
   std::vector<Voter> before;  // those of `base`: for nodes that join and do not know them
   std::vector<Voter> voters;
   std::uint64_t cluster = 0;
+  FeatureLevel feature_level = first_feature_level;  // a lower one than before is ignored
 
   static void fields(auto& self, auto& visit) {
     visit("base", self.base);
     visit("before", self.before);
     visit("voters", self.voters);
     visit("cluster", self.cluster);
+    visit("feature_level", self.feature_level);
   }
 };
 

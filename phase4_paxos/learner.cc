@@ -133,7 +133,7 @@ void Learner::apply_chosen(RoleOutput* output) {
   if (restoring_ || diverged_) {
     return;
   }
-  while (applied_ + 1 - base_ < log_.size() && log_[applied_ + 1 - base_].chosen) {
+  while (!diverged_ && applied_ + 1 - base_ < log_.size() && log_[applied_ + 1 - base_].chosen) {
     Place& next = log_[applied_ + 1 - base_];
     applied_ = applied_ + 1;
     apply(applied_, *next.value, output);
@@ -225,6 +225,7 @@ void Learner::apply_batch(Slot slot, ByteView batch, RoleOutput* output) {
 /// later.
 void Learner::reconfigure(Slot slot, const Reconfigure& change, RoleOutput* output) {
   const bool made = configurations_.apply(slot, change, options_.window_slots);
+  stops_at(configurations_);
   if (output != nullptr && made) {
     output->note(Level::info, wire::LogFields{}
                                   .add("role", "learner")
@@ -234,6 +235,14 @@ void Learner::reconfigure(Slot slot, const Reconfigure& change, RoleOutput* outp
                                   .add("members", configurations_.latest().text())
                                   .text());
   }
+}
+
+bool Learner::stops_at(const Configurations& configurations) {
+  if (configurations.known()) {
+    feature_level_ = std::max(feature_level_, configurations.latest().feature_level);
+  }
+  diverged_ = diverged_ || feature_level_ > options_.feature_level_max;
+  return feature_level_ > options_.feature_level_max;
 }
 
 void Learner::note_applied(Slot slot, RoleOutput& output) const {
@@ -293,6 +302,7 @@ void Learner::restore(const Head& head, ByteView body) {
   Configurations of_snapshot;
   if (read_head_body(body, batches_, of_snapshot)) {
     configurations_ = std::move(of_snapshot);
+    stops_at(configurations_);
   } else {  // written when members could not change; the host has verified the bytes
     check(batches_.decode(body));
   }

@@ -103,6 +103,9 @@ class Learner final : public Role {
   bool taking_image() const { return taken_.has_value(); }
   /// This replica's log differs from the others': it must not serve.
   bool diverged() const { return diverged_; }
+  /// The highest level that it has met. If this program does not support it, it stops as if it had
+  /// diverged.
+  FeatureLevel feature_level() const { return feature_level_; }
   /// The value of an applied slot; null if it is no longer kept.
   const Bytes* value_at(Slot slot) const;
   void check_invariants() const override;
@@ -135,6 +138,7 @@ class Learner final : public Role {
   void apply(Slot slot, const Bytes& value, RoleOutput* output);
   void apply_batch(Slot slot, ByteView batch, RoleOutput* output);
   bool is_for_the_frontend(const BatchId& id) const;
+  bool stops_at(const Configurations& configurations);
   void reconfigure(Slot slot, const Reconfigure& change, RoleOutput* output);
   void note_applied(Slot slot, RoleOutput& output) const;
   void record_applied(RoleOutput& output);
@@ -183,6 +187,7 @@ class Learner final : public Role {
   Slot recorded_slot_;  // of the last Applied record
   bool started_ = false;
   bool diverged_ = false;
+  FeatureLevel feature_level_ = first_feature_level;
   std::optional<Beat> to_compare_;
 
   Instant seek_at_ = never;  // when to ask for missing values

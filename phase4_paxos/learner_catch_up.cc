@@ -279,7 +279,8 @@ bool Learner::take_piece(const ImagePiece& piece, ByteView body) {
     BatchWindows batches;
     Configurations configurations;
     if (!head || head->first.applied <= applied_ ||
-        !read_head_body(head->second, batches, configurations) || !configurations.known()) {
+        !read_head_body(head->second, batches, configurations) || !configurations.known() ||
+        stops_at(configurations)) {
       return false;
     }
     *taken_ = TakenImage{.id = piece.image,

@@ -27,7 +27,8 @@ void Learner::report(RoleOutput& output) {
                     .checksum = machine_->checksum(),
                     .taking_image = took_piece_,
                     .diverged = diverged_,
-                    .members = configurations_.known() ? configurations_.latest().number : 0}),
+                    .members = configurations_.known() ? configurations_.latest().number : 0,
+                    .feature_level = feature_level_}),
                 Leaves::at_once);
   }
   leapt_ = asked_where_ = took_piece_ = false;

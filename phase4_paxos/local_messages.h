@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "common/kv/command.h"
+#include "common/kv/member_rules.h"
 #include "common/kv/members.h"
 #include "phase4_paxos/messages.h"
 
@@ -33,6 +34,7 @@ struct Progress {
   bool taking_image = false;   // it makes progress even if `applied` does not rise
   bool diverged = false;       // this replica must stop serving
   std::uint64_t members = 0;   // the number of the last configuration; Deciders were sent before
+  FeatureLevel feature_level = first_feature_level;  // the highest that the learner has met
 
   static void fields(auto& self, auto& visit) {
     visit("applied", self.applied.value);
@@ -42,6 +44,7 @@ struct Progress {
     visit("taking_image", self.taking_image);
     visit("diverged", self.diverged);
     visit("members", self.members);
+    visit("feature_level", self.feature_level);
   }
 };
 
@@ -89,16 +92,14 @@ struct ChangeAsk {
   static constexpr Kind kind = Kind::change_ask;
   std::uint64_t number = 0;  // of the question
   MemberChange change;
-  std::uint64_t disk = 0;  // the disk on which the new node waits; 0: it does not wait
-  Instant heard;           // … and when it last said so
-  bool caught_up = false;  // the new node has applied everything except the latest slots
+  Instant since;  // when it was requested
+  ChangeReplies replies;
 
   static void fields(auto& self, auto& visit) {
     visit("number", self.number);
     visit("change", self.change);
-    visit("disk", self.disk);
-    visit("heard", self.heard);
-    visit("caught_up", self.caught_up);
+    visit("since", self.since);
+    visit("replies", self.replies);
   }
 };
 
@@ -117,11 +118,13 @@ struct ChangeTold {
   std::uint64_t number = 0;
   std::optional<Status> status;
   std::string why;
+  bool has_proposed = false;  // just now
 
   static void fields(auto& self, auto& visit) {
     visit("number", self.number);
     visit("status", self.status);
     visit("why", self.why);
+    visit("has_proposed", self.has_proposed);
   }
 };
 

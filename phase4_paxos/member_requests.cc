@@ -1,26 +1,28 @@
 #include "phase4_paxos/member_requests.h"
 
-#include <algorithm>
 #include <utility>
 
+#include "common/wire/introduction.h"
 #include "phase4_paxos/messages.h"
 
 namespace kv::paxos {
 namespace {
 
-void answer(RequestId id, Status status, std::string why, RoleOutput& output) {
-  output.answer(id, {.status = status, .value = {}, .why = std::move(why)});
+void pass_answers(std::vector<Answer>& answers, RoleOutput& output) {
+  for (Answer& answer : answers) {
+    output.answer(answer.request, std::move(answer.reply));
+  }
 }
 
-/// Why the change is impossible in general; null if it is not.
+/// Why Paxos with these options can't do it; null if it can.
 const char* refusal_of(const MemberChange& change, const PaxosOptions& options) {
-  if (options.acceptor != AcceptorMemory::durable || options.leadership != Leadership::one) {
-    return "members change with --acceptor durable and --leader one alone";
+  const bool changes_acceptors = change.verb != MemberVerb::raise;
+  if (options.leadership != Leadership::one ||
+      (changes_acceptors && options.acceptor != AcceptorMemory::durable)) {
+    return changes_acceptors ? "members change with --acceptor durable and --leader one alone"
+                             : "the feature level rises with --leader one alone";
   }
-  if (change.verb == MemberVerb::transfer) {
-    return "Paxos can't transfer leadership";
-  }
-  return change.node.value == 0 ? "nodes are numbered from 1" : nullptr;
+  return change.verb == MemberVerb::transfer ? "Paxos can't transfer leadership" : nullptr;
 }
 
 }  // namespace
@@ -28,65 +30,59 @@ const char* refusal_of(const MemberChange& change, const PaxosOptions& options) 
 void MemberRequests::ask(Instant now, RequestId id, const MemberChange& change,
                          RoleOutput& output) {
   if (const char* why = refusal_of(change, options_)) {
-    return answer(id, Status::bad_request, why, output);
+    return output.answer(id, {.status = Status::bad_request, .value = {}, .why = why});
   }
-  if (asks_.size() >= asks_max) {
-    return answer(id, Status::unavailable, "too many changes of members wait", output);
+  std::vector<Answer> answers;
+  if (request_.ask(now, options_.command_patience, id, change, answers)) {
+    waits_for_ = "its proposer does not answer";
+    awaits_proposer_ = false;
+    look_at_ = now;
   }
-  asks_.push_back({id, ++asked_, change, now, "its proposer does not answer"});
-  look_at_ = now;
+  pass_answers(answers, output);
 }
 
-void MemberRequests::tick(Instant now, const JoinRequests& join_requests, NodeId leader,
+void MemberRequests::tick(Instant now, const DiskIdentity& identity, NodeId leader,
                           RoleOutput& output) {
   if (now < wake_at()) {
     return;
   }
   look_at_ = now + options_.beat_every;
-  std::erase_if(asks_, [&](const Ask& ask) {
-    if (leader != output.self()) {
-      answer(ask.id, Status::unavailable,
-             leader.value == 0 ? "there is no leader"
-                               : "ask the leader, node " + std::to_string(leader.value),
-             output);
-      return true;
-    }
-    if (now - ask.since >= options_.command_patience) {
-      answer(ask.id, Status::unavailable, ask.why, output);
-      return true;
-    }
-    const JoinRequests::Heard* const heard = join_requests.of(now, ask.change.node);
-    output.send(output.self(),
-                pack(ChangeAsk{.number = ask.number,
-                               .change = ask.change,
-                               .disk = heard == nullptr ? 0 : heard->disk,
-                               .heard = heard == nullptr ? Instant{} : heard->at,
-                               .caught_up = heard != nullptr && heard->caught_up}),
-                Leaves::at_once);
-    return false;
-  });
+  if (leader != output.self() || request_.is_late(now)) {
+    return end(awaits_proposer_ ? Status::unknown : request_.undecided(),
+               leader == output.self() ? waits_for_ : why_not_leading(leader), output);
+  }
+  for (const NodeId node : request_.take_questions(now, identity)) {
+    output.send(node, wire::encode_introduction(identity.question()), Leaves::after_records);
+  }
+  awaits_proposer_ = true;
+  output.send(output.self(),
+              pack(ChangeAsk{.number = request_.version(),
+                             .change = request_.what(),
+                             .since = request_.since(),
+                             .replies = request_.replies(now, identity)}),
+              Leaves::at_once);
 }
 
 void MemberRequests::on_told(const ChangeTold& told, RoleOutput& output) {
-  const auto ask = std::ranges::find(asks_, told.number, &Ask::number);
-  if (ask == asks_.end()) {
+  if (!request_ || told.number != request_.version()) {
     return;  // it has ended
   }
-  ask->why = told.why;
+  awaits_proposer_ = false;
+  if (!request_.has_begun() || told.why != another_change_runs) {  // then it is this one
+    waits_for_ = told.why;
+  }
+  if (told.has_proposed) {
+    request_.begin();
+  }
   if (told.status) {
-    answer(ask->id, *told.status, told.why, output);
-    asks_.erase(ask);
+    end(told.status == Status::unavailable ? request_.undecided() : *told.status, told.why, output);
   }
 }
 
-std::vector<Member> MemberRequests::joining() const {
-  std::vector<Member> all;
-  for (const Ask& ask : asks_) {
-    if (ask.change.verb == MemberVerb::add) {
-      all.push_back({ask.change.node, ask.change.address, MemberStanding::joining});
-    }
-  }
-  return all;
+void MemberRequests::end(Status status, const std::string& why, RoleOutput& output) {
+  std::vector<Answer> answers;
+  request_.end(status, why, answers);
+  pass_answers(answers, output);
 }
 
 }  // namespace kv::paxos

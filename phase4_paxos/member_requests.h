@@ -3,14 +3,12 @@
 // repeatedly until it answers.
 #pragma once
 
-#include <cstddef>
-#include <cstdint>
 #include <string>
 #include <vector>
 
 #include "common/core/time.h"
 #include "common/kv/members.h"
-#include "phase4_paxos/join_requests.h"
+#include "common/kv/pending_change.h"
 #include "phase4_paxos/local_messages.h"
 #include "phase4_paxos/options.h"
 #include "phase4_paxos/role_output.h"
@@ -19,35 +17,28 @@ namespace kv::paxos {
 
 class MemberRequests {
  public:
-  static constexpr std::size_t asks_max = 16;
-
   explicit MemberRequests(const PaxosOptions& options) : options_(options) {}
 
-  /// Answered by `id`: at once if it is refused, when it is done, or with unavailable if this
-  /// replica does not lead or options.command_patience ends.
+  /// Answered by `id`: at once if it is refused, when it is done, when this replica
+  /// does not lead, or when options.command_patience ends.
   void ask(Instant now, RequestId id, const MemberChange& change, RoleOutput& output);
   /// `leader`: the current leader, or 0.
-  void tick(Instant now, const JoinRequests& join_requests, NodeId leader, RoleOutput& output);
-  Instant wake_at() const { return asks_.empty() ? never : look_at_; }
+  void tick(Instant now, const DiskIdentity& identity, NodeId leader, RoleOutput& output);
+  Instant wake_at() const { return request_ ? look_at_ : never; }
 
   /// From this replica's proposer.
   void on_told(const ChangeTold& told, RoleOutput& output);
 
   /// Nodes that are being added and don't vote yet, with their addresses.
-  std::vector<Member> joining() const;
+  std::vector<Member> joining() const { return request_.invited(); }
 
  private:
-  struct Ask {
-    RequestId id;
-    std::uint64_t number = 0;
-    MemberChange change;
-    Instant since;
-    std::string why;  // why it is not done yet
-  };
+  void end(Status status, const std::string& why, RoleOutput& output);
 
   const PaxosOptions& options_;
-  std::vector<Ask> asks_;
-  std::uint64_t asked_ = 0;
+  PendingChange request_;
+  std::string waits_for_;
+  bool awaits_proposer_ = false;  // it has not answered the last ChangeAsk
   Instant look_at_ = never;
 };
 

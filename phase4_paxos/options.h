@@ -6,6 +6,7 @@
 
 #include "common/core/level.h"
 #include "common/core/time.h"
+#include "common/kv/feature_level.h"
 #include "common/kv/sessions.h"
 
 namespace kv::paxos {
@@ -98,7 +99,8 @@ struct PaxosOptions {
   std::size_t read_log_slots_max = 512 * 1024;
 
   SessionBounds sessions;
-  Duration mark_after{};  // see DiskIdentity::Options
+  Duration mark_after{};                                  // see DiskIdentity::Options
+  FeatureLevel feature_level_max = newest_feature_level;  // the highest that it supports
 
   /// For simulations: the acceptor reports to itself what has become durable.
   bool watch_durability = false;

@@ -40,21 +40,31 @@ void OwnDisk::hear(Instant now, NodeId from, const Introduction& introduction) {
   identity_.hear(now, from, introduction, *this);
 }
 
+/// 0: not known.
+std::uint64_t OwnDisk::disk_of(const Voter& voter) const {
+  if (voter.disk != 0 || voter.node == self_) {
+    return voter.disk != 0 ? voter.disk : identity_.disk();
+  }
+  const std::uint64_t first = identity_.first_disk_of(voter.node);
+  const auto said = members_disks_.find(voter.node);
+  return first != 0 || said == members_disks_.end() ? first : said->second;
+}
+
 std::vector<Voter> OwnDisk::with_disks(std::vector<Voter> voters) const {
   for (Voter& voter : voters) {
-    const auto said = members_disks_.find(voter.node);
-    if (voter.disk != 0) {
-      continue;
-    }
-    if (voter.node == self_) {
-      voter.disk = identity_.disk();
-    } else if (const std::uint64_t first = identity_.first_disk_of(voter.node); first != 0) {
-      voter.disk = first;
-    } else if (said != members_disks_.end()) {
-      voter.disk = said->second;
+    voter.disk = disk_of(voter);
+    if (voter.address.empty()) {
+      voter.address = identity_.address_of(voter.node, voter.disk);
     }
   }
   return voters;
+}
+
+bool OwnDisk::knows_more_about(const std::vector<Voter>& voters) const {
+  return std::ranges::any_of(voters, [this](const Voter& voter) {
+    return disk_of(voter) != voter.disk ||
+           (voter.address.empty() && !identity_.address_of(voter.node, voter.disk).empty());
+  });
 }
 
 std::vector<Met> OwnDisk::all() const {

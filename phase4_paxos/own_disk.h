@@ -24,10 +24,12 @@ class OwnDisk final : private IdentityOutput {
  public:
   /// `members` are the founders, if `self` is among them; otherwise the nodes to ask.
   OwnDisk(NodeId self, const std::vector<NodeId>& members, RoleOutput& output,
-          Duration mark_after = {})
+          Duration mark_after = {}, FeatureLevel feature_level_max = newest_feature_level)
       : self_(self),
         identity_(self, members,
-                  {.silent_at_start = std::chrono::milliseconds{400}, .mark_after = mark_after}),
+                  {.silent_at_start = std::chrono::milliseconds{400},
+                   .mark_after = mark_after,
+                   .feature_level_max = feature_level_max}),
         output_(output) {}
 
   void recover(const Met& met);
@@ -49,13 +51,17 @@ class OwnDisk final : private IdentityOutput {
   /// As pieces of a snapshot.
   std::vector<Met> all() const;
   const DiskIdentity& identity() const { return identity_; }
-  /// `voters` with all disk IDs that are known by now.
+  DiskIdentity& identity() { return identity_; }
+  /// `voters` with all disk IDs and addresses that are known by now.
   std::vector<Voter> with_disks(std::vector<Voter> voters) const;
+  /// Whether with_disks() would change them.
+  bool knows_more_about(const std::vector<Voter>& voters) const;
 
  private:
   void record(const DiskNote& note) override;
   void send(NodeId to, const Introduction& introduction) override;
   void note(Level level, std::string_view fields) override;
+  std::uint64_t disk_of(const Voter& voter) const;
   Met as_met(const DiskNote& note) const;
 
   const NodeId self_;

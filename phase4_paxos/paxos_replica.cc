@@ -24,8 +24,7 @@ PaxosReplica::PaxosReplica(NodeId self, std::vector<NodeId> members, PaxosOption
       options_(options),
       random_(options.seed),
       output_(self, options.note_level),
-      disk_(self, members_, output_, options.mark_after),
-      join_requests_(options_),
+      disk_(self, members_, output_, options.mark_after, options.feature_level_max),
       frontend_(self, options_),
       member_requests_(options_) {
   check(members_.size() <= voters_max);
@@ -120,7 +119,8 @@ void PaxosReplica::hear_at_home(Instant now, NodeId from, ByteView message) {
   } else if (const auto told = unpack<ChangeTold>(message)) {
     member_requests_.on_told(*told, output_);
   } else if (const auto join_request = unpack<JoinRequest>(message)) {
-    join_requests_.on_join_request(now, from, *join_request, applied_);
+    disk_.identity().applicants().see_progress(from, join_request->disk,
+                                               join_request->applied.value, applied_.value);
   } else if (const auto introduction = wire::introduction_in(message)) {
     disk_.hear(now, from, *introduction);
     leave_if_older_copy();
@@ -135,6 +135,7 @@ void PaxosReplica::hear_at_home(Instant now, NodeId from, ByteView message) {
 
 /// The learner made progress, and clients may be waiting for it.
 void PaxosReplica::hear_progress(const Progress& progress) {
+  disk_.identity().see_feature_level(progress.feature_level);
   diverged_ = diverged_ || progress.diverged;
   if (!diverged_) {
     if (progress.applied > applied_) {
@@ -150,11 +151,15 @@ void PaxosReplica::hear_progress(const Progress& progress) {
 void PaxosReplica::request(Instant now, RequestId id, const Command& command, Effects& out) {
   output_.begin(out);
   if (refuses()) {
-    return output_.answer(id, {.status = Status::unavailable,
-                               .value = {},
-                               .why = "this replica must not serve: its log says why"});
+    return output_.answer(id, {.status = Status::unavailable, .value = {}, .why = why_refusing()});
   }
   frontend_.request(now, id, command, output_);
+}
+
+std::string PaxosReplica::why_refusing() const {
+  return disk_.identity().has_too_new_data()
+             ? why_too_old(feature_level(), options_.feature_level_max)
+             : "this replica must not serve: its log says why";
 }
 
 /// Sends everything that has collected since the last tick, in as few messages as possible.

@@ -20,7 +20,6 @@
 #include "phase4_paxos/acceptor.h"
 #include "phase4_paxos/client_frontend.h"
 #include "phase4_paxos/configuration.h"
-#include "phase4_paxos/join_requests.h"
 #include "phase4_paxos/learner.h"
 #include "phase4_paxos/member_requests.h"
 #include "phase4_paxos/options.h"
@@ -60,6 +59,9 @@ class PaxosReplica : public Replica, public Roles, public Members {
   MemberList members() const override;
   std::uint64_t members_version() const override;
   void change_members(Instant now, RequestId id, const MemberChange& change, Effects& out) override;
+  FeatureLevel feature_level() const override { return disk_.identity().feature_level(); }
+  /// Before start(). See DiskIdentity.
+  void set_address(const std::string& address) { disk_.identity().set_address(address); }
 
   /// The round of the greatest ballot that was heard from a leader.
   std::uint64_t round() const { return frontend_.round(); }
@@ -70,7 +72,7 @@ class PaxosReplica : public Replica, public Roles, public Members {
 
   /// Whether there is an acceptor at all. Without one, no part of this replica may speak.
   bool speaks() const { return disk_.votes(); }
-  /// It must not serve: its log differs, or it is no member.
+  /// It must not serve: its log differs or is too new for this program, or it is no member.
   bool refuses() const { return diverged_ || disk_.waits(); }
 
   // For checks, while no role runs on another thread:
@@ -82,7 +84,7 @@ class PaxosReplica : public Replica, public Roles, public Members {
   }
   const Learner* learner() const { return learner_.get(); }
   const OwnDisk& disk() const { return disk_; }
-  const JoinRequests& join_requests() const { return join_requests_; }
+  const Announcements& join_requests() const { return disk_.identity().applicants(); }
   const MemberRequests& member_requests() const { return member_requests_; }
   /// With options.watch_durability: everything that became durable in this process, in order.
   const std::vector<Stored>& witnessed() const { return witnessed_; }
@@ -131,7 +133,8 @@ class PaxosReplica : public Replica, public Roles, public Members {
   void be_admitted(Instant now);
   void heed_disk(Instant now);
   void leave_if_older_copy();
-  std::uint64_t fresh_id();
+  bool halt_if_too_new();
+  std::string why_refusing() const;
   void hear_deciders(Instant now, Deciders deciders);
   std::vector<NodeId> peers() const;
   void ask_to_join(Instant now);
@@ -156,7 +159,6 @@ class PaxosReplica : public Replica, public Roles, public Members {
   Random random_;
   RoleOutput output_;
   OwnDisk disk_;
-  JoinRequests join_requests_;
   Instant knock_at_{};               // when to ask again to join
   Instant complete_at_{};            // when to complete the member list; if it leads
   std::uint64_t last_boot_ = 0;      // the last boot number of this replica or its proposer

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/kv/fresh_id.h"
 #include "phase4_paxos/paxos_replica.h"
 
 namespace kv::paxos {
@@ -50,7 +51,7 @@ void PaxosReplica::heed_disk(Instant now) {
 void PaxosReplica::leave_if_older_copy() {
   if ((frontend_.is_older_copy() || disk_.identity().is_older_copy()) && !diverged_) {
     frontend_.abandon("this replica has an older copy of its disk", output_);
-    disk_.disown(fresh_id());
+    disk_.disown(fresh_id(random_, now_));
     output_.send(self_, pack(Progress{.diverged = true}), Leaves::at_once);
   }
 }
@@ -89,6 +90,10 @@ void PaxosReplica::ask_to_join(Instant now) {
     return;
   }
   knock_at_ = now + options_.knock_every;
+  // It must know the cluster's feature level before it takes any of its data.
+  if (disk_.identity().newest_list().cluster == 0 || !disk_.identity().supports(feature_level())) {
+    return;
+  }
   for (const NodeId peer : peers()) {
     output_.send(peer, pack(JoinRequest{disk_.identity().disk(), applied_}), Leaves::after_records);
     output_.send(peer, pack(Learn{applied_ + 1}), Leaves::at_once);
@@ -129,12 +134,13 @@ MemberList PaxosReplica::members() const {
   }
   list.introduction = disk_.identity().introduction();
   list.invited = joining_;
+  list.feature_level = feature_level();
   return list;
 }
 
 std::uint64_t PaxosReplica::members_version() const {
   const std::uint64_t number = (configurations_.known() ? configurations_.latest().number + 1 : 0) +
-                               disk_.identity().newest_list().version;
+                               disk_.identity().newest_list().version + feature_level();
   const auto standing = static_cast<std::uint64_t>(disk_.identity().standing());
   return (number << 32) + (configurations_.all().size() << 24) + (standing << 22) +
          joining_version_;
@@ -144,6 +150,9 @@ void PaxosReplica::change_members(Instant now, RequestId id, const MemberChange&
                                   Effects& out) {
   now_ = now;
   output_.begin(out);
+  if (diverged_) {
+    return output_.answer(id, {.status = Status::unavailable, .value = {}, .why = why_refusing()});
+  }
   member_requests_.ask(now, id, change, output_);
 }
 
@@ -153,8 +162,7 @@ bool PaxosReplica::lacks_in_list() const {
     return false;
   }
   const Configuration& last = configurations_.latest();
-  const bool all_named = std::ranges::find(last.voters, 0U, &Voter::disk) == last.voters.end();
-  return last.cluster == 0 || (!all_named && disk_.with_disks(last.voters) != last.voters);
+  return last.cluster == 0 || disk_.knows_more_about(last.voters);
 }
 
 /// So a new cluster soon has an ID, and an older one has it soon after its next start.
@@ -164,17 +172,18 @@ void PaxosReplica::complete_list(Instant now) {
   }
   complete_at_ = now + options_.knock_every;
   const Configuration& last = configurations_.latest();
-  output_.send(self_,
-               pack(Complete{{.base = last.number,
-                              .before = last.voters,
-                              .voters = disk_.with_disks(last.voters),
-                              .cluster = last.cluster == 0 ? fresh_id() : last.cluster}}),
-               Leaves::at_once);
+  output_.send(
+      self_,
+      pack(Complete{{.base = last.number,
+                     .before = last.voters,
+                     .voters = disk_.with_disks(last.voters),
+                     .cluster = last.cluster == 0 ? fresh_id(random_, now_) : last.cluster}}),
+      Leaves::at_once);
 }
 
 void PaxosReplica::serve_operator(Instant now) {
   complete_list(now);
-  member_requests_.tick(now, join_requests_,
+  member_requests_.tick(now, disk_.identity(),
                         frontend_.has_leader(now) ? frontend_.leader() : NodeId{}, output_);
   std::vector<Member> joining = member_requests_.joining();
   if (joining != joining_) {

@@ -5,6 +5,7 @@
 
 #include "common/core/check.h"
 #include "common/core/hash.h"
+#include "common/kv/fresh_id.h"
 #include "phase4_paxos/messages.h"
 #include "phase4_paxos/paxos_replica.h"
 
@@ -34,6 +35,9 @@ void PaxosReplica::recover(ByteView record) {
 }
 
 void PaxosReplica::restore_into(Recovering& roles, ByteView piece) {
+  if (halt_if_too_new()) {
+    return;
+  }
   if (const auto head = unpack_with_body<Head>(piece)) {
     roles.boot = head->first.boot;
     if (roles.acceptor && durable()) {
@@ -54,6 +58,9 @@ void PaxosReplica::restore_into(Recovering& roles, ByteView piece) {
 }
 
 void PaxosReplica::recover_into(Recovering& roles, ByteView record) {
+  if (halt_if_too_new()) {
+    return;
+  }
   if (const auto accept = unpack_with_body<Accept>(record)) {
     const auto value = std::make_shared<const Bytes>(accept->second);
     if (roles.acceptor && durable()) {
@@ -97,6 +104,9 @@ void PaxosReplica::recover_into(Recovering& roles, ByteView record) {
 }
 
 void PaxosReplica::start(Instant now, Effects& out) {
+  if (halt_if_too_new()) {
+    return;
+  }
   now_ = now;
   output_.begin(out);
   last_boot_ = recovering_.boot;
@@ -104,7 +114,7 @@ void PaxosReplica::start(Instant now, Effects& out) {
   frontend_boot_ = next_boot();
   frontend_.start(now, frontend_boot_);
   spoke_ = disk_.votes();
-  disk_.start(now, fresh_id());
+  disk_.start(now, fresh_id(random_, now));
   if (first && !founders().empty()) {
     output_.record(pack(Founded{Configurations{members_}}));
   }
@@ -115,10 +125,13 @@ void PaxosReplica::start(Instant now, Effects& out) {
   hear_local(now);
 }
 
-/// Includes the time, because a replica may be started again with the same --seed.
-std::uint64_t PaxosReplica::fresh_id() {
-  const auto time = static_cast<std::uint64_t>(now_.time_since_epoch().count());
-  return (random_.next() ^ time) << 1 | 1;
+/// The learner has stopped reading at a feature level that this program does not support.
+bool PaxosReplica::halt_if_too_new() {
+  if (recovering_.learner) {
+    disk_.identity().see_feature_level(recovering_.learner->feature_level());
+  }
+  diverged_ = diverged_ || disk_.identity().has_too_new_data();
+  return disk_.identity().has_too_new_data();
 }
 
 /// It may speak: it is a known member's disk, or has never spoken.
@@ -272,6 +285,9 @@ Parts PaxosReplica::roles_to_start(std::string_view role) const {
 
 void PaxosReplica::start_role(std::string_view role, Instant now, Effects& out) {
   check(has_role(role));
+  if (halt_if_too_new()) {
+    return;
+  }
   now_ = now;
   output_.begin(out);
   const Parts starting = roles_to_start(role);

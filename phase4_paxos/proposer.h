@@ -72,7 +72,6 @@ class Proposer final : public Role {
   bool leading() const { return stage_ == Stage::leading; }
   /// Whether it leads, the last change of members is finished, and it has proposed no other.
   bool may_reconfigure() const;
-  std::uint64_t id_of_cluster();
   /// When the change of that ChangeAsk first was possible: now, if it was not until now.
   Instant possible_since(std::uint64_t ask, Instant now);
   /// Whether a change of the members has begun or may begin soon.

@@ -38,6 +38,16 @@ std::uint64_t Membership::disk_of(NodeId node) const {
   return found == nullptr ? 0 : found->disk;
 }
 
+DisksOfCluster Membership::as_list(std::uint64_t version) const {
+  DisksOfCluster list{
+      .cluster = cluster, .version = version, .members = {}, .feature_level = feature_level};
+  for (const NodeId node : others({})) {
+    const MemberFacts* const known = facts_of(node);
+    list.members.push_back(known == nullptr ? MemberFacts{node, 0, {}} : *known);
+  }
+  return list;
+}
+
 std::string Membership::text() const {
   std::string text;
   append_nodes(text, voters);

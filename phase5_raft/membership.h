@@ -12,24 +12,14 @@
 
 #include "common/core/ids.h"
 #include "common/core/quorum.h"
+#include "common/kv/disk_identity.h"
 
 namespace kv::raft {
 
 inline constexpr std::size_t members_max = 32;
 
 /// What the log says about a member, besides its vote.
-struct MemberFacts {
-  NodeId node;
-  std::uint64_t disk = 0;  // the ID of its disk (DiskIdentity); 0: a founder's, not known yet
-  std::string address;     // of its RPC, for members whose flags don't have it
-
-  bool operator==(const MemberFacts&) const = default;
-  static void fields(auto& self, auto& visit) {
-    visit("node", self.node.value);
-    visit("disk", self.disk);
-    visit("address", self.address);
-  }
-};
+using MemberFacts = DiskOfMember;
 
 struct Membership {
   std::vector<NodeId> voters;
@@ -37,6 +27,7 @@ struct Membership {
   std::vector<NodeId> learners;    // receive everything and have no vote
   std::vector<MemberFacts> facts;  // about members with known disks or addresses
   std::uint64_t cluster = 0;       // the cluster's ID, drawn by the first leader; 0: none yet
+  FeatureLevel feature_level = first_feature_level;
 
   bool operator==(const Membership&) const = default;
   static void fields(auto& self, auto& visit) {
@@ -45,6 +36,7 @@ struct Membership {
     visit("learners", self.learners);
     visit("facts", self.facts);
     visit("cluster", self.cluster);
+    visit("feature_level", self.feature_level);
   }
 
   bool joint() const { return !outgoing.empty(); }
@@ -57,6 +49,8 @@ struct Membership {
   std::uint64_t disk_of(NodeId node) const;
   /// All members except `self`, sorted, each once.
   std::vector<NodeId> others(NodeId self) const;
+  /// As a member list with this version.
+  DisksOfCluster as_list(std::uint64_t version) const;
   /// "1,2,3", "1,2,3 from 3,4,5 learners 6": for log lines.
   std::string text() const;
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/core/check.h"
+#include "common/kv/fresh_id.h"
 #include "common/wire/introduction.h"
 #include "phase5_raft/raft_node.h"
 
@@ -28,15 +29,7 @@ class EffectsOutput final : public IdentityOutput {
 
 /// The version of a list is its index in the log.
 DisksOfCluster disks_of(const std::pair<Index, Membership>& configuration) {
-  const auto& [index, membership] = configuration;
-  DisksOfCluster list{.cluster = membership.cluster, .version = index.value, .members = {}};
-  for (const NodeId node : membership.others({})) {
-    const MemberFacts* const facts = membership.facts_of(node);
-    list.members.push_back({.node = node,
-                            .disk = facts == nullptr ? 0 : facts->disk,
-                            .address = facts == nullptr ? std::string{} : facts->address});
-  }
-  return list;
+  return configuration.second.as_list(configuration.first.value);
 }
 
 MemberStanding standing_in(const Membership& membership, NodeId node) {
@@ -48,16 +41,21 @@ MemberStanding standing_in(const Membership& membership, NodeId node) {
 
 }  // namespace
 
-/// Never 0. Includes the time, because a replica may be started again with the same --seed.
-std::uint64_t RaftNode::fresh_disk(Instant now) {
-  const auto time = static_cast<std::uint64_t>(now.time_since_epoch().count());
-  return (disk_ids_.next() ^ time) << 1 | 1;
+/// True: this program does not support that level, so the replica does nothing from now on.
+bool RaftNode::halts_at(const Membership& membership) {
+  if (identity_.supports(membership.feature_level)) {
+    return false;
+  }
+  diverged_ = identity_.see_feature_level(membership.feature_level);
+  ++members_version_;
+  return true;
 }
 
 void RaftNode::start_disk(Instant now, Effects& out) {
   EffectsOutput output{out};
-  identity_.start(now, fresh_disk(now), disks_of(raft_.committed_membership()), output);
+  identity_.start(now, fresh_id(disk_ids_, now), disks_of(raft_.committed_membership()), output);
   started_ = true;
+  new_cluster_id_ = fresh_id(disk_ids_, now);
   look_at_disk(now, out);
 }
 
@@ -73,7 +71,7 @@ void RaftNode::on_introduction(Instant now, NodeId from, const Introduction& int
                                Effects& out) {
   EffectsOutput output{out};
   identity_.hear(now, from, introduction, output);
-  changes_.on_stranger(from, introduction.disk);
+  may_complete_ = true;
   look_at_disk(now, out);
 }
 
@@ -85,7 +83,7 @@ void RaftNode::introduce_to(NodeId node, Effects& out) const {
 void RaftNode::look_at_disk(Instant now, Effects& out) {
   if (raft_.lost_entries() || identity_.is_older_copy()) {
     EffectsOutput output{out};
-    identity_.disown(fresh_disk(now), {}, output);
+    identity_.disown(fresh_id(disk_ids_, now), {}, output);
   }
   raft_.live_on(now, identity_.disk(), identity_.speaks(), out);
   if (takes_part() && !std::exchange(takes_part_, true)) {
@@ -94,10 +92,11 @@ void RaftNode::look_at_disk(Instant now, Effects& out) {
   std::vector<MemberFacts> disks;
   for (const DiskNote& each : identity_.notes()) {
     if (each.disk != 0 && (each.node != self_ || each.speaks)) {
-      disks.push_back({.node = each.node, .disk = each.disk, .address = {}});
+      disks.push_back(
+          {each.node, each.disk, std::string{identity_.address_of(each.node, each.disk)}});
     }
   }
-  may_complete_ = raft_.know_disks(boot_ | 1, std::move(disks)) || may_complete_;
+  may_complete_ = raft_.know_disks(new_cluster_id_, std::move(disks)) || may_complete_;
   const std::uint64_t newest = identity_.newest_list().version;
   if (Introduction now_told = identity_.introduction(); now_told != told_ || newest != newest_) {
     told_ = std::move(now_told);
@@ -121,13 +120,10 @@ MemberList RaftNode::members() const {
       list.members.push_back(std::move(member));
     }
   };
-  if (changes_.joining()) {
-    add_if_new(*changes_.joining());
-    if (changes_.invites()) {
-      list.invited.push_back(*changes_.joining());
-    }
-  }
-  if (started_) {
+  list.invited = changes_.invited();
+  std::ranges::for_each(list.invited, add_if_new);
+  list.feature_level = identity_.feature_level();
+  if (started_ || identity_.has_too_new_data()) {
     list.introduction = identity_.introduction();
     for (const DiskOfMember& each : identity_.newest_list().members) {
       add_if_new({.node = each.node, .address = each.address, .standing = MemberStanding::voter});
@@ -164,13 +160,18 @@ void RaftNode::learn_members(Instant now, Effects& out) {
   }
 }
 
-/// Founders with unknown disks may have introduced themselves by now.
+/// Founders with unknown disks or addresses may have introduced themselves by now.
 void RaftNode::complete_members(Instant now, Effects& out) {
   if (!may_complete_ || !raft_.may_propose() || !raft_.knows_commit() || !raft_.settled()) {
     return;
   }
   may_complete_ = false;
-  const Membership completed = raft_.completed_membership();
+  Membership completed = raft_.completed_membership();
+  for (MemberFacts& member : completed.facts) {
+    if (member.address.empty()) {
+      member.address = identity_.address_of(member.node, member.disk);
+    }
+  }
   if (completed != raft_.membership()) {
     check(raft_.change_membership(now, completed, out) == nullptr);
   }

@@ -16,6 +16,7 @@ namespace {
 /// Copies what is known about the members and missing in `next`.
 void keep_facts(const Membership& known, Membership& next) {
   next.cluster = known.cluster == 0 ? next.cluster : known.cluster;
+  next.feature_level = std::max(next.feature_level, known.feature_level);
   for (const MemberFacts& each : known.facts) {
     if (next.facts_of(each.node) == nullptr) {
       next.facts.push_back(each);

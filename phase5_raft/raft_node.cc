@@ -26,6 +26,12 @@ constexpr std::size_t peer_image = 1;
 
 constexpr std::size_t samples_max = 64;
 
+DiskIdentity::Options identity_options(const RaftReplicaOptions& options) {
+  DiskIdentity::Options disks = options.disks;
+  disks.feature_level_max = options.feature_level_max;
+  return disks;
+}
+
 }  // namespace
 
 RaftNode::RaftNode(NodeId self, const std::vector<NodeId>& members,
@@ -33,7 +39,7 @@ RaftNode::RaftNode(NodeId self, const std::vector<NodeId>& members,
     : self_(self),
       options_(options),
       raft_(self, voters_only(members), options, this),
-      identity_(self, voters_only(members).voters, options.disks),
+      identity_(self, voters_only(members).voters, identity_options(options)),
       disk_ids_(options.seed),
       machine_(std::make_unique<StateMachine>(options.sessions)) {
   boot_ = disk_ids_.fork().next();
@@ -42,6 +48,9 @@ RaftNode::RaftNode(NodeId self, const std::vector<NodeId>& members,
 // --- the start -----------------------------------------------------------------------------------
 
 void RaftNode::restore(ByteView piece) {
+  if (diverged_) {
+    return;
+  }
   check(!piece.empty());
   const char tag = piece.front();
   piece.remove_prefix(1);
@@ -50,6 +59,7 @@ void RaftNode::restore(ByteView piece) {
     check(saved.has_value());  // the host has verified the bytes
     raft_.restore(*saved);
     applied_ = saved->applied;
+    halts_at(saved->membership);
   } else if (tag == met_tag) {
     const auto met = wire::decode<Met>(piece);
     check(met.has_value());
@@ -63,6 +73,9 @@ void RaftNode::restore(ByteView piece) {
 }
 
 void RaftNode::recover(ByteView record) {
+  if (diverged_) {
+    return;
+  }
   const std::optional<Record> decoded = decode_record(record);
   check(decoded.has_value());
   if (const auto* const met = std::get_if<Met>(&*decoded)) {
@@ -75,6 +88,9 @@ void RaftNode::recover(ByteView record) {
         }
       },
       *decoded);
+  if (halts_at(raft_.committed_membership().second)) {
+    return;
+  }
   Effects none;
   apply_committed(none);
   check(none.empty());
@@ -82,6 +98,9 @@ void RaftNode::recover(ByteView record) {
 }
 
 void RaftNode::start(Instant now, Effects& out) {
+  if (diverged_ || halts_at(raft_.membership())) {
+    return;  // the last entries may be committed by now
+  }
   now_ = now;
   seen_truncations_ = raft_.log().truncations();
   seen_term_ = raft_.term();
@@ -94,6 +113,9 @@ void RaftNode::start(Instant now, Effects& out) {
 
 bool RaftNode::begin_snapshot() {
   const RaftLog& log = raft_.log();
+  if (identity_.has_too_new_data()) {
+    return false;
+  }
   if (raft_.receiving_image(now_)) {
     raft_.hold_images_back();
     return false;
@@ -233,7 +255,7 @@ void RaftNode::receive(Instant now, NodeId from, ByteView message, Effects& out)
 void RaftNode::request(Instant now, RequestId id, const Command& command, Effects& out) {
   now_ = now;
   if (diverged_) {
-    return answer(id, Status::unavailable, "this replica's state differs from the leader's", out);
+    return refuse_as_diverged(id, out);
   }
   if (identity_.standing() == DiskStanding::waiting) {
     return answer(id, Status::unavailable, "this replica's disk is no member's: see its log", out);
@@ -303,6 +325,9 @@ void RaftNode::want_flush(Instant now) {
 /// Handles what a step of Raft may have changed: the leader, the log, what is committed, and what
 /// is confirmed.
 void RaftNode::after_step(Instant now, Effects& out) {
+  if (halts_at(raft_.membership())) {
+    return;
+  }
   if (std::exchange(took_over_, false)) {
     give_up_unseen(out);
   }
@@ -359,10 +384,17 @@ void RaftNode::answer(RequestId id, Status status, const char* why, Effects& out
   out.answers.push_back({id, {.status = status, .value = {}, .why = why}});
 }
 
+void RaftNode::refuse_as_diverged(RequestId id, Effects& out) {
+  const std::string why = identity_.has_too_new_data()
+                              ? why_too_old(identity_.feature_level(), options_.feature_level_max)
+                              : "this replica's state differs from the leader's";
+  answer(id, Status::unavailable, why.c_str(), out);
+}
+
 void RaftNode::change_members(Instant now, RequestId id, const MemberChange& change, Effects& out) {
   now_ = now;
   if (diverged_) {
-    return answer(id, Status::unavailable, "this replica's state differs from the leader's", out);
+    return refuse_as_diverged(id, out);
   }
   changes_.ask(now, id, change, out);
 }

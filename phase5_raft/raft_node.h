@@ -55,12 +55,13 @@ class RaftNode final : private StateImages {
   MemberList members() const;
   std::uint64_t members_version() const { return members_version_ + changes_.version(); }
   void change_members(Instant now, RequestId id, const MemberChange& change, Effects& out);
+  void set_address(const std::string& address) { identity_.set_address(address); }
 
   const Raft& raft() const { return raft_; }
   Raft& raft() { return raft_; }
   Index applied() const { return applied_; }
   const DiskIdentity& identity() const { return identity_; }
-  /// Its state differs from the leader's, so it no longer serves.
+  /// Its state differs from the leader's, or its log is too new for this program. It does nothing.
   bool diverged() const { return diverged_; }
   std::uint64_t checksum() const { return machine_->checksum(); }
   const StateMachine& machine() const { return *machine_; }
@@ -115,7 +116,7 @@ class RaftNode final : private StateImages {
   void look_at_members(Instant now, Effects& out);
   void learn_members(Instant now, Effects& out);
   void complete_members(Instant now, Effects& out);
-  std::uint64_t fresh_disk(Instant now);
+  bool halts_at(const Membership& membership);
   /// Whether it takes part in the protocol: as a member, or as a node that the members bring up to
   /// date.
   bool takes_part() const { return identity_.speaks() || identity_.is_expected(); }
@@ -149,6 +150,7 @@ class RaftNode final : private StateImages {
   void sweep(Instant now, Effects& out);
   bool anything_waits() const;
   void answer(RequestId id, Status status, const char* why, Effects& out);
+  void refuse_as_diverged(RequestId id, Effects& out);
   bool noting(Level level) const { return level >= options_.note_level; }
   void note_op(const char* event, Index index, const Command& command, Effects& out) const;
 
@@ -157,6 +159,7 @@ class RaftNode final : private StateImages {
   Raft raft_;
   DiskIdentity identity_;
   Random disk_ids_;
+  std::uint64_t new_cluster_id_ = 0;  // in case it is the first leader
   bool started_ = false;
   bool takes_part_ = false;  // as of the last look_at_disk()
   Instant now_{};

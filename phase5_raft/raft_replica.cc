@@ -23,7 +23,14 @@ std::unique_ptr<RaftNode> RaftReplica::new_node() {
   RaftReplicaOptions options = options_;
   options.seed = seeds_.next();
   ++restarts_;
-  return std::make_unique<RaftNode>(self_, members_, options);
+  auto node = std::make_unique<RaftNode>(self_, members_, options);
+  node->set_address(address_);
+  return node;
+}
+
+void RaftReplica::set_address(const std::string& address) {
+  address_ = address;
+  node_->set_address(address);
 }
 
 void RaftReplica::receive(Instant now, NodeId from, ByteView message, Effects& out) {
@@ -96,6 +103,10 @@ void RaftReplica::end_node() {
 
 MemberList RaftReplica::members() const {
   return node_ ? node_->members() : last_members_;
+}
+
+FeatureLevel RaftReplica::feature_level() const {
+  return node_ ? node_->identity().feature_level() : last_members_.feature_level;
 }
 
 /// Versions of two RaftNodes are never the same.

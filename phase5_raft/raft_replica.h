@@ -39,6 +39,9 @@ class RaftReplica : public Replica, public Roles, public Members {
   MemberList members() const override;
   std::uint64_t members_version() const override;
   void change_members(Instant now, RequestId id, const MemberChange& change, Effects& out) override;
+  FeatureLevel feature_level() const override;
+  /// Before start(). See DiskIdentity.
+  void set_address(const std::string& address);
 
   /// Null while the role is down.
   const RaftNode* raft_node() const { return node_.get(); }
@@ -52,6 +55,7 @@ class RaftReplica : public Replica, public Roles, public Members {
   const NodeId self_;
   const std::vector<NodeId> members_;
   const RaftReplicaOptions options_;
+  std::string address_;
   Random seeds_;  // for the nodes
   std::unique_ptr<RaftNode> node_;
   std::uint64_t restarts_ = 0;

@@ -36,6 +36,7 @@ struct RaftReplicaOptions : RaftOptions {
   std::uint64_t sample_every = 128;  // entries between two checksums that are compared
   DiskIdentity::Options disks{.silent_at_start = std::chrono::milliseconds{400}};
   SessionBounds sessions;
+  FeatureLevel feature_level_max = newest_feature_level;  // the highest that it supports
 };
 
 }  // namespace kv::raft

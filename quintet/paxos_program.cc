@@ -80,10 +80,13 @@ std::unique_ptr<Replica> make(const rpc::ReplicaSettings& given, const Settings&
   options.seed = given.seed;
   options.note_level = given.note_level;
   options.mark_after = given.syncs ? servers_mark_after : Duration{};
-  if (settings.colocate || given.recorded) {
-    return std::make_unique<paxos::PaxosReplica>(given.self, given.nodes, options);
-  }
-  return std::make_unique<paxos::RoleThreads>(given.self, given.nodes, options);
+  options.feature_level_max = given.feature_level_max;
+  std::unique_ptr<paxos::PaxosReplica> replica =
+      settings.colocate || given.recorded
+          ? std::make_unique<paxos::PaxosReplica>(given.self, given.nodes, options)
+          : std::make_unique<paxos::RoleThreads>(given.self, given.nodes, options);
+  replica->set_address(given.address);
+  return replica;
 }
 
 }  // namespace

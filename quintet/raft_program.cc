@@ -35,7 +35,10 @@ std::unique_ptr<Replica> make(const rpc::ReplicaSettings& settings, RaftReplicaO
   options.seed = settings.seed;
   options.note_level = settings.note_level;
   options.disks.mark_after = settings.syncs ? servers_mark_after : Duration{};
-  return std::make_unique<RaftReplica>(settings.self, settings.nodes, options);
+  options.feature_level_max = settings.feature_level_max;
+  auto replica = std::make_unique<RaftReplica>(settings.self, settings.nodes, options);
+  replica->set_address(settings.address);
+  return replica;
 }
 
 const RaftNode* raft_node_of(const Replica& replica) {

@@ -85,7 +85,11 @@ kv::rpc::ReplicaProgram quintet::two_phase_program() {
     options.seed = settings.seed;
     options.hash_seed = settings.seed;
     options.note_level = settings.note_level;
-    return std::make_unique<kv::two_phase::TwoPhaseReplica>(settings.self, settings.nodes, options);
+    options.feature_level_max = settings.feature_level_max;
+    auto replica =
+        std::make_unique<kv::two_phase::TwoPhaseReplica>(settings.self, settings.nodes, options);
+    replica->set_address(settings.address);
+    return replica;
   };
   return {.name = "phase3_server",
           .purpose = "A replica of a key-value store, by two-phase commit.",

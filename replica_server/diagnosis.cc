@@ -30,6 +30,10 @@ bool disk_waits(const MemberList& members) {
   return members.introduction.standing == DiskStanding::waiting;
 }
 
+std::string why_program_is_too_old(const MemberList& members) {
+  return why_too_old(members.feature_level, members.introduction.feature_level_max);
+}
+
 /// Which voters can't work with this replica.
 struct Absences {
   std::size_t voters = 0;
@@ -155,6 +159,9 @@ void advise_on_peers(const ReplicaSetup& setup, const PeerContacts& contacts, In
 }
 
 Advice advice_for_disk(const ReplicaSetup& setup, const MemberList& members) {
+  if (members.is_too_old()) {
+    return {"disk", "too_old", why_program_is_too_old(members)};
+  }
   if (!disk_waits(members)) {
     return {"disk", "", "this replica is a member now"};
   }
@@ -175,8 +182,18 @@ Advice advice_for_disk(const ReplicaSetup& setup, const MemberList& members) {
 
 }  // namespace
 
+Result<> accept_data(const std::string& directory, const MemberList& members) {
+  if (members.is_too_old() && members.introduction.disk == 0) {
+    return Error{directory + " is too new: " + why_program_is_too_old(members)};
+  }
+  return {};
+}
+
 host::Outage outage_of(const ReplicaSetup& setup, const MemberList& members,
                        const PeerContacts& contacts, Instant now) {
+  if (members.is_too_old()) {
+    return {.why = why_program_is_too_old(members), .refuses = true};
+  }
   if (setup.quorum == Quorum::none || disk_waits(members)) {
     return {};
   }
@@ -209,7 +226,7 @@ std::vector<Advice> advice_for(const ReplicaSetup& setup, const MemberList& memb
   if (serves) {
     all.push_back({"quorum", "", "enough replicas answer now: this replica serves"});
   } else if (const std::string why = outage_of(setup, members, contacts, now).why;
-             !why.empty() && why != not_called) {
+             !why.empty() && why != not_called && !members.is_too_old()) {
     all.push_back({"quorum", why, why});
   }
   return all;

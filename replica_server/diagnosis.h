@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "common/core/ids.h"
+#include "common/core/result.h"
 #include "common/core/time.h"
 #include "common/host/replica_host.h"
 #include "common/kv/members.h"
@@ -32,6 +33,9 @@ struct Advice {
   std::string kind;     // tells the troubles of one subject apart; empty: the subject is well
   std::string text;
 };
+
+/// An error if the replica has not started, because its data needs a higher feature level.
+Result<> accept_data(const std::string& directory, const MemberList& members);
 
 /// Empty if enough replicas answer, or if this replica is no member.
 host::Outage outage_of(const ReplicaSetup& setup, const MemberList& members,

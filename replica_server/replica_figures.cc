@@ -73,9 +73,13 @@ void append_replica_figures(const host::ReplicaHost& host,
     add(figures, Kind::gauge, "peer_connected", "Whether messages to a peer are likely to arrive",
         transport.connected(peer) ? 1 : 0, "peer=\"" + std::to_string(peer.value) + "\"");
   }
+  const MemberList members = host.members();
+  add(figures, Kind::gauge, "feature_level", "The cluster's feature level", members.feature_level);
+  add(figures, Kind::gauge, "feature_level_max", "The highest one that this program supports",
+      members.introduction.feature_level_max);
   add(figures, Kind::gauge, "disk_refused",
       "Whether this disk is no member's: it is refused, or its node is removed or not added yet",
-      host.members().introduction.standing == DiskStanding::waiting ? 1 : 0);
+      members.introduction.standing == DiskStanding::waiting ? 1 : 0);
   for (std::size_t i = 0; i < gauges.size(); ++i) {
     figures.push_back({Kind::gauge, gauges[i].name, gauges[i].help, {}, host.gauge(i)});
   }

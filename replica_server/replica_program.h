@@ -25,6 +25,8 @@ struct ReplicaSettings {
   Level note_level = Level::info;
   bool recorded = false;  // with --record or --replay: the same calls must give the same effects
   bool syncs = true;      // false: a loss of power can take records that were called durable
+  std::string address;    // of its RPC, for the other replicas; empty: not known
+  FeatureLevel feature_level_max = newest_feature_level;
 };
 
 /// Which replicas a write needs.

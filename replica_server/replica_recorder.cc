@@ -68,7 +68,9 @@ host::RecordingHead head_of(const std::string& program, const std::vector<std::s
           .self = settings.self,
           .nodes = settings.nodes,
           .seed = settings.seed,
-          .note_level = static_cast<std::uint32_t>(settings.note_level)};
+          .note_level = static_cast<std::uint32_t>(settings.note_level),
+          .address = settings.address,
+          .feature_level_max = settings.feature_level_max};
 }
 
 void print_note(Instant now, const Note& note) {
@@ -127,7 +129,9 @@ int replay_recording(const ReplicaProgram& program, const ReplayFlags& flags) {
                                      .seed = head->seed,
                                      .note_level = static_cast<Level>(head->note_level),
                                      .recorded = true,
-                                     .syncs = flags.syncs});
+                                     .syncs = flags.syncs,
+                                     .address = head->address,
+                                     .feature_level_max = head->feature_level_max});
   const host::ReplayOutcome outcome = host::replay(recording, *replica,
                                                    {.until = flags.until,
                                                     .before_last =

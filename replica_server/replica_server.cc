@@ -30,6 +30,7 @@
 #include "phase2_rpc/rpc_metrics.h"
 #include "phase2_rpc/rpc_server.h"
 #include "phase2_rpc/server_methods.h"
+#include "replica_server/diagnosis.h"
 #include "replica_server/flag_mistakes.h"
 #include "replica_server/founding.h"
 #include "replica_server/member_methods.h"
@@ -154,6 +155,8 @@ void declare(host::Flags& flags, const ReplicaProgram& program, ReplicaFlags& ta
             "after SIGTERM: to answer what has arrived and send it");
   flags.add("--record", target.record, "write every input of the replica there, for quintet replay",
             "DIR");
+  flags.add("--feature-level-max", target.feature_level_max, {.least = 1, .most = 1000},
+            "the feature level that it claims to support; only to rehearse an upgrade");
   program.add_flags(flags);
   flags.finally([&] { return why_no_role(program, target); });
   flags.finally([&] { return why_another_node(target.server); });
@@ -402,14 +405,17 @@ bool ReplicaServer::Parts::open_replica(std::string& why) {
       [this](Level level, std::string_view fields) { access->write(level, fields); });
   transport->know(server.peers);
   make_watch();
-  replica = host::ReplicaHost::start(program.make({.self = server.node,
-                                                   .nodes = founders,
-                                                   .seed = chance.next(),
-                                                   .note_level = server.log_level,
-                                                   .syncs = server.sync != "never"}),
-                                     disk, *transport, *log, host_options(chance), why);
+  replica = host::ReplicaHost::start(
+      program.make({.self = server.node,
+                    .nodes = founders,
+                    .seed = chance.next(),
+                    .note_level = server.log_level,
+                    .syncs = server.sync != "never",
+                    .address = address_of(server, *rpc),
+                    .feature_level_max = static_cast<FeatureLevel>(flags.feature_level_max)}),
+      disk, *transport, *log, host_options(chance), why);
   founded_by_flags = !founded_by_step && began_as_founder(disk, server.data);
-  return replica != nullptr;
+  return replica != nullptr && accept_data(server.data, replica->members()).succeeded(why);
 }
 
 host::ReplicaHost::Options ReplicaServer::Parts::host_options(Random& chance) const {

@@ -37,6 +37,7 @@ struct ReplicaFlags {
   std::uint64_t segment_bytes = 32 * 1024 * 1024;  // of the journal's files; smaller in tests
   Duration answer_patience = std::chrono::seconds{5};
   Duration drain_patience = std::chrono::seconds{5};
+  std::uint64_t feature_level_max = newest_feature_level;
   bool founds = false;  // only the step of founding.h; nothing is served
   std::string record;   // a folder for recordings; empty: none
   /// Receives what is wrong with the cluster and what to do, a line at a time, on another thread.

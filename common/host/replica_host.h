@@ -101,6 +101,8 @@ class ReplicaHost : public Service {
   virtual void change_members(const MemberChange& change, Done done) = 0;
   /// About a second old at most. Empty if the Replica is no kv::Members.
   virtual MemberList members() const = 0;
+  /// As Members::feature_level(). It copies the list, so ask only for commands that need a level.
+  FeatureLevel feature_level() const { return members().feature_level; }
 
   /// Accepts nothing more, answers what was accepted, and waits until all records are durable.
   /// After drain_patience the rest is answered as if its own time were over.

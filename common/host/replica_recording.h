@@ -35,6 +35,8 @@ struct RecordingHead {
   std::vector<NodeId> nodes;
   std::uint64_t seed = 0;
   std::uint32_t note_level = 0;  // of Level
+  std::string address;
+  FeatureLevel feature_level_max = newest_feature_level;
 
   bool operator==(const RecordingHead&) const = default;
   static void fields(auto& self, auto& visit) {
@@ -45,6 +47,8 @@ struct RecordingHead {
     visit("nodes", self.nodes);
     visit("seed", self.seed);
     visit("note_level", self.note_level);
+    visit("address", self.address);
+    visit("feature_level_max", self.feature_level_max);
   }
 };
 

@@ -62,6 +62,9 @@ const char* refusal_between(NodeId one, const Introduction& introduction_of_one,
 DiskIdentity::DiskIdentity(NodeId self, std::vector<NodeId> founders, Options options)
     : self_(self), founders_(std::move(founders)), options_(options) {
   check(self.value != 0);
+  own_.node = self;
+  own_.feature_level_max = options.feature_level_max;
+  own_.heard = never;  // so it counts as a reply to every question
 }
 
 // --- the start -----------------------------------------------------------------------------------
@@ -85,6 +88,7 @@ void DiskIdentity::start(Instant now, std::uint64_t fresh, const DisksOfCluster&
                          IdentityOutput& output) {
   check(fresh != 0);
   const bool is_new = disks_.try_emplace(self_, fresh).second;
+  own_.disk = disk();
   if (standing_ == DiskStanding::founding && !is_founder(self_)) {
     standing_ = DiskStanding::waiting;
     waited_ = true;
@@ -145,6 +149,7 @@ void DiskIdentity::hear(Instant now, NodeId from, const Introduction& introducti
   if (introduction.disk == 0 || from == self_) {
     return;
   }
+  hear_announcement(now, from, introduction);
   hear_list(from, introduction, output);
   remember_start(from, introduction, output);
   if (introduction.answers) {
@@ -157,6 +162,17 @@ void DiskIdentity::hear(Instant now, NodeId from, const Introduction& introducti
              !compared_.contains(from)) {
     output.send(from, question());  // it was down when this member started
   }
+}
+
+void DiskIdentity::hear_announcement(Instant now, NodeId from, const Introduction& introduction) {
+  const bool applies = introduction.standing == DiskStanding::waiting;
+  (applies ? announced_ : applicants_).forget(from, introduction.disk);
+  (applies ? applicants_ : announced_)
+      .hear({.node = from,
+             .disk = introduction.disk,
+             .feature_level_max = introduction.feature_level_max,
+             .address = introduction.address,
+             .heard = now});
 }
 
 void DiskIdentity::hear_list(NodeId from, const Introduction& introduction,
@@ -353,6 +369,7 @@ void DiskIdentity::wait(std::string_view why, NodeId by, IdentityOutput& output)
   const bool left = is_member() && why == removed;
   standing_ = DiskStanding::waiting;
   waited_ = true;
+  vouchers_.clear();  // so that it applies to them too
   silent_until_ = {};
   expected_ = false;
   ask_at_ = ask_at_ == never ? Instant{} : ask_at_;
@@ -372,7 +389,7 @@ void DiskIdentity::complain(std::string_view why, NodeId by, IdentityOutput& out
 
 void DiskIdentity::disown(std::uint64_t fresh, std::string_view why, IdentityOutput& output) {
   check(fresh != 0 && fresh != disk());
-  disks_[self_] = starts_[self_].disk = fresh;
+  disks_[self_] = starts_[self_].disk = own_.disk = fresh;
   since_ = 0;
   is_older_copy_ = false;
   wait(why.empty() ? lost_disk : why, self_, output);
@@ -447,7 +464,37 @@ const DisksOfCluster& DiskIdentity::newest_list() const {
 }
 
 Introduction DiskIdentity::introduction() const {
-  return {.disk = disk(), .standing = standing_, .list = list_};
+  return {.disk = has_too_new_data() ? own_.disk : disk(),
+          .standing = standing_,
+          .list = list_,
+          .feature_level_max = own_.feature_level_max,
+          .address = own_.address};
+}
+
+const Announcement* DiskIdentity::announcement_of(NodeId node, std::uint64_t disk) const {
+  if (node == self_) {
+    return disk == own_.disk ? &own_ : nullptr;
+  }
+  const Announcement* const said = announced_.last_of(node, disk);
+  return said != nullptr ? said : applicants_.last_of(node, disk);
+}
+
+std::string_view DiskIdentity::address_of(NodeId node, std::uint64_t disk) const {
+  const Announcement* const said = announcement_of(node, disk);
+  return said == nullptr ? std::string_view{} : said->address;
+}
+
+bool DiskIdentity::see_feature_level(FeatureLevel level) {
+  data_level_ = std::max(data_level_, level);
+  return has_too_new_data();
+}
+
+// A founder without a list may have heard that of another cluster.
+FeatureLevel DiskIdentity::feature_level() const {
+  const bool believes_others = list_.cluster != 0 || standing_ == DiskStanding::waiting;
+  const FeatureLevel needed =
+      std::max(data_level_, (believes_others ? newest_list() : list_).feature_level);
+  return supports(needed) ? list_.feature_level : needed;
 }
 
 DiskNote DiskIdentity::note_of(NodeId node) const {

@@ -36,6 +36,8 @@
 #include "common/core/ids.h"
 #include "common/core/level.h"
 #include "common/core/time.h"
+#include "common/kv/announcements.h"
+#include "common/kv/feature_level.h"
 #include "common/kv/start_history.h"
 
 namespace kv {
@@ -69,12 +71,14 @@ struct DisksOfCluster {
   std::uint64_t cluster = 0;
   std::uint64_t version = 0;  // rises with each list
   std::vector<DiskOfMember> members;
+  FeatureLevel feature_level = first_feature_level;
 
   bool operator==(const DisksOfCluster&) const = default;
   static void fields(auto& self, auto& visit) {
     visit("cluster", self.cluster);
     visit("version", self.version);
     visit("members", self.members);
+    visit("feature_level", self.feature_level);
   }
   /// Null if `node` is no member.
   const DiskOfMember* find(NodeId node) const;
@@ -94,6 +98,8 @@ struct Introduction {
   DiskStart start;       // the sender's last one, in questions and answers; number 0: none
   DiskStart known;       // an answer: the last start of the receiver's node as a member
   StartHistory history;  // before `start`
+  FeatureLevel feature_level_max = first_feature_level;  // of the sender's program
+  std::string address;  // of the sender's RPC; empty: it does not know
 
   bool operator==(const Introduction&) const = default;
   static void fields(auto& self, auto& visit) {
@@ -106,6 +112,8 @@ struct Introduction {
     visit("start", self.start);
     visit("known", self.known);
     visit("history", self.history);
+    visit("feature_level_max", self.feature_level_max);
+    visit("address", self.address);
   }
 };
 
@@ -155,11 +163,15 @@ class DiskIdentity {
     Duration silent_at_start{};
     /// How long after a write a member raises its mark (DiskStart), and tells the others; 0: never.
     Duration mark_after{};
+    FeatureLevel feature_level_max = newest_feature_level;  // the highest that it supports
   };
 
   /// `founders`: all founders by number, with `self`. If `self` is not among them, it joins an
   /// existing cluster and asks these nodes.
   DiskIdentity(NodeId self, std::vector<NodeId> founders, Options options);
+
+  /// Where others reach this replica's RPC. The member list gets it, if it has no address yet.
+  void set_address(const std::string& address) { own_.address = address; }
 
   // After a start: first recover() from records and snapshots, then start().
 
@@ -180,6 +192,9 @@ class DiskIdentity {
       mark_at_ = now + options_.mark_after;
     }
   }
+  /// The replica's own data needs this level. True: the program does not support it. Then the
+  /// replica must read no more of its data, write none, and take part in nothing.
+  bool see_feature_level(FeatureLevel level);
   Instant wake_at() const;
   /// The disk is an old copy of itself and has lost later promises. From now on it waits, under a
   /// new ID: `fresh`, not 0.
@@ -206,8 +221,24 @@ class DiskIdentity {
   /// The newest list known, from this replica or another one. Use it to find the others, not to
   /// count votes.
   const DisksOfCluster& newest_list() const;
-  /// What to send to another replica when a connection begins.
+  /// What to send to another replica when a connection begins. Without a disk if its data is too
+  /// new to start.
   Introduction introduction() const;
+  /// The same, with a request for an answer. Send it when the records before it are durable.
+  Introduction question() const;
+  NodeId self() const { return self_; }
+  /// The nodes that wait to become members.
+  const Announcements& applicants() const { return applicants_; }
+  Announcements& applicants() { return applicants_; }
+  /// What that disk last said, also if it is this one. Null: nothing is known.
+  const Announcement* announcement_of(NodeId node, std::uint64_t disk) const;
+  /// The address that this disk gave; empty: none.
+  std::string_view address_of(NodeId node, std::uint64_t disk) const;
+  /// As Members::feature_level().
+  FeatureLevel feature_level() const;
+  bool supports(FeatureLevel level) const { return level <= options_.feature_level_max; }
+  /// see_feature_level() has returned true.
+  bool has_too_new_data() const { return !supports(data_level_); }
   /// For a snapshot.
   std::vector<DiskNote> notes() const;
 
@@ -224,7 +255,7 @@ class DiskIdentity {
   void compare_start(NodeId with, const Introduction& answer, IdentityOutput& output);
   DiskStart own_start() const;
   void raise_mark(IdentityOutput& output);
-  Introduction question() const;
+  void hear_announcement(Instant now, NodeId from, const Introduction& introduction);
   DiskNote note_of(NodeId node) const;
   std::vector<NodeId> others() const;
   void speak_if_vouched_for(Instant now, IdentityOutput& output);
@@ -256,6 +287,10 @@ class DiskIdentity {
   Instant founds_at_ = never;
   Instant ask_at_ = never;
   Instant mark_at_ = never;
+  Announcement own_;  // its disk is 0 before start()
+  Announcements applicants_;
+  Announcements announced_;  // by all other nodes
+  FeatureLevel data_level_ = first_feature_level;
 };
 
 }  // namespace kv

@@ -7,7 +7,7 @@
 //
 // A node joins with an empty disk. One `add` does everything: the node first becomes a learner,
 // catches up, and then gets its vote. A removed node can't return with its old disk. It needs an
-// `add` and an empty disk.
+// `add` and an empty disk. member_rules.h has the rules.
 #pragma once
 
 #include <cstdint>
@@ -19,6 +19,7 @@
 #include "common/core/ids.h"
 #include "common/core/time.h"
 #include "common/kv/disk_identity.h"
+#include "common/kv/feature_level.h"
 #include "common/kv/replica.h"
 
 namespace kv {
@@ -67,11 +68,17 @@ struct MemberList {
   /// The nodes that this replica is adding now, at the addresses that the operator gave. They are
   /// in `members` too. Also for the host only.
   std::vector<Member> invited;
+  /// As Members::feature_level().
+  FeatureLevel feature_level = first_feature_level;
+
+  /// Whether this replica's program is too old for the cluster. Then it serves nobody.
+  bool is_too_old() const { return feature_level > introduction.feature_level_max; }
 
   bool operator==(const MemberList&) const = default;
   static void fields(auto& self, auto& visit) {
     visit("leader", self.leader.value);
     visit("members", self.members);
+    visit("feature_level", self.feature_level);
   }
 };
 
@@ -79,9 +86,10 @@ enum class MemberVerb : std::uint8_t {
   add,       // add a node at an address: done when it has its vote
   remove,    // remove a node: done when the others work without it; a leader first hands over
   transfer,  // transfer leadership to a node: done when it leads
+  raise,     // raise the cluster's feature level: done when that is committed
 };
 constexpr MemberVerb last_of(MemberVerb) {
-  return MemberVerb::transfer;
+  return MemberVerb::raise;
 }
 
 struct MemberChange {
@@ -91,6 +99,7 @@ struct MemberChange {
   /// Only for phase 3, where a minority can remove silent members by force. The nodes that the
   /// caller knows to be dead: only they are forced out. Nothing: all silent members are dead.
   std::optional<std::vector<NodeId>> dead;
+  FeatureLevel feature_level = 0;  // raise: the new level
 
   bool operator==(const MemberChange&) const = default;
   static void fields(auto& self, auto& visit) {
@@ -98,6 +107,7 @@ struct MemberChange {
     visit("node", self.node.value);
     visit("address", self.address);
     visit("dead", self.dead);
+    visit("feature_level", self.feature_level);
   }
 };
 
@@ -117,6 +127,9 @@ class Members {
   /// Changes whenever members() changes, except for the leader. Then the host updates its
   /// connections and tells the peers.
   virtual std::uint64_t members_version() const = 0;
+  /// The feature level in force, as far as this replica has committed it. If the cluster is beyond
+  /// what this program supports, it is that higher level.
+  virtual FeatureLevel feature_level() const { return members().feature_level; }
 
   /// Answered by `id`, once: in a later step, and at the latest when the host's timeout ends.
   /// `aborted` means that it failed, or that it needs an operator. Programs don't retry it.

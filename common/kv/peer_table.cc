@@ -37,6 +37,8 @@ void PeerTable::meet(const MemberList& members) {
   };
   members_ = addresses(members.members);
   invited_ = addresses(members.invited);
+  const auto own = std::ranges::find(members.members, self_, &Member::node);
+  listed_at_ = own == members.members.end() ? std::string{} : own->address;
   own_ = members.introduction;
   learn(own_.list);
 }
@@ -309,7 +311,12 @@ std::vector<std::string> PeerTable::addresses_of(NodeId node) const {
   if (stored != stored_.end() && stored->second.disk == listed_disk(node)) {
     add(stored->second.address);
   }
-  add(address_in(members_, node));
+  // All members may have moved together, and another cluster may have their old addresses.
+  const std::string own_flag = address_in(flags_, self_);
+  const bool has_moved = !own_flag.empty() && !listed_at_.empty() && own_flag != listed_at_;
+  if (!has_moved || !flags_.contains(node)) {
+    add(address_in(members_, node));
+  }
   add(address_in(flags_, node));
   if (addresses.empty() && invited_.contains(node)) {
     // The operator gave no address, and nobody has one. Only the new node can tell it.

@@ -83,6 +83,7 @@ class PeerTable {
   const Introduction& own() const { return own_; }
   /// The nodes to dial, each with the addresses to try in turn: only its route if it has one; else
   /// only the address of an invitation; else what its listed disk says, the member list, --peers.
+  /// A replica that has left its own listed address takes --peers instead of the member list.
   std::map<NodeId, std::vector<std::string>> dials() const;
   /// Whether a link to this address invites the process there.
   bool invites(NodeId node, const std::string& address) const;
@@ -136,8 +137,9 @@ class PeerTable {
   const NodeId self_;
   const Addresses routes_;
   Addresses flags_;
-  Addresses members_;  // without this replica; an address may be empty
-  Addresses invited_;  // the same
+  Addresses members_;      // without this replica; an address may be empty
+  Addresses invited_;      // the same
+  std::string listed_at_;  // this replica's address in the member list
   Introduction own_;
   std::optional<std::uint64_t> joins_;  // the cluster of rule 4; 0: it has no ID yet
   DisksOfCluster newest_;               // of cluster(), from this replica or another one

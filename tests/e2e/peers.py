@@ -1,34 +1,8 @@
 """Replicas find the right process when several claim a node's number, or only one side can dial."""
 import pathlib
-import socket
-import struct
-import time
 
-from replicas_by_hand import POLL_S, TIMEOUT_S, run_tests, test
-
-ADD, REMOVE = 0, 1
-HEADER = struct.Struct("<IBBBBHHIQ")  # docs/PROTOCOL.md
-
-
-def is_changed(replica, verb, node, address):
-    """Calls members.change once."""
-    body = bytes([verb, node, len(address)]) + address.encode()
-    with socket.create_connection(("127.0.0.1", replica.ports["rpc"]), TIMEOUT_S) as client:
-        client.sendall(HEADER.pack(0, 1, 1, 0, 0, 0, 0, 0xffffffff, 0) +
-                       HEADER.pack(len(body), 1, 2, 0, 0, 10, 0, 0xffffffff, 1) + body)
-        stream = client.makefile("rb")
-        while True:
-            length, _, kind, _, code, _, skip, _, _ = HEADER.unpack(stream.read(HEADER.size))
-            answer = stream.read(length)[skip:]
-            if kind == 3:
-                return code == 0 and answer[0] == 0
-
-
-def change(replicas, verb, node, address=""):
-    deadline = time.monotonic() + TIMEOUT_S
-    while not any(is_changed(replica, verb, node, address) for replica in replicas):
-        assert time.monotonic() < deadline, f"change {verb} of node {node} does not succeed"
-        time.sleep(POLL_S)
+from member_calls import ADD, REMOVE, change
+from replicas_by_hand import run_tests, test
 
 
 @test(3, 4, 5)

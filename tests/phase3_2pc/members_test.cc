@@ -16,7 +16,8 @@ using std::chrono::seconds;
 /// Sends a request to node `at`, and repeats it while the node says that it can be repeated.
 Reply change(Cluster& cluster, std::uint32_t at, MemberVerb verb, std::uint32_t node) {
   Reply reply{.status = Status::unavailable, .value = {}, .why = "not asked"};
-  for (int i = 0; i < 10 && reply.status == Status::unavailable; ++i) {
+  for (int i = 0;
+       i < 10 && (reply.status == Status::unavailable || reply.status == Status::unknown); ++i) {
     const RequestId id = cluster.change(at, {.verb = verb, .node = {node}, .address = {}});
     for (int wait = 0; wait < 50 && !cluster.answers.contains(id); ++wait) {
       cluster.pass(milliseconds{100});
@@ -148,16 +149,17 @@ BOOST_AUTO_TEST_CASE(a_snapshot_that_is_about_to_end_takes_no_piece_of_a_new_mem
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_node_is_added_with_the_disk_that_it_has_when_it_is_asked) {
+BOOST_AUTO_TEST_CASE(a_node_that_changes_its_disk_during_the_add_is_added_by_the_next_one) {
   Cluster cluster{3};
-  for (int disks = 0; disks < 2; ++disks) {
-    cluster.wipe({3});
-    cluster.start({3});
-    cluster.pass(milliseconds{400});
-    cluster.cut = {{{3}, {1}}};  // 1 does not hear of the second disk in time
-  }
+  cluster.wipe({3});
+  cluster.start({3});
+  cluster.pass(seconds{2});
+  cluster.loses = [](const Cluster::Mail& mail) { return mail.is(MessageKind::copy, {1}, {3}); };
   const RequestId add = cluster.change(1, {.verb = MemberVerb::add, .node = {3}, .address = {}});
-  cluster.cut.clear();
+  cluster.pass(milliseconds{400});
+  cluster.wipe({3});
+  cluster.start({3});
+  cluster.loses = [](const Cluster::Mail&) { return false; };
   cluster.pass(seconds{5});
   BOOST_TEST((cluster.answers[add].status == Status::unavailable));
   BOOST_TEST(cluster.answers[add].why == "it has another disk now");
@@ -493,7 +495,7 @@ BOOST_AUTO_TEST_CASE(who_promised_to_leave_takes_no_cluster_over_that_may_have_g
   cluster.pass(seconds{2});
   const Reply reply = change(cluster, 2, MemberVerb::remove, 1);
   BOOST_TEST((reply.status == Status::unavailable));
-  BOOST_TEST(reply.why.starts_with("replica 1 may have continued without the others: restart it"));
+  BOOST_TEST(reply.why.starts_with("node 1 may have continued without the others: restart it"));
 }
 
 BOOST_AUTO_TEST_CASE(who_promised_to_leave_goes_on_when_the_only_other_disk_is_lost) {

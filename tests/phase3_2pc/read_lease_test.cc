@@ -169,7 +169,7 @@ BOOST_AUTO_TEST_CASE(a_member_is_replaced_only_when_silent_and_its_old_disk_gets
   for (int i = 0; i < 100 && !cluster.answers.contains(add); ++i) {
     old_speaks(false);
   }
-  BOOST_TEST(cluster.answers.at(add).why.starts_with("replica 3 still answers on its old disk"));
+  BOOST_TEST(cluster.answers.at(add).why.starts_with("node 3 still answers on its old disk"));
   const RequestId again = cluster.change(1, {.verb = MemberVerb::add, .node = {3}});
   BOOST_TEST((await_answer(cluster, again).status == Status::ok));
   cluster.crash({3});

@@ -3,6 +3,7 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include "phase4_paxos/own_disk.h"
 #include "phase4_paxos/proposer.h"
 #include "tests/phase4_paxos/role_step.h"
 
@@ -14,10 +15,14 @@ const std::vector<NodeId> members{one, two, three};
 
 /// The frontend of node 1. Node 9 may be waiting to join.
 struct AtFrontend {
+  AtFrontend() {
+    disk.start(at(0), 11);
+    said.clear();
+  }
   void ask(MemberVerb verb, NodeId node) {
     frontend.ask(at(0), {7}, {.verb = verb, .node = node, .address = "h:9"}, said.output);
   }
-  void tick(int ms, NodeId leader) { frontend.tick(at(ms), join_requests, leader, said.output); }
+  void tick(int ms, NodeId leader) { frontend.tick(at(ms), identity, leader, said.output); }
   /// What it sent to its proposer since the last clear.
   std::optional<ChangeAsk> asked() { return said.to<ChangeAsk>(one); }
   std::string answer() const {
@@ -27,8 +32,9 @@ struct AtFrontend {
   Status status() const { return said.effects.answers.at(0).reply.status; }
 
   MemberRequests frontend{options};
-  JoinRequests join_requests{options};
   Said said{one};
+  OwnDisk disk{one, members, said.output};
+  DiskIdentity& identity = disk.identity();
 };
 
 }  // namespace
@@ -54,7 +60,7 @@ BOOST_FIXTURE_TEST_CASE(the_leaders_frontend_asks_its_proposer_again_until_it_is
 BOOST_FIXTURE_TEST_CASE(a_follower_names_the_leader, AtFrontend) {
   ask(MemberVerb::remove, two);
   tick(0, three);
-  BOOST_TEST(answer() == "ask the leader, node 3");
+  BOOST_TEST(answer() == "node 3 leads: send the request there");
   BOOST_TEST((status() == Status::unavailable));
 }
 
@@ -83,7 +89,7 @@ BOOST_FIXTURE_TEST_CASE(what_can_never_be_done_is_refused_at_once, AtFrontend) {
 }
 
 BOOST_FIXTURE_TEST_CASE(no_more_wishes_wait_than_its_limit, AtFrontend) {
-  for (std::size_t i = 0; i < MemberRequests::asks_max; ++i) {
+  for (std::size_t i = 0; i < PendingChange::askers_max; ++i) {
     ask(MemberVerb::remove, two);
   }
   BOOST_TEST(answer() == "0");
@@ -91,20 +97,22 @@ BOOST_FIXTURE_TEST_CASE(no_more_wishes_wait_than_its_limit, AtFrontend) {
   BOOST_TEST((status() == Status::unavailable));
 }
 
+BOOST_FIXTURE_TEST_CASE(a_disk_that_applied_only_before_the_request_may_be_gone, AtFrontend) {
+  disk.hear(at(0), {9}, {.disk = 5, .standing = DiskStanding::waiting});
+  frontend.ask(at(1), {7}, {.verb = MemberVerb::add, .node = {9}}, said.output);
+  tick(1, one);
+  BOOST_TEST(!asked()->replies.applicant.has_value());
+}
+
 BOOST_FIXTURE_TEST_CASE(who_is_being_added_is_listened_to, AtFrontend) {
   ask(MemberVerb::add, {9});
   BOOST_TEST((frontend.joining() == std::vector<Member>{{{9}, "h:9", MemberStanding::joining}}));
   tick(0, one);
-  BOOST_TEST(asked()->disk == 0U);
-  join_requests.on_join_request(at(10), {9}, {.disk = 5}, {});
+  BOOST_TEST(!asked()->replies.applicant.has_value());
+  disk.hear(at(10), {9}, {.disk = 5, .standing = DiskStanding::waiting});
   said.clear();
   tick(100, one);
-  BOOST_TEST(asked()->disk == 5U);
-  BOOST_TEST(!asked()->caught_up);
-  join_requests.on_join_request(at(110), {9}, {.disk = 5}, {});
-  said.clear();
-  tick(200, one);
-  BOOST_TEST(asked()->caught_up);
+  BOOST_TEST(asked()->replies.applicant.value().disk == 5U);
 }
 
 BOOST_AUTO_TEST_SUITE_END()
@@ -138,12 +146,12 @@ struct Leading {
   ChangeTold judged(MemberVerb verb, NodeId node, std::uint64_t disk = 0, bool caught_up = false,
                     int ms = 1003) {
     proposer.possible_since(3, at(1001));  // before they answered
-    return proposer.on_change_ask(
-        at(ms), {.number = 3,
-                 .change = {.verb = verb, .node = node, .address = disk == 0 ? "" : "h:9"},
-                 .disk = disk,
-                 .heard = at(1002),
-                 .caught_up = caught_up});
+    ChangeAsk ask{.number = 3,
+                  .change = {.verb = verb, .node = node, .address = disk == 0 ? "" : "h:9"}};
+    if (disk != 0) {
+      ask.replies.applicant = {.disk = disk, .heard = at(ms - 1), .caught_up = caught_up};
+    }
+    return proposer.on_change_ask(at(ms), ask);
   }
   /// The change of members that it proposes next, if there is one.
   std::optional<Reconfigure> proposed() {
@@ -192,7 +200,9 @@ BOOST_AUTO_TEST_CASE(a_node_that_is_not_heard_or_lags_is_not_added_yet) {
 }
 
 BOOST_AUTO_TEST_CASE(the_new_disk_of_a_member_takes_the_place_of_the_one_it_lost) {
-  judged(MemberVerb::add, two, 5, true);
+  BOOST_TEST(judged(MemberVerb::add, two, 5, true).why.starts_with("node 2 still answers"));
+  hear({one, three}, {}, 1302);
+  judged(MemberVerb::add, two, 5, true, 1303);
   const auto change = proposed();
   BOOST_REQUIRE(change.has_value());
   BOOST_TEST(change->voters.size() == 3U);
@@ -221,15 +231,14 @@ BOOST_AUTO_TEST_CASE(a_member_that_has_not_answered_since_the_change_is_possible
 }
 
 BOOST_AUTO_TEST_CASE(a_new_node_that_may_have_died_is_not_counted_on_either) {
-  ChangeAsk ask{.number = 4,
-                .change = {.verb = MemberVerb::add, .node = {9}},
-                .disk = 5,
-                .heard = at(1002),
-                .caught_up = true};
+  ChangeAsk ask{
+      .number = 4,
+      .change = {.verb = MemberVerb::add, .node = {9}},
+      .replies = {.applicant = Announcement{.disk = 5, .heard = at(1002), .caught_up = true}}};
   BOOST_TEST(!proposer.on_change_ask(at(1003), ask).status.has_value());
   hear({one, two}, {}, 1004);  // of four
   BOOST_TEST(proposer.on_change_ask(at(1005), ask).why.starts_with("no majority"));
-  ask.heard = at(1006);
+  ask.replies.applicant->heard = at(1006);
   proposer.on_change_ask(at(1006), ask);
   BOOST_TEST(proposed_nodes().size() == 4U);
 }
@@ -237,7 +246,7 @@ BOOST_AUTO_TEST_CASE(a_new_node_that_may_have_died_is_not_counted_on_either) {
 BOOST_AUTO_TEST_CASE(one_change_is_under_way_at_a_time) {
   judged(MemberVerb::remove, three);
   const ChangeTold told = judged(MemberVerb::add, {9}, 5, true);
-  BOOST_TEST(told.why == "another change is under way");
+  BOOST_TEST(told.why == "another change of the members is under way");
   BOOST_TEST((proposed_nodes() == std::vector<std::uint32_t>{1, 2}));
 }
 

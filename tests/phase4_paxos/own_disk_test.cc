@@ -2,7 +2,6 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "phase4_paxos/join_requests.h"
 #include "tests/phase4_paxos/role_step.h"
 
 namespace kv::paxos {
@@ -114,31 +113,6 @@ BOOST_AUTO_TEST_CASE(disks_that_are_missing_in_the_list_are_named_as_far_as_they
   BOOST_TEST(voters[0].disk == 11U);
   BOOST_TEST(voters[1].disk == 2U);
   BOOST_TEST(voters[2].disk == 0U);
-}
-
-BOOST_AUTO_TEST_CASE(who_waits_has_caught_up_with_all_that_was_here_when_it_was_heard_before) {
-  const PaxosOptions options;
-  JoinRequests join_requests{options};
-  const auto caught_up = [&join_requests](std::uint64_t its, Slot applied, Slot here) {
-    join_requests.on_join_request(at(0), {9}, {.disk = its, .applied = applied}, here);
-    return join_requests.of(at(0), {9})->caught_up;
-  };
-  BOOST_TEST(!caught_up(5, {0}, {0}));  // heard for the first time: its speed is unknown
-  BOOST_TEST(caught_up(5, {0}, {900}));
-  BOOST_TEST(!caught_up(5, {899}, {2000}));
-  BOOST_TEST(caught_up(5, {2000}, {3000}));
-  BOOST_TEST(!caught_up(6, {4000}, {4000}));  // on another disk
-  BOOST_TEST(join_requests.of(at(60'000), {9}) == nullptr);
-}
-
-BOOST_AUTO_TEST_CASE(nodes_that_asked_to_join_long_ago_leave_room_for_a_new_one) {
-  const PaxosOptions options;
-  JoinRequests join_requests{options};
-  for (std::uint32_t node = 1; node <= JoinRequests::nodes_max; ++node) {
-    join_requests.on_join_request(at(0), {node}, {.disk = node, .applied = {}}, {});
-  }
-  join_requests.on_join_request(at(60'000), {99}, {.disk = 99, .applied = {}}, {});
-  BOOST_TEST(join_requests.of(at(60'000), {99}) != nullptr);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -116,7 +116,7 @@ BOOST_AUTO_TEST_CASE(a_learner_that_is_silent_is_given_no_vote_however_much_it_h
   group.run(seconds{5});
   group.crash(3);
   group.run(seconds{5});
-  BOOST_TEST(op.change(1, MemberVerb::add, 4) == "unknown node 4 is being brought up to date");
+  BOOST_TEST(op.change(1, MemberVerb::add, 4) == "unavailable node 4 has not caught up yet");
   BOOST_TEST(group.raft(1).membership().text() == "1,2,3 learners 4");
   const RequestId put = group.put(1, "k", "v");  // two of three are up
   group.run(seconds{1});
@@ -139,7 +139,7 @@ BOOST_AUTO_TEST_CASE(a_leader_that_is_removed_hands_over_first) {
   const std::uint32_t next = group.elect();
   BOOST_TEST(next != 1U);
   BOOST_TEST(first ==
-             "unknown node " + std::to_string(next) + " leads now: send the request there");
+             "unavailable node " + std::to_string(next) + " leads: send the request there");
   BOOST_TEST(op.change(next, MemberVerb::remove, 1) == "ok ");
   BOOST_TEST(group.raft(next).membership().text() == "2,3");
   BOOST_TEST(listed(group, next) == "2=voter 3=voter");
@@ -186,8 +186,7 @@ BOOST_AUTO_TEST_CASE(a_leader_that_cannot_be_removed_says_so_before_it_hands_ove
   const std::uint32_t leader = group.elect();
   BOOST_REQUIRE(leader != 0U);
   BOOST_TEST(op.change(leader, MemberVerb::remove, leader) ==
-             "unknown without node " + std::to_string(leader) +
-                 " too few of those that are heard would be left");
+             "unavailable no majority of the future members answers");
   BOOST_TEST(group.raft(leader).leads());
 }
 
@@ -267,7 +266,7 @@ BOOST_AUTO_TEST_CASE(a_learner_that_died_is_removed_and_its_number_comes_back_on
   }
   group.crash(4);
   group.wipe(4);
-  BOOST_TEST(op.outcome(added).starts_with("unknown node 4 is being brought up to date"));
+  BOOST_TEST(op.outcome(added).starts_with("unknown node 4 has not caught up yet"));
   BOOST_TEST(op.change(1, MemberVerb::remove, 4) == "ok ");
   BOOST_TEST(listed(group, 1) == "1=voter 2=voter 3=voter");
   group.start(4);
@@ -282,10 +281,11 @@ BOOST_AUTO_TEST_CASE(nobody_is_removed_whom_the_rest_cannot_do_without) {
   group.cut(3);
   group.run(seconds{1});
   BOOST_TEST(op.change(1, MemberVerb::remove, 2) ==
-             "unknown without node 2 too few of those that are heard would be left");
+             "unavailable no majority of the future members answers");
   BOOST_TEST(op.change(1, MemberVerb::remove, 3) == "ok ");
   BOOST_TEST(op.change(1, MemberVerb::remove, 2).starts_with("ok"));
-  BOOST_TEST(op.change(1, MemberVerb::remove, 1) == "bad_request the last voter cannot leave");
+  BOOST_TEST(op.change(1, MemberVerb::remove, 1) ==
+             "bad_request the last member with a vote can't leave");
 }
 
 BOOST_AUTO_TEST_CASE(a_member_that_died_just_before_the_request_is_not_counted_on) {
@@ -295,7 +295,7 @@ BOOST_AUTO_TEST_CASE(a_member_that_died_just_before_the_request_is_not_counted_o
   BOOST_REQUIRE(op.change(1, MemberVerb::add, 3) == "ok ");
   group.crash(3);
   BOOST_TEST(op.change(1, MemberVerb::remove, 2) ==
-             "unknown without node 2 too few of those that are heard would be left");
+             "unavailable no majority of the future members answers");
 }
 
 BOOST_AUTO_TEST_CASE(who_was_added_or_removed_is_known_after_snapshots_and_restarts) {
@@ -332,18 +332,16 @@ BOOST_AUTO_TEST_CASE(a_node_is_added_however_many_were_removed_before) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_voter_that_is_down_or_has_another_disk_is_not_called_added) {
+BOOST_AUTO_TEST_CASE(a_voter_that_is_down_is_not_called_added_until_a_new_disk_replaces_it) {
   RaftGroup group{3};
   Operator op{group};
   BOOST_REQUIRE(group.make_leader(1));
   group.run(seconds{1});
   group.crash(3);
-  BOOST_TEST(op.change(1, MemberVerb::add, 3) == "unknown node 3 is a member, but does not answer");
+  BOOST_TEST(op.change(1, MemberVerb::add, 3) ==
+             "unavailable node 3 is a member, but does not answer");
   group.wipe(3);
   group.start(3);
-  BOOST_TEST(op.change(1, MemberVerb::add, 3) ==
-             "aborted node 3 is a member with another disk: remove it, then add it");
-  BOOST_TEST(op.change(1, MemberVerb::remove, 3) == "ok ");
   BOOST_TEST(op.change(1, MemberVerb::add, 3) == "ok ");
   BOOST_TEST(group.speaks(3));
 }
@@ -353,7 +351,9 @@ BOOST_AUTO_TEST_CASE(a_node_that_was_never_heard_is_not_listed_after_its_removal
   Operator op{group};
   BOOST_REQUIRE(group.make_leader(1));
   group.crash(4);
-  BOOST_TEST(op.change(1, MemberVerb::add, 4) == "unknown node 4 was not heard from 10.0.0.4:7111");
+  group.run(seconds{1});
+  BOOST_TEST(op.change(1, MemberVerb::add, 4) ==
+             "unavailable node 4 does not answer: start it on an empty disk, with --join");
   BOOST_TEST(op.change(1, MemberVerb::remove, 4) == "ok ");
   BOOST_TEST(listed(group, 1) == "1=voter 2=voter 3=voter");
 }

@@ -3,6 +3,8 @@
 #include <event2/http.h>
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <limits>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -34,6 +36,7 @@ struct StatusSurvey {
   bool has_leaders() const { return phase >= host::Phase::paxos; }
   NodeId leader() const;
   std::string_view role_of(const StatusRow& row, NodeId leading) const;
+  std::string level_line() const;
   void one_over();
 };
 
@@ -64,6 +67,22 @@ std::string_view StatusSurvey::role_of(const StatusRow& row, NodeId leading) con
   return row.node == leading ? "leader" : "follower";
 }
 
+/// Empty if no replica has answered. Levels never fall, so the highest is the latest.
+std::string StatusSurvey::level_line() const {
+  double level = 0;
+  double supported = std::numeric_limits<double>::max();
+  for (const StatusRow& row : rows) {
+    const std::string page = row.page.value_or("");
+    level = std::max(level, figure_of(page, "feature_level"));
+    supported = std::min(supported, figure_of(page, "feature_level_max"));
+  }
+  if (supported > level) {
+    return fmt::format("feature level: {0}. All replicas support {1}: `quintet ctl raise {1}`",
+                       level, supported);
+  }
+  return level == 0 ? "" : fmt::format("feature level: {}", level);
+}
+
 void StatusSurvey::one_over() {
   if (--open > 0) {
     return;
@@ -91,6 +110,9 @@ void StatusSurvey::one_over() {
   }
   if (!links.empty()) {
     lines.push_back(links);
+  }
+  if (std::string level = level_line(); !level.empty()) {
+    lines.push_back(std::move(level));
   }
   lines.insert(lines.end(), remarks.begin(), remarks.end());
   done(lines);

@@ -85,6 +85,8 @@ void ControlCommands::handle(const std::shared_ptr<ControlCall>& call,
         [call](const std::string& why) { call->end(why); });
   } else if (word == "transfer") {
     members_.transfer(who, [call](const std::string& why) { call->end(why); });
+  } else if (word == "raise") {
+    members_.raise(who, [call](const std::string& why) { call->end(why); });
   } else if (word == "stop") {
     stop_([call] { call->end({}); });
   } else if (word.empty()) {

@@ -24,6 +24,7 @@ constexpr CtlVerb verbs[] = {
     {"add", " NODE", 1, 1},
     {"remove", " NODE", 1, 1},
     {"transfer", " NODE", 1, 1},
+    {"raise", " LEVEL", 1, 1},
     {"kill", " NODE", 1, 1, true},
     {"crash", " NODE", 1, 1, true},
     {"pause", " NODE", 1, 1, true},

@@ -1,6 +1,7 @@
 #include "tools/cluster/member_commands.h"
 
 #include <algorithm>
+#include <charconv>
 #include <utility>
 
 #include "common/host/clock.h"
@@ -15,12 +16,18 @@ namespace {
 /// For a whole change: a new node may need long to catch up.
 constexpr Duration change_patience = std::chrono::seconds{120};
 constexpr Duration other_patience = std::chrono::seconds{30};
+constexpr Duration raise_timeout = std::chrono::seconds{7};
 constexpr Duration call_patience = std::chrono::seconds{8};
 constexpr Duration ask_again_after = std::chrono::milliseconds{200};
 
 std::string_view name_of(MemberVerb verb) {
-  constexpr std::string_view names[] = {"add", "remove", "transfer"};
+  constexpr std::string_view names[] = {"add", "remove", "transfer", "raise"};
   return names[static_cast<std::size_t>(verb)];
+}
+
+/// The node, or the level of a raise.
+std::uint32_t subject_of(const MemberChange& change) {
+  return change.verb == MemberVerb::raise ? change.feature_level : change.node.value;
 }
 
 /// The servers' value for `flag`; empty: none.
@@ -66,6 +73,10 @@ std::string MemberCommands::refusal(const std::string& verb, const std::string& 
     return verb + ": '" + who + "' is no node: say 1 to " + std::to_string(replicas_max);
   }
   node = *named;
+  return refusal(verb);
+}
+
+std::string MemberCommands::refusal(const std::string& verb) const {
   if (!has_peers(cluster_.plan().phase)) {
     return verb +
            ": the replicas of this phase are those that it began with; those of phases 3 to 5 can "
@@ -73,7 +84,7 @@ std::string MemberCommands::refusal(const std::string& verb, const std::string& 
   }
   if (change_) {
     return "another change is under way: " + std::string{name_of(change_->what.verb)} + " " +
-           std::to_string(change_->what.node.value);
+           std::to_string(subject_of(change_->what));
   }
   return {};
 }
@@ -162,6 +173,21 @@ void MemberCommands::transfer(const std::string& who, Cluster::Done done) {
     return done(why);
   }
   begin(MemberVerb::transfer, node, std::move(done));
+  ask();
+}
+
+void MemberCommands::raise(const std::string& level, Cluster::Done done) {
+  FeatureLevel number = 0;
+  const char* const last = level.data() + level.size();
+  if (std::from_chars(level.data(), last, number).ptr != last || number == 0) {
+    return done("raise: '" + level + "' is no feature level: say 1, 2, …");
+  }
+  if (const std::string why = refusal("raise"); !why.empty()) {
+    return done(why);
+  }
+  begin(MemberVerb::raise, {}, std::move(done));
+  change_->what.feature_level = number;
+  change_->until = host::run_now() + raise_timeout;
   ask();
 }
 
@@ -323,7 +349,7 @@ void MemberCommands::end(const std::string& why) {
   wire::LogFields fields;
   fields.add("event", why.empty() ? "member_change" : "member_change_failed")
       .add("verb", name_of(ended->what.verb))
-      .add("on", ended->what.node.value);
+      .add("on", subject_of(ended->what));
   if (!why.empty()) {
     fields.add("why", why);
   }

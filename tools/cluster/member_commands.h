@@ -1,5 +1,5 @@
-// Changes the members and the leader of a running cluster: add, remove and transfer of `quintet
-// ctl`.
+// Changes the members, the leader and the feature level of a running cluster: add, remove, transfer
+// and raise of `quintet ctl`.
 //
 // The replicas make the change. This class asks the leader over RPC, and repeats the request, also
 // at the next leader, until it is done or finally refused. It also starts the process of a node
@@ -48,11 +48,13 @@ class MemberCommands {
   /// removes members that only the replicas know. If `who` is a role, `tell` first gets the node.
   void remove(const std::string& who, bool force, const Tell& tell, Cluster::Done done);
   void transfer(const std::string& who, Cluster::Done done);
+  void raise(const std::string& level, Cluster::Done done);
 
  private:
   struct Change;
 
   std::string refusal(const std::string& verb, const std::string& who, NodeId& node) const;
+  std::string refusal(const std::string& verb) const;
   void begin(MemberVerb verb, NodeId node, Cluster::Done done);
   void take_back(NodeId node, const std::string& failure, const Cluster::Done& done);
   void ask();

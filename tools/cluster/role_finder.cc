@@ -67,10 +67,14 @@ std::optional<double> claim_of(std::string_view text, std::string_view role) {
   return plays || names(members, "role", role) ? std::optional{term} : std::nullopt;
 }
 
-bool shows(std::string_view text, std::string_view figure) {
+double figure_of(std::string_view text, std::string_view figure) {
   boost::system::error_code error;
   const json::value page = json::parse({text.data(), text.size()}, error);
-  return !error && page.is_object() && figure_in(page.get_object(), figure) != 0;
+  return !error && page.is_object() ? figure_in(page.get_object(), figure) : 0;
+}
+
+bool shows(std::string_view text, std::string_view figure) {
+  return figure_of(text, figure) != 0;
 }
 
 void find_role(sockets::EventLoop& loop, const Cluster& cluster, const std::string& role,

@@ -21,6 +21,9 @@ namespace kv::cluster {
 /// replica does not have the role.
 std::optional<double> claim_of(std::string_view json, std::string_view role);
 
+/// 0 if the page does not have this figure.
+double figure_of(std::string_view json, std::string_view figure);
+
 /// Whether the page has this figure, and it is not 0.
 bool shows(std::string_view json, std::string_view figure);
 

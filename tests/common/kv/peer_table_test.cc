@@ -303,6 +303,18 @@ BOOST_AUTO_TEST_CASE(no_order_of_calls_lets_a_new_node_talk_to_two_clusters_or_u
   }
 }
 
+BOOST_AUTO_TEST_CASE(a_replica_that_has_left_its_listed_address_dials_what_its_flags_say) {
+  DisksOfCluster list = new_list();
+  list.members[0].address = "listed";
+  TableOfNode one{{1}, member_on(10, list)};
+  one.table.know({{{1}, "listed"}, {{3}, "flag"}});
+  BOOST_TEST((one.table.dials().at({3}) == Texts{"new", "flag"}));
+  one.table.know({{{1}, "elsewhere"}, {{3}, "flag"}});
+  BOOST_TEST((one.table.dials().at({3}) == Texts{"flag"}));
+  one.table.know({{{1}, "elsewhere"}});
+  BOOST_TEST((one.table.dials().at({3}) == Texts{"new"}));
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 }  // namespace kv

@@ -1,0 +1,28 @@
+// The feature level of a cluster: which commands and stored formats its replicas may use.
+//
+// The level is part of the member list, so it is replicated. An operator raises it when all members
+// support the next one, and it never falls. Until then, a new program writes nothing that the old
+// one can't read. Ask Members::feature_level() or ReplicaHost::feature_level() before you propose
+// something new. The raise is then before it in every replica's history.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+namespace kv {
+
+using FeatureLevel = std::uint32_t;
+
+/// The level of a new cluster, and of data that names none.
+inline constexpr FeatureLevel first_feature_level = 1;
+/// The highest level that this program supports.
+inline constexpr FeatureLevel newest_feature_level = 1;
+
+/// Why a replica whose program supports only `supported` does not work at `needed`.
+inline std::string why_too_old(FeatureLevel needed, FeatureLevel supported) {
+  return "the cluster is at feature level " + std::to_string(needed) +
+         ", and this program supports only " + std::to_string(supported) +
+         ": start this replica with a newer version of Quintet";
+}
+
+}  // namespace kv
