@@ -35,7 +35,7 @@ OperatedCluster::OperatedCluster(World& world, OperatedProtocol& protocol,
       operator_(*this, static_cast<std::uint32_t>(nodes.size()), habits,
                 world.random_for("operator", 0)),
       strikes_(random_.chance(0.3)),
-      strike_loses_disk_(random_.chance(protocol.needs_majority() ? 0.02 : 0.2)) {
+      strike_loses_disk_(random_.chance(protocol.needs_majority() ? 0.02 : 0.06)) {
   for (std::uint32_t i = 0; i < machines_.size(); ++i) {
     machines_[i].flags = i < habits_.founders ? Flags::founder : Flags::join;
   }

@@ -353,7 +353,9 @@ void Swarm::draw_losses(Random& random) {
   const std::uint32_t least = draw_habits(scenario_.nodes, seed_).members_least;
   const std::uint32_t spare = protocol_.one_disk_is_enough ? least - 1 : (least - 1) / 2;
   const auto drawn = static_cast<std::uint32_t>(random.between(std::min(spare, 1U), spare));
-  const std::uint32_t losses = (random.chance(0.8) ? drawn : 0) + (random.chance(0.01) ? 1 : 0);
+  // Where writes need all members, the operator removes missing ones early, and has fewer left.
+  const double often = protocol_.one_disk_is_enough ? 0.55 : 0.8;
+  const std::uint32_t losses = (random.chance(often) ? drawn : 0) + (random.chance(0.01) ? 1 : 0);
   const auto deaths =
       static_cast<std::uint32_t>(random.chance(0.3) ? random.between(0, losses) : 0);
   for (std::uint32_t i = deaths; i < losses; ++i) {
