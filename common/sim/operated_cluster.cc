@@ -1,5 +1,6 @@
 #include "common/sim/operated_cluster.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "common/wire/logfmt.h"
@@ -206,12 +207,14 @@ void OperatedCluster::change(NodeId at, std::uint64_t number, const MemberChange
 void OperatedCluster::strike_during_change(NodeId at, const MemberChange& change) {
   using std::chrono::microseconds;
   // Where one disk is enough, the hardest loss is that of the only member that was to stay.
+  const auto voters =
+      std::ranges::count(status(at).members, MemberStanding::voter, &Member::standing);
   const bool strikes_last = !protocol_.needs_majority() && change.verb == MemberVerb::remove &&
-                            status(at).members.size() == 2 && random_.chance(0.1);
+                            voters == 2 && random_.chance(0.2);
   if (!strikes_last && !(strikes_ && random_.chance(0.4))) {
     return;
   }
-  const Duration delay_max = microseconds{1000} * (1 << (strikes_last ? 0 : random_.below(6)));
+  const Duration delay_max = microseconds{1000} * (1 << (strikes_last ? 1 : random_.below(6)));
   Fault crash;
   crash.who = std::to_string((strikes_last || random_.chance(0.7) ? at : change.node).value);
   crash.at = world_.now().time_since_epoch() + random_.between(microseconds{250}, delay_max);
