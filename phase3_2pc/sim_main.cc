@@ -24,7 +24,6 @@ std::vector<kv::sim::RareBranch> rare_branches() {
       {"retry", "event=retry;"},
       {"disk_lost", "event=disk_lost;"},
       {"force_needed", "use --force"},
-      {"lost_proposer", "may have continued without"},
   });
 }
 

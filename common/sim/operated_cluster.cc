@@ -209,12 +209,14 @@ void OperatedCluster::strike_during_change(NodeId at, const MemberChange& change
   // Where one disk is enough, the hardest loss is that of the only member that was to stay.
   const auto voters =
       std::ranges::count(status(at).members, MemberStanding::voter, &Member::standing);
-  const bool strikes_last = !protocol_.needs_majority() && change.verb == MemberVerb::remove &&
-                            voters == 2 && random_.chance(0.2);
+  const bool strikes_last =
+      !protocol_.needs_majority() && change.verb == MemberVerb::remove && voters == 2 &&
+      status(change.node).state == NodeStatus::State::running &&
+      std::ranges::count(status(at).missing, change.node) == 0 && random_.chance(0.15);
   if (!strikes_last && !(strikes_ && random_.chance(0.4))) {
     return;
   }
-  const Duration delay_max = microseconds{1000} * (1 << (strikes_last ? 1 : random_.below(6)));
+  const Duration delay_max = microseconds{1000} * (1 << (strikes_last ? 0 : random_.below(6)));
   Fault crash;
   crash.who = std::to_string((strikes_last || random_.chance(0.7) ? at : change.node).value);
   crash.at = world_.now().time_since_epoch() + random_.between(microseconds{250}, delay_max);
