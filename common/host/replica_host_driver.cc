@@ -73,7 +73,8 @@ void ReplicaHost::Driver::turn(HostCore::Pace pace) {
     counts_.requests.add();
     request.id = {counts_.requests.read()};
   }
-  inbox_.make_room(core_->turn(input_, pace));
+  const InputUsed used = core_->turn(input_, pace);
+  inbox_.took(used.answered, used.request_bytes, used.message_bytes);
   const Instant now = run_now();
   publish_state(now);
   tell_totals(now);

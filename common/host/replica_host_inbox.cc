@@ -118,9 +118,10 @@ bool ReplicaInbox::rest(Instant due, Batch* batch) {
   return false;
 }
 
-void ReplicaInbox::make_room(const InputUsed& used) {
+void ReplicaInbox::took(std::size_t answered, std::size_t request_bytes,
+                        std::size_t message_bytes) {
   const std::lock_guard lock{mutex_};
-  queue_.make_room(used);
+  queue_.make_room({answered, request_bytes, message_bytes});
 }
 
 }  // namespace kv::host

@@ -15,7 +15,7 @@
 
 namespace kv::host {
 
-/// make_room() and rest() are for the thread that works, take() for the protocol's thread, the rest
+/// took() and rest() are for the thread that works, take() for the protocol's thread, the rest
 /// for any.
 class ReplicaInbox {
  public:
@@ -47,7 +47,8 @@ class ReplicaInbox {
   /// The caller stops working; the next work is due at `due`. True if something arrived meanwhile
   /// and `batch` is not null: then the caller continues with that batch.
   bool rest(Instant due, Batch* batch);
-  void make_room(const InputUsed& used);
+  /// See InputQueue::make_room().
+  void took(std::size_t answered, std::size_t request_bytes, std::size_t message_bytes);
 
  private:
   void add_locked(std::vector<PeerMessage>& messages);

@@ -31,6 +31,7 @@ enum class EventKind : std::uint8_t {
   calm,          // the last fault has ended
   ask,           // the scenario's operation number `item` begins
   segment,       // node `target` creates or frees a segment of its journal
+  connect,       // the replicas look after their connections
   operate,       // the operator looks at the cluster
 };
 

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "common/core/check.h"
+#include "common/sim/connections.h"
 #include "common/wire/frame.h"
 #include "common/wire/introduction.h"
 #include "common/wire/line.h"
@@ -79,14 +80,21 @@ void Node::receive(const Envelope& envelope) {
     return;
   }
   check(whole && stream.empty() && frame.to == self_);
-  if (!world_.network.open({frame.from, self_})) {
-    ++world_.counts.messages_lost;  // the link was cut meanwhile
+  if (!world_.network.open({frame.from, self_}) ||
+      (connections_ != nullptr &&
+       !connections_->admits(self_, frame.from, envelope.connection, frame.body))) {
+    ++world_.counts.messages_lost;  // the link was cut or closed meanwhile
     return;
   }
   if (frame.msg == link_signal_msg && process_->core->members() == nullptr) {
     return;  // such a protocol only knows its own messages
   }
   process_->queue.add({.from = frame.from, .msg = frame.msg, .bytes = Bytes{frame.body}});
+  plan_run();
+}
+
+void Node::hear(NodeId from, const Introduction& introduction) {
+  process_->queue.add({.from = from, .bytes = wire::encode_introduction(introduction)});
   plan_run();
 }
 
@@ -164,7 +172,17 @@ void Node::send(std::vector<Send>& sends) {
       return;
     }
     check_standing(send);
-    world_.send(self_, send);
+    if (connections_ == nullptr) {
+      world_.send(self_, send);
+    } else if (const auto connection = connections_->route(self_, send)) {
+      world_.send(self_, send, *connection);
+    }
+  }
+}
+
+void Node::meet(const MemberList& members) {
+  if (connections_ != nullptr && !process_->struck) {
+    connections_->meet(self_, members);
   }
 }
 

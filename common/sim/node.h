@@ -30,13 +30,20 @@ namespace kv::sim {
 /// A replica that delays its snapshot for so long gets a note in the log, each time.
 inline constexpr Duration snapshot_late = std::chrono::seconds{1};
 
+class Connections;
+
 class Node final : private host::HostDriver, private storage::DiskDriver {
  public:
   Node(World& world, Protocol& protocol, const Scenario& scenario, NodeId self);
-  ~Node() override { end_process(); }
+  ~Node() override { mounted_.lose_power_after(0); }
 
   /// An event for this node: message, request, run, wake, or a step of its disk.
   void handle(const Event& event);
+
+  /// From its next start on, its messages need these connections. They must outlive its processes.
+  void use(Connections& connections) { connections_ = &connections; }
+  /// A connection has begun, and brings the introduction of its other end.
+  void hear(NodeId from, const Introduction& introduction);
 
   // Faults:
   void start();
@@ -116,6 +123,7 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   void note(Level level, std::string_view fields) override;
   void send(std::vector<Send>& sends) override;
   void answer(RequestId id, const Reply& reply, const Service::Done& done) override;
+  void meet(const MemberList& members) override;
   bool may_be_in_outage() const override { return scenario_.host.outages != Share{}; }
   host::Outage outage() override;
   void fail(const std::string& why) override;
@@ -154,6 +162,7 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   const Scenario& scenario_;
   const NodeId self_;
   Random random_;
+  Connections* connections_ = nullptr;  // null: each message goes straight to its node
 
   Disk disk_;
   MountedDisk mounted_{disk_};

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "common/core/check.h"
+#include "common/sim/connections.h"
 #include "common/sim/node.h"
 #include "common/wire/logfmt.h"
 
@@ -54,6 +55,9 @@ void Node::start() {
                         .add("records", recovery->records)
                         .add("torn_bytes", recovery->torn_bytes)
                         .text());
+  if (connections_ != nullptr) {
+    connections_->open(self_);
+  }
   process_->core->start();
   take_turn();
 }
@@ -193,6 +197,9 @@ void Node::end_process() {
   process_.reset();
   mounted_.restore_power();
   ++boot_;
+  if (connections_ != nullptr) {
+    connections_->close(self_);
+  }
 }
 
 // --- pauses and clocks ---------------------------------------------------------------------------

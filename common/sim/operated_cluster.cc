@@ -43,9 +43,27 @@ OperatedCluster::OperatedCluster(World& world, OperatedProtocol& protocol,
   protocol.take_flags_from(
       [this](NodeId self, std::uint64_t seed) { return flags_of(self, seed); });
   world_.after(std::chrono::milliseconds{50}, {.kind = EventKind::operate});
+  if (habits.has_addresses) {
+    connect_nodes();
+  }
+}
+
+void OperatedCluster::connect_nodes() {
+  connections_ = std::make_unique<Connections>(
+      world_, static_cast<std::uint32_t>(nodes_.size()),
+      Connections::Callbacks{
+          .is_paused = [this](NodeId id) { return node(id).paused(); },
+          .introduce = [this](NodeId to, NodeId from,
+                              const Introduction& its) { node(to).hear(from, its); }});
+  for (const auto& each : nodes_) {
+    each->use(*connections_);
+  }
 }
 
 void OperatedCluster::handle(const Event& event) {
+  if (event.kind == EventKind::connect) {
+    return connections_->handle(event);
+  }
   if (event.kind == EventKind::operate) {
     return look();
   }
@@ -123,6 +141,9 @@ OperatedProtocol::Flags OperatedCluster::flags_of(NodeId self, std::uint64_t see
   Machine& starting = machine(self);
   const bool is_reached = std::exchange(starting.is_reached, false);
   if (starting.flags == Flags::undecided) {
+    if (connections_) {
+      connections_->forget_flags(self);
+    }
     const double often = is_reached ? 0.8 : 0.1;
     starting.flags =
         self.value <= habits_.founders && random_.chance(often) ? Flags::founder : Flags::join;
@@ -138,6 +159,9 @@ OperatedProtocol::Flags OperatedCluster::flags_of(NodeId self, std::uint64_t see
     if (founds || each != self.value) {
       named.push_back({each});
     }
+  }
+  if (connections_) {
+    connections_->write_flags(self, named);
   }
   starting.first_seed = starting.first_seed == 0 ? seed : starting.first_seed;
   return {.nodes = std::move(named), .seed = habits_.keeps_seed ? starting.first_seed : seed};
@@ -183,6 +207,12 @@ void OperatedCluster::start_empty(NodeId id) {
   node(id).arm(stopped_by_operator, CrashPoint::now, DiskDamage::wiped);
   callbacks_.after_step(id);
   machine(id).emptied_disk = finder_.disk_of(id);
+  if (connections_) {
+    connections_->forget_flags(id);
+    if (random_.chance(0.5)) {
+      connections_->replace_machine(id);
+    }
+  }
   finder_.give_up_disk(id);
   finder_.replace_directory(id);
   machine(id).flags = random_.chance(0.2) ? Flags::undecided : Flags::join;
@@ -197,7 +227,13 @@ void OperatedCluster::change(NodeId at, std::uint64_t number, const MemberChange
   if (!change.dead) {
     finder_.void_leases();
   }
-  world_.ask(at, operators_request(number), {}, change);
+  MemberChange typed = change;
+  if (connections_ && change.verb == MemberVerb::add) {
+    const bool errs = repair_until_ == never && random_.chance(0.1);
+    typed.address =
+        errs ? connections_->wrong_address_of(change.node) : connections_->address_of(change.node);
+  }
+  world_.ask(at, operators_request(number), {}, typed);
   if (repair_until_ == never) {
     strike_during_change(at, change);
   }

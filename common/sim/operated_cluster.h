@@ -7,6 +7,7 @@
 #include <memory>
 #include <vector>
 
+#include "common/sim/connections.h"
 #include "common/sim/excuse_finder.h"
 #include "common/sim/node.h"
 #include "common/sim/operator.h"
@@ -31,7 +32,7 @@ class OperatedCluster final : private Console {
                   const std::vector<std::unique_ptr<Node>>& nodes, const OperatorHabits& habits,
                   Callbacks callbacks);
 
-  /// EventKind::operate, or an answer for operator_client.
+  /// EventKind::operate or connect, or an answer for operator_client.
   void handle(const Event& event);
   /// After each step of a node.
   void see(NodeId node);
@@ -42,6 +43,8 @@ class OperatedCluster final : private Console {
   /// The last fault has ended. Clients may take `within` for an answer.
   void begin_repair(Duration within);
 
+  /// False: each message goes straight to its node, and can outlive a connection.
+  bool has_connections() const { return connections_ != nullptr; }
   Excuse excuse() const { return excuse_; }
   /// Answers may be wrong from now on, so the run must end.
   bool is_void() const { return finder_.for_wrong_answers() != Excuse::none; }
@@ -65,6 +68,7 @@ class OperatedCluster final : private Console {
   void change(NodeId at, std::uint64_t number, const MemberChange& change) override;
   void request(NodeId at, std::uint64_t number, const Command& command) override;
 
+  void connect_nodes();
   void look();
   OperatedProtocol::Flags flags_of(NodeId self, std::uint64_t seed);
   void strike_during_change(NodeId at, const MemberChange& change);
@@ -82,6 +86,7 @@ class OperatedCluster final : private Console {
   std::vector<Machine> machines_;
   ExcuseFinder finder_;
   Operator operator_;
+  std::unique_ptr<Connections> connections_;
   const bool strikes_;      // changes of the members meet crashes, in this run
   bool strike_loses_disk_;  // one of them loses the disk
   Instant repair_until_ = never;

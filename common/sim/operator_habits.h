@@ -17,6 +17,7 @@ struct OperatorHabits {
   Duration missing_max{};           // it removes a member that is missing for longer
   bool keeps_seed = false;          // it gives a node the same --seed at every start
   bool forces = false;              // it repeats a refused removal with --force
+  bool has_addresses = false;       // its replicas have addresses, and Connections
 };
 
 inline OperatorHabits draw_habits(std::uint32_t nodes, std::uint64_t seed) {
@@ -32,6 +33,7 @@ inline OperatorHabits draw_habits(std::uint32_t nodes, std::uint64_t seed) {
   habits.missing_max = random.between(std::chrono::milliseconds{100}, std::chrono::seconds{2});
   habits.forces = random.chance(0.05);
   habits.keeps_seed = random.chance(0.2);
+  habits.has_addresses = random.chance(0.5);
   return habits;
 }
 

@@ -202,6 +202,7 @@ void Simulator::step(const Event& event) {
     case EventKind::segment:
     case EventKind::start:
       return step_node(event);
+    case EventKind::connect:
     case EventKind::operate:
       return operated_->handle(event);
     case EventKind::answer:
@@ -264,8 +265,15 @@ void Simulator::check_cluster(NodeId stepped) {
   }
 }
 
+bool Simulator::has_connections() const {
+  return operated_ && operated_->has_connections();
+}
+
 /// As with sockets: when a connection begins, each side gets the other's introduction.
 void Simulator::connect(NodeId one, NodeId other) {
+  if (has_connections()) {
+    return;
+  }
   for (const auto& [from, to] : {std::pair{one, other}, std::pair{other, one}}) {
     const Introduction introduction = introduction_of(node(from).replica());
     if (from != to && introduction.disk != 0) {
@@ -404,7 +412,8 @@ void Simulator::end_node_fault(std::uint32_t index, const Active& active) {
   Node& victim = node(active.node);
   switch (fault.kind) {
     case FaultKind::crash:
-      if (fault.damage != DiskDamage::none && is_undisturbed(fault) && is_listed(active.node)) {
+      if (fault.damage != DiskDamage::none && is_undisturbed(fault) && is_listed(active.node) &&
+          !has_connections()) {
         protocol_.will_be_reached(active.node);
         if (operated_) {
           operated_->will_be_reached(active.node);

@@ -108,6 +108,7 @@ class Simulator {
   bool is_listed(NodeId node) const;
   void heal(std::uint32_t index);
   void heal_link(const Healing& healing);
+  bool has_connections() const;
   void connect(NodeId one, NodeId other);
   void become_calm();
   void demand_answers(bool serves);

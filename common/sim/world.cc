@@ -46,7 +46,7 @@ std::optional<Event> World::next(Instant end) {
   return event;
 }
 
-void World::send(NodeId from, const Send& send) {
+void World::send(NodeId from, const Send& send, std::uint64_t connection) {
   check(send.to.value >= 1 && send.to.value <= nodes_);
   const std::uint64_t msg = ++last_msg_;
   ++counts.messages;
@@ -73,20 +73,20 @@ void World::send(NodeId from, const Send& send) {
     return;
   }
   const std::optional<Duration> repeated = fate.repeated;
-  report_parts(from, send.to, fate);
-  deliver(from, send, msg, fate);
+  report_parts(from, send.to, fate, connection);
+  deliver(from, send, msg, fate, connection);
   if (repeated) {
     ++counts.messages_repeated;
     fate = {.lost = false, .flipped = false, .delay = *repeated, .repeated = std::nullopt};
-    deliver(from, send, msg, fate);
+    deliver(from, send, msg, fate, connection);
   }
 }
 
 /// As the real transport does while a message is incomplete.
-void World::report_parts(NodeId from, NodeId to, const Fate& fate) {
+void World::report_parts(NodeId from, NodeId to, const Fate& fate, std::uint64_t connection) {
   const Duration interval = std::max(fate.per_part, wire::arriving_interval);
   for (Duration at = fate.delay - fate.passing + interval; at < fate.delay; at += interval) {
-    deliver(from, {to, wire::encode_link_signal({})}, 0, {.delay = at});
+    deliver(from, {to, wire::encode_link_signal({})}, 0, {.delay = at}, connection);
   }
 }
 
@@ -101,10 +101,12 @@ std::uint32_t World::enclose(NodeId from, const Send& send, std::uint64_t msg) {
   return item;
 }
 
-void World::deliver(NodeId from, const Send& send, std::uint64_t msg, const Fate& fate) {
+void World::deliver(NodeId from, const Send& send, std::uint64_t msg, const Fate& fate,
+                    std::uint64_t connection) {
   const std::uint32_t item = enclose(from, send, msg);
   Envelope& envelope = envelopes[item];
   envelope.flipped = fate.flipped;
+  envelope.connection = connection;
   if (fate.flipped) {
     const std::uint64_t bit = random_.below(envelope.frame.size() * 8);
     envelope.frame[bit / 8] = static_cast<char>(envelope.frame[bit / 8] ^ (1 << (bit % 8)));

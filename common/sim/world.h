@@ -136,6 +136,7 @@ class Pool {
 struct Envelope {
   Bytes frame;
   bool flipped = false;
+  std::uint64_t connection = 0;  // see Connections; 0: the run has none
 };
 
 /// A client's request in flight.
@@ -175,7 +176,7 @@ class World {
   std::optional<Event> next(Instant end);
 
   /// Sends a message: frames it and lets the network decide what happens to it.
-  void send(NodeId from, const Send& send);
+  void send(NodeId from, const Send& send, std::uint64_t connection = 0);
   void answer(const Answer& answer);
   /// Sends a client's request to the front door of `to`.
   void ask(NodeId to, RequestId id, const Command& command,
@@ -213,8 +214,9 @@ class World {
  private:
   void mark_event(std::string_view fields);
   std::uint32_t enclose(NodeId from, const Send& send, std::uint64_t msg);
-  void deliver(NodeId from, const Send& send, std::uint64_t msg, const Fate& fate);
-  void report_parts(NodeId from, NodeId to, const Fate& fate);
+  void deliver(NodeId from, const Send& send, std::uint64_t msg, const Fate& fate,
+               std::uint64_t connection);
+  void report_parts(NodeId from, NodeId to, const Fate& fate, std::uint64_t connection);
   Duration door_delay();
 
   std::uint64_t seed_;
