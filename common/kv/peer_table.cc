@@ -49,8 +49,15 @@ std::uint64_t PeerTable::cluster() const {
 }
 
 bool PeerTable::awaits_invitation() const {
-  return own_.disk != 0 && own_.standing == DiskStanding::waiting && own_.list.cluster == 0 &&
-         !joins_;
+  if (own_.disk == 0 || own_.standing != DiskStanding::waiting || cluster() != 0) {
+    return false;
+  }
+  // An invitation without a cluster's ID does not count once a process with an ID is there.
+  const auto has_id = [](const Process& process) { return process.introduction.list.cluster != 0; };
+  return !joins_ ||
+         std::ranges::any_of(links_, [&](const auto& each) { return has_id(each.second); }) ||
+         std::ranges::any_of(callers_,
+                             [&](const auto& each) { return has_id(each.second.process); });
 }
 
 /// The first cluster wins, because some of its data may be here already.

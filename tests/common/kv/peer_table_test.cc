@@ -171,6 +171,20 @@ BOOST_AUTO_TEST_CASE(a_new_node_belongs_to_the_first_cluster_that_invites_or_lis
   }
 }
 
+BOOST_AUTO_TEST_CASE(an_invitation_before_the_first_list_lets_no_other_cluster_in) {
+  for (const bool dials : {false, true}) {
+    TableOfNode three{{3}, waiting_on(33)};
+    three.call({1}, member_on(10, {}), "one", true);
+    BOOST_TEST(!three.table.awaits_invitation());
+    const Introduction foreign = member_on(82, foreign_list());
+    BOOST_TEST((dials ? three.dial({2}, foreign, "two") : three.call({2}, foreign, "two") != 0));
+    BOOST_TEST(three.table.awaits_invitation());
+    three.call({1}, member_on(10, old_list()), "one", true);
+    BOOST_TEST(!three.table.awaits_invitation());
+    BOOST_TEST(three.call({2}, foreign, "two") == 0U);
+  }
+}
+
 BOOST_FIXTURE_TEST_CASE(the_caller_that_was_silent_longest_makes_room, TableOfNode) {
   const auto first = call({2}, member_on(20, new_list()), "two");
   for (std::size_t i = 0; i < PeerTable::callers_max; ++i) {
