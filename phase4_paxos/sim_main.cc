@@ -68,9 +68,7 @@ int main(int argc, char** argv) {
     paxos.reads = paxos::ReadsBy::lease;
     options.program += " --reads lease";
   }
-  if (operated) {
-    options.program += " --operated";
-  }
+  options.program += operated ? " --operated" : "";
   if (hasty) {
     paxos.election_min = std::chrono::milliseconds{20};
     paxos.election_max = std::chrono::milliseconds{90};
