@@ -40,7 +40,7 @@ items_at() {
   printf '%s\n' "get $2:text" "get $2:deleted" "hlen $2:hash" "hget $2:hash city" "hget $2:hash river" \
     "get $2:lasting" "pexpiretime $2:lasting" "hget $2:lasting_hash until" "pexpiretime $2:lasting_hash" \
     "get $2:expired" "get $2:counter" "get $2:$(printf '%01000d' 0)" "get $2:bytes" |
-    redis-cli --no-raw -p "$(port_of "$1" resp)"
+    redis-cli --no-raw -p "$(port_of "$1" resp)" | sed -E '/^\([0-9.]+s\)$/d'  # it adds the time of a slow answer
   exec 3<>"/dev/tcp/127.0.0.1/$(port_of "$1" memcache)"
   printf 'get %s:flags\r\n' "$2" >&3
   timeout "$patience_s" head -n 2 <&3 | tr -d '\r' | sed "s/$2://"
