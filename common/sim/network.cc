@@ -51,7 +51,7 @@ Fate Network::fate(Instant now, Link link, std::size_t bytes) {
   fate.per_part = line.per_kib * Duration::rep{link_part_kib};
   fate.flipped = happens(weather_.flip);
   if (happens(weather_.repeat)) {
-    fate.repeated = draw_delay(line);
+    fate.repeated = queue + passing + draw_delay(line);  // a copy is no faster than the link
   }
   return fate;
 }
