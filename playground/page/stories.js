@@ -54,7 +54,7 @@ const stories = [
   {
     name: "dead-node",
     title: "An ordinary write, then a dead node",
-    setup: { show: "all", nodes: 5, seed: 2 },
+    setup: { show: "all", nodes: 5, seed: 1 },
     run: [
       "800ms ask 2 put colour blue",
       "800ms when event=answered +200ms crash 3",
