@@ -9,9 +9,8 @@
 //  - A member commits the transaction only if it still held it when it promised the new list. From
 //    that promise on it ignores the coordinator, so its confirmation never comes.
 //  - Confirmations that come after the coordinator has joined again don't count: see give_up().
-//  - Reads at the removed replicas don't show the write. They needed a ReadLease, which ended
-//  before
-//    the commit.
+//  - Reads at the removed replicas don't show the write, but their ReadLease ended before the
+//    commit.
 #pragma once
 
 #include <cstddef>

@@ -1,7 +1,7 @@
 // Recovery from the disk: of the whole Replica at its start, and of a role that was killed.
 //
 // A role restarts between two turns, while nothing is on its way to the disk. So the newest
-// snapshot and the later records have everything that was ever written.
+// snapshot and the later records contain all that the role wrote.
 #include <utility>
 
 #include "common/core/check.h"
