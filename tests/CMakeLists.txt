@@ -87,6 +87,8 @@ function(scenario phase name count)
   seeds(phase${phase}_${name} "" 1 ${count} phase${phase}_sim --scenario tests/scenarios/${name}.scn ${ARGN})
 endfunction()
 scenario(3 long_batches 5)
+seeds(phase3_removed_disk_restarts "" 931595 1 phase3_sim --operated
+      --scenario tests/scenarios/removed_disk_restarts.scn)
 foreach(phase 4 5)
   scenario(${phase} crash_loop 3)
   scenario(${phase} election_after_long_writes 4)
