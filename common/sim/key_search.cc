@@ -21,6 +21,10 @@ struct Places {
   bool has(std::size_t place) const { return (words[place / 64] >> (place % 64) & 1) != 0; }
   void add(std::size_t place) { words[place / 64] |= std::uint64_t{1} << (place % 64); }
   void drop(std::size_t place) { words[place / 64] &= ~(std::uint64_t{1} << (place % 64)); }
+  bool has_all(const Places& other) const {
+    return std::ranges::equal(words, other.words,
+                              [](auto own, auto wanted) { return (own & wanted) == wanted; });
+  }
   bool operator==(const Places&) const = default;
 };
 
@@ -154,6 +158,12 @@ class Search {
       }
     }
     place_of_.resize(key_.steps.size());
+    return_of_.resize(key_.steps.size());
+    for (std::size_t i = 0; i < key_.events.size(); ++i) {
+      if (key_.events[i].what == KeyEvent::What::returned) {
+        return_of_[key_.events[i].which] = i;
+      }
+    }
     configurations_.emplace_back();
   }
 
@@ -187,6 +197,7 @@ class Search {
   struct Pending {
     std::uint32_t step;
     std::size_t place;
+    Places earlier_twins;  // they do the same, and return before it: rule 6 in key_search.h
   };
 
   const Step& step(const Pending& pending) const { return key_.steps[pending.step]; }
@@ -204,7 +215,7 @@ class Search {
       return false;
     }
     place_of_[which] = place;
-    pending_.push_back({which, place});
+    add_pending({.step = which, .place = place});
     if (!key_.steps[which].writes) {
       for (Configuration& configuration : configurations_) {
         if (key_.steps[which].need.met_by(configuration.held)) {
@@ -213,6 +224,20 @@ class Search {
       }
     }
     return true;
+  }
+
+  void add_pending(Pending added) {
+    for (Pending& other : pending_) {
+      if (step(other) != step(added)) {
+        continue;
+      }
+      if (return_of_[other.step] < return_of_[added.step]) {
+        added.earlier_twins.add(other.place);
+      } else {
+        other.earlier_twins.add(added.place);
+      }
+    }
+    pending_.push_back(added);
   }
 
   void on_return(std::uint32_t which) {
@@ -225,6 +250,9 @@ class Search {
       configuration.done.drop(place);
     }
     std::erase_if(pending_, [&](const Pending& pending) { return pending.step == which; });
+    for (Pending& pending : pending_) {
+      pending.earlier_twins.drop(place);
+    }
     if (key_.steps[which].need.kind == Need::Kind::exactly) {
       --finders_[key_.steps[which].need.held];
     }
@@ -242,7 +270,7 @@ class Search {
         continue;
       }
       for (const Pending& pending : pending_) {
-        if (!one.done.has(pending.place)) {
+        if (!one.done.has(pending.place) && one.done.has_all(pending.earlier_twins)) {
           go_on(one, pending, open);
         }
       }
@@ -364,8 +392,9 @@ class Search {
   SearchBudget& budget_;
   std::vector<Configuration> configurations_;
   std::vector<Pending> pending_;
-  std::vector<std::size_t> place_of_;  // for each step
-  std::vector<std::size_t> called_;    // for each kind: how many may have happened by now
+  std::vector<std::size_t> place_of_;   // for each step
+  std::vector<std::size_t> return_of_;  // for each step: the index of that event
+  std::vector<std::size_t> called_;     // for each kind: how many may have happened by now
   std::vector<std::size_t>
       finders_;  // for each value: known operations that found it and have not returned
   Frontier reached_;

@@ -29,6 +29,9 @@
 //
 // 5. A value that only one operation can write is never written again. If it is overwritten while a
 //    pending operation still must find it, the configuration is dropped.
+//
+// 6. Of two pending operations that do the same, the one that returns first takes effect first.
+//    In any other explanation they can swap their places.
 #pragma once
 
 #include <cstddef>

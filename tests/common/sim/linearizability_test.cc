@@ -409,6 +409,17 @@ BOOST_AUTO_TEST_CASE(each_key_is_explained_alone) {
   BOOST_TEST((check_history(history).verdict == Verdict::linearizable));
 }
 
+BOOST_AUTO_TEST_CASE(many_overlapping_writes_that_nobody_reads_need_few_steps) {
+  History history;
+  for (std::int64_t i = 0; i < 100; ++i) {
+    history.push_back(i % 10 == 9 ? erase({i, 300 - i}) : put(std::to_string(i), {i, 300 - i}));
+  }
+  const CheckLimits few{.steps_max = 1'000'000};
+  BOOST_TEST((check_history(history, few).verdict == Verdict::linearizable));
+  history.push_back(get("never written", {301, 302}));
+  BOOST_TEST((check_history(history, few).verdict == Verdict::not_linearizable));
+}
+
 BOOST_AUTO_TEST_CASE(a_search_that_meets_its_limit_cannot_tell) {
   const History history = record({.operations = 1'000, .keys = 1, .values = 3, .seed = 4});
   const CheckResult few_steps = check_history(history, {.steps_max = 100});
