@@ -40,7 +40,10 @@ bool is_outcome(std::uint64_t number) {
 }  // namespace
 
 std::uint32_t fingerprint_of(const Command& command) {
+  constexpr std::size_t numbers = 6;  // the verb, and the length of each other field
   Bytes bytes;
+  bytes.reserve(numbers * sizeof(std::uint64_t) + command.key.size() + command.value.size() +
+                command.expected.size());
   DigestWriter write{bytes};
   write("verb", command.verb);
   write("key", command.key);
