@@ -102,7 +102,7 @@ void Node::write_records() {
   }
   const bool has_records = journal.durable_records() < journal.next_record();
   if (has_records && is_armed(CrashPoint::after_write)) {
-    plan_power_loss(CrashPoint::after_write, 1, 13);  // the changes for a new, longer segment
+    plan_power_loss(CrashPoint::after_write, 1, 14);  // the changes for a new, longer segment
     journal.write();
     journal.prepare_segments();
     note_writes();

@@ -343,7 +343,8 @@ void Journal::end(DiskJob job) {
 /// An empty batch proves that the last one was acknowledged.
 void Journal::close_files() {
   SegmentWriter& segment = files_.writer();
-  if (recovered_ && !dead_ && pending_bytes_ == 0 && segment.fits({})) {
+  if (recovered_ && !dead_ && pending_bytes_ == 0 &&
+      (segment.fits({}) || begin_segment() == DiskStep::done)) {
     const Result<> written = segment.write({});
     if (const Result<> marked = written ? segment.sync() : written;
         !marked && !may_pass(marked.error().code)) {

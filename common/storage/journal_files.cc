@@ -156,7 +156,9 @@ Result<JournalFiles::Recovery> JournalFiles::recover(std::uint64_t from,
         directory_.path(), segments_.first_record(), from)};
   }
   Recovery recovery;
-  const std::vector<SegmentFile> needed = segments_.from(from);
+  // A segment that ends just at `from` is read too, because it may lack its marker.
+  const std::vector<SegmentFile> needed =
+      segments_.from(from > segments_.first_record() ? from - 1 : from);
   wire::JournalPlace place = needed.front().header.start;
   for (const SegmentFile& segment : needed) {
     if (segment.header.start != place) {
@@ -184,12 +186,10 @@ Result<wire::SegmentEnd> JournalFiles::recover_segment(const SegmentFile& segmen
                                                        std::uint64_t from,
                                                        const OnRecord& on_record,
                                                        Recovery& recovery) {
-  const bool is_old = !segment.has_current_format();
   std::unique_ptr<File> file;
   std::uint64_t bytes = 0;
   Bytes content;
-  auto error = directory_.disk().open(segment.path,
-                                      last || is_old ? Disk::Open::write : Disk::Open::read, file);
+  auto error = directory_.disk().open(segment.path, Disk::Open::write, file);
   error = error ? error : file->size(bytes);
   error = error ? error : file->read_at(0, static_cast<std::size_t>(bytes), content);
   if (error) {
@@ -216,8 +216,8 @@ Result<wire::SegmentEnd> JournalFiles::recover_segment(const SegmentFile& segmen
     recovery.torn_bytes = end.torn_bytes;
     error = settle_end(*file, segment, content, end);
     writer_.resume(segment, std::move(file), end);
-  } else if (is_old && !end.turns) {  // release 0.2.0 continued it without the marker
-    error = end_old_segment(directory_, *file, segment.header, end.place);
+  } else if (!end.turns) {  // a crash came before the marker, or an older release wrote none
+    error = mark_that_another_follows(directory_, *file, segment, end.place);
   }
   if (error) {
     return journal_error("write", segment.path, error);

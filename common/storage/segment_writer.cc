@@ -32,16 +32,13 @@ void SegmentWriter::resume(SegmentFile segment, std::unique_ptr<File> file,
   place_ = end.place;
 }
 
-/// The last unit is for the marker that another segment follows, or for that of an orderly stop.
+/// The last unit is for the marker that another segment follows.
 std::uint64_t SegmentWriter::room_bytes() const {
   const std::uint64_t bytes = file_ && segment_.has_current_format() ? segment_.header.bytes : 0;
   return bytes - std::min(bytes, offset_ + journal_unit_bytes);
 }
 
 bool SegmentWriter::fits(std::span<const Bytes> batch) const {
-  if (batch.empty()) {
-    return file_ && segment_.has_current_format() && offset_ < segment_.header.bytes;
-  }
   return wire::journal_batch_bytes(batch) <= room_bytes();
 }
 
@@ -60,7 +57,9 @@ Result<SegmentFile> SegmentWriter::begin_segment(Spare& spare, std::span<const B
     return journal_error("sync", directory_.path(), error);
   }
   const bool replaces = segment_.path == next.path;  // that one was empty, and too short or old
-  if (const auto error = file_ && !replaces ? mark_that_another_follows() : std::error_code{}) {
+  if (const auto error = file_ && !replaces
+                             ? mark_that_another_follows(directory_, *file_, segment_, place_)
+                             : std::error_code{}) {
     return journal_error("write", segment_.path, error);
   }
   segment_ = next;
@@ -88,21 +87,6 @@ Result<> SegmentWriter::name_segment(Spare& spare, const SegmentFile& next) {
   }
   spare.path = next.path;
   return {};
-}
-
-/// The marker is not synced: if it is lost, and the next segment too, that segment had nothing in
-/// it. It is left out if the marker of an orderly stop has its place.
-std::error_code SegmentWriter::mark_that_another_follows() {
-  if (!segment_.has_current_format()) {
-    return end_old_segment(directory_, *file_, segment_.header, place_);
-  }
-  if (offset_ + journal_unit_bytes > segment_.header.bytes) {
-    return {};
-  }
-  char* const marker = buffer_for(journal_unit_bytes);
-  wire::write_journal_turn(marker, place_);
-  const std::error_code error = file_->write_at(offset_, {marker, journal_unit_bytes});
-  return may_pass(error) ? std::error_code{} : error;
 }
 
 Result<> SegmentWriter::write(std::span<const Bytes> batch) {
@@ -137,13 +121,21 @@ char* SegmentWriter::buffer_for(std::size_t bytes) {
   return buffer_.get();
 }
 
-std::error_code end_old_segment(const JournalDirectory& directory, File& file,
-                                const wire::SegmentHeader& header, wire::JournalPlace place) {
-  const std::uint64_t end = (1 + place.block - header.start.block) * wire::journal_block_bytes;
-  if (end >= header.bytes) {
+std::error_code mark_that_another_follows(const JournalDirectory& directory, File& file,
+                                          const SegmentFile& segment, wire::JournalPlace place) {
+  Bytes marker(journal_unit_bytes, '\0');
+  if (segment.has_current_format()) {
+    wire::write_journal_turn(marker.data(), place);
+  } else {
+    marker = wire::encode_journal_turn_of_version_1(place);
+  }
+  // In both formats, the header is as long as the marker.
+  const std::uint64_t end =
+      marker.size() + (place.block - segment.header.start.block) * wire::journal_block_bytes;
+  if (end >= segment.header.bytes) {
     return {};
   }
-  std::error_code error = file.write_at(end, wire::encode_journal_turn_of_version_1(place));
+  std::error_code error = file.write_at(end, marker);
   error = error ? error : directory.sync(file);
   return may_pass(error) ? std::error_code{} : error;
 }

@@ -56,7 +56,6 @@ class SegmentWriter {
   };
 
   Result<> name_segment(Spare& spare, const SegmentFile& next);
-  std::error_code mark_that_another_follows();
   char* buffer_for(std::size_t bytes);
 
   JournalDirectory directory_;
@@ -71,9 +70,9 @@ class SegmentWriter {
   std::size_t buffer_bytes_ = 0;
 };
 
-/// Marks the end of a segment of version 1 whose batches end at `place`, unless it is full. If
-/// space is missing, the next start does it.
-std::error_code end_old_segment(const JournalDirectory& directory, File& file,
-                                const wire::SegmentHeader& header, wire::JournalPlace place);
+/// Durably marks the end of a segment whose batches end at `place`. If the disk is full or
+/// read-only, the next start does it. Releases 0.1 and 0.2 may have left no room for the marker.
+std::error_code mark_that_another_follows(const JournalDirectory& directory, File& file,
+                                          const SegmentFile& segment, wire::JournalPlace place);
 
 }  // namespace kv::storage

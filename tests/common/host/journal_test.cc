@@ -224,7 +224,7 @@ BOOST_AUTO_TEST_CASE(a_torn_end_is_dropped_once_and_writing_goes_on_behind_it) {
   MemoryDisk disk;
   {
     Opened opened;
-    BOOST_REQUIRE(opened.open(disk));
+    BOOST_REQUIRE(opened.open(disk, 0, 5 * unit));
     opened.append_durably({"kept"});
     opened.append_durably({Bytes(2000, 'x')});
   }

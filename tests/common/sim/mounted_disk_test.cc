@@ -8,9 +8,12 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include "common/host/whole_file.h"
 #include "common/sim/record_ledger.h"
 #include "common/storage/journal.h"
 #include "common/storage/snapshot_files.h"
+#include "common/wire/checksum.h"
+#include "common/wire/fixed.h"
 
 namespace kv::sim {
 namespace {
@@ -109,6 +112,36 @@ struct Machine final : storage::DiskDriver {
     return true;
   }
 
+  /// The disk of release 0.1.0 has one segment, which is made short here.
+  void install_old_journal() {
+    const std::string name = "/segment-0000000000000001";
+    Bytes segment;
+    BOOST_REQUIRE(host::read_whole_file("tests/data/0.1.0/phase5" + name, SIZE_MAX, segment) == "");
+    segment.resize(segment_bytes);
+    wire::put_fixed(segment.data() + 32, segment_bytes);
+    wire::put_fixed(segment.data(),
+                    wire::checksum(ByteView{segment}.substr(8, wire::journal_block_bytes - 8)));
+    disk.write("data" + name, 0, segment);
+    disk.sync("data" + name);
+    disk.sync_folder();
+    ledger.forget();
+    start();
+    crash();
+  }
+  /// One process, which stops in order unless the power fails first.
+  void live() {
+    mounted.lose_power_after(random.below(60));
+    bool has_power = open().has_value();
+    for (std::uint64_t left = random.below(6); has_power && left > 0; --left) {
+      has_power = random.chance(0.3) ? take_snapshot() : append_synced(1, random.below(6000));
+    }
+    if (has_power) {
+      journal->prepare_segments();
+      journal->close_files();
+    }
+    crash();
+  }
+
   Random random;
   Disk disk;
   MountedDisk mounted{disk};
@@ -170,6 +203,30 @@ BOOST_AUTO_TEST_CASE(a_flipped_bit_is_refused_wherever_it_is) {
     BOOST_TEST(!machine.open(), "seed " << seed);
     BOOST_TEST(machine.broken_promise == "");
   }
+}
+
+BOOST_AUTO_TEST_CASE(a_missing_segment_is_refused_unless_it_had_no_needed_record) {
+  std::size_t refused = 0;
+  for (std::uint64_t seed = 0; seed < 2000; ++seed) {
+    Machine machine{seed};
+    Random& random = machine.random;
+    if (random.chance(0.3)) {
+      machine.install_old_journal();
+    }
+    for (std::uint64_t lives = random.between(1, 4); lives > 0; --lives) {
+      machine.live();
+    }
+    const std::vector<std::string> segments = machine.disk.names("data/segment-");
+    if (segments.size() < 2) {
+      continue;  // without any, the disk looks empty: see DiskIdentity
+    }
+    machine.disk.remove(random.chance(0.7) ? segments.back()
+                                           : segments[random.below(segments.size())]);
+    refused += machine.open() ? 0 : 1;
+    BOOST_REQUIRE_MESSAGE(machine.broken_promise.empty(),
+                          "seed " << seed << ": " << machine.broken_promise);
+  }
+  BOOST_TEST(refused > 500U);
 }
 
 BOOST_AUTO_TEST_CASE(a_lost_record_is_noticed_whatever_the_journal_says) {
