@@ -154,10 +154,15 @@ Disk::Content Disk::File::medium() const {
 void Disk::Content::put(std::size_t offset, ByteView what, std::size_t zeros) {
   check(offset <= length);
   const std::size_t end = offset + what.size();
-  bytes.resize(std::max(bytes.size(), offset));
-  bytes.replace(offset, std::min(what.size(), bytes.size() - offset), what);
-  const std::size_t overwritten = std::min(zeros, bytes.size() - end);
-  bytes.replace(end, overwritten, overwritten, '\0');
+  if (!what.empty()) {
+    bytes.reserve(length);  // a segment has its full length from the start
+    bytes.resize(std::max(bytes.size(), offset));
+    bytes.replace(offset, std::min(what.size(), bytes.size() - offset), what);
+  }
+  if (end < bytes.size()) {
+    const std::size_t overwritten = std::min(zeros, bytes.size() - end);
+    bytes.replace(end, overwritten, overwritten, '\0');
+  }
   length = std::max(length, end + zeros);
 }
 
@@ -180,6 +185,9 @@ Bytes& Disk::Content::laid_out() {
 }
 
 void Disk::crash_file(File& file, Loss loss, Random& random) {
+  if (file.unsynced.empty()) {
+    return;
+  }
   Content medium = file.medium();
   for (const auto& [extent, replaced, length] : file.unsynced) {
     const std::size_t first = extent.begin / sector_bytes;

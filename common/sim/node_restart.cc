@@ -5,6 +5,7 @@
 #include "common/core/check.h"
 #include "common/sim/connections.h"
 #include "common/sim/node.h"
+#include "common/sim/scenario_values.h"
 #include "common/wire/logfmt.h"
 
 namespace kv::sim {
@@ -23,6 +24,14 @@ bool is_snapshot_file(const std::string& file) {
                           std::string{storage::SnapshotFiles::prefix});
 }
 
+bool may_be_rolled_back(const Scenario& scenario, NodeId node) {
+  return std::ranges::any_of(scenario.faults, [node](const Fault& fault) {
+    NodeId named;
+    return fault.damage == DiskDamage::older &&
+           (!text::read_node(fault.who, named) || named == node);
+  });
+}
+
 }  // namespace
 
 // --- the start -----------------------------------------------------------------------------------
@@ -32,8 +41,7 @@ void Node::start() {
   refused_ = awaits_disk_ = false;
   clock_anchor_ = world_.now();  // a clock starts at any time, different after each restart
   local_anchor_ = Instant{} + random_.between(Duration{hours{1}}, Duration{hours{1000}});
-  if (std::ranges::find(scenario_.faults, DiskDamage::older, &Fault::damage) !=
-      scenario_.faults.end()) {
+  if (may_be_rolled_back(scenario_, self_)) {
     older_disk_ = disk_.copy();
   }
   const HostSpec& spec = scenario_.host;
