@@ -80,12 +80,21 @@ void MemberChanges::go_on(Instant now, Effects& out) {
   }
 }
 
+/// As for a read. A later list needs this member's promise, or the end of its lease.
+bool MemberChanges::has_latest_list() const {
+  const std::vector<NodeId>& peers = outbox_.peers();
+  const auto is_told = [this](NodeId peer) { return processes_.is_told(peer); };
+  return promises_.empty() && lease_.is_held() &&
+         (peers.empty() || std::ranges::any_of(peers, is_told));
+}
+
 ChangeFacts MemberChanges::facts(Instant now) const {
   const NodeId node = request_.what().node;
   ChangeFacts facts{.list = this->now(),
                     .learners = {},
                     .replies = request_.replies(now, identity_),
                     .answers = !is_silent(node),
+                    .is_confirmed = has_latest_list(),
                     .members_max = members_max,
                     .has_log = false};
   for (DiskOfMember& member : facts.list.members) {

@@ -151,6 +151,7 @@ class MemberChanges {
   void complete_list(Instant now);
   void go_on(Instant now, Effects& out);
   std::string propose(Instant now, Effects& out);
+  bool has_latest_list() const;
   ChangeFacts facts(Instant now) const;
   std::uint64_t disk_of(const DiskOfMember& member) const;
   std::string plan_remove(Instant now, DisksOfCluster& next, Effects& out);

@@ -26,6 +26,9 @@ ChangeFacts facts_for(Instant now, const ChangeAsk& ask, const Proposer& propose
   for (const Voter& voter : last.voters) {
     facts.list.members.push_back({voter.node, voter.disk, voter.address});
   }
+  const auto confirmed = std::ranges::count_if(
+      last.voters, [&](const Voter& voter) { return proposer.hears(voter.node, ask.since, now); });
+  facts.is_confirmed = static_cast<std::size_t>(confirmed) >= majority(last.voters.size());
   return facts;
 }
 

@@ -65,6 +65,7 @@ std::string MemberChanges::follow_rules(Instant now, Effects& out) {
                                 .replies = request_.replies(now, identity_),
                                 .answers = hears(node, {}, now),
                                 .answered_since = hears(node, request_.since(), now),
+                                .is_confirmed = raft_.hears_quorum_of(next, request_.since(), now),
                                 .members_max = members_max});
   if (const auto status = ruling.status()) {
     request_.end(*status, ruling.why, out.answers);

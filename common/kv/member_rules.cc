@@ -132,11 +132,14 @@ const char* refusal_of_form(const MemberChange& change) {
 
 Ruling rule_on(const MemberChange& change, const ChangeFacts& facts) {
   check(change.verb != MemberVerb::transfer);
-  if (change.verb == MemberVerb::raise) {
-    return rule_on_raise(change.feature_level, facts);
+  Ruling ruling = change.verb == MemberVerb::raise ? rule_on_raise(change.feature_level, facts)
+                  : change.verb == MemberVerb::add ? rule_on_add(change, facts)
+                                                   : rule_on_remove(change.node, facts);
+  // After an ok the operator may erase a disk. So an old list must not say that nothing is to do.
+  if (ruling.step == ChangeStep::done && !facts.is_confirmed) {
+    return delay_change("the other members have not confirmed this replica's member list");
   }
-  return change.verb == MemberVerb::add ? rule_on_add(change, facts)
-                                        : rule_on_remove(change.node, facts);
+  return ruling;
 }
 
 std::string node_text(NodeId node) {

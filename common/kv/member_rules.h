@@ -34,6 +34,7 @@ struct ChangeFacts {
   ChangeReplies replies;
   bool answers = false;         // the listed disk of the change's node has answered lately …
   bool answered_since = false;  // … and after the request
+  bool is_confirmed = true;     // false: another replica may have committed a later list
   std::size_t members_max = 0;
   bool has_log = true;  // false: a listed disk that waits can't catch up, and needs a new copy
 };

@@ -123,6 +123,15 @@ BOOST_AUTO_TEST_CASE(a_learner_that_is_silent_is_given_no_vote_however_much_it_h
   BOOST_TEST(group.is(put, Status::ok));
 }
 
+BOOST_AUTO_TEST_CASE(a_leader_that_is_cut_off_does_not_say_that_a_node_is_no_member) {
+  RaftGroup group{4, {}, 3};
+  Operator op{group};
+  BOOST_REQUIRE(group.make_leader(1));
+  BOOST_TEST(op.change(1, MemberVerb::remove, 4) == "ok ");
+  group.cut(1);
+  BOOST_TEST(op.change(1, MemberVerb::remove, 4).starts_with("unavailable"));
+}
+
 BOOST_AUTO_TEST_CASE(a_follower_refuses_a_member_change_and_names_the_leader) {
   RaftGroup group{3};
   Operator op{group};
