@@ -244,7 +244,6 @@ bool Connections::has_path(const Process& one, const Process& other) const {
 }
 
 void Connections::dial(Process& caller, NodeId node, Dial& link) {
-  check_address(caller, node, link.address());
   Process* const callee = process_at(link.address());
   const bool is_silent = callee != nullptr && !has_path(caller, *callee);
   const char* why = "nothing answers";
@@ -271,8 +270,7 @@ void Connections::dial(Process& caller, NodeId node, Dial& link) {
 /// Hello and welcome. Returns the refusal of either side, or null.
 const char* Connections::greet(Process& caller, Process& callee, Dial& link) {
   const Connection connection = ++last_connection_;
-  const PeerTable::Verdict hello = callee.table.on_hello(world_.now(), connection, caller.node,
-                                                         caller.table.own(), caller.address);
+  const PeerTable::Verdict hello = say_hello(caller, callee, connection);
   if (hello.introduces) {
     introduce(callee, caller);
   }
@@ -335,24 +333,20 @@ void Connections::introduce(const Process& to, const Process& from) {
 
 // --- invariants ----------------------------------------------------------------------------------
 
-/// A replica dials a stranger only if a person gave that address, or its own list is out of date.
-void Connections::check_address(const Process& process, NodeId node, const std::string& address) {
-  const Process* const there = process_at(address);
-  if (process.is_stranger || there == nullptr || !there->is_stranger) {
-    return;
-  }
-  const Machine& machine = machines_.at(process.node.value - 1);
-  const auto has_address = [&](const std::vector<Member>& members) {
-    return std::ranges::find(members, address, &Member::address) != members.end();
-  };
-  const auto flag = machine.flags.find(node);
-  const bool is_given = (flag != machine.flags.end() && flag->second == address) ||
-                        has_address(machine.members.members) ||
-                        has_address(machine.members.invited);
-  if (!is_given && excludes(process.table.own().list, there->table.own())) {
+/// A caller that the callee's list excludes must not change whom it dials.
+PeerTable::Verdict Connections::say_hello(const Process& caller, Process& callee,
+                                          Connection connection) {
+  const bool is_excluded = caller.is_stranger && !callee.is_stranger &&
+                           excludes(callee.table.own().list, caller.table.own());
+  const auto dials = [&] { return is_excluded ? callee.table.dials() : Dials{}; };
+  const Dials before = dials();
+  const PeerTable::Verdict verdict = callee.table.on_hello(world_.now(), connection, caller.node,
+                                                           caller.table.own(), caller.address);
+  if (dials() != before) {
     world_.fail("only_a_listed_disk_moves_an_address",
-                "node " + std::to_string(process.node.value) + " dials " + address);
+                "node " + std::to_string(callee.node.value) + " follows " + caller.address);
   }
+  return verdict;
 }
 
 /// The callee has accepted a poll, so the caller would now send its messages.

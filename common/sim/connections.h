@@ -61,6 +61,8 @@ class Connections {
   void replace_machine(NodeId node);
 
  private:
+  using Dials = std::map<NodeId, std::vector<std::string>>;
+
   struct Dial {  // a link, or the attempts to open one
     std::vector<std::string> addresses;
     std::size_t attempts = 0;
@@ -98,7 +100,7 @@ class Connections {
   void poll(Process& caller, NodeId node, Dial& link);
   void lose(Process& caller, NodeId node, Dial& link, const char* why);
   void introduce(const Process& to, const Process& from);
-  void check_address(const Process& process, NodeId node, const std::string& address);
+  PeerTable::Verdict say_hello(const Process& caller, Process& callee, Connection connection);
   void check_polled(const Process& caller, const Process& callee, Connection connection);
 
   World& world_;

@@ -111,7 +111,7 @@ void ExcuseFinder::look_for_lost_data(const Seen& seen) {
   if (seen.standing != DiskStanding::member) {
     return;
   }
-  const std::uint64_t oldest = rolled_back_.contains(seen.disk) ? 0 : oldest_version_in_use();
+  const std::uint64_t oldest = oldest_version_in_use();
   const auto is_copy = [this](const DiskOfMember& member) {
     const Seen* const holder = holder_of(member);
     return rolled_back_.contains(holder == nullptr ? member.disk : holder->disk);
@@ -121,10 +121,28 @@ void ExcuseFinder::look_for_lost_data(const Seen& seen) {
     const bool has_lost_data = protocol_.needs_majority()
                                    ? std::ranges::any_of(list.members, is_copy) && lacks_disks(list)
                                    : std::ranges::all_of(list.members, is_gone);
-    if (has_lost_data && list.version >= oldest) {
+    const bool is_in_use =
+        list.version >= oldest || (rolled_back_.contains(seen.disk) && may_be_revived(list));
+    if (has_lost_data && is_in_use) {
       for_wrong_answers_ = Excuse::disks_lost;
     }
   }
+}
+
+/// An older copy brings back an outdated list. That needs a quorum that knows no later one.
+bool ExcuseFinder::may_be_revived(const DisksOfCluster& list) const {
+  const auto knows_no_later = [&](const DiskOfMember& member) {
+    const Seen* const holder = holder_of(member);
+    return rolled_back_.contains(member.disk) ||
+           (holder != nullptr && (rolled_back_.contains(holder->disk) ||
+                                  (!is_lost(member) && holder->oldest <= list.version)));
+  };
+  const auto unaware = std::ranges::count_if(list.members, knows_no_later);
+  return static_cast<std::size_t>(unaware) >= disks_needed(list);
+}
+
+std::size_t ExcuseFinder::disks_needed(const DisksOfCluster& list) const {
+  return protocol_.needs_majority() ? majority(list.members.size()) : 1;
 }
 
 /// Null if the member's node is on another disk.
@@ -153,8 +171,7 @@ bool ExcuseFinder::lacks_disks(const DisksOfCluster& list) const {
   }
   const bool has_loss =
       std::ranges::any_of(list.members, [this](const DiskOfMember& each) { return is_lost(each); });
-  const std::size_t needed = protocol_.needs_majority() ? majority(list.members.size()) : 1;
-  return has_loss && (left < needed || members_left == 0);
+  return has_loss && (left < disks_needed(list) || members_left == 0);
 }
 
 /// Older lists are needless, because a disk that is left knows their successor.

@@ -57,6 +57,8 @@ class ExcuseFinder {
   void look_for_founding(const Seen& seen, std::uint64_t cluster);
   void look_for_removal(const DisksOfCluster& before, const DisksOfCluster& after);
   void look_for_lost_data(const Seen& seen);
+  bool may_be_revived(const DisksOfCluster& list) const;
+  std::size_t disks_needed(const DisksOfCluster& list) const;
   const Seen* holder_of(const DiskOfMember& member) const;
   bool is_lost(const DiskOfMember& member) const;
   bool lacks_disks(const DisksOfCluster& list) const;

@@ -56,6 +56,7 @@ class Network {
   }
   void hasten(Link link, Duration delay, Duration per_kib) { slow(link, -delay, -per_kib); }
   void set_weather(const Weather& weather) { weather_ = weather; }
+  void stop_losing() { weather_.loss = {}; }
 
  private:
   struct Line {

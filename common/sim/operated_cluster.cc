@@ -69,6 +69,9 @@ void OperatedCluster::handle(const Event& event) {
   }
   const Told told = world_.tells[event.item];
   world_.tells.give(event.item);
+  if (told.id == last_change_.id && told.reply.status == Status::ok) {
+    check_done(last_change_);
+  }
   operator_.on_answer(told.id.value - operators_request(0).value, told.reply);
 }
 
@@ -85,6 +88,9 @@ void OperatedCluster::look() {
   if (repair_until_ != never && finder_.lacks_disks()) {
     note_excuse(Excuse::disks_lost);
     return callbacks_.after_repair(false);
+  }
+  if (world_.now() + lossless_repair_time > repair_until_) {
+    world_.network.stop_losing();
   }
   if (world_.now() > repair_until_) {
     return world_.fail("every_member_answers_after_the_repair",
@@ -122,10 +128,56 @@ void OperatedCluster::see_fault(std::uint32_t index, const Fault& fault, NodeId 
   }
   if (fault.damage == DiskDamage::wiped || fault.damage == DiskDamage::older) {
     const bool is_older = fault.damage == DiskDamage::older;
-    struck.emptied_disk = is_older ? 0 : finder_.disk_of(node);
+    see_emptied(node);
+    struck.emptied_disk = is_older ? 0 : struck.emptied_disk;
     finder_.lose_disk(node, is_older);
     finder_.replace_directory(node);
     struck.flags = is_older ? struck.flags_at_last_start : Flags::undecided;
+  }
+}
+
+void OperatedCluster::see_emptied(NodeId id) {
+  machine(id).emptied_disk = finder_.disk_of(id);
+  machine(id).emptied_until = std::max(world_.now(), world_.last_arrival_from(id));
+}
+
+DisksOfCluster OperatedCluster::newest_list() const {
+  DisksOfCluster newest;
+  for (const auto& each : nodes_) {
+    if (const auto* const replica = dynamic_cast<const Members*>(each->replica())) {
+      DisksOfCluster list = replica->members().introduction.list;
+      if (list.version > newest.version) {
+        newest = std::move(list);
+      }
+    }
+  }
+  return newest;
+}
+
+/// The replica that said ok must show the change, and no later list may have undone it before. An
+/// `add` may be ok for an emptied disk only if its last messages were still on their way.
+void OperatedCluster::check_done(const Change& change) {
+  const auto* const replica = dynamic_cast<const Members*>(node(change.at).replica());
+  if (replica == nullptr || change.what.verb == MemberVerb::transfer) {
+    return;
+  }
+  const NodeId changed = change.what.node;
+  const MemberList list = replica->members();
+  const auto member = std::ranges::find(list.members, changed, &Member::node);
+  const MemberStanding standing =
+      member == list.members.end() ? MemberStanding::leaving : member->standing;
+  const DiskOfMember* const listed = list.introduction.list.find(changed);
+  const bool has_emptied_disk = listed != nullptr && listed->disk != 0 &&
+                                listed->disk == machine(changed).emptied_disk &&
+                                machine(changed).emptied_until < change.asked;
+  const bool adds = change.what.verb == MemberVerb::add;
+  const bool is_shown = adds ? standing == MemberStanding::voter && !has_emptied_disk
+                             : standing == MemberStanding::leaving;
+  const bool is_outdated = change.newest.version > list.introduction.list.version &&
+                           (change.newest.find(changed) != nullptr) != adds;
+  if (!is_shown || is_outdated) {
+    world_.fail("a_change_that_is_ok_is_done", std::string{command_of(change.what.verb)} +
+                                                   " of node " + std::to_string(changed.value));
   }
 }
 
@@ -206,7 +258,7 @@ void OperatedCluster::start_empty(NodeId id) {
   static_cast<void>(protocol_.may_lose_disk(id));  // so that its invariants know
   node(id).arm(stopped_by_operator, CrashPoint::now, DiskDamage::wiped);
   callbacks_.after_step(id);
-  machine(id).emptied_disk = finder_.disk_of(id);
+  see_emptied(id);
   if (connections_) {
     connections_->forget_flags(id);
     if (random_.chance(0.5)) {
@@ -233,7 +285,12 @@ void OperatedCluster::change(NodeId at, std::uint64_t number, const MemberChange
     typed.address =
         errs ? connections_->wrong_address_of(change.node) : connections_->address_of(change.node);
   }
-  world_.ask(at, operators_request(number), {}, typed);
+  last_change_ = {.id = operators_request(number),
+                  .at = at,
+                  .what = typed,
+                  .asked = world_.now(),
+                  .newest = newest_list()};
+  world_.ask(at, last_change_.id, {}, typed);
   if (repair_until_ == never) {
     strike_during_change(at, change);
   }

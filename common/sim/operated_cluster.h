@@ -18,6 +18,9 @@ namespace kv::sim {
 inline constexpr std::uint32_t operator_client = clients_max + asked_max;
 /// From the last fault until every member has answered, beyond the time of one answer.
 inline constexpr Duration repair_time_max = std::chrono::seconds{60};
+/// For this last part of it, no message is lost. Losses and small limits together can slow a
+/// cluster below the pace of its clients, and then all requests time out.
+inline constexpr Duration lossless_repair_time = repair_time_max / 2;
 
 class OperatedCluster final : private Console {
  public:
@@ -56,9 +59,17 @@ class OperatedCluster final : private Console {
     Flags flags_at_last_start = Flags::undecided;
     std::uint64_t first_seed = 0;
     std::uint64_t emptied_disk = 0;  // the ID that its directory had before it was emptied
+    Instant emptied_until{};         // messages of that directory arrive until then
     bool is_reached = false;
     bool was_refused = false;
     std::vector<std::uint32_t> deaths;  // the faults that keep it down for good
+  };
+  struct Change {
+    RequestId id;
+    NodeId at;
+    MemberChange what;
+    Instant asked{};
+    DisksOfCluster newest;  // of the lists that were committed by then
   };
 
   NodeStatus status(NodeId id) const override;
@@ -70,6 +81,9 @@ class OperatedCluster final : private Console {
 
   void connect_nodes();
   void look();
+  void see_emptied(NodeId id);
+  DisksOfCluster newest_list() const;
+  void check_done(const Change& change);
   OperatedProtocol::Flags flags_of(NodeId self, std::uint64_t seed);
   void strike_during_change(NodeId at, const MemberChange& change);
   void note_command(std::string_view verb, NodeId on, NodeId at = {});
@@ -89,6 +103,7 @@ class OperatedCluster final : private Console {
   std::unique_ptr<Connections> connections_;
   const bool strikes_;      // changes of the members meet crashes, in this run
   bool strike_loses_disk_;  // one of them loses the disk
+  Change last_change_;
   Instant repair_until_ = never;
   Excuse excuse_ = Excuse::none;
 };

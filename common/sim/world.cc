@@ -15,7 +15,7 @@ World::World(const Scenario& scenario, std::uint64_t seed, NoteSink* notes)
       seed_(seed),
       notes_(notes),
       random_(random_for("doors", 0)),
-      nodes_(scenario.nodes) {}
+      last_arrivals_(scenario.nodes) {}
 
 Random World::random_for(std::string_view part, std::uint64_t number) const {
   return Random{wire::checksum(part, seed_) + number};
@@ -47,7 +47,7 @@ std::optional<Event> World::next(Instant end) {
 }
 
 void World::send(NodeId from, const Send& send, std::uint64_t connection) {
-  check(send.to.value >= 1 && send.to.value <= nodes_);
+  check(send.to.value >= 1 && send.to.value <= last_arrivals_.size());
   const std::uint64_t msg = ++last_msg_;
   ++counts.messages;
   if (noting()) {
@@ -96,7 +96,7 @@ std::uint32_t World::enclose(NodeId from, const Send& send, std::uint64_t msg) {
   envelope.frame.clear();
   wire::append_frame(envelope.frame,
                      {.from = from, .to = send.to, .msg = msg, .body = send.message});
-  witness(envelope.frame);
+  witness(ByteView{envelope.frame}.substr(0, wire::frame_header_bytes));  // with its checksum
   envelope.flipped = false;
   return item;
 }
@@ -111,6 +111,8 @@ void World::deliver(NodeId from, const Send& send, std::uint64_t msg, const Fate
     const std::uint64_t bit = random_.below(envelope.frame.size() * 8);
     envelope.frame[bit / 8] = static_cast<char>(envelope.frame[bit / 8] ^ (1 << (bit % 8)));
   }
+  Instant& last = last_arrivals_.at(from.value - 1);
+  last = std::max(last, now_ + fate.delay);
   after(fate.delay, {.kind = EventKind::message, .target = send.to.value, .item = item});
 }
 

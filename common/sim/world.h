@@ -177,6 +177,8 @@ class World {
 
   /// Sends a message: frames it and lets the network decide what happens to it.
   void send(NodeId from, const Send& send, std::uint64_t connection = 0);
+  /// When the last of the messages arrives that this node has sent so far.
+  Instant last_arrival_from(NodeId node) const { return last_arrivals_.at(node.value - 1); }
   void answer(const Answer& answer);
   /// Sends a client's request to the front door of `to`.
   void ask(NodeId to, RequestId id, const Command& command,
@@ -224,7 +226,7 @@ class World {
   Instant now_{};
   EventQueue queue_;
   Random random_;
-  std::uint32_t nodes_;
+  std::vector<Instant> last_arrivals_;  // for each sender
   std::uint64_t fingerprint_ = 0;
   std::uint64_t last_msg_ = 0;
   std::optional<Violation> violation_;
