@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/kv/fresh_id.h"
 #include "common/wire/logfmt.h"
 #include "phase4_paxos/learner.h"
 
@@ -212,8 +213,8 @@ void Learner::on_image_ask(Instant now, NodeId from, const ImageAsk& ask, RoleOu
       return;  // one at a time; the learner will ask again
     }
     lent_.reset();
-    lent_ = std::make_unique<LentImage>(*machine_, applied_, head_for_peer(), random_.next() | 1,
-                                        from, now);
+    lent_ = std::make_unique<LentImage>(*machine_, applied_, head_for_peer(),
+                                        fresh_id(random_, now), from, now);
     readers_[from] = {.from = applied_ + 1};
     output.note(Level::info, wire::LogFields{}
                                  .add("role", "learner")

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "common/core/check.h"
+#include "common/kv/fresh_id.h"
 #include "phase5_raft/raft.h"
 
 namespace kv::raft {
@@ -42,7 +43,7 @@ void Raft::begin_image(Instant now, Effects& out) {
   Outgoing& image = outgoing_.emplace(Outgoing{});
   image.to = needs->id;
   image.head = {.term = term_,
-                .image = random_.next(),
+                .image = fresh_id(random_, now),
                 .last_index = applied_,
                 .last_term = *log_.term_at(applied_),
                 .membership = membership_at(applied_),

@@ -1,4 +1,4 @@
-// The source of the IDs of clusters, disks and processes.
+// The source of the IDs of clusters, disks, processes and images.
 #pragma once
 
 #include <cstdint>

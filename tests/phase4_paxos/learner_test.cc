@@ -103,6 +103,18 @@ BOOST_AUTO_TEST_CASE(over_a_slow_link_each_piece_of_an_image_is_sent_about_once)
   BOOST_TEST(sent <= static_cast<int>(pieces.size()) + 5);
 }
 
+BOOST_AUTO_TEST_CASE(after_a_restart_with_the_same_seed_an_image_has_another_id) {
+  const auto id_of_image = [](Duration later) {
+    TwoLearners learners;
+    learners.choose(10);
+    learners.second.reach(learners.now += later, {learners.chosen});
+    learners.pass(long_enough);
+    BOOST_REQUIRE(!learners.pieces.empty());
+    return learners.pieces.begin()->first.first;
+  };
+  BOOST_TEST(id_of_image({}) != id_of_image(std::chrono::milliseconds{1}));
+}
+
 BOOST_AUTO_TEST_CASE(while_another_catches_up_the_log_is_kept_from_where_it_is) {
   choose(100, long_value);
   second.reach(now, {chosen});
