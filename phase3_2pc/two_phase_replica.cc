@@ -442,8 +442,10 @@ void TwoPhaseReplica::flush(Instant now, Effects& out) {
   }
 }
 
+/// The mark tells others to presume the decisions before it. An older copy of a disk has forgotten
+/// some, so there is no mark until a peer has accepted this disk.
 Header TwoPhaseReplica::header() const {
-  const TxnId mark = coordinator_.mark();
+  const TxnId mark = takes_part() ? coordinator_.mark() : TxnId{};
   return {.boot = coordinator_.boot(),
           .mark_boot = mark.boot,
           .mark_sequence = mark.sequence,

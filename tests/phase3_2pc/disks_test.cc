@@ -183,6 +183,28 @@ BOOST_AUTO_TEST_CASE(any_peer_that_knows_a_later_boot_recognises_an_older_copy_o
   BOOST_TEST((cluster.at(3).identity().standing() == DiskStanding::waiting));
 }
 
+BOOST_AUTO_TEST_CASE(an_older_copy_of_a_coordinator_aborts_no_write_that_it_has_forgotten) {
+  Cluster cluster{3};
+  const std::string key = cluster.key_of_home(3);
+  cluster.told(3, put(key, "old"));
+  cluster.pass(seconds{1});
+  cluster.crash({3});
+  const std::vector<Bytes> copy = cluster.node(3).records;
+  cluster.start({3});
+  cluster.pass(seconds{1});
+  cluster.loses = [](const Cluster::Mail& mail) {
+    return mail.is(MessageKind::decide, {3}, {2}) || mail.is(MessageKind::decide, {1}, {2});
+  };
+  BOOST_TEST((cluster.told(3, put(key, "new")).status == Status::ok));
+  cluster.crash({3});
+  cluster.node(3).records = copy;
+  cluster.start({3});
+  cluster.pass(seconds{1});
+  cluster.loses = [](const Cluster::Mail& /*mail*/) { return false; };
+  cluster.pass(seconds{2});
+  BOOST_TEST(cluster.told(2, get(key)).value == "new");
+}
+
 BOOST_AUTO_TEST_CASE(a_member_of_the_first_version_is_one_still_though_another_is_away) {
   Cluster cluster{3};
   for (std::uint32_t node = 1; node <= 3; ++node) {
