@@ -68,7 +68,10 @@ ChangeTold Proposer::on_change_ask(Instant now, const ChangeAsk& ask) {
   if (!leading()) {
     return {ask.number, Status::unavailable, why_not_leading({})};
   }
-  const Ruling ruling = rule_on(ask.change, facts_for(now, ask, *this));
+  ChangeFacts facts = facts_for(now, ask, *this);
+  // A slot that is not applied yet may have a change: an earlier leader's, or this one's.
+  facts.is_confirmed = facts.is_confirmed && applied_ >= adopted_end_ && changes_from_ != number_;
+  const Ruling ruling = rule_on(ask.change, facts);
   if (ruling.step == ChangeStep::done && !settled()) {
     return {ask.number, {}, "others have not applied all before the change yet"};
   }
