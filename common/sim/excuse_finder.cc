@@ -35,6 +35,9 @@ void ExcuseFinder::see(NodeId node, const Replica* replica) {
   }
   // After a restart, a replica with a log may not know yet what it knew to be committed.
   seen.oldest = std::max(lists.front().version, protocol_.needs_majority() ? seen.oldest : 0);
+  if (seen.standing == DiskStanding::member && lists.front().version > newest_.version) {
+    newest_ = lists.front();
+  }
   seen.lists = std::move(lists);
   look_for_lost_data(seen);
 }
@@ -199,7 +202,10 @@ std::vector<DisksOfCluster> ExcuseFinder::lists_in_use() const {
 }
 
 bool ExcuseFinder::lacks_disks() const {
-  const std::vector<DisksOfCluster> lists = lists_in_use();
+  std::vector<DisksOfCluster> lists = lists_in_use();
+  if (!protocol_.needs_majority() && newest_.version != 0) {
+    lists.push_back(newest_);  // only a lost disk may know it, and the others may be former members
+  }
   return lists.empty()
              ? !lost_.empty()
              : std::ranges::any_of(lists, [this](const auto& list) { return lacks_disks(list); });

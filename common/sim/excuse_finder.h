@@ -72,6 +72,7 @@ class ExcuseFinder {
   std::set<std::uint64_t> rolled_back_;
   std::set<NodeId> lost_founders_;      // a fault took one of their disks
   std::set<NodeId> replaced_founders_;  // no longer on their first directory
+  DisksOfCluster newest_;               // of the lists that a member had in force
   std::uint64_t cluster_ = 0;
   bool leases_are_void_ = false;
   Excuse for_wrong_answers_ = Excuse::none;

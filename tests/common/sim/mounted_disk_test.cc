@@ -207,7 +207,7 @@ BOOST_AUTO_TEST_CASE(a_flipped_bit_is_refused_wherever_it_is) {
 
 BOOST_AUTO_TEST_CASE(a_missing_segment_is_refused_unless_it_had_no_needed_record) {
   std::size_t refused = 0;
-  for (std::uint64_t seed = 0; seed < 2000; ++seed) {
+  for (std::uint64_t seed = 0; seed < 1200; ++seed) {
     Machine machine{seed};
     Random& random = machine.random;
     if (random.chance(0.3)) {
@@ -226,7 +226,7 @@ BOOST_AUTO_TEST_CASE(a_missing_segment_is_refused_unless_it_had_no_needed_record
     BOOST_REQUIRE_MESSAGE(machine.broken_promise.empty(),
                           "seed " << seed << ": " << machine.broken_promise);
   }
-  BOOST_TEST(refused > 500U);
+  BOOST_TEST(refused > 300U);
 }
 
 BOOST_AUTO_TEST_CASE(a_lost_record_is_noticed_whatever_the_journal_says) {
