@@ -130,7 +130,9 @@ std::string MemberChanges::propose(Instant now, Effects& out) {
   }
   for (const DiskOfMember& member : next.members) {
     if (member.node != newcomer && is_silent(member.node)) {
-      return node_text(member.node) + " does not answer";
+      return node_text(member.node) + (takes_for_dead(member.node)
+                                           ? " is dead for an unfinished change: remove it too"
+                                           : " does not answer");
     }
   }
   for (const Promised& promised : promises_) {

@@ -4,6 +4,8 @@
 #include <iterator>
 #include <utility>
 
+#include "common/kv/member_rules.h"
+
 namespace kv::sim {
 namespace {
 
@@ -77,6 +79,9 @@ void Operator::survey() {
     std::optional<Instant>& since = known(node).missing_since;
     const bool is_missing = std::ranges::find(missing, node) != missing.end();
     since = is_missing ? std::optional{since.value_or(now_)} : std::nullopt;
+    if (node != leader_ && may_lead(leader_) && standing_of(node) == MemberStanding::voter) {
+      known(node).has_old_directory = false;
+    }
   }
 }
 
@@ -93,6 +98,10 @@ bool Operator::choose_leader() {
   std::vector<NodeId> leaders;
   std::ranges::copy_if(nodes_, std::back_inserter(leaders),
                        [this](NodeId node) { return may_lead(node); });
+  const auto is_former = [this](NodeId node) { return known(node).has_old_directory; };
+  if (!repairs_ || !std::ranges::all_of(leaders, is_former)) {
+    std::erase_if(leaders, is_former);
+  }
   if (!std::ranges::all_of(leaders, is_doubtful)) {
     std::erase_if(leaders, is_doubtful);
   }
@@ -125,7 +134,7 @@ bool Operator::needs_repair(NodeId node) const {
     return seen.unfinished == MemberVerb::remove;
   }
   if (standing != MemberStanding::voter || seen.status.state == State::refused ||
-      seen.status.state == State::damaged) {
+      seen.status.state == State::damaged || seen.is_blamed) {
     return true;
   }
   return seen.missing_since && (repairs_ || now_ - *seen.missing_since > habits_.missing_max);
@@ -145,6 +154,9 @@ void Operator::repair(NodeId node) {
   }
   if (seen.status.state == State::refused && std::exchange(seen.is_refused_removal, false)) {
     return console_.stop(node);  // phase 3 forces out only what has stopped
+  }
+  if (std::exchange(seen.is_blamed, false) && !has_no_process(seen.status)) {
+    return console_.stop(node);  // then it is missing, and is removed like others
   }
   const bool may_add = standing_of(node) && !seen.missing_since && !has_no_process(seen.status) &&
                        seen.failures % (3 * failures_max) < failures_max;
@@ -181,9 +193,11 @@ void Operator::add(NodeId node) {
     return ask(MemberVerb::remove, node);
   }
   if (seen.is_removed && seen.status.state != State::damaged && random_.chance(0.3)) {
-    console_.start(node);  // by mistake, on its old directory
+    console_.start(node);  // by mistake
+    seen.has_old_directory = true;
   } else if (seen.is_removed) {
     console_.start_empty(node);
+    seen.has_old_directory = false;
   }
   seen.is_removed = false;
   ask(MemberVerb::add, node);
@@ -249,6 +263,14 @@ void Operator::try_members() {
   }
 }
 
+/// While faults strike, the unfinished change may still end by itself.
+void Operator::see_blame(const std::string& why) {
+  for (const NodeId node : nodes_) {
+    known(node).is_blamed |=
+        repairs_ && why.starts_with(node_text(node) + ' ') && why.ends_with("remove it too");
+  }
+}
+
 void Operator::on_answer(std::uint64_t number, const Reply& reply) {
   const bool is_ok = reply.status == Status::ok;
   last_refusal_ = is_ok ? last_refusal_ : std::string{name_of(reply.status)} + " " + reply.why;
@@ -263,6 +285,7 @@ void Operator::on_answer(std::uint64_t number, const Reply& reply) {
   }
   const Open ended = *open_;
   open_.reset();
+  see_blame(reply.why);
   Known& seen = known(ended.node);
   const bool removes = ended.verb == MemberVerb::remove;
   seen.is_refused_removal = removes && reply.status == Status::bad_request;

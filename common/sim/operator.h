@@ -75,6 +75,8 @@ class Operator {
     std::uint32_t failures = 0;            // changes in a row that were not
     bool is_removed = false;               // the cluster has said that it does without it
     bool is_refused_removal = false;       // the last one was refused for good
+    bool is_blamed = false;                // a refusal has said that it must be removed too
+    bool has_old_directory = false;        // it was removed, and then started on that
     bool has_written = false;
     bool has_read = false;
   };
@@ -97,6 +99,7 @@ class Operator {
   void ask(MemberVerb verb, NodeId node);
   std::optional<std::vector<NodeId>> dead_for(NodeId removed);
   void try_members();
+  void see_blame(const std::string& why);
   Known& known(NodeId node) { return known_.at(node.value - 1); }
   const Known& known(NodeId node) const { return known_.at(node.value - 1); }
 
