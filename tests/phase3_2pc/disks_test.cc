@@ -198,7 +198,12 @@ BOOST_AUTO_TEST_CASE(an_older_copy_of_a_coordinator_aborts_no_write_that_it_has_
   BOOST_TEST((cluster.told(3, put(key, "new")).status == Status::ok));
   cluster.crash({3});
   cluster.node(3).records = copy;
+  cluster.cut = {{{1}, {3}}, {{2}, {3}}};
   cluster.start({3});
+  cluster.pass(milliseconds{50});
+  cluster.crash({3});
+  cluster.cut = {};
+  cluster.start({3});  // its boot is later than that of the write
   cluster.pass(seconds{1});
   cluster.loses = [](const Cluster::Mail& /*mail*/) { return false; };
   cluster.pass(seconds{2});
