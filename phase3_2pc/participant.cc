@@ -229,8 +229,8 @@ bool Participant::is_finished(const TxnId& txn) const {
 
 void Participant::on_header(NodeId from, const Header& header) {
   KnownCoordinator& seen = coordinators_[from];
-  if (header.boot > seen.boot) {
-    seen.boot = header.boot;
+  if (header.boot > seen.boot || header.mark_boot > seen.mark_boot) {
+    seen.boot = std::max(seen.boot, header.boot);
     for (const auto& [txn, held] : held_) {
       if (txn.coordinator == from && held->claim.prepared) {
         held->ask_at = Instant{};

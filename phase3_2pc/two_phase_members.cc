@@ -127,13 +127,17 @@ void TwoPhaseReplica::compare_processes(Instant now, NodeId from, const Pulse& p
     return;
   }
   if (pulse.answers == process_id_) {
+    const bool was_told = processes_.is_told(from);
     if (!processes_.on_answer(from, pulse.known)) {
       return disown(now, from, out);
     }
     if (processes_.trim_history(outbox_.peers())) {
       outbox_.record(RecordKind::processes, own_process());
     }
-    heard_ = heard_ || pulse.tells;
+    const bool is_first = pulse.tells && !std::exchange(heard_, true);
+    if (is_first || processes_.is_told(from) != was_told) {
+      pulse_at_ = now;  // participants in doubt wait for the mark, and writes for the last answer
+    }
   }
   if (pulse.asks) {
     if (processes_.hear(from, pulse.process, pulse.history)) {
