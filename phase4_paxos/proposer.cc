@@ -64,6 +64,9 @@ void Proposer::receive(Instant now, NodeId from, ByteView message, RoleOutput& o
   } else if (const auto signal = wire::link_signal_in(message)) {
     on_link_signal(now, from, *signal, output);
   } else if (const auto refused = unpack<Refused>(message)) {
+    if (refused->ballot == ballot_ && refused->promised > ballot_) {
+      refusers_.insert(from);
+    }
     on_refused(now, *refused, output);
   } else if (const auto deciders = unpack<Deciders>(message)) {
     on_deciders(*deciders);
@@ -209,7 +212,9 @@ void Proposer::resend(Instant now, RoleOutput& output) {
     }
     for (const NodeId node : quorums_.nodes()) {
       Instant& sent_at = open.resent_at.try_emplace(node, open.sent_at).first->second;
-      if ((open.accepted & quorums_.of(node)) != quorums_.of(node) &&
+      // A long copy for a refuser would pass for a sign of life, and keep this leader in office.
+      const bool is_in_vain = open_bytes_ >= wire::long_message_bytes && refusers_.contains(node);
+      if ((open.accepted & quorums_.of(node)) != quorums_.of(node) && !is_in_vain &&
           now - sent_at >= options_.resend_after &&
           links_.may_repeat(now, node, sent_at, open_bytes_, output.sends())) {
         sent_at = now;

@@ -276,6 +276,7 @@ class Proposer final : public Role {
   /// The round of a greater ballot that an acceptor has promised; 0: none.
   std::uint64_t challenge_round_ = 0;
   Seats challenge_confirmed_ = 0;
+  std::set<NodeId> refusers_;  // their acceptors have promised a greater ballot
 
   // from the learner beside it:
   Slot applied_;

@@ -46,6 +46,7 @@ void Proposer::prepare(Instant now, RoleOutput& output) {
   }
   want_news_ = 0;
   challenge_round_ = 0;
+  refusers_.clear();
   prepare_until_ = now + stretched(options_.election_min);
   note_role(Level::info, "prepare", "", output);
   ask_for_promises(output);

@@ -317,6 +317,31 @@ BOOST_AUTO_TEST_CASE(one_that_has_much_to_learn_lets_the_others_run_first) {
   BOOST_TEST((proposer.wake_at() <= at(1000) + options.election_max));
 }
 
+BOOST_AUTO_TEST_CASE(a_long_value_is_not_sent_again_to_an_acceptor_with_a_greater_promise) {
+  prepare();
+  promise(two, {{{1}, ballot(0, 2), Bytes(10'000, 'x')}});
+  promise(one);
+  proposer.tick(at(1002), said.output);
+  proposer.receive(at(1003), two, pack(Refused{mine, ballot(99, 2)}), said.output);
+  std::map<NodeId, int> copies;
+  for (int ms = 1010; ms < 1400; ms += 10) {
+    said.clear();
+    proposer.tick(at(ms), said.output);
+    for (const Send& send : std::exchange(said.effects.sends, {})) {
+      copies[send.to] += kind_of(send.message) == Kind::accept ? 1 : 0;
+      if (const auto probe = wire::link_signal_in(send.message)) {
+        proposer.receive(at(ms), send.to,
+                         wire::encode_link_signal({wire::LinkEvent::echo, probe->probed_at}),
+                         said.output);
+      } else if (const auto beat = unpack<Beat>(send.message); beat && send.to == one) {
+        proposer.on_confirmed(at(ms), one, {.ballot = mine, .round = beat->round}, said.output);
+      }
+    }
+  }
+  BOOST_TEST(copies[three] > 0);
+  BOOST_TEST(copies[two] == 0);
+}
+
 BOOST_AUTO_TEST_CASE(a_leader_whom_no_majority_answers_gives_up) {
   lead();
   for (int ms = 1000; ms < 2000; ms += 50) {
