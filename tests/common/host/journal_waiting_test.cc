@@ -68,7 +68,7 @@ BOOST_AUTO_TEST_CASE(a_read_only_disk_is_waited_for) {
   opened.append({"waits"});
   opened.progress.wait_until(
       [&] { return opened.journal->room() == Journal::Room::none || !opened.fatal.empty(); });
-  BOOST_REQUIRE(opened.fatal == "");
+  BOOST_REQUIRE(opened.fatal.empty());
   BOOST_TEST(opened.journal->why_no_space() == "the disk cannot be written: Read-only file system");
   BOOST_TEST(opened.journal->durable_records() == 0U);
   disk.set_read_only(false);

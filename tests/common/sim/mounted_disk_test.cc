@@ -116,7 +116,8 @@ struct Machine final : storage::DiskDriver {
   void install_old_journal() {
     const std::string name = "/segment-0000000000000001";
     Bytes segment;
-    BOOST_REQUIRE(host::read_whole_file("tests/data/0.1.0/phase5" + name, SIZE_MAX, segment) == "");
+    BOOST_REQUIRE(
+        host::read_whole_file("tests/data/0.1.0/phase5" + name, SIZE_MAX, segment).empty());
     segment.resize(segment_bytes);
     wire::put_fixed(segment.data() + 32, segment_bytes);
     wire::put_fixed(segment.data(),
