@@ -168,8 +168,9 @@ Advice advice_for_disk(const ReplicaSetup& setup, const MemberList& members) {
   if (setup.joins) {
     return {"disk", "waits",
             fmt::format("this replica has --join, and serves nobody until it is added: `quintet "
-                        "ctl add {0}`, or members.change over RPC. If it is a founder of a new "
-                        "cluster, delete {1} and start it without --join, or after --found",
+                        "ctl add {0}`, or members.change over RPC. If it has lost its disk, "
+                        "`remove {0}` comes first. If it is a founder of a new cluster, "
+                        "delete {1} and start it without --join, or after --found",
                         setup.self.value, setup.data)};
   }
   return {"disk", "refused",

@@ -27,7 +27,10 @@ sentence 'with --force it is removed' eventually removes 2 --force
 sentence 'and the last one writes' eventually prints OK tell 1 'PUT k 3'
 ctl add 2
 ctl kill 2
-sentence 'a replica whose process has ended needs no --force' eventually removes 2
+rm -r "$dir/data/node2"
+sentence 'a replica whose process and disk are gone needs no --force' eventually removes 2
+ctl remove 1
+sentence 'the last member is told that it stays' grep -q "can't leave" "$scratch/err"
 ctl status --force
 sentence 'other verbs refuse --force' is "$status" 2
 stop_cluster

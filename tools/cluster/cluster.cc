@@ -423,8 +423,10 @@ void Cluster::leave(NodeId node) {
   note_members();
   const std::string folder = data_folder(plan(), node);
   std::error_code failure;
-  fs::remove_all(folder + ".left", failure);
-  fs::rename(folder, folder + ".left", failure);
+  if (fs::exists(folder, failure)) {  // it is not, after the loss of a disk
+    fs::remove_all(folder + ".left", failure);
+    fs::rename(folder, folder + ".left", failure);
+  }
   const Done done = std::exchange(here.when_left, {});
   done(failure ? folder + ": " + failure.message() : "");
 }

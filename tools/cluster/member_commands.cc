@@ -50,7 +50,7 @@ struct MemberCommands::Change {
   MemberChange what;
   Cluster::Done done;
   Instant until;
-  std::string last_why;
+  bool in_doubt = false;   // an attempt ended with `unknown`
   bool asked = false;      // a leader was asked, so the replicas may know of the change
   bool if_listed = false;  // first check whether the replicas have this member
   bool force = false;      // the operator says that all silent members are dead
@@ -200,7 +200,6 @@ void MemberCommands::begin(MemberVerb verb, NodeId node, Cluster::Done done) {
                .address = verb == MemberVerb::add ? address : std::string{}},
       .done = std::move(done),
       .until = host::run_now() + (verb == MemberVerb::add ? change_patience : other_patience),
-      .last_why = {},
       .asked = false,
       .if_listed = false});
 }
@@ -228,8 +227,12 @@ void MemberCommands::ask() {
 /// asked in turn.
 void MemberCommands::ask_another() {
   std::vector<NodeId> others = cluster_.members();
-  std::erase_if(others,
-                [this](NodeId node) { return node == change_->what.node || is_down(node); });
+  if (others.size() > 1) {  // the last member says itself that it can't leave
+    std::erase(others, change_->what.node);
+  }
+  std::erase_if(others, [this](NodeId node) {
+    return is_down(node) || cluster_.replica(node).state() == ReplicaProcess::State::paused;
+  });
   if (others.empty()) {
     return again("no other replica runs");
   }
@@ -325,21 +328,31 @@ void MemberCommands::on_reply(const Reply& reply) {
              !(change_->what.verb == MemberVerb::remove && is_down(change_->what.node))) {
     end(reply.why);  // programs don't retry this: see kv::Members
   } else {
+    change_->in_doubt = change_->in_doubt || reply.status == Status::unknown;
     again(reply.why);
   }
 }
 
 void MemberCommands::again(const std::string& why) {
-  change_->last_why = why;
   const NodeId node = change_->what.node;
   if (change_->what.verb == MemberVerb::add &&
       cluster_.replica(node).state() == ReplicaProcess::State::down) {
     return end(text_of(node) + " ended before it was a member");
   }
   if (host::run_now() >= change_->until) {
-    return end("not done in time: " + why);
+    return end("not done in time: " + why + advice_after_timeout(why));
   }
   next_.arm(ask_again_after);
+}
+
+const char* MemberCommands::advice_after_timeout(const std::string& why) const {
+  if (change_->in_doubt) {
+    return "; it may still take effect";
+  }
+  const bool waits_for_all = cluster_.plan().phase == host::Phase::two_phase &&
+                             change_->what.verb == MemberVerb::remove &&
+                             why.ends_with("does not answer");
+  return waits_for_all ? ". Bring that node back, or remove it too; then repeat this command" : "";
 }
 
 void MemberCommands::end(const std::string& why) {

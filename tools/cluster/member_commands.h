@@ -66,6 +66,7 @@ class MemberCommands {
   void on_reply(const Reply& reply);
   void on_list(NodeId leader, const std::optional<MemberList>& list, const std::string& why);
   void again(const std::string& why);
+  const char* advice_after_timeout(const std::string& why) const;
   void end(const std::string& why);
 
   sockets::EventLoop& loop_;
