@@ -87,7 +87,7 @@ const stories = [
       [logged("event=crash", -0.5), "For each key, one node coordinates the writes. For this key it is node 4. It asks all others for a promise. A node that promises locks the key, and must then do what node 4 decides."],
       [logged("event=crash", 25), "All have promised, and their answers are on the way to node 4. At this moment node 4 dies."],
       [logged("node=4 event=start", -1), "The others are in doubt: did node 4 decide before it died? They ask each other, but none of them knows. So no node may unlock the key. Now the client asks node 1 for the colour, and has to wait too."],
-      [1800, "Four healthy nodes wait for a dead one. Now node 4 starts again. It finds no decision on its disk, so nothing was decided. The others learn that from its first message."],
+      [1800, "Four healthy nodes wait for a dead one. Now node 4 starts again. It finds no decision on its disk, so nothing was decided. When another node has recognised its disk, it tells them all."],
     ],
     end: "The doubt is over. The read was answered first: nothing there. Then the write was tried again, and succeeded.",
     task: "write something, and kill the blue node before it decides. The button › takes you from message to message.",

@@ -119,10 +119,12 @@ const coordinatorDies = {
   "Four healthy nodes wait for a dead one.": (p) => deepEqual([p.up(p.from), promised(p, p.from)], [participants, participants]),
   "Now node 4 starts again.": (p) => p.first("node=4 event=start"),
   "It finds no decision on its disk, so nothing was decided.": (p) => participants.forEach((node) => p.first(`node=${node} event=abort txn=4.1.1`)),
-  "The others learn that from its first message."(p) {
+  "When another node has recognised its disk, it tells them all."(p) {
+    const started = p.first("node=4 event=start").t;
     for (const node of participants) {
-      const firstBatch = p.sent({ from: 4, to: node }).filter(({ t }, _, [first]) => t - first.t <= 3000); // some wait for the disk
-      ok(firstBatch.some(({ arrives }) => Math.abs(p.first(`node=${node} event=abort`).t - arrives) < 200));
+      const aborted = p.first(`node=${node} event=abort`).t;
+      ok(participants.some((from) => p.sent({ from, to: 4 }).some(({ arrives }) => started < arrives && arrives < aborted)));
+      ok(p.sent({ from: 4, to: node }).some(({ arrives }) => Math.abs(aborted - arrives) < 200));
     }
   },
   "The doubt is over.": (p) => deepEqual(promised(p, p.from), []),
