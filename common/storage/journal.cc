@@ -340,18 +340,30 @@ void Journal::end(DiskJob job) {
   driver_.wake(job);
 }
 
-/// An empty batch proves that the last one was acknowledged.
+/// A second call marks nothing.
 void Journal::close_files() {
-  SegmentWriter& segment = files_.writer();
-  if (recovered_ && !dead_ && pending_bytes_ == 0 &&
-      (segment.fits({}) || begin_segment() == DiskStep::done)) {
-    const Result<> written = segment.write({});
-    if (const Result<> marked = written ? segment.sync() : written;
-        !marked && !may_pass(marked.error().code)) {
+  if (std::exchange(recovered_, false) && !dead_ && pending_bytes_ == 0) {
+    if (const Result<> marked = mark_orderly_stop(); !marked && !may_pass(marked.error().code)) {
       die(marked.error());
     }
   }
   files_.close();
+}
+
+/// An empty batch proves that the last one was acknowledged.
+Result<> Journal::mark_orderly_stop() {
+  SegmentWriter& segment = files_.writer();
+  if (!segment.fits({})) {
+    Result<Spare> spare = spare_ ? Result<Spare>{std::move(*spare_)} : files_.spares().make();
+    if (!spare) {
+      return spare.error();
+    }
+    if (const auto begun = segment.begin_segment(*spare, {}); !begun) {
+      return begun.error();
+    }
+  }
+  const Result<> written = segment.write({});
+  return written ? segment.sync() : written;
 }
 
 }  // namespace kv::storage

@@ -114,6 +114,7 @@ class Journal {
   Result<> free_segment(SegmentFile& old);
   Result<> make_spare();
   void tell_of_spare(Result<Spare> spare);
+  Result<> mark_orderly_stop();
   DiskStep die(const Error& error);
   void publish_position_locked();
   void free_old_locked();

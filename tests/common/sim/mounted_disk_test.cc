@@ -137,7 +137,6 @@ struct Machine final : storage::DiskDriver {
       has_power = random.chance(0.3) ? take_snapshot() : append_synced(1, random.below(6000));
     }
     if (has_power) {
-      journal->prepare_segments();
       journal->close_files();
     }
     crash();
