@@ -336,7 +336,8 @@ void Proposer::keep_leading(Instant now, RoleOutput& output) {
   Seats confirmed = 0;  // since it leads
   const Duration timeout = stretched(options_.election_max);
   for (std::size_t i = 0; i < confirmed_at_.size(); ++i) {
-    const bool heard = now - confirmed_at_[i] <= timeout ||
+    // A promise may be old, if the last one was long. Its acceptor was asked nothing meanwhile.
+    const bool heard = now - std::max(confirmed_at_[i], heard_at_) <= timeout ||
                        links_.transfers(now, quorums_.seats()[i].node, timeout);
     alive |= heard ? Seats{1} << i : 0;
     confirmed |= confirmed_at_[i] > heard_at_ ? Seats{1} << i : 0;

@@ -342,6 +342,16 @@ BOOST_AUTO_TEST_CASE(a_long_value_is_not_sent_again_to_an_acceptor_with_a_greate
   BOOST_TEST(copies[two] == 0);
 }
 
+BOOST_AUTO_TEST_CASE(a_new_leader_does_not_give_up_because_the_first_promise_is_old) {
+  prepare();
+  promise(two);
+  proposer.on_promise(at(9000), one, {.ballot = mine, .from = {1}}, said.output);
+  BOOST_REQUIRE(proposer.leading());
+  proposer.tick(at(9001), said.output);
+  proposer.tick(at(9045), said.output);
+  BOOST_TEST(proposer.leading());
+}
+
 BOOST_AUTO_TEST_CASE(a_leader_whom_no_majority_answers_gives_up) {
   lead();
   for (int ms = 1000; ms < 2000; ms += 50) {
