@@ -64,6 +64,11 @@ bool LockTable::may_wait_for(const Claim& claim, const Claim& holder) const {
   return conflict_ != Conflict::no_wait && claim.age < holder.age;
 }
 
+bool LockTable::has_room_for(const Claim& claim) const {
+  const bool is_first = lack_room_.empty() || claim.age < lack_room_.begin()->first;
+  return !claim.own() || (is_first && own_bytes_ < own_bytes_max_);
+}
+
 void LockTable::grant(Claim& claim, Turned& turned) {
   claim.holds = true;
   own_bytes_ += claim.bytes;

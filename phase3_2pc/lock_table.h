@@ -8,8 +8,8 @@
 //   for any claim. A younger one that wants one of its keys can't overtake it.
 //
 // Own claims get keys only while there is room for what they write. So a claim with keys can always
-// begin, and other nodes never wait for a claim that waits itself. Others pass a claim that lacks
-// room.
+// begin, and other nodes never wait for a claim that waits itself. Foreign claims pass a claim that
+// lacks room. Room that becomes free goes to the oldest, so a busy key can't keep it for itself.
 //
 // A freed key first goes to its youngest foreign waiter, since then no other waiter must die, and
 // then to the oldest own one. New claims younger than the holder die. So each holder in such a
@@ -98,9 +98,7 @@ class LockTable {
   bool is_free_for(const Claim& claim) const;
   bool may_wait(const Claim& claim) const;
   bool may_wait_for(const Claim& claim, const Claim& holder) const;
-  bool has_room_for(const Claim& claim) const {
-    return !claim.own() || own_bytes_ < own_bytes_max_;
-  }
+  bool has_room_for(const Claim& claim) const;
   void wait_for_room(Claim& claim);
   void wait_no_more_for_room(Claim& claim);
   void use_room(Turned& turned);

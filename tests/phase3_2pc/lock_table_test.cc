@@ -130,6 +130,21 @@ BOOST_AUTO_TEST_CASE(with_no_wait_every_conflicting_claim_dies) {
   BOOST_TEST((table.take(mine, turned) == Verdict::dies));
 }
 
+BOOST_AUTO_TEST_CASE(a_busy_key_does_not_keep_the_room_from_an_older_claim) {
+  LockTable table{Conflict::home, 10};
+  LockTable::Turned turned;
+  Claim holder = own(1, {"busy"}, 10);
+  Claim other_key = own(2, {"quiet"}, 10);
+  Claim same_key = own(3, {"busy"}, 10);
+  table.take(holder, turned);
+  table.take(other_key, turned);
+  table.take(same_key, turned);
+  table.release(holder, turned);
+  BOOST_REQUIRE((turned.granted == std::vector<Claim*>{&other_key}));
+  table.release(other_key, turned);
+  BOOST_TEST(same_key.holds);
+}
+
 BOOST_AUTO_TEST_CASE(an_own_claim_without_room_holds_no_key_and_is_passed_by_others) {
   LockTable table{Conflict::wait_die, 10};
   LockTable::Turned turned;
