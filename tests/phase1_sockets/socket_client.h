@@ -54,10 +54,13 @@ class TcpTalk {
     need(wait_until(socket_.number(), POLLOUT));
   }
 
+  /// Fails if the server has closed.
   void send(std::string_view bytes) {
     while (!bytes.empty()) {
       need(wait_until(socket_.number(), POLLOUT));
-      bytes.remove_prefix(send_some(bytes));
+      const std::size_t sent = send_some(bytes);
+      need(sent > 0 || errno == EAGAIN);
+      bytes.remove_prefix(sent);
     }
   }
 
@@ -109,7 +112,7 @@ class TcpTalk {
       bytes.remove_prefix(bytes.empty() ? 0 : send_some(bytes));
       char piece[16 * 1024];
       const ssize_t got = ::recv(socket_.number(), piece, sizeof piece, 0);
-      if (got == 0) {
+      if (got == 0 || (got < 0 && errno != EAGAIN)) {
         break;
       }
       received.append(piece, got > 0 ? static_cast<std::size_t>(got) : 0);

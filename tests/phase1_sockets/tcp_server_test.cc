@@ -38,6 +38,12 @@ bool is_served(const DoorWorld& world) {
   return TcpTalk{world.door->tcp()}.ask("PING\n") == "OK\n";
 }
 
+/// Lets time pass, measured by a door of its own: the tested one must not end idle clients.
+struct Pause {
+  void take() const { TcpTalk{world.door->tcp()}.receive_until_closed(); }
+  DoorWorld world{FrontDoorOptions{.idle_patience = 20ms}};
+};
+
 /// Sets the soft limit of descriptors, and restores it at the end.
 class DescriptorLimit {
  public:
@@ -241,25 +247,27 @@ BOOST_AUTO_TEST_CASE(a_half_sent_request_is_ended_by_its_deadline) {
 }
 
 BOOST_AUTO_TEST_CASE(a_request_that_keeps_coming_slowly_is_served) {
-  DoorWorld world{FrontDoorOptions{.request_patience = 500ms, .idle_patience = 20ms}};
+  DoorWorld world{FrontDoorOptions{.request_patience = 500ms}};
+  const Pause pause;
   TcpTalk client{world.door->tcp()};
   client.send("PUT a ");
   for (int i = 0; i < 30; ++i) {
     client.send(std::string(2 * TcpLimits::request_step_bytes, 'v'));
-    TcpTalk{world.door->tcp()}.receive_until_closed();  // 20 ms have passed
+    pause.take();
   }
   BOOST_TEST(client.ask("\n") == "OK\n");
   BOOST_TEST(world.figure("timeouts_total", "wait=\"request\"") == 0);
 }
 
 BOOST_AUTO_TEST_CASE(a_client_that_reads_slowly_but_steadily_is_not_ended) {
-  DoorWorld world{FrontDoorOptions{.progress_patience = 500ms, .idle_patience = 20ms}};
+  DoorWorld world{FrontDoorOptions{.progress_patience = 500ms}};
+  const Pause pause;
   TcpTalk client{world.door->tcp(), 4096};
   client.send("PUT k " + std::string(1'000'000, 'v') +
               "\nGET k\nGET k\nGET k\nGET k\nGET k\nGET k\n");
   for (int i = 0; i < 30; ++i) {
     BOOST_TEST(client.receive(10'000).size() == 10'000U);
-    TcpTalk{world.door->tcp()}.receive_until_closed();  // 20 ms have passed
+    pause.take();
   }
   BOOST_TEST(world.figure("timeouts_total", "wait=\"progress\"") == 0);
 }
@@ -314,11 +322,16 @@ BOOST_AUTO_TEST_CASE(an_idle_client_is_ended_if_that_is_wanted) {
 
 BOOST_AUTO_TEST_CASE(a_client_that_waits_for_us_is_not_idle) {
   PatientService service;
-  DoorWorld world{&service, FrontDoorOptions{.idle_patience = 20ms}};
-  TcpTalk client{world.door->tcp()};
+  LogFile file{Level::info};
+  std::string why;
+  const std::unique_ptr<FrontDoor> door =
+      FrontDoor::open(service, file.log(), on_free_ports({.idle_patience = 20ms}), why);
+  BOOST_REQUIRE_MESSAGE(door != nullptr, why);
+  TcpTalk client{door->tcp()};
   client.send("GET a\n");
+  door->start();  // only now, or the client could be idle before its request
   service.wait_for(1);
-  TcpTalk other{world.door->tcp()};
+  TcpTalk other{door->tcp()};
   other.receive_until_closed();  // an idle timeout has passed meanwhile
   service.answer(0);
   BOOST_TEST(client.receive_until_closed() == "VALUE a\n");
