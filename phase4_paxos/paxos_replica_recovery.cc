@@ -334,7 +334,9 @@ bool PaxosReplica::begin_snapshot() {
   }
   imaged_ = learner_;
   const Slot applied = imaged_->applied();
-  const Ballot promised = speaks() ? acceptor_->promised() : Ballot{};
+  // An acceptor that may not speak yet will later take what it has recovered for durable.
+  const Acceptor* const kept = speaks() ? acceptor_.get() : waiting_acceptor_.get();
+  const Ballot promised = kept != nullptr ? kept->promised() : Ballot{};
   first_pieces_.clear();
   first_pieces_.push_back(pack(Head{.boot = last_boot_, .promised = promised, .applied = applied},
                                imaged_->head_body()));
@@ -344,11 +346,11 @@ bool PaxosReplica::begin_snapshot() {
   for (const Learned& learned : imaged_->learned_ahead()) {
     first_pieces_.push_back(pack(learned));
   }
-  if (!speaks()) {
+  if (kept == nullptr) {
     return true;
   }
-  check(acceptor_->floor() <= applied);  // the learner's image has everything else
-  for (const Proposal& proposal : acceptor_->accepted_after(applied)) {
+  check(!speaks() || kept->floor() <= applied);  // the learner's image has everything else
+  for (const Proposal& proposal : kept->accepted_after(applied)) {
     first_pieces_.push_back(
         pack(Accept{.ballot = proposal.ballot, .slot = proposal.slot, .chosen = applied},
              proposal.value));

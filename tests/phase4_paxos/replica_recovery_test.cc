@@ -136,6 +136,25 @@ BOOST_AUTO_TEST_CASE(who_waits_while_the_learner_is_dead_is_answered_by_its_next
   BOOST_TEST((world.answers[0].reply.status == Status::ok));
 }
 
+BOOST_AUTO_TEST_CASE(a_snapshot_keeps_the_promise_of_an_acceptor_that_may_not_speak_yet) {
+  const PaxosOptions options{.seed = 5, .note_level = Level::error};
+  Effects out;
+  PaxosReplica waiting{one, {one, two}, options};
+  waiting.recover(pack(Promised{ballot(7, 2)}));
+  waiting.start(at(0), out);
+  BOOST_REQUIRE(!waiting.speaks());
+  BOOST_REQUIRE(waiting.begin_snapshot());
+
+  PaxosReplica restarted{one, {one, two}, options};
+  for (Bytes piece; !(piece = waiting.next_snapshot_piece()).empty();) {
+    restarted.restore(piece);
+  }
+  restarted.start(at(0), out);
+  found(restarted, {two}, out);
+  BOOST_REQUIRE(restarted.acceptor() != nullptr);
+  BOOST_TEST((restarted.acceptor()->promised() >= ballot(7, 2)));
+}
+
 // Another disk of this node may have sent a batch with that number. Its replies are not ours.
 BOOST_AUTO_TEST_CASE(nothing_is_handed_in_before_it_is_known_whether_this_disk_may_speak) {
   PaxosReplica replica{one, {one, two, three}, {.seed = 5, .note_level = Level::error}};
