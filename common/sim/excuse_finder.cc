@@ -7,6 +7,14 @@
 #include "common/kv/members.h"
 
 namespace kv::sim {
+namespace {
+
+bool stays_in(const DisksOfCluster& list, const DiskOfMember& member) {
+  const DiskOfMember* const found = list.find(member.node);
+  return found != nullptr && (member.disk == 0 || found->disk == member.disk);
+}
+
+}  // namespace
 
 void ExcuseFinder::see(NodeId node, const Replica* replica) {
   Seen& seen = seen_[node];
@@ -40,6 +48,7 @@ void ExcuseFinder::see(NodeId node, const Replica* replica) {
   }
   seen.lists = std::move(lists);
   look_for_lost_data(seen);
+  look_for_return();
 }
 
 void ExcuseFinder::lose_disk(NodeId node, bool is_rolled_back) {
@@ -97,13 +106,37 @@ void ExcuseFinder::look_for_founding(const Seen& seen, std::uint64_t cluster) {
 }
 
 void ExcuseFinder::look_for_removal(const DisksOfCluster& before, const DisksOfCluster& after) {
+  const auto leaves = [&after](const DiskOfMember& member) { return !stays_in(after, member); };
+  const auto leaving = static_cast<std::size_t>(std::ranges::count_if(before.members, leaves));
+  if (!protocol_.needs_majority() && 2 * leaving >= before.members.size()) {
+    forced_.push_back(after);
+  }
   for (const DiskOfMember& member : before.members) {
-    const DiskOfMember* const stays = after.find(member.node);
-    const bool leaves = stays == nullptr || (member.disk != 0 && stays->disk != member.disk);
-    const Seen* const holder = leaves && leases_are_void_ ? holder_of(member) : nullptr;
+    const Seen* const holder = leaves(member) && leases_are_void_ ? holder_of(member) : nullptr;
     if (holder != nullptr && holder->replica != nullptr &&
         protocol_.reads_alone(*holder->replica)) {
       for_wrong_answers_ = Excuse::forced_removal;
+    }
+  }
+}
+
+/// Members that were down at a forced change run again. If they are several, and half of their
+/// list, they grant each other's leases. They can't tell the rest from members that are down.
+void ExcuseFinder::look_for_return() {
+  const auto have_returned = [this](const DisksOfCluster& list, const DisksOfCluster& forced) {
+    const auto is_unaware = [&](const DiskOfMember& member) {
+      const Seen* const holder = holder_of(member);
+      return !stays_in(forced, member) && holder != nullptr && holder->replica != nullptr &&
+             !holder->lists.empty() && holder->lists.back().version == list.version;
+    };
+    const auto unaware = static_cast<std::size_t>(std::ranges::count_if(list.members, is_unaware));
+    return list.version < forced.version && unaware > 1 && 2 * unaware >= list.members.size();
+  };
+  for (const DisksOfCluster& forced : forced_) {
+    for (const auto& [node, seen] : seen_) {
+      if (!seen.lists.empty() && have_returned(seen.lists.back(), forced)) {
+        for_wrong_answers_ = Excuse::forced_removal;
+      }
     }
   }
 }

@@ -56,6 +56,7 @@ class ExcuseFinder {
 
   void look_for_founding(const Seen& seen, std::uint64_t cluster);
   void look_for_removal(const DisksOfCluster& before, const DisksOfCluster& after);
+  void look_for_return();
   void look_for_lost_data(const Seen& seen);
   bool may_be_revived(const DisksOfCluster& list) const;
   std::size_t disks_needed(const DisksOfCluster& list) const;
@@ -73,6 +74,7 @@ class ExcuseFinder {
   std::set<NodeId> lost_founders_;      // a fault took one of their disks
   std::set<NodeId> replaced_founders_;  // no longer on their first directory
   DisksOfCluster newest_;               // of the lists that a member had in force
+  std::vector<DisksOfCluster> forced_;  // lists that kept no majority of the one before
   std::uint64_t cluster_ = 0;
   bool leases_are_void_ = false;
   Excuse for_wrong_answers_ = Excuse::none;
