@@ -49,6 +49,9 @@ list(APPEND simulated replica_server/peer_transport.cc replica_server/peer_link.
 set_source_files_properties(${simulated} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 # CLI11 takes long to compile, so this file is compiled beside the others of its folder.
 set_source_files_properties(common/host/flags.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+if(lua_libraries)
+  target_compile_definitions(quintet_common_commands PRIVATE QUINTET_HAS_LUA_LIBRARIES)
+endif()
 
 # `--version` names the commit. After a commit only this file is compiled again. QUINTET_COMMIT=… is
 # for sources without their history.

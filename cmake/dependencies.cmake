@@ -55,13 +55,27 @@ if(lua5.1_INCLUDE_DIR)
   endif()
 endif()
 
+# Few systems have these as libraries to link, so a server can do without them.
+find_library(lua_cjson_LIBRARY NAMES lua5.1-cjson)
+find_library(lua_bitop_LIBRARY NAMES lua5.1-bitop)
+set(lua_libraries "")
+if(lua_cjson_LIBRARY AND lua_bitop_LIBRARY)
+  foreach(name lua_cjson lua_bitop)
+    add_library(quintet::${name} UNKNOWN IMPORTED)
+    set_target_properties(quintet::${name} PROPERTIES IMPORTED_LOCATION ${${name}_LIBRARY})
+    list(APPEND lua_libraries quintet::${name})
+  endforeach()
+else()
+  message(STATUS "Scripts will have no `cjson` and no `bit` (Debian: lua-cjson-dev lua-bitop-dev)")
+endif()
+
 if(missing)
   message(FATAL_ERROR "Quintet needs these libraries, which were not found:${missing}\n"
     "On Debian, `make setup` installs them. If they are in another place, name it with -DCMAKE_PREFIX_PATH=FOLDER.")
 endif()
 
 set(dependencies spdlog::spdlog fmt::fmt quintet::event_pthreads quintet::event_core quintet::event_extra
-  quintet::xxhash OpenSSL::SSL OpenSSL::Crypto Boost::json quintet::lua5.1)
+  quintet::xxhash OpenSSL::SSL OpenSSL::Crypto Boost::json ${lua_libraries} quintet::lua5.1)
 
 # fmt, spdlog and Boost change their binary interfaces. So an installed Quintet doesn't search again:
 # its package and quintet.pc name the libraries that it was compiled with.

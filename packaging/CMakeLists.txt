@@ -78,7 +78,7 @@ set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_PACKAGE_DEPENDS passwd)
 # Needed to compile against the package.
 set(CPACK_DEBIAN_PACKAGE_RECOMMENDS "libevent-dev, libspdlog-dev, libfmt-dev, libxxhash-dev, libssl-dev, \
-liblua5.1-0-dev, libboost1.81-dev | libboost-dev, libboost-json1.81-dev | libboost-json-dev")
+liblua5.1-0-dev, lua-cjson-dev, lua-bitop-dev, libboost1.81-dev | libboost-dev, libboost-json1.81-dev | libboost-json-dev")
 set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_SOURCE_DIR}/postinst)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 include(CPack)

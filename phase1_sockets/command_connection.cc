@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "phase1_sockets/thread_time.h"
 #include "phase1_sockets/value_service.h"
 
 namespace kv::sockets {
@@ -60,6 +61,10 @@ void CommandConnection::malformed(std::size_t bytes) {
 
 std::uint64_t CommandConnection::now_ms() {
   return sockets::now_ms();
+}
+
+Duration CommandConnection::cpu_time() {
+  return thread_time();
 }
 
 }  // namespace kv::sockets

@@ -34,6 +34,7 @@ class CommandConnection final : public Connection, private commands::Owner {
   bool may_go_on() override;
   void malformed(std::size_t bytes) override;
   std::uint64_t now_ms() override;
+  Duration cpu_time() override;
 
   const std::unique_ptr<commands::Conversation> conversation_;
   const Bytes* output_ = nullptr;  // while the conversation is fed

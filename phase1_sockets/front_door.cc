@@ -27,6 +27,23 @@ std::string_view flag_of(Protocol protocol) {
   return protocol == Protocol::line ? "tcp" : protocol == Protocol::resp ? "resp" : "memcache";
 }
 
+struct InfoTotals {
+  double commands = 0;
+  double connections = 0;
+  double connections_ever = 0;
+};
+
+InfoTotals totals_of(const std::vector<Figure>& figures) {
+  InfoTotals totals;
+  for (const Figure& figure : figures) {
+    const bool is_command = figure.name == "requests_total" || figure.name == "commands_total";
+    totals.commands += is_command ? figure.value : 0;
+    totals.connections += figure.name == "connections" ? figure.value : 0;
+    totals.connections_ever += figure.name == "connections_total" ? figure.value : 0;
+  }
+  return totals;
+}
+
 Deadlines::Patience patience_of(const FrontDoorOptions& options) {
   return {options.request_patience, options.progress_patience, options.idle_patience,
           options.farewell_patience, dialect_patience};
@@ -110,6 +127,11 @@ FrontDoor::FrontDoor(Service& items, host::Log& log, FrontDoorOptions options)
   server_.version = host::version();
   server_.password = options_.password;
   server_.info = [this] { return info(); };
+  server_.reset_info = [this] {
+    const InfoTotals totals = totals_of(figures());
+    commands_at_reset_ = totals.commands;
+    connections_at_reset_ = totals.connections_ever;
+  };
   server_.scripts = &scripts_;
 }
 
@@ -276,22 +298,16 @@ std::vector<Figure> FrontDoor::figures() const {
 
 /// The figures that Redis's tools show, by the names that they know.
 std::string FrontDoor::info() const {
-  double commands = 0;
-  double connections = 0;
-  double connections_total = 0;
-  for (const Figure& figure : figures()) {
-    const bool is_command = figure.name == "requests_total" || figure.name == "commands_total";
-    commands += is_command ? figure.value : 0;
-    connections += figure.name == "connections" ? figure.value : 0;
-    connections_total += figure.name == "connections_total" ? figure.value : 0;
-  }
+  const double commands_before = commands_at_reset_;  // first, so that no difference is negative
+  const double connections_before = connections_at_reset_;
+  const InfoTotals totals = totals_of(figures());
   const auto line = [](std::string_view name, double value) {
     return std::string{name} + std::to_string(static_cast<std::uint64_t>(value)) + "\r\n";
   };
-  return "\r\n# Clients\r\n" + line("connected_clients:", connections) +
+  return "\r\n# Clients\r\n" + line("connected_clients:", totals.connections) +
          "blocked_clients:0\r\n\r\n# Stats\r\n" +
-         line("total_connections_received:", connections_total) +
-         line("total_commands_processed:", commands);
+         line("total_connections_received:", totals.connections_ever - connections_before) +
+         line("total_commands_processed:", totals.commands - commands_before);
 }
 
 std::string FrontDoor::ready_line() const {

@@ -11,6 +11,7 @@
 // The service may answer inside submit(), or later from any thread.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <string>
@@ -124,6 +125,8 @@ class FrontDoor {
   Occupancy occupancy_;
   commands::ScriptCache scripts_;
   commands::Server server_;
+  std::atomic<double> commands_at_reset_{0};  // CONFIG RESETSTAT
+  std::atomic<double> connections_at_reset_{0};
   std::shared_ptr<boost::asio::ssl::context> tls_;  // null without a certificate
   std::vector<std::unique_ptr<Station>> stations_;
   std::vector<std::unique_ptr<TcpServer>> listeners_;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/core/check.h"
+#include "phase1_sockets/thread_time.h"
 #include "phase1_sockets/value_service.h"
 
 namespace kv::sockets {
@@ -31,9 +32,10 @@ class MemcacheUdp::Exchange final : public commands::Owner {
   Exchange(MemcacheUdp& its_home, std::uint16_t its_number)
       : home(its_home), number(its_number), conversation(its_home.server_, answer_bytes_max) {}
 
+  /// Executes requests until one must wait. After its answer, call it again without a text.
   void feed(ByteView text) {
+    conversation.end_input();
     conversation.feed(text, answer, *this);
-    conversation.close_input();
   }
   bool done() const { return conversation.quiet() && conversation.unanswered() == 0; }
 
@@ -46,11 +48,15 @@ class MemcacheUdp::Exchange final : public commands::Owner {
     });
   }
   bool may_go_on() override {
+    if (answer.size() > answer_bytes_max) {
+      return false;  // the client gets only an error
+    }
     home.context_.counters.commands.add();
     return true;
   }
   void malformed(std::size_t) override { home.context_.counters.malformed.add(); }
   std::uint64_t now_ms() override { return sockets::now_ms(); }
+  Duration cpu_time() override { return thread_time(); }
 
   MemcacheUdp& home;
   const std::uint16_t number;
@@ -69,6 +75,7 @@ MemcacheUdp::MemcacheUdp(LoopContext& context, Descriptor socket, const commands
       late_(*context.loop, [this](Late& late) {
         late.exchange->conversation.answer(late.number, late.reply, late.exchange->answer,
                                            *late.exchange);
+        late.exchange->feed({});
         context_.loop->again(*this);
       }) {
   event_ = context.loop->watch<&MemcacheUdp::again>(socket_, *this);
@@ -77,6 +84,7 @@ MemcacheUdp::MemcacheUdp(LoopContext& context, Descriptor socket, const commands
 MemcacheUdp::~MemcacheUdp() {
   drained_ = nullptr;
   for (Exchange& exchange : exchanges_) {
+    exchange.conversation.close_input();
     exchange.conversation.abandon();
   }
   late_.deliver();

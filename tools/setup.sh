@@ -8,15 +8,15 @@ packages_of() {
   case "$1" in
     build)
       echo "g++ make cmake ninja-build libevent-dev libspdlog-dev libfmt-dev libcli11-dev libxxhash-dev libssl-dev"
-      echo "liblua5.1-0-dev libboost"
+      echo "liblua5.1-0-dev lua-cjson-dev lua-bitop-dev libboost"
       ;;
     test)
       echo "clang clang-format libclang-rt-dev openssl shellcheck xfsprogs ccache git python3"
       echo "redis-tools python3-redis libmemcached-tools python3-pymemcache nodejs npm"
       ;;
-    test_deep) echo "dpkg-dev file netcat-openbsd pkg-config procps" ;;
+    test_deep) echo "dpkg-dev file netcat-openbsd pkg-config procps redis-server memcached" ;;
     package) echo "dpkg-dev file" ;;
-    bench) echo "memcached redis-server redis-tools etcd-server zookeeper" ;;
+    bench) echo "memcached redis-server redis-tools etcd-server zookeeper python3" ;;
     bench_rpc)
       echo "libgrpc++-dev libprotobuf-dev protobuf-compiler-grpc libthrift-dev thrift-compiler"
       echo "libcapnp-dev capnproto"

@@ -276,9 +276,9 @@ void Conversation::run_on(Bytes& out, Owner& owner) {
     running_->answer.clear();
     transaction.begin(owner.now_ms());
     run(unread_, transaction, running_->answer);
-    if (transaction.failure()) {
+    if (const std::optional<Reply> failure = transaction.failure()) {
       running_->answer.clear();
-      fail(*transaction.failure(), running_->answer);
+      fail(*failure, running_->answer);
       return end_request(out);
     }
     if (transaction.misses() && read_more(owner)) {
@@ -347,6 +347,7 @@ bool Conversation::committed(const ReplyView& reply, Bytes& out) {
     }
     running.runs = 0;
     running.transaction.forget();
+    running.transaction.budget().renew();
     return true;
   }
   const bool changed = reply.status == Status::conflict || reply.status == Status::aborted;
@@ -384,6 +385,7 @@ void Conversation::answer(std::uint64_t number, const ReplyView& reply, Bytes& o
     }
     return keep_rest();
   }
+  running.transaction.budget().resume();
   running.transaction.learn(running.asked[static_cast<std::size_t>(number - running.first)], reply);
   --running.asked_unanswered;
   if (!read_more(owner)) {

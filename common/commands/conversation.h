@@ -45,6 +45,8 @@ class Owner {
   /// The input was no valid request.
   virtual void malformed(std::size_t bytes) = 0;
   virtual std::uint64_t now_ms() = 0;
+  /// The processor time that this thread has used, for the Budget of a request.
+  virtual Duration cpu_time() = 0;
 
  protected:
   ~Owner() = default;
@@ -147,7 +149,9 @@ class Conversation {
   };
   /// A request that runs, or waits for what it needs.
   struct Running {
-    explicit Running(Owner& owner) : transaction(owner.items(), owner.pending()) {}
+    explicit Running(Owner& owner)
+        : transaction(owner.items(), owner.pending(),
+                      Budget{[&owner] { return owner.cpu_time(); }}) {}
     Transaction transaction;
     Bytes answer;
     int runs = 0;

@@ -51,7 +51,10 @@ bool matches_one(ByteView& pattern, char byte) {
 
 }  // namespace
 
-bool matches_glob(ByteView pattern, ByteView text) {
+bool matches_glob(ByteView pattern, ByteView text, Budget& budget) {
+  if (!budget.spend(pattern.size())) {  // one pass over it; each further one costs what it reads
+    return false;
+  }
   // Behind the last star, and the text that it has not taken: where to begin again.
   ByteView again_pattern;
   ByteView again_text;
@@ -59,6 +62,9 @@ bool matches_glob(ByteView pattern, ByteView text) {
   for (;;) {
     if (pattern.starts_with('*')) {
       pattern.remove_prefix(1);
+      if (pattern.empty()) {
+        return true;
+      }
       has_star = true;
       again_pattern = pattern;
       again_text = text;
@@ -71,7 +77,7 @@ bool matches_glob(ByteView pattern, ByteView text) {
       text.remove_prefix(1);
       continue;
     }
-    if (!has_star || again_text.empty()) {
+    if (!has_star || again_text.empty() || !budget.spend(again_pattern.size() - pattern.size())) {
       return false;
     }
     again_text.remove_prefix(1);  // the star takes one byte more

@@ -2,11 +2,13 @@
 // itself.
 #pragma once
 
+#include "common/commands/budget.h"
 #include "common/core/bytes.h"
 
 namespace kv::commands {
 
-/// Takes at most (bytes of the pattern) x (bytes of the text) steps, whatever the pattern.
-bool matches_glob(ByteView pattern, ByteView text);
+/// Takes at most (bytes of the pattern) x (bytes of the text) steps, whatever the pattern. False if
+/// the budget ends first.
+bool matches_glob(ByteView pattern, ByteView text, Budget& budget);
 
 }  // namespace kv::commands

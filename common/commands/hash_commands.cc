@@ -1,9 +1,11 @@
 // Hashes. One is a single item of the store: its fields, sorted by name, each a name and a value
 // with their lengths in front. So equal hashes have equal bytes, and each change writes all of
 // them.
+#include <cmath>
 #include <map>
 
 #include "common/commands/command_table.h"
+#include "common/commands/glob.h"
 #include "common/core/varint.h"
 #include "common/wire/number_text.h"
 
@@ -61,25 +63,17 @@ class Hash {
   Fields fields_;
 };
 
-void answer(Call& call, const std::optional<ByteView>& value) {
-  if (value) {
-    call.out.bulk(*value);
-  } else {
-    call.out.null();
-  }
-}
-
 // --- reading -------------------------------------------------------------------------------------
 
 void hget(Call& call) {
-  answer(call, Hash{call}.find(call[2]));
+  call.answer(Hash{call}.find(call[2]));
 }
 
 void hmget(Call& call) {
   const Hash hash{call};
   call.out.array(call.size() - 2);
   for (std::size_t i = 2; i < call.size(); ++i) {
-    answer(call, hash.find(call[i]));
+    call.answer(hash.find(call[i]));
   }
 }
 
@@ -120,20 +114,18 @@ void hvals(Call& call) {
   }
 }
 
+constexpr std::array<Option, 2> hscan_options{{{"match", true}, {"count", true}}};
+
 /// All of it in one page, as Redis does with small hashes.
 void hscan(Call& call) {
-  ScanOptions options;
-  if (!wire::integer_of<std::uint64_t>(call[2])) {
-    return call.out.error("ERR invalid cursor");
-  }
-  if (!read_scan_options(call, 3, options)) {
+  const std::optional<ScanRequest> request = read_scan_request(call, call[2]);
+  if (!request) {
     return;
   }
-  if (options.type) {
-    return call.out.error(syntax_error);
-  }
   Hash::Fields found = Hash{call}.fields();
-  std::erase_if(found, [&options](const auto& field) { return !options.wants(field.first); });
+  std::erase_if(found, [&](const auto& field) {
+    return !matches_glob(request->pattern, field.first, call.items.budget());
+  });
   call.out.array(2);
   call.out.bulk("0");
   call.out.array(2 * found.size());
@@ -148,7 +140,7 @@ void hscan(Call& call) {
 /// Returns how many fields are new. Nothing: it has answered with an error.
 std::optional<std::int64_t> set_fields(Call& call) {
   if (call.size() % 2 != 0) {
-    call.out.error("ERR wrong number of arguments for '" + in_small_letters(call[0]) + "' command");
+    call.out.error(wrong_count_error(call[0]));
     return std::nullopt;
   }
   Hash hash{call};
@@ -211,6 +203,9 @@ void hincrby(Call& call) {
 }
 
 void hincrbyfloat(Call& call) {
+  if (std::isinf(decimal_of(call[3]).value_or(0))) {
+    return call.out.error("ERR value is NaN or Infinity");
+  }
   Hash hash{call};
   const auto sum = sum_of_decimals(call, hash.find(call[2]).value_or("0"), call[3],
                                    "ERR hash value is not a float");
@@ -226,16 +221,24 @@ void hincrbyfloat(Call& call) {
 }  // namespace
 
 std::vector<CommandInfo> hash_commands() {
-  using enum CommandInfo::Needs;
+  using enum Access;
+  using enum Keys;
   return {
-      {"hset", -4, hset, a_hash},      {"hmset", -4, hmset, a_hash},
-      {"hsetnx", 4, hsetnx, a_hash},   {"hget", 3, hget, a_hash},
-      {"hmget", -3, hmget, a_hash},    {"hgetall", 2, hgetall, a_hash},
-      {"hkeys", 2, hkeys, a_hash},     {"hvals", 2, hvals, a_hash},
-      {"hlen", 2, hlen, a_hash},       {"hstrlen", 3, hstrlen, a_hash},
-      {"hexists", 3, hexists, a_hash}, {"hdel", -3, hdel, a_hash},
-      {"hincrby", 4, hincrby, a_hash}, {"hincrbyfloat", 4, hincrbyfloat, a_hash},
-      {"hscan", -3, hscan, a_hash},
+      {"hset", -4, hset, writes, a_hash},
+      {"hmset", -4, hmset, writes, a_hash},
+      {"hsetnx", 4, hsetnx, writes, a_hash},
+      {"hdel", -3, hdel, writes, a_hash},
+      {"hincrby", 4, hincrby, writes, a_hash},
+      {"hincrbyfloat", 4, hincrbyfloat, writes, a_hash},
+      {"hget", 3, hget, reads, a_hash},
+      {"hmget", -3, hmget, reads, a_hash},
+      {"hgetall", 2, hgetall, reads, a_hash},
+      {"hkeys", 2, hkeys, reads, a_hash},
+      {"hvals", 2, hvals, reads, a_hash},
+      {"hlen", 2, hlen, reads, a_hash},
+      {"hstrlen", 3, hstrlen, reads, a_hash},
+      {"hexists", 3, hexists, reads, a_hash},
+      {"hscan", -3, hscan, reads, a_hash, hscan_options},
   };
 }
 

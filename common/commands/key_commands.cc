@@ -3,7 +3,6 @@
 
 #include "common/commands/command_table.h"
 #include "common/commands/glob.h"
-#include "common/core/hash.h"
 #include "common/wire/number_text.h"
 
 namespace kv::commands {
@@ -75,45 +74,31 @@ void rename_if_absent(Call& call) {
 
 // --- how long they live --------------------------------------------------------------------------
 
-/// Whether NX, XX, GT and LT let `ends_ms` replace the item's end. Nothing: it has answered with an
-/// error.
-std::optional<bool> may_end(Call& call, const Item& item, std::uint64_t ends_ms) {
-  bool may = true;
-  bool nx = false;
-  bool others = false;
-  bool later = false;
-  bool sooner = false;
-  const std::uint64_t now_ends = item.ends_ms == 0 ? UINT64_MAX : item.ends_ms;
-  for (std::size_t i = 3; i < call.size(); ++i) {
-    if (call.is(i, "nx")) {
-      nx = true;
-      may = may && item.ends_ms == 0;
-    } else if (call.is(i, "xx")) {
-      others = true;
-      may = may && item.ends_ms != 0;
-    } else if (call.is(i, "gt")) {
-      others = later = true;
-      may = may && ends_ms > now_ends;
-    } else if (call.is(i, "lt")) {
-      others = sooner = true;
-      may = may && ends_ms < now_ends;
-    } else {
-      call.out.error("ERR Unsupported option " + std::string{call[i]});
-      return std::nullopt;
-    }
+constexpr std::array<Option, 4> expire_options{{{"nx"}, {"xx"}, {"gt"}, {"lt"}}};
+
+/// Null if they go together.
+const char* conflict_in(const GivenOptions& options) {
+  if (options.has("nx") && (options.has("xx") || options.has("gt") || options.has("lt"))) {
+    return "ERR NX and XX, GT or LT options at the same time are not compatible";
   }
-  if (nx && others) {
-    call.out.error("ERR NX and XX, GT or LT options at the same time are not compatible");
-    return std::nullopt;
+  if (options.has("gt") && options.has("lt")) {
+    return "ERR GT and LT options at the same time are not compatible";
   }
-  if (later && sooner) {
-    call.out.error("ERR GT and LT options at the same time are not compatible");
-    return std::nullopt;
-  }
-  return may;
+  return nullptr;
+}
+
+/// Whether NX, XX, GT and LT let `ends_ms` replace the item's end.
+bool may_end(const GivenOptions& options, const Item& item, std::uint64_t ends_ms) {
+  const bool has_end = item.ends_ms != 0;
+  const std::uint64_t old_ms = has_end ? item.ends_ms : UINT64_MAX;
+  return !options.has(has_end ? "nx" : "xx") && (!options.has("gt") || ends_ms > old_ms) &&
+         (!options.has("lt") || ends_ms < old_ms);
 }
 
 void expire(Call& call, TimeUnit unit, std::uint64_t from_ms) {
+  if (const char* const why = conflict_in(call.options)) {
+    return call.out.error(why);
+  }
   const std::optional<std::int64_t> number = call.integer(2);
   if (!number) {
     return call.out.error(integer_error);
@@ -126,15 +111,9 @@ void expire(Call& call, TimeUnit unit, std::uint64_t from_ms) {
   }
   std::optional<Item> item = call.items.get(call[1]);
   const std::uint64_t ends_ms = ends > 0 ? static_cast<std::uint64_t>(ends) : 0;
-  const std::optional<bool> may = may_end(call, item.value_or(Item{}), ends_ms);
-  if (!may) {
-    return;
-  }
-  const bool does = item && *may;
-  if (does && ends_ms <= call.items.now_ms()) {
-    call.items.erase(call[1]);
-  } else if (does) {
-    item->ends_ms = ends_ms;
+  const bool does = item && may_end(call.options, *item, ends_ms);
+  if (does) {
+    item->ends_ms = std::max<std::uint64_t>(ends_ms, 1);  // 0 would be never
     call.items.put(call[1], *item);
   }
   call.out.integer(does ? 1 : 0);
@@ -195,21 +174,18 @@ Scan alive(const Call& call, std::uint64_t from, std::uint64_t keys_most) {
           .now_ms = call.items.first_ms()};
 }
 
+constexpr std::array<Option, 3> scan_options{{{"match", true}, {"count", true}, {"type", true}}};
+
 void scan(Call& call) {
-  const auto cursor = wire::integer_of<std::uint64_t>(call[1]);
-  if (!cursor) {
-    return call.out.error("ERR invalid cursor");
-  }
-  ScanOptions options;
-  if (!read_scan_options(call, 2, options)) {
+  const std::optional<ScanRequest> request = read_scan_request(call, call[1]);
+  if (!request) {
     return;
   }
-  Scan wanted = alive(call, *cursor, static_cast<std::uint64_t>(options.count));
-  bool is_type = !options.type;
+  Scan wanted = alive(call, request->cursor, request->count);
+  const std::optional<ByteView> type = call.options["type"];
   for (const ItemKind kind : {ItemKind::string, ItemKind::hash}) {
-    if (options.type && in_small_letters(*options.type) == name_of(kind)) {
+    if (type && in_small_letters(*type) == name_of(kind)) {
       wanted.kind = kind;
-      is_type = true;
     }
   }
   const std::optional<ScanPage> page = call.items.page(wanted);
@@ -217,7 +193,9 @@ void scan(Call& call) {
     return;
   }
   std::vector<ByteView> keys = page->keys;
-  std::erase_if(keys, [&](ByteView key) { return !is_type || !options.wants(key); });
+  std::erase_if(keys, [&](ByteView key) {
+    return (type && !wanted.kind) || !matches_glob(request->pattern, key, call.items.budget());
+  });
   Bytes next;
   wire::append_integer(next, page->next);
   call.out.array(2);
@@ -229,52 +207,44 @@ void scan(Call& call) {
 }
 
 void keys(Call& call) {
-  const std::vector<std::string>* const all = call.items.all_keys();
-  if (all == nullptr) {
-    return;
-  }
-  std::vector<ByteView> found;
-  for (const std::string& key : *all) {
-    if (matches_glob(call[1], key)) {
-      found.emplace_back(key);
-    }
-  }
+  const std::vector<ByteView> found = call.items.keys(call[1]);
   call.out.array(found.size());
   for (const ByteView key : found) {
-    call.out.bulk(key);
+    call.answer(key);
   }
 }
 
 void dbsize(Call& call) {
-  if (const std::optional<ScanPage> page = call.items.page({.keys_most = 0})) {
-    call.out.integer(static_cast<std::int64_t>(page->items));
-  }
+  call.out.integer(static_cast<std::int64_t>(call.items.size()));
 }
 
-/// The first key after a random place. Every key is possible, but some are more likely.
+/// One of the keys that follow a random place. Every key is possible, but some are more likely.
+///
+/// Only a part of the places is used, and its size depends on the number of shards. So each search
+/// that finds nothing halves the range, and the last one begins at 0.
 void randomkey(Call& call) {
-  constexpr std::uint64_t places = std::uint64_t{1} << 52;  // of several stores too
-  const std::uint64_t seed = call.client.request ^ call.client.id << 32;
-  Scan wanted = alive(call, hash_of("randomkey", seed) % places, 1);
-  constexpr int pages_max = 64;
-  for (int i = 0; i < pages_max; ++i) {
-    const std::optional<ScanPage> page = call.items.page(wanted);
-    if (!page) {
-      return;
-    }
-    if (page->items == 0) {
-      break;
+  constexpr std::uint64_t choice = 16;
+  std::uint64_t places = std::uint64_t{1} << 52;
+  for (std::uint64_t from = call.random() % places;;) {
+    const std::optional<ScanPage> page = call.items.page(alive(call, from, choice));
+    if (!page || (page->keys.empty() && page->next == 0 && places == 1)) {
+      return call.out.null();
     }
     if (!page->keys.empty()) {
-      return call.out.bulk(page->keys.front());
+      return call.out.bulk(page->keys[call.random() % page->keys.size()]);
     }
-    wanted.from = page->next;
+    if (page->next == 0) {
+      places = places > scan_place_mask && page->items > 0 ? places / 2 : 1;
+    }
+    from = page->next != 0 ? page->next : call.random() % places;
   }
-  call.out.null();
 }
 
 /// Page by page, each in a batch of its own.
 void flush(Call& call) {
+  if (call.size() > 2) {
+    return call.out.error(syntax_error);
+  }
   if (call.steps == nullptr) {
     return call.out.error("ERR FLUSHDB takes no part in MULTI or scripts: it is no single change");
   }
@@ -293,59 +263,44 @@ void flush(Call& call) {
 
 }  // namespace
 
-bool ScanOptions::wants(ByteView name) const {
-  return !pattern || matches_glob(*pattern, name);
-}
-
-bool read_scan_options(Call& call, std::size_t first, ScanOptions& options) {
-  for (std::size_t i = first; i < call.size(); i += 2) {
-    const bool has_value = i + 1 < call.size();
-    if (has_value && call.is(i, "match")) {
-      options.pattern = call[i + 1];
-    } else if (has_value && call.is(i, "type")) {
-      options.type = call[i + 1];
-    } else if (has_value && call.is(i, "count")) {
-      const std::optional<std::int64_t> count = call.integer(i + 1);
-      if (!count) {
-        call.out.error(integer_error);
-        return false;
-      }
-      options.count = *count;
-    } else {
-      options.count = 0;
-    }
-    if (options.count < 1) {
-      call.out.error(syntax_error);
-      return false;
-    }
+std::optional<ScanRequest> read_scan_request(Call& call, ByteView cursor_text) {
+  const auto cursor = wire::integer_of<std::uint64_t>(cursor_text);
+  const auto count = wire::integer_of(call.options["count"].value_or("10"));
+  if (!cursor || !count || *count < 1) {
+    call.out.error(!cursor ? "ERR invalid cursor" : !count ? integer_error : syntax_error);
+    return std::nullopt;
   }
-  return true;
+  return ScanRequest{.cursor = *cursor,
+                     .count = static_cast<std::uint64_t>(*count),
+                     .pattern = call.options["match"].value_or("*")};
 }
 
 std::vector<CommandInfo> key_commands() {
+  using enum Access;
+  using enum Keys;
   return {
-      {"exists", -2, exists},
-      {"touch", -2, exists},
-      {"del", -2, del},
-      {"unlink", -2, del},
-      {"type", 2, type},
-      {"rename", 3, rename_always},
-      {"renamenx", 3, rename_if_absent},
-      {"expire", -3, expire_seconds},
-      {"pexpire", -3, expire_milliseconds},
-      {"expireat", -3, expire_at_seconds},
-      {"pexpireat", -3, expire_at_milliseconds},
-      {"ttl", 2, ttl},
-      {"pttl", 2, pttl},
-      {"expiretime", 2, expiretime},
-      {"pexpiretime", 2, pexpiretime},
-      {"persist", 2, persist},
-      {"scan", -2, scan},
-      {"keys", 2, keys},
-      {"dbsize", 1, dbsize},
-      {"randomkey", 1, randomkey},
-      {"flushdb", -1, flush},
-      {"flushall", -1, flush},
+      {"exists", -2, exists, reads, all},
+      {"touch", -2, exists, reads, all},
+      {"del", -2, del, writes, all},
+      {"unlink", -2, del, writes, all},
+      {"type", 2, type, reads, one},
+      {"rename", 3, rename_always, writes, two},
+      {"renamenx", 3, rename_if_absent, writes, two},
+      {"expire", -3, expire_seconds, writes, one, expire_options, true},
+      {"pexpire", -3, expire_milliseconds, writes, one, expire_options, true},
+      {"expireat", -3, expire_at_seconds, writes, one, expire_options, true},
+      {"pexpireat", -3, expire_at_milliseconds, writes, one, expire_options, true},
+      {"ttl", 2, ttl, reads, one},
+      {"pttl", 2, pttl, reads, one},
+      {"expiretime", 2, expiretime, reads, one},
+      {"pexpiretime", 2, pexpiretime, reads, one},
+      {"persist", 2, persist, writes, one},
+      {"scan", -2, scan, reads, none, scan_options},
+      {"keys", 2, keys, reads},
+      {"dbsize", 1, dbsize, reads},
+      {"randomkey", 1, randomkey, reads},
+      {"flushdb", -1, flush, writes, none, flush_options},
+      {"flushall", -1, flush, writes, none, flush_options},
   };
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <functional>
 
 #include "common/core/hash.h"
 #include "common/wire/memcache.h"
@@ -11,7 +12,7 @@ namespace kv::commands {
 namespace {
 
 using wire::append_integer;
-using wire::integer_of;
+using wire::memcache_number_of;
 
 /// The version whose commands and answers these are. Libraries choose their requests by it.
 constexpr std::string_view memcached_version = "1.6.18";
@@ -35,9 +36,6 @@ namespace {
 // --- reading -------------------------------------------------------------------------------------
 
 void get_from(MemcacheCall& call, std::size_t first, std::optional<std::uint64_t> ends_ms) {
-  if (call.size() <= first) {
-    return call.line("ERROR");
-  }
   if (!std::all_of(call.words.begin() + static_cast<std::ptrdiff_t>(first), call.words.end(),
                    is_memcache_key)) {
     return call.line(bad_format);
@@ -45,27 +43,26 @@ void get_from(MemcacheCall& call, std::size_t first, std::optional<std::uint64_t
   const bool with_unique = call[0].ends_with('s');
   for (std::size_t i = first; i < call.size(); ++i) {
     const std::optional<Item> item = call.get(call[i]);
-    if (!item) {
+    if (!item || !call.items.budget().answer(call.out.size() + item->value.size())) {
       continue;
     }
     append_memcache_value(call.out, call[i], *item, with_unique);
     if (ends_ms) {
-      put_or_end(call.items, call[i],
-                 {.value = item->value, .ends_ms = *ends_ms, .flags = item->flags});
+      call.items.put(call[i], {.value = item->value, .ends_ms = *ends_ms, .flags = item->flags});
     }
   }
   call.line("END");
 }
 
 void get(MemcacheCall& call) {
-  get_from(call, 1, std::nullopt);
+  call.size() == 1 ? call.line("ERROR") : get_from(call, 1, std::nullopt);
 }
 
 void get_and_touch(MemcacheCall& call) {
-  if (call.size() < 3) {
+  if (call.size() < 2) {
     return call.line("ERROR");
   }
-  const auto seconds = integer_of(call[1]);
+  const auto seconds = memcache_number_of(call[1]);
   if (!seconds) {
     return call.line("CLIENT_ERROR invalid exptime argument");
   }
@@ -81,12 +78,12 @@ void store(MemcacheCall& call) {
   if (call.size() != (compares ? 6U : 5U)) {
     return call.line("ERROR");
   }
-  const auto flags = integer_of<std::uint32_t>(call[2]);
-  const auto seconds = integer_of(call[3]);
+  const auto flags = memcache_number_of<std::uint32_t>(call[2]);
+  const auto seconds = memcache_number_of(call[3]);
   const auto unique =
-      compares ? integer_of<std::uint64_t>(call[5]) : std::optional<std::uint64_t>{0};
+      compares ? memcache_number_of<std::uint64_t>(call[5]) : std::optional<std::uint64_t>{0};
   if (!is_memcache_key(call[1]) || !flags || !seconds || !unique ||
-      !integer_of<std::uint32_t>(call[4])) {
+      !memcache_number_of<std::uint32_t>(call[4])) {
     return call.line(bad_format);
   }
   Item item{
@@ -111,7 +108,7 @@ void store(MemcacheCall& call) {
   } else if (compares && (!old || unique_of(old.value_or(Item{})) != *unique)) {
     return call.line(old ? "EXISTS" : "NOT_FOUND");
   }
-  put_or_end(call.items, call[1], item);
+  call.items.put(call[1], item);
   call.line("STORED");
 }
 
@@ -134,14 +131,14 @@ void touch(MemcacheCall& call) {
   if (call.size() != 3) {
     return call.line("ERROR");
   }
-  const auto seconds = integer_of(call[2]);
+  const auto seconds = memcache_number_of(call[2]);
   if (!is_memcache_key(call[1]) || !seconds) {
     return call.line(seconds ? bad_format : "CLIENT_ERROR invalid exptime argument");
   }
   std::optional<Item> item = call.items.get(call[1]);
   if (item) {
     item->ends_ms = ends_ms_of(*seconds, call.items.now_ms());
-    put_or_end(call.items, call[1], *item);
+    call.items.put(call[1], *item);
   }
   call.line(item ? "TOUCHED" : "NOT_FOUND");
 }
@@ -150,7 +147,7 @@ void count(MemcacheCall& call) {
   if (call.size() != 3) {
     return call.line("ERROR");
   }
-  const auto delta = integer_of<std::uint64_t>(call[2]);
+  const auto delta = memcache_number_of<std::uint64_t>(call[2]);
   if (!is_memcache_key(call[1]) || !delta) {
     return call.line(delta ? bad_format : "CLIENT_ERROR invalid numeric delta argument");
   }
@@ -172,7 +169,8 @@ void count(MemcacheCall& call) {
 
 /// Page by page, each in a batch of its own.
 void flush(MemcacheCall& call) {
-  const auto seconds = call.size() > 1 ? integer_of(call[1]) : std::optional<std::int64_t>{0};
+  const auto seconds =
+      call.size() > 1 ? memcache_number_of(call[1]) : std::optional<std::int64_t>{0};
   if (call.size() > 2 || !seconds) {
     return call.line(call.size() > 2 ? "ERROR" : bad_format);
   }
@@ -189,13 +187,17 @@ void flush(MemcacheCall& call) {
   }
 }
 
-/// stats cachedump SLAB LIMIT: all keys are in slab 1. LIMIT is ignored.
+/// stats cachedump SLAB LIMIT: all keys are in slab 1. A limit of 0 is none.
 void list_keys(MemcacheCall& call) {
-  const std::vector<std::string>* const keys = call[2] == "1" ? call.items.all_keys() : nullptr;
-  for (std::size_t i = 0; keys != nullptr && i < keys->size(); ++i) {
-    if (is_memcache_key((*keys)[i])) {
-      call.line("ITEM " + (*keys)[i] + " [0 b; 0 s]");
-    }
+  const auto limit = call.size() == 4 ? memcache_number_of<std::size_t>(call[3]) : std::nullopt;
+  if (!limit) {
+    return call.line(bad_format);
+  }
+  std::vector<ByteView> keys = call[2] == "1" ? call.items.keys("*") : std::vector<ByteView>{};
+  std::erase_if(keys, std::not_fn(is_memcache_key));
+  keys.resize(*limit == 0 ? keys.size() : std::min(*limit, keys.size()));
+  for (const ByteView key : keys) {
+    call.line("ITEM " + std::string{key} + " [0 b; 0 s]");
   }
   call.line("END");
 }
@@ -223,7 +225,7 @@ void version(MemcacheCall& call) {
 }
 
 void verbosity(MemcacheCall& call) {
-  call.line(call.size() == 2 ? "OK" : "ERROR");
+  call.line(call.size() == 2 && memcache_number_of<unsigned>(call[1]) ? "OK" : "ERROR");
 }
 
 void quit(MemcacheCall& call) {
@@ -271,16 +273,8 @@ std::uint64_t ends_ms_of(std::int64_t seconds, std::uint64_t now_ms) {
          (seconds <= from_now_max ? now_ms : 0);
 }
 
-void put_or_end(Transaction& items, ByteView key, const Item& item) {
-  if (item.is_over(items.now_ms())) {
-    items.erase(key);
-  } else {
-    items.put(key, item);
-  }
-}
-
 std::optional<std::uint64_t> add_to(const Item& item, std::uint64_t delta, bool up) {
-  const auto number = integer_of<std::uint64_t>(item.value);
+  const auto number = memcache_number_of<std::uint64_t>(item.value);
   if (!number) {
     return std::nullopt;
   }

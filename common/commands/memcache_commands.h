@@ -48,8 +48,6 @@ std::uint64_t unique_of(const Item& item);
 /// When an item expires, in milliseconds. `seconds` has memcached's form: 0 never, negative at
 /// once, up to 30 days from now on, otherwise a date.
 std::uint64_t ends_ms_of(std::int64_t seconds, std::uint64_t now_ms);
-/// Puts the item, or erases the key if the item has already expired.
-void put_or_end(Transaction& items, ByteView key, const Item& item);
 /// The new number; nothing if the item's value is not a number. Counting down stops at 0, counting
 /// up wraps at 2^64.
 std::optional<std::uint64_t> add_to(const Item& item, std::uint64_t delta, bool up);

@@ -79,7 +79,7 @@ bool MemcacheConversation::is_plain(ByteView bytes, Plain& plain) {
     return false;
   }
   const auto flags = wire::integer_of<std::uint32_t>(words[2]);
-  if (!flags) {
+  if (!flags || !wire::integer_of<std::uint32_t>(words[4])) {
     return false;
   }
   plain.command.verb = Verb::put;

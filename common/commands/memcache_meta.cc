@@ -4,13 +4,14 @@
 #include <algorithm>
 
 #include "common/commands/memcache_commands.h"
+#include "common/wire/memcache.h"
 #include "common/wire/number_text.h"
 
 namespace kv::commands {
 namespace {
 
 using wire::append_integer;
-using wire::integer_of;
+using wire::memcache_number_of;
 
 std::optional<Bytes> from_base64(ByteView text) {
   constexpr std::size_t group = 4;
@@ -43,7 +44,11 @@ struct Meta {
   }
   template <typename Number>
   std::optional<Number> number(char flag, Number otherwise) const {
-    return has(flag) ? integer_of<Number>(token(flag)) : std::optional{otherwise};
+    return has(flag) ? memcache_number_of<Number>(token(flag)) : std::optional{otherwise};
+  }
+  /// For an item that N creates: the later one of N and T.
+  std::int64_t seconds_of_new() const {
+    return number<std::int64_t>(has('T') && find('T') > find('N') ? 'T' : 'N', 0).value_or(0);
   }
 
  private:
@@ -67,6 +72,10 @@ bool read(MemcacheCall& call, std::size_t first_flag, std::string_view known, Me
       call.line("CLIENT_ERROR invalid flag");
       return false;
     }
+    if (meta.token(flag.front()).data() != flag.data() + 1) {
+      call.line("CLIENT_ERROR duplicate flag");
+      return false;
+    }
   }
   std::optional<Bytes> key = meta.has('b') ? from_base64(call[1]) : std::optional{Bytes{call[1]}};
   if (!is_memcache_key(call[1]) || !key) {
@@ -75,6 +84,15 @@ bool read(MemcacheCall& call, std::size_t first_flag, std::string_view known, Me
   }
   meta.key = std::move(*key);
   return true;
+}
+
+/// Appends `flag` if it is one that names the request: the key, or the client's token.
+void append_name(Bytes& out, const Meta& meta, ByteView flag) {
+  if (flag.front() == 'k') {
+    out.append(" k").append(meta.key_word).append(meta.has('b') ? " b" : "");
+  } else if (flag.front() == 'O') {
+    out.append(" ").append(flag);
+  }
 }
 
 /// Appends the flags for which the client asked, in its order.
@@ -99,19 +117,11 @@ void append_flags(MemcacheCall& call, const Meta& meta, const Item& item) {
         if (item.ends_ms == 0) {
           out += " t-1";
         } else {
-          add_number('t', (item.ends_ms - call.items.now_ms()) / 1000);
+          add_number('t', (item.ends_ms - std::min(item.ends_ms, call.items.now_ms())) / 1000);
         }
         break;
-      case 'k':
-        out.append(" k").append(meta.key_word);
-        break;
-      case 'b':
-        out += " b";
-        break;
-      case 'O':
-        out.append(" ").append(flag);
-        break;
       default:
+        append_name(out, meta, flag);
         break;
     }
   }
@@ -134,17 +144,12 @@ void answer_item(MemcacheCall& call, const Meta& meta, const Item& item,
   }
 }
 
-/// Answers that nothing was done (NF, NS, EX), with the flags that identify the request.
+/// Answers that nothing was done (EN, NF, NS, EX), with the flags that identify the request.
 void answer_without(MemcacheCall& call, const Meta& meta, std::string_view why) {
   call.out += why;
   for (const ByteView flag : meta.flags) {
-    if (flag.front() == 'k') {
-      call.out.append(" k").append(meta.key_word);
-    } else if (flag.front() == 'O') {
-      call.out.append(" ").append(flag);
-    } else if (flag.front() == 'b') {
-      call.out += " b";
-    }
+    call.out += flag.front() == 'c' && call[0] == "ms" ? " c0" : "";
+    append_name(call.out, meta, flag);
   }
   call.out += "\r\n";
 }
@@ -169,12 +174,12 @@ void meta_get(MemcacheCall& call) {
   std::optional<Item> item = call.get(meta.key);
   const std::uint64_t now_ms = call.items.now_ms();
   if (!item && meta.has('N')) {  // this client makes the value, while others find an empty one
-    const Item empty{.value = {}, .ends_ms = ends_ms_of(*made, now_ms)};
-    put_or_end(call.items, meta.key, empty);
+    const Item empty{.value = {}, .ends_ms = ends_ms_of(meta.seconds_of_new(), now_ms)};
+    call.items.put(meta.key, empty);
     return answer_item(call, meta, empty, " W");
   }
   if (!item) {
-    return meta.has('q') ? void() : call.line("EN");
+    return meta.has('q') ? void() : answer_without(call, meta, "EN");
   }
   if (meta.has('T')) {
     item->ends_ms = ends_ms_of(*touched, now_ms);
@@ -182,8 +187,7 @@ void meta_get(MemcacheCall& call) {
   answer_item(call, meta, *item);
   if (meta.has('T')) {
     const Bytes value{item->value};
-    put_or_end(call.items, meta.key,
-               {.value = value, .ends_ms = item->ends_ms, .flags = item->flags});
+    call.items.put(meta.key, {.value = value, .ends_ms = item->ends_ms, .flags = item->flags});
   }
 }
 
@@ -199,7 +203,7 @@ void meta_set(MemcacheCall& call) {
   const char mode = meta.has('M') && !meta.token('M').empty()
                         ? static_cast<char>(meta.token('M').front() | 0x20)
                         : 's';
-  if (!flags || !seconds || !unique || !integer_of<std::uint32_t>(call[2])) {
+  if (!flags || !seconds || !unique || !memcache_number_of<std::uint32_t>(call[2])) {
     return call.line("CLIENT_ERROR bad token in command line format");
   }
   if (std::string_view{"searp"}.find(mode) == std::string_view::npos) {
@@ -210,7 +214,7 @@ void meta_set(MemcacheCall& call) {
     old = call.get(meta.key);
   }
   if (meta.has('C') && (!old || unique_of(old.value_or(Item{})) != *unique)) {
-    return answer_without(call, meta, old ? "EX" : "NF");
+    return answer_without(call, meta, old ? "EX" : mode == 'a' || mode == 'p' ? "NS" : "NF");
   }
   if (mode != 's' && old.has_value() == (mode == 'e')) {
     return answer_without(call, meta, "NS");
@@ -226,7 +230,7 @@ void meta_set(MemcacheCall& call) {
   if (item.value.size() > value_bytes_max) {
     return call.line("SERVER_ERROR object too large for cache");
   }
-  put_or_end(call.items, meta.key, item);
+  call.items.put(meta.key, item);
   answer_usual(call, meta, item);
 }
 
@@ -241,7 +245,7 @@ void meta_delete(MemcacheCall& call) {
   }
   const std::optional<Item> item = call.items.get(meta.key);
   if (!item) {
-    return meta.has('q') ? void() : answer_without(call, meta, "NF");
+    return answer_without(call, meta, "NF");
   }
   if (meta.has('C') && unique_of(*item) != *unique) {
     return answer_without(call, meta, "EX");
@@ -272,7 +276,7 @@ void meta_count(MemcacheCall& call) {
   }
   const std::optional<Item> old = call.get(meta.key);
   if (!old && !meta.has('N')) {
-    return meta.has('q') ? void() : answer_without(call, meta, "NF");
+    return answer_without(call, meta, "NF");
   }
   if (old && meta.has('C') && unique_of(*old) != *unique) {
     return answer_without(call, meta, "EX");
@@ -284,13 +288,14 @@ void meta_count(MemcacheCall& call) {
   Bytes text;
   append_integer(text, *sum);
   const std::uint64_t now_ms = call.items.now_ms();
-  Item item{.value = text, .ends_ms = old ? old->ends_ms : ends_ms_of(*made, now_ms)};
+  Item item{.value = text,
+            .ends_ms = old ? old->ends_ms : ends_ms_of(meta.seconds_of_new(), now_ms)};
   item.flags = old ? old->flags : 0;
   if (old && meta.has('T')) {
     item.ends_ms = ends_ms_of(*seconds, now_ms);
   }
-  put_or_end(call.items, meta.key, item);
-  answer_usual(call, meta, item);
+  call.items.put(meta.key, item);
+  old ? answer_usual(call, meta, item) : answer_item(call, meta, item);
 }
 
 }  // namespace

@@ -1,4 +1,5 @@
 #include <array>
+#include <cerrno>
 #include <cmath>
 #include <cstdio>
 #include <cstdlib>
@@ -11,6 +12,7 @@ namespace kv::commands {
 namespace {
 
 constexpr std::string_view decimal_error = "ERR value is not a valid float";
+constexpr std::size_t decimal_bytes_max = 5120;  // the largest one has 4933 digits before the point
 
 void add(Call& call, std::int64_t amount) {
   Item item = call.items.get(call[1]).value_or(Item{.value = "0"});
@@ -48,22 +50,9 @@ void decrby(Call& call) {
   add(call, -*amount);
 }
 
-std::optional<long double> decimal_of(ByteView text) {
-  constexpr std::size_t longest = 255;
-  if (text.empty() || text.size() > longest || text.front() <= ' ' ||
-      text.find('\0') != ByteView::npos) {
-    return std::nullopt;
-  }
-  const std::string copy{text};
-  char* end = nullptr;
-  const long double number = std::strtold(copy.c_str(), &end);
-  const bool good = end == copy.c_str() + copy.size() && std::isfinite(number);
-  return good ? std::optional{number} : std::nullopt;
-}
-
 /// Without an exponent, and without zeros at the end.
 Bytes text_of(long double number) {
-  std::array<char, 5200> text{};  // the longest finite one has 4933 digits before the point
+  std::array<char, decimal_bytes_max> text{};
   const int length = std::snprintf(text.data(), text.size(), "%.17Lf", number);
   ByteView digits{text.data(), static_cast<std::size_t>(length)};
   while (digits.ends_with('0')) {
@@ -86,6 +75,20 @@ void incrbyfloat(Call& call) {
 
 }  // namespace
 
+std::optional<long double> decimal_of(ByteView text) {
+  if (text.empty() || text.size() >= decimal_bytes_max || text.front() <= ' ' ||
+      text.find('\0') != ByteView::npos) {
+    return std::nullopt;
+  }
+  const std::string copy{text};
+  char* end = nullptr;
+  errno = 0;
+  const long double number = std::strtold(copy.c_str(), &end);
+  const bool is_out_of_range = errno == ERANGE && (std::isinf(number) || number == 0);
+  const bool good = end == copy.c_str() + copy.size() && !std::isnan(number) && !is_out_of_range;
+  return good ? std::optional{number} : std::nullopt;
+}
+
 std::optional<Bytes> sum_of_integers(Call& call, ByteView old, std::int64_t amount,
                                      std::string_view why) {
   const std::optional<std::int64_t> number = wire::integer_of(old);
@@ -101,6 +104,7 @@ std::optional<Bytes> sum_of_integers(Call& call, ByteView old, std::int64_t amou
 
 std::optional<Bytes> sum_of_decimals(Call& call, ByteView old, ByteView amount,
                                      std::string_view why) {
+  constexpr std::size_t work_of_a_digit = 32;
   const std::optional<long double> more = decimal_of(amount);
   const std::optional<long double> number = decimal_of(old);
   if (!number || !more) {
@@ -112,17 +116,20 @@ std::optional<Bytes> sum_of_decimals(Call& call, ByteView old, ByteView amount,
     call.out.error("ERR increment would produce NaN or Infinity");
     return std::nullopt;
   }
-  return text_of(sum);
+  Bytes text = text_of(sum);
+  call.items.budget().spend(work_of_a_digit * text.size());
+  return text;
 }
 
 std::vector<CommandInfo> number_commands() {
-  using enum CommandInfo::Needs;
+  using enum Access;
+  using enum Keys;
   return {
-      {"incr", 2, incr, a_string},
-      {"decr", 2, decr, a_string},
-      {"incrby", 3, incrby, a_string},
-      {"decrby", 3, decrby, a_string},
-      {"incrbyfloat", 3, incrbyfloat, a_string},
+      {"incr", 2, incr, writes, a_string},
+      {"decr", 2, decr, writes, a_string},
+      {"incrby", 3, incrby, writes, a_string},
+      {"decrby", 3, decrby, writes, a_string},
+      {"incrbyfloat", 3, incrbyfloat, writes, a_string},
   };
 }
 

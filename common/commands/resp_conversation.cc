@@ -1,7 +1,7 @@
 #include "common/commands/resp_conversation.h"
 
 #include <algorithm>
-#include <iterator>
+#include <utility>
 
 namespace kv::commands {
 namespace {
@@ -54,6 +54,17 @@ RespConversation::RespConversation(const Server& server, Client client,
                                    std::size_t answer_bytes_wanted)
     : Conversation(answer_bytes_wanted), server_(server), client_(std::move(client)) {
   client_.trusted = server.password.empty();
+  list_client();
+}
+
+RespConversation::~RespConversation() {
+  server_.clients.erase(this);
+}
+
+void RespConversation::list_client() {
+  if (!std::exchange(client_.is_listed, true)) {
+    server_.clients.set(this, client_.line());
+  }
 }
 
 // --- requests ------------------------------------------------------------------------------------
@@ -140,14 +151,15 @@ bool RespConversation::done() {
     case After::nothing:
       break;
     case After::begin_queue:
-      queue_ = Queue{};
+      queue_ = Queue{.client = client_};
       break;
     case After::watch:
-      std::ranges::move(to_watch_, std::back_inserter(watched_));
+      watched_.merge(to_watch_);
       break;
     case After::reset:
       client_.version = 2;
       client_.name.clear();
+      client_.is_listed = false;
       client_.trusted = server_.password.empty();
       [[fallthrough]];
     case After::end_queue:
@@ -157,6 +169,7 @@ bool RespConversation::done() {
       watched_.clear();
       break;
   }
+  list_client();
   if (client_.leaves) {
     finish("exit");
   }
@@ -184,7 +197,7 @@ bool RespConversation::run_own(Call& call) {
       after_ = After::begin_queue;
       call.out.ok();
     }
-  } else if (call.is(0, "exec") && alone) {
+  } else if (call.is(0, "exec")) {
     exec(call);
   } else if (call.is(0, "discard") && alone) {
     if (queue_) {
@@ -214,7 +227,7 @@ void RespConversation::enqueue(const Call& call) {
   for (const ByteView word : call.words) {
     bytes += sizeof(std::string) + word.size();
   }
-  const CommandInfo* const command = command_named(call[0]);
+  const CommandInfo* const command = command_of(call.words);
   if (command == nullptr || !takes(*command, call.size())) {
     queue_->spoiled = true;
     Call again = call;
@@ -233,13 +246,22 @@ void RespConversation::watch(Call& call) {
   if (queue_) {
     return call.out.error("ERR WATCH inside MULTI is not allowed");
   }
-  if (watched_.size() + call.size() > watched_max) {
-    return call.out.error("ERR WATCH takes up to 1024 keys");
-  }
   to_watch_.clear();
+  std::size_t bytes = 0;
+  for (const auto& [key, value] : watched_) {
+    bytes += key.size() + (value ? value->size() : 0);
+  }
   for (std::size_t i = 1; i < call.size(); ++i) {
+    if (watched_.contains(call[i]) || to_watch_.contains(call[i])) {
+      continue;
+    }
     const std::optional<Item> item = call.items.get(call[i]);
-    to_watch_.emplace_back(call[i], item ? std::optional{stored(*item)} : std::nullopt);
+    bytes += call[i].size() + (item ? item->value.size() : 0);
+    if (watched_.size() + to_watch_.size() == watched_max || bytes > Budget::read_bytes_max) {
+      to_watch_.clear();
+      return call.out.error("ERR WATCH takes up to 1024 keys, with 16 MiB of values");
+    }
+    to_watch_.emplace(call[i], item ? std::optional{stored(*item)} : std::nullopt);
   }
   after_ = After::watch;
   call.out.ok();
@@ -256,6 +278,11 @@ bool RespConversation::holds_as_watched(Call& call) const {
 }
 
 void RespConversation::exec(Call& call) {
+  if (call.size() > 1) {
+    after_ = After::end_queue;
+    return call.out.error(
+        "EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command");
+  }
   if (!queue_) {
     return call.out.error("ERR EXEC without MULTI");
   }
@@ -267,6 +294,9 @@ void RespConversation::exec(Call& call) {
     return call.out.null_array();
   }
   call.items.read_together();
+  queue_->client.request = client_.request;
+  client_ = queue_->client;  // an earlier run may have changed it
+  call.out.set_version(client_.version);
   call.out.array(queue_->commands.size());
   for (const Words& words : queue_->commands) {
     const std::vector<ByteView> views{words.begin(), words.end()};
@@ -275,6 +305,9 @@ void RespConversation::exec(Call& call) {
       queued.out.ok();
     } else {
       commands::call(queued);
+    }
+    if (!call.items.budget().answer(call.out.out().size())) {
+      return;
     }
   }
 }

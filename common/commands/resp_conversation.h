@@ -2,9 +2,9 @@
 // functions (command_table.h).
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "common/commands/command_table.h"
@@ -22,6 +22,7 @@ class RespConversation final : public Conversation {
 
   /// `server` outlives this.
   RespConversation(const Server& server, Client client, std::size_t answer_bytes_wanted);
+  ~RespConversation() override;
 
  private:
   using Words = std::vector<std::string>;
@@ -29,9 +30,10 @@ class RespConversation final : public Conversation {
     std::vector<Words> commands;
     std::size_t bytes = 0;
     bool spoiled = false;
+    Client client;  // as it was at MULTI
   };
-  /// What a key held when it was watched; nothing if it was absent.
-  using Watched = std::pair<std::string, std::optional<Bytes>>;
+  /// What each key held when it was watched; nothing if it was absent.
+  using Watched = std::map<std::string, std::optional<Bytes>, std::less<>>;
   enum class After : std::uint8_t { nothing, begin_queue, end_queue, watch, unwatch, reset };
 
   Found look(ByteView bytes, Bytes& out) override;
@@ -45,6 +47,7 @@ class RespConversation final : public Conversation {
   void fail(const ReplyView& reply, Bytes& out) override;
   void next_request() override;
 
+  void list_client();
   bool run_own(Call& call);
   void enqueue(const Call& call);
   void watch(Call& call);
@@ -55,9 +58,9 @@ class RespConversation final : public Conversation {
   Client client_;
   wire::RespReader reader_;
   std::optional<Queue> queue_;
-  std::vector<Watched> watched_;
-  std::vector<Watched> to_watch_;  // of this run
-  After after_ = After::nothing;   // what this run changes once it is done
+  Watched watched_;
+  Watched to_watch_;              // of this run
+  After after_ = After::nothing;  // what this run changes once it is done
   Steps steps_;
 };
 

@@ -18,30 +18,33 @@ std::string sha1_of(ByteView text) {
   return name;
 }
 
-std::string ScriptCache::add(ByteView script) {
-  std::string name = sha1_of(script);
+void ScriptCache::add(const std::string& name, ByteView script) {
   if (script.size() > bytes_max) {
-    return name;
+    return;
   }
   const std::lock_guard lock{mutex_};
-  if (!scripts_.emplace(name, script).second) {
-    return name;
+  if (!scripts_.emplace(name, std::make_shared<const std::string>(script)).second) {
+    return;
   }
   by_age_.push_back(name);
   bytes_ += script.size();
   while (bytes_ > bytes_max || scripts_.size() > scripts_max) {
     const auto oldest = scripts_.find(by_age_.front());
-    bytes_ -= oldest->second.size();
+    bytes_ -= oldest->second->size();
     scripts_.erase(oldest);
     by_age_.pop_front();
   }
-  return name;
 }
 
-std::optional<std::string> ScriptCache::find(const std::string& name) const {
+std::shared_ptr<const std::string> ScriptCache::find(const std::string& name) const {
   const std::lock_guard lock{mutex_};
   const auto found = scripts_.find(name);
-  return found == scripts_.end() ? std::nullopt : std::optional{found->second};
+  return found == scripts_.end() ? nullptr : found->second;
+}
+
+std::size_t ScriptCache::size() const {
+  const std::lock_guard lock{mutex_};
+  return scripts_.size();
 }
 
 void ScriptCache::clear() {

@@ -2,20 +2,21 @@
 //
 // A script runs in a Transaction, like every command. Its writes are committed only if nothing that
 // it has read has changed, so it takes effect at one moment. Otherwise it runs again. It also runs
-// again if it reads a key that is not known yet. Each run has its own Lua state.
+// again if it reads a key that is not known yet. A script that raises an error
+// keeps its earlier writes, as in Redis. One that exceeds a limit writes nothing.
 #pragma once
 
 #include <deque>
 #include <map>
+#include <memory>
 #include <mutex>
-#include <optional>
 #include <string>
 
 #include "common/core/bytes.h"
 
 namespace kv::commands {
 
-/// The limits of a run. Beyond them it ends with an error.
+/// The limits of a run, besides those of every request (budget.h).
 inline constexpr int script_steps_max = 20'000'000;  // of Lua's machine: about 0.2 s
 inline constexpr std::size_t script_bytes_max = 32 * 1024 * 1024;
 
@@ -28,14 +29,16 @@ class ScriptCache {
   static constexpr std::size_t scripts_max = 4096;
   static constexpr std::size_t bytes_max = 16 * 1024 * 1024;
 
-  /// Returns its SHA-1. A script of more than bytes_max is not kept.
-  std::string add(ByteView script);
-  std::optional<std::string> find(const std::string& name) const;
+  /// `name` is its SHA-1. A script of more than bytes_max is not kept.
+  void add(const std::string& name, ByteView script);
+  /// Null if it is not known.
+  std::shared_ptr<const std::string> find(const std::string& name) const;
+  std::size_t size() const;
   void clear();
 
  private:
   mutable std::mutex mutex_;  // guards all below
-  std::map<std::string, std::string> scripts_;
+  std::map<std::string, std::shared_ptr<const std::string>> scripts_;
   std::deque<std::string> by_age_;
   std::size_t bytes_ = 0;
 };

@@ -1,18 +1,16 @@
 #include <algorithm>
 
 #include "common/commands/command_table.h"
+#include "common/commands/script.h"
 #include "common/commands/secret.h"
 #include "common/wire/number_text.h"
 
 namespace kv::commands {
 namespace {
 
-/// The version whose commands and answers these are. Libraries choose their requests by it.
-constexpr std::string_view redis_version = "7.0.15";
-
 void ping(Call& call) {
   if (call.size() > 2) {
-    return call.out.error("ERR wrong number of arguments for 'ping' command");
+    return call.out.error(wrong_count_error("ping"));
   }
   if (call.size() == 2) {
     call.out.bulk(call[1]);
@@ -34,13 +32,8 @@ void quit(Call& call) {
 
 /// Whether the client may continue. If not, it has got the error.
 bool lets_in(Call& call, ByteView user, ByteView password) {
-  if (call.server.password.empty()) {
-    call.out.error(
-        "ERR AUTH <password> called without any password configured for the default user. Are you "
-        "sure your configuration is correct?");
-    return false;
-  }
-  if (user != "default" || !same_secret(password, call.server.password)) {
+  const ByteView wanted = call.server.password;
+  if (user != "default" || !(wanted.empty() || same_secret(password, wanted))) {
     call.out.error("WRONGPASS invalid username-password pair or user is disabled.");
     return false;
   }
@@ -51,6 +44,11 @@ bool lets_in(Call& call, ByteView user, ByteView password) {
 void auth(Call& call) {
   if (call.size() > 3) {
     return call.out.error(syntax_error);
+  }
+  if (call.size() == 2 && call.server.password.empty()) {
+    return call.out.error(
+        "ERR AUTH <password> called without any password configured for the default user. Are you "
+        "sure your configuration is correct?");
   }
   if (lets_in(call, call.size() == 3 ? call[1] : "default", call[call.size() - 1])) {
     call.out.ok();
@@ -75,6 +73,9 @@ void greet(Call& call) {
   out.bulk("modules");
   out.array(0);
 }
+
+constexpr const char* bad_name_error =
+    "ERR Client names cannot contain spaces, newlines or special characters.";
 
 bool is_name(ByteView text) {
   return std::ranges::all_of(text, [](char byte) { return byte > ' ' && byte <= '~'; });
@@ -110,33 +111,75 @@ void hello(Call& call) {
         "RESP protocol version at the same time");
   }
   if (name && !is_name(*name)) {
-    return call.out.error(
-        "ERR Client names cannot contain spaces, newlines or special characters.");
+    return call.out.error(bad_name_error);
   }
   call.client.name = name ? std::string{*name} : call.client.name;
   call.client.version = static_cast<int>(*version);
+  call.client.is_listed = false;
   call.out.set_version(call.client.version);
   greet(call);
 }
 
-/// The other subcommands change how Redis treats a connection. Here they change nothing.
-void client(Call& call) {
-  if (call.is(1, "setname") && call.size() == 3) {
-    if (!is_name(call[2])) {
-      return call.out.error(
-          "ERR Client names cannot contain spaces, newlines or special characters.");
-    }
-    call.client.name = call[2];
-  } else if (call.is(1, "getname")) {
-    return call.client.name.empty() ? call.out.null() : call.out.bulk(call.client.name);
-  } else if (call.is(1, "id")) {
-    return call.out.integer(static_cast<std::int64_t>(call.client.id));
-  } else if (call.is(1, "info") || call.is(1, "list")) {
-    return call.out.bulk("id=" + std::to_string(call.client.id) + " addr=" + call.client.address +
-                         " name=" + call.client.name +
-                         " db=0 resp=" + std::to_string(call.client.version) + "\n");
+void client_setname(Call& call) {
+  if (!is_name(call[2])) {
+    return call.out.error(bad_name_error);
   }
+  call.client.name = call[2];
+  call.client.is_listed = false;
   call.out.ok();
+}
+
+void client_getname(Call& call) {
+  call.answer(call.client.name.empty() ? std::nullopt : std::optional<ByteView>{call.client.name});
+}
+
+void client_id(Call& call) {
+  call.out.integer(static_cast<std::int64_t>(call.client.id));
+}
+
+/// Of Redis 7.2. Current libraries send it when they connect.
+void client_setinfo(Call& call) {
+  if (!call.is(2, "lib-name") && !call.is(2, "lib-ver")) {
+    return call.out.error("ERR CLIENT SETINFO takes LIB-NAME or LIB-VER");
+  }
+  if (!is_name(call[3])) {
+    return call.out.error(bad_name_error);
+  }
+  (call.is(2, "lib-name") ? call.client.library : call.client.library_version) = call[3];
+  call.client.is_listed = false;
+  call.out.ok();
+}
+
+void client_info(Call& call) {
+  call.answer(call.client.line());
+}
+
+void client_list(Call& call) {
+  if (call.size() > 2) {
+    return call.out.error("ERR CLIENT LIST takes no filter");
+  }
+  const std::string text = call.server.clients.text(Budget::answer_bytes_max);
+  call.items.budget().spend(text.size());
+  call.answer(text);
+}
+
+/// For a setting that always has this value here.
+void accept_only(Call& call, std::string_view value, const char* error) {
+  if (call.size() == 3 && call.is(2, value)) {
+    call.out.ok();
+  } else {
+    call.out.error(error);
+  }
+}
+
+void client_reply(Call& call) {
+  accept_only(call, "on", "ERR only CLIENT REPLY ON is offered: every request gets an answer");
+}
+
+void client_tracking(Call& call) {
+  accept_only(
+      call, "off",
+      "ERR only CLIENT TRACKING OFF is offered: nothing would tell a client's cache of changes");
 }
 
 // --- what the server is --------------------------------------------------------------------------
@@ -144,7 +187,7 @@ void client(Call& call) {
 void select(Call& call) {
   const std::optional<std::int64_t> number = call.integer(1);
   if (!number) {
-    call.out.error("ERR invalid DB index");
+    call.out.error(integer_error);
   } else if (*number != 0) {
     call.out.error("ERR DB index is out of range");
   } else {
@@ -162,33 +205,29 @@ void info(Call& call) {
   text += "\r\nredis_mode:standalone\r\n\r\n# Persistence\r\nloading:0\r\n";
   text += call.server.info();
   text.append("\r\n# Memory\r\nused_memory:").append(std::to_string(page->store_bytes));
+  if (call.server.scripts != nullptr) {
+    text += "\r\nnumber_of_cached_scripts:" + std::to_string(call.server.scripts->size());
+  }
   text += "\r\n";
   text += "\r\n# Replication\r\nrole:master\r\nconnected_slaves:0\r\n\r\n# Keyspace\r\n";
   if (page->items > 0) {
     text.append("db0:keys=").append(std::to_string(page->items)).append(",expires=0,avg_ttl=0\r\n");
   }
-  call.out.bulk(text);
+  call.answer(text);
 }
 
 /// The answer is empty, because the server's settings are its flags.
-void config(Call& call) {
-  if (call.is(1, "get")) {
-    call.out.map(0);
-  } else if (call.is(1, "resetstat")) {
-    call.out.ok();
-  } else {
-    call.out.error("ERR the command line of the server sets it up; see --help there");
-  }
+void config_get(Call& call) {
+  call.out.map(0);
 }
 
-void command(Call& call) {
-  if (call.size() > 1 && call.is(1, "count")) {
-    call.out.integer(static_cast<std::int64_t>(command_count()));
-  } else if (call.size() > 1 && call.is(1, "docs")) {
-    call.out.map(0);
-  } else {
-    call.out.array(0);
-  }
+void config_resetstat(Call& call) {
+  call.server.reset_info();
+  call.out.ok();
+}
+
+void config_set(Call& call) {
+  call.out.error("ERR the command line of the server sets it up; see --help there");
 }
 
 void time(Call& call) {
@@ -205,26 +244,44 @@ void out_of_place(Call& call) {
 
 }  // namespace
 
+std::string Client::line() const {
+  return "id=" + std::to_string(id) + " addr=" + address + " name=" + name +
+         " db=0 resp=" + std::to_string(version) + " lib-name=" + library +
+         " lib-ver=" + library_version + "\n";
+}
+
 std::vector<CommandInfo> server_commands() {
-  using enum CommandInfo::Needs;
+  using enum Access;
   return {
-      {"ping", -1, ping},
-      {"echo", 2, echo},
-      {"quit", -1, quit, no_script},
-      {"auth", -2, auth, no_script},
-      {"hello", -1, hello, no_script},
-      {"client", -2, client, no_script},
-      {"select", 2, select},
-      {"info", -1, info},
-      {"config", -2, config, no_script},
-      {"command", -1, command},
-      {"time", 1, time},
-      {"multi", 1, out_of_place, no_script},
-      {"exec", 1, out_of_place, no_script},
-      {"discard", 1, out_of_place, no_script},
-      {"watch", -2, out_of_place, no_script},
-      {"unwatch", 1, out_of_place, no_script},
-      {"reset", 1, out_of_place, no_script},
+      {"ping", -1, ping, server},
+      {"echo", 2, echo, server},
+      {"quit", -1, quit, connection},
+      {"auth", -2, auth, connection},
+      {"hello", -1, hello, connection},
+      {"client", -2, nullptr, server},
+      {"client|getname", 2, client_getname, connection},
+      {"client|help", 2, help, server},
+      {"client|id", 2, client_id, connection},
+      {"client|info", 2, client_info, connection},
+      {"client|list", -2, client_list, connection},
+      {"client|reply", 3, client_reply, connection},
+      {"client|setinfo", 4, client_setinfo, connection},
+      {"client|setname", 3, client_setname, connection},
+      {"client|tracking", -3, client_tracking, connection},
+      {"select", 2, select, server},
+      {"info", -1, info, server},
+      {"config", -2, nullptr, server},
+      {"config|get", -3, config_get, connection},
+      {"config|help", 2, help, server},
+      {"config|resetstat", 2, config_resetstat, connection},
+      {"config|set", -4, config_set, connection},
+      {"time", 1, time, server},
+      {"multi", 1, out_of_place, connection},
+      {"exec", 1, out_of_place, connection},
+      {"discard", 1, out_of_place, connection},
+      {"watch", -2, out_of_place, connection, Keys::all},
+      {"unwatch", 1, out_of_place, connection},
+      {"reset", 1, out_of_place, connection},
   };
 }
 

@@ -1,16 +1,13 @@
 #include <algorithm>
 
 #include "common/commands/command_table.h"
+#include "common/wire/number_text.h"
 
 namespace kv::commands {
 namespace {
 
 void answer_value(Call& call, const std::optional<Item>& item) {
-  if (item) {
-    call.out.bulk(item->value);
-  } else {
-    call.out.null();
-  }
+  call.answer(item ? std::optional{item->value} : std::nullopt);
 }
 
 void get(Call& call) {
@@ -19,92 +16,67 @@ void get(Call& call) {
 
 // --- SET and what it replaces --------------------------------------------------------------------
 
-/// The options of SET and GETEX.
-struct SetOptions {
-  bool if_absent = false;
-  bool if_there = false;
-  bool wants_old = false;
-  bool keeps_end = false;
-  bool persists = false;
-  bool has_end = false;
-  std::uint64_t ends_ms = 0;
-};
+constexpr std::array<Option, 8> set_options{{{"nx"},
+                                             {"xx"},
+                                             {"get"},
+                                             {"keepttl"},
+                                             {"ex", true},
+                                             {"px", true},
+                                             {"exat", true},
+                                             {"pxat", true}}};
+constexpr std::array<Option, 5> getex_options{
+    {{"persist"}, {"ex", true}, {"px", true}, {"exat", true}, {"pxat", true}}};
 
-std::string bad_end(const Call& call) {
-  return "ERR invalid expire time in '" + in_small_letters(call[0]) + "' command";
+/// Nothing: it has answered with an error.
+std::optional<std::uint64_t> read_end(Call& call, ByteView text, TimeUnit unit,
+                                      std::uint64_t from_ms) {
+  const std::optional<std::int64_t> number = wire::integer_of(text);
+  const auto ends_ms = number ? end_of(*number, unit, from_ms) : std::nullopt;
+  if (!ends_ms) {
+    call.out.error(number ? "ERR invalid expire time in '" + in_small_letters(call[0]) + "' command"
+                          : integer_error);
+  }
+  return ends_ms;
 }
 
-/// Reads EX, PX, EXAT or PXAT and its number at `at`. False if there is something else, or an
-/// error.
-bool read_end(Call& call, std::size_t& at, SetOptions& options, std::string& why) {
-  const bool seconds = call.is(at, "ex") || call.is(at, "exat");
-  const bool from_now = call.is(at, "ex") || call.is(at, "px");
-  if (!seconds && !from_now && !call.is(at, "pxat")) {
-    return false;
+/// The end that EX, PX, EXAT or PXAT gives; 0 without them. They exclude each other, and the option
+/// `rival`. Nothing: it has answered with an error.
+std::optional<std::uint64_t> end_in_options(Call& call, std::string_view rival) {
+  constexpr std::array<std::string_view, 4> names{"ex", "px", "exat", "pxat"};
+  const auto is_given = [&call](std::string_view name) { return call.options.has(name); };
+  const auto given = std::ranges::count_if(names, is_given);
+  if (given + int{is_given(rival)} > 1) {
+    call.out.error(syntax_error);
+    return std::nullopt;
   }
-  if (options.has_end || at + 1 == call.size()) {
-    return false;
+  if (given == 0) {
+    return 0;
   }
-  const std::optional<std::int64_t> number = call.integer(++at);
-  const auto ends = number ? end_of(*number, seconds ? TimeUnit::seconds : TimeUnit::milliseconds,
-                                    from_now ? call.items.now_ms() : 0)
-                           : std::nullopt;
-  if (!number) {
-    why = integer_error;
-  } else if (!ends) {
-    why = bad_end(call);
-  }
-  options.has_end = true;
-  options.ends_ms = ends.value_or(0);
-  return true;
-}
-
-/// False if an option is unknown or two exclude each other: it has answered with the error.
-bool read_options(Call& call, std::size_t first, SetOptions& options) {
-  std::string why;
-  bool good = true;
-  for (std::size_t at = first; at < call.size() && good && why.empty(); ++at) {
-    if (call.is(at, "nx")) {
-      options.if_absent = true;
-    } else if (call.is(at, "xx")) {
-      options.if_there = true;
-    } else if (call.is(at, "get")) {
-      options.wants_old = true;
-    } else if (call.is(at, "keepttl")) {
-      options.keeps_end = true;
-    } else if (call.is(at, "persist")) {
-      options.persists = true;
-    } else {
-      good = read_end(call, at, options, why);
-    }
-  }
-  const int ends = int{options.has_end} + int{options.keeps_end} + int{options.persists};
-  if (!good || ends > 1 || (options.if_absent && options.if_there)) {
-    why = syntax_error;
-  }
-  if (!why.empty()) {
-    call.out.error(why);
-  }
-  return why.empty();
+  const std::string_view name = *std::ranges::find_if(names, is_given);
+  return read_end(call, call.options[name].value_or(""),
+                  name.starts_with('p') ? TimeUnit::milliseconds : TimeUnit::seconds,
+                  name.ends_with("at") ? 0 : call.items.now_ms());
 }
 
 void set(Call& call) {
-  SetOptions options;
-  if (!read_options(call, 3, options)) {
-    return;
-  }
-  if (options.persists) {
+  const bool if_absent = call.options.has("nx");
+  const bool if_there = call.options.has("xx");
+  const bool wants_old = call.options.has("get");
+  const bool keeps_end = call.options.has("keepttl");
+  if (if_absent && if_there) {
     return call.out.error(syntax_error);
   }
-  Item item{.value = call[2], .ends_ms = options.ends_ms};
-  const bool looks =
-      options.if_absent || options.if_there || options.wants_old || options.keeps_end;
+  const std::optional<std::uint64_t> ends_ms = end_in_options(call, "keepttl");
+  if (!ends_ms) {
+    return;
+  }
+  const bool looks = if_absent || if_there || wants_old || keeps_end;
   const std::optional<Item> old = looks ? call.items.get(call[1]) : std::nullopt;
-  if (options.wants_old && old && old->kind != ItemKind::string) {
+  if (wants_old && old && old->kind != ItemKind::string) {
     return call.out.error(wrong_type_error);
   }
-  const bool sets = old ? !options.if_absent : !options.if_there;
-  if (options.wants_old) {
+  const bool sets = old ? !if_absent : !if_there;
+  if (wants_old) {
     answer_value(call, old);
   } else if (sets) {
     call.out.ok();
@@ -112,8 +84,8 @@ void set(Call& call) {
     call.out.null();
   }
   if (sets) {
-    item.ends_ms = options.keeps_end && old ? old->ends_ms : item.ends_ms;
-    call.items.put(call[1], item);
+    call.items.put(call[1],
+                   {.value = call[2], .ends_ms = keeps_end && old ? old->ends_ms : *ends_ms});
   }
 }
 
@@ -126,16 +98,10 @@ void setnx(Call& call) {
 }
 
 void set_until(Call& call, TimeUnit unit) {
-  const std::optional<std::int64_t> number = call.integer(2);
-  if (!number) {
-    return call.out.error(integer_error);
+  if (const auto ends_ms = read_end(call, call[2], unit, call.items.now_ms())) {
+    call.items.put(call[1], {.value = call[3], .ends_ms = *ends_ms});
+    call.out.ok();
   }
-  const std::optional<std::uint64_t> ends = end_of(*number, unit, call.items.now_ms());
-  if (!ends) {
-    return call.out.error(bad_end(call));
-  }
-  call.items.put(call[1], {.value = call[3], .ends_ms = *ends});
-  call.out.ok();
 }
 
 void setex(Call& call) {
@@ -160,22 +126,16 @@ void getdel(Call& call) {
 }
 
 void getex(Call& call) {
-  SetOptions options;
-  if (!read_options(call, 2, options)) {
+  const std::optional<std::uint64_t> ends_ms = end_in_options(call, "persist");
+  if (!ends_ms) {
     return;
   }
-  if (options.if_absent || options.if_there || options.wants_old || options.keeps_end) {
-    return call.out.error(syntax_error);
-  }
-  const std::optional<Item> item = call.items.get(call[1]);
+  std::optional<Item> item = call.items.get(call[1]);
   answer_value(call, item);
-  if (!item || !(options.has_end || options.persists)) {
-    return;
+  if (item && (*ends_ms != 0 || call.options.has("persist"))) {
+    item->ends_ms = *ends_ms;
+    call.items.put(call[1], *item);
   }
-  if (options.has_end && options.ends_ms <= call.items.now_ms()) {
-    return call.items.erase(call[1]);
-  }
-  call.items.put(call[1], {.value = item->value, .ends_ms = options.ends_ms, .flags = item->flags});
 }
 
 // --- several keys --------------------------------------------------------------------------------
@@ -192,7 +152,7 @@ bool comes_in_pairs(Call& call) {
   if (call.size() % 2 == 1) {
     return true;
   }
-  call.out.error("ERR wrong number of arguments for '" + in_small_letters(call[0]) + "' command");
+  call.out.error(wrong_count_error(call[0]));
   return false;
 }
 
@@ -284,32 +244,33 @@ void getrange(Call& call) {
   const std::int64_t begin = std::max<std::int64_t>(from_front(*first), 0);
   const std::int64_t end = std::min(std::max<std::int64_t>(from_front(*last), 0), size - 1) + 1;
   const bool backwards = *first < 0 && *last < 0 && *first > *last;
-  call.out.bulk(backwards || begin >= end ? ByteView{}
-                                          : value.substr(static_cast<std::size_t>(begin),
-                                                         static_cast<std::size_t>(end - begin)));
+  call.answer(backwards || begin >= end ? ByteView{}
+                                        : value.substr(static_cast<std::size_t>(begin),
+                                                       static_cast<std::size_t>(end - begin)));
 }
 
 }  // namespace
 
 std::vector<CommandInfo> string_commands() {
-  using enum CommandInfo::Needs;
+  using enum Access;
+  using enum Keys;
   return {
-      {"get", 2, get, a_string},
-      {"set", -3, set},
-      {"setnx", 3, setnx},
-      {"setex", 4, setex},
-      {"psetex", 4, psetex},
-      {"getset", 3, getset, a_string},
-      {"getdel", 2, getdel, a_string},
-      {"getex", -2, getex, a_string},
-      {"mget", -2, mget},
-      {"mset", -3, mset},
-      {"msetnx", -3, msetnx},
-      {"strlen", 2, length_of, a_string},
-      {"append", 3, append, a_string},
-      {"setrange", 4, setrange, a_string},
-      {"getrange", 4, getrange, a_string},
-      {"substr", 4, getrange, a_string},
+      {"get", 2, get, reads, a_string},
+      {"set", -3, set, writes, one, set_options},
+      {"setnx", 3, setnx, writes, one},
+      {"setex", 4, setex, writes, one},
+      {"psetex", 4, psetex, writes, one},
+      {"getset", 3, getset, writes, a_string},
+      {"getdel", 2, getdel, writes, a_string},
+      {"getex", -2, getex, writes, a_string, getex_options},
+      {"mget", -2, mget, reads, all},
+      {"mset", -3, mset, writes, pairs},
+      {"msetnx", -3, msetnx, writes, pairs},
+      {"strlen", 2, length_of, reads, a_string},
+      {"append", 3, append, writes, a_string},
+      {"setrange", 4, setrange, writes, a_string},
+      {"getrange", 4, getrange, reads, a_string},
+      {"substr", 4, getrange, reads, a_string},
   };
 }
 

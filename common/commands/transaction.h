@@ -19,11 +19,14 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "common/commands/budget.h"
 #include "common/commands/pending_items.h"
 #include "common/core/bytes.h"
 #include "common/kv/item.h"
@@ -32,14 +35,12 @@
 
 namespace kv::commands {
 
-/// Values that one request may read, together; and keys that it may list.
-inline constexpr std::size_t known_bytes_max = 16 * 1024 * 1024;
-
 class Transaction {
  public:
   /// If `items` answers a read at once, the value is known. Otherwise, if a commit of the key is
   /// under way, its value is assumed (pending_items.h).
-  Transaction(Service& items, const PendingItems& pending) : items_(items), pending_(pending) {}
+  Transaction(Service& items, const PendingItems& pending, Budget budget)
+      : items_(items), pending_(pending), budget_(std::move(budget)) {}
   Transaction(const Transaction&) = delete;
   Transaction& operator=(const Transaction&) = delete;
 
@@ -51,21 +52,32 @@ class Transaction {
   std::uint64_t first_ms() const { return first_ms_; }
   /// Nothing if it is absent, over, or not known yet. Its value stays valid until the key changes.
   std::optional<Item> get(ByteView key);
+  /// If the item has already expired, this erases the key.
   void put(ByteView key, const Item& item);
   void erase(ByteView key);
   /// Drops what this run has put and erased so far.
   void take_back();
-  /// Like get(): no page while it is not known. The commit does not check that it is still the
-  /// same.
+
+  // These three show the changes of this run too. The commit does not check that other clients
+  // have added or erased no key.
+
+  /// Like get(): no page while it is not known.
   std::optional<ScanPage> page(const Scan& scan);
-  /// All keys that have not expired; null while they are not known.
-  const std::vector<std::string>* all_keys();
+  /// The keys that match (glob.h) and have not expired; none while they are not known.
+  std::vector<ByteView> keys(ByteView pattern);
+  /// How many keys there are, with the expired ones that are not erased yet.
+  std::uint64_t size();
+
+  Budget& budget() { return budget_; }
+  /// Counts the random numbers of this run, from 1.
+  std::uint64_t count_draw() { return ++draws_; }
   /// All reads must be true at one moment, even if nothing is written.
   void read_together() { together_ = true; }
   /// This run has read something that is not known, so its result does not count.
   bool misses() const { return !wanted_.empty(); }
   /// The reason why the request can't be executed. The client gets it as the answer.
-  const std::optional<Reply>& failure() const { return failure_; }
+  std::optional<Reply> failure() const;
+  bool has_failed() const { return failure_ || budget_.is_refused(); }
 
   // --- for the caller that runs the request ---
 
@@ -96,14 +108,25 @@ class Transaction {
     Bytes changed;  // as it will be stored
   };
 
+  /// A scan of the whole store for one pattern.
+  struct Walk {
+    Scan next;
+    bool is_done = false;
+    std::vector<std::string> keys;
+  };
+
   Entry& entry_of(ByteView key);
   bool know(ByteView key, Entry& entry);
   void add_guard(const std::string& key, const Entry& entry, Command& batch) const;
+  bool fetch(Command command);
   void learn_page(const Command& command, const ReplyView& reply);
-  void count(std::size_t bytes);
+  void show_changes(std::vector<ByteView>& keys,
+                    const std::function<bool(ByteView, ByteView)>& adds);
 
   Service& items_;
   const PendingItems& pending_;
+  Budget budget_;
+  std::uint64_t draws_ = 0;
   std::uint64_t now_ms_ = 0;
   std::uint64_t first_ms_ = 0;
   bool together_ = false;
@@ -111,12 +134,9 @@ class Transaction {
   bool may_guess_ = true;
   std::map<std::string, Entry, std::less<>> entries_;
   std::map<std::string, Bytes, std::less<>> pages_;  // by the scan's command
-  std::vector<std::string> all_keys_;
-  Scan walk_;
-  enum class Walk : std::uint8_t { none, under_way, done } walks_ = Walk::none;
+  std::map<std::string, Walk, std::less<>> walks_;   // by the pattern
   std::vector<Command> wanted_;
   std::size_t asked_ = 0;  // of wanted_
-  std::size_t known_bytes_ = 0;
   std::optional<Reply> failure_;
 };
 

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <array>
 
-#include "common/wire/number_text.h"
-
 namespace kv::wire {
 namespace {
 
@@ -67,7 +65,7 @@ MemcacheReader::Found MemcacheReader::look(ByteView bytes) {
     split(without_end(bytes.substr(0, line_bytes_)), words_);
     const std::size_t word = words_.empty() ? 0 : length_word_of(words_[0]);
     const auto length = word > 0 && words_.size() > word
-                            ? integer_of<std::uint32_t>(words_[word])
+                            ? memcache_number_of<std::uint32_t>(words_[word])
                             : std::nullopt;  // a command that is malformed has no data
     has_data_ = length.has_value();
     data_bytes_ = length.value_or(0);

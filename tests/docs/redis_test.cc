@@ -14,27 +14,24 @@ BOOST_AUTO_TEST_SUITE(docs_redis)
 
 namespace {
 
-/// The first word of each text in backticks in the first column, without those in parentheses.
+/// The first word of each text in backticks in the first column.
 std::set<std::string> commands_in_the_manual() {
   std::ifstream file{"docs/REDIS.md"};
   std::set<std::string> names;
   bool of_redis = false;
   for (std::string line; std::getline(file, line);) {
-    of_redis = line.starts_with("## ") ? line == "## Redis" : of_redis;
+    of_redis = line.starts_with("##") ? line == "## Redis" : of_redis;
     std::string column = line.substr(0, line.find(" | "));
-    if (!of_redis || !column.starts_with("| `") || column.find(": …") != std::string::npos) {
+    if (!of_redis || !column.starts_with("| `")) {
       continue;
     }
     for (std::size_t at = 0; (at = column.find('`', at)) != std::string::npos;) {
       const std::size_t end = column.find('`', at + 1);
       const std::string text = column.substr(at + 1, end - at - 1);
-      if (column[at - 1] != '(') {
-        names.insert(text.substr(0, text.find(' ')));
-      }
+      names.insert(text.substr(0, text.find(' ')));
       at = end + 1;
     }
   }
-  names.erase("OOM");  // the table of errors
   return names;
 }
 
@@ -49,15 +46,12 @@ BOOST_AUTO_TEST_CASE(the_manual_names_every_command_and_no_other) {
     const std::string answer = RespTalk{store, server}.ask(name + "\r\n");
     BOOST_TEST(answer.find("unknown command") == std::string::npos, name);
   }
-  for (const auto& topic : {string_commands(), number_commands(), key_commands(), server_commands(),
-                            script_commands(), hash_commands()}) {
-    for (const CommandInfo& command : topic) {
-      std::string name{command.name};
-      std::ranges::transform(name, name.begin(), [](char letter) {
-        return static_cast<char>(std::toupper(static_cast<unsigned char>(letter)));
-      });
-      BOOST_TEST(named.contains(name), name);
-    }
+  for (const CommandInfo& command : all_commands()) {
+    std::string name{command.name.substr(0, command.name.find('|'))};
+    std::ranges::transform(name, name.begin(), [](char letter) {
+      return static_cast<char>(std::toupper(static_cast<unsigned char>(letter)));
+    });
+    BOOST_TEST(named.contains(name), name);
   }
 }
 

@@ -1,5 +1,6 @@
 // A conversation with Redis's or memcached's client, by the first byte: however its bytes are cut,
 // and whether the store answers at once, late, or is at hand, the answers are the same.
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -83,6 +84,7 @@ class Talk final : public Owner {
   bool may_go_on() override { return true; }
   void malformed(std::size_t) override {}
   std::uint64_t now_ms() override { return now; }
+  Duration cpu_time() override { return used_ += std::chrono::milliseconds{1}; }
 
   Bytes out;
 
@@ -91,6 +93,7 @@ class Talk final : public Owner {
   Server server_;
   FuzzedStore store_;
   const bool near_;
+  Duration used_{};
   PendingItems pending_;
   sockets::ValueService values_{store_, [] { return now; }};
   std::unique_ptr<Conversation> conversation_;

@@ -8,6 +8,7 @@
 #include "common/kv/item.h"
 #include "phase1_sockets/expiry_sweeper.h"
 #include "phase1_sockets/memcache_udp.h"
+#include "tests/eventually.h"
 #include "tests/phase1_sockets/door_world.h"
 #include "tests/phase1_sockets/socket_client.h"
 
@@ -176,6 +177,42 @@ BOOST_AUTO_TEST_CASE(memcached_answers_datagrams) {
   BOOST_TEST(answer == "VALUE a 0 3000\r\n" + std::string(3'000, 'v') + "\r\nEND\r\n");
   BOOST_TEST(client.ask("\0\7\0\0\0\2\0\0get a\r\n"s) ==
              head + "SERVER_ERROR multi-packet request not supported\r\n");
+}
+
+BOOST_AUTO_TEST_CASE(every_request_of_a_datagram_is_executed_also_after_a_late_answer) {
+  using namespace std::string_literals;
+  PatientService service;
+  DoorWorld world{&service, with_all()};
+  UdpTalk client{world.door->memcache()};
+  const std::string head = "\0\7\0\0\0\1\0\0"s;
+  client.send(head + "set a 0 60 1\r\n1\r\nset b 0 60 1\r\n2\r\n");
+  for (std::size_t i = 0; i < 2; ++i) {
+    service.wait_for(i + 1);
+    service.answer(i);
+  }
+  BOOST_TEST(client.receive() == head + "STORED\r\nSTORED\r\n");
+}
+
+BOOST_AUTO_TEST_CASE(the_list_of_clients_has_all_that_are_connected) {
+  DoorWorld world{with_all()};
+  TcpTalk asker{world.door->resp()};
+  const auto is_listed = [&asker] {
+    const std::size_t bytes = std::stoul(asker.ask("CLIENT LIST\r\n").substr(1));
+    return asker.receive(bytes + 2).find(" name=other ") != std::string::npos;
+  };
+  TcpTalk other{world.door->resp()};
+  BOOST_TEST(other.ask("CLIENT SETNAME other\r\n") == "+OK\r\n");
+  BOOST_TEST(is_listed());
+  other.reset();
+  BOOST_TEST(eventually([&] { return !is_listed(); }));
+}
+
+BOOST_AUTO_TEST_CASE(the_totals_of_info_can_be_reset) {
+  DoorWorld world{with_all()};
+  TcpTalk client{world.door->resp()};
+  BOOST_TEST(client.ask("CONFIG RESETSTAT\r\n") == "+OK\r\n");
+  const std::string info = client.receive(std::stoul(client.ask("INFO\r\n").substr(1)));
+  BOOST_TEST(info.find("received:0\r\ntotal_commands_processed:1\r\n") != std::string::npos, info);
 }
 
 BOOST_AUTO_TEST_CASE(what_is_over_goes_though_nobody_reads_it) {

@@ -87,12 +87,15 @@ class Talk : public Owner {
   bool may_go_on() override { return true; }
   void malformed(std::size_t) override { ++malformed_requests; }
   std::uint64_t now_ms() override { return now; }
+  Duration cpu_time() override { return used += time_of_a_look; }
 
   WorldStore& store;
   Protocol conversation;
   Conversation::State state = Conversation::State::hungry;
   Bytes answered;
   std::uint64_t now = 1'000'000;
+  Duration used{};
+  Duration time_of_a_look{};  // the processor time that passes when it is read
   int malformed_requests = 0;
 
  private:

@@ -7,6 +7,15 @@
 namespace kv::commands {
 BOOST_AUTO_TEST_SUITE(commands_glob)
 
+namespace {
+
+bool matches(ByteView pattern, ByteView text) {
+  Budget endless{[] { return Duration{}; }};
+  return matches_glob(pattern, text, endless);
+}
+
+}  // namespace
+
 BOOST_AUTO_TEST_CASE(patterns_match_as_redis_matches_them) {
   for (const auto& [pattern, text] : {std::pair{"*", ""},
                                       {"*", "abc"},
@@ -22,7 +31,7 @@ BOOST_AUTO_TEST_CASE(patterns_match_as_redis_matches_them) {
                                       {"*a*b", "xaxbxb"},
                                       {"[a", "a"},
                                       {"a**", "a"}}) {
-    BOOST_TEST(matches_glob(pattern, text), pattern << " matches " << text);
+    BOOST_TEST(matches(pattern, text), pattern << " matches " << text);
   }
   for (const auto& [pattern, text] : {std::pair{"", "a"},
                                       {"?", ""},
@@ -33,7 +42,7 @@ BOOST_AUTO_TEST_CASE(patterns_match_as_redis_matches_them) {
                                       {"h[^e]llo", "hello"},
                                       {"a\\*b", "axb"},
                                       {"*a", "ab"}}) {
-    BOOST_TEST(!matches_glob(pattern, text), pattern << " does not match " << text);
+    BOOST_TEST(!matches(pattern, text), pattern << " does not match " << text);
   }
 }
 
@@ -42,7 +51,7 @@ BOOST_AUTO_TEST_CASE(many_stars_take_no_longer_than_few) {
   for (int i = 0; i < 500; ++i) {
     pattern += "a*";
   }
-  BOOST_TEST(!matches_glob(pattern + "b", std::string(20'000, 'a')));
+  BOOST_TEST(!matches(pattern + "b", std::string(20'000, 'a')));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -167,6 +167,12 @@ BOOST_AUTO_TEST_CASE(what_is_no_request_is_told_so) {
         {"verbosity 1 2 3", "ERROR,"}});
 }
 
+BOOST_AUTO_TEST_CASE(a_set_whose_length_is_no_number_stores_nothing) {
+  World world;
+  BOOST_TEST(world.talk.ask("set k 0 0 -1\r\n") == "CLIENT_ERROR bad command line format\r\n");
+  BOOST_TEST(!world.store.store.get("k"));
+}
+
 BOOST_AUTO_TEST_CASE(stats_tell_of_the_store) {
   World world;
   const std::string stats = world.talk.ask("set a 0 0 1\r\nx\r\nstats \r\n");
@@ -211,7 +217,7 @@ BOOST_AUTO_TEST_CASE(meta_commands) {
         {"ms a 1 MA\r\nx", "HD,"},
         {"ms b 1 MR\r\nx", "NS,"},
         {"ms a 1 q\r\nx", ""},
-        {"mg YQ== b k v", "VA 1 b kYQ==,x,"},
+        {"mg YQ== b k v", "VA 1 kYQ== b,x,"},
         {"ma n", "NF,"},
         {"ma n N0 J13 v", "VA 2,13,"},
         {"ma n D7 v", "VA 2,20,"},
@@ -219,7 +225,7 @@ BOOST_AUTO_TEST_CASE(meta_commands) {
         {"mg new N30 v", "VA 0 W,,"},
         {"md a q", ""},
         {"md a", "NF,"},
-        {"md a q", ""}});
+        {"md a q", "NF,"}});
 }
 
 BOOST_AUTO_TEST_CASE(the_password_comes_with_the_first_set) {

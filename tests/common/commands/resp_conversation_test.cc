@@ -317,6 +317,25 @@ BOOST_AUTO_TEST_CASE(what_stands_between_multi_and_exec_happens_together) {
         {"EXISTS s b", ":2,"}});
 }
 
+BOOST_AUTO_TEST_CASE(lists_and_counts_of_keys_show_the_changes_of_their_transaction) {
+  goes({{"MSET a 1 b 1", "+OK,"},
+        {"MULTI\nDEL a b\nSET c 1\nKEYS *\nSCAN 0\nDBSIZE\nRANDOMKEY\nEXEC",
+         "+OK,+QUEUED,+QUEUED,+QUEUED,+QUEUED,+QUEUED,+QUEUED,"
+         "*6,:2,+OK,*1,$1,c,*2,$1,0,*1,$1,c,:1,$1,c,"}});
+}
+
+BOOST_AUTO_TEST_CASE(a_key_that_only_an_earlier_run_has_found_absent_is_still_erased) {
+  World world{true};
+  world.store.store.put("a", "1");
+  world.talk.send("MULTI\nRENAME a b\nDEL b\nEXEC\n");
+  BOOST_REQUIRE(world.store.waiting.size() == 2U);  // the first run reads both keys
+  world.store.answer_next();
+  world.store.answer_next();
+  world.store.store.put("b", "2");
+  world.talk.ask("");
+  BOOST_TEST(world.store.store.size() == 0U);
+}
+
 BOOST_AUTO_TEST_CASE(exec_does_nothing_if_a_watched_key_was_changed) {
   for (const bool late : {false, true}) {
     World world{late};

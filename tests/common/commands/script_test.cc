@@ -1,6 +1,7 @@
 #include "common/commands/script.h"
 
 #include <string>
+#include <vector>
 
 #include <boost/test/unit_test.hpp>
 
@@ -28,6 +29,17 @@ struct World {
   WorldStore store;
   RespTalk talk{store, server};
 };
+
+/// After a write, the script meets the limit with these words.
+void is_stopped(const std::string& script, const char* words, Duration time_of_a_look) {
+  World world;
+  world.talk.time_of_a_look = time_of_a_look;
+  const std::string answer = world.eval("redis.call('set', 'a', 1) " + script).substr(0, 200);
+  BOOST_TEST((answer.starts_with("-ERR ") && answer.find(words) != std::string::npos),
+             script << ": " << answer);
+  BOOST_TEST(world.store.store.size() == 0U, script);
+  BOOST_TEST(world.eval("return 1") == ":1\r\n");
+}
 
 constexpr const char* release =
     "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end return 0";
@@ -70,10 +82,16 @@ BOOST_AUTO_TEST_CASE(values_go_both_ways_as_redis_converts_them) {
   BOOST_TEST(world.eval("return {KEYS[1], ARGV[1]}", "1 k v") == "*2\r\n$1\r\nk\r\n$1\r\nv\r\n");
 }
 
+BOOST_AUTO_TEST_CASE(a_number_keeps_17_digits_in_a_command) {
+  World world;
+  world.eval("redis.call('set', 'a', 1700000000123456)");
+  BOOST_TEST((world.store.store.get("a") == "1700000000123456"));
+}
+
 BOOST_AUTO_TEST_CASE(errors_are_told) {
   World world;
-  BOOST_TEST(world.eval("return redis.call('incr')").starts_with("-ERR wrong number of arguments"));
-  BOOST_TEST(world.eval("return redis.pcall('incr')").starts_with("-ERR wrong number"));
+  BOOST_TEST(world.eval("return redis.call('incr')").starts_with("-ERR Wrong number of args"));
+  BOOST_TEST(world.eval("return redis.pcall('incr')").starts_with("-ERR Wrong number"));
   BOOST_TEST(world.eval("return redis.call('auth', 'x')").find("not allowed") != std::string::npos);
   BOOST_TEST(world.eval("error('oh')").starts_with("-ERR "));
   BOOST_TEST(world.eval("not lua").starts_with("-ERR "));
@@ -92,21 +110,107 @@ BOOST_AUTO_TEST_CASE(a_script_that_reads_what_is_not_known_yet_runs_again) {
   BOOST_TEST((world.store.store.get("d") == "cx"));
 }
 
-BOOST_AUTO_TEST_CASE(a_script_has_limits) {
-  World world;
-  BOOST_TEST(world.eval("while true do end").find("takes too long") != std::string::npos);
-  BOOST_TEST(world.eval("while true do pcall(function() while true do end end) end")
-                 .find("takes too long") != std::string::npos);
-  BOOST_TEST(world.eval("return string.rep('x', 100000000)").find("memory") != std::string::npos);
-  BOOST_TEST(world.eval("local t = {} t[1] = t return t").find("stack limit") != std::string::npos);
+BOOST_AUTO_TEST_CASE(a_script_that_runs_again_draws_the_same_numbers_and_the_next_one_others) {
+  World world{true};
+  const std::string claim = "repeat until redis.call('setnx', math.random(1e9), 1) == 1 return 1";
+  BOOST_TEST(world.eval(claim) == ":1\r\n");
+  BOOST_TEST(world.store.store.size() == 1U);
+  BOOST_TEST(world.eval("return math.random(1e9)") != world.eval("return math.random(1e9)"));
 }
 
-BOOST_AUTO_TEST_CASE(a_script_reaches_no_file_and_loads_no_code) {
+BOOST_AUTO_TEST_CASE(pcall_does_not_keep_a_script_running_that_waits_for_a_key) {
+  World world{true};
+  BOOST_TEST(world.eval("repeat until pcall(redis.call, 'get', 'a') return 1") == ":1\r\n");
+}
+
+BOOST_AUTO_TEST_CASE(a_script_that_raises_an_error_keeps_its_writes) {
+  World world;
+  BOOST_TEST(
+      world.eval("redis.call('set', 'a', 1) error('oh')").starts_with("-ERR user_script:1: oh"));
+  BOOST_TEST((world.store.store.get("a") == "1"));
+}
+
+BOOST_AUTO_TEST_CASE(a_read_only_script_writes_nothing) {
+  World world;
+  BOOST_TEST(world.talk.ask("EVAL_RO \"redis.call('set', 'a', 1)\" 0\n")
+                 .starts_with("-ERR Write commands are not allowed"));
+  BOOST_TEST(!world.store.store.get("a"));
+}
+
+BOOST_AUTO_TEST_CASE(a_script_with_too_many_steps_writes_nothing) {
+  for (const char* const script :
+       {"while true do end", "while true do pcall(function() while true do end end) end",
+        "local function f() while true do end end xpcall(f, f)",
+        "xpcall(error, function() while true do end end) return 1",
+        "coroutine.resume(coroutine.create(function() while true do end end))",
+        "table.insert({}, -2e9, 1)"}) {
+    is_stopped(script, "takes too long", {});
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_script_that_is_slow_in_few_steps_writes_nothing) {
+  for (const char* const script :
+       {"string.find(string.rep('x', 100000), '(.-)=(.-);')",
+        "string.gsub(string.rep('(', 100000), '%b()', '')",
+        "local s = string.rep('x', 1e6) for i = 1, 1e5 do local _ = s < s end",
+        "local s, t = string.rep('x', 1e6), {} for i = 1, 1e3 do t[i] = s end table.sort(t)",
+        "loadstring('return ' .. string.rep('x or ', 60000) .. '1')",
+        "redis.call('set', 'b', string.rep('x', 1e6)) for i = 1, 1e5 do redis.call('strlen', 'b') "
+        "end"}) {
+    is_stopped(script, "takes too long", Budget::time_max / 20);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_script_that_needs_too_much_memory_writes_nothing) {
+  const std::string tree = "local t = {string.rep('x', 1e5)} for i = 1, 9 do t = {t, t, t, t} end ";
+  for (const std::string& script : std::vector<std::string>{
+           "pcall(string.rep, 'x', 1e8)",
+           "local s = 'x' pcall(function() while true do s = s .. s end end)",
+           "local s = string.rep('x', 1e6) for i = 1, 3000 do redis.call('set', i, s) end",
+           tree + "return t", tree + "cjson.encode(t)", tree + "cmsgpack.pack(t)",
+           "cjson.decode('[' .. string.rep('[],', 1e6) .. '1]')"}) {
+    is_stopped(script, "32 MiB", {});
+  }
+}
+
+BOOST_AUTO_TEST_CASE(nothing_in_a_script_overflows_the_stack) {
+  is_stopped("string.find(string.rep('x', 4e5), string.rep('.?', 4e5))", "a pattern has at most",
+             {});
+  World world;
+  BOOST_TEST(world.eval("local t = {} t[1] = t return t").find("stack limit") != std::string::npos);
+  for (const char* const script :
+       {"unpack({}, -2, 2^31 - 1)", "cmsgpack.unpack(string.rep(string.char(0x91), 1e5))",
+        "cjson.decode_max_depth(1e9) cjson.decode(string.rep('[', 1e5))",
+        "local function f() string.gsub('a', '.', f) end f()"}) {
+    BOOST_TEST(world.eval(script).starts_with("-ERR "), script);
+  }
+  BOOST_TEST(world.eval("return bit.tohex(255, -2^31)") == "$8\r\n000000FF\r\n");
+  BOOST_TEST(world.eval("return string.rep('', 2^31 - 1)") == "$0\r\n\r\n");
+}
+
+BOOST_AUTO_TEST_CASE(a_script_leaves_nothing_to_the_next) {
+  World world;
+  const std::string look =
+      "return {rawget(_G, 'x') or 0, math.x or 0, ('').x or 0, #KEYS, cjson.encode(1 / 3)}";
+  const std::string before = world.eval(look);
+  BOOST_TEST(before.starts_with("*5\r\n:0\r\n:0\r\n:0\r\n:0\r\n"));
+  for (const char* const script :
+       {"x = 1", "math.x = 1", "rawset(_G, 'x', 1)", "rawset(math, 'x', 1)", "KEYS[1] = 1",
+        "getmetatable('').__index.x = 1", "getfenv(print or type).x = 1", "setfenv(0, {x = 1})",
+        "setmetatable(math, {__index = {x = 1}})", "select(2, pairs(math)).x = 1",
+        "cjson.encode_number_precision(2)"}) {
+    world.eval(script);
+    BOOST_TEST(world.eval(look) == before, script);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_script_reaches_no_file_and_loads_no_compiled_code) {
   World world;
   for (const std::string name :
-       {"dofile", "loadfile", "load", "loadstring", "io", "os", "require", "package", "debug"}) {
-    BOOST_TEST(world.eval("return " + name + " == nil") == ":1\r\n", name);
+       {"dofile", "loadfile", "load", "io", "os", "require", "package", "debug"}) {
+    BOOST_TEST(world.eval("return rawget(_G, '" + name + "') == nil") == ":1\r\n", name);
   }
+  BOOST_TEST(world.eval("return loadstring(string.dump(function() end)) == nil") == ":1\r\n");
 }
 
 BOOST_AUTO_TEST_SUITE_END()
