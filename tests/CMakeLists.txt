@@ -114,6 +114,12 @@ foreach(name rude_clients rude_servers)
   set_tests_properties(lives.${name} PROPERTIES PROCESSORS 2)
 endforeach()
 
+# The same random requests to Quintet and to the server that it imitates.
+foreach(name redis memcached)
+  check(oracles.${name} "oracles;deep" tests/oracles/beside_${name}.py $<TARGET_FILE_DIR:phase1_server> --seeds 60)
+  set_tests_properties(oracles.${name} PROPERTIES PROCESSORS 2)
+endforeach()
+
 # The commands of the manual. The deep tests type them in one fresh clone, and need the usual ports.
 set(python python3 -B)
 check(pages.names pages ${python} tests/pages/names_test.py)

@@ -1,0 +1,225 @@
+#!/usr/bin/env python3
+"""Sends the same random requests to redis-server and to Quintet, and compares answers and contents.
+
+What may differ is in DIFFERENCES, which is also the table in docs/REDIS.md.
+"""
+import hashlib
+import sys
+
+sys.dont_write_bytecode = True
+
+import lua_scripts  # noqa: E402
+import servers  # noqa: E402
+from redis_requests import COMMANDS, KEYS, Requests  # noqa: E402
+from resp import Client, Value, words_of  # noqa: E402
+from servers import require  # noqa: E402
+
+SAME = "Quintet answers as Redis does"
+STEPS = 300
+CLOCK_SLACK_S = 400  # the ends of items are 1,000 s apart
+TIMES = {b"ttl": 1, b"expiretime": 1, b"pttl": 1000, b"pexpiretime": 1000}  # the unit of their answers
+
+# Each row of the manual, with requests whose last answer shows it. None: it needs several clients at once.
+DIFFERENCES = {
+    "other commands": [["lpush", "list", 1]],
+    "databases": [["select", 1]],
+    "keys": [["set", "", 1]],
+    "values and hashes": [["setrange", "long", 2**20, "x"]],
+    "keys of one write": [["mset", *range(2 * 1025)]],
+    "reads of several keys": None,
+    "pipelines in phase 3": None,
+    "`WATCH`": [["set", "w", 1], ["watch", "w"], ["set", "w", 1], ["multi"], ["exec"]],
+    "`FLUSHDB` `FLUSHALL`": [["multi"], ["flushall"], ["exec"]],
+    "order": [["hset", "ordered", "b", 1, "a", 1], ["hkeys", "ordered"]],
+    "two faults": [["set", "text", 1], ["hincrby", "text", "f", "x"]],
+    "words of errors": [["script", "flush", "x"]],
+    "`CLIENT` `CONFIG` `COMMAND` `INFO`": [["config", "get", "port"]],
+    "scripts": [["eval", "return type(struct)", 0]],
+    "`EVALSHA`": None,
+}
+
+# Errors for the same fault that begin with these words, in Redis and in Quintet.
+OTHER_WORDS = [
+    (b"ERR string exceeds maximum allowed size", b"ERR string exceeds maximum allowed size"),
+    (b"ERR SCRIPT FLUSH only support", b"ERR syntax error"),
+    (b"ERR syntax error", b"ERR only CLIENT TRACKING OFF"),
+    (b"ERR Error compiling script", b"ERR Error compiling script (new function): it is no text"),
+]
+# Quintet checks a request's options and the type of its key first.
+FOUND_FIRST = (b"ERR syntax error", b"WRONGTYPE")
+FOUND_LATER = (b"ERR value is", b"ERR invalid", b"ERR offset", b"ERR decrement", b"WRONGTYPE", b"ERR wrong number",
+               b"ERR syntax error")
+
+
+def comparable(words, answer):
+    """Without the order of fields and keys, and what names a connection."""
+    name = words[0].lower()
+    if answer.kind not in "*%" or answer.content is None:
+        return answer
+    parts = answer.content
+    if name in (b"hgetall", b"hello"):
+        pairs = zip(parts[::2], parts[1::2])
+        return Value(answer.kind, sorted(pair for pair in pairs if name != b"hello" or pair[0].content != b"id"))
+    if name == b"hscan":
+        return parts[0], comparable([b"hgetall"], parts[1])
+    return Value(answer.kind, sorted(parts)) if name in (b"keys", b"hkeys", b"hvals") else answer
+
+
+def agree(words, theirs, ours):
+    name = words[0].lower()
+    if theirs.kind == ours.kind == ":" and name in TIMES and min(theirs.content, ours.content) > 0:
+        is_date = theirs.content > 3_000_000_000 * TIMES[name] and b"time" in name
+        return abs(theirs.content - ours.content) <= (0 if is_date else CLOCK_SLACK_S * TIMES[name])
+    if theirs.kind == ours.kind == "-" and theirs != ours:
+        return (any(theirs.content.startswith(a) and ours.content.startswith(b) for a, b in OTHER_WORDS)
+                or ours.content.startswith(FOUND_FIRST) and theirs.content.startswith(FOUND_LATER))
+    if ours.kind == "-" and theirs.kind != "-" and name in (b"hscan", b"getex") and len(words) > 3:
+        # Redis reads the options only if the key exists.
+        is_absent = theirs.content in (None, b"") or name == b"hscan" and theirs.content[1].content == ()
+        return is_absent and ours.content.startswith((b"ERR syntax", b"ERR value is not an int", b"ERR invalid expire"))
+    return comparable(words, theirs) == comparable(words, ours)
+
+
+class Pair:
+    """One connection to each server."""
+
+    def __init__(self, run, connects):
+        self.run = run
+        self.redis, self.quintet = (Client(connect()) for connect in connects)
+
+    def answers(self, requests):
+        self.run.story[1:] = self.run.story[1:][-8:]
+        self.run.tell(" | ".join(str(words_of(request))[:400] for request in requests))
+        return list(zip(self.redis.pipeline(requests), self.quintet.pipeline(requests)))
+
+    def compare(self, request, theirs, ours):
+        require(agree(words_of(request), theirs, ours), SAME, f"{request}\n    Redis: {theirs}\n  Quintet: {ours}")
+
+    def pipeline(self, requests):
+        for request, answers in zip(requests, self.answers(requests)):
+            self.compare(request, *answers)
+
+
+class Comparison:
+    def __init__(self, run):
+        flags = ["--port", "0", "--unixsocket", "socket", "--save", "", "--hash-max-listpack-value", "1000"]
+        connects = servers.start_original(run, "redis-server", flags), servers.start_quintet(run, "resp")
+        self.run, self.random = run, run.random
+        self.requests = Requests(run.random)
+        self.pair, self.other = Pair(run, connects), Pair(run, connects)
+        self.changes = 0
+
+    def commands(self):
+        self.pair.pipeline([self.requests.about_keys() for _ in range(self.random.randint(1, 4))])
+
+    def server_command(self):
+        request = self.requests.about_the_server()
+        # Redis keeps the name of a HELLO that it refuses.
+        self.pair.pipeline([request] + [["client", "setname", "new"]] * (request[0] == "hello" and len(request) > 4))
+
+    def transaction(self):
+        if self.run.chance(0.4):
+            self.pair.pipeline([["watch", *self.requests.fill(["*", "key"])]])
+            self.changes += 1
+            self.other.pipeline([["set", *self.requests.key(), f"change {self.changes}"]] * self.run.chance(0.7))
+        queued = [self.requests.about_keys() for _ in range(self.random.randint(0, 5))]
+        queued += [self.random.choice([["multi"], ["watch", "a"], ["nonsense"], ["unwatch"]])] * self.run.chance(0.1)
+        ending = self.random.choice([["exec"]] * 8 + [["discard"], ["reset"], ["exec", "more"]])
+        answers = self.pair.answers([["multi"], *queued, ending])
+        for request, both in zip([["multi"], *queued], answers):
+            self.pair.compare(request, *both)
+        theirs, ours = answers[-1]
+        if {theirs.kind, ours.kind} != {"*"} or not 0 < len(theirs.content or ()) == len(ours.content or ()):
+            return self.pair.compare(ending, theirs, ours)
+        done = [request for request, both in zip(queued, answers[1:]) if both[0].content == b"QUEUED"]
+        for request, *both in zip(done, theirs.content, ours.content):
+            self.pair.compare(request, *both)
+
+    def command_in_script(self):
+        request = self.requests.about_keys()
+        version = 2 if request[0].lower() == "hgetall" else self.random.choice([2, 3])
+        script = f"redis.setresp({version}) return redis.{self.random.choice(['call', 'pcall'])}(unpack(ARGV))"
+        [both] = self.pair.answers([[self.random.choice(["eval", "eval", "eval_ro"]), script, 0, *request]])
+        self.pair.compare(request, *both)
+
+    def script(self):
+        text, arguments = lua_scripts.any_script(self.random)
+        name = hashlib.sha1(text.encode()).hexdigest()
+        by_name = self.random.choice(["evalsha", "evalsha_ro"])
+        keys = self.requests.mostly(0, [-1, 9, b"x"]) if self.run.chance(0.2) else [1, "a"]
+        self.pair.pipeline(self.random.choice([
+            [["eval", text, *keys, *arguments]],
+            [["eval", text, *keys, *arguments], ["script", "exists", name, "x"]],
+            [["eval_ro", text, *keys, *arguments]],
+            [["script", "load", text], [by_name, name.upper(), *keys, *arguments]],
+            [["script", "flush", *self.requests.options(["async", "sync"])], ["evalsha", name, 0]],
+        ]))
+
+    def scan(self):
+        options = self.requests.scan_options()
+        self.run.tell(f"a whole scan with {options}")
+        theirs, ours = (whole_scan(client, options) for client in (self.pair.redis, self.pair.quintet))
+        self.pair.compare(["scan"], theirs, ours)
+
+    def random_key(self):
+        key = self.pair.quintet.ask("randomkey")
+        keys = self.pair.redis.ask("keys", "*").content
+        require(key in keys or not keys and not key.content, SAME, f"RANDOMKEY gave {key} of {keys}")
+
+    def contents(self):
+        reads = [[name, key] for key in KEYS for name in ("type", "get", "hgetall", "pexpiretime")]
+        self.other.pipeline([["keys", "*"], *reads, ["dbsize"]])
+
+    def table(self):
+        """Quintet declares each command as Redis does, and this test knows all of them."""
+        names = [name.content.decode() for name in self.other.quintet.ask("command", "list").content]
+        for name in set(names) - {"client|setinfo"}:  # of Redis 7.2
+            theirs, ours = (declaration(client, name) for client in (self.other.redis, self.other.quintet))
+            require(theirs == ours or name == "command|list", SAME, f"{name} is {theirs} in Redis, {ours} here")
+        unknown = {name.split("|")[0] for name in names} - {name for name, _ in COMMANDS} - set("""
+            auth client command config dbsize discard eval eval_ro evalsha evalsha_ro exec flushall flushdb hello info
+            multi quit randomkey reset scan script select time unwatch watch""".split())
+        require(not unknown, "every command is compared", f"no request has {unknown}")
+        [(theirs, ours)] = self.other.answers([["time"]])
+        apart_s = abs(int(theirs.content[0].content) - int(ours.content[0].content))
+        require(apart_s < CLOCK_SLACK_S, SAME, f"TIME is {ours}")
+
+    def differences(self):
+        rule = "the manual lists the differences"
+        listed = servers.differences_in_manual("What differs from Redis")
+        require(listed == set(DIFFERENCES), rule, f"only one of the lists has {listed ^ set(DIFFERENCES)}")
+        for row, requests in DIFFERENCES.items():
+            if requests:
+                theirs, ours = self.other.answers([["reset"], *requests])[-1]
+                require(theirs != ours, rule, f"'{row}' is no difference any more")
+        self.other.pipeline([["quit"]])
+
+
+def whole_scan(client, options):
+    cursor, keys = 0, set()
+    while cursor != b"0":
+        page = client.ask("scan", cursor, *options)
+        if page.kind == "-":
+            return page
+        cursor = page.content[0].content
+        keys.update(page.content[1].content)
+    return Value("*", sorted(keys))
+
+
+def declaration(client, name):
+    _, words, flags, *key_places = client.ask("command", "info", name).content[0].content[:6]
+    return words, key_places, {flag.content for flag in flags.content} & {b"write", b"noscript"}
+
+
+def play(run):
+    comparison = Comparison(run)
+    for _ in range(STEPS):
+        getattr(comparison, run.pick(commands=30, transaction=10, command_in_script=10, script=35, server_command=8,
+                                     scan=3, random_key=2, contents=2))()
+    comparison.contents()
+    comparison.table()
+    comparison.differences()
+
+
+if __name__ == "__main__":
+    servers.main(play, __doc__)

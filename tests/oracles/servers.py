@@ -1,0 +1,48 @@
+"""Starts Quintet and the server that it imitates, for one seed."""
+import pathlib
+import re
+import socket
+import subprocess
+import sys
+import time
+
+sys.path.append(str(pathlib.Path(__file__).parent.parent / "lives"))
+
+import seeds  # noqa: E402
+
+MANUAL = pathlib.Path(__file__).parent.parent.parent / "docs" / "REDIS.md"
+main, require = seeds.main, seeds.require
+
+
+def start_quintet(run, protocol):
+    """A server of any phase; a replica is its cluster's only one. Returns a function that connects."""
+    phase = run.random.choice([1, 1, 2, 3, 4, 5])
+    flags = ["--tcp", "off", "--udp", "off", "--http", "off", f"--{protocol}", 0, "--log", "server.log"]
+    flags += ["--rpc", 0] * (phase > 1)
+    flags += ["--data", "data", "--sync", "never"] if phase > 2 else ["--threads", run.random.randint(1, 3)]
+    ready = run.start(f"phase{phase}_server", flags, stdout=subprocess.PIPE).stdout.readline().decode()
+    port = re.search(rf"{protocol}=127.0.0.1:(\d+)", ready)
+    require(port, "a server starts", f"it printed {ready!r}")
+    return lambda: run.keep(socket.create_connection(("127.0.0.1", int(port[1])), run.timeout_s))
+
+
+def start_original(run, program, flags):
+    """`flags` make it listen on the file `socket` alone. Returns a function that connects."""
+    process = subprocess.Popen([program, *flags], cwd=run.folder, stdout=subprocess.DEVNULL)
+    run.processes.append(process)
+
+    def connect():
+        deadline = time.monotonic() + run.timeout_s
+        link = run.keep(socket.socket(socket.AF_UNIX))
+        while link.connect_ex(str(run.folder / "socket")) != 0:
+            require(process.poll() is None and time.monotonic() < deadline, f"{program} starts", "it does not listen")
+            time.sleep(0.005)
+        link.settimeout(run.timeout_s)
+        return link
+    return connect
+
+
+def differences_in_manual(heading):
+    """The first column of the table under this heading."""
+    section = MANUAL.read_text().partition(f"\n### {heading}\n")[2].partition("\n#")[0]
+    return set(re.findall(r"^\| (.+?) \|", section, re.MULTILINE)[1:])
