@@ -9,12 +9,23 @@
 
 namespace kv::sockets {
 
-/// The processor time that the calling thread has used. It costs a system call.
+inline Duration time_of(clockid_t clock) {
+  timespec time{};
+  check(::clock_gettime(clock, &time) == 0);
+  return std::chrono::duration_cast<Duration>(std::chrono::seconds{time.tv_sec} +
+                                              std::chrono::nanoseconds{time.tv_nsec});
+}
+
+/// The processor time that the calling thread has used, to some milliseconds. Reading it is a
+/// system call, so that happens only once in a tick of the kernel.
 inline Duration thread_time() {
-  timespec used{};
-  check(::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used) == 0);
-  return std::chrono::duration_cast<Duration>(std::chrono::seconds{used.tv_sec} +
-                                              std::chrono::nanoseconds{used.tv_nsec});
+  static thread_local Duration tick{};
+  static thread_local Duration used{};
+  if (const Duration now = time_of(CLOCK_MONOTONIC_COARSE); now != tick) {
+    tick = now;
+    used = time_of(CLOCK_THREAD_CPUTIME_ID);
+  }
+  return used;
 }
 
 }  // namespace kv::sockets

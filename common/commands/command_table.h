@@ -17,13 +17,12 @@
 #include <vector>
 
 #include "common/commands/client_list.h"
+#include "common/commands/script.h"
 #include "common/commands/transaction.h"
 #include "common/core/bytes.h"
 #include "common/wire/resp.h"
 
 namespace kv::commands {
-
-class ScriptCache;
 
 /// The version whose commands and answers these are. Libraries choose their requests by it.
 inline constexpr std::string_view redis_version = "7.0.15";
@@ -50,6 +49,7 @@ struct Client {
   std::uint64_t request = 0;  // rises with each
   std::string library;        // of CLIENT SETINFO
   std::string library_version;
+  ScriptChanges scripts;   // of this request
   bool is_listed = false;  // Server::clients has its current line()
 
   /// As in CLIENT INFO and CLIENT LIST.

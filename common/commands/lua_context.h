@@ -30,8 +30,12 @@ struct LuaContext {
   int version = 2;                      // of the answers that the script gets: redis.setresp()
   std::optional<std::uint64_t> random;  // the state of math.random(), from its first call on
   int steps = 0;
+  std::size_t collect_at_bytes = 0;
 
   Budget& budget() const { return call->items.budget(); }
+  /// A step can touch all of the script's memory: it compares two strings, walks a table or
+  /// collects the garbage. So the more memory a script has, the more often the clock is read.
+  std::size_t work_of_a_step() const { return bytes / 16; }
   /// The run does not count: it needs a key that is not known yet, or the request is refused.
   /// From then on every call raises an error, so pcall() can't keep the script running.
   bool is_stopped() const { return call->items.misses() || call->items.has_failed(); }
@@ -63,13 +67,6 @@ inline void spend(lua_State* lua, std::size_t work) {
   if (!context_of(lua).budget().spend(work)) {
     raise_if_stopped(lua);
   }
-}
-
-/// For steps that can touch all of the script's memory: one can compare two strings, walk a table
-/// or collect the garbage. So the more memory a script has, the more often the clock is read.
-inline void spend_steps(lua_State* lua, std::size_t steps) {
-  constexpr std::size_t bytes_for_a_unit = 256;
-  spend(lua, steps * (context_of(lua).bytes / bytes_for_a_unit));
 }
 
 /// It does not return if the script has no room for so many more bytes.

@@ -46,7 +46,7 @@ void count_json(lua_State* lua, int depth, std::size_t& bytes) {
   bytes += number_bytes_max + text.size() + escape_bytes_more * static_cast<std::size_t>(escapes);
   need_room(lua, bytes);
   if (lua_istable(lua, -1)) {
-    spend_steps(lua, 1);
+    spend(lua, context_of(lua).work_of_a_step());
     for (lua_pushnil(lua); lua_next(lua, -2) != 0;) {
       count_json(lua, depth + 1, bytes);
       lua_pop(lua, 1);

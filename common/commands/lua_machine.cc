@@ -3,6 +3,7 @@
 #include <cstdlib>
 #include <cstring>
 #include <new>
+#include <numeric>
 
 #include "common/commands/lua_values.h"
 #include "common/commands/script.h"
@@ -10,7 +11,7 @@
 namespace kv::commands {
 namespace {
 
-constexpr int steps_between_hooks = 100;
+constexpr int steps_between_hooks = 8;  // one step can take 0.2 s: it compares strings of zeros
 constexpr const char* chunk_name = "@user_script";
 
 // Fields of Lua's registry.
@@ -37,13 +38,19 @@ void* allocate(void* its_context, void* old, std::size_t old_bytes, std::size_t 
 
 /// Runs before each call of a function, and after some steps.
 void watch_script(lua_State* lua, lua_Debug* event) {
-  raise_if_stopped(lua);
-  if (event->event != LUA_HOOKCOUNT) {
-    return spend_steps(lua, 1);
+  LuaContext& context = context_of(lua);
+  if (context.bytes > context.collect_at_bytes) {
+    lua_gc(lua, LUA_GCCOLLECT, 0);  // Lua would let garbage use up the limit
+    context.collect_at_bytes = std::midpoint(context.bytes, context.bytes_max);
   }
-  spend_steps(lua, steps_between_hooks);
-  if ((context_of(lua).steps += steps_between_hooks) > script_steps_max) {
-    stop_script(lua, Budget::why_too_long);
+  const bool has_counted = event->event == LUA_HOOKCOUNT;
+  context.budget().spend(context.work_of_a_step() * (has_counted ? steps_between_hooks : 1));
+  if (has_counted && !context.is_stopped() &&
+      (context.steps += steps_between_hooks) > script_steps_max) {
+    context.budget().refuse(Budget::why_too_long);
+  }
+  if (context.is_stopped()) {
+    raise_if_stopped(lua);
   }
 }
 
@@ -184,6 +191,8 @@ bool LuaMachine::enter(Call& call, const Script& script, lua_CFunction function)
   context_.random.reset();
   context_.steps = 0;
   context_.bytes_max = context_.bytes + script_bytes_max;
+  context_.collect_at_bytes = std::midpoint(context_.bytes, context_.bytes_max);
+  context_.budget().spend(Budget::work_between_looks);  // starts its clock
   lua_sethook(lua_.get(), watch_script, LUA_MASKCOUNT | LUA_MASKCALL, steps_between_hooks);
   Entrance entrance{script};
   if (lua_cpcall(lua_.get(), function, &entrance) != 0 && !context_.is_stopped()) {

@@ -83,7 +83,7 @@ void pack_top(lua_State* lua, int depth);
 void pack_table(lua_State* lua, int depth) {
   constexpr unsigned short_max = 15;
   luaL_checkstack(lua, 4, "in cmsgpack.pack");
-  spend_steps(lua, 1);
+  spend(lua, context_of(lua).work_of_a_step());
   unsigned count = 0;
   lua_Number highest = 0;
   for (lua_pushnil(lua); lua_next(lua, -2) != 0; lua_pop(lua, 1), ++count) {

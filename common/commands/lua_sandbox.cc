@@ -3,6 +3,8 @@
 //
 // Lua 5.1 has no read-only tables. A script gets an empty view instead, whose metatable reads from
 // the real table. The functions that pass metatables by know these views.
+#include <algorithm>
+
 #include "common/commands/lua_context.h"
 #include "common/commands/lua_values.h"
 #include "common/commands/script.h"
@@ -145,14 +147,18 @@ const char* read_source(lua_State* lua, void* rest_of_text, std::size_t* bytes) 
 // --- loops in C that no hook sees ----------------------------------------------------------------
 
 int repeat_within_budget(lua_State* lua) {
-  const std::size_t bytes = string_argument(lua, 1).size();
-  const int times = luaL_checkint(lua, 2);
-  if (bytes == 0 || times <= 0) {
-    lua_pushliteral(lua, "");
-    return 1;
+  const ByteView text = string_argument(lua, 1);
+  const std::size_t bytes =
+      text.size() * static_cast<std::size_t>(std::max(luaL_checkint(lua, 2), 0));
+  need_room(lua, bytes);
+  spend(lua, bytes);
+  Bytes& all = context_of(lua).buffer;
+  all.reserve(bytes);
+  for (all = text.substr(0, bytes); all.size() < bytes;) {
+    all.append(all, 0, bytes - all.size());
   }
-  need_room(lua, bytes * static_cast<std::size_t>(times));
-  return call_guarded(lua);
+  push_string(lua, all);
+  return 1;
 }
 
 /// table.insert() and table.remove() move all elements after the position, even absent ones.
@@ -234,7 +240,8 @@ void open_other_libraries(lua_State* lua) {
   guard_function(lua, "remove", remove_within_budget);
   guard_function(lua, "sort", sort_within_budget);
   open_library(lua, luaopen_string);
-  guard_function(lua, "rep", repeat_within_budget);
+  lua_pushcfunction(lua, repeat_within_budget);
+  lua_setfield(lua, -2, "rep");
   add_pattern_functions(lua);
   open_library(lua, luaopen_math);
   add_random_functions(lua);

@@ -75,7 +75,7 @@ void write_value_in(lua_State* lua, wire::RespWriter& out, int depth);
 
 /// The table at the top as a map, or its keys as a set.
 void write_pairs(lua_State* lua, wire::RespWriter& out, int depth, bool is_map) {
-  spend_steps(lua, 1);
+  spend(lua, context_of(lua).work_of_a_step());
   std::size_t count = 0;
   for (lua_pushnil(lua); lua_next(lua, -2) != 0; lua_pop(lua, 1)) {
     ++count;

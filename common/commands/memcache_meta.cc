@@ -117,7 +117,8 @@ void append_flags(MemcacheCall& call, const Meta& meta, const Item& item) {
         if (item.ends_ms == 0) {
           out += " t-1";
         } else {
-          add_number('t', (item.ends_ms - std::min(item.ends_ms, call.items.now_ms())) / 1000);
+          add_number('t',
+                     (item.ends_ms - std::min(item.ends_ms, call.items.now_ms()) + 500) / 1000);
         }
         break;
       default:

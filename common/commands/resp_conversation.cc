@@ -169,6 +169,9 @@ bool RespConversation::done() {
       watched_.clear();
       break;
   }
+  if (server_.scripts != nullptr) {
+    client_.scripts.apply_to(*server_.scripts);
+  }
   list_client();
   if (client_.leaves) {
     finish("exit");
@@ -178,9 +181,11 @@ bool RespConversation::done() {
 
 void RespConversation::fail(const ReplyView& reply, Bytes& out) {
   if (std::exchange(after_, After::nothing) == After::end_queue) {
+    undo_queue();
     queue_.reset();
     watched_.clear();
   }
+  client_.scripts = {};
   steps_ = {};
   append_resp_error(reply, out);
 }
@@ -277,6 +282,14 @@ bool RespConversation::holds_as_watched(Call& call) const {
   return holds;
 }
 
+/// Takes back what an earlier run of the queue has changed about the client.
+void RespConversation::undo_queue() {
+  if (queue_) {
+    queue_->client.request = client_.request;
+    client_ = queue_->client;
+  }
+}
+
 void RespConversation::exec(Call& call) {
   if (call.size() > 1) {
     after_ = After::end_queue;
@@ -294,8 +307,7 @@ void RespConversation::exec(Call& call) {
     return call.out.null_array();
   }
   call.items.read_together();
-  queue_->client.request = client_.request;
-  client_ = queue_->client;  // an earlier run may have changed it
+  undo_queue();
   call.out.set_version(client_.version);
   call.out.array(queue_->commands.size());
   for (const Words& words : queue_->commands) {

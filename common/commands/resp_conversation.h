@@ -51,6 +51,7 @@ class RespConversation final : public Conversation {
   bool run_own(Call& call);
   void enqueue(const Call& call);
   void watch(Call& call);
+  void undo_queue();
   void exec(Call& call);
   bool holds_as_watched(Call& call) const;
 

@@ -54,4 +54,22 @@ void ScriptCache::clear() {
   bytes_ = 0;
 }
 
+std::shared_ptr<const std::string> ScriptChanges::find(const ScriptCache& cache,
+                                                       const std::string& name) const {
+  if (const auto found = added_.find(name); found != added_.end()) {
+    return found->second;
+  }
+  return clears_ ? nullptr : cache.find(name);
+}
+
+void ScriptChanges::apply_to(ScriptCache& cache) {
+  if (clears_) {
+    cache.clear();
+  }
+  for (const auto& [name, script] : added_) {
+    cache.add(name, *script);
+  }
+  *this = {};
+}
+
 }  // namespace kv::commands

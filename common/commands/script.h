@@ -43,4 +43,25 @@ class ScriptCache {
   std::size_t bytes_ = 0;
 };
 
+/// What one request does to the cache. It takes effect when the request does, so each run of the
+/// request finds the same scripts.
+class ScriptChanges {
+ public:
+  void add(const std::string& name, ByteView script) {
+    added_.emplace(name, std::make_shared<const std::string>(script));
+  }
+  void clear_cache() {
+    *this = {};
+    clears_ = true;
+  }
+  /// As `cache` will answer.
+  std::shared_ptr<const std::string> find(const ScriptCache& cache, const std::string& name) const;
+  /// Then there are no changes left.
+  void apply_to(ScriptCache& cache);
+
+ private:
+  bool clears_ = false;
+  std::map<std::string, std::shared_ptr<const std::string>> added_;
+};
+
 }  // namespace kv::commands

@@ -12,6 +12,10 @@ LuaMachine& machine_of_this_thread() {
   return machine;
 }
 
+std::shared_ptr<const std::string> find_script(const Call& call, const std::string& name) {
+  return call.client.scripts.find(*call.server.scripts, name);
+}
+
 /// Takes what stands before the next `end` from the front.
 ByteView take_until(ByteView& text, char end) {
   const ByteView word = text.substr(0, text.find(end));
@@ -72,14 +76,14 @@ std::optional<Script> script_of(Call& call, ByteView name, ByteView text) {
 
 /// Only a script that compiles gets a name. False: it has answered with an error.
 bool learn_script(Call& call, const std::string& name, ByteView text) {
-  if (call.server.scripts->find(name)) {
+  if (find_script(call, name)) {
     return true;
   }
   const std::optional<Script> script = script_of(call, name, text);
   if (!script || !machine_of_this_thread().compiles(call, *script)) {
     return false;
   }
-  call.server.scripts->add(name, text);
+  call.client.scripts.add(name, text);
   return true;
 }
 
@@ -127,7 +131,7 @@ void evalsha(Call& call) {
     return;
   }
   const std::string name = in_small_letters(call[1]);
-  const std::shared_ptr<const std::string> text = call.server.scripts->find(name);
+  const std::shared_ptr<const std::string> text = find_script(call, name);
   if (!text) {
     return call.out.error("NOSCRIPT No matching script. Please use EVAL.");
   }
@@ -143,7 +147,7 @@ void script_load(Call& call) {
 void script_exists(Call& call) {
   call.out.array(call.size() - 2);
   for (std::size_t i = 2; i < call.size(); ++i) {
-    call.out.integer(call.server.scripts->find(in_small_letters(call[i])) ? 1 : 0);
+    call.out.integer(find_script(call, in_small_letters(call[i])) ? 1 : 0);
   }
 }
 
@@ -151,7 +155,7 @@ void script_flush(Call& call) {
   if (call.size() > 3) {
     return call.out.error(syntax_error);
   }
-  call.server.scripts->clear();
+  call.client.scripts.clear_cache();
   call.out.ok();
 }
 

@@ -195,6 +195,27 @@ void select(Call& call) {
   }
 }
 
+/// `text` has sections that begin with a line `# Name`, and empty lines between them.
+std::string sections_asked_for(const Call& call, ByteView text) {
+  const auto is_asked = [&call](std::string_view name) {
+    return std::any_of(call.words.begin() + 1, call.words.end(), [name](ByteView word) {
+      return word.size() == name.size() && in_small_letters(word) == name;
+    });
+  };
+  const bool wants_all =
+      call.size() == 1 || is_asked("all") || is_asked("default") || is_asked("everything");
+  std::string chosen;
+  while (!text.empty()) {
+    const std::size_t gap = text.find("\r\n\r\n");
+    const ByteView section = text.substr(0, gap == ByteView::npos ? gap : gap + 2);
+    if (wants_all || is_asked(in_small_letters(section.substr(2, section.find('\r') - 2)))) {
+      chosen.append(chosen.empty() ? "" : "\r\n").append(section);
+    }
+    text.remove_prefix(std::min(section.size() + 2, text.size()));
+  }
+  return chosen;
+}
+
 void info(Call& call) {
   const std::optional<ScanPage> page = call.items.page({.keys_most = 0});
   if (!page) {
@@ -213,7 +234,7 @@ void info(Call& call) {
   if (page->items > 0) {
     text.append("db0:keys=").append(std::to_string(page->items)).append(",expires=0,avg_ttl=0\r\n");
   }
-  call.answer(text);
+  call.answer(sections_asked_for(call, text));
 }
 
 /// The answer is empty, because the server's settings are its flags.
@@ -230,8 +251,9 @@ void config_set(Call& call) {
   call.out.error("ERR the command line of the server sets it up; see --help there");
 }
 
+/// The same in each run, because a script may name a key after it.
 void time(Call& call) {
-  const std::uint64_t now_ms = call.items.now_ms();
+  const std::uint64_t now_ms = call.items.first_ms();
   call.out.array(2);
   call.out.bulk(std::to_string(now_ms / 1000));
   call.out.bulk(std::to_string(now_ms % 1000 * 1000));

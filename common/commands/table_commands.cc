@@ -103,6 +103,9 @@ void command_count(Call& call) {
 }
 
 void command_list(Call& call) {
+  if (call.size() > 2) {
+    return call.out.error("ERR COMMAND LIST takes no filter");
+  }
   call.out.array(all_commands().size());
   for (const CommandInfo& command : all_commands()) {
     call.out.bulk(command.name);
@@ -133,7 +136,7 @@ std::vector<CommandInfo> table_commands() {
   return {
       {"command", -1, describe_all, server},      {"command|count", 2, command_count, server},
       {"command|docs", -2, command_docs, server}, {"command|help", 2, help, server},
-      {"command|info", -2, command_info, server}, {"command|list", 2, command_list, server},
+      {"command|info", -2, command_info, server}, {"command|list", -2, command_list, server},
   };
 }
 

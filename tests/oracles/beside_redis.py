@@ -25,7 +25,7 @@ DIFFERENCES = {
     "databases": [["select", 1]],
     "keys": [["set", "", 1]],
     "values and hashes": [["setrange", "long", 2**20, "x"]],
-    "keys of one write": [["mset", *range(2 * 1025)]],
+    "keys of one request": [["mset", *range(2 * 1025)]],
     "reads of several keys": None,
     "pipelines in phase 3": None,
     "`WATCH`": [["set", "w", 1], ["watch", "w"], ["set", "w", 1], ["multi"], ["exec"]],
@@ -175,7 +175,7 @@ class Comparison:
         names = [name.content.decode() for name in self.other.quintet.ask("command", "list").content]
         for name in set(names) - {"client|setinfo"}:  # of Redis 7.2
             theirs, ours = (declaration(client, name) for client in (self.other.redis, self.other.quintet))
-            require(theirs == ours or name == "command|list", SAME, f"{name} is {theirs} in Redis, {ours} here")
+            require(theirs == ours, SAME, f"{name} is {theirs} in Redis, {ours} here")
         unknown = {name.split("|")[0] for name in names} - {name for name, _ in COMMANDS} - set("""
             auth client command config dbsize discard eval eval_ro evalsha evalsha_ro exec flushall flushdb hello info
             multi quit randomkey reset scan script select time unwatch watch""".split())

@@ -24,6 +24,15 @@ BOOST_AUTO_TEST_CASE(what_the_table_does_not_declare_is_refused_and_changes_noth
   }
 }
 
+BOOST_AUTO_TEST_CASE(info_has_only_the_sections_that_are_asked_for) {
+  WorldStore store{false};
+  const Server server;
+  RespTalk talk{store, server};
+  BOOST_TEST(talk.ask("INFO Keyspace persistence\n") ==
+             "$40\r\n# Persistence\r\nloading:0\r\n\r\n# Keyspace\r\n\r\n");
+  BOOST_TEST(talk.ask("INFO other\n") == "$0\r\n\r\n");
+}
+
 BOOST_AUTO_TEST_CASE(each_command_with_subcommands_lists_them) {
   WorldStore store{false};
   const Server server;

@@ -118,6 +118,30 @@ BOOST_AUTO_TEST_CASE(a_script_that_runs_again_draws_the_same_numbers_and_the_nex
   BOOST_TEST(world.eval("return math.random(1e9)") != world.eval("return math.random(1e9)"));
 }
 
+BOOST_AUTO_TEST_CASE(a_script_that_runs_again_sees_the_same_time) {
+  World world{true};
+  world.talk.send("EVAL \"redis.call('incr', redis.call('time')[1])\" 0\n");
+  world.talk.now += 5000;
+  world.talk.ask("");
+  BOOST_TEST((world.store.store.get("1000") == "1"));
+}
+
+BOOST_AUTO_TEST_CASE(each_run_of_a_transaction_finds_the_same_scripts) {
+  World world{true};
+  const std::string by_name = "EVALSHA " + sha1_of("return 1") + " 0\n";
+  BOOST_TEST(world.talk.ask("MULTI\n" + by_name + "SCRIPT LOAD 'return 1'\nGET a\nEXEC\n")
+                 .find("-NOSCRIPT") != std::string::npos);
+  BOOST_TEST(world.talk.ask("MULTI\n" + by_name + "SCRIPT FLUSH\nGET a\nEXEC\n")
+                 .ends_with("*3\r\n:1\r\n+OK\r\n$-1\r\n"));
+  BOOST_TEST(world.talk.ask(by_name).starts_with("-NOSCRIPT"));
+}
+
+BOOST_AUTO_TEST_CASE(garbage_does_not_use_up_the_memory_of_a_script) {
+  World world;
+  BOOST_TEST(world.eval("local s, t = string.rep('x', 1e6), {} for i = 1, 20 do t[i] = s .. i end "
+                        "for i = 1, 100 do local _ = i .. s end return #t") == ":20\r\n");
+}
+
 BOOST_AUTO_TEST_CASE(pcall_does_not_keep_a_script_running_that_waits_for_a_key) {
   World world{true};
   BOOST_TEST(world.eval("repeat until pcall(redis.call, 'get', 'a') return 1") == ":1\r\n");
