@@ -2,7 +2,7 @@
 # Measures our server and others in one run, as ratios: `make bench`, see docs/BENCHMARKS.md.
 #
 #   tools/bench.sh [--groups tcp,udp,clients,latency,log,memory,connections,
-#                   rpc,replicas,failover] [--seconds 3] [--rounds 5]
+#                   rpc,replicas,failover,commands] [--seconds 3] [--rounds 5]
 #                  [--items 1000000,10000000] [--keys 1000] [--accept-seconds 60]
 #
 # The tested server has one core, the load another. The servers of a comparison are started together
@@ -15,7 +15,7 @@ usage() { sed -n '2,11s/^# \{0,1\}//p' "$0"; }
 die() { echo "bench: $*" >&2; exit 1; }
 wrong() { echo "bench: $*" >&2; exit 2; }
 
-groups=tcp,udp,clients,latency,log,memory,connections,rpc,replicas,failover
+groups=tcp,udp,clients,latency,log,memory,connections,rpc,replicas,failover,commands
 seconds=3
 rounds=5
 items=1000000
@@ -37,9 +37,9 @@ for number in "$seconds" "$rounds" "$accept_seconds" "$keys" ${items//,/ }; do
 done
 for group in ${groups//,/ }; do
   case "$group" in
-    tcp | udp | clients | latency | log | memory | connections | rpc | replicas | failover) ;;
+    tcp | udp | clients | latency | log | memory | connections | rpc | replicas | failover | commands) ;;
     *) wrong "'$group' is no group: take tcp, udp, clients, latency, log, memory, connections, rpc," \
-         "replicas, failover" ;;
+         "replicas, failover, commands" ;;
   esac
 done
 
@@ -466,6 +466,15 @@ connections() {
     "$(awk -v s="$(field seconds <<<"$json")" 'BEGIN { printf "%.0f", 100000 / s }')" \
     "$(field errors <<<"$json")"
   stop_servers
+}
+
+commands() {
+  local words value least
+  printf "\nRedis's commands (ratios, %s rounds of %s s: median)\n" "$rounds" "$seconds"
+  tools/bench/bench_commands.py "$bin" --seconds "$seconds" --rounds "$rounds" >"$work/commands"
+  while IFS=$'\t' read -r words value least; do
+    judge "$words" "$value" -ge "$least"
+  done <"$work/commands"
 }
 
 # shellcheck source=tools/bench/bench_rpc.sh
