@@ -25,7 +25,7 @@ class FuzzedStore final : public Service {
   explicit FuzzedStore(bool late) : late_(late) {}
 
   void submit(const Command& command, Done done) override {
-    waiting.push_back({command, std::move(done)});
+    waiting.emplace_back(command, std::move(done));
   }
   bool try_now(const Command& command, ReplyView& reply) override {
     if (!late_) {

@@ -19,7 +19,7 @@ class WorldStore final : public Service {
   explicit WorldStore(bool answers_late) : late(answers_late) {}
 
   void submit(const Command& command, Done done) override {
-    waiting.push_back({command, std::move(done)});
+    waiting.emplace_back(command, std::move(done));
   }
   bool try_now(const Command& command, ReplyView& reply) override {
     if (late) {
@@ -114,7 +114,7 @@ std::string answers_to(ByteView requests, std::size_t step, bool is_near) {
   return answers;
 }
 
-class RespTalk : public Talk<RespConversation> {
+class RespTalk final : public Talk<RespConversation> {
  public:
   RespTalk(WorldStore& its_store, const Server& server)
       : Talk(its_store, server, Client{.id = 1, .address = "test"}, 1024 * 1024UL) {}

@@ -188,7 +188,7 @@ BOOST_AUTO_TEST_CASE(a_request_may_be_cut_anywhere) {
   const std::string expected =
       "STORED\r\nVALUE a 0 3\r\nabc\r\nEND\r\nSERVER_ERROR object too large for cache\r\n"
       "VALUE a 0 3\r\nabc\r\nEND\r\n";
-  for (const std::size_t step : {1, 7, 4096}) {
+  for (const std::size_t step : {1U, 7U, 4096U}) {
     World world;
     std::string answer;
     for (std::size_t at = 0; at < requests.size(); at += step) {

@@ -179,8 +179,7 @@ BOOST_AUTO_TEST_CASE(a_script_that_is_slow_in_few_steps_writes_nothing) {
         "local s = string.rep('x', 1e6) for i = 1, 1e5 do local _ = s < s end",
         "local s, t = string.rep('x', 1e6), {} for i = 1, 1e3 do t[i] = s end table.sort(t)",
         "loadstring('return ' .. string.rep('x or ', 60000) .. '1')",
-        "redis.call('set', 'b', string.rep('x', 1e6)) for i = 1, 1e5 do redis.call('strlen', 'b') "
-        "end"}) {
+        "redis.call('set', 'b', ('x'):rep(1e6)) for i = 1, 1e5 do redis.call('strlen', 'b') end"}) {
     is_stopped(script, "takes too long", Budget::time_max / 20);
   }
 }
