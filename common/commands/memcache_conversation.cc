@@ -22,7 +22,8 @@ bool may_be_silent(ByteView verb) {
 }
 
 bool is_silent(const std::vector<ByteView>& words) {
-  return words.size() > 1 && words.back() == "noreply" && may_be_silent(words[0]);
+  const bool is_key = words.size() == 2 && words[0] == "delete";
+  return words.size() > 1 && !is_key && words.back() == "noreply" && may_be_silent(words[0]);
 }
 
 void append_failure(const ReplyView& reply, Bytes& out) {

@@ -100,6 +100,9 @@ void hello(Call& call) {
       i += 2;
     } else if (call.is(i, "setname") && i + 1 < call.size()) {
       name = call[++i];
+      if (!is_name(*name)) {
+        return call.out.error(bad_name_error);
+      }
     } else {
       return call.out.error("ERR Syntax error in HELLO option '" + std::string{call[i]} + "'");
     }
@@ -109,9 +112,6 @@ void hello(Call& call) {
         "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO "
         "<proto> AUTH <user> <pass> option can be used to authenticate the client and select the "
         "RESP protocol version at the same time");
-  }
-  if (name && !is_name(*name)) {
-    return call.out.error(bad_name_error);
   }
   call.client.name = name ? std::string{*name} : call.client.name;
   call.client.version = static_cast<int>(*version);
