@@ -11,8 +11,11 @@
 namespace kv::two_phase {
 namespace {
 
+/// Of one copy. A copy can be a bad request although another one was executed: its client may have
+/// used the ID twice.
 bool is_certainly_not_done(Status status) {
-  return status == Status::aborted || status == Status::unavailable;
+  return status == Status::aborted || status == Status::unavailable ||
+         status == Status::bad_request;
 }
 
 }  // namespace

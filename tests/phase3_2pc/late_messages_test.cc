@@ -65,6 +65,27 @@ BOOST_AUTO_TEST_CASE(a_forwarded_write_is_not_executed_again_after_a_restart) {
   check_alike(cluster, 3);
 }
 
+BOOST_AUTO_TEST_CASE(a_write_that_reuses_an_id_is_not_refused_for_its_copy_after_it_was_done) {
+  Cluster cluster{3};
+  cluster.told(1, put("first", "v"));
+  Command first = put(cluster.key_of_home(3, 0), "v");
+  Command second = put(cluster.key_of_home(3, 1), "v");
+  first.origin = second.origin = {.client = "c", .sequence = 1};
+  cluster.loses = [](const Cluster::Mail& mail) {
+    return mail.is(MessageKind::decide, {3}, {1}) || mail.is(MessageKind::decide, {2}, {1});
+  };
+  const std::vector<RequestId> requests = cluster.ask(1, {first, second});
+  cluster.pass(milliseconds{500});  // node 1 forwards both again
+  cluster.loses = [](const Cluster::Mail&) { return false; };
+  cluster.pass(seconds{1});
+  for (const Command& command : {first, second}) {
+    BOOST_REQUIRE(cluster.told(3, get(command.key)).value == "v");
+  }
+  for (const RequestId request : requests) {
+    BOOST_TEST((cluster.answers.at(request).status == Status::ok));
+  }
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 }  // namespace kv::two_phase
