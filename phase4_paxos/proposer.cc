@@ -292,8 +292,11 @@ void Proposer::on_confirmed(Instant now, NodeId from, const Confirmed& confirmed
 }
 
 void Proposer::answer_confirmed_reads(RoleOutput& output) {
-  if (quorums_.decide(reads_->slot + 1, reads_->confirmed)) {
-    answer_reads(reads_->asks, reads_->slot, output);
+  // The voters may have changed since the reads came, and the old ones may be gone for good.
+  const bool is_confirmed = quorums_.decide(reads_->slot + 1, reads_->confirmed);
+  const Slot slot = is_confirmed ? reads_->slot : std::max(reads_->slot, chosen_);
+  if (quorums_.decide(slot + 1, reads_->confirmed)) {
+    answer_reads(reads_->asks, slot, output);
     reads_.reset();
   }
 }

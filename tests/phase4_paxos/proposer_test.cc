@@ -484,6 +484,30 @@ BOOST_FIXTURE_TEST_CASE(each_slot_is_decided_by_those_of_its_own_configuration, 
   BOOST_TEST((proposer.chosen() == Slot{15}));
 }
 
+BOOST_AUTO_TEST_CASE(a_read_does_not_wait_for_voters_whose_slots_are_all_chosen) {
+  World world{windowed};
+  Proposer& leader = world.proposer;
+  RoleOutput& output = world.said.output;
+  Deciders alone{{5}, Configurations{{one, two, three}}};
+  const std::vector<Voter> before = alone.configurations.latest().voters;
+  alone.configurations.apply({5}, {.base = 0, .before = before, .voters = {before.front()}}, 10);
+  leader.on_deciders(alone);
+  world.prepare();
+  for (const NodeId from : {one, two}) {
+    leader.on_promise(at(1001), from, {.ballot = world.mine, .from = {6}}, output);
+  }
+  leader.on_read_ask(one, {.boot = 1, .number = 5});
+  world.said.clear();
+  leader.tick(at(1002), output);
+  const std::uint64_t round = world.said.to<Beat>(two)->round;
+  for (const NodeId from : {one, two}) {
+    leader.on_accepted(at(1002), from, {world.mine, {{{6}, {14}}}}, output);
+  }
+  leader.on_confirmed(at(1003), one, {world.mine, round}, output);
+  BOOST_REQUIRE(world.said.to<ReadAt>(one).has_value());
+  BOOST_TEST((world.said.to<ReadAt>(one)->slot == Slot{14}));
+}
+
 BOOST_FIXTURE_TEST_CASE(nothing_is_proposed_where_it_is_not_known_who_decides, Changing) {
   promise_from({4}, 1);
   proposer.tick(at(1002), said.output);
