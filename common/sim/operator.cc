@@ -246,7 +246,7 @@ std::optional<std::vector<NodeId>> Operator::dead_for(NodeId removed) {
 void Operator::try_members() {
   is_done_ = true;
   for (const NodeId node : nodes_) {
-    const Known& seen = known(node);
+    Known& seen = known(node);
     if (!standing_of(node) || (seen.has_written && seen.has_read)) {
       continue;
     }
@@ -254,6 +254,10 @@ void Operator::try_members() {
     const bool writes = !seen.has_written;
     waits_for_ = std::string{writes ? "a write" : "a read"} + " at node " +
                  std::to_string(node.value) + "; the last refusal: " + last_refusal_;
+    if (now_ < seen.try_ends) {
+      continue;  // more writes of the key would only queue behind that one
+    }
+    seen.try_ends = now_ + repair_command_timeout;
     Command command;
     command.verb = writes ? Verb::put : Verb::get;
     command.key = "operator" + std::to_string(node.value);
@@ -278,6 +282,7 @@ void Operator::on_answer(std::uint64_t number, const Reply& reply) {
       purpose != 0) {
     Known& tried = known({purpose >> 1});
     (purpose % 2 == 1 ? tried.has_written : tried.has_read) |= is_ok;
+    tried.try_ends = {};
     return;
   }
   if (!open_ || open_->number != number) {

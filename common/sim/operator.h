@@ -79,6 +79,7 @@ class Operator {
     bool has_old_directory = false;        // it was removed, and then started on that
     bool has_written = false;
     bool has_read = false;
+    Instant try_ends{};  // until then it waits for the answer of that write or read
   };
   struct Open {  // the command that waits for its answer
     std::uint64_t number = 0;
