@@ -11,8 +11,8 @@
 namespace kv::two_phase {
 namespace {
 
-/// Of one copy. A copy can be a bad request although another one was executed: its client may have
-/// used the ID twice.
+/// This speaks of one copy only. If the client used its ID twice, the home can execute one copy and
+/// refuse the next as a bad request.
 bool is_certainly_not_done(Status status) {
   return status == Status::aborted || status == Status::unavailable ||
          status == Status::bad_request;

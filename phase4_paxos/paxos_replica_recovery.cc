@@ -334,7 +334,7 @@ bool PaxosReplica::begin_snapshot() {
   }
   imaged_ = learner_;
   const Slot applied = imaged_->applied();
-  // An acceptor that may not speak yet will later take what it has recovered for durable.
+  // A waiting acceptor counts on its recovered state being durable, so the snapshot keeps it.
   const Acceptor* const kept = speaks() ? acceptor_.get() : waiting_acceptor_.get();
   const Ballot promised = kept != nullptr ? kept->promised() : Ballot{};
   first_pieces_.clear();
@@ -349,7 +349,7 @@ bool PaxosReplica::begin_snapshot() {
   if (kept == nullptr) {
     return true;
   }
-  check(!speaks() || kept->floor() <= applied);  // the learner's image has everything else
+  check(!speaks() || kept->floor() <= applied);  // the learner saves the slots up to here
   for (const Proposal& proposal : kept->accepted_after(applied)) {
     first_pieces_.push_back(
         pack(Accept{.ballot = proposal.ballot, .slot = proposal.slot, .chosen = applied},

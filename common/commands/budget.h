@@ -14,16 +14,16 @@ namespace kv::commands {
 
 class Budget {
  public:
-  /// Of the processor, while the thread's other clients wait.
+  /// The processor time of one run. The thread's other clients wait meanwhile.
   static constexpr Duration time_max = std::chrono::seconds{1};
-  /// Of all runs together. In a cluster, a script runs again for each key that it reads.
+  /// The same for all runs. In a cluster, a script runs again for each key that it reads.
   static constexpr Duration total_time_max = std::chrono::seconds{10};
   /// Of the values and keys that it has read.
   static constexpr std::size_t read_bytes_max = 16 * 1024 * 1024;
   /// Of the keys that it names, and the values that it wants to write.
   static constexpr std::size_t held_bytes_max = 32 * 1024 * 1024;
   static constexpr std::size_t answer_bytes_max = 32 * 1024 * 1024;
-  /// Some milliseconds at most. A request with less work never reads the clock.
+  /// spend() reads the clock after this much work, which takes some milliseconds at most.
   static constexpr std::size_t work_between_looks = 1 << 20;
 
   static constexpr const char* why_too_long =

@@ -58,8 +58,8 @@ class Transaction {
   /// Drops what this run has put and erased so far.
   void take_back();
 
-  // These three show the changes of this run too. The commit does not check that other clients
-  // have added or erased no key.
+  // These three show the changes of this run too. The commit does not notice keys that other
+  // clients add or erase meanwhile.
 
   /// Like get(): no page while it is not known.
   std::optional<ScanPage> page(const Scan& scan);
