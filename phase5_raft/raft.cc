@@ -131,12 +131,17 @@ void Raft::on(Instant now, NodeId from, const wire::LinkSignal& signal) {
     }
   }
   // That the leader receives our bytes does not show that it still leads.
-  if (role_ == Role::follower && from == leader_ && signal.event == wire::LinkEvent::arriving) {
+  if (signal.event != wire::LinkEvent::arriving) {
+    return;
+  }
+  if (role_ == Role::follower && from == leader_) {
     heard_at_ = now;
     reset_election_timer(now);
-    if (incoming_ && commit_ < incoming_->last_index) {
-      incoming_->progress = now;
-    }
+  }
+  // In any role: one gap in a long piece makes a follower a pre-candidate until the piece is whole.
+  const bool sends_image = incoming_ && (from == incoming_->from || from == leader_);
+  if (sends_image && commit_ < incoming_->last_index) {
+    incoming_->progress = now;
   }
 }
 

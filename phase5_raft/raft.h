@@ -294,6 +294,7 @@ class Raft {
     std::uint64_t next = 0;
     Instant progress{};
     Index last_index{};  // of the image
+    NodeId from{};       // unknown after a restart, until the next piece
   };
   struct Outgoing {
     NodeId to;

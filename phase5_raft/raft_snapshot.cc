@@ -164,6 +164,7 @@ void Raft::on(Instant now, NodeId from, const InstallSnapshot& install, Effects&
   }
   if (incoming_ && incoming_->image == install.image) {
     incoming_->progress = now;
+    incoming_->from = from;
     answer.next = incoming_->next;
   }
   out.sends.push_back({from, encode_message(answer)});

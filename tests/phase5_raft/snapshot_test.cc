@@ -314,6 +314,28 @@ BOOST_AUTO_TEST_CASE(a_follower_whose_tail_is_too_long_for_a_snapshot_takes_the_
   BOOST_TEST(group.raft(3).commit().value == group.raft(1).commit().value);
 }
 
+BOOST_AUTO_TEST_CASE(an_image_goes_on_while_its_bytes_arrive_though_the_election_timer_ran_out) {
+  RaftReplicaOptions options;
+  options.log_bytes_kept = 1024;
+  RaftGroup group{3, options};
+  BOOST_REQUIRE(group.make_leader(1));
+  group.cut(3);
+  for (int i = 0; i < 40; ++i) {
+    group.put(1, "k" + std::to_string(i), std::string(64 * 1024, 'v'));
+    group.settle();
+  }
+  group.heal();
+  BOOST_REQUIRE(group.run_until([&] { return group.raft(3).receiving_image(group.clock(3)); }));
+  group.cut(3);
+  for (int i = 0; i < 4; ++i) {
+    group.run(seconds{3});
+    Effects effects;
+    group.replica(3).receive(group.clock(3), NodeId{1}, wire::encode_link_signal({}), effects);
+  }
+  BOOST_TEST((group.raft(3).role() == Role::pre_candidate));
+  BOOST_TEST(group.raft(3).receiving_image(group.clock(3)));
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 }  // namespace kv::raft
