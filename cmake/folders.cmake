@@ -1,4 +1,4 @@
-# quintet_folder(FOLDER [USES FOLDER...] [FAST] [PROGRAMS STEM=NAME...]): the targets of a folder,
+# quintet_folder(FOLDER [USES FOLDER...] [WITH SUBFOLDER] [FAST] [PROGRAMS STEM=NAME...]): the targets of a folder,
 # a library quintet_FOLDER and its programs.
 
 # find_files(VARIABLE GLOB|GLOB_RECURSE PATTERN...): the files below the current folder, as relative
@@ -22,13 +22,17 @@ target_precompile_headers(quintet_precompiled PRIVATE ${standard_headers})
 set_target_properties(quintet_precompiled PROPERTIES UNITY_BUILD OFF)
 
 function(quintet_folder folder)
-  cmake_parse_arguments(PARSE_ARGV 1 arg FAST "" "USES;PROGRAMS")
+  cmake_parse_arguments(PARSE_ARGV 1 arg FAST WITH "USES;PROGRAMS")
   string(REPLACE / _ name ${folder})
   set(library quintet_${name})
   list(TRANSFORM arg_USES REPLACE / _)
   list(TRANSFORM arg_USES PREPEND quintet_)
 
   find_files(sources GLOB ${folder}/*.cc)
+  if(arg_WITH)
+    find_files(more GLOB ${folder}/${arg_WITH}/*.cc)
+    list(APPEND sources ${more})
+  endif()
   set(mains ${sources})
   list(FILTER mains INCLUDE REGEX _main\\.cc$)
   list(FILTER sources EXCLUDE REGEX _main\\.cc$)

@@ -7,26 +7,38 @@
 #include <vector>
 
 #include "common/host/figure.h"
+#include "phase1_sockets/evictor.h"
 #include "phase1_sockets/once_service.h"
-#include "phase1_sockets/room_service.h"
 #include "phase1_sockets/store_service.h"
 
 namespace kv::sockets {
+
+enum class WhenFull : std::uint8_t { refuse, evict };
 
 struct Backend {
   /// With one shard, only one thread may use it.
   Backend(std::size_t shards, std::uint64_t seed, std::uint64_t memory_max,
           WhenFull when_full = WhenFull::refuse) {
+    // A cache has no limit that could refuse a write, but its store must count its size.
+    const std::uint64_t limit = when_full == WhenFull::evict ? INT64_MAX : memory_max;
     if (shards == 1) {
       single = std::make_unique<Store>(seed);
-      service = std::make_unique<StoreService>(*single);
+      service = std::make_unique<StoreService>(*single, limit);
     } else {
       sharded = std::make_unique<ShardedStore>(std::min(shards, ShardedStore::shards_max), seed);
-      service = std::make_unique<ShardedStoreService>(*sharded);
+      service = std::make_unique<ShardedStoreService>(*sharded, limit);
     }
-    once = std::make_unique<OnceService>(*service, OnceService::Options{.seed = ~seed});
-    room = std::make_unique<RoomService>(*once, memory_max, when_full);
+    if (when_full == WhenFull::evict) {
+      evictor = std::make_unique<Evictor>(*service, memory_max, [this] {
+        return single ? single->used_bytes() : sharded->used_bytes();
+      });
+    }
+    once = std::make_unique<OnceService>(evictor ? *evictor : *service,
+                                         OnceService::Options{.seed = ~seed});
   }
+
+  Backend(const Backend&) = delete;
+  Backend& operator=(const Backend&) = delete;
 
   void add_figures(std::vector<host::Figure>& figures) const {
     const auto add = [&](const char* name, const char* help, std::size_t value) {
@@ -36,14 +48,14 @@ struct Backend {
     add("store_bytes", "Memory of the store",
         single ? single->memory_bytes() : sharded->memory_bytes());
     add("remembered_ids", "Operations whose ID and answer are kept", once->entries());
-    add("store_full", "Whether --memory-max refuses writes", room->full() ? 1 : 0);
+    add("store_full", "Whether --memory-max refuses writes", once->healthy() ? 0 : 1);
   }
 
   std::unique_ptr<Store> single;
   std::unique_ptr<ShardedStore> sharded;
   std::unique_ptr<Service> service;
-  std::unique_ptr<OnceService> once;
-  std::unique_ptr<RoomService> room;
+  std::unique_ptr<Evictor> evictor;   // null: a full store refuses writes
+  std::unique_ptr<OnceService> once;  // what the doors call
 };
 
 }  // namespace kv::sockets

@@ -2,9 +2,6 @@
 
 #include <utility>
 
-#include "phase1_sockets/thread_time.h"
-#include "phase1_sockets/value_service.h"
-
 namespace kv::sockets {
 
 CommandConnection::CommandConnection(ConnectionHome& home, ClientSocket client,
@@ -29,7 +26,7 @@ Connection::State CommandConnection::feed(ByteView bytes, Bytes& out) {
 }
 
 bool CommandConnection::may_go_on() {
-  if (requests_left_ == 0 || output_->size() + parked_bytes() >= home_.limits.output_bytes_max) {
+  if (requests_left_ == 0 || !has_room()) {
     return false;
   }
   --requests_left_;
@@ -40,31 +37,20 @@ bool CommandConnection::may_go_on() {
 
 /// The reply takes the way through the loop's inbox even if it comes at once: a conversation is not
 /// answered while it asks.
-void CommandConnection::ask(Service& service, std::uint64_t number, const Command& command) {
-  service.gather(command, [this, number](const Reply& reply) {
-    home_.late.put({.connection = this, .number = number, .reply = reply, .room = Room::reserved});
-  });
+Service::Done CommandConnection::later() {
+  return [this](const Reply& reply) {
+    home_.late.put({.connection = this, .number = 0, .reply = reply, .room = Room::reserved});
+  };
 }
 
-void CommandConnection::deliver(std::uint64_t number, const Reply& reply, Room) {
-  if (!open_still()) {
-    conversation_->abandon();
-  }
-  conversation_->answer(number, reply, unsent(), *this);
+void CommandConnection::deliver(std::uint64_t, const Reply& reply, Room) {
+  conversation_->answer(reply, unsent(), *this);
   go_on_later();
 }
 
 void CommandConnection::malformed(std::size_t bytes) {
   context_.counters.malformed.add();
   context_.log.malformed(speaker(), bytes);
-}
-
-std::uint64_t CommandConnection::now_ms() {
-  return sockets::now_ms();
-}
-
-Duration CommandConnection::cpu_time() {
-  return thread_time();
 }
 
 }  // namespace kv::sockets

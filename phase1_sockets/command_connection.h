@@ -22,19 +22,15 @@ class CommandConnection final : public Connection, private commands::Owner {
   void end_input() override { conversation_->end_input(); }
   void close_input() override { conversation_->close_input(); }
   bool quiet() const override { return conversation_->quiet(); }
-  std::size_t parked_bytes() const override { return conversation_->parked_bytes(); }
+  std::size_t parked_bytes() const override { return 0; }
   std::size_t held_bytes() const override { return conversation_->held_bytes(); }
   std::string_view why_over() const override { return conversation_->ending(); }
 
-  Service& items() override { return context_.items; }
-  Service& values() override { return context_.service; }
-  commands::PendingItems& pending() override { return context_.pending; }
-  Store* near_store() override { return context_.near_store; }
-  void ask(Service& service, std::uint64_t number, const Command& command) override;
+  commands::Runner& runner() override { return context_.runner; }
+  Service::Done later() override;
   bool may_go_on() override;
+  bool has_room() override { return output_->size() < home_.limits.output_bytes_max; }
   void malformed(std::size_t bytes) override;
-  std::uint64_t now_ms() override;
-  Duration cpu_time() override;
 
   const std::unique_ptr<commands::Conversation> conversation_;
   const Bytes* output_ = nullptr;  // while the conversation is fed

@@ -13,7 +13,8 @@ namespace kv::sockets {
 using host::Counter;
 
 struct alignas(64) LoopCounters {  // its own cache lines
-  static constexpr std::size_t verb_count = static_cast<std::size_t>(last_of(Verb{})) + 1;
+  /// Later verbs are not requests of clients.
+  static constexpr std::size_t verb_count = static_cast<std::size_t>(Verb::scan) + 1;
 
   Counter connections;  // at present
   Counter connections_total;

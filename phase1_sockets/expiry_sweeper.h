@@ -1,13 +1,11 @@
-// Erases expired items that nobody reads. Otherwise they would stay for ever.
+// Erases expired items that nobody reads, and learns whether the store is full.
 //
-// After each pause of walk_every it scans the whole store for expired items, one page in each step.
-// It reads them through a ValueService, which erases them. All replicas of a cluster do this; the
-// second one finds nothing. It erases at most keys_a_step every step_every, and a step begins after
-// all reads of the last one are answered.
+// It asks the store's index for a page of them, has those erased, and asks again until none is
+// left. Then it pauses. All replicas of a cluster do this; the second one finds nothing.
 #pragma once
 
-#include <cstddef>
-#include <cstdint>
+#include <atomic>
+#include <chrono>
 
 #include "common/core/time.h"
 #include "common/kv/service.h"
@@ -15,40 +13,34 @@
 
 namespace kv::sockets {
 
-/// Used from its loop's thread. Create it before the loop runs. Destroy it after the loop has ended
-/// and `items` has answered everything.
+/// Used from its loop's thread. Create and start it before the loop runs. Destroy it after the loop
+/// has ended and `items` has answered everything.
 class ExpirySweeper {
  public:
   struct Pace {
-    Duration walk_every = std::chrono::seconds{10};
-    Duration step_every = std::chrono::milliseconds{10};
-    std::size_t keys_a_step = 64;
+    Duration pause = std::chrono::seconds{1};
+    /// It leaves an item alone for so long after its end. Replicas differ in this, so that they
+    /// don't all erase the same items at once.
+    std::chrono::milliseconds overdue{};
   };
 
-  ExpirySweeper(EventLoop& loop, Service& items, Service& values)
-      : ExpirySweeper(loop, items, values, Pace{}) {}
-  ExpirySweeper(EventLoop& loop, Service& items, Service& values, Pace pace);
+  ExpirySweeper(EventLoop& loop, Service& items, Pace pace);
 
+  void start() { alarm_.arm(pace_.pause); }
   void stop();
+  /// From any thread.
+  bool is_store_full() const { return is_store_full_; }
 
  private:
-  struct Letter {
-    bool is_page;
-    Reply reply;
-  };
-
-  void step();
-  void take(const Letter& letter);
-  void look(const Reply& page);
-  void rest();
+  void ask_for_page();
+  void erase(const Reply& page);
 
   Service& items_;
-  Service& values_;
   const Pace pace_;
-  std::uint64_t from_ = 0;  // where the next page begins
-  std::size_t waits_for_ = 0;
   bool stopped_ = false;
-  Inbox<Letter> letters_;
+  std::atomic<bool> is_store_full_{false};
+  Inbox<Reply> pages_;
+  Inbox<Status> erasures_;
   Alarm alarm_;
 };
 

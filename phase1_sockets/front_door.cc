@@ -64,7 +64,7 @@ void FrontDoorOptions::take(const host::ServerFlags& flags) {
 /// For the loop's thread only, from start() to the thread's end.
 struct FrontDoor::Station {
   Station(std::unique_ptr<EventLoop> loop, FrontDoor& door)
-      : context(std::move(loop), door.items_, door.values_, door.log_, patience_of(door.options_)),
+      : context(std::move(loop), door.items_, door.log_, patience_of(door.options_)),
         connections(context, door.options_.tcp_limits, door.occupancy_, door.server_),
         half_time(*context.loop, [this] { connections.stop_executing(); }),
         give_up(*context.loop, [this] {
@@ -72,6 +72,9 @@ struct FrontDoor::Station {
           connections.end_all();
           context.loop->stop();
         }) {}
+  Station(const Station&) = delete;
+  Station& operator=(const Station&) = delete;
+  ~Station() { context.runner.abandon(); }  // before the connections, which wait for their jobs
 
   /// Stops the loop when all are served, or at the deadline.
   void drain(Duration patience) {
@@ -118,11 +121,7 @@ std::unique_ptr<FrontDoor> FrontDoor::open(Service& items, host::Log& log, Front
 }
 
 FrontDoor::FrontDoor(Service& items, host::Log& log, FrontDoorOptions options)
-    : items_(items),
-      values_(items),
-      log_(log),
-      options_(std::move(options)),
-      occupancy_(options_.connections_max) {
+    : items_(items), log_(log), options_(std::move(options)), occupancy_(options_.connections_max) {
   check(options_.threads > 0);
   server_.version = host::version();
   server_.password = options_.password;
@@ -132,7 +131,6 @@ FrontDoor::FrontDoor(Service& items, host::Log& log, FrontDoorOptions options)
     commands_at_reset_ = totals.commands;
     connections_at_reset_ = totals.connections_ever;
   };
-  server_.scripts = &scripts_;
 }
 
 FrontDoor::~FrontDoor() {
@@ -150,6 +148,8 @@ bool FrontDoor::open_contexts(std::string& why) {
     context.next_name = options_.names_from == 0 ? 0 : options_.names_from + i;
     context.name_step = options_.threads;
   }
+  sweeper_ =
+      std::make_unique<ExpirySweeper>(*stations_.front()->context.loop, items_, options_.sweeps);
   return true;
 }
 
@@ -268,7 +268,7 @@ bool FrontDoor::open_http(std::string& why) {
   }
   HttpPages pages{.metrics = [this] { return to_prometheus(figures()); },
                   .status = [this] { return to_json(figures()); },
-                  .healthy = [this] { return items_.healthy(); }};
+                  .healthy = [this] { return healthy(); }};
   Station& first = *stations_.front();
   first.http = HttpServer::listen(first.context.loop->base(), options_.http, std::move(pages), why,
                                   {}, options_.tls_ports.http ? tls_ : nullptr);
@@ -318,7 +318,7 @@ std::string FrontDoor::ready_line() const {
 
 void FrontDoor::start() {
   check(threads_.empty());
-  sweeper_ = std::make_unique<ExpirySweeper>(*stations_.front()->context.loop, items_, values_);
+  sweeper_->start();
   wire::LogFields line;
   line.add("event", "listening").add("tcp", text_of(tcp_)).add("udp", text_of(udp_));
   line.add("http", text_of(http_address_)).add("resp", text_of(resp_));

@@ -19,7 +19,6 @@
 #include <vector>
 
 #include "common/commands/command_table.h"
-#include "common/commands/script.h"
 #include "common/core/time.h"
 #include "common/host/address.h"
 #include "common/host/figure.h"
@@ -29,7 +28,6 @@
 #include "phase1_sockets/expiry_sweeper.h"
 #include "phase1_sockets/tcp_server.h"
 #include "phase1_sockets/udp_server.h"
-#include "phase1_sockets/value_service.h"
 
 namespace kv::sockets {
 
@@ -61,6 +59,7 @@ struct FrontDoorOptions {
   /// logs of other nodes can refer to them. Other servers and other runs use different numbers. The
   /// names have no other effect.
   std::uint64_t names_from = 0;
+  ExpirySweeper::Pace sweeps;
   /// Adds the service's numbers to /metrics and /status. Called on loop 0's thread.
   std::function<void(std::vector<host::Figure>&)> more_figures;
 
@@ -72,7 +71,7 @@ struct FrontDoorOptions {
 class FrontDoor {
  public:
   /// Binds every port at all addresses of its name, but does not serve yet. Null, with the reason
-  /// in `why`, if one can't be bound. `items` (common/kv/item.h) and `log` must outlive the door.
+  /// in `why`, if one can't be bound. `items` and `log` must outlive the door.
   static std::unique_ptr<FrontDoor> open(Service& items, host::Log& log, FrontDoorOptions options,
                                          std::string& why);
   FrontDoor(const FrontDoor&) = delete;
@@ -93,6 +92,11 @@ class FrontDoor {
 
   /// The content of /metrics and /status. From any thread, if `more_figures` allows it.
   std::vector<host::Figure> figures() const;
+
+  /// Whether the store refused to grow when it was last asked. From any thread.
+  bool is_store_full() const { return sweeper_->is_store_full(); }
+  /// Whether a write would succeed now. From any thread.
+  bool healthy() const { return items_.healthy() && (items_.is_local() || !is_store_full()); }
 
   /// Starts the threads. Throws std::system_error if the system refuses one.
   void start();
@@ -119,11 +123,9 @@ class FrontDoor {
   std::string info() const;
 
   Service& items_;
-  ValueService values_;
   host::Log& log_;
   const FrontDoorOptions options_;
   Occupancy occupancy_;
-  commands::ScriptCache scripts_;
   commands::Server server_;
   std::atomic<double> commands_at_reset_{0};  // CONFIG RESETSTAT
   std::atomic<double> connections_at_reset_{0};

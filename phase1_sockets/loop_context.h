@@ -11,26 +11,32 @@
 #include <memory>
 #include <utility>
 
-#include "common/commands/pending_items.h"
+#include "common/commands/runner.h"
 #include "common/core/bytes.h"
+#include "common/host/clock.h"
+#include "common/host/server_process.h"
 #include "common/kv/service.h"
 #include "phase1_sockets/counters.h"
 #include "phase1_sockets/deadlines.h"
 #include "phase1_sockets/event_loop.h"
 #include "phase1_sockets/request_log.h"
 #include "phase1_sockets/session.h"
+#include "phase1_sockets/thread_time.h"
 
 namespace kv::sockets {
 
 inline constexpr std::size_t read_bytes_max = 64 * 1024;  // for each connection in each turn
 
 struct LoopContext {
-  LoopContext(std::unique_ptr<EventLoop> event_loop, Service& stored, Service& behind,
-              host::Log& to, const Deadlines::Patience& patience)
+  LoopContext(std::unique_ptr<EventLoop> event_loop, Service& behind, host::Log& to,
+              const Deadlines::Patience& patience)
       : loop(std::move(event_loop)),
-        items(stored),
         service(behind),
         near_store(behind.near_store()),
+        runner(behind, {.post = [this](std::function<void()> task) { loop->post(std::move(task)); },
+                        .now = host::run_now,
+                        .cpu_time = thread_time,
+                        .seed = host::seed_or_drawn({})}),
         log(*loop, to),
         logs_requests(log.wants_requests()),
         deadlines(*loop, patience) {
@@ -49,10 +55,9 @@ struct LoopContext {
   Instant now_if_logged() { return logs_requests ? log.look_at_clock() : Instant{}; }
 
   const std::unique_ptr<EventLoop> loop;
-  Service& items;                  // as `service`, but with whole items (common/kv/item.h)
-  Service& service;                // gather() only: the loop begins at the end of its turn
-  Store* const near_store;         // the service's, or null
-  commands::PendingItems pending;  // of Redis's and memcached's clients
+  Service& service;         // gather() only: the loop begins at the end of its turn
+  Store* const near_store;  // the service's, or null
+  commands::Runner runner;  // for Redis's and memcached's clients
   RequestLog log;
   const bool logs_requests;  // whether the log has every request
   Deadlines deadlines;

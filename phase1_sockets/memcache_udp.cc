@@ -5,8 +5,6 @@
 #include <utility>
 
 #include "common/core/check.h"
-#include "phase1_sockets/thread_time.h"
-#include "phase1_sockets/value_service.h"
 
 namespace kv::sockets {
 namespace {
@@ -30,33 +28,28 @@ void append_two_bytes(Bytes& out, std::size_t number) {
 class MemcacheUdp::Exchange final : public commands::Owner {
  public:
   Exchange(MemcacheUdp& its_home, std::uint16_t its_number)
-      : home(its_home), number(its_number), conversation(its_home.server_, answer_bytes_max) {}
+      : home(its_home), number(its_number), conversation(its_home.server_) {}
 
   /// Executes requests until one must wait. After its answer, call it again without a text.
   void feed(ByteView text) {
     conversation.end_input();
     conversation.feed(text, answer, *this);
+    if (!has_room()) {
+      conversation.close_input();  // the client gets only an error
+    }
   }
-  bool done() const { return conversation.quiet() && conversation.unanswered() == 0; }
+  bool done() const { return conversation.quiet(); }
 
-  Service& items() override { return home.context_.items; }
-  Service& values() override { return home.context_.service; }
-  commands::PendingItems& pending() override { return home.context_.pending; }
-  void ask(Service& service, std::uint64_t which, const Command& command) override {
-    service.gather(command, [this, which](const Reply& reply) {
-      home.late_.put({.exchange = this, .number = which, .reply = reply});
-    });
+  commands::Runner& runner() override { return home.context_.runner; }
+  Service::Done later() override {
+    return [this](const Reply& reply) { home.late_.put({.exchange = this, .reply = reply}); };
   }
   bool may_go_on() override {
-    if (answer.size() > answer_bytes_max) {
-      return false;  // the client gets only an error
-    }
-    home.context_.counters.commands.add();
-    return true;
+    home.context_.counters.commands.add(has_room() ? 1 : 0);
+    return has_room();
   }
+  bool has_room() override { return answer.size() <= answer_bytes_max; }
   void malformed(std::size_t) override { home.context_.counters.malformed.add(); }
-  std::uint64_t now_ms() override { return sockets::now_ms(); }
-  Duration cpu_time() override { return thread_time(); }
 
   MemcacheUdp& home;
   const std::uint16_t number;
@@ -73,8 +66,7 @@ MemcacheUdp::MemcacheUdp(LoopContext& context, Descriptor socket, const commands
       server_(server),
       input_(std::make_unique_for_overwrite<char[]>(input_bytes_max)),
       late_(*context.loop, [this](Late& late) {
-        late.exchange->conversation.answer(late.number, late.reply, late.exchange->answer,
-                                           *late.exchange);
+        late.exchange->conversation.answer(late.reply, late.exchange->answer, *late.exchange);
         late.exchange->feed({});
         context_.loop->again(*this);
       }) {
@@ -85,7 +77,6 @@ MemcacheUdp::~MemcacheUdp() {
   drained_ = nullptr;
   for (Exchange& exchange : exchanges_) {
     exchange.conversation.close_input();
-    exchange.conversation.abandon();
   }
   late_.deliver();
   for (const Exchange& exchange : exchanges_) {

@@ -44,7 +44,6 @@ class MemcacheUdp final : private Again {
   class Exchange;
   struct Late {
     Exchange* exchange;
-    std::uint64_t number;
     Reply reply;
   };
 

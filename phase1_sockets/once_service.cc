@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "common/core/check.h"
-#include "common/kv/item.h"
 
 namespace kv::sockets {
 namespace {
@@ -23,11 +22,11 @@ std::uint64_t mix(std::uint64_t number, std::uint64_t seed) {
 std::uint64_t request_hash(const Command& command) {
   std::uint64_t hash = mix(static_cast<std::uint64_t>(command.verb), 0);
   hash = mix(command.key, hash);
-  hash = has_head(command.value) ? mix(without_end(command.value), hash) : mix(command.value, hash);
+  hash = mix(command.value, mix(command.lives_ms != 0 ? 1U : 0U, hash));
   hash = mix(command.expected, hash);
   hash = mix(command.guards.size(), hash);
   for (const Guard& guard : command.guards) {
-    hash = mix(guard.value, mix(guard.key, mix(guard.absent ? 1U : 0U, hash)));
+    hash = mix(guard.value, mix(guard.key, mix(2 * guard.revision + (guard.absent ? 1 : 0), hash)));
   }
   for (const Write& write : command.writes) {
     hash = mix(write.value, mix(write.key, mix(write.erase ? 1U : 0U, hash)));
@@ -42,7 +41,9 @@ bool is_final(Status status) {
 }
 
 std::shared_ptr<const Reply> words_of(const Reply& reply) {
-  return reply.value.empty() && reply.why.empty() ? nullptr : std::make_shared<const Reply>(reply);
+  return reply.value.empty() && reply.why.empty() && reply.revision == 0
+             ? nullptr
+             : std::make_shared<const Reply>(reply);
 }
 
 }  // namespace

@@ -61,6 +61,7 @@ class OnceService final : public Service {
   bool try_now(const Command& command, ReplyView& reply) override {
     return command.origin.client.empty() && inner_.try_now(command, reply);
   }
+  bool is_local() const override { return inner_.is_local(); }
   Store* near_store() override { return inner_.near_store(); }
 
   bool healthy() const override { return inner_.healthy(); }

@@ -16,6 +16,9 @@ std::string_view OpenBatch::add(wire::LineRequest& request) {
   if (part.lives_ms != 0) {
     return "PUTFOR has no place between MULTI and EXEC";
   }
+  if (part.wants_revision) {
+    return "a batch has one revision: ask for it with REV EXEC";
+  }
   if (!has_room(part)) {
     return "the batch is too large: 1024 lines, 4 MiB of keys and values";
   }
@@ -25,7 +28,8 @@ std::string_view OpenBatch::add(wire::LineRequest& request) {
   if (guards) {
     batch_.guards.push_back({.key = std::move(part.key),
                              .value = std::move(part.value),
-                             .absent = request.kind == Kind::guard_absent});
+                             .absent = request.kind == Kind::guard_absent,
+                             .revision = request.revision});
   } else {
     batch_.writes.push_back({.key = std::move(part.key),
                              .value = std::move(part.value),
@@ -50,6 +54,7 @@ std::string_view OpenBatch::take(Command& command) {
     return "nothing was done: a line of the batch was refused";
   }
   batch_.origin = std::move(command.origin);
+  batch_.wants_revision = command.wants_revision;
   command = std::move(batch_);
   return {};
 }

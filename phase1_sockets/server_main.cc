@@ -84,13 +84,14 @@ int run(Settings& settings) {
   }
   settings.door.more_figures = [&backend](std::vector<host::Figure>& figures) {
     backend.add_figures(figures);
-    figures.push_back({.kind = host::Figure::Kind::counter,
-                       .name = "evicted_total",
-                       .help = "Items that --when-full evict has erased",
-                       .label = {},
-                       .value = static_cast<double>(backend.room->evicted())});
+    figures.push_back(
+        {.kind = host::Figure::Kind::counter,
+         .name = "evicted_total",
+         .help = "Items that --when-full evict has erased",
+         .label = {},
+         .value = static_cast<double>(backend.evictor ? backend.evictor->evicted() : 0)});
   };
-  const std::unique_ptr<FrontDoor> door = FrontDoor::open(*backend.room, *log, settings.door, why);
+  const std::unique_ptr<FrontDoor> door = FrontDoor::open(*backend.once, *log, settings.door, why);
   if (!door || !host::has_descriptors_to_serve(0, why)) {
     return fail(why);
   }

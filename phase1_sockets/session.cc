@@ -252,6 +252,7 @@ void Session::park(const Command& command, Instant now) {
   waiting.command.origin = command.origin;
   waiting.may_be_put_off = command.verb == Verb::get;
   if (dialect_ == Dialect::legacy || waiting.may_be_put_off) {
+    waiting.command.wants_revision = command.wants_revision;
     waiting.command.key = command.key;
     waiting.command.value = command.value;
   }

@@ -96,11 +96,9 @@ std::unique_ptr<Connection> TcpShare::connect(Accepted& accepted) {
   std::unique_ptr<commands::Conversation> conversation;
   if (accepted.protocol == Protocol::resp) {
     conversation = std::make_unique<commands::RespConversation>(
-        server_, commands::Client{.id = client.id, .address = client.peer},
-        home_.limits.output_bytes_max);
+        server_, commands::Client{.id = client.id, .address = client.peer});
   } else {
-    conversation =
-        std::make_unique<commands::MemcacheConversation>(server_, home_.limits.output_bytes_max);
+    conversation = std::make_unique<commands::MemcacheConversation>(server_);
   }
   return std::make_unique<CommandConnection>(home_, std::move(client), std::move(conversation));
 }

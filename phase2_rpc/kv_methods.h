@@ -13,49 +13,69 @@ namespace kv::rpc {
 // The fields of a request have the same names as in Command. So `Put::fields(command, visit)`
 // visits the fields that a Put sends.
 
+void visit_wants_revision(auto& self, auto& visit) {
+  if (!ends_here(self, !self.wants_revision)) {
+    visit("wants_revision", self.wants_revision);
+  }
+}
+
 struct Get {
   std::string key;
+  bool wants_revision = false;
 
-  static void fields(auto& self, auto& visit) { visit("key", self.key); }
+  static void fields(auto& self, auto& visit) {
+    visit("key", self.key);
+    visit_wants_revision(self, visit);
+  }
 };
 
 struct Put {
   std::string key;
   std::string value;
   std::uint64_t lives_ms = 0;  // 0: for ever
+  bool wants_revision = false;
 
   static void fields(auto& self, auto& visit) {
     visit("key", self.key);
     visit("value", self.value);
     visit("lives_ms", self.lives_ms);
+    visit_wants_revision(self, visit);
   }
 };
 
 struct Erase {
   std::string key;
+  bool wants_revision = false;
 
-  static void fields(auto& self, auto& visit) { visit("key", self.key); }
+  static void fields(auto& self, auto& visit) {
+    visit("key", self.key);
+    visit_wants_revision(self, visit);
+  }
 };
 
 struct CompareAndSet {
   std::string key;
   std::string expected;
   std::string value;
+  bool wants_revision = false;
 
   static void fields(auto& self, auto& visit) {
     visit("key", self.key);
     visit("expected", self.expected);
     visit("value", self.value);
+    visit_wants_revision(self, visit);
   }
 };
 
 struct Batch {
   std::vector<Guard> guards;
   std::vector<Write> writes;
+  bool wants_revision = false;
 
   static void fields(auto& self, auto& visit) {
     visit("guards", self.guards);
     visit("writes", self.writes);
+    visit_wants_revision(self, visit);
   }
 };
 

@@ -57,20 +57,27 @@ Request request_of(const Command& command) {
   wire::append_origin(metadata.op, command.origin);
   switch (command.verb) {
     case Verb::get:
-      return RpcClient::request_of(kv_get, Get{command.key}, metadata);
+      return RpcClient::request_of(kv_get, Get{command.key, command.wants_revision}, metadata);
     case Verb::put:
-      return RpcClient::request_of(kv_put, Put{command.key, command.value, command.lives_ms},
-                                   metadata);
+      return RpcClient::request_of(
+          kv_put, Put{command.key, command.value, command.lives_ms, command.wants_revision},
+          metadata);
     case Verb::erase:
-      return RpcClient::request_of(kv_delete, Erase{command.key}, metadata);
+      return RpcClient::request_of(kv_delete, Erase{command.key, command.wants_revision}, metadata);
     case Verb::compare_and_set:
       return RpcClient::request_of(
-          kv_cas, CompareAndSet{command.key, command.expected, command.value}, metadata);
+          kv_cas,
+          CompareAndSet{command.key, command.expected, command.value, command.wants_revision},
+          metadata);
     case Verb::batch:
-      return RpcClient::request_of(kv_batch, Batch{command.guards, command.writes}, metadata);
+      return RpcClient::request_of(
+          kv_batch, Batch{command.guards, command.writes, command.wants_revision}, metadata);
     case Verb::ping:
       return RpcClient::request_of(server_health, Nothing{}, metadata);
     case Verb::scan:
+    case Verb::expire:
+    case Verb::view:
+    case Verb::update:
       break;  // nothing that a client asks for
   }
   check(false);

@@ -16,7 +16,6 @@
 #include "common/wire/logfmt.h"
 #include "phase1_sockets/backend.h"
 #include "phase1_sockets/front_door.h"
-#include "phase1_sockets/value_service.h"
 #include "phase2_rpc/access_log.h"
 #include "phase2_rpc/kv_skeleton.h"
 #include "phase2_rpc/rpc_metrics.h"
@@ -123,8 +122,7 @@ int run(const Settings& settings) {
   const std::uint64_t seed = host::seed_or_drawn(settings.server.seed);
   const sockets::Backend backend{16 * settings.server.threads, seed,
                                  settings.server.memory_max.value};
-  sockets::ValueService values{*backend.room};  // for protocols that only know values
-  RpcSide rpc{settings, values, *log};
+  RpcSide rpc{settings, *backend.once, *log};
   rpc.access.write(Level::info, wire::LogFields{}
                                     .add("event", "started")
                                     .add("version", host::version())
@@ -132,7 +130,7 @@ int run(const Settings& settings) {
                                     .add("handlers", settings.handlers)
                                     .add("seed", seed)
                                     .text());
-  const auto door = sockets::FrontDoor::open(*backend.room, *log,
+  const auto door = sockets::FrontDoor::open(*backend.once, *log,
                                              door_options(settings, backend, rpc, password), why);
   if (!door) {
     return fail(why);

@@ -4,25 +4,32 @@
 
 #include "common/core/check.h"
 #include "common/core/hash.h"
+#include "common/kv/execute.h"
 #include "common/kv/item.h"
 #include "common/kv/sessions.h"
 
 namespace kv::two_phase {
+namespace {
+
+/// A part leaves out the ends of a value if it saves so many bytes.
+constexpr std::size_t kept_bytes_least = 1024;
+
+std::size_t bytes_of(const std::vector<Part>& parts) {
+  constexpr std::size_t overhead_bytes = 32;
+  std::size_t bytes = 0;
+  for (const Part& part : parts) {
+    bytes += overhead_bytes + part.key.size() + part.value.size();
+  }
+  return bytes;
+}
+
+}  // namespace
 
 std::vector<std::string> keys_of(const Command& command) {
-  std::vector<std::string> keys;
-  if (command.verb != Verb::batch) {
-    keys.push_back(command.key);
-    return keys;
+  std::vector<std::string> keys = owners_of(command);
+  if (keys.empty() && command.verb != Verb::batch) {
+    keys.emplace_back("-");  // a claim needs a key
   }
-  for (const Guard& guard : command.guards) {
-    keys.push_back(guard.key);
-  }
-  for (const Write& write : command.writes) {
-    keys.push_back(write.key);
-  }
-  std::ranges::sort(keys);
-  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
   return keys;
 }
 
@@ -39,71 +46,100 @@ void CommittedState::read(const Command& command, Reply& reply) {
   store_.apply(command, reply);
 }
 
-CommittedState::Plan CommittedState::plan(const Command& command) const {
+CommittedState::Plan CommittedState::plan(const Command& command) {
   Plan plan;
   if (const char* why = refusal_of(command); why != nullptr) {
     plan.reply = {.status = Status::bad_request, .value = {}, .why = why};
     return plan;
   }
+  if (!changes_something(command.verb)) {
+    read(command, plan.reply);
+    return plan;
+  }
   if (!command.origin.client.empty() && outcomes_.refuses(command, plan.reply)) {
     return plan;
   }
-  plan.outcome = command.verb == Verb::batch ? plan_batch(command, plan.parts)
-                                             : plan_single(command, plan.parts);
-  const bool changes =
-      std::ranges::any_of(plan.parts, [](const Part& part) { return part.change != Change::none; });
+  auto [reply, changes] = execute(command, store_, store_.basis(command.stamp));
+  plan.reply = std::move(reply);
+  plan.outcome = plan.reply.status;
   // Even if nothing changes, a retry could come late, when its comparison holds. So if there can be
   // retries, all replicas must know that it failed.
-  plan.needs_transaction = changes || !command.origin.client.empty();
-  plan.reply.status = plan.outcome;
+  plan.needs_transaction =
+      plan.outcome < Status::bad_request && (!changes.empty() || !command.origin.client.empty());
+  if (!plan.needs_transaction) {
+    return plan;
+  }
+  plan.parts = parts_of(command, changes.writes);
+  if (bytes_of(plan.parts) > command_bytes_max) {
+    return {.reply = {.status = Status::bad_request,
+                      .why = "in phase 3 one request changes at most 5 MiB"}};
+  }
+  if (command.stamp.now_ms != 0) {
+    plan.stamped = {changes.now_ms, changes.revision, changes.erases_expired, changes.flushed,
+                    plan.reply.revision};
+  }
   return plan;
 }
 
-Status CommittedState::plan_single(const Command& command, std::vector<Part>& parts) const {
-  Part& part = parts.emplace_back(part_of(command.key));
-  const std::optional<ByteView> now = store_.get(command.key);
-  switch (command.verb) {
-    case Verb::put:
-      break;
-    case Verb::erase:
-      part.change = now ? Change::erase : Change::none;
-      return now ? Status::ok : Status::not_found;
-    case Verb::compare_and_set:
-      if (!now) {
-        return Status::not_found;
-      }
-      if (!matches(*now, command.expected)) {
-        return Status::conflict;
-      }
-      break;
-    default:
-      check(false);
+/// One for each key that is locked or written.
+std::vector<Part> CommittedState::parts_of(const Command& command,
+                                           std::vector<Changes::Write>& writes) const {
+  const std::vector<std::string> locked = keys_of(command);
+  std::vector<Part> parts;
+  for (const std::string& key : locked) {
+    if (!std::ranges::binary_search(writes, key, {}, &Changes::Write::key)) {
+      parts.push_back(part_of(key));
+    }
   }
-  part.change = Change::put;
-  part.value = command.value;
-  return Status::ok;
+  for (Changes::Write& write : writes) {
+    check(locked.front().empty() || std::ranges::binary_search(locked, owner_of(write.key)));
+    Part& part = parts.emplace_back(part_of(write.key));
+    part.change = write.stored ? Change::put : Change::erase;
+    part.value = std::move(write.stored).value_or("");
+    part.revision = command.stamp.now_ms != 0 ? write.revision : 0;
+    // Another change of all keys could take the old value away first.
+    if (command.verb == Verb::update && part.revision != 0 && !locked.front().empty()) {
+      keep_ends(part);
+    }
+  }
+  std::ranges::sort(parts, {}, &Part::key);
+  return parts;
 }
 
-Status CommittedState::plan_batch(const Command& command, std::vector<Part>& parts) const {
-  for (const std::string& key : keys_of(command)) {
-    parts.push_back(part_of(key));
+/// So that APPEND and EXPIRE cost their own size, not that of the value.
+void CommittedState::keep_ends(Part& part) const {
+  if (part.value.size() < kept_bytes_least) {
+    return;
   }
-  for (const Guard& guard : command.guards) {
-    if (!holds(guard, store_.get(guard.key))) {
-      return Status::conflict;
-    }
+  ByteView old = item_of(store_.get(part.key).value_or("")).value;
+  Item item = item_of(part.value);
+  const auto front =
+      static_cast<std::size_t>(std::ranges::mismatch(old, item.value).in1 - old.begin());
+  old.remove_prefix(front);
+  item.value.remove_prefix(front);
+  const auto back = static_cast<std::size_t>(
+      std::mismatch(old.rbegin(), old.rend(), item.value.rbegin(), item.value.rend()).first -
+      old.rbegin());
+  item.value.remove_suffix(back);
+  if (front + back >= kept_bytes_least) {
+    part.value = stored(item);
+    part.kept_front = front;
+    part.kept_back = back;
   }
-  for (const Write& write : command.writes) {
-    Part& part = *std::ranges::lower_bound(parts, write.key, {}, &Part::key);
-    part.change = write.erase ? Change::erase : Change::put;
-    part.value = write.erase ? std::string{} : write.value;
+}
+
+Bytes CommittedState::whole_value_of(const Part& part) const {
+  if (part.kept_front + part.kept_back == 0) {
+    return part.value;
   }
-  for (Part& part : parts) {
-    if (part.change == Change::erase && part.before == 0) {
-      part.change = Change::none;
-    }
-  }
-  return Status::ok;
+  const ByteView old = item_of(store_.get(part.key).value_or("")).value;
+  check(part.kept_front + part.kept_back <= old.size());  // Part::before was compared
+  Item item = item_of(part.value);
+  Bytes value{old.substr(0, static_cast<std::size_t>(part.kept_front))};
+  value.append(item.value)
+      .append(old.substr(old.size() - static_cast<std::size_t>(part.kept_back)));
+  item.value = value;
+  return stored(item);
 }
 
 Part CommittedState::part_of(const std::string& key) const {
@@ -111,24 +147,27 @@ Part CommittedState::part_of(const std::string& key) const {
 }
 
 void CommittedState::apply(const Transaction& transaction) {
+  const Stamped& stamped = transaction.stamped;
+  Changes changes{stamped.now_ms,
+                  std::max(stamped.revision, oldest_revision),
+                  stamped.erases_expired,
+                  stamped.flushed,
+                  {}};
   for (const Part& part : transaction.parts) {
-    if (part.change == Change::none) {
-      continue;
-    }
-    if (const std::optional<ByteView> old = store_.get(part.key)) {
-      checksum_ -= weight_of(part.key, *old);
-    }
-    if (part.change == Change::put) {
-      store_.put(part.key, part.value);
-      checksum_ += weight_of(part.key, part.value);
-    } else {
-      store_.erase(part.key);
+    if (part.change != Change::none) {
+      changes.writes.push_back(
+          {part.key,
+           part.change == Change::put ? std::optional{whole_value_of(part)} : std::nullopt,
+           std::max(part.revision, oldest_revision)});
     }
   }
+  store_.commit(changes, [this](ByteView key, ByteView value, bool comes) {
+    checksum_ += comes ? weight_of(key, value) : 0 - weight_of(key, value);
+  });
   ++applied_;
   if (!transaction.origin.client.empty()) {
     outcomes_.save(transaction.origin, transaction.fingerprint, transaction.outcome,
-                   transaction.age.clock);
+                   transaction.age.clock, stamped.reply_revision);
     checksum_ +=
         hash_of(transaction.origin.client, transaction.origin.sequence ^ transaction.fingerprint) +
         static_cast<std::uint64_t>(transaction.outcome);

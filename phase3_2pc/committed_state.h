@@ -19,7 +19,7 @@
 
 namespace kv::two_phase {
 
-/// All keys that `command`, a change, reads or writes: sorted, each once.
+/// The keys that `command` must lock: sorted, each once. The empty key stands for all keys.
 std::vector<std::string> keys_of(const Command& command);
 /// The size of the values that it writes.
 std::size_t value_bytes_of(const Command& command);
@@ -30,21 +30,25 @@ class CommittedState {
                           std::uint64_t hash_seed = Store::default_hash_seed)
       : store_(hash_seed), outcomes_(bounds) {}
 
-  /// A get or a ping.
+  /// A command that changes nothing.
   void read(const Command& command, Reply& reply);
 
-  /// What `command`, a change, would do now. The caller holds the locks of its keys. Some commands
+  /// What `command` would do now. The caller holds the locks of its keys. Some commands
   /// need no transaction: a retry, an invalid command, or one that changes nothing and will not be
-  /// retried. Then `reply` is the answer. For the others, `parts` and `outcome` describe the
+  /// retried. `reply` is the answer in any case. For the others, the remaining fields describe the
   /// transaction.
   struct Plan {
     bool needs_transaction = false;
     Reply reply;
     std::vector<Part> parts;
     Status outcome = Status::ok;
+    Stamped stamped;
   };
-  Plan plan(const Command& command) const;
+  Plan plan(const Command& command);
 
+  /// This replica promises the transaction. Later plans get higher revisions, so a key's revision
+  /// rises above that of every erasure that any replica can have seen.
+  void see(const Transaction& transaction) { store_.see_revision(transaction.stamped.revision); }
   void apply(const Transaction& transaction);
 
   /// A hash of the key's value; 0 if there is none.
@@ -72,8 +76,9 @@ class CommittedState {
  private:
   struct Totals;
 
-  Status plan_single(const Command& command, std::vector<Part>& parts) const;
-  Status plan_batch(const Command& command, std::vector<Part>& parts) const;
+  std::vector<Part> parts_of(const Command& command, std::vector<Changes::Write>& writes) const;
+  void keep_ends(Part& part) const;
+  Bytes whole_value_of(const Part& part) const;
   Part part_of(const std::string& key) const;
   static std::uint64_t weight_of(ByteView key, ByteView value);
 

@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "common/core/check.h"
+#include "common/kv/program.h"
 #include "common/kv/sessions.h"
 #include "common/kv/store.h"
 #include "phase3_2pc/notes.h"
@@ -12,6 +13,9 @@ namespace kv::two_phase {
 namespace {
 
 constexpr unsigned pause_doublings_max = 4;
+
+/// The answer of a forwarded update travels with its transaction, to all replicas and their disks.
+constexpr std::size_t forwarded_value_bytes_max = 16 * 1024;
 
 }  // namespace
 
@@ -78,7 +82,10 @@ void Coordinator::begin(Instant now, std::uint64_t ticket, Effects& out) {
   if (found == operations_.end()) {
     return participant_.release(now, ticket, out);
   }
-  CommittedState::Plan plan = participant_.state().plan(found->second.command);
+  CommittedState::Plan plan = participant_.plan(found->second.command);
+  if (found->second.asker.node != self_ && plan.reply.value.size() > forwarded_value_bytes_max) {
+    plan = {.reply = {Status::aborted, {}, why_answer_is_long}};
+  }
   if (!plan.needs_transaction) {
     participant_.release(now, ticket, out);
     return answer(now, ticket, std::move(plan.reply), out);
@@ -128,6 +135,11 @@ Coordinator::Entry& Coordinator::open_entry(Instant now, std::uint64_t ticket,
   entry.sent_at = now;
   entry.transaction.parts = std::move(plan.parts);
   entry.transaction.outcome = plan.outcome;
+  entry.transaction.stamped = std::move(plan.stamped);
+  if (operation.asker.node != self_) {
+    entry.transaction.stamped.reply_value = plan.reply.value;
+  }
+  operation.reply = std::move(plan.reply);
   entry.transaction.origin = operation.command.origin;
   if (!operation.command.origin.client.empty()) {
     entry.transaction.fingerprint = fingerprint_of(operation.command);
@@ -218,7 +230,7 @@ void Coordinator::announce_commit(Instant now, Entry& entry, Effects& out) {
   outbox_.commit(txn);
   participant_.release(now, entry.ticket, out);
   if (entry.transaction.asker.node == self_) {
-    answer(now, entry.ticket, {.status = entry.transaction.outcome}, out);
+    answer(now, entry.ticket, std::move(operations_.at(entry.ticket).reply), out);
   } else {
     operations_.erase(entry.ticket);  // the commit answers the client
   }

@@ -74,7 +74,8 @@ class Coordinator {
   void lose_participant() { participant_lost_ = abandons_ = true; }
   void regain_participant() { participant_lost_ = false; }
 
-  /// An update. Exactly one answer() follows, unless the process ends.
+  /// An update, or a view that must lock its keys. Exactly one answer() follows, unless the process
+  /// ends.
   void submit(Instant now, Asker asker, const Command& command, Effects& out);
 
   void on_vote(Instant now, NodeId from, const Vote& vote, Effects& out);
@@ -119,6 +120,7 @@ class Coordinator {
     unsigned tries = 0;
     std::uint64_t sequence = 0;  // of its transaction; 0: none yet
     std::vector<TxnId> aborted;  // its earlier transactions
+    Reply reply{};               // if its transaction commits
   };
   struct Entry {  // an element of entries_
     State state = State::open;

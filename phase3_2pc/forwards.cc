@@ -109,13 +109,13 @@ bool Forwards::promise(const Asker& asker) {
   return true;
 }
 
-void Forwards::on_outcome(const Asker& asker, bool commit, Status outcome, Effects& out) {
+void Forwards::on_outcome(const Asker& asker, bool commit, Reply reply, Effects& out) {
   const auto copy = copies_.find(asker.number);
   if (asker.node != self_ || asker.boot != boot_ || copy == copies_.end()) {
     return;
   }
   if (commit) {
-    return end(copy->second, {.status = outcome}, out);
+    return end(copy->second, std::move(reply), out);
   }
   waiting_.at(copy->second).promised.erase(asker.number);  // its home may retry
 }

@@ -53,7 +53,7 @@ class Forwards {
   /// Whether the participant may promise it. If so, the transaction's outcome is the client's
   /// answer.
   bool promise(const Asker& asker);
-  void on_outcome(const Asker& asker, bool commit, Status outcome, Effects& out);
+  void on_outcome(const Asker& asker, bool commit, Reply reply, Effects& out);
 
   /// The coordinator starts with this boot number, which the copies carry.
   void start(std::uint64_t boot) { boot_ = boot; }

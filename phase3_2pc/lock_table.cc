@@ -10,7 +10,8 @@ namespace {
 
 /// Whether `claim` must not overtake `waiter`.
 bool is_before(const Claim& waiter, const Claim& claim) {
-  return waiter.own() && !waiter.lacks_room && waiter.age < claim.age;
+  const bool has_priority = waiter.own() ? !waiter.lacks_room : waiter.is_wide() && claim.own();
+  return has_priority && waiter.age < claim.age;
 }
 
 }  // namespace
@@ -34,13 +35,31 @@ LockTable::Verdict LockTable::take(Claim& claim, Turned& turned) {
   return Verdict::waits;
 }
 
+/// The locks whose holders and waiters conflict with the claim.
+std::vector<const LockTable::Lock*> LockTable::rivals_of(const Claim& claim) const {
+  std::vector<const Lock*> rivals;
+  if (claim.is_wide()) {
+    for (const auto& [key, lock] : locks_) {
+      rivals.push_back(&lock);
+    }
+    return rivals;
+  }
+  for (const std::string& key : claim.keys) {
+    if (const Lock* const lock = find(key)) {
+      rivals.push_back(lock);
+    }
+  }
+  if (const Lock* const wide = find({})) {
+    rivals.push_back(wide);
+  }
+  return rivals;
+}
+
 bool LockTable::is_free_for(const Claim& claim) const {
-  return std::ranges::none_of(claim.keys, [&](const std::string& key) {
-    const Lock* lock = find(key);
-    return lock != nullptr &&
-           (lock->holder != nullptr || std::ranges::any_of(lock->waiters, [&](const Claim* waiter) {
-              return waiter != &claim && is_before(*waiter, claim);
-            }));
+  return std::ranges::none_of(rivals_of(claim), [&](const Lock* lock) {
+    return lock->holder != nullptr || std::ranges::any_of(lock->waiters, [&](const Claim* waiter) {
+             return waiter != &claim && is_before(*waiter, claim);
+           });
   });
 }
 
@@ -48,12 +67,10 @@ bool LockTable::may_wait(const Claim& claim) const {
   if (claim.own()) {
     return conflict_ != Conflict::no_wait;
   }
-  return std::ranges::all_of(claim.keys, [&](const std::string& key) {
-    const Lock* lock = find(key);
-    return lock == nullptr || ((lock->holder == nullptr || may_wait_for(claim, *lock->holder)) &&
-                               std::ranges::none_of(lock->waiters, [&](const Claim* waiter) {
-                                 return is_before(*waiter, claim);
-                               }));
+  return std::ranges::all_of(rivals_of(claim), [&](const Lock* lock) {
+    return (lock->holder == nullptr || may_wait_for(claim, *lock->holder)) &&
+           std::ranges::none_of(lock->waiters,
+                                [&](const Claim* waiter) { return is_before(*waiter, claim); });
   });
 }
 
@@ -78,7 +95,9 @@ void LockTable::grant(Claim& claim, Turned& turned) {
     check(lock.holder == nullptr);
     lock.holder = &claim;
     ++locked_;
-    for (Claim* waiter : lock.waiters) {
+  }
+  for (const Lock* const lock : rivals_of(claim)) {
+    for (Claim* waiter : lock->waiters) {
       wait_no_more_for_room(*waiter);
       const bool dies = waiter != &claim && !waiter->own() && !may_wait_for(*waiter, claim);
       if (dies && std::ranges::find(dying, waiter) == dying.end()) {
@@ -89,6 +108,11 @@ void LockTable::grant(Claim& claim, Turned& turned) {
   for (Claim* waiter : dying) {
     leave_queues(*waiter);
     turned.died.push_back(waiter);
+  }
+  for (const Claim* waiter : dying) {
+    if (waiter->is_wide()) {  // own claims may have waited only for it
+      hand_on(*waiter, turned);
+    }
   }
 }
 
@@ -109,7 +133,7 @@ void LockTable::release(Claim& claim, Turned& turned) {
   } else {
     leave_queues(claim);
   }
-  hand_on(claim.keys, turned);
+  hand_on(claim, turned);
   use_room(turned);
 }
 
@@ -152,12 +176,10 @@ void LockTable::leave_queues(Claim& claim) {
 }
 
 /// First the youngest foreign one, then the oldest own one.
-void LockTable::hand_on(const std::vector<std::string>& keys, Turned& turned) {
+void LockTable::hand_on(const Claim& gone, Turned& turned) {
   std::vector<Claim*> next;
-  for (const std::string& key : keys) {
-    if (const Lock* lock = find(key)) {
-      next.insert(next.end(), lock->waiters.begin(), lock->waiters.end());
-    }
+  for (const Lock* const lock : rivals_of(gone)) {
+    next.insert(next.end(), lock->waiters.begin(), lock->waiters.end());
   }
   const auto first = [](const Claim* one, const Claim* other) {
     if (one->own() != other->own()) {
@@ -166,6 +188,7 @@ void LockTable::hand_on(const std::vector<std::string>& keys, Turned& turned) {
     return one->own() ? one->age < other->age : other->age < one->age;
   };
   std::ranges::stable_sort(next, first);
+  next.erase(std::unique(next.begin(), next.end()), next.end());
   for (Claim* claim : next) {
     const bool died = std::ranges::find(turned.died, claim) != turned.died.end();
     if (died || claim->holds || claim->lacks_room || !is_free_for(*claim)) {
@@ -179,6 +202,13 @@ void LockTable::hand_on(const std::vector<std::string>& keys, Turned& turned) {
       wait_for_room(*claim);
     }
   }
+}
+
+bool LockTable::prepared(std::string_view key) const {
+  const auto is_prepared = [](const Claim* holder) {
+    return holder != nullptr && holder->prepared;
+  };
+  return is_prepared(holder_of(key)) || is_prepared(holder_of({}));
 }
 
 const Claim* LockTable::holder_of(std::string_view key) const {

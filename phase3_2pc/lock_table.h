@@ -15,6 +15,9 @@
 // then to the oldest own one. New claims younger than the holder die. So each holder in such a
 // sequence is older than the one before, the sequence ends, and the oldest gets its turn.
 //
+// A wide claim has the empty key, and conflicts with every other claim. While a foreign one waits,
+// younger own claims don't overtake it, or some key would always be busy.
+//
 // One exception: of two foreign claims of the same coordinator, the later may wait for the earlier.
 // The coordinator locks the key too, so it has decided the earlier transaction before it began the
 // later one. The decision is only late.
@@ -50,6 +53,7 @@ struct Claim {
   bool prepared = false;    // promised: its keys can't be read
 
   bool own() const { return ticket != 0; }
+  bool is_wide() const { return keys.front().empty(); }
 };
 
 class LockTable {
@@ -72,10 +76,8 @@ class LockTable {
 
   /// Null if the key is free.
   const Claim* holder_of(std::string_view key) const;
-  bool prepared(std::string_view key) const {
-    const Claim* holder = holder_of(key);
-    return holder != nullptr && holder->prepared;
-  }
+  /// Whether a promised claim has the key, or all keys.
+  bool prepared(std::string_view key) const;
   std::size_t locked() const { return locked_; }
   /// How much the own claims with keys write.
   std::size_t own_bytes() const { return own_bytes_; }
@@ -95,6 +97,7 @@ class LockTable {
     }
   };
 
+  std::vector<const Lock*> rivals_of(const Claim& claim) const;
   bool is_free_for(const Claim& claim) const;
   bool may_wait(const Claim& claim) const;
   bool may_wait_for(const Claim& claim, const Claim& holder) const;
@@ -104,7 +107,7 @@ class LockTable {
   void use_room(Turned& turned);
   void grant(Claim& claim, Turned& turned);
   void leave_queues(Claim& claim);
-  void hand_on(const std::vector<std::string>& keys, Turned& turned);
+  void hand_on(const Claim& gone, Turned& turned);
   const Lock* find(std::string_view key) const;
 
   Conflict conflict_;

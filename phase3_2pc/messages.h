@@ -57,13 +57,19 @@ constexpr Change last_of(Change) {
   return Change::erase;
 }
 
-/// One key of a transaction. `before` is the hash of its current value (see CommittedState). If it
-/// differs from the coordinator's, the replicas have silently diverged.
+/// One key of a transaction; the empty key stands for all keys. `before` is the hash of its current
+/// value (see CommittedState). If it differs from the coordinator's, the replicas have silently
+/// diverged.
 struct Part {
   std::string key;
   std::uint64_t before = 0;
   Change change = Change::none;
   std::string value;
+  Revision revision = 0;  // 0: oldest_revision
+  /// So many bytes at both ends of the item's old value stay. `value` has only what is between
+  /// them.
+  std::uint64_t kept_front = 0;
+  std::uint64_t kept_back = 0;
 
   bool operator==(const Part&) const = default;
   static void fields(auto& self, auto& visit) {
@@ -71,6 +77,11 @@ struct Part {
     visit("before", self.before);
     visit("change", self.change);
     visit("value", self.value);
+    if (!ends_here(self, self.revision == 0)) {
+      visit("revision", self.revision);
+      visit("kept_front", self.kept_front);
+      visit("kept_back", self.kept_back);
+    }
   }
 };
 
@@ -89,6 +100,26 @@ struct Asker {
   }
 };
 
+/// What a transaction has if its command had a Stamp. See Changes.
+struct Stamped {
+  std::uint64_t now_ms = 0;
+  Revision revision = 0;
+  bool erases_expired = false;
+  std::uint32_t flushed = 0;
+  Revision reply_revision = 0;
+  std::string reply_value{};  // only if it was forwarded
+
+  bool operator==(const Stamped&) const = default;
+  static void fields(auto& self, auto& visit) {
+    visit("now_ms", self.now_ms);
+    visit("revision", self.revision);
+    visit("erases_expired", self.erases_expired);
+    visit("flushed", self.flushed);
+    visit("reply_revision", self.reply_revision);
+    visit("reply_value", self.reply_value);
+  }
+};
+
 /// All changes of an operation, and its outcome. It happens at all members or at none.
 struct Transaction {
   TxnId id;
@@ -98,7 +129,9 @@ struct Transaction {
   Origin origin;            // without a client: the outcome is not kept
   std::uint32_t fingerprint = 0;
   Status outcome = Status::ok;
+  Stamped stamped{};
 
+  Reply reply() const { return {outcome, stamped.reply_value, {}, stamped.reply_revision}; }
   bool operator==(const Transaction&) const = default;
   static void fields(auto& self, auto& visit) {
     visit("id", self.id);
@@ -108,6 +141,9 @@ struct Transaction {
     visit("origin", self.origin);
     visit("fingerprint", self.fingerprint);
     visit("outcome", self.outcome);
+    if (!ends_here(self, self.stamped.now_ms == 0)) {
+      visit("stamped", self.stamped);
+    }
   }
 };
 

@@ -53,11 +53,12 @@ bool Outcomes::refuses(const Command& command, Reply& reply) const {
   if (saved->fingerprint != fingerprint_of(command)) {
     return refuse(reply, Status::bad_request, "the ID was another operation's before");
   }
-  return refuse(reply, saved->outcome, "");
+  reply = {.status = saved->outcome, .revision = saved->revision};
+  return true;
 }
 
 void Outcomes::save(const Origin& origin, std::uint32_t fingerprint, Status outcome,
-                    std::uint64_t clock) {
+                    std::uint64_t clock, Revision revision) {
   Table& table = origin.sequence == 0 ? single_ : numbered_;
   Client& client = client_of(table, origin);
   client.last_used = std::max(client.last_used, clock);
@@ -69,7 +70,7 @@ void Outcomes::save(const Origin& origin, std::uint32_t fingerprint, Status outc
   if (at != client.replies.end() && at->sequence == origin.sequence) {
     return;  // the client used an ID twice, for different keys: either outcome is right
   }
-  client.replies.insert(at, {origin.sequence, fingerprint, outcome});
+  client.replies.insert(at, {origin.sequence, fingerprint, outcome, revision});
   ++table.replies;
   if (client.replies.size() > bounds_.replies_max) {
     raise_floor(table, client, client.replies.front().sequence + 1);

@@ -44,7 +44,8 @@ class Outcomes {
   /// longer kept; or bad_request if the ID is too long or belonged to another operation.
   bool refuses(const Command& command, Reply& reply) const;
   /// Keeps an outcome. `clock` tells its age: the client with the lowest is idle longest.
-  void save(const Origin& origin, std::uint32_t fingerprint, Status outcome, std::uint64_t clock);
+  void save(const Origin& origin, std::uint32_t fingerprint, Status outcome, std::uint64_t clock,
+            Revision revision = 0);
 
   std::size_t clients() const { return numbered_.clients.size() + single_.clients.size(); }
   /// Depends only on the content, so replicas with the same content have the same checksum.
@@ -59,11 +60,15 @@ class Outcomes {
     std::uint64_t sequence = 0;
     std::uint32_t fingerprint = 0;
     Status outcome = Status::ok;
+    Revision revision = 0;
 
     static void fields(auto& self, auto& visit) {
       visit("sequence", self.sequence);
       visit("fingerprint", self.fingerprint);
       visit("outcome", self.outcome);
+      if (!ends_here(self, self.revision == 0)) {
+        visit("revision", self.revision);
+      }
     }
   };
   struct Client {

@@ -84,6 +84,7 @@ void Participant::promise(Instant now, Held& held, Effects& out) {
   held.claim.prepared = true;
   held.number = ++last_promised_;
   ++prepared_;
+  state_->see(held.transaction);
   outbox_.record(RecordKind::prepared, held.transaction);
   vote(txn, VoteValue::yes);
   plan_ask(now, held);
@@ -129,6 +130,9 @@ void Participant::drop(Instant now, const TxnId& txn, Effects& out) {
     for (const std::string& key : held->claim.keys) {
       reads_.serve_key(key, *state_, out);
     }
+    if (held->claim.is_wide()) {
+      reads_.serve_all_keys(*state_, out);
+    }
     reads_.serve_scans(held->number, *state_, out);
   }
   LockTable::Turned turned;
@@ -169,7 +173,7 @@ void Participant::decide(Instant now, Held& held, bool commit, Effects& out) {
   }
   bury(txn, commit);
   tell_decided(txn, commit);
-  forwards_.on_outcome(held.transaction.asker, commit, held.transaction.outcome, out);
+  forwards_.on_outcome(held.transaction.asker, commit, held.transaction.reply(), out);
   const Duration in_doubt = now - held.since;
   note(out, options_.note_level, level_of_wait(in_doubt), participant_role,
        commit ? "commit" : "abort", [&](wire::LogFields& fields) {
@@ -480,9 +484,15 @@ void Participant::release_decided() {
 
 // --- reads ---------------------------------------------------------------------------------------
 
+bool Participant::must_lock(const Command& view) const {
+  return prepared_ > 0 && std::ranges::any_of(keys_of(view), [this](const std::string& key) {
+           return key.empty() || locks_.prepared(key);
+         });
+}
+
 void Participant::read(Instant now, RequestId id, const Command& command, Effects& out) {
   bool has_place = true;
-  if (command.verb == Verb::get && locks_.prepared(command.key)) {
+  if (command.verb == Verb::get && locks_.prepared(item_key(0, command.key, key_buffer_))) {
     has_place = reads_.add_get(now, id, command);
   } else if (command.verb == Verb::scan && prepared_ > 0) {
     has_place = reads_.add_scan(now, id, command, prepared_, last_promised_);

@@ -92,8 +92,13 @@ class Participant {
   void release_decided();
   void catch_up(Instant now, Effects& out);
 
-  /// A GET or a scan. Answered at once, or when its keys are no longer in doubt, or with
-  /// unavailable after the timeout.
+  /// Whether this view must lock its keys, because some of them are promised. Its keys may never
+  /// all be free at once otherwise.
+  bool must_lock(const Command& view) const;
+  CommittedState::Plan plan(const Command& command) { return state_->plan(command); }
+
+  /// A GET, a scan, or any other view. Answered at once, or when its keys are no longer in doubt,
+  /// or with unavailable after the timeout.
   void read(Instant now, RequestId id, const Command& command, Effects& out);
 
   void tick(Instant now, Effects& out);
@@ -177,6 +182,7 @@ class Participant {
   LockTable::Turned turned_;  // of releases without a time; for catch_up()
   std::map<NodeId, KnownCoordinator> coordinators_;
   WaitingReads reads_;
+  Bytes key_buffer_;
   std::deque<AskDue> ask_dues_;
   std::size_t prepared_ = 0;
   std::uint64_t last_promised_ = 0;  // its number

@@ -54,6 +54,7 @@ void Participant::recover_prepared(Transaction&& transaction) {
   check(locks_.take(held->claim, turned) == LockTable::Verdict::granted);
   held->claim.prepared = true;
   ++prepared_;
+  state_->see(held->transaction);
   touch(held->claim.keys);
   check(held_.emplace(txn, std::move(held)).second);
 }

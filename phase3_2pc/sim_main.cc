@@ -1,6 +1,7 @@
 // phase3_sim: two-phase commit in the simulator, with faults.
 #include <vector>
 
+#include "common/commands_sim/resp_clients.h"
 #include "common/host/flags.h"
 #include "common/host/standard_output.h"
 #include "common/sim/coverage.h"
@@ -39,9 +40,12 @@ int main(int argc, char** argv) {
   bool operated = false;
   flags.add_switch("--operated", operated,
                    "an operator adds, removes and replaces members all the time");
+  bool commands = false;
+  flags.add_switch("--commands", commands, kv::commands_sim::flag_help);
   if (const auto exit_code = flags.parse(argc, argv)) {
     return *exit_code;
   }
+  options.program += commands ? " --commands" : "";
   // For the command that repeats a failure.
   options.program += choices.conflict == "home" ? "" : " --conflict " + choices.conflict;
   options.program += operated ? " --operated" : "";
@@ -60,8 +64,14 @@ int main(int argc, char** argv) {
       .removes_the_living = operated,
       .survives_narrow_links = true,
       .one_disk_is_enough = true,
-      .branches = operated ? rare_branches() : std::vector<kv::sim::RareBranch>{}};
+      .branches = kv::commands_sim::with_resp_branches(
+          operated ? rare_branches() : std::vector<kv::sim::RareBranch>{}, commands)};
   const int exit_code = kv::sim::run_simulations(
-      traits, [&] { return kv::two_phase::make_simulated_two_phase(protocol, operated); }, options);
+      traits,
+      [&] {
+        return kv::commands_sim::with_resp_clients(
+            kv::two_phase::make_simulated_two_phase(protocol, operated), commands);
+      },
+      options);
   return kv::host::exit_when_printed("phase3_sim", exit_code, kv::sim::exit_wrong_use);
 }

@@ -221,7 +221,9 @@ std::optional<sim::Violation> TwoPhaseSimulation::check(std::span<const Replica*
 TwoPhaseSimulation::Found TwoPhaseSimulation::check_key(const TwoPhaseReplica& replica, NodeId node,
                                                         const std::string& key,
                                                         const char* invariant) const {
-  if (replica.participant().locks().holder_of(key) != nullptr) {
+  // A marked key also changes without a part of its own. The checksums cover those.
+  if (is_marked(key) || replica.participant().locks().holder_of(key) != nullptr ||
+      replica.participant().locks().holder_of("") != nullptr) {
     return std::nullopt;
   }
   const auto print = prints_.find(key);

@@ -7,6 +7,7 @@
 #include "common/core/random.h"
 #include "common/kv/command_bytes.h"
 #include "common/kv/fresh_id.h"
+#include "common/kv/program.h"
 #include "common/kv/store.h"
 #include "common/wire/introduction.h"
 #include "phase3_2pc/notes.h"
@@ -29,6 +30,14 @@ bool is_about_members(MessageKind kind) {
 bool may_be_answered_alone(const Command& command) {
   return !changes_something(command.verb) ||
          (command.verb != Verb::put && command.origin.client.empty());
+}
+
+/// Not if its answer is a value, or was too long before.
+bool may_forward(const Command& command) {
+  if (command.verb == Verb::update) {
+    return !attempt_of(command.value).value_or(Attempt{}).stays;
+  }
+  return command.verb != Verb::view && command.verb != Verb::expire;
 }
 
 /// Why `update` can't be sent to its key's home; null if it can. A message that is too long would
@@ -105,7 +114,8 @@ void TwoPhaseReplica::request(Instant now, RequestId id, const Command& command,
     }
     return;
   }
-  if (changes_something(command.verb)) {
+  if (changes_something(command.verb) ||
+      (command.verb == Verb::view && participant_.must_lock(command))) {
     return update(now, id, command, out);
   }
   if (!alive_.participant) {
@@ -154,9 +164,10 @@ void TwoPhaseReplica::update(Instant now, RequestId id, const Command& command, 
     out.answers.push_back({id, {Status::unavailable, {}, "the coordinator is down"}});
     return;
   }
-  const std::vector<std::string> keys = keys_of(command);
-  const NodeId home =
-      options_.conflict == Conflict::home && !keys.empty() ? home_of(keys.front()) : self_;
+  const std::vector<std::string> keys = options_.conflict == Conflict::home && may_forward(command)
+                                            ? keys_of(command)
+                                            : std::vector<std::string>{};
+  const NodeId home = keys.empty() ? self_ : home_of(keys.front());
   if (home == self_) {
     coordinator_.submit(now, {self_, id.value}, command, out);
   } else if (const char* const why = refusal_to_forward(command); why != nullptr) {

@@ -9,8 +9,9 @@ bool WaitingReads::add_get(Instant now, RequestId id, const Command& command) {
   if (is_full()) {
     return false;
   }
-  gets_[command.key].push_back({id, command});
-  get_dues_.push_back({now + options_.read_patience, id, command.key});
+  const Bytes key = item_key(0, command.key);
+  gets_[key].push_back({id, command});
+  get_dues_.push_back({now + options_.read_patience, id, key});
   ++gets_waiting_;
   return true;
 }
@@ -34,6 +35,12 @@ void WaitingReads::serve_key(const std::string& key, CommittedState& state, Effe
     --gets_waiting_;
   }
   gets_.erase(found);
+}
+
+void WaitingReads::serve_all_keys(CommittedState& state, Effects& out) {
+  for (const GetDue& due : get_dues_) {
+    serve_key(due.key, state, out);
+  }
 }
 
 void WaitingReads::serve_scans(std::uint64_t number, CommittedState& state, Effects& out) {

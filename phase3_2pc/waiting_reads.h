@@ -32,6 +32,8 @@ class WaitingReads {
 
   /// Nobody has promised to change this key any more.
   void serve_key(const std::string& key, CommittedState& state, Effects& out);
+  /// The same after a transaction that had all keys.
+  void serve_all_keys(CommittedState& state, Effects& out);
   /// The promised transaction with this number is decided.
   void serve_scans(std::uint64_t number, CommittedState& state, Effects& out);
 

@@ -32,29 +32,12 @@ std::optional<BatchId> read_batch_id(ByteView& batch) {
   return BatchId{{static_cast<std::uint32_t>(*node)}, *boot, *number};
 }
 
-namespace {
-
-/// Fields that a short encoding leaves out must be reset. Otherwise the result would depend on the
-/// command before, and could differ between replicas.
-void clear(Command& command) {
-  command.verb = Verb::get;
-  command.origin.client.clear();
-  command.origin.sequence = command.origin.first_outstanding = 0;
-  command.key.clear();
-  command.value.clear();
-  command.expected.clear();
-  command.guards.clear();
-  command.writes.clear();
-}
-
-}  // namespace
-
 bool read_command(ByteView& batch, Command& command) {
   const std::optional<ByteView> bytes = batch.empty() ? std::nullopt : read_string(batch);
   if (!bytes) {
     return false;
   }
-  clear(command);
+  reset(command);
   wire::FieldReader reader{*bytes};
   Command::fields(command, reader);
   return reader.good();

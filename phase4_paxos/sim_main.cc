@@ -2,6 +2,7 @@
 #include <string>
 #include <vector>
 
+#include "common/commands_sim/resp_clients.h"
 #include "common/host/flags.h"
 #include "common/host/standard_output.h"
 #include "common/sim/coverage.h"
@@ -51,9 +52,12 @@ int main(int argc, char** argv) {
   std::string reads = "majority";
   flags.add_choice("--reads", reads, {"majority", "lease"},
                    "lease: without asking a majority, while clocks are off by 5 % at most");
+  bool commands = false;
+  flags.add_switch("--commands", commands, commands_sim::flag_help);
   if (const auto exit_code = flags.parse(argc, argv)) {
     return *exit_code;
   }
+  options.program += commands ? " --commands" : "";
   paxos::PaxosOptions paxos = paxos::simulated_options();
   paxos.acceptor = memory == "durable"    ? paxos::AcceptorMemory::durable
                    : memory == "diskless" ? paxos::AcceptorMemory::diskless
@@ -91,8 +95,14 @@ int main(int argc, char** argv) {
       .clock_off_max = paxos.reads == paxos::ReadsBy::lease ? sim::percent(5) : sim::Share{},
       .members_change = operated,
       .survives_narrow_links = true,
-      .branches = operated ? rare_branches() : std::vector<sim::RareBranch>{}};
+      .branches = commands_sim::with_resp_branches(
+          operated ? rare_branches() : std::vector<sim::RareBranch>{}, commands)};
   const int exit_code = sim::run_simulations(
-      traits, [&] { return paxos::make_simulated_paxos(paxos, apart, operated); }, options);
+      traits,
+      [&] {
+        return commands_sim::with_resp_clients(paxos::make_simulated_paxos(paxos, apart, operated),
+                                               commands);
+      },
+      options);
   return host::exit_when_printed("phase4_sim", exit_code, sim::exit_wrong_use);
 }

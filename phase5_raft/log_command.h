@@ -21,12 +21,7 @@ inline void append_command(Bytes& out, const Command& command) {
 /// False if the payload is not such an entry. Strings of `entry` keep their capacity.
 inline bool read_log_command(ByteView payload, Entry& entry) {
   entry.time = {};
-  entry.command.origin = {};
-  entry.command.key.clear();
-  entry.command.value.clear();
-  entry.command.expected.clear();
-  entry.command.guards.clear();
-  entry.command.writes.clear();
+  reset(entry.command);
   wire::FieldReader reader{payload};
   reader("time", entry.time);
   Command::fields(entry.command, reader);

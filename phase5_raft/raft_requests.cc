@@ -13,6 +13,9 @@ namespace {
 
 constexpr const char* unseen_reply = "its reply was not seen here";
 
+/// The forwarder takes a longer answer from its own log.
+constexpr std::size_t forwarded_value_bytes_max = 4096;
+
 std::uint64_t hash_of(const Origin& origin) {
   return kv::hash_of(origin.client, origin.sequence);
 }
@@ -58,7 +61,9 @@ bool RaftNode::join_waiting(const Command& command, const Waiting& who) {
     return false;
   }
   const EntryView entry = raft_.log().at(found->second);
-  if (!read_log_command(entry.payload, other_) || other_.command != command) {
+  const bool is_read = read_log_command(entry.payload, other_);
+  other_.command.stamp = command.stamp;  // a retry has a later one
+  if (!is_read || other_.command != command) {
     return false;
   }
   Waiting joined = who;
@@ -249,7 +254,7 @@ void RaftNode::tell(const Waiting& waiting, Reply&& reply, Effects& out) {
   if (waiting.from.value == 0) {
     out.answers.push_back(
         {RequestId{waiting.number}, reply_after(waiting.repeated, std::move(reply))});
-  } else {
+  } else if (reply.value.size() <= forwarded_value_bytes_max) {
     reply_to(waiting.from, {.number = waiting.number, .not_taken = 0, .reply = std::move(reply)},
              waiting.boot);
   }

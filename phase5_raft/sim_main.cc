@@ -1,6 +1,7 @@
 // phase5_sim: the store on Raft in the simulator, with faults.
 #include <vector>
 
+#include "common/commands_sim/resp_clients.h"
 #include "common/host/flags.h"
 #include "common/host/standard_output.h"
 #include "common/sim/coverage.h"
@@ -35,9 +36,12 @@ int main(int argc, char** argv) {
   flags.add_switch("--operated", operated,
                    "an operator changes who votes and who leads, and replaces lost disks, all the "
                    "while");
+  bool commands = false;
+  flags.add_switch("--commands", commands, kv::commands_sim::flag_help);
   if (const auto exit_code = flags.parse(argc, argv)) {
     return *exit_code;
   }
+  options.program += commands ? " --commands" : "";
   if (operated) {
     options.program += " --operated";  // for the command that repeats a failure
   }
@@ -52,8 +56,14 @@ int main(int argc, char** argv) {
     traits.cluster_sizes = {1, 2, 3, 4, 5, 6, 7};
     traits.branches = rare_branches();
   }
+  traits.branches = kv::commands_sim::with_resp_branches(traits.branches, commands);
   const kv::Level level = options.log.empty() ? kv::Level::info : kv::Level::debug;
   const int exit_code = kv::sim::run_simulations(
-      traits, [=] { return kv::raft::make_simulated_raft(level, operated); }, options);
+      traits,
+      [=] {
+        return kv::commands_sim::with_resp_clients(kv::raft::make_simulated_raft(level, operated),
+                                                   commands);
+      },
+      options);
   return kv::host::exit_when_printed("phase5_sim", exit_code, kv::sim::exit_wrong_use);
 }

@@ -6,7 +6,7 @@ page := build/playground.html
 headers := /usr/include
 
 # Each folder is compiled as one source, without the files that need threads, processes or a disk.
-folders := common/kv common/wire common/storage common/host_core common/sim phase3_2pc phase4_paxos phase5_raft playground
+folders := common/kv common/kv/builtin common/wire common/storage common/host_core common/sim phase3_2pc phase4_paxos phase5_raft playground
 left_out := %/sharded_store.cc common/sim/runner.cc common/sim/note_files.cc common/sim/history.cc \
   common/sim/plain_history.cc common/sim/swarm.cc common/sim/shrink.cc common/sim/interrupts.cc \
   phase4_paxos/role_threads.cc phase4_paxos/search.cc phase5_raft/cs3700_%

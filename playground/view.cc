@@ -11,6 +11,9 @@ std::string text_of(const Command& command) {
       return std::to_string(command.writes.size()) + " keys at once";
     case Verb::ping:
     case Verb::scan:
+    case Verb::expire:
+    case Verb::view:
+    case Verb::update:
       return "nothing";
     case Verb::get:
     case Verb::erase:

@@ -73,6 +73,9 @@ Command command(Verb verb, std::string_view key, std::string_view value = {},
 
 struct Node::Server {
   void submit(const Command& command, Done done) {
+    if (command.verb > Verb::ping) {
+      return done({.status = Status::bad_request, .why = "this verb is only for servers"});
+    }
     server->values().submit(command, std::move(done));
   }
   Reply wait_for(const Command& command) {
@@ -142,6 +145,13 @@ void Node::erase(std::string_view key, Done done) {
 void Node::compare_and_set(std::string_view key, std::string_view expected, std::string_view value,
                            Done done) {
   server_->submit(command(Verb::compare_and_set, key, value, expected), std::move(done));
+}
+
+Reply Node::execute(const Command& command) {
+  return server_->wait_for(command);
+}
+void Node::execute(const Command& command, Done done) {
+  server_->submit(command, std::move(done));
 }
 
 bool Node::healthy() const {

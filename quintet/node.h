@@ -77,6 +77,11 @@ class Node {
   void compare_and_set(std::string_view key, std::string_view expected, std::string_view value,
                        Done done);
 
+  /// Any get, put, erase, compare_and_set or batch, with all that kv::Command offers: a time to
+  /// live, guards, and the revision of the key as a fencing token. Without `done` it waits.
+  Reply execute(const kv::Command& command);
+  void execute(const kv::Command& command, Done done);
+
   /// Whether a write would succeed now: enough nodes are there, and one leads.
   bool healthy() const;
 

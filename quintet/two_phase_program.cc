@@ -83,7 +83,6 @@ kv::rpc::ReplicaProgram quintet::two_phase_program() {
   const auto make = [=](const kv::rpc::ReplicaSettings& settings) {
     kv::two_phase::TwoPhaseOptions options = kv::two_phase::options_of(*choices);
     options.seed = settings.seed;
-    options.hash_seed = settings.seed;
     options.note_level = settings.note_level;
     options.feature_level_max = settings.feature_level_max;
     auto replica =

@@ -50,7 +50,7 @@ bool is_introduction(ByteView message) {
 PeerIntake::PeerIntake(const PeerOptions& options, Dispatcher& dispatcher, PeerNotice notice)
     : options_(options),
       notice_(std::move(notice)),
-      returns_(options.queue_bytes_max),
+      returns_(options.queue_bytes_max, options.own_clock),
       table_(options.self, addresses_of(options.routes)) {
   dispatcher.add(peer_hello.id, peer_hello.name, peer_hello.safety, {.comes_first = true},
                  Dispatcher::Handler{[this](const CallContext& context, ByteView body) {
@@ -194,7 +194,10 @@ Introduction PeerIntake::own() const {
 
 PeerPoll PeerIntake::poll_for(NodeId node, const host::Endpoint& place) const {
   const std::shared_lock lock{table_mutex_};
-  return {.introduction = table_.own(), .invites = table_.invites(node, host::to_text(place))};
+  return {.introduction = table_.own(),
+          .invites = table_.invites(node, host::to_text(place)),
+          .from = options_.self,
+          .clock = options_.own_clock()};
 }
 
 PeerTable::Verdict PeerIntake::on_welcome(NodeId node, const host::Endpoint& place,
@@ -364,13 +367,18 @@ void PeerIntake::on_poll(const CallContext& context, ByteView body, Dispatcher::
       table_.on_poll(host::run_now(), connection, poll->introduction, poll->invites);
   after_change_locked();
   const bool returns = table_.is_return_path(connection);
+  const bool is_heard = table_.hears(connection, poll->from);
   const Introduction own = table_.own();
   lock.unlock();
   if (refusal != nullptr) {
     return respond(failure(Code::failed_precondition, Executed::no, refusal));
   }
+  if (is_heard) {
+    options_.on_clock(poll->from, poll->clock);
+  }
   if (!returns) {
-    return respond({.body = wire::encode(PeerPollAnswer{.introduction = own, .frames = {}})});
+    return respond({.body = wire::encode(PeerPollAnswer{
+                        .introduction = own, .frames = {}, .clock = options_.own_clock()})});
   }
   returns_.hold(connection, std::move(respond), own);
   if (stopped_) {  // an open call would delay the end of the RPC server

@@ -497,6 +497,9 @@ void PeerLink::hear_poll_answer_locked(const CallResult& result) {
       answer->introduction ? intake_.on_welcome(peer_.node, place(), *answer->introduction).refusal
                            : nullptr;
   is_return_path_ = !answer->frames.empty();
+  if (refusal == nullptr && answer->clock) {
+    options_.on_clock(peer_.node, *answer->clock);
+  }
   if (refusal != nullptr) {
     failed_ = refusal;
   } else if (is_return_path_) {

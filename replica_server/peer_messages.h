@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "common/core/ids.h"
+#include "common/kv/cluster_clock.h"
 #include "common/kv/disk_identity.h"
 #include "common/kv/replica.h"
 #include "phase2_rpc/method.h"
@@ -83,24 +84,32 @@ inline constexpr const char* lacks_secret =
     " does not know this cluster's secret: give all replicas the same --cluster-secret";
 
 /// Disks and member lists change while a connection lasts, so each poll introduces both sides
-/// again.
+/// again. It also reports their clocks.
 struct PeerPoll {
   Introduction introduction;
   bool invites = false;  // the caller is adding the called node to its cluster
+  NodeId from{};
+  ClockReport clock{};
 
   static void fields(auto& self, auto& visit) {
     visit("introduction", self.introduction);
     visit("invites", self.invites);
+    visit("from", self.from.value);
+    visit("clock", self.clock);
   }
 };
 
 struct PeerPollAnswer {
   std::optional<Introduction> introduction;
   Bytes frames;  // messages for the caller, as in `peer.messages`
+  std::optional<ClockReport> clock{};
 
   static void fields(auto& self, auto& visit) {
     visit("introduction", self.introduction);
     visit("frames", self.frames);
+    if (!ends_here(self, !self.clock)) {
+      visit("clock", self.clock);
+    }
   }
 };
 

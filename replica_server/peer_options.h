@@ -12,6 +12,7 @@
 #include "common/core/level.h"
 #include "common/core/time.h"
 #include "common/host/flags.h"
+#include "common/kv/cluster_clock.h"
 #include "common/kv/disk_identity.h"
 #include "phase2_rpc/keep_alive.h"
 
@@ -75,6 +76,9 @@ struct PeerOptions {
   std::string advised;      // flags that should be the same; a difference is only told
   std::uint32_t phase = 0;  // 3 to 5; 0: not compared
   AddressHooks hooks;
+  /// For ClockWatch. Called from several threads.
+  std::function<ClockReport()> own_clock = [] { return ClockReport{}; };
+  std::function<void(NodeId, const ClockReport&)> on_clock = [](NodeId, const ClockReport&) {};
 };
 
 /// Writes a line to the log.

@@ -85,4 +85,13 @@ void append_replica_figures(const host::ReplicaHost& host,
   }
 }
 
+void append_store_figures(bool is_full, Duration skew, std::vector<host::Figure>& figures) {
+  add(figures, Kind::gauge, "store_full", "Whether --memory-max refuses writes", is_full ? 1 : 0);
+  figures.push_back({.kind = Kind::gauge,
+                     .name = "clock_skew_seconds",
+                     .help = "How far this machine's clock is ahead of the median of the members'",
+                     .label = {},
+                     .value = std::chrono::duration<double>{skew}.count()});
+}
+
 }  // namespace kv::rpc

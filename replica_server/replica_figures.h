@@ -17,4 +17,7 @@ void append_replica_figures(const host::ReplicaHost& host,
                             const host::PeerTransport& transport, const std::vector<NodeId>& peers,
                             std::vector<host::Figure>& figures);
 
+/// `skew`: see ClockWatch.
+void append_store_figures(bool is_full, Duration skew, std::vector<host::Figure>& figures);
+
 }  // namespace kv::rpc

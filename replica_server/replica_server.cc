@@ -23,13 +23,12 @@
 #include "common/wire/logfmt.h"
 #include "phase1_sockets/front_door.h"
 #include "phase1_sockets/listen.h"
-#include "phase1_sockets/room_service.h"
-#include "phase1_sockets/value_service.h"
 #include "phase2_rpc/access_log.h"
 #include "phase2_rpc/kv_skeleton.h"
 #include "phase2_rpc/rpc_metrics.h"
 #include "phase2_rpc/rpc_server.h"
 #include "phase2_rpc/server_methods.h"
+#include "replica_server/clock_watch.h"
 #include "replica_server/diagnosis.h"
 #include "replica_server/flag_mistakes.h"
 #include "replica_server/founding.h"
@@ -182,6 +181,7 @@ struct ReplicaServer::Parts final : ReplicaServer {
       : program(with_roles(its_program)),
         flags(its_flags),
         guard(flags.server.node, disk, flags.server.data),
+        clock(flags.server.node, flags.server.memory_max.value, notice()),
         dispatcher([] { return host::run_now(); }, [](auto&&) { return false; }) {}
 
   ~Parts() override { stop(); }
@@ -212,7 +212,7 @@ struct ReplicaServer::Parts final : ReplicaServer {
   host::SocketAddress tcp() const override { return door->tcp(); }
   host::SocketAddress http() const override { return door->http(); }
   host::ReplicaHost& host() override { return *replica; }
-  Service& values() override { return *served; }
+  Service& values() override { return *replica; }
   bool connected(NodeId peer) const override { return transport->connected(peer); }
 
   bool open_log(std::string& why);
@@ -229,10 +229,13 @@ struct ReplicaServer::Parts final : ReplicaServer {
   host::Endpoint listens() const {
     return flags.server.rpc.off ? host::endpoint_off : rpc->address();
   }
-  host::ReplicaHost::Options host_options(Random& chance) const;
-  sockets::FrontDoorOptions door_options() const;
+  host::ReplicaHost::Options host_options(Random& chance);
+  sockets::FrontDoorOptions door_options();
   std::vector<NodeId> peers_now() const;
   RpcServer::Options rpc_options() const;
+  PeerNotice notice() {
+    return [this](Level level, std::string_view fields) { access->write(level, fields); };
+  }
   void note(const LogFields& fields) { access->write(Level::info, fields.text()); }
 
   const ReplicaProgram program;
@@ -246,12 +249,11 @@ struct ReplicaServer::Parts final : ReplicaServer {
   bool founded_by_step = false;
   bool founded_by_flags = false;
   SecondClusterGuard guard;
+  ClockWatch clock;
   Dispatcher dispatcher;
   std::unique_ptr<RpcPeerTransport> transport;
   std::unique_ptr<PeerWatch> watch;
   std::unique_ptr<host::ReplicaHost> replica;
-  std::unique_ptr<sockets::RoomService> room;     // the host, with --memory-max
-  std::unique_ptr<sockets::ValueService> served;  // the same for protocols that only know values
   std::unique_ptr<RpcServer> rpc;
   std::unique_ptr<sockets::FrontDoor> door;
 };
@@ -273,9 +275,7 @@ bool ReplicaServer::Parts::open_log(std::string& why) {
 /// data directory or announce its disk. The ports of the front door are released again, because it
 /// opens after the replica.
 bool ReplicaServer::Parts::take_ports(std::string& why) {
-  rpc = std::make_unique<RpcServer>(
-      rpc_options(), dispatcher,
-      [this](Level level, std::string_view fields) { access->write(level, fields); });
+  rpc = std::make_unique<RpcServer>(rpc_options(), dispatcher, notice());
   const host::ServerFlags& server = flags.server;
   std::vector<std::string> taken;  // all of them, so that one correction is enough
   const auto note_failure = [&](const std::string& flag, const std::string& failure) {
@@ -366,7 +366,9 @@ RpcPeerTransport::Options ReplicaServer::Parts::transport_options(
           .phase = static_cast<std::uint32_t>(program.phase),
           .hooks = {.on_welcome = std::bind_front(&SecondClusterGuard::on_welcome, &guard),
                     .is_listed_at = std::bind_front(&SecondClusterGuard::is_listed_at, &guard),
-                    .on_listed = std::bind_front(&Parts::on_listed, this)}};
+                    .on_listed = std::bind_front(&Parts::on_listed, this)},
+          .own_clock = std::bind_front(&ClockWatch::report, &clock),
+          .on_clock = std::bind_front(&ClockWatch::hear, &clock)};
 }
 
 void ReplicaServer::Parts::on_listed(const Introduction& own, const DisksOfCluster& list) {
@@ -400,11 +402,11 @@ bool ReplicaServer::Parts::open_replica(std::string& why) {
            .add("sync", server.sync)
            .add("data", server.data)
            .add("seed", seed));
-  transport = std::make_unique<RpcPeerTransport>(
-      transport_options(tls, chance.next()), dispatcher,
-      [this](Level level, std::string_view fields) { access->write(level, fields); });
+  transport = std::make_unique<RpcPeerTransport>(transport_options(tls, chance.next()), dispatcher,
+                                                 notice());
   transport->know(server.peers);
   make_watch();
+  clock.set_members(founders);
   replica = host::ReplicaHost::start(
       program.make({.self = server.node,
                     .nodes = founders,
@@ -418,7 +420,7 @@ bool ReplicaServer::Parts::open_replica(std::string& why) {
   return replica != nullptr && accept_data(server.data, replica->members()).succeeded(why);
 }
 
-host::ReplicaHost::Options ReplicaServer::Parts::host_options(Random& chance) const {
+host::ReplicaHost::Options ReplicaServer::Parts::host_options(Random& chance) {
   const host::ServerFlags& server = flags.server;
   return {.self = server.node,
           // A node with --join has no founders. But a founder may also be started with --join when
@@ -442,7 +444,9 @@ host::ReplicaHost::Options ReplicaServer::Parts::host_options(Random& chance) co
           .failures = server.failures,
           .roles = program.roles,
           .failure_seed = chance.next(),
-          .outage = [this](const MemberList& members) { return watch->outage(members); }};
+          .outage = [this](const MemberList& members) { return watch->outage(members); },
+          .stamp = std::bind_front(&ClockWatch::stamp, &clock),
+          .on_members = [this](const MemberList& members) { clock.set_members(members); }};
 }
 
 RpcServer::Options ReplicaServer::Parts::rpc_options() const {
@@ -470,35 +474,33 @@ std::vector<NodeId> ReplicaServer::Parts::peers_now() const {
   return peers;
 }
 
-sockets::FrontDoorOptions ReplicaServer::Parts::door_options() const {
+sockets::FrontDoorOptions ReplicaServer::Parts::door_options() {
   sockets::FrontDoorOptions options;
   options.take(flags.server);
   options.password = password;
   options.connections_max = flags.connections_max;
   options.drain_patience = flags.drain_patience;
+  options.sweeps.overdue = std::chrono::seconds{2 * ((flags.server.node.value - 1) % 8)};
+  if (flags.server.memory_max.value != 0) {
+    options.sweeps.pause /= 4;  // /healthz follows it
+  }
   // The start time in microseconds, with 4096 names for each microsecond until the next start.
   options.names_from = static_cast<std::uint64_t>(host::wall_now().time_since_epoch().count())
                        << 12;
   options.more_figures = [this](std::vector<host::Figure>& figures) {
     append_replica_figures(*replica, program.gauges, *transport, peers_now(), figures);
     append_figures(dispatcher, *rpc, figures);
-    figures.push_back({.kind = host::Figure::Kind::gauge,
-                       .name = "store_full",
-                       .help = "Whether --memory-max refuses writes",
-                       .label = {},
-                       .value = room->full() ? 1.0 : 0.0});
+    append_store_figures(door->is_store_full(), clock.skew(), figures);
   };
   return options;
 }
 
 bool ReplicaServer::Parts::open_doors(std::string& why) {
-  room = std::make_unique<sockets::RoomService>(*replica, flags.server.memory_max.value);
-  served = std::make_unique<sockets::ValueService>(*room);
-  serve_service(dispatcher, *served);
+  serve_service(dispatcher, *replica);
   serve_members(dispatcher, *replica, secret.empty() ? Callers::all : Callers::trusted);
-  serve_server_methods(dispatcher, [this] { return room->healthy(); });
+  serve_server_methods(dispatcher, [this] { return door->healthy(); });
   access->attach(dispatcher);
-  door = sockets::FrontDoor::open(*room, *log, door_options(), why);
+  door = sockets::FrontDoor::open(*replica, *log, door_options(), why);
   const std::size_t to_come = descriptors_for_files + descriptors_a_peer * peers_now().size();
   if (!door || !host::has_descriptors_to_serve(to_come, why)) {
     return false;

@@ -81,11 +81,12 @@ void ReturnQueues::take_poll(Queue& queue, std::vector<Poll>& due) {
   }
 }
 
-void ReturnQueues::answer(std::vector<Poll>& due) {
+void ReturnQueues::answer(std::vector<Poll>& due) const {
   for (Poll& poll : due) {
     PeerPollAnswer answer{.introduction = std::nullopt, .frames = std::move(poll.frames)};
     if (answer.frames.size() <= peer_batch_bytes_usual) {  // the largest message leaves no room
       answer.introduction = std::move(poll.own);
+      answer.clock = own_clock_();
     }
     poll.respond({.body = wire::encode(answer)});
   }

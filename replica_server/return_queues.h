@@ -11,6 +11,7 @@
 #include <optional>
 #include <vector>
 
+#include "common/kv/cluster_clock.h"
 #include "common/kv/peer_table.h"
 #include "common/wire/frame.h"
 #include "phase2_rpc/dispatcher.h"
@@ -22,7 +23,8 @@ class ReturnQueues {
   using Connection = PeerTable::Connection;
 
   /// `bytes_max` is the limit of each queue.
-  explicit ReturnQueues(std::size_t bytes_max) : bytes_max_(bytes_max) {}
+  ReturnQueues(std::size_t bytes_max, std::function<ClockReport()> own_clock)
+      : bytes_max_(bytes_max), own_clock_(std::move(own_clock)) {}
 
   /// Keeps the poll until there are messages, or the next poll comes. Its answer has `own`.
   void hold(Connection connection, Dispatcher::Respond respond, const Introduction& own);
@@ -46,9 +48,10 @@ class ReturnQueues {
   };
 
   static void take_poll(Queue& queue, std::vector<Poll>& due);
-  static void answer(std::vector<Poll>& due);
+  void answer(std::vector<Poll>& due) const;
 
   const std::size_t bytes_max_;
+  const std::function<ClockReport()> own_clock_;
   std::mutex mutex_;  // guards queues_; polls are answered without it
   std::map<Connection, Queue> queues_;
 };

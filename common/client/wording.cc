@@ -67,6 +67,9 @@ std::string request_text(const Command& command) {
       text = "PING";
       break;
     case Verb::scan:
+    case Verb::expire:
+    case Verb::view:
+    case Verb::update:
     case Verb::batch:
       text = "BATCH of " + std::to_string(command.writes.size());
       break;

@@ -5,25 +5,47 @@
 #include <span>
 #include <utility>
 
-#include "common/core/check.h"
+#include "common/core/varint.h"
+#include "common/kv/builtin/request.h"
 
 namespace kv::commands {
+namespace {
+
+/// What an idle connection or a thread keeps of a buffer.
+constexpr std::size_t kept_bytes_max = 1024;
+
+void shrink(Bytes& bytes) {
+  if (bytes.capacity() > kept_bytes_max) {
+    free_bytes(bytes);
+  }
+}
+
+}  // namespace
 
 Conversation::State Conversation::feed(ByteView bytes, Bytes& out, Owner& owner) {
   take(bytes);
-  State state = State::hungry;
-  Store* const store = owner.near_store();
-  do {
-    if (store != nullptr && quiet() && ending_.empty()) {
-      serve_near(*store, out, owner);
-    }
-  } while (serve_next(out, owner, state));
+  const State state = serve(out, owner);
   keep_rest();
   return state;
 }
 
+void Conversation::answer(const ReplyView& reply, Bytes& out, Owner& owner) {
+  if (job_) {
+    end_job(out);
+    return keep_rest();
+  }
+  hear(reply, out, owner.runner());
+  if (input_closed_) {
+    drop(queued_.size());
+  }
+}
+
 void Conversation::close_input() {
-  if (!running_) {  // it reads its words there
+  input_closed_ = true;
+  if (sent_ == 0) {
+    drop(queued_.size());
+  }
+  if (!job_) {  // it reads its words there
     free_bytes(held_);
     unread_ = {};
   }
@@ -41,7 +63,7 @@ void Conversation::take(ByteView bytes) {
   }
 }
 
-/// Copies the rest, because the caller's bytes end. A running request reads its words there.
+/// Copies the rest, because the caller's bytes end. A job reads its words there.
 void Conversation::keep_rest() {
   if (unread_.empty()) {
     free_bytes(held_);
@@ -51,62 +73,75 @@ void Conversation::keep_rest() {
   unread_ = held_;
 }
 
-/// False if there is nothing to do now. Then `state` is the result of feed().
-bool Conversation::serve_next(Bytes& out, Owner& owner, State& state) {
-  if (running_) {
-    state = State::full;
-    return false;
-  }
-  if (ending_.empty() && input_ended_ && unread_.empty()) {
-    finish("client_closed");
-  }
-  if (!ending_.empty()) {
-    unread_ = {};
-    state = State::finished;
-    return false;
-  }
-  Bytes last_words;
-  const Found found = unread_.empty() ? Found::partial : look(unread_, last_words);
-  if (found == Found::partial) {
-    if (input_ended_) {
-      finish("client_closed");
-      return true;
+Conversation::State Conversation::serve(Bytes& out, Owner& owner) {
+  Service& service = owner.runner().service();
+  while (unanswered() == 0) {
+    if (!queued_.empty()) {
+      if (!owner.has_room()) {
+        return State::paused;
+      }
+      send(out, owner);
+      continue;
     }
-    state = State::hungry;
-    return false;
-  }
-  if (found == Found::broken && quiet()) {
-    owner.malformed(unread_.size());
-    out += last_words;
-    finish("malformed");
-    return true;
-  }
-  if (found == Found::broken) {
-    state = State::full;
-    return false;
-  }
-  const bool plain = is_plain(unread_, plain_);
-  const bool reads = plain && !changes_something(plain_.command.verb);
-  const bool joins = plain && !waiting_.empty() && waiting_.back().reads == reads &&
-                     waiting_.size() < (reads ? reads_most_ : plain_most);
-  if (!quiet() && !joins) {
-    state = State::full;
-    return false;
-  }
-  if (!owner.may_go_on()) {
-    state = State::paused;
-    return false;
-  }
-  if (plain) {
-    const bool goes_on = serve_plain(plain_, out, owner);
-    if (plain_.command.value.capacity() > repeated_bytes_max) {
-      free_bytes(plain_.command.value);  // the connection may be idle from now on
+    if (Store* const store = service.near_store(); store != nullptr && ending_.empty()) {
+      serve_near(*store, out, owner);
+    } else if (service.is_local() && ending_.empty()) {
+      serve_plain(service, out, owner);
     }
-    return goes_on;
+    if (const std::optional<State> state = take_requests(out, owner); state && queued_.empty()) {
+      return *state;
+    }
   }
-  running_.emplace(owner);
-  run_on(out, owner);
-  return true;
+  return State::full;
+}
+
+/// Queues requests for the store, or begins a job. Returns the state if no further request can
+/// begin now.
+std::optional<Conversation::State> Conversation::take_requests(Bytes& out, Owner& owner) {
+  // A local store gains nothing from long programs, and would hold many locks.
+  const std::size_t most = owner.runner().service().is_local() ? 1 : requests_together_max;
+  while (queued_.size() < most && requests_.size() < program_bytes_enough) {
+    Bytes last_words;
+    const Found found =
+        unread_.empty() || !ending_.empty() ? Found::partial : look(unread_, last_words);
+    if (found == Found::partial && ending_.empty() && !input_ended_) {
+      return State::hungry;
+    }
+    const bool joins = found == Found::whole && is_builtin(unread_);
+    if (!joins && !queued_.empty()) {
+      break;
+    }
+    if (found == Found::broken) {
+      owner.malformed(unread_.size());
+      out += last_words;
+      finish("malformed");
+    }
+    if (found != Found::whole) {
+      finish(ending_.empty() ? "client_closed" : ending_);
+      unread_ = {};
+      return State::finished;
+    }
+    if (!owner.may_go_on()) {
+      return State::paused;
+    }
+    if (!joins) {
+      begin_job(out, owner);
+      break;
+    }
+    queue();
+  }
+  return std::nullopt;
+}
+
+void Conversation::queue() {
+  static thread_local Bytes request;
+  request.clear();
+  const bool writes = append_builtin(unread_, request);
+  const std::size_t before = requests_.size();
+  write_string(requests_, request);
+  queued_.push_back({requests_.size() - before, writes});
+  shrink(request);
+  consume();
 }
 
 void Conversation::consume() {
@@ -147,7 +182,7 @@ void Conversation::serve_near(Store& store, Bytes& out, Owner& owner) {
 bool Conversation::serve_short(const wire::ShortRequest& request, const HashedKey& key,
                                Store& store, Bytes& out, Owner& owner) {
   if (key.key.empty() || key.key.size() > key_bytes_max || request.value.size() > value_bytes_max ||
-      has_head(request.value)) {
+      is_marked(key.key) || has_head(request.value)) {
     return false;
   }
   const std::optional<ByteView> found = request.gets ? store.get(key) : std::nullopt;
@@ -163,235 +198,142 @@ bool Conversation::serve_short(const wire::ShortRequest& request, const HashedKe
   return true;
 }
 
-// --- plain requests ------------------------------------------------------------------------------
-
-bool Conversation::serve_plain(const Plain& plain, Bytes& out, Owner& owner) {
-  Service& service = plain.through_values ? owner.values() : owner.items();
-  if (ReplyView reply; quiet() && service.try_now(plain.command, reply)) {
-    plain.format(reply, plain.version, out);
-    consume();
-    return true;
-  }
-  Waiting& waiting = waiting_.emplace_back();
-  waiting.format = plain.format;
-  waiting.version = plain.version;
-  waiting.reads = !changes_something(plain.command.verb);
-  waiting.through_values = plain.through_values;
-  if (!waiting.reads) {
-    waiting.write.verb = plain.command.verb;
-    waiting.write.key = plain.command.key;
-    const bool is_long = plain.command.value.size() > repeated_bytes_max;
-    waiting.write.value = is_long ? std::string{} : plain.command.value;
-    waiting.runs = is_long ? runs_max : 0;
-  }
-  ++unanswered_;
-  owner.ask(service, next_number_++, plain.command);
-  consume();
-  return true;
-}
-
-void Conversation::answer_plain(std::uint64_t number, const ReplyView& reply, Bytes& out,
-                                Owner& owner) {
-  const std::size_t place = waiting_.size() - static_cast<std::size_t>(next_number_ - number);
-  check(place < waiting_.size() && waiting_[place].stage == Waiting::Stage::asked);
-  const bool may_repeat = reply.status == Status::aborted && !waiting_[place].reads;
-  if (!may_repeat || !begin_again(place, owner)) {
-    end_plain(place, reply);
-  }
-  while (!waiting_.empty() && waiting_.front().stage == Waiting::Stage::answered) {
-    out += waiting_.front().answer;
-    parked_bytes_ -= waiting_.front().answer.size();
-    waiting_.pop_front();
-  }
-}
-
-/// A store aborts a write that waited too long for others of the same key. The write is sent again,
-/// unless a later write of this client to the same key is under way or done: the order would be
-/// wrong then. In that case it counts as done just before the later one, which overwrote it, so
-/// nobody can see a difference. False: it was not done, and the client is told so.
-bool Conversation::begin_again(std::size_t place, Owner& owner) {
-  Waiting& waiting = waiting_[place];
-  const auto later = std::find_if(
-      waiting_.begin() + static_cast<std::ptrdiff_t>(place) + 1, waiting_.end(),
-      [&waiting](const Waiting& other) {
-        const bool may_be_done = other.stage != Waiting::Stage::answered ||
-                                 other.status == Status::ok || other.status == Status::unknown;
-        return may_be_done && other.write.key == waiting.write.key;
-      });
-  if (later != waiting_.end() && later->stage != Waiting::Stage::answered) {
-    waiting.stage = Waiting::Stage::overtaken;
-    ++overtaken_;
-    return true;
-  }
-  if (later != waiting_.end()) {
-    if (later->status == Status::ok) {
-      end_plain(place, {});
+/// The same for a local store that other threads use too. A request that it refuses takes the usual
+/// way after that.
+void Conversation::serve_plain(Service& service, Bytes& out, Owner& owner) {
+  static thread_local Command command;
+  for (wire::ShortRequest request;
+       read_short(unread_, request) && !(request.gets && shows_flags()) && owner.may_go_on();) {
+    command.verb = request.gets ? Verb::get : Verb::put;
+    command.key = request.key;
+    command.value = request.value;
+    ReplyView reply;
+    if (!service.try_now(command, reply) || reply.status > Status::not_found) {
+      break;
     }
-    return later->status == Status::ok;
+    const bool has_found = request.gets && reply.status == Status::ok;
+    answer_short(request, has_found ? std::optional{reply.value} : std::nullopt, out);
+    unread_.remove_prefix(request.bytes);
+    next_request();
   }
-  if (++waiting.runs >= runs_max) {
-    return false;
-  }
-  ++unanswered_;
-  owner.ask(waiting.through_values ? owner.values() : owner.items(),
-            next_number_ - (waiting_.size() - place), waiting.write);
-  return true;
+  shrink(command.value);
 }
 
-/// Also ends the earlier writes that this one has overtaken.
-void Conversation::end_plain(std::size_t place, const ReplyView& reply) {
-  for (std::size_t i = 0; overtaken_ > 0 && i < place; ++i) {
-    if (waiting_[i].stage == Waiting::Stage::overtaken &&
-        waiting_[i].write.key == waiting_[place].write.key) {
-      --overtaken_;
-      waiting_[i].stage = Waiting::Stage::asked;
-      end_plain(i, reply);
-    }
+// --- programs ------------------------------------------------------------------------------------
+
+void Conversation::send(Bytes& out, Owner& owner) {
+  sent_ = 1;
+  while (sent_ < std::min(queued_.size(), sent_max_) &&
+         (may_mix_ || queued_[sent_].writes == queued_.front().writes)) {
+    ++sent_;
   }
-  Waiting& waiting = waiting_[place];
-  waiting.stage = Waiting::Stage::answered;
-  waiting.status = reply.status;
-  waiting.format(reply, waiting.version, waiting.answer);
-  parked_bytes_ += waiting.answer.size();
-  if (waiting.reads) {
-    limit_reads(waiting.answer.size());
+  static thread_local Command command;
+  write_program(sent_, command);
+  Service& service = owner.runner().service();
+  // After a failure it lets the loop serve others, since it may wait for the turn of one of them.
+  if (ReplyView reply; !attempts_.has_failed() && service.try_now(command, reply)) {
+    hear(reply, out, owner.runner());
+  } else {
+    service.gather(command, owner.later());
   }
+  shrink(command.value);
 }
 
-/// The longer the answers, the fewer reads may wait, so that all answers together have about the
-/// wanted size. A long answer counts for a while, because others often follow.
-void Conversation::limit_reads(std::size_t answer_bytes) {
-  constexpr std::size_t fade = 32;
-  longest_ = std::max(answer_bytes, longest_ - longest_ / fade);
-  const std::size_t room = answer_bytes_wanted_ / std::max<std::size_t>(longest_, 1);
-  reads_most_ = std::min(reads_most_ + 1, std::clamp<std::size_t>(room, 2, plain_most));
+/// Of the first `count` requests.
+void Conversation::write_program(std::size_t count, Command& command) const {
+  std::size_t bytes = 0;
+  bool writes = !attempts_.next().turn_keys.empty();
+  for (const Queued& each : std::span{queued_}.first(count)) {
+    bytes += each.bytes;
+    writes = writes || each.writes;
+  }
+  command.verb = writes ? Verb::update : Verb::view;
+  command.value.clear();
+  append_program(command.value,
+                 {.attempt = attempts_.next(), .requests = ByteView{requests_}.substr(0, bytes)});
 }
 
-// --- requests that run ---------------------------------------------------------------------------
-
-/// Runs the request until it must wait, or is answered.
-void Conversation::run_on(Bytes& out, Owner& owner) {
-  Transaction& transaction = running_->transaction;
-  for (;;) {
-    running_->answer.clear();
-    transaction.begin(owner.now_ms());
-    run(unread_, transaction, running_->answer);
-    if (const std::optional<Reply> failure = transaction.failure()) {
-      running_->answer.clear();
-      fail(*failure, running_->answer);
-      return end_request(out);
-    }
-    if (transaction.misses() && read_more(owner)) {
-      return;
-    }
-    if (!commit(out, owner)) {
-      return;
-    }
+/// The requests that get no answer here stay queued.
+void Conversation::hear(const ReplyView& reply, Bytes& out, Runner& runner) {
+  const std::size_t sent = std::exchange(sent_, 0);
+  const ProgramReply answer = program_reply_of(reply.value).value_or(ProgramReply{});
+  if (reply.status == Status::ok && answer.done > 0) {
+    out += answer.answers;
+    return drop(static_cast<std::size_t>(std::min<std::uint64_t>(answer.done, sent)));
   }
-}
-
-/// False if there is nothing to wait for.
-bool Conversation::read_more(Owner& owner) {
-  Running& running = *running_;
-  if (running.asked_unanswered == 0) {
-    running.first = next_number_;
-    running.asked.clear();
-  }
-  for (Command command;
-       running.asked_unanswered < reads_at_once && running.transaction.next_read(command);) {
-    running.asked.push_back(command);
-    ++running.asked_unanswered;
-    ++unanswered_;
-    owner.ask(owner.items(), next_number_++, running.asked.back());
-  }
-  return running.asked_unanswered > 0;
-}
-
-/// True: the request must run again. False: it is answered, or its commit is under way.
-bool Conversation::commit(Bytes& out, Owner& owner) {
-  Running& running = *running_;
-  Command command;
-  if (!running.transaction.commit(command)) {
-    if (!running.transaction.guessed()) {
-      return committed({}, out);
-    }
-    running.transaction.guess_no_more();
-    return true;
-  }
-  if (ReplyView reply; owner.items().try_now(command, reply)) {
-    return committed(reply, out);
-  }
-  running.commit_number = owner.pending().add(command);
-  running.commit = std::move(command);
-  ++unanswered_;
-  owner.ask(owner.items(), next_number_++, *running.commit);
-  return false;
-}
-
-/// Whether this reply belongs to a commit.
-bool Conversation::end_commit(const ReplyView& reply, Owner& owner) {
-  if (!running_ || !running_->commit) {
-    return false;
-  }
-  owner.pending().remove(*running_->commit, running_->commit_number, reply.status == Status::ok);
-  running_->commit.reset();
-  return true;
-}
-
-bool Conversation::committed(const ReplyView& reply, Bytes& out) {
-  Running& running = *running_;
+  const Instant now = runner.loop().now();
+  const auto differs = [this](const Queued& each) { return each.writes != queued_.front().writes; };
   if (reply.status == Status::ok) {
-    if (done()) {
-      end_request(out);
-      return false;
+    Command first;
+    write_program(1, first);
+    attempts_.ignore_stale_turns(now);
+    if (!attempts_.after_conflict(first, answer, runner.draw(), now)) {
+      refuse(1, {.status = Status::conflict, .why = Attempts::why_given_up}, out);
     }
-    running.runs = 0;
-    running.transaction.forget();
-    running.transaction.budget().renew();
-    return true;
+  } else if (reply.status == Status::bad_request && sent > 1) {
+    sent_max_ = sent / 2;  // one of them may be too large
+  } else if (reply.status == Status::unavailable &&
+             std::ranges::any_of(std::span{queued_}.first(sent), differs)) {
+    may_mix_ = false;  // reads may still work
+  } else if (reply.status != Status::aborted || !attempts_.after_abort(reply, now)) {
+    refuse(sent, reply, out);
   }
-  const bool changed = reply.status == Status::conflict || reply.status == Status::aborted;
-  if (changed && ++running.runs < runs_max) {
-    running.transaction.forget();
-    return true;
-  }
-  running.answer.clear();
-  fail(reply, running.answer);
-  end_request(out);
-  return false;
 }
 
-void Conversation::end_request(Bytes& out) {
-  out += running_->answer;
-  running_.reset();
-  consume();
+void Conversation::refuse(std::size_t count, const ReplyView& reply, Bytes& out) {
+  ByteView rest = requests_;
+  Request request;
+  for (std::size_t i = 0; i < count && read_request(read_string(rest).value_or(""), request); ++i) {
+    append_failure(request, reply, out);
+  }
+  drop(count);
 }
 
-// --- replies -------------------------------------------------------------------------------------
+void Conversation::drop(std::size_t count) {
+  std::size_t bytes = 0;
+  for (const Queued& each : std::span{queued_}.first(count)) {
+    bytes += each.bytes;
+  }
+  requests_.erase(0, bytes);
+  queued_.erase(queued_.begin(), queued_.begin() + static_cast<std::ptrdiff_t>(count));
+  attempts_ = {};
+  if (queued_.empty()) {
+    sent_max_ = SIZE_MAX;
+    may_mix_ = true;
+    shrink(requests_);
+    if (queued_.capacity() * sizeof(Queued) > kept_bytes_max) {
+      queued_.shrink_to_fit();
+    }
+  }
+}
 
-void Conversation::answer(std::uint64_t number, const ReplyView& reply, Bytes& out, Owner& owner) {
-  --unanswered_;
-  const bool was_commit = end_commit(reply, owner);
-  if (abandoned_) {
+// --- jobs ----------------------------------------------------------------------------------------
+
+void Conversation::begin_job(Bytes& out, Owner& owner) {
+  Runner& runner = owner.runner();
+  Job& job = job_.emplace(
+      Job{.run = [this](Transaction& items, Bytes& answer) { run(unread_, items, answer); },
+          .budget = Budget{[&runner] { return runner.loop().cpu_time(); }}});
+  describe(unread_, job);
+  if (runner.run(job)) {
+    end_job(out);
+  } else {
+    job.on_end = owner.later();
+  }
+}
+
+void Conversation::end_job(Bytes& out) {
+  if (!job_) {
     return;
   }
-  if (!running_) {
-    return answer_plain(number, reply, out, owner);
+  if (job_->failure) {
+    fail(*job_->failure, out);
+  } else {
+    out += job_->answer;
+    done();
   }
-  Running& running = *running_;
-  if (was_commit) {
-    if (committed(reply, out)) {
-      run_on(out, owner);
-    }
-    return keep_rest();
-  }
-  running.transaction.budget().resume();
-  running.transaction.learn(running.asked[static_cast<std::size_t>(number - running.first)], reply);
-  --running.asked_unanswered;
-  if (!read_more(owner)) {
-    run_on(out, owner);
-    keep_rest();
-  }
+  job_.reset();
+  consume();
 }
 
 }  // namespace kv::commands

@@ -25,7 +25,7 @@ struct LuaContext {
   Bytes buffer;
 
   // Of one run.
-  Call* call = nullptr;
+  DoorCall* call = nullptr;
   bool may_write = false;
   int version = 2;                      // of the answers that the script gets: redis.setresp()
   std::optional<std::uint64_t> random;  // the state of math.random(), from its first call on

@@ -172,16 +172,16 @@ void LuaMachine::open() {
   }
 }
 
-bool LuaMachine::compiles(Call& call, const Script& script) {
+bool LuaMachine::compiles(DoorCall& call, const Script& script) {
   return enter(call, script, compile_script);
 }
 
-void LuaMachine::run(Call& call, const Script& script) {
+void LuaMachine::run(DoorCall& call, const Script& script) {
   enter(call, script, run_script);
 }
 
 /// Calls `function` under the limits. Returns whether it has set `has_compiled`.
-bool LuaMachine::enter(Call& call, const Script& script, lua_CFunction function) {
+bool LuaMachine::enter(DoorCall& call, const Script& script, lua_CFunction function) {
   if (!lua_) {
     open();
   }

@@ -29,13 +29,13 @@ class LuaMachine {
   LuaMachine& operator=(const LuaMachine&) = delete;
 
   /// False: it has answered with an error, or the run does not count (LuaContext::is_stopped()).
-  bool compiles(Call& call, const Script& script);
+  bool compiles(DoorCall& call, const Script& script);
   /// Answers with the script's result. It must have compiled before.
-  void run(Call& call, const Script& script);
+  void run(DoorCall& call, const Script& script);
 
  private:
   void open();
-  bool enter(Call& call, const Script& script, lua_CFunction function);
+  bool enter(DoorCall& call, const Script& script, lua_CFunction function);
 
   LuaContext context_;
   std::unique_ptr<lua_State, decltype(&lua_close)> lua_{nullptr, lua_close};

@@ -35,7 +35,7 @@ void turn_number_into_text(lua_State* lua, int place) {
 }
 
 /// Returns the error; null if there is none.
-const char* read_words(lua_State* lua, std::vector<ByteView>& words) {
+const char* read_arguments(lua_State* lua, std::vector<ByteView>& words) {
   words.clear();
   for (int i = 1; i <= lua_gettop(lua); ++i) {
     if (lua_type(lua, i) == LUA_TNUMBER) {
@@ -59,7 +59,8 @@ const char* refusal_in_script(const LuaContext& context) {
   if (!takes(*command, context.words.size())) {
     return "ERR Wrong number of args calling Redis command from script";
   }
-  if (command->access == Access::connection || command->access == Access::script) {
+  if (command->access == Access::connection || command->access == Access::script ||
+      command->name == "revision") {
     return "ERR This Redis command is not allowed from script";
   }
   if (command->access == Access::writes && !context.may_write) {
@@ -71,7 +72,7 @@ const char* refusal_in_script(const LuaContext& context) {
 /// Pushes the command's answer. Returns whether it is an error.
 bool call_command(lua_State* lua) {
   LuaContext& context = context_of(lua);
-  const char* refusal = read_words(lua, context.words);
+  const char* refusal = read_arguments(lua, context.words);
   refusal = refusal != nullptr ? refusal : refusal_in_script(context);
   if (refusal != nullptr) {
     push_error(lua, refusal);
@@ -79,9 +80,10 @@ bool call_command(lua_State* lua) {
   }
   context.buffer.clear();
   wire::RespWriter out{context.buffer, context.version};
-  Call inner{context.words, context.call->items, out, context.call->client, context.call->server};
+  DoorCall inner{
+      {context.words, context.call->items, out}, context.call->client, context.call->server};
   static_assert(std::is_trivially_destructible_v<wire::RespWriter> &&
-                std::is_trivially_destructible_v<Call>);
+                std::is_trivially_destructible_v<DoorCall>);
   commands::call(inner);
   context.budget().spend(context.buffer.size());
   raise_if_stopped(lua);
@@ -196,7 +198,7 @@ constexpr std::uint64_t random_state_mask = (std::uint64_t{1} << 48) - 1;
 /// At least 0, and below 1.
 lua_Number next_fraction(LuaContext& context) {
   constexpr std::uint64_t most = INT32_MAX;
-  const std::uint64_t before = context.random ? *context.random : context.call->random();
+  const std::uint64_t before = context.random ? *context.random : context.call->items.random();
   const std::uint64_t state = (before * 0x5deece66d + 0xb) & random_state_mask;
   context.random = state;
   return static_cast<lua_Number>((state >> 17) % most) / static_cast<lua_Number>(most);

@@ -2,52 +2,55 @@
 
 #include <algorithm>
 #include <array>
-#include <utility>
+#include <functional>
 
-#include "common/commands/memcache_commands.h"
 #include "common/commands/secret.h"
-#include "common/wire/number_text.h"
+#include "common/kv/builtin/request.h"
 
 namespace kv::commands {
 namespace {
 
 using Read = wire::MemcacheReader::Found;
 
-/// Whether the command can have `noreply`.
-bool may_be_silent(ByteView verb) {
-  constexpr std::array<ByteView, 12> verbs{"set",     "add",       "replace",   "append",
-                                           "prepend", "cas",       "delete",    "incr",
-                                           "decr",    "flush_all", "verbosity", "touch"};
-  return std::ranges::find(verbs, verb) != verbs.end();
-}
+/// The version whose commands and answers these are. Libraries choose their requests by it.
+constexpr std::string_view memcached_version = "1.6.18";
 
-bool is_silent(const std::vector<ByteView>& words) {
-  const bool is_key = words.size() == 2 && words[0] == "delete";
-  return words.size() > 1 && !is_key && words.back() == "noreply" && may_be_silent(words[0]);
-}
-
-void append_failure(const ReplyView& reply, Bytes& out) {
-  if (reply.status == Status::bad_request) {
-    out += "CLIENT_ERROR ";
-  } else if (reply.status == Status::unknown) {
-    out += "SERVER_ERROR it may have been done or not: ";
-  } else if (reply.why == why_store_is_full) {
-    out += "SERVER_ERROR out of memory storing object: ";
-  } else {
-    out += "SERVER_ERROR not done: ";
+/// stats cachedump SLAB LIMIT: all keys are in slab 1. A limit of 0 is none.
+void list_keys(MemcacheCall& call) {
+  const auto limit =
+      call.size() == 4 ? wire::memcache_number_of<std::size_t>(call[3]) : std::nullopt;
+  if (!limit) {
+    return call.line(bad_format);
   }
-  out.append(reply.why).append("\r\n");
-}
-
-void format_stored(const ReplyView& reply, int, Bytes& out) {
-  if (reply.status == Status::ok) {
-    out += "STORED\r\n";
-  } else {
-    append_failure(reply, out);
+  std::vector<ByteView> keys;
+  if (call[2] == "1") {
+    keys = call.items.list({.keys_most = Scan::every_key}).keys;
   }
+  std::erase_if(keys, std::not_fn(is_memcache_key));
+  keys.resize(*limit == 0 ? keys.size() : std::min(*limit, keys.size()));
+  for (const ByteView key : keys) {
+    call.line("ITEM " + std::string{key} + " [0 b; 0 s]");
+  }
+  call.line("END");
 }
 
-void format_silent(const ReplyView&, int, Bytes&) {}
+void stats(MemcacheCall& call) {
+  if (call.size() > 2 && call[1] == "cachedump") {
+    return list_keys(call);
+  }
+  constexpr std::array<ByteView, 5> topics{"items", "slabs", "sizes", "settings", "conns"};
+  if (call.size() > 1 && std::ranges::find(topics, call[1]) == topics.end()) {
+    return call.line(call[1] == "reset" ? "RESET" : "ERROR");
+  }
+  if (call.size() == 1) {
+    const Totals totals = call.items.totals();
+    call.line("STAT version " + std::string{memcached_version});
+    call.line("STAT time " + std::to_string(call.items.now_ms() / 1000));
+    call.line("STAT curr_items " + std::to_string(totals.keys[0]));
+    call.line("STAT bytes " + std::to_string(totals.memory_bytes));
+  }
+  call.line("END");
+}
 
 }  // namespace
 
@@ -68,28 +71,21 @@ Conversation::Found MemcacheConversation::look(ByteView bytes, Bytes& out) {
   }
 }
 
-/// A valid `set`: the store's reply is its answer.
-bool MemcacheConversation::is_plain(ByteView bytes, Plain& plain) {
+bool MemcacheConversation::is_builtin(ByteView bytes) {
   if (!trusted_ || found_ != Read::whole) {
     return false;
   }
   const std::vector<ByteView>& words = reader_.words(bytes);
-  const bool silent = is_silent(words);
-  if (words.size() != (silent ? 6U : 5U) || words[0] != "set" || !is_memcache_key(words[1]) ||
-      words[3] != "0") {
-    return false;
-  }
-  const auto flags = wire::integer_of<std::uint32_t>(words[2]);
-  if (!flags || !wire::integer_of<std::uint32_t>(words[4])) {
-    return false;
-  }
-  plain.command.verb = Verb::put;
-  plain.command.key = words[1];
-  plain.command.value.clear();
-  append_stored(plain.command.value, {.value = reader_.data(bytes), .flags = *flags});
-  plain.format = silent ? format_silent : format_stored;
-  plain.through_values = false;
-  return true;
+  return !words.empty() && is_memcache_builtin(words[0]);
+}
+
+bool MemcacheConversation::append_builtin(ByteView bytes, Bytes& out) {
+  words_ = reader_.words(bytes);
+  const bool writes = is_memcache_write(words_);
+  words_.push_back(reader_.data(bytes));
+  begin_request(out, {.dialect = Dialect::memcache});
+  append_words(out, words_);
+  return writes;
 }
 
 bool MemcacheConversation::read_short(ByteView bytes, wire::ShortRequest& request) const {
@@ -99,21 +95,18 @@ bool MemcacheConversation::read_short(ByteView bytes, wire::ShortRequest& reques
 void MemcacheConversation::answer_short(const wire::ShortRequest& request,
                                         std::optional<ByteView> found, Bytes& out) {
   if (found) {
-    append_memcache_value(out, request.key, {.value = *found}, false);
+    append_memcache_value(out, request.key, {.value = *found});
   }
   out += request.gets ? "END\r\n" : "STORED\r\n";
 }
 
-void MemcacheConversation::run(ByteView bytes, Transaction& transaction, Bytes& out) {
-  steps_.more = false;
+void MemcacheConversation::run(ByteView bytes, Transaction& items, Bytes& out) {
   if (found_ == Read::passed) {
     return;
   }
   words_ = reader_.words(bytes);
-  silent_ = is_silent(words_) && found_ == Read::whole;
-  if (silent_) {
-    words_.pop_back();
-  }
+  const bool has_noreply = found_ == Read::whole && is_silent(words_);
+  words_.resize(words_.size() - (has_noreply ? 1 : 0));
   if (found_ == Read::too_long) {
     out += "SERVER_ERROR object too large for cache\r\n";
   } else if (found_ == Read::bad_data) {
@@ -123,12 +116,26 @@ void MemcacheConversation::run(ByteView bytes, Transaction& transaction, Bytes& 
   } else if (!trusted_) {
     let_in(words_, reader_.data(bytes), out);
   } else {
-    MemcacheCall call{words_, reader_.data(bytes), transaction, out, steps_};
-    call_memcache(call);
-    leaves_ = call.leaves;
+    MemcacheCall call{words_, {}, items, out};
+    run_own(call);
   }
-  if (silent_) {
+  if (has_noreply) {
     out.clear();
+  }
+}
+
+/// The commands about the server and the connection.
+void MemcacheConversation::run_own(MemcacheCall& call) {
+  if (call[0] == "stats") {
+    stats(call);
+  } else if (call[0] == "version") {
+    call.line("VERSION " + std::string{memcached_version});
+  } else if (call[0] == "quit") {
+    leaves_ = true;
+  } else {
+    const bool is_valid = call[0] == "verbosity" && call.size() == 2 &&
+                          wire::memcache_number_of<unsigned>(call[1]).has_value();
+    call.line(is_valid ? "OK" : "ERROR");
   }
 }
 
@@ -142,18 +149,14 @@ void MemcacheConversation::let_in(const std::vector<ByteView>& words, ByteView d
   out += trusted_ ? "STORED\r\n" : "CLIENT_ERROR authentication failure\r\n";
 }
 
-bool MemcacheConversation::done() {
+void MemcacheConversation::done() {
   if (leaves_) {
     finish("exit");
   }
-  return !steps_.advance();
 }
 
 void MemcacheConversation::fail(const ReplyView& reply, Bytes& out) {
-  steps_ = {};
-  if (!silent_) {
-    append_failure(reply, out);
-  }
+  append_memcache_error(reply, out);
 }
 
 }  // namespace kv::commands

@@ -3,6 +3,7 @@
 
 #include "common/commands/command_table.h"
 #include "common/commands/conversation.h"
+#include "common/kv/builtin/memcache_commands.h"
 #include "common/wire/memcache.h"
 
 namespace kv::commands {
@@ -11,31 +12,32 @@ class MemcacheConversation final : public Conversation {
  public:
   /// `server` outlives this. With a password the first command must be a `set` of any key, whose
   /// data is a user's name, a blank and the password, as memcached itself has it.
-  MemcacheConversation(const Server& server, std::size_t answer_bytes_wanted)
-      : Conversation(answer_bytes_wanted), server_(server), trusted_(server.password.empty()) {}
+  explicit MemcacheConversation(const Server& server)
+      : server_(server), trusted_(server.password.empty()) {}
 
  private:
   Found look(ByteView bytes, Bytes& out) override;
   std::size_t request_bytes() const override { return reader_.bytes(); }
-  bool is_plain(ByteView bytes, Plain& plain) override;
+  void next_request() override { reader_.next(); }
+  bool is_builtin(ByteView bytes) override;
+  bool append_builtin(ByteView bytes, Bytes& out) override;
+  void run(ByteView bytes, Transaction& items, Bytes& out) override;
+  void done() override;
+  void fail(const ReplyView& reply, Bytes& out) override;
   bool read_short(ByteView bytes, wire::ShortRequest& request) const override;
   void answer_short(const wire::ShortRequest& request, std::optional<ByteView> found,
                     Bytes& out) override;
-  void run(ByteView bytes, Transaction& transaction, Bytes& out) override;
-  bool done() override;
-  void fail(const ReplyView& reply, Bytes& out) override;
-  void next_request() override { reader_.next(); }
+  bool shows_flags() const override { return true; }
 
+  void run_own(MemcacheCall& call);
   void let_in(const std::vector<ByteView>& words, ByteView data, Bytes& out);
 
   const Server& server_;
   wire::MemcacheReader reader_;
   wire::MemcacheReader::Found found_ = wire::MemcacheReader::Found::partial;
-  std::vector<ByteView> words_;  // of this run, without `noreply`
+  std::vector<ByteView> words_;  // kept for its capacity
   bool trusted_;
   bool leaves_ = false;
-  bool silent_ = false;  // this request gets no answer
-  Steps steps_;
 };
 
 }  // namespace kv::commands

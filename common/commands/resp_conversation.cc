@@ -3,27 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/core/hash.h"
+
 namespace kv::commands {
 namespace {
-
-void format_value(const ReplyView& reply, int version, Bytes& out) {
-  wire::RespWriter writer{out, version};
-  if (reply.status == Status::ok) {
-    writer.bulk(reply.value);
-  } else if (reply.status == Status::not_found) {
-    writer.null();
-  } else {
-    append_resp_error(reply, out);
-  }
-}
-
-void format_ok(const ReplyView& reply, int version, Bytes& out) {
-  if (reply.status == Status::ok) {
-    wire::RespWriter{out, version}.ok();
-  } else {
-    append_resp_error(reply, out);
-  }
-}
 
 /// In any letter case.
 bool is_name(ByteView word, std::string_view name) {
@@ -32,27 +15,8 @@ bool is_name(ByteView word, std::string_view name) {
 
 }  // namespace
 
-void append_resp_error(const ReplyView& reply, Bytes& out) {
-  wire::RespWriter writer{out};
-  const std::string why{reply.why};
-  switch (reply.status) {
-    case Status::unavailable:
-      return writer.error((why == why_store_is_full ? "OOM " : "CLUSTERDOWN not done: ") + why);
-    case Status::aborted:
-    case Status::conflict:
-      return writer.error("TRYAGAIN not done: others change the same keys all the time");
-    case Status::bad_request:
-      return writer.error(why == why_other_kind ? wrong_type_error : "ERR " + why);
-    case Status::unknown:
-      return writer.error("UNKNOWN it may have been done or not: " + why);
-    default:
-      return writer.error("ERR " + why);
-  }
-}
-
-RespConversation::RespConversation(const Server& server, Client client,
-                                   std::size_t answer_bytes_wanted)
-    : Conversation(answer_bytes_wanted), server_(server), client_(std::move(client)) {
+RespConversation::RespConversation(const Server& server, Client client)
+    : server_(server), client_(std::move(client)) {
   client_.trusted = server.password.empty();
   list_client();
 }
@@ -90,29 +54,49 @@ void RespConversation::next_request() {
   ++client_.request;
 }
 
-bool RespConversation::is_plain(ByteView bytes, Plain& plain) {
+/// The same in each run of a request, and another one for the next.
+std::uint64_t RespConversation::seed() const {
+  return hash_of(client_.address, client_.id << 32 ^ client_.request);
+}
+
+// --- what the store executes ---------------------------------------------------------------------
+
+bool RespConversation::is_builtin(ByteView bytes) {
   const std::vector<ByteView>& words = reader_.words(bytes);
-  if (queue_ || !client_.trusted || words.size() < 2 || words.size() > 3 || words[0].size() != 3) {
+  if (!client_.trusted || words.empty() || reader_.bytes() > program_bytes_max) {
     return false;
   }
-  if (!is_name(words[0], words.size() == 2 ? "get" : "set")) {
-    return false;
+  if (queue_) {
+    return words.size() == 1 && is_name(words[0], "exec") && queue_->is_builtin && !queue_->spoiled;
   }
-  const bool gets = words.size() == 2;
-  plain.command.verb = gets ? Verb::get : Verb::put;
-  plain.command.key = words[1];
-  plain.command.value.clear();
-  if (!gets) {
-    append_stored(plain.command.value, {.value = words[2]});
+  const CommandInfo* const command = builtin_commands().find(words[0]);
+  return command != nullptr && takes(*command, words.size());
+}
+
+bool RespConversation::append_builtin(ByteView bytes, Bytes& out) {
+  Request request{.dialect = static_cast<Dialect>(client_.version), .database = client_.database};
+  if (!queue_) {
+    const std::vector<ByteView>& words = reader_.words(bytes);
+    const CommandInfo& command = *builtin_commands().find(words[0]);
+    request.seed = command.keys == Keys::every ? seed() : 0;
+    begin_request(out, request);
+    append_words(out, words);
+    return command.access == Access::writes;
   }
-  plain.format = gets ? format_value : format_ok;
-  plain.version = client_.version;
-  plain.through_values = gets;
-  return true;
+  request.seed = seed();
+  request.is_multi = true;
+  for (const auto& [key, version] : watched_) {
+    request.watched.push_back({key, version});
+  }
+  begin_request(out, request);
+  out += queue_->commands;
+  const bool writes = queue_->writes;
+  end_queue();
+  return writes;
 }
 
 bool RespConversation::read_short(ByteView bytes, wire::ShortRequest& request) const {
-  return !queue_ && client_.trusted && reader_.bytes() == 0 &&
+  return !queue_ && client_.trusted && client_.database == 0 && reader_.bytes() == 0 &&
          wire::read_short_resp(bytes, request);
 }
 
@@ -128,15 +112,32 @@ void RespConversation::answer_short(const wire::ShortRequest& request,
   }
 }
 
-void RespConversation::run(ByteView bytes, Transaction& transaction, Bytes& out) {
+// --- what runs here ------------------------------------------------------------------------------
+
+void RespConversation::describe(ByteView bytes, Job& job) {
+  const std::vector<ByteView>& words = reader_.words(bytes);
+  job.database = client_.database;
+  job.seed = seed();
+  const CommandInfo* const command = words.size() < 3 || queue_ ? nullptr : command_of(words);
+  if (command == nullptr || !client_.trusted) {
+    return;
+  }
+  job.is_eval = command->access == Access::script;
+  if (job.is_eval && words.size() > 3 && words[2] != "0") {
+    job.key = item_key(client_.database, words[3]);
+  } else if (command->access == Access::writes) {
+    job.key = item_key(client_.database, words[1]);
+  }
+}
+
+void RespConversation::run(ByteView bytes, Transaction& items, Bytes& out) {
   const std::vector<ByteView>& words = reader_.words(bytes);
   after_ = After::nothing;
   if (words.empty()) {
     return;  // an empty line
   }
   wire::RespWriter writer{out, client_.version};
-  steps_.more = false;
-  Call call{words, transaction, writer, client_, server_, &steps_};
+  DoorCall call{{words, items, writer}, client_, server_};
   const bool may = client_.trusted || call.is(0, "auth") || call.is(0, "hello") ||
                    call.is(0, "quit") || call.is(0, "reset");
   if (!may) {
@@ -146,7 +147,7 @@ void RespConversation::run(ByteView bytes, Transaction& transaction, Bytes& out)
   }
 }
 
-bool RespConversation::done() {
+void RespConversation::done() {
   switch (std::exchange(after_, After::nothing)) {
     case After::nothing:
       break;
@@ -154,46 +155,41 @@ bool RespConversation::done() {
       queue_ = Queue{.client = client_};
       break;
     case After::watch:
+      for (const auto& [key, version] : to_watch_) {
+        watched_bytes_ += key.size() + word_overhead_bytes;
+      }
       watched_.merge(to_watch_);
       break;
     case After::reset:
       client_.version = 2;
+      client_.database = 0;
       client_.name.clear();
       client_.is_listed = false;
       client_.trusted = server_.password.empty();
       [[fallthrough]];
     case After::end_queue:
-      queue_.reset();
-      [[fallthrough]];
     case After::unwatch:
-      watched_.clear();
+      end_queue();
       break;
-  }
-  if (server_.scripts != nullptr) {
-    client_.scripts.apply_to(*server_.scripts);
   }
   list_client();
   if (client_.leaves) {
     finish("exit");
   }
-  return !steps_.advance();
 }
 
 void RespConversation::fail(const ReplyView& reply, Bytes& out) {
   if (std::exchange(after_, After::nothing) == After::end_queue) {
     undo_queue();
-    queue_.reset();
-    watched_.clear();
+    end_queue();
   }
-  client_.scripts = {};
-  steps_ = {};
   append_resp_error(reply, out);
 }
 
 // --- MULTI and WATCH -----------------------------------------------------------------------------
 
 /// Whether it was one of the commands that belong to the conversation, or goes into the queue.
-bool RespConversation::run_own(Call& call) {
+bool RespConversation::run_own(DoorCall& call) {
   const bool alone = call.size() == 1;
   if (call.is(0, "multi") && alone) {
     if (queue_) {
@@ -227,23 +223,26 @@ bool RespConversation::run_own(Call& call) {
   return true;
 }
 
-void RespConversation::enqueue(const Call& call) {
+void RespConversation::enqueue(DoorCall& call) {
+  Queue& queue = *queue_;
   std::size_t bytes = 0;
   for (const ByteView word : call.words) {
-    bytes += sizeof(std::string) + word.size();
+    bytes += word_overhead_bytes + word.size();
   }
   const CommandInfo* const command = command_of(call.words);
   if (command == nullptr || !takes(*command, call.size())) {
-    queue_->spoiled = true;
-    Call again = call;
-    return commands::call(again);  // it says what is wrong
+    queue.spoiled = true;
+    return commands::call(call);  // it says what is wrong
   }
-  if (queue_->commands.size() == queue_commands_max || queue_->bytes + bytes > queue_bytes_max) {
-    queue_->spoiled = true;
-    return call.out.error("ERR MULTI takes up to 1024 commands and 4194304 bytes");
+  if (queue.bytes + bytes > queue_bytes_max) {
+    queue.spoiled = true;
+    return call.out.error("ERR MULTI takes up to 4194304 bytes");
   }
-  queue_->bytes += bytes;
-  queue_->commands.emplace_back(call.words.begin(), call.words.end());
+  ++queue.count;
+  queue.bytes += bytes;
+  queue.is_builtin = queue.is_builtin && builtin_commands().find(command->name) != nullptr;
+  queue.writes = queue.writes || command->access == Access::writes;
+  append_words(queue.commands, call.words);
   call.out.simple("QUEUED");
 }
 
@@ -252,34 +251,27 @@ void RespConversation::watch(Call& call) {
     return call.out.error("ERR WATCH inside MULTI is not allowed");
   }
   to_watch_.clear();
-  std::size_t bytes = 0;
-  for (const auto& [key, value] : watched_) {
-    bytes += key.size() + (value ? value->size() : 0);
-  }
+  std::size_t bytes = watched_bytes_;
   for (std::size_t i = 1; i < call.size(); ++i) {
-    if (watched_.contains(call[i]) || to_watch_.contains(call[i])) {
+    const Bytes key = item_key(call.items.database(), call[i]);
+    if (watched_.contains(key) || to_watch_.contains(key)) {
       continue;
     }
-    const std::optional<Item> item = call.items.get(call[i]);
-    bytes += call[i].size() + (item ? item->value.size() : 0);
-    if (watched_.size() + to_watch_.size() == watched_max || bytes > Budget::read_bytes_max) {
-      to_watch_.clear();
-      return call.out.error("ERR WATCH takes up to 1024 keys, with 16 MiB of values");
+    bytes += key.size() + word_overhead_bytes;
+    if (bytes > watched_bytes_max || call[i].size() > key_bytes_max) {
+      return call.out.error("ERR WATCH takes keys of up to 4096 bytes, and 524288 bytes in all");
     }
-    to_watch_.emplace(call[i], item ? std::optional{stored(*item)} : std::nullopt);
+    to_watch_.emplace(key, call.items.find(key).version());
   }
   after_ = After::watch;
   call.out.ok();
 }
 
-/// Reads the keys again and compares them with their values at the WATCH.
-bool RespConversation::holds_as_watched(Call& call) const {
-  bool holds = true;
-  for (const auto& [key, value] : watched_) {
-    const std::optional<Item> item = call.items.get(key);
-    holds = holds && (item ? value && item_of(*value) == *item : !value);
-  }
-  return holds;
+/// Also forgets what is watched.
+void RespConversation::end_queue() {
+  queue_.reset();
+  watched_.clear();
+  watched_bytes_ = 0;
 }
 
 /// Takes back what an earlier run of the queue has changed about the client.
@@ -290,7 +282,8 @@ void RespConversation::undo_queue() {
   }
 }
 
-void RespConversation::exec(Call& call) {
+/// For a queue with a command that the store does not execute.
+void RespConversation::exec(DoorCall& call) {
   if (call.size() > 1) {
     after_ = After::end_queue;
     return call.out.error(
@@ -303,23 +296,24 @@ void RespConversation::exec(Call& call) {
   if (queue_->spoiled) {
     return call.out.error("EXECABORT Transaction discarded because of previous errors.");
   }
-  if (!holds_as_watched(call)) {
-    return call.out.null_array();
-  }
-  call.items.read_together();
   undo_queue();
   call.out.set_version(client_.version);
-  call.out.array(queue_->commands.size());
-  for (const Words& words : queue_->commands) {
-    const std::vector<ByteView> views{words.begin(), words.end()};
-    Call queued{views, call.items, call.out, call.client, call.server};
+  bool holds = true;
+  for (const auto& [key, version] : watched_) {  // all of them, so that one fetch is enough
+    holds = call.items.find(key).is_unchanged_since(version) && holds;
+  }
+  if (!holds) {
+    return call.out.null_array();
+  }
+  call.out.array(queue_->count);
+  std::vector<ByteView> words;
+  for (ByteView rest = queue_->commands;
+       call.items.budget().answer(call.out.out().size()) && read_words(rest, words);) {
+    DoorCall queued{{words, call.items, call.out}, call.client, call.server};
     if (queued.is(0, "unwatch")) {
       queued.out.ok();
     } else {
       commands::call(queued);
-    }
-    if (!call.items.budget().answer(call.out.out().size())) {
-      return;
     }
   }
 }

@@ -9,63 +9,68 @@
 
 #include "common/commands/command_table.h"
 #include "common/commands/conversation.h"
+#include "common/kv/builtin/request.h"
 #include "common/wire/resp.h"
 
 namespace kv::commands {
 
 class RespConversation final : public Conversation {
  public:
-  /// Commands between MULTI and EXEC, and their bytes.
-  static constexpr std::size_t queue_commands_max = batch_parts_max;
-  static constexpr std::size_t queue_bytes_max = batch_bytes_max;
-  static constexpr std::size_t watched_max = batch_parts_max;
+  /// Of the commands between MULTI and EXEC. Each word counts word_overhead_bytes more.
+  static constexpr std::size_t queue_bytes_max = program_bytes_max;
+  /// Of the keys that are watched, counted in the same way.
+  static constexpr std::size_t watched_bytes_max = 512 * 1024;
+  static constexpr std::size_t word_overhead_bytes = 16;
 
   /// `server` outlives this.
-  RespConversation(const Server& server, Client client, std::size_t answer_bytes_wanted);
+  RespConversation(const Server& server, Client client);
   ~RespConversation() override;
 
  private:
-  using Words = std::vector<std::string>;
   struct Queue {
-    std::vector<Words> commands;
+    Bytes commands;  // see append_words()
+    std::size_t count = 0;
     std::size_t bytes = 0;
+    bool is_builtin = true;  // all of them are
+    bool writes = false;
     bool spoiled = false;
     Client client;  // as it was at MULTI
   };
-  /// What each key held when it was watched; nothing if it was absent.
-  using Watched = std::map<std::string, std::optional<Bytes>, std::less<>>;
+  /// For each stored key: its version (see Found) when it was watched.
+  using Watched = std::map<std::string, std::uint64_t, std::less<>>;
   enum class After : std::uint8_t { nothing, begin_queue, end_queue, watch, unwatch, reset };
 
   Found look(ByteView bytes, Bytes& out) override;
   std::size_t request_bytes() const override { return reader_.bytes(); }
-  bool is_plain(ByteView bytes, Plain& plain) override;
+  void next_request() override;
+  bool is_builtin(ByteView bytes) override;
+  bool append_builtin(ByteView bytes, Bytes& out) override;
+  void describe(ByteView bytes, Job& job) override;
+  void run(ByteView bytes, Transaction& items, Bytes& out) override;
+  void done() override;
+  void fail(const ReplyView& reply, Bytes& out) override;
   bool read_short(ByteView bytes, wire::ShortRequest& request) const override;
   void answer_short(const wire::ShortRequest& request, std::optional<ByteView> found,
                     Bytes& out) override;
-  void run(ByteView bytes, Transaction& transaction, Bytes& out) override;
-  bool done() override;
-  void fail(const ReplyView& reply, Bytes& out) override;
-  void next_request() override;
+  bool shows_flags() const override { return false; }
 
+  std::uint64_t seed() const;
   void list_client();
-  bool run_own(Call& call);
-  void enqueue(const Call& call);
+  bool run_own(DoorCall& call);
+  void enqueue(DoorCall& call);
   void watch(Call& call);
+  void end_queue();
   void undo_queue();
-  void exec(Call& call);
-  bool holds_as_watched(Call& call) const;
+  void exec(DoorCall& call);
 
   const Server& server_;
   Client client_;
   wire::RespReader reader_;
   std::optional<Queue> queue_;
   Watched watched_;
+  std::size_t watched_bytes_ = 0;
   Watched to_watch_;              // of this run
   After after_ = After::nothing;  // what this run changes once it is done
-  Steps steps_;
 };
-
-/// The error for an operation that failed, as Redis's clients expect it.
-void append_resp_error(const ReplyView& reply, Bytes& out);
 
 }  // namespace kv::commands

@@ -3,6 +3,11 @@
 #include <openssl/sha.h>
 
 #include <array>
+#include <deque>
+#include <utility>
+
+#include "common/core/hash.h"
+#include "common/core/varint.h"
 
 namespace kv::commands {
 
@@ -18,58 +23,38 @@ std::string sha1_of(ByteView text) {
   return name;
 }
 
-void ScriptCache::add(const std::string& name, ByteView script) {
-  if (script.size() > bytes_max) {
+std::optional<ByteView> find_script(Transaction& items, ByteView name) {
+  const bool is_name = name.size() == std::size_t{2} * SHA_DIGEST_LENGTH;
+  const std::optional<ByteView> found =
+      is_name ? items.find(script_key(name)).stored : std::nullopt;
+  return found ? std::optional{item_of(*found).value} : std::nullopt;
+}
+
+/// A list has the name and the size of each of its scripts, oldest first.
+void keep_script(Transaction& items, ByteView name, ByteView text) {
+  if (text.size() > value_bytes_max) {
     return;
   }
-  const std::lock_guard lock{mutex_};
-  if (!scripts_.emplace(name, std::make_shared<const std::string>(script)).second) {
-    return;
+  const Bytes list_key = script_list_key(static_cast<char>(hash_of(name)));
+  std::deque<std::pair<ByteView, std::uint64_t>> scripts;
+  std::uint64_t bytes = text.size();
+  for (ByteView rest = items.find(list_key).stored.value_or("");
+       const std::optional<ByteView> other = read_string(rest);) {
+    bytes += scripts.emplace_back(*other, read_varint(rest).value_or(0)).second;
   }
-  by_age_.push_back(name);
-  bytes_ += script.size();
-  while (bytes_ > bytes_max || scripts_.size() > scripts_max) {
-    const auto oldest = scripts_.find(by_age_.front());
-    bytes_ -= oldest->second->size();
-    scripts_.erase(oldest);
-    by_age_.pop_front();
+  while (!scripts.empty() && (scripts.size() >= list_scripts_max || bytes > list_bytes_max)) {
+    items.write(script_key(scripts.front().first), std::nullopt);
+    bytes -= scripts.front().second;
+    scripts.pop_front();
   }
-}
-
-std::shared_ptr<const std::string> ScriptCache::find(const std::string& name) const {
-  const std::lock_guard lock{mutex_};
-  const auto found = scripts_.find(name);
-  return found == scripts_.end() ? nullptr : found->second;
-}
-
-std::size_t ScriptCache::size() const {
-  const std::lock_guard lock{mutex_};
-  return scripts_.size();
-}
-
-void ScriptCache::clear() {
-  const std::lock_guard lock{mutex_};
-  scripts_.clear();
-  by_age_.clear();
-  bytes_ = 0;
-}
-
-std::shared_ptr<const std::string> ScriptChanges::find(const ScriptCache& cache,
-                                                       const std::string& name) const {
-  if (const auto found = added_.find(name); found != added_.end()) {
-    return found->second;
+  scripts.emplace_back(name, text.size());
+  Bytes list;
+  for (const auto& [each, size] : scripts) {
+    write_string(list, each);
+    write_varint(list, size);
   }
-  return clears_ ? nullptr : cache.find(name);
-}
-
-void ScriptChanges::apply_to(ScriptCache& cache) {
-  if (clears_) {
-    cache.clear();
-  }
-  for (const auto& [name, script] : added_) {
-    cache.add(name, *script);
-  }
-  *this = {};
+  items.write(list_key, std::move(list));
+  items.write(script_key(name), stored({.value = text}));
 }
 
 }  // namespace kv::commands

@@ -7,13 +7,11 @@
 namespace kv::commands {
 namespace {
 
+constexpr std::size_t foreseen_keys_max = 256;
+
 LuaMachine& machine_of_this_thread() {
   static thread_local LuaMachine machine;
   return machine;
-}
-
-std::shared_ptr<const std::string> find_script(const Call& call, const std::string& name) {
-  return call.client.scripts.find(*call.server.scripts, name);
 }
 
 /// Takes what stands before the next `end` from the front.
@@ -64,7 +62,7 @@ std::string read_shebang(Script& script) {
 }
 
 /// Nothing: it has answered with an error.
-std::optional<Script> script_of(Call& call, ByteView name, ByteView text) {
+std::optional<Script> script_of(DoorCall& call, ByteView name, ByteView text) {
   Script script{.name = name, .body = text, .may_write = true};
   if (const std::string error = text.starts_with("#!") ? read_shebang(script) : "";
       !error.empty()) {
@@ -74,21 +72,22 @@ std::optional<Script> script_of(Call& call, ByteView name, ByteView text) {
   return script;
 }
 
-/// Only a script that compiles gets a name. False: it has answered with an error.
-bool learn_script(Call& call, const std::string& name, ByteView text) {
-  if (find_script(call, name)) {
+/// Only a script that compiles gets a name. False: it has answered with an error, or this run does
+/// not count.
+bool learn_script(DoorCall& call, const std::string& name, ByteView text) {
+  if (find_script(call.items, name)) {
     return true;
   }
   const std::optional<Script> script = script_of(call, name, text);
-  if (!script || !machine_of_this_thread().compiles(call, *script)) {
+  if (!script || call.items.misses() || !machine_of_this_thread().compiles(call, *script)) {
     return false;
   }
-  call.client.scripts.add(name, text);
+  keep_script(call.items, name, text);
   return true;
 }
 
-/// Nothing: it has answered with an error.
-std::optional<std::size_t> read_key_count(Call& call) {
+/// Also says that the keys will be needed. Nothing: it has answered with an error.
+std::optional<std::size_t> read_key_count(DoorCall& call) {
   const std::optional<std::int64_t> count = call.integer(2);
   if (!count) {
     call.out.error(integer_error);
@@ -97,12 +96,16 @@ std::optional<std::size_t> read_key_count(Call& call) {
   } else if (static_cast<std::size_t>(*count) > call.size() - 3) {
     call.out.error("ERR Number of keys can't be greater than number of args");
   } else {
-    return static_cast<std::size_t>(*count);
+    const auto keys = static_cast<std::size_t>(*count);
+    for (const ByteView key : std::span{call.words}.subspan(3, std::min(keys, foreseen_keys_max))) {
+      call.items.foresee(key.substr(0, key_bytes_max));
+    }
+    return keys;
   }
   return std::nullopt;
 }
 
-void evaluate(Call& call, ByteView name, ByteView text, std::size_t key_count) {
+void evaluate(DoorCall& call, ByteView name, ByteView text, std::size_t key_count) {
   std::optional<Script> script = script_of(call, name, text);
   if (!script) {
     return;
@@ -113,11 +116,13 @@ void evaluate(Call& call, ByteView name, ByteView text, std::size_t key_count) {
   }
   script->may_write = script->may_write && !is_read_only;
   script->key_count = key_count;
-  call.items.read_together();
+  const unsigned database = call.client.database;
   machine_of_this_thread().run(call, *script);
+  call.client.database = database;  // a script's SELECT is its own
+  call.items.select(database);
 }
 
-void eval(Call& call) {
+void eval(DoorCall& call) {
   const std::optional<std::size_t> key_count = read_key_count(call);
   const std::string name = sha1_of(call[1]);
   if (key_count && learn_script(call, name, call[1])) {
@@ -125,42 +130,45 @@ void eval(Call& call) {
   }
 }
 
-void evalsha(Call& call) {
+void evalsha(DoorCall& call) {
   const std::optional<std::size_t> key_count = read_key_count(call);
   if (!key_count) {
     return;
   }
   const std::string name = in_small_letters(call[1]);
-  const std::shared_ptr<const std::string> text = find_script(call, name);
+  const std::optional<ByteView> text = find_script(call.items, name);
   if (!text) {
     return call.out.error("NOSCRIPT No matching script. Please use EVAL.");
   }
   evaluate(call, name, *text, *key_count);
 }
 
-void script_load(Call& call) {
+void script_load(DoorCall& call) {
+  if (call[2].size() > value_bytes_max) {
+    return call.out.error("ERR a script of more than 1048576 bytes is not kept: use EVAL");
+  }
   if (const std::string name = sha1_of(call[2]); learn_script(call, name, call[2])) {
     call.out.bulk(name);
   }
 }
 
-void script_exists(Call& call) {
+void script_exists(DoorCall& call) {
   call.out.array(call.size() - 2);
   for (std::size_t i = 2; i < call.size(); ++i) {
-    call.out.integer(find_script(call, in_small_letters(call[i])) ? 1 : 0);
+    call.out.integer(find_script(call.items, in_small_letters(call[i])) ? 1 : 0);
   }
 }
 
-void script_flush(Call& call) {
+void script_flush(DoorCall& call) {
   if (call.size() > 3) {
     return call.out.error(syntax_error);
   }
-  call.client.scripts.clear_cache();
+  call.items.flush(all_scripts);
   call.out.ok();
 }
 
 /// A script ends by itself when its budget does.
-void script_kill(Call& call) {
+void script_kill(DoorCall& call) {
   call.out.error("NOTBUSY No scripts in execution right now.");
 }
 
@@ -169,16 +177,16 @@ void script_kill(Call& call) {
 std::vector<CommandInfo> script_commands() {
   using enum Access;
   return {
-      {"eval", -3, eval, script, Keys::counted},
-      {"evalsha", -3, evalsha, script, Keys::counted},
-      {"eval_ro", -3, eval, script, Keys::counted},
-      {"evalsha_ro", -3, evalsha, script, Keys::counted},
+      {"eval", -3, at_door<eval>, script, Keys::counted},
+      {"evalsha", -3, at_door<evalsha>, script, Keys::counted},
+      {"eval_ro", -3, at_door<eval>, script, Keys::counted},
+      {"evalsha_ro", -3, at_door<evalsha>, script, Keys::counted},
       {"script", -2, nullptr, server},
-      {"script|exists", -3, script_exists, connection},
-      {"script|flush", -2, script_flush, connection, Keys::none, flush_options},
+      {"script|exists", -3, at_door<script_exists>, connection},
+      {"script|flush", -2, at_door<script_flush>, connection, Keys::none, flush_options},
       {"script|help", 2, help, server},
-      {"script|kill", 2, script_kill, connection},
-      {"script|load", 3, script_load, connection},
+      {"script|kill", 2, at_door<script_kill>, connection},
+      {"script|load", 3, at_door<script_load>, connection},
   };
 }
 

@@ -1,7 +1,6 @@
 #include <algorithm>
 
 #include "common/commands/command_table.h"
-#include "common/commands/script.h"
 #include "common/commands/secret.h"
 #include "common/wire/number_text.h"
 
@@ -23,7 +22,7 @@ void echo(Call& call) {
   call.out.bulk(call[1]);
 }
 
-void quit(Call& call) {
+void quit(DoorCall& call) {
   call.client.leaves = true;
   call.out.ok();
 }
@@ -31,7 +30,7 @@ void quit(Call& call) {
 // --- who is there --------------------------------------------------------------------------------
 
 /// Whether the client may continue. If not, it has got the error.
-bool lets_in(Call& call, ByteView user, ByteView password) {
+bool lets_in(DoorCall& call, ByteView user, ByteView password) {
   const ByteView wanted = call.server.password;
   if (user != "default" || !(wanted.empty() || same_secret(password, wanted))) {
     call.out.error("WRONGPASS invalid username-password pair or user is disabled.");
@@ -41,7 +40,7 @@ bool lets_in(Call& call, ByteView user, ByteView password) {
   return true;
 }
 
-void auth(Call& call) {
+void auth(DoorCall& call) {
   if (call.size() > 3) {
     return call.out.error(syntax_error);
   }
@@ -55,7 +54,7 @@ void auth(Call& call) {
   }
 }
 
-void greet(Call& call) {
+void greet(DoorCall& call) {
   wire::RespWriter& out = call.out;
   out.map(7);
   out.bulk("server");
@@ -82,7 +81,7 @@ bool is_name(ByteView text) {
 }
 
 /// HELLO [version [AUTH user password] [SETNAME name]]
-void hello(Call& call) {
+void hello(DoorCall& call) {
   const std::optional<std::int64_t> version =
       call.size() > 1 ? call.integer(1) : std::optional<std::int64_t>{call.client.version};
   if (!version) {
@@ -120,7 +119,7 @@ void hello(Call& call) {
   greet(call);
 }
 
-void client_setname(Call& call) {
+void client_setname(DoorCall& call) {
   if (!is_name(call[2])) {
     return call.out.error(bad_name_error);
   }
@@ -129,16 +128,16 @@ void client_setname(Call& call) {
   call.out.ok();
 }
 
-void client_getname(Call& call) {
+void client_getname(DoorCall& call) {
   call.answer(call.client.name.empty() ? std::nullopt : std::optional<ByteView>{call.client.name});
 }
 
-void client_id(Call& call) {
+void client_id(DoorCall& call) {
   call.out.integer(static_cast<std::int64_t>(call.client.id));
 }
 
 /// Of Redis 7.2. Current libraries send it when they connect.
-void client_setinfo(Call& call) {
+void client_setinfo(DoorCall& call) {
   if (!call.is(2, "lib-name") && !call.is(2, "lib-ver")) {
     return call.out.error("ERR CLIENT SETINFO takes LIB-NAME or LIB-VER");
   }
@@ -150,11 +149,11 @@ void client_setinfo(Call& call) {
   call.out.ok();
 }
 
-void client_info(Call& call) {
+void client_info(DoorCall& call) {
   call.answer(call.client.line());
 }
 
-void client_list(Call& call) {
+void client_list(DoorCall& call) {
   if (call.size() > 2) {
     return call.out.error("ERR CLIENT LIST takes no filter");
   }
@@ -184,13 +183,17 @@ void client_tracking(Call& call) {
 
 // --- what the server is --------------------------------------------------------------------------
 
-void select(Call& call) {
+void select(DoorCall& call) {
   const std::optional<std::int64_t> number = call.integer(1);
   if (!number) {
     call.out.error(integer_error);
-  } else if (*number != 0) {
-    call.out.error("ERR DB index is out of range");
+  } else if (*number < 0 || *number >= databases) {
+    call.out.error(*number == static_cast<std::int32_t>(*number) ? "ERR DB index is out of range"
+                                                                 : integer_error);
   } else {
+    call.client.database = static_cast<unsigned>(*number);
+    call.client.is_listed = false;
+    call.items.select(call.client.database);
     call.out.ok();
   }
 }
@@ -216,23 +219,21 @@ std::string sections_asked_for(const Call& call, ByteView text) {
   return chosen;
 }
 
-void info(Call& call) {
-  const std::optional<ScanPage> page = call.items.page({.keys_most = 0});
-  if (!page) {
-    return;
-  }
+void info(DoorCall& call) {
+  const Totals totals = call.items.totals();
   std::string text = "# Server\r\nredis_version:";
   text.append(redis_version).append("\r\nquintet_version:").append(call.server.version);
   text += "\r\nredis_mode:standalone\r\n\r\n# Persistence\r\nloading:0\r\n";
   text += call.server.info();
-  text.append("\r\n# Memory\r\nused_memory:").append(std::to_string(page->store_bytes));
-  if (call.server.scripts != nullptr) {
-    text += "\r\nnumber_of_cached_scripts:" + std::to_string(call.server.scripts->size());
-  }
+  text.append("\r\n# Memory\r\nused_memory:").append(std::to_string(totals.memory_bytes));
+  text += "\r\nnumber_of_cached_scripts:" + std::to_string(totals.scripts);
   text += "\r\n";
   text += "\r\n# Replication\r\nrole:master\r\nconnected_slaves:0\r\n\r\n# Keyspace\r\n";
-  if (page->items > 0) {
-    text.append("db0:keys=").append(std::to_string(page->items)).append(",expires=0,avg_ttl=0\r\n");
+  for (unsigned database = 0; database < databases; ++database) {
+    if (totals.keys[database] > 0) {
+      text += "db" + std::to_string(database) + ":keys=" + std::to_string(totals.keys[database]) +
+              ",expires=" + std::to_string(totals.expiring[database]) + ",avg_ttl=0\r\n";
+    }
   }
   call.answer(sections_asked_for(call, text));
 }
@@ -242,7 +243,7 @@ void config_get(Call& call) {
   call.out.map(0);
 }
 
-void config_resetstat(Call& call) {
+void config_resetstat(DoorCall& call) {
   call.server.reset_info();
   call.out.ok();
 }
@@ -251,9 +252,9 @@ void config_set(Call& call) {
   call.out.error("ERR the command line of the server sets it up; see --help there");
 }
 
-/// The same in each run, because a script may name a key after it.
+/// The store's, by which items expire.
 void time(Call& call) {
-  const std::uint64_t now_ms = call.items.first_ms();
+  const std::uint64_t now_ms = call.items.now_ms();
   call.out.array(2);
   call.out.bulk(std::to_string(now_ms / 1000));
   call.out.bulk(std::to_string(now_ms % 1000 * 1000));
@@ -268,8 +269,8 @@ void out_of_place(Call& call) {
 
 std::string Client::line() const {
   return "id=" + std::to_string(id) + " addr=" + address + " name=" + name +
-         " db=0 resp=" + std::to_string(version) + " lib-name=" + library +
-         " lib-ver=" + library_version + "\n";
+         " db=" + std::to_string(database) + " resp=" + std::to_string(version) +
+         " lib-name=" + library + " lib-ver=" + library_version + "\n";
 }
 
 std::vector<CommandInfo> server_commands() {
@@ -277,25 +278,25 @@ std::vector<CommandInfo> server_commands() {
   return {
       {"ping", -1, ping, server},
       {"echo", 2, echo, server},
-      {"quit", -1, quit, connection},
-      {"auth", -2, auth, connection},
-      {"hello", -1, hello, connection},
+      {"quit", -1, at_door<quit>, connection},
+      {"auth", -2, at_door<auth>, connection},
+      {"hello", -1, at_door<hello>, connection},
       {"client", -2, nullptr, server},
-      {"client|getname", 2, client_getname, connection},
+      {"client|getname", 2, at_door<client_getname>, connection},
       {"client|help", 2, help, server},
-      {"client|id", 2, client_id, connection},
-      {"client|info", 2, client_info, connection},
-      {"client|list", -2, client_list, connection},
+      {"client|id", 2, at_door<client_id>, connection},
+      {"client|info", 2, at_door<client_info>, connection},
+      {"client|list", -2, at_door<client_list>, connection},
       {"client|reply", 3, client_reply, connection},
-      {"client|setinfo", 4, client_setinfo, connection},
-      {"client|setname", 3, client_setname, connection},
+      {"client|setinfo", 4, at_door<client_setinfo>, connection},
+      {"client|setname", 3, at_door<client_setname>, connection},
       {"client|tracking", -3, client_tracking, connection},
-      {"select", 2, select, server},
-      {"info", -1, info, server},
+      {"select", 2, at_door<select>, server},
+      {"info", -1, at_door<info>, server},
       {"config", -2, nullptr, server},
       {"config|get", -3, config_get, connection},
       {"config|help", 2, help, server},
-      {"config|resetstat", 2, config_resetstat, connection},
+      {"config|resetstat", 2, at_door<config_resetstat>, connection},
       {"config|set", -4, config_set, connection},
       {"time", 1, time, server},
       {"multi", 1, out_of_place, connection},

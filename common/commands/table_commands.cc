@@ -16,26 +16,6 @@ std::size_t main_command_count() {
          static_cast<std::size_t>(std::ranges::count_if(all_commands(), is_subcommand));
 }
 
-/// The first word that is a key, the last one (-1: the last of all), and the step between them.
-std::array<int, 3> key_places(Keys keys) {
-  switch (keys) {
-    case Keys::one:
-    case Keys::a_string:
-    case Keys::a_hash:
-      return {1, 1, 1};
-    case Keys::two:
-      return {1, 2, 1};
-    case Keys::all:
-      return {1, -1, 1};
-    case Keys::pairs:
-      return {1, -1, 2};
-    case Keys::none:
-    case Keys::counted:
-      break;
-  }
-  return {0, 0, 0};
-}
-
 std::vector<std::string_view> flags_of(const CommandInfo& command) {
   switch (command.access) {
     case Access::reads:

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdint>
 
 #include "common/core/time.h"
 
@@ -39,6 +40,12 @@ inline timeval timeval_of(Duration duration) {
 inline WallTime wall_now() {
   return WallTime{std::chrono::duration_cast<WallClock::duration>(
       std::chrono::system_clock::now().time_since_epoch())};
+}
+
+/// UTC in milliseconds since 1970, by which items expire.
+inline std::uint64_t wall_ms() {
+  return static_cast<std::uint64_t>(
+      std::chrono::duration_cast<std::chrono::milliseconds>(wall_now().time_since_epoch()).count());
 }
 
 }  // namespace kv::host

@@ -78,6 +78,11 @@ class ReplicaHost : public Service {
     /// fails. Empty: there is never an outage.
     std::function<Outage(const MemberList&)> outage;
     Duration outage_ask_again = std::chrono::milliseconds{50};  // while requests wait
+    /// Asked on the protocol's thread before commands go to the Replica. Empty: this machine's
+    /// clock, and no memory limit.
+    std::function<Stamp()> stamp{};
+    /// The members have changed. Called on the protocol's thread, also at the start.
+    std::function<void(const MemberList&)> on_members{};
   };
 
   /// Loads the newest good snapshot and the journal after it, then starts. Returns null, and one

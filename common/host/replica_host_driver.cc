@@ -148,6 +148,9 @@ void ReplicaHost::Driver::answer(RequestId /*id*/, const Reply& reply, const Don
 void ReplicaHost::Driver::meet(const MemberList& members) {
   publish_members(members);
   transport_.meet(members);
+  if (options_.on_members) {
+    options_.on_members(members);
+  }
 }
 
 Outage ReplicaHost::Driver::outage() {

@@ -50,6 +50,7 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
  private:
   // HostDriver
   Instant now() const override { return run_now(); }
+  Stamp stamp() override { return options_.stamp ? options_.stamp() : Stamp{.now_ms = wall_ms()}; }
   void note(Level level, std::string_view fields) override { writer_.write(level, fields); }
   void send(std::vector<Send>& sends) override;
   void answer(RequestId id, const Reply& reply, const Done& done) override;

@@ -45,6 +45,7 @@ InputUsed HostCore::turn(TurnInput& input, Pace pace) {
   go_on_with_roles(pace);
   give_messages();
   open_.look_at_outage();
+  give_returned();
   give_requests();
   give_tick();
   settle();
@@ -56,8 +57,8 @@ InputUsed HostCore::turn(TurnInput& input, Pace pace) {
 
 /// A turn ends at its limits. The rest follows in the next one, without a pause.
 Instant HostCore::due() const {
-  const bool input_waits =
-      !own_messages_.empty() || !messages_.empty() || (!requests_.empty() && room_ != Room::wait);
+  const bool input_waits = !own_messages_.empty() || !messages_.empty() || open_.has_returned() ||
+                           (!requests_.empty() && room_ != Room::wait);
   if ((input_waits && !held_back()) || may_restart_role() || drained()) {
     return now_;
   }
@@ -135,18 +136,40 @@ void HostCore::give_requests() {
     return;
   }
   note_wait("slow_queue", requests_.front().submitted);  // the later ones waited less
+  const Stamp stamp = driver_.stamp();
   std::size_t bytes = 0;
   for (std::size_t count = 0;
        !requests_.empty() && count < options_.turn_requests_max && bytes < options_.turn_bytes_max;
        ++count) {
     bytes += bytes_of(requests_.front().command);
-    give(requests_.front());
+    give(requests_.front(), stamp);
     requests_.pop_front();
   }
   used_.request_bytes += bytes;
 }
 
-void HostCore::give(const WaitingRequest& request) {
+/// A command that lacked the time comes again with a new stamp. A read that has met an expired item
+/// comes again as a write, which erases the item before the client learns that it is gone.
+void HostCore::give_returned() {
+  if (!open_.has_returned() || held_back()) {
+    return;
+  }
+  const Stamp stamp = driver_.stamp();
+  for (auto& [id, command] : open_.take_returned()) {
+    if (stamp.now_ms == Stamp::time_unknown) {
+      open_.answer(id, {.status = Status::unavailable, .why = why_time_is_needed});
+      continue;
+    }
+    if (command.stamp.now_ms != Stamp::time_unknown) {
+      command.verb = command.verb == Verb::get ? Verb::expire : Verb::update;
+      command.origin.client.clear();
+    }
+    WaitingRequest request{.command = std::move(command), .submitted = now_, .id = id};
+    give(request, stamp);
+  }
+}
+
+void HostCore::give(WaitingRequest& request, const Stamp& stamp) {
   const bool writes = request.change != nullptr || changes_something(request.command.verb);
   if (room_ == Room::none || (writes && room_ == Room::full)) {
     return open_.answer(request.id,
@@ -155,11 +178,15 @@ void HostCore::give(const WaitingRequest& request) {
   if (!open_.admit(request)) {
     return;
   }
+  if (stamp.now_ms != 0) {
+    request.command.stamp = stamp;
+  }
   driver_.see_request(request);
   if (request.change) {
     members_->change_members(now_, request.id, *request.change, effects_);
   } else {
     replica_.request(now_, request.id, request.command, effects_);
+    open_.keep(request.id, std::move(request.command));
   }
   driver_.see_call();
 }

@@ -111,7 +111,8 @@ class HostCore {
   void look_at_room();
   void give_messages();
   void give_requests();
-  void give(const WaitingRequest& request);
+  void give(WaitingRequest& request, const Stamp& stamp);
+  void give_returned();
   void give_tick();
   void look_at_members();
   void settle();

@@ -38,6 +38,8 @@ class HostDriver {
   virtual ~HostDriver() = default;
 
   virtual Instant now() const = 0;
+  /// For the commands that the Replica gets now. Without a time, commands stay as they are.
+  virtual Stamp stamp() { return {}; }
   /// Logs a line. `fields` are in logfmt.
   virtual void note(Level level, std::string_view fields) = 0;
   /// Sends to peers, at best effort. It may take the messages.

@@ -35,12 +35,35 @@ bool OpenRequests::admit(const WaitingRequest& request) {
   return true;
 }
 
+void OpenRequests::keep(RequestId id, Command&& command) {
+  const bool reads = command.verb == Verb::get || command.verb == Verb::view;
+  if (command.stamp.now_ms == Stamp::time_unknown || (reads && command.stamp.now_ms != 0)) {
+    if (const auto found = open_.find(id); found != open_.end()) {
+      found->second.command = std::move(command);
+    }
+  }
+}
+
 void OpenRequests::answer(RequestId id, const Reply& reply) {
   const auto found = open_.find(id);
-  if (found != open_.end()) {
-    const std::optional<Reply> longer = explained(found->second, reply);
-    finish(found, longer ? *longer : reply);
+  if (found == open_.end()) {
+    return;
   }
+  Open& open = found->second;
+  const bool needs_time = reply.status == Status::aborted && reply.why == why_time_is_needed;
+  if (needs_time && open.command) {
+    // Another copy of a write with an ID may still be under way.
+    open.is_repeated = open.kind == Kind::read || !open.command->origin.client.empty();
+    returned_.emplace_back(id, *std::exchange(open.command, std::nullopt));
+    return;
+  }
+  std::optional<Reply> changed = explained(open, reply);
+  if (reply.status >= Status::aborted && (open.is_repeated || needs_time)) [[unlikely]] {
+    changed = changed.value_or(reply);
+    const bool may_be_done = open.is_repeated && open.kind == Kind::write;
+    changed->status = may_be_done ? Status::unknown : Status::unavailable;
+  }
+  finish(found, changed ? *changed : reply);
 }
 
 void OpenRequests::finish(Table::iterator request, const Reply& reply) {

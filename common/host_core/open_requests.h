@@ -11,6 +11,7 @@
 #include <optional>
 #include <unordered_map>
 #include <utility>
+#include <vector>
 
 #include "common/core/ids.h"
 #include "common/core/time.h"
@@ -29,6 +30,14 @@ class OpenRequests {
   void add(WaitingRequest& request);
   /// Whether the Replica may get this request now. If not, the request has its answer.
   bool admit(const WaitingRequest& request);
+  /// The Replica has got the command. Keeps it if it may come back for the time: see
+  /// why_time_is_needed.
+  void keep(RequestId id, Command&& command);
+  /// The requests that have come back, with their commands. A read can do so twice.
+  std::vector<std::pair<RequestId, Command>> take_returned() {
+    return std::exchange(returned_, {});
+  }
+  bool has_returned() const { return !returned_.empty(); }
   /// Further answers to the same request are ignored.
   void answer(RequestId id, const Reply& reply);
 
@@ -53,6 +62,8 @@ class OpenRequests {
     Kind kind = Kind::other;
     bool given = false;  // to the Replica
     bool began_in_outage = false;
+    bool is_repeated = false;
+    std::optional<Command> command{};
   };
   using Table = std::unordered_map<RequestId, Open>;
 
@@ -63,6 +74,7 @@ class OpenRequests {
   const Duration timeout_;
   Table open_;
   std::deque<std::pair<Instant, RequestId>> deadlines_;
+  std::vector<std::pair<RequestId, Command>> returned_;
   GivenWrites given_writes_;
   Outage outage_;  // in this turn
   std::size_t answered_ = 0;

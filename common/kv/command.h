@@ -4,13 +4,18 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <vector>
 
 namespace kv {
 
 /// Why a write is refused where a server has a limit to its store's memory.
 inline constexpr const char* why_store_is_full =
-    "the store is full (--memory-max): it takes deletes alone";
+    "the store is full (--memory-max): this write would make it larger";
+
+/// A replica aborts a command with this reason if its stamp lacks the time, or if it is a read and
+/// has met an expired item. The host then repeats it, so no client sees this (host_core.h).
+inline constexpr const char* why_time_is_needed = "too few replicas have told their time";
 
 /// Of any bytes. The line protocol names shorter ones only: wire::line_key_bytes_max.
 inline constexpr std::size_t key_bytes_max = 4096;
@@ -27,9 +32,33 @@ inline constexpr std::uint64_t lives_ms_max = 10'000'000'000'000;
 /// The limit of each part of an operation's ID (`client` and `sequence`) in a client's dialect.
 inline constexpr std::size_t origin_part_bytes_max = 64;
 
-enum class Verb : std::uint8_t { get, put, erase, compare_and_set, batch, ping, scan };
+/// Rises with every change of a key, also across a delete. Revisions of different keys say nothing
+/// about each other.
+using Revision = std::uint64_t;
+/// Of everything that was written without a Stamp, as all data of version 0.2.0 was.
+inline constexpr Revision oldest_revision = 1;
+
+/// For fields(): whether to leave out the remaining fields, which 0.2.0 did not have. Unused ones
+/// are not written, so bytes and checksums stay as they were. A reader always looks for them.
+template <typename Self>
+constexpr bool ends_here(Self&, bool rest_is_unused) {
+  return std::is_const_v<Self> && rest_is_unused;
+}
+
+enum class Verb : std::uint8_t {
+  get,
+  put,
+  erase,
+  compare_and_set,
+  batch,
+  ping,
+  scan,
+  expire,  // erases those keys of `writes` that have expired; then it is a get of `key`, if any
+  view,    // `value` is a program that only reads: see program.h
+  update,  // any program
+};
 constexpr Verb last_of(Verb) {
-  return Verb::scan;
+  return Verb::update;
 }
 
 /// How an operation ended. The first three tell what the store found. After the others the store is
@@ -63,6 +92,12 @@ constexpr std::string_view name_of(Verb verb) {
       return "ping";
     case Verb::scan:
       return "scan";
+    case Verb::expire:
+      return "expire";
+    case Verb::view:
+      return "view";
+    case Verb::update:
+      return "update";
   }
   return "?";
 }
@@ -110,12 +145,17 @@ struct Guard {
   std::string key;
   std::string value;
   bool absent = false;
+  /// Not 0: the key has not changed since a reply gave this revision. `value` is ignored.
+  Revision revision = 0;
 
   bool operator==(const Guard&) const = default;
   static void fields(auto& self, auto& visit) {
     visit("key", self.key);
     visit("value", self.value);
     visit("absent", self.absent);
+    if (!ends_here(self, self.revision == 0)) {
+      visit("revision", self.revision);
+    }
   }
 };
 
@@ -133,18 +173,30 @@ struct Write {
   }
 };
 
+/// What a replica's host adds to a command, so that all replicas execute it alike.
+struct Stamp {
+  static constexpr std::uint64_t time_unknown = 1;
+
+  std::uint64_t now_ms = 0;      // UTC since 1970; 0: there is no stamp
+  std::uint64_t memory_max = 0;  // from this size of the store on, it must not grow; 0: no limit
+
+  bool operator==(const Stamp&) const = default;
+};
+
 /// Reuse one object to read many commands: its strings keep their capacity.
 struct Command {
   Verb verb = Verb::get;
   Origin origin;
   std::string key;
-  std::string value;          // put, compare_and_set: the new value; scan: see scan.h
-  std::string expected;       // compare_and_set: the value that must be there now
-  std::vector<Guard> guards;  // batch: all must hold …
-  std::vector<Write> writes;  // … then all of these happen, in this order
-  /// put, compare_and_set: how long the new value lives; 0: for ever. Only a server's doors use it:
-  /// they turn it into an end (common/kv/item.h). Stores and logs don't know it.
-  std::uint64_t lives_ms = 0;
+  std::string value;            // put, compare_and_set: the new value; scan: see scan.h
+  std::string expected;         // compare_and_set: the value that must be there now
+  std::vector<Guard> guards;    // batch: all must hold …
+  std::vector<Write> writes;    // … then all of these happen, in this order
+  std::uint64_t lives_ms = 0;   // put, compare_and_set: how long the new value lives; 0: for ever
+  bool wants_revision = false;  // in the reply
+  /// Without a stamp, a replica follows the rules of 0.2.0: nothing expires, values are in their
+  /// stored form (item.h), and the two fields above are ignored.
+  Stamp stamp{};
 
   bool operator==(const Command&) const = default;
   static void fields(auto& self, auto& visit) {
@@ -155,11 +207,33 @@ struct Command {
     visit("expected", self.expected);
     visit("guards", self.guards);
     visit("writes", self.writes);
+    if (!ends_here(self, self.stamp.now_ms == 0)) {
+      visit("now_ms", self.stamp.now_ms);
+      visit("memory_max", self.stamp.memory_max);
+      visit("lives_ms", self.lives_ms);
+      visit("wants_revision", self.wants_revision);
+    }
   }
 };
 
+/// Resets every field; strings keep their capacity. Call it before reading into a used command,
+/// because an encoding can leave fields out.
+inline void reset(Command& command) {
+  command.verb = Verb::get;
+  command.origin.client.clear();
+  command.origin.sequence = command.origin.first_outstanding = 0;
+  command.key.clear();
+  command.value.clear();
+  command.expected.clear();
+  command.guards.clear();
+  command.writes.clear();
+  command.lives_ms = 0;
+  command.wants_revision = false;
+  command.stamp = {};
+}
+
 constexpr bool changes_something(Verb verb) {
-  return verb != Verb::get && verb != Verb::ping && verb != Verb::scan;
+  return verb != Verb::get && verb != Verb::ping && verb != Verb::scan && verb != Verb::view;
 }
 
 /// A Reply whose strings belong to someone else. Use it at once; copy what you keep.
@@ -167,25 +241,34 @@ struct ReplyView {
   Status status = Status::ok;
   std::string_view value;
   std::string_view why;
+  Revision revision = 0;
 
   static void fields(auto& self, auto& visit) {  // the same fields as Reply
     visit("status", self.status);
     visit("value", self.value);
     visit("why", self.why);
+    if (!ends_here(self, self.revision == 0)) {
+      visit("revision", self.revision);
+    }
   }
 };
 
 struct Reply {
   Status status = Status::ok;
-  std::string value;  // the value that an ok get found; the page of a scan
+  std::string value;  // the value that an ok get found; the page of a scan; a program's answer
   std::string why;    // for bad_request and worse: the reason, in one line
+  /// If the command wants it: the revision of its key afterwards, or of all that a batch wrote.
+  Revision revision = 0;
 
-  operator ReplyView() const { return {status, value, why}; }
+  operator ReplyView() const { return {status, value, why, revision}; }
   bool operator==(const Reply&) const = default;
   static void fields(auto& self, auto& visit) {
     visit("status", self.status);
     visit("value", self.value);
     visit("why", self.why);
+    if (!ends_here(self, self.revision == 0)) {
+      visit("revision", self.revision);
+    }
   }
 };
 

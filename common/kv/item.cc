@@ -9,6 +9,10 @@ namespace kv {
 namespace {
 
 constexpr unsigned kind_shift = 32;
+constexpr std::uint64_t kind_mask = 0x3f;
+constexpr std::uint64_t awaited = std::uint64_t{1} << 38;
+constexpr std::uint64_t has_unique = std::uint64_t{1} << 39;
+constexpr unsigned pages_shift = 40;
 
 }  // namespace
 
@@ -19,21 +23,38 @@ Item item_of(ByteView stored) {
   ByteView rest = stored.substr(head_mark.size());
   const std::optional<std::uint64_t> ends_ms = read_varint(rest);
   const std::optional<std::uint64_t> flags = ends_ms ? read_varint(rest) : std::nullopt;
-  if (!flags || *flags >> kind_shift > static_cast<std::uint64_t>(last_of(ItemKind{}))) {
+  const std::optional<std::uint64_t> unique =
+      flags && (*flags & has_unique) != 0 ? read_varint(rest) : std::optional<std::uint64_t>{0};
+  if (!flags || !unique ||
+      (*flags >> kind_shift & kind_mask) > static_cast<std::uint64_t>(last_of(ItemKind{}))) {
     return {.value = stored};
   }
   return {.value = rest,
           .ends_ms = *ends_ms,
           .flags = static_cast<std::uint32_t>(*flags),
-          .kind = static_cast<ItemKind>(*flags >> kind_shift)};
+          .kind = static_cast<ItemKind>(*flags >> kind_shift & kind_mask),
+          .pages = static_cast<std::uint32_t>(*flags >> pages_shift),
+          .unique = *unique,
+          .is_awaited = (*flags & awaited) != 0};
+}
+
+std::uint64_t content_bytes(const Item& item) {
+  ByteView value = item.value;
+  return item.pages == 0 ? value.size() : read_varint(value).value_or(0);
 }
 
 void append_stored(Bytes& out, const Item& item, Head head) {
-  if (head == Head::always || item.ends_ms != 0 || item.flags != 0 ||
-      item.kind != ItemKind::string || has_head(item.value)) {
+  const std::uint64_t flags = item.flags | static_cast<std::uint64_t>(item.kind) << kind_shift |
+                              (item.is_awaited ? awaited : 0) |
+                              (item.unique != 0 ? has_unique : 0) |
+                              std::uint64_t{item.pages} << pages_shift;
+  if (head == Head::always || item.ends_ms != 0 || flags != 0 || has_head(item.value)) {
     out.append(head_mark);
     write_varint(out, item.ends_ms);
-    write_varint(out, item.flags | static_cast<std::uint64_t>(item.kind) << kind_shift);
+    write_varint(out, flags);
+  }
+  if (item.unique != 0) {
+    write_varint(out, item.unique);
   }
   out.append(item.value);
 }

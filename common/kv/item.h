@@ -1,13 +1,12 @@
 // An item: a value with its kind, its end, and the flags that a client gave it.
 //
-// A store only knows values. If an item has an end or flags, or is a hash, or its value begins like
-// a head, it is stored with a head before the value:
-//   head_mark (8 bytes), when it ends in ms (varint), flags + kind * 2^32 (varint), value
+// If an item has an end or flags, or is a hash, or its value begins like a head, it is stored with
+// a head before the value:
+//   head_mark (8 bytes), when it ends in ms (varint),
+//   flags + kind * 2^32 + is_awaited * 2^38 + has_unique * 2^39 + pages * 2^40 (varint),
+//   [unique (varint),] value
 // The mark is a random number that begins with a byte that no line can carry. So no value of an
 // older store, which has no heads, looks like one. Write new values through stored().
-//
-// The state machine has no clock: an expired item stays until a server erases it. See
-// sockets::ValueService.
 #pragma once
 
 #include <cstdint>
@@ -19,14 +18,14 @@
 namespace kv {
 
 inline constexpr std::string_view head_mark{"\n\xeb\x75\xa5\x91\x63\x09\xee", 8};
-inline constexpr std::size_t head_bytes_max = head_mark.size() + 10 + 5;
+inline constexpr std::size_t head_bytes_max = head_mark.size() + 10 + 10 + 10;
 /// The longest value with the longest head.
 inline constexpr std::size_t stored_bytes_max = head_bytes_max + value_bytes_max;
 
 /// What clients can do with a value.
 enum class ItemKind : std::uint8_t {
   string,
-  hash,  // Redis's: its value is the fields (common/commands/hash_commands.cc)
+  hash,  // Redis's: builtin/hash.h
 };
 constexpr ItemKind last_of(ItemKind) {
   return ItemKind::hash;
@@ -44,6 +43,12 @@ struct Item {
   std::uint64_t ends_ms = 0;  // UTC since 1970; 0: never
   std::uint32_t flags = 0;
   ItemKind kind = ItemKind::string;
+  /// Not 0: its content is in so many entries of its own (stored_key.h), which go when it goes.
+  /// Then `value` begins with the size of that content, as a varint.
+  std::uint32_t pages = 0;
+  /// What memcached's `cas` compares, if `touch` has changed the revision since; else 0.
+  Revision unique = 0;
+  bool is_awaited = false;  // one of memcached's clients was told to make its value
 
   bool is_over(std::uint64_t now_ms) const { return ends_ms != 0 && ends_ms <= now_ms; }
   bool operator==(const Item&) const = default;
@@ -56,6 +61,9 @@ inline bool has_head(ByteView stored) {
 
 /// Parses a stored value. If the head is damaged, all of it is the value.
 Item item_of(ByteView stored);
+
+/// The size of its value, or of its pages.
+std::uint64_t content_bytes(const Item& item);
 
 /// Appends the item in its stored form. Head::always: with a head even if it needs none.
 enum class Head : bool { if_needed, always };

@@ -1,6 +1,9 @@
 #include "common/kv/scan.h"
 
+#include <array>
+
 #include "common/core/varint.h"
+#include "common/kv/stored_key.h"
 
 namespace kv {
 
@@ -11,40 +14,44 @@ Command command_of(const Scan& scan) {
   write_varint(command.value, scan.keys_most);
   write_varint(command.value, static_cast<std::uint64_t>(scan.which));
   write_varint(command.value, scan.now_ms);
-  if (scan.kind) {
-    write_varint(command.value, static_cast<std::uint64_t>(*scan.kind));
-  }
+  write_varint(command.value, scan.kind ? static_cast<std::uint64_t>(*scan.kind) + 1 : 0);
+  write_varint(command.value, scan.database);
+  write_varint(command.value, scan.overdue_ms);
+  command.value += scan.pattern;
   return command;
 }
 
-std::optional<Scan> scan_of(const Command& command) {
-  ByteView rest = command.value;
-  const auto from = read_varint(rest);
-  const auto keys_most = from ? read_varint(rest) : std::nullopt;
-  const auto which = keys_most ? read_varint(rest) : std::nullopt;
-  const auto now_ms = which ? read_varint(rest) : std::nullopt;
-  if (!now_ms || *which > static_cast<std::uint64_t>(Scan::Which::over)) {
-    return std::nullopt;
-  }
-  std::optional<ItemKind> kind;
-  if (!rest.empty()) {
-    const std::optional<std::uint64_t> number = read_varint(rest);
-    if (!number || *number > static_cast<std::uint64_t>(last_of(ItemKind{}))) {
+std::optional<Scan> scan_of(ByteView bytes) {
+  std::array<std::uint64_t, 7> numbers{};
+  for (std::uint64_t& number : numbers) {
+    const std::optional<std::uint64_t> read = read_varint(bytes);
+    if (!read) {
       return std::nullopt;
     }
-    kind = static_cast<ItemKind>(*number);
+    number = *read;
   }
-  return Scan{.from = *from,
-              .keys_most = *keys_most,
-              .which = static_cast<Scan::Which>(*which),
-              .now_ms = *now_ms,
-              .kind = kind};
+  const auto [from, keys_most, which, now_ms, kind, database, overdue_ms] = numbers;
+  if (which > static_cast<std::uint64_t>(Scan::Which::due) ||
+      kind > static_cast<std::uint64_t>(last_of(ItemKind{})) + 1 ||
+      (database >= databases && database != Scan::every_database)) {
+    return std::nullopt;
+  }
+  return Scan{.from = from,
+              .keys_most = keys_most,
+              .which = static_cast<Scan::Which>(which),
+              .now_ms = now_ms,
+              .kind = kind == 0 ? std::nullopt : std::optional{static_cast<ItemKind>(kind - 1)},
+              .database = static_cast<unsigned>(database),
+              .overdue_ms = overdue_ms,
+              .pattern = std::string{bytes}};
 }
 
-void begin_page(Bytes& out, std::uint64_t next, std::uint64_t items, std::uint64_t store_bytes) {
+void begin_page(Bytes& out, std::uint64_t next, std::uint64_t items, std::uint64_t store_bytes,
+                bool is_full) {
   write_varint(out, next);
   write_varint(out, items);
   write_varint(out, store_bytes);
+  write_varint(out, is_full ? 1 : 0);
 }
 
 std::optional<ScanPage> page_of(ByteView reply) {
@@ -52,9 +59,11 @@ std::optional<ScanPage> page_of(ByteView reply) {
   const auto next = read_varint(reply);
   const auto items = next ? read_varint(reply) : std::nullopt;
   const auto store_bytes = items ? read_varint(reply) : std::nullopt;
-  if (!store_bytes) {
+  const auto is_full = store_bytes ? read_varint(reply) : std::nullopt;
+  if (!is_full) {
     return std::nullopt;
   }
+  page.is_full = *is_full != 0;
   page.next = *next;
   page.items = *items;
   page.store_bytes = *store_bytes;

@@ -1,13 +1,13 @@
 // Verb::scan: lists the keys of a store, one page for each command.
 //
 // Keys come in the order of their hashes. A scan returns every key that exists from its beginning
-// to its end, most of them once. Each page shows one moment (except in phase 3), but the pages show
-// different ones. Replicas of a cluster have the same hashes, so a scan can continue at another
-// replica.
+// to its end, most of them once. A page depends only on the items and the hash seed. Replicas of a
+// cluster have the same seed, so a scan can continue at another replica.
 #pragma once
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "common/core/bytes.h"
@@ -24,13 +24,22 @@ inline constexpr unsigned scan_place_bits = 44;
 inline constexpr std::uint64_t scan_place_mask = (std::uint64_t{1} << scan_place_bits) - 1;
 
 struct Scan {
-  enum class Which : std::uint8_t { all, alive, over };
+  /// `due`: the stored keys (stored_key.h) that expired `overdue_ms` ago or earlier, by the store's
+  /// own time. They come from its index, oldest first, in one page.
+  enum class Which : std::uint8_t { all, alive, over, due };
+  /// As `database`: the stored keys of the items of all databases.
+  static constexpr unsigned every_database = UINT8_MAX;
+  /// As `keys_most`: all keys that match `pattern` (builtin/glob.h), in one page and in any order.
+  static constexpr std::uint64_t every_key = UINT64_MAX;
 
   std::uint64_t from = 0;  // 0: the beginning; else `next` of the page before
   std::uint64_t keys_most = 10;
   Which which = Which::all;
   std::uint64_t now_ms = 0;      // for `alive` and `over`
   std::optional<ItemKind> kind;  // nothing: all kinds
+  unsigned database = 0;
+  std::uint64_t overdue_ms = 0;
+  std::string pattern = "*";
 
   bool wants(ByteView stored) const {
     if (which == Which::all && !kind) {
@@ -44,17 +53,22 @@ struct Scan {
 
 struct ScanPage {
   std::uint64_t next = 0;         // 0: this was the last page
-  std::uint64_t items = 0;        // in the whole store
+  std::uint64_t items = 0;        // in the whole store; for a program, see Listing
   std::uint64_t store_bytes = 0;  // of memory
   std::vector<ByteView> keys;
+  bool is_full = false;  // the store refuses to grow
 };
 
 Command command_of(const Scan& scan);
-/// Nothing if the command's bytes are no scan.
-std::optional<Scan> scan_of(const Command& command);
+/// Nothing if the bytes are no scan.
+std::optional<Scan> scan_of(ByteView bytes);
+inline std::optional<Scan> scan_of(const Command& command) {
+  return scan_of(command.value);
+}
 
-/// A page is these three numbers, then each key with its length.
-void begin_page(Bytes& out, std::uint64_t next, std::uint64_t items, std::uint64_t store_bytes);
+/// A page is these four numbers, then each key with its length.
+void begin_page(Bytes& out, std::uint64_t next, std::uint64_t items, std::uint64_t store_bytes,
+                bool is_full = false);
 /// Its keys are views of `reply`. Nothing if that is no page.
 std::optional<ScanPage> page_of(ByteView reply);
 

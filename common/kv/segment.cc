@@ -8,7 +8,7 @@
 #include "common/core/check.h"
 #include "common/core/sixteen.h"
 #include "common/kv/command.h"
-#include "common/kv/item.h"
+#include "common/kv/stored_key.h"
 
 namespace kv {
 namespace {
@@ -21,7 +21,7 @@ constexpr std::uint8_t short_value_max = 250;
 constexpr std::uint8_t length_follows = 251;
 constexpr std::uint8_t stands_outside = 252;
 
-static_assert(key_bytes_max <= UINT16_MAX);
+static_assert(stored_key_bytes_max <= UINT16_MAX);
 static_assert(inline_value_bytes_max <= UINT16_MAX);
 
 using Tags = std::array<Segment::Tag, 8>;
@@ -41,9 +41,9 @@ unsigned without_first_lane(unsigned lanes) {
   return lanes & (lanes - 1);
 }
 
-/// The size of a key in its entry, with its length.
+/// The size of a key in its entry, with its length and the revision.
 std::size_t stored_key_bytes(std::size_t key_bytes) {
-  return key_bytes <= UINT8_MAX ? 1 + key_bytes : 3 + key_bytes;
+  return (key_bytes <= UINT8_MAX ? 1 : 3) + key_bytes + sizeof(Revision);
 }
 
 /// The size of a value in its entry, with its code.
@@ -119,9 +119,9 @@ struct Segment::Entry {
     const auto length = static_cast<std::uint8_t>(*begin);
     return length != 0 ? ByteView{begin + 1, length} : long_key();
   }
-  char* code() const {  // behind the key
+  char* code() const {  // behind the key and the revision
     const auto length = static_cast<std::uint8_t>(*begin);
-    return begin + (length != 0 ? 1 + length : 3 + long_key().size());
+    return begin + (length != 0 ? 1 + length : 3 + long_key().size()) + sizeof(Revision);
   }
   Outside* outside() const {
     if (static_cast<std::uint8_t>(*code()) != stands_outside) {
@@ -199,12 +199,23 @@ Segment::Slot Segment::find(Tag tag, ByteView key) const {
 }
 
 [[gnu::noinline]] Segment::Slot Segment::find_further(Tag tag, ByteView key) const {
+  return search(tag, [this, key](Slot slot) {
+    return is_of(groups_[slot / group_slots].places[slot % group_slots], key);
+  });
+}
+
+Segment::Slot Segment::find_if(Tag tag, const std::function<bool(Slot)>& is_wanted) const {
+  return items_ == 0 ? nowhere : search(tag, is_wanted);
+}
+
+template <typename IsWanted>
+Segment::Slot Segment::search(Tag tag, const IsWanted& is_wanted) const {
   for (std::uint32_t number = home_of(tag);;) {
     const Group& group = groups_[number];
     for (unsigned hits = lanes_with(group.tags, tag); hits != 0; hits = without_first_lane(hits)) {
-      const std::size_t lane = first_lane(hits);
-      if (is_of(group.places[lane], key)) {
-        return static_cast<Slot>(number * group_slots + lane);
+      const auto slot = static_cast<Slot>(number * group_slots + first_lane(hits));
+      if (is_wanted(slot)) {
+        return slot;
       }
     }
     if (group.has_empty()) {
@@ -231,8 +242,14 @@ ByteView Segment::value_at(Slot slot) const {
   return entry_at(slot).value();
 }
 
-void Segment::insert(Tag tag, ByteView key, ByteView value) {
-  check(!key.empty() && key.size() <= key_bytes_max && value.size() <= stored_bytes_max);
+Revision Segment::revision_at(Slot slot) const {
+  Revision revision = 0;
+  std::memcpy(&revision, entry_at(slot).code() - sizeof revision, sizeof revision);
+  return revision;
+}
+
+void Segment::insert(Tag tag, ByteView key, ByteView value, Revision revision) {
+  check(!key.empty() && key.size() <= stored_key_bytes_max && value.size() <= entry_bytes_max);
   check(tag >= first_tag);
   reserve(1);
   const std::size_t head = stored_key_bytes(key.size());
@@ -245,14 +262,16 @@ void Segment::insert(Tag tag, ByteView key, ByteView value) {
     *entry = 0;
     std::memcpy(entry + 1, &length, sizeof length);
   }
-  copy_bytes(entry + head - key.size(), key);
+  copy_bytes(entry + head - sizeof revision - key.size(), key);
+  std::memcpy(entry + head - sizeof revision, &revision, sizeof revision);
   write_value(entry + head, value);
   occupy(tag, place);
 }
 
 /// Most new values are as long as the old one.
-void Segment::overwrite(Slot slot, ByteView value) {
+void Segment::overwrite(Slot slot, ByteView value, Revision revision) {
   char* const code = entry_at(slot).code();
+  std::memcpy(code - sizeof revision, &revision, sizeof revision);
   if (value.size() <= short_value_max && static_cast<std::uint8_t>(*code) == value.size())
       [[likely]] {
     return copy_bytes(code + 1, value);
@@ -261,7 +280,7 @@ void Segment::overwrite(Slot slot, ByteView value) {
 }
 
 [[gnu::noinline]] void Segment::overwrite_otherwise(Slot slot, ByteView value) {
-  check(value.size() <= stored_bytes_max);
+  check(value.size() <= entry_bytes_max);
   const Entry entry = entry_at(slot);
   Outside* const outside = entry.outside();
   const std::size_t head = stored_key_bytes(entry.key().size());

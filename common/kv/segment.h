@@ -4,7 +4,7 @@
 // allocator can't fragment. A slot points to an entry: it has 16 bits of the key's hash (the tag)
 // and the entry's position. There are eight slots in a group. The tag also says in which group a
 // search begins, so the slots can be rearranged without reading keys. An entry is
-//   1 byte key length, key, 1 byte value code, value
+//   1 byte key length, key, 8 bytes revision, 1 byte value code, value
 // where a key length of 0 says that two bytes of length follow. The code is the value's length, or
 // says that two bytes of length follow, or that the value is outside: in a reference-counted
 // allocation whose address follows.
@@ -15,10 +15,12 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <vector>
 
 #include "common/core/bytes.h"
+#include "common/kv/command.h"
 
 namespace kv {
 
@@ -46,6 +48,8 @@ class Segment {
   ~Segment();
 
   Slot find(Tag tag, ByteView key) const;
+  /// The first entry with this tag that `is_wanted`.
+  Slot find_if(Tag tag, const std::function<bool(Slot)>& is_wanted) const;
   /// Addresses to prefetch before find(): first the group where the search begins, then the entry
   /// that it will most likely compare. Null if there is none. The caller prefetches, because GCC
   /// removes calls of functions that only prefetch.
@@ -53,10 +57,11 @@ class Segment {
   const char* likely_entry(Tag tag) const;
   ByteView key_at(Slot slot) const;
   ByteView value_at(Slot slot) const;
+  Revision revision_at(Slot slot) const;
 
   /// `key` must be new.
-  void insert(Tag tag, ByteView key, ByteView value);
-  void overwrite(Slot slot, ByteView value);
+  void insert(Tag tag, ByteView key, ByteView value, Revision revision = oldest_revision);
+  void overwrite(Slot slot, ByteView value, Revision revision = oldest_revision);
   void erase(Slot slot);
 
   /// The first occupied slot from `slot` on, or `nowhere`.
@@ -97,6 +102,8 @@ class Segment {
   std::uint32_t home_of(Tag tag) const { return (tag * group_count_) >> 16; }
   bool is_of(std::uint32_t place, ByteView key) const;
   Slot find_further(Tag tag, ByteView key) const;
+  template <typename IsWanted>
+  Slot search(Tag tag, const IsWanted& is_wanted) const;
   void overwrite_otherwise(Slot slot, ByteView value);
   Entry entry_at(Slot slot) const;
   void occupy(Tag tag, std::uint32_t place);

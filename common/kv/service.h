@@ -41,6 +41,9 @@ class Service {
     return false;
   }
 
+  /// Whether try_now() executes every command without an ID.
+  virtual bool is_local() const { return false; }
+
   /// The store behind this service, if only the calling thread uses it and plain gets and puts may
   /// go there directly instead of through submit(). Null if there is no such store.
   virtual Store* near_store() { return nullptr; }

@@ -33,8 +33,13 @@ bool refuse(Reply& reply, Status status, const char* why) {
   return true;
 }
 
+/// A snapshot has outcome + revision * outcomes.
+constexpr std::uint64_t outcomes = 8;
+
+/// `unavailable`: the store was full. A later copy of that write must not be executed either.
 bool is_outcome(std::uint64_t number) {
-  return number <= static_cast<std::uint64_t>(Status::bad_request);
+  return number <= static_cast<std::uint64_t>(Status::bad_request) ||
+         number == static_cast<std::uint64_t>(Status::unavailable);
 }
 
 }  // namespace
@@ -47,7 +52,9 @@ std::uint32_t fingerprint_of(const Command& command) {
   DigestWriter write{bytes};
   write("verb", command.verb);
   write("key", command.key);
-  if (has_head(command.value)) [[unlikely]] {
+  if (command.lives_ms != 0 && command.stamp.now_ms != 0) [[unlikely]] {
+    write("value", stored({.value = command.value}, Head::always));  // as in 0.2.0
+  } else if (has_head(command.value)) [[unlikely]] {
     write("value", without_end(command.value));
   } else {
     write("value", command.value);
@@ -67,6 +74,7 @@ bool Sessions::refuses(const Command& command, LogTime now, Reply& reply) {
   const Origin& origin = command.origin;
   reply.value.clear();
   reply.why.clear();
+  reply.revision = 0;
   check(!origin.client.empty() && changes_something(command.verb));
   if (origin.client.size() > client_bytes_max) {
     return refuse(reply, Status::bad_request, "the ID is too long");
@@ -93,11 +101,12 @@ bool Sessions::refuses(const Command& command, LogTime now, Reply& reply) {
   if (saved->fingerprint != fingerprint_of(command)) {
     return refuse(reply, Status::bad_request, "the ID was another operation's before");
   }
-  const char* why = refusal_of(command);
+  const char* why = saved->outcome == Status::unavailable ? why_store_is_full : refusal_of(command);
+  reply.revision = saved->revision;
   return refuse(reply, saved->outcome, why == nullptr ? "" : why);
 }
 
-void Sessions::save(const Command& command, LogTime now, Status outcome) {
+void Sessions::save(const Command& command, LogTime now, Status outcome, Revision revision) {
   check(is_outcome(static_cast<std::uint64_t>(outcome)));
   const Origin& origin = command.origin;
   Table& table = table_of(origin);
@@ -121,7 +130,7 @@ void Sessions::save(const Command& command, LogTime now, Status outcome) {
   }
   const auto at = std::ranges::lower_bound(session.replies, origin.sequence, {}, &Saved::sequence);
   check(at == session.replies.end() || at->sequence != origin.sequence);
-  session.replies.insert(at, {origin.sequence, fingerprint_of(command), outcome});
+  session.replies.insert(at, {origin.sequence, fingerprint_of(command), outcome, revision});
   ++table.replies;
   while (table.replies > bounds_.replies_max) {
     expire_oldest(table);  // never this one: it is the last, and alone it is within the limit
@@ -183,7 +192,7 @@ void Sessions::encode_table(const Table& table, Bytes& out) {
     for (const Saved& saved : session.replies) {
       write_varint(out, saved.sequence - before);
       write_varint(out, saved.fingerprint);
-      write_varint(out, static_cast<std::uint64_t>(saved.outcome));
+      write_varint(out, static_cast<std::uint64_t>(saved.outcome) + saved.revision * outcomes);
       before = saved.sequence;
     }
   }
@@ -236,12 +245,13 @@ bool Sessions::decode_session(Session& session, ByteView& bytes) const {
     const auto step = read_varint(bytes);
     const auto fingerprint = step ? read_varint(bytes) : std::nullopt;
     const auto outcome = fingerprint ? read_varint(bytes) : std::nullopt;
-    if (!outcome || *fingerprint > UINT32_MAX || !is_outcome(*outcome) || (*step == 0 && i > 0)) {
+    if (!outcome || *fingerprint > UINT32_MAX || !is_outcome(*outcome % outcomes) ||
+        (*step == 0 && i > 0)) {
       return false;
     }
     sequence += *step;
-    session.replies.push_back(
-        {sequence, static_cast<std::uint32_t>(*fingerprint), static_cast<Status>(*outcome)});
+    session.replies.push_back({sequence, static_cast<std::uint32_t>(*fingerprint),
+                               static_cast<Status>(*outcome % outcomes), *outcome / outcomes});
   }
   return true;
 }

@@ -53,7 +53,8 @@ struct SessionBounds {
   std::size_t forgotten_max = 131'072;
 };
 
-/// A hash of everything except the origin. It shows when an ID returns with another operation.
+/// A hash of everything except origin and stamp. It shows when an ID returns with another
+/// operation.
 std::uint32_t fingerprint_of(const Command& command);
 
 class Sessions {
@@ -66,7 +67,7 @@ class Sessions {
   ///   - bad_request, if its ID belonged to another operation, or is too long.
   bool refuses(const Command& command, LogTime now, Reply& reply);
   /// Keeps the reply of a command that was just executed, after refuses() said no.
-  void save(const Command& command, LogTime now, Status outcome);
+  void save(const Command& command, LogTime now, Status outcome, Revision revision = 0);
 
   std::size_t size() const { return numbered_.by_use.size() + single_.by_use.size(); }
   std::size_t replies() const { return numbered_.replies + single_.replies; }
@@ -82,6 +83,7 @@ class Sessions {
     std::uint64_t sequence;
     std::uint32_t fingerprint;  // of the command: shows that an ID was used twice
     Status outcome;
+    Revision revision;
   };
   struct Session {
     std::string client;

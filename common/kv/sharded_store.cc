@@ -1,11 +1,110 @@
 #include "common/kv/sharded_store.h"
 
+#include <algorithm>
 #include <bitset>
+#include <map>
 
 #include "common/core/check.h"
 #include "common/core/hash.h"
+#include "common/kv/execute.h"
+#include "common/kv/program.h"
 
 namespace kv {
+namespace {
+
+bool asks_for_totals(const Command& command) {
+  const auto is_totals = [](const Question& each) { return each.kind == Question::Kind::totals; };
+  return command.verb == Verb::view &&
+         std::ranges::any_of(program_of(command.value).value_or(Program{}).questions, is_totals);
+}
+
+}  // namespace
+
+/// The shards of one command, while it has their locks.
+class ShardedStore::Locked final : public Items {
+ public:
+  Locked(ShardedStore& home, const std::bitset<shards_max>& wanted) : home_(home), has_(wanted) {
+    for (std::size_t number = 0; number < home.shards_.size(); ++number) {
+      if (wanted.test(number)) {  // always in the same order, so no deadlock
+        locks_.emplace_back(home.shards_[number]->mutex);
+        stores_.push_back(&home.shards_[number]->store);
+      }
+    }
+  }
+
+  Basis basis(const Stamp& stamp) const {
+    Basis all{.used_bytes = home_.used_bytes_, .memory_max = home_.memory_max_};
+    for (const Store* store : stores_) {
+      const Basis one = store->basis(stamp);
+      all.now_ms = std::max(all.now_ms, one.now_ms);
+      all.revision = std::max(all.revision, one.revision);
+      all.has_turns = all.has_turns || one.has_turns;
+    }
+    return all;
+  }
+
+  Found find(ByteView key) override { return store_of(key).find(key); }
+
+  /// Shard by shard: a place is a shard's number, then that in its store.
+  void list(const Scan& scan, commands::Budget& budget, Listing& listing) override {
+    const bool is_paged =
+        scan.keys_most != 0 && scan.keys_most != Scan::every_key && scan.which != Scan::Which::due;
+    Scan part = scan;
+    for (std::uint64_t number = is_paged ? scan.from >> scan_place_bits : 0;
+         number < stores_.size(); ++number, part.from = 0) {
+      if (is_paged && !listing.keys.empty()) {
+        listing.next = number << scan_place_bits;
+        return;
+      }
+      stores_[number]->list(part, budget, listing);
+      if (listing.next != 0) {
+        listing.next |= number << scan_place_bits;
+        return;
+      }
+    }
+  }
+
+  bool has_expired(std::uint64_t now_ms) const override {
+    return std::ranges::any_of(stores_,
+                               [now_ms](Store* each) { return each->has_expired(now_ms); });
+  }
+
+  Totals totals() override {
+    Totals sum;
+    for (Store* store : stores_) {
+      const Totals one = store->totals();
+      Totals::each_number([](std::uint64_t& all, std::uint64_t more) { all += more; }, sum, one);
+    }
+    sum.memory_bytes += home_.own_bytes();
+    return sum;
+  }
+
+  void commit(Changes changes) {
+    std::map<Store*, std::vector<Changes::Write>> writes;
+    for (Changes::Write& write : changes.writes) {
+      writes[&store_of(write.key)].push_back(std::move(write));
+    }
+    for (Store* store : stores_) {
+      const std::uint64_t before = store->used_bytes();
+      changes.writes = std::move(writes[store]);
+      store->commit(changes);
+      store->sweep_after(changes);
+      home_.used_bytes_ += store->used_bytes() - before;
+    }
+  }
+
+ private:
+  Store& store_of(ByteView key) const {
+    const std::size_t number = home_.number_of(owner_of(key));
+    check(has_.test(number));
+    return home_.shards_[number]->store;
+  }
+
+  ShardedStore& home_;
+  const std::bitset<shards_max> has_;
+  std::vector<std::unique_lock<std::mutex>> locks_;
+  std::vector<Store*> stores_;
+};
 
 ShardedStore::ShardedStore(std::size_t shards, std::uint64_t hash_seed) : hash_seed_{hash_seed} {
   check(shards > 0 && shards <= shards_max);
@@ -14,52 +113,48 @@ ShardedStore::ShardedStore(std::size_t shards, std::uint64_t hash_seed) : hash_s
   }
 }
 
-void ShardedStore::apply(const Command& command, Reply& reply) {
-  if (command.verb == Verb::scan) {
-    return scan(command, reply);
+void ShardedStore::set_clock(const Store::Clock& clock) {
+  for (const auto& shard : shards_) {
+    shard->store.set_clock(clock);
   }
-  if (command.verb != Verb::batch) {
-    Shard& shard = *shards_[number_of(command.key)];
-    const std::lock_guard lock{shard.mutex};
-    shard.store.apply(command, reply);
-    return;
-  }
-  reply.value.clear();
-  reply.why.clear();
-  if (const char* why = refusal_of(command); why != nullptr) {
-    reply.status = Status::bad_request;
-    reply.why = why;
-    return;
-  }
-  reply.status = run_batch(command);
 }
 
-/// Shard by shard: a place is a shard's number, then that in its store.
-void ShardedStore::scan(const Command& command, Reply& reply) const {
-  reply.value.clear();
-  reply.why.clear();
-  std::optional<Scan> wanted = scan_of(command);
-  if (!wanted) {
-    reply.status = Status::bad_request;
-    reply.why = refusal_of(command);
+void ShardedStore::apply(const Command& command, Reply& reply) {
+  if ((command.verb < Verb::batch || command.verb == Verb::ping) && !is_marked(command.key))
+      [[likely]] {
+    return apply_in(*shards_[number_of(command.key)], command, reply);
+  }
+  if (const char* why = refusal_of(command); why != nullptr) {
+    reply = {.status = Status::bad_request, .why = why};
     return;
   }
-  const std::size_t number = wanted->from >> scan_place_bits;
-  std::uint64_t next = 0;
-  Bytes keys;
-  if (number < shards_.size()) {
-    const Shard& shard = *shards_[number];
-    const std::lock_guard lock{shard.mutex};
-    next = shard.store.scan(*wanted, keys);
+  const std::vector<std::string> keys = owners_of(command);
+  std::bitset<shards_max> wanted;
+  for (const std::string& key : keys) {
+    wanted.set(number_of(key));
   }
-  if (next != 0) {
-    next |= number << scan_place_bits;
-  } else if (number + 1 < shards_.size() && wanted->keys_most > 0) {
-    next = (number + 1) << scan_place_bits;
+  if (keys.empty() || keys.front().empty() || asks_for_totals(command)) {
+    wanted.set();
+  } else if (wanted.count() == 1) {
+    return apply_in(*shards_[number_of(keys.front())], command, reply);
   }
-  reply.status = Status::ok;
-  begin_page(reply.value, next, size(), memory_bytes());
-  reply.value += keys;
+  Locked locked{*this, wanted};
+  Plan plan = execute(command, locked, locked.basis(command.stamp));
+  if (!plan.changes.empty()) {
+    locked.commit(std::move(plan.changes));
+  }
+  reply = std::move(plan.reply);
+}
+
+void ShardedStore::apply_in(Shard& shard, const Command& command, Reply& reply) {
+  const std::lock_guard lock{shard.mutex};
+  if (memory_max_ == 0) [[likely]] {
+    return shard.store.apply(command, reply);
+  }
+  const std::uint64_t before = shard.store.used_bytes();
+  shard.store.set_memory_max(memory_max_, used_bytes_ - before);
+  shard.store.apply(command, reply);
+  used_bytes_ += shard.store.used_bytes() - before;
 }
 
 std::size_t ShardedStore::size() const {
@@ -72,38 +167,23 @@ std::size_t ShardedStore::size() const {
 }
 
 std::size_t ShardedStore::memory_bytes() const {
-  std::size_t bytes = sizeof(ShardedStore) + shards_.capacity() * sizeof(shards_[0]);
+  std::size_t bytes = own_bytes();
   for (const auto& shard : shards_) {
     const std::lock_guard lock{shard->mutex};
-    bytes += sizeof(Shard) - sizeof(Store) + shard->store.memory_bytes();
+    bytes += shard->store.memory_bytes();
   }
   return bytes;
+}
+
+std::size_t ShardedStore::own_bytes() const {
+  return sizeof(ShardedStore) + shards_.capacity() * sizeof(shards_[0]) +
+         shards_.size() * (sizeof(Shard) - sizeof(Store));
 }
 
 /// It uses other bits of the hash than the store does. Otherwise the keys of a shard would fill
 /// only a part of its table.
 std::size_t ShardedStore::number_of(ByteView key) const {
   return hash_of(key, ~hash_seed_) % shards_.size();
-}
-
-Status ShardedStore::run_batch(const Command& batch) {
-  std::bitset<shards_max> touched;
-  for (const Guard& guard : batch.guards) {
-    touched.set(number_of(guard.key));
-  }
-  for (const Write& write : batch.writes) {
-    touched.set(number_of(write.key));
-  }
-  std::vector<std::unique_lock<std::mutex>> locks;
-  locks.reserve(touched.count());
-  for (std::size_t number = 0; number < shards_.size();
-       ++number) {  // always in the same order, so no deadlock
-    if (touched.test(number)) {
-      locks.emplace_back(shards_[number]->mutex);
-    }
-  }
-  return apply_batch(batch,
-                     [this](ByteView key) -> Store& { return shards_[number_of(key)]->store; });
 }
 
 }  // namespace kv

@@ -4,6 +4,7 @@
 // Callable from any thread. Each command takes effect at one instant between call and return.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -23,12 +24,18 @@ class ShardedStore {
   explicit ShardedStore(std::size_t shards = 64,
                         std::uint64_t hash_seed = Store::default_hash_seed);
 
-  /// As Store::apply. A batch locks all shards that it needs, so it is atomic too.
+  // As in Store. Call them before the first command.
+  void set_clock(const Store::Clock& clock);
+  void set_memory_max(std::uint64_t bytes) { memory_max_ = bytes; }
+
+  /// As Store::apply. A command locks all shards that it needs, so it is atomic too.
   void apply(const Command& command, Reply& reply);
 
   // Totals over all shards. The shards are read one after another.
   std::size_t size() const;
   std::size_t memory_bytes() const;
+  /// Counted only if there is a limit.
+  std::uint64_t used_bytes() const { return used_bytes_; }
 
  private:
   static constexpr std::size_t cache_line_bytes = 64;
@@ -40,11 +47,15 @@ class ShardedStore {
     explicit Shard(std::uint64_t hash_seed) : store{hash_seed} {}
   };
 
+  class Locked;
+
   std::size_t number_of(ByteView key) const;
-  Status run_batch(const Command& batch);
-  void scan(const Command& command, Reply& reply) const;
+  void apply_in(Shard& shard, const Command& command, Reply& reply);
+  std::size_t own_bytes() const;
 
   std::uint64_t hash_seed_;
+  std::uint64_t memory_max_ = 0;
+  std::atomic<std::uint64_t> used_bytes_{0};
   std::vector<std::unique_ptr<Shard>> shards_;
 };
 

@@ -34,7 +34,9 @@ void StateMachine::apply(const Entry& entry, Reply& reply) {
     store_.apply(command, reply);
   } else if (!sessions_.refuses(command, time_, reply)) {
     store_.apply(command, reply);
-    sessions_.save(command, time_, reply.status);
+    if (reply.status != Status::aborted) {  // it comes again with the time
+      sessions_.save(command, time_, reply.status, reply.revision);
+    }
   }
 }
 
@@ -47,7 +49,7 @@ void StateMachine::read(const Command& command, Reply& reply) {
 
 void StateMachine::begin_snapshot(std::size_t place) {
   Progress& out = out_[place];
-  out = {.part = Part::head, .items = store_.size()};
+  out = {.part = Part::head, .items = store_.entries()};
   sessions_.encode_to(out.sessions);
   store_.begin_snapshot(place);
   // The head is encoded now, because the state may change.
@@ -157,7 +159,8 @@ bool StateMachine::restore_body(Part part, ByteView body) {
     case Part::items:
       return store_.restore_piece(body);
     case Part::end:
-      return body.empty() && in_.sessions.size() == in_.sessions_done && store_.size() == in_.items;
+      return body.empty() && in_.sessions.size() == in_.sessions_done &&
+             store_.entries() == in_.items;
   }
   return false;
 }

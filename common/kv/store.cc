@@ -4,7 +4,8 @@
 
 #include "common/core/check.h"
 #include "common/core/hash.h"
-#include "common/core/varint.h"
+#include "common/kv/command_bytes.h"
+#include "common/kv/execute.h"
 
 namespace kv {
 namespace {
@@ -14,10 +15,12 @@ constexpr std::size_t cached_bytes = 32 * 1024;
 
 constexpr std::size_t cache_line_bytes = 64;
 
-/// The bits after those that the directory uses.
-Segment::Tag tag_of(std::uint64_t hash) {
-  return std::max(static_cast<Segment::Tag>(hash), Segment::first_tag);
-}
+/// What an entry counts besides its key and value, and what its place in the expiry index counts.
+constexpr std::uint64_t entry_overhead_bytes = 32;
+constexpr std::uint64_t expiry_bytes = 64;
+
+/// A write that finds the store full first erases so many expired items.
+constexpr std::size_t swept_when_full_max = 1024;
 
 bool fits(ByteView value) {
   return value.size() <= value_bytes_max ||
@@ -64,6 +67,10 @@ const char* refusal_of(const Command& command) {
       return scan_of(command) ? nullptr : "a malformed scan";
     case Verb::batch:
       return refusal_of_batch(command);
+    case Verb::expire:
+    case Verb::view:
+    case Verb::update:
+      return bytes_of(command) <= command_bytes_max ? nullptr : "the command is too long";
     case Verb::get:
     case Verb::erase:
       return fits(command.key, {}) ? nullptr : why_refused;
@@ -84,22 +91,40 @@ Store::~Store() {
   free_segments();
 }
 
+// --- commands ------------------------------------------------------------------------------------
+
 void Store::apply(const Command& command, Reply& reply) {
   const ReplyView view = apply(command);
   reply.status = view.status;
+  reply.revision = view.revision;
   const auto copy = [](std::string& to, std::string_view from) {
     if (!from.empty() || !to.empty()) {  // most strings are empty, and stay so
       to.assign(from);
     }
   };
-  copy(reply.value, view.value);
   copy(reply.why, view.why);
+  if (view.value.data() == reply_.value.data()) [[unlikely]] {
+    reply.value = std::move(reply_.value);
+  } else {
+    copy(reply.value, view.value);
+  }
 }
 
 ReplyView Store::apply(const Command& command) {
   if (const char* why = refusal_of(command); why != nullptr) [[unlikely]] {
     return {.status = Status::bad_request, .value = {}, .why = why};
   }
+  if (command.stamp.now_ms == 0 && !clock_) {
+    return apply_unstamped(command);
+  }
+  if (ReplyView reply; apply_plain(command, reply)) [[likely]] {
+    return reply;
+  }
+  return apply_planned(command);
+}
+
+/// The rules of 0.2.0. Its journals are replayed by them.
+ReplyView Store::apply_unstamped(const Command& command) {
   switch (command.verb) {
     case Verb::get: {
       const std::optional<ByteView> value = get(command.key);
@@ -114,14 +139,82 @@ ReplyView Store::apply(const Command& command) {
       return {.status = compare_and_set(command.key, command.expected, command.value)};
     case Verb::batch:
       return {.status = apply_batch(command, [this](ByteView) -> Store& { return *this; })};
-    case Verb::ping:
-      return {};
-    case Verb::scan:
-      return scan_page(command);
+    default:
+      return apply_planned(command);
   }
-  check(false);
-  return {.status = Status::bad_request};
 }
+
+/// A shortcut for most gets and puts. False: nothing happened.
+bool Store::apply_plain(const Command& command, ReplyView& reply) {
+  if (command.wants_revision || is_marked(command.key)) {
+    return false;
+  }
+  if (command.verb == Verb::get) {
+    const std::optional<ByteView> value = get(command.key);
+    reply = {.status = value ? Status::ok : Status::not_found, .value = value.value_or("")};
+    return !has_head(reply.value);
+  }
+  const std::uint64_t limit = clock_ ? memory_max_ : command.stamp.memory_max;
+  if (command.verb != Verb::put || command.lives_ms != 0 || has_head(command.value) ||
+      (limit != 0 && totals_.used_bytes + used_elsewhere_ >= limit)) {
+    return false;
+  }
+  time_ms_ = std::max(time_ms_, command.stamp.now_ms);
+  write(hashed(command.key), command.value, ++revision_);
+  return true;
+}
+
+ReplyView Store::apply_planned(const Command& command) {
+  const bool writes = changes_something(command.verb);
+  Basis now = basis(command.stamp);
+  if (writes && now.is_full() && has_expired(now.now_ms)) {
+    time_ms_ = std::max(time_ms_, now.now_ms);
+    sweep(swept_when_full_max);
+    now = basis(command.stamp);
+  }
+  Plan plan = execute(command, *this, now);
+  if (!plan.changes.empty() && !writes && !clock_) {
+    return {.status = Status::aborted, .value = {}, .why = why_time_is_needed};
+  }
+  if (!plan.changes.empty()) {
+    commit(plan.changes);
+    sweep_after(plan.changes);
+  }
+  std::swap(reply_, plan.reply);  // an assignment could keep the memory of a long one
+  return reply_;
+}
+
+Basis Store::basis(const Stamp& stamp) const {
+  const std::uint64_t now_ms = clock_ ? clock_() : stamp.now_ms;
+  return {.now_ms = now_ms == Stamp::time_unknown ? now_ms : std::max(now_ms, time_ms_),
+          .revision = revision_,
+          .used_bytes = totals_.used_bytes + used_elsewhere_,
+          .memory_max = clock_ ? memory_max_ : stamp.memory_max,
+          .has_turns = totals_.turns > 0};
+}
+
+void Store::commit(const Changes& changes, const Observer& observer) {
+  observer_ = observer ? &observer : nullptr;
+  time_ms_ = std::max(time_ms_, changes.now_ms);
+  see_revision(changes.revision);
+  while (changes.erases_expired && has_expired(changes.now_ms)) {
+    const Bytes key{key_of(*expiry_.begin())};
+    remove(hashed(key), changes.revision);
+  }
+  if (changes.flushed != 0) {
+    flush(changes.flushed, changes.revision);
+  }
+  for (const Changes::Write& change : changes.writes) {
+    if (change.stored) {
+      write(hashed(change.key), *change.stored, change.revision);
+    } else if (!remove(hashed(change.key), change.revision)) {
+      erasures_.add(hash_of_key(change.key), change.revision);  // it came and went in between
+    }
+  }
+  observer_ = nullptr;
+}
+
+// --- single keys ---------------------------------------------------------------------------------
 
 void Store::expect(std::span<HashedKey> keys) const {
   for (HashedKey& key : keys) {
@@ -160,107 +253,157 @@ std::optional<ByteView> Store::get(const HashedKey& key) const {
   return segment.value_at(slot);
 }
 
+Found Store::find(ByteView key) {
+  const std::uint64_t hash = hash_of_key(key);
+  const Segment& segment = segment_of(hash);
+  const Segment::Slot slot = segment.find(tag_of(hash), key);
+  if (slot == Segment::nowhere) {
+    return {.stored = std::nullopt, .revision = erasures_.latest(hash)};
+  }
+  return {.stored = segment.value_at(slot), .revision = segment.revision_at(slot)};
+}
+
 void Store::put(const HashedKey& key, ByteView value) {
   check(fits(key.key, value));
+  write(key, value, next_revision());
+}
+
+Status Store::erase(ByteView key) {
+  return remove(hashed(key), next_revision()) ? Status::ok : Status::not_found;
+}
+
+Status Store::compare_and_set(ByteView key, ByteView expected, ByteView value) {
+  const HashedKey found = hashed(key);
+  const std::optional<ByteView> old = get(found);
+  if (!old || !matches(*old, expected)) {
+    return old ? Status::conflict : Status::not_found;
+  }
+  put(found, value);
+  return Status::ok;
+}
+
+void Store::write(const HashedKey& key, ByteView value, Revision revision) {
   Segment& segment = segment_of(key.hash);
   before_change(segment);
   const Segment::Slot slot = segment.find(tag_of(key.hash), key.key);
+  std::uint32_t old_pages = 0;
   if (slot == Segment::nowhere) {
-    segment.insert(tag_of(key.hash), key.key, value);
-    ++items_;
+    segment.insert(tag_of(key.hash), key.key, value, revision);
+    count(key, value, true);
   } else {
-    segment.overwrite(slot, value);
+    const ByteView old = segment.value_at(slot);
+    if (has_head(old) || has_head(value) || observer_ != nullptr) [[unlikely]] {
+      old_pages = item_of(old).pages;
+      count(key, old, false);
+      count(key, value, true);
+    } else {
+      totals_.used_bytes += value.size() - old.size();
+    }
+    segment.overwrite(slot, value, revision);
   }
   if (segment.overfull()) [[unlikely]] {
     split_while_overfull(key.hash);
   }
+  if (old_pages > 0) [[unlikely]] {
+    remove_pages(key.key, item_of(value).pages, old_pages, revision);
+  }
 }
 
-Status Store::erase(ByteView key) {
-  const std::uint64_t hashed = hash_of_key(key);
-  Segment& segment = segment_of(hashed);
-  const Segment::Slot slot = segment.find(tag_of(hashed), key);
+bool Store::remove(const HashedKey& key, Revision revision) {
+  Segment& segment = segment_of(key.hash);
+  const Segment::Slot slot = segment.find(tag_of(key.hash), key.key);
   if (slot == Segment::nowhere) {
-    return Status::not_found;
+    return false;
   }
+  const std::uint32_t pages = item_of(segment.value_at(slot)).pages;
+  count(key, segment.value_at(slot), false);
+  erasures_.add(key.hash, revision);
   before_change(segment);
   segment.erase(slot);
-  --items_;
-  join_if_sparse(hashed);
-  return Status::ok;
+  join_if_sparse(key.hash);
+  remove_pages(key.key, 0, pages, revision);
+  return true;
 }
 
-Status Store::compare_and_set(ByteView key, ByteView expected, ByteView value) {
-  check(fits(key, value));
-  const std::uint64_t hashed = hash_of_key(key);
-  Segment& segment = segment_of(hashed);
-  const Segment::Slot slot = segment.find(tag_of(hashed), key);
-  if (slot == Segment::nowhere) {
-    return Status::not_found;
+void Store::remove_pages(ByteView key, std::uint32_t from, std::uint32_t to, Revision revision) {
+  for (std::uint32_t page = from; page < to; ++page) {
+    remove(hashed(page_key(key, page)), revision);
   }
-  if (!matches(segment.value_at(slot), expected)) {
-    return Status::conflict;
-  }
-  before_change(segment);
-  segment.overwrite(slot, value);
-  if (segment.overfull()) [[unlikely]] {
-    split_while_overfull(hashed);
-  }
-  return Status::ok;
 }
 
-// --- scans ---------------------------------------------------------------------------------------
+// --- totals and expiry ---------------------------------------------------------------------------
 
-ReplyView Store::scan_page(const Command& command) {
-  Bytes keys;
-  const std::uint64_t next = scan(*scan_of(command), keys);
-  page_.clear();
-  begin_page(page_, next, items_, memory_bytes());
-  page_ += keys;
-  return {.status = Status::ok, .value = page_, .why = {}};
+void Store::count(const HashedKey& key, ByteView value, bool comes) {
+  const std::uint64_t step = comes ? 1 : ~std::uint64_t{0};
+  const std::uint64_t ends_ms = item_of(value).ends_ms;
+  const KeyParts parts = parts_of(key.key);
+  entries_ += static_cast<std::size_t>(step);
+  totals_.used_bytes += step * (entry_overhead_bytes + key.key.size() + value.size() +
+                                (ends_ms != 0 ? expiry_bytes : 0));
+  if (parts.space == KeySpace::item) {
+    totals_.keys[parts.database] += step;
+    totals_.expiring[parts.database] += ends_ms != 0 ? step : 0;
+  }
+  totals_.scripts += parts.space == KeySpace::script ? step : 0;
+  totals_.turns += parts.space == KeySpace::turn ? step : 0;
+  if (ends_ms != 0 && comes) {
+    expiry_.emplace_hint(expiry_.end(), ends_ms, key.hash);
+  } else if (ends_ms != 0) {
+    expiry_.erase(expiry_.find({ends_ms, key.hash}));
+  }
+  if (observer_ != nullptr) {
+    (*observer_)(key.key, value, comes);
+  }
 }
 
-std::uint64_t Store::scan(const Scan& scan, Bytes& page) const {
-  std::size_t room = std::min<std::size_t>(scan.keys_most, scan_keys_max);
-  std::uint64_t from = scan.from & scan_place_mask;
-  for (std::size_t i = 0; i < scan_segments_max && room > 0 && page.size() < scan_page_bytes_max;
-       ++i) {
-    from = scan_segment(scan, from, room, page);
-    if (from == 0) {
-      return 0;
-    }
-  }
-  return scan.keys_most == 0 ? 0 : from;
+ByteView Store::key_of(const std::pair<std::uint64_t, std::uint64_t>& expiry) const {
+  const Segment& segment = segment_of(expiry.second);
+  const Segment::Slot slot = segment.find_if(tag_of(expiry.second), [&](Segment::Slot each) {
+    return item_of(segment.value_at(each)).ends_ms == expiry.first &&
+           hash_of_key(segment.key_at(each)) == expiry.second;
+  });
+  check(slot != Segment::nowhere);
+  return segment.key_at(slot);
 }
 
-/// Returns where the next page begins. Keys with the same place are in the same page.
-std::uint64_t Store::scan_segment(const Scan& scan, std::uint64_t from, std::size_t& room,
-                                  Bytes& page) const {
-  constexpr unsigned shift = 64 - scan_place_bits;
-  const Segment& segment = segment_of(from << shift);
-  std::vector<std::pair<std::uint64_t, ByteView>> found;
-  for (Segment::Slot slot = segment.occupied_from(0); slot != Segment::nowhere;
-       slot = segment.occupied_from(slot + 1)) {
-    if (!scan.wants(segment.value_at(slot))) {
-      continue;
-    }
-    if (const std::uint64_t place = hash_of_key(segment.key_at(slot)) >> shift; place >= from) {
-      found.emplace_back(place, segment.key_at(slot));
-    }
+void Store::sweep(std::size_t items_max) {
+  for (; items_max > 0 && has_expired(time_ms_); --items_max) {
+    const Bytes key{key_of(*expiry_.begin())};
+    remove(hashed(key), ++revision_);
   }
-  std::ranges::sort(found);
-  for (std::size_t i = 0; i < found.size(); ++i) {
-    const bool begins_place = i == 0 || found[i].first != found[i - 1].first;
-    if (begins_place && (room == 0 || page.size() >= scan_page_bytes_max)) {
-      return found[i].first;
-    }
-    write_string(page, found[i].second);
-    room -= room > 0 ? 1 : 0;
+}
+
+/// Each segment is built again from the entries that stay.
+void Store::flush(std::uint32_t spaces, Revision revision) {
+  std::uint64_t doomed = (spaces & all_scripts) != 0 ? totals_.scripts : 0;
+  for (unsigned database = 0; database < databases; ++database) {
+    doomed += (spaces >> database & 1) * totals_.keys[database];
   }
-  // Past the last segment that is 0.
-  const unsigned depth = segment.depth();
-  const std::uint64_t width = std::uint64_t{1} << (scan_place_bits - depth);
-  return ((from & ~(width - 1)) + width) & scan_place_mask;
+  if (doomed == 0) {
+    return;
+  }
+  for (std::size_t index = 0; index < directory_.size();) {
+    const std::unique_ptr<Segment> old{directory_[index]};
+    before_change(*old);
+    auto kept = std::make_unique<Segment>(old->depth(), segment_bytes_);
+    kept->images = old->images;
+    for (Segment::Slot slot = old->occupied_from(0); slot != Segment::nowhere;
+         slot = old->occupied_from(slot + 1)) {
+      if (is_flushed(old->key_at(slot), spaces)) {
+        const HashedKey key = hashed(old->key_at(slot));
+        count(key, old->value_at(slot), false);
+        erasures_.add(key.hash, revision);
+      } else {
+        old->copy_entry(slot, *kept);
+      }
+    }
+    place(index, span_of(old->depth()), kept.release());
+    index += span_of(old->depth());
+  }
+  const unsigned depth = depth_;
+  for (std::uint64_t index = 0; depth > 0 && index >> depth == 0; ++index) {
+    join_if_sparse(index << (64 - depth));
+  }
 }
 
 void Store::clear() {
@@ -268,221 +411,37 @@ void Store::clear() {
     end_snapshot(place);
   }
   free_segments();
-  items_ = 0;
+  entries_ = 0;
   depth_ = 0;
   directory_.resize(1);
   directory_.shrink_to_fit();
   directory_[0] = std::make_unique<Segment>(0U, segment_bytes_).release();
   segments_of_depth_ = {1};
+  time_ms_ = 0;
+  revision_ = oldest_revision;
+  totals_ = {};
+  expiry_.clear();
+  erasures_ = {};
+}
+
+std::size_t Store::size() const {
+  return static_cast<std::size_t>(totals_.items());
+}
+
+Totals Store::totals() {
+  Totals totals = totals_;
+  totals.memory_bytes = memory_bytes();
+  return totals;
 }
 
 std::size_t Store::memory_bytes() const {
   return sizeof(Store) + segment_bytes_ + directory_.capacity() * sizeof(void*) +
-         (images_[0].saved.size() + images_[1].saved.size()) * sizeof(Saved);
+         (images_[0].saved.size() + images_[1].saved.size()) * sizeof(Saved) +
+         expiry_.size() * static_cast<std::size_t>(expiry_bytes) + erasures_.memory_bytes();
 }
-
-// --- the directory -------------------------------------------------------------------------------
 
 std::uint64_t Store::hash_of_key(ByteView key) const {
   return hash_of(key, hash_seed_);
-}
-
-void Store::split_while_overfull(std::uint64_t hash) {
-  while (segment_of(hash).overfull() && segment_of(hash).depth() < depth_max) {
-    split(hash);
-  }
-}
-
-void Store::split(std::uint64_t hash) {
-  if (segment_of(hash).depth() == depth_) {
-    double_directory();
-  }
-  const std::unique_ptr<Segment> old{&segment_of(hash)};
-  const unsigned depth = old->depth() + 1;
-  auto low = std::make_unique<Segment>(depth, segment_bytes_);
-  auto high = std::make_unique<Segment>(depth, segment_bytes_);
-  low->images = high->images = old->images;
-  low->reserve(old->items() / 2);
-  high->reserve(old->items() / 2);
-  const std::uint64_t high_bit = std::uint64_t{1} << (64 - depth);
-  for (Segment::Slot slot = old->occupied_from(0); slot != Segment::nowhere;
-       slot = old->occupied_from(slot + 1)) {
-    const bool goes_high = (hash_of_key(old->key_at(slot)) & high_bit) != 0;
-    old->copy_entry(slot, goes_high ? *high : *low);
-  }
-  const std::size_t span = span_of(depth);
-  const std::size_t first = index_of(hash) & ~(2 * span - 1);
-  --segments_of_depth_[depth - 1];
-  segments_of_depth_[depth] += 2;
-  place(first, span, low.release());
-  place(first + span, span, high.release());
-}
-
-void Store::join_if_sparse(std::uint64_t hash) {
-  while (join(hash)) {
-  }
-}
-
-/// Merges the segment with its neighbour if both together are far below the limits: a third, so
-/// that the result is not split again soon.
-bool Store::join(std::uint64_t hash) {
-  Segment& one = segment_of(hash);
-  if (one.depth() == 0 || one.items() > segment_items_max / 3) {
-    return false;
-  }
-  const std::size_t span = span_of(one.depth());
-  const std::size_t first = index_of(hash) & ~(2 * span - 1);
-  Segment* low = directory_[first];
-  Segment* high = directory_[first + span];
-  if (low->depth() != high->depth() || low->items() + high->items() > segment_items_max / 3 ||
-      low->entry_bytes() + high->entry_bytes() > segment_entry_bytes_max / 3) {
-    return false;
-  }
-  before_change(*low);
-  before_change(*high);
-  const std::unique_ptr<Segment> old_low{low};
-  const std::unique_ptr<Segment> old_high{high};
-  auto joined = std::make_unique<Segment>(low->depth() - 1, segment_bytes_);
-  joined->images = low->images;  // the same for every open snapshot
-  joined->reserve(low->items() + high->items());
-  low->copy_all(*joined);
-  high->copy_all(*joined);
-  segments_of_depth_[low->depth()] -= 2;
-  ++segments_of_depth_[joined->depth()];
-  place(first, 2 * span, joined.release());
-  if (segments_of_depth_[depth_] == 0) {
-    halve_directory();
-  }
-  return true;
-}
-
-void Store::double_directory() {
-  std::vector<Segment*> wider;
-  wider.reserve(directory_.size() * 2);
-  for (Segment* segment : directory_) {
-    wider.push_back(segment);
-    wider.push_back(segment);
-  }
-  directory_ = std::move(wider);
-  ++depth_;
-}
-
-void Store::halve_directory() {
-  std::vector<Segment*> narrower;
-  narrower.reserve(directory_.size() / 2);
-  for (std::size_t index = 0; index < directory_.size(); index += 2) {
-    check(directory_[index] == directory_[index + 1]);
-    narrower.push_back(directory_[index]);
-  }
-  directory_ = std::move(narrower);
-  --depth_;
-}
-
-void Store::free_segments() {
-  for (std::size_t index = 0; index < directory_.size();) {
-    const std::unique_ptr<Segment> segment{directory_[index]};
-    index += span_of(segment->depth());
-  }
-}
-
-void Store::place(std::size_t first, std::size_t count, Segment* segment) {
-  std::fill_n(directory_.begin() + static_cast<std::ptrdiff_t>(first), count, segment);
-}
-
-// --- snapshots -----------------------------------------------------------------------------------
-
-void Store::begin_snapshot(std::size_t place) {
-  images_[place] = {.open = true, .number = images_[place].number + 1, .saved = {}};
-  any_snapshot_open_ = true;
-}
-
-void Store::end_snapshot(std::size_t place) {
-  images_[place].saved.clear();
-  images_[place].open = false;
-  any_snapshot_open_ = std::ranges::any_of(images_, &Image::open);
-}
-
-bool Store::next_snapshot_piece(Bytes& out, std::size_t bytes_max, std::size_t place) {
-  out.clear();
-  Image& image = images_[place];
-  if (!image.open) {
-    return false;
-  }
-  for (;;) {
-    if (image.saved.empty() && !save_next(place)) {
-      if (image.cursor_at_end) {
-        end_snapshot(place);
-      }
-      return image.open || !out.empty();
-    }
-    auto& [segment, next] = image.saved.front();
-    for (Segment::Slot slot = segment->occupied_from(next); slot != Segment::nowhere;
-         slot = segment->occupied_from(slot + 1)) {
-      const ByteView key = segment->key_at(slot);
-      const ByteView value = segment->value_at(slot);
-      if (!out.empty() &&
-          out.size() + key.size() + value.size() + 2 * varint_bytes_max > bytes_max) {
-        next = slot;
-        return true;
-      }
-      write_string(out, key);
-      write_string(out, value);
-    }
-    image.saved.pop_front();
-  }
-}
-
-bool Store::restore_piece(ByteView piece) {
-  while (!piece.empty()) {
-    const std::optional<ByteView> key = read_string(piece);
-    const std::optional<ByteView> value = key ? read_string(piece) : std::nullopt;
-    if (!value || !fits(*key, *value)) {
-      return false;
-    }
-    put(*key, *value);
-  }
-  return true;
-}
-
-/// Called before every change of a segment: open snapshots keep its old content.
-void Store::before_change(Segment& segment) {
-  if (any_snapshot_open_) [[unlikely]] {
-    for (std::size_t place = 0; place < images_.size(); ++place) {
-      save(segment, place);
-    }
-  }
-}
-
-/// Does nothing if the snapshot has that segment already.
-void Store::save(Segment& segment, std::size_t place) {
-  Image& image = images_[place];
-  if (!image.open || segment.images[place] == image.number) {
-    return;
-  }
-  segment.images[place] = image.number;
-  if (segment.items() > 0) {
-    auto copy = std::make_unique<Segment>(segment.depth(), segment_bytes_);
-    segment.copy_all(*copy);
-    image.saved.push_back({std::move(copy), 0});
-  }
-}
-
-/// Saves the next segment that is not saved yet. False at the end, or after a long search.
-bool Store::save_next(std::size_t place) {
-  Image& image = images_[place];
-  for (std::size_t passed = 0; passed < segments_passed_max && !image.cursor_at_end; ++passed) {
-    Segment& segment = segment_of(image.cursor);
-    const unsigned depth = segment.depth();
-    // The next segment begins where this one's hashes end. After the last one, this is 0 again.
-    const std::uint64_t width = depth == 0 ? 0 : std::uint64_t{1} << (64 - depth);
-    image.cursor = (image.cursor & ~(width - 1)) + width;
-    image.cursor_at_end = image.cursor == 0;
-    save(segment, place);
-    if (!image.saved.empty()) {
-      return true;
-    }
-  }
-  return false;
 }
 
 }  // namespace kv

@@ -1,5 +1,5 @@
-// The store: keys and values in memory. An item with a value of 64 bytes takes less than 100 bytes
-// in all. No operation takes time in proportion to the whole table.
+// The store: keys and values in memory. An item with a value of 64 bytes takes less than 110 bytes
+// in all. Only commands about all keys take time in proportion to the whole table.
 //
 // It uses extendible hashing. The first bits of a key's hash choose a segment
 // (common/kv/segment.h). A full segment splits, and two sparse neighbours merge. So each step
@@ -7,22 +7,31 @@
 // which takes 8 bytes for each segment. A snapshot shows the segments as they were when it began:
 // before a segment changes that the snapshot still needs, it is copied.
 //
+// The store keeps what belongs to items: their revisions, an index of their expiry times, and the
+// counts of each database (stored_key.h). execute.h says what commands do with them.
+//
 // Deterministic: the same calls give the same replies, the same order and the same snapshot bytes.
 // Use it from one thread.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
+#include <utility>
 #include <vector>
 
 #include "common/core/bytes.h"
 #include "common/kv/command.h"
+#include "common/kv/erasures.h"
 #include "common/kv/item.h"
+#include "common/kv/items.h"
 #include "common/kv/scan.h"
 #include "common/kv/segment.h"
 
@@ -38,30 +47,61 @@ struct HashedKey {
   std::uint64_t hash = 0;
 };
 
-class Store {
+class Store : public Items {
  public:
+  /// UTC in milliseconds since 1970.
+  using Clock = std::function<std::uint64_t()>;
+  /// Is told of each entry that comes or goes.
+  using Observer = std::function<void(ByteView key, ByteView value, bool comes)>;
+
   /// Servers pass a random seed, so that clients can't choose colliding keys. Apart from that the
-  /// seed only changes the order of items in a snapshot.
+  /// seed only changes the order of items in a scan or a snapshot.
   static constexpr std::uint64_t default_hash_seed = 0x5175696e74657400;
 
   explicit Store(std::uint64_t hash_seed = default_hash_seed);
   Store(const Store&) = delete;
   Store& operator=(const Store&) = delete;
-  ~Store();
+  ~Store() override;
 
-  /// Executes `command`. The reply's value is valid until the next change or scan. A batch is all
-  /// or nothing: if a guard fails, the reply is conflict. If a key is empty, or something is too
-  /// long, it is bad_request. In both cases nothing changes. The origin is ignored.
+  /// For a store without replicas. It stamps commands itself, and a read erases the expired items
+  /// that it meets.
+  void set_clock(Clock clock) { clock_ = std::move(clock); }
+  /// The same store's Stamp::memory_max. Other stores that share the limit have `used_elsewhere`.
+  void set_memory_max(std::uint64_t bytes, std::uint64_t used_elsewhere = 0) {
+    memory_max_ = bytes;
+    used_elsewhere_ = used_elsewhere;
+  }
+
+  /// Executes `command`. The reply's value is valid until the next call that is not const. A batch
+  /// is all or nothing: if a guard fails, the reply is conflict. If a key is empty, or something is
+  /// too long, it is bad_request. In both cases nothing changes. The origin is ignored.
   ReplyView apply(const Command& command);
   /// The same, with a reply of your own. Sets every field of `reply`; its strings keep their
   /// capacity.
   void apply(const Command& command, Reply& reply);
 
+  // The steps of apply(), for callers that execute() a command themselves.
+
+  Basis basis(const Stamp& stamp = {}) const;
+  Found find(ByteView key) override;
+  void list(const Scan& scan, commands::Budget& budget, Listing& listing) override;
+  bool has_expired(std::uint64_t now_ms) const override {
+    return !expiry_.empty() && expiry_.begin()->first <= now_ms;
+  }
+  Totals totals() override;
+  void commit(const Changes& changes, const Observer& observer = {});
+  /// Erases two expired items for each write of `changes`, so that expiry keeps up with any writer.
+  /// Only where all replicas commit in the same order.
+  void sweep_after(const Changes& changes) { sweep(2 * changes.writes.size()); }
+  /// Later revisions will be higher than this one.
+  void see_revision(Revision revision) { revision_ = std::max(revision_, revision); }
+
   /// Hashes keys that will be used soon, and loads their entries into the CPU caches in parallel.
   void expect(std::span<HashedKey> keys) const;
 
-  // The single operations. They check sizes: key 1 to key_bytes_max, value up to value_bytes_max
-  // without its head (item.h). Arguments must not point into this store.
+  // The single operations, on keys and values in their stored form. They check sizes: key 1 to
+  // key_bytes_max, value up to value_bytes_max without its head (item.h). Arguments must not point
+  // into this store.
 
   /// Valid until the next change of the store.
   std::optional<ByteView> get(ByteView key) const { return get(hashed(key)); }
@@ -73,11 +113,15 @@ class Store {
   /// ok, conflict (`key` holds something else: see matches()) or not_found.
   Status compare_and_set(ByteView key, ByteView expected, ByteView value);
   /// Adds keys to `page`, as scan.h says, and returns where the next page begins. Looks at
-  /// scan_segments_max segments at most, so a page may be empty and not the last.
+  /// about scan_entries_max entries at most, so a page may be empty and not the last.
   std::uint64_t scan(const Scan& scan, Bytes& page) const;
   void clear();
 
-  std::size_t size() const { return items_; }
+  /// The items of all databases, with the expired ones that are not erased yet.
+  std::size_t size() const;
+  /// The same with all other entries: a snapshot has so many.
+  std::size_t entries() const { return entries_; }
+  std::uint64_t used_bytes() const { return totals_.used_bytes; }
   /// Bytes requested from the allocator, an open snapshot included. The allocator's own overhead is
   /// not counted (8 to 16 bytes for each 4 KiB).
   std::size_t memory_bytes() const;
@@ -106,7 +150,7 @@ class Store {
  private:
   static constexpr unsigned depth_max = 24;
   static constexpr std::size_t segments_passed_max = 4096;
-  static constexpr std::size_t scan_segments_max = 16;
+  static constexpr std::size_t scan_entries_max = 8 * segment_items_max;
 
   /// A segment as it was when the snapshot began, and how much of it was written.
   struct Saved {
@@ -119,6 +163,7 @@ class Store {
     std::uint64_t cursor = 0;  // items with lower hashes are in `saved` or were written
     bool cursor_at_end = false;
     std::deque<Saved> saved;
+    Bytes state;  // what the store knows besides its entries, until it is written
   };
 
   std::uint64_t hash_of_key(ByteView key) const;
@@ -128,9 +173,27 @@ class Store {
   /// How many directory entries point to a segment of this depth.
   std::size_t span_of(unsigned depth) const { return std::size_t{1} << (depth_ - depth); }
 
-  ReplyView scan_page(const Command& command);
-  std::uint64_t scan_segment(const Scan& scan, std::uint64_t from, std::size_t& room,
-                             Bytes& page) const;
+  static Segment::Tag tag_of(std::uint64_t hash) {  // the bits after those of the directory
+    return std::max(static_cast<Segment::Tag>(hash), Segment::first_tag);
+  }
+
+  ReplyView apply_unstamped(const Command& command);
+  bool apply_plain(const Command& command, ReplyView& reply);
+  ReplyView apply_planned(const Command& command);
+  Revision next_revision() { return clock_ ? ++revision_ : oldest_revision; }
+  void write(const HashedKey& key, ByteView value, Revision revision);
+  bool remove(const HashedKey& key, Revision revision);
+  void count(const HashedKey& key, ByteView value, bool comes);
+  void remove_pages(ByteView key, std::uint32_t from, std::uint32_t to, Revision revision);
+  ByteView key_of(const std::pair<std::uint64_t, std::uint64_t>& expiry) const;
+  void sweep(std::size_t items_max);
+  void flush(std::uint32_t spaces, Revision revision);
+
+  std::uint64_t scan(const Scan& scan, commands::Budget& budget, Bytes& page) const;
+  void list_all(const Scan& scan, commands::Budget& budget, Bytes& page) const;
+  void list_expired(const Scan& scan, Bytes& page) const;
+  std::uint64_t count_items(const Scan& scan, commands::Budget& budget) const;
+  bool restore_state(ByteView state);
 
   void before_change(Segment& segment);
   void save(Segment& segment, std::size_t place);
@@ -145,12 +208,22 @@ class Store {
   void place(std::size_t first, std::size_t count, Segment* segment);
 
   std::uint64_t hash_seed_;
-  std::size_t items_ = 0;
+  std::size_t entries_ = 0;
   std::size_t segment_bytes_ = 0;    // allocated by all segments
   unsigned depth_ = 0;               // the directory has 2^depth_ entries
   std::vector<Segment*> directory_;  // owned; a segment has span_of(depth()) entries
   std::array<std::size_t, depth_max + 1> segments_of_depth_{};
-  Bytes page_;  // the reply of the last scan
+  Reply reply_;  // the last one that needed memory of its own
+
+  Clock clock_;
+  std::uint64_t memory_max_ = 0;
+  std::uint64_t used_elsewhere_ = 0;
+  std::uint64_t time_ms_ = 0;  // of the latest change
+  Revision revision_ = oldest_revision;
+  Totals totals_;
+  std::multiset<std::pair<std::uint64_t, std::uint64_t>> expiry_;  // end, and the key's hash
+  Erasures erasures_;
+  const Observer* observer_ = nullptr;  // during commit()
 
   bool any_snapshot_open_ = false;
   std::array<Image, snapshots_open_max> images_;
@@ -161,8 +234,8 @@ inline bool holds(const Guard& guard, const std::optional<ByteView>& value) {
   return guard.absent ? !value.has_value() : value && matches(*value, guard.value);
 }
 
-/// Executes a batch that refusal_of() accepts. Its keys may be in several stores: `store_of(key)`
-/// finds them.
+/// Executes a batch without a stamp that refusal_of() accepts. Its keys may be in several stores:
+/// `store_of(key)` finds them.
 template <typename StoreOf>
 Status apply_batch(const Command& batch, StoreOf store_of) {
   for (const Guard& guard : batch.guards) {

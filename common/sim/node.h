@@ -124,6 +124,7 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   void send(std::vector<Send>& sends) override;
   void answer(RequestId id, const Reply& reply, const Service::Done& done) override;
   void meet(const MemberList& members) override;
+  Stamp stamp() override { return world_.stamp(); }
   bool may_be_in_outage() const override { return scenario_.host.outages != Share{}; }
   host::Outage outage() override;
   void fail(const std::string& why) override;

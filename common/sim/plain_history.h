@@ -39,7 +39,7 @@ bool take(const PlainLine& line, Operation& operation);
 
 /// Histories have no other operations.
 constexpr bool is_about_one_key(Verb verb) {
-  return verb != Verb::batch && verb != Verb::ping && verb != Verb::scan;
+  return verb < Verb::batch;
 }
 
 /// Whether an operation of this kind can end with this status.

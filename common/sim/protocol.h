@@ -11,6 +11,7 @@
 
 #include "common/core/ids.h"
 #include "common/kv/replica.h"
+#include "common/sim/guests.h"
 #include "common/sim/world.h"
 
 namespace kv::sim {
@@ -45,6 +46,8 @@ class Protocol {
   /// The scenario waits for lines of the log. Replicas that are made from now on must note at least
   /// this level.
   virtual void note_at_least(Level) {}
+
+  std::unique_ptr<Guests> guests;  // null: none
 };
 
 /// A limit or a rare branch that random runs must reach.

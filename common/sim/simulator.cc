@@ -66,6 +66,9 @@ Simulator::Simulator(Protocol& protocol, Scenario scenario, std::uint64_t seed, 
   }
   clients_.start();
   call_operator(seed);
+  if (protocol.guests) {
+    protocol.guests->start(world_, scenario_);
+  }
 }
 
 Simulator::~Simulator() = default;
@@ -165,6 +168,11 @@ Outcome Simulator::run() {
   if (!violation() && scenario_.expect.linearizable) {
     judge_history();
   }
+  if (auto wrong = !violation() && protocol_.guests && !(operated_ && operated_->is_void())
+                       ? protocol_.guests->judge()
+                       : std::nullopt) {
+    world_.fail(wrong->invariant, std::move(wrong->detail));
+  }
   return {.violation = violation(),
           .ended = now(),
           .counts = counts(),
@@ -192,6 +200,9 @@ bool Simulator::run_until(Instant end) {
 }
 
 void Simulator::step(const Event& event) {
+  if (event.target == guest_client) {
+    return protocol_.guests->handle(event);
+  }
   switch (event.kind) {
     case EventKind::message:
     case EventKind::request:

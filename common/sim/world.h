@@ -212,6 +212,8 @@ class World {
   Pool<Told> tells;
   Counts counts;
   Marks marks;
+  /// For the hosts. Without guests, commands have no time.
+  std::function<Stamp()> stamp = [] { return Stamp{}; };
 
  private:
   void mark_event(std::string_view fields);

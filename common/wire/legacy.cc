@@ -178,7 +178,8 @@ void parse_legacy(ByteView text, LineRequest& request) {
   const Verb verb = request.command.verb;
   const bool known = verb == Verb::put || verb == Verb::get || verb == Verb::erase;
   if (request.kind == LineRequest::Kind::command && known &&
-      request.command.origin.client.empty() && request.command.lives_ms == 0) {
+      request.command.origin.client.empty() && request.command.lives_ms == 0 &&
+      !request.command.wants_revision) {
     return;
   }
   parse_line({}, request);  // this protocol has no IDs and no other verbs, so clear their fields

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <utility>
 
 #include "common/core/check.h"
 #include "common/wire/line_scan.h"
@@ -211,6 +212,34 @@ void read_guard(ByteView rest, LineRequest& request) {
   take_as(LineRequest::Kind::guard, request);
 }
 
+/// IFREV: a key and the revision that an answer gave for it. IFGONE: the same if it was absent.
+void read_revision_guard(ByteView rest, LineRequest::Kind kind, LineRequest& request) {
+  constexpr std::string_view usage = "IFREV and IFGONE take a key and a revision: IFREV key 17";
+  const ByteView key = take_word(rest);
+  request.revision = integer_of<Revision>(rest).value_or(0);
+  if (request.revision == 0) {
+    return refuse(request, usage);
+  }
+  read_key_alone(key, Verb::get, usage, request);
+  take_as(kind, request);
+}
+
+void read_verb(ByteView line, LineRequest& request);
+
+/// REV, then a request whose answer begins with the revision.
+void read_with_revision(ByteView rest, LineRequest& request) {
+  using Kind = LineRequest::Kind;
+  if (!std::exchange(request.command.wants_revision, true)) {
+    read_verb(rest, request);
+    const bool has_key = request.kind == Kind::command && request.command.verb != Verb::ping;
+    if (has_key || request.kind == Kind::exec ||
+        (request.kind == Kind::malformed && !rest.empty())) {
+      return;
+    }
+  }
+  refuse(request, "REV comes before GET, PUT, PUTFOR, DELETE, CAS or EXEC: REV GET key");
+}
+
 constexpr std::string_view usage_of_get = "GET takes a key and nothing else: GET key";
 
 void read_verb(ByteView line, LineRequest& request) {
@@ -245,6 +274,12 @@ void read_verb(ByteView line, LineRequest& request) {
     case fold("ifnot").letters:
       read_key_alone(rest, Verb::get, "IFNOT takes a key and nothing else: IFNOT key", request);
       return take_as(LineRequest::Kind::guard_absent, request);
+    case fold("ifrev").letters:
+      return read_revision_guard(rest, LineRequest::Kind::guard, request);
+    case fold("ifgone").letters:
+      return read_revision_guard(rest, LineRequest::Kind::guard_absent, request);
+    case fold("rev").letters:
+      return read_with_revision(rest, request);
     case fold("exec").letters:
       return read_alone(alone, LineRequest::Kind::exec, "EXEC takes nothing: EXEC", request);
     case fold("discard").letters:
@@ -340,15 +375,8 @@ std::size_t compare_and_set_bytes(const Command& command) {
 void clear(LineRequest& request) {
   request.kind = LineRequest::Kind::malformed;
   request.why = {};
-  Command& command = request.command;
-  command.verb = Verb::get;
-  clear(command.origin);
-  command.key.clear();
-  command.value.clear();
-  command.expected.clear();
-  command.guards.clear();
-  command.writes.clear();
-  command.lives_ms = 0;
+  request.revision = 0;
+  reset(request.command);
 }
 
 void parse_line(ByteView line, LineRequest& request) {
@@ -366,6 +394,9 @@ void parse_line(ByteView line, LineRequest& request) {
 
 void append_line_answer(Bytes& out, const Origin& origin, Verb verb, const ReplyView& reply) {
   append_id(out, origin);
+  if (reply.revision != 0) [[unlikely]] {
+    out.append("REV ").append(NumberText{reply.revision}.text()).push_back(' ');
+  }
   switch (reply.status) {
     case Status::ok:
       if (verb == Verb::get) {
@@ -410,6 +441,9 @@ bool fits_line(const Command& command) {
       return true;
     case Verb::batch:
     case Verb::scan:
+    case Verb::expire:
+    case Verb::view:
+    case Verb::update:
       return false;
   }
   return false;
@@ -418,6 +452,7 @@ bool fits_line(const Command& command) {
 void append_line_request(Bytes& out, const Command& command) {
   check(fits_line(command));
   append_id(out, command.origin);
+  out += command.wants_revision && command.verb != Verb::ping ? "REV " : "";
   switch (command.verb) {
     case Verb::get:
       out.append("GET ").append(command.key);
@@ -441,6 +476,9 @@ void append_line_request(Bytes& out, const Command& command) {
     case Verb::ping:
     case Verb::batch:
     case Verb::scan:
+    case Verb::expire:
+    case Verb::view:
+    case Verb::update:
       out.append("PING");
       break;
   }
@@ -451,9 +489,17 @@ bool parse_line_answer(ByteView line, LineAnswer& answer) {
   answer.reply.status = Status::ok;
   answer.reply.value.clear();
   answer.reply.why.clear();
+  answer.reply.revision = 0;
   answer.has_value = false;
   if (!take_origin(line, answer.origin)) {
     return false;
+  }
+  if (line.starts_with("REV ")) {
+    line.remove_prefix(4);
+    answer.reply.revision = integer_of<Revision>(take_word(line)).value_or(0);
+    if (answer.reply.revision == 0) {
+      return false;
+    }
   }
   if (line.starts_with("VALUE ")) {
     const ByteView value = line.substr(6);

@@ -41,8 +41,9 @@ struct LineRequest {
   };
 
   Kind kind = Kind::malformed;
-  Command command;       // empty unless kind is command; its origin is set if it could be parsed
-  std::string_view why;  // malformed: what is wrong and what would be right; a literal
+  Command command;        // empty unless kind is command; its origin is set if it could be parsed
+  std::string_view why;   // malformed: what is wrong and what would be right; a literal
+  Revision revision = 0;  // of a guard: see Guard
 };
 
 /// Empties every field; strings keep their capacity.

@@ -3,35 +3,21 @@
 // The codec has no buffer: the caller keeps the bytes of an incomplete request.
 #pragma once
 
-#include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <optional>
 #include <string_view>
 #include <vector>
 
 #include "common/core/bytes.h"
+#include "common/core/number_text.h"
+#include "common/kv/builtin/memcache_commands.h"
 
 namespace kv::wire {
 
-inline constexpr std::size_t memcache_key_bytes_max = 250;
+inline constexpr std::size_t memcache_key_bytes_max = commands::memcache_key_bytes_max;
 inline constexpr std::size_t memcache_line_bytes_max = 64 * 1024;
 /// A longer block is skipped, because no store would accept it.
 inline constexpr std::size_t memcache_data_bytes_max = 1024 * 1024;
-
-/// A number as memcached reads it, in a request or in a value: blanks, a plus and zeros may come
-/// before it, and anything after a blank.
-template <typename Number = std::int64_t>
-std::optional<Number> memcache_number_of(ByteView text) {
-  constexpr ByteView blanks = " \t\n\v\f\r";
-  text.remove_prefix(std::min(text.find_first_not_of(blanks), text.size()));
-  text = text.substr(0, text.find_first_of(blanks));
-  text.remove_prefix(text.starts_with('+') && !text.starts_with("+-") ? 1 : 0);
-  Number number = 0;
-  const char* const end = text.data() + text.size();
-  const auto [stop, error] = std::from_chars(text.data(), end, number);
-  return error == std::errc{} && stop == end ? std::optional{number} : std::nullopt;
-}
 
 /// Reads one request at a time.
 class MemcacheReader {

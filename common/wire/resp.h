@@ -1,4 +1,4 @@
-// Redis's protocol: requests in, answers out, RESP2 and RESP3.
+// Redis's protocol: the requests. RespWriter writes the answers.
 //
 // The codec has no buffer: the caller keeps the bytes of an incomplete request.
 #pragma once
@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "common/core/bytes.h"
+#include "common/kv/builtin/resp_writer.h"
 #include "common/wire/short_request.h"
 
 namespace kv::wire {
@@ -79,37 +80,6 @@ class RespReader {
   const char* words_of_ = nullptr;  // the bytes into which words_ point
   Bytes unquoted_;                  // an inline line's words, one after the other
   std::string_view why_;
-};
-
-/// Appends answers in the protocol version that the client wants.
-class RespWriter {
- public:
-  explicit RespWriter(Bytes& out, int version = 2) : out_(out), version_(version) {}
-
-  void simple(std::string_view text);  // without CR and LF
-  void ok() { out_ += "+OK\r\n"; }
-  /// `text` begins with a word in capitals, as in "ERR no such key". Line ends become blanks.
-  void error(std::string_view text);
-  void integer(std::int64_t number);
-  void bulk(ByteView bytes);
-  void null();
-  void null_array();
-  /// Begins an array or a map. So many elements or pairs must follow.
-  void array(std::size_t elements);
-  void map(std::size_t pairs);
-  void boolean(bool value);
-  /// As a string in RESP2.
-  void number(double value);
-
-  int version() const { return version_; }
-  void set_version(int version) { version_ = version; }
-  Bytes& out() { return out_; }
-
- private:
-  void head(char kind, std::int64_t number);
-
-  Bytes& out_;
-  int version_;
 };
 
 }  // namespace kv::wire

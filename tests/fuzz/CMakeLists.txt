@@ -1,12 +1,14 @@
 # build/fuzz/bin/X_fuzz for each tests/fuzz/X_fuzz.cc. `make fuzz` builds them with clang, which
 # instruments the tested code.
-set(tested common/kv/store.cc common/kv/segment.cc common/kv/item.cc common/kv/scan.cc
-  phase1_sockets/session.cc phase1_sockets/open_batch.cc phase1_sockets/value_service.cc
+set(tested common/kv/segment.cc common/kv/item.cc common/kv/scan.cc common/kv/execute.cc
+  common/kv/program.cc phase1_sockets/session.cc phase1_sockets/open_batch.cc
   phase2_rpc/rpc_frame.cc phase2_rpc/client_core.cc phase2_rpc/server_core.cc)
 list(TRANSFORM tested PREPEND ${PROJECT_SOURCE_DIR}/)
-find_files(decoders GLOB ../../common/wire/*.cc ../../common/commands/*.cc)
+find_files(decoders GLOB ../../common/wire/*.cc ../../common/commands/*.cc ../../common/kv/store*.cc
+  ../../common/kv/builtin/*.cc)
 add_library(fuzzed STATIC EXCLUDE_FROM_ALL ${tested} ${decoders})
 set_target_properties(fuzzed PROPERTIES UNITY_BUILD OFF)  # files of different folders may share private names
+set_target_properties(fuzzed PROPERTIES EXPORT_COMPILE_COMMANDS OFF)  # or clang-tidy reads them twice
 target_include_directories(fuzzed PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(fuzzed PUBLIC quintet_dependencies)
 

@@ -24,11 +24,8 @@ UNIQUE = "<unique>"  # stands for the number that each server has given last
 
 # Each row of the manual, with requests whose answers show it. None: it needs several clients, or a hash.
 DIFFERENCES = {
-    "`cas` and the flag `C`": f"set u 0 0 1\r\nv\r\ngets u\r\nset u 0 0 1\r\nv\r\ncas u 0 0 1 {UNIQUE}\r\nw\r\n",
-    "`mg` with `N`": "mg new N100\r\nmg new N100\r\n",
     "other meta flags": "mg a h R30\r\nme u\r\n",
     "`mg` with `k`": "ms eA== 1 b\r\nv\r\nmg x k\r\n",
-    "`get` of several keys": None,
     "`incr` `decr` `ma`": "set n 0 0 2\r\n10\r\ndecr n 1\r\nget n\r\n",
     "`flush_all`": "flush_all 100\r\n",
     "`stats` `verbosity`": "stats settings\r\n",

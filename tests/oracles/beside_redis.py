@@ -22,20 +22,16 @@ TIMES = {b"ttl": 1, b"expiretime": 1, b"pttl": 1000, b"pexpiretime": 1000}  # th
 # Each row of the manual, with requests whose last answer shows it. None: it needs several clients at once.
 DIFFERENCES = {
     "other commands": [["lpush", "list", 1]],
-    "databases": [["select", 1]],
-    "keys": [["set", "", 1]],
+    "`REVISION`": [["revision", "a"]],
+    "keys": [["set", "k" * 4097, 1]],
     "values and hashes": [["setrange", "long", 2**20, "x"]],
-    "keys of one request": [["mset", *range(2 * 1025)]],
-    "reads of several keys": None,
-    "pipelines in phase 3": None,
-    "`WATCH`": [["set", "w", 1], ["watch", "w"], ["set", "w", 1], ["multi"], ["exec"]],
-    "`FLUSHDB` `FLUSHALL`": [["multi"], ["flushall"], ["exec"]],
+    "size of one request": [["multi"], *(["set", key, "v" * 2**20] for key in range(5))],
+    "`WATCH`": None,
     "order": [["hset", "ordered", "b", 1, "a", 1], ["hkeys", "ordered"]],
     "two faults": [["set", "text", 1], ["hincrby", "text", "f", "x"]],
     "words of errors": [["script", "flush", "x"]],
     "`CLIENT` `CONFIG` `COMMAND` `INFO`": [["config", "get", "port"]],
     "scripts": [["eval", "return type(struct)", 0]],
-    "`EVALSHA`": None,
 }
 
 # Errors for the same fault that begin with these words, in Redis and in Quintet.
@@ -107,7 +103,6 @@ class Comparison:
         self.run, self.random = run, run.random
         self.requests = Requests(run.random)
         self.pair, self.other = Pair(run, connects), Pair(run, connects)
-        self.changes = 0
 
     def commands(self):
         self.pair.pipeline([self.requests.about_keys() for _ in range(self.random.randint(1, 4))])
@@ -120,8 +115,9 @@ class Comparison:
     def transaction(self):
         if self.run.chance(0.4):
             self.pair.pipeline([["watch", *self.requests.fill(["*", "key"])]])
-            self.changes += 1
-            self.other.pipeline([["set", *self.requests.key(), f"change {self.changes}"]] * self.run.chance(0.7))
+            key = self.requests.key()
+            meanwhile = [["set", *key, 1], ["del", *key], ["flushdb"]]
+            self.other.pipeline(self.random.sample(meanwhile, self.random.choice([0, 1, 1, 2])))
         queued = [self.requests.about_keys() for _ in range(self.random.randint(0, 5))]
         queued += [self.random.choice([["multi"], ["watch", "a"], ["nonsense"], ["unwatch"]])] * self.run.chance(0.1)
         ending = self.random.choice([["exec"]] * 8 + [["discard"], ["reset"], ["exec", "more"]])
@@ -173,12 +169,12 @@ class Comparison:
     def table(self):
         """Quintet declares each command as Redis does, and this test knows all of them."""
         names = [name.content.decode() for name in self.other.quintet.ask("command", "list").content]
-        for name in set(names) - {"client|setinfo"}:  # of Redis 7.2
+        for name in set(names) - {"client|setinfo", "revision"}:  # of Redis 7.2, and our own
             theirs, ours = (declaration(client, name) for client in (self.other.redis, self.other.quintet))
             require(theirs == ours, SAME, f"{name} is {theirs} in Redis, {ours} here")
         unknown = {name.split("|")[0] for name in names} - {name for name, _ in COMMANDS} - set("""
             auth client command config dbsize discard eval eval_ro evalsha evalsha_ro exec flushall flushdb hello info
-            multi quit randomkey reset scan script select time unwatch watch""".split())
+            multi quit randomkey reset revision scan script select time unwatch watch""".split())
         require(not unknown, "every command is compared", f"no request has {unknown}")
         [(theirs, ours)] = self.other.answers([["time"]])
         apart_s = abs(int(theirs.content[0].content) - int(ours.content[0].content))

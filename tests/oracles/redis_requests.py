@@ -146,7 +146,7 @@ class Requests:
         name = self.one_of([b"me", b"", b"two words", b"\xff"])
         version = self.mostly(self.random.choice([2, 3]), [1, 4], NO_INTEGERS)
         return self.spoiled(self.random.choice([
-            ["select", *self.mostly(0, [-1, 16], NO_INTEGERS)],
+            ["select", *self.mostly(self.random.choice([0, 0, 15]), [-1, 16], NO_INTEGERS)],
             ["client", "setname", *name],
             ["client", "getname"],
             ["client", "reply", "on"],

@@ -125,9 +125,8 @@ BOOST_AUTO_TEST_CASE(what_has_arrived_is_answered_before_the_door_closes) {
   DoorWorld world{&service, with_all()};
   TcpTalk client{world.door->resp()};
   client.send("SET a 1\r\nSET b 2\r\n");
-  service.wait_for(2);
+  service.wait_for(1);  // they are one program
   std::thread stopper{[&world] { world.door->stop(); }};
-  service.answer(1);
   service.answer(0);
   BOOST_TEST(client.receive_until_closed() == "+OK\r\n+OK\r\n");
   stopper.join();
@@ -185,12 +184,12 @@ BOOST_AUTO_TEST_CASE(every_request_of_a_datagram_is_executed_also_after_a_late_a
   DoorWorld world{&service, with_all()};
   UdpTalk client{world.door->memcache()};
   const std::string head = "\0\7\0\0\0\1\0\0"s;
-  client.send(head + "set a 0 60 1\r\n1\r\nset b 0 60 1\r\n2\r\n");
+  client.send(head + "set a 0 60 1\r\n1\r\nverbosity 0\r\nset b 0 60 1\r\n2\r\n");
   for (std::size_t i = 0; i < 2; ++i) {
     service.wait_for(i + 1);
     service.answer(i);
   }
-  BOOST_TEST(client.receive() == head + "STORED\r\nSTORED\r\n");
+  BOOST_TEST(client.receive() == head + "STORED\r\nOK\r\nSTORED\r\n");
 }
 
 BOOST_AUTO_TEST_CASE(the_list_of_clients_has_all_that_are_connected) {
@@ -221,17 +220,12 @@ BOOST_AUTO_TEST_CASE(what_is_over_goes_though_nobody_reads_it) {
   BOOST_REQUIRE(loop != nullptr);
   Store store;
   StoreService items{store};
-  ValueService values{items};
   for (int i = 0; i < 1'000; ++i) {
     store.put("over" + std::to_string(i), stored({.value = "v", .ends_ms = 1}));
     store.put("lasts" + std::to_string(i), "v");
   }
-  ExpirySweeper sweeper{*loop,
-                        items,
-                        values,
-                        {.walk_every = std::chrono::milliseconds{1},
-                         .step_every = std::chrono::microseconds{10},
-                         .keys_a_step = 64}};
+  ExpirySweeper sweeper{*loop, items, {.pause = std::chrono::milliseconds{1}}};
+  sweeper.start();
   loop->at_turn_end([&] {
     if (store.size() == 1'000) {
       sweeper.stop();

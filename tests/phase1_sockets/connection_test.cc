@@ -173,7 +173,7 @@ BOOST_AUTO_TEST_CASE(late_in_a_stop_only_the_requests_that_have_begun_are_answer
   PatientService service;
   LogFile file{Level::info};
   std::string why;
-  LoopContext context{EventLoop::open(why), service, service, file.log(), {}};
+  LoopContext context{EventLoop::open(why), service, file.log(), {}};
   Occupancy occupancy{1};
   const commands::Server server;
   TcpShare share{context, {}, occupancy, server};

@@ -102,6 +102,9 @@ struct DoorWorld {
 class PatientService final : public Service {
  public:
   void submit(const Command& command, Done done) override {
+    if (command.verb == Verb::scan) {  // the sweeper's, which comes at any time
+      return done(executed(command));
+    }
     const std::lock_guard lock{mutex_};
     waiting_.emplace_back(command, std::move(done));
     changed_.notify_all();
@@ -115,14 +118,15 @@ class PatientService final : public Service {
     BOOST_REQUIRE(there);
   }
 
-  /// Answers the request at `place`, in the order of arrival, with its key.
+  /// Answers the request at `place`, in the order of arrival, with its key. A program is executed.
   void answer(std::size_t place) {
     std::pair<Command, Done> one;
     {
       const std::lock_guard lock{mutex_};
       one = std::move(waiting_.at(place));
     }
-    one.second({.status = Status::ok, .value = one.first.key, .why = {}});
+    const bool is_program = one.first.verb == Verb::view || one.first.verb == Verb::update;
+    one.second(is_program ? executed(one.first) : Reply{.value = one.first.key});
   }
 
   std::size_t count() const {
@@ -131,6 +135,14 @@ class PatientService final : public Service {
   }
 
  private:
+  Reply executed(const Command& command) {
+    Reply result;
+    programs_.submit(command, [&result](const Reply& reply) { result = reply; });
+    return result;
+  }
+
+  ShardedStore store_;
+  ShardedStoreService programs_{store_};
   mutable std::mutex mutex_;  // guards waiting_
   std::condition_variable changed_;
   std::vector<std::pair<Command, Done>> waiting_;

@@ -213,6 +213,25 @@ BOOST_AUTO_TEST_CASE(whatever_comes_nobody_waits_for_an_older_one_and_in_the_end
   BOOST_TEST(table.locked() == 0);
 }
 
+BOOST_AUTO_TEST_CASE(a_wide_claim_waits_for_all_keys_and_own_claims_do_not_starve_it) {
+  LockTable table{Conflict::home};
+  LockTable::Turned turned;
+  Claim holder = own(5, {"a"});
+  Claim wide = foreign(3, {"", "c"}, 2);
+  Claim late = own(6, {"b"});
+  Claim younger = foreign(7, {"d"}, 3);
+  table.take(holder, turned);
+  BOOST_TEST((table.take(wide, turned) == Verdict::waits));
+  BOOST_TEST((table.take(late, turned) == Verdict::waits));
+  table.release(holder, turned);
+  BOOST_TEST((wide.holds && !late.holds));
+  BOOST_TEST((table.take(younger, turned) == Verdict::dies));
+  wide.prepared = true;
+  BOOST_TEST(table.prepared("any key"));
+  table.release(wide, turned);
+  BOOST_TEST(late.holds);
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 }  // namespace kv::two_phase

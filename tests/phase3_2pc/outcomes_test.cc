@@ -35,6 +35,15 @@ BOOST_AUTO_TEST_CASE(a_repeat_gets_the_outcome_of_its_first_try) {
   BOOST_TEST((reply.status == Status::conflict));
 }
 
+BOOST_AUTO_TEST_CASE(a_repeat_gets_the_revision_of_its_first_try) {
+  Outcomes outcomes;
+  const Command put = put_by("c", 7);
+  outcomes.save(put.origin, fingerprint_of(put), Status::ok, 1, 42);
+  Reply reply;
+  BOOST_TEST(outcomes.refuses(put, reply));
+  BOOST_TEST(reply.revision == 42);
+}
+
 BOOST_AUTO_TEST_CASE(an_id_that_was_another_operations_is_refused) {
   Outcomes outcomes;
   Reply reply;

@@ -3,54 +3,79 @@
 
 #include <algorithm>
 #include <deque>
+#include <functional>
 #include <string>
 #include <utility>
 
 #include "common/commands/resp_conversation.h"
 #include "common/commands/script.h"
 #include "common/kv/store.h"
-#include "phase1_sockets/value_service.h"
 
 namespace kv::commands {
 
 /// A store behind a Service. Late: it answers what it was asked when it is told to, in that order.
 class WorldStore final : public Service {
  public:
-  explicit WorldStore(bool answers_late) : late(answers_late) {}
+  explicit WorldStore(bool answers_late) : late(answers_late) {
+    store.set_clock([this] { return now; });
+  }
 
   void submit(const Command& command, Done done) override {
     waiting.emplace_back(command, std::move(done));
   }
   bool try_now(const Command& command, ReplyView& reply) override {
-    if (late) {
-      return false;
+    if (!late) {
+      reply = store.apply(command);
     }
-    reply = store.apply(command);
-    return true;
+    return !late;
   }
+  bool is_local() const override { return !late; }
+  Store* near_store() override { return is_near ? &store : nullptr; }
   bool healthy() const override { return true; }
 
+  /// Of one event loop.
+  Runner::Loop loop() {
+    return {.post = [this](std::function<void()> task) { tasks.push_back(std::move(task)); },
+            .now = [this] { return Instant{std::chrono::milliseconds{now}}; },
+            .cpu_time = [this] { return used += time_of_a_look; },
+            .seed = ++loops};
+  }
+
+  /// Then the loops do all that they can.
   void answer_next() {
     const auto [command, done] = std::move(waiting.front());
     waiting.pop_front();
-    Reply reply;
-    if (refusal.status == Status::ok) {
+    ++answered;
+    Reply reply = refusal;
+    if (refusal.status == Status::ok || (refuses_only_writes && command.verb == Verb::view)) {
       store.apply(command, reply);
-    } else {
-      reply = refusal;
     }
     done(reply);
+    for (; !tasks.empty(); tasks.pop_front()) {
+      tasks.front()();
+    }
+  }
+  void answer_all() {
+    while (!waiting.empty()) {
+      answer_next();
+    }
   }
 
   const bool late;
-  bool is_near = false;  // plain reads and writes go to the store directly
+  bool is_near = false;  // requests go to the store directly
   Store store;
-  PendingItems pending;  // of all that talk to it
-  Reply refusal;         // what is answered instead, unless it is ok
+  std::uint64_t now = 1'000'000;
+  Duration used{};
+  Duration time_of_a_look{};  // the processor time that passes when it is read
+  Reply refusal;              // what is answered instead, unless it is ok
+  bool refuses_only_writes = false;
   std::deque<std::pair<Command, Done>> waiting;
+  std::size_t answered = 0;
+  std::deque<std::function<void()>> tasks;
+  std::uint64_t loops = 0;
 };
 
-/// One client of it.
+/// One client of it, with a front door of its own.
 template <typename Protocol>
 class Talk : public Owner {
  public:
@@ -66,40 +91,31 @@ class Talk : public Owner {
   }
   /// Everything, until nothing waits any more.
   std::string ask(ByteView bytes) {
-    Bytes out = send(bytes);
-    while (!store.waiting.empty()) {
-      store.answer_next();
-      out += std::exchange(answered, {});
-      out += send({});
-    }
-    return out;
+    const Bytes out = send(bytes);
+    store.answer_all();
+    return out + std::exchange(answered, {});
   }
 
-  Service& items() override { return store; }
-  Service& values() override { return values_; }
-  PendingItems& pending() override { return store.pending; }
-  Store* near_store() override { return store.is_near ? &store.store : nullptr; }
-  void ask(Service& service, std::uint64_t number, const Command& command) override {
-    service.submit(command, [this, number](const Reply& reply) {
-      conversation.answer(number, reply, answered, *this);
-    });
+  Runner& runner() override { return *door; }
+  Service::Done later() override {
+    return [this](const Reply& reply) {
+      store.tasks.emplace_back([this, reply] {
+        conversation.answer(reply, answered, *this);
+        answered += send({});
+      });
+    };
   }
   bool may_go_on() override { return true; }
+  bool has_room() override { return true; }
   void malformed(std::size_t) override { ++malformed_requests; }
-  std::uint64_t now_ms() override { return now; }
-  Duration cpu_time() override { return used += time_of_a_look; }
 
   WorldStore& store;
+  Runner own_door{store, store.loop()};
+  Runner* door = &own_door;
   Protocol conversation;
   Conversation::State state = Conversation::State::hungry;
   Bytes answered;
-  std::uint64_t now = 1'000'000;
-  Duration used{};
-  Duration time_of_a_look{};  // the processor time that passes when it is read
   int malformed_requests = 0;
-
- private:
-  sockets::ValueService values_{store, [this] { return now; }};
 };
 
 /// What a new client is answered, in pieces of `step` bytes.
@@ -117,7 +133,18 @@ std::string answers_to(ByteView requests, std::size_t step, bool is_near) {
 class RespTalk final : public Talk<RespConversation> {
  public:
   RespTalk(WorldStore& its_store, const Server& server)
-      : Talk(its_store, server, Client{.id = 1, .address = "test"}, 1024 * 1024UL) {}
+      : Talk(its_store, server, Client{.id = 1, .address = "test"}) {}
 };
+
+/// A request whose words can be of any length.
+inline std::string resp_request(const std::vector<std::string>& words) {
+  Bytes request;
+  wire::RespWriter writer{request};
+  writer.array(words.size());
+  for (const std::string& word : words) {
+    writer.bulk(word);
+  }
+  return request;
+}
 
 }  // namespace kv::commands

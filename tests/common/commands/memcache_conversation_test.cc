@@ -17,7 +17,7 @@ struct World {
 
   Server server;
   WorldStore store;
-  Talk<MemcacheConversation> talk{store, server, 1024 * 1024UL};
+  Talk<MemcacheConversation> talk{store, server};
 };
 
 struct Step {
@@ -134,9 +134,9 @@ BOOST_AUTO_TEST_CASE(values_end) {
     BOOST_TEST(world.talk.ask("get a b c\r\n") ==
                "VALUE a 0 1\r\nx\r\nVALUE c 0 1\r\nx\r\nEND\r\n");
     BOOST_TEST(world.talk.ask("touch a 20\r\ntouch b 20\r\n") == "TOUCHED\r\nNOT_FOUND\r\n");
-    world.talk.now += 10'000;
+    world.store.now += 10'000;
     BOOST_TEST(world.talk.ask("gat 1 a\r\n") == "VALUE a 0 1\r\nx\r\nEND\r\n");
-    world.talk.now += 1'000;
+    world.store.now += 1'000;
     BOOST_TEST(world.talk.ask("get a\r\n") == "END\r\n");
     BOOST_TEST(world.store.store.size() == 1U);
   }
@@ -223,6 +223,9 @@ BOOST_AUTO_TEST_CASE(meta_commands) {
         {"ma n D7 v", "VA 2,20,"},
         {"ma n MD D100 v", "VA 1,0,"},
         {"mg new N30 v", "VA 0 W,,"},
+        {"mg new N30 v", "VA 0 Z,,"},
+        {"ms new 1\r\nx", "HD,"},
+        {"mg new v", "VA 1,x,"},
         {"md a q", ""},
         {"md a", "NF,"},
         {"md a q", "NF,"}});
@@ -231,7 +234,7 @@ BOOST_AUTO_TEST_CASE(meta_commands) {
 BOOST_AUTO_TEST_CASE(the_password_comes_with_the_first_set) {
   World world;
   world.server.password = "secret";
-  Talk<MemcacheConversation> talk{world.store, world.server, 1024 * 1024UL};
+  Talk<MemcacheConversation> talk{world.store, world.server};
   BOOST_TEST(talk.ask("get a\r\n") == "CLIENT_ERROR unauthenticated\r\n");
   BOOST_TEST(talk.ask("set a 0 0 7\r\nme oops\r\n") == "CLIENT_ERROR authentication failure\r\n");
   BOOST_TEST(talk.ask("set a 0 0 9\r\nme secret\r\nget a\r\n") == "STORED\r\nEND\r\n");

@@ -1,6 +1,5 @@
 #include "common/commands/resp_conversation.h"
 
-#include <deque>
 #include <string>
 #include <vector>
 
@@ -15,9 +14,8 @@ BOOST_AUTO_TEST_SUITE(commands_resp_conversation)
 namespace {
 
 struct World {
-  explicit World(bool late = false) : store(late) { server.scripts = &scripts; }
+  explicit World(bool late = false) : store(late) {}
 
-  ScriptCache scripts;
   Server server;
   WorldStore store;
   RespTalk talk{store, server};
@@ -199,18 +197,6 @@ BOOST_AUTO_TEST_CASE(equal_hashes_have_equal_bytes) {
   BOOST_TEST((world.store.store.get("a") == world.store.store.get("b")));
 }
 
-BOOST_AUTO_TEST_CASE(a_hash_that_would_be_too_large_stays_as_it_is) {
-  World world;
-  const std::string half(value_bytes_max / 2, 'v');
-  const auto set = [&](const std::string& field) {
-    return world.talk.ask("*4\r\n$4\r\nHSET\r\n$1\r\nh\r\n$1\r\n" + field + "\r\n$" +
-                          std::to_string(half.size()) + "\r\n" + half + "\r\n");
-  };
-  BOOST_TEST(set("a") == ":1\r\n");
-  BOOST_TEST(set("b").starts_with("-ERR a hash takes up to 1048576 bytes"));
-  BOOST_TEST(world.talk.ask("HLEN h\n") == ":1\r\n");
-}
-
 BOOST_AUTO_TEST_CASE(keys_and_their_expiry) {
   goes({{"EXISTS a", ":0,"},
         {"SET a 1", "+OK,"},
@@ -245,14 +231,16 @@ BOOST_AUTO_TEST_CASE(keys_and_their_expiry) {
 BOOST_AUTO_TEST_CASE(what_is_over_is_gone_for_all_who_come_after) {
   for (const bool late : {false, true}) {
     World world{late};
-    RespTalk other{world.store, world.server};  // its clock is behind
-    BOOST_TEST(world.talk.ask("SET a 1 PX 100\n") == "+OK\r\n");
-    world.talk.now += 100;
-    for (const std::string reads : {"GET a\n", "MGET a\n", "STRLEN a\n", "EXISTS a\n"}) {
-      BOOST_TEST(other.ask("SET a 1 PXAT 1000100\nGET a\n") == "+OK\r\n$1\r\n1\r\n");
+    RespTalk other{world.store, world.server};
+    for (const std::string reads :
+         {"GET a\n", "MGET a\n", "STRLEN a\n", "EXISTS a\n", "DBSIZE\n"}) {
+      BOOST_TEST(other.ask("SET a 1 PX 100\nGET a\n") == "+OK\r\n$1\r\n1\r\n");
+      world.store.now += 100;
       const std::string absent = world.talk.ask(reads);
       BOOST_TEST((absent == "$-1\r\n" || absent == "*1\r\n$-1\r\n" || absent == ":0\r\n"));
+      world.store.now -= 50;  // the clock is set back
       BOOST_TEST(other.ask("GET a\n") == "$-1\r\n");
+      world.store.now += 50;
     }
     BOOST_TEST(world.store.store.size() == 0U);
   }
@@ -275,20 +263,6 @@ BOOST_AUTO_TEST_CASE(walks_give_all_keys) {
     BOOST_TEST(world.store.store.size() == 0U);
     BOOST_TEST(world.talk.ask("RANDOMKEY\n") == "$-1\r\n");
     BOOST_TEST(world.talk.ask("SCAN 0\n") == "*2\r\n$1\r\n0\r\n*0\r\n");
-  }
-}
-
-BOOST_AUTO_TEST_CASE(more_keys_than_a_batch_has_room_for_are_deleted_in_steps) {
-  for (const bool late : {false, true}) {
-    World world{late};
-    std::string request = "*3001\r\n$3\r\nDEL\r\n";
-    for (int i = 0; i < 3'000; ++i) {
-      const std::string key = "k" + std::to_string(1'000 + i);
-      world.store.store.put(key, "v");
-      request += "$5\r\n" + key + "\r\n";
-    }
-    BOOST_TEST(world.talk.ask(request) == ":3000\r\n");
-    BOOST_TEST(world.store.store.size() == 0U);
   }
 }
 
@@ -324,18 +298,6 @@ BOOST_AUTO_TEST_CASE(lists_and_counts_of_keys_show_the_changes_of_their_transact
          "*6,:2,+OK,*1,$1,c,*2,$1,0,*1,$1,c,:1,$1,c,"}});
 }
 
-BOOST_AUTO_TEST_CASE(a_key_that_only_an_earlier_run_has_found_absent_is_still_erased) {
-  World world{true};
-  world.store.store.put("a", "1");
-  world.talk.send("MULTI\nRENAME a b\nDEL b\nEXEC\n");
-  BOOST_REQUIRE(world.store.waiting.size() == 2U);  // the first run reads both keys
-  world.store.answer_next();
-  world.store.answer_next();
-  world.store.store.put("b", "2");
-  world.talk.ask("");
-  BOOST_TEST(world.store.store.size() == 0U);
-}
-
 BOOST_AUTO_TEST_CASE(exec_does_nothing_if_a_watched_key_was_changed) {
   for (const bool late : {false, true}) {
     World world{late};
@@ -350,54 +312,6 @@ BOOST_AUTO_TEST_CASE(exec_does_nothing_if_a_watched_key_was_changed) {
     BOOST_TEST(world.talk.ask("UNWATCH\nMULTI\nGET a\nEXEC\n") ==
                "+OK\r\n+OK\r\n+QUEUED\r\n*1\r\n$1\r\n2\r\n");
   }
-}
-
-BOOST_AUTO_TEST_CASE(what_others_change_meanwhile_is_not_lost) {
-  World world{true};
-  RespTalk other{world.store, world.server};
-  BOOST_TEST(world.talk.send("INCR a\n").empty());
-  BOOST_TEST(other.send("INCR a\n").empty());
-  while (!world.store.waiting.empty()) {
-    world.store.answer_next();
-  }
-  BOOST_TEST((world.talk.answered == ":1\r\n" && other.answered == ":2\r\n"));
-}
-
-BOOST_AUTO_TEST_CASE(many_that_change_one_key_need_no_second_try) {
-  World world{true};
-  std::deque<RespTalk> talks;
-  for (int i = 0; i < 20; ++i) {
-    talks.emplace_back(world.store, world.server);
-  }
-  BOOST_TEST(talks[0].send("INCR a\n").empty());
-  world.store.answer_next();  // its read: now it commits
-  for (std::size_t i = 1; i < 20; ++i) {
-    BOOST_TEST(talks[i].send("INCR a\n").empty());
-  }
-  BOOST_TEST(world.store.waiting.size() == 20U);  // commits, and no read
-  for (std::size_t i = 0; i < 20; ++i) {
-    world.store.answer_next();
-    BOOST_TEST(talks[i].answered == ":" + std::to_string(i + 1) + "\r\n");
-  }
-}
-
-BOOST_AUTO_TEST_CASE(what_was_guessed_wrongly_is_done_again) {
-  World world{true};
-  RespTalk first{world.store, world.server};
-  RespTalk second{world.store, world.server};
-  RespTalk reader{world.store, world.server};
-  BOOST_TEST(first.send("INCR a\n").empty());
-  world.store.answer_next();
-  BOOST_TEST(second.send("INCR a\n").empty());
-  BOOST_TEST(reader.send("STRLEN a\n").empty());
-  world.store.store.put("a", "100");  // by a client of another replica
-  while (!world.store.waiting.empty()) {
-    world.store.answer_next();
-  }
-  BOOST_TEST(reader.answered == ":3\r\n");
-  BOOST_TEST((first.answered == ":101\r\n" || first.answered == ":102\r\n"));
-  BOOST_TEST((first.answered != second.answered));
-  BOOST_TEST((world.store.store.get("a") == "102"));
 }
 
 BOOST_AUTO_TEST_CASE(answers_come_in_the_order_of_their_requests) {
@@ -448,13 +362,6 @@ BOOST_AUTO_TEST_CASE(a_malformed_request_stays_one_while_others_are_under_way) {
              "+OK\r\n-ERR Protocol error: expected '$', got something else\r\n");
 }
 
-BOOST_AUTO_TEST_CASE(plain_requests_of_a_kind_are_under_way_together) {
-  World world{true};
-  BOOST_TEST(world.talk.send("SET a 1\nSET b 2\nGET a\n").empty());
-  BOOST_TEST(world.store.waiting.size() == 2U);
-  BOOST_TEST((world.talk.state == Conversation::State::full));
-}
-
 BOOST_AUTO_TEST_CASE(what_could_not_be_done_is_told_with_its_reason) {
   World world{true};
   world.store.refusal = {.status = Status::unavailable, .why = "no leader"};
@@ -470,39 +377,10 @@ BOOST_AUTO_TEST_CASE(what_could_not_be_done_is_told_with_its_reason) {
   BOOST_TEST(world.talk.ask("EXEC\n") == "-ERR EXEC without MULTI\r\n");
 }
 
-BOOST_AUTO_TEST_CASE(a_write_that_the_store_aborted_is_asked_again_and_overtakes_none) {
-  World world{true};
-  WorldStore& store = world.store;
-  RespTalk& client = world.talk;
-  const auto answer = [&store](Status status) {
-    store.refusal.status = status;
-    store.answer_next();
-  };
-  client.send("SET a 1\r\nSET b 1\r\nSET a 2\r\n");
-  answer(Status::aborted);  // a 1: a 2 is under way
-  answer(Status::aborted);  // b 1: asked again
-  BOOST_TEST(store.waiting.size() == 2U);
-  answer(Status::aborted);  // a 2: asked again
-  answer(Status::ok);       // b 1
-  BOOST_TEST(client.answered == "");
-  answer(Status::ok);  // a 2
-  BOOST_TEST(client.answered == "+OK\r\n+OK\r\n+OK\r\n");
-  BOOST_TEST(*store.store.get("a") == "2");
-  BOOST_TEST(*store.store.get("b") == "1");
-  client.answered.clear();
-  client.send("SET a 3\r\nSET a 4\r\n");
-  std::swap(store.waiting[0], store.waiting[1]);
-  answer(Status::ok);       // a 4
-  answer(Status::aborted);  // a 3: as if it had come before
-  BOOST_TEST(client.answered == "+OK\r\n+OK\r\n");
-  BOOST_TEST((store.waiting.empty() && *store.store.get("a") == "4"));
-}
-
 BOOST_AUTO_TEST_CASE(what_cannot_be_stored_is_an_error) {
   World world;
   const std::string key(key_bytes_max + 1, 'k');
-  BOOST_TEST(world.talk.ask("SET " + key + " 1\n").starts_with("-ERR key: 1 to 4096 bytes"));
-  BOOST_TEST(world.talk.ask("GET \"\"\n").starts_with("-ERR key: 1 to 4096 bytes"));
+  BOOST_TEST(world.talk.ask("SET " + key + " 1\n").starts_with("-ERR key: up to 4096 bytes"));
   BOOST_TEST(world.talk.ask("SET \"a b\\x00\" 1\nGET \"a b\\x00\"\n") == "+OK\r\n$1\r\n1\r\n");
 }
 
@@ -523,7 +401,8 @@ BOOST_AUTO_TEST_CASE(clients_greet_and_are_greeted) {
   BOOST_TEST(world.talk.ask("GET a\n") == "_\r\n");
   BOOST_TEST(world.talk.ask("HELLO 4\n") == "-NOPROTO unsupported protocol version\r\n");
   BOOST_TEST(world.talk.ask("CLIENT SETNAME me\nCLIENT GETNAME\n") == "+OK\r\n$2\r\nme\r\n");
-  BOOST_TEST(world.talk.ask("SELECT 0\nSELECT 1\n") == "+OK\r\n-ERR DB index is out of range\r\n");
+  BOOST_TEST(world.talk.ask("SELECT 15\nSELECT 16\n") ==
+             "+OK\r\n-ERR DB index is out of range\r\n");
   BOOST_TEST(world.talk.ask("INFO\n").find("redis_version:7.0.15\r\n") != std::string::npos);
   BOOST_TEST(world.talk.ask("QUIT\nPING\n") == "+OK\r\n");
   BOOST_TEST((world.talk.state == Conversation::State::finished));

@@ -13,7 +13,7 @@ BOOST_AUTO_TEST_SUITE(commands_script)
 namespace {
 
 struct World {
-  explicit World(bool late = false) : store(late) { server.scripts = &scripts; }
+  explicit World(bool late = false) : store(late) {}
 
   std::string eval(const std::string& script, const std::string& rest = "0") {
     std::string quoted;
@@ -24,7 +24,6 @@ struct World {
     return talk.ask("EVAL \"" + quoted + "\" " + rest + "\n");
   }
 
-  ScriptCache scripts;
   Server server;
   WorldStore store;
   RespTalk talk{store, server};
@@ -33,7 +32,7 @@ struct World {
 /// After a write, the script meets the limit with these words.
 void is_stopped(const std::string& script, const char* words, Duration time_of_a_look) {
   World world;
-  world.talk.time_of_a_look = time_of_a_look;
+  world.store.time_of_a_look = time_of_a_look;
   const std::string answer = world.eval("redis.call('set', 'a', 1) " + script).substr(0, 200);
   BOOST_TEST((answer.starts_with("-ERR ") && answer.find(words) != std::string::npos),
              script << ": " << answer);
@@ -121,7 +120,8 @@ BOOST_AUTO_TEST_CASE(a_script_that_runs_again_draws_the_same_numbers_and_the_nex
 BOOST_AUTO_TEST_CASE(a_script_that_runs_again_sees_the_same_time) {
   World world{true};
   world.talk.send("EVAL \"redis.call('incr', redis.call('time')[1])\" 0\n");
-  world.talk.now += 5000;
+  world.store.answer_next();
+  world.store.now += 5000;
   world.talk.ask("");
   BOOST_TEST((world.store.store.get("1000") == "1"));
 }

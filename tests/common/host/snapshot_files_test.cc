@@ -28,8 +28,9 @@ bool reads(const SnapshotFiles& files, const SnapshotFiles::Kept& kept, Pieces& 
 }
 
 /// As a restarted process finds them.
-struct Found : SnapshotFiles {
-  explicit Found(MemoryDisk& disk, std::uint64_t journal = 9) : SnapshotFiles(disk, "d", journal) {
+struct FoundSnapshot : SnapshotFiles {
+  explicit FoundSnapshot(MemoryDisk& disk, std::uint64_t journal = 9)
+      : SnapshotFiles(disk, "d", journal) {
     std::string why;
     BOOST_REQUIRE(find(why));
   }
@@ -47,7 +48,7 @@ BOOST_AUTO_TEST_CASE(what_was_finished_is_found_and_read_again) {
     SnapshotFiles files{disk, "d", 9};
     take(files, 100, two);
   }
-  const Found files{disk};
+  const FoundSnapshot files{disk};
   Pieces pieces;
   std::string why;
   BOOST_REQUIRE(files.kept().size() == 1U);
@@ -66,7 +67,7 @@ BOOST_AUTO_TEST_CASE(the_two_newest_are_kept_and_the_journal_is_needed_from_the_
   BOOST_TEST(files.needed_from() == 100U);
   take(files, 300, {});
   BOOST_TEST(files.needed_from() == 200U);
-  const Found found{disk};
+  const FoundSnapshot found{disk};
   BOOST_REQUIRE(found.kept().size() == 2U);
   BOOST_TEST(found.kept()[0].record == 300U);
   BOOST_TEST(found.kept()[1].record == 200U);
@@ -78,7 +79,7 @@ BOOST_AUTO_TEST_CASE(one_that_is_not_finished_is_never_found_and_leaves_nothing)
   BOOST_REQUIRE(!files.begin(100));
   BOOST_REQUIRE(!files.add("half"));
   const auto left = disk.after_kill();
-  BOOST_TEST(Found{*left}.kept().empty());
+  BOOST_TEST(FoundSnapshot{*left}.kept().empty());
   BOOST_TEST(left->bytes_used() == 0U);
 }
 
@@ -94,7 +95,7 @@ BOOST_AUTO_TEST_CASE(a_loss_of_power_leaves_the_old_one_or_the_new_one_whole) {
       BOOST_REQUIRE(!files.finish());
     }
     const auto left = disk.after_power_loss(random);
-    const Found found{*left};
+    const FoundSnapshot found{*left};
     BOOST_REQUIRE(!found.kept().empty());
     for (const auto& kept : found.kept()) {
       Pieces pieces;
@@ -131,7 +132,7 @@ BOOST_AUTO_TEST_CASE(one_of_another_journal_is_no_snapshot_of_this_one) {
   MemoryDisk disk;
   SnapshotFiles files{disk, "d", 9};
   take(files, 100, two);
-  const Found other{disk, 8};
+  const FoundSnapshot other{disk, 8};
   Pieces pieces;
   std::string why;
   BOOST_TEST(!reads(other, other.kept()[0], pieces, why));
@@ -146,7 +147,7 @@ BOOST_AUTO_TEST_CASE(a_forgotten_one_no_longer_counts_and_goes_with_the_next) {
   BOOST_TEST(files.needed_from() == 0U);
   take(files, 300, two);
   BOOST_TEST(files.needed_from() == 100U);
-  BOOST_TEST(Found{disk}.kept().size() == 2U);
+  BOOST_TEST(FoundSnapshot{disk}.kept().size() == 2U);
 }
 
 BOOST_AUTO_TEST_CASE(one_that_cannot_be_opened_now_is_not_called_damaged) {
@@ -171,7 +172,7 @@ BOOST_AUTO_TEST_CASE(one_that_finds_no_descriptor_at_its_end_counts_for_nothing_
   disk.set_descriptors(true);
   BOOST_TEST(files.kept().size() == 1U);
   take(files, 300, two);
-  const Found found{disk};
+  const FoundSnapshot found{disk};
   BOOST_REQUIRE(found.kept().size() == 2U);
   BOOST_TEST(found.kept()[1].record == 100U);
 }

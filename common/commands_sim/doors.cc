@@ -1,0 +1,185 @@
+#include "common/commands_sim/doors.h"
+
+#include <utility>
+
+#include "common/core/number_text.h"
+
+namespace kv::commands_sim {
+namespace {
+
+constexpr Duration utc_at_start = std::chrono::hours{24 * 365 * 50};
+constexpr Duration wrong_max = std::chrono::hours{48};
+
+/// Takes one from the front. The conversation writes only whole answers.
+Answer read_answer(ByteView& bytes) {
+  const ByteView line = bytes.substr(1, bytes.find("\r\n") - 1);
+  Answer answer{.kind = bytes.front(), .text = std::string{line}, .elements = {}};
+  bytes.remove_prefix(line.size() + 3);
+  if (answer.kind != '$' && answer.kind != '*') {
+    return answer;
+  }
+  const std::optional<std::size_t> size = wire::integer_of<std::size_t>(line);
+  if (!size) {
+    return {};
+  }
+  if (answer.kind == '$') {
+    answer.text = bytes.substr(0, *size);
+    bytes.remove_prefix(*size + 2);
+  }
+  while (answer.kind == '*' && answer.elements.size() < *size) {
+    answer.elements.push_back(read_answer(bytes));
+  }
+  return answer;
+}
+
+}  // namespace
+
+class Doors::Door final : public Service {
+ public:
+  Door(Doors& home, NodeId node)
+      : runner(*this,
+               {.post = [&home](std::function<void()> task) { home.after({}, std::move(task)); },
+                .now = [&home] { return home.world_.now(); },
+                .cpu_time = [] { return Duration{}; },
+                .seed = home.random_.next()}),
+        home_(home),
+        node_(node) {}
+
+  void submit(const Command& command, Done done) override {
+    home_.submit(node_, command, std::move(done));
+  }
+  bool healthy() const override { return true; }
+
+  commands::Runner runner;
+
+ private:
+  Doors& home_;
+  const NodeId node_;
+};
+
+class Doors::Connection final : private commands::Owner {
+ public:
+  Connection(Doors& home, Door& door)
+      : home_(home), door_(door), conversation_(home.server_, {.id = home.connections_.size()}) {}
+
+  void ask(const std::vector<Words>& commands, Then then) {
+    Bytes requests;
+    wire::RespWriter writer{requests};
+    for (const Words& words : commands) {
+      writer.array(words.size());
+      for (const std::string& word : words) {
+        writer.bulk(word);
+      }
+    }
+    wanted_ = commands.size();
+    then_ = std::move(then);
+    feed(requests);
+  }
+
+ private:
+  void feed(ByteView bytes) {
+    conversation_.feed(bytes, output_, *this);
+    for (ByteView rest = output_; !rest.empty();) {
+      answers_.push_back(read_answer(rest));
+    }
+    output_.clear();
+    if (answers_.size() == wanted_) {
+      std::exchange(then_, {})(std::exchange(answers_, {}));
+    }
+  }
+
+  commands::Runner& runner() override { return door_.runner; }
+  Service::Done later() override {
+    return [this](const Reply& reply) {
+      home_.after({}, [this, reply] {
+        conversation_.answer(reply, output_, *this);
+        feed({});
+      });
+    };
+  }
+  bool may_go_on() override { return true; }
+  bool has_room() override { return true; }
+  void malformed(std::size_t) override { check(false); }
+
+  Doors& home_;
+  Door& door_;
+  commands::RespConversation conversation_;
+  Bytes output_;
+  std::vector<Answer> answers_;
+  std::size_t wanted_ = 0;
+  Then then_;
+};
+
+Doors::Doors(sim::World& world, std::uint32_t nodes)
+    : world_(world), random_(world.random_for("doors", 0)), wrong_clocks_((nodes - 1) / 2) {
+  std::vector<NodeId> members;
+  for (std::uint32_t node = 1; node <= nodes; ++node) {
+    members.push_back({node});
+    skews_.push_back(random_.between(Duration{}, skew_max));
+    doors_.push_back(std::make_unique<Door>(*this, NodeId{node}));
+  }
+  clock_.set_members(std::move(members));
+  world.stamp = [this] { return stamp(); };
+}
+
+Doors::~Doors() = default;
+
+Doors::Connection& Doors::connect(NodeId node) {
+  return *connections_.emplace_back(
+      std::make_unique<Connection>(*this, *doors_.at(node.value - 1)));
+}
+
+void Doors::ask(Connection& connection, const std::vector<Words>& commands, Then then) {
+  after({}, [&connection, commands, then = std::move(then)] { connection.ask(commands, then); });
+}
+
+void Doors::after(Duration delay, std::function<void()> task) {
+  tasks_.emplace(++last_task_, std::move(task));
+  world_.after(delay,
+               {.kind = sim::EventKind::issue, .target = sim::guest_client, .item = last_task_});
+}
+
+void Doors::handle(const sim::Event& event) {
+  if (event.kind == sim::EventKind::issue) {
+    return tasks_.extract(event.item).mapped()();
+  }
+  const sim::Told told = world_.tells[event.item];
+  world_.tells.give(event.item);
+  finish(told.id.value, told.reply);
+}
+
+/// Every clock reports at once, with a little jitter. Sometimes too few have.
+Stamp Doors::stamp() {
+  if (random_.chance(0.02)) {
+    return {.now_ms = Stamp::time_unknown};
+  }
+  for (std::uint32_t i = 0; i < skews_.size(); ++i) {
+    if (random_.chance(0.05)) {
+      skews_[i] = i < wrong_clocks_ ? random_.between(Duration{}, 2 * wrong_max) - wrong_max
+                                    : random_.between(Duration{}, skew_max);
+    }
+    clock_.hear({i + 1}, {.utc = utc_at_start + world_.now().time_since_epoch() + skews_[i]},
+                world_.now());
+  }
+  return clock_.stamp(world_.now());
+}
+
+void Doors::submit(NodeId node, const Command& command, Service::Done done) {
+  const RequestId id{std::uint64_t{sim::guest_client} << sim::request_client_shift |
+                     ++last_request_};
+  open_.emplace(id.value, std::move(done));
+  world_.ask(node, id, command);
+  after(timeout, [this, id] { finish(id.value, {.status = Status::unknown, .why = "no reply"}); });
+  const Attempt attempt = attempt_of(command.value).value_or(Attempt{});
+  if (attempt.id != 0) {
+    world_.marks.emplace(attempt.turn_keys.empty() ? "a conflict;" : "a turn;");
+  }
+}
+
+void Doors::finish(std::uint64_t request, const Reply& reply) {
+  if (const auto done = open_.extract(request)) {
+    done.mapped()(reply);
+  }
+}
+
+}  // namespace kv::commands_sim

@@ -1,0 +1,70 @@
+// The front doors of a simulated cluster, with the production code of common/commands: a Runner for
+// each node, and a RespConversation for each client. They also give the nodes their time of day.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "common/commands/resp_conversation.h"
+#include "common/kv/cluster_clock.h"
+#include "common/sim/guests.h"
+
+namespace kv::commands_sim {
+
+/// An answer in RESP2.
+struct Answer {
+  char kind = 0;  // its first byte; 0: null
+  std::string text;
+  std::vector<Answer> elements;
+};
+using Words = std::vector<std::string>;
+
+class Doors {
+ public:
+  /// The right clocks differ by so much at most. Those of a minority are wrong by up to two days.
+  static constexpr Duration skew_max = std::chrono::milliseconds{4};
+  /// A command without a reply ends as unknown after this time.
+  static constexpr Duration timeout = std::chrono::seconds{2};
+
+  class Connection;
+  using Then = std::function<void(const std::vector<Answer>&)>;
+
+  Doors(sim::World& world, std::uint32_t nodes);
+  Doors(const Doors&) = delete;
+  Doors& operator=(const Doors&) = delete;
+  ~Doors();
+
+  Connection& connect(NodeId node);
+  /// Sends the commands at once. One call at a time for each connection.
+  void ask(Connection& connection, const std::vector<Words>& commands, Then then);
+  void after(Duration delay, std::function<void()> task);
+  /// See sim::Guests.
+  void handle(const sim::Event& event);
+
+ private:
+  class Door;
+
+  Stamp stamp();
+  void submit(NodeId node, const Command& command, Service::Done done);
+  void finish(std::uint64_t request, const Reply& reply);
+
+  sim::World& world_;
+  Random random_;
+  commands::Server server_;
+  ClusterClock clock_;
+  std::vector<Duration> skews_;  // of each node
+  std::size_t wrong_clocks_;     // the first so many jump now and then
+  std::vector<std::unique_ptr<Door>> doors_;
+  std::vector<std::unique_ptr<Connection>> connections_;
+  std::map<std::uint32_t, std::function<void()>> tasks_;
+  std::map<std::uint64_t, Service::Done> open_;
+  std::uint32_t last_task_ = 0;
+  std::uint64_t last_request_ = 0;
+};
+
+}  // namespace kv::commands_sim

@@ -1,0 +1,26 @@
+// Clients that speak Redis's protocol to a simulated cluster, through the production front door:
+// pipelines, MULTI, WATCH, scripts, lists of keys, hashes, and locks that expire under wrong
+// clocks.
+//
+//   transactions_are_strictly_serializable   see serializability.h
+//   a_transaction_is_whole                   a key that it erases is gone, one that it sets is
+//   there a_lock_lasts_as_long_as_asked            and it never returns no_command_is_called_bad
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "common/sim/protocol.h"
+
+namespace kv::commands_sim {
+
+inline constexpr const char* flag_help =
+    "further clients send Redis's commands, and some clocks are wrong";
+
+/// Gives the protocol these guests, if they are `wanted`.
+std::unique_ptr<sim::Protocol> with_resp_clients(std::unique_ptr<sim::Protocol> protocol,
+                                                 bool wanted);
+/// Adds what their runs must reach.
+std::vector<sim::RareBranch> with_resp_branches(std::vector<sim::RareBranch> branches, bool wanted);
+
+}  // namespace kv::commands_sim

@@ -1,0 +1,173 @@
+#include "common/kv/builtin/call.h"
+
+#include <algorithm>
+#include <limits>
+
+#include "common/core/check.h"
+#include "common/core/number_text.h"
+
+namespace kv::commands {
+namespace {
+
+char small(char byte) {
+  return byte >= 'A' && byte <= 'Z' ? static_cast<char>(byte | 0x20) : byte;
+}
+
+bool is_word(ByteView word, std::string_view name) {
+  return std::ranges::equal(word, name, {}, small);
+}
+
+/// False: it has answered with an error.
+bool read_options(const CommandInfo& command, Call& call) {
+  if (command.options.empty()) {
+    return true;
+  }
+  const auto first = static_cast<std::size_t>(-command.words);
+  const std::size_t end = call.options.read(call.words, first, command.options);
+  if (end < call.size()) {
+    call.out.error(command.names_unknown_options
+                       ? "ERR Unsupported option " +
+                             std::string{call[end].substr(0, shown_bytes_max)}
+                       : syntax_error);
+  }
+  return end == call.size();
+}
+
+/// Whether the first key holds the right kind of value, or nothing.
+bool finds_its_kind(const CommandInfo& command, const Call& call) {
+  if (command.keys != Keys::a_string && command.keys != Keys::a_hash) {
+    return true;
+  }
+  const std::optional<Item> item = call.items.get(call[1]);
+  return !item || (item->kind == ItemKind::hash) == (command.keys == Keys::a_hash);
+}
+
+}  // namespace
+
+std::size_t GivenOptions::read(const std::vector<ByteView>& words, std::size_t first,
+                               std::span<const Option> declared) {
+  declared_ = declared;
+  for (std::size_t at = first; at < words.size(); ++at) {
+    const auto option = std::ranges::find_if(
+        declared, [word = words[at]](const Option& each) { return is_word(word, each.name); });
+    if (option == declared.end() || (option->has_value && at + 1 == words.size())) {
+      return at;
+    }
+    at += option->has_value ? 1 : 0;
+    given_[static_cast<std::size_t>(option - declared.begin())] = &words[at];
+  }
+  return words.size();
+}
+
+std::optional<ByteView> GivenOptions::operator[](std::string_view name) const {
+  const auto option = std::ranges::find(declared_, name, &Option::name);
+  check(option != declared_.end());
+  const ByteView* const given = given_[static_cast<std::size_t>(option - declared_.begin())];
+  if (given == nullptr) {
+    return std::nullopt;
+  }
+  return option->has_value ? *given : ByteView{};
+}
+
+bool Call::is(std::size_t number, std::string_view name) const {
+  return is_word(words[number], name);
+}
+
+void Call::answer(std::optional<ByteView> value) {
+  if (value && items.budget().answer(out.out().size() + value->size())) {
+    out.bulk(*value);
+  } else {
+    out.null();
+  }
+}
+
+std::optional<std::int64_t> Call::integer(std::size_t number) const {
+  return wire::integer_of(words[number]);
+}
+
+std::string in_small_letters(ByteView name) {
+  std::string letters{name};
+  std::ranges::transform(letters, letters.begin(), small);
+  return letters;
+}
+
+CommandTable::CommandTable(const std::vector<std::vector<CommandInfo>>& topics) {
+  for (const std::vector<CommandInfo>& topic : topics) {
+    all_.insert(all_.end(), topic.begin(), topic.end());
+  }
+  std::ranges::sort(all_, {}, &CommandInfo::name);
+  for (const CommandInfo& command : all_) {
+    check(command.name.size() <= name_bytes_max);
+    check(command.options.size() <= GivenOptions::declared_max);
+    by_name_.emplace(command.name, &command);
+  }
+}
+
+const CommandInfo* CommandTable::find(ByteView name) const {
+  char letters[name_bytes_max];
+  if (name.size() > name_bytes_max) {
+    return nullptr;
+  }
+  std::ranges::transform(name, letters, small);
+  const auto found = by_name_.find(std::string_view{letters, name.size()});
+  return found == by_name_.end() ? nullptr : found->second;
+}
+
+const CommandTable& builtin_commands() {
+  static const CommandTable table{
+      {string_commands(), number_commands(), hash_commands(), key_commands()}};
+  return table;
+}
+
+std::string wrong_count_error(std::string_view command) {
+  return "ERR wrong number of arguments for '" + in_small_letters(command) + "' command";
+}
+
+bool takes(const CommandInfo& command, std::size_t words) {
+  return command.words < 0 ? words >= static_cast<std::size_t>(-command.words)
+                           : words == static_cast<std::size_t>(command.words);
+}
+
+void run(const CommandInfo& command, Call& call) {
+  if (!takes(command, call.size())) {
+    return call.out.error(wrong_count_error(command.name));
+  }
+  if (!read_options(command, call)) {
+    return;
+  }
+  if (!finds_its_kind(command, call)) {
+    return call.out.error(wrong_type_error);
+  }
+  command.run(call);
+}
+
+std::array<int, 3> key_places(Keys keys) {
+  switch (keys) {
+    case Keys::one:
+    case Keys::a_string:
+    case Keys::a_hash:
+      return {1, 1, 1};
+    case Keys::two:
+      return {1, 2, 1};
+    case Keys::all:
+      return {1, -1, 1};
+    case Keys::pairs:
+      return {1, -1, 2};
+    case Keys::none:
+    case Keys::every:
+    case Keys::counted:
+      break;
+  }
+  return {0, 0, 0};
+}
+
+std::optional<std::uint64_t> end_of(std::int64_t number, TimeUnit unit, std::uint64_t from_ms) {
+  constexpr std::int64_t most = std::numeric_limits<std::int64_t>::max();
+  const std::int64_t step = unit == TimeUnit::seconds ? 1000 : 1;
+  if (number <= 0 || number > (most - static_cast<std::int64_t>(from_ms)) / step) {
+    return std::nullopt;
+  }
+  return from_ms + static_cast<std::uint64_t>(number * step);
+}
+
+}  // namespace kv::commands

@@ -1,0 +1,66 @@
+// A hash: fields with names and values. A change costs about a kilobyte besides its own size.
+//
+// The fields are divided into pages by linear hashing: when the hash grows by a page's worth, the
+// next page in turn splits. A page has its fields sorted by name, each a name and a value with
+// their lengths. The only page of a small hash is its item's value. Otherwise the pages are entries
+// of their own (Item::pages), and the value has the size of all of them and the number of fields.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "common/core/bytes.h"
+#include "common/kv/builtin/transaction.h"
+
+namespace kv::commands {
+
+/// For one command. Names and values point into the transaction, and into what set() was given.
+class Hash {
+ public:
+  using Fields = std::vector<std::pair<ByteView, ByteView>>;
+
+  static constexpr std::uint64_t page_bytes = 1024;  // on average, at most
+  static constexpr std::uint64_t bytes_max = 512 * 1024 * 1024;
+
+  /// `key` holds a hash, or nothing.
+  Hash(Transaction& items, ByteView key);
+
+  std::uint64_t size() const { return size_; }
+  std::optional<ByteView> find(ByteView name);
+  /// All of them, sorted by name.
+  Fields fields();
+  /// Adds about `count` fields from `cursor` on. Returns the next cursor; 0 at the end. A field
+  /// that exists all the time comes once, however the hash grows or shrinks in between.
+  std::uint64_t scan(std::uint64_t cursor, std::uint64_t count, Fields& found);
+
+  /// Whether the field is new.
+  bool set(ByteView name, ByteView value);
+  bool erase(ByteView name);
+  /// Puts the changes into the transaction, or erases the key if no field is left. Call it last.
+  void write();
+
+ private:
+  struct Page {
+    Fields fields;
+    bool has_changed = false;
+  };
+
+  std::uint32_t number_of(std::uint32_t hash) const;
+  Page& page_at(std::uint32_t number);
+  Page& page_of(ByteView name);
+  void balance();
+
+  Transaction& items_;
+  const ByteView key_;
+  Item item_;
+  std::uint32_t pages_ = 1;
+  std::uint64_t bytes_ = 0;
+  std::uint64_t size_ = 0;
+  std::map<std::uint32_t, Page> loaded_;
+};
+
+}  // namespace kv::commands

@@ -1,0 +1,314 @@
+#include "common/kv/builtin/transaction.h"
+
+#include <algorithm>
+
+#include "common/core/hash.h"
+#include "common/core/varint.h"
+#include "common/kv/builtin/glob.h"
+
+namespace kv::commands {
+namespace {
+
+// See Budget::spend().
+constexpr std::size_t work_of_a_key = 32;
+constexpr std::size_t bytes_in_work = 16;
+
+constexpr const char* why_key_is_long = "key: up to 4096 bytes";
+constexpr const char* why_value_is_long = "value: up to 1048576 bytes";
+static_assert(key_bytes_max == 4096 && value_bytes_max == 1048576);
+
+std::optional<ByteView> view_of(const std::optional<Bytes>& stored) {
+  return stored ? std::optional<ByteView>{*stored} : std::nullopt;
+}
+
+/// What an item counts when the store is full. Its head does not, so that EXPIRE still works.
+std::int64_t weight_of(ByteView key, const std::optional<ByteView>& stored) {
+  return stored ? static_cast<std::int64_t>(key.size() + content_bytes(item_of(*stored))) : 0;
+}
+
+bool is_item_of(ByteView key, unsigned database) {
+  const KeyParts parts = parts_of(key);
+  return parts.space == KeySpace::item && parts.database == database;
+}
+
+}  // namespace
+
+// --- requests ------------------------------------------------------------------------------------
+
+void Transaction::begin(Budget& budget, unsigned database, std::uint64_t seed) {
+  budget_ = &budget;
+  database_ = database;
+  random_ = seed;
+  flushed_before_ = flushed_;
+}
+
+bool Transaction::end() {
+  if (basis_.memory_max != 0 && !has_failed()) {
+    const std::int64_t more = growth();
+    const auto room = static_cast<std::int64_t>(basis_.memory_max - basis_.used_bytes);
+    if (more > 0 && grown_bytes_ >= room) {
+      budget_->refuse(why_store_is_full);
+    } else {
+      grown_bytes_ += more;
+    }
+  }
+  if (has_failed()) {
+    take_back();
+    return false;
+  }
+  revision_ += !undo_.empty() || is_wide_ ? 1 : 0;
+  undo_.clear();
+  is_wide_ = false;
+  return true;
+}
+
+/// A database that was flushed has room.
+std::int64_t Transaction::growth() {
+  std::int64_t bytes = 0;
+  for (const auto& [place, before] : undo_) {
+    const Bytes& key = place->first;
+    if (parts_of(key).space == KeySpace::item && !is_flushed(key, flushed_)) {
+      bytes += weight_of(key, view_of(place->second.stored)) -
+               weight_of(key, before ? view_of(before->stored) : stored_before(key));
+    }
+  }
+  return bytes;
+}
+
+void Transaction::take_back() {
+  for (auto& [place, before] : undo_) {
+    if (before) {
+      place->second = std::move(*before);
+    } else {
+      entries_.erase(place);
+    }
+  }
+  undo_.clear();
+  flushed_ = flushed_before_;
+}
+
+Changes Transaction::take_changes() {
+  Changes changes{.now_ms = basis_.now_ms,
+                  .revision = revision_ + (is_wide_ ? 1 : 0),
+                  .erases_expired = erases_expired_,
+                  .flushed = flushed_,
+                  .writes = {}};
+  changes.writes.reserve(entries_.size());
+  while (!entries_.empty()) {
+    auto node = entries_.extract(entries_.begin());
+    changes.writes.push_back(
+        {std::move(node.key()), std::move(node.mapped().stored), node.mapped().revision});
+  }
+  return changes;
+}
+
+std::vector<Bytes> Transaction::written_keys() const {
+  std::vector<Bytes> keys;
+  for (const Undo& undo : undo_) {
+    if (!undo.place->second.has_expired && parts_of(undo.place->first).space == KeySpace::item) {
+      keys.push_back(undo.place->first);
+    }
+  }
+  return keys;
+}
+
+std::uint64_t Transaction::now_ms() {
+  lacks_time_ = lacks_time_ || basis_.now_ms == Stamp::time_unknown;
+  return basis_.now_ms;
+}
+
+std::uint64_t Transaction::random() {
+  Bytes count;
+  write_fixed(count, ++random_);
+  return hash_of(count, basis_.now_ms);
+}
+
+// --- entries -------------------------------------------------------------------------------------
+
+std::optional<ByteView> Transaction::stored_before(ByteView key) {
+  return flushed_ != 0 && is_flushed(key, flushed_) ? std::nullopt : items_.find(key).stored;
+}
+
+bool Transaction::has_expired(ByteView stored) {
+  const std::uint64_t ends_ms = item_of(stored).ends_ms;
+  return ends_ms != 0 && ends_ms <= now_ms();
+}
+
+Found Transaction::find(ByteView key) {
+  Found found{.stored = std::nullopt, .revision = revision()};
+  if (const auto own = entries_.find(key); own != entries_.end()) {
+    found = {view_of(own->second.stored), own->second.revision};
+  } else if (flushed_ == 0 || !is_flushed(key, flushed_)) {
+    found = items_.find(key);
+  }
+  if (found.stored && has_expired(*found.stored)) {
+    set(key, {.stored = std::nullopt, .revision = revision(), .has_expired = true});
+    found = {.stored = std::nullopt, .revision = revision()};
+  }
+  const std::size_t bytes = found.stored.value_or("").size();
+  touched_bytes_ += bytes;
+  budget_->spend(work_of_a_key + (key.size() + bytes) / bytes_in_work);
+  return found;
+}
+
+void Transaction::write(ByteView key, std::optional<Bytes> stored) {
+  const std::size_t bytes = key.size() + (stored ? stored->size() : 0);
+  touched_bytes_ += bytes;
+  if (budget_->spend(work_of_a_key + bytes / bytes_in_work)) {
+    set(key, {.stored = std::move(stored), .revision = revision()});
+  }
+}
+
+Transaction::Entries::iterator Transaction::set(ByteView key, Entry entry) {
+  const auto held = [key](const Entry& each) {
+    return sizeof(Entry) + key.size() + (each.stored ? each.stored->size() : 0);
+  };
+  auto place = entries_.lower_bound(key);
+  if (place == entries_.end() || place->first != key) {
+    budget_->hold(held(entry));
+    place = entries_.emplace_hint(place, key, std::move(entry));
+    undo_.push_back({place, std::nullopt});
+    return place;
+  }
+  const std::uint32_t old_pages = item_of(view_of(place->second.stored).value_or("")).pages;
+  const std::uint32_t pages = item_of(view_of(entry.stored).value_or("")).pages;
+  const bool is_own = place->second.revision == revision();
+  budget_->hold(held(entry), is_own ? held(place->second) : 0);
+  std::swap(place->second, entry);
+  if (!is_own) {
+    undo_.push_back({place, std::move(entry)});
+  }
+  // The store erases the pages that it has. These it has never seen.
+  for (std::uint32_t number = pages; number < old_pages; ++number) {
+    if (const Bytes page = page_key(place->first, number); entries_.contains(page)) {
+      set(page, {.stored = std::nullopt, .revision = revision()});
+    }
+  }
+  return place;
+}
+
+void Transaction::flush(std::uint32_t spaces) {
+  if (spaces == 0 || !budget_->spend(work_of_a_key * entries_.size())) {
+    return;
+  }
+  for (const auto& [key, entry] : entries_) {
+    if (entry.stored && is_flushed(key, spaces)) {
+      set(key, {.stored = std::nullopt, .revision = revision()});
+    }
+  }
+  flushed_ |= spaces;
+  is_wide_ = true;
+}
+
+// --- items ---------------------------------------------------------------------------------------
+
+/// Valid until the next call. Nothing if the request is refused.
+std::optional<ByteView> Transaction::stored_key(ByteView key) {
+  if (key.size() > key_bytes_max) {
+    budget_->refuse(why_key_is_long);
+  }
+  return has_failed() ? std::nullopt : std::optional{item_key(database_, key, key_buffer_)};
+}
+
+std::optional<Item> Transaction::get(ByteView key) {
+  const std::optional<ByteView> name = stored_key(key);
+  const std::optional<ByteView> stored = name ? find(*name).stored : std::nullopt;
+  return stored ? std::optional{item_of(*stored)} : std::nullopt;
+}
+
+void Transaction::put(ByteView key, Item item) {
+  item.unique = 0;
+  item.is_awaited = false;
+  put_with_marks(key, item);
+}
+
+void Transaction::put_with_marks(ByteView key, const Item& item) {
+  if (item.value.size() > value_bytes_max) {
+    budget_->refuse(why_value_is_long);
+  }
+  if (const std::optional<ByteView> name = stored_key(key)) {
+    const bool is_over = item.ends_ms != 0 && item.is_over(now_ms());
+    write(*name, is_over ? std::nullopt : std::optional{stored(item)});
+  }
+}
+
+void Transaction::erase(ByteView key) {
+  if (const std::optional<ByteView> name = stored_key(key)) {
+    write(*name, std::nullopt);
+  }
+}
+
+std::optional<Revision> Transaction::revision_of(ByteView key) {
+  const std::optional<ByteView> name = stored_key(key);
+  if (!name || (place_ == Place::door && (flushed_ != 0 || entries_.contains(*name)))) {
+    return std::nullopt;
+  }
+  return find(*name).revision;
+}
+
+ByteView Transaction::page(ByteView key, std::uint32_t number) {
+  const std::optional<ByteView> name = stored_key(key);
+  return name ? item_of(find(page_key(*name, number)).stored.value_or("")).value : ByteView{};
+}
+
+void Transaction::put_page(ByteView key, std::uint32_t number, ByteView content) {
+  if (content.size() + head_bytes_max > entry_bytes_max) {
+    budget_->refuse("too many long fields of this hash have met in one page");
+  }
+  if (const std::optional<ByteView> name = stored_key(key)) {
+    write(page_key(*name, number),
+          content.empty() ? std::nullopt : std::optional{stored({.value = content})});
+  }
+}
+
+// --- all keys ------------------------------------------------------------------------------------
+
+/// A list leaves out expired items without naming them. So all of those are erased.
+Listing Transaction::list_stored(Scan scan) {
+  const bool knows_time = basis_.now_ms != Stamp::time_unknown;
+  if (items_.has_expired(knows_time ? basis_.now_ms : UINT64_MAX)) {
+    now_ms();
+    is_wide_ = is_wide_ || !std::exchange(erases_expired_, true);
+  }
+  scan.which = Scan::Which::alive;
+  scan.now_ms = basis_.now_ms;
+  Listing listing;
+  if (!has_failed()) {
+    items_.list(scan, *budget_, listing);
+  }
+  touched_bytes_ += listing.keys.size() + scan_page_bytes_max;
+  return listing;
+}
+
+ScanPage Transaction::list(Scan scan) {
+  scan.database = database_;
+  listing_ = (flushed_ >> database_ & 1) != 0 ? Listing{} : list_stored(scan);
+  ScanPage page{.next = listing_.next, .items = listing_.items, .keys = {}};
+  for (ByteView rest = listing_.keys; const std::optional<ByteView> key = read_string(rest);) {
+    if (entries_.empty() || !entries_.contains(item_key(database_, *key, key_buffer_))) {
+      page.keys.push_back(*key);
+    }
+  }
+  budget_->spend(page.keys.size() + work_of_a_key * entries_.size());
+  for (const auto& [key, entry] : entries_) {  // the first page has all keys that were put
+    if (scan.from == 0 && scan.keys_most > 0 && entry.stored && is_item_of(key, database_) &&
+        scan.wants(*entry.stored) && matches_glob(scan.pattern, parts_of(key).name, *budget_)) {
+      page.keys.push_back(parts_of(key).name);
+    }
+  }
+  return page;
+}
+
+std::uint64_t Transaction::size() {
+  std::uint64_t count = list({.keys_most = 0}).items;
+  for (const auto& [key, entry] : entries_) {
+    if (is_item_of(key, database_)) {
+      const std::optional<ByteView> before = stored_before(key);
+      count += entry.stored ? 1 : 0;
+      count -= before && !has_expired(*before) ? 1 : 0;
+    }
+  }
+  return count;
+}
+
+}  // namespace kv::commands

@@ -1,0 +1,78 @@
+// Gives absent keys a revision, so that a guard notices a key that came and went.
+//
+// It has a fixed size. Each erasure raises three cells that the key's hash chooses, and a key's
+// revision is the lowest of its cells. So it rises with every erasure of the key, and rarely with
+// others: with a probability of 0.005 % after 100 of them, and 3 % after 1,000. The order of the
+// erasures makes no difference.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+#include "common/core/bytes.h"
+#include "common/core/varint.h"
+#include "common/kv/command.h"
+
+namespace kv {
+
+class Erasures {
+ public:
+  void add(std::uint64_t hash, Revision revision) {
+    if (revision <= oldest_revision) {
+      return;
+    }
+    cells_.resize(cell_count, oldest_revision);
+    for (const std::size_t cell : cells_of(hash)) {
+      cells_[cell] = std::max(cells_[cell], revision);
+    }
+  }
+
+  Revision latest(std::uint64_t hash) const {
+    const auto [one, two, three] = cells_of(hash);
+    return cells_.empty() ? oldest_revision : std::min({cells_[one], cells_[two], cells_[three]});
+  }
+
+  std::size_t memory_bytes() const { return cells_.size() * sizeof(Revision); }
+
+  /// The cells that were raised: the distance from the one before, and the revision.
+  void encode_to(Bytes& out) const {
+    for (std::size_t cell = 0, before = 0; cell < cells_.size(); ++cell) {
+      if (cells_[cell] != oldest_revision) {
+        write_varint(out, cell - before);
+        write_varint(out, cells_[cell]);
+        before = cell;
+      }
+    }
+  }
+
+  bool decode(ByteView bytes) {
+    cells_.assign(bytes.empty() ? 0 : cell_count, oldest_revision);
+    for (std::uint64_t cell = 0; !bytes.empty();) {
+      const std::uint64_t distance = read_varint(bytes).value_or(cell_count);
+      const Revision revision = read_varint(bytes).value_or(0);
+      if (distance >= cell_count - cell || revision == 0) {
+        return false;
+      }
+      cell += distance;
+      cells_[static_cast<std::size_t>(cell)] = revision;
+    }
+    return true;
+  }
+
+ private:
+  static constexpr std::size_t cell_count = 8192;
+
+  static std::array<std::size_t, 3> cells_of(std::uint64_t hash) {
+    const auto cell = [hash](unsigned shift) {
+      return static_cast<std::size_t>((hash >> shift) % cell_count);
+    };
+    return {cell(0), cell(16), cell(32)};
+  }
+
+  std::vector<Revision> cells_;  // empty until the first erasure
+};
+
+}  // namespace kv

@@ -1,0 +1,364 @@
+#include "common/kv/execute.h"
+
+#include <algorithm>
+
+#include "common/core/varint.h"
+#include "common/kv/builtin/request.h"
+#include "common/kv/builtin/transaction.h"
+#include "common/kv/program.h"
+
+namespace kv {
+namespace {
+
+using commands::Budget;
+using commands::Transaction;
+
+/// A program's further requests wait for the next one after so many bytes were read or written. So
+/// one entry takes little time, and a slow reader holds back its long answers.
+constexpr std::size_t touched_bytes_enough = 256 * 1024;
+
+Reply refusal_for(std::string_view why) {
+  return {.status = why == why_store_is_full ? Status::unavailable : Status::bad_request,
+          .why = std::string{why}};
+}
+
+// --- get, put, erase, compare_and_set, batch, expire ---------------------------------------------
+
+/// Without a stamp, values come in their stored form.
+Item item_for(const Transaction& items, ByteView value) {
+  return items.basis().now_ms == 0 ? item_of(value) : Item{.value = value};
+}
+
+bool holds_value(const Transaction& items, const std::optional<Item>& item, ByteView value) {
+  if (item && items.basis().now_ms == 0 && has_head(value)) {
+    return *item == item_of(value);
+  }
+  return item && item->kind == ItemKind::string && item->value == value;
+}
+
+Reply read_value(Transaction& items, ByteView key) {
+  const std::optional<Item> item = items.get(key);
+  if (item && item->kind != ItemKind::string) {
+    return refusal_for(why_other_kind);
+  }
+  return item ? Reply{.value = std::string{item->value}} : Reply{.status = Status::not_found};
+}
+
+Status put_value(Transaction& items, const Command& command) {
+  if (command.verb == Verb::compare_and_set) {
+    if (const std::optional<Item> old = items.get(command.key);
+        !holds_value(items, old, command.expected)) {
+      return old ? Status::conflict : Status::not_found;
+    }
+  }
+  Item item = item_for(items, command.value);
+  if (command.lives_ms != 0 && items.basis().now_ms != 0) {
+    item.ends_ms = items.now_ms() + std::min(command.lives_ms, lives_ms_max);
+  }
+  items.put(command.key, item);
+  return Status::ok;
+}
+
+Status erase_value(Transaction& items, ByteView key) {
+  if (!items.get(key)) {
+    return Status::not_found;
+  }
+  items.erase(key);
+  return Status::ok;
+}
+
+bool holds_guard(Transaction& items, const Guard& guard) {
+  if (guard.revision != 0) {
+    const Found then{guard.absent ? std::nullopt : std::optional<ByteView>{""}, guard.revision};
+    return items.find(item_key(0, guard.key)).is_unchanged_since(then.version());
+  }
+  const std::optional<Item> item = items.get(guard.key);
+  return guard.absent ? !item : holds_value(items, item, guard.value);
+}
+
+Status run_batch(Transaction& items, const Command& batch) {
+  if (!std::ranges::all_of(batch.guards,
+                           [&items](const Guard& guard) { return holds_guard(items, guard); })) {
+    return Status::conflict;
+  }
+  for (const Write& write : batch.writes) {
+    if (write.erase) {
+      erase_value(items, write.key);
+    } else {
+      items.put(write.key, item_for(items, write.value));
+    }
+  }
+  return Status::ok;
+}
+
+Reply run_verb(Transaction& items, const Command& command) {
+  switch (command.verb) {
+    case Verb::put:
+    case Verb::compare_and_set:
+      return {.status = put_value(items, command)};
+    case Verb::erase:
+      return {.status = erase_value(items, command.key)};
+    case Verb::batch:
+      return {.status = run_batch(items, command)};
+    default:
+      for (const Write& write : command.writes) {
+        if (command.verb == Verb::expire) {
+          items.find(write.key);
+        }
+      }
+      return command.key.empty() ? Reply{} : read_value(items, command.key);
+  }
+}
+
+Reply run_plain(Transaction& items, const Command& command) {
+  Budget budget;
+  items.begin(budget);
+  Reply reply = run_verb(items, command);
+  if (command.wants_revision && command.verb != Verb::batch && reply.status < Status::bad_request) {
+    reply.revision = items.find(item_key(0, command.key)).revision;
+  } else if (command.wants_revision && reply.status == Status::ok) {
+    reply.revision = items.revision();
+  }
+  return items.end() ? reply : refusal_for(budget.refusal());
+}
+
+// --- turns ---------------------------------------------------------------------------------------
+
+/// An older program has the lower one.
+using Rank = std::pair<std::uint64_t, std::uint64_t>;
+
+Rank rank_of(const Attempt& attempt) {
+  return {attempt.id == 0 ? UINT64_MAX : attempt.since_ms, attempt.id};
+}
+
+std::optional<Rank> turn_at(Transaction& items, ByteView owner) {
+  const Found found = items.find(turn_key(owner));
+  ByteView value = item_of(found.stored.value_or("")).value;
+  const std::optional<std::uint64_t> since_ms = read_varint(value);
+  const std::optional<std::uint64_t> id = read_varint(value);
+  return since_ms && id ? std::optional{Rank{*since_ms, *id}} : std::nullopt;
+}
+
+/// Whether the current request has written a key whose turn belongs to an older program.
+bool is_out_of_turn(Transaction& items, const Attempt& attempt) {
+  return items.basis().has_turns && !attempt.ignores_turns &&
+         std::ranges::any_of(items.written_keys(), [&](const Bytes& key) {
+           const std::optional<Rank> holder = turn_at(items, key);
+           return holder && *holder < rank_of(attempt);
+         });
+}
+
+void settle_turns(Transaction& items, const Attempt& attempt, bool is_done) {
+  if (attempt.turn_keys.empty()) {
+    return;
+  }
+  Budget budget;
+  items.begin(budget);
+  Bytes rank;
+  write_varint(rank, attempt.since_ms);
+  write_varint(rank, attempt.id);
+  for (const Bytes& key : attempt.turn_keys) {
+    const std::optional<Rank> holder = turn_at(items, key);
+    if (is_done && holder == rank_of(attempt)) {
+      items.write(turn_key(key), std::nullopt);
+    } else if (!is_done && (!holder || rank_of(attempt) < *holder)) {
+      items.write(turn_key(key), stored({.value = rank, .ends_ms = items.now_ms() + turn_ms}));
+    }
+  }
+  items.end();
+}
+
+// --- programs ------------------------------------------------------------------------------------
+
+/// Returns how many it has executed.
+std::uint64_t run_requests(Transaction& items, const Program& program, Bytes& answers) {
+  std::uint64_t done = 0;
+  Request request;
+  std::vector<ByteView> words;
+  Bytes answer;
+  for (ByteView rest = program.requests; items.touched_bytes() < touched_bytes_enough; ++done) {
+    const std::optional<ByteView> bytes = read_string(rest);
+    if (!bytes || !read_request(*bytes, request)) {
+      break;
+    }
+    Budget budget;
+    items.begin(budget, request.database, request.seed);
+    answer.clear();
+    commands::run_request(request, items, words, answer);
+    if (!budget.is_refused() && is_out_of_turn(items, program.attempt)) {
+      items.take_back();
+      break;
+    }
+    if (items.end()) {
+      answers += answer;
+      continue;
+    }
+    commands::append_failure(request, refusal_for(budget.refusal()), answers);
+    if (std::string_view{budget.refusal()} != why_store_is_full) {
+      return done + 1;  // how much it has touched can differ between replicas
+    }
+  }
+  return done;
+}
+
+/// Appends the answer, if the question does not have it yet. Returns whether its guard holds.
+bool answer_question(Transaction& items, const Question& question, Bytes& out) {
+  if (question.kind == Question::Kind::totals) {
+    const Totals totals = items.totals();
+    Totals::each_number([&out](std::uint64_t number) { write_varint(out, number); }, totals);
+    return true;
+  }
+  if (question.kind == Question::Kind::list) {
+    const Listing listing = items.list_stored(scan_of(question.text).value_or(Scan{}));
+    begin_page(out, listing.next, listing.items, 0);
+    out += listing.keys;
+    if (version_of(page_of(out).value_or(ScanPage{})) == question.version) {
+      out.clear();
+    }
+    return out.empty() || question.version == 0;
+  }
+  const Found found = items.find(question.text);
+  const ByteView value = found.stored.value_or("");
+  if (question.version != 0 && found.is_unchanged_since(question.version)) {
+    return true;
+  }
+  if ((question.kind == Question::Kind::key || value.size() <= Question::short_bytes_max) &&
+      items.budget().read(value.size())) {
+    write_varint(out, found.version());
+    out += value;
+  }
+  return question.version == 0;
+}
+
+/// Returns whether the writes have happened.
+bool run_guarded(Transaction& items, const Program& program, Budget& budget, Bytes& answers) {
+  items.begin(budget);
+  items.now_ms();  // the door needs it
+  bool holds = true;
+  Bytes answer;
+  for (const Question& question : program.questions) {
+    answer.clear();
+    holds = answer_question(items, question, answer) && holds;
+    write_string(answers, answer);
+  }
+  if (!items.end() || !holds || program.changes.empty()) {
+    return holds;
+  }
+  items.begin(budget);
+  items.flush(program.changes.flushed);
+  for (const Changes::Write& write : program.changes.writes) {
+    items.write(write.key, write.stored);
+  }
+  if (is_out_of_turn(items, program.attempt)) {
+    items.take_back();
+    return false;
+  }
+  answers.clear();
+  return items.end();
+}
+
+Reply run_program(Transaction& items, const Command& command) {
+  const std::optional<Program> program = program_of(command.value);
+  if (!program) {
+    return refusal_for("a malformed program");
+  }
+  Budget budget;
+  Bytes answers;
+  const std::uint64_t done = !program->is_guarded ? run_requests(items, *program, answers)
+                             : run_guarded(items, *program, budget, answers) ? 1
+                                                                             : 0;
+  settle_turns(items, program->attempt, done > 0 || budget.is_refused());
+  if (budget.is_refused()) {
+    return refusal_for(budget.refusal());
+  }
+  Reply reply;
+  append_reply(reply.value, {.now_ms = items.basis().now_ms, .done = done, .answers = answers});
+  return reply;
+}
+
+Reply run_scan(const Command& command, Items& items, const Basis& basis) {
+  Scan scan = scan_of(command).value_or(Scan{});
+  scan.now_ms = scan.which == Scan::Which::due ? basis.now_ms : scan.now_ms;
+  scan.keys_most = std::min<std::uint64_t>(scan.keys_most, scan_keys_max);
+  Budget budget;
+  Listing listing;
+  items.list(scan, budget, listing);
+  const Totals totals = items.totals();
+  Reply reply;
+  begin_page(reply.value, listing.next, totals.items(), totals.memory_bytes, basis.is_full());
+  reply.value += listing.keys;
+  return reply;
+}
+
+// --- keys ----------------------------------------------------------------------------------------
+
+void add_owners(const Program& program, std::vector<std::string>& keys) {
+  keys.insert(keys.end(), program.attempt.turn_keys.begin(), program.attempt.turn_keys.end());
+  for (const Question& question : program.questions) {
+    if (question.kind != Question::Kind::totals) {
+      keys.emplace_back(question.kind == Question::Kind::list ? "" : owner_of(question.text));
+    }
+  }
+  for (const Changes::Write& write : program.changes.writes) {
+    keys.emplace_back(owner_of(write.key));
+  }
+  if (program.changes.flushed != 0) {
+    keys.emplace_back();
+  }
+  Request request;
+  std::vector<ByteView> words;
+  for (ByteView rest = program.requests; const std::optional<ByteView> bytes = read_string(rest);) {
+    if (read_request(*bytes, request)) {
+      commands::add_keys(request, words, keys);
+    }
+  }
+}
+
+}  // namespace
+
+Plan execute(const Command& command, Items& items, const Basis& basis) {
+  if (command.verb == Verb::ping || command.verb == Verb::scan) {
+    return {.reply = command.verb == Verb::scan ? run_scan(command, items, basis) : Reply{},
+            .changes = {}};
+  }
+  Transaction transaction{items, basis};
+  const bool is_program = command.verb == Verb::view || command.verb == Verb::update;
+  Reply reply = is_program ? run_program(transaction, command) : run_plain(transaction, command);
+  if (transaction.misses()) {
+    return {.reply = {.status = Status::aborted, .why = why_time_is_needed}, .changes = {}};
+  }
+  Changes changes = transaction.take_changes();
+  // A large field gives a hash many new pages, and most of them are empty.
+  std::erase_if(changes.writes, [&items](const Changes::Write& write) {
+    return !write.stored && parts_of(write.key).space == KeySpace::page &&
+           !items.find(write.key).stored;
+  });
+  return {.reply = std::move(reply), .changes = std::move(changes)};
+}
+
+std::vector<std::string> owners_of(const Command& command) {
+  std::vector<std::string> keys;
+  if (command.verb == Verb::view || command.verb == Verb::update) {
+    add_owners(program_of(command.value).value_or(Program{}), keys);
+  } else if (command.verb == Verb::scan) {
+    keys.emplace_back();
+  } else if (command.verb != Verb::batch && !command.key.empty()) {
+    keys.push_back(item_key(0, command.key));
+  }
+  if (command.verb == Verb::batch) {
+    for (const Guard& guard : command.guards) {
+      keys.push_back(item_key(0, guard.key));
+    }
+  }
+  for (const Write& write : command.writes) {
+    if (command.verb == Verb::batch || command.verb == Verb::expire) {
+      keys.push_back(command.verb == Verb::batch ? item_key(0, write.key)
+                                                 : Bytes{owner_of(write.key)});
+    }
+  }
+  std::ranges::sort(keys);
+  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
+  return keys;
+}
+
+}  // namespace kv

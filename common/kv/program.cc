@@ -1,0 +1,209 @@
+#include "common/kv/program.h"
+
+#include "common/core/hash.h"
+#include "common/core/varint.h"
+
+namespace kv {
+namespace {
+
+constexpr std::uint64_t guarded_bit = 1;
+constexpr std::uint64_t ignores_turns_bit = 2;
+constexpr std::uint64_t stays_bit = 4;
+constexpr std::uint64_t has_failed_bit = 8;
+
+constexpr std::uint64_t dialect_mask = 3;
+constexpr std::uint64_t multi_bit = 4;
+constexpr std::uint64_t seed_bit = 8;
+constexpr unsigned database_shift = 4;
+
+/// After the first error it reads zeros and empty strings.
+class ProgramReader {
+ public:
+  explicit ProgramReader(ByteView bytes) : rest_(bytes) {}
+
+  std::uint64_t number() { return kept(read_varint(rest_)); }
+  ByteView text() { return kept(read_string(rest_)); }
+  /// Of elements that take a byte at least.
+  std::size_t count() {
+    const std::uint64_t count = number();
+    expect(count <= rest_.size());
+    return is_good_ ? static_cast<std::size_t>(count) : 0;
+  }
+  void expect(bool truth) { is_good_ = is_good_ && truth; }
+  bool is_good() const { return is_good_; }
+  ByteView rest() const { return rest_; }
+
+ private:
+  template <typename T>
+  T kept(const std::optional<T>& value) {
+    expect(value.has_value());
+    return is_good_ ? value.value_or(T{}) : T{};
+  }
+
+  ByteView rest_;
+  bool is_good_ = true;
+};
+
+/// Returns whether the program is guarded.
+bool read_attempt(ProgramReader& reader, Attempt& attempt) {
+  const std::uint64_t bits = reader.number();
+  attempt.ignores_turns = (bits & ignores_turns_bit) != 0;
+  attempt.stays = (bits & stays_bit) != 0;
+  if ((bits & has_failed_bit) != 0) {
+    attempt.since_ms = reader.number();
+    attempt.id = reader.number();
+    attempt.turn_keys.resize(reader.count());
+    for (Bytes& key : attempt.turn_keys) {
+      key = reader.text();
+      reader.expect(!key.empty() && is_valid_entry(turn_key(key), {}));
+    }
+  }
+  return (bits & guarded_bit) != 0;
+}
+
+void read_guarded(ProgramReader& reader, Program& program) {
+  program.questions.resize(reader.count());
+  for (Question& question : program.questions) {
+    const std::uint64_t kind = reader.number();
+    reader.expect(kind <= static_cast<std::uint64_t>(Question::Kind::totals));
+    question.kind = static_cast<Question::Kind>(kind);
+    question.text = reader.text();
+    question.version = reader.number();
+  }
+  program.changes.flushed = static_cast<std::uint32_t>(reader.number());
+  program.changes.writes.resize(reader.count());
+  for (Changes::Write& write : program.changes.writes) {
+    write.key = reader.text();
+    if (reader.number() != 0) {
+      write.stored = reader.text();
+    }
+    reader.expect(is_valid_entry(write.key, write.stored ? ByteView{*write.stored} : ""));
+  }
+}
+
+}  // namespace
+
+void append_words(Bytes& out, std::span<const ByteView> words) {
+  write_varint(out, words.size());
+  for (const ByteView word : words) {
+    write_string(out, word);
+  }
+}
+
+bool read_words(ByteView& commands, std::vector<ByteView>& words) {
+  ProgramReader reader{commands};
+  words.resize(reader.count());
+  for (ByteView& word : words) {
+    word = reader.text();
+  }
+  commands = reader.rest();
+  return reader.is_good() && !words.empty();
+}
+
+void begin_request(Bytes& out, const Request& request) {
+  write_varint(out, static_cast<std::uint64_t>(request.dialect) |
+                        (request.is_multi ? multi_bit : 0) | (request.seed != 0 ? seed_bit : 0) |
+                        request.database << database_shift);
+  if (request.seed != 0) {
+    write_varint(out, request.seed);
+  }
+  if (request.is_multi) {
+    write_varint(out, request.watched.size());
+    for (const WatchedKey& watched : request.watched) {
+      write_string(out, watched.key);
+      write_varint(out, watched.version);
+    }
+  }
+}
+
+bool read_request(ByteView bytes, Request& request) {
+  ProgramReader reader{bytes};
+  const std::uint64_t bits = reader.number();
+  reader.expect(bits >> database_shift < databases);
+  request.dialect = static_cast<Dialect>(bits & dialect_mask);
+  request.database = static_cast<unsigned>(bits >> database_shift);
+  request.seed = (bits & seed_bit) != 0 ? reader.number() : 0;
+  request.is_multi = (bits & multi_bit) != 0;
+  request.watched.resize(request.is_multi ? reader.count() : 0);
+  for (WatchedKey& watched : request.watched) {
+    watched.key = reader.text();
+    watched.version = reader.number();
+  }
+  request.commands = reader.rest();
+  return reader.is_good();
+}
+
+void append_program(Bytes& out, const Program& program) {
+  const Attempt& attempt = program.attempt;
+  write_varint(out, (program.is_guarded ? guarded_bit : 0) |
+                        (attempt.ignores_turns ? ignores_turns_bit : 0) |
+                        (attempt.stays ? stays_bit : 0) | (attempt.id != 0 ? has_failed_bit : 0));
+  if (attempt.id != 0) {
+    write_varint(out, attempt.since_ms);
+    write_varint(out, attempt.id);
+    write_varint(out, attempt.turn_keys.size());
+    for (const Bytes& key : attempt.turn_keys) {
+      write_string(out, key);
+    }
+  }
+  if (!program.is_guarded) {
+    out += program.requests;
+    return;
+  }
+  write_varint(out, program.questions.size());
+  for (const Question& question : program.questions) {
+    write_varint(out, static_cast<std::uint64_t>(question.kind));
+    write_string(out, question.text);
+    write_varint(out, question.version);
+  }
+  write_varint(out, program.changes.flushed);
+  write_varint(out, program.changes.writes.size());
+  for (const Changes::Write& write : program.changes.writes) {
+    write_string(out, write.key);
+    write_varint(out, write.stored ? 1 : 0);
+    if (write.stored) {
+      write_string(out, *write.stored);
+    }
+  }
+}
+
+std::optional<Program> program_of(ByteView bytes) {
+  ProgramReader reader{bytes};
+  Program program;
+  program.is_guarded = read_attempt(reader, program.attempt);
+  if (program.is_guarded) {
+    read_guarded(reader, program);
+  } else {
+    program.requests = reader.rest();
+  }
+  return reader.is_good() ? std::optional{std::move(program)} : std::nullopt;
+}
+
+std::optional<Attempt> attempt_of(ByteView bytes) {
+  ProgramReader reader{bytes};
+  Attempt attempt;
+  read_attempt(reader, attempt);
+  return reader.is_good() ? std::optional{std::move(attempt)} : std::nullopt;
+}
+
+void append_reply(Bytes& out, const ProgramReply& reply) {
+  write_varint(out, reply.now_ms);
+  write_varint(out, reply.done);
+  out += reply.answers;
+}
+
+std::optional<ProgramReply> program_reply_of(ByteView bytes) {
+  ProgramReader reader{bytes};
+  const ProgramReply reply{reader.number(), reader.number(), reader.rest()};
+  return reader.is_good() ? std::optional{reply} : std::nullopt;
+}
+
+std::uint64_t version_of(const ScanPage& page) {
+  std::uint64_t sum = page.next + page.items;
+  for (const ByteView key : page.keys) {
+    sum += hash_of(key);
+  }
+  return 2 * sum + 1;
+}
+
+}  // namespace kv

@@ -1,0 +1,116 @@
+// A program is the value of Verb::view and Verb::update. It takes effect at one moment. There are
+// two kinds:
+// - Requests of Redis's and memcached's clients, as their words. The store executes them in order
+//   (builtin/call.h), and formats their answers.
+// - Questions and writes, for what runs at a front door: scripts (common/commands/fetched_items.h).
+//   The writes happen only if the guarding questions still have the same answers.
+//
+// A guarded program can lose to faster writers again and again. So it may ask for its turn: when it
+// fails, it marks its keys for turn_ms. Younger programs that would write them fail meanwhile.
+//
+// docs/PROTOCOL.md has the bytes.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "common/core/bytes.h"
+#include "common/kv/command.h"
+#include "common/kv/items.h"
+
+namespace kv {
+
+/// Of one request, or of the questions and writes of one program.
+inline constexpr std::size_t program_bytes_max = batch_bytes_max;
+inline constexpr std::uint64_t turn_ms = 1000;
+inline constexpr std::size_t turn_keys_max = 32;
+
+/// Why a replica of phase 3 aborts a forwarded program. Send it again with Attempt::stays.
+inline constexpr const char* why_answer_is_long = "its answer is too long to be forwarded";
+
+/// What the front door knows about earlier attempts of a program.
+struct Attempt {
+  std::uint64_t since_ms = 0;    // the store's time at its first failure; 0: none
+  std::uint64_t id = 0;          // of its turn
+  std::vector<Bytes> turn_keys;  // stored keys: it marks them if it fails, else it frees them
+  bool ignores_turns = false;
+  bool stays = false;  // the replica that is asked executes it
+};
+
+/// As a request's first byte: how its words are read, and its answers written.
+enum class Dialect : std::uint8_t { memcache, resp2 = 2, resp3 };
+
+struct WatchedKey {
+  ByteView key;               // stored
+  std::uint64_t version = 0;  // see Found
+};
+
+/// One command, or those of a MULTI.
+struct Request {
+  Dialect dialect = Dialect::resp2;
+  unsigned database = 0;
+  std::uint64_t seed = 0;  // for RANDOMKEY
+  bool is_multi = false;
+  std::vector<WatchedKey> watched;
+  ByteView commands;  // see append_words(). memcached's data is its last word
+};
+
+struct Question {
+  enum class Kind : std::uint8_t {
+    key,        // `text` is a stored key. Its answer: the version as a varint, the stored value
+    short_key,  // the same, but a long value gives no answer
+    list,       // `text` is a Scan. Its answer: a page
+    totals,     // its answer: the numbers of Totals
+  };
+  static constexpr std::size_t short_bytes_max = 16 * 1024;
+
+  Kind kind = Kind::key;
+  ByteView text;
+  /// Not 0: it is a guard. The answer had this version, and comes again only if it has changed.
+  std::uint64_t version = 0;
+};
+
+struct Program {
+  Attempt attempt;
+  bool is_guarded = false;
+  ByteView requests;  // each with its length
+  std::vector<Question> questions;
+  Changes changes;  // only `flushed`, and the keys and values of `writes`
+};
+
+/// The value of a program's reply.
+struct ProgramReply {
+  std::uint64_t now_ms = 0;
+  /// How many requests were executed: at least one, unless it is another program's turn. The store
+  /// stops early after long values. For a guarded program: 1 if its writes happened.
+  std::uint64_t done = 0;
+  /// The answers of the requests. Or for each question a string, which is empty if it has no new
+  /// answer; none at all if the guards held and there were writes.
+  ByteView answers;
+};
+
+void append_words(Bytes& out, std::span<const ByteView> words);
+/// Takes one command from the front. False at the end, or if it is damaged.
+bool read_words(ByteView& commands, std::vector<ByteView>& words);
+
+/// Appends everything except `request.commands`, which follow it.
+void begin_request(Bytes& out, const Request& request);
+/// Sets every field. False if it is damaged.
+bool read_request(ByteView bytes, Request& request);
+
+void append_program(Bytes& out, const Program& program);
+/// Its views point into `bytes`.
+std::optional<Program> program_of(ByteView bytes);
+/// Only the attempt.
+std::optional<Attempt> attempt_of(ByteView bytes);
+
+void append_reply(Bytes& out, const ProgramReply& reply);
+std::optional<ProgramReply> program_reply_of(ByteView bytes);
+
+/// The version of a page: a hash that is never 0 and does not depend on the order of its keys.
+std::uint64_t version_of(const ScanPage& page);
+
+}  // namespace kv

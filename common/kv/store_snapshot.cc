@@ -1,0 +1,139 @@
+// The store's snapshots. A piece is a sequence of keys and values, each with its length. A 0 in the
+// place of a key is followed by the revision of the next entries, which is oldest_revision before
+// that. After 0 0 comes the store's own state, with its length: time, revision, erasures.
+#include <algorithm>
+#include <utility>
+
+#include "common/core/varint.h"
+#include "common/kv/store.h"
+
+namespace kv {
+
+void Store::begin_snapshot(std::size_t place) {
+  Image& image = images_[place];
+  image = {.open = true, .number = image.number + 1, .saved = {}, .state = {}};
+  any_snapshot_open_ = true;
+  if (revision_ > oldest_revision) {
+    Bytes state;
+    write_varint(state, time_ms_);
+    write_varint(state, revision_);
+    erasures_.encode_to(state);
+    image.state.assign(2, '\0');
+    write_string(image.state, state);
+  }
+}
+
+void Store::end_snapshot(std::size_t place) {
+  images_[place].saved.clear();
+  images_[place].open = false;
+  any_snapshot_open_ = std::ranges::any_of(images_, &Image::open);
+}
+
+bool Store::next_snapshot_piece(Bytes& out, std::size_t bytes_max, std::size_t place) {
+  out.clear();
+  Image& image = images_[place];
+  if (!image.open) {
+    return false;
+  }
+  out += std::exchange(image.state, {});
+  for (Revision revision = oldest_revision;;) {
+    if (image.saved.empty() && !save_next(place)) {
+      if (image.cursor_at_end) {
+        end_snapshot(place);
+      }
+      return image.open || !out.empty();
+    }
+    auto& [segment, next] = image.saved.front();
+    for (Segment::Slot slot = segment->occupied_from(next); slot != Segment::nowhere;
+         slot = segment->occupied_from(slot + 1)) {
+      const ByteView key = segment->key_at(slot);
+      const ByteView value = segment->value_at(slot);
+      if (!out.empty() &&
+          out.size() + key.size() + value.size() + 2 * varint_bytes_max > bytes_max) {
+        next = slot;
+        return true;
+      }
+      if (const Revision own = segment->revision_at(slot); std::exchange(revision, own) != own) {
+        out.push_back(0);
+        write_varint(out, own);
+      }
+      write_string(out, key);
+      write_string(out, value);
+    }
+    image.saved.pop_front();
+  }
+}
+
+bool Store::restore_piece(ByteView piece) {
+  for (Revision revision = oldest_revision; !piece.empty();) {
+    const std::optional<ByteView> key = read_string(piece);
+    if (key && key->empty()) {
+      revision = read_varint(piece).value_or(0);
+      if (revision == 0 && !restore_state(read_string(piece).value_or(""))) {
+        return false;
+      }
+      revision = std::max(revision, oldest_revision);
+      continue;
+    }
+    const std::optional<ByteView> value = key ? read_string(piece) : std::nullopt;
+    if (!value || !is_valid_entry(*key, *value)) {
+      return false;
+    }
+    write(hashed(*key), *value, revision);
+  }
+  return true;
+}
+
+bool Store::restore_state(ByteView state) {
+  const std::optional<std::uint64_t> time_ms = read_varint(state);
+  const std::optional<Revision> revision = time_ms ? read_varint(state) : std::nullopt;
+  if (!revision) {
+    return false;
+  }
+  time_ms_ = *time_ms;
+  see_revision(*revision);
+  return erasures_.decode(state);
+}
+
+/// Called before every change of a segment: open snapshots keep its old content.
+void Store::before_change(Segment& segment) {
+  if (any_snapshot_open_) [[unlikely]] {
+    for (std::size_t place = 0; place < images_.size(); ++place) {
+      save(segment, place);
+    }
+  }
+}
+
+/// Does nothing if the snapshot has that segment already.
+void Store::save(Segment& segment, std::size_t place) {
+  Image& image = images_[place];
+  if (!image.open || segment.images[place] == image.number) {
+    return;
+  }
+  segment.images[place] = image.number;
+  if (segment.items() > 0) {
+    auto copy = std::make_unique<Segment>(segment.depth(), segment_bytes_);
+    segment.copy_all(*copy);
+    image.saved.push_back({std::move(copy), 0});
+  }
+}
+
+/// Saves the next segment that is not saved yet. False at the end, or after a long search.
+bool Store::save_next(std::size_t place) {
+  Image& image = images_[place];
+  for (std::size_t passed = 0; passed < segments_passed_max && !image.cursor_at_end; ++passed) {
+    Segment& segment = segment_of(image.cursor);
+    const unsigned depth = segment.depth();
+    // The next segment begins where this one's hashes end. After the last one, this is 0 again.
+    const std::uint64_t width = depth == 0 ? 0 : std::uint64_t{1} << (64 - depth);
+    image.cursor = (image.cursor & ~(width - 1)) + width;
+    image.cursor_at_end = image.cursor == 0;
+    save(segment, place);
+    if (!image.saved.empty()) {
+      return true;
+    }
+  }
+  return false;
+}
+
+}  // namespace kv

@@ -1,0 +1,31 @@
+// Further clients of a run, which the simulator does not know: common/commands_sim. They share the
+// faults of the scenario's own clients, and must leave their keys alone.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "common/sim/scenario.h"
+#include "common/sim/world.h"
+
+namespace kv::sim {
+
+/// The client of their requests, and the target of their events.
+inline constexpr std::uint32_t guest_client = 0x7fffff;
+
+class Guests {
+ public:
+  Guests() = default;
+  Guests(const Guests&) = delete;
+  Guests& operator=(const Guests&) = delete;
+  virtual ~Guests() = default;
+
+  /// Before the first event. Both live until judge() has returned.
+  virtual void start(World& world, const Scenario& scenario) = 0;
+  /// EventKind::answer, or an EventKind::issue that they have planned.
+  virtual void handle(const Event& event) = 0;
+  /// At the end of the run.
+  virtual std::optional<Violation> judge() = 0;
+};
+
+}  // namespace kv::sim

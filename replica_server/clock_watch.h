@@ -1,0 +1,46 @@
+// A replica's ClusterClock with the machine's own clocks. It warns when this machine's time of day
+// differs from the cluster's.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <mutex>
+#include <vector>
+
+#include "common/kv/cluster_clock.h"
+#include "common/kv/members.h"
+#include "replica_server/peer_options.h"
+
+namespace kv::rpc {
+
+/// Thread-safe.
+class ClockWatch {
+ public:
+  static constexpr Duration skew_warned = std::chrono::seconds{1};
+  static constexpr Duration warn_every = std::chrono::minutes{1};
+
+  ClockWatch(NodeId self, std::uint64_t memory_max, PeerNotice notice)
+      : self_(self), memory_max_(memory_max), notice_(std::move(notice)) {}
+
+  ClockReport report() const;
+  void hear(NodeId node, const ClockReport& report);
+  void set_members(std::vector<NodeId> members);
+  /// An empty list changes nothing.
+  void set_members(const MemberList& list);
+
+  Stamp stamp();
+  /// How far this machine's clock is ahead of the cluster's; 0 if that is not known.
+  Duration skew();
+
+ private:
+  Instant read_own_locked();
+
+  const NodeId self_;
+  const std::uint64_t memory_max_;
+  const PeerNotice notice_;
+  std::mutex mutex_;  // guards all below
+  ClusterClock clock_;
+  Instant warn_at_{};
+};
+
+}  // namespace kv::rpc
