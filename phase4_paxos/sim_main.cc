@@ -25,6 +25,20 @@ std::vector<sim::RareBranch> rare_branches() {
   });
 }
 
+paxos::AcceptorMemory acceptor_memory_of(const std::string& name) {
+  return name == "durable"    ? paxos::AcceptorMemory::durable
+         : name == "diskless" ? paxos::AcceptorMemory::diskless
+         : name == "amnesia"  ? paxos::AcceptorMemory::amnesia
+                              : paxos::AcceptorMemory::ask_majority;
+}
+
+void make_hasty(paxos::PaxosOptions& paxos) {
+  paxos.election_min = std::chrono::milliseconds{20};
+  paxos.election_max = std::chrono::milliseconds{90};
+  paxos.beat_every = std::chrono::milliseconds{16};
+  paxos.resend_after = std::chrono::milliseconds{10};
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -59,25 +73,15 @@ int main(int argc, char** argv) {
   }
   options.program += commands ? " --commands" : "";
   paxos::PaxosOptions paxos = paxos::simulated_options();
-  paxos.acceptor = memory == "durable"    ? paxos::AcceptorMemory::durable
-                   : memory == "diskless" ? paxos::AcceptorMemory::diskless
-                   : memory == "amnesia"  ? paxos::AcceptorMemory::amnesia
-                                          : paxos::AcceptorMemory::ask_majority;
+  paxos.acceptor = acceptor_memory_of(memory);
   paxos.watch_durability = paxos.acceptor == paxos::AcceptorMemory::durable;
-  if (leader == "none") {
-    paxos.leadership = paxos::Leadership::none;
-    options.program += " --leader none";
-  }
-  if (reads == "lease") {
-    paxos.reads = paxos::ReadsBy::lease;
-    options.program += " --reads lease";
-  }
+  paxos.leadership = leader == "none" ? paxos::Leadership::none : paxos.leadership;
+  options.program += leader == "none" ? " --leader none" : "";
+  paxos.reads = reads == "lease" ? paxos::ReadsBy::lease : paxos.reads;
+  options.program += reads == "lease" ? " --reads lease" : "";
   options.program += operated ? " --operated" : "";
   if (hasty) {
-    paxos.election_min = std::chrono::milliseconds{20};
-    paxos.election_max = std::chrono::milliseconds{90};
-    paxos.beat_every = std::chrono::milliseconds{16};
-    paxos.resend_after = std::chrono::milliseconds{10};
+    make_hasty(paxos);
     options.program += " --hasty";
   }
   options.program += apart ? " --apart" : "";
