@@ -196,8 +196,8 @@ constexpr std::array<MemcacheCommand, 15> classic_commands{{
 }};
 
 const MemcacheCommand* classic_command(ByteView name) {
-  const auto* const found = std::ranges::find(classic_commands, name, &MemcacheCommand::name);
-  return found == classic_commands.end() ? nullptr : found;
+  const auto found = std::ranges::find(classic_commands, name, &MemcacheCommand::name);
+  return found == classic_commands.end() ? nullptr : &*found;
 }
 
 bool names_many_keys(ByteView name) {
