@@ -21,7 +21,8 @@ class CommandConnection final : public Connection, private commands::Owner {
   State feed(ByteView bytes, Bytes& out) override;
   void end_input() override { conversation_->end_input(); }
   void close_input() override { conversation_->close_input(); }
-  bool quiet() const override { return conversation_->quiet(); }
+  /// Requests that are only queued need a turn, and no answer will cause one.
+  bool quiet() const override { return conversation_->unanswered() == 0; }
   std::size_t parked_bytes() const override { return 0; }
   std::size_t held_bytes() const override { return conversation_->held_bytes(); }
   std::string_view why_over() const override { return conversation_->ending(); }
