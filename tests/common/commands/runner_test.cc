@@ -80,6 +80,7 @@ BOOST_AUTO_TEST_CASE(a_key_that_comes_after_keys_was_read_makes_the_script_run_a
   const std::string take =
       "EVAL \"if #redis.call('keys', 'seat:*') > 0 then return 0 end "
       "return redis.call('incr', KEYS[1])\" 1 seat:";
+  world.talk.ask(take + "0\nDEL seat:0\n");  // else both store the script, which is a conflict too
   world.talk.send(take + "1\n");
   world.other.send(take + "2\n");
   world.store.answer_all();
