@@ -207,7 +207,7 @@ struct Command {
     visit("expected", self.expected);
     visit("guards", self.guards);
     visit("writes", self.writes);
-    if (!ends_here(self, self.stamp.now_ms == 0)) {
+    if (!ends_here(self, self.stamp == Stamp{} && self.lives_ms == 0 && !self.wants_revision)) {
       visit("now_ms", self.stamp.now_ms);
       visit("memory_max", self.stamp.memory_max);
       visit("lives_ms", self.lives_ms);

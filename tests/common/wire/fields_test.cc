@@ -72,6 +72,13 @@ BOOST_AUTO_TEST_CASE(what_was_written_is_read_again) {
   BOOST_TEST((wire::decode<Command>(wire::encode(command)) == command));
 }
 
+BOOST_AUTO_TEST_CASE(a_command_without_a_time_keeps_its_other_new_fields) {
+  for (const Command& command : {Command{.lives_ms = 1}, Command{.wants_revision = true},
+                                 Command{.stamp = {.memory_max = 1}}}) {
+    BOOST_TEST((wire::decode<Command>(wire::encode(command)) == command));
+  }
+}
+
 BOOST_AUTO_TEST_CASE(a_number_takes_as_few_bytes_as_it_needs) {
   BOOST_TEST(wire::encode(Older{.number = 127, .text = ""}) == std::string("\x7f\0", 2));
   BOOST_TEST(wire::encode(Older{.number = 128, .text = "a"}) == std::string("\x80\x01\x01"
