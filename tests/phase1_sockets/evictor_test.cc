@@ -85,7 +85,7 @@ BOOST_AUTO_TEST_CASE(a_cache_evicts_what_nobody_has_used_for_long) {
 }
 
 BOOST_AUTO_TEST_CASE(a_small_cache_of_many_shards_keeps_the_key_that_is_always_read) {
-  ShardedStore store;
+  ShardedStore store{60};  // an eviction locks them all, and TSan follows at most 64 locks
   ShardedStoreService service{store, INT64_MAX};
   Evictor cache{service, 100'000, [&store] { return store.used_bytes(); }};
   ReplyView reply;
