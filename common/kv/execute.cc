@@ -185,7 +185,8 @@ std::uint64_t run_requests(Transaction& items, const Program& program, Bytes& an
     items.begin(budget, request.database, request.seed);
     answer.clear();
     commands::run_request(request, items, words, answer);
-    if (!budget.is_refused() && is_out_of_turn(items, program.attempt)) {
+    if (items.has_listed_after_writes() ||
+        (!budget.is_refused() && is_out_of_turn(items, program.attempt))) {
       items.take_back();
       break;
     }

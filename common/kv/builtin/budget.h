@@ -24,6 +24,8 @@ class Budget {
   /// Of the keys that it names, and the values that it wants to write.
   static constexpr std::size_t held_bytes_max = 32 * 1024 * 1024;
   static constexpr std::size_t answer_bytes_max = 32 * 1024 * 1024;
+  /// So many are copied for one unit of work.
+  static constexpr std::size_t bytes_in_work = 16;
   /// spend() reads the clock after this much work, which takes some milliseconds at most.
   static constexpr std::size_t work_between_looks = 1 << 20;
 
@@ -44,7 +46,7 @@ class Budget {
   // Each of these returns false if the request is refused, now or earlier.
 
   /// Call it in every loop that is not linear in the request. A unit of `work` is a few
-  /// nanoseconds: one byte of a pattern, or 16 bytes that are copied.
+  /// nanoseconds, for example one byte of a pattern.
   bool spend(std::size_t work) {
     work_ += work;
     return work_ < work_between_looks ? !is_refused() : look();

@@ -11,7 +11,6 @@ namespace {
 
 // See Budget::spend().
 constexpr std::size_t work_of_a_key = 32;
-constexpr std::size_t bytes_in_work = 16;
 
 constexpr const char* why_key_is_long = "key: up to 4096 bytes";
 constexpr const char* why_value_is_long = "value: up to 1048576 bytes";
@@ -40,6 +39,7 @@ void Transaction::begin(Budget& budget, unsigned database, std::uint64_t seed) {
   database_ = database;
   random_ = seed;
   flushed_before_ = flushed_;
+  has_listed_ = false;
 }
 
 bool Transaction::end() {
@@ -147,14 +147,14 @@ Found Transaction::find(ByteView key) {
   }
   const std::size_t bytes = found.stored.value_or("").size();
   touched_bytes_ += bytes;
-  budget_->spend(work_of_a_key + (key.size() + bytes) / bytes_in_work);
+  budget_->spend(work_of_a_key + (key.size() + bytes) / Budget::bytes_in_work);
   return found;
 }
 
 void Transaction::write(ByteView key, std::optional<Bytes> stored) {
   const std::size_t bytes = key.size() + (stored ? stored->size() : 0);
   touched_bytes_ += bytes;
-  if (budget_->spend(work_of_a_key + bytes / bytes_in_work)) {
+  if (budget_->spend(work_of_a_key + bytes / Budget::bytes_in_work)) {
     set(key, {.stored = std::move(stored), .revision = revision()});
   }
 }
@@ -280,19 +280,31 @@ Listing Transaction::list_stored(Scan scan) {
   return listing;
 }
 
+/// Whether the store shows this key in one of the scan's pages, if the pattern fits.
+bool Transaction::was_listed(const Scan& scan, ByteView key) {
+  const std::optional<ByteView> before = stored_before(key);
+  return before && !has_expired(*before) && scan.wants(*before);
+}
+
+/// A key keeps its page when it changes. The first page has all new keys.
 ScanPage Transaction::list(Scan scan) {
   scan.database = database_;
+  has_listed_ = true;
   listing_ = (flushed_ >> database_ & 1) != 0 ? Listing{} : list_stored(scan);
   ScanPage page{.next = listing_.next, .items = listing_.items, .keys = {}};
+  const auto is_wanted = [&scan](const Entry& own) {
+    return own.stored && scan.wants(*own.stored);
+  };
   for (ByteView rest = listing_.keys; const std::optional<ByteView> key = read_string(rest);) {
-    if (entries_.empty() || !entries_.contains(item_key(database_, *key, key_buffer_))) {
+    const auto own = entries_.find(item_key(database_, *key, key_buffer_));
+    if (own == entries_.end() || is_wanted(own->second)) {
       page.keys.push_back(*key);
     }
   }
   budget_->spend(page.keys.size() + work_of_a_key * entries_.size());
-  for (const auto& [key, entry] : entries_) {  // the first page has all keys that were put
-    if (scan.from == 0 && scan.keys_most > 0 && entry.stored && is_item_of(key, database_) &&
-        scan.wants(*entry.stored) && matches_glob(scan.pattern, parts_of(key).name, *budget_)) {
+  for (const auto& [key, entry] : entries_) {
+    if (scan.from == 0 && scan.keys_most > 0 && is_item_of(key, database_) && is_wanted(entry) &&
+        matches_glob(scan.pattern, parts_of(key).name, *budget_) && !was_listed(scan, key)) {
       page.keys.push_back(parts_of(key).name);
     }
   }
@@ -303,9 +315,8 @@ std::uint64_t Transaction::size() {
   std::uint64_t count = list({.keys_most = 0}).items;
   for (const auto& [key, entry] : entries_) {
     if (is_item_of(key, database_)) {
-      const std::optional<ByteView> before = stored_before(key);
       count += entry.stored ? 1 : 0;
-      count -= before && !has_expired(*before) ? 1 : 0;
+      count -= was_listed({}, key) ? 1 : 0;
     }
   }
   return count;

@@ -45,6 +45,9 @@ class Transaction {
   std::vector<Bytes> written_keys() const;
   /// How much all requests have read and written. It is the same at all replicas.
   std::uint64_t touched_bytes() const { return touched_bytes_; }
+  /// This request has listed keys that an earlier one may have changed. Then their order and pages
+  /// are not those that it would get alone.
+  bool has_listed_after_writes() const { return has_listed_ && revision_ > basis_.revision; }
   /// The time or an item was needed and is not known. So nothing of this transaction counts.
   bool misses() const { return lacks_time_ || items_.misses(); }
 
@@ -108,6 +111,7 @@ class Transaction {
   std::optional<ByteView> stored_key(ByteView key);
   std::optional<ByteView> stored_before(ByteView key);
   bool has_expired(ByteView stored);
+  bool was_listed(const Scan& scan, ByteView key);
   Entries::iterator set(ByteView key, Entry entry);
   std::int64_t growth();
 
@@ -129,6 +133,7 @@ class Transaction {
   std::vector<Undo> undo_;
   std::uint32_t flushed_before_ = 0;
   bool is_wide_ = false;  // it has changed keys without naming them
+  bool has_listed_ = false;
 
   Bytes key_buffer_;
   Listing listing_;

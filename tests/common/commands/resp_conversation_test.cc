@@ -298,6 +298,27 @@ BOOST_AUTO_TEST_CASE(lists_and_counts_of_keys_show_the_changes_of_their_transact
          "*6,:2,+OK,*1,$1,c,*2,$1,0,*1,$1,c,:1,$1,c,"}});
 }
 
+BOOST_AUTO_TEST_CASE(a_key_stays_in_its_page_of_a_scan_when_the_same_transaction_writes_it) {
+  World world;
+  std::string set_all = "MSET";
+  for (int i = 0; i < 30; ++i) {
+    set_all += " k" + std::to_string(i) + " v";
+  }
+  const std::string first_page = world.talk.ask(set_all + "\nSCAN 0\n");
+  const std::size_t cursor = first_page.find('\n', first_page.find('$')) + 1;
+  const std::string next = first_page.substr(cursor, first_page.find('\r', cursor) - cursor);
+  BOOST_REQUIRE(next != "0");
+  for (const std::string& scan : {std::string{"SCAN 0\n"}, "SCAN " + next + "\n"}) {
+    const std::string page = world.talk.ask(scan);
+    BOOST_TEST(world.talk.ask("MULTI\n" + set_all + "\n" + scan + "EXEC\n").ends_with(page));
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_pipeline_lists_keys_as_single_commands_do) {
+  const std::string pipeline = "MSET a 1 b 1 c 1 d 1 e 1\nSCAN 0 COUNT 2\nSET f 1\nKEYS *\n";
+  BOOST_TEST(World{true}.talk.ask(pipeline) == World{false}.talk.ask(pipeline));
+}
+
 BOOST_AUTO_TEST_CASE(exec_does_nothing_if_a_watched_key_was_changed) {
   for (const bool late : {false, true}) {
     World world{late};
