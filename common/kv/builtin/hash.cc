@@ -15,10 +15,6 @@ std::uint32_t hash_of_name(ByteView name) {
   return static_cast<std::uint32_t>(hash_of(name));
 }
 
-std::uint64_t string_bytes(ByteView text) {
-  return text.size() + (std::bit_width(text.size() | 1) + 6) / 7;
-}
-
 /// In this order of the hashes, each page is one range, and stays within it when it splits.
 std::uint32_t reversed(std::uint32_t bits) {
   std::uint32_t result = 0;
@@ -28,28 +24,40 @@ std::uint32_t reversed(std::uint32_t bits) {
   return result;
 }
 
-Hash::Fields fields_of(ByteView page) {
-  constexpr std::size_t usual = 64;
-  Hash::Fields fields;
-  fields.reserve(std::min(usual, page.size() / 2) + 1);
+void add_fields(ByteView page, Hash::Fields& fields) {
   while (const auto name = read_string(page)) {
     fields.emplace_back(*name, read_string(page).value_or(""));
   }
+}
+
+Hash::Fields fields_of(ByteView page) {
+  Hash::Fields fields;
+  add_fields(page, fields);
   return fields;
 }
 
-Bytes page_with(const Hash::Fields& fields) {
-  Bytes page;
-  page.reserve(fields.empty() ? 0 : 2 * Hash::page_bytes);
-  for (const auto& [name, value] : fields) {
-    write_string(page, name);
-    write_string(page, value);
-  }
-  return page;
+void write_field(Bytes& page, const Field& field) {
+  write_string(page, field.first);
+  write_string(page, field.second);
 }
 
-Hash::Fields::iterator place_of(Hash::Fields& fields, ByteView name) {
-  return std::ranges::lower_bound(fields, name, {}, &Field::first);
+/// Where a field is in its page, or where it belongs.
+struct Place {
+  std::size_t offset = 0;
+  std::size_t bytes = 0;  // 0: it is absent
+  ByteView value;
+};
+
+Place place_of(ByteView page, ByteView name) {
+  for (ByteView rest = page; !rest.empty();) {
+    const std::size_t offset = page.size() - rest.size();
+    const int order = read_string(rest).value_or(name).compare(name);
+    const ByteView value = read_string(rest).value_or("");
+    if (order >= 0) {
+      return {offset, order == 0 ? page.size() - rest.size() - offset : 0, value};
+    }
+  }
+  return {.offset = page.size(), .value = {}};
 }
 
 }  // namespace
@@ -58,7 +66,8 @@ Hash::Hash(Transaction& items, ByteView key)
     : items_(items), key_(key), item_(items.get(key).value_or(Item{})) {
   if (item_.pages == 0) {
     bytes_ = item_.value.size();
-    size_ = loaded_.emplace(0, Page{fields_of(item_.value)}).first->second.fields.size();
+    size_ = fields_of(item_.value).size();
+    loaded_[0].stored = item_.value;
     return;
   }
   ByteView totals = item_.value;
@@ -75,9 +84,9 @@ std::uint32_t Hash::number_of(std::uint32_t hash) const {
 Hash::Page& Hash::page_at(std::uint32_t number) {
   const auto [place, is_new] = loaded_.try_emplace(number);
   if (is_new) {
-    place->second.fields = fields_of(items_.page(key_, number));
+    place->second.stored = items_.page(key_, number);
   }
-  items_.budget().spend(place->second.fields.size());
+  items_.budget().spend(place->second.content().size() / Budget::bytes_in_work);
   return place->second;
 }
 
@@ -88,17 +97,14 @@ Hash::Page& Hash::page_of(ByteView name) {
 // --- reading -------------------------------------------------------------------------------------
 
 std::optional<ByteView> Hash::find(ByteView name) {
-  Fields& fields = page_of(name).fields;
-  const auto place = place_of(fields, name);
-  return place != fields.end() && place->first == name ? std::optional{place->second}
-                                                       : std::nullopt;
+  const Place place = place_of(page_of(name).content(), name);
+  return place.bytes != 0 ? std::optional{place.value} : std::nullopt;
 }
 
 Hash::Fields Hash::fields() {
   Fields all;
   for (std::uint32_t number = 0; number < pages_ && items_.budget().answer(bytes_); ++number) {
-    const Fields& some = page_at(number).fields;
-    all.insert(all.end(), some.begin(), some.end());
+    add_fields(page_at(number).content(), all);
   }
   std::ranges::sort(all, {}, &Field::first);
   return all;
@@ -109,7 +115,7 @@ std::uint64_t Hash::scan(std::uint64_t cursor, std::uint64_t count, Fields& foun
   constexpr int pages_max = 64;
   for (int i = 0; i < pages_max && cursor < end && found.size() < count; ++i) {
     const std::uint32_t number = number_of(reversed(static_cast<std::uint32_t>(cursor)));
-    for (const Field& field : page_at(number).fields) {
+    for (const Field& field : fields_of(page_at(number).content())) {
       if (reversed(hash_of_name(field.first)) >= cursor) {
         found.push_back(field);
       }
@@ -128,61 +134,67 @@ bool Hash::set(ByteView name, ByteView value) {
   if (name.size() > value_bytes_max || value.size() > value_bytes_max) {
     return items_.budget().refuse("a field's name and its value: up to 1048576 bytes each");
   }
-  Page& page = page_of(name);
-  auto place = place_of(page.fields, name);
-  const bool is_new = place == page.fields.end() || place->first != name;
-  if (is_new) {
-    place = page.fields.emplace(place, name, ByteView{});
-    bytes_ += string_bytes(name) + string_bytes({});
-    ++size_;
-  }
-  bytes_ += string_bytes(value) - string_bytes(place->second);
-  place->second = value;
-  page.has_changed = true;
+  Bytes field;
+  write_field(field, {name, value});
+  Bytes& page = page_of(name).edit();
+  const Place place = place_of(page, name);
+  page.replace(place.offset, place.bytes, field);
+  bytes_ += field.size() - place.bytes;
+  size_ += place.bytes == 0 ? 1 : 0;
   if (bytes_ > bytes_max) {
     return items_.budget().refuse("a hash takes up to 512 MiB");
   }
   balance();
-  return is_new;
+  return place.bytes == 0;
 }
 
 bool Hash::erase(ByteView name) {
   Page& page = page_of(name);
-  const auto place = place_of(page.fields, name);
-  if (place == page.fields.end() || place->first != name) {
+  const Place place = place_of(page.content(), name);
+  if (place.bytes == 0) {
     return false;
   }
-  bytes_ -= string_bytes(name) + string_bytes(place->second);
+  page.edit().erase(place.offset, place.bytes);
+  bytes_ -= place.bytes;
   --size_;
-  page.fields.erase(place);
-  page.has_changed = true;
   return true;
+}
+
+void Hash::split() {
+  Page& from = page_at(pages_ - std::bit_floor(pages_));
+  Bytes& moved = loaded_[pages_++].changed.emplace();
+  Bytes kept;
+  for (const Field& field : fields_of(from.content())) {
+    write_field(number_of(hash_of_name(field.first)) == pages_ - 1 ? moved : kept, field);
+  }
+  if (!moved.empty()) {
+    from.changed = std::move(kept);
+  }
+}
+
+void Hash::merge() {
+  Fields fields = fields_of(page_at(--pages_).content());
+  if (!fields.empty()) {
+    Page& to = page_at(pages_ - std::bit_floor(pages_));
+    add_fields(to.content(), fields);
+    std::ranges::sort(fields, {}, &Field::first);
+    Bytes both;
+    for (const Field& field : fields) {
+      write_field(both, field);
+    }
+    to.changed = std::move(both);
+  }
+  loaded_.erase(pages_);
 }
 
 /// Splits or merges until the pages have their usual size. It merges late, so that a hash near a
 /// limit does not do both again and again.
 void Hash::balance() {
   while (bytes_ > pages_ * page_bytes && !items_.has_failed() && !items_.misses()) {
-    Page& from = page_at(pages_ - std::bit_floor(pages_));
-    Page& to = loaded_[pages_++] = {.fields = {}, .has_changed = true};
-    std::erase_if(from.fields, [&](const Field& field) {
-      const bool moves = number_of(hash_of_name(field.first)) == pages_ - 1;
-      if (moves) {
-        to.fields.push_back(field);
-      }
-      return moves;
-    });
-    from.has_changed = from.has_changed || !to.fields.empty();
+    split();
   }
   while (bytes_ < (pages_ - 1) * page_bytes / 4) {
-    const Fields moved = std::move(page_at(pages_ - 1).fields);
-    loaded_.erase(--pages_);
-    if (!moved.empty()) {
-      Page& to = page_at(pages_ - std::bit_floor(pages_));
-      to.fields.insert(to.fields.end(), moved.begin(), moved.end());
-      std::ranges::sort(to.fields, {}, &Field::first);
-      to.has_changed = true;
-    }
+    merge();
   }
 }
 
@@ -191,25 +203,20 @@ void Hash::write() {
     return items_.erase(key_);
   }
   balance();
-  Bytes value;
-  std::vector<std::pair<std::uint32_t, Bytes>> pages;  // first, because a write ends the views
-  if (pages_ == 1) {
-    value = page_with(page_at(0).fields);
-  } else {
-    write_varint(value, bytes_);
-    write_varint(value, size_);
-    for (const auto& [number, page] : loaded_) {
-      if (page.has_changed || item_.pages == 0) {
-        pages.emplace_back(number, page_with(page.fields));
-      }
-    }
+  if (pages_ > 1 && item_.pages == 0) {
+    page_at(0).edit();  // it leaves the item's value
   }
-  item_.value = value;
+  Bytes totals;
+  write_varint(totals, bytes_);
+  write_varint(totals, size_);
+  item_.value = pages_ == 1 ? page_at(0).content() : totals;
   item_.kind = ItemKind::hash;
   item_.pages = pages_ == 1 ? 0 : pages_;
   items_.put(key_, item_);
-  for (const auto& [number, content] : pages) {
-    items_.put_page(key_, number, content);
+  for (const auto& [number, page] : loaded_) {
+    if (page.changed && pages_ > 1) {
+      items_.put_page(key_, number, *page.changed);
+    }
   }
 }
 

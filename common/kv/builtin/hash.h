@@ -18,7 +18,8 @@
 
 namespace kv::commands {
 
-/// For one command. Names and values point into the transaction, and into what set() was given.
+/// For one command. Names and values point into the transaction. After a change they point into
+/// this object, and the next change ends them.
 class Hash {
  public:
   using Fields = std::vector<std::pair<ByteView, ByteView>>;
@@ -45,13 +46,18 @@ class Hash {
 
  private:
   struct Page {
-    Fields fields;
-    bool has_changed = false;
+    ByteView stored;
+    std::optional<Bytes> changed;
+
+    ByteView content() const { return changed ? *changed : stored; }
+    Bytes& edit() { return changed ? *changed : changed.emplace(stored); }
   };
 
   std::uint32_t number_of(std::uint32_t hash) const;
   Page& page_at(std::uint32_t number);
   Page& page_of(ByteView name);
+  void split();
+  void merge();
   void balance();
 
   Transaction& items_;
