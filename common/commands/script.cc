@@ -1,20 +1,27 @@
 #include "common/commands/script.h"
 
+#include <openssl/evp.h>
 #include <openssl/sha.h>
 
 #include <array>
 #include <deque>
+#include <memory>
 #include <utility>
 
+#include "common/core/check.h"
 #include "common/core/hash.h"
 #include "common/core/varint.h"
 
 namespace kv::commands {
 
 std::string sha1_of(ByteView text) {
+  // SHA1() looks the method up at each call, which takes longer than a short script.
+  static const std::unique_ptr<EVP_MD, void (*)(EVP_MD*)> method{
+      EVP_MD_fetch(nullptr, "SHA1", nullptr), EVP_MD_free};
   std::array<unsigned char, SHA_DIGEST_LENGTH> digest{};
-  SHA1(reinterpret_cast<const unsigned char*>(text.data()), text.size(), digest.data());
+  check(EVP_Digest(text.data(), text.size(), digest.data(), nullptr, method.get(), nullptr) == 1);
   std::string name;
+  name.reserve(2 * digest.size());
   for (const unsigned char byte : digest) {
     constexpr std::string_view digits = "0123456789abcdef";
     name.push_back(digits[byte >> 4]);
