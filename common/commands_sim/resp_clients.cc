@@ -123,15 +123,15 @@ void RespClients::start(sim::World& world, const sim::Scenario& scenario) {
   }
 }
 
-/// Rounds come in bursts that begin together, so that clients meet.
+/// Rounds come in bursts that begin together, and with the same kind of step, so that clients meet.
 void RespClients::begin_round(Client& client) {
   if (client.rounds_left-- == 0) {
     return;
   }
   const Duration grid = pause_max_ / 2;
-  const Duration pause =
-      client.rounds_left % 4 == 3 ? grid - world_->now().time_since_epoch() % grid : Duration{};
-  doors_->after(pause, [this, &client] {
+  const bool is_first = client.rounds_left % 4 == 3;
+  const Duration pause = is_first ? grid - world_->now().time_since_epoch() % grid : Duration{};
+  doors_->after(pause, [this, &client, is_first, grid] {
     if (random_->chance(0.15)) {
       return watch(client);
     }
@@ -139,10 +139,13 @@ void RespClients::begin_round(Client& client) {
                                &RespClients::script_step, &RespClients::script_step,
                                &RespClients::seat_step,   &RespClients::hash_step,
                                &RespClients::flag_step,   &RespClients::lock_step};
-    std::vector<Step> steps;
-    do {
+    const auto burst = static_cast<std::uint32_t>(world_->now().time_since_epoch() / grid);
+    const std::uint64_t first = is_first ? world_->random_for("burst", burst).below(kinds.size())
+                                         : random_->below(kinds.size());
+    std::vector<Step> steps{(this->*kinds[first])()};
+    while (random_->chance(0.4)) {
       steps.push_back((this->*kinds[random_->below(kinds.size())])());
-    } while (random_->chance(0.4));
+    }
     send(client, std::move(steps));
   });
 }
@@ -240,7 +243,7 @@ RespClients::Step RespClients::script_step() {
 }
 
 RespClients::Step RespClients::seat_step() {
-  const std::uint64_t kind = random_->below(4);
+  const std::uint64_t kind = random_->below(6);
   const std::size_t number = kind < 2 ? open({}) : open({"seats"});
   const std::string seat = "seat:" + token_of(number);
   if (kind == 0) {
