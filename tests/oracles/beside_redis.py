@@ -27,6 +27,7 @@ DIFFERENCES = {
     "values and hashes": [["setrange", "long", 2**20, "x"]],
     "size of one request": [["multi"], *(["set", key, "v" * 2**20] for key in range(5))],
     "`WATCH`": None,
+    "`DBSIZE`": None,
     "order": [["hset", "ordered", "b", 1, "a", 1], ["hkeys", "ordered"]],
     "two faults": [["set", "text", 1], ["hincrby", "text", "f", "x"]],
     "words of errors": [["script", "flush", "x"]],
