@@ -1,8 +1,30 @@
 #include "phase1_sockets/expiry_sweeper.h"
 
+#include <utility>
+
+#include "common/kv/program.h"
 #include "common/kv/scan.h"
 
 namespace kv::sockets {
+namespace {
+
+Command erasure_of(const ScanPage& due) {
+  Command command{.verb = Verb::expire};
+  for (const ByteView key : due.keys) {
+    command.writes.push_back({.key = Bytes{key}, .value = {}, .erase = true});
+  }
+  return command;
+}
+
+/// A program that lists keys erases all expired items.
+Command erasure_of_all() {
+  const Bytes scan = command_of({.keys_most = 1}).value;
+  Command command{.verb = Verb::update};
+  append_program(command.value, {.is_guarded = true, .questions = {{Question::Kind::list, scan}}});
+  return command;
+}
+
+}  // namespace
 
 ExpirySweeper::ExpirySweeper(EventLoop& loop, Service& items, Pace pace)
     : items_(items),
@@ -35,13 +57,12 @@ void ExpirySweeper::erase(const Reply& page) {
   const std::optional<ScanPage> due = page_of(page.value);
   is_store_full_ = due ? due->is_full : is_store_full_.load();
   if (!due || due->keys.empty()) {
+    expiring_before_ = UINT64_MAX;
     return alarm_.arm(pace_.pause);
   }
-  Command command{.verb = Verb::expire};
-  for (const ByteView key : due->keys) {
-    command.writes.push_back({.key = Bytes{key}, .value = {}, .erase = true});
-  }
-  items_.submit(command, [this](const Reply& reply) { erasures_.put(reply.status); });
+  const bool falls_behind = due->items > std::exchange(expiring_before_, due->items);
+  items_.submit(falls_behind ? erasure_of_all() : erasure_of(*due),
+                [this](const Reply& reply) { erasures_.put(reply.status); });
 }
 
 }  // namespace kv::sockets

@@ -2,10 +2,14 @@
 //
 // It asks the store's index for a page of them, has those erased, and asks again until none is
 // left. Then it pauses. All replicas of a cluster do this; the second one finds nothing.
+//
+// In phase 3 writes erase no other keys, so many writers can add more than a page meanwhile. Then
+// it has all expired items erased at once, which locks the whole store.
 #pragma once
 
 #include <atomic>
 #include <chrono>
+#include <cstdint>
 
 #include "common/core/time.h"
 #include "common/kv/service.h"
@@ -37,6 +41,7 @@ class ExpirySweeper {
 
   Service& items_;
   const Pace pace_;
+  std::uint64_t expiring_before_ = UINT64_MAX;  // at the last page, unless it has paused since
   bool stopped_ = false;
   std::atomic<bool> is_store_full_{false};
   Inbox<Reply> pages_;

@@ -1,6 +1,7 @@
 #include "common/kv/execute.h"
 
 #include <algorithm>
+#include <numeric>
 
 #include "common/core/varint.h"
 #include "common/kv/builtin/request.h"
@@ -285,8 +286,11 @@ Reply run_scan(const Command& command, Items& items, const Basis& basis) {
   Listing listing;
   items.list(scan, budget, listing);
   const Totals totals = items.totals();
+  const std::uint64_t count = scan.which == Scan::Which::due
+                                  ? std::reduce(totals.expiring.begin(), totals.expiring.end())
+                                  : totals.items();
   Reply reply;
-  begin_page(reply.value, listing.next, totals.items(), totals.memory_bytes, basis.is_full());
+  begin_page(reply.value, listing.next, count, totals.memory_bytes, basis.is_full());
   reply.value += listing.keys;
   return reply;
 }

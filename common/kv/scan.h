@@ -53,7 +53,7 @@ struct Scan {
 
 struct ScanPage {
   std::uint64_t next = 0;         // 0: this was the last page
-  std::uint64_t items = 0;        // in the whole store; for a program, see Listing
+  std::uint64_t items = 0;        // in the store; for `due`, with an end; for a program: Listing
   std::uint64_t store_bytes = 0;  // of memory
   std::vector<ByteView> keys;
   bool is_full = false;  // the store refuses to grow

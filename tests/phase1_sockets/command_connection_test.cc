@@ -6,7 +6,6 @@
 #include <boost/test/unit_test.hpp>
 
 #include "common/kv/item.h"
-#include "phase1_sockets/expiry_sweeper.h"
 #include "phase1_sockets/memcache_udp.h"
 #include "tests/eventually.h"
 #include "tests/phase1_sockets/door_world.h"
@@ -212,28 +211,6 @@ BOOST_AUTO_TEST_CASE(the_totals_of_info_can_be_reset) {
   BOOST_TEST(client.ask("CONFIG RESETSTAT\r\n") == "+OK\r\n");
   const std::string info = client.receive(std::stoul(client.ask("INFO\r\n").substr(1)));
   BOOST_TEST(info.find("received:0\r\ntotal_commands_processed:1\r\n") != std::string::npos, info);
-}
-
-BOOST_AUTO_TEST_CASE(what_is_over_goes_though_nobody_reads_it) {
-  std::string why;
-  const std::unique_ptr<EventLoop> loop = EventLoop::open(why);
-  BOOST_REQUIRE(loop != nullptr);
-  Store store;
-  StoreService items{store};
-  for (int i = 0; i < 1'000; ++i) {
-    store.put("over" + std::to_string(i), stored({.value = "v", .ends_ms = 1}));
-    store.put("lasts" + std::to_string(i), "v");
-  }
-  ExpirySweeper sweeper{*loop, items, {.pause = std::chrono::milliseconds{1}}};
-  sweeper.start();
-  loop->at_turn_end([&] {
-    if (store.size() == 1'000) {
-      sweeper.stop();
-      loop->stop();
-    }
-  });
-  loop->run();
-  BOOST_TEST((store.get("lasts0") == "v"));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

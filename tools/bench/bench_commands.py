@@ -17,6 +17,7 @@ from collections.abc import Iterator
 
 HOST = "127.0.0.1"
 WARM_UP_S = 0.3
+EXPIRY_LOAD_S = 10  # five lives of a key
 FIELDS = 10_000
 SCRIPT = "return #ARGV"  # it calls no command, because Redis would count that too
 
@@ -48,11 +49,16 @@ def ask(port: int, *words: str) -> str:
     return subprocess.run(["redis-cli", "-h", HOST, "-p", str(port), *words], capture_output=True, text=True).stdout
 
 
-def commands_done(port: int) -> int:
-    found = re.search(r"total_commands_processed:(\d+)", ask(port, "info"))
+def info(port: int, before: str) -> int:
+    """The number that follows these characters."""
+    found = re.search(before + r"(\d+)", ask(port, "info"))
     if not found:
-        raise SystemExit(f"bench: the server at port {port} does not answer")
+        raise SystemExit(f"bench: the server at port {port} does not say {before}")
     return int(found[1])
+
+
+def commands_done(port: int) -> int:
+    return info(port, "total_commands_processed:")
 
 
 class Bench:
@@ -72,6 +78,15 @@ class Bench:
             if any(each.poll() is not None for each in loads):
                 raise SystemExit(f"bench: a server answered {' '.join(load)} with an error")
         return [(end[0] - begin[0]) / (end[1] - begin[1]) for begin, end in zip(before, after)]
+
+    def expiry(self, phase: int, port: int) -> None:
+        """Writes new keys as fast as it can. If expiry fell behind, the living ones would be a shrinking share."""
+        load = ["--dbnum", "1", "-P", "100", "-r", str(10**9), "set", "__rand_int__", "v", "px", "2000"]
+        with running(["redis-benchmark", "-h", HOST, "-p", str(port), "-l", *load]):
+            time.sleep(EXPIRY_LOAD_S)
+            held = info(port, "db1:keys=")  # first, because DBSIZE erases the expired ones
+            share = int(ask(port, "-n", "1", "dbsize")) / held
+        report(f"phase {phase}: living keys, to all that it holds under load", [share], 0.5)
 
     @contextlib.contextmanager
     def redis(self) -> Iterator[int]:
@@ -97,6 +112,7 @@ class Bench:
                 ratios = [self.rates([ours], load, self.load_core)[0] / self.rates([redis], load, self.load_core)[0]
                           for _ in range(self.rounds)]
                 report(words, ratios, least)
+            self.expiry(1, ours)
 
     def beside_set(self, phase: int) -> None:
         flags = ["--phase", str(phase), "--dir", f"{self.folder}/{phase}", "--base-port", "0", "--links", "direct",
@@ -115,6 +131,7 @@ class Bench:
                           / self.rates(ports[:1], [*pipeline, "set", "k:__rand_int__", "v"])[0]
                           for _ in range(self.rounds)]
                 report(f"phase {phase}: pipelined {words}, to SET", ratios, 0.7)
+            self.expiry(phase, ports[0])
 
 
 def report(words: str, ratios: list[float], least: float) -> None:
