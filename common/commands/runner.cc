@@ -18,6 +18,7 @@ constexpr ReplyView too_much_written{
 
 void run_once(Job& job, Transaction& items) {
   job.answer.clear();
+  job.failure.reset();
   job.budget.resume();
   job.budget.free_bytes();
   items.begin(job.budget, job.database, job.seed);
@@ -126,7 +127,12 @@ bool Runner::run_jobs(Group& group) {
   FetchedItems& fetched = *group.items;
   Transaction items{fetched, fetched.begin_run(), Transaction::Place::door};
   for (Job* job : group.jobs) {
+    const Budget before = job->budget;
     run_once(*job, items);
+    if (job->failure && (items.misses() || !fetched.is_of_one_moment()) &&
+        job->pardons++ < pardons_max) {
+      job->budget = before;
+    }
   }
   Program program{.is_guarded = true};
   group.commits = !items.misses();

@@ -39,11 +39,14 @@ struct Job {
 
   Bytes answer{};
   std::optional<Reply> failure{};  // then there is no answer
+  int pardons = 0;
 };
 
 class Runner {
  public:
   static constexpr std::size_t jobs_together_max = 64;
+  /// How often a job runs again after it has met a limit on made-up answers or on several moments.
+  static constexpr int pardons_max = 3;
 
   struct Loop {
     /// From any thread: runs the task later, on the loop's thread.

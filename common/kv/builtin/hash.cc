@@ -11,6 +11,14 @@ namespace {
 
 using Field = Hash::Fields::value_type;
 
+/// To find a page, or to sort a field; see Budget::spend().
+constexpr std::size_t work_of_a_step = 32;
+
+/// A script can see totals that are older than a page. Such a run does not count, but it must end.
+void reduce(std::uint64_t& total, std::uint64_t amount) {
+  total -= std::min(total, amount);
+}
+
 std::uint32_t hash_of_name(ByteView name) {
   return static_cast<std::uint32_t>(hash_of(name));
 }
@@ -86,7 +94,7 @@ Hash::Page& Hash::page_at(std::uint32_t number) {
   if (is_new) {
     place->second.stored = items_.page(key_, number);
   }
-  items_.budget().spend(place->second.content().size() / Budget::bytes_in_work);
+  items_.budget().spend(work_of_a_step + place->second.content().size() / Budget::bytes_in_work);
   return place->second;
 }
 
@@ -103,7 +111,8 @@ std::optional<ByteView> Hash::find(ByteView name) {
 
 Hash::Fields Hash::fields() {
   Fields all;
-  for (std::uint32_t number = 0; number < pages_ && items_.budget().answer(bytes_); ++number) {
+  items_.budget().spend(work_of_a_step * size_);
+  for (std::uint32_t number = 0; number < pages_ && !items_.has_failed(); ++number) {
     add_fields(page_at(number).content(), all);
   }
   std::ranges::sort(all, {}, &Field::first);
@@ -139,7 +148,8 @@ bool Hash::set(ByteView name, ByteView value) {
   Bytes& page = page_of(name).edit();
   const Place place = place_of(page, name);
   page.replace(place.offset, place.bytes, field);
-  bytes_ += field.size() - place.bytes;
+  reduce(bytes_, place.bytes);
+  bytes_ += field.size();
   size_ += place.bytes == 0 ? 1 : 0;
   if (bytes_ > bytes_max) {
     return items_.budget().refuse("a hash takes up to 512 MiB");
@@ -155,8 +165,8 @@ bool Hash::erase(ByteView name) {
     return false;
   }
   page.edit().erase(place.offset, place.bytes);
-  bytes_ -= place.bytes;
-  --size_;
+  reduce(bytes_, place.bytes);
+  reduce(size_, 1);
   return true;
 }
 
@@ -190,7 +200,7 @@ void Hash::merge() {
 /// Splits or merges until the pages have their usual size. It merges late, so that a hash near a
 /// limit does not do both again and again.
 void Hash::balance() {
-  while (bytes_ > pages_ * page_bytes && !items_.has_failed() && !items_.misses()) {
+  while (bytes_ > pages_ * page_bytes && !items_.has_failed()) {
     split();
   }
   while (bytes_ < (pages_ - 1) * page_bytes / 4) {

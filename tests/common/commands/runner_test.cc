@@ -98,6 +98,36 @@ BOOST_AUTO_TEST_CASE(a_script_that_only_reads_sees_one_moment) {
   BOOST_TEST(world.talk.ask("") == "*2\r\n$1\r\n5\r\n$1\r\n5\r\n");
 }
 
+BOOST_AUTO_TEST_CASE(a_limit_that_a_script_meets_on_a_made_up_answer_does_not_count) {
+  World world;
+  BOOST_TEST(world.talk.ask("EVAL \"return #('x'):rep(redis.call('get', 'n') or 1e9)\" 0\n") ==
+             ":1\r\n");
+}
+
+BOOST_AUTO_TEST_CASE(a_field_that_grows_between_the_fetches_of_its_hash_does_no_harm) {
+  for (const std::string call : {"'hdel', KEYS[1], 'g'", "'hset', KEYS[1], 'g', 'y'"}) {
+    World world;
+    const std::string value(700, 'v');
+    world.other.ask(resp_request({"HSET", "h", "a", value, "b", value, "g", "x"}));
+    world.talk.send(resp_request({"EVAL", "return redis.call(" + call + ")", "1", "h"}));
+    world.store.answer_next();  // the totals
+    world.other.send(resp_request({"HSET", "h", "g", std::string(1'500, 'v')}));
+    std::ranges::reverse(world.store.waiting);
+    world.store.answer_all();
+    BOOST_TEST(world.talk.answered == (call.starts_with("'hdel") ? ":1\r\n" : ":0\r\n"));
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_script_fetches_all_pages_that_a_long_field_splits_at_once) {
+  World world;
+  world.other.ask(resp_request({"HSET", "h", "a", std::string(200'000, 'v')}));
+  world.store.answered = 0;
+  BOOST_TEST(
+      world.talk.ask(resp_request({"EVAL", "return redis.call('hset', KEYS[1], 'b', ARGV[1])", "1",
+                                   "h", std::string(100'000, 'v')})) == ":1\r\n");
+  BOOST_TEST(world.store.answered <= 4U);
+}
+
 BOOST_AUTO_TEST_CASE(a_job_of_a_loop_that_stops_is_answered) {
   World world;
   world.other.door = world.talk.door;
