@@ -62,12 +62,14 @@ bool Transaction::end() {
   return true;
 }
 
-/// A database that was flushed has room.
+/// A database whose keys were flushed has room.
 std::int64_t Transaction::growth() {
   std::int64_t bytes = 0;
   for (const auto& [place, before] : undo_) {
     const Bytes& key = place->first;
-    if (parts_of(key).space == KeySpace::item && !is_flushed(key, flushed_)) {
+    const KeyParts parts = parts_of(key);
+    if (parts.space == KeySpace::item &&
+        (!is_flushed(key, flushed_) || items_.totals().keys[parts.database] == 0)) {
       bytes += weight_of(key, view_of(place->second.stored)) -
                weight_of(key, before ? view_of(before->stored) : stored_before(key));
     }
@@ -140,6 +142,10 @@ Found Transaction::find(ByteView key) {
     found = {view_of(own->second.stored), own->second.revision};
   } else if (flushed_ == 0 || !is_flushed(key, flushed_)) {
     found = items_.find(key);
+  } else if (place_ == Place::store) {
+    const Found before = items_.find(key);
+    const Revision of_flush = is_flushed(key, flushed_before_) ? revision_ : revision();
+    found.revision = before.stored ? of_flush : before.revision;
   }
   if (found.stored && has_expired(*found.stored)) {
     set(key, {.stored = std::nullopt, .revision = revision(), .has_expired = true});
@@ -240,7 +246,8 @@ void Transaction::erase(ByteView key) {
 
 std::optional<Revision> Transaction::revision_of(ByteView key) {
   const std::optional<ByteView> name = stored_key(key);
-  if (!name || (place_ == Place::door && (flushed_ != 0 || entries_.contains(*name)))) {
+  if (!name ||
+      (place_ == Place::door && (is_flushed(*name, flushed_) || entries_.contains(*name)))) {
     return std::nullopt;
   }
   return find(*name).revision;

@@ -319,6 +319,33 @@ BOOST_AUTO_TEST_CASE(a_pipeline_lists_keys_as_single_commands_do) {
   BOOST_TEST(World{true}.talk.ask(pipeline) == World{false}.talk.ask(pipeline));
 }
 
+BOOST_AUTO_TEST_CASE(a_flush_changes_the_revisions_of_its_keys_alone) {
+  World late{true};
+  late.talk.ask("SET a 1\n");
+  const std::string behind_it = late.talk.ask("FLUSHDB\nREVISION a\nREVISION b\n");
+  BOOST_TEST(behind_it == "+OK\r\n" + late.talk.ask("REVISION a\nREVISION b\n"));
+  BOOST_TEST(
+      late.talk.ask("MULTI\nSELECT 1\nFLUSHDB\nSELECT 0\nREVISION b\nEXEC\n").ends_with(":1\r\n"));
+}
+
+BOOST_AUTO_TEST_CASE(a_flush_of_an_empty_database_makes_no_room) {
+  World world;
+  world.talk.ask("SET a 1\n");
+  world.store.store.set_memory_max(1);
+  const std::string flush_and_set = "MULTI\nFLUSHDB\nSET b 1\nEXEC\n";
+  BOOST_TEST(world.talk.ask("SELECT 1\n" + flush_and_set).find("-OOM") != std::string::npos);
+  BOOST_TEST(world.talk.ask("SELECT 0\n" + flush_and_set).ends_with("*2\r\n+OK\r\n+OK\r\n"));
+}
+
+BOOST_AUTO_TEST_CASE(the_names_of_a_hash_come_however_long_its_values_are) {
+  World world;
+  for (int i = 0; i < 33; ++i) {
+    world.talk.ask(
+        resp_request({"HSET", "h", std::to_string(i), std::string(value_bytes_max, 'v')}));
+  }
+  BOOST_TEST(world.talk.ask("HKEYS h\n").starts_with("*33\r\n"));
+}
+
 BOOST_AUTO_TEST_CASE(exec_does_nothing_if_a_watched_key_was_changed) {
   for (const bool late : {false, true}) {
     World world{late};
