@@ -98,10 +98,17 @@ BOOST_AUTO_TEST_CASE(a_script_that_only_reads_sees_one_moment) {
   BOOST_TEST(world.talk.ask("") == "*2\r\n$1\r\n5\r\n$1\r\n5\r\n");
 }
 
-BOOST_AUTO_TEST_CASE(a_limit_that_a_script_meets_on_a_made_up_answer_does_not_count) {
+BOOST_AUTO_TEST_CASE(a_limit_that_a_script_meets_on_several_moments_does_not_count) {
   World world;
-  BOOST_TEST(world.talk.ask("EVAL \"return #('x'):rep(redis.call('get', 'n') or 1e9)\" 0\n") ==
-             ":1\r\n");
+  const std::string script =
+      "local a, b = redis.call('get', KEYS[1]), redis.call('get', 'b') while a ~= b do end return "
+      "a";
+  world.talk.send(resp_request({"EVAL", script, "1", "a"}));
+  world.store.answer_next();
+  world.other.send("MSET a 1 b 1\n");
+  std::ranges::reverse(world.store.waiting);
+  world.store.answer_all();
+  BOOST_TEST(world.talk.answered == "$1\r\n1\r\n");
 }
 
 BOOST_AUTO_TEST_CASE(a_field_that_grows_between_the_fetches_of_its_hash_does_no_harm) {
