@@ -310,7 +310,8 @@ BOOST_AUTO_TEST_CASE(a_key_stays_in_its_page_of_a_scan_when_the_same_transaction
   BOOST_REQUIRE(next != "0");
   for (const std::string& scan : {std::string{"SCAN 0\n"}, "SCAN " + next + "\n"}) {
     const std::string page = world.talk.ask(scan);
-    BOOST_TEST(world.talk.ask("MULTI\n" + set_all + "\n" + scan + "EXEC\n").ends_with(page));
+    world.talk.ask("MULTI\n" + set_all + "\n");
+    BOOST_TEST(world.talk.ask(scan + "EXEC\n").ends_with(page));
   }
 }
 

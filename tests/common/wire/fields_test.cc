@@ -106,7 +106,7 @@ BOOST_AUTO_TEST_CASE(a_struct_inside_a_struct_may_grow_too) {
 }
 
 BOOST_AUTO_TEST_CASE(a_struct_inside_a_struct_says_its_length_first_however_long_it_is) {
-  for (const std::size_t text : {0, 125, 126, 127, 16'379, 16'380, 100'000}) {
+  for (const std::size_t text : {0U, 125U, 126U, 127U, 16'379U, 16'380U, 100'000U}) {
     const Older inner{.number = 1, .text = std::string(text, 't')};
     Bytes expected;
     wire::FieldWriter{expected}.write_varint(wire::encode(inner).size());
