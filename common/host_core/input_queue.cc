@@ -6,16 +6,22 @@
 #include "common/kv/command_bytes.h"
 
 namespace kv::host {
+namespace {
+
+/// Clients that wait for a dead member must not keep out the request that removes it.
+constexpr std::size_t places_for_changes = 8;
+
+}  // namespace
 
 const char* InputQueue::add(WaitingRequest& request) {
   const std::size_t bytes = bytes_of(request.command);
   if (waiting_.stopping) {
     return "this replica is stopping";
   }
-  if (requests_open_ >= limits_.requests_max) {
+  if (requests_open_ >= limits_.requests_max + (request.change ? places_for_changes : 0)) {
     return "too many requests wait for an answer";
   }
-  if (request_bytes_ + bytes > limits_.request_bytes_max && request_bytes_ > 0) {
+  if (request_bytes_ + bytes > limits_.request_bytes_max && request_bytes_ > 0 && !request.change) {
     return "too many bytes of requests wait";
   }
   ++requests_open_;

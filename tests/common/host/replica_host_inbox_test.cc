@@ -28,6 +28,17 @@ struct World {
 
 BOOST_AUTO_TEST_SUITE(host_replica_host_inbox)
 
+BOOST_AUTO_TEST_CASE(a_change_of_the_members_gets_in_when_clients_have_taken_all_places) {
+  World world;
+  for (int i = 0; i < 10; ++i) {
+    world.gather("k");
+  }
+  WaitingRequest request{{}, [](const Reply&) {}, Instant{}, nullptr};
+  BOOST_TEST(world.inbox.add(request, ReplicaInbox::Wake::later) != nullptr);
+  request.change = std::make_unique<const MemberChange>();
+  BOOST_TEST(world.inbox.add(request, ReplicaInbox::Wake::later) == nullptr);
+}
+
 BOOST_AUTO_TEST_CASE(the_thread_that_begins_work_gets_all_gathered_requests_in_one_batch) {
   World world;
   world.gather("a");
