@@ -176,8 +176,14 @@ MemberList TwoPhaseReplica::members() const {
                   .introduction = identity_.introduction(),
                   .invited = changes_.invited(),
                   .feature_level = feature_level()};
-  for (const DiskOfMember& member : identity_.newest_list().members) {
-    if (std::ranges::find(list.members, member.node, &Member::node) == list.members.end()) {
+  // A founder that does not know its cluster's ID yet can have heard the list of another cluster.
+  const DisksOfCluster& newest = identity_.newest_list();
+  const DiskOfMember* const own = newest.find(self_);
+  const bool may_be_foreign = identity_.speaks() && list.introduction.list.cluster == 0 &&
+                              (own == nullptr || own->disk != identity_.disk());
+  for (const DiskOfMember& member : newest.members) {
+    if (!may_be_foreign &&
+        std::ranges::find(list.members, member.node, &Member::node) == list.members.end()) {
       list.members.push_back({member.node, member.address, MemberStanding::voter});
     }
   }
