@@ -280,10 +280,13 @@ void Coordinator::abort(Instant now, Entry& entry, Effects& out) {
 /// Keeps its age. So it becomes older than all others, and they wait for it.
 void Coordinator::abort_and_retry(Instant now, Entry& entry, Effects& out) {
   const std::uint64_t ticket = entry.ticket;
+  Operation& operation = operations_.at(ticket);
+  if (bytes_of(entry.transaction.parts) >= wire::long_message_bytes) {
+    operation.long_prepare_at = entry.sent_at;
+  }
   note_retry(out, options_.note_level, entry.transaction);
   abort(now, entry, out);
   forget_finished();
-  Operation& operation = operations_.at(ticket);
   const unsigned doublings = std::min(operation.tries++, pause_doublings_max);
   const Duration pause = random_.between(Duration{}, options_.retry_pause_max * (1 << doublings));
   pauses_.emplace(now + pause, ticket);
@@ -438,13 +441,21 @@ void Coordinator::tell_orphans(Instant now, Effects& out) {
       now, [&](const Asker& asker, Reply reply) { send_answer(asker, std::move(reply), out); });
 }
 
+/// A near replica's refusal can come long before a slow link has carried the Prepare. A retry waits
+/// for that, or aborted Prepares would fill the link and no transaction would get its votes.
 void Coordinator::retry_whose_pause_is_over(Instant now, Effects& out) {
   while (!pauses_.empty() && pauses_.begin()->first <= now) {
     const std::uint64_t ticket = pauses_.begin()->second;
     pauses_.erase(pauses_.begin());
     // The restarted participant needs its locks, so undecided transactions abort at once.
-    if (operations_.contains(ticket) && !participant_lost_) {
+    const auto operation = operations_.find(ticket);
+    if (operation == operations_.end() || participant_lost_) {
+      continue;
+    }
+    if (outbox_.has_passed(now, operation->second.long_prepare_at)) {
       take_keys(now, ticket, out);
+    } else {
+      pauses_.emplace(now + options_.retry_pause_max, ticket);
     }
   }
 }

@@ -118,9 +118,10 @@ class Coordinator {
     Age age;
     Instant deadline{};
     unsigned tries = 0;
-    std::uint64_t sequence = 0;  // of its transaction; 0: none yet
-    std::vector<TxnId> aborted;  // its earlier transactions
-    Reply reply{};               // if its transaction commits
+    Instant long_prepare_at = Instant::min();  // when its last long Prepare was sent
+    std::uint64_t sequence = 0;                // of its transaction; 0: none yet
+    std::vector<TxnId> aborted;                // its earlier transactions
+    Reply reply{};                             // if its transaction commits
   };
   struct Entry {  // an element of entries_
     State state = State::open;

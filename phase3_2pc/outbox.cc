@@ -94,6 +94,14 @@ bool Outbox::is_delayed(Instant now, NodeId to, Instant sent_at, Duration window
   return links_.transfers(now, to, window) && !links_.is_overdue(now, to, sent_at, told_);
 }
 
+bool Outbox::has_passed(Instant now, Instant sent_at) {
+  bool all = true;
+  for (const NodeId peer : peers()) {
+    all = links_.has_passed(now, peer, sent_at, told_) && all;
+  }
+  return all;
+}
+
 void Outbox::flush(NodeId self, const Header& header, Later later, Effects& out) {
   const bool with_records = records_urge_ || later == Later::leaves_too;
   if (with_records) {

@@ -89,6 +89,8 @@ class Outbox {
   /// Whether a message, or its answer, may be among bytes that moved in the last `window`, or
   /// behind them.
   bool is_delayed(Instant now, NodeId to, Instant sent_at, Duration window);
+  /// Whether all that was sent until `sent_at` has left every link. It probes them if not.
+  bool has_passed(Instant now, Instant sent_at);
 
   /// Nothing urgent waits.
   bool empty() const { return !gathered_ && told_.empty(); }
