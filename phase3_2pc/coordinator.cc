@@ -7,6 +7,7 @@
 #include "common/kv/program.h"
 #include "common/kv/sessions.h"
 #include "common/kv/store.h"
+#include "common/wire/fields.h"
 #include "phase3_2pc/notes.h"
 
 namespace kv::two_phase {
@@ -281,7 +282,7 @@ void Coordinator::abort(Instant now, Entry& entry, Effects& out) {
 void Coordinator::abort_and_retry(Instant now, Entry& entry, Effects& out) {
   const std::uint64_t ticket = entry.ticket;
   Operation& operation = operations_.at(ticket);
-  if (bytes_of(entry.transaction.parts) >= wire::long_message_bytes) {
+  if (wire::encode(entry.transaction).size() >= wire::long_message_bytes) {
     operation.long_prepare_at = entry.sent_at;
   }
   note_retry(out, options_.note_level, entry.transaction);
