@@ -86,6 +86,25 @@ BOOST_AUTO_TEST_CASE(a_write_that_reuses_an_id_is_not_refused_for_its_copy_after
   }
 }
 
+BOOST_AUTO_TEST_CASE(a_long_prepare_is_not_tried_again_while_a_link_still_carries_it) {
+  Cluster cluster{3};
+  int copies = 0;
+  cluster.loses = [&copies](const Cluster::Mail& mail) {
+    const bool is_long = mail.message.size() >= wire::long_message_bytes;
+    const bool is_slow = mail.from == NodeId{2} && mail.to == NodeId{3};
+    copies += is_long && is_slow ? 1 : 0;
+    return is_slow || (is_long && mail.from == NodeId{1});
+  };
+  for (const std::uint32_t node : {1U, 2U}) {  // node 1 is first, and keeps the key
+    const Write shared{.key = "~", .value = std::string(wire::long_message_bytes, 'v')};
+    const Write own{.key = cluster.key_of_home(node), .value = "v"};
+    cluster.ask(node, Command{.verb = Verb::batch, .writes = {own, shared}});
+    cluster.settle();
+  }
+  cluster.pass(std::chrono::milliseconds{100});
+  BOOST_TEST(copies == 1);
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 }  // namespace kv::two_phase

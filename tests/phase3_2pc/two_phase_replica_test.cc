@@ -56,24 +56,6 @@ BOOST_AUTO_TEST_CASE(a_get_of_a_promised_key_waits_for_the_outcome) {
   BOOST_TEST(cluster.answers[waits].value == "new");
 }
 
-BOOST_AUTO_TEST_CASE(a_long_prepare_is_not_tried_again_while_a_link_still_carries_it) {
-  Cluster cluster{3};
-  int copies = 0;
-  cluster.loses = [&copies](const Cluster::Mail& mail) {
-    const bool is_long = mail.message.size() >= wire::long_message_bytes;
-    const bool is_slow = mail.from == NodeId{2} && mail.to == NodeId{3};
-    copies += is_long && is_slow ? 1 : 0;
-    return is_slow || (is_long && mail.from == NodeId{1});
-  };
-  for (const std::uint32_t node : {1U, 2U}) {  // node 1 is first, and keeps the key
-    const Write shared{.key = "~", .value = std::string(wire::long_message_bytes, 'v')};
-    cluster.ask(node, batch({}, {{.key = cluster.key_of_home(node), .value = "v"}, shared}));
-    cluster.settle();
-  }
-  cluster.pass(milliseconds{100});
-  BOOST_TEST(copies == 1);
-}
-
 BOOST_AUTO_TEST_CASE(a_restarted_replica_holds_its_promised_keys_before_it_serves) {
   Cluster cluster{3};
   const std::string key = cluster.key_of_home(1);
