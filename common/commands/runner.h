@@ -45,7 +45,7 @@ struct Job {
 class Runner {
  public:
   static constexpr std::size_t jobs_together_max = 64;
-  /// How often a job runs again after it has met a limit on made-up answers or on several moments.
+  /// How often a job may run again after it has met a limit on a view that was not consistent.
   static constexpr int pardons_max = 3;
 
   struct Loop {

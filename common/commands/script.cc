@@ -15,7 +15,7 @@
 namespace kv::commands {
 
 std::string sha1_of(ByteView text) {
-  // SHA1() looks the method up at each call, which takes longer than a short script.
+  // SHA1() would look the method up again at each call.
   static const std::unique_ptr<EVP_MD, void (*)(EVP_MD*)> method{
       EVP_MD_fetch(nullptr, "SHA1", nullptr), EVP_MD_free};
   std::array<unsigned char, SHA_DIGEST_LENGTH> digest{};
