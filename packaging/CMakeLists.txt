@@ -47,13 +47,19 @@ foreach(program ${programs})
   install(FILES ${CMAKE_CURRENT_BINARY_DIR}/quintet.completion DESTINATION share/bash-completion/completions RENAME ${program})
 endforeach()
 
-# The manual, laid out as in the sources, so that the links between its pages work.
-install(FILES ${PROJECT_SOURCE_DIR}/README.md ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION share/doc/quintet)
-install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs DESTINATION share/doc/quintet)
-foreach(folder phase1_sockets phase2_rpc phase3_2pc phase4_paxos phase5_raft tests/scenarios logs)
+# The manual, laid out as in the sources, so that the links between its pages work. It comes after the
+# headers, because manual_links.cmake looks for them.
+set(manual share/doc/quintet)
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs DESTINATION ${manual})
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/tests/transcripts DESTINATION ${manual}/tests FILES_MATCHING PATTERN *.txt)
+foreach(page README.md CONTRIBUTING.md LICENSE phase1_sockets/README.md phase2_rpc/README.md phase3_2pc/README.md
+    phase4_paxos/README.md phase5_raft/README.md tests/phase5_raft/RULES.md tests/scenarios/README.md logs/README.md)
+  cmake_path(GET page PARENT_PATH folder)
   # OPTIONAL: a container is built without logs/.
-  install(FILES ${PROJECT_SOURCE_DIR}/${folder}/README.md DESTINATION share/doc/quintet/${folder} OPTIONAL)
+  install(FILES ${PROJECT_SOURCE_DIR}/${page} DESTINATION ${manual}/${folder} OPTIONAL)
 endforeach()
+install(CODE "set(sources [=[${PROJECT_SOURCE_DIR}]=])" CODE "set(manual ${manual})" CODE "set(headers include/quintet)"
+  CODE [[include("${sources}/packaging/manual_links.cmake")]])
 
 # The units name the programs where they are installed.
 find_files(units GLOB ../deploy/*.service)
