@@ -108,7 +108,7 @@ compare: build/bin/quintet ## the comparison over whatever logs/ holds
 bench: ## our phases beside the installed peers, as ratios in one run; BENCH=tcp,log SECONDS=3 ROUNDS=5
 	@tools/setup.sh bench $(if $(findstring rpc,$(or $(BENCH),rpc)),bench_rpc)
 	@$(MAKE) programs $(if $(findstring rpc,$(or $(BENCH),rpc)),peers)
-	@tools/bench.sh $(if $(BENCH),--groups $(BENCH)) $(if $(SECONDS),--seconds $(SECONDS)) \
+	@tools/bench/run.py $(if $(BENCH),--groups $(BENCH)) $(if $(SECONDS),--seconds $(SECONDS)) \
 	  $(if $(ROUNDS),--rounds $(ROUNDS)) $(if $(ITEMS),--items $(ITEMS)) $(if $(KEYS),--keys $(KEYS))
 
 bench_journal: build/bin/bench_journal build/bin/bench_replica_host ## the journal beside the bare disk; snapshots, restarts

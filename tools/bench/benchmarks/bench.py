@@ -1,0 +1,100 @@
+"""What every group gets: the settings, our programs, the cores, a scratch folder and the report."""
+import contextlib
+import json
+import os
+import shutil
+import tempfile
+from collections.abc import Iterator
+from dataclasses import dataclass
+from pathlib import Path
+
+from .processes import Command, Cores, Failure, Process, Supervisor, text_of
+from .report import Report
+
+ROOT = Path(__file__).resolve().parents[3]
+
+
+@dataclass(frozen=True)
+class Settings:
+    seconds: float = 3
+    rounds: int = 5
+    items: tuple[int, ...] = (1_000_000,)
+    keys: int = 1000
+    accept_seconds: float = 60
+    scale: float = 1  # of the times and counts that have no flag
+
+    def scaled_seconds(self, seconds: float) -> float:
+        return seconds * self.scale
+
+    def scaled_count(self, count: int) -> int:
+        return max(1, round(count * self.scale))
+
+
+QUICK = Settings(seconds=0.05, rounds=1, items=(2000,), keys=100, accept_seconds=0.1, scale=0.02)
+
+
+@dataclass(frozen=True)
+class Peer:
+    """Another system, and the programs or files that it needs."""
+    name: str
+    needs: tuple[str, ...]
+
+    def missing(self) -> list[str]:
+        return [need for need in self.needs if not (os.path.exists(need) if "/" in need else shutil.which(need))]
+
+
+class Bench:
+    def __init__(self, programs: Path, settings: Settings) -> None:
+        self.cores = sorted(os.sched_getaffinity(0))
+        if len(self.cores) < 2:
+            raise Failure("two cores are needed, one for the server and one for the load")
+        if not shutil.which("taskset"):
+            raise Failure("taskset is missing: install util-linux")
+        self.server_cores: Cores = self.cores[:1]
+        self.load_cores: Cores = self.cores[1:2]
+        self.programs = programs
+        self.settings = settings
+        self.report = Report()
+        self.processes = Supervisor()
+        self.folder = programs.parent / "bench"  # not in /tmp, which may be in memory: we measure syncs
+
+    def program(self, name: str) -> Path:
+        path = self.programs / name
+        if not os.access(path, os.X_OK):
+            raise Failure(f"{path} is missing: run make")
+        return path
+
+    def has(self, peer: Peer, remedy: str = "tools/setup.sh bench") -> bool:
+        """Whether the peer is installed. If not, the report says that it is skipped."""
+        missing = peer.missing()
+        if missing:
+            self.report.skip(peer.name, f"{missing[0]} is missing; run {remedy}")
+        return not missing
+
+    @contextlib.contextmanager
+    def scope(self) -> Iterator[None]:
+        """Inside, `folder` is new and empty. At the end, what was started inside is stopped and the folder removed."""
+        outer = self.folder
+        outer.mkdir(exist_ok=True)
+        with tempfile.TemporaryDirectory(prefix="", dir=outer) as folder, self.processes.scope():
+            self.folder = Path(folder)
+            try:
+                yield
+            finally:
+                self.folder = outer
+
+    def start(self, name: str, command: Command, cores: Cores = ()) -> Process:
+        return self.processes.start(name, command, self.folder, cores)
+
+    def measure(self, command: Command, cores: Cores = ()) -> dict[str, float]:
+        """Runs a program that prints one JSON object, and returns the numbers in it."""
+        output = self.processes.run(command, cores)
+        try:
+            printed = json.loads(output)
+        except json.JSONDecodeError:
+            raise Failure(f"`{text_of(command)}` printed no JSON: {output}") from None
+        return {name: value for name, value in printed.items() if isinstance(value, int | float)}
+
+    def load(self, target: str, *flags: str | float) -> dict[str, float]:
+        """Runs `quintet bench` on the load's core."""
+        return self.measure([self.program("quintet"), "bench", "--target", target, *flags], self.load_cores)

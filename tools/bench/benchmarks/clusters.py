@@ -1,0 +1,258 @@
+"""Starts five replicas of one system, puts load on them, and reads their counters. They may use every core."""
+import abc
+import contextlib
+import math
+import re
+import socket
+import time
+from collections.abc import Iterator
+from dataclasses import dataclass
+from pathlib import Path
+
+from .bench import Bench, Peer
+from .machine import package_version
+from .processes import WAIT_TIMEOUT_S, Command, Failure, Process
+from .servers import HOST, START_ATTEMPTS, free_ports, log_of, ready_line, say_retry
+
+REPLICAS = 5
+ZOOKEEPER_JAR = "/usr/share/java/zookeeper.jar"
+ZOOKEEPER_WRITE_ATTEMPTS = 100
+ZOOKEEPER_RETRY_S = 0.2
+
+ETCD = Peer("etcd", ("etcd",))
+ZOOKEEPER = Peer("ZooKeeper", (ZOOKEEPER_JAR, "java"))
+
+
+@dataclass(frozen=True)
+class Ports:
+    """Of one member."""
+    client: int
+    peer: int
+    extra: int  # ours: HTTP; ZooKeeper: elections
+
+
+@dataclass(frozen=True)
+class Member:
+    process: Process
+    ports: Ports
+
+
+class Cluster(abc.ABC):
+    """One system. It has members only inside running()."""
+    dialect: str  # as bench_peer and bench_first_write name it
+
+    def __init__(self, bench: Bench, name: str, size: int = REPLICAS) -> None:
+        self.bench = bench
+        self.name = name
+        self.size = size
+        self.members: list[Member] = []  # a single client asks the first
+
+    @contextlib.contextmanager
+    def running(self) -> Iterator[None]:
+        """Starts new members on empty disks, and waits until they can write."""
+        with contextlib.ExitStack() as stack:
+            for attempt in range(1, START_ATTEMPTS + 1):
+                try:
+                    stack.enter_context(self._started())
+                    break
+                except Failure as failure:
+                    if attempt == START_ATTEMPTS:
+                        raise Failure(f"{self.name} did not start: {failure}") from None
+                    say_retry(failure)
+            yield
+
+    def addresses(self) -> str:
+        return ",".join(f"{HOST}:{member.ports.client}" for member in self.members)
+
+    def leader(self) -> Member | None:
+        for member in self.members:
+            with contextlib.suppress(ConnectionError):  # a member that is still starting does not lead
+                if self._leads(member):
+                    return member
+        return None
+
+    def put_first(self, member: Member) -> None:
+        place = self.members.index(member)
+        self.members = self.members[place:] + self.members[:place]
+
+    def load(self, clients: int, gets_percent: int, seconds: float, *flags: str | int) -> dict[str, float]:
+        """Closed-loop clients, spread over all members."""
+        return self.bench.measure([*self._client(clients, seconds), "--clients", clients, "--gets", gets_percent,
+                                   "--keys", self.bench.settings.keys, *flags])
+
+    def counters(self) -> dict[str, float]:
+        """What all members have used so far."""
+        return {"cpu_us": sum(member.process.cpu_us() for member in self.members)}
+
+    def resident_mib(self) -> float:
+        return sum(member.process.resident_bytes() for member in self.members) / 2**20
+
+    def first_write(self, *flags: str | int) -> dict[str, float]:
+        return self.bench.measure([self.bench.program("bench_first_write"), self.addresses(),
+                                   "--dialect", self.dialect, *flags])
+
+    @contextlib.contextmanager
+    def _started(self) -> Iterator[None]:
+        with self.bench.scope():
+            free = free_ports(3 * self.size)
+            ports = {node: Ports(*free[3 * node - 3:3 * node]) for node in range(1, self.size + 1)}
+            self.members = [Member(self._start_member(node, ports), ports[node]) for node in ports]
+            self._wait_for_write()
+            self.bench.processes.check()
+            yield
+
+    def _start_member(self, node: int, ports: dict[int, Ports]) -> Process:
+        return self.bench.start(f"member {node}", self._prepare(node, ports, self.bench.folder / str(node)))
+
+    def _wait_for_write(self) -> None:
+        self.first_write("--patience", "1s")
+
+    @abc.abstractmethod
+    def _prepare(self, node: int, ports: dict[int, Ports], data: Path) -> Command:
+        """Prepares a member's files, and returns the command that starts it."""
+
+    @abc.abstractmethod
+    def _client(self, clients: int, seconds: float) -> Command:
+        """The load program, with the flags that differ between systems."""
+
+    @abc.abstractmethod
+    def _leads(self, member: Member) -> bool:
+        """Asks the member whether it is the leader."""
+
+
+class Quintet(Cluster):
+    """Phase 2 is one server without a disk."""
+    dialect = "line"
+
+    def __init__(self, bench: Bench, phase: int, syncs: bool = True) -> None:
+        super().__init__(bench, phase_name(phase, syncs), REPLICAS if phase > 2 else 1)
+        self.phase = phase
+        self.syncs = syncs
+
+    def counters(self) -> dict[str, float]:
+        metrics = "".join(_http_get(member.ports.extra, "/metrics") for member in self.members)
+        return {**super().counters(), "messages": _sum_of(metrics, "quintet_messages_sent_total"),
+                "syncs": _sum_of(metrics, "quintet_syncs_total")}
+
+    def _prepare(self, node: int, ports: dict[int, Ports], data: Path) -> Command:
+        own = ports[node]
+        command: Command = [self.bench.program(f"phase{self.phase}_server"), "--rpc", own.peer]
+        if self.phase > 2:
+            peers = ",".join(f"{other}={HOST}:{each.peer}" for other, each in ports.items())
+            colocate = ["--colocate"] if self.phase == 4 else []  # all roles on one thread, as in the other systems
+            command = [*command, "--node", node, "--data", data, "--peers", peers, *colocate]
+            self.bench.processes.run([*command, "--found"])
+            command = [*command, "--join", *([] if self.syncs else ["--sync", "never"])]
+        return [*command, "--tcp", own.client, "--udp", "off", "--http", own.extra,
+                "--log", log_of(self.bench, str(node)), "--log-level", "warn"]
+
+    def _wait_for_write(self) -> None:
+        for member in self.members:
+            ready_line(member.process)
+        super()._wait_for_write()
+
+    def _client(self, clients: int, seconds: float) -> Command:
+        return [self.bench.program("quintet"), "bench", "--target", f"line://{self.addresses()}", "--seconds", seconds]
+
+    def _leads(self, member: Member) -> bool:
+        return '"plays_leader": 1' in _http_get(member.ports.extra, "/status")
+
+
+class Etcd(Cluster):
+    dialect = "etcd"
+
+    def _prepare(self, node: int, ports: dict[int, Ports], data: Path) -> Command:
+        client_url, peer_url = f"http://{HOST}:{ports[node].client}", f"http://{HOST}:{ports[node].peer}"
+        members = ",".join(f"n{other}=http://{HOST}:{each.peer}" for other, each in ports.items())
+        return ["etcd", "--name", f"n{node}", "--data-dir", data, "--log-level", "error",
+                "--listen-client-urls", client_url, "--advertise-client-urls", client_url,
+                "--listen-peer-urls", peer_url, "--initial-advertise-peer-urls", peer_url,
+                "--initial-cluster", members, "--initial-cluster-state", "new"]
+
+    def _client(self, clients: int, seconds: float) -> Command:
+        """The clients share one connection to each member, which is fastest for etcd."""
+        return [self.bench.program("bench_peer"), self.addresses(), "--connections", min(clients, REPLICAS),
+                "--seconds", math.ceil(seconds)]
+
+    def _leads(self, member: Member) -> bool:
+        return _sum_of(_http_get(member.ports.client, "/metrics"), "etcd_server_is_leader") == 1
+
+
+class ZooKeeper(Cluster):
+    dialect = "zookeeper"
+
+    def _prepare(self, node: int, ports: dict[int, Ports], data: Path) -> Command:
+        """A durable member, with the smallest heap that is enough for the work."""
+        data.mkdir()
+        (data / "myid").write_text(f"{node}\n")
+        lines = ["tickTime=500", "initLimit=20", "syncLimit=10", "admin.enableServer=false", "maxClientCnxns=0",
+                 "4lw.commands.whitelist=srvr", f"clientPortAddress={HOST}", f"dataDir={data}",
+                 f"clientPort={ports[node].client}",
+                 *(f"server.{other}={HOST}:{each.peer}:{each.extra}" for other, each in ports.items())]
+        config = data.with_suffix(".cfg")
+        config.write_text("\n".join(lines) + "\n")
+        return ["java", "-Xmx512m", "-cp", ZOOKEEPER_JAR, "org.apache.zookeeper.server.quorum.QuorumPeerMain", config]
+
+    def _wait_for_write(self) -> None:
+        """bench_first_write does not speak this protocol, so we repeat a load of one write."""
+        command: Command = [*self._client(1, 1), "--clients", 1, "--gets", 0, "--keys", self.bench.settings.keys,
+                            "--no-fill", "--ops", 1]
+        for attempt in range(1, ZOOKEEPER_WRITE_ATTEMPTS + 1):
+            try:
+                self.bench.processes.run(command, quiet=True)
+                return
+            except Failure:
+                if attempt == ZOOKEEPER_WRITE_ATTEMPTS:
+                    raise
+            self.bench.processes.check()
+            time.sleep(ZOOKEEPER_RETRY_S)
+
+    def _client(self, clients: int, seconds: float) -> Command:
+        """Each client has its own session. ZooKeeper answers a session in order, so sharing one delays reads."""
+        return [self.bench.program("bench_peer"), self.addresses(), "--dialect", self.dialect,
+                "--seconds", math.ceil(seconds)]
+
+    def _leads(self, member: Member) -> bool:
+        return "Mode: leader" in _ask(member.ports.client, "srvr")
+
+
+def phase_name(phase: int, syncs: bool = True) -> str:
+    return f"phase {phase}" if syncs else f"phase {phase}*"
+
+
+def our_clusters(bench: Bench, *phases: int, syncs: bool = True) -> list[Cluster]:
+    """Those whose server is built."""
+    return [Quintet(bench, phase, syncs) for phase in phases
+            if bench.has(Peer(phase_name(phase), (str(bench.programs / f"phase{phase}_server"),)), remedy="make")]
+
+
+def etcd_cluster(bench: Bench) -> list[Cluster]:
+    """Prints its version. Empty if it is not installed."""
+    if not bench.has(ETCD):
+        return []
+    bench.report.line(bench.processes.run(["etcd", "--version"]).splitlines()[0])
+    return [Etcd(bench, "etcd")]
+
+
+def zookeeper_cluster(bench: Bench) -> list[Cluster]:
+    """Prints its version. Empty if it is not installed."""
+    if not bench.has(ZOOKEEPER):
+        return []
+    bench.report.line(f"ZooKeeper {package_version(bench, 'zookeeper')}")
+    return [ZooKeeper(bench, "zookeeper")]
+
+
+def _ask(port: int, request: str) -> str:
+    """All that the server sends before it closes the connection."""
+    with socket.create_connection((HOST, port), WAIT_TIMEOUT_S) as connection, connection.makefile() as answer:
+        connection.sendall(request.encode())
+        return answer.read()
+
+
+def _http_get(port: int, path: str) -> str:
+    return _ask(port, f"GET {path} HTTP/1.0\r\nHost: {HOST}\r\n\r\n")
+
+
+def _sum_of(metrics: str, name: str) -> float:
+    """Adds up a Prometheus metric over all its labels."""
+    return sum(map(float, re.findall(rf"^{name}\S* (\S+)", metrics, re.MULTILINE)))

@@ -1,0 +1,140 @@
+"""The group `commands`: Redis's commands beside Redis, and beside a plain SET.
+
+redis-benchmark makes the load, and each server's INFO counts it.
+"""
+import re
+import statistics
+import time
+
+from .bench import Bench
+from .processes import Command, Cores, Failure, Process
+from .report import at_least
+from .rounds import median, paired_ratio, quotient
+from .servers import HOST, REDIS_TOOLS, log_of, ready_line, start_redis, start_server
+
+WARM_UP_S = 0.3
+EXPIRY_LOAD_S = 10  # five lives of a key
+FIELDS = 10_000
+SCRIPT = "return #ARGV"  # it calls no command, because Redis would count that too
+
+
+def commands(bench: Bench) -> None:
+    if not bench.has(REDIS_TOOLS):
+        return
+    settings = bench.settings
+    bench.report.heading(f"Redis's commands (ratios, {settings.rounds} rounds of {settings.seconds:g} s: median)")
+    with bench.scope():
+        _one_server(bench)
+    for phase in (3, 4, 5):
+        with bench.scope():
+            ports = _start_cluster(bench, phase)
+            _hot_key(bench, phase, ports)
+            _pipelines(bench, phase, ports[0])
+            _expiry(bench, phase, ports[0])
+
+
+# --- what is measured ------------------------------------------------------------------------------------------------
+
+def _one_server(bench: Bench) -> None:
+    command: Command = [bench.program("phase1_server"), "--tcp", "off", "--udp", "off", "--resp", 0, "--threads", 1,
+                        "--log", log_of(bench, "ours"), "--log-level", "warn"]
+    ours = start_server(bench, "ours", command, "resp").port("resp")
+    if redis := start_redis(bench):
+        _beside_redis(bench, ours, redis.port("resp"))
+    _expiry(bench, 1, ours)
+
+
+def _beside_redis(bench: Bench, ours: int, redis: int) -> None:
+    for port in (ours, redis):
+        _ask(bench, port, "hset", "h", *(word for field in range(FIELDS) for word in (f"{field:012}", "v" * 20)))
+    for words, load, bar in (
+            (f"HSET among {FIELDS:,} fields, to Redis", ["-r", str(FIELDS), "hset", "h", "__rand_int__", "v"], 0.9),
+            ("a one-line script, to Redis", ["eval", SCRIPT, "0"], 0.8)):
+        ratio = _ratio_in_turns(bench, (ours, load), (redis, load), bench.load_cores)
+        bench.report.judge(words, ratio, at_least(bar))
+
+
+def _hot_key(bench: Bench, phase: int, ports: list[int]) -> None:
+    """All replicas change the same key."""
+    increments, sets = [], []
+    for _ in range(bench.settings.rounds):
+        increments.append(_rates(bench, ports, ["-c", 4, "incr", "n"]))
+        sets.append(_rates(bench, ports, ["-c", 4, "set", "k", "v"]))
+    ratio = paired_ratio([sum(rates) for rates in increments], [sum(rates) for rates in sets])
+    least_share = median([quotient(min(rates), statistics.mean(rates)) for rates in increments])
+    bench.report.judge(f"phase {phase}: INCR of one key, to SET", ratio, at_least(0.8))
+    bench.report.judge(f"phase {phase}: its least share, to the mean", least_share, at_least(0.8))
+
+
+def _pipelines(bench: Bench, phase: int, port: int) -> None:
+    pipeline = ["-c", "1", "-P", "100", "-r", "100000"]
+    plain_set = ["set", "k:__rand_int__", "v"]
+    for words, command in (("INCR", ["incr", "n:__rand_int__"]), ("SET EX", [*plain_set, "ex", "100"])):
+        ratio = _ratio_in_turns(bench, (port, pipeline + command), (port, pipeline + plain_set))
+        bench.report.judge(f"phase {phase}: pipelined {words}, to SET", ratio, at_least(0.7))
+
+
+def _expiry(bench: Bench, phase: int, port: int) -> None:
+    """Writes new keys as fast as it can. If expiry fell behind, the living ones would be a shrinking share."""
+    with bench.scope():
+        load = _start_load(bench, port, ["--dbnum", 1, "-P", 100, "-r", 10**9, "set", "__rand_int__", "v", "px", 2000])
+        load.wait_until(lambda: "db1:keys=" in _ask(bench, port, "info"), "wrote no key")
+        time.sleep(bench.settings.scaled_seconds(EXPIRY_LOAD_S))
+        held = _info(bench, port, "db1:keys=")  # first, because DBSIZE erases the expired ones
+        living = int(_ask(bench, port, "-n", "1", "dbsize"))
+    bench.report.judge(f"phase {phase}: living keys, to all that it holds under load", quotient(living, held),
+                       at_least(0.5))
+
+
+# --- servers and load ------------------------------------------------------------------------------------------------
+
+def _start_cluster(bench: Bench, phase: int) -> list[int]:
+    """Returns each replica's port for Redis's protocol."""
+    command: Command = [bench.program("quintet"), "cluster", "--phase", phase, "--dir", bench.folder / "cluster",
+                        "--base-port", 0, "--links", "direct", "--log-level", "warn",
+                        "--drain-timeout", "100ms"]  # at the end, nobody waits for the last answers
+    cluster = bench.start(f"phase {phase}", command)
+    ready_line(cluster)
+    return [int(port) for port in re.findall(r"resp=\S+:(\d+)", cluster.output())]
+
+
+def _ratio_in_turns(bench: Bench, first: tuple[int, Command], second: tuple[int, Command], cores: Cores = ()) -> float:
+    """The first rate beside the second. Each is a port and the load on it."""
+    ratios = []
+    for _ in range(bench.settings.rounds):
+        [rate], [other] = (_rates(bench, [port], load, cores) for port, load in (first, second))
+        ratios.append(quotient(rate, other))
+    return median(ratios)
+
+
+def _rates(bench: Bench, ports: list[int], load: Command, cores: Cores = ()) -> list[float]:
+    """Commands a second at each port, all under load at once."""
+    def counts() -> list[tuple[int, float]]:
+        return [(_info(bench, port, "total_commands_processed:"), time.monotonic()) for port in ports]
+
+    with bench.scope():
+        for port in ports:
+            _start_load(bench, port, load, cores)
+        time.sleep(bench.settings.scaled_seconds(WARM_UP_S))
+        before = counts()
+        time.sleep(bench.settings.seconds)
+        after = counts()
+    return [(done - done_before) / (now - began) for (done_before, began), (done, now) in zip(before, after)]
+
+
+def _start_load(bench: Bench, port: int, load: Command, cores: Cores = ()) -> Process:
+    """It ends by itself only if the server answers with an error. Then its scope fails."""
+    return bench.start(f"redis-benchmark at port {port}", ["redis-benchmark", "-h", HOST, "-p", port, "-l", *load],
+                       cores)
+
+
+def _ask(bench: Bench, port: int, *words: str) -> str:
+    return bench.processes.run(["redis-cli", "-e", "-h", HOST, "-p", port, *words])
+
+
+def _info(bench: Bench, port: int, before: str) -> int:
+    """The number that follows these characters in INFO."""
+    found = re.search(before + r"(\d+)", _ask(bench, port, "info"))
+    if not found:
+        raise Failure(f"the server at port {port} does not say {before}")
+    return int(found[1])

@@ -1,0 +1,77 @@
+"""Prints rows, tables and bars, and counts the bars that were met and missed."""
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Literal
+
+from .rounds import Rounds
+
+
+@dataclass(frozen=True)
+class Bar:
+    """The goal for a figure."""
+    relation: Literal[">=", "<="]
+    bound: float
+
+    def is_met_by(self, value: float) -> bool:
+        return value >= self.bound if self.relation == ">=" else value <= self.bound
+
+
+def at_least(bound: float) -> Bar:
+    return Bar(">=", bound)
+
+
+def at_most(bound: float) -> Bar:
+    return Bar("<=", bound)
+
+
+class Report:
+    """A value of None belongs to a peer that was skipped. Its row is left out."""
+
+    def __init__(self) -> None:
+        self._met = 0
+        self._missed = 0
+        self._skipped: list[str] = []
+
+    def line(self, text: str) -> None:
+        print(text, flush=True)
+
+    def heading(self, text: str) -> None:
+        self.line(f"\n{text}")
+
+    def row(self, system: str, text: str) -> None:
+        self.line(f"  {system:<16} {text}")
+
+    def command(self, text: str) -> None:
+        """Shows how to repeat a measurement by hand."""
+        self.line(f"  $ {text}")
+
+    def show(self, words: str, value: float | None, digits: int = 3) -> None:
+        if value is not None:
+            self.line(f"  {words:<44} {value:.{digits}f}")
+
+    def judge(self, words: str, value: float | None, bar: Bar, digits: int = 3) -> None:
+        """Judges the value as it is printed, so that the verdict agrees with the row."""
+        if value is None:
+            return
+        is_met = bar.is_met_by(round(value, digits))
+        self._met += is_met
+        self._missed += not is_met
+        verdict = "met" if is_met else "MISSED"
+        self.line(f"  {words:<44} {value:<8.{digits}f} bar {bar.relation} {bar.bound:g}: {verdict}")
+
+    def table(self, title: str, rounds: Rounds, systems: Sequence[str], rows: Mapping[str, str], digits: int) -> None:
+        """Medians, with a column for each system. `rows` has the words for each figure."""
+        self.heading(f"{title:<40}" + "".join(f" {system:>10}" for system in systems))
+        for figure, words in rows.items():
+            cells = "".join(f" {rounds.median(system, figure):>10.{digits}f}" for system in systems)
+            self.line(f"  {words:<38}{cells}")
+
+    def skip(self, what: str, reason: str) -> None:
+        """Says it once in a run."""
+        if what not in self._skipped:
+            self._skipped.append(what)
+            self.line(f"skipped {what}: {reason}")
+
+    def summarize(self) -> None:
+        skipped = f"; skipped: {', '.join(self._skipped)}" if self._skipped else ""
+        self.heading(f"bars met: {self._met}, missed: {self._missed}{skipped}")

@@ -1,0 +1,49 @@
+"""The figures of each round. A ratio pairs the rounds, so that a slow minute of the machine cancels out."""
+import math
+import statistics
+from collections.abc import Mapping, Sequence
+
+
+def quotient(value: float, other: float) -> float:
+    """NaN if `other` is 0, as processor time can be in a very short round. NaN misses every bar."""
+    return value / other if other else math.nan
+
+
+def median(values: Sequence[float]) -> float:
+    return math.nan if any(map(math.isnan, values)) else statistics.median(values)
+
+
+def spread(values: Sequence[float]) -> tuple[float, float, float]:
+    """The median, the least and the most."""
+    return median(values), min(values), max(values)
+
+
+def paired_ratio(values: Sequence[float], others: Sequence[float]) -> float:
+    """The median of the rounds' ratios."""
+    return median([quotient(value, other) for value, other in zip(values, others, strict=True)])
+
+
+class Rounds:
+    """For each system and figure, one number a round."""
+
+    def __init__(self) -> None:
+        self._figures: dict[str, dict[str, list[float]]] = {}
+
+    def __contains__(self, system: str) -> bool:
+        return system in self._figures
+
+    def add(self, system: str, figures: Mapping[str, float]) -> None:
+        for figure, value in figures.items():
+            self._figures.setdefault(system, {}).setdefault(figure, []).append(value)
+
+    def values(self, system: str, figure: str) -> list[float]:
+        return self._figures[system][figure]
+
+    def median(self, system: str, figure: str) -> float:
+        return median(self.values(system, figure))
+
+    def ratio(self, system: str, other: str, figure: str) -> float | None:
+        """None if one of the two was skipped."""
+        if system not in self or other not in self:
+            return None
+        return paired_ratio(self.values(system, figure), self.values(other, figure))

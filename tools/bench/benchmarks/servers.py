@@ -1,0 +1,136 @@
+"""Starts one server on the server's core and on free ports. Each function returns when the server listens."""
+import random
+import re
+import socket
+import sys
+from collections.abc import Callable
+from dataclasses import dataclass
+from pathlib import Path
+
+from .bench import Bench, Peer
+from .processes import Command, Cores, Failure, Process
+
+HOST = "127.0.0.1"
+PORTS = range(20_000, 30_000)  # below those that the kernel gives to outgoing connections
+START_ATTEMPTS = 3  # another program may take a free port before our server does
+CONNECTIONS_MAX = 19_000
+
+REDIS = Peer("Redis", ("redis-server",))
+REDIS_TOOLS = Peer("redis-benchmark", ("redis-benchmark", "redis-cli"))
+MEMCACHED = Peer("memcached", ("memcached",))
+
+# The scheme of a target of `quintet bench`, and the listener that it connects to.
+LISTENERS = {"line": "tcp", "echo": "tcp", "udp": "udp", "echo-udp": "udp", "rpc": "rpc", "resp": "resp",
+             "memcache": "memcache", "memcache-udp": "memcache-udp"}
+
+
+@dataclass(frozen=True)
+class Server:
+    process: Process
+    addresses: dict[str, str]  # HOST:PORT of each listener
+    scheme: str  # its own protocol
+
+    @property
+    def name(self) -> str:
+        return self.process.name
+
+    def target(self, scheme: str | None = None) -> str:
+        scheme = scheme or self.scheme
+        return f"{scheme}://{self.addresses[LISTENERS[scheme]]}"
+
+    def port(self, listener: str) -> int:
+        return int(self.addresses[listener].rpartition(":")[2])
+
+
+def free_ports(count: int) -> list[int]:
+    """For servers that can't take port 0. The ports are free now, but not reserved."""
+    ports: list[int] = []
+    for port in random.sample(PORTS, len(PORTS)):
+        if _is_free(port):
+            ports.append(port)
+        if len(ports) == count:
+            return ports
+    raise Failure("no free ports")
+
+
+def ready_line(process: Process) -> str:
+    """Waits for the line `ready tcp=HOST:PORT udp=HOST:PORT …`."""
+    pattern = re.compile(r"^ready.*\n", re.MULTILINE)
+    process.wait_until(lambda: pattern.search(process.output()), "did not start")
+    return str(pattern.findall(process.output())[0])
+
+
+def start_server(bench: Bench, name: str, command: Command, scheme: str, cores: Cores = ()) -> Server:
+    """For a server that prints a ready line."""
+    process = bench.start(name, command, cores or bench.server_cores)
+    return Server(process, dict(re.findall(r"(\w+)=(\S+)", ready_line(process))), scheme)
+
+
+def log_of(bench: Bench, name: str) -> Path:
+    return bench.folder / f"{name}.log"
+
+
+def start_ours(bench: Bench, *flags: str | int, name: str = "ours", log_level: str = "warn") -> Server:
+    """Phase 1, with one thread."""
+    command: Command = [bench.program("phase1_server"), "--tcp", 0, "--udp", 0, "--threads", 1,
+                        "--log", log_of(bench, name), "--log-level", log_level, *flags]
+    return start_server(bench, name, command, "line")
+
+
+def start_echo(bench: Bench) -> Server:
+    return start_server(bench, "echo", [bench.program("bench_echo"), "--tcp", 0, "--udp", 0], "echo")
+
+
+def start_redis(bench: Bench) -> Server | None:
+    """None if it is not installed."""
+    if not bench.has(REDIS):
+        return None
+    process, address = _start_on_free_port(bench, "redis", lambda port: [
+        "redis-server", "--port", port, "--bind", HOST, "--save", "", "--appendonly", "no", "--io-threads", 1,
+        "--maxclients", CONNECTIONS_MAX, "--dir", bench.folder, "--loglevel", "warning"])
+    return Server(process, {"resp": address}, "resp")
+
+
+def start_memcached(bench: Bench) -> Server | None:
+    """None if it is not installed."""
+    if not bench.has(MEMCACHED):
+        return None
+    process, address = _start_on_free_port(bench, "memcached", lambda port: [
+        "memcached", "-u", "nobody", "-t", 1, "-l", HOST, "-p", port, "-U", port, "-m", 16384, "-c", CONNECTIONS_MAX])
+    return Server(process, {"memcache": address, "memcache-udp": address}, "memcache")
+
+
+def installed(*servers: Server | None) -> list[Server]:
+    return [server for server in servers if server]
+
+
+def say_retry(failure: Failure) -> None:
+    print(f"bench: {failure}\nbench: trying other ports", file=sys.stderr)
+
+
+def _start_on_free_port(bench: Bench, name: str, command_for: Callable[[int], Command]) -> tuple[Process, str]:
+    for attempt in range(1, START_ATTEMPTS + 1):
+        [port] = free_ports(1)
+        process = bench.start(name, command_for(port), bench.server_cores)
+        try:
+            process.wait_until(lambda: _accepts(port) and process.is_running(), "did not start")
+            break
+        except Failure as failure:
+            if attempt == START_ATTEMPTS:
+                raise
+            say_retry(failure)
+            bench.processes.stop(process)
+    return process, f"{HOST}:{port}"
+
+
+def _is_free(port: int) -> bool:
+    try:
+        socket.create_server((HOST, port)).close()
+    except OSError:
+        return False
+    return True
+
+
+def _accepts(port: int) -> bool:
+    with socket.socket() as probe:
+        return probe.connect_ex((HOST, port)) == 0

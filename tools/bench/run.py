@@ -1,0 +1,106 @@
+#!/usr/bin/env -S python3 -B
+"""Measures our servers and others in one run, as ratios: `make bench`, see docs/BENCHMARKS.md.
+
+The servers of a comparison take turns, so other work on the machine affects all of them. A ratio is the median of the
+rounds' ratios. A peer that is not installed is skipped. Everything that this program started is stopped at the end.
+
+Exit status: 0 after a complete run, even if it missed bars; 1 if a measurement failed; 2 for a wrong flag;
+128 + N after signal N.
+"""
+import argparse
+import dataclasses
+import math
+import os
+import sys
+from collections.abc import Callable
+from pathlib import Path
+
+from benchmarks import clients, commands, failover, machine, memory, replicas, rpc, sockets
+from benchmarks.bench import QUICK, ROOT, Bench, Settings
+from benchmarks.processes import Failure
+
+GROUPS: dict[str, Callable[[Bench], None]] = {
+    "tcp": sockets.tcp,
+    "udp": sockets.udp,
+    "clients": clients.clients,
+    "latency": sockets.latency,
+    "log": sockets.log,
+    "memory": memory.items,
+    "connections": memory.connections,
+    "rpc": rpc.rpc,
+    "replicas": replicas.replicas,
+    "failover": failover.failover,
+    "commands": commands.commands,
+}
+
+
+def group_names(text: str) -> list[str]:
+    names = text.split(",")
+    for name in names:
+        if name not in GROUPS:
+            raise argparse.ArgumentTypeError(f"'{name}' is not a group: take {', '.join(GROUPS)}")
+    return names
+
+
+def count(text: str) -> int:
+    if not text.isdecimal() or int(text) == 0:
+        raise argparse.ArgumentTypeError(f"'{text}' is not an integer above 0")
+    return int(text)
+
+
+def counts(text: str) -> tuple[int, ...]:
+    return tuple(map(count, text.split(",")))
+
+
+def seconds(text: str) -> float:
+    if not 0 < float(text) < math.inf:
+        raise argparse.ArgumentTypeError(f"'{text}' is not a number above 0")
+    return float(text)
+
+
+def parse_flags() -> argparse.Namespace:
+    usual = Settings()
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter,
+                                     allow_abbrev=False)
+    flag = parser.add_argument
+    flag("--groups", type=group_names, default=list(GROUPS), metavar="NAME,...", help=f"of {', '.join(GROUPS)} (all)")
+    flag("--seconds", type=seconds, help=f"of one turn ({usual.seconds})")
+    flag("--rounds", type=count, help=f"turns of each server ({usual.rounds})")
+    flag("--items", type=counts, metavar="N,...", help=f"store sizes for the group memory ({usual.items[0]})")
+    flag("--keys", type=count, help=f"different keys of a load ({usual.keys})")
+    flag("--accept-seconds", type=seconds, metavar="SECONDS",
+         help=f"over which the group connections opens its 100,000 ({usual.accept_seconds})")
+    flag("--programs", type=Path, default=ROOT / "build/bin", metavar="DIR",
+         help="our programs (build/bin); the RPC peers are in DIR/../peers, and the data goes to DIR/../bench")
+    flag("--quick", action="store_true", help="tiny times and sizes: shows that all runs, but the figures mean nothing")
+    return parser.parse_args()
+
+
+def settings_of(flags: argparse.Namespace) -> Settings:
+    names = {field.name for field in dataclasses.fields(Settings)}
+    given = {name: value for name, value in vars(flags).items() if name in names and value is not None}
+    return dataclasses.replace(QUICK if flags.quick else Settings(), **given)
+
+
+def run(bench: Bench, groups: list[str]) -> None:
+    for name in ("quintet", "bench_echo", "bench_asio_echo", "phase1_server", "phase2_server"):
+        bench.program(name)  # fails now, and not minutes into the run
+    with bench.scope():
+        machine.describe(bench)
+    for group in groups:
+        with bench.scope():
+            GROUPS[group](bench)
+    bench.report.summarize()
+
+
+def main() -> None:
+    flags = parse_flags()
+    os.environ["LC_ALL"] = "C"  # we parse what other programs print
+    try:
+        run(Bench(flags.programs.absolute(), settings_of(flags)), flags.groups)
+    except (Failure, OSError) as failure:
+        sys.exit(f"bench: {failure}")
+
+
+if __name__ == "__main__":
+    main()
