@@ -39,16 +39,21 @@ void Coordinator::submit(Instant now, Asker asker, const Command& command, Effec
   if (command.verb == Verb::batch && command.guards.empty() && command.writes.empty()) {
     return send_answer(asker, {}, out);
   }
+  if (!participant_lost_ && join_earlier_copy(now, asker, command)) {
+    return;
+  }
   if (const char* why = refusal(); why != nullptr) {
     return refuse(asker, Status::unavailable, why, out);
   }
   const std::uint64_t ticket = ++last_ticket_;
   const Instant deadline = now + options_.request_patience;
-  operations_.emplace(
-      ticket,
-      Operation{
-          .asker = asker, .command = command, .age = {next_clock(), self_}, .deadline = deadline});
+  operations_.emplace(ticket, Operation{.asker = asker,
+                                        .command = command,
+                                        .age = {next_clock(), self_},
+                                        .arrived = now,
+                                        .deadline = deadline});
   deadlines_.push_back({deadline, ticket});
+  expect_copies(ticket, command.origin);
   take_keys(now, ticket, out);
 }
 
@@ -99,10 +104,10 @@ void Coordinator::begin(Instant now, std::uint64_t ticket, Effects& out) {
   // next one, which waited as long. So only updates with enough time may begin.
   if (found->second.deadline - now < options_.turn_min) {
     participant_.release(now, ticket, out);
-    return answer(now, ticket, {Status::aborted, {}, "the key stayed busy"}, out);
+    return answer(now, ticket, {Status::aborted, {}, why_key_is_busy}, out);
   }
   Entry& entry = open_entry(now, ticket, plan);
-  const Duration waited = now - (found->second.deadline - options_.request_patience);
+  const Duration waited = now - found->second.arrived;
   note(out, options_.note_level, level_of_wait(waited), coordinator_role, "begin",
        [&](wire::LogFields& fields) {
          add_names(fields, entry.transaction);
@@ -230,10 +235,11 @@ void Coordinator::announce_commit(Instant now, Entry& entry, Effects& out) {
   }
   outbox_.commit(txn);
   participant_.release(now, entry.ticket, out);
+  Reply reply = std::move(operations_.at(entry.ticket).reply);
   if (entry.transaction.asker.node == self_) {
-    answer(now, entry.ticket, std::move(operations_.at(entry.ticket).reply), out);
+    answer(now, entry.ticket, std::move(reply), out);
   } else {
-    operations_.erase(entry.ticket);  // the commit answers the client
+    end_operation(now, entry.ticket, reply, out);  // the commit answers the client
   }
   if (presumes_commit()) {
     return finish(entry);
@@ -327,8 +333,8 @@ void Coordinator::abort_all(Instant now, Effects& out) {
 // --- acknowledgements ----------------------------------------------------------------------------
 
 void Coordinator::on_ack(NodeId from, const TxnId& txn, Effects& out) {
-  const auto tell = [&](const Asker& to, Reply reply) { send_answer(to, std::move(reply), out); };
-  denials_.on_ack(from, txn, tell);
+  const auto send = [&](const Asker& to, Reply reply) { send_answer(to, std::move(reply), out); };
+  denials_.on_ack(from, txn, send);
   if (const auto old = old_.find(txn); old != old_.end()) {
     old->second |= bit_of(from);
     if (old->second == all_peers()) {
@@ -390,15 +396,23 @@ std::size_t Coordinator::unacknowledged() const {
 // --- answers -------------------------------------------------------------------------------------
 
 void Coordinator::answer(Instant now, std::uint64_t ticket, Reply reply, Effects& out) {
-  const auto operation = operations_.extract(ticket);
-  if (operation.empty()) {
+  const auto found = operations_.find(ticket);
+  if (found == operations_.end()) {
     return;
   }
+  const Asker asker = found->second.asker;
+  const std::vector<TxnId> aborted = std::move(found->second.aborted);
+  end_operation(now, ticket, reply, out);
+  tell(now, asker, aborted, std::move(reply), out);
+}
+
+void Coordinator::tell(Instant now, const Asker& asker, const std::vector<TxnId>& aborted,
+                       Reply reply, Effects& out) {
   if (reply.status != Status::aborted && reply.status != Status::unavailable &&
       reply.status != Status::bad_request) {
-    return send_answer(operation.mapped().asker, std::move(reply), out);
+    return send_answer(asker, std::move(reply), out);
   }
-  deny(now, operation.mapped().asker, operation.mapped().aborted, std::move(reply), out);
+  deny(now, asker, aborted, std::move(reply), out);
 }
 
 /// Answers at once if no transaction was `aborted`; otherwise when all replicas have confirmed it.
@@ -466,9 +480,13 @@ void Coordinator::give_up_late_operations(Instant now, Effects& out) {
   for (; !deadlines_.empty() && deadlines_.front().at <= now; deadlines_.pop_front()) {
     const std::uint64_t ticket = deadlines_.front().ticket;
     const auto found = operations_.find(ticket);
-    if (found != operations_.end() && found->second.sequence == 0) {
+    if (found == operations_.end()) {
+      continue;
+    }
+    give_up_late_repeats(now, found->second, out);
+    if (found->second.sequence == 0 && found->second.deadline <= now) {
       participant_.release(now, ticket, out);
-      answer(now, ticket, {Status::aborted, {}, "the key stayed busy"}, out);
+      answer(now, ticket, {Status::aborted, {}, why_key_is_busy}, out);
     }
   }
 }

@@ -112,16 +112,27 @@ class Coordinator {
  private:
   enum class State : std::uint8_t { open, decided, telling, finished };
 
+  static constexpr std::size_t repeats_max = 64;  // of one operation; a further copy starts its own
+  static constexpr const char* why_key_is_busy = "the key stayed busy";
+
+  /// Another copy of an operation's update. It gets the same reply, unless its time ends before.
+  struct Repeat {
+    Asker asker;
+    Instant deadline{};
+    std::vector<TxnId> aborted;  // the transactions that were begun for this copy
+  };
   struct Operation {
     Asker asker;
     Command command;
     Age age;
+    Instant arrived{};  // its first copy
     Instant deadline{};
     unsigned tries = 0;
     Instant long_prepare_at = Instant::min();  // when its last long Prepare was sent
     std::uint64_t sequence = 0;                // of its transaction; 0: none yet
     std::vector<TxnId> aborted;                // its earlier transactions
     Reply reply{};                             // if its transaction commits
+    std::vector<Repeat> repeats{};
   };
   struct Entry {  // an element of entries_
     State state = State::open;
@@ -170,10 +181,17 @@ class Coordinator {
   void finish(Entry& entry);
   void forget_finished();
   void answer(Instant now, std::uint64_t ticket, Reply reply, Effects& out);
+  void tell(Instant now, const Asker& asker, const std::vector<TxnId>& aborted, Reply reply,
+            Effects& out);
   void deny(Instant now, const Asker& asker, const std::vector<TxnId>& aborted, Reply reply,
             Effects& out);
   void refuse(Asker asker, Status status, std::string why, Effects& out);
   void send_answer(Asker asker, Reply reply, Effects& out);
+
+  bool join_earlier_copy(Instant now, Asker asker, const Command& command);
+  void expect_copies(std::uint64_t ticket, const Origin& origin);
+  void end_operation(Instant now, std::uint64_t ticket, const Reply& reply, Effects& out);
+  void give_up_late_repeats(Instant now, Operation& operation, Effects& out);
 
   void send_again(Instant now, Effects& out);
   void send_again(Instant now, Entry& entry, Effects& out);
@@ -209,9 +227,10 @@ class Coordinator {
   std::uint64_t last_ticket_ = 0;  // survives a crash of the role
   std::uint64_t last_flush_ = 0;
 
-  std::unordered_map<std::uint64_t, Operation> operations_;  // by ticket
-  std::deque<std::uint64_t> to_begin_;                       // tickets
-  std::deque<Entry> entries_;                                // from first_sequence_ on
+  std::unordered_map<std::uint64_t, Operation> operations_;         // by ticket
+  std::deque<std::uint64_t> to_begin_;                              // tickets
+  std::deque<Entry> entries_;                                       // from first_sequence_ on
+  std::unordered_map<std::uint64_t, std::uint64_t> tickets_by_id_;  // by a hash of the client's ID
   std::uint64_t first_sequence_ = 1;
   std::size_t undecided_ = 0;
   std::uint64_t round_ = 0;  // the newest

@@ -79,8 +79,12 @@ void Coordinator::die() {
       }
     }
     orphans_.push_back(std::move(orphan));
+    for (const Repeat& repeat : operation.repeats) {
+      orphans_.push_back({repeat.asker, Status::aborted, repeat.aborted});
+    }
   }
   operations_.clear();
+  tickets_by_id_.clear();
   to_begin_.clear();
   entries_.clear();
   first_sequence_ = 1;
@@ -110,6 +114,10 @@ void Coordinator::leave() {
     orphans_.push_back({.asker = operation.asker,
                         .status = begun ? Status::unknown : Status::unavailable,
                         .aborted = {}});
+    for (const Repeat& repeat : operation.repeats) {
+      orphans_.push_back(
+          {repeat.asker, repeat.aborted.empty() ? Status::unavailable : Status::unknown, {}});
+    }
   }
   operations_.clear();
   die();
@@ -130,7 +138,7 @@ void Coordinator::change_members(Instant now, const std::vector<NodeId>& left, E
   }
   std::ranges::sort(tickets);
   for (const std::uint64_t ticket : tickets) {
-    operations_.erase(ticket);
+    end_operation(now, ticket, {Status::aborted, {}, "the members have changed"}, out);
     participant_.release(now, ticket, out);
   }
 }

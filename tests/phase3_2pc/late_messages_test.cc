@@ -105,6 +105,27 @@ BOOST_AUTO_TEST_CASE(a_long_prepare_is_not_tried_again_while_a_link_still_carrie
   BOOST_TEST(copies == 1);
 }
 
+BOOST_AUTO_TEST_CASE(the_copies_of_a_waiting_write_share_its_place_and_its_reply) {
+  Cluster cluster{3};
+  cluster.told(1, put("first", "v"));
+  Command write = put(cluster.key_of_home(3), "v");
+  cluster.loses = [](const Cluster::Mail& mail) { return mail.is(MessageKind::vote, {2}, {3}); };
+  cluster.ask(3, write);  // it keeps the key
+  write.origin = {.client = "c", .sequence = 1};
+  std::vector<RequestId> copies;
+  for (const std::uint32_t node : {3U, 1U, 2U}) {
+    copies.push_back(cluster.ask(node, write));
+    cluster.pass(milliseconds{130});  // the forwarders repeat it too
+  }
+  BOOST_TEST(cluster.at(3).coordinator().operations() == 2U);
+  cluster.loses = [](const Cluster::Mail&) { return false; };
+  cluster.pass(seconds{1});
+  for (const RequestId copy : copies) {
+    BOOST_TEST((cluster.answers.at(copy).status == Status::ok));
+  }
+  BOOST_TEST(cluster.at(3).participant().state().applied() == 3U);
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 }  // namespace kv::two_phase
