@@ -192,7 +192,7 @@ struct Command {
   std::string expected;         // compare_and_set: the value that must be there now
   std::vector<Guard> guards;    // batch: all must hold …
   std::vector<Write> writes;    // … then all of these happen, in this order
-  std::uint64_t lives_ms = 0;   // put, compare_and_set: how long the new value lives; 0: for ever
+  std::uint64_t lives_ms = 0;   // how long the values that it writes live; 0: for ever
   bool wants_revision = false;  // in the reply
   /// Without a stamp, a replica follows the rules of 0.2.0: nothing expires, values are in their
   /// stored form (item.h), and the two fields above are ignored.

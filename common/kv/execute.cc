@@ -45,6 +45,15 @@ Reply read_value(Transaction& items, ByteView key) {
   return item ? Reply{.value = std::string{item->value}} : Reply{.status = Status::not_found};
 }
 
+/// The item for a value that `command` writes.
+Item new_item(Transaction& items, const Command& command, ByteView value) {
+  Item item = item_for(items, value);
+  if (command.lives_ms != 0 && items.basis().now_ms != 0) {
+    item.ends_ms = items.now_ms() + std::min(command.lives_ms, lives_ms_max);
+  }
+  return item;
+}
+
 Status put_value(Transaction& items, const Command& command) {
   if (command.verb == Verb::compare_and_set) {
     if (const std::optional<Item> old = items.get(command.key);
@@ -52,11 +61,7 @@ Status put_value(Transaction& items, const Command& command) {
       return old ? Status::conflict : Status::not_found;
     }
   }
-  Item item = item_for(items, command.value);
-  if (command.lives_ms != 0 && items.basis().now_ms != 0) {
-    item.ends_ms = items.now_ms() + std::min(command.lives_ms, lives_ms_max);
-  }
-  items.put(command.key, item);
+  items.put(command.key, new_item(items, command, command.value));
   return Status::ok;
 }
 
@@ -86,7 +91,7 @@ Status run_batch(Transaction& items, const Command& batch) {
     if (write.erase) {
       erase_value(items, write.key);
     } else {
-      items.put(write.key, item_for(items, write.value));
+      items.put(write.key, new_item(items, batch, write.value));
     }
   }
   return Status::ok;
