@@ -9,7 +9,6 @@
 
 #include <algorithm>
 #include <charconv>
-#include <csignal>
 #include <cstring>
 #include <memory>
 #include <mutex>
@@ -18,6 +17,7 @@
 #include <utility>
 
 #include "common/core/check.h"
+#include "common/host/blocked_signals.h"
 #include "common/host/clock.h"
 #include "common/host/descriptor.h"
 
@@ -194,11 +194,7 @@ std::vector<SocketAddress> resolve(const Endpoint& endpoint, int socket_type, Pu
 }
 
 void resolve_apart(const Endpoint& endpoint, int socket_type, AddressesFound found) {
-  sigset_t all;
-  sigset_t before;
-  sigfillset(&all);
-  // The new thread inherits the mask: signals are for the caller's threads.
-  pthread_sigmask(SIG_SETMASK, &all, &before);
+  const BlockedSignals blocked;  // signals are for the caller's threads
   const auto shared = std::make_shared<AddressesFound>(std::move(found));
   try {
     std::thread{[endpoint, socket_type, shared] {
@@ -209,7 +205,6 @@ void resolve_apart(const Endpoint& endpoint, int socket_type, AddressesFound fou
   } catch (const std::system_error& error) {
     (*shared)({}, why_unresolved(endpoint, "no thread for it: " + error.code().message()));
   }
-  pthread_sigmask(SIG_SETMASK, &before, nullptr);
 }
 
 struct AddressSearch::Result {

@@ -1,5 +1,6 @@
 #include "common/host/replica_host.h"
 
+#include <functional>
 #include <utility>
 
 #include "common/host/replica_host_driver.h"
@@ -38,7 +39,8 @@ ReplicaHost::Driver::Driver(std::unique_ptr<Replica> replica, PeerTransport& tra
       transport_(transport),
       options_(std::move(options)),
       inbox_({options_.requests_max, options_.request_bytes_max, options_.message_bytes_max}),
-      snapshot_thread_({.on_progress = [this] { inbox_.poke(); }, .fatal = options_.fatal}),
+      snapshot_thread_({.on_progress = [this] { inbox_.poke(); },
+                        .fatal = std::bind_front(&Driver::fail, this)}),
       gauges_(options_.gauges.size()),
       writer_(log) {}
 
@@ -73,7 +75,7 @@ Result<> ReplicaHost::Driver::open_directory(Disk& disk) {
                                                     "owner", "founders", "choices"},
                                      .on_progress = [this] { inbox_.poke(); },
                                      .on_rest = [this] { bring_news(); },
-                                     .fatal = options_.fatal});
+                                     .fatal = std::bind_front(&Driver::fail, this)});
   if (!opened) {
     return opened.error();
   }

@@ -72,7 +72,7 @@ class ReplicaHost : public Service {
     std::vector<RoleFailure> failures;
     std::vector<std::string> roles;
     std::uint64_t failure_seed = 1;
-    /// See Journal::Options.
+    /// The disk has failed. If this returns, the host stops at once and answers all requests.
     std::function<void(const std::string&)> fatal = die_of_disk;
     /// Asked on the protocol's thread while requests wait and `serving` is false, and when one
     /// fails. Empty: there is never an outage.

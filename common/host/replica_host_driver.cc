@@ -20,7 +20,7 @@ constexpr Duration totals_interval = std::chrono::seconds{1};
 /// The host's own thread.
 void ReplicaHost::Driver::run() {
   turn(HostCore::Pace::any);
-  while (!core_->drained()) {
+  while (!is_done()) {
     inbox_.rest(due(), nullptr);
     inbox_.take(input_);
     turn(HostCore::Pace::any);
@@ -83,7 +83,12 @@ void ReplicaHost::Driver::turn(HostCore::Pace pace) {
 
 Instant ReplicaHost::Driver::due() const {
   const Instant failure = next_failure_ && !core_->stopping() ? next_failure_->at : never;
-  return std::min({core_->due(), failure, log_due_, totals_due_});
+  return is_done() ? Instant{} : std::min({core_->due(), failure, log_due_, totals_due_});
+}
+
+/// After a failure of the disk there is nothing to wait for.
+bool ReplicaHost::Driver::is_done() const {
+  return core_->drained() || (has_failed_ && core_->stopping());
 }
 
 /// --fail.
@@ -156,6 +161,13 @@ void ReplicaHost::Driver::meet(const MemberList& members) {
 Outage ReplicaHost::Driver::outage() {
   // No lock: only the thread that works changes member_list_.
   return options_.outage ? options_.outage(member_list_) : Outage{};
+}
+
+/// On any thread.
+void ReplicaHost::Driver::fail(const std::string& why) {
+  options_.fatal(why);
+  has_failed_ = true;
+  inbox_.stop();
 }
 
 void ReplicaHost::Driver::see_effects(const Effects& effects) {

@@ -57,7 +57,7 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   void meet(const MemberList& members) override;
   bool may_be_in_outage() const override { return options_.outage && !serving_; }
   Outage outage() override;
-  void fail(const std::string& why) override { options_.fatal(why); }
+  void fail(const std::string& why) override;
   void see_message(const PeerMessage& message) override;
   void see_effects(const Effects& effects) override;
   void see_snapshot(SnapshotEvent event) override;
@@ -72,6 +72,7 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   void work_a_while();
   void turn(HostCore::Pace pace);
   Instant due() const;
+  bool is_done() const;
   void carry_out_failures();
   void publish_state(Instant now);
   void publish_members(MemberList members);
@@ -91,6 +92,7 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   ReplicaCounts counts_;
   std::vector<std::atomic<double>> gauges_;
   std::atomic<bool> serving_{false};
+  std::atomic<bool> has_failed_{false};
   mutable std::mutex member_list_mutex_;  // guards member_list_
   MemberList member_list_;                // updated now and then
 

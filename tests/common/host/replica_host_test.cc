@@ -384,12 +384,12 @@ BOOST_AUTO_TEST_CASE(after_a_failed_sync_nothing_is_acknowledged) {
   MemoryDisk disk;
   Running running{disk};
   auto options = running.options();
-  options.patience = options.drain_patience = std::chrono::milliseconds{50};
+  options.patience = options.drain_patience = std::chrono::hours{1};  // it waits for neither
   BOOST_REQUIRE(running.start(std::make_unique<sim::JournalingReplica>(), std::move(options)));
   running.ask(put("k", "v"));
   disk.fail_next_sync();
-  const Reply reply = running.ask(put("k", "w"));
-  BOOST_TEST((reply.status == Status::unknown || reply.status == Status::unavailable));
+  BOOST_TEST((running.ask(put("k", "w")).status == Status::unknown));
+  BOOST_TEST((running.ask(get("k")).status == Status::unavailable));
   const std::lock_guard lock{running.mutex};
   BOOST_TEST(running.fatal.starts_with("journal: cannot "));
 }
