@@ -1,129 +1,107 @@
+// Turns each operation into a command or a change of members, for the EmbeddedServer.
 #include "quintet/node.h"
 
-#include <future>
 #include <utility>
 
-#include "common/host/start_failure.h"
-#include "quintet/programs.h"
-#include "replica_server/replica_server.h"
+#include "common/core/check.h"
+#include "common/core/varint.h"
+#include "common/host/address.h"
+#include "common/kv/program.h"
+#include "common/kv/scan.h"
+#include "quintet/embedded_server.h"
+#include "quintet/server_settings.h"
 
 namespace quintet {
 namespace {
 
 using kv::Command;
+using kv::MemberChange;
+using kv::MemberVerb;
 using kv::Verb;
-
-constexpr std::size_t node_threads_max = 13;  // with the three roles of Paxos
-
-kv::rpc::ReplicaProgram program_of(Protocol protocol) {
-  switch (protocol) {
-    case Protocol::two_phase_commit:
-      return two_phase_program();
-    case Protocol::paxos:
-      return paxos_program();
-    case Protocol::raft:
-      break;
-  }
-  return raft_program();
-}
-
-/// The command line of the equivalent server.
-std::vector<std::string> arguments_of(const Options& options) {
-  std::string peers;
-  for (const auto& [number, address] : options.peers) {
-    peers += (peers.empty() ? "" : ",") + std::to_string(number) + "=" + address;
-  }
-  std::vector<std::string> arguments{
-      "--tcp",  "off",       "--udp",     "off",    "--http",
-      "off",    "--log",     "/dev/null", "--node", std::to_string(options.number),
-      "--data", options.data};
-  const auto own = options.peers.find(options.number);
-  arguments.insert(arguments.end(), {"--rpc", own == options.peers.end() ? "0" : own->second});
-  if (!peers.empty()) {
-    arguments.insert(arguments.end(), {"--peers", peers});
-  }
-  arguments.insert(arguments.end(), options.flags.begin(), options.flags.end());
-  return arguments;
-}
-
-kv::Result<> read_flags(const Options& options, const kv::rpc::ReplicaProgram& program,
-                        kv::rpc::ReplicaFlags& settings) {
-  kv::host::Flags flags{program.name, program.purpose};
-  kv::rpc::declare(flags, program, settings);
-  std::string output;  // for --help and --version, which start nothing
-  std::string why;
-  if (flags.parse(arguments_of(options), output, why)) {
-    why += output;
-    return kv::Error{why.substr(0, why.find('\n'))};
-  }
-  return {};
-}
 
 Command command(Verb verb, std::string_view key, std::string_view value = {},
                 std::string_view expected = {}) {
-  Command command;
-  command.verb = verb;
-  command.key = key;
-  command.value = value;
-  command.expected = expected;
-  return command;
+  return {.verb = verb,
+          .key = std::string{key},
+          .value = std::string{value},
+          .expected = std::string{expected}};
+}
+
+Command read_command(std::string_view key) {
+  return {.verb = Verb::get, .key = std::string{key}, .wants_revision = true};
+}
+
+EmbeddedServer::Request request_of(const Command& batch, const char* refusal) {
+  if (refusal != nullptr) {
+    return Reply{.status = Status::bad_request, .why = refusal};
+  }
+  return batch;
+}
+
+/// A program, because Verb::scan does not skip expired keys by the cluster's clock.
+Command scan_command(const Scan& scan) {
+  const Command question = kv::command_of({.from = scan.from, .keys_most = scan.keys_max});
+  Command view{.verb = Verb::view};
+  kv::append_program(view.value,
+                     {.attempt = {.stays = true},
+                      .is_guarded = true,
+                      .questions = {{.kind = kv::Question::Kind::list, .text = question.value}}});
+  return view;
+}
+
+/// Its keys are views of `reply`.
+kv::ScanPage page_in(const Reply& reply) {
+  kv::ByteView answers = kv::program_reply_of(reply.value).value_or(kv::ProgramReply{}).answers;
+  const std::optional<kv::ScanPage> page = kv::page_of(kv::read_string(answers).value_or(""));
+  kv::check(page.has_value());
+  return page.value_or(kv::ScanPage{});
 }
 
 }  // namespace
 
-struct Node::Server {
-  void submit(const Command& command, Done done) {
-    if (command.verb > Verb::ping) {
-      return done({.status = Status::bad_request, .why = "this verb is only for servers"});
-    }
-    server->values().submit(command, std::move(done));
-  }
-  Reply wait_for(const Command& command) {
-    // Shared, because set_value() still uses it after get() has returned.
-    const auto reply = std::make_shared<std::promise<Reply>>();
-    submit(command, [reply](const Reply& came) { reply->set_value(came); });
-    return reply->get_future().get();
-  }
+// --- open and close ------------------------------------------------------------------------------
 
-  kv::rpc::ReplicaProgram program;
-  std::unique_ptr<kv::rpc::ReplicaServer> server;
-};
+Result<std::unique_ptr<Node>> Node::open(const Options& options) {
+  auto server = EmbeddedServer::open(options);
+  if (!server) {
+    return server.error();
+  }
+  return std::unique_ptr<Node>{new Node{std::move(*server)}};
+}
 
 std::unique_ptr<Node> Node::open(const Options& options, std::string& why) {
-  // First of all, because a thread that finds no memory would end the whole program.
-  if (!kv::host::has_memory_to_serve(why, node_threads_max)) {
-    return nullptr;
-  }
-  auto parts = std::make_unique<Server>();
-  parts->program = program_of(options.protocol);
-  kv::rpc::ReplicaFlags settings;
-  if (!read_flags(options, parts->program, settings).succeeded(why)) {
-    return nullptr;
-  }
-  if (options.peers
-          .empty()) {  // a single node in a program is allowed; as a server it would serve nobody
-    settings.server.rpc = kv::host::endpoint_off;
-  }
-  parts->server = kv::rpc::ReplicaServer::start(parts->program, settings, why);
-  return parts->server ? std::unique_ptr<Node>{new Node{std::move(parts)}} : nullptr;
+  auto opened = open(options);
+  return opened.succeeded(why) ? std::move(*opened) : nullptr;
 }
 
-bool Node::found(const Options& options, std::string& why) {
-  const kv::rpc::ReplicaProgram program = program_of(options.protocol);
-  kv::rpc::ReplicaFlags settings;
-  settings.founds = true;
-  return read_flags(options, program, settings).succeeded(why) &&
-         kv::rpc::found_replica(settings.server).succeeded(why);
+Result<> Node::found(const Options& options) {
+  const auto settings = settings_of(options, Purpose::found);
+  return settings ? kv::rpc::found_replica(settings->flags.server) : settings.error();
 }
 
-Node::Node(std::unique_ptr<Server> server) : server_(std::move(server)) {}
-Node::~Node() = default;
+Node::Node(std::shared_ptr<EmbeddedServer> server) : server_(std::move(server)) {}
+
+Node::~Node() {
+  close();
+}
+
+void Node::close() {
+  server_->close();
+}
+
+// --- operations that wait ------------------------------------------------------------------------
 
 Reply Node::get(std::string_view key) {
   return server_->wait_for(command(Verb::get, key));
 }
+Reply Node::read(std::string_view key) {
+  return server_->wait_for(read_command(key));
+}
 Reply Node::put(std::string_view key, std::string_view value) {
   return server_->wait_for(command(Verb::put, key, value));
+}
+Reply Node::put_if_absent(std::string_view key, std::string_view value) {
+  return commit(Transaction{}.if_absent(key).put(key, value));
 }
 Reply Node::erase(std::string_view key) {
   return server_->wait_for(command(Verb::erase, key));
@@ -132,30 +110,94 @@ Reply Node::compare_and_set(std::string_view key, std::string_view expected,
                             std::string_view value) {
   return server_->wait_for(command(Verb::compare_and_set, key, value, expected));
 }
+Reply Node::commit(const Transaction& transaction) {
+  return server_->wait_for(request_of(transaction.batch_, transaction.refusal_));
+}
+
+ScanPage Node::scan(const Scan& scan) {
+  if (scan.keys_max == 0 || scan.keys_max > kv::scan_keys_max) {
+    return {.status = Status::bad_request, .why = "keys_max must be from 1 to 1000"};
+  }
+  const Reply reply = server_->wait_for(scan_command(scan));
+  if (reply.status != Status::ok) {
+    return {.status = reply.status, .why = reply.why, .next = scan.from};
+  }
+  const kv::ScanPage found = page_in(reply);
+  ScanPage page{.next = found.next};
+  for (const std::string_view key : found.keys) {
+    if (key.starts_with(scan.prefix)) {
+      page.keys.emplace_back(key);
+    }
+  }
+  return page;
+}
+
+// --- operations with a callback ------------------------------------------------------------------
 
 void Node::get(std::string_view key, Done done) {
-  server_->submit(command(Verb::get, key), std::move(done));
+  server_->start(command(Verb::get, key), std::move(done));
+}
+void Node::read(std::string_view key, Done done) {
+  server_->start(read_command(key), std::move(done));
 }
 void Node::put(std::string_view key, std::string_view value, Done done) {
-  server_->submit(command(Verb::put, key, value), std::move(done));
+  server_->start(command(Verb::put, key, value), std::move(done));
+}
+void Node::put_if_absent(std::string_view key, std::string_view value, Done done) {
+  commit(Transaction{}.if_absent(key).put(key, value), std::move(done));
 }
 void Node::erase(std::string_view key, Done done) {
-  server_->submit(command(Verb::erase, key), std::move(done));
+  server_->start(command(Verb::erase, key), std::move(done));
 }
 void Node::compare_and_set(std::string_view key, std::string_view expected, std::string_view value,
                            Done done) {
-  server_->submit(command(Verb::compare_and_set, key, value, expected), std::move(done));
+  server_->start(command(Verb::compare_and_set, key, value, expected), std::move(done));
+}
+void Node::commit(const Transaction& transaction, Done done) {
+  server_->start(request_of(transaction.batch_, transaction.refusal_), std::move(done));
 }
 
-Reply Node::execute(const Command& command) {
-  return server_->wait_for(command);
-}
-void Node::execute(const Command& command, Done done) {
-  server_->submit(command, std::move(done));
-}
+// --- the cluster ---------------------------------------------------------------------------------
 
 bool Node::healthy() const {
-  return server_->server->host().healthy();
+  return server_->healthy();
+}
+
+std::optional<std::string> Node::failure() const {
+  return server_->failure();
+}
+
+std::optional<std::uint32_t> Node::leader() const {
+  const std::uint32_t number = server_->members().leader.value;
+  return number == 0 ? std::nullopt : std::optional{number};
+}
+
+std::vector<Member> Node::members() const {
+  std::vector<Member> members;
+  for (const kv::Member& member : server_->members().members) {
+    if (member.standing != kv::MemberStanding::joining) {
+      members.push_back({.number = member.node.value,
+                         .address = member.address,
+                         .votes = member.standing != kv::MemberStanding::learner});
+    }
+  }
+  return members;
+}
+
+Reply Node::add_member(std::uint32_t number, std::string_view address) {
+  kv::host::Endpoint endpoint;
+  if (const std::string why = kv::host::read_endpoint(address, endpoint); !why.empty()) {
+    return {.status = Status::bad_request, .why = "address: " + why};
+  }
+  return server_->wait_for(MemberChange{
+      .verb = MemberVerb::add, .node = {number}, .address = kv::host::to_text(endpoint)});
+}
+Reply Node::remove_member(std::uint32_t number) {
+  return server_->wait_for(MemberChange{
+      .verb = MemberVerb::remove, .node = {number}, .dead = std::vector<kv::NodeId>{}});
+}
+Reply Node::transfer_leadership(std::uint32_t number) {
+  return server_->wait_for(MemberChange{.verb = MemberVerb::transfer, .node = {number}});
 }
 
 }  // namespace quintet

@@ -444,6 +444,7 @@ host::ReplicaHost::Options ReplicaServer::Parts::host_options(Random& chance) {
           .failures = server.failures,
           .roles = program.roles,
           .failure_seed = chance.next(),
+          .fatal = flags.on_disk_failure,
           .outage = [this](const MemberList& members) { return watch->outage(members); },
           .stamp = std::bind_front(&ClockWatch::stamp, &clock),
           .on_members = [this](const MemberList& members) { clock.set_members(members); }};

@@ -43,6 +43,8 @@ struct ReplicaFlags {
   /// Receives what is wrong with the cluster and what to do, a line at a time, on another thread.
   /// The log has the same lines (`event=advice`).
   std::function<void(const std::string& line)> on_advice;
+  /// As ReplicaHost::Options::fatal.
+  std::function<void(const std::string& why)> on_disk_failure = host::die_of_disk;
 };
 
 /// Declares these flags and the program's own. Refuses a role that the program does not have.

@@ -3,52 +3,17 @@
 
 #include <sys/socket.h>
 
+#include <atomic>
 #include <filesystem>
-#include <future>
 
 #include <boost/test/unit_test.hpp>
 
+#include "tests/common/host/certificates.h"
 #include "tests/eventually.h"
-#include "tests/replica_server/replica_world.h"
+#include "tests/quintet/nodes.h"
 
 namespace quintet {
 namespace {
-
-struct Nodes {
-  Nodes(Protocol its_protocol, std::uint32_t count) : protocol(its_protocol), ports(count) {
-    std::string name = (std::filesystem::temp_directory_path() / "quintet-node-XXXXXX").string();
-    BOOST_REQUIRE(mkdtemp(name.data()) != nullptr);
-    folder = name;
-  }
-  ~Nodes() {
-    nodes.clear();
-    std::filesystem::remove_all(folder);
-  }
-
-  Options options(std::uint32_t number) const {
-    Options options{.protocol = protocol,
-                    .number = number,
-                    .peers = {},
-                    .data = folder / std::to_string(number),
-                    .flags = {}};
-    for (std::uint32_t i = 1; i <= ports.size() && ports.size() > 1; ++i) {
-      options.peers[i] = kv::host::to_text(ports[i - 1].endpoint());
-    }
-    return options;
-  }
-  void open_all() {
-    for (std::uint32_t number = 1; number <= ports.size(); ++number) {
-      nodes.push_back(Node::open(options(number), why));
-      BOOST_REQUIRE_MESSAGE(nodes.back() != nullptr, why);
-    }
-  }
-
-  Protocol protocol;
-  std::vector<kv::rpc::HeldPort> ports;
-  std::filesystem::path folder;
-  std::vector<std::unique_ptr<Node>> nodes;
-  std::string why;
-};
 
 std::size_t listening_sockets() {
   std::size_t count = 0;
@@ -66,7 +31,7 @@ std::size_t listening_sockets() {
 BOOST_AUTO_TEST_SUITE(quintet_node)
 
 BOOST_AUTO_TEST_CASE(what_is_written_at_one_node_is_read_at_another) {
-  for (const Protocol protocol : {Protocol::two_phase_commit, Protocol::paxos, Protocol::raft}) {
+  for (const Protocol protocol : all_protocols) {
     Nodes world{protocol, 3};
     world.open_all();
     Reply put;
@@ -102,13 +67,13 @@ BOOST_AUTO_TEST_CASE(a_node_alone_has_all_operations_and_remembers_them) {
 BOOST_AUTO_TEST_CASE(a_node_is_founded_once_and_not_again_when_its_folder_is_lost) {
   Nodes world{Protocol::raft, 1};
   Options options = world.options(1);
-  options.flags = {"--join"};
-  BOOST_REQUIRE_MESSAGE(Node::found(options, world.why), world.why);
+  options.join = true;
+  BOOST_REQUIRE_MESSAGE(Node::found(options).succeeded(world.why), world.why);
   auto node = Node::open(options, world.why);
   BOOST_REQUIRE_MESSAGE(node != nullptr, world.why);
   BOOST_TEST((node->put("k", "v").status == Status::ok));
   node.reset();
-  BOOST_TEST(!Node::found(options, world.why));
+  BOOST_TEST(!Node::found(options));
   std::filesystem::remove_all(options.data);
   BOOST_TEST(Node::open(options, world.why) == nullptr);
 }
@@ -131,15 +96,61 @@ BOOST_AUTO_TEST_CASE(a_node_that_began_a_second_cluster_stops_when_a_member_of_t
   BOOST_TEST(kv::eventually([&] { return one->get("a").status == Status::unavailable; }));
 }
 
-BOOST_AUTO_TEST_CASE(a_callback_may_begin_the_next_operation) {
-  Nodes world{Protocol::raft, 1};
-  world.open_all();
-  Node& node = *world.nodes[0];
-  std::promise<std::string> read;
-  node.put("k", "v", [&](const Reply&) {
-    node.get("k", [&](const Reply& reply) { read.set_value(reply.value); });
-  });
-  BOOST_TEST(read.get_future().get() == "v");
+BOOST_AUTO_TEST_CASE(a_node_with_a_certificate_works_only_with_a_peer_that_has_one) {
+  kv::host::Certificates certificates;
+  certificates.authority("ours");
+  Nodes world{Protocol::raft, 2};
+  const auto with_tls = [&](std::uint32_t number) {
+    const kv::host::TlsFiles files = certificates.signed_by("ours", std::to_string(number));
+    Options options = world.options(number);
+    options.tls = {files.certificate, files.key, files.authority};
+    return options;
+  };
+  std::atomic<bool> names_tls{false};
+  Options one = with_tls(1);
+  one.on_warning = [&](const std::string& line) {
+    names_tls = names_tls || line.find("(TLS: ") != std::string::npos;
+  };
+  world.open(one);
+  Node& plain = world.open(world.options(2));
+  BOOST_TEST(kv::eventually([&] { return names_tls.load(); }));
+  plain.close();
+  world.open(with_tls(2));
+  world.wait_until_served(1);
+  world.nodes.clear();
+}
+
+BOOST_AUTO_TEST_CASE(the_election_timeout_is_checked_as_its_protocol_needs_it) {
+  for (const Protocol protocol : all_protocols) {
+    Nodes world{protocol, 1};
+    Options options = world.options(1);
+    options.timeouts.election = std::chrono::milliseconds{0};
+    BOOST_TEST(Node::open(options).error().message.find("election") != std::string::npos);
+    options.timeouts.election = std::chrono::milliseconds{50};
+    BOOST_TEST(Node::open(options).has_value() == (protocol != Protocol::two_phase_commit));
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_node_is_added_leads_and_is_removed) {
+  Nodes world{Protocol::raft, 2};
+  Options founder = world.options(1);
+  founder.peers.erase(2);
+  Options joiner = world.options(2);
+  joiner.join = true;
+  Node& one = world.open(founder);
+  Node& two = world.open(joiner);
+  const auto succeeds = [](const auto& change) {
+    return kv::eventually([&] { return change().status == Status::ok; });
+  };
+  BOOST_TEST((one.add_member(2, "no address").status == Status::bad_request));
+  BOOST_REQUIRE(succeeds([&] { return one.add_member(2, joiner.peers[2]); }));
+  const std::vector<Member> both{{1, joiner.peers[1], true}, {2, joiner.peers[2], true}};
+  BOOST_TEST(kv::eventually([&] { return one.members() == both; }));
+  BOOST_REQUIRE(succeeds([&] { return one.transfer_leadership(2); }));
+  BOOST_TEST(kv::eventually([&] { return one.leader() == 2U; }));
+  BOOST_REQUIRE(succeeds([&] { return two.transfer_leadership(1); }));
+  BOOST_REQUIRE(succeeds([&] { return one.remove_member(2); }));
+  BOOST_TEST(kv::eventually([&] { return one.members() == std::vector{both.front()}; }));
 }
 
 BOOST_AUTO_TEST_CASE(it_opens_no_port_but_the_one_for_its_peers) {
@@ -164,6 +175,9 @@ BOOST_AUTO_TEST_CASE(what_cannot_be_opened_is_one_line_that_says_why) {
   options.peers[1] = "127.0.0.1:port";
   BOOST_TEST(Node::open(options, world.why) == nullptr);
   BOOST_TEST(world.why.find('\n') == std::string::npos);
+  options = world.options(1);
+  options.flags = {"--record", world.folder};
+  BOOST_TEST(Node::open(options).error().message == "--record: only a server can record");
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -1,0 +1,224 @@
+#include "quintet/embedded_server.h"
+
+#include <exception>
+#include <future>
+#include <utility>
+
+#include "common/host/standard_output.h"
+#include "common/host/start_failure.h"
+#include "quintet/server_settings.h"
+
+namespace quintet {
+namespace {
+
+constexpr std::size_t node_threads_max = 14;  // with the three roles of Paxos
+
+thread_local int nested_refusals = 0;
+
+/// Empty if `callback` has returned.
+std::string exception_of(const std::function<void()>& callback) {
+  try {
+    callback();
+    return {};
+  } catch (const std::exception& error) {
+    return std::string{"a callback has thrown: "} + error.what();
+  } catch (...) {
+    return "a callback has thrown something that is no std::exception";
+  }
+}
+
+/// As `step`, but a lack of threads, descriptors or memory is an Error too.
+kv::Result<> try_step(const std::function<kv::Result<>()>& step) {
+  std::string why;
+  if (!kv::host::try_start([&] { return step().succeeded(why); }, why)) {
+    return kv::Error{why};
+  }
+  return {};
+}
+
+}  // namespace
+
+// --- open and close ------------------------------------------------------------------------------
+
+kv::Result<std::shared_ptr<EmbeddedServer>> EmbeddedServer::open(const Options& options) {
+  // First of all, because a thread that finds no memory would end the whole program.
+  if (std::string why; !kv::host::has_memory_to_serve(why, node_threads_max)) {
+    return kv::Error{why};
+  }
+  std::shared_ptr<EmbeddedServer> embedded;
+  const kv::Result<> opened = try_step([&] {
+    embedded.reset(new EmbeddedServer{options});
+    // On the callback thread, so that the replica's threads inherit its blocked signals.
+    const auto started = std::make_shared<std::promise<kv::Result<>>>();
+    embedded->post([started, &self = *embedded] {
+      started->set_value(try_step([&self] { return self.start_server(); }));
+    });
+    return started->get_future().get();
+  });
+  if (opened) {
+    return embedded;
+  }
+  if (embedded) {
+    embedded->close();
+  }
+  return opened.error();
+}
+
+kv::Result<> EmbeddedServer::start_server() {
+  auto settings = settings_of(options_, Purpose::serve);
+  if (!settings) {
+    return settings.error();
+  }
+  settings->flags.on_advice = std::bind_front(&EmbeddedServer::on_advice, this);
+  settings->flags.on_disk_failure = std::bind_front(&EmbeddedServer::on_disk_failure, this);
+  std::string why;
+  auto server = kv::rpc::ReplicaServer::start(settings->program, settings->flags, why);
+  if (!server) {
+    return kv::Error{why};
+  }
+  const std::lock_guard lock{server_mutex_};
+  server_ = std::move(server);
+  has_started_ = true;
+  return {};
+}
+
+void EmbeddedServer::close() {
+  const auto self = shared_from_this();
+  is_closed_ = true;
+  stop_server();
+  callbacks_.finish();
+}
+
+/// A second caller waits for the first. Neither waits for a callback here.
+void EmbeddedServer::stop_server() {
+  std::call_once(stopped_, [this] {
+    std::unique_lock lock{server_mutex_};
+    const auto server = std::move(server_);
+    lock.unlock();  // others get their refusals while it drains
+  });
+}
+
+// --- operations ----------------------------------------------------------------------------------
+
+kv::Reply EmbeddedServer::wait_for(const Request& request) {
+  const auto self = shared_from_this();
+  // Shared, because set_value() still uses it after get() has returned.
+  const auto reply = std::make_shared<std::promise<kv::Reply>>();
+  submit(request, [reply](const kv::Reply& came) { reply->set_value(came); });
+  return with_failure(reply->get_future().get());
+}
+
+void EmbeddedServer::start(const Request& request, Done done) {
+  const auto self = shared_from_this();
+  if (!done) {
+    return submit(request, [](const kv::Reply&) {});
+  }
+  const bool is_closed = is_closed_;
+  if ((is_closed || callbacks_.is_full()) && nested_refusals < nested_refusals_max) {
+    ++nested_refusals;
+    call([&] { done(refusal()); });
+    --nested_refusals;
+  } else if (!is_closed) {
+    submit(request, [self, done = std::move(done)](const kv::Reply& reply) mutable {
+      self->post([done = std::move(done), reply = self->with_failure(reply)] { done(reply); },
+                 reply.value.size());
+    });
+  }
+}
+
+void EmbeddedServer::submit(const Request& request, Done done) {
+  std::unique_lock lock{server_mutex_};
+  const auto* const malformed = std::get_if<kv::Reply>(&request);
+  if (malformed != nullptr || !server_) {
+    lock.unlock();
+    done(malformed != nullptr ? *malformed : refusal());
+  } else if (const auto* const change = std::get_if<kv::MemberChange>(&request)) {
+    server_->host().change_members(*change, std::move(done));
+  } else {
+    server_->values().submit(std::get<kv::Command>(request), std::move(done));
+  }
+}
+
+kv::Reply EmbeddedServer::refusal() const {
+  if (is_closed_) {  // not `unavailable`, which invites a retry
+    return {.status = kv::Status::bad_request, .why = "the node is closed"};
+  }
+  return with_failure({.status = kv::Status::unavailable, .why = "too many callbacks wait"});
+}
+
+/// After a failure, that is the reason for every operation that did not succeed.
+kv::Reply EmbeddedServer::with_failure(kv::Reply reply) const {
+  if (const auto why = reply.status >= kv::Status::aborted ? failure() : std::nullopt) {
+    reply.why = "the node has stopped: " + *why;
+  }
+  return reply;
+}
+
+bool EmbeddedServer::healthy() const {
+  const std::lock_guard lock{server_mutex_};
+  return server_ && server_->host().healthy();
+}
+
+kv::MemberList EmbeddedServer::members() const {
+  const std::lock_guard lock{server_mutex_};
+  return server_ ? server_->host().members() : kv::MemberList{};
+}
+
+std::optional<std::string> EmbeddedServer::failure() const {
+  const std::lock_guard lock{failure_mutex_};
+  return failure_;
+}
+
+// --- the program's code --------------------------------------------------------------------------
+
+/// On a thread of the replica, which can't stop itself.
+void EmbeddedServer::on_disk_failure(const std::string& why) {
+  {
+    const std::lock_guard lock{failure_mutex_};
+    if (failure_) {
+      return;
+    }
+    failure_ = why;
+  }
+  post([this, why] { report_failure(why); });
+}
+
+void EmbeddedServer::report_failure(const std::string& why) {
+  if (!has_started_) {
+    return;  // open() reports its own failure
+  }
+  stop_server();
+  if (options_.on_failure) {
+    options_.on_failure(why);
+  } else {
+    kv::host::print_warning({"quintet: the node has stopped: ", why});
+  }
+}
+
+void EmbeddedServer::on_advice(const std::string& line) {
+  if (options_.on_warning && !callbacks_.is_full()) {  // the log has it too
+    post([this, line] { options_.on_warning(line); }, line.size());
+  }
+}
+
+/// An operation that races with close() can come too late for the thread.
+void EmbeddedServer::post(std::function<void()> callback, std::size_t bytes) {
+  CallbackThread::Job job = [self = shared_from_this(), callback = std::move(callback)] {
+    self->call(callback);
+  };
+  if (!callbacks_.post(job, bytes)) {
+    job();
+  }
+}
+
+void EmbeddedServer::call(const std::function<void()>& callback) const {
+  const std::string thrown = exception_of(callback);
+  if (thrown.empty()) {
+    return;
+  }
+  if (!options_.on_warning || !exception_of([&] { options_.on_warning(thrown); }).empty()) {
+    kv::host::print_warning({"quintet: ", thrown});
+  }
+}
+
+}  // namespace quintet

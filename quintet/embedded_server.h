@@ -1,0 +1,75 @@
+// The inside of a quintet::Node: a ReplicaServer that can't end or hang the program around it.
+//
+// The program's code never runs on a thread of the replica, and never under a lock. A disk failure
+// stops only this server. Any callback may destroy the Node, so each call and each waiting
+// callback shares the ownership of this object.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <variant>
+
+#include "common/core/result.h"
+#include "common/kv/command.h"
+#include "common/kv/members.h"
+#include "quintet/callback_thread.h"
+#include "quintet/options.h"
+#include "replica_server/replica_server.h"
+
+namespace quintet {
+
+/// Thread-safe. node.h has the contract of each function.
+class EmbeddedServer : public std::enable_shared_from_this<EmbeddedServer> {
+ public:
+  /// A Reply is the refusal of a request that was malformed.
+  using Request = std::variant<kv::Command, kv::MemberChange, kv::Reply>;
+  using Done = std::function<void(const kv::Reply&)>;
+
+  /// A callback that gets a refusal during the call may retry, and get the next one. After so many
+  /// nested refusals a busy node takes the operation, and a closed node drops it.
+  static constexpr int nested_refusals_max = 8;
+
+  /// The caller must close() it.
+  static kv::Result<std::shared_ptr<EmbeddedServer>> open(const Options& options);
+  void close();
+
+  kv::Reply wait_for(const Request& request);
+  void start(const Request& request, Done done);
+
+  bool healthy() const;
+  kv::MemberList members() const;
+  std::optional<std::string> failure() const;
+
+ private:
+  explicit EmbeddedServer(const Options& options) : options_(options) {}
+
+  kv::Result<> start_server();
+  void stop_server();
+  void submit(const Request& request, Done done);
+  kv::Reply refusal() const;
+  kv::Reply with_failure(kv::Reply reply) const;
+
+  void on_disk_failure(const std::string& why);
+  void on_advice(const std::string& line);
+  void report_failure(const std::string& why);
+  void post(std::function<void()> callback, std::size_t bytes = 0);
+  void call(const std::function<void()>& callback) const;
+
+  const Options options_;
+  std::atomic<bool> is_closed_{false};
+  bool has_started_ = false;  // only for the callback thread
+  std::once_flag stopped_;
+
+  mutable std::mutex server_mutex_;                 // guards server_
+  std::unique_ptr<kv::rpc::ReplicaServer> server_;  // null after a failure or close()
+  mutable std::mutex failure_mutex_;                // guards failure_
+  std::optional<std::string> failure_;
+
+  CallbackThread callbacks_;
+};
+
+}  // namespace quintet
