@@ -393,7 +393,7 @@ function latency() {
   const spots = run.slow.filter(([ms]) => inView(ms)).map(([ms, took, status, words, command]) => {
     const spot = { x: xOf(ms, width), y: good(status) ? y(took) : 30, words, command,
                    bad: !good(status) };
-    draw.fillStyle = draw.strokeStyle = spot.bad ? shades.none : hue(r);
+    draw.fillStyle = draw.strokeStyle = spot.bad ? shades.none[0] : hue(r);
     draw.beginPath();
     if (spot.bad) {
       draw.moveTo(spot.x - 4, spot.y - 4); draw.lineTo(spot.x + 4, spot.y + 4);
