@@ -46,6 +46,8 @@ class PeerWatch {
 
   /// For ReplicaHost::Options. Any thread. Only the guard's reason unless the watch runs.
   host::Outage outage(const MemberList& members) const;
+  /// How long after the replica's start outage() can tell, with some reserve.
+  Duration judges_after() const { return setup_.silence_max + pause_least; }
 
  private:
   bool rest();

@@ -447,7 +447,8 @@ host::ReplicaHost::Options ReplicaServer::Parts::host_options(Random& chance) {
           .fatal = flags.on_disk_failure,
           .outage = [this](const MemberList& members) { return watch->outage(members); },
           .stamp = std::bind_front(&ClockWatch::stamp, &clock),
-          .on_members = [this](const MemberList& members) { clock.set_members(members); }};
+          .on_members = [this](const MemberList& members) { clock.set_members(members); },
+          .outage_known_after = watch->judges_after()};
 }
 
 RpcServer::Options ReplicaServer::Parts::rpc_options() const {

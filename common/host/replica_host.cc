@@ -139,6 +139,7 @@ void ReplicaHost::Driver::start() {
   // Differs between runs, unless two starts are closer than one microsecond for each message in
   // between.
   next_msg_ = static_cast<std::uint64_t>(wall_now().time_since_epoch().count());
+  holds_writes_until_ = run_now() + options_.outage_known_after;
   core_->start();  // before the first connection, which begins with the IDs of both clusters
   thread_ = std::thread{[this] {
     name_this_thread("protocol");

@@ -83,6 +83,9 @@ class ReplicaHost : public Service {
     std::function<Stamp()> stamp{};
     /// The members have changed. Called on the protocol's thread, also at the start.
     std::function<void(const MemberList&)> on_members{};
+    /// How long after the start `outage` may still know nothing. Until then, writes wait for it or
+    /// for `serving`. So they can end as `unavailable`, since the Replica never had them.
+    Duration outage_known_after{};
   };
 
   /// Loads the newest good snapshot and the journal after it, then starts. Returns null, and one

@@ -3,6 +3,7 @@
 #include "common/host/replica_host_driver.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "common/wire/logfmt.h"
@@ -68,6 +69,9 @@ void ReplicaHost::Driver::turn(HostCore::Pace pace) {
   if (pace == HostCore::Pace::any && !input_.stopping) {
     carry_out_failures();
   }
+  if (holds_writes_until_) {
+    hold_early_writes();
+  }
   counts_.messages_dropped.add(input_.messages_dropped);
   for (WaitingRequest& request : input_.requests) {
     counts_.requests.add();
@@ -81,9 +85,41 @@ void ReplicaHost::Driver::turn(HostCore::Pace pace) {
   flush_log(now);
 }
 
+/// See Options::outage_known_after. A replica that is no member refuses writes by itself.
+void ReplicaHost::Driver::hold_early_writes() {
+  const Instant now = run_now();
+  const bool is_over = serving_ || now >= *holds_writes_until_ || input_.stopping ||
+                       member_list_.introduction.standing == DiskStanding::waiting ||
+                       !outage().why.empty();
+  if (is_over) {
+    holds_writes_until_.reset();
+    std::ranges::move(input_.requests, std::back_inserter(early_writes_));
+    input_.requests = std::exchange(early_writes_, {});
+    return;
+  }
+  std::erase_if(input_.requests, [this](WaitingRequest& request) {
+    const bool writes = !request.change && changes_something(request.command.verb);
+    if (writes) {  // half of its time is left for the Replica
+      holds_writes_until_ =
+          std::min(*holds_writes_until_, request.submitted + options_.patience / 2);
+      early_writes_.push_back(std::move(request));
+    }
+    return writes;
+  });
+}
+
+Instant ReplicaHost::Driver::early_writes_due() const {
+  if (early_writes_.empty() || !holds_writes_until_) {
+    return never;
+  }
+  return serving_ ? Instant{}
+                  : std::min(*holds_writes_until_, run_now() + options_.outage_ask_again);
+}
+
 Instant ReplicaHost::Driver::due() const {
   const Instant failure = next_failure_ && !core_->stopping() ? next_failure_->at : never;
-  return is_done() ? Instant{} : std::min({core_->due(), failure, log_due_, totals_due_});
+  return is_done() ? Instant{}
+                   : std::min({core_->due(), failure, early_writes_due(), log_due_, totals_due_});
 }
 
 /// After a failure of the disk there is nothing to wait for.

@@ -71,6 +71,8 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   void bring_news();
   void work_a_while();
   void turn(HostCore::Pace pace);
+  void hold_early_writes();
+  Instant early_writes_due() const;
   Instant due() const;
   bool is_done() const;
   void carry_out_failures();
@@ -99,6 +101,8 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   // Only for the thread that works (see ReplicaInbox).
   std::unique_ptr<HostCore> core_;
   TurnInput input_;
+  std::vector<WaitingRequest> early_writes_;
+  std::optional<Instant> holds_writes_until_;  // nothing: no longer
   LogWriter writer_;
   Instant log_due_ = never;
   Instant totals_due_ = never;

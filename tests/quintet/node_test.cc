@@ -64,6 +64,17 @@ BOOST_AUTO_TEST_CASE(a_node_alone_has_all_operations_and_remembers_them) {
   BOOST_TEST((world.nodes[0]->get("gone").status == Status::not_found));
 }
 
+BOOST_AUTO_TEST_CASE(the_first_write_of_a_node_without_its_peers_is_certainly_not_executed) {
+  for (const Protocol protocol : all_protocols) {
+    Nodes world{protocol, 2};
+    const Reply early = world.open(world.options(1)).put("k", "v");
+    BOOST_TEST(name_of(early.status) == "unavailable", early.why);
+    world.open(world.options(2));
+    world.wait_until_served(1);
+    BOOST_TEST(name_of(world[1].get("k").status) == "not_found");
+  }
+}
+
 BOOST_AUTO_TEST_CASE(a_node_is_founded_once_and_not_again_when_its_folder_is_lost) {
   Nodes world{Protocol::raft, 1};
   Options options = world.options(1);
