@@ -1,4 +1,4 @@
-// The code in docs/ARCHITECTURE.md is the code of a tested file.
+// The code in docs/ARCHITECTURE.md and docs/LIBRARY.md is the code of tested files.
 #include <algorithm>
 #include <fstream>
 #include <iterator>
@@ -14,13 +14,10 @@ std::string text_of(const std::string& path) {
   return {std::istreambuf_iterator<char>{file}, {}};
 }
 
-}  // namespace
-
-BOOST_AUTO_TEST_SUITE(docs_architecture)
-
-BOOST_AUTO_TEST_CASE(each_paragraph_of_the_worked_example_stands_in_the_tested_file) {
-  const std::string document = text_of("docs/ARCHITECTURE.md");
-  const std::string tested = text_of("examples/sixth_protocol/primary_backup.h");
+/// Checks that `source` has each paragraph of the page's code. Returns their number.
+std::size_t check_paragraphs(const std::string& page, const std::string& source) {
+  const std::string document = text_of(page);
+  const std::string tested = text_of(source);
   const std::string fence = "```cpp\n";
   std::size_t at = document.find(fence);
   BOOST_REQUIRE(at != std::string::npos);
@@ -34,7 +31,20 @@ BOOST_AUTO_TEST_CASE(each_paragraph_of_the_worked_example_stands_in_the_tested_f
     ++paragraphs;
     at = stop + 2;
   }
-  BOOST_TEST(paragraphs >= 6);
+  return paragraphs;
+}
+
+}  // namespace
+
+BOOST_AUTO_TEST_SUITE(docs_architecture)
+
+BOOST_AUTO_TEST_CASE(each_paragraph_of_the_worked_example_stands_in_the_tested_file) {
+  BOOST_TEST(check_paragraphs("docs/ARCHITECTURE.md", "examples/sixth_protocol/primary_backup.h") >=
+             6);
+}
+
+BOOST_AUTO_TEST_CASE(the_lock_of_the_library_page_is_the_tested_example) {
+  BOOST_TEST(check_paragraphs("docs/LIBRARY.md", "examples/lock/main.cc") == 2);
 }
 
 BOOST_AUTO_TEST_SUITE_END()
