@@ -9,6 +9,7 @@ project(Quintet VERSION 0.3.0 LANGUAGES CXX
 include(cmake/modes.cmake)
 include(cmake/dependencies.cmake)
 include(cmake/folders.cmake)
+include(cmake/embed.cmake)
 
 # A folder is a library of its *.cc files, and each *_main.cc is a program. A new file needs no
 # change here, a new folder needs a line. USES: the folders whose headers it includes. PROGRAMS:
@@ -38,6 +39,9 @@ quintet_folder(tools/logs USES tools/load)
 quintet_folder(tools/bench USES tools/load)
 quintet_folder(tools/checks USES common/sim common/host)
 quintet_folder(tools USES tools/cluster tools/logs)
+
+# The HTML, CSS and JavaScript of the report and of a trace.
+quintet_embed(quintet_tools_logs tools/logs/pages/page_text.cc.in)
 
 # Their private names would collide in a unity build.
 find_files(alone GLOB tools/*/*_command.cc tools/bench/*_calls.cc)

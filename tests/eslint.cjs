@@ -5,9 +5,9 @@ const globals = require("globals");
 module.exports = [
   configs.recommended,
   { languageOptions: { globals: { ...globals.node, ...globals.browser } } },
-  // The page's scripts are joined into one and share their names. tsc finds those that are undefined.
+  // A page's scripts are joined into one and share their names. tsc finds those that are undefined.
   {
-    files: ["playground/page/*.js"],
+    files: ["playground/page/*.js", "tools/logs/pages/*.js"],
     languageOptions: { sourceType: "script" },
     rules: { "no-undef": "off", "no-redeclare": "off", "no-unused-vars": ["error", { vars: "local" }] },
   },

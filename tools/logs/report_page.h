@@ -1,4 +1,4 @@
-// The report's page without its data: styles, texts and the script.
+// The report's page without its data: pages/report.html with its styles and scripts.
 //
 // The charts are drawn on canvases without a library. A run has at most 1,200 points, and a library
 // could not draw the bands and marks that we need. So a build needs no download. All charts show

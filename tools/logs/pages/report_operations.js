@@ -1,0 +1,69 @@
+// Single operations: why they took their time, and their space-time diagrams.
+
+const closeUps = runs.flatMap(run => run.near.map(data => ({ run, data })));
+
+/**
+ * The main cause stands out.
+ * @param {string} id of the element that gets the words
+ * @param {string} words
+ * @param {string} [command] tells the same, and each step, in a terminal
+ */
+function tellWhy(id, words, command) {
+  const box = byId(id, HTMLElement), parts = words.match(/^(.*?)(It waited [^;(]*[^;(. ])(.*)$/s);
+  box.replaceChildren(...(parts ? [parts[1], make("b", parts[2]), parts[3]] : [words]));
+  if (command) box.append(make("br"), make("code", command));
+}
+
+/** An empty copy of the page's SVG element. A new one would need the address of SVG's namespace. */
+function newSvg() {
+  const svg = /** @type {SVGSVGElement} */ (byId("space", SVGSVGElement).cloneNode());
+  svg.removeAttribute("id");
+  return svg;
+}
+
+function drawChosenOperation() {
+  const chosen = closeUps[Number(byId("op", HTMLSelectElement).value)];
+  if (!chosen) return;
+  /** @param {string} words */
+  const tell = words => tellWhy("step", words, chosen.data.command);
+  drawSpaceTime(byId("space", SVGSVGElement), chosen.data, tell);
+  tell(chosen.data.words);
+}
+
+/**
+ * Leaves out what other nodes did long after the answer.
+ * @param {SpaceTime} data
+ * @returns {SpaceTime}
+ */
+function untilAnswered(data) {
+  const first = data.steps[0].at, answers = data.steps.filter(step => step.event === "answer");
+  const end = answers.length ? 2 * answers[answers.length - 1].at - first : Infinity;
+  return { ...data, steps: data.steps.filter(step => step.at <= end) };
+}
+
+/** One write of each phase, side by side: the fastest or the slowest of its close-ups. */
+function drawWrites() {
+  const crash = byId("way", HTMLSelectElement).value === "crash";
+  byId("ways", HTMLElement).replaceChildren(...runs.flatMap(run => {
+    const writes = run.near.filter(data => !data.words.startsWith("get"));
+    if (!writes.length) return [];
+    const data = writes[crash ? 0 : writes.length - 1];
+    const box = make("div"), words = make("p", undefined, "soft"), diagram = newSvg();
+    words.id = "way-" + run.name;
+    box.append(make("b", run.name), words, diagram);
+    requestAnimationFrame(() => tellWhy(words.id, data.words));
+    drawSpaceTime(diagram, untilAnswered(data), text => tellWhy(words.id, text));
+    return [box];
+  }));
+}
+
+function addOperations() {
+  const choice = byId("op", HTMLSelectElement);
+  byId("near", HTMLElement).hidden = closeUps.length === 0;
+  closeUps.forEach(({ run, data }, i) =>
+    choice.append(new Option(run.name + ": " + data.words.split(/[.] /)[0], String(i))));
+  choice.onchange = drawChosenOperation;
+  byId("way", HTMLSelectElement).onchange = drawWrites;
+  drawChosenOperation();
+  drawWrites();
+}

@@ -1,0 +1,132 @@
+// The space-time diagram of one operation. space_time_data() in space_time.cc writes its data.
+
+/**
+ * @typedef {object} Step
+ * @property {number} at in microseconds
+ * @property {number} node 0 is the client, or the whole cluster for a fault
+ * @property {string} who
+ * @property {string} event
+ * @property {string} rest the other fields of its log line
+ * @property {string} kind
+ * @property {string} label
+ * @property {boolean} fault
+ * @property {boolean} election
+ */
+
+/**
+ * @typedef {object} Arrow
+ * @property {number} from a node
+ * @property {number} to a node
+ * @property {number | null} sent the index of a step
+ * @property {number | null} arrived the index of a step
+ * @property {boolean} unseen no log line shows that it arrived
+ */
+
+/**
+ * @typedef {{ op: string, words: string, nodes: number, steps: Step[], arrows: Arrow[] }} SpaceTime
+ */
+
+/**
+ * @param {SVGSVGElement} svg
+ * @param {string} tag
+ * @param {Record<string, string | number>} fields
+ * @param {string} [content]
+ */
+function addToSvg(svg, tag, fields, content) {
+  const element = /** @type {SVGElement} */ (document.createElementNS(svg.namespaceURI, tag));
+  for (const name in fields) element.setAttribute(name, String(fields[name]));
+  if (content !== undefined) element.textContent = content;
+  svg.append(element);
+  return element;
+}
+
+/**
+ * @param {SVGSVGElement} svg
+ * @param {number} x
+ * @param {number} y
+ * @param {number} toX
+ * @param {number} toY
+ * @param {string} look its classes
+ */
+function addArrowToSvg(svg, x, y, toX, toY, look) {
+  const angle = Math.atan2(toY - y, toX - x);
+  /** @type {(length: number, turn: number) => string} */
+  const back = (length, turn) =>
+    (toX - 6 * Math.cos(angle) - length * Math.cos(angle + turn)) + " " +
+    (toY - 6 * Math.sin(angle) - length * Math.sin(angle + turn));
+  const shaft = "M" + x + " " + y + " L" + back(4, 0);
+  const head = "M" + back(0, 0) + " L" + back(7, 0.4) + " L" + back(7, -0.4) + " Z";
+  addToSvg(svg, "path", { class: "arrow " + look, d: shaft });
+  addToSvg(svg, "path", { class: "tip " + look, d: head });
+}
+
+/**
+ * Time runs down, with a line for each step, and more room where nothing happened for long.
+ * @param {SVGSVGElement} svg
+ * @param {SpaceTime} data has at least one step
+ * @param {(words: string) => void} tell gets the log line of the step that the reader chooses
+ */
+function drawSpaceTime(svg, data, tell) {
+  const left = 58, apart = 30, row = 19, steps = data.steps, first = steps[0].at;
+  const whole = Math.max(1, steps[steps.length - 1].at - first);
+  /** @param {number} node */
+  const xOf = node => left + 16 + node * apart;
+  /** @param {number} us */
+  const text = us => (us / 1000).toFixed(us < 10000 ? 2 : 0) + " ms";
+  const labels = xOf(data.nodes) + 14, add = addToSvg.bind(null, svg);
+  svg.replaceChildren();
+  const mark = add("rect", { class: "mark", width: 0, height: row });
+  let y = 18, chosen = -1;
+  const spots = steps.map((step, i) => {
+    const waited = i ? step.at - steps[i - 1].at : 0, long = waited > 0.1 * whole;
+    y += long ? 3 * row : row;
+    if (long) add("text", { class: "wait", x: labels, y: y - 1.3 * row }, text(waited));
+    return { step, x: xOf(step.node), y };
+  });
+  for (let node = 0; node <= data.nodes; ++node) {
+    add("text", { x: xOf(node), y: 12, "text-anchor": "middle" }, String(node || "client"));
+    add("path", { class: "node", d: "M" + xOf(node) + " 18 V" + (y + 12) });
+  }
+  for (const { from, to, sent, arrived, unseen } of data.arrows) {
+    const begin = spots[sent ?? -1], end = spots[arrived ?? -1]; // the page may omit late steps
+    if (arrived === null ? begin : end) {
+      const look = ((end || begin).step.election ? "election" : "") + (unseen ? " unseen" : "");
+      addArrowToSvg(svg, xOf(from), begin ? begin.y : end.y - row / 2,
+                    xOf(to), end ? end.y : begin.y + row / 2, look);
+    }
+  }
+  spots.forEach(({ step, x, y }, i) => {
+    const look = "step " + step.kind + (step.election ? " election" : "");
+    if (step.fault) {
+      const [begin, end] = step.node ? [x - 9, x + 9] : [xOf(0), xOf(data.nodes)];
+      add("path", { class: "fault", d: "M" + begin + " " + y + " H" + end });
+    } else if (step.kind === "timer") {
+      add("path", { class: look, d: "M" + x + " " + (y - 6) + " l6 6 l-6 6 l-6 -6 Z" });
+    } else {
+      add("rect", { class: look, x: x - 4.5, y: y - 4.5, width: 9, height: 9,
+                    rx: step.kind === "sync" ? 0 : 5 });
+    }
+    add("text", { x: left, y: y + 4, "text-anchor": "end" }, text(step.at - first));
+    add("text", { class: step.fault ? "fault" : "", x: labels, y: y + 4 }, step.label);
+    add("rect", { class: "line", y: y - row / 2, width: "100%", height: row }).onclick =
+        () => choose(i);
+  });
+  /** @param {number} i */
+  const choose = i => {
+    chosen = Math.max(0, Math.min(steps.length - 1, i));
+    const { step, y } = spots[chosen];
+    mark.setAttribute("width", "100%");
+    mark.setAttribute("y", String(y - row / 2));
+    tell("+" + text(step.at - first) + ", " + step.who + ": " + step.event + " " + step.rest);
+  };
+  svg.onkeydown = event => {
+    const way = { ArrowDown: 1, ArrowUp: -1 }[event.key];
+    if (way) { event.preventDefault(); choose(chosen + way); }
+  };
+  svg.setAttribute("class", "steps");
+  svg.setAttribute("tabindex", "0");
+  svg.setAttribute("role", "img");
+  svg.setAttribute("aria-label", data.words + " The arrow keys read each step.");
+  svg.setAttribute("width", String(labels + 150));
+  svg.setAttribute("height", String(y + row));
+}

@@ -1,0 +1,13 @@
+// Starts the page of `quintet trace --html`.
+
+/** @type {SpaceTime} */
+const data = JSON.parse(byId("data", HTMLElement).textContent);
+
+/** @param {string} words */
+function tell(words) {
+  byId("words", HTMLElement).textContent = words;
+}
+
+byId("title", HTMLElement).textContent = "The path of " + data.op;
+drawSpaceTime(byId("space", SVGSVGElement), data, tell);
+tell(data.words);
