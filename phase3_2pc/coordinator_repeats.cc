@@ -56,7 +56,7 @@ void Coordinator::expect_copies(std::uint64_t ticket, const Origin& origin) {
   }
 }
 
-/// Forgets the operation. Only its own asker is still without an answer then.
+/// Forgets the operation and answers its repeats. The caller answers the operation's own asker.
 void Coordinator::end_operation(Instant now, std::uint64_t ticket, const Reply& reply,
                                 Effects& out) {
   const auto ended = operations_.extract(ticket);

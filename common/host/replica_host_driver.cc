@@ -99,7 +99,7 @@ void ReplicaHost::Driver::hold_early_writes() {
   }
   std::erase_if(input_.requests, [this](WaitingRequest& request) {
     const bool writes = !request.change && changes_something(request.command.verb);
-    if (writes) {  // half of its time is left for the Replica
+    if (writes) {  // the Replica gets at least half of the request's timeout
       holds_writes_until_ =
           std::min(*holds_writes_until_, request.submitted + options_.patience / 2);
       early_writes_.push_back(std::move(request));

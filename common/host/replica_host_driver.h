@@ -102,7 +102,7 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   std::unique_ptr<HostCore> core_;
   TurnInput input_;
   std::vector<WaitingRequest> early_writes_;
-  std::optional<Instant> holds_writes_until_;  // nothing: no longer
+  std::optional<Instant> holds_writes_until_;  // empty once the writes are released
   LogWriter writer_;
   Instant log_due_ = never;
   Instant totals_due_ = never;

@@ -384,7 +384,7 @@ BOOST_AUTO_TEST_CASE(after_a_failed_sync_nothing_is_acknowledged) {
   MemoryDisk disk;
   Running running{disk};
   auto options = running.options();
-  options.patience = options.drain_patience = std::chrono::hours{1};  // it waits for neither
+  options.patience = options.drain_patience = std::chrono::hours{1};  // no timeout may answer
   BOOST_REQUIRE(running.start(std::make_unique<sim::JournalingReplica>(), std::move(options)));
   running.ask(put("k", "v"));
   disk.fail_next_sync();
