@@ -85,6 +85,7 @@ BOOST_AUTO_TEST_CASE(a_callback_may_be_empty_and_what_one_throws_is_a_warning) {
   options.on_warning = [&](const std::string& line) { warnings += line + "\n"; };
   Node& node = open();
   node.put("k", "v", {});
+  BOOST_REQUIRE(kv::eventually([&] { return node.get("k").value == "v"; }));
   node.get("k", [](const Reply& reply) { throw std::runtime_error{reply.value}; });
   BOOST_TEST(node.get("k").value == "v");
   destroy();

@@ -75,21 +75,23 @@ BOOST_AUTO_TEST_CASE(messages_of_one_call_arrive_together_in_order_with_their_nu
 BOOST_AUTO_TEST_CASE(a_peer_that_comes_back_is_reached_again) {
   Station one{1};
   auto two = std::make_unique<Station>(2);
-  connect_all({&one, two.get()});
   const host::Endpoint address = two->server->address();
+  two->only_hear({1});
+  one.peers_at({one.server->address(), address});
+  one.wait_until([&] { return one.transport->connected({2}); });
   for (int boot = 0; boot < 3; ++boot) {
     two.reset();
     one.wait_until([&] { return !one.transport->connected({2}); });
     std::vector<Send> lost{{.to = {2}, .message = "lost"}};
     one.transport->send(lost, 1);
     two = std::make_unique<Station>(2, address);
-    two->peers_at({one.server->address(), address});
+    two->only_hear({1});
     one.wait_until([&] { return one.transport->connected({2}); });
     std::vector<Send> sends{{.to = {2}, .message = "again"}};
     one.transport->send(sends, 2);
     BOOST_TEST(two->wait_for(1)[0].bytes == "again");
   }
-  BOOST_TEST(one.transport->counts().connects >= 4U);
+  one.wait_until([&] { return one.transport->counts().connects >= 4U; });
   BOOST_TEST(one.transport->counts().messages_dropped == 3U);
 }
 

@@ -61,6 +61,14 @@ struct Station {
       peers.push_back({.node = {i + 1}, .rpc = addresses[i]});
     }
     transport->know(peers);
+    start();
+  }
+  /// Hears `caller`, but does not dial it. So the caller has only its own link.
+  void only_hear(NodeId caller) {
+    transport->meet({.members = {{.node = caller}}});
+    start();
+  }
+  void start() {
     transport->start([this](std::vector<host::PeerMessage>& messages) {
       std::unique_lock lock{mutex};
       changed.wait(lock, [&] { return !held; });

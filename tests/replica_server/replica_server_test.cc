@@ -1,6 +1,8 @@
 // Complete replica servers in this process: front door, RPC, peers, journal on a real disk.
 #include "replica_server/replica_server.h"
 
+#include <atomic>
+
 #include <boost/test/unit_test.hpp>
 
 #include "common/sim/journaling_replica.h"
@@ -198,7 +200,8 @@ BOOST_AUTO_TEST_CASE(its_pages_tell_of_work_peers_and_the_protocol) {
                                  static_cast<const example::PrimaryBackup&>(replica).log();
                              return static_cast<double>(log.size());
                            }}};
-  world.program.serving = [](const Replica&) { return false; };
+  const auto serves = std::make_shared<std::atomic<bool>>(true);
+  world.program.serving = [serves](const Replica&) { return serves->load(); };
   world.start(1);
   world.start(2);
   BOOST_TEST(world.ask(1, "PUT k v") == "OK");
@@ -211,7 +214,10 @@ BOOST_AUTO_TEST_CASE(its_pages_tell_of_work_peers_and_the_protocol) {
   }
   BOOST_TEST(world.get_page(1, "/status").find("\"messages_sent_total\": {\"2\": ") !=
              std::string::npos);
-  BOOST_TEST(world.get_page(1, "/healthz").find(" 503 ") != std::string::npos);
+  *serves = false;
+  BOOST_TEST(world.ask(1, "PUT k w") == "OK");  // the host asks after each turn
+  BOOST_TEST(
+      eventually([&] { return world.get_page(1, "/healthz").find(" 503 ") != std::string::npos; }));
 }
 
 BOOST_AUTO_TEST_CASE(wrong_flags_are_refused_with_what_would_be_right) {
