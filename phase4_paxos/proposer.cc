@@ -340,9 +340,13 @@ void Proposer::keep_leading(Instant now, RoleOutput& output) {
   const Duration timeout = stretched(options_.election_max);
   for (std::size_t i = 0; i < confirmed_at_.size(); ++i) {
     // A promise may be old, if the last one was long. Its acceptor was asked nothing meanwhile.
-    const bool heard = now - std::max(confirmed_at_[i], heard_at_) <= timeout ||
-                       links_.transfers(now, quorums_.seats()[i].node, timeout);
-    alive |= heard ? Seats{1} << i : 0;
+    const Instant silent_at = std::max(confirmed_at_[i], heard_at_) + timeout;
+    // Heartbeats may wait behind a long message. But a node without this acceptor receives bytes
+    // too, and then leaves the heartbeats unanswered.
+    const NodeId node = quorums_.seats()[i].node;
+    const bool is_busy =
+        links_.transfers(now, node, timeout) && links_.overdue_before(node) <= silent_at;
+    alive |= now <= silent_at || is_busy ? Seats{1} << i : 0;
     confirmed |= confirmed_at_[i] > heard_at_ ? Seats{1} << i : 0;
   }
   if (!quorums_.decide_from(chosen_ + 1, alive)) {

@@ -34,6 +34,11 @@ bool LinkMonitor::transfers(Instant now, NodeId peer, Duration window) const {
   return link != links_.end() && link->second.moved_at >= now - window;
 }
 
+Instant LinkMonitor::overdue_before(NodeId peer) const {
+  const auto link = links_.find(peer);
+  return link == links_.end() ? Instant::min() : link->second.overdue;
+}
+
 /// It waits for the disk, so that it also follows the messages that do.
 void LinkMonitor::probe(Instant now, NodeId peer, std::vector<Send>& sends) {
   links_[peer].probed_at = now;
@@ -45,7 +50,7 @@ bool LinkMonitor::has_passed(Instant now, NodeId peer, Instant sent_at, std::vec
 }
 
 bool LinkMonitor::is_overdue(Instant now, NodeId peer, Instant sent_at, std::vector<Send>& sends) {
-  return probe_unless(sent_at < links_[peer].overdue, now, peer, sends);
+  return probe_unless(sent_at < overdue_before(peer), now, peer, sends);
 }
 
 bool LinkMonitor::probe_unless(bool known, Instant now, NodeId peer, std::vector<Send>& sends) {

@@ -40,6 +40,8 @@ class LinkMonitor {
 
   /// Whether bytes of a long message moved to or from `peer` in the last `window`.
   bool transfers(Instant now, NodeId peer, Duration window) const;
+  /// Answers to the messages from before this time would be here. Only probes advance it.
+  Instant overdue_before(NodeId peer) const;
 
   /// Adds a probe to `sends`. The next two functions probe by themselves.
   void probe(Instant now, NodeId peer, std::vector<Send>& sends);

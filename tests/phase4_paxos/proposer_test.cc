@@ -342,6 +342,26 @@ BOOST_AUTO_TEST_CASE(a_long_value_is_not_sent_again_to_an_acceptor_with_a_greate
   BOOST_TEST(copies[two] == 0);
 }
 
+BOOST_AUTO_TEST_CASE(moving_bytes_keep_a_leader_in_office_until_its_heartbeats_are_ignored) {
+  prepare();
+  promise(two, {{{1}, ballot(0, 2), Bytes(10'000, 'x')}});
+  promise(one);
+  const auto signal = [&](int ms, const wire::LinkSignal& what) {
+    proposer.receive(at(ms), three, wire::encode_link_signal(what), said.output);
+  };
+  int ms = 1010;
+  for (; ms < 4000 && proposer.leading(); ms += 10) {
+    proposer.tick(at(ms), said.output);
+    proposer.on_confirmed(at(ms), two, {.ballot = mine}, said.output);
+    signal(ms, {wire::LinkEvent::receiving});
+    if (ms >= 3000) {  // the first copy is through
+      signal(ms, {wire::LinkEvent::echo, at(ms - 20)});
+    }
+  }
+  BOOST_TEST(ms > 3000);
+  BOOST_TEST(!proposer.leading());
+}
+
 BOOST_AUTO_TEST_CASE(a_new_leader_does_not_give_up_because_the_first_promise_is_old) {
   prepare();
   promise(two);
