@@ -93,6 +93,13 @@ bool PeerTable::is_listed(const Process& process) const {
          (its.list.cluster == 0 || its.list.cluster == cluster());
 }
 
+/// Only before the first list: this replica has noted another disk as the first one of that node.
+bool PeerTable::has_met_another_disk(const Process& process) const {
+  const DiskOfMember* const met = own_.list.find(process.node);
+  return own_.list.cluster == 0 && met != nullptr && met->disk != 0 &&
+         met->disk != process.introduction.disk;
+}
+
 // --- who is refused ------------------------------------------------------------------------------
 
 const char* PeerTable::refusal_of_cluster(const Process& process) const {
@@ -101,10 +108,8 @@ const char* PeerTable::refusal_of_cluster(const Process& process) const {
     return joins_another_cluster;
   }
   const Introduction& its = process.introduction;
-  const DiskOfMember* const met = own_.list.find(process.node);
-  if (own_.list.cluster == 0 && its.list.cluster == 0 && own_.standing != DiskStanding::waiting &&
-      its.standing == DiskStanding::member && met != nullptr && met->disk != 0 &&
-      met->disk != its.disk) {
+  if (its.list.cluster == 0 && own_.standing != DiskStanding::waiting &&
+      its.standing == DiskStanding::member && has_met_another_disk(process)) {
     return of_another_founding;
   }
   return refusal_between(process.node, its, self_, own_);
@@ -251,7 +256,7 @@ bool PeerTable::uses_link(NodeId node) const {
 
 bool PeerTable::needs_return_path(const Process& caller) const {
   const Introduction& its = caller.introduction;
-  if (its.disk != 0 && its.standing == DiskStanding::founding) {
+  if (its.disk != 0 && its.standing == DiskStanding::founding && !has_met_another_disk(caller)) {
     return false;
   }
   return !uses_link(caller.node) || (is_listed(caller) && !is_listed(links_.at(caller.node)) &&

@@ -14,7 +14,8 @@
 //    lists it. From then on it belongs to that cluster.
 // 5. Messages go over this replica's own connection to the node: its *link*. If that is down or
 //    leads to the wrong disk, they go back over a connection that the node opened: a *return path*.
-//    A founding disk gets none, so that a wrong address shows at the first start.
+//    A founding disk gets none, so that a wrong address shows at the first start. But a
+//    founder's second disk does, because it must be told to wait.
 //
 // The class does no I/O and reads no clock. Equal addresses must have the same text.
 #pragma once
@@ -125,6 +126,7 @@ class PeerTable {
   void join(std::uint64_t cluster);
   std::uint64_t listed_disk(NodeId node) const;
   bool is_listed(const Process& process) const;
+  bool has_met_another_disk(const Process& process) const;
   bool reaches_listed_disk(NodeId node) const;
   const char* refusal_of_cluster(const Process& process) const;
   const char* refusal_of_link(const Process& callee) const;

@@ -134,6 +134,14 @@ BOOST_FIXTURE_TEST_CASE(a_founder_must_be_dialled, TableOfNode) {
   BOOST_TEST(!table.return_path({2}));
 }
 
+BOOST_AUTO_TEST_CASE(a_founders_second_disk_is_answered_at_any_address_before_there_is_a_list) {
+  TableOfNode one{{1}, member_on(10, {.members = {{{2}, 20, ""}, {{3}, 30, ""}}})};
+  BOOST_TEST(one.call({2}, {.disk = 20, .standing = DiskStanding::founding}, "moved") != 0U);
+  BOOST_TEST(!one.table.return_path({2}));
+  const auto second = one.call({3}, {.disk = 33, .standing = DiskStanding::founding}, "new");
+  BOOST_TEST((one.table.return_path({3}) == second));
+}
+
 BOOST_FIXTURE_TEST_CASE(an_add_takes_only_the_disk_at_the_operators_address, TableOfNode) {
   MemberList members = members_of(member_on(10, new_list()));
   members.invited = {{.node = {3}, .address = "given"}};
