@@ -59,6 +59,7 @@ class InputQueue {
   /// Null if the request was accepted; else the reason, and `request` is unchanged.
   const char* add(WaitingRequest& request);
   void add(PeerMessage message);
+  void set_message_bytes_max(std::size_t bytes) { limits_.message_bytes_max = bytes; }
   /// Refuses all further requests.
   void stop() { waiting_.stopping = true; }
 
@@ -70,7 +71,7 @@ class InputQueue {
   void make_room(const InputUsed& used);
 
  private:
-  const Limits limits_;
+  Limits limits_;
   TurnInput waiting_;
   std::size_t requests_open_ = 0;
   std::size_t request_bytes_ = 0;

@@ -89,6 +89,9 @@ void Node::receive(const Envelope& envelope) {
   if (frame.msg == link_signal_msg && process_->core->members() == nullptr) {
     return;  // such a protocol only knows its own messages
   }
+  if (!world_.hosts_drop_messages) {
+    process_->queue.set_message_bytes_max(HostSpec{}.input_bytes);
+  }
   process_->queue.add({.from = frame.from, .msg = frame.msg, .bytes = Bytes{frame.body}});
   plan_run();
 }

@@ -91,6 +91,7 @@ void OperatedCluster::look() {
   }
   if (world_.now() + lossless_repair_time > repair_until_) {
     world_.network.stop_losing();
+    world_.hosts_drop_messages = false;
   }
   if (world_.now() > repair_until_) {
     return world_.fail("every_member_answers_after_the_repair",
