@@ -39,8 +39,8 @@ class Journal final : public storage::Journal {
     /// Optional. Called instead, on the writer's thread, when all records are durable. It may call
     /// append() and the queries, so the caller can continue without a thread switch.
     std::function<void()> on_rest;
-    /// Called at most once, on any of the journal's threads. If it returns, as in tests, nothing
-    /// further becomes durable.
+    /// Called at most once, on any of the journal's threads. If it returns, nothing further
+    /// becomes durable.
     std::function<void(const std::string&)> fatal = die_of_disk;
   };
 

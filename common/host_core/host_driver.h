@@ -51,7 +51,7 @@ class HostDriver {
   /// False if the Replica serves as far as it knows. Then outage() only explains failed requests.
   virtual bool may_be_in_outage() const = 0;
   virtual Outage outage() = 0;
-  /// The disk has failed, so the process must end.
+  /// The disk has failed, so the replica must stop.
   virtual void fail(const std::string& why) = 0;
 
   // --- for counts, traces and checks ---

@@ -55,7 +55,7 @@ class DiskDriver {
   /// The host should look again: records are durable, the room has changed, or a snapshot went on.
   /// `at_rest`: all records are durable, so the calling job has nothing else to do.
   virtual void tell_progress(bool at_rest) = 0;
-  /// The disk has failed, so the process must end.
+  /// The disk has failed, so the replica must stop.
   virtual void fail(const std::string& why) = 0;
 };
 
