@@ -60,7 +60,11 @@ items='"deep blue"
 "nul\x00line\n\xff"
 VALUE flags 77 4
 flag'
-has_all_items() { equals "$(items_at "$1" early)" "$items" && equals "$(items_at "$1" late)" "$items"; }
+# The GET of an expired item needs a write. Phase 3 refuses that while a replica on a busy machine is silent.
+items_served_at() { ! items_at "$@" | tee "$scratch/items" | grep -c 'CLUSTERDOWN not done' >/dev/null && cat "$scratch/items"; }
+has_all_items() {
+  equals "$(eventually items_served_at "$1" early)" "$items" && equals "$(eventually items_served_at "$1" late)" "$items"
+}
 
 for phase in 3 4 5; do
   cp -r "$scratch/0.2.0/phase$phase" "$dir"
