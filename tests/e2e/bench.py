@@ -83,7 +83,8 @@ def output_of(*flags, status=0, **how):
 
 def prints_its_rows(group):
     bars, rows = GROUPS[group]
-    output = output_of("--groups", group)
+    lacks_peers = any(row.startswith("skipped") for row in rows)
+    output = output_of("--groups", group, status=1 if lacks_peers else 0)
     for row in rows:
         pattern = " +".join(r"-?[\d.]+" if word == "N" else re.escape(word) for word in row.split())
         assert re.search(f"^ *{pattern}", output, re.MULTILINE), f"no row '{row}'\n{output}"
@@ -91,10 +92,10 @@ def prints_its_rows(group):
     assert met + missed == bars and f"bars met: {met}, missed: {missed}" in output, output
 
 
-def skips_missing_peers():
-    output = output_of("--groups", "tcp,commands", peers=())
+def names_missing_peers():
+    output = output_of("--groups", "tcp,commands", peers=(), status=1)
     assert "ours / echo" in output and "ours / redis" not in output, output
-    assert output.endswith("skipped: Redis, memcached, redis-benchmark\n"), output
+    assert "skipped: Redis, memcached, redis-benchmark\nbench: the run is not complete" in output, output
 
 
 def refuses_wrong_flags():
@@ -116,7 +117,7 @@ def ends_its_servers(number):
 
 TESTS = {
     **{f"the group {group} prints its rows": functools.partial(prints_its_rows, group) for group in GROUPS},
-    "a peer that is not installed is skipped": skips_missing_peers,
+    "a peer that is not installed gives status 1, after the other rows": names_missing_peers,
     "a wrong flag gives status 2": refuses_wrong_flags,
     "a server that fails gives status 1 and its last words": shows_why_a_server_failed,
     "SIGINT ends all servers": functools.partial(ends_its_servers, signal.SIGINT),

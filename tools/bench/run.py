@@ -2,10 +2,10 @@
 """Measures our servers and others in one run, as ratios: `make bench`, see docs/BENCHMARKS.md.
 
 The servers of a comparison take turns, so other work on the machine affects all of them. A ratio is the median of the
-rounds' ratios. A peer that is not installed is skipped. Everything that this program started is stopped at the end.
+rounds' ratios. Everything that this program started is stopped at the end.
 
-Exit status: 0 after a complete run, even if it missed bars; 1 if a measurement failed; 2 for a wrong flag;
-128 + N after signal N.
+Exit status: 0 after a complete run, even if it missed bars; 1 if a measurement failed, or a peer is not installed
+(the rest is still measured); 2 for a wrong flag; 128 + N after signal N.
 """
 import argparse
 import dataclasses
@@ -91,6 +91,8 @@ def run(bench: Bench, groups: list[str]) -> None:
         with bench.scope():
             GROUPS[group](bench)
     bench.report.summarize()
+    if not bench.report.is_complete():
+        raise Failure("the run is not complete, because peers are missing")
 
 
 def main() -> None:

@@ -72,6 +72,9 @@ class Report:
             self._skipped.append(what)
             self.line(f"skipped {what}: {reason}")
 
+    def is_complete(self) -> bool:
+        return not self._skipped
+
     def summarize(self) -> None:
         skipped = f"; skipped: {', '.join(self._skipped)}" if self._skipped else ""
         self.heading(f"bars met: {self._met}, missed: {self._missed}{skipped}")
