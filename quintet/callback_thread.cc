@@ -93,10 +93,15 @@ bool CallbackThread::is_full() const {
 void CallbackThread::finish() {
   queue_->close();
   if (queue_of_this_thread == queue_.get()) {
+    is_finished_by_job_ = true;
     queue_->run();
   } else {
     std::call_once(joined_, [this] { thread_.join(); });
   }
+}
+
+bool CallbackThread::is_inside_finish() const {
+  return queue_of_this_thread == queue_.get() && is_finished_by_job_;
 }
 
 }  // namespace quintet

@@ -30,6 +30,8 @@ class CallbackThread {
   bool is_full() const;
   /// Returns when all jobs have run. In a job, it runs the remaining ones itself.
   void finish();
+  /// Whether the caller is one of those remaining jobs.
+  bool is_inside_finish() const;
 
  private:
   class Queue;
@@ -37,6 +39,7 @@ class CallbackThread {
   const std::shared_ptr<Queue> queue_;  // the thread may need it longer than this object lives
   std::thread thread_;
   std::once_flag joined_;
+  bool is_finished_by_job_ = false;  // only for the jobs' thread
 };
 
 }  // namespace quintet

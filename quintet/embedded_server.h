@@ -36,6 +36,8 @@ class EmbeddedServer : public std::enable_shared_from_this<EmbeddedServer> {
   /// The caller must close() it.
   static kv::Result<std::shared_ptr<EmbeddedServer>> open(const Options& options);
   void close();
+  /// Whether the caller is a callback that runs because another one has called close().
+  bool is_inside_close() const { return callbacks_.is_inside_finish(); }
 
   kv::Reply wait_for(const Request& request);
   void start(const Request& request, Done done);

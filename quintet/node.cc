@@ -82,11 +82,14 @@ Result<> Node::found(const Options& options) {
 Node::Node(std::shared_ptr<EmbeddedServer> server) : server_(std::move(server)) {}
 
 Node::~Node() {
-  close();
+  server_->close();
 }
 
+/// If each callback closed the node and ran the remaining ones, the stack would overflow.
 void Node::close() {
-  server_->close();
+  if (!server_->is_inside_close()) {
+    server_->close();
+  }
 }
 
 // --- operations that wait ------------------------------------------------------------------------

@@ -82,7 +82,7 @@ class Node {
   ~Node();  // as close()
 
   /// Answers all open operations, frees port and folder, and waits for the callbacks. Inside a
-  /// callback, it calls the remaining ones itself. Later operations end as `bad_request`.
+  /// callback, the first close() calls the remaining ones. Later operations end as `bad_request`.
   void close();
 
   // --- These wait for the reply, which comes within Timeouts::answer. ---

@@ -110,6 +110,27 @@ BOOST_AUTO_TEST_CASE(a_callback_may_destroy_the_node_and_the_others_are_called_b
   BOOST_TEST(open().get("k").value == "v");
 }
 
+BOOST_AUTO_TEST_CASE(callbacks_that_all_close_the_node_do_not_nest) {
+  Node& node = open();
+  std::promise<void> all_started;
+  node.get("k", [wait = all_started.get_future().share()](const Reply&) { wait.wait(); });
+  int called = 0;
+  int depth = 0;
+  int depth_max = 0;
+  for (int i = 0; i < 100; ++i) {
+    node.get("k", [&](const Reply&) {
+      ++called;
+      depth_max = std::max(depth_max, ++depth);
+      node.close();
+      --depth;
+    });
+  }
+  all_started.set_value();
+  node.close();
+  BOOST_TEST(called == 100);
+  BOOST_TEST(depth_max == 2);
+}
+
 BOOST_AUTO_TEST_CASE(a_callback_that_always_retries_does_not_keep_the_node_open) {
   Node& node = open();
   std::atomic<int> called{0};
