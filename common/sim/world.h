@@ -212,7 +212,7 @@ class World {
   Pool<Told> tells;
   Counts counts;
   Marks marks;
-  bool hosts_drop_messages = true;  // beyond HostSpec::input_bytes; false: beyond a server's limit
+  bool hosts_drop_messages = true;  // false: their queues for messages have a server's size
   /// For the hosts. Without guests, commands have no time.
   std::function<Stamp()> stamp = [] { return Stamp{}; };
 
