@@ -13,8 +13,6 @@
 #include "common/host/disk/secret_file.h"
 #include "common/host/log.h"
 #include "common/host/process/server_process.h"
-#include "common/host/process/signal_watch.h"
-#include "common/host/process/standard_output.h"
 #include "common/host/process/start_failure.h"
 #include "common/host/process/version.h"
 #include "common/kv/roles.h"
@@ -34,8 +32,8 @@
 #include "replica_server/peers/peer_watch.h"
 #include "replica_server/port_check.h"
 #include "replica_server/replica_metrics.h"
-#include "replica_server/replica_recorder.h"
 #include "replica_server/second_cluster.h"
+#include "replica_server/server_parts.h"
 
 namespace kv::rpc {
 namespace {
@@ -52,41 +50,9 @@ std::string alike(const ReplicaProgram& program) {
   return choices + (choices.empty() || manners.empty() ? "" : " ") + manners;
 }
 
-/// The founders of the cluster.
-std::vector<NodeId> founders_of(const host::ServerFlags& server) {
-  std::vector<NodeId> nodes;
-  if (!server.joins) {
-    nodes.push_back(server.node);
-  }
-  for (const host::Peer& peer : server.peers) {
-    if (peer.node != server.node) {
-      nodes.push_back(peer.node);
-    }
-  }
-  std::ranges::sort(nodes);
-  return nodes;
-}
-
 /// As in the data directory.
 std::string founders_text(const host::ServerFlags& server) {
   return server.joins ? "a cluster that this node joins" : founders_line(founders_of(server));
-}
-
-/// --found.
-Result<> found(host::ServerFlags server) {
-  server.joins = false;
-  if (Result<> founded = found_replica(server); !founded) {
-    return founded;
-  }
-  return host::print_now(
-      fmt::format("{} is a founder's now, of {}. Start the replica with --join\n", server.data,
-                  founders_text(server)));
-}
-
-/// Prints the error. Returns the exit status.
-int exit_with(const ReplicaProgram& program, const Error& error) {
-  host::print_error({program.name, ": ", error.message});
-  return 1;
 }
 
 /// The address for the other replicas: from --peers, which is the same for all; otherwise the
@@ -119,6 +85,20 @@ ReplicaProgram with_roles(ReplicaProgram program) {
 
 }  // namespace
 
+std::vector<NodeId> founders_of(const host::ServerFlags& server) {
+  std::vector<NodeId> nodes;
+  if (!server.joins) {
+    nodes.push_back(server.node);
+  }
+  for (const host::Peer& peer : server.peers) {
+    if (peer.node != server.node) {
+      nodes.push_back(peer.node);
+    }
+  }
+  std::ranges::sort(nodes);
+  return nodes;
+}
+
 Result<> found_replica(host::ServerFlags server) {
   server.joins = false;
   host::SystemDisk disk;
@@ -127,88 +107,32 @@ Result<> found_replica(host::ServerFlags server) {
 
 // --- the parts -----------------------------------------------------------------------------------
 
-/// Created in this order and destroyed in reverse.
-struct ReplicaServer::Parts final : ReplicaServer {
-  Parts(const ReplicaProgram& its_program, const ReplicaFlags& its_flags)
-      : program(with_roles(its_program)),
-        flags(its_flags),
-        guard(flags.server.node, disk, flags.server.data),
-        clock(flags.server.node, flags.server.memory_max.value, notice()),
-        dispatcher([] { return host::run_now(); }, [](auto&&) { return false; }) {}
+ReplicaServer::Parts::Parts(const ReplicaProgram& its_program, const ReplicaFlags& its_flags)
+    : program(with_roles(its_program)),
+      flags(its_flags),
+      guard(flags.server.node, disk, flags.server.data),
+      clock(flags.server.node, flags.server.memory_max.value, notice()),
+      dispatcher([] { return host::run_now(); }, [](auto&&) { return false; }) {}
 
-  ~Parts() override { stop(); }
-
-  /// Clients first, while peers still help to answer them.
-  void stop() override {
-    const Instant deadline = host::run_now() + flags.drain_patience;
-    if (rpc) {
-      rpc->dismiss_clients();
-    }
-    if (watch) {
-      watch->stop();
-    }
-    if (door) {
-      door->stop();
-    }
-    if (replica) {
-      replica->stop();
-    }
-    if (rpc) {
-      rpc->stop(deadline - host::run_now());
-    }
+/// Clients first, while peers still help to answer them.
+void ReplicaServer::Parts::stop() {
+  const Instant deadline = host::run_now() + flags.drain_patience;
+  if (rpc) {
+    rpc->dismiss_clients();
   }
-  void reopen_log() override { log->reopen(); }
-  std::string ready_line() const override {
-    return door->ready_line() + " rpc=" + host::to_text(listens());
+  if (watch) {
+    watch->stop();
   }
-  host::SocketAddress tcp() const override { return door->tcp(); }
-  host::SocketAddress http() const override { return door->http(); }
-  host::ReplicaHost& host() override { return *replica; }
-  Service& values() override { return *replica; }
-  bool connected(NodeId peer) const override { return transport->connected(peer); }
-
-  Result<> open_log();
-  Result<> open_rest();
-  Result<> find_founders();
-  bool joins() const { return flags.server.joins && !founded_by_step; }
-  RpcPeerTransport::Options transport_options(std::shared_ptr<boost::asio::ssl::context> tls,
-                                              std::uint64_t seed);
-  void on_listed(const Introduction& own, const DisksOfCluster& list);
-  Result<> open_replica();
-  Result<> open_doors();
-  void make_watch();
-  void start_watch();
-  host::Endpoint listens() const {
-    return flags.server.rpc.off ? host::endpoint_off : rpc->address();
+  if (door) {
+    door->stop();
   }
-  host::ReplicaHost::Options host_options(Random& chance);
-  sockets::FrontDoorOptions door_options();
-  std::vector<NodeId> peers_now() const;
-  RpcServer::Options rpc_options() const;
-  PeerNotice notice() {
-    return [this](Level level, std::string_view fields) { access->write(level, fields); };
+  if (replica) {
+    replica->stop();
   }
-  void note(const LogFields& fields) { access->write(Level::info, fields.text()); }
-
-  const ReplicaProgram program;
-  const ReplicaFlags flags;
-  std::string secret;
-  std::string password;  // of Redis's and memcached's clients
-  std::unique_ptr<host::Log> log;
-  std::unique_ptr<AccessLog> access;
-  host::SystemDisk disk;
-  std::vector<NodeId> founders;  // if it joins: the nodes to ask
-  bool founded_by_step = false;
-  bool founded_by_flags = false;
-  SecondClusterGuard guard;
-  ClockWatch clock;
-  Dispatcher dispatcher;
-  std::unique_ptr<RpcPeerTransport> transport;
-  std::unique_ptr<PeerWatch> watch;
-  std::unique_ptr<host::ReplicaHost> replica;
-  std::unique_ptr<RpcServer> rpc;
-  std::unique_ptr<sockets::FrontDoor> door;
-};
+  if (rpc) {
+    rpc->stop(deadline - host::run_now());
+  }
+}
 
 Result<> ReplicaServer::Parts::open_log() {
   auto opened = host::Log::open({.path = flags.server.log,
@@ -501,54 +425,6 @@ Result<std::unique_ptr<ReplicaServer>> ReplicaServer::start(const ReplicaProgram
     return serves.error();
   }
   return parts;
-}
-
-int run_replica_server(const ReplicaProgram& program, int argc, char** argv) {
-  host::exit_when_resources_lack(program.name);
-  ReplicaFlags settings;
-  ReplayFlags again;
-  host::Flags flags{program.name, program.purpose};
-  declare(flags, program, settings);
-  flags.add_switch("--found", settings.founds,
-                   "once for each founder of a new cluster: prepares its --data and ends. Then "
-                   "start it with --join");
-  flags.add("--replay", again.file, "for quintet replay: replays this recording instead of serving",
-            "FILE");
-  flags.add("--until", again.until, "with --replay: the last request to replay", "OP");
-  flags.add_switch("--trap", again.trap, "with --replay: stop in the debugger before that request");
-  if (const auto exit_code = flags.parse(argc, argv)) {
-    return *exit_code;
-  }
-  if (!again.file.empty()) {
-    again.syncs = settings.server.sync != "never";
-    return replay_recording(program, again);
-  }
-  if (settings.founds) {
-    const Result<> founded = found(settings.server);
-    return founded ? 0 : exit_with(program, founded.error());
-  }
-  if (settings.server.log != "-") {  // otherwise standard error has the log's line
-    settings.on_advice = [&program](const std::string& line) {
-      host::print_warning({program.name, ": ", line});
-    };
-  }
-  host::prepare_server_process(program.name);
-  // The front door drains first, then the host.
-  host::SignalWatch signals{program.name, 2 * settings.drain_patience};
-  const auto started = ReplicaServer::start(
-      settings.record.empty()
-          ? program
-          : recording_program(program, settings.record, {argv + 1, argv + argc}),
-      settings);
-  if (!started) {
-    return exit_with(program, started.error());
-  }
-  ReplicaServer& server = **started;
-  if (const Result<> printed = host::print_now(server.ready_line() + "\n"); !printed) {
-    return exit_with(program, printed.error());
-  }
-  signals.wait([&server] { server.reopen_log(); });
-  return 0;
 }
 
 }  // namespace kv::rpc

@@ -172,9 +172,10 @@ constexpr FolderRule folder_rules[] = {
      "common/core common/kv common/wire common/host replica_server phase3_2pc/server "
      "phase4_paxos/server phase5_raft/server",
      "common/sim tools/cluster tools/load tools/logs"},
+    {"tools/remote", "common/core common/kv common/wire common/host phase2_rpc replica_server"},
     {"tools/cluster",
      "common/core common/kv common/wire common/host common/net common/sim phase1_sockets "
-     "phase2_rpc replica_server"},
+     "phase2_rpc replica_server tools/remote"},
     {"tools/load",
      "common/core common/kv common/wire common/host common/sim common/client phase1_sockets "
      "phase2_rpc"},

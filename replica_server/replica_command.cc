@@ -1,0 +1,85 @@
+// The main function of the servers of phases 3 to 5.
+#include <fmt/format.h>
+
+#include <string>
+
+#include "common/host/process/server_process.h"
+#include "common/host/process/signal_watch.h"
+#include "common/host/process/standard_output.h"
+#include "common/host/process/start_failure.h"
+#include "replica_server/founding.h"
+#include "replica_server/replica_recorder.h"
+#include "replica_server/replica_server.h"
+#include "replica_server/server_parts.h"
+
+namespace kv::rpc {
+namespace {
+
+/// --found.
+Result<> found(host::ServerFlags server) {
+  server.joins = false;
+  if (Result<> founded = found_replica(server); !founded) {
+    return founded;
+  }
+  return host::print_now(
+      fmt::format("{} is a founder's now, of {}. Start the replica with --join\n", server.data,
+                  founders_line(founders_of(server))));
+}
+
+/// Prints the error. Returns the exit status.
+int exit_with(const ReplicaProgram& program, const Error& error) {
+  host::print_error({program.name, ": ", error.message});
+  return 1;
+}
+
+}  // namespace
+
+int run_replica_server(const ReplicaProgram& program, int argc, char** argv) {
+  host::exit_when_resources_lack(program.name);
+  ReplicaFlags settings;
+  ReplayFlags again;
+  host::Flags flags{program.name, program.purpose};
+  declare(flags, program, settings);
+  flags.add_switch("--found", settings.founds,
+                   "once for each founder of a new cluster: prepares its --data and ends. Then "
+                   "start it with --join");
+  flags.add("--replay", again.file, "for quintet replay: replays this recording instead of serving",
+            "FILE");
+  flags.add("--until", again.until, "with --replay: the last request to replay", "OP");
+  flags.add_switch("--trap", again.trap, "with --replay: stop in the debugger before that request");
+  if (const auto exit_code = flags.parse(argc, argv)) {
+    return *exit_code;
+  }
+  if (!again.file.empty()) {
+    again.syncs = settings.server.sync != "never";
+    return replay_recording(program, again);
+  }
+  if (settings.founds) {
+    const Result<> founded = found(settings.server);
+    return founded ? 0 : exit_with(program, founded.error());
+  }
+  if (settings.server.log != "-") {  // otherwise standard error has the log's line
+    settings.on_advice = [&program](const std::string& line) {
+      host::print_warning({program.name, ": ", line});
+    };
+  }
+  host::prepare_server_process(program.name);
+  // The front door drains first, then the host.
+  host::SignalWatch signals{program.name, 2 * settings.drain_patience};
+  const auto started = ReplicaServer::start(
+      settings.record.empty()
+          ? program
+          : recording_program(program, settings.record, {argv + 1, argv + argc}),
+      settings);
+  if (!started) {
+    return exit_with(program, started.error());
+  }
+  ReplicaServer& server = **started;
+  if (const Result<> printed = host::print_now(server.ready_line() + "\n"); !printed) {
+    return exit_with(program, printed.error());
+  }
+  signals.wait([&server] { server.reopen_log(); });
+  return 0;
+}
+
+}  // namespace kv::rpc

@@ -1,0 +1,86 @@
+// What a ReplicaServer is made of. Private to this folder.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "common/core/random.h"
+#include "common/host/disk/disk.h"
+#include "common/host/log.h"
+#include "common/wire/logfmt.h"
+#include "phase1_sockets/front_door.h"
+#include "phase2_rpc/rpc_server.h"
+#include "phase2_rpc/server/access_log.h"
+#include "replica_server/clock_watch.h"
+#include "replica_server/peers/peer_transport.h"
+#include "replica_server/peers/peer_watch.h"
+#include "replica_server/replica_server.h"
+#include "replica_server/second_cluster.h"
+
+namespace kv::rpc {
+
+/// The founders of the cluster, as the flags name them.
+std::vector<NodeId> founders_of(const host::ServerFlags& server);
+
+/// Created in this order and destroyed in reverse.
+struct ReplicaServer::Parts final : ReplicaServer {
+  Parts(const ReplicaProgram& its_program, const ReplicaFlags& its_flags);
+  ~Parts() override { stop(); }
+
+  void stop() override;
+  void reopen_log() override { log->reopen(); }
+  std::string ready_line() const override {
+    return door->ready_line() + " rpc=" + host::to_text(listens());
+  }
+  host::SocketAddress tcp() const override { return door->tcp(); }
+  host::SocketAddress http() const override { return door->http(); }
+  host::ReplicaHost& host() override { return *replica; }
+  Service& values() override { return *replica; }
+  bool connected(NodeId peer) const override { return transport->connected(peer); }
+
+  Result<> open_log();
+  Result<> open_rest();
+  Result<> find_founders();
+  bool joins() const { return flags.server.joins && !founded_by_step; }
+  RpcPeerTransport::Options transport_options(std::shared_ptr<boost::asio::ssl::context> tls,
+                                              std::uint64_t seed);
+  void on_listed(const Introduction& own, const DisksOfCluster& list);
+  Result<> open_replica();
+  Result<> open_doors();
+  void make_watch();
+  void start_watch();
+  host::Endpoint listens() const {
+    return flags.server.rpc.off ? host::endpoint_off : rpc->address();
+  }
+  host::ReplicaHost::Options host_options(Random& chance);
+  sockets::FrontDoorOptions door_options();
+  std::vector<NodeId> peers_now() const;
+  RpcServer::Options rpc_options() const;
+  PeerNotice notice() {
+    return [this](Level level, std::string_view fields) { access->write(level, fields); };
+  }
+  void note(const wire::LogFields& fields) { access->write(Level::info, fields.text()); }
+
+  const ReplicaProgram program;
+  const ReplicaFlags flags;
+  std::string secret;
+  std::string password;  // of Redis's and memcached's clients
+  std::unique_ptr<host::Log> log;
+  std::unique_ptr<AccessLog> access;
+  host::SystemDisk disk;
+  std::vector<NodeId> founders;  // if it joins: the nodes to ask
+  bool founded_by_step = false;
+  bool founded_by_flags = false;
+  SecondClusterGuard guard;
+  ClockWatch clock;
+  Dispatcher dispatcher;
+  std::unique_ptr<RpcPeerTransport> transport;
+  std::unique_ptr<PeerWatch> watch;
+  std::unique_ptr<host::ReplicaHost> replica;
+  std::unique_ptr<RpcServer> rpc;
+  std::unique_ptr<sockets::FrontDoor> door;
+};
+
+}  // namespace kv::rpc

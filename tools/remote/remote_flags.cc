@@ -1,0 +1,54 @@
+#include "tools/remote/remote_flags.h"
+
+#include <utility>
+
+#include "common/host/disk/secret_file.h"
+
+namespace kv::remote {
+namespace {
+
+/// Succeeds also for a name without an address: the client says so when it calls there.
+Result<> may_call(const host::Endpoint& server, const host::Security& security) {
+  const auto addresses = host::resolve(server, SOCK_STREAM, host::Purpose::connect);
+  if (!addresses) {
+    return {};
+  }
+  for (const host::SocketAddress& address : *addresses) {
+    if (std::string why = host::why_not_in_plain(address, security.tls, security.insecure);
+        !why.empty()) {
+      return Error{std::move(why)};
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+void add_remote_flags(host::Flags& flags, RemoteFlags& target) {
+  flags.add_value(
+      "--servers", "HOST:PORT,...", "",
+      [&target](std::string_view text) { return host::read_endpoints(text, target.servers); },
+      "the RPC address of one or more replicas");
+  flags.add("--cluster-secret", target.secret_file, "the cluster's secret, if it has one", "FILE");
+  host::add_security_flags(flags, target.security);
+}
+
+Result<rpc::RpcClient::Options> client_options(const RemoteFlags& remote) {
+  for (const host::Endpoint& server : remote.servers) {
+    if (const Result<> allowed = may_call(server, remote.security); !allowed) {
+      return allowed.error();
+    }
+  }
+  auto secret = host::read_secret_file("--cluster-secret", remote.secret_file);
+  if (!secret) {
+    return secret.error();
+  }
+  rpc::RpcClient::Options options;
+  options.servers = remote.servers;
+  options.tls = remote.security.tls;
+  options.secret = std::move(*secret);
+  options.waits_for_hello = true;
+  return options;
+}
+
+}  // namespace kv::remote

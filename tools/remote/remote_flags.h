@@ -1,0 +1,29 @@
+// How a command of `quintet` reaches a running cluster: its addresses, and what lets the command
+// in.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "common/core/result.h"
+#include "common/host/flags.h"
+#include "common/host/sockets/address.h"
+#include "common/host/sockets/tls.h"
+#include "phase2_rpc/rpc_client.h"
+
+namespace kv::remote {
+
+struct RemoteFlags {
+  std::vector<host::Endpoint> servers;  // RPC addresses; empty: --servers was not given
+  host::Security security;
+  std::string secret_file;
+};
+
+/// Declares --servers, --cluster-secret, and the flags of host::Security.
+void add_remote_flags(host::Flags& flags, RemoteFlags& target);
+
+/// For a client of `remote.servers`. Reads the files. Fails if a server is on another machine, and
+/// there is neither TLS nor --insecure.
+Result<rpc::RpcClient::Options> client_options(const RemoteFlags& remote);
+
+}  // namespace kv::remote
