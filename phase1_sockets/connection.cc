@@ -405,8 +405,7 @@ void Connection::on_deadline(Wait wait) {
 // --- questions -----------------------------------------------------------------------------------
 
 bool Connection::backlogged() const {
-  return unsent_.size() + (tls_ ? tls_->answers.size() : 0) + parked_bytes() >=
-         home_.limits.output_bytes_max;
+  return unsent_.size() + (tls_ ? tls_->answers.size() : 0) + parked_bytes() >= output_bytes_max();
 }
 
 void Connection::publish_held() {

@@ -43,6 +43,8 @@ struct TcpLimits {
   /// For has_vanished(), and how often it is called.
   Duration silence_max = peer_silence_max;
   Duration check_interval = vanish_check_interval;
+  /// In the place of output_bytes_max, until the client has given the password.
+  static constexpr std::size_t stranger_output_bytes_max = 16 * 1024;
   /// Values up to this size always have room: repeating the request would save nothing.
   static constexpr std::size_t short_value_bytes = 1024;
   /// At its deadline, an incomplete request gets more time if it has grown by so many bytes.
@@ -73,6 +75,8 @@ struct ConnectionHome {
   Inbox<LateReply> late;
   /// Destroys the connection.
   std::function<void(Connection&)> remove;
+  /// For the line protocol and the legacy one. Empty: they ask for none.
+  PasswordCheck line_password = {};
 };
 
 /// An accepted client.
@@ -152,11 +156,15 @@ class Connection : private Again,
   /// The size of the answers that it holds. Any thread.
   std::size_t held() const { return held_; }
   Speaker speaker() const;
+  std::size_t output_bytes_max() const {
+    return is_stranger_ ? TcpLimits::stranger_output_bytes_max : home_.limits.output_bytes_max;
+  }
 
   ConnectionHome& home_;
   LoopContext& context_;
   std::size_t requests_left_ = 0;  // of this turn
   std::size_t requests_done_ = 0;  // in this turn
+  bool is_stranger_ = false;       // it has yet to give the password; feed() clears it
 
  private:
   /// Encrypts answers and decrypts input.

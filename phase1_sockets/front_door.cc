@@ -23,10 +23,6 @@ std::string text_of(const host::SocketAddress& address) {
   return address.length == 0 ? "off" : host::to_text(address);
 }
 
-std::string_view flag_of(Protocol protocol) {
-  return protocol == Protocol::line ? "tcp" : protocol == Protocol::resp ? "resp" : "memcache";
-}
-
 struct InfoTotals {
   double commands = 0;
   double connections = 0;
@@ -59,13 +55,16 @@ void FrontDoorOptions::take(const host::ServerFlags& flags) {
   memcache = flags.memcache;
   security = flags.security;
   tls_ports = flags.tls_ports;
+  open_port_warnings = host::open_port_warnings(flags);
 }
 
 /// For the loop's thread only, from start() to the thread's end.
 struct FrontDoor::Worker {
   Worker(std::unique_ptr<EventLoop> loop, FrontDoor& door)
       : context(std::move(loop), door.items_, door.log_, timeout_of(door.options_)),
-        connections(context, door.options_.tcp_limits, door.occupancy_, door.server_),
+        connections(context, door.options_.tcp_limits, door.occupancy_, door.server_,
+                    door.access_.line_password()),
+        certificate_check(*context.loop, [this, &door] { watch_certificate(door.access_); }),
         half_time(*context.loop, [this] { connections.stop_executing(); }),
         give_up(*context.loop, [this] {
           context.log.write(Level::warn, "event=drain_deadline");
@@ -94,6 +93,12 @@ struct FrontDoor::Worker {
     connections.drain(done);
   }
 
+  void watch_certificate(AccessPolicy& access) {
+    if (access.check_certificate()) {
+      certificate_check.arm(AccessPolicy::certificate_check_interval);
+    }
+  }
+
   void one_is_drained() {
     if (--draining == 0) {
       context.loop->stop();
@@ -105,6 +110,7 @@ struct FrontDoor::Worker {
   std::vector<std::unique_ptr<UdpServer>> udp;             // one for each address
   std::vector<std::unique_ptr<MemcacheUdp>> memcache_udp;  // the first loop's
   std::unique_ptr<HttpServer> http;                        // the first loop's
+  Alarm certificate_check;                                 // the first loop's
   Alarm half_time;
   Alarm give_up;
   std::size_t draining = 0;
@@ -113,8 +119,8 @@ struct FrontDoor::Worker {
 Result<std::unique_ptr<FrontDoor>> FrontDoor::open(Service& items, host::Log& log,
                                                    FrontDoorOptions options) {
   std::unique_ptr<FrontDoor> door{new FrontDoor{items, log, std::move(options)}};
-  if (const Result<> tls = door->open_tls(); !tls) {
-    return tls.error();
+  if (const Result<> access = door->access_.open(door->server_); !access) {
+    return access.error();
   }
   if (const Result<> workers = door->open_workers(); !workers) {
     return workers.error();
@@ -129,7 +135,6 @@ FrontDoor::FrontDoor(Service& items, host::Log& log, FrontDoorOptions options)
     : items_(items), log_(log), options_(std::move(options)), occupancy_(options_.connections_max) {
   check(options_.threads > 0);
   server_.version = host::version();
-  server_.password = options_.password;
   server_.info = [this] { return info(); };
   server_.reset_info = [this] {
     const InfoTotals totals = totals_of(metrics());
@@ -140,18 +145,6 @@ FrontDoor::FrontDoor(Service& items, host::Log& log, FrontDoorOptions options)
 
 FrontDoor::~FrontDoor() {
   stop();
-}
-
-Result<> FrontDoor::open_tls() {
-  if (!options_.security.tls.wanted()) {
-    return {};
-  }
-  auto tls = host::open_tls(options_.security.tls, host::TlsSide::server);
-  if (!tls) {
-    return tls.error();
-  }
-  tls_ = std::move(*tls);
-  return {};
 }
 
 Result<> FrontDoor::open_workers() {
@@ -200,20 +193,14 @@ Result<> FrontDoor::listen(const host::Endpoint& where, Protocol protocol,
     return sockets.error();
   }
   address = host::address_of(sockets->front().number());
-  boost::asio::ssl::context* const tls = tls_for(protocol);
-  const bool is_guarded =
-      tls != nullptr || !options_.password.empty() || options_.security.insecure;
+  boost::asio::ssl::context* const tls = access_.tls_for(protocol);
   std::vector<TcpShare*> shares;
   for (const auto& worker : workers_) {
     shares.push_back(&worker->connections);
   }
   for (Descriptor& socket : *sockets) {
-    const host::SocketAddress bound = host::address_of(socket.number());
-    if (protocol != Protocol::line && !is_guarded && !host::is_loopback(bound)) {
-      return Error{
-          text_of(bound) +
-          " is for other machines too: give --requirepass-file or --tls-cert, --tls-key and "
-          "--tls-ca, or --insecure to let everybody in"};
+    if (Result<> may = access_.may_listen(protocol, host::address_of(socket.number())); !may) {
+      return may;
     }
     listeners_.push_back(std::make_unique<TcpServer>(workers_.front()->context, std::move(socket),
                                                      shares, occupancy_, protocol, tls));
@@ -236,17 +223,11 @@ Result<> FrontDoor::open_memcache() {
   }
 }
 
-boost::asio::ssl::context* FrontDoor::tls_for(Protocol protocol) const {
-  const host::TlsPorts& ports = options_.tls_ports;
-  const bool wanted = protocol == Protocol::line   ? ports.tcp
-                      : protocol == Protocol::resp ? ports.resp
-                                                   : ports.memcache;
-  return wanted ? tls_.get() : nullptr;
-}
-
-/// On the port that TCP has. With TLS there is none: datagrams would go in plain.
+/// On the port that TCP has. With TLS there is none: datagrams would go in plain. There is none
+/// either if the password guards all ports.
 Result<> FrontDoor::open_memcache_udp() {
-  if (options_.memcache.off || tls_for(Protocol::memcache) != nullptr) {
+  if (options_.memcache.off || access_.tls_for(Protocol::memcache) != nullptr ||
+      access_.closes_udp()) {
     return {};
   }
   host::Endpoint where = options_.memcache;
@@ -267,6 +248,9 @@ Result<> FrontDoor::open_memcache_udp() {
 Result<> FrontDoor::open_udp() {
   if (options_.udp.off) {
     return {};
+  }
+  if (access_.closes_udp()) {
+    return Error{"UDP can't ask for a password"};
   }
   auto bound = bind_udp(options_.udp, workers_.size());
   if (!bound) {
@@ -298,7 +282,7 @@ Result<> FrontDoor::open_http() {
                   .healthy = [this] { return healthy(); }};
   Worker& first = *workers_.front();
   auto http = HttpServer::listen(first.context.loop->base(), options_.http, std::move(pages), {},
-                                 options_.tls_ports.http ? tls_ : nullptr);
+                                 access_.tls_for_http());
   if (!http) {
     return http.error();
   }
@@ -318,6 +302,7 @@ std::vector<Metric> FrontDoor::metrics() const {
                      .help = "Log lines the disk was too slow for",
                      .label = {},
                      .value = static_cast<double>(log_.lines_dropped())});
+  metrics.push_back(access_.certificate_metric());
   if (options_.more_figures) {
     options_.more_figures(metrics);
   }
@@ -352,6 +337,8 @@ void FrontDoor::start() {
   line.add("http", text_of(http_address_)).add("resp", text_of(resp_));
   line.add("memcache", text_of(memcache_)).add("threads", workers_.size());
   workers_.front()->context.log.write(Level::info, line.text());
+  access_.report_open_ports();
+  workers_.front()->watch_certificate(access_);
   for (const auto& worker : workers_) {
     threads_.emplace_back([&context = worker->context] {
       host::name_this_thread("door");

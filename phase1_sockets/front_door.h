@@ -28,6 +28,7 @@
 #include "common/host/sockets/address.h"
 #include "common/kv/service.h"
 #include "common/service/expiry_sweeper.h"
+#include "phase1_sockets/access_policy.h"
 #include "phase1_sockets/tcp_server.h"
 #include "phase1_sockets/udp_server.h"
 
@@ -64,6 +65,11 @@ struct FrontDoorOptions {
   ExpirySweeper::Pace sweeps;
   /// Adds the service's numbers to /metrics and /status. Called on loop 0's thread.
   std::function<void(std::vector<host::Metric>&)> more_figures;
+  /// If set, they take the place of `password` and of the files in `security`.
+  std::shared_ptr<host::Credentials> credentials;
+  std::vector<std::string> open_port_warnings;  // for start()
+  /// Receives the warnings about access that the log gets too. Called from any thread.
+  std::function<void(const std::string& line)> on_warning;
 
   /// The ports, and how they are protected.
   void take(const host::ServerFlags& flags);
@@ -106,6 +112,9 @@ class FrontDoor {
   /// Whether a write would succeed now. From any thread.
   bool healthy() const { return items_.healthy() && (items_.is_local() || !is_store_full()); }
 
+  /// See AccessPolicy::reload(). From any thread.
+  Result<> reload() { return access_.reload(); }
+
   /// Starts the threads. Throws std::system_error if the system refuses one.
   void start();
   /// Accepts no new connections, answers the complete requests that have arrived, and ends the
@@ -117,7 +126,6 @@ class FrontDoor {
   struct Worker;  // a loop with its connections and its UDP sockets
 
   FrontDoor(Service& items, host::Log& log, FrontDoorOptions options);
-  Result<> open_tls();
   Result<> open_workers();
   Result<> open_ports();
   Result<> open_memcache();
@@ -126,8 +134,6 @@ class FrontDoor {
   Result<> open_http();
   /// Leaves where it is in `address`. A port that is off is no error.
   Result<> listen(const host::Endpoint& where, Protocol protocol, host::SocketAddress& address);
-  /// Null: this protocol's port is not encrypted.
-  boost::asio::ssl::context* tls_for(Protocol protocol) const;
   std::string info() const;
 
   Service& items_;
@@ -137,7 +143,13 @@ class FrontDoor {
   commands::Server server_;
   std::atomic<double> commands_at_reset_{0};  // CONFIG RESETSTAT
   std::atomic<double> connections_at_reset_{0};
-  std::shared_ptr<boost::asio::ssl::context> tls_;  // null without a certificate
+  AccessPolicy access_{{.password = options_.password,
+                        .security = options_.security,
+                        .tls_ports = options_.tls_ports,
+                        .credentials = options_.credentials,
+                        .open_port_warnings = options_.open_port_warnings,
+                        .on_warning = options_.on_warning},
+                       log_};
   std::vector<std::unique_ptr<Worker>> workers_;
   std::vector<std::unique_ptr<TcpServer>> listeners_;
   std::unique_ptr<ExpirySweeper> sweeper_;

@@ -6,13 +6,19 @@ namespace kv::sockets {
 static_assert(sizeof(LineConnection) <= 640);
 
 LineConnection::LineConnection(ConnectionHome& home, ClientSocket client)
-    : Connection(home, std::move(client)), conversation_(home.limits.output_bytes_max) {}
+    : Connection(home, std::move(client)), conversation_(home.limits.output_bytes_max) {
+  if (home.line_password) {
+    conversation_.ask_for_password(home.line_password);
+    is_stranger_ = true;
+  }
+}
 
 Connection::State LineConnection::feed(ByteView bytes, Bytes& out) {
   output_ = &out;
   const State state =
       conversation_.feed(bytes, context_.now_if_logged(), context_.lines, out, *this);
   output_ = nullptr;
+  is_stranger_ = conversation_.is_stranger();
   return state;
 }
 
@@ -22,6 +28,10 @@ std::string_view LineConnection::why_over() const {
       return "exit";
     case LineConversation::Ending::oversized:
       return "oversized";
+    case LineConversation::Ending::http:
+      return "http";
+    case LineConversation::Ending::no_password:
+      return "no_password";
     default:
       return {};
   }
@@ -29,7 +39,7 @@ std::string_view LineConnection::why_over() const {
 
 bool LineConnection::may_go_on() {
   const std::size_t held = output_->size() + conversation_.parked_bytes();
-  if (requests_left_ == 0 || held >= home_.limits.output_bytes_max) {
+  if (requests_left_ == 0 || held >= output_bytes_max()) {
     return false;
   }
   --requests_left_;

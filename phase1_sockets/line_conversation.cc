@@ -6,11 +6,28 @@
 
 #include "common/core/check.h"
 #include "common/kv/items/item.h"
+#include "common/wire/dialects/http_request_line.h"
 #include "common/wire/dialects/line_answers.h"
 
 namespace kv::sockets {
 
 using wire::Dialect;
+
+namespace {
+
+/// What follows AUTH in `[@ID ]AUTH password`. Nothing for any other request.
+std::optional<ByteView> password_in(ByteView request) {
+  if (request.starts_with('@')) {
+    request.remove_prefix(std::min(request.find(' '), request.size() - 1) + 1);
+  }
+  constexpr ByteView verb = "auth";
+  const bool is_auth = request.size() > verb.size() && request[verb.size()] == ' ' &&
+                       std::ranges::equal(request.substr(0, verb.size()), verb,
+                                          [](char a, char b) { return (a | 0x20) == b; });
+  return is_auth ? std::optional{request.substr(verb.size() + 1)} : std::nullopt;
+}
+
+}  // namespace
 
 void LineConversation::take(ByteView bytes) {
   if (!holds_input()) {
@@ -57,6 +74,61 @@ bool LineConversation::decide_dialect() {
     dialect_ = Dialect::line;
   }
   return dialect_ != Dialect::undecided;
+}
+
+/// Before the first request that counts, so that later ones cost nothing more.
+LineConversation::Entry LineConversation::check_entry(wire::LineRequest& scratch, Bytes& out) {
+  if (dialect_ == Dialect::line && unread_.find('\n', scanned_) != ByteView::npos &&
+      wire::begins_with_http_request(unread_)) {
+    answer_entry({}, "this is no HTTP port", out);
+    finish(Ending::http);
+    return Entry::answered;
+  }
+  return is_stranger() ? hear_stranger(scratch, out) : Entry::open;
+}
+
+/// Takes one request, and executes nothing.
+LineConversation::Entry LineConversation::hear_stranger(wire::LineRequest& scratch, Bytes& out) {
+  ByteView rest = unread_.substr(0, stranger_request_bytes_max);
+  ByteView text = rest;
+  bool is_whole = false;
+  if (dialect_ == Dialect::legacy) {
+    is_whole = wire::take_legacy_frame(rest, text);
+  } else if (const std::size_t end = rest.find('\n'); end != ByteView::npos) {
+    is_whole = true;
+    text = wire::without_line_end(rest.substr(0, end + 1));
+    rest.remove_prefix(end + 1);
+  }
+  if (!is_whole && unread_.size() < stranger_request_bytes_max && !input_ended_) {
+    return Entry::partial;
+  }
+  unread_.remove_prefix(std::min(unread_.size(), stranger_request_bytes_max) - rest.size());
+  wire::parse_line(text, scratch);
+  const Bytes request = dialect_ == Dialect::legacy ? wire::from_frame_text(text) : Bytes{text};
+  const std::optional<ByteView> guess = is_whole ? password_in(request) : std::nullopt;
+  if (is_whole && scratch.kind == wire::LineRequest::Kind::exit) {
+    finish(Ending::exit);
+  } else if (guess && (*password_)(*guess)) {
+    answer_entry(scratch.command.origin, {}, out);
+    password_ = nullptr;
+    ++next_number_;
+  } else {
+    answer_entry(scratch.command.origin,
+                 guess ? wire::password_wrong_why : wire::password_needed_why, out);
+    if (guess || !is_whole) {
+      finish(Ending::no_password);
+    }
+  }
+  return Entry::answered;
+}
+
+/// OK if `refusal` is empty. No earlier answer is missing.
+void LineConversation::answer_entry(const Origin& origin, std::string_view refusal,
+                                    Bytes& out) const {
+  // The legacy wire has no reason for a bad request.
+  const Status no = dialect_ == Dialect::legacy ? Status::unavailable : Status::bad_request;
+  append_answer(out, {.verb = Verb::ping, .origin = origin},
+                {.status = refusal.empty() ? Status::ok : no, .why = refusal});
 }
 
 /// Tells the store which keys come next, so that it can load their entries into the caches.

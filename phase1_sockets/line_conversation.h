@@ -22,6 +22,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string_view>
 #include <vector>
@@ -39,8 +40,13 @@ namespace kv::sockets {
 
 using kv::free_bytes;
 
+/// Whether this is the password.
+using PasswordCheck = std::function<bool(ByteView guess)>;
+
 class LineConversation {
  public:
+  /// Of a request before the password.
+  static constexpr std::size_t stranger_request_bytes_max = 4096;
   /// How many requests may wait for answers. Then no more are read.
   static constexpr std::size_t in_flight_max = 256;
   /// If recent answers were long, fewer reads may wait, so that their answers together are not too
@@ -58,7 +64,7 @@ class LineConversation {
     finished,    // reads no more: close when quiet() and the output is sent
     hungry = need_input,  // its name in release 0.2.0
   };
-  enum class Ending : std::uint8_t { none, exit, oversized, input_ended };
+  enum class Ending : std::uint8_t { none, exit, oversized, input_ended, http, no_password };
 
   /// Buffers for parsing. All conversations of a thread may share them.
   struct Scratch {
@@ -84,6 +90,11 @@ class LineConversation {
       : answer_bytes_wanted_(answer_bytes_wanted) {}
   LineConversation(const LineConversation&) = delete;
   LineConversation& operator=(const LineConversation&) = delete;
+
+  /// Before the first feed(): refuses every request until `AUTH password`. A wrong one finishes the
+  /// conversation. `check` outlives this.
+  void ask_for_password(const PasswordCheck& check) { password_ = &check; }
+  bool is_stranger() const { return password_ != nullptr; }
 
   /// Adds `bytes` to the conversation. For each request in order it calls
   ///   owner.may_go_on() -> bool              before the request is read; false pauses
@@ -155,6 +166,7 @@ class LineConversation {
 
  private:
   enum class Cut : std::uint8_t { whole, partial, broken };
+  enum class Entry : std::uint8_t { open, answered, partial };
 
   struct Waiting {
     enum class State : std::uint8_t { asked, answered, deferred };
@@ -171,6 +183,9 @@ class LineConversation {
   template <typename Owner>
   bool read_one(Instant now, Scratch& scratch, Bytes& out, Owner& owner, State& state);
   bool decide_dialect();
+  Entry check_entry(wire::LineRequest& scratch, Bytes& out);
+  Entry hear_stranger(wire::LineRequest& scratch, Bytes& out);
+  void answer_entry(const Origin& origin, std::string_view refusal, Bytes& out) const;
   void look_ahead(Scratch& scratch, Store* near);
   bool plain_is_next(const wire::LinesAhead& ahead) const {
     return !ahead.empty() && ahead.front().kind != wire::LineAhead::Kind::other && quiet() &&
@@ -243,6 +258,7 @@ class LineConversation {
   std::uint64_t next_number_ = 1;
   const Command* submitting_ = nullptr;  // the command of next_number_, while submit() runs
   Instant submitted_at_{};
+  const PasswordCheck* password_ = nullptr;  // until the client has given it
 
   wire::Dialect dialect_ = wire::Dialect::undecided;
   Ending ending_ = Ending::none;
@@ -287,6 +303,12 @@ bool LineConversation::read_some(Instant now, Scratch& scratch, Bytes& out, Owne
     return false;
   }
   if (scratch.ahead.empty()) {
+    if (next_number_ == 1) [[unlikely]] {
+      if (const Entry entry = check_entry(scratch.request, out); entry != Entry::open) {
+        state = State::need_input;
+        return entry == Entry::answered;
+      }
+    }
     look_ahead(scratch, owner.near_store());
   }
   if (plain_is_next(scratch.ahead)) {

@@ -1,10 +1,10 @@
 // phase1_server: one store behind the front door.
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
 #include "common/core/result.h"
-#include "common/host/disk/secret_file.h"
 #include "common/host/log.h"
 #include "common/host/process/before_main.h"
 #include "common/host/process/server_flags.h"
@@ -84,11 +84,16 @@ int run(Settings& settings) {
     return fail(opened_log.error());
   }
   host::Log& log = **opened_log;
-  auto password = host::read_secret_file("--requirepass-file", settings.server.password_file);
-  if (!password) {
-    return fail(password.error());
+  auto credentials = host::Credentials::read(host::credential_files_of(settings.server));
+  if (!credentials) {
+    return fail(credentials.error());
   }
-  settings.door.password = std::move(*password);
+  settings.door.credentials = std::move(*credentials);
+  if (settings.server.log != "-") {  // otherwise standard error has the log's line
+    settings.door.on_warning = [](const std::string& line) {
+      host::print_warning({"phase1_server: ", line});
+    };
+  }
   const std::uint64_t seed = host::seed_or_drawn(settings.server.seed);
   const std::size_t threads = settings.server.threads;
   const Backend backend{threads == 1 ? 1 : 16 * threads, seed, settings.server.memory_max.value,
@@ -115,7 +120,10 @@ int run(Settings& settings) {
   if (const Result<> started = start(**door); !started) {
     return fail(started.error());
   }
-  signals.wait([&log] { log.reopen(); });
+  signals.wait([&log, &door] {
+    log.reopen();
+    std::ignore = (*door)->reload();  // it reports its outcome
+  });
   return 0;
 }
 

@@ -147,7 +147,7 @@ void TcpServer::refuse(const Descriptor& socket) {
 // --- the connections of one loop -----------------------------------------------------------------
 
 TcpShare::TcpShare(LoopContext& context, const TcpLimits& limits, Occupancy& occupancy,
-                   const commands::Server& server)
+                   const commands::Server& server, PasswordCheck line_password)
     : context_(context),
       occupancy_(occupancy),
       server_(server),
@@ -157,7 +157,8 @@ TcpShare::TcpShare(LoopContext& context, const TcpLimits& limits, Occupancy& occ
                      [](LateReply& late) {
                        late.connection->deliver(late.number, late.reply, late.room);
                      }},
-            .remove = [this](Connection& connection) { remove(connection); }},
+            .remove = [this](Connection& connection) { remove(connection); },
+            .line_password = std::move(line_password)},
       arrivals_(*context.loop, [this](Accepted& accepted) { take(accepted); }),
       check_(*context.loop, [this] { check_clients(); }) {}
 

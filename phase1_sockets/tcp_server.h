@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <string_view>
 #include <vector>
 
 #include <boost/intrusive/list.hpp>
@@ -33,12 +34,17 @@ struct Occupancy {
 /// The protocol of a listener's connections.
 enum class Protocol : std::uint8_t { line, resp, memcache };
 
+/// The flag of its port, without the hyphens.
+constexpr std::string_view flag_of(Protocol protocol) {
+  return protocol == Protocol::line ? "tcp" : protocol == Protocol::resp ? "resp" : "memcache";
+}
+
 /// The connections of one context. Used from its thread, but for adopt().
 class TcpShare {
  public:
   /// `server` is for Redis's and memcached's clients. It must outlive this object.
   TcpShare(LoopContext& context, const TcpLimits& limits, Occupancy& occupancy,
-           const commands::Server& server);
+           const commands::Server& server, PasswordCheck line_password = {});
   TcpShare(const TcpShare&) = delete;
   TcpShare& operator=(const TcpShare&) = delete;
   /// check() that every submitted request was answered.

@@ -286,6 +286,12 @@ void Dispatcher::dispatch(const IncomingCall& call, const RespondTo& respond_to)
                             .id = call.id,
                             .request = call.body,
                             .trusted = call.trusted};
+  if (!call.stranger_why.empty() && entry.placement.callers != Callers::strangers_too) {
+    const CallResult refused = failure(Code::unauthenticated, Executed::no, call.stranger_why);
+    finish(entry, context, refused);
+    respond_to.at_once(refused);
+    return;
+  }
   if (may_refuse(entry)) {
     if (const auto refused = refusal_of(entry, context)) {
       finish(entry, context, *refused);

@@ -76,7 +76,11 @@ enum class Where : std::uint8_t {
 };
 
 /// Who may call a method.
-enum class Callers : std::uint8_t { all, trusted };
+enum class Callers : std::uint8_t {
+  all,            // who has proved the password or the secret, if the server has a password
+  trusted,        // who has proved the cluster's secret
+  strangers_too,  // everybody: only for answers that tell nothing about keys or members
+};
 
 /// Who prevents a second execution of a method with Safety::once: the dispatcher's table of
 /// answers, or the handler, which gets the origin and may use a replica's sessions.

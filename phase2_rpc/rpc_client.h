@@ -83,6 +83,8 @@ class RpcClient {
     /// Calls wait even for a single server's hello. Then a frozen server, or a port of another
     /// protocol, leaves them certainly not executed.
     bool waits_for_hello = false;
+    /// For servers that ask for one. With a wrong one, calls end as unauthenticated.
+    std::string password = {};
   };
   using Notice = std::function<void(Level level, std::string_view fields)>;
 

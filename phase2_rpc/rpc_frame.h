@@ -149,6 +149,8 @@ class FrameStream {
 /// A server's feature: the name of the memory in which it remembers operations with an origin.
 /// Servers with the same name share this memory. Without the feature, a client can't know.
 inline constexpr std::uint32_t feature_memory = 1;
+/// A client's feature, in its second hello: the proof of the password (cluster_secret.h).
+inline constexpr std::uint32_t feature_password = 2;
 
 /// The first message of each side. Unknown features are skipped.
 struct Hello {

@@ -118,6 +118,9 @@ struct RpcServer::Impl {
   void close_all(LoopContext& context);
   void join();
   ServerCore::Options core_options() const;
+  std::string secret() const {
+    return options.credentials ? options.credentials->peer_secret() : options.secret;
+  }
 
   const Options options;
   const Bytes memory_of_this_boot = draw_nonce();
@@ -184,6 +187,10 @@ std::string RpcServer::start() {
 }
 
 Result<> RpcServer::Impl::open_tls() {
+  if (options.credentials) {
+    tls = options.credentials->server_tls();
+    return {};
+  }
   if (!options.tls.wanted()) {
     return {};
   }
@@ -201,7 +208,7 @@ Result<> RpcServer::Impl::listen() {
     return addresses.error();
   }
   for (const host::SocketAddress& each : *addresses) {
-    if (std::string why = host::why_not_in_plain(each, options.tls, options.insecure);
+    if (std::string why = host::why_not_in_plain(each, options.tls, options.insecure || tls);
         !why.empty()) {
       return Error{std::move(why)};
     }
@@ -325,10 +332,20 @@ ServerCore::Options RpcServer::Impl::core_options() const {
   if (core.memory.empty()) {
     core.memory = memory_of_this_boot;
   }
-  if (!options.secret.empty()) {
+  const bool has_password = options.credentials && options.credentials->files().password_guards_all;
+  const bool has_secret = !secret().empty();
+  if (has_secret || has_password) {
     core.nonce = draw_nonce();
-    core.verify = [secret = options.secret, nonce = core.nonce](ByteView proof) {
-      return secret_is_proved(secret, nonce, proof);
+  }
+  // The values count that the server has when the proof arrives, not those at the accept.
+  if (has_secret) {
+    core.verify = [this, nonce = core.nonce](ByteView proof) {
+      return secret_is_proved(secret(), nonce, proof);
+    };
+  }
+  if (has_password) {
+    core.verify_password = [this, nonce = core.nonce](ByteView proof) {
+      return secret_is_proved(options.credentials->password(), nonce, proof, password_purpose);
     };
   }
   return core;

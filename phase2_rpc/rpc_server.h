@@ -15,6 +15,7 @@
 #include "common/core/level.h"
 #include "common/core/time.h"
 #include "common/host/sockets/address.h"
+#include "common/host/sockets/credentials.h"
 #include "common/host/sockets/tls.h"
 #include "phase2_rpc/dispatcher.h"
 #include "phase2_rpc/server/server_core.h"
@@ -50,6 +51,9 @@ class RpcServer {
     host::TlsFiles tls;
     bool insecure = false;  // allows other machines without TLS
     std::string secret;     // of the cluster; empty: no caller is trusted
+    /// If set, they take the place of `secret` and of the files in `tls`, and may have a password
+    /// that callers must prove.
+    std::shared_ptr<host::Credentials> credentials = {};
   };
   /// Receives log messages on the server's threads. Fields are in logfmt.
   using Notice = std::function<void(Level level, std::string_view fields)>;

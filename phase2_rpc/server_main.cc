@@ -1,11 +1,12 @@
 // phase2_server: one store behind RPC and behind the front door of phase 1.
+#include <memory>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
 #include "common/core/result.h"
 #include "common/host/clock.h"
-#include "common/host/disk/secret_file.h"
 #include "common/host/log.h"
 #include "common/host/process/before_main.h"
 #include "common/host/process/server_flags.h"
@@ -54,7 +55,8 @@ void declare(host::Flags& flags, Settings& settings) {
 
 /// The parts that an RPC call passes through, in reverse order.
 struct RpcSide {
-  RpcSide(const Settings& settings, Service& service, host::Log& log)
+  RpcSide(const Settings& settings, Service& service, host::Log& log,
+          const std::shared_ptr<host::Credentials>& credentials)
       : access(log),
         dispatcher([] { return host::run_now(); },
                    [this](WorkPool::Work work) { return pool.offer(std::move(work)); }),
@@ -64,7 +66,8 @@ struct RpcSide {
                 .spin = settings.spin,
                 .connections_max = settings.connections_max,
                 .tls = settings.server.security.tls,
-                .insecure = settings.server.security.insecure},
+                .insecure = settings.server.security.insecure,
+                .credentials = credentials},
                dispatcher,
                [this](Level level, std::string_view fields) { access.write(level, fields); }) {
     serve_service(dispatcher, service,
@@ -101,10 +104,16 @@ int fail(const Error& error) {
 }
 
 sockets::FrontDoorOptions door_options(const Settings& settings, const sockets::Backend& backend,
-                                       const RpcSide& rpc, const std::string& password) {
+                                       const RpcSide& rpc,
+                                       const std::shared_ptr<host::Credentials>& credentials) {
   sockets::FrontDoorOptions door;
   door.take(settings.server);
-  door.password = password;
+  door.credentials = credentials;
+  if (settings.server.log != "-") {  // otherwise standard error has the log's line
+    door.on_warning = [](const std::string& line) {
+      host::print_warning({"phase2_server: ", line});
+    };
+  }
   door.threads = settings.server.threads;
   door.connections_max = settings.connections_max;
   door.drain_patience = settings.drain_patience;
@@ -130,14 +139,14 @@ int run(const Settings& settings) {
     return fail(opened_log.error());
   }
   host::Log& log = **opened_log;
-  const auto password = host::read_secret_file("--requirepass-file", settings.server.password_file);
-  if (!password) {
-    return fail(password.error());
+  const auto credentials = host::Credentials::read(host::credential_files_of(settings.server));
+  if (!credentials) {
+    return fail(credentials.error());
   }
   const std::uint64_t seed = host::seed_or_drawn(settings.server.seed);
   const sockets::Backend backend{16 * settings.server.threads, seed,
                                  settings.server.memory_max.value};
-  RpcSide rpc{settings, *backend.once, log};
+  RpcSide rpc{settings, *backend.once, log, *credentials};
   rpc.access.write(Level::info, wire::LogFields{}
                                     .add("event", "started")
                                     .add("version", host::version())
@@ -145,8 +154,8 @@ int run(const Settings& settings) {
                                     .add("handlers", settings.handlers)
                                     .add("seed", seed)
                                     .text());
-  const auto opened_door =
-      sockets::FrontDoor::open(*backend.once, log, door_options(settings, backend, rpc, *password));
+  const auto opened_door = sockets::FrontDoor::open(
+      *backend.once, log, door_options(settings, backend, rpc, *credentials));
   if (!opened_door) {
     return fail(opened_door.error());
   }
@@ -156,15 +165,17 @@ int run(const Settings& settings) {
   }
   door.start();
   const std::string address = rpc.address(settings.server.rpc);
-  rpc.access.write(Level::info,
-                   wire::LogFields{}
-                       .add("event", "listening")
-                       .add("rpc", address)
-                       .add("tls", settings.server.security.tls.wanted() ? "mutual" : "none")
-                       .text());
+  rpc.access.write(Level::info, wire::LogFields{}
+                                    .add("event", "listening")
+                                    .add("rpc", address)
+                                    .add("tls", settings.server.security.tls.kind())
+                                    .text());
   const Result<> ready = print_ready_line(door.ready_line() + " rpc=" + address);
   if (ready) {
-    signals.wait([&log] { log.reopen(); });
+    signals.wait([&log, &door] {
+      log.reopen();
+      std::ignore = door.reload();  // it reports its outcome
+    });
   }
   const Instant deadline = host::run_now() + settings.drain_patience;  // for both together
   rpc.server.begin_stop();

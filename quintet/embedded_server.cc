@@ -144,6 +144,15 @@ kv::Reply EmbeddedServer::with_failure(kv::Reply reply) const {
   return reply;
 }
 
+kv::Result<> EmbeddedServer::reload() {
+  const kv::MutexLock lock{server_mutex_};
+  if (!server_) {
+    return kv::Error{is_closed_ ? "the node is closed" : "the node has stopped"};
+  }
+  server_->reopen_log();
+  return server_->reload();
+}
+
 bool EmbeddedServer::healthy() const {
   const kv::MutexLock lock{server_mutex_};
   return server_ && server_->host().healthy();

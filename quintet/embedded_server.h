@@ -43,6 +43,7 @@ class EmbeddedServer : public std::enable_shared_from_this<EmbeddedServer> {
   kv::Reply wait_for(const Request& request);
   void start(const Request& request, Done done);
 
+  kv::Result<> reload();
   bool healthy() const;
   kv::MemberList members() const;
   std::optional<std::string> failure() const;

@@ -92,6 +92,10 @@ void Node::close() {
   }
 }
 
+Result<> Node::reload() {
+  return server_->reload();
+}
+
 // --- operations that wait ------------------------------------------------------------------------
 
 Reply Node::get(std::string_view key) {

@@ -85,6 +85,10 @@ class Node {
   /// callback, the first close() calls the remaining ones. Later operations end as `bad_request`.
   void close();
 
+  /// As SIGHUP for a server: reopens the log, and reads certificates, password and secret again.
+  /// Open connections stay. After a failure all old values stay.
+  Result<> reload();
+
   // --- These wait for the reply, which comes within Timeouts::answer. ---
 
   Reply get(std::string_view key);

@@ -19,6 +19,7 @@ struct Tls {
   std::string key{};          // its private key
   std::string authority{};    // who signed the certificates of the other nodes
   std::string name{};         // the host name or address that they must have; empty: any
+  bool client_certificates_optional = false;  // needs Options::password_file and secret_file
 };
 
 struct Timeouts {
@@ -52,6 +53,9 @@ struct Options {
   /// Trouble that the node survives, or the end of that trouble: a missing peer, a callback that
   /// has thrown. Without this hook, only exceptions go to standard error.
   std::function<void(const std::string& line)> on_warning{};
+
+  std::string password_file{};  // callers of every port with keys must give this password
+  std::string secret_file{};    // the cluster's secret, which the nodes prove to each other
 };
 
 }  // namespace quintet

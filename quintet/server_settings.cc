@@ -64,6 +64,11 @@ void add_security(Arguments& arguments, const Options& options) {
   arguments.add_unless_empty("--tls-key", options.tls.key);
   arguments.add_unless_empty("--tls-ca", options.tls.authority);
   arguments.add_unless_empty("--tls-name", options.tls.name);
+  if (options.tls.client_certificates_optional) {
+    arguments.add("--tls-client-certs", "optional");
+  }
+  arguments.add_unless_empty("--password-file", options.password_file);
+  arguments.add_unless_empty("--cluster-secret", options.secret_file);
   arguments.add_switch("--insecure", options.insecure);
 }
 

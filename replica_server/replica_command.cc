@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include <string>
+#include <tuple>
 
 #include "common/host/process/server_process.h"
 #include "common/host/process/signal_watch.h"
@@ -78,7 +79,10 @@ int run_replica_server(const ReplicaProgram& program, int argc, char** argv) {
   if (const Result<> printed = host::print_now(server.ready_line() + "\n"); !printed) {
     return exit_with(program, printed.error());
   }
-  signals.wait([&server] { server.reopen_log(); });
+  signals.wait([&server] {
+    server.reopen_log();
+    std::ignore = server.reload();  // it reports its outcome
+  });
   return 0;
 }
 

@@ -29,6 +29,14 @@ void declare(host::Flags& flags, const ReplicaProgram& program, ReplicaFlags& ta
   flags.add("--cluster", target.cluster, "its name: replicas of another one are refused", "NAME");
   flags.add("--cluster-secret", target.secret_file,
             "a file with the secret that all replicas must know", "FILE");
+  flags.finally([&]() -> std::string {
+    const host::ServerFlags& server = target.server;
+    return server.security.tls.client_certificates_optional && target.secret_file.empty() &&
+                   (server.peers.size() > 1 || server.joins)
+               ? "--tls-client-certs optional would let every client act as a replica: give all "
+                 "replicas a --cluster-secret"
+               : "";
+  });
   flags.add("--connections-max", target.connections_max, {.least = 1},
             "connections at once, of TCP and of RPC; more are refused");
   flags.add("--snapshot-every", target.snapshot_every, "bytes of journal between two snapshots");

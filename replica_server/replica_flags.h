@@ -27,7 +27,7 @@ struct ReplicaFlags {
   bool founds = false;  // only the step of founding.h; nothing is served
   std::string record;   // a folder for recordings; empty: none
   /// Receives what is wrong with the cluster and what to do, a line at a time, on another thread.
-  /// The log has the same lines (`event=advice`).
+  /// The log has the same lines: `event=advice`, and the warnings about access.
   std::function<void(const std::string& line)> on_advice;
   /// As ReplicaHost::Options::fatal.
   std::function<void(const std::string& why)> on_disk_failure = host::die_of_disk;

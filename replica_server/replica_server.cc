@@ -10,7 +10,6 @@
 #include "common/host/clock.h"
 #include "common/host/disk/directory_owner.h"
 #include "common/host/disk/disk.h"
-#include "common/host/disk/secret_file.h"
 #include "common/host/log.h"
 #include "common/host/process/server_process.h"
 #include "common/host/process/start_failure.h"
@@ -143,16 +142,14 @@ Result<> ReplicaServer::Parts::open_log() {
   }
   log = std::move(*opened);
   access = std::make_unique<AccessLog>(*log);
-  auto cluster_secret = host::read_secret_file("--cluster-secret", flags.secret_file);
-  if (!cluster_secret) {
-    return cluster_secret.error();
+  host::CredentialFiles files = host::credential_files_of(flags.server);
+  files.secret = flags.secret_file;
+  files.has_peers = true;
+  auto read = host::Credentials::read(std::move(files));
+  if (!read) {
+    return read.error();
   }
-  secret = std::move(*cluster_secret);
-  auto client_password = host::read_secret_file("--requirepass-file", flags.server.password_file);
-  if (!client_password) {
-    return client_password.error();
-  }
-  password = std::move(*client_password);
+  credentials = std::move(*read);
   return {};
 }
 
@@ -230,8 +227,7 @@ Result<> ReplicaServer::Parts::find_founders() {
   return {};
 }
 
-RpcPeerTransport::Options ReplicaServer::Parts::transport_options(
-    std::shared_ptr<boost::asio::ssl::context> tls, std::uint64_t seed) {
+RpcPeerTransport::Options ReplicaServer::Parts::transport_options(std::uint64_t seed) {
   const host::ServerFlags& server = flags.server;
   return {.self = server.node,
           .cluster = flags.cluster,
@@ -239,8 +235,8 @@ RpcPeerTransport::Options ReplicaServer::Parts::transport_options(
           .choices = alike(program),
           .routes = server.routes,
           .address = address_of(server, *rpc),
-          .secret = secret,
-          .tls = std::move(tls),
+          .secret = credentials->peer_secret(),
+          .tls = credentials->client_tls(),
           .seed = seed,
           .advised = program.advised(),
           .phase = static_cast<std::uint32_t>(program.phase),
@@ -248,7 +244,8 @@ RpcPeerTransport::Options ReplicaServer::Parts::transport_options(
                     .is_listed_at = std::bind_front(&SecondClusterGuard::is_listed_at, &guard),
                     .on_listed = std::bind_front(&Parts::on_listed, this)},
           .own_clock = std::bind_front(&ClockWatch::report, &clock),
-          .on_clock = std::bind_front(&ClockWatch::hear, &clock)};
+          .on_clock = std::bind_front(&ClockWatch::hear, &clock),
+          .reloaded_secret = std::bind_front(&host::Credentials::peer_secret, credentials)};
 }
 
 void ReplicaServer::Parts::on_listed(const Introduction& own, const DisksOfCluster& list) {
@@ -267,26 +264,18 @@ Result<> ReplicaServer::Parts::open_replica() {
   for (std::uint32_t i = 0; i < server.node.value; ++i) {
     chance = Random{chance.next()};  // nodes with the same --seed still get different numbers
   }
-  std::shared_ptr<boost::asio::ssl::context> tls;
-  if (server.security.tls.wanted()) {
-    auto opened = host::open_tls(server.security.tls, host::TlsSide::client);
-    if (!opened) {
-      return opened.error();
-    }
-    tls = std::move(*opened);
-  }
   note(LogFields{}
            .add("event", "started")
            .add("version", host::version())
            .add("nodes", founders.size())
            .add("cluster", flags.cluster)
-           .add("secret", secret.empty() ? "none" : "given")
-           .add("tls", tls ? "mutual" : "none")
+           .add("secret", flags.secret_file.empty() ? "none" : "given")
+           .add("tls", server.security.tls.kind())
            .add("sync", server.sync)
            .add("data", server.data)
            .add("seed", seed));
-  transport = std::make_unique<RpcPeerTransport>(transport_options(tls, chance.next()), dispatcher,
-                                                 notice());
+  transport =
+      std::make_unique<RpcPeerTransport>(transport_options(chance.next()), dispatcher, notice());
   transport->know(server.peers);
   make_watch();
   clock.set_members(founders);
@@ -345,7 +334,7 @@ RpcServer::Options ReplicaServer::Parts::rpc_options() const {
   options.peer_connections_max = 64;
   options.tls = flags.server.security.tls;
   options.insecure = flags.server.security.insecure;
-  options.secret = secret;
+  options.credentials = credentials;
   options.core.memory = flags.cluster;  // replicas share the memory of operations
   return options;
 }
@@ -366,7 +355,8 @@ std::vector<NodeId> ReplicaServer::Parts::peers_now() const {
 sockets::FrontDoorOptions ReplicaServer::Parts::door_options() {
   sockets::FrontDoorOptions options;
   options.take(flags.server);
-  options.password = password;
+  options.credentials = credentials;
+  options.on_warning = flags.on_advice;
   options.connections_max = flags.connections_max;
   options.drain_patience = flags.drain_patience;
   options.sweeps.overdue = std::chrono::seconds{2 * ((flags.server.node.value - 1) % 8)};
@@ -386,7 +376,7 @@ sockets::FrontDoorOptions ReplicaServer::Parts::door_options() {
 
 Result<> ReplicaServer::Parts::open_doors() {
   serve_service(dispatcher, *replica);
-  serve_members(dispatcher, *replica, secret.empty() ? Callers::all : Callers::trusted);
+  serve_members(dispatcher, *replica, operators());
   serve_server_methods(dispatcher, [this] { return door->healthy(); });
   access->attach(dispatcher);
   auto opened = sockets::FrontDoor::open(*replica, *log, door_options());

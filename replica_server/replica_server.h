@@ -52,6 +52,9 @@ class ReplicaServer {
 
   /// Continues in a new file, after the old one was renamed.
   virtual void reopen_log() = 0;
+  /// Reads certificates, password and secret again, all or nothing. A failure is also logged, and
+  /// passed to ReplicaFlags::on_advice.
+  virtual Result<> reload() = 0;
 
   /// `ready tcp=HOST:PORT udp=… http=… rpc=…`.
   virtual std::string ready_line() const = 0;

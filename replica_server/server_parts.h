@@ -31,6 +31,7 @@ struct ReplicaServer::Parts final : ReplicaServer {
 
   void stop() override;
   void reopen_log() override { log->reopen(); }
+  Result<> reload() override { return door->reload(); }
   std::string ready_line() const override {
     return door->ready_line() + " rpc=" + host::to_text(listens());
   }
@@ -44,8 +45,7 @@ struct ReplicaServer::Parts final : ReplicaServer {
   Result<> open_rest();
   Result<> find_founders();
   bool joins() const { return flags.server.joins && !founded_by_step; }
-  RpcPeerTransport::Options transport_options(std::shared_ptr<boost::asio::ssl::context> tls,
-                                              std::uint64_t seed);
+  RpcPeerTransport::Options transport_options(std::uint64_t seed);
   void on_listed(const Introduction& own, const DisksOfCluster& list);
   Result<> open_replica();
   Result<> open_doors();
@@ -58,6 +58,8 @@ struct ReplicaServer::Parts final : ReplicaServer {
   sockets::FrontDoorOptions door_options();
   std::vector<NodeId> peers_now() const;
   RpcServer::Options rpc_options() const;
+  /// Who may change members and take backups.
+  Callers operators() const { return flags.secret_file.empty() ? Callers::all : Callers::trusted; }
   PeerNotice notice() {
     return [this](Level level, std::string_view fields) { access->write(level, fields); };
   }
@@ -65,8 +67,7 @@ struct ReplicaServer::Parts final : ReplicaServer {
 
   const ReplicaProgram program;
   const ReplicaFlags flags;
-  std::string secret;
-  std::string password;  // of Redis's and memcached's clients
+  std::shared_ptr<host::Credentials> credentials;
   std::unique_ptr<host::Log> log;
   std::unique_ptr<AccessLog> access;
   host::SystemDisk disk;

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "common/commands/client_list.h"
+#include "common/commands/secret.h"
 #include "common/core/bytes.h"
 #include "common/kv/builtin/call.h"
 
@@ -28,6 +29,12 @@ struct Server {
   std::function<std::string()> info = [] { return std::string{}; };  // lines of INFO
   std::function<void()> reset_info = [] {};                          // its totals begin at 0
   mutable ClientList clients;
+  /// If set, the password can change: `password` was the first one. Called from any thread.
+  std::function<std::string()> current_password = {};
+
+  bool is_password(ByteView guess) const {
+    return same_secret(guess, current_password ? current_password() : password);
+  }
 };
 
 /// The client of a conversation.

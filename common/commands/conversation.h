@@ -76,6 +76,8 @@ class Conversation {
   std::size_t unanswered() const { return sent_ > 0 || job_ ? 1 : 0; }
   std::size_t held_bytes() const { return held_.size(); }
   std::string_view ending() const { return ending_; }
+  /// Whether the client has yet to give the password.
+  virtual bool is_stranger() const { return false; }
 
  protected:
   enum class Found : std::uint8_t { whole, partial, broken };

@@ -4,8 +4,8 @@
 #include <array>
 #include <functional>
 
-#include "common/commands/secret.h"
 #include "common/kv/builtin/request.h"
+#include "common/wire/dialects/http_request_line.h"
 
 namespace kv::commands {
 namespace {
@@ -58,6 +58,10 @@ Conversation::Found MemcacheConversation::look(ByteView bytes, Bytes& out) {
   found_ = reader_.look(bytes);
   switch (found_) {
     case Read::partial:
+      if (!trusted_ && bytes.size() > stranger_bytes_max) {
+        out += "CLIENT_ERROR unauthenticated\r\n";
+        return Found::broken;
+      }
       return Found::partial;
     case Read::binary:
       return Found::broken;  // without a word that its clients would understand
@@ -65,10 +69,17 @@ Conversation::Found MemcacheConversation::look(ByteView bytes, Bytes& out) {
       out += "CLIENT_ERROR line too long\r\n";
       return Found::broken;
     case Read::whole:
-      return is_http(reader_.words(bytes)) ? Found::broken : Found::whole;
+      return is_http(reader_.words(bytes)) || (is_first_ && wire::begins_with_http_request(bytes))
+                 ? Found::broken
+                 : Found::whole;
     default:
       return Found::whole;
   }
+}
+
+void MemcacheConversation::next_request() {
+  reader_.next();
+  is_first_ = false;
 }
 
 bool MemcacheConversation::is_builtin(ByteView bytes) {
@@ -145,7 +156,7 @@ void MemcacheConversation::let_in(const std::vector<ByteView>& words, ByteView d
     return;
   }
   const std::size_t blank = data.find(' ');
-  trusted_ = blank != ByteView::npos && same_secret(data.substr(blank + 1), server_.password);
+  trusted_ = blank != ByteView::npos && server_.is_password(data.substr(blank + 1));
   out += trusted_ ? "STORED\r\n" : "CLIENT_ERROR authentication failure\r\n";
 }
 

@@ -15,10 +15,15 @@ class MemcacheConversation final : public Conversation {
   explicit MemcacheConversation(const Server& server)
       : server_(server), trusted_(server.password.empty()) {}
 
+  /// Of an incomplete request before the password.
+  static constexpr std::size_t stranger_bytes_max = 66 * 1024;
+
+  bool is_stranger() const override { return !trusted_; }
+
  private:
   Found look(ByteView bytes, Bytes& out) override;
   std::size_t request_bytes() const override { return reader_.bytes(); }
-  void next_request() override { reader_.next(); }
+  void next_request() override;
   bool is_builtin(ByteView bytes) override;
   bool append_builtin(ByteView bytes, Bytes& out) override;
   void run(ByteView bytes, Workspace& items, Bytes& out) override;
@@ -38,6 +43,7 @@ class MemcacheConversation final : public Conversation {
   std::vector<ByteView> words_;  // kept for its capacity
   bool trusted_;
   bool leaves_ = false;
+  bool is_first_ = true;
 };
 
 }  // namespace kv::commands

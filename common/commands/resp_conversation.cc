@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/core/hash.h"
+#include "common/wire/dialects/http_request_line.h"
 
 namespace kv::commands {
 namespace {
@@ -45,8 +46,10 @@ Conversation::Found RespConversation::look(ByteView bytes, Bytes& out) {
   if (found == partial) {
     return Found::partial;
   }
-  const std::vector<ByteView>& words = reader_.words(bytes);
-  return !words.empty() && is_http(words) ? Found::broken : Found::whole;
+  const bool is_first = client_.request == 0;
+  return is_http(reader_.words(bytes)) || (is_first && wire::begins_with_http_request(bytes))
+             ? Found::broken
+             : Found::whole;
 }
 
 void RespConversation::next_request() {

@@ -26,6 +26,8 @@ class RespConversation final : public Conversation {
   RespConversation(const Server& server, Client client);
   ~RespConversation() override;
 
+  bool is_stranger() const override { return !client_.trusted; }
+
  private:
   struct Queue {
     Bytes commands;  // see append_words()

@@ -5,6 +5,8 @@
 
 #include <array>
 
+#include "common/core/secret_text.h"
+
 namespace kv::commands {
 namespace {
 
@@ -20,8 +22,12 @@ Digest digest_of(ByteView text) {
 
 bool same_secret(ByteView guess, ByteView secret) {
   const Digest one = digest_of(guess);
-  const Digest other = digest_of(secret);
-  return CRYPTO_memcmp(one.data(), other.data(), one.size()) == 0;
+  bool is_same = false;
+  for (const ByteView value : values_of_secret(secret)) {
+    const Digest other = digest_of(value);
+    is_same |= CRYPTO_memcmp(one.data(), other.data(), one.size()) == 0;
+  }
+  return is_same;
 }
 
 }  // namespace kv::commands

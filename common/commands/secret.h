@@ -5,7 +5,8 @@
 
 namespace kv::commands {
 
-/// The time that it takes reveals neither where they differ nor the secret's length.
+/// Whether `guess` is a value of `secret` (common/core/secret_text.h). The time that it takes
+/// reveals neither where they differ nor the secret's length.
 bool same_secret(ByteView guess, ByteView secret);
 
 }  // namespace kv::commands

@@ -1,7 +1,6 @@
 #include <algorithm>
 
 #include "common/commands/command_table.h"
-#include "common/commands/secret.h"
 #include "common/core/number_text.h"
 
 namespace kv::commands {
@@ -31,8 +30,7 @@ void quit(DoorCall& call) {
 
 /// Whether the client may continue. If not, it has got the error.
 bool lets_in(DoorCall& call, ByteView user, ByteView password) {
-  const ByteView wanted = call.server.password;
-  if (user != "default" || !(wanted.empty() || same_secret(password, wanted))) {
+  if (user != "default" || !(call.server.password.empty() || call.server.is_password(password))) {
     call.out.error("WRONGPASS invalid username-password pair or user is disabled.");
     return false;
   }

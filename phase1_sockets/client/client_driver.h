@@ -8,13 +8,16 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
+#include <string_view>
 
 #include "common/client/line_codec.h"
 #include "common/core/bytes.h"
 #include "common/core/result.h"
 #include "common/host/sockets/address.h"
 #include "common/kv/command.h"
+#include "phase1_sockets/client/client_channel.h"
 #include "phase1_sockets/client/client_socket.h"
 
 namespace kv::sockets {
@@ -27,8 +30,14 @@ class ClientDriver {
 
   explicit ClientDriver(client::Framing framing) : codec_(framing) {}
 
-  /// Opens a new socket, as begin_connect() does, and drops the input from the old one.
-  Result<> connect(const host::SocketAddress& to);
+  /// Opens a new socket, as begin_connect() does, and drops the input from the old one. Over
+  /// TCP, greet() follows. `dialed`: as for ClientChannel.
+  Result<> connect(const host::SocketAddress& to, const ClientAccess& access = {},
+                   std::string_view dialed = {});
+  /// As in ClientChannel. Without TLS and a password it is true at once.
+  Result<bool> greet() { return channel_ ? channel_->greet() : true; }
+  /// After greet() has returned false.
+  short awaited_events() const { return channel_->awaited_events(); }
   /// Lines that were received can still be read.
   void close() { socket_.close(); }
   bool is_open() const { return socket_.open(); }
@@ -53,8 +62,11 @@ class ClientDriver {
  private:
   bool is_stream() const { return codec_.framing() == client::Framing::stream; }
 
+  Result<> send_through_channel();
+
   client::LineCodec codec_;
   Descriptor socket_;
+  std::unique_ptr<ClientChannel> channel_;  // null: neither TLS nor a password
   Bytes request_;
   std::size_t sent_bytes_ = 0;
 };

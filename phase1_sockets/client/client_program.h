@@ -65,10 +65,11 @@ std::unique_ptr<client::Transport> as_one_transport(
     std::vector<std::unique_ptr<client::Transport>> transports, std::string name,
     bool waits_for_start, client::EventSink& events, int stop);
 
-/// Fails if look_up() does.
-template <typename SocketTransport>
+/// Fails if look_up() does. `more` are the last arguments of each transport's constructor.
+template <typename SocketTransport, typename... More>
 TransportResult connect_sockets(const std::vector<host::Endpoint>& servers, int socket_type,
-                                client::EventSink& events, const SetupLimit& limit) {
+                                client::EventSink& events, const SetupLimit& limit,
+                                const More&... more) {
   auto found = look_up(servers, socket_type, limit);
   if (!found) {
     return found.error();
@@ -77,7 +78,7 @@ TransportResult connect_sockets(const std::vector<host::Endpoint>& servers, int 
   std::vector<std::unique_ptr<client::Transport>> transports;
   for (std::size_t i = 0; i < servers.size(); ++i) {
     transports.push_back(std::make_unique<SocketTransport>(
-        std::move((*found)[i]), to_text(servers[i]), events, limit.stop));
+        std::move((*found)[i]), to_text(servers[i]), events, limit.stop, more...));
   }
   const std::string protocol = socket_type == SOCK_STREAM ? "tcp " : "udp ";
   return as_one_transport(std::move(transports), protocol + names_of(servers),

@@ -1,16 +1,36 @@
 // tcp_client HOST PORT, or HOST:PORT[,HOST:PORT…]: the client console over TCP.
 #include <sys/socket.h>
 
+#include <vector>
+
+#include "phase1_sockets/client/client_access.h"
 #include "phase1_sockets/client/client_program.h"
 #include "phase1_sockets/client/tcp_transport.h"
 
 int main(int argc, char** argv) {
-  return kv::sockets::run_socket_client<kv::sockets::TcpTransport>(
+  using namespace kv;
+  std::vector<host::Endpoint> servers;
+  sockets::ClientAccessFlags access_flags;
+  const auto add_arguments = [&](host::Flags& flags) {
+    sockets::add_server_arguments(flags, servers);
+    sockets::add_client_access_flags(flags, access_flags);
+  };
+  const auto open_transport = [&](client::EventSink& events,
+                                  const sockets::SetupLimit& limit) -> sockets::TransportResult {
+    const auto access = sockets::ClientAccess::read(access_flags);
+    if (!access) {
+      return access.error();
+    }
+    return sockets::connect_sockets<sockets::TcpTransport>(servers, SOCK_STREAM, events, limit,
+                                                           *access);
+  };
+  return sockets::run_client(
       {.name = "tcp_client",
        .purpose = "Talks the line protocol over TCP: a few operations, then what you type.",
        .name_prefix = "tcp",
        .log = "logs/phase1_sockets/tcp_client.log",
        .context = "phase=1",
-       .add_arguments = {}},
-      SOCK_STREAM, argc, argv);
+       .add_arguments = add_arguments,
+       .open_transport = open_transport},
+      argc, argv);
 }

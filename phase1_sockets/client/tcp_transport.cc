@@ -42,12 +42,13 @@ std::string_view other_protocol_of(ByteView first) {
 }  // namespace
 
 TcpTransport::TcpTransport(ServerAddresses addresses, std::string server, client::EventSink& events,
-                           int stop)
+                           int stop, ClientAccess access)
     : addresses_(std::move(addresses)),
       server_(std::move(server)),
       events_(events),
       stop_(stop),
-      filter_(events) {}
+      filter_(events),
+      access_(std::move(access)) {}
 
 CallResult TcpTransport::call(const Command& command, Duration timeout) {
   CallDeadline deadline{host::run_now() + timeout, stop_};
@@ -99,7 +100,7 @@ std::optional<CallResult> TcpTransport::connect(CallDeadline& deadline) {
                         .add("to", to)
                         .add("local", to_text(host::address_of(driver_.socket().number())))
                         .text());
-      return std::nullopt;
+      return greet(deadline);
     }
     const Error& error = connected.error();
     why = error.code == std::errc::timed_out ? "it does not answer in time" : error.message;
@@ -118,7 +119,11 @@ std::optional<CallResult> TcpTransport::connect(CallDeadline& deadline) {
 
 Result<> TcpTransport::connect_to(const host::SocketAddress& address, CallDeadline& deadline,
                                   Instant until) {
-  if (const Result<> begun = driver_.connect(address); !begun) {
+  host::Endpoint dialed;
+  if (!host::read_endpoint(server_, dialed).empty()) {
+    dialed.host = server_;
+  }
+  if (const Result<> begun = driver_.connect(address, access_, dialed.host); !begun) {
     return begun.error();
   }
   if (const Result<> connected = await_connection(driver_.socket(), deadline, until); !connected) {
@@ -129,6 +134,23 @@ Result<> TcpTransport::connect_to(const host::SocketAddress& address, CallDeadli
   fresh_ = true;
   other_protocol_ = {};
   return {};
+}
+
+/// Nothing when the server has let the client in.
+std::optional<CallResult> TcpTransport::greet(CallDeadline& deadline) {
+  Result<bool> greeted = driver_.greet();
+  while (greeted && !*greeted && !deadline.has_passed()) {
+    deadline.wait(driver_.socket().number(), driver_.awaited_events());
+    greeted = driver_.greet();
+  }
+  if (greeted && *greeted) {
+    return std::nullopt;
+  }
+  const std::string why = greeted ? "it does not answer in time" : greeted.error().message;
+  disconnect(why);
+  addresses_.rotate();
+  return not_sent("no connection to " + server_ + ": " + why, Obstacle::server,
+                  "Check the port, --password-file, and the TLS flags of both sides");
 }
 
 void TcpTransport::disconnect(std::string_view why) {

@@ -25,7 +25,7 @@ class TcpTransport final : public client::Transport {
   /// Each connection begins with a look-up, and tries all `addresses` in order. `server` is their
   /// name for people. `stop`: see CallDeadline.
   TcpTransport(ServerAddresses addresses, std::string server, client::EventSink& events,
-               int stop = -1);
+               int stop = -1, ClientAccess access = {});
 
   client::CallResult call(const Command& command, Duration timeout) override;
   std::string server() const override { return "tcp " + server_; }
@@ -41,6 +41,7 @@ class TcpTransport final : public client::Transport {
   client::CallResult exchange(const Command& command, CallDeadline& deadline);
   std::optional<client::CallResult> connect(CallDeadline& deadline);
   Result<> connect_to(const host::SocketAddress& address, CallDeadline& deadline, Instant until);
+  std::optional<client::CallResult> greet(CallDeadline& deadline);
   std::optional<client::CallResult> send_request(CallDeadline& deadline);
   client::CallResult sending_failed(const std::string& why);
   client::CallResult await_answer(CallDeadline& deadline);
@@ -59,6 +60,7 @@ class TcpTransport final : public client::Transport {
   client::EventSink& events_;
   int stop_;
   AnswerFilter filter_;
+  ClientAccess access_;
 
   ClientDriver driver_{client::Framing::stream};
   std::string peer_;

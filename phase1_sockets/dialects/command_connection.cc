@@ -6,12 +6,15 @@ namespace kv::sockets {
 
 CommandConnection::CommandConnection(ConnectionHome& home, ClientSocket client,
                                      std::unique_ptr<commands::Conversation> conversation)
-    : Connection(home, std::move(client)), conversation_(std::move(conversation)) {}
+    : Connection(home, std::move(client)), conversation_(std::move(conversation)) {
+  is_stranger_ = conversation_->is_stranger();
+}
 
 Connection::State CommandConnection::feed(ByteView bytes, Bytes& out) {
   output_ = &out;
   const commands::Conversation::State state = conversation_->feed(bytes, out, *this);
   output_ = nullptr;
+  is_stranger_ = is_stranger_ && conversation_->is_stranger();
   switch (state) {
     case commands::Conversation::State::need_input:
       return State::need_input;

@@ -30,7 +30,7 @@ class CommandConnection final : public Connection, private commands::Owner {
   commands::Runner& runner() override { return context_.runner; }
   Service::Done later() override;
   bool may_go_on() override;
-  bool has_room() override { return output_->size() < home_.limits.output_bytes_max; }
+  bool has_room() override { return output_->size() < output_bytes_max(); }
   void malformed(std::size_t bytes) override;
 
   const std::unique_ptr<commands::Conversation> conversation_;

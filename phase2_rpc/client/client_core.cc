@@ -201,12 +201,16 @@ void ClientCore::on_hello(const Frame& frame) {
       server_memory_ = feature.value;
     }
   }
-  if (!hello->nonce.empty() && options_.prove) {
-    const Hello proof{.calls_in_flight_max = options_.calls_in_flight_max,
-                      .bytes_in_flight_max = options_.bytes_in_flight_max,
-                      .nonce = {},
-                      .proof = options_.prove(hello->nonce),
-                      .features = {}};
+  if (!hello->nonce.empty() && (options_.prove || options_.prove_password)) {
+    Hello proof{.calls_in_flight_max = options_.calls_in_flight_max,
+                .bytes_in_flight_max = options_.bytes_in_flight_max,
+                .nonce = {},
+                .proof = options_.prove ? options_.prove(hello->nonce) : Bytes{},
+                .features = {}};
+    if (options_.prove_password) {
+      proof.features.push_back(
+          {.id = feature_password, .value = options_.prove_password(hello->nonce)});
+    }
     append_frame(output_, {.type = FrameType::hello}, {}, wire::encode(proof));
   }
   if (first && options_.on_greeted) {

@@ -51,6 +51,8 @@ class ClientCore {
     std::function<Bytes(ByteView nonce)> prove;
     /// Called once, in feed(), when the server's hello has come, before any of its calls ends.
     std::function<void()> on_greeted;
+    /// As `prove`, for the server's password.
+    std::function<Bytes(ByteView nonce)> prove_password = {};
   };
 
   ClientCore(const Options& options, Instant now);

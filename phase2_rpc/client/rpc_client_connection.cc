@@ -131,7 +131,8 @@ void RpcClient::Connection::on_dialed(Result<Dialer::Connected> dialed) {
   }
   sends_before_hello = dialed->is_last_address && client->may_send_before_hello();
   socket = std::move(dialed->socket);
-  stream.emplace(socket.native_handle(), client->tls.get(), host::TlsSide::client);
+  stream.emplace(socket.native_handle(), client->tls.get(), host::TlsSide::client,
+                 SocketStream::sealed_bytes_default, client->options.servers[client->server].host);
   ClientCore::Options options = client->options.core;
   options.on_greeted = [this] { client->on_greeted(*this); };
   core.emplace(options, host::run_now());

@@ -165,6 +165,11 @@ struct RpcClient::Impl : std::enable_shared_from_this<RpcClient::Impl> {
         return prove_secret(secret, nonce);
       };
     }
+    if (!options.password.empty()) {
+      options.core.prove_password = [password = options.password](ByteView nonce) {
+        return prove_secret(password, nonce, password_purpose);
+      };
+    }
   }
 
   // Connections, on the loop's thread (rpc_client_connection.cc):
@@ -199,7 +204,8 @@ struct RpcClient::Impl : std::enable_shared_from_this<RpcClient::Impl> {
   /// can refuse nothing, they need not wait: the protocol allows it, and the first call saves a
   /// round trip.
   bool may_send_before_hello() const {
-    return options.servers.size() == 1 && !tls && !options.core.prove && !options.waits_for_hello;
+    return options.servers.size() == 1 && !tls && !options.core.prove &&
+           !options.core.prove_password && !options.waits_for_hello;
   }
   bool takes_calls() const { return current && current->takes_calls(); }
 

@@ -7,11 +7,13 @@
 #include <utility>
 #include <vector>
 
+#include "common/host/disk/secret_file.h"
 #include "common/host/process/server_process.h"
 #include "common/host/process/standard_output.h"
 #include "common/host/process/start_failure.h"
 #include "common/host/sockets/address.h"
 #include "common/host/sockets/tls.h"
+#include "phase1_sockets/client/client_access.h"
 #include "phase1_sockets/client/client_arguments.h"
 #include "phase1_sockets/client/client_program.h"
 #include "phase2_rpc/client/rpc_transport.h"
@@ -25,15 +27,14 @@ using sockets::names_of;
 
 constexpr Duration list_timeout = std::chrono::seconds{10};  // for name servers
 
-struct Settings {
+struct Settings : sockets::ClientAccessFlags {
   std::vector<host::Endpoint> servers;
-  host::Security security;
   bool list = false;
 };
 
 void declare(host::Flags& flags, Settings& settings) {
   sockets::add_server_arguments(flags, settings.servers);
-  host::add_security_flags(flags, settings.security);
+  sockets::add_client_access_flags(flags, settings);
   flags.add_switch("--list", settings.list, "lists the server's methods, and ends");
 }
 
@@ -108,11 +109,16 @@ Result<std::vector<sockets::ServerAddresses>> find_servers(const Settings& setti
   return found;
 }
 
-RpcClient::Options options_of(const Settings& settings) {
-  return {.servers = settings.servers,
-          .drive = RpcClient::Drive::caller,
-          .tls = settings.security.tls,
-          .seed = host::seed_or_drawn({})};
+Result<RpcClient::Options> options_of(const Settings& settings) {
+  auto password = host::read_password_file(settings.password_file);
+  if (!password) {
+    return password.error();
+  }
+  return RpcClient::Options{.servers = settings.servers,
+                            .drive = RpcClient::Drive::caller,
+                            .tls = settings.security.tls,
+                            .seed = host::seed_or_drawn({}),
+                            .password = std::move(*password)};
 }
 
 int fail(const std::string& why) {
@@ -132,7 +138,11 @@ int list_methods(Settings& settings) {
     }
   }
   settings.servers = std::move(usable);
-  RpcClient client{options_of(settings),
+  const auto options = options_of(settings);
+  if (!options) {
+    return fail(options.error().message);
+  }
+  RpcClient client{*options,
                    [](Level, std::string_view) {}};  // its results have all the information
   if (!client.why_unusable().empty()) {
     return fail(client.why_unusable());
@@ -156,11 +166,16 @@ sockets::TransportResult connect(const Settings& settings, client::EventSink& ev
   if (!found) {
     return found.error();
   }
+  const auto shared = options_of(settings);
+  if (!shared) {
+    return shared.error();
+  }
   std::vector<std::unique_ptr<client::Transport>> transports;
   for (std::size_t i = 0; i < found->size(); ++i) {
     sockets::ServerAddresses& addresses = (*found)[i];
     const host::Endpoint& server = settings.servers[i];
-    RpcClient::Options options = options_of(settings);
+    RpcClient::Options options = *shared;
+    options.seed += i;
     options.servers = {server};
     if (settings.servers.size() > 1) {  // a server that is down must not hold up the round
       options.back_off.longest = options.back_off.first;

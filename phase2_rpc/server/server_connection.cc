@@ -66,7 +66,7 @@ void ServerConnection::start() {
 
 void ServerConnection::on_call(const IncomingCall& call) {
   if (!std::exchange(has_called_, true)) {
-    comes_first_ = world_.dispatcher.comes_first(call.method);
+    comes_first_ = !core_.is_stranger() && world_.dispatcher.comes_first(call.method);
     if ((for_peers_ || world_.clients_dismissed) && !comes_first_) {
       (for_peers_ ? world_.refused : world_.calls_refused).fetch_add(1, std::memory_order_relaxed);
       go_away();
@@ -89,7 +89,9 @@ bool ServerConnection::on_arriving(std::uint16_t method, ByteView body) {
 
 /// A replica must be heard while it receives a long message in the answer to its poll.
 bool ServerConnection::may_go_on() const {
-  const std::size_t bytes_max = world_.output_bytes_max + (comes_first_ ? payload_bytes_max : 0);
+  const std::size_t bytes_max =
+      core_.is_stranger() ? stranger_output_bytes_max
+                          : world_.output_bytes_max + (comes_first_ ? payload_bytes_max : 0);
   return core_.output_bytes() + stream_.held_bytes() <= bytes_max;
 }
 

@@ -34,6 +34,8 @@ using boost::asio::ip::tcp;
 
 inline constexpr std::size_t input_bytes_least = 2 * 1024;
 inline constexpr std::size_t input_bytes_max = 64 * 1024;
+/// In the place of output_bytes_max, until the client has proved the password.
+inline constexpr std::size_t stranger_output_bytes_max = 16 * 1024;
 inline constexpr Duration shrink_interval = std::chrono::seconds{2};
 /// At the end of a connection, a client hangs up after it has its answers. If nothing comes for so
 /// long, the client will not hang up, and the server does not wait for it.

@@ -1,5 +1,6 @@
 #include "phase2_rpc/server/server_core.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "common/core/check.h"
@@ -32,10 +33,25 @@ bool ServerCore::feed(Instant now, ByteView bytes) {
   if (!framed && why_.empty()) {
     why_ = stream_.why();
   }
-  if (stream_.in_the_middle() && !bytes.empty() && now >= report_at_) {
+  if (is_stranger()) {
+    limit_stranger();
+  } else if (stream_.in_the_middle() && !bytes.empty() && now >= report_at_) {
     report_arriving(now);
   }
   return why_.empty();
+}
+
+/// The call gets its answer, so that the caller knows that it was not executed.
+void ServerCore::limit_stranger() {
+  const std::optional<Frame> frame = stream_.incomplete();
+  if (!frame || !why_.empty() || frame->header.payload_bytes <= stranger_payload_bytes_max) {
+    return;
+  }
+  if (frame->header.type == FrameType::request && (frame->header.flags & frame_one_way) == 0) {
+    ++calls_refused_;
+    append_answer(frame->header.id, Code::unauthenticated, Executed::no, stranger_why_);
+  }
+  why_ = "the client sent a long frame without the password";
 }
 
 void ServerCore::report_arriving(Instant now) {
@@ -90,6 +106,7 @@ void ServerCore::on_hello(const Frame& frame) {
     return;
   }
   greeted_ = true;
+  hear_password(*hello);
   if (hello->proof.empty()) {
     return;
   }
@@ -100,6 +117,16 @@ void ServerCore::on_hello(const Frame& frame) {
   }
   proof_seen_ = true;
   trusted_ = true;
+  stranger_why_ = {};
+}
+
+/// Only one attempt for each connection. After a wrong one it stays open, so that calls learn why
+/// they fail.
+void ServerCore::hear_password(const Hello& hello) {
+  const auto proof = std::ranges::find(hello.features, feature_password, &Hello::Feature::id);
+  if (proof != hello.features.end() && stranger_why_ == password_lacks) {
+    stranger_why_ = options_.verify_password(proof->value) ? "" : password_is_wrong;
+  }
 }
 
 bool ServerCore::has_room_for(const FrameHeader& header) const {
@@ -139,7 +166,8 @@ void ServerCore::on_request(Instant now, const Frame& frame) {
                   .deadline = deadline_of(fed_at_, header.patience_us),
                   .one_way = one_way,
                   .idempotent = (header.flags & frame_idempotent) != 0,
-                  .trusted = trusted_});
+                  .trusted = trusted_,
+                  .stranger_why = stranger_why_});
   if (const CallId late = std::exchange(announced_, 0); late != 0) {
     waiting_.emplace(late, header.payload_bytes);
     bytes_in_flight_ += header.payload_bytes;

@@ -32,7 +32,13 @@ struct IncomingCall {
   bool one_way = false;
   bool idempotent = false;
   bool trusted = false;  // the caller has proved that it knows the cluster's secret
+  /// Empty, or why the caller may only use methods for Callers::strangers_too.
+  std::string_view stranger_why = {};
 };
+
+inline constexpr std::string_view password_lacks =
+    "this server needs its password (--password-file), or its cluster's secret (--cluster-secret)";
+inline constexpr std::string_view password_is_wrong = "the password is wrong";
 
 /// The reason for closing a connection whose client has another secret. Mostly it is a replica with
 /// another file. It stays outside until an operator corrects it.
@@ -68,7 +74,12 @@ class ServerCore {
     Bytes nonce;        // 16 random bytes, new for each connection; empty: no caller is trusted
     /// Whether `proof` is right for our nonce. Called at most once.
     std::function<bool(ByteView proof)> verify;
+    /// The same for the password. If set, a caller that has proved neither is a stranger.
+    std::function<bool(ByteView proof)> verify_password = {};
   };
+
+  /// A stranger's longer frame ends the connection while it arrives.
+  static constexpr std::size_t stranger_payload_bytes_max = 8 * 1024;
 
   ServerCore(const Options& options, Calls& calls, Instant now);
   ServerCore(const ServerCore&) = delete;
@@ -87,6 +98,7 @@ class ServerCore {
   void ping();
   /// Whether the client's hello has arrived completely.
   bool greeted() const { return greeted_; }
+  bool is_stranger() const { return !stranger_why_.empty(); }
   Instant wake_at() const { return keep_alive_.wake_at(); }
 
   /// Answers a call. If the call no longer waits (on_cancel() reported that), the answer is
@@ -118,7 +130,9 @@ class ServerCore {
 
   void on_frame(Instant now, const Frame& frame);
   void report_arriving(Instant now);
+  void limit_stranger();
   void on_hello(const Frame& frame);
+  void hear_password(const Hello& hello);
   void on_request(Instant now, const Frame& frame);
   bool has_room_for(const FrameHeader& header) const;
   void append_answer(CallId id, Code code, Executed executed, ByteView body);
@@ -140,6 +154,7 @@ class ServerCore {
   bool proof_seen_ = false;
   bool trusted_ = false;
   bool leaving_ = false;
+  std::string_view stranger_why_ = options_.verify_password ? password_lacks : "";
   std::string why_;
 };
 

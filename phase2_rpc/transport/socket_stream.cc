@@ -11,10 +11,10 @@
 namespace kv::rpc {
 
 SocketStream::SocketStream(int socket, boost::asio::ssl::context* tls, host::TlsSide side,
-                           std::size_t sealed_bytes_max)
+                           std::size_t sealed_bytes_max, std::string_view dialed)
     : socket_(socket), sealed_bytes_max_(sealed_bytes_max) {
   if (tls != nullptr) {
-    tls_.emplace(*tls, side);
+    tls_.emplace(*tls, side, dialed);
   }
 }
 

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "common/core/bytes.h"
 #include "common/host/sockets/tls_pipe.h"
@@ -26,9 +27,9 @@ class SocketStream {
   };
 
   /// `socket` is connected, and stays its owner's. `tls` is null for a plain connection. With TLS,
-  /// `sealed_bytes_max` are encrypted and sent at a time.
+  /// `sealed_bytes_max` are encrypted and sent at a time. `dialed`: as for TlsPipe.
   SocketStream(int socket, boost::asio::ssl::context* tls, host::TlsSide side,
-               std::size_t sealed_bytes_max = sealed_bytes_default);
+               std::size_t sealed_bytes_max = sealed_bytes_default, std::string_view dialed = {});
 
   /// Whether frames can be sent: the TLS handshake is done, and TLS has not failed since.
   bool established() const { return !tls_ || (tls_failure_.empty() && tls_->established()); }

@@ -287,7 +287,7 @@ CallResult PeerIntake::on_hello(const CallContext& context, ByteView body) {
   note_call(*hello, welcome.refusal.empty() ? "" : who + ": " + welcome.refusal);
   welcome.introduction = own();
   if (!options_.secret.empty()) {
-    welcome.proof = prove_secret(welcome_key(options_.secret), hello->nonce);
+    welcome.proof = prove_secret(options_.current_secret(), hello->nonce, welcome_purpose);
   }
   return {.body = wire::encode(welcome)};
 }

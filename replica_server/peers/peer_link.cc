@@ -104,7 +104,7 @@ void PeerLink::on_dialed(Result<Dialer::Connected> dialed) {
                            .keep_alive = options_.keep_alive,
                            .prove = {}};
   if (!options_.secret.empty()) {
-    core.prove = [secret = options_.secret](ByteView nonce) { return prove_secret(secret, nonce); };
+    core.prove = [this](ByteView nonce) { return prove_secret(options_.current_secret(), nonce); };
   }
   state_ = State::greeting;
   progress_ = {};
@@ -174,7 +174,9 @@ void PeerLink::note_failure_locked(const std::string& why) {
   } else if (greeted_ && !options_.secret.empty()) {
     // A server closes the connection without a word when the proof is wrong.
     contact_.fault = LinkFault::refused;
-    contact_.why = "it does not accept this secret: give all replicas the same --cluster-secret";
+    contact_.why =
+        "it does not accept this secret: give all replicas the same --cluster-secret, or without "
+        "one the same --password-file";
   } else {
     contact_.fault = LinkFault::foreign;
   }
@@ -409,8 +411,8 @@ void PeerLink::hear_welcome_locked(const CallResult& result) {
   }
   if (const std::string why = refusal_of_versions(welcome->versions); !why.empty()) {
     failed_ = "it runs " + why;
-  } else if (!options_.secret.empty() &&
-             !secret_is_proved(welcome_key(options_.secret), nonce_, welcome->proof)) {
+  } else if (!options_.secret.empty() && !secret_is_proved(options_.current_secret(), nonce_,
+                                                           welcome->proof, welcome_purpose)) {
     failed_ = welcome->refusal.empty() ? std::string{"it"} + lacks_secret : welcome->refusal;
   } else if (!welcome->refusal.empty() && welcome->introduction.disk == 0) {
     failed_ = welcome->refusal;  // not for the table: a link would close the node's return path

@@ -73,11 +73,9 @@ struct PeerWelcome {
   }
 };
 
-/// The key for the proof in a welcome. It differs from the secret, under which a caller proves any
-/// nonce to any server.
-inline std::string welcome_key(const std::string& secret) {
-  return "welcome " + secret;
-}
+/// The purpose of the proof in a welcome. It needs one, because a caller proves any nonce to any
+/// server under the secret alone.
+inline constexpr std::string_view welcome_purpose = "welcome ";
 
 /// It follows "node N" or "it".
 inline constexpr const char* lacks_secret =

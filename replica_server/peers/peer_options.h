@@ -79,6 +79,10 @@ struct PeerOptions {
   /// For ClockWatch. Called from several threads.
   std::function<ClockReport()> own_clock = [] { return ClockReport{}; };
   std::function<void(NodeId, const ClockReport&)> on_clock = [](NodeId, const ClockReport&) {};
+  /// If set, the secret can change: `secret` was the first one. Called from several threads.
+  std::function<std::string()> reloaded_secret = {};
+
+  std::string current_secret() const { return reloaded_secret ? reloaded_secret() : secret; }
 };
 
 /// Writes a line to the log.

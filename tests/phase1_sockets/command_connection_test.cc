@@ -77,12 +77,12 @@ BOOST_AUTO_TEST_CASE(what_is_no_request_ends_one_client_and_harms_no_other) {
   const std::string get = "GET / HTTP/1.1\r\nHost: x\r\n\r\n";
   const std::vector<Wrong> all{
       {resp, page, ""},
-      {resp, get, "-ERR wrong number of arguments for 'get' command\r\n"},
+      {resp, get, ""},
       {resp, "*-7x\r\n", "-ERR Protocol error: invalid multibulk length\r\n"},
       {resp, "*1\r\n$-1\r\n", "-ERR Protocol error: invalid bulk length\r\n"},
       {resp, "*1\r\n:1\r\n", "-ERR Protocol error: expected '$', got something else\r\n"},
       {memcache, page, ""},
-      {memcache, get, "ERROR\r\n"},
+      {memcache, get, ""},
       {memcache, "\x80\x01", ""},
       {memcache, std::string(70'000, 'x'), "CLIENT_ERROR line too long\r\n"}};
   for (const Wrong& wrong : all) {

@@ -110,6 +110,11 @@ std::vector<std::string> arguments_of(const Plan& plan, NodeId node, const Compa
     arguments.push_back(std::move(name));
     arguments.push_back(std::move(value));
   };
+  if (std::ranges::any_of(plan.server_flags, [](const std::string& flag) {
+        return flag.starts_with("--password-file");
+      })) {
+    add("--udp", "off");  // the last one counts
+  }
   if (plan.phase >= host::Phase::rpc) {
     add("--rpc", loopback(port_of(plan, Door::rpc, node)));
   }

@@ -46,6 +46,7 @@ struct Settings {
   std::uint64_t watched_pid = 0;
   std::string progress = "auto";
   std::string skew = "even";
+  sockets::ClientAccessFlags access;
 };
 
 std::string read_seconds(std::string_view text, double& seconds) {
@@ -76,6 +77,18 @@ std::string record_error(Settings& settings) {
   return plan.mix.gets_percent + plan.mix.deletes_percent + plan.mix.swaps_percent > 100
              ? "--gets, --deletes and --swaps are more than 100 together"
              : "";
+}
+
+std::string access_error(const Settings& settings) {
+  if (settings.access.password_file.empty() && !settings.access.security.tls.wanted()) {
+    return {};
+  }
+  const load::Target& target = settings.plan.target;
+  if (target.transport == Transport::udp || target.dialect == Dialect::echo) {
+    return "--password-file and TLS: only for the targets line, rpc, resp and memcache";
+  }
+  return settings.idle + settings.accepts > 0 ? "--idle and --accepts: not with a password or TLS"
+                                              : "";
 }
 
 std::string combination_error(Settings& settings) {
@@ -175,7 +188,9 @@ void declare_rest(host::Flags& flags, Settings& settings) {
             "instead: open and close that many, --clients at a time, evenly over --seconds");
   flags.add("--watch", settings.watched_pid, {0, INT32_MAX},
             "the server's process: report its memory and processor time");
+  sockets::add_client_access_flags(flags, settings.access);
   flags.finally([&settings] { return combination_error(settings); });
+  flags.finally([&settings] { return access_error(settings); });
 }
 
 int fail(const std::string& why) {
@@ -306,6 +321,11 @@ int bench_command(int argc, const char* const* argv) {
   if (const auto exit_code = flags.parse(argc, argv)) {
     return *exit_code;
   }
+  auto access = sockets::ClientAccess::read(settings.access);
+  if (!access) {
+    return fail(access.error().message);
+  }
+  settings.plan.access = std::move(*access);
   host::raise_descriptor_limit();
   sim::allow_after_interrupt(settings.plan.patience);
   return settings.idle + settings.accepts > 0 ? play_connections(settings) : play(settings);

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "common/core/time.h"
+#include "phase1_sockets/client/client_access.h"
 #include "phase2_rpc/transport/spin.h"
 #include "tools/load/load_outcome.h"
 #include "tools/load/load_pacer.h"
@@ -41,6 +42,8 @@ struct Plan {
 
   /// Called regularly with the results so far.
   std::function<void(const Outcome&)> progress;
+
+  sockets::ClientAccess access = {};  // for TCP and RPC
 };
 
 /// For the mix of `plan`, from now on.

@@ -225,7 +225,9 @@ void RecordLoad::attempt(Client& client, Moment now) {
 }
 
 Result<> RecordLoad::open_socket(Client& client) {
-  if (const Result<> begun = client.driver.connect(addresses_[client.target]); !begun) {
+  if (const Result<> begun = client.driver.connect(addresses_[client.target], plan_.access,
+                                                   dialed_host(plan_.target, client.target));
+      !begun) {
     return begun.error();
   }
   epoll_event event{};
@@ -251,6 +253,13 @@ void RecordLoad::on_ready(Client& client, std::uint32_t events) {
       return fail_attempt(client, "cannot connect", now);
     }
     if ((events & EPOLLOUT) == 0) {
+      return;
+    }
+    const Result<bool> greeted = client.driver.greet();
+    if (!greeted) {
+      return fail_attempt(client, "cannot connect: " + greeted.error().message, now);
+    }
+    if (!*greeted) {
       return;
     }
     outcome_.reconnects += std::exchange(client.was_connected, true) ? 1 : 0;

@@ -29,6 +29,12 @@ struct Target {
 /// input; it gets the requests of `line`).
 std::string read_target(std::string_view text, Target& target);
 
+/// The host name or address of the endpoint for this client; empty if there is none.
+inline std::string_view dialed_host(const Target& target, std::size_t client) {
+  const std::vector<host::Endpoint>& all = target.endpoints;
+  return all.empty() ? std::string_view{} : all[client % all.size()].host;
+}
+
 /// The text for a target; read_target() can parse it.
 std::string to_text(const Target& target);
 

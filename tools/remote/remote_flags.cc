@@ -29,6 +29,8 @@ void add_remote_flags(host::Flags& flags, RemoteFlags& target) {
       "--servers", "HOST:PORT,...", "",
       [&target](std::string_view text) { return host::read_endpoints(text, target.servers); },
       "the RPC address of one or more replicas");
+  flags.add("--password-file", target.password_file, "the password, if the servers ask for one",
+            "FILE");
   flags.add("--cluster-secret", target.secret_file, "the cluster's secret, if it has one", "FILE");
   host::add_security_flags(flags, target.security);
 }
@@ -43,10 +45,15 @@ Result<rpc::RpcClient::Options> client_options(const RemoteFlags& remote) {
   if (!secret) {
     return secret.error();
   }
+  auto password = host::read_password_file(remote.password_file);
+  if (!password) {
+    return password.error();
+  }
   rpc::RpcClient::Options options;
   options.servers = remote.servers;
   options.tls = remote.security.tls;
   options.secret = std::move(*secret);
+  options.password = std::move(*password);
   options.waits_for_hello = true;
   return options;
 }

@@ -17,9 +17,10 @@ struct RemoteFlags {
   std::vector<host::Endpoint> servers;  // RPC addresses; empty: --servers was not given
   host::Security security;
   std::string secret_file;
+  std::string password_file;
 };
 
-/// Declares --servers, --cluster-secret, and the flags of host::Security.
+/// Declares --servers, --password-file, --cluster-secret, and the flags of host::Security.
 void add_remote_flags(host::Flags& flags, RemoteFlags& target);
 
 /// For a client of `remote.servers`. Reads the files. Fails if a server is on another machine, and

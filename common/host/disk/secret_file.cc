@@ -1,6 +1,10 @@
 #include "common/host/disk/secret_file.h"
 
+#include <algorithm>
+#include <vector>
+
 #include "common/core/bytes.h"
+#include "common/core/secret_text.h"
 #include "common/host/disk/whole_file.h"
 
 namespace kv::host {
@@ -29,14 +33,34 @@ Result<std::string> read_secret_file(std::string_view flag, const std::string& p
   if (secret.starts_with("\xef\xbb\xbf")) {
     secret.erase(0, 3);
   }
-  constexpr const char* blanks = " \t\r\n";
-  secret.erase(secret.find_last_not_of(blanks) + 1);  // npos + 1 is 0
-  secret.erase(0, secret.find_first_not_of(blanks));
+  secret = std::string{without_blanks(secret)};
   if (secret.empty()) {
     return Error{named + "is empty"};
   }
   if (is_utf16(secret)) {
     return Error{named + "is UTF-16: save it as UTF-8"};
+  }
+  const std::vector<ByteView> values = values_of_secret(secret);
+  if (values.size() > secret_values_max || std::ranges::any_of(values, &ByteView::empty)) {
+    return Error{named + "needs one value before its line '" + std::string{secret_separator} +
+                 "', and one after it"};
+  }
+  return read;
+}
+
+Result<std::string> read_password_file(const std::string& path) {
+  auto read = read_secret_file("--password-file", path);
+  if (!read) {
+    return read;
+  }
+  for (const ByteView value : values_of_secret(*read)) {
+    if (value.size() > password_bytes_max ||
+        value.find_first_of(ByteView{"\r\n\0", 3}) != ByteView::npos) {
+      return Error{"--password-file: " + path + " must have one line of text, of at most " +
+                   std::to_string(password_bytes_max) +
+                   " bytes. A second password follows a line '" + std::string{secret_separator} +
+                   "'"};
+    }
   }
   return read;
 }

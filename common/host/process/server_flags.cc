@@ -1,6 +1,7 @@
 #include "common/host/process/server_flags.h"
 
 #include <algorithm>
+#include <memory>
 #include <thread>
 
 #include "common/core/check.h"
@@ -27,6 +28,70 @@ void add_log_flags(Flags& flags, Phase phase, ServerFlags& target) {
     }
     return std::string{};
   });
+}
+
+/// What ServerFlags does not show: whether a flag was there.
+struct GivenAccessFlags {
+  bool udp = false;
+  std::string password_file;
+  std::string client_certificates;
+};
+
+std::string settle_password(const GivenAccessFlags& given, ServerFlags& target) {
+  if (given.password_file.empty()) {
+    return {};
+  }
+  if (!target.password_file.empty()) {
+    return "--password-file guards the ports of --requirepass-file too: give only one of them";
+  }
+  if (given.udp && !target.udp.off) {
+    return "--udp: a datagram can't give the password of --password-file: leave --udp out";
+  }
+  target.password_file = given.password_file;
+  target.password_guards_all = true;
+  target.udp = endpoint_off;
+  return {};
+}
+
+std::string settle_tls(const GivenAccessFlags& given, ServerFlags& target) {
+  TlsFiles& tls = target.security.tls;
+  const bool has_all = !tls.certificate.empty() && !tls.key.empty() && !tls.authority.empty();
+  const std::string needs_all = "TLS needs all of --tls-cert, --tls-key and --tls-ca";
+  if (!has_all && (tls.wanted() || !tls.name.empty())) {
+    return needs_all;
+  }
+  if (!has_all && (target.tls_ports.tcp || target.tls_ports.http)) {  // the others are the default
+    return "--tls-ports: " + needs_all;
+  }
+  if (!has_all && !given.client_certificates.empty()) {
+    return "--tls-client-certs: " + needs_all;
+  }
+  tls.client_certificates_optional = given.client_certificates == "optional";
+  return tls.client_certificates_optional && !target.password_guards_all
+             ? "--tls-client-certs optional would let everybody in: give --password-file too"
+             : "";
+}
+
+void add_access_flags(Flags& flags, const std::shared_ptr<GivenAccessFlags>& given,
+                      ServerFlags& target) {
+  flags.add("--password-file", given->password_file,
+            "clients of every port with keys must give the password in this file; closes UDP",
+            "FILE");
+  flags.add("--requirepass-file", target.password_file,
+            "clients of --resp and --memcache must give the password in this file", "FILE");
+  flags.finally([given, &target] { return settle_password(*given, target); });
+  flags.finally([given, &target] { return settle_tls(*given, target); });
+  add_security_flags(flags, target.security);
+  add_tls_ports_flag(flags, target.tls_ports);
+  flags.add_value(
+      "--tls-client-certs", "required|optional", "required",
+      [given](std::string_view text) {
+        given->client_certificates = text;
+        return text == "required" || text == "optional"
+                   ? ""
+                   : "'" + std::string{text} + "' is not required or optional";
+      },
+      "optional: with --password-file, clients need no certificate");
 }
 
 void add_replica_flags(Flags& flags, Phase phase, const std::vector<std::string>& roles,
@@ -88,30 +153,28 @@ void add_server_flags(Flags& flags, Phase phase, ServerFlags& target,
                       const std::vector<std::string>& roles) {
   target.threads = std::clamp(std::thread::hardware_concurrency(), 1U, threads_max);
   flags.add("--tcp", target.tcp, "the line protocol over TCP; off closes it, 0 takes a free port");
-  flags.add("--udp", target.udp, "the line protocol over UDP; off closes it, 0 takes a free port");
+  const auto given = std::make_shared<GivenAccessFlags>();
+  flags.add_value(
+      "--udp", "[HOST:]PORT", to_text(target.udp),
+      [given, &target](std::string_view text) {
+        given->udp = true;
+        return read_endpoint(text, target.udp);
+      },
+      "the line protocol over UDP; off closes it, 0 takes a free port");
   if (phase >= Phase::rpc) {
     flags.add("--rpc", target.rpc, "RPC for clients and peers");
   } else {
     target.rpc = endpoint_off;
   }
+  flags.add("--resp", target.resp, "Redis's protocol over TCP; 0 takes a free port");
+  flags.add("--memcache", target.memcache, "memcached's text protocol; 0 takes a free port");
+  add_access_flags(flags, given, target);
   flags.finally([&target, phase]() -> std::string {
     const bool all_off = target.tcp.off && target.udp.off && target.rpc.off && target.resp.off &&
                          target.memcache.off;
     return !all_off ? ""
                     : std::string{"--tcp, --udp"} + (phase >= Phase::rpc ? ", --rpc" : "") +
                           ": all are off, so no client could connect";
-  });
-  flags.add("--resp", target.resp, "Redis's protocol over TCP; 0 takes a free port");
-  flags.add("--memcache", target.memcache, "memcached's text protocol; 0 takes a free port");
-  flags.add("--requirepass-file", target.password_file,
-            "clients of --resp and --memcache must give the password in this file", "FILE");
-  add_security_flags(flags, target.security);
-  add_tls_ports_flag(flags, target.tls_ports);
-  flags.finally([&target]() -> std::string {
-    const bool asked = target.tls_ports.tcp || target.tls_ports.http;  // the others are the default
-    return asked && !target.security.tls.wanted()
-               ? "--tls-ports: TLS needs all of --tls-cert, --tls-key and --tls-ca"
-               : "";
   });
   flags.add("--memory-max", target.memory_max,
             "of the store: beyond it writes are refused, and deletes go on; 0: no limit");
@@ -126,6 +189,43 @@ void add_server_flags(Flags& flags, Phase phase, ServerFlags& target,
   if (phase >= Phase::two_phase) {
     add_replica_flags(flags, phase, roles, target);
   }
+}
+
+CredentialFiles credential_files_of(const ServerFlags& flags) {
+  return {.tls = flags.security.tls,
+          .password = flags.password_file,
+          .password_guards_all = flags.password_guards_all};
+}
+
+std::vector<std::string> open_port_warnings(const ServerFlags& flags) {
+  struct Port {
+    std::string flag;
+    bool is_off;
+    bool takes_requirepass;
+    bool takes_tls;
+  };
+  const Port ports[] = {{"--tcp", flags.tcp.off, false, flags.tls_ports.tcp},
+                        {"--udp", flags.udp.off, false, false},
+                        {"--rpc", flags.rpc.off, false, true},
+                        {"--resp", flags.resp.off, true, flags.tls_ports.resp},
+                        {"--memcache", flags.memcache.off, true, flags.tls_ports.memcache}};
+  const bool has_password = !flags.password_file.empty();
+  std::vector<std::string> warnings;
+  for (const Port& port : ports) {
+    if (port.is_off || flags.password_guards_all) {
+      continue;
+    }
+    if (has_password && !port.takes_requirepass) {
+      warnings.push_back(port.flag +
+                         " serves keys without the password of --requirepass-file. "
+                         "--password-file guards every port");
+    } else if (!has_password && flags.security.tls.wanted() && !port.takes_tls) {
+      warnings.push_back(port.flag + " serves keys without TLS or a password: say " + port.flag +
+                         " off, or give --password-file" +
+                         (port.flag == "--udp" ? "" : ", or name it in --tls-ports"));
+    }
+  }
+  return warnings;
 }
 
 }  // namespace kv::host

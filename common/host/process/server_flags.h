@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "common/host/flags.h"
+#include "common/host/sockets/credentials.h"
 #include "common/host/sockets/tls.h"
 
 namespace kv::host {
@@ -42,11 +43,21 @@ struct ServerFlags {
   std::string data;
   std::string sync = "always";  // or "never"
   std::vector<RoleFailure> failures;
+
+  /// `password_file` is from --password-file, not from --requirepass-file.
+  bool password_guards_all = false;
 };
 
 /// Declares the flags of `phase`. After parse(), `log` and `data` are set, and --peers includes
 /// --node. --help of --fail lists `roles` and `all`.
 void add_server_flags(Flags& flags, Phase phase, ServerFlags& target,
                       const std::vector<std::string>& roles = {});
+
+/// The files that these flags name. A replica adds its secret.
+CredentialFiles credential_files_of(const ServerFlags& flags);
+
+/// A warning for each port that serves keys without the password or the certificate that the flags
+/// require at another port.
+std::vector<std::string> open_port_warnings(const ServerFlags& flags);
 
 }  // namespace kv::host

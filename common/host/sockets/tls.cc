@@ -7,9 +7,15 @@
 #include <openssl/x509v3.h>
 #include <unistd.h>
 
+#include <array>
+#include <utility>
+
 #include <boost/asio/buffer.hpp>
+#include <boost/asio/ip/address.hpp>
 #include <boost/asio/ssl/context.hpp>
 
+#include "common/core/check.h"
+#include "common/core/mutex.h"
 #include "common/host/disk/whole_file.h"
 #include "common/host/process/descriptor.h"
 #include "common/wire/text_encoding.h"
@@ -23,9 +29,54 @@ namespace {
 /// The list of all authorities of a system has about 200 KiB.
 constexpr std::size_t pem_bytes_max = std::size_t{4} * 1024 * 1024;
 
+/// What open_tls() attaches to a context, which owns it. OpenSSL can't change a context that is in
+/// use. So a renewal names a successor, and all that point to the first context keep it.
+struct ContextState {
+  Bytes authority;  // the file's text
+  bool checks_dialed_name = false;
+  Mutex mutex;
+  std::shared_ptr<ssl::context> successor QUINTET_GUARDED_BY(mutex);
+};
+
+int context_state_index() {
+  static const int index = SSL_CTX_get_ex_new_index(
+      0, nullptr, nullptr, nullptr, [](void*, void* state, CRYPTO_EX_DATA*, int, long, void*) {
+        delete static_cast<ContextState*>(state);
+      });
+  return index;
+}
+
+/// Null unless open_tls() made the context.
+ContextState* state_of_context(ssl::context& context) {
+  return static_cast<ContextState*>(
+      SSL_CTX_get_ex_data(context.native_handle(), context_state_index()));
+}
+
+/// A resumed handshake checks no certificate, so a client could outlive its own for ever.
+SSL_TICKET_RETURN judge_ticket(SSL*, SSL_SESSION* session, const unsigned char*, std::size_t,
+                               SSL_TICKET_STATUS status, void*) {
+  if (status != SSL_TICKET_SUCCESS && status != SSL_TICKET_SUCCESS_RENEW) {
+    return SSL_TICKET_RETURN_IGNORE_RENEW;
+  }
+  const X509* const client = SSL_SESSION_get0_peer(session);
+  if (client != nullptr && X509_cmp_current_time(X509_get0_notAfter(client)) <= 0) {
+    return SSL_TICKET_RETURN_IGNORE_RENEW;
+  }
+  return status == SSL_TICKET_SUCCESS ? SSL_TICKET_RETURN_USE : SSL_TICKET_RETURN_USE_RENEW;
+}
+
+/// For a client that has dialed a loopback address.
+int accept_localhost(int is_valid, X509_STORE_CTX* chain) {
+  if (is_valid == 0 && X509_STORE_CTX_get_error(chain) == X509_V_ERR_IP_ADDRESS_MISMATCH &&
+      X509_check_host(X509_STORE_CTX_get0_cert(chain), "localhost", 0, 0, nullptr) == 1) {
+    X509_STORE_CTX_set_error(chain, X509_V_OK);
+    return 1;
+  }
+  return is_valid;
+}
+
 /// False if it is neither a host name nor an address.
-bool expect_name(ssl::context& context, const std::string& name) {
-  X509_VERIFY_PARAM* const rules = SSL_CTX_get0_param(context.native_handle());
+bool expect_name(X509_VERIFY_PARAM* rules, const std::string& name) {
   return X509_VERIFY_PARAM_set1_ip_asc(rules, name.c_str()) == 1 ||
          X509_VERIFY_PARAM_set1_host(rules, name.data(), name.size()) == 1;
 }
@@ -54,24 +105,33 @@ Result<> use_pem(const std::string& file, const std::string& kind, const auto& t
   return error ? Error{error.message()} : Result<>{};
 }
 
-Result<> use_files(ssl::context& context, const TlsFiles& files) {
+Result<> use_files(ssl::context& context, const TlsFiles& files, ContextState& state) {
   bool encrypted = false;
   SSL_CTX_set_default_passwd_cb(context.native_handle(), ask_for_passphrase);
   SSL_CTX_set_default_passwd_cb_userdata(context.native_handle(), &encrypted);
+  const bool has_own = !files.certificate.empty();
   const std::string* file = &files.certificate;
-  Result<> used = use_pem(*file, "CERTIFICATE", [&](auto pem, auto& error) {
-    context.use_certificate_chain(pem, error);
-  });
-  if (used) {
+  Result<> used;
+  if (has_own) {
+    used = use_pem(*file, "CERTIFICATE",
+                   [&](auto pem, auto& error) { context.use_certificate_chain(pem, error); });
+  }
+  if (used && has_own) {
     file = &files.key;
     used = use_pem(*file, "PRIVATE KEY", [&](auto pem, auto& error) {
       context.use_private_key(pem, ssl::context::pem, error);
     });
   }
+  // So far OpenSSL has compared them only if both use the same algorithm.
+  if (used && has_own && SSL_CTX_check_private_key(context.native_handle()) != 1) {
+    used = Error{"is not the key of " + files.certificate};
+  }
   if (used) {
     file = &files.authority;
-    used = use_pem(*file, "CERTIFICATE",
-                   [&](auto pem, auto& error) { context.add_certificate_authority(pem, error); });
+    used = use_pem(*file, "CERTIFICATE", [&](auto pem, auto& error) {
+      context.add_certificate_authority(pem, error);
+      state.authority.assign(static_cast<const char*>(pem.data()), pem.size());
+    });
   }
   SSL_CTX_set_default_passwd_cb_userdata(context.native_handle(), nullptr);
   if (used) {
@@ -83,6 +143,23 @@ Result<> use_files(ssl::context& context, const TlsFiles& files) {
           "): openssl pkey -in FILE -out NEW_FILE removes it";
   }
   return Error{"TLS: " + *file + ": " + why};
+}
+
+bool is_complete(const TlsFiles& files, TlsSide side) {
+  return !files.authority.empty() && files.certificate.empty() == files.key.empty() &&
+         (side == TlsSide::client || !files.certificate.empty());
+}
+
+void set_up_server(ssl::context& context, const TlsFiles& files) {
+  SSL_CTX* const server = context.native_handle();
+  const int without_one = files.client_certificates_optional ? 0 : SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
+  SSL_CTX_set_verify(server, SSL_VERIFY_PEER | without_one, nullptr);
+  // A server that verifies clients fails every resumed handshake without this name. Sessions
+  // resume by tickets, which the clients keep: a cache here would outlive the connections.
+  constexpr unsigned char name[] = "quintet";
+  SSL_CTX_set_session_id_context(server, name, sizeof name);
+  SSL_CTX_set_session_cache_mode(server, SSL_SESS_CACHE_OFF);
+  SSL_CTX_set_session_ticket_cb(server, nullptr, judge_ticket, nullptr);
 }
 
 }  // namespace
@@ -100,9 +177,9 @@ void add_security_flags(Flags& flags, Security& target) {
       "speaks with other machines without TLS or a password: others on the network can read and "
       "change everything");
   flags.finally([&tls] {
-    const bool all = !tls.certificate.empty() && !tls.key.empty() && !tls.authority.empty();
-    if ((tls.wanted() || !tls.name.empty()) && !all) {
-      return std::string{"TLS needs all of --tls-cert, --tls-key and --tls-ca"};
+    if ((tls.wanted() || !tls.name.empty()) && !is_complete(tls, TlsSide::client)) {
+      return std::string{
+          "TLS needs all of --tls-cert, --tls-key and --tls-ca; a client may have --tls-ca alone"};
     }
     return std::string{};
   });
@@ -142,7 +219,7 @@ std::string why_not_in_plain(const SocketAddress& address, const TlsFiles& files
 }
 
 Result<std::shared_ptr<ssl::context>> open_tls(const TlsFiles& files, TlsSide side) {
-  if (files.certificate.empty() || files.key.empty() || files.authority.empty()) {
+  if (!is_complete(files, side)) {
     return Error{
         "TLS needs a certificate, its key and an authority: --tls-cert, --tls-key and --tls-ca"};
   }
@@ -153,30 +230,71 @@ Result<std::shared_ptr<ssl::context>> open_tls(const TlsFiles& files, TlsSide si
                            ssl::context::no_sslv3 | ssl::context::no_tlsv1 |
                            ssl::context::no_tlsv1_1,
                        error);
-  context->set_verify_mode(ssl::verify_peer | ssl::verify_fail_if_no_peer_cert, error);
+  auto* const state = new ContextState;
+  check(SSL_CTX_set_ex_data(context->native_handle(), context_state_index(), state) == 1);
   if (side == TlsSide::server) {
-    // A server that verifies clients fails every resumed handshake without this name. Sessions
-    // resume by tickets, which the clients keep: a cache here would outlive the connections.
-    constexpr unsigned char name[] = "quintet";
-    SSL_CTX_set_session_id_context(context->native_handle(), name, sizeof name);
-    SSL_CTX_set_session_cache_mode(context->native_handle(), SSL_SESS_CACHE_OFF);
+    set_up_server(*context, files);
+  } else {
+    context->set_verify_mode(ssl::verify_peer, error);
+    // Its authority may be a public one, which signs for everybody.
+    state->checks_dialed_name = files.certificate.empty() && files.name.empty();
   }
-  if (const auto used = use_files(*context, files); !used) {
+  if (const auto used = use_files(*context, files, *state); !used) {
     return used.error();
   }
   // Trust every certificate in that file, even an authority that is signed by another one.
   X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context->native_handle()),
                               X509_V_FLAG_PARTIAL_CHAIN);
-  if (side == TlsSide::client && !files.name.empty() && !expect_name(*context, files.name)) {
+  if (side == TlsSide::client && !files.name.empty() &&
+      !expect_name(SSL_CTX_get0_param(context->native_handle()), files.name)) {
     return Error{"TLS: '" + files.name + "' is no host name or address: --tls-name"};
   }
   return context;
 }
 
+void renew_tls(ssl::context& context, std::shared_ptr<ssl::context> fresh) {
+  ContextState& state = *state_of_context(context);
+  const MutexLock lock{state.mutex};
+  ssl::context& current = state.successor ? *state.successor : context;
+  // A ticket stands for a certificate that the old authority signed.
+  if (state_of_context(current)->authority == state_of_context(*fresh)->authority) {
+    std::array<unsigned char, 80> keys{};
+    check(SSL_CTX_get_tlsext_ticket_keys(current.native_handle(), keys.data(), keys.size()) == 1);
+    check(SSL_CTX_set_tlsext_ticket_keys(fresh->native_handle(), keys.data(), keys.size()) == 1);
+    OPENSSL_cleanse(keys.data(), keys.size());
+  }
+  state.successor = std::move(fresh);  // open connections hold references to their own context
+}
+
+ssl_st* new_tls_connection(ssl::context& context, std::string_view dialed) {
+  ContextState* const state = state_of_context(context);
+  if (state == nullptr) {
+    return SSL_new(context.native_handle());
+  }
+  MutexLock lock{state->mutex};
+  const std::shared_ptr<ssl::context> successor = state->successor;
+  lock.unlock();
+  SSL* const connection = SSL_new((successor ? *successor : context).native_handle());
+  if (connection != nullptr && state->checks_dialed_name && !dialed.empty()) {
+    const std::string name{dialed.substr(0, dialed.find('%'))};  // without an IPv6 zone
+    if (!expect_name(SSL_get0_param(connection), name)) {
+      SSL_set_verify(connection, SSL_VERIFY_PEER, [](int, X509_STORE_CTX*) { return 0; });
+    }
+    boost::system::error_code no_address;
+    if (boost::asio::ip::make_address(name, no_address).is_loopback()) {
+      SSL_set_verify(connection, SSL_VERIFY_PEER, accept_localhost);
+    }
+  }
+  return connection;
+}
+
 std::string tls_failure(const ssl_st* connection, const std::string& reason) {
   const long verdict = SSL_get_verify_result(connection);
   if (verdict != X509_V_OK) {
-    return "TLS: " + reason + ": " + X509_verify_cert_error_string(verdict);
+    const bool is_name =
+        verdict == X509_V_ERR_HOSTNAME_MISMATCH || verdict == X509_V_ERR_IP_ADDRESS_MISMATCH;
+    return "TLS: " + reason + ": " + X509_verify_cert_error_string(verdict) +
+           (is_name ? " (--tls-name says which name to expect)" : "");
   }
   const int purpose =
       SSL_is_server(connection) == 1 ? X509_PURPOSE_SSL_SERVER : X509_PURPOSE_SSL_CLIENT;

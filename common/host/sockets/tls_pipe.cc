@@ -4,15 +4,13 @@
 
 #include <utility>
 
-#include <boost/asio/ssl/context.hpp>
-
 #include "common/core/check.h"
 #include "common/host/sockets/tls.h"
 
 namespace kv::host {
 
-TlsPipe::TlsPipe(boost::asio::ssl::context& context, TlsSide side)
-    : ssl_(SSL_new(context.native_handle())),
+TlsPipe::TlsPipe(boost::asio::ssl::context& context, TlsSide side, std::string_view dialed)
+    : ssl_(new_tls_connection(context, dialed)),
       from_network_(BIO_new(BIO_s_mem())),
       to_network_(BIO_new(BIO_s_mem())) {
   check(ssl_ != nullptr && from_network_ != nullptr && to_network_ != nullptr);

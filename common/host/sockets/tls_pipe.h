@@ -10,6 +10,7 @@
 
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "common/core/bytes.h"
 #include "common/core/result.h"
@@ -20,8 +21,9 @@ namespace kv::host {
 /// Use it from one thread at a time.
 class TlsPipe {
  public:
-  /// On the client's side, the first message is in the output at once.
-  TlsPipe(boost::asio::ssl::context& context, TlsSide side);
+  /// On the client's side, the first message is in the output at once. For `dialed` see
+  /// new_tls_connection().
+  TlsPipe(boost::asio::ssl::context& context, TlsSide side, std::string_view dialed = {});
   TlsPipe(const TlsPipe&) = delete;
   TlsPipe& operator=(const TlsPipe&) = delete;
   ~TlsPipe() = default;

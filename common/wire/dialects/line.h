@@ -94,6 +94,10 @@ struct LineAnswer {
 inline constexpr std::string_view unknown_verb_why =
     "an unknown verb: PUT, GET, DELETE, CAS, MULTI, PING or EXIT";
 
+/// The reasons of a port with a password. Clients may rely on these two texts.
+inline constexpr std::string_view password_needed_why = "a password is needed: AUTH password";
+inline constexpr std::string_view password_wrong_why = "the password is wrong";
+
 /// Parses one answer line without its line end. False if it is none. Sets every field of `answer`.
 bool parse_line_answer(ByteView line, LineAnswer& answer);
 

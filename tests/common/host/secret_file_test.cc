@@ -5,8 +5,11 @@
 #include <filesystem>
 #include <fstream>
 #include <string>
+#include <vector>
 
 #include <boost/test/unit_test.hpp>
+
+#include "common/core/secret_text.h"
 
 namespace kv::host {
 BOOST_AUTO_TEST_SUITE(host_secret_file)
@@ -45,6 +48,16 @@ BOOST_AUTO_TEST_CASE(a_file_without_a_secret_is_refused_with_the_reason) {
   std::string why;
   BOOST_TEST(!read_secret_file("--cluster-secret", ".", secret, why));
   BOOST_TEST(why == "--cluster-secret: . is a folder, not a file");
+}
+
+BOOST_AUTO_TEST_CASE(only_the_separator_gives_a_secret_two_values) {
+  using Values = std::vector<ByteView>;
+  BOOST_TEST((values_of_secret("one\n\ntwo --- or ---") == Values{"one\n\ntwo --- or ---"}));
+  BOOST_TEST((values_of_secret("a\nb \r\n --- or ---\r\n\nc") == Values{"a\nb", "c"}));
+  for (const char* const text :
+       {"a\n--- or ---\n", "--- or ---\nb", "a\n--- or ---\nb\n--- or ---\nc"}) {
+    BOOST_TEST(secret_in(text).starts_with("needs one value before"));
+  }
 }
 
 BOOST_AUTO_TEST_SUITE_END()

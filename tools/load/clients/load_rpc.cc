@@ -47,8 +47,11 @@ RpcLoad::~RpcLoad() {
 }
 
 std::unique_ptr<rpc::RpcClient> RpcLoad::make_client(std::uint32_t number) const {
-  rpc::RpcClient::Options options{
-      .servers = plan_.target.endpoints, .loop = loop_, .seed = number + 1};
+  rpc::RpcClient::Options options{.servers = plan_.target.endpoints,
+                                  .loop = loop_,
+                                  .tls = plan_.access.security.tls,
+                                  .seed = number + 1,
+                                  .password = plan_.access.password};
   const std::size_t first = number % options.servers.size();
   std::rotate(options.servers.begin(), options.servers.begin() + static_cast<std::ptrdiff_t>(first),
               options.servers.end());

@@ -19,9 +19,30 @@ Result<std::unique_ptr<Load>> make_connected(Arguments&&... arguments) {
   return load;
 }
 
+Result<> may_send_password(const Plan& plan) {
+  if (plan.access.password.empty()) {
+    return {};
+  }
+  for (const host::Endpoint& server : plan.target.endpoints) {
+    const auto addresses = host::resolve(server, SOCK_STREAM, host::Purpose::connect);
+    if (!addresses) {
+      return addresses.error();
+    }
+    for (const host::SocketAddress& address : *addresses) {
+      if (Result<> allowed = plan.access.may_reach(address); !allowed) {
+        return allowed;
+      }
+    }
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<std::unique_ptr<Load>> connect_load(const Plan& plan) {
+  if (const Result<> allowed = may_send_password(plan); !allowed) {
+    return allowed.error();
+  }
   if (plan.target.transport == Transport::rpc) {
     return make_connected<RpcLoad>(plan);
   }

@@ -1,5 +1,6 @@
 #include "tools/load/clients/load_tcp.h"
 
+#include <poll.h>
 #include <sys/socket.h>
 
 #include <algorithm>
@@ -20,6 +21,15 @@ constexpr Nanoseconds reconnect_pause = std::chrono::milliseconds{100};
 constexpr std::uint32_t events_wanted = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET;
 constexpr std::uint32_t events_of_end = EPOLLRDHUP | EPOLLHUP | EPOLLERR;
 
+constexpr int greeting_timeout_ms = 5000;
+
+sockets::ClientChannel::Dialect channel_dialect_of(Dialect dialect) {
+  using Spoken = sockets::ClientChannel::Dialect;
+  return dialect == Dialect::resp       ? Spoken::resp
+         : dialect == Dialect::memcache ? Spoken::memcache
+                                        : Spoken::line;
+}
+
 }  // namespace
 
 TcpLoad::TcpLoad(const Plan& plan, Descriptor epoll, std::vector<host::SocketAddress> addresses)
@@ -35,6 +45,10 @@ Result<> TcpLoad::connect_all() {
     if (const Result<> opened = open_socket(index, Waiting::yes); !opened) {
       return opened.error();
     }
+    if (const Result<> greeted = await_greeting(index); !greeted) {
+      return Error{"cannot connect to " + host::to_text(address_of(index)) + ": " +
+                   greeted.error().message};
+    }
     client.link = Link::up;
     idle(index);
   }
@@ -46,7 +60,28 @@ Result<> TcpLoad::open_socket(ClientIndex index, Waiting waiting) {
   if (!socket) {
     return socket.error();
   }
-  clients_[index].socket = std::move(*socket);
+  Client& client = clients_[index];
+  client.socket = std::move(*socket);
+  if (!plan().access.is_plain()) {
+    client.channel = std::make_unique<sockets::ClientChannel>(
+        client.socket.number(), plan().access, dialed_host(plan().target, index),
+        channel_dialect_of(plan().mix.dialect));
+  }
+  return {};
+}
+
+Result<> TcpLoad::await_greeting(ClientIndex index) {
+  Client& client = clients_[index];
+  while (client.channel && !client.channel->is_ready()) {
+    const Result<bool> greeted = client.channel->greet();
+    if (!greeted) {
+      return greeted.error();
+    }
+    pollfd awaited{.fd = client.socket.number(), .events = client.channel->awaited_events()};
+    if (!*greeted && poll(&awaited, 1, greeting_timeout_ms) <= 0) {
+      return Error{"it does not answer in time"};
+    }
+  }
   return {};
 }
 
@@ -72,6 +107,13 @@ void TcpLoad::start(ClientIndex index, const Batch& batch, const Pacer::Leave& l
 
 void TcpLoad::send_rest(ClientIndex index) {
   Client& client = clients_[index];
+  while (client.channel && !client.unsent.empty()) {
+    const Result<std::size_t> sent = client.channel->send(client.unsent);
+    if (!sent || *sent == 0) {
+      return;  // as below
+    }
+    client.unsent.remove_prefix(*sent);
+  }
   while (!client.unsent.empty()) {
     const ssize_t sent =
         send(client.socket.number(), client.unsent.data(), client.unsent.size(), MSG_NOSIGNAL);
@@ -100,6 +142,9 @@ void TcpLoad::on_ready(ClientIndex index, std::uint32_t events) {
 
 void TcpLoad::receive(ClientIndex index, std::uint32_t events) {
   Client& client = clients_[index];
+  if (client.channel) {
+    return receive_through_channel(index);
+  }
   while (client.link == Link::up) {
     const ssize_t got = recv(client.socket.number(), buffer_.data(), buffer_.size(), 0);
     if (got < 0 && (errno == EAGAIN || errno == EINTR)) {
@@ -113,6 +158,22 @@ void TcpLoad::receive(ClientIndex index, std::uint32_t events) {
     accept(index, ByteView{buffer_}.substr(0, bytes));
     if (bytes < buffer_.size() && (events & events_of_end) == 0) {
       return;  // drained: new data causes a new event
+    }
+  }
+}
+
+void TcpLoad::receive_through_channel(ClientIndex index) {
+  Client& client = clients_[index];
+  for (Bytes plain; client.link == Link::up; plain.clear()) {
+    const Result<bool> received = client.channel->receive(plain);
+    if (!received) {
+      return lose(index, "a connection ended: " + received.error().message);
+    }
+    if (!*received) {
+      return;
+    }
+    if (!plain.empty()) {
+      accept(index, plain);
     }
   }
 }
@@ -251,9 +312,17 @@ void TcpLoad::reconnect(ClientIndex index, Moment now) {
 
 void TcpLoad::on_connected(ClientIndex index) {
   Client& client = clients_[index];
-  if (sockets::connection_error(client.socket) != 0) {
+  Result<bool> greeted = true;
+  if (const int error = sockets::connection_error(client.socket); error != 0) {
+    greeted = sockets::socket_error(error);
+  } else if (client.channel) {
+    greeted = client.channel->greet();
+  }
+  if (!greeted) {
     client.socket = Descriptor{};
     client.link = Link::down;
+  }
+  if (!greeted || !*greeted) {
     return;
   }
   ++outcome().reconnects;

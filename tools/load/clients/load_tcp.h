@@ -1,10 +1,12 @@
 // TCP clients: each has one connection with at most one batch under way.
 #pragma once
 
+#include <memory>
 #include <string>
 #include <vector>
 
 #include "common/core/result.h"
+#include "phase1_sockets/client/client_channel.h"
 #include "tools/load/clients/load_driver.h"
 
 namespace kv::load {
@@ -20,6 +22,7 @@ class TcpLoad final : public Driver {
 
   struct Client {
     Descriptor socket;
+    std::unique_ptr<sockets::ClientChannel> channel;  // null: neither TLS nor a password
     Link link = Link::down;
     bool playing = false;  // a batch is under way
     Moment reconnect_at;
@@ -44,9 +47,11 @@ class TcpLoad final : public Driver {
 
   const host::SocketAddress& address_of(ClientIndex index) const;
   Result<> open_socket(ClientIndex index, Waiting waiting);
+  Result<> await_greeting(ClientIndex index);
   void on_connected(ClientIndex index);
   void send_rest(ClientIndex index);
   void receive(ClientIndex index, std::uint32_t events);
+  void receive_through_channel(ClientIndex index);
   void accept(ClientIndex index, ByteView bytes);
   void examine(ClientIndex index, ByteView bytes);
   void complete(ClientIndex index);

@@ -1,0 +1,59 @@
+#include "common/host/sockets/certificate_end.h"
+
+#include <openssl/ssl.h>
+#include <openssl/x509v3.h>
+
+#include <algorithm>
+#include <ctime>
+#include <utility>
+
+#include <boost/asio/ssl/context.hpp>
+
+#include "common/host/log.h"
+
+namespace kv::host {
+namespace {
+
+/// 1970 if the date can't be read: no handshake accepts such a certificate either.
+WallTime not_after(const X509* certificate) {
+  std::tm date{};
+  const bool is_read = ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &date) == 1;
+  return WallTime{std::chrono::seconds{is_read ? ::timegm(&date) : 0}};
+}
+
+WallTime end_of_authority(X509_STORE* authorities, X509* signed_one) {
+  std::pair best{false, WallTime{}};  // whether it has signed, and its end
+  const auto* const all = X509_STORE_get0_objects(authorities);
+  for (int i = 0; i < sk_X509_OBJECT_num(all); ++i) {
+    if (X509* const each = X509_OBJECT_get0_X509(sk_X509_OBJECT_value(all, i))) {
+      best = std::max(best, {X509_check_issued(each, signed_one) == X509_V_OK, not_after(each)});
+    }
+  }
+  return best.second;
+}
+
+}  // namespace
+
+std::string CertificateEnd::text(WallTime now) const {
+  constexpr std::size_t up_to_seconds = 19;
+  TimeStamp stamp;
+  return "the certificate in " + file + (at <= now ? " has expired at " : " expires at ") +
+         std::string{stamp.of(at).substr(0, up_to_seconds)} + "Z";
+}
+
+CertificateEnd certificate_end_of(boost::asio::ssl::context& context, const TlsFiles& files) {
+  X509* last = SSL_CTX_get0_certificate(context.native_handle());
+  WallTime own = not_after(last);
+  STACK_OF(X509)* chain = nullptr;
+  SSL_CTX_get0_chain_certs(context.native_handle(), &chain);
+  for (int i = 0; i < sk_X509_num(chain); ++i) {
+    last = sk_X509_value(chain, i);
+    own = std::min(own, not_after(last));
+  }
+  const WallTime authority =
+      end_of_authority(SSL_CTX_get_cert_store(context.native_handle()), last);
+  return authority < own ? CertificateEnd{authority, files.authority}
+                         : CertificateEnd{own, files.certificate};
+}
+
+}  // namespace kv::host

@@ -1,0 +1,126 @@
+#include "phase1_sockets/access_policy.h"
+
+#include <utility>
+
+#include "common/host/clock.h"
+#include "common/wire/logfmt.h"
+
+namespace kv::sockets {
+
+Result<> AccessPolicy::open(commands::Server& server) {
+  if (!options_.credentials) {
+    auto read = host::Credentials::read({.tls = options_.security.tls});
+    if (!read) {
+      return read.error();
+    }
+    credentials_ = std::move(*read);
+    server.password = options_.password;
+    return {};
+  }
+  credentials_ = options_.credentials;
+  server.password = credentials_->password();
+  server.current_password = [credentials = credentials_] { return credentials->password(); };
+  if (credentials_->files().password_guards_all) {
+    line_password_ = [&server](ByteView guess) { return server.is_password(guess); };
+  }
+  return {};
+}
+
+// --- the ports -----------------------------------------------------------------------------------
+
+boost::asio::ssl::context* AccessPolicy::tls_for(Protocol protocol) const {
+  const host::TlsPorts& ports = options_.tls_ports;
+  const bool wanted = protocol == Protocol::line   ? ports.tcp
+                      : protocol == Protocol::resp ? ports.resp
+                                                   : ports.memcache;
+  return wanted ? credentials_->server_tls().get() : nullptr;
+}
+
+host::Credentials::TlsContext AccessPolicy::tls_for_http() const {
+  return options_.tls_ports.http ? credentials_->server_tls() : nullptr;
+}
+
+Result<> AccessPolicy::may_listen(Protocol protocol, const host::SocketAddress& bound) const {
+  if (tls_for(protocol) != nullptr || options_.security.insecure || host::is_loopback(bound)) {
+    return {};
+  }
+  const std::string is_exposed = host::to_text(bound) + " is for other machines too";
+  if (credentials_->files().password_guards_all) {
+    const std::string port{flag_of(protocol)};
+    return Error{"--" + port + " " + is_exposed +
+                 ", and the password would cross the network in plain: give TLS with " + port +
+                 " in --tls-ports, or --insecure"};
+  }
+  if (protocol == Protocol::line || !options_.password.empty() ||
+      !credentials_->password().empty()) {
+    return {};
+  }
+  return Error{is_exposed +
+               ": give --requirepass-file or --tls-cert, --tls-key and --tls-ca, or --insecure to "
+               "let everybody in"};
+}
+
+// --- for the operator ----------------------------------------------------------------------------
+
+void AccessPolicy::report_open_ports() const {
+  for (const std::string& warning : options_.open_port_warnings) {
+    report(Level::warn, "port_open", warning);
+  }
+}
+
+bool AccessPolicy::check_certificate() {
+  using Stage = host::CertificateEnd::Stage;
+  MutexLock lock{mutex_};
+  const auto end = credentials_->certificate_end();
+  if (!end) {
+    return false;
+  }
+  const WallTime now = host::wall_now();
+  const Stage stage = end->stage(now);
+  const bool is_due = std::exchange(reported_, stage) != stage || host::run_now() >= remind_at_;
+  if (stage != Stage::far && is_due) {
+    remind_at_ = host::run_now() + certificate_reminder_interval;
+    lock.unlock();
+    report(stage == Stage::passed ? Level::error : Level::warn, "certificate_end",
+           end->text(now) + ": renew it, and reload the server (SIGHUP)");
+  }
+  return true;
+}
+
+Result<> AccessPolicy::reload() {
+  const host::CredentialFiles& files = credentials_->files();
+  if (!files.tls.wanted() && files.password.empty() && files.secret.empty()) {
+    return {};
+  }
+  Result<> reloaded = credentials_->reload();
+  if (reloaded) {
+    host::LogWriter{log_}.write(Level::info, "event=reloaded");
+  } else {
+    report(Level::error, "reload_failed",
+           "nothing was reloaded, and the old values stay: " + reloaded.error().message);
+  }
+  {
+    const MutexLock lock{mutex_};
+    remind_at_ = {};
+  }
+  check_certificate();
+  return reloaded;
+}
+
+host::Metric AccessPolicy::certificate_metric() const {
+  const WallTime end = credentials_->certificate_end().value_or(host::CertificateEnd{}).at;
+  return {.kind = host::Metric::Kind::gauge,
+          .name = "certificate_end_seconds",
+          .help = "When the certificate or its authority expires, in Unix time; 0 without TLS",
+          .label = {},
+          .value = std::chrono::duration<double>{end.time_since_epoch()}.count()};
+}
+
+void AccessPolicy::report(Level level, std::string_view event, const std::string& why) const {
+  host::LogWriter{log_}.write(level, wire::LogFields{}.add("event", event).add("why", why).text());
+  if (options_.on_warning) {
+    options_.on_warning(why);
+  }
+}
+
+}  // namespace kv::sockets

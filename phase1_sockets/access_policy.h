@@ -1,0 +1,78 @@
+// Who may use the front door's ports: which of them speak TLS, ask for the password, or stay
+// closed. It also tells the operator of open ports, of reloads and of a certificate's end.
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "common/commands/command_table.h"
+#include "common/core/mutex.h"
+#include "common/core/result.h"
+#include "common/host/log.h"
+#include "common/host/metric.h"
+#include "common/host/sockets/credentials.h"
+#include "phase1_sockets/tcp_server.h"
+
+namespace kv::sockets {
+
+/// Thread-safe after open().
+class AccessPolicy {
+ public:
+  static constexpr Duration certificate_check_interval = std::chrono::seconds{1};
+  static constexpr Duration certificate_reminder_interval = std::chrono::hours{24};
+
+  /// As in FrontDoorOptions.
+  struct Options {
+    std::string password;
+    host::Security security;
+    host::TlsPorts tls_ports;
+    std::shared_ptr<host::Credentials> credentials;
+    std::vector<std::string> open_port_warnings;
+    std::function<void(const std::string& line)> on_warning;
+  };
+
+  /// `log` must outlive it.
+  AccessPolicy(Options options, host::Log& log) : options_(std::move(options)), log_(log) {}
+
+  /// Reads the TLS files unless the options have credentials, and gives `server` the password.
+  Result<> open(commands::Server& server);
+
+  /// Null: this protocol's port is not encrypted.
+  boost::asio::ssl::context* tls_for(Protocol protocol) const;
+  host::Credentials::TlsContext tls_for_http() const;
+  /// Empty if the line protocol asks for no password.
+  const PasswordCheck& line_password() const { return line_password_; }
+  /// Whether a password rules out all datagrams.
+  bool closes_udp() const { return credentials_->files().password_guards_all; }
+  /// Fails if other machines can reach `bound`, and it lacks the protection for that.
+  Result<> may_listen(Protocol protocol, const host::SocketAddress& bound) const;
+
+  /// Warns of each port that stays open.
+  void report_open_ports() const;
+  /// Warns if the certificate ends soon or has ended: when that is new, and then once a day. Call
+  /// it every certificate_check_interval. False without TLS: then there is no need.
+  bool check_certificate();
+  /// As Credentials::reload(), and reports the outcome.
+  Result<> reload();
+  /// certificate_end_seconds.
+  host::Metric certificate_metric() const;
+
+ private:
+  void report(Level level, std::string_view event, const std::string& why) const;
+
+  const Options options_;
+  host::Log& log_;
+  std::shared_ptr<host::Credentials> credentials_;
+  PasswordCheck line_password_;
+
+  Mutex mutex_;
+  host::CertificateEnd::Stage reported_ QUINTET_GUARDED_BY(mutex_){};
+  Instant remind_at_ QUINTET_GUARDED_BY(mutex_){};
+};
+
+}  // namespace kv::sockets

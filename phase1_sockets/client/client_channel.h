@@ -1,0 +1,63 @@
+// A client's TCP connection with TLS or a password, in the line protocol, Redis's or memcached's.
+//
+// After the handshake it sends a request that does nothing. The answer shows that the server has
+// accepted our certificate, and whether it asks for a password. Only then is the password sent: a
+// memcached without one would store it as a value. So no operation is in doubt after a refusal.
+//
+// It never waits, and the socket stays its owner's. Use one for each connection.
+#pragma once
+
+#include <sys/types.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "common/core/bytes.h"
+#include "common/core/result.h"
+#include "common/host/sockets/tls_pipe.h"
+#include "phase1_sockets/client/client_access.h"
+
+namespace kv::sockets {
+
+class ClientChannel {
+ public:
+  enum class Dialect : std::uint8_t { line, resp, memcache };
+  static constexpr std::size_t greeting_answer_bytes_max = 4096;
+
+  /// `dialed` is the server's host name or address, as for host::TlsPipe.
+  ClientChannel(int socket, const ClientAccess& access, std::string_view dialed, Dialect dialect);
+
+  /// Call it when the socket is connected, and after each of its events, until it returns true.
+  /// Fails if either side refuses the other.
+  Result<bool> greet();
+  bool is_ready() const { return step_ == Step::ready; }
+  /// What greet() waits for: POLLIN or POLLOUT.
+  short awaited_events() const;
+
+  /// When it is ready: how many bytes at the front have left. With 0 the socket is full: call it
+  /// again with the same bytes when there is room.
+  Result<std::size_t> send(ByteView bytes);
+  /// Reads once, appends the plain bytes, and returns whether the socket had anything. If the
+  /// server has closed the connection, the Error has no code.
+  Result<bool> receive(Bytes& plain);
+
+ private:
+  enum class Step : std::uint8_t { handshake, probe, password, ready };
+
+  Result<> queue(ByteView plain);
+  Result<> flush();
+  Result<> hear(ByteView answer);
+
+  const int socket_;
+  const Dialect dialect_;
+  const Bytes password_;
+  std::optional<host::TlsPipe> tls_;
+  Step step_ = Step::handshake;
+  Bytes unsent_;                  // as it goes to the socket
+  std::size_t queued_bytes_ = 0;  // of the bytes given to send(), which unsent_ stands for
+  Bytes answer_;                  // to the greeting, so far
+};
+
+}  // namespace kv::sockets
