@@ -52,6 +52,7 @@ endforeach()
 # headers, because manual_links.cmake looks for them.
 set(manual share/doc/quintet)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs DESTINATION ${manual})
+install(FILES ../deploy/alerts.yml ../deploy/haproxy.cfg DESTINATION ${manual}/deploy OPTIONAL)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/tests/transcripts DESTINATION ${manual}/tests FILES_MATCHING PATTERN *.txt)
 foreach(page README.md CONTRIBUTING.md LICENSE phase1_sockets/README.md phase2_rpc/README.md phase3_2pc/README.md
     phase4_paxos/README.md phase5_raft/README.md tests/phase5_raft/RULES.md tests/scenarios/README.md logs/README.md)

@@ -116,6 +116,7 @@ class Connection : private Again,
   /// A reply from another thread, or outside of a turn.
   virtual void deliver(std::uint64_t number, const Reply& reply, Room room) = 0;
 
+  std::uint64_t id() const { return id_; }
   bool refused() const { return refused_; }
   /// Submitted requests whose reply is still to come: the connection lives until then.
   virtual std::size_t unanswered() const = 0;

@@ -7,6 +7,7 @@
 #include "common/host/process/thread_name.h"
 #include "common/host/process/version.h"
 #include "common/wire/logfmt.h"
+#include "phase1_sockets/admin/common_metrics.h"
 #include "phase1_sockets/admin/http_server.h"
 #include "phase1_sockets/admin/status_pages.h"
 #include "phase1_sockets/dialects/memcache_udp.h"
@@ -52,6 +53,7 @@ void FrontDoorOptions::take(const host::ServerFlags& flags) {
   udp = flags.udp;
   http = flags.http;
   resp = flags.resp;
+  announce = flags.announce;
   memcache = flags.memcache;
   security = flags.security;
   tls_ports = flags.tls_ports;
@@ -141,6 +143,10 @@ FrontDoor::FrontDoor(Service& items, host::Log& log, FrontDoorOptions options)
     commands_at_reset_ = totals.commands;
     connections_at_reset_ = totals.connections_ever;
   };
+  server_.health = [this] { return health(); };
+  server_.service_name = options_.service_name;
+  server_.announced_host = options_.announce.host;
+  server_.announced_port = options_.announce.port;
 }
 
 FrontDoor::~FrontDoor() {
@@ -277,9 +283,10 @@ Result<> FrontDoor::open_http() {
   if (options_.http.off) {
     return {};
   }
-  HttpPages pages{.metrics = [this] { return to_prometheus(metrics()); },
+  HttpPages pages{.metrics = [this] { return to_prometheus(with_common_metrics(metrics())); },
                   .status = [this] { return to_json(metrics()); },
-                  .healthy = [this] { return healthy(); }};
+                  .healthy = {},
+                  .why_unhealthy = [this] { return why_unhealthy(); }};
   Worker& first = *workers_.front();
   auto http = HttpServer::listen(first.context.loop->base(), options_.http, std::move(pages), {},
                                  access_.tls_for_http());
@@ -306,7 +313,37 @@ std::vector<Metric> FrontDoor::metrics() const {
   if (options_.more_figures) {
     options_.more_figures(metrics);
   }
+  metrics.push_back(
+      {Metric::Kind::gauge, "healthy", "Whether /healthz is 200", {}, healthy() ? 1.0 : 0.0});
   return metrics;
+}
+
+ServerHealth FrontDoor::health() const {
+  ServerHealth health;
+  if (options_.health) {
+    health = options_.health();
+  } else if (!items_.is_local() && !items_.healthy()) {
+    health = {.why = "the store does not serve", .offer = ServerHealth::Offer::nothing};
+  }
+  if (health.why.empty() && (items_.is_local() ? !items_.healthy() : is_store_full())) {
+    health.why = "the store is full (--memory-max)";
+  }
+  return health;
+}
+
+void FrontDoor::dismiss_clients() {
+  last_id_at_dismissal_ = occupancy_.last_id;
+  dismiss_up_to(last_id_at_dismissal_);
+}
+
+void FrontDoor::dismiss_earlier_clients() {
+  dismiss_up_to(std::exchange(last_id_at_dismissal_, occupancy_.last_id.load()));
+}
+
+void FrontDoor::dismiss_up_to(std::uint64_t connection) {
+  for (const auto& worker : workers_) {
+    worker->context.loop->post([&worker, connection] { worker->connections.dismiss(connection); });
+  }
 }
 
 /// The metrics that Redis's tools show, by the names that they know.

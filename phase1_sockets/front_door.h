@@ -26,6 +26,7 @@
 #include "common/host/metric.h"
 #include "common/host/process/server_flags.h"
 #include "common/host/sockets/address.h"
+#include "common/kv/server_health.h"
 #include "common/kv/service.h"
 #include "common/service/expiry_sweeper.h"
 #include "phase1_sockets/access_policy.h"
@@ -70,6 +71,11 @@ struct FrontDoorOptions {
   std::vector<std::string> open_port_warnings;  // for start()
   /// Receives the warnings about access that the log gets too. Called from any thread.
   std::function<void(const std::string& line)> on_warning;
+  /// Called from any thread. Empty: Service::healthy() decides.
+  std::function<ServerHealth()> health{};
+  /// For Sentinel's discovery: the name that clients ask for, and ServerFlags::announce.
+  std::string service_name = "quintet";
+  host::Endpoint announce = host::endpoint_off;
 
   /// The ports, and how they are protected.
   void take(const host::ServerFlags& flags);
@@ -110,7 +116,19 @@ class FrontDoor {
   /// Whether the store refused to grow when it was last asked. From any thread.
   bool is_store_full() const { return sweeper_->is_store_full(); }
   /// Whether a write would succeed now. From any thread.
-  bool healthy() const { return items_.healthy() && (items_.is_local() || !is_store_full()); }
+  bool healthy() const { return why_unhealthy().empty(); }
+  /// Why not, in one line. Empty if it would. From any thread.
+  std::string why_unhealthy() const { return health().why; }
+
+  // For one thread that watches FrontDoorOptions::health, between start() and stop().
+
+  /// As ServerHealth::is_out. Meanwhile Redis's PING gets the reason.
+  void set_out(bool is_out) { server_.is_out = is_out; }
+  /// Answers the complete requests of Redis's and memcached's clients, and closes their TCP
+  /// connections. Then their libraries look for another server.
+  void dismiss_clients();
+  /// The same, but only for clients that were connected at the last dismissal.
+  void dismiss_earlier_clients();
 
   /// See AccessPolicy::reload(). From any thread.
   Result<> reload() { return access_.reload(); }
@@ -135,6 +153,8 @@ class FrontDoor {
   /// Leaves where it is in `address`. A port that is off is no error.
   Result<> listen(const host::Endpoint& where, Protocol protocol, host::SocketAddress& address);
   std::string info() const;
+  ServerHealth health() const;
+  void dismiss_up_to(std::uint64_t connection);
 
   Service& items_;
   host::Log& log_;
@@ -159,6 +179,7 @@ class FrontDoor {
   host::SocketAddress resp_;
   host::SocketAddress memcache_;
   std::vector<std::thread> threads_;
+  std::uint64_t last_id_at_dismissal_ = 0;
 };
 
 }  // namespace kv::sockets

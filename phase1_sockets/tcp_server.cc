@@ -207,7 +207,10 @@ std::unique_ptr<Connection> TcpShare::make_connection(Accepted& accepted) {
   std::unique_ptr<commands::Conversation> conversation;
   if (accepted.protocol == Protocol::resp) {
     conversation = std::make_unique<commands::RespConversation>(
-        server_, commands::Client{.id = client.id, .address = client.peer});
+        server_,
+        commands::Client{.id = client.id,
+                         .address = client.peer,
+                         .reached = host::to_text(host::address_of(client.socket.number()))});
   } else {
     conversation = std::make_unique<commands::MemcacheConversation>(server_);
   }
@@ -255,6 +258,17 @@ void TcpShare::drain(std::function<void()> done) {
 
 void TcpShare::stop_executing() {
   for_each(&Connection::stop_executing);
+}
+
+/// A client of the line protocol moves on at UNAVAILABLE. A close could only make its next write
+/// unknown.
+void TcpShare::dismiss(std::uint64_t last_id) {
+  for (auto next = connections_.begin(); next != connections_.end();) {
+    Connection& connection = *next++;
+    if (connection.id() <= last_id && dynamic_cast<CommandConnection*>(&connection) != nullptr) {
+      connection.drain();
+    }
+  }
 }
 
 void TcpShare::end_all() {

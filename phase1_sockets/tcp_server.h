@@ -64,6 +64,9 @@ class TcpShare {
   void drain(std::function<void()> done);
   /// After drain(): drops the requests that have not begun, to leave time for the answers.
   void stop_executing();
+  /// Drains the connections of Redis's and memcached's clients that have an ID up to `last_id`.
+  /// New clients are served as before.
+  void dismiss(std::uint64_t last_id);
   /// Closes all connections now, even with open requests.
   void end_all();
 

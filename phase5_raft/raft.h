@@ -130,6 +130,8 @@ class Raft {
   /// When the leader of this term was last heard; before that, the time of the start.
   Instant heard_at() const { return heard_at_; }
   Index commit() const { return commit_; }
+  /// The highest index that a leader has called committed. Only for metrics.
+  Index commit_heard() const { return commit_heard_; }
   const RaftLog& log() const { return log_; }
   /// For a follower: its log equals the leader's up to here.
   Index matched() const { return matched_; }
@@ -338,7 +340,8 @@ class Raft {
   bool owes_answer_ = false;
 
   // For a leader, besides followers_:
-  Index term_start_;       // its first entry
+  Index term_start_;  // its first entry
+  Index commit_heard_;
   Index membership_done_;  // committed configurations up to here are handled
   bool dirty_ = false;     // there may be something to send
 

@@ -37,6 +37,7 @@ void Raft::on(Instant now, NodeId from, const AppendEntries& append, Effects& ou
     return refuse(from, append, out);
   }
   follow(now, append.term, from, out);
+  commit_heard_ = std::max(commit_heard_, append.commit);
   // An old copy of this disk would vote as if it had promised nothing since.
   if (disks_.detect_loss(append, log_.last())) {
     return;

@@ -82,6 +82,7 @@ void Raft::on(Instant now, NodeId from, const InstallSnapshot& install, Effects&
     return;
   }
   follow(now, install.term, from, out);
+  commit_heard_ = std::max(commit_heard_, install.last_index);
   answer.term = term_;
   if (install.last_index <= commit_) {  // it has all that the snapshot has
     snapshot_receiver_.drop();

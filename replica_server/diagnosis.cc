@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 
 #include "common/core/quorum.h"
 
@@ -11,6 +12,8 @@ namespace {
 
 /// A node is refused for a moment while members change. Only longer refusals are told.
 constexpr Duration refusal_told_after = std::chrono::milliseconds{500};
+/// What a resumed process reads at first has waited in its sockets, and proves nothing.
+constexpr Duration old_input_read_within = std::chrono::milliseconds{100};
 
 /// "replica 3", "replicas 3, 4 and 5".
 std::string replicas_text(const std::vector<NodeId>& nodes) {
@@ -181,7 +184,82 @@ Advice advice_for_disk(const ReplicaSetup& setup, const MemberList& members) {
                       setup.self.value, setup.data)};
 }
 
+/// The other voters that have reported this trouble lately.
+std::vector<NodeId> voters_with(PeerTrouble trouble, const ReplicaSetup& setup,
+                                const MemberList& members, const PeerContacts& contacts,
+                                Instant now) {
+  std::vector<NodeId> found;
+  for (const Member& member : members.members) {
+    const auto call = contacts.calls.find(member.node);
+    if (member.standing == MemberStanding::voter && call != contacts.calls.end() &&
+        call->second.trouble == trouble && now - call->second.trouble_at < setup.silence_max) {
+      found.push_back(member.node);
+    }
+  }
+  std::ranges::sort(found);
+  return found;
+}
+
+/// The other voters that have not answered since `since`, or whose connection has ended.
+std::vector<NodeId> voters_unreached(const MemberList& members, const PeerContacts& contacts,
+                                     Instant since) {
+  std::vector<NodeId> found;
+  for (const Member& member : members.members) {
+    const auto link = std::ranges::find(contacts.links, member.node, &PeerContact::node);
+    if (member.standing == MemberStanding::voter && link != contacts.links.end() &&
+        (link->connected_since == never || link->answered < since) && link->polled < since) {
+      found.push_back(member.node);
+    }
+  }
+  std::ranges::sort(found);
+  return found;
+}
+
+std::string disks_are(const std::vector<NodeId>& nodes, std::string_view what) {
+  return fmt::format(
+      fmt::runtime(nodes.size() == 1 ? "the disk of {} is {}" : "the disks of {} are {}"),
+      replicas_text(nodes), what);
+}
+
 }  // namespace
+
+std::string why_peers_cannot_write(const ReplicaSetup& setup, const MemberList& members,
+                                   const PeerContacts& contacts, const OwnState& own) {
+  const auto with = [&](PeerTrouble trouble) {
+    return voters_with(trouble, setup, members, contacts, own.now);
+  };
+  const std::vector<NodeId> hung = with(PeerTrouble::disk_hangs);
+  const std::vector<NodeId> unreached = voters_unreached(
+      members, contacts,
+      std::max(own.awake_since + old_input_read_within, own.now - setup.silence_max));
+  if (setup.quorum == Quorum::majority) {
+    const std::size_t voters = absences_of(setup, members, contacts, own.now).voters;
+    std::vector<NodeId> useless;
+    std::ranges::set_union(hung, unreached, std::back_inserter(useless));
+    if (useless.empty() || voters - useless.size() >= majority(voters)) {
+      return {};
+    }
+    if (!hung.empty()) {
+      return "no majority can write: " + disks_are(hung, "hung");
+    }
+    // A probe is the better proof: it may reach a majority through the leader.
+    return setup.probes ? "" : "no majority: " + replicas_do_not(unreached, "answer");
+  }
+  if (setup.quorum != Quorum::all) {
+    return {};
+  }
+  if (const auto full = with(PeerTrouble::disk_full); !own.serving && !full.empty()) {
+    return disks_are(full, "full");
+  }
+  if (!hung.empty()) {
+    return disks_are(hung, "hung");
+  }
+  if (!unreached.empty()) {
+    return "two-phase commit needs all replicas: " + replicas_do_not(unreached, "answer");
+  }
+  const std::vector<NodeId> cut_off = with(PeerTrouble::misses_members);
+  return cut_off.empty() ? "" : replicas_do_not(cut_off, "reach all the others");
+}
 
 Result<> accept_data(const std::string& directory, const MemberList& members) {
   if (members.is_too_old() && members.introduction.disk == 0) {

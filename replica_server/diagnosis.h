@@ -25,6 +25,7 @@ struct ReplicaSetup {
   std::string listens;  // the address of its RPC, or "off"
   std::string address;  // its own entry in --peers, if that may be a mistake; else empty
   std::string data;     // its directory
+  bool probes = true;   // whether it tests its health with reads (health_history.h)
 };
 
 /// One line for the terminal.
@@ -40,6 +41,18 @@ Result<> accept_data(const std::string& directory, const MemberList& members);
 /// Empty if enough replicas answer, or if this replica is no member.
 host::Outage outage_of(const ReplicaSetup& setup, const MemberList& members,
                        const PeerContacts& contacts, Instant now);
+
+/// What a replica knows of itself when it judges its peers.
+struct OwnState {
+  Instant now{};
+  Instant awake_since{};  // its start, or the end of its last pause
+  bool serving = false;   // as far as its protocol knows
+};
+
+/// Why the other voters would hold up a write, even if there is no outage yet. Empty if they would
+/// not.
+std::string why_peers_cannot_write(const ReplicaSetup& setup, const MemberList& members,
+                                   const PeerContacts& contacts, const OwnState& own);
 
 /// Everything that is wrong now, and everything that is well. `serves`: a write would succeed.
 std::vector<Advice> advice_for(const ReplicaSetup& setup, const MemberList& members,

@@ -1,5 +1,6 @@
 #include "replica_server/replica_metrics.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -28,6 +29,7 @@ void add_work(const host::ReplicaHost& host, std::vector<Metric>& page) {
   add(page, Kind::counter, "records_total", "Records given to the journal", counts.records.read());
   add(page, Kind::counter, "record_bytes_total", "Their bytes", counts.record_bytes.read());
   add(page, Kind::counter, "syncs_total", "Batches of records made durable", host.syncs());
+  host.sync_times().append_to(page);
   add(page, Kind::counter, "snapshots_total", "Snapshots finished", counts.snapshots.read());
   add(page, Kind::counter, "messages_dropped_total", "Peers' messages for which there was no room",
       counts.messages_dropped.read());
@@ -83,6 +85,14 @@ void append_replica_metrics(const host::ReplicaHost& host,
   for (std::size_t i = 0; i < gauges.size(); ++i) {
     metrics.push_back({Kind::gauge, gauges[i].name, gauges[i].help, {}, host.gauge(i)});
   }
+}
+
+std::optional<std::size_t> lag_gauge_among(const std::vector<host::ReplicaGauge>& gauges) {
+  const auto found = std::ranges::find(gauges, "lag_entries", &host::ReplicaGauge::name);
+  if (found == gauges.end()) {
+    return std::nullopt;
+  }
+  return static_cast<std::size_t>(found - gauges.begin());
 }
 
 void append_store_metrics(bool is_full, Duration skew, std::vector<host::Metric>& metrics) {

@@ -2,6 +2,8 @@
 // from each peer, and the protocol's own gauges.
 #pragma once
 
+#include <cstddef>
+#include <optional>
 #include <vector>
 
 #include "common/core/ids.h"
@@ -16,6 +18,9 @@ void append_replica_metrics(const host::ReplicaHost& host,
                             const std::vector<host::ReplicaGauge>& gauges,
                             const host::PeerTransport& transport, const std::vector<NodeId>& peers,
                             std::vector<host::Metric>& metrics);
+
+/// The number of `lag_entries`, if the protocol has it.
+std::optional<std::size_t> lag_gauge_among(const std::vector<host::ReplicaGauge>& gauges);
 
 /// `skew`: see ClockWatch.
 void append_store_metrics(bool is_full, Duration skew, std::vector<host::Metric>& metrics);

@@ -56,6 +56,9 @@ struct ReplicaProgram {
   Quorum quorum = Quorum::none;
   /// The longest election timeout. Called after parsing.
   std::function<Duration()> election_max = [] { return Duration{}; };
+  /// Whether a read makes replicas write to their disks. Then health rests on the pings between
+  /// replicas alone. Called after parsing.
+  std::function<bool()> reads_are_recorded = [] { return false; };
 };
 
 }  // namespace kv::rpc

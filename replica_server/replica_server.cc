@@ -115,6 +115,9 @@ ReplicaServer::Parts::Parts(const ReplicaProgram& its_program, const ReplicaFlag
 
 /// Clients first, while peers still help to answer them.
 void ReplicaServer::Parts::stop() {
+  if (health) {
+    health->stop();
+  }
   const Instant deadline = host::run_now() + flags.drain_patience;
   if (rpc) {
     rpc->dismiss_clients();
@@ -172,6 +175,7 @@ Result<> ReplicaServer::Parts::open_rest() {
   if (Result<> recovered = open_replica(); !recovered) {
     return recovered;
   }
+  make_health_watch();
   if (Result<> doors = open_doors(); !doors) {
     return doors;
   }
@@ -192,6 +196,7 @@ void ReplicaServer::Parts::make_watch() {
                      .address = entry_that_differs(server, listens()),
                      .data = server.data};
   setup.silence_max = std::max(setup.silence_max, program.election_max());
+  setup.probes = program.quorum != Quorum::none && !program.reads_are_recorded();
   watch = std::make_unique<PeerWatch>(
       std::move(setup), *transport, guard, [this](const Advice& advice) {
         access->write(advice.kind.empty() ? Level::info : Level::warn,
@@ -208,6 +213,18 @@ void ReplicaServer::Parts::start_watch() {
     first.push_back({"flags", "doubt", std::move(doubt)});
   }
   watch->start(*replica, std::move(first));
+  health->start(*door);
+}
+
+void ReplicaServer::Parts::make_health_watch() {
+  health = std::make_unique<HealthWatch>(
+      HealthWatch::Sources{.host = *replica,
+                           .transport = *transport,
+                           .peers = *watch,
+                           .lag_gauge = lag_gauge_among(program.gauges),
+                           .trouble = trouble,
+                           .notice = notice()});
+  disk_usage.start(flags.server.data);
 }
 
 Result<> ReplicaServer::Parts::find_founders() {
@@ -245,7 +262,8 @@ RpcPeerTransport::Options ReplicaServer::Parts::transport_options(std::uint64_t 
                     .on_listed = std::bind_front(&Parts::on_listed, this)},
           .own_clock = std::bind_front(&ClockWatch::report, &clock),
           .on_clock = std::bind_front(&ClockWatch::hear, &clock),
-          .reloaded_secret = std::bind_front(&host::Credentials::peer_secret, credentials)};
+          .reloaded_secret = std::bind_front(&host::Credentials::peer_secret, credentials),
+          .own_trouble = [this] { return trouble.load(); }};
 }
 
 void ReplicaServer::Parts::on_listed(const Introduction& own, const DisksOfCluster& list) {
@@ -370,7 +388,10 @@ sockets::FrontDoorOptions ReplicaServer::Parts::door_options() {
     append_replica_metrics(*replica, program.gauges, *transport, peers_now(), metrics);
     append_metrics(dispatcher, *rpc, metrics);
     append_store_metrics(door->is_store_full(), clock.skew(), metrics);
+    disk_usage.append_to(metrics);
   };
+  options.health = [this] { return health->health(); };
+  options.service_name = flags.cluster;
   return options;
 }
 

@@ -1,6 +1,7 @@
 // What a ReplicaServer is made of. Private to this folder.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -14,6 +15,8 @@
 #include "phase2_rpc/rpc_server.h"
 #include "phase2_rpc/server/access_log.h"
 #include "replica_server/clock_watch.h"
+#include "replica_server/health/disk_usage.h"
+#include "replica_server/health/health_watch.h"
 #include "replica_server/peers/peer_transport.h"
 #include "replica_server/peers/peer_watch.h"
 #include "replica_server/replica_server.h"
@@ -51,6 +54,7 @@ struct ReplicaServer::Parts final : ReplicaServer {
   Result<> open_doors();
   void make_watch();
   void start_watch();
+  void make_health_watch();
   host::Endpoint listens() const {
     return flags.server.rpc.off ? host::endpoint_off : rpc->address();
   }
@@ -76,10 +80,13 @@ struct ReplicaServer::Parts final : ReplicaServer {
   bool founded_by_flags = false;
   SecondClusterGuard guard;
   ClockWatch clock;
+  std::atomic<PeerTrouble> trouble{PeerTrouble::none};  // its own
+  DiskUsage disk_usage;
   Dispatcher dispatcher;
   std::unique_ptr<RpcPeerTransport> transport;
   std::unique_ptr<PeerWatch> watch;
   std::unique_ptr<host::ReplicaHost> replica;
+  std::unique_ptr<HealthWatch> health;
   std::unique_ptr<RpcServer> rpc;
   std::unique_ptr<sockets::FrontDoor> door;
 };

@@ -14,7 +14,7 @@ packages_of() {
       echo "clang clang-format libclang-rt-dev openssl shellcheck xfsprogs ccache git python3"
       echo "redis-tools python3-redis libmemcached-tools python3-pymemcache nodejs npm"
       ;;
-    test_deep) echo "dpkg-dev file netcat-openbsd pkg-config procps redis-server memcached" ;;
+    test_deep) echo "dpkg-dev file netcat-openbsd pkg-config procps redis-server memcached haproxy prometheus" ;;
     package) echo "dpkg-dev file" ;;
     bench) echo "memcached redis-server redis-tools etcd-server zookeeper python3" ;;
     bench_rpc)
@@ -90,6 +90,13 @@ install_packages() {
   $as_root apt-get update -qq
   missing=$(missing_of "$@" | tr '\n' ' ')  # now that the package lists exist
   echo "setup: installing $missing"
+  for package in $missing; do
+    case "$package" in
+      haproxy | prometheus | redis-server | memcached)
+        echo "setup: Debian may start the service $package. No test needs it: systemctl disable --now $package"
+        ;;
+    esac
+  done
   # shellcheck disable=SC2086 # a list of names
   $as_root env DEBIAN_FRONTEND=noninteractive \
     apt-get install -y -qq --no-install-recommends $missing >/dev/null

@@ -7,7 +7,7 @@ namespace {
 
 const CommandTable& table() {
   static const CommandTable table{{builtin_commands().all(), decimal_commands(), server_commands(),
-                                   table_commands(), script_commands()}};
+                                   sentinel_commands(), table_commands(), script_commands()}};
   return table;
 }
 

@@ -5,6 +5,7 @@
 // only in its Client.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <string>
@@ -15,6 +16,7 @@
 #include "common/commands/secret.h"
 #include "common/core/bytes.h"
 #include "common/kv/builtin/call.h"
+#include "common/kv/server_health.h"
 
 namespace kv::commands {
 
@@ -35,6 +37,13 @@ struct Server {
   bool is_password(ByteView guess) const {
     return same_secret(guess, current_password ? current_password() : password);
   }
+
+  std::function<ServerHealth()> health = [] { return ServerHealth{}; };
+  std::atomic<bool> is_out{false};  // as in a recent health(); PING asks for it only then
+  // For Sentinel's discovery.
+  std::string service_name = "quintet";
+  std::string announced_host{};      // empty: the one that the client has reached
+  std::uint16_t announced_port = 0;  // 0: the same
 };
 
 /// The client of a conversation.
@@ -50,6 +59,7 @@ struct Client {
   std::string library_version;
   unsigned database = 0;
   bool is_listed = false;  // Server::clients has its current line()
+  std::string reached{};   // the server's end of its connection, as HOST:PORT
 
   /// As in CLIENT INFO and CLIENT LIST.
   std::string line() const;
@@ -82,6 +92,7 @@ bool is_http(const std::vector<ByteView>& words);
 // By topic.
 std::vector<CommandInfo> decimal_commands();
 std::vector<CommandInfo> server_commands();
+std::vector<CommandInfo> sentinel_commands();
 std::vector<CommandInfo> table_commands();
 std::vector<CommandInfo> script_commands();
 

@@ -6,9 +6,14 @@
 namespace kv::commands {
 namespace {
 
-void ping(Call& call) {
+void ping(DoorCall& call) {
   if (call.size() > 2) {
     return call.out.error(wrong_count_error("ping"));
+  }
+  if (call.server.is_out.load(std::memory_order_relaxed)) [[unlikely]] {
+    if (const ServerHealth health = call.server.health(); health.is_out) {
+      return call.out.error("CLUSTERDOWN " + health.why);
+    }
   }
   if (call.size() == 2) {
     call.out.bulk(call[1]);
@@ -66,7 +71,7 @@ void greet(DoorCall& call) {
   out.bulk("mode");
   out.bulk("standalone");
   out.bulk("role");
-  out.bulk("master");
+  out.bulk(call.server.health().offer == ServerHealth::Offer::writes ? "master" : "replica");
   out.bulk("modules");
   out.array(0);
 }
@@ -217,21 +222,40 @@ std::string sections_asked_for(const Call& call, ByteView text) {
   return chosen;
 }
 
-void info(DoorCall& call) {
-  const Totals totals = call.items.totals();
-  std::string text = "# Server\r\nredis_version:";
-  text.append(redis_version).append("\r\nquintet_version:").append(call.server.version);
-  text += "\r\nredis_mode:standalone\r\n\r\n# Persistence\r\nloading:0\r\n";
-  text += call.server.info();
-  text.append("\r\n# Memory\r\nused_memory:").append(std::to_string(totals.memory_bytes));
-  text += "\r\nnumber_of_cached_scripts:" + std::to_string(totals.scripts);
-  text += "\r\n";
-  text += "\r\n# Replication\r\nrole:master\r\nconnected_slaves:0\r\n\r\n# Keyspace\r\n";
+std::string memory_section(const Totals& totals) {
+  return "\r\n# Memory\r\nused_memory:" + std::to_string(totals.memory_bytes) +
+         "\r\nnumber_of_cached_scripts:" + std::to_string(totals.scripts) + "\r\n";
+}
+
+std::string replication_section(const ServerHealth& health) {
+  std::string text = "\r\n# Replication\r\nrole:";
+  text += health.offer == ServerHealth::Offer::writes ? "master" : "slave";
+  text += "\r\nconnected_slaves:0\r\nquintet_health:";
+  return text + (health.why.empty() ? "ok" : health.why) + "\r\n";
+}
+
+std::string keyspace_section(const Totals& totals) {
+  std::string text = "\r\n# Keyspace\r\n";
   for (unsigned database = 0; database < databases; ++database) {
     if (totals.keys[database] > 0) {
       text += "db" + std::to_string(database) + ":keys=" + std::to_string(totals.keys[database]) +
               ",expires=" + std::to_string(totals.expiring[database]) + ",avg_ttl=0\r\n";
     }
+  }
+  return text;
+}
+
+void info(DoorCall& call) {
+  const ServerHealth health = call.server.health();
+  std::string text = "# Server\r\nredis_version:";
+  text.append(redis_version).append("\r\nquintet_version:").append(call.server.version);
+  text += "\r\nredis_mode:standalone\r\n\r\n# Persistence\r\nloading:0\r\n";
+  text += call.server.info();
+  if (health.is_out) {  // the store would refuse, and an operator needs the rest
+    text += replication_section(health);
+  } else {
+    const Totals totals = call.items.totals();
+    text += memory_section(totals) + replication_section(health) + keyspace_section(totals);
   }
   call.answer(sections_asked_for(call, text));
 }
@@ -274,7 +298,7 @@ std::string Client::line() const {
 std::vector<CommandInfo> server_commands() {
   using enum Access;
   return {
-      {"ping", -1, ping, server},
+      {"ping", -1, at_door<ping>, server},
       {"echo", 2, echo, server},
       {"quit", -1, at_door<quit>, connection},
       {"auth", -2, at_door<auth>, connection},

@@ -27,6 +27,7 @@ struct ReplicaCounts {
   Counter requests;                       // accepted
   std::atomic<std::uint64_t> refused{0};  // refused; any thread writes it
   std::array<Counter, statuses> answers;  // to accepted requests
+  Counter pings;                          // of the accepted requests; changes of members count too
   Counter records;
   Counter record_bytes;
   Counter snapshots;

@@ -188,6 +188,15 @@ void ReplicaHost::Driver::add(WaitingRequest request, ReplicaInbox::Wake wake) {
   }
 }
 
+void ReplicaHost::Driver::probe(Done done) {
+  ++probes_open_;
+  submit({.verb = Verb::get, .key = "quintet health probe"},
+         [this, done = std::move(done)](const Reply& reply) {
+           --probes_open_;
+           done(reply);
+         });
+}
+
 void ReplicaHost::Driver::change_members(const MemberChange& change, Done done) {
   if (core_->members() == nullptr) {
     return done({.status = Status::bad_request,
@@ -205,6 +214,14 @@ MemberList ReplicaHost::Driver::members() const {
 
 bool ReplicaHost::Driver::healthy() const {
   return serving_ && !inbox_.stopping() && Journal::has_space(journal_->room());
+}
+
+ReplicaHost::DiskState ReplicaHost::Driver::disk_state() const {
+  const std::uint64_t appended = journal_->next_record();
+  const std::uint64_t durable = journal_->durable_records();
+  return {.why_no_space = Journal::has_space(journal_->room()) ? "" : journal_->why_no_space(),
+          .durable_records = durable,
+          .records_wait = durable < appended};
 }
 
 }  // namespace kv::host

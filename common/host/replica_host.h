@@ -21,6 +21,7 @@
 #include "common/host/disk/directory_owner.h"
 #include "common/host/disk/disk.h"
 #include "common/host/disk/journal.h"
+#include "common/host/disk/sync_times.h"
 #include "common/host/flags.h"
 #include "common/host/log.h"
 #include "common/host/peer_transport.h"
@@ -109,6 +110,10 @@ class ReplicaHost : public Service {
   void gather(const Command& command, Done done) override = 0;
   void begin() override = 0;
 
+  /// Submits a read of a key that clients hardly use. stop() does not wait for its answer, and
+  /// refuses it instead.
+  virtual void probe(Done done) = 0;
+
   /// Answered like a command; bad_request if the Replica is no kv::Members. The transport gets the
   /// new members.
   virtual void change_members(const MemberChange& change, Done done) = 0;
@@ -124,6 +129,13 @@ class ReplicaHost : public Service {
   /// Counts since the start. The log has them too, once a second (`event=totals`).
   virtual const ReplicaCounts& counts() const = 0;
   virtual std::uint64_t syncs() const = 0;  // of the journal
+  virtual const SyncTimes& sync_times() const = 0;
+  struct DiskState {
+    std::string why_no_space;  // empty: it has space
+    std::uint64_t durable_records = 0;
+    bool records_wait = false;
+  };
+  virtual DiskState disk_state() const = 0;
   /// The last value of Options::gauges[number], about a second old at most.
   virtual double gauge(std::size_t number) const = 0;
 

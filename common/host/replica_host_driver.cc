@@ -76,6 +76,9 @@ void ReplicaHost::Driver::turn(HostCore::Pace pace) {
   for (WaitingRequest& request : input_.requests) {
     counts_.requests.add();
     request.id = {counts_.requests.read()};
+    if (request.change || request.command.verb == Verb::ping) [[unlikely]] {
+      counts_.pings.add();
+    }
   }
   const InputUsed used = core_->turn(input_, pace);
   inbox_.took(used.answered, used.request_bytes, used.message_bytes);
@@ -124,7 +127,10 @@ Instant ReplicaHost::Driver::due() const {
 
 /// After a failure of the disk there is nothing to wait for.
 bool ReplicaHost::Driver::is_done() const {
-  return core_->drained() || (has_failed_ && core_->stopping());
+  const auto only_probes_wait = [this] {
+    return core_->requests_open() <= probes_open_ && core_->batches_withheld() == 0;
+  };
+  return core_->drained() || (core_->stopping() && (has_failed_ || only_probes_wait()));
 }
 
 /// --fail.

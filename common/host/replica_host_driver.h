@@ -40,11 +40,14 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
     add({command, std::move(done), run_now(), nullptr}, ReplicaInbox::Wake::later);
   }
   void begin() override;
+  void probe(Done done) override;
   void change_members(const MemberChange& change, Done done) override;
   MemberList members() const override;
   bool healthy() const override;
   const ReplicaCounts& counts() const override { return counts_; }
   std::uint64_t syncs() const override { return journal_->syncs(); }
+  const SyncTimes& sync_times() const override { return journal_->sync_times(); }
+  DiskState disk_state() const override;
   double gauge(std::size_t number) const override { return gauges_[number].load(); }
 
  private:
@@ -97,6 +100,7 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   std::vector<std::atomic<double>> gauges_;
   std::atomic<bool> serving_{false};
   std::atomic<bool> has_failed_{false};
+  std::atomic<std::size_t> probes_open_{0};
   mutable Mutex member_list_mutex_;
   MemberList member_list_ QUINTET_GUARDED_BY(member_list_mutex_);  // updated now and then
 

@@ -45,6 +45,7 @@ struct Backend {
       metrics.push_back({host::Metric::Kind::gauge, name, help, {}, static_cast<double>(value)});
     };
     add("items", "Keys in the store", single ? single->size() : sharded->size());
+    add("store_items", "Keys in the store", single ? single->size() : sharded->size());
     add("store_bytes", "Memory of the store",
         single ? single->memory_bytes() : sharded->memory_bytes());
     add("remembered_ids", "Operations whose ID and answer are kept", once->entries());

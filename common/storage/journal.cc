@@ -213,6 +213,7 @@ DiskStep Journal::sync() {
   if (const Result<> synced = segment.sync(); !synced) {
     return after_failure(synced.error());
   }
+  on_synced();
   const std::size_t bytes = bytes_of_records(batch_);
   unsynced_ = unsynced_.subspan(std::exchange(batch_, {}).size());
   bool at_rest = false;

@@ -101,6 +101,9 @@ class Journal {
   void close_files();
 
  private:
+  /// Called by sync() before it reports that the batch is durable.
+  virtual void on_synced() {}
+
   template <typename T>
   T locked(const T& shared) const {
     const DiskDriver::Guard guard{driver_};

@@ -81,6 +81,15 @@ std::optional<HttpPage> refuse_header(ByteView line, const HttpLimits& limits) {
   return std::nullopt;
 }
 
+HttpPage health_page(const HttpPages& pages) {
+  const std::string why = pages.why_unhealthy ? pages.why_unhealthy() : "";
+  if (pages.why_unhealthy ? why.empty() : pages.healthy()) {
+    return {http_ok, "ok\n"};
+  }
+  return {"503 Service Unavailable",
+          "no write can succeed" + (why.empty() ? "" : ": " + why) + "\n"};
+}
+
 HttpPage page_for(const HttpRequest& request, const HttpPages& pages) {
   if (request.method != "GET" && request.method != "HEAD") {
     return {http_bad_method, "only GET and HEAD\n"};
@@ -91,13 +100,13 @@ HttpPage page_for(const HttpRequest& request, const HttpPages& pages) {
   if (request.path == "/status") {
     return {http_ok, pages.status(), "application/json"};
   }
-  if (request.path != "/healthz") {
-    return {"404 Not Found", "there are /metrics, /status and /healthz\n"};
+  if (request.path == "/healthz") {
+    return health_page(pages);
   }
-  if (pages.healthy()) {
+  if (request.path == "/livez") {
     return {http_ok, "ok\n"};
   }
-  return {"503 Service Unavailable", "no write can succeed\n"};
+  return {"404 Not Found", "there are /metrics, /status, /healthz and /livez\n"};
 }
 
 Bytes format_page(const HttpRequest& request, const HttpPage& page) {

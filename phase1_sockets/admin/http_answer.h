@@ -17,6 +17,8 @@ struct HttpPages {
   std::function<std::string()> metrics;  // Prometheus text, version 0.0.4
   std::function<std::string()> status;   // JSON
   std::function<bool()> healthy;         // whether a write could succeed
+  /// Takes the place of `healthy`, if it is set. One line; empty: a write could succeed.
+  std::function<std::string()> why_unhealthy{};
 };
 
 struct HttpLimits {

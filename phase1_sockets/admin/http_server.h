@@ -1,4 +1,4 @@
-// The HTTP pages for operators: /metrics (Prometheus), /status (JSON) and /healthz.
+// The HTTP pages for operators: /metrics (Prometheus), /status (JSON), /healthz and /livez.
 //
 // It is deliberately small: only GET and HEAD, and each connection closes after its answer. A
 // connection has one deadline from accept to close, so slow clients can't hold it. At the limit, a

@@ -2,6 +2,7 @@
 
 #include "phase3_2pc/replica/choices.h"
 #include "phase3_2pc/replica/two_phase_replica.h"
+#include "replica_server/health/progress_gauges.h"
 
 namespace kv {
 namespace {
@@ -68,6 +69,14 @@ std::vector<host::ReplicaGauge> gauges() {
   };
 }
 
+/// A participant applies a transaction as soon as it knows the decision, so it has no lag.
+rpc::ReplicaProgress progress_of(const Replica& replica) {
+  const two_phase::CommittedState& state = the(replica).participant().state();
+  return {.applied_entries = state.applied(),
+          .store_bytes = state.memory_bytes(),
+          .store_items = state.size()};
+}
+
 /// An update needs every replica.
 bool can_serve(const Replica& replica) {
   const TwoPhaseReplica& mine = the(replica);
@@ -96,7 +105,7 @@ kv::rpc::ReplicaProgram quintet::two_phase_program() {
           .add_flags = [=](kv::host::Flags& flags) { kv::two_phase::add_choices(flags, *choices); },
           .make = make,
           .roles = {"coordinator", "participant"},
-          .gauges = kv::gauges(),
+          .gauges = kv::rpc::with_progress(kv::progress_of, kv::gauges()),
           .serving = kv::can_serve,
           .members_change = true,
           .choices = [=] { return "--presumed " + choices->presumed; },

@@ -48,7 +48,9 @@ void LearnerReports::send(const SlotLog& log, const AppliedState& state,
         .receives_snapshot = took_chunk_,
         .diverged = divergence.diverged(),
         .members = configurations.known() ? configurations.latest().number : 0,
-        .feature_level = divergence.feature_level()};
+        .feature_level = divergence.feature_level(),
+        .store_bytes = state.machine->memory_bytes(),
+        .store_items = state.machine->size()};
     output.send(self_, pack(progress), Leaves::at_once);
   }
   has_leapt_ = was_asked_ = took_chunk_ = false;

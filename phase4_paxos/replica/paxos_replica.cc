@@ -83,6 +83,7 @@ void PaxosReplica::hear_accept(Instant now, ByteView message) {
     proposer_->on_leader(now, accept->first.ballot, accept->first.chosen, output_);
   }
   frontend_.on_leader(now, accept->first.ballot);
+  gauges_.chosen = std::max(gauges_.chosen, accept->first.chosen);
   if (here(Part::learner) == nullptr) {
     return;
   }
@@ -100,6 +101,7 @@ void PaxosReplica::hear_accept(Instant now, ByteView message) {
 void PaxosReplica::hear_at_home(Instant now, NodeId from, ByteView message) {
   if (const auto heartbeat = unpack<Heartbeat>(message)) {
     frontend_.on_leader(now, heartbeat->ballot);
+    gauges_.chosen = std::max(gauges_.chosen, heartbeat->chosen);
   } else if (const auto progress = unpack<Progress>(message)) {
     hear_progress(*progress);
   } else if (const auto read_at = unpack<ReadAt>(message)) {
@@ -142,6 +144,8 @@ void PaxosReplica::hear_progress(const Progress& progress) {
       disk_.see_write(now_);
     }
     applied_ = progress.applied;
+    gauges_.store_bytes = progress.store_bytes;
+    gauges_.store_items = progress.store_items;
     frontend_.on_progress(applied_, output_);
   }
 }

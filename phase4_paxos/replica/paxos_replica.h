@@ -66,6 +66,13 @@ class PaxosReplica : public Replica, public Roles, public Members {
   /// The round of the greatest ballot that was heard from a leader.
   std::uint64_t round() const { return frontend_.round(); }
   Slot applied() const { return applied_; }
+  /// Only for metrics.
+  struct Gauges {
+    Slot chosen;  // the highest slot that a leader has called chosen
+    std::uint64_t store_bytes = 0;
+    std::uint64_t store_items = 0;
+  };
+  const Gauges& gauges() const { return gauges_; }
   /// Whether a write would succeed, as far as this replica knows: there is a leader, and it can
   /// answer.
   bool serves() const { return !refuses() && learner_ && frontend_.has_leader(now_); }
@@ -182,6 +189,7 @@ class PaxosReplica : public Replica, public Roles, public Members {
   Recovering recovering_;                       // roles; before start() all of them
   Slot applied_;                                // as the learner last reported
   bool diverged_ = false;
+  Gauges gauges_;
 
   // The running snapshot. Its learner stays until the end, even if the role crashes.
   std::shared_ptr<Learner> snapshot_source_;

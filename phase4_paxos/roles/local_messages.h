@@ -35,6 +35,8 @@ struct Progress {
   bool diverged = false;           // this replica must stop serving
   std::uint64_t members = 0;  // the number of the last configuration; Deciders were sent before
   FeatureLevel feature_level = first_feature_level;  // the highest that the learner has met
+  std::uint64_t store_bytes = 0;                     // for metrics
+  std::uint64_t store_items = 0;
 
   static void fields(auto& self, auto& visit) {
     visit("applied", self.applied.value);
@@ -45,6 +47,8 @@ struct Progress {
     visit("diverged", self.diverged);
     visit("members", self.members);
     visit("feature_level", self.feature_level);
+    visit("store_bytes", self.store_bytes);
+    visit("store_items", self.store_items);
   }
 };
 

@@ -1,11 +1,14 @@
 #include "phase4_paxos/server/program.h"
 
+#include <algorithm>
 #include <chrono>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "phase4_paxos/replica/paxos_replica.h"
 #include "phase4_paxos/roles/role_threads.h"
+#include "replica_server/health/progress_gauges.h"
 
 namespace {
 
@@ -13,6 +16,27 @@ using namespace kv;
 
 const paxos::PaxosReplica& as_paxos(const Replica& replica) {
   return static_cast<const paxos::PaxosReplica&>(replica);
+}
+
+std::vector<host::ReplicaGauge> paxos_gauges() {
+  return {{"paxos_leads", "1 if a majority has promised this replica's ballot",
+           [](const Replica& replica) { return as_paxos(replica).plays("leader"); }},
+          {"paxos_round", "the round of the greatest leader's ballot that was heard here",
+           [](const Replica& replica) { return static_cast<double>(as_paxos(replica).round()); },
+           /*always_fresh=*/true},
+          {"paxos_slot_applied", "the last slot that this replica has applied",
+           [](const Replica& replica) {
+             return static_cast<double>(as_paxos(replica).applied().value);
+           }}};
+}
+
+rpc::ReplicaProgress progress_of(const Replica& replica) {
+  const paxos::PaxosReplica::Gauges& gauges = as_paxos(replica).gauges();
+  const std::uint64_t applied = as_paxos(replica).applied().value;
+  return {.applied_entries = applied,
+          .lag_entries = std::max(gauges.chosen.value, applied) - applied,
+          .store_bytes = gauges.store_bytes,
+          .store_items = gauges.store_items};
 }
 
 /// Some round trips and syncs within a machine or a rack. Too short to matter where round trips are
@@ -93,29 +117,19 @@ std::unique_ptr<Replica> make(const rpc::ReplicaSettings& given, const Settings&
 
 rpc::ReplicaProgram quintet::paxos_program() {
   const auto settings = std::make_shared<Settings>();
-  return {
-      .name = "phase4_server",
-      .purpose = "A replica of a key-value store, by Multi-Paxos.",
-      .phase = host::Phase::paxos,
-      .add_flags = [=](host::Flags& flags) { add_flags(flags, *settings); },
-      .make = [=](const rpc::ReplicaSettings& given) { return make(given, *settings); },
-      .roles = {"proposer", "acceptor", "learner"},
-      .gauges = {{"paxos_leads", "1 if a majority has promised this replica's ballot",
-                  [](const Replica& replica) { return as_paxos(replica).plays("leader"); }},
-                 {"paxos_round", "the round of the greatest leader's ballot that was heard here",
-                  [](const Replica& replica) {
-                    return static_cast<double>(as_paxos(replica).round());
-                  },
-                  /*always_fresh=*/true},
-                 {"paxos_slot_applied", "the last slot that this replica has applied",
-                  [](const Replica& replica) {
-                    return static_cast<double>(as_paxos(replica).applied().value);
-                  }}},
-      .serving = [](const Replica& replica) { return as_paxos(replica).serves(); },
-      .members_change = true,
-      .choices = [=] { return "--acceptor " + settings->memory; },
-      .manners = [=] { return "--leader " + settings->leader; },
-      .advised = [=] { return "--reads " + settings->reads; },
-      .quorum = rpc::Quorum::majority,
-      .election_max = [=] { return settings->paxos.election_max; }};
+  return {.name = "phase4_server",
+          .purpose = "A replica of a key-value store, by Multi-Paxos.",
+          .phase = host::Phase::paxos,
+          .add_flags = [=](host::Flags& flags) { add_flags(flags, *settings); },
+          .make = [=](const rpc::ReplicaSettings& given) { return make(given, *settings); },
+          .roles = {"proposer", "acceptor", "learner"},
+          .gauges = rpc::with_progress(progress_of, paxos_gauges()),
+          .serving = [](const Replica& replica) { return as_paxos(replica).serves(); },
+          .members_change = true,
+          .choices = [=] { return "--acceptor " + settings->memory; },
+          .manners = [=] { return "--leader " + settings->leader; },
+          .advised = [=] { return "--reads " + settings->reads; },
+          .quorum = rpc::Quorum::majority,
+          .election_max = [=] { return settings->paxos.election_max; },
+          .reads_are_recorded = [=] { return settings->leader == "none"; }};
 }

@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "phase5_raft/replica/raft_replica.h"
+#include "replica_server/health/progress_gauges.h"
 
 namespace kv::raft {
 namespace {
@@ -73,6 +74,18 @@ std::vector<host::ReplicaGauge> gauges() {
   };
 }
 
+rpc::ReplicaProgress progress_of(const Replica& replica) {
+  const RaftNode* raft_node = raft_node_of(replica);
+  if (raft_node == nullptr) {
+    return {};
+  }
+  const std::uint64_t applied = raft_node->applied().value;
+  return {.applied_entries = applied,
+          .lag_entries = std::max(raft_node->raft().commit_heard().value, applied) - applied,
+          .store_bytes = raft_node->machine().memory_bytes(),
+          .store_items = raft_node->machine().size()};
+}
+
 /// A write would succeed: there is a leader, and this replica's state equals the leader's.
 bool serving(const Replica& replica) {
   const RaftNode* raft_node = raft_node_of(replica);
@@ -92,7 +105,7 @@ kv::rpc::ReplicaProgram quintet::raft_program() {
           .add_flags = [=](kv::host::Flags& flags) { raft::add_flags(flags, *options); },
           .make = [=](const kv::rpc::ReplicaSettings& each) { return raft::make(each, *options); },
           .roles = {"raft"},
-          .gauges = raft::gauges(),
+          .gauges = kv::rpc::with_progress(raft::progress_of, raft::gauges()),
           .serving = raft::serving,
           .members_change = true,
           .quorum = kv::rpc::Quorum::majority,

@@ -19,6 +19,12 @@ enum class LinkFault : std::uint8_t {
   refused,      // the peer refuses this replica
 };
 
+/// What keeps a peer from writing although it answers.
+enum class PeerTrouble : std::uint8_t { none, disk_full, disk_hangs, misses_members };
+constexpr PeerTrouble last_of(PeerTrouble) {
+  return PeerTrouble::misses_members;
+}
+
 /// The connection to one peer.
 struct PeerContact {
   NodeId node;
@@ -27,16 +33,19 @@ struct PeerContact {
   Instant heard{};                  // its last sign of life; at first, when the calls began
   Instant connected_since = never;  // never: it is not connected now
   LinkFault fault = LinkFault::unreachable;
-  std::string why;   // the last failure; may be empty
-  Instant polled{};  // its last poll, while messages go back over its own connection
+  std::string why;     // the last failure; may be empty
+  Instant polled{};    // its last poll, while messages go back over its own connection
+  Instant answered{};  // as `heard`, but only on this connection: that needs both directions
 };
 
-/// The last hello from one node.
+/// The last hello from one node, and what its last poll said.
 struct PeerCall {
   Instant at{};
   std::string refusal;      // empty: it was accepted
   Instant refused_since{};  // with this refusal
   std::string difference;   // in flags that should be the same; empty: none
+  PeerTrouble trouble = PeerTrouble::none;
+  Instant trouble_at{};  // when it was last reported
 };
 
 struct PeerContacts {

@@ -196,7 +196,8 @@ PeerPoll PeerIntake::poll_for(NodeId node, const host::Endpoint& place) const {
   return {.introduction = table_.own(),
           .invites = table_.invites(node, host::to_text(place)),
           .from = options_.self,
-          .clock = options_.own_clock()};
+          .clock = options_.own_clock(),
+          .trouble = options_.own_trouble()};
 }
 
 PeerTable::Verdict PeerIntake::on_welcome(NodeId node, const host::Endpoint& place,
@@ -372,6 +373,10 @@ void PeerIntake::on_poll(const CallContext& context, ByteView body, Dispatcher::
     after_change();
     returns = table_.is_return_path(connection);
     is_heard = table_.hears(connection, poll->from);
+    if (const auto last = calls_.find(poll->from); is_heard && last != calls_.end()) {
+      last->second.call.trouble = poll->trouble;
+      last->second.call.trouble_at = host::run_now();
+    }
     own = table_.own();
   }
   if (refusal != nullptr) {

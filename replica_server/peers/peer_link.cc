@@ -67,6 +67,7 @@ PeerLink::PeerLink(asio::io_context& loop, const PeerOptions& options, PeerPlace
 PeerContact PeerLink::contact() const {
   const MutexLock lock{mutex_};
   PeerContact contact = contact_;
+  contact.answered = contact.heard;
   if (ready_ || greeting_since_ <= host::run_now() - welcome_usual_max) {
     contact.fault = LinkFault::silent;
   }

@@ -15,6 +15,7 @@
 #include "common/kv/members/disk_identity.h"
 #include "common/kv/replica.h"
 #include "phase2_rpc/method.h"
+#include "replica_server/peers/peer_contact.h"
 #include "replica_server/peers/peer_versions.h"
 
 namespace kv::rpc {
@@ -82,18 +83,20 @@ inline constexpr const char* lacks_secret =
     " does not know this cluster's secret: give all replicas the same --cluster-secret";
 
 /// Disks and member lists change while a connection lasts, so each poll introduces both sides
-/// again. It also reports their clocks.
+/// again. It also reports their clocks, and the caller's trouble.
 struct PeerPoll {
   Introduction introduction;
   bool invites = false;  // the caller is adding the called node to its cluster
   NodeId from{};
   ClockReport clock{};
+  PeerTrouble trouble = PeerTrouble::none;
 
   static void fields(auto& self, auto& visit) {
     visit("introduction", self.introduction);
     visit("invites", self.invites);
     visit("from", self.from.value);
     visit("clock", self.clock);
+    visit("trouble", self.trouble);
   }
 };
 

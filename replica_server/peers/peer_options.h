@@ -15,6 +15,7 @@
 #include "common/kv/members/cluster_clock.h"
 #include "common/kv/members/disk_identity.h"
 #include "phase2_rpc/transport/keep_alive.h"
+#include "replica_server/peers/peer_contact.h"
 
 namespace boost::asio::ssl {
 class context;
@@ -83,6 +84,8 @@ struct PeerOptions {
   std::function<std::string()> reloaded_secret = {};
 
   std::string current_secret() const { return reloaded_secret ? reloaded_secret() : secret; }
+  /// For HealthWatch. Called from several threads.
+  std::function<PeerTrouble()> own_trouble = [] { return PeerTrouble::none; };
 };
 
 /// Writes a line to the log.

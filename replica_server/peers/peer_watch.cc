@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "common/host/clock.h"
-#include "common/host/process/thread_name.h"
 
 namespace kv::rpc {
 
@@ -12,35 +11,19 @@ void PeerWatch::start(const host::ReplicaHost& host, std::vector<Advice> first) 
   const Instant now = host::run_now();
   looked_at_ = now;
   judges_from_ = now + setup_.silence_max;
-  thread_ = std::thread{[this, &host, first = std::move(first)]() mutable {
-    host::name_this_thread("watch");
-    while (rest()) {
-      for (const Advice& advice : std::exchange(first, {})) {
-        tell_(advice);
-      }
-      guard_.persist();
-      look(host);
+  ticker_.start("watch", look_interval, [this, &host, first = std::move(first)]() mutable {
+    for (const Advice& advice : std::exchange(first, {})) {
+      tell_(advice);
     }
     guard_.persist();
-  }};
+    look(host);
+  });
 }
 
 void PeerWatch::stop() {
-  {
-    const MutexLock lock{mutex_};
-    stopping_ = true;
+  if (ticker_.stop()) {
+    guard_.persist();
   }
-  woken_.notify_one();
-  if (thread_.joinable()) {
-    thread_.join();
-  }
-}
-
-/// False when the watch stops.
-bool PeerWatch::rest() {
-  MutexLock lock{mutex_};
-  return !woken_.wait_for(lock, look_interval,
-                          [this]() QUINTET_REQUIRES(mutex_) { return stopping_; });
 }
 
 bool PeerWatch::may_judge(Instant now) const {

@@ -3,16 +3,15 @@
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
 #include <functional>
 #include <set>
 #include <string>
-#include <thread>
 #include <vector>
 
-#include "common/core/mutex.h"
 #include "common/host/replica_host.h"
 #include "replica_server/diagnosis.h"
+#include "replica_server/health/health_history.h"
+#include "replica_server/health/ticker.h"
 #include "replica_server/peers/peer_transport.h"
 #include "replica_server/second_cluster.h"
 
@@ -27,7 +26,7 @@ class PeerWatch {
   static constexpr Duration look_interval = std::chrono::milliseconds{100};
   /// A longer gap between two looks means that this process was paused. Its peers only seem silent
   /// then, so they get `resume_grace` to answer.
-  static constexpr Duration pause_least = std::chrono::milliseconds{600};
+  static constexpr Duration pause_least = HealthHistory::pause_least;
   static constexpr Duration resume_grace = std::chrono::milliseconds{300};
   /// Of troubles that were told and have not ended. Beyond it they are told again.
   static constexpr std::size_t told_max = 1024;
@@ -48,9 +47,9 @@ class PeerWatch {
   host::Outage outage(const MemberList& members) const;
   /// How long after the replica's start outage() can tell, with some reserve.
   Duration judges_after() const { return setup_.silence_max + pause_least; }
+  const ReplicaSetup& setup() const { return setup_; }
 
  private:
-  bool rest();
   void look(const host::ReplicaHost& host);
   void tell_if_new(const Advice& advice);
   bool may_judge(Instant now) const;
@@ -62,10 +61,7 @@ class PeerWatch {
   std::atomic<Instant> looked_at_{Instant{}};
   std::atomic<Instant> judges_from_{never};
   std::set<std::pair<std::string, std::string>> told_;  // subjects and kinds; the thread's own
-  Mutex mutex_;
-  std::condition_variable woken_;
-  bool stopping_ QUINTET_GUARDED_BY(mutex_) = false;
-  std::thread thread_;
+  Ticker ticker_;
 };
 
 }  // namespace kv::rpc

@@ -19,13 +19,13 @@ TESTS_AT_ONCE = 3
 class Replica:
     """One process. `ports` has those of its ready line, and is empty if it did not start."""
 
-    def __init__(self, phase, flags, folder):
+    def __init__(self, phase, flags, folder, environment=None):
         words = [f"{BIN}/phase{phase}_server"]
         for name, value in flags.items():
             flag = "--" + name.replace("_", "-")
             words += [] if value is None else [flag] if value is True else [flag, str(value)]
         self.process = subprocess.Popen(words, cwd=folder, stdin=subprocess.DEVNULL, bufsize=0,
-                                        stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+                                        stdout=subprocess.PIPE, stderr=subprocess.PIPE, env=environment)
         self.terminal = ""
         self.ready = self.process.stdout.readline().decode()
         self.ports = {name: int(port) for name, port in re.findall(r"(\w+)=\S+:(\d+)", self.ready)}
@@ -66,6 +66,7 @@ class Cluster:
     def __init__(self, folder, phase, size):
         self.folder = folder
         self.phase = phase
+        self.environment = None  # of the replicas that start from now on; None: the test's own
         self.held = []
         self.started = []
         self.replicas = {}
@@ -88,7 +89,7 @@ class Cluster:
             self.replicas[number].kill()
         flags = {"node": number, "peers": self.peers(), "rpc": self.rpc.get(number), "tcp": 0,
                  "udp": 0, "data": f"data{number}", "log": f"{number}.log", "sync": "never"}
-        replica = Replica(phase or self.phase, {**flags, **changed}, self.folder)
+        replica = Replica(phase or self.phase, {**flags, **changed}, self.folder, self.environment)
         self.started.append(replica)
         self.replicas[number] = replica
         return replica

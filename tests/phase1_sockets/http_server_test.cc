@@ -127,6 +127,7 @@ BOOST_AUTO_TEST_CASE(healthz_is_200_only_while_a_write_could_succeed) {
   BOOST_TEST(begins(world.get("/healthz"), "200"));
   world.healthy = false;
   BOOST_TEST(begins(world.get("/healthz"), "503"));
+  BOOST_TEST(begins(world.get("/livez"), "200"));
 }
 
 BOOST_AUTO_TEST_CASE(any_other_page_is_404_and_any_other_method_405) {

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "common/host/clock.h"
+
 namespace kv::host {
 
 Result<std::unique_ptr<Journal>> Journal::open(Disk& disk, Options options) {
@@ -20,6 +22,7 @@ Result<std::unique_ptr<Journal>> Journal::open(Disk& disk, Options options) {
   std::unique_ptr<Journal> opened{new Journal{std::move(*files), options, std::move(threads)}};
   Journal& journal = *opened;
   journal.threads_->start(storage::DiskJob::records, "journal", [&journal] {
+    journal.batch_began_ = run_now();
     const storage::DiskStep step = journal.write();
     return step == storage::DiskStep::done ? journal.sync() : step;
   });
@@ -37,6 +40,10 @@ Journal::Journal(storage::JournalFiles files, const Options& options,
     : storage::Journal(std::move(files), {options.segment_bytes, options.queue_bytes_max},
                        *threads),
       threads_(std::move(threads)) {}
+
+void Journal::on_synced() {
+  sync_times_.add(run_now() - batch_began_);
+}
 
 void Journal::close() {
   for (const auto job : {storage::DiskJob::records, storage::DiskJob::segments}) {

@@ -13,6 +13,7 @@
 #include "common/core/time.h"
 #include "common/host/disk/disk.h"
 #include "common/host/disk/disk_threads.h"
+#include "common/host/disk/sync_times.h"
 #include "common/storage/journal.h"
 #include "common/storage/journal_directory.h"
 
@@ -67,11 +68,18 @@ class Journal final : public storage::Journal {
   /// orderly stop.
   void close();
 
+  /// From any thread.
+  const SyncTimes& sync_times() const { return sync_times_; }
+
  private:
   Journal(storage::JournalFiles files, const Options& options,
           std::unique_ptr<DiskThreads> threads);
 
+  void on_synced() override;
+
   std::unique_ptr<DiskThreads> threads_;
+  Instant batch_began_{};  // only for the writer's thread
+  SyncTimes sync_times_;
 };
 
 }  // namespace kv::host

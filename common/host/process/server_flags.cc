@@ -5,6 +5,7 @@
 #include <thread>
 
 #include "common/core/check.h"
+#include "common/host/sockets/announced_address.h"
 
 namespace kv::host {
 namespace {
@@ -94,6 +95,20 @@ void add_access_flags(Flags& flags, const std::shared_ptr<GivenAccessFlags>& giv
       "optional: with --password-file, clients need no certificate");
 }
 
+void add_announce_flag(Flags& flags, ServerFlags& target) {
+  flags.add_value(
+      "--announce", "HOST[:PORT]", "the address that the client has reached",
+      [&target](std::string_view text) {
+        const Result<Endpoint> address = read_announced_address(text);
+        target.announce = address ? *address : endpoint_off;
+        return address ? std::string{} : address.error().message;
+      },
+      "where Sentinel's discovery sends the clients of --resp");
+  flags.finally([&target]() -> std::string {
+    return !target.announce.off && target.resp.off ? "--announce: needs --resp" : "";
+  });
+}
+
 void add_replica_flags(Flags& flags, Phase phase, const std::vector<std::string>& roles,
                        ServerFlags& target) {
   flags.add("--node", target.node.value, {.least = 1}, "this replica's number");
@@ -167,6 +182,7 @@ void add_server_flags(Flags& flags, Phase phase, ServerFlags& target,
     target.rpc = endpoint_off;
   }
   flags.add("--resp", target.resp, "Redis's protocol over TCP; 0 takes a free port");
+  add_announce_flag(flags, target);
   flags.add("--memcache", target.memcache, "memcached's text protocol; 0 takes a free port");
   add_access_flags(flags, given, target);
   flags.finally([&target, phase]() -> std::string {
@@ -178,7 +194,7 @@ void add_server_flags(Flags& flags, Phase phase, ServerFlags& target,
   });
   flags.add("--memory-max", target.memory_max,
             "of the store: beyond it writes are refused, and deletes go on; 0: no limit");
-  flags.add("--http", target.http, "/metrics, /status and /healthz");
+  flags.add("--http", target.http, "/metrics, /status, /healthz and /livez");
   if (phase <= Phase::rpc) {
     flags.add("--threads", target.threads, {.least = 1, .most = threads_max},
               phase == Phase::sockets ? "event loops"

@@ -46,6 +46,8 @@ struct ServerFlags {
 
   /// `password_file` is from --password-file, not from --requirepass-file.
   bool password_guards_all = false;
+
+  Endpoint announce = endpoint_off;  // port 0: the one that the client has reached
 };
 
 /// Declares the flags of `phase`. After parse(), `log` and `data` are set, and --peers includes

@@ -104,7 +104,7 @@ struct CommandInfo {
 /// Finds commands by their names, in any letter case.
 class CommandTable {
  public:
-  static constexpr std::size_t name_bytes_max = 24;
+  static constexpr std::size_t name_bytes_max = 32;
 
   explicit CommandTable(const std::vector<std::vector<CommandInfo>>& topics);
   CommandTable(const CommandTable&) = delete;

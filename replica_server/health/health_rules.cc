@@ -1,0 +1,153 @@
+#include "replica_server/health/health_rules.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace kv::rpc {
+namespace {
+
+using Offer = ServerHealth::Offer;
+
+std::int64_t milliseconds_in(Duration time) {
+  return std::chrono::duration_cast<std::chrono::milliseconds>(time).count();
+}
+
+/// Judges one set of signs.
+class HealthJudge {
+ public:
+  HealthJudge(const ReplicaSetup& setup, const HealthSigns& signs) : setup_(setup), signs_(signs) {}
+
+  ServerHealth health() const {
+    ServerHealth health{.why = why_blocked(), .other_voters = other_voters()};
+    health.is_out = is_no_member() || (is_in_outage() && signs_.outage.refuses) ||
+                    silence() >= 2 * recent_max(setup_);
+    health.offer = health.is_out || !has_round_trip() ? Offer::nothing : offer(health.why.empty());
+    health.dismisses_clients =
+        health.is_out || (!signs_.why_no_space.empty() && setup_.quorum == Quorum::majority &&
+                          health.other_voters > 0);
+    if (health.why.empty()) {
+      health.why = why_unconfirmed();
+    }
+    return health;
+  }
+
+  bool disk_hangs() const { return signs_.history.disk_stall >= recent_max(setup_); }
+
+ private:
+  /// The time without a round trip. Without probes it is unknown, and counts as 0.
+  Duration silence() const {
+    const HealthHistory::Summary& history = signs_.history;
+    return setup_.probes ? signs_.now - history.round_trip_at.value_or(history.awake_since)
+                         : Duration{};
+  }
+
+  bool has_round_trip() const {
+    return !setup_.probes || (signs_.history.round_trip_at && silence() < recent_max(setup_));
+  }
+
+  /// A follower that reaches only its leader misses a majority, and still serves.
+  bool is_in_outage() const {
+    const bool serves_anyway = setup_.quorum == Quorum::majority && setup_.probes &&
+                               signs_.serving && silence() < setup_.silence_max;
+    return !signs_.outage.why.empty() && !serves_anyway;
+  }
+
+  bool is_no_member() const {
+    return signs_.members.introduction.standing == DiskStanding::waiting;
+  }
+
+  std::size_t other_voters() const {
+    return static_cast<std::size_t>(
+        std::ranges::count_if(signs_.members.members, [this](const Member& member) {
+          return member.node != setup_.self && member.standing >= MemberStanding::voter;
+        }));
+  }
+
+  /// A cause that is known, and that no election ends.
+  std::string why_blocked() const {
+    if (is_in_outage()) {
+      return signs_.outage.why;
+    }
+    if (is_no_member()) {
+      return "this replica is no member: its disk is refused, or it was removed or is not added "
+             "yet";
+    }
+    if (!signs_.why_no_space.empty()) {
+      return signs_.why_no_space;
+    }
+    if (disk_hangs()) {
+      return fmt::format("the disk hangs: a sync has not ended for {} ms",
+                         milliseconds_in(signs_.history.disk_stall));
+    }
+    return why_peers_cannot_write(
+        setup_, signs_.members, signs_.contacts,
+        {.now = signs_.now, .awake_since = signs_.history.awake_since, .serving = signs_.serving});
+  }
+
+  std::string why_unconfirmed() const {
+    if (signs_.serving && has_round_trip()) {
+      return {};
+    }
+    std::string why;
+    if (!signs_.serving) {
+      why = setup_.quorum == Quorum::majority ? "no leader is known"
+                                              : "a replica is not ready, or a role is down";
+    } else if (signs_.lag_entries > 0) {
+      why = fmt::format("this replica is behind by {} entries", signs_.lag_entries);
+    } else if (signs_.history.round_trip_at) {
+      why = fmt::format("no round trip to a majority for {} ms", milliseconds_in(silence()));
+    } else {
+      why = "no round trip to a majority since this process started or resumed";
+    }
+    const std::string& failure = signs_.history.probe_failure;
+    return failure.empty() ? why : why + "; a read failed: " + failure;
+  }
+
+  /// After a recent round trip.
+  Offer offer(bool is_unblocked) const {
+    const bool elects = setup_.quorum == Quorum::majority && silence() < setup_.silence_max;
+    if (is_unblocked && (signs_.serving || elects)) {
+      return Offer::writes;
+    }
+    const bool reads = setup_.quorum == Quorum::all || !signs_.why_no_space.empty();
+    return reads && !disk_hangs() ? Offer::reads : Offer::nothing;
+  }
+
+  const ReplicaSetup& setup_;
+  const HealthSigns& signs_;
+};
+
+}  // namespace
+
+ServerHealth health_of(const ReplicaSetup& setup, const HealthSigns& signs) {
+  if (signs.stopping) {
+    return {.why = "the server is stopping", .offer = Offer::nothing};
+  }
+  return HealthJudge{setup, signs}.health();
+}
+
+PeerTrouble trouble_of(const ReplicaSetup& setup, const HealthSigns& signs) {
+  if (HealthJudge{setup, signs}.disk_hangs()) {
+    return PeerTrouble::disk_hangs;
+  }
+  if (!signs.why_no_space.empty()) {
+    return PeerTrouble::disk_full;
+  }
+  return signs.outage.why.empty() ? PeerTrouble::none : PeerTrouble::misses_members;
+}
+
+Dismissals::Whom Dismissals::due(Instant now, const ServerHealth& health) {
+  if (!health.dismisses_clients) {
+    has_served_ = has_served_ || health.offer != Offer::nothing;
+    return Whom::nobody;
+  }
+  if (!has_served_ && now < next_at_) {
+    return Whom::nobody;
+  }
+  next_at_ = now + interval;
+  return std::exchange(has_served_, false) ? Whom::all : Whom::earlier;
+}
+
+}  // namespace kv::rpc

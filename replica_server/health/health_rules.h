@@ -1,0 +1,60 @@
+// Decides whether a replica is healthy, what it offers to clients, and when it closes their
+// connections. It is told everything, including the time.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "common/core/time.h"
+#include "common/host_core/host_driver.h"
+#include "common/kv/members/members.h"
+#include "common/kv/server_health.h"
+#include "replica_server/diagnosis.h"
+#include "replica_server/health/health_history.h"
+#include "replica_server/peers/peer_contact.h"
+
+namespace kv::rpc {
+
+/// All that is known about a replica at one moment.
+struct HealthSigns {
+  Instant now{};
+  bool stopping = false;
+  bool serving = false;      // as ReplicaHost::healthy()
+  std::string why_no_space;  // empty: the disk has space
+  host::Outage outage;
+  MemberList members;
+  PeerContacts contacts;
+  HealthHistory::Summary history;
+  std::uint64_t lag_entries = 0;
+};
+
+/// A round trip is recent for so long, and a disk hangs after so long without progress. A replica
+/// is out after twice that time without a round trip.
+constexpr Duration recent_max(const ReplicaSetup& setup) {
+  return setup.silence_max * 3 / 2;
+}
+
+/// It does not know whether the store is full: the front door adds that.
+ServerHealth health_of(const ReplicaSetup& setup, const HealthSigns& signs);
+/// What this replica tells its peers.
+PeerTrouble trouble_of(const ReplicaSetup& setup, const HealthSigns& signs);
+
+/// Whose connections a replica closes. At first it closes all. Clients that come later get time to
+/// read the reason.
+class Dismissals {
+ public:
+  static constexpr Duration interval = std::chrono::seconds{5};
+  enum class Whom : std::uint8_t {
+    nobody,
+    all,
+    earlier,  // those that were connected at the last dismissal
+  };
+
+  Whom due(Instant now, const ServerHealth& health);
+
+ private:
+  bool has_served_ = false;  // since the last dismissal
+  Instant next_at_{};
+};
+
+}  // namespace kv::rpc

@@ -1,0 +1,89 @@
+#include "replica_server/health/health_watch.h"
+
+#include <algorithm>
+
+#include "common/host/clock.h"
+#include "common/wire/logfmt.h"
+
+namespace kv::rpc {
+namespace {
+
+/// A ping is answered without a round trip. It counts from its arrival, so the result is never too
+/// high.
+std::uint64_t served_by(const host::ReplicaCounts& counts) {
+  std::uint64_t answers = 0;
+  for (const Status status : {Status::ok, Status::not_found, Status::conflict}) {
+    answers += counts.answers.at(static_cast<std::size_t>(status)).read();
+  }
+  return answers - std::min(answers, counts.pings.read());
+}
+
+}  // namespace
+
+void HealthWatch::start(sockets::FrontDoor& door) {
+  probe();
+  ticker_.start("health", look_interval, [this, &door] {
+    probe();
+    publish(door);
+  });
+}
+
+void HealthWatch::stop() {
+  stopping_ = true;
+  ticker_.stop();
+}
+
+void HealthWatch::probe() {
+  const host::ReplicaHost::DiskState disk = sources_.host.disk_state();
+  const Instant now = host::run_now();
+  {
+    const MutexLock lock{mutex_};
+    history_.look(now, {.served = served_by(sources_.host.counts()),
+                        .durable_records = disk.durable_records,
+                        .records_wait = disk.records_wait});
+    if (!setup().probes || !history_.begin_probe(now)) {
+      return;
+    }
+  }
+  sources_.host.probe([this, now](const Reply& reply) {
+    const MutexLock lock{mutex_};
+    history_.on_probe(host::run_now(), now, reply);
+  });
+}
+
+HealthSigns HealthWatch::signs() const {
+  HealthSigns signs;
+  signs.stopping = stopping_;
+  signs.serving = sources_.host.healthy();
+  signs.why_no_space = sources_.host.disk_state().why_no_space;
+  signs.members = sources_.host.members();
+  signs.outage = sources_.peers.outage(signs.members);
+  signs.contacts = sources_.transport.contacts();
+  if (sources_.lag_gauge) {
+    signs.lag_entries = static_cast<std::uint64_t>(sources_.host.gauge(*sources_.lag_gauge));
+  }
+  const MutexLock lock{mutex_};
+  signs.now = host::run_now();
+  signs.history = history_.summary(signs.now);
+  return signs;
+}
+
+void HealthWatch::publish(sockets::FrontDoor& door) {
+  const HealthSigns seen = signs();
+  const ServerHealth health = health_of(setup(), seen);
+  sources_.trouble = trouble_of(setup(), seen);
+  door.set_out(health.is_out);
+  switch (dismissals_.due(seen.now, health)) {
+    case Dismissals::Whom::nobody:
+      return;
+    case Dismissals::Whom::earlier:
+      return door.dismiss_earlier_clients();
+    case Dismissals::Whom::all:
+      sources_.notice(
+          Level::warn,
+          wire::LogFields{}.add("event", "clients_dismissed").add("why", health.why).text());
+      return door.dismiss_clients();
+  }
+}
+
+}  // namespace kv::rpc

@@ -1,0 +1,61 @@
+// Probes a replica on a thread of its own, and gives its health to the front door and its peers.
+// health_rules.h has the rules.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <optional>
+#include <utility>
+
+#include "common/core/mutex.h"
+#include "common/host/replica_host.h"
+#include "common/kv/server_health.h"
+#include "phase1_sockets/front_door.h"
+#include "replica_server/health/health_history.h"
+#include "replica_server/health/health_rules.h"
+#include "replica_server/health/ticker.h"
+#include "replica_server/peers/peer_transport.h"
+#include "replica_server/peers/peer_watch.h"
+
+namespace kv::rpc {
+
+/// Call start() and stop() from one thread. Destroy it after the host has stopped.
+class HealthWatch {
+ public:
+  static constexpr Duration look_interval = std::chrono::milliseconds{100};
+
+  /// All must exist until the last call.
+  struct Sources {
+    host::ReplicaHost& host;
+    const RpcPeerTransport& transport;
+    const PeerWatch& peers;
+    std::optional<std::size_t> lag_gauge;  // its number among the host's gauges
+    std::atomic<PeerTrouble>& trouble;     // is kept current, for the polls
+    PeerNotice notice;
+  };
+
+  explicit HealthWatch(Sources sources) : sources_(std::move(sources)) {}
+
+  /// `door` must exist until stop().
+  void start(sockets::FrontDoor& door);
+  /// From now on the replica is unhealthy.
+  void stop();
+
+  /// From any thread. It waits for neither disk nor network.
+  ServerHealth health() const { return health_of(setup(), signs()); }
+
+ private:
+  const ReplicaSetup& setup() const { return sources_.peers.setup(); }
+  HealthSigns signs() const;
+  void probe();
+  void publish(sockets::FrontDoor& door);
+
+  const Sources sources_;
+  std::atomic<bool> stopping_{false};
+  mutable Mutex mutex_;
+  HealthHistory history_ QUINTET_GUARDED_BY(mutex_);
+  Dismissals dismissals_;  // the thread's own
+  Ticker ticker_;
+};
+
+}  // namespace kv::rpc

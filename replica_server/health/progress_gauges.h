@@ -1,0 +1,36 @@
+// The gauges that show in the same terms how far a replica of any protocol has come.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "common/host/replica_host.h"
+#include "common/kv/replica.h"
+
+namespace kv::rpc {
+
+struct ReplicaProgress {
+  std::uint64_t applied_entries = 0;
+  std::uint64_t lag_entries = 0;  // known to be decided, and not applied here
+  std::uint64_t store_bytes = 0;
+  std::uint64_t store_items = 0;
+};
+
+/// A protocol's own gauges, and one for each field of ReplicaProgress.
+inline std::vector<host::ReplicaGauge> with_progress(ReplicaProgress (*read)(const Replica&),
+                                                     std::vector<host::ReplicaGauge> gauges) {
+  const auto add = [&](const char* name, const char* help, std::uint64_t ReplicaProgress::*field) {
+    gauges.push_back({name, help, [read, field](const Replica& replica) {
+                        return static_cast<double>(read(replica).*field);
+                      }});
+  };
+  add("applied_entries", "Entries, slots or transactions applied since the cluster began",
+      &ReplicaProgress::applied_entries);
+  add("lag_entries", "Those that are known to be decided, and not applied here",
+      &ReplicaProgress::lag_entries);
+  add("store_bytes", "Memory of the store", &ReplicaProgress::store_bytes);
+  add("store_items", "Keys in the store", &ReplicaProgress::store_items);
+  return gauges;
+}
+
+}  // namespace kv::rpc

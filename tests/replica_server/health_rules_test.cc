@@ -1,0 +1,179 @@
+#include "replica_server/health/health_rules.h"
+
+#include <boost/test/unit_test.hpp>
+
+namespace kv::rpc {
+BOOST_AUTO_TEST_SUITE(replica_server_health)
+
+namespace {
+
+using namespace std::chrono_literals;
+using Offer = ServerHealth::Offer;
+using Whom = Dismissals::Whom;
+
+/// Node 1 of three in virtual time. At first it is healthy.
+struct WatchedNode {
+  WatchedNode() {
+    signs.now = Instant{} + 1min;
+    signs.serving = true;
+    signs.members.introduction.standing = DiskStanding::member;
+    signs.members.members = {{.node = {1}}, {.node = {2}}, {.node = {3}}};
+    signs.contacts.links = {{.node = {2}, .connected_since = Instant{}},
+                            {.node = {3}, .connected_since = Instant{}}};
+    run(1s);
+  }
+
+  void run(Duration time) {
+    for (const Instant end = signs.now + time; signs.now < end;) {
+      signs.now += 100ms;
+      counts.served += clients_are_served ? 1 : 0;
+      history.look(signs.now, counts);
+      if (history.begin_probe(signs.now)) {
+        history.on_probe(signs.now, signs.now, probe_reply);
+      }
+      for (PeerContact& link : signs.contacts.links) {
+        link.heard = signs.now;
+        link.answered = link.node == deaf ? link.answered : signs.now;
+      }
+    }
+  }
+  ServerHealth health() {
+    signs.history = history.summary(signs.now);
+    return health_of(setup, signs);
+  }
+  void report(std::uint32_t node, PeerTrouble trouble) {
+    signs.contacts.calls[{node}] = {.trouble = trouble, .trouble_at = signs.now};
+  }
+
+  ReplicaSetup setup{.self = {1}, .quorum = Quorum::majority};
+  HealthSigns signs;
+  HealthHistory history;
+  HealthHistory::Counts counts;
+  Reply probe_reply{.status = Status::not_found};
+  bool clients_are_served = false;
+  NodeId deaf;  // it is heard, but does not hear node 1
+};
+
+const Reply probe_timeout{.status = Status::unavailable, .why = "too late"};
+
+}  // namespace
+
+BOOST_FIXTURE_TEST_CASE(a_known_leader_is_not_enough_without_round_trips, WatchedNode) {
+  BOOST_TEST(health().why == "");
+  BOOST_TEST(health().other_voters == 2U);
+  probe_reply = probe_timeout;
+  run(1200ms);
+  BOOST_TEST(health().why == "");
+  run(300ms);
+  BOOST_TEST(health().why.starts_with("no round trip to a majority for 1"));
+  BOOST_TEST((health().offer == Offer::nothing && !health().is_out));
+  run(1500ms);
+  BOOST_TEST((health().is_out && health().dismisses_clients));
+}
+
+BOOST_FIXTURE_TEST_CASE(during_a_short_election_clients_stay, WatchedNode) {
+  signs.serving = false;
+  probe_reply = probe_timeout;
+  run(700ms);
+  BOOST_TEST(health().why.starts_with("no leader"));
+  BOOST_TEST((health().offer == Offer::writes));
+  run(300ms);
+  BOOST_TEST((health().offer == Offer::nothing && !health().dismisses_clients));
+}
+
+BOOST_FIXTURE_TEST_CASE(under_load_answers_stand_in_for_probes_but_not_for_ever, WatchedNode) {
+  probe_reply = probe_timeout;
+  clients_are_served = true;
+  signs.lag_entries = 70'000;
+  run(5s);
+  BOOST_TEST(health().why == "");
+  run(2s);
+  BOOST_TEST(health().why == "this replica is behind by 70000 entries; a read failed: too late");
+}
+
+BOOST_FIXTURE_TEST_CASE(after_a_pause_only_a_new_probe_counts, WatchedNode) {
+  const Instant before = signs.now += 200ms;
+  BOOST_REQUIRE(history.begin_probe(before));
+  signs.now += 700ms;
+  BOOST_TEST(health().why != "");
+  history.look(signs.now, counts);
+  history.on_probe(signs.now, before, probe_reply);
+  history.look(signs.now, {.served = 10});
+  BOOST_TEST((health().why != "" && !health().is_out));
+  run(100ms);
+  BOOST_TEST(health().why == "");
+}
+
+BOOST_FIXTURE_TEST_CASE(unanswered_probes_are_limited, WatchedNode) {
+  std::size_t sent = 0;
+  while (history.begin_probe(signs.now += 1s)) {
+    ++sent;
+  }
+  BOOST_TEST(sent == HealthHistory::probes_open_max);
+}
+
+BOOST_FIXTURE_TEST_CASE(a_follower_that_reaches_only_its_leader_is_healthy, WatchedNode) {
+  signs.outage = {.why = "no majority", .refuses = true};
+  BOOST_TEST(health().why == "");
+  signs.serving = false;
+  BOOST_TEST((health().why == "no majority" && health().is_out));
+}
+
+BOOST_FIXTURE_TEST_CASE(a_disk_hangs_only_while_nothing_becomes_durable, WatchedNode) {
+  counts.records_wait = true;
+  for (int i = 0; i < 5; ++i) {
+    ++counts.durable_records;
+    run(1s);
+    BOOST_TEST(health().why == "");
+  }
+  run(1s);
+  BOOST_TEST(health().why.starts_with("the disk hangs"));
+  BOOST_TEST((trouble_of(setup, signs) == PeerTrouble::disk_hangs));
+}
+
+BOOST_FIXTURE_TEST_CASE(the_disks_of_peers_matter_when_no_majority_is_left, WatchedNode) {
+  report(2, PeerTrouble::disk_hangs);
+  BOOST_TEST(health().why == "");
+  signs.contacts.links[1] = {.node = {3}};
+  BOOST_TEST(health().why == "no majority can write: the disk of replica 2 is hung");
+  run(1s);
+  BOOST_TEST(health().why == "");  // the report is old
+}
+
+BOOST_FIXTURE_TEST_CASE(a_full_disk_sends_clients_away_only_if_others_can_write, WatchedNode) {
+  signs.why_no_space = "the disk is full";
+  signs.serving = false;
+  BOOST_TEST((health().offer == Offer::reads && health().dismisses_clients && !health().is_out));
+  setup.quorum = Quorum::all;
+  BOOST_TEST((health().why == "the disk is full" && !health().dismisses_clients));
+}
+
+BOOST_FIXTURE_TEST_CASE(two_phase_commit_needs_an_answer_of_every_member, WatchedNode) {
+  setup.quorum = Quorum::all;
+  BOOST_TEST(health().why == "");
+  deaf = {3};
+  run(1100ms);
+  BOOST_TEST(health().why == "two-phase commit needs all replicas: replica 3 does not answer");
+  BOOST_TEST((health().offer == Offer::reads && !health().dismisses_clients));
+}
+
+BOOST_FIXTURE_TEST_CASE(a_replica_that_stops_or_is_no_member_offers_nothing, WatchedNode) {
+  signs.members.introduction.standing = DiskStanding::waiting;
+  BOOST_TEST((health().why.starts_with("this replica is no member") && health().is_out));
+  signs.stopping = true;
+  BOOST_TEST((health().why == "the server is stopping" && health().offer == Offer::nothing));
+}
+
+BOOST_AUTO_TEST_CASE(all_clients_are_dismissed_once_and_later_ones_after_a_while) {
+  const ServerHealth out{.offer = Offer::nothing, .is_out = true, .dismisses_clients = true};
+  const Instant start = Instant{} + 1min;
+  Dismissals dismissals;
+  BOOST_TEST((dismissals.due(start, out) == Whom::earlier));  // it has never served
+  BOOST_TEST((dismissals.due(start + 1s, {}) == Whom::nobody));
+  BOOST_TEST((dismissals.due(start + 2s, out) == Whom::all));
+  BOOST_TEST((dismissals.due(start + 6s, out) == Whom::nobody));
+  BOOST_TEST((dismissals.due(start + 7s, out) == Whom::earlier));
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+}  // namespace kv::rpc
