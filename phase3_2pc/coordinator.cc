@@ -243,7 +243,7 @@ std::optional<Aborted> Coordinator::abort_if_late(Instant now, Entry& entry, Eff
   }
   Aborted aborted = decide_abort(now, entry, out);
   forget_finished();
-  aborted.cause = timed_out ? Aborted::Cause::vote_patience : Aborted::Cause::deadline;
+  aborted.cause = timed_out ? Aborted::Cause::vote_timeout : Aborted::Cause::deadline;
   aborted.peer = *late;
   return aborted;
 }

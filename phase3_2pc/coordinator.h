@@ -44,10 +44,10 @@ namespace kv::two_phase {
 /// A transaction that the coordinator has just aborted. Its keys are free again.
 struct Aborted {
   enum class Cause : std::uint8_t {
-    vote,           // `peer` gave `vote`
-    vote_patience,  // `peer` did not vote within the vote timeout
-    deadline,       // `peer` had not voted when the transaction's deadline passed
-    abandoned,      // see abort_undecided()
+    vote,          // `peer` gave `vote`
+    vote_timeout,  // `peer` did not vote within the vote timeout
+    deadline,      // `peer` had not voted when the transaction's deadline passed
+    abandoned,     // see abort_undecided()
   };
 
   Ticket ticket = 0;

@@ -188,7 +188,7 @@ void UpdateScheduler::on_abort(Instant now, const Aborted& aborted, Effects& out
   if (aborted.cause == Aborted::Cause::vote) {
     return on_no_vote(now, update, aborted, out);
   }
-  if (aborted.cause == Aborted::Cause::vote_patience) {
+  if (aborted.cause == Aborted::Cause::vote_timeout) {
     peer_health_.suspect(aborted.peer);
   }
   std::string why = "replica " + std::to_string(aborted.peer.value) + " did not answer in time";
