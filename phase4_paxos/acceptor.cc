@@ -26,7 +26,7 @@ void Acceptor::on_prepare(Instant now, NodeId from, const Prepare& prepare, Role
   }
   if (prepare.ballot > promised_) {
     // 2.4: one distinguished proposer, for progress. Not answering is always safe.
-    if (follows_another(now, prepare.ballot) || lease_.excludes(now, prepare.ballot) ||
+    if (follows_another(now, prepare.ballot) || lease_.excludes(now, prepare.ballot, release_) ||
         has_to_learn(prepare)) {
       return refuse(prepare.ballot, output);
     }
@@ -47,7 +47,8 @@ void Acceptor::on_prepare(Instant now, NodeId from, const Prepare& prepare, Role
 /// This acceptor hears a leader. A promise to another proposer would only depose a working leader.
 bool Acceptor::follows_another(Instant now, const Ballot& ballot) const {
   return options_.leadership == Leadership::one && leader_heard_ && leader_ >= promised_ &&
-         leader_.node != ballot.node && now - leader_at_ < options_.grant();
+         leader_.node != ballot.node && now - leader_at_ < options_.grant() &&
+         !release_.frees(leader_, ballot);
 }
 
 /// The proposer lacks chosen slots. It could propose nothing new, and may not know the current

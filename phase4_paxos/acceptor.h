@@ -20,6 +20,7 @@
 #include "common/wire/link_monitor.h"
 #include "phase4_paxos/ballot.h"
 #include "phase4_paxos/catch_up/acceptor_recovery.h"
+#include "phase4_paxos/leader/leadership_transfer.h"
 #include "phase4_paxos/leader/lease.h"
 #include "phase4_paxos/messages.h"
 #include "phase4_paxos/options.h"
@@ -127,6 +128,7 @@ class Acceptor final : public Role {
   Instant leader_at_{};  // and when
   bool leader_heard_ = false;
   LeaseGrant lease_;
+  Release release_;
   Ballot unreported_ballot_;            // accepted under this ballot,
   std::vector<Slot> unreported_slots_;  // in these slots
   std::map<NodeId, LongAnswer> long_answers_;

@@ -15,6 +15,9 @@
 //   Refused           acceptor → proposer   it promised a greater ballot, or another proposer leads
 //   Heartbeat         proposer → all roles  what is chosen; please confirm the ballot
 //   Confirmed         acceptor → proposer   it has promised nothing newer
+//   Offer             proposer → proposers  who can take over from this leader?
+//   Willing/Stopping  proposer → proposer   this one can; this one is about to stop
+//   HandOver          proposer → all roles  the leader has stepped down for that successor
 //   RecoverAsk/Tell   acceptor ↔ acceptor   one lost its memory, the other tells what it remembers
 //   JoinRequest       replica → replica     a node wants to become a member
 //   Forward           frontend → proposer   commands of clients
@@ -64,7 +67,11 @@ enum class Kind : std::uint8_t {
   founded,
   applied,
   join_request,  // between replicas
-  long_promise,  // between replicas
+  long_promise,  // between replicas, like the following ones
+  offer,
+  willing,
+  stopping,
+  hand_over,
   // Between the parts of one replica: local_messages.h.
   ask = 64,
   progress,
@@ -230,6 +237,52 @@ struct Confirmed {
     visit("incarnation", self.incarnation);
     visit("applied", self.applied.value);
     visit("grant_us", self.grant_us);
+  }
+};
+
+/// A leader looks for a successor: see leadership_transfer.h.
+struct Offer {
+  static constexpr Kind kind = Kind::offer;
+  Ballot ballot;
+  std::uint64_t number = 0;  // of the request at the leader
+  Slot chosen;               // a successor must have applied up to here
+
+  static void fields(auto& self, auto& visit) {
+    Ballot::fields(self.ballot, visit);
+    visit("number", self.number);
+    visit("chosen", self.chosen.value);
+  }
+};
+
+/// The sender can take over. It answers the Offer with this ballot and number.
+struct Willing {
+  static constexpr Kind kind = Kind::willing;
+  Ballot ballot;
+  std::uint64_t number = 0;
+
+  static void fields(auto& self, auto& visit) {
+    Ballot::fields(self.ballot, visit);
+    visit("number", self.number);
+  }
+};
+
+/// The sender is about to stop, and will not take over from the leader of this ballot.
+struct Stopping {
+  static constexpr Kind kind = Kind::stopping;
+  Ballot ballot;
+
+  static void fields(auto& self, auto& visit) { Ballot::fields(self.ballot, visit); }
+};
+
+/// The leader of this ballot has stepped down, and has given up its lease.
+struct HandOver {
+  static constexpr Kind kind = Kind::hand_over;
+  Ballot ballot;
+  NodeId successor;
+
+  static void fields(auto& self, auto& visit) {
+    Ballot::fields(self.ballot, visit);
+    visit("successor", self.successor.value);
   }
 };
 
@@ -495,7 +548,7 @@ inline std::optional<Kind> kind_of(ByteView message) {
     return std::nullopt;
   }
   const auto kind = static_cast<Kind>(message[0]);
-  const bool known = (kind >= Kind::prepare && kind <= Kind::long_promise) ||
+  const bool known = (kind >= Kind::prepare && kind <= Kind::hand_over) ||
                      (kind >= Kind::ask && kind <= Kind::complete) || kind >= Kind::link_signal;
   return known ? std::optional{kind} : std::nullopt;
 }

@@ -30,7 +30,7 @@ void Proposer::prepare(Instant now, RoleOutput& output) {
   adopted_.clear();
   adopted_end_ = {};
   pipeline_.clear();
-  reset_for_new_ballot();
+  reset_for_new_ballot(output);
 
   note_stage("prepare", "", output);
   ask_for_promises(output);
@@ -287,6 +287,7 @@ void Proposer::on_leader(Instant now, const Ballot& ballot, Slot chosen, RoleOut
   }
   leader_ = ballot;
   election_.heard_leader(now);
+  transfer_.end_wait();
 }
 
 void Proposer::on_refused(Instant now, NodeId from, const Refused& refused, RoleOutput& output) {

@@ -30,6 +30,7 @@
 #include "phase4_paxos/leader/election_timer.h"
 #include "phase4_paxos/leader/failure_detector.h"
 #include "phase4_paxos/leader/heartbeats.h"
+#include "phase4_paxos/leader/leadership_transfer.h"
 #include "phase4_paxos/leader/learner_progress.h"
 #include "phase4_paxos/leader/lease.h"
 #include "phase4_paxos/leader/pending_reads.h"
@@ -137,7 +138,7 @@ class Proposer final : public Role {
 
   // --- the rest: proposer_role.cc ---
 
-  void reset_for_new_ballot();
+  void reset_for_new_ballot(RoleOutput& output);
   void drop_or_keep_requests(Instant now);
   void ask_for_news(RoleOutput& output) const;
   bool counts(std::size_t seat, const Boots& boots);
@@ -164,6 +165,21 @@ class Proposer final : public Role {
   void send_to_all(Bytes message, RoleOutput& output) const;
   void note_stage(const char* event, const char* why, RoleOutput& output) const;
 
+  // --- handing leadership over: proposer_transfer.cc ---
+
+  void receive_transfer(Instant now, NodeId from, ByteView message, RoleOutput& output);
+  ChangeTold serve(Instant now, const ChangeAsk& ask, RoleOutput& output);
+  ChangeTold transfer(Instant now, const ChangeAsk& ask, RoleOutput& output);
+  ChangeTold resign(Instant now, const ChangeAsk& ask, RoleOutput& output);
+  bool hears_lately(NodeId node, Instant now) const;
+  void offer_to_all(Instant now, const ChangeAsk& ask, RoleOutput& output);
+  void offer_to(NodeId node, RoleOutput& output) const;
+  void on_willing(Instant now, NodeId from, const Willing& willing, RoleOutput& output);
+  void note_transfer(const char* event, Level level, RoleOutput& output) const;
+  void on_offer(const Offer& offer, RoleOutput& output);
+  void answer_offer(RoleOutput& output);
+  void on_hand_over(Instant now, const HandOver& hand_over, RoleOutput& output);
+
   const NodeId self_;
   const PaxosOptions& options_;
   const std::uint64_t boot_;
@@ -188,6 +204,8 @@ class Proposer final : public Role {
   PendingReads reads_;
   Lease lease_;
   Reconfiguration reconfiguration_;
+  LeadershipTransfer transfer_;
+  Succession succession_;
   LearnerProgress learner_;
   Heartbeats heartbeats_;
   FailureDetector acceptors_;

@@ -159,6 +159,13 @@ struct TimeoutNow {
   static void fields(auto& self, auto& visit) { visit("term", self.term.value); }
 };
 
+/// The sender is about to stop, so the leader of this term must not hand over to it.
+struct Stopping {
+  Term term;
+
+  static void fields(auto& self, auto& visit) { visit("term", self.term.value); }
+};
+
 /// A command for the leader. The sender never uses the number again in the same boot.
 struct ForwardedCommand {
   std::uint64_t number = 0;
@@ -235,7 +242,7 @@ struct ReadGrant {
 };
 
 using Message = std::variant<RequestVote, Vote, AppendEntries, Appended, InstallSnapshot, Installed,
-                             TimeoutNow, Forward, Forwarded, ReadQuery, ReadGrant>;
+                             TimeoutNow, Forward, Forwarded, ReadQuery, ReadGrant, Stopping>;
 
 /// Nothing if the bytes are not a valid message.
 std::optional<Message> decode_message(ByteView bytes);

@@ -206,6 +206,11 @@ class Raft {
   /// possible.
   const char* transfer(Instant now, NodeId to, Effects& out);
   void on(Instant now, NodeId from, const TimeoutNow& timeout, Effects& out);
+  /// This member is about to stop: it refuses transfers from now on. A leader hands over to the
+  /// first voter that stays and has the whole log, and gives up at `until`. False if too few stay.
+  /// Call it after each step.
+  bool resign(Instant now, Instant until, Effects& out);
+  void on(Instant now, NodeId from, const Stopping& stopping, Effects& out);
   /// Heartbeats and their answers queue behind a long message, so its bytes count in their place.
   void on(Instant now, NodeId from, const wire::LinkSignal& signal);
   /// With the next tick(), the leader sends a message to `to`, as if a heartbeat were due.
@@ -266,6 +271,7 @@ class Raft {
   Instant election_due_at() const;
   void ask_for_pre_votes(Instant now, Effects& out);
   void campaign(Instant now, bool transfer, Effects& out);
+  void tell_if_stopping(Effects& out) const;
   void request_votes(Instant now, Term term, bool pre, bool transfer, Effects& out);
   void count_vote(Instant now, NodeId voter, Effects& out);
   void become_leader(Instant now, Effects& out);
@@ -338,6 +344,7 @@ class Raft {
   Index matched_;
   std::uint64_t round_seen_ = 0;
   bool owes_answer_ = false;
+  bool is_stopping_ = false;
 
   // For a leader, besides followers_:
   Index term_start_;  // its first entry

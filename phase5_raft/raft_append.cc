@@ -127,6 +127,7 @@ void Raft::advance_commit(Index commit) {
 /// It waits for the records of the entries.
 void Raft::send_appended(Effects& out) {
   owes_answer_ = false;
+  tell_if_stopping(out);
   out.sends.push_back({leader_, encode_message(Appended{.term = term_,
                                                         .round = round_seen_,
                                                         .matched = true,

@@ -45,8 +45,42 @@ const char* Raft::transfer(Instant now, NodeId to, Effects& out) {
 /// Thesis 3.10: the target starts an election at once.
 void Raft::on(Instant now, NodeId from, const TimeoutNow& timeout, Effects& out) {
   now_ = now;
-  if (timeout.term == term_ && from == leader_ && role_ == Role::follower && may_campaign()) {
+  tell_if_stopping(out);
+  if (timeout.term == term_ && from == leader_ && role_ == Role::follower && may_campaign() &&
+      !is_stopping_) {
     campaign(now, true, out);
+  }
+}
+
+/// A member may have ended a moment ago. So only an answer to a new round counts.
+bool Raft::resign(Instant now, Instant until, Effects& out) {
+  now_ = now;
+  is_stopping_ = true;
+  if (!leads()) {
+    tell_if_stopping(out);
+    return true;
+  }
+  if (!transfer_.running() && now < until) {
+    transfer_.offer(until, confirm(now), membership());
+  }
+  const bool enough_stay = transfer_.enough_stay(now, followers_, membership());
+  if (!enough_stay) {
+    transfer_.cancel();
+  }
+  return enough_stay;
+}
+
+void Raft::tell_if_stopping(Effects& out) const {
+  if (is_stopping_ && !leads() && leader_.value != 0) {
+    out.sends.push_back({leader_, encode_message(Stopping{.term = term_}), false});
+  }
+}
+
+void Raft::on(Instant now, NodeId from, const Stopping& stopping, Effects& out) {
+  now_ = now;
+  if (leads() && stopping.term == term_) {
+    transfer_.on_stopping(now, from);
+    transfer_.advance(now, term_, log_.last(), followers_, out);
   }
 }
 

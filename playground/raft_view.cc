@@ -111,6 +111,9 @@ class RaftView final : public playground::View {
   static void describe(NodeId, NodeId, const TimeoutNow& now, JsonObject& out) {
     add(out, "TimeoutNow", "lead!", false, now);
   }
+  static void describe(NodeId, NodeId, const Stopping& stopping, JsonObject& out) {
+    add(out, "Stopping", "", true, stopping);
+  }
   static void describe(NodeId, NodeId, const Forward& forward, JsonObject& out) {
     std::string text;
     for (const ForwardedCommand& each : forward.commands) {

@@ -81,8 +81,9 @@ class Node {
   Node& operator=(const Node&) = delete;
   ~Node();  // as close()
 
-  /// Answers all open operations, frees port and folder, and waits for the callbacks. Inside a
-  /// callback, the first close() calls the remaining ones. Later operations end as `bad_request`.
+  /// A leader first hands over, within a second. Then it answers all open operations, frees port
+  /// and folder, and waits for the callbacks. Inside a callback, the first close() calls the
+  /// remaining ones. Later operations end as `bad_request`.
   void close();
 
   /// As SIGHUP for a server: reopens the log, and reads certificates, password and secret again.

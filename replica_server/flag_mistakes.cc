@@ -91,19 +91,20 @@ std::string why_another_node(const host::ServerFlags& flags) {
   const host::Peer* const own = own_peer(flags);
   const auto other = std::ranges::find_if(
       flags.peers, [&flags](const host::Peer& peer) { return leads_to(peer.rpc, flags.rpc); });
-  if (own == nullptr || other == flags.peers.end() || own->rpc.port == flags.rpc.port ||
+  if (other == flags.peers.end() || (own != nullptr && own->rpc.port == flags.rpc.port) ||
       !flags.routes.empty()) {
     return {};
   }
   return fmt::format(
       "--rpc: {0} is node {1} in --peers, but this is node {2}: give --node {1}, or --rpc {3}",
-      host::to_text(flags.rpc), other->node.value, flags.node.value, host::to_text(own->rpc));
+      host::to_text(flags.rpc), other->node.value, flags.node.value,
+      own == nullptr ? "with its own address" : host::to_text(own->rpc));
 }
 
 std::string doubt_about(const host::ServerFlags& flags, const host::Endpoint& listens) {
   const host::Peer* const own = own_peer(flags);
   if (own == nullptr) {
-    return flags.node.value == 1 || flags.joins
+    return flags.node.value == 1 || flags.joins || !flags.peers.empty()
                ? ""
                : fmt::format(
                      "without --peers, node {} is a cluster of its own. If it belongs to others, "

@@ -77,6 +77,19 @@ Result<std::vector<NodeId>> founders_by_step(host::Disk& disk, const std::string
   return nodes;
 }
 
+std::optional<FirstStart> first_start_on(host::Disk& disk, const std::string& directory) {
+  if (!host::has_owner(directory)) {
+    return std::nullopt;
+  }
+  for (const char* const name : {founded_file, "founders"}) {
+    if (std::string line; !host::read_line(disk, directory + "/" + name, line)) {
+      FirstStart first{.line = line, .founders = founders_in(line)};
+      return line == joiners_line || !first.founders.empty() ? std::optional{first} : std::nullopt;
+    }
+  }
+  return std::nullopt;
+}
+
 bool began_as_founder(host::Disk& disk, const std::string& directory) {
   std::string line;
   return !host::read_line(disk, directory + "/founders", line) && !founders_in(line).empty();

@@ -3,7 +3,9 @@
 // So the same flags are safe at every start, also after the disk was lost.
 #pragma once
 
+#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "common/core/ids.h"
@@ -22,6 +24,17 @@ Result<> found_directory(host::Disk& disk, const std::string& directory,
 
 /// The founders that the step noted. Empty if `directory` did not get the step.
 Result<std::vector<NodeId>> founders_by_step(host::Disk& disk, const std::string& directory);
+
+/// What a directory notes instead of founders_line() if its first start had --join.
+inline constexpr std::string_view joiners_line = "a cluster that this node joins";
+
+/// How a replica was first started on a directory.
+struct FirstStart {
+  std::string line;              // founders_line() or joiners_line
+  std::vector<NodeId> founders;  // empty: it joined
+};
+/// Nothing if no replica has used `directory`, or if it has no valid note of that.
+std::optional<FirstStart> first_start_on(host::Disk& disk, const std::string& directory);
 
 /// Whether the first start on `directory` was a founder's, with or without the step.
 bool began_as_founder(host::Disk& disk, const std::string& directory);

@@ -8,6 +8,10 @@ void serve_members(Dispatcher& dispatcher, host::ReplicaHost& host, Callers call
   dispatcher.serve_late(members_change, {.callers = callers},
                         [&host](const CallContext&, const MemberChange& change,
                                 std::function<void(const Reply&)> answer) {
+                          if (change.verb == MemberVerb::resign) {
+                            return answer({.status = Status::bad_request,
+                                           .why = "a replica resigns only when it is stopped"});
+                          }
                           host.change_members(change, std::move(answer));
                         });
   dispatcher.serve(members_list, {.callers = callers},

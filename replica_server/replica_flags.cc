@@ -58,8 +58,12 @@ void declare(host::Flags& flags, const ReplicaProgram& program, ReplicaFlags& ta
   flags.finally([&] { return why_another_node(target.server); });
   flags.finally([&]() -> std::string {
     const host::ServerFlags& server = target.server;
-    return server.joins && !target.founds && server.peers.size() < 2 &&
-                   !host::holds_data(server.data)
+    if (target.founds && !server.peers.empty() && own_entry(server).empty()) {
+      return "--found: --peers must name all founders, also this one";
+    }
+    const bool names_others = std::ranges::any_of(
+        server.peers, [&server](const host::Peer& peer) { return peer.node != server.node; });
+    return server.joins && !target.founds && !names_others && !host::holds_data(server.data)
                ? "--join: --peers has no other node: name the members there, or leave --join out"
                : "";
   });

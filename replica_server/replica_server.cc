@@ -31,6 +31,8 @@
 #include "replica_server/peers/peer_watch.h"
 #include "replica_server/port_check.h"
 #include "replica_server/replica_metrics.h"
+#include "replica_server/restart/hand_over.h"
+#include "replica_server/restart/other_peers.h"
 #include "replica_server/second_cluster.h"
 #include "replica_server/server_parts.h"
 
@@ -51,7 +53,7 @@ std::string alike(const ReplicaProgram& program) {
 
 /// As in the data directory.
 std::string founders_text(const host::ServerFlags& server) {
-  return server.joins ? "a cluster that this node joins" : founders_line(founders_of(server));
+  return server.joins ? std::string{joiners_line} : founders_line(founders_of(server));
 }
 
 /// The address for the other replicas: from --peers, which is the same for all; otherwise the
@@ -113,10 +115,14 @@ ReplicaServer::Parts::Parts(const ReplicaProgram& its_program, const ReplicaFlag
       clock(flags.server.node, flags.server.memory_max.value, notice()),
       dispatcher([] { return host::run_now(); }, [](auto&&) { return false; }) {}
 
-/// Clients first, while peers still help to answer them.
+/// Leadership first, then the clients, while peers still help to answer them.
 void ReplicaServer::Parts::stop() {
   if (health) {
     health->stop();
+  }
+  if (std::exchange(may_lead, false)) {
+    hand_over(*replica, flags.server.node, std::bind_front(&Parts::connected, this),
+              std::min(resign_timeout, flags.drain_patience));
   }
   const Instant deadline = host::run_now() + flags.drain_patience;
   if (rpc) {
@@ -183,6 +189,7 @@ Result<> ReplicaServer::Parts::open_rest() {
   if (Result<> memory = host::ensure_memory(); !memory) {
     return memory;
   }
+  may_lead = program.members_change && program.quorum == Quorum::majority;
   note(LogFields{}.add("event", "ready").add("at", ready_line()));
   return {};
 }
@@ -209,8 +216,13 @@ void ReplicaServer::Parts::make_watch() {
 
 void ReplicaServer::Parts::start_watch() {
   std::vector<Advice> first;
-  if (std::string doubt = doubt_about(flags.server, listens()); !doubt.empty()) {
+  host::ServerFlags server = flags.server;
+  server.joins = server.joins || other_first_start;  // it founds nothing now
+  if (std::string doubt = doubt_about(server, listens()); !doubt.empty()) {
     first.push_back({"flags", "doubt", std::move(doubt)});
+  }
+  if (!doubt_about_peers.empty()) {
+    first.push_back({"peers", "doubt", doubt_about_peers});
   }
   watch->start(*replica, std::move(first));
   health->start(*door);
@@ -235,6 +247,16 @@ Result<> ReplicaServer::Parts::find_founders() {
   }
   founded_by_step = !noted->empty();
   founders = founded_by_step ? *noted : founders_of(server);
+  if (auto first = first_start_on(disk, server.data);
+      first && program.members_change && !server.joins && first->line != founders_text(server)) {
+    founders = first->founders;
+    if (founders.empty()) {
+      founders = founders_of(server);
+      std::erase(founders, server.node);
+    }
+    other_first_start = std::move(first);  // judged when the members are known
+    return {};
+  }
   if (!server.joins && founders != founders_of(server)) {
     return Error{
         fmt::format("{} was founded with --peers of {}, and this is {}: start it with the same "
@@ -311,38 +333,56 @@ Result<> ReplicaServer::Parts::open_replica() {
   }
   replica = std::move(*started);
   founded_by_flags = !founded_by_step && began_as_founder(disk, server.data);
-  return accept_data(server.data, replica->members());
+  if (Result<> accepted = accept_data(server.data, replica->members()); !accepted) {
+    return accepted;
+  }
+  return accept_peers();
+}
+
+Result<> ReplicaServer::Parts::accept_peers() {
+  if (!other_first_start) {
+    return {};
+  }
+  auto doubt = judge_other_peers(flags.server, *other_first_start, replica->members());
+  if (!doubt) {
+    return doubt.error();
+  }
+  doubt_about_peers = std::move(*doubt);
+  return {};
 }
 
 host::ReplicaHost::Options ReplicaServer::Parts::host_options(Random& chance) {
   const host::ServerFlags& server = flags.server;
-  return {.self = server.node,
-          // A node with --join has no founders. But a founder may also be started with --join when
-          // it has data.
-          .claims = {.owner = log_context(program, server) + " cluster=" + flags.cluster,
-                     .founders =
-                         server.joins && host::holds_data(server.data) ? "" : founders_text(server),
-                     .choices = program.choices()},
-          .directory = server.data,
-          .journal_id = chance.next(),
-          .sync = server.sync == "never" ? host::Journal::Sync::never : host::Journal::Sync::always,
-          .segment_bytes = flags.segment_bytes,
-          .patience = flags.answer_patience,
-          .drain_patience = flags.drain_patience,
-          .snapshot_every_bytes = flags.snapshot_every.value,
-          .gauges = program.gauges,
-          .serving =
-              [this](const Replica& own) {
-                return !guard.has_stopped() && (!program.serving || program.serving(own));
-              },
-          .failures = server.failures,
-          .roles = program.roles,
-          .failure_seed = chance.next(),
-          .fatal = flags.on_disk_failure,
-          .outage = [this](const MemberList& members) { return watch->outage(members); },
-          .stamp = std::bind_front(&ClockWatch::stamp, &clock),
-          .on_members = [this](const MemberList& members) { clock.set_members(members); },
-          .outage_known_after = watch->judges_after()};
+  const bool has_begun =
+      founded_by_step || host::has_owner(server.data) || began_as_founder(disk, server.data);
+  return {
+      .self = server.node,
+      // A node with --join has no founders. But a replica with data may be started with other
+      // flags than at first.
+      .claims = {.owner = log_context(program, server) + " cluster=" + flags.cluster,
+                 .founders =
+                     other_first_start || (server.joins && has_begun) ? "" : founders_text(server),
+                 .choices = program.choices()},
+      .directory = server.data,
+      .journal_id = chance.next(),
+      .sync = server.sync == "never" ? host::Journal::Sync::never : host::Journal::Sync::always,
+      .segment_bytes = flags.segment_bytes,
+      .patience = flags.answer_patience,
+      .drain_patience = flags.drain_patience,
+      .snapshot_every_bytes = flags.snapshot_every.value,
+      .gauges = program.gauges,
+      .serving =
+          [this](const Replica& own) {
+            return !guard.has_stopped() && (!program.serving || program.serving(own));
+          },
+      .failures = server.failures,
+      .roles = program.roles,
+      .failure_seed = chance.next(),
+      .fatal = flags.on_disk_failure,
+      .outage = [this](const MemberList& members) { return watch->outage(members); },
+      .stamp = std::bind_front(&ClockWatch::stamp, &clock),
+      .on_members = [this](const MemberList& members) { clock.set_members(members); },
+      .outage_known_after = watch->judges_after()};
 }
 
 RpcServer::Options ReplicaServer::Parts::rpc_options() const {

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -17,6 +18,7 @@
 #include "replica_server/clock_watch.h"
 #include "replica_server/health/disk_usage.h"
 #include "replica_server/health/health_watch.h"
+#include "replica_server/founding.h"
 #include "replica_server/peers/peer_transport.h"
 #include "replica_server/peers/peer_watch.h"
 #include "replica_server/replica_server.h"
@@ -47,7 +49,11 @@ struct ReplicaServer::Parts final : ReplicaServer {
   Result<> open_log();
   Result<> open_rest();
   Result<> find_founders();
-  bool joins() const { return flags.server.joins && !founded_by_step; }
+  Result<> accept_peers();
+  bool joins() const {
+    return other_first_start ? other_first_start->founders.empty()
+                             : flags.server.joins && !founded_by_step;
+  }
   RpcPeerTransport::Options transport_options(std::uint64_t seed);
   void on_listed(const Introduction& own, const DisksOfCluster& list);
   Result<> open_replica();
@@ -78,6 +84,9 @@ struct ReplicaServer::Parts final : ReplicaServer {
   std::vector<NodeId> founders;  // if it joins: the nodes to ask
   bool founded_by_step = false;
   bool founded_by_flags = false;
+  std::optional<FirstStart> other_first_start;  // if it had other --peers or --join
+  std::string doubt_about_peers;
+  bool may_lead = false;  // it has started, and its protocol has leaders
   SecondClusterGuard guard;
   ClockWatch clock;
   std::atomic<PeerTrouble> trouble{PeerTrouble::none};  // its own

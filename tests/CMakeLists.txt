@@ -83,6 +83,7 @@ seeds(phase3_commands_wait_die "" 61 30 phase3_sim --commands --conflict wait-di
 seeds(phase4_apart_more deep 41 40 phase4_sim --apart)
 seeds(phase4_lease_more deep 41 40 phase4_sim --reads lease)
 seeds(phase4_operated_apart deep 1 40 phase4_sim --operated --apart)
+seeds(phase4_operated_lease deep 1 40 phase4_sim --operated --reads lease)
 
 # Runs that are too rare, or too long, to be drawn from a seed.
 function(scenario phase name count)

@@ -88,7 +88,14 @@ void HostCore::take_input(TurnInput& input) {
   std::ranges::move(input.messages, std::back_inserter(messages_));
   for (WaitingRequest& request : input.requests) {
     open_.add(request);
+    if (request.change && request.change->verb == MemberVerb::resign) {
+      resignation_ = request.id;
+    }
     requests_.push_back(std::move(request));
+  }
+  if (stopping() && resignation_) {  // the server no longer waits for a successor
+    open_.answer(*std::exchange(resignation_, std::nullopt),
+                 {.status = Status::unknown, .why = "this replica is stopping"});
   }
 }
 
@@ -170,7 +177,8 @@ void HostCore::give_returned() {
 }
 
 void HostCore::give(WaitingRequest& request, const Stamp& stamp) {
-  const bool writes = request.change != nullptr || changes_something(request.command.verb);
+  const bool writes = request.change ? request.change->verb != MemberVerb::resign
+                                     : changes_something(request.command.verb);
   if (room_ == Room::none || (writes && room_ == Room::full)) {
     return open_.answer(request.id,
                         {.status = Status::unavailable, .why = journal_.why_no_space()});

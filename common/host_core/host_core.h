@@ -136,6 +136,7 @@ class HostCore {
   HostDriver& driver_;
   const Options options_;
   Members* members_;
+  std::optional<RequestId> resignation_;  // a stop does not wait for its answer
   Roles* roles_;
   OpenRequests open_;
   SnapshotTaker snapshots_;

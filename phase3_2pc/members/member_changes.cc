@@ -46,7 +46,7 @@ void MemberChanges::ask(Instant now, RequestId id, const MemberChange& change, E
   const auto refuse = [&](Status status, std::string why) {
     out.answers.push_back({id, {.status = status, .value = {}, .why = std::move(why)}});
   };
-  if (change.verb == MemberVerb::transfer) {
+  if (moves_leadership(change.verb)) {
     return refuse(Status::bad_request, "two-phase commit has no leader to hand over");
   }
   if (!identity_.speaks()) {

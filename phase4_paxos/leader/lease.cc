@@ -62,8 +62,9 @@ Duration LeaseGrant::grant(Instant now, const Ballot& ballot) {
 
 /// Another ballot of the same node is harmless: a proposer stops reading under its old ballot, for
 /// which the lease was granted, before it starts a new one.
-bool LeaseGrant::excludes(Instant now, const Ballot& ballot) const {
-  return now < granted_until_ && granted_to_.node != ballot.node;
+bool LeaseGrant::excludes(Instant now, const Ballot& ballot, const Release& release) const {
+  return now < granted_until_ && granted_to_.node != ballot.node &&
+         !release.frees(granted_to_, ballot);
 }
 
 }  // namespace kv::paxos

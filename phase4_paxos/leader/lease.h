@@ -11,6 +11,7 @@
 
 #include "common/core/time.h"
 #include "phase4_paxos/ballot.h"
+#include "phase4_paxos/leader/leadership_transfer.h"
 #include "phase4_paxos/messages.h"
 #include "phase4_paxos/options.h"
 #include "phase4_paxos/quorums.h"
@@ -59,7 +60,7 @@ class LeaseGrant {
   /// Grants a lease to the leader of this ballot, and returns how long it lasts. 0: none.
   Duration grant(Instant now, const Ballot& ballot);
   /// Whether a lease forbids a promise for this ballot.
-  bool excludes(Instant now, const Ballot& ballot) const;
+  bool excludes(Instant now, const Ballot& ballot, const Release& release) const;
 
  private:
   bool is_used_;

@@ -73,6 +73,9 @@ ChangeTold Reconfiguration::on_ask(Instant now, const ChangeAsk& ask, const Lead
       !has_future_majority(now, ask, ruling, leader.acceptors)) {
     return {ask.number, {}, no_future_majority};
   }
+  if (ruling.step == ChangeStep::remove && ask.change.node == leader.self) {
+    return {ask.number, {}, leader_hands_over};
+  }
   // The founders may have no ID yet. Without it, a new member would never vote.
   begin({.base = last.number,
          .before = last.voters,

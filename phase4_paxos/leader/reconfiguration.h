@@ -33,6 +33,7 @@ struct LeaderState {
   const LearnerProgress& learner;
   Slot chosen;
   Slot adopted_end;
+  NodeId self;
 };
 
 class Reconfiguration {
@@ -42,7 +43,8 @@ class Reconfiguration {
   void on_applied(std::size_t seat, Slot slot) { applied_by_[seat] = slot; }
 
   /// Begins an operator's change if the rules allow it. When asked again, reports its state. Ok
-  /// when it is settled, so a removed node may be switched off.
+  /// when it is settled, so a removed node may be switched off. A leader does not remove itself:
+  /// it answers `leader_hands_over`, and its successor gets the request.
   ChangeTold on_ask(Instant now, const ChangeAsk& ask, const LeaderState& leader, Random& random);
   /// Begins a change that keeps the voters, unless it is outdated or another one runs.
   void on_complete(const Reconfigure& change, const LeaderState& leader);

@@ -1,5 +1,6 @@
 #include "phase4_paxos/replica/member_requests.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "common/wire/introduction.h"
@@ -16,13 +17,18 @@ void pass_answers(std::vector<Answer>& answers, RoleOutput& output) {
 
 /// Why Paxos with these options can't do it; null if it can.
 const char* refusal_of(const MemberChange& change, const PaxosOptions& options) {
+  if (moves_leadership(change.verb)) {
+    return options.leadership == Leadership::one
+               ? nullptr
+               : "with --leader none there is no leader to hand over";
+  }
   const bool changes_acceptors = change.verb != MemberVerb::raise;
   if (options.leadership != Leadership::one ||
       (changes_acceptors && options.acceptor != AcceptorMemory::durable)) {
     return changes_acceptors ? "members change with --acceptor durable and --leader one alone"
                              : "the feature level rises with --leader one alone";
   }
-  return change.verb == MemberVerb::transfer ? "Paxos can't transfer leadership" : nullptr;
+  return nullptr;
 }
 
 }  // namespace
@@ -35,7 +41,7 @@ void MemberRequests::ask(Instant now, RequestId id, const MemberChange& change,
   std::vector<Answer> answers;
   if (request_.ask(now, options_.command_patience, id, change, answers)) {
     waits_for_ = "its proposer does not answer";
-    awaits_proposer_ = false;
+    awaits_proposer_ = has_asked_ = false;
     look_at_ = now;
   }
   pass_answers(answers, output);
@@ -47,20 +53,31 @@ void MemberRequests::tick(Instant now, const DiskIdentity& identity, NodeId lead
     return;
   }
   look_at_ = now + options_.beat_every;
-  if (leader != output.self() || request_.is_late(now)) {
+  // The proposer also follows a transfer when it no longer leads.
+  const MemberVerb verb = request_.what().verb;
+  const bool is_here = leader == output.self() || verb == MemberVerb::resign ||
+                       (verb == MemberVerb::transfer && has_asked_);
+  if (!is_here || request_.is_late(now)) {
     return end(awaits_proposer_ ? Status::unknown : request_.undecided(),
-               leader == output.self() ? waits_for_ : why_not_leading(leader), output);
+               is_here ? waits_for_ : why_not_leading(leader), output);
   }
   for (const NodeId node : request_.take_questions(now, identity)) {
     output.send(node, wire::encode_introduction(identity.question()), Leaves::after_records);
   }
-  awaits_proposer_ = true;
+  awaits_proposer_ = has_asked_ = true;
   output.send(output.self(),
               pack(ChangeAsk{.number = request_.version(),
                              .change = request_.what(),
                              .since = request_.since(),
                              .replies = request_.replies(now, identity)}),
               Leaves::at_once);
+}
+
+void MemberRequests::on_leader(Instant now, const Ballot& ballot) {
+  if (ballot > leader_ && request_ && moves_leadership(request_.what().verb)) {
+    look_at_ = now;
+  }
+  leader_ = std::max(leader_, ballot);
 }
 
 void MemberRequests::on_told(const ChangeTold& told, RoleOutput& output) {

@@ -26,6 +26,8 @@ class MemberRequests {
   void tick(Instant now, const DiskIdentity& identity, NodeId leader, RoleOutput& output);
   Instant wake_at() const { return request_ ? look_at_ : never; }
 
+  /// A heartbeat has come. That of a new leader may end a transfer.
+  void on_leader(Instant now, const Ballot& ballot);
   /// From this replica's proposer.
   void on_told(const ChangeTold& told, RoleOutput& output);
 
@@ -39,6 +41,8 @@ class MemberRequests {
   PendingChange request_;
   std::string waits_for_;
   bool awaits_proposer_ = false;  // it has not answered the last ChangeAsk
+  bool has_asked_ = false;        // about this request
+  Ballot leader_;                 // the greatest that was heard
   Instant look_at_ = never;
 };
 

@@ -102,6 +102,7 @@ void PaxosReplica::hear_at_home(Instant now, NodeId from, ByteView message) {
   if (const auto heartbeat = unpack<Heartbeat>(message)) {
     frontend_.on_leader(now, heartbeat->ballot);
     gauges_.chosen = std::max(gauges_.chosen, heartbeat->chosen);
+    member_requests_.on_leader(now, heartbeat->ballot);
   } else if (const auto progress = unpack<Progress>(message)) {
     hear_progress(*progress);
   } else if (const auto read_at = unpack<ReadAt>(message)) {

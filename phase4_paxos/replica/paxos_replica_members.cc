@@ -153,6 +153,9 @@ void PaxosReplica::change_members(Instant now, RequestId id, const MemberChange&
   if (diverged_) {
     return output_.answer(id, {.status = Status::unavailable, .value = {}, .why = why_refusing()});
   }
+  if (change.verb == MemberVerb::resign && !proposer_) {
+    return output_.answer(id, {});
+  }
   member_requests_.ask(now, id, change, output_);
 }
 

@@ -34,6 +34,8 @@ void Acceptor::receive(Instant now, NodeId from, ByteView message, RoleOutput& o
     on_prepare(now, from, *prepare, output);
   } else if (const auto ask = unpack<RecoverAsk>(message)) {
     on_recover_ask(from, *ask, output);
+  } else if (const auto hand_over = unpack<HandOver>(message)) {
+    release_.on_hand_over(*hand_over);
   } else if (const auto become = unpack<Become>(message)) {
     set_incarnation(become->incarnation);
   } else if (const auto signal = wire::link_signal_in(message)) {

@@ -20,6 +20,7 @@ Proposer::Proposer(NodeId self, Configurations configurations, const PaxosOption
       random_(seed),
       queue_(options),
       lease_(options),
+      transfer_(options),
       learner_(std::move(configurations)),
       acceptors_(options),
       election_(options),
@@ -48,6 +49,7 @@ void Proposer::receive(Instant now, NodeId from, ByteView message, RoleOutput& o
     on_confirmed(now, from, *confirmed, output);
   } else if (const auto progress = unpack<Progress>(message)) {
     on_progress(now, *progress);
+    answer_offer(output);
   } else if (const auto heartbeat = unpack<Heartbeat>(message)) {
     on_leader(now, heartbeat->ballot, heartbeat->chosen, output);
     if (heartbeat->round > 0 && heartbeat->ballot == leader_ && from != self_) {
@@ -66,9 +68,11 @@ void Proposer::receive(Instant now, NodeId from, ByteView message, RoleOutput& o
   } else if (const auto booted = unpack<Booted>(message)) {
     on_booted(booted->boot);
   } else if (const auto ask = unpack<ChangeAsk>(message)) {
-    output.send(self_, pack(on_change_ask(now, *ask)), Leaves::at_once);
+    output.send(self_, pack(serve(now, *ask, output)), Leaves::at_once);
   } else if (const auto complete = unpack<Complete>(message); complete && leading()) {
     reconfiguration_.on_complete(complete->change, leader_state());
+  } else {
+    receive_transfer(now, from, message, output);
   }
 }
 
@@ -81,7 +85,9 @@ Instant Proposer::wake_at() const {
       if (duels()) {  // only its own clients are a reason to win a ballot
         return !queue_.empty() || reads_.has_waiting() ? back_off_.retry_at() : never;
       }
-      return election_.heard_at() + links_.stretched(election_.timeout(learner_.applied()));
+      return std::min(
+          transfer_.resume_at(),
+          election_.heard_at() + links_.stretched(election_.timeout(learner_.applied())));
     case Stage::preparing:
       return voters_have_changed() ? now_ : std::min(phase1_.give_up_at, phase1_.resend_at);
     case Stage::leading: {
@@ -110,7 +116,11 @@ void Proposer::on_progress(Instant now, const Progress& progress) {
 // --- a ballot begins and ends --------------------------------------------------------------------
 
 /// What acceptors confirmed or granted counts for one ballot only.
-void Proposer::reset_for_new_ballot() {
+void Proposer::reset_for_new_ballot(RoleOutput& output) {
+  if (transfer_.resume_at() != never) {
+    note_transfer("transfer_aborted", Level::warn, output);
+    transfer_.end_wait();
+  }
   acceptors_.begin_ballot(quorums_);
   lease_.begin_ballot(quorums_);
   reconfiguration_.begin_ballot(quorums_);
@@ -319,7 +329,8 @@ LeaderState Proposer::leader_state() const {
           .acceptors = acceptors_,
           .learner = learner_,
           .chosen = chosen(),
-          .adopted_end = adopted_end_};
+          .adopted_end = adopted_end_,
+          .self = self_};
 }
 
 // --- slow links ----------------------------------------------------------------------------------
@@ -344,6 +355,7 @@ void Proposer::on_link_signal(Instant now, NodeId from, const wire::LinkSignal& 
 void Proposer::on_long_promise(Instant now, NodeId from, const LongPromise& coming,
                                RoleOutput& output) {
   if (coming.ballot.node != self_.value) {
+    transfer_.end_wait();
     return election_.heard_leader(now);
   }
   links_.on_long_promise(from);

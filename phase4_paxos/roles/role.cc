@@ -33,7 +33,12 @@ Parts row_of(Kind kind) {
     case Kind::read_ask:
     case Kind::change_ask:
     case Kind::complete:
+    case Kind::offer:
+    case Kind::willing:
+    case Kind::stopping:
       return {.proposer = true};
+    case Kind::hand_over:
+      return {.proposer = true, .acceptor = true};
     case Kind::learn:
     case Kind::learned:
     case Kind::snapshot_ask:

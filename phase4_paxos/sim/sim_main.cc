@@ -22,6 +22,8 @@ std::vector<sim::RareBranch> rare_branches() {
       {"image_lent", "event=image_lent;"},
       {"image_taken", "event=image_taken;"},
       {"no_member", "is no member"},
+      {"transfer", "event=transfer;"},
+      {"transfer_aborted", "event=transfer_aborted;"},
   });
 }
 

@@ -2,6 +2,7 @@
 
 #include <tuple>
 
+#include "common/kv/members/member_rules.h"
 #include "common/wire/logfmt.h"
 #include "phase5_raft/messages.h"
 
@@ -30,6 +31,14 @@ NodeId best_successor(Instant now, const Followers& followers, const Membership&
   return best == nullptr ? NodeId{} : best->id;
 }
 
+void note_transfer(Term term, NodeId to, Effects& out) {
+  out.notes.push_back({Level::info, wire::LogFields{}
+                                        .add("event", "transfer")
+                                        .add("term", term.value)
+                                        .add("to", to.value)
+                                        .text()});
+}
+
 }  // namespace
 
 const char* LeadershipTransfer::begin(Instant now, Term term, NodeId to, const Followers& followers,
@@ -51,21 +60,65 @@ const char* LeadershipTransfer::begin(Instant now, Term term, NodeId to, const F
     return "there is no such other voter";
   }
   if (!followers.heard_lately(*target, now)) {
-    return "it has not answered lately, so it can't take over";
+    return successor_is_silent;
   }
   attempt_ = {.to = to, .deadline = now + timeout_};
-  out.notes.push_back({Level::info, wire::LogFields{}
-                                        .add("event", "transfer")
-                                        .add("term", term.value)
-                                        .add("to", to.value)
-                                        .text()});
+  note_transfer(term, to, out);
   return nullptr;
+}
+
+void LeadershipTransfer::offer(Instant deadline, std::uint64_t round,
+                               const Membership& membership) {
+  attempt_ = {.to = {},
+              .deadline = deadline,
+              .round = round,
+              .offered_to = {membership.voters.begin(), membership.voters.end()}};
+}
+
+void LeadershipTransfer::on_stopping(Instant now, NodeId from) {
+  if (!attempt_) {
+    return;
+  }
+  attempt_->stopping.insert(from);
+  if (from == attempt_->to && attempt_->round == 0) {
+    attempt_->deadline = now;
+  } else if (from == attempt_->to) {
+    attempt_->to = {};
+    attempt_->told = false;
+  }
+}
+
+bool LeadershipTransfer::enough_stay(Instant now, const Followers& followers,
+                                     const Membership& membership) const {
+  return membership.has_quorum([&](NodeId node) {
+    const Follower* const each = followers.find(node);
+    return each != nullptr && !each->silent && followers.heard_lately(*each, now) &&
+           !(attempt_ && attempt_->stopping.contains(node));
+  });
+}
+
+/// 0: none so far.
+NodeId LeadershipTransfer::taker_of(const Attempt& offer, Index last, const Followers& followers) {
+  for (const Follower& each : followers) {
+    if (offer.offered_to.contains(each.id) && !offer.stopping.contains(each.id) && !each.silent &&
+        each.round >= offer.round && each.progress.match() == last) {
+      return each.id;
+    }
+  }
+  return {};
 }
 
 void LeadershipTransfer::advance(Instant now, Term term, Index last, Followers& followers,
                                  Effects& out) {
   if (!attempt_) {
     return;
+  }
+  if (attempt_->to.value == 0 && now < attempt_->deadline) {
+    attempt_->to = taker_of(*attempt_, last, followers);
+    if (attempt_->to.value == 0) {
+      return;
+    }
+    note_transfer(term, attempt_->to, out);
   }
   Follower* const target = followers.find(attempt_->to);
   if (now >= attempt_->deadline || target == nullptr) {

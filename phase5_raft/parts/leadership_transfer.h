@@ -4,7 +4,9 @@
 // once. If that does not complete after about an election timeout, it continues as before.
 #pragma once
 
+#include <cstdint>
 #include <optional>
+#include <set>
 
 #include "common/core/ids.h"
 #include "common/core/time.h"
@@ -22,6 +24,13 @@ class LeadershipTransfer {
   /// See Raft::transfer(). Returns null, or the reason why it is not possible.
   const char* begin(Instant now, Term term, NodeId to, const Followers& followers,
                     const Membership& membership, Effects& out);
+  /// Begins a transfer to the first voter that answers `round`, has the whole log, and stays.
+  void offer(Instant deadline, std::uint64_t round, const Membership& membership);
+  /// That member is about to stop. If it is the target, an offer goes to another one, and any other
+  /// transfer ends.
+  void on_stopping(Instant now, NodeId from);
+  /// Whether a quorum is left without the leader, and without those that are silent or stopping.
+  bool enough_stay(Instant now, const Followers& followers, const Membership& membership) const;
   /// Sends TimeoutNow when the target has the log up to `last`, and gives up at the deadline.
   void advance(Instant now, Term term, Index last, Followers& followers, Effects& out);
   void cancel() { attempt_.reset(); }
@@ -31,10 +40,15 @@ class LeadershipTransfer {
 
  private:
   struct Attempt {
-    NodeId to;
+    NodeId to;  // 0: nobody has taken the offer yet
     Instant deadline;
     bool told = false;
+    std::uint64_t round = 0;  // of the offer; 0: it is none
+    std::set<NodeId> offered_to{};
+    std::set<NodeId> stopping{};
   };
+
+  static NodeId taker_of(const Attempt& offer, Index last, const Followers& followers);
 
   const Duration timeout_;
   std::optional<Attempt> attempt_;

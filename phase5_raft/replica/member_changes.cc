@@ -14,7 +14,7 @@ constexpr std::uint64_t entries_behind_max = 1024;
 }  // namespace
 
 void MemberChanges::ask(Instant now, RequestId id, const MemberChange& change, Effects& out) {
-  if (!raft_.leads() && refusal_of_form(change) == nullptr) {
+  if (!raft_.leads() && change.verb != MemberVerb::resign && refusal_of_form(change) == nullptr) {
     out.answers.push_back(
         {id, {.status = Status::unavailable, .value = {}, .why = why_not_leading(raft_.leader())}});
   } else if (request_.ask(now, options_.request_patience, id, change, out.answers)) {
@@ -23,7 +23,7 @@ void MemberChanges::ask(Instant now, RequestId id, const MemberChange& change, E
 }
 
 void MemberChanges::after_step(Instant now, bool moved, Effects& out) {
-  if (request_ && (moved || now >= look_at_ || !raft_.leads())) {
+  if (request_ && (moved || now >= look_at_ || !raft_.leads() || resigns())) {
     go_on(now, out);
   }
 }
@@ -31,6 +31,9 @@ void MemberChanges::after_step(Instant now, bool moved, Effects& out) {
 /// Tries the next step a few times a second, and whenever a configuration was committed.
 void MemberChanges::go_on(Instant now, Effects& out) {
   look_at_ = now + options_.ask_again_after;
+  if (resigns()) {
+    return resign(now, out);
+  }
   if (!raft_.leads()) {
     return go_on_without_leadership(now, out);
   }
@@ -47,6 +50,23 @@ void MemberChanges::go_on_without_leadership(Instant now, Effects& out) {
     request_.end(Status::ok, {}, out.answers);
   } else if (leader.value != 0 || request_.is_late(now)) {
     request_.end(request_.undecided(), why_not_leading(leader), out.answers);
+  }
+}
+
+/// A candidate may lead in a moment. A leader stays until its successor has won, which may need its
+/// vote.
+void MemberChanges::resign(Instant now, Effects& out) {
+  if (raft_.leads()) {
+    request_.begin();
+  }
+  const bool is_decided =
+      request_.has_begun() ? raft_.leader().value != 0 : raft_.role() != Role::candidate;
+  if (!raft_.resign(now, request_.since() + resign_timeout, out)) {
+    request_.end(Status::aborted, too_few_voters_stay, out.answers);
+  } else if (!raft_.leads() && is_decided) {
+    request_.end(Status::ok, {}, out.answers);
+  } else if (request_.is_late(now)) {
+    request_.end(request_.undecided(), leader_hands_over, out.answers);
   }
 }
 
@@ -108,7 +128,7 @@ std::string MemberChanges::remove(Instant now, Membership next, Effects& out) {
     // Raft 6 allows a leader that is no member to continue. With a transfer, nobody has to wait for
     // an election.
     const char* const why = raft_.may_propose() ? raft_.transfer(now, {}, out) : nullptr;
-    return why != nullptr ? why : "the leader hands over before it leaves";
+    return why != nullptr ? why : leader_hands_over;
   }
   return begin(now, next, out);
 }
@@ -119,18 +139,17 @@ std::string MemberChanges::transfer(Instant now, Effects& out) {
   if (node == self_) {
     request_.end(Status::ok, {}, out.answers);
   } else if (std::ranges::find(voters, node) == voters.end()) {
-    request_.end(Status::bad_request, node_text(node) + " has no vote, so it cannot lead",
-                 out.answers);
+    request_.end(Status::bad_request, why_no_successor(node), out.answers);
   } else if (raft_.may_propose() && request_.has_begun()) {
     // Programs must not retry this: during a transfer no writes are possible.
-    request_.end(Status::aborted, node_text(node) + " did not take over in time", out.answers);
+    request_.end(Status::aborted, why_transfer_failed(node), out.answers);
   } else if (raft_.may_propose()) {
     request_.begin();
     if (const char* const why = raft_.transfer(now, node, out)) {
       request_.end(Status::aborted, node_text(node) + ": " + why, out.answers);
     }
   }
-  return node_text(node) + " has not taken over yet";
+  return why_transfer_waits(node);
 }
 
 std::string MemberChanges::begin(Instant now, const Membership& next, Effects& out) {

@@ -37,6 +37,8 @@ class MemberChanges {
  private:
   void go_on(Instant now, Effects& out);
   void go_on_without_leadership(Instant now, Effects& out);
+  bool resigns() const { return request_.what().verb == MemberVerb::resign; }
+  void resign(Instant now, Effects& out);
   // Each step returns what the change waits for:
   std::string follow_rules(Instant now, Effects& out);
   std::string remove(Instant now, Membership next, Effects& out);

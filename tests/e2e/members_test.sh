@@ -82,14 +82,11 @@ members_change() {
   answers 1 'PUT marker five' OK >/dev/null
   sentence "$what: the newcomers serve what was written before and since" \
     answers 5 'GET marker' 'VALUE five'
-  if [ "$phase" = 5 ]; then
+  if [ "$phase" != 3 ]; then
     old=$(leader)
     new=$((old == 4 ? 5 : 4))
     sentence "$what: leadership goes to a newcomer" ctl transfer "$new"
     sentence "$what: which leads then" eventually leads "$new"
-  elif [ "$phase" = 4 ]; then
-    sentence "$what: leadership is not handed over" \
-      is "$(ctl transfer 4)" "quintet ctl: Paxos can't transfer leadership"
   fi
   old=" $(nodes)"
   if [ "$phase" = 3 ]; then  # nobody leads

@@ -75,8 +75,12 @@ BOOST_FIXTURE_TEST_CASE(who_waits_too_long_is_told_why_it_took_so_long, AtFronte
 }
 
 BOOST_FIXTURE_TEST_CASE(what_can_never_be_done_is_refused_at_once, AtFrontend) {
-  ask(MemberVerb::transfer, two);
+  PaxosOptions leaderless;
+  leaderless.leadership = Leadership::none;
+  MemberRequests{leaderless}.ask(at(0), {7}, {.verb = MemberVerb::transfer, .node = two},
+                                 said.output);
   BOOST_TEST((status() == Status::bad_request));
+  BOOST_TEST(answer() == "with --leader none there is no leader to hand over");
   said.clear();
   ask(MemberVerb::remove, {0});
   BOOST_TEST((status() == Status::bad_request));

@@ -184,6 +184,55 @@ BOOST_AUTO_TEST_CASE(leadership_goes_to_whom_it_is_transferred) {
   BOOST_TEST(group.raft(3).leads());
 }
 
+BOOST_AUTO_TEST_CASE(a_leader_that_resigns_passes_over_voters_that_are_stopping_or_have_ended) {
+  for (const bool has_ended : {false, true}) {
+    RaftGroup group{5};
+    Operator op{group};
+    BOOST_REQUIRE(group.make_leader(1));
+    BOOST_TEST(op.change(2, MemberVerb::resign, 0) == "ok ");
+    if (has_ended) {
+      group.crash(2);
+    }
+    const RequestId before = group.put(1, "k", "1");
+    const RequestId resigned = op.ask(1, MemberVerb::resign, 0);
+    const RequestId here = group.put(1, "k", "2");
+    const RequestId there = group.put(5, "k", "3");
+    group.settle();  // no time passes
+    BOOST_TEST(group.raft(3).leads());
+    for (const RequestId id : {before, resigned, here, there}) {
+      BOOST_TEST(group.is(id, Status::ok));
+    }
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_successor_that_is_stopped_before_its_election_is_replaced) {
+  RaftGroup group{5};
+  Operator op{group};
+  BOOST_REQUIRE(group.make_leader(1));
+  const RequestId resigned = op.ask(1, MemberVerb::resign, 0);
+  group.step(1, [](RaftReplica& replica, Instant now, Effects& out) { replica.tick(now, out); });
+  while (!group.take_mail<TimeoutNow>(1, 2)) {
+    BOOST_REQUIRE(!group.mail().empty());
+    group.deliver_one();
+  }
+  op.ask(2, MemberVerb::resign, 0);
+  group.settle();
+  BOOST_TEST(group.raft(3).leads());
+  BOOST_TEST(group.is(resigned, Status::ok));
+}
+
+BOOST_AUTO_TEST_CASE(a_leader_does_not_wait_if_all_are_stopping) {
+  RaftGroup group{3};
+  Operator op{group};
+  BOOST_REQUIRE(group.make_leader(1));
+  op.ask(2, MemberVerb::resign, 0);
+  op.ask(3, MemberVerb::resign, 0);
+  const RequestId resigned = op.ask(1, MemberVerb::resign, 0);
+  group.settle();
+  BOOST_TEST(group.is(resigned, Status::aborted));
+  BOOST_TEST(group.raft(1).may_propose());
+}
+
 BOOST_AUTO_TEST_CASE(a_leader_that_cannot_be_removed_says_so_before_it_hands_over) {
   RaftGroup group{3};
   Operator op{group};

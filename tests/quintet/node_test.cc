@@ -164,6 +164,23 @@ BOOST_AUTO_TEST_CASE(a_node_is_added_leads_and_is_removed) {
   BOOST_TEST(kv::eventually([&] { return one.members() == std::vector{both.front()}; }));
 }
 
+BOOST_AUTO_TEST_CASE(a_leader_hands_over_when_it_is_closed) {
+  for (const Protocol protocol : {Protocol::paxos, Protocol::raft}) {
+    Nodes world{protocol, 3};
+    for (const std::uint32_t number : {1U, 2U, 3U}) {
+      Options options = world.options(number);
+      options.timeouts.election = std::chrono::milliseconds{number == 1 ? 1000 : 600'000};
+      world.open(options);
+    }
+    const auto writes_at = [&](std::size_t place) {
+      return kv::eventually([&] { return world.nodes[place]->put("k", "v").status == Status::ok; });
+    };
+    BOOST_REQUIRE(writes_at(1) && writes_at(2));
+    world.nodes[0]->close();
+    BOOST_TEST(writes_at(1));
+  }
+}
+
 BOOST_AUTO_TEST_CASE(it_opens_no_port_but_the_one_for_its_peers) {
   const std::size_t before = listening_sockets();
   Nodes alone{Protocol::raft, 1};

@@ -26,6 +26,12 @@ Result<std::string> keep_line(Disk& disk, const std::string& directory, const st
   return line;
 }
 
+/// No claim is empty, and none has control characters or bytes that UTF-8 never uses.
+bool is_damaged_claim(const std::string& line) {
+  return line.empty() ||
+         std::ranges::any_of(line, [](unsigned char byte) { return byte < 0x20 || byte >= 0xf8; });
+}
+
 }  // namespace
 
 std::error_code read_line(Disk& disk, const std::string& path, std::string& line) {
@@ -64,6 +70,11 @@ bool holds_data(const std::string& directory) {
          std::filesystem::directory_iterator{};
 }
 
+bool has_owner(const std::string& directory) {
+  std::error_code none;  // an unreadable directory is noticed when it is opened
+  return std::filesystem::exists(directory + "/owner", none);
+}
+
 Result<> claim_directory(Disk& disk, const std::string& directory, const DirectoryClaims& claims) {
   const struct {
     std::string name;
@@ -86,6 +97,11 @@ Result<> claim_directory(Disk& disk, const std::string& directory, const Directo
     const auto there = keep_line(disk, directory, claim.name, claim.line);
     if (!there) {
       return there.error();
+    }
+    if (*there != claim.line && is_damaged_claim(*there)) {
+      return Error{directory + "/" + claim.name +
+                   " is damaged. If this is the replica's own directory, delete only that file, "
+                   "and start once with the flags of the first start"};
     }
     if (*there != claim.line) {
       return Error{directory + claim.stands + *there + ", and this is " + claim.line +

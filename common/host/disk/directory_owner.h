@@ -11,6 +11,8 @@ namespace kv::host {
 
 /// Whether the directory has files. False if it does not exist.
 bool holds_data(const std::string& directory);
+/// Whether a replica has claimed the directory.
+bool has_owner(const std::string& directory);
 
 /// The first line of a small file.
 std::error_code read_line(Disk& disk, const std::string& path, std::string& line);

@@ -6,6 +6,7 @@
 
 #include "common/core/check.h"
 #include "common/host/sockets/announced_address.h"
+#include "common/host/disk/directory_owner.h"
 
 namespace kv::host {
 namespace {
@@ -137,7 +138,9 @@ void add_replica_flags(Flags& flags, Phase phase, const std::vector<std::string>
     }
     const bool named =
         std::ranges::find(target.peers, target.node, &Peer::node) != target.peers.end();
-    if (!target.peers.empty() && !named) {
+    // A replica that founds nothing can tell the others its --rpc address itself.
+    const bool is_optional = (target.joins || has_owner(target.data)) && target.rpc.port != 0;
+    if (!target.peers.empty() && !named && !is_optional) {
       return "--peers: does not name --node " + node + ": add " + node +
              "=HOST:PORT, or give this replica's number with --node";
     }

@@ -124,14 +124,14 @@ const char* refusal_of_form(const MemberChange& change) {
   if (change.verb == MemberVerb::raise) {
     return change.feature_level == 0 ? "feature levels are numbered from 1" : nullptr;
   }
-  if (change.node.value == 0) {
+  if (change.node.value == 0 && change.verb != MemberVerb::resign) {
     return "nodes are numbered from 1";
   }
   return change.address.size() > member_address_bytes_max ? "the address is too long" : nullptr;
 }
 
 Ruling rule_on(const MemberChange& change, const ChangeFacts& facts) {
-  check(change.verb != MemberVerb::transfer);
+  check(!moves_leadership(change.verb));
   Ruling ruling = change.verb == MemberVerb::raise ? rule_on_raise(change.feature_level, facts)
                   : change.verb == MemberVerb::add ? rule_on_add(change, facts)
                                                    : rule_on_remove(change.node, facts);
@@ -148,6 +148,18 @@ std::string node_text(NodeId node) {
 
 std::string why_not_caught_up(NodeId node) {
   return node_text(node) + " has not caught up yet";
+}
+
+std::string why_no_successor(NodeId node) {
+  return node_text(node) + " has no vote, so it cannot lead";
+}
+
+std::string why_transfer_waits(NodeId node) {
+  return node_text(node) + " has not taken over yet";
+}
+
+std::string why_transfer_failed(NodeId node) {
+  return node_text(node) + " did not take over in time";
 }
 
 std::string why_not_leading(NodeId leader) {

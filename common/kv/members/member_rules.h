@@ -63,7 +63,7 @@ struct Ruling {
 
 /// Why no cluster would do this; null if one might.
 const char* refusal_of_form(const MemberChange& change);
-/// check() that the verb is not `transfer`, which only Raft has.
+/// check() that the verb is not about leadership: see moves_leadership().
 Ruling rule_on(const MemberChange& change, const ChangeFacts& facts);
 
 // The words of the protocols' own reasons to wait.
@@ -74,6 +74,13 @@ inline constexpr const char* no_future_majority = "no majority of the future mem
 /// "node 3".
 std::string node_text(NodeId node);
 std::string why_not_caught_up(NodeId node);
+std::string why_no_successor(NodeId node);
+std::string why_transfer_waits(NodeId node);
+std::string why_transfer_failed(NodeId node);
+inline constexpr const char* successor_is_silent =
+    "it has not answered lately, so it can't take over";
+inline constexpr const char* leader_hands_over = "the leader hands over before it leaves";
+inline constexpr const char* too_few_voters_stay = "too few voters stay to elect another leader";
 /// `leader` is another node, or 0.
 std::string why_not_leading(NodeId leader);
 std::string why_unsupported(NodeId node, FeatureLevel supported, FeatureLevel needed);

@@ -87,10 +87,20 @@ enum class MemberVerb : std::uint8_t {
   remove,    // remove a node: done when the others work without it; a leader first hands over
   transfer,  // transfer leadership to a node: done when it leads
   raise,     // raise the cluster's feature level: done when that is committed
+  /// This replica is about to stop. It refuses transfers to itself from now on, and a leader hands
+  /// over to a voter that stays. Done when it does not lead. Only its own server asks for this.
+  resign,
 };
 constexpr MemberVerb last_of(MemberVerb) {
-  return MemberVerb::raise;
+  return MemberVerb::resign;
 }
+/// Whether the change is about who leads, and leaves the member list as it is.
+constexpr bool moves_leadership(MemberVerb verb) {
+  return verb == MemberVerb::transfer || verb == MemberVerb::resign;
+}
+
+/// A leader that has found no successor by then gives up, and its replica stops without one.
+inline constexpr Duration resign_timeout = std::chrono::seconds{1};
 
 struct MemberChange {
   MemberVerb verb = MemberVerb::add;

@@ -10,6 +10,9 @@ bool PendingChange::ask(Instant now, Duration timeout, RequestId id, const Membe
     answers.push_back({id, {.status = Status::bad_request, .value = {}, .why = why}});
     return false;
   }
+  if (state_ && state_->what != change && change.verb == MemberVerb::resign) {
+    end(undecided(), "this replica is stopping", answers);
+  }
   if (state_ && (state_->what != change || state_->askers.size() >= askers_max)) {
     answers.push_back(
         {id, {.status = Status::unavailable, .value = {}, .why = another_change_runs}});
@@ -21,7 +24,7 @@ bool PendingChange::ask(Instant now, Duration timeout, RequestId id, const Membe
     ++version_;
   }
   if (state_->askers.empty()) {
-    state_->until = now + timeout;
+    state_->until = now + (change.verb == MemberVerb::resign ? resign_timeout : timeout);
   }
   state_->askers.push_back(id);
   return is_new;

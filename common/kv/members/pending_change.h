@@ -25,7 +25,7 @@ class PendingChange {
   explicit operator bool() const { return state_.has_value(); }
 
   /// Answers at once if the change is malformed, or if another one waits. A request for the same
-  /// change shares its answer. True: this change is new.
+  /// change shares its answer, and `resign` ends the one that waits. True: this change is new.
   bool ask(Instant now, Duration timeout, RequestId id, const MemberChange& change,
            std::vector<Answer>& answers);
 

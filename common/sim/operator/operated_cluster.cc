@@ -159,7 +159,7 @@ DisksOfCluster OperatedCluster::newest_list() const {
 /// `add` may be ok for an emptied disk only if its last messages were still on their way.
 void OperatedCluster::check_done(const Change& change) {
   const auto* const replica = dynamic_cast<const Members*>(node(change.at).replica());
-  if (replica == nullptr || change.what.verb == MemberVerb::transfer) {
+  if (replica == nullptr || moves_leadership(change.what.verb)) {
     return;
   }
   const NodeId changed = change.what.node;

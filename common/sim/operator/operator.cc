@@ -46,6 +46,11 @@ Duration Operator::look(Instant now) {
     return soon;
   }
   open_.reset();
+  if (const NodeId node = std::exchange(stopping_, {}); node.value != 0) {
+    console_.stop(node);
+    console_.start(node);
+    return soon;
+  }
   if (!choose_leader()) {
     waits_for_ = "no replica takes a change of the members";
     return soon;
@@ -167,6 +172,9 @@ void Operator::repair(NodeId node) {
 }
 
 void Operator::change_at_will() {
+  if (std::exchange(restarts_leader_, false)) {
+    return restart_leader();
+  }
   const bool may_remove = voters() > habits_.members_least;
   std::vector<NodeId> choice = nodes_;
   std::erase_if(choice, [&](NodeId node) { return !may_remove && standing_of(node); });
@@ -184,6 +192,12 @@ void Operator::change_at_will() {
   } else {
     ask(MemberVerb::remove, node);
   }
+}
+
+/// As with SIGTERM: the leader resigns, and its process ends after the answer or a timeout.
+void Operator::restart_leader() {
+  ask(MemberVerb::resign, leader_);
+  stopping_ = leader_;
 }
 
 /// A directory is emptied only after the cluster has said that it does without it.
@@ -214,7 +228,7 @@ void Operator::ask(MemberVerb verb, NodeId node) {
                             .node = node,
                             .address = verb == MemberVerb::add ? name + ":7111" : "",
                             .dead = dead_for(node)};
-  if (verb != MemberVerb::transfer) {
+  if (!moves_leadership(verb)) {
     known(node).unfinished = verb;
     ++known(node).failures;
   }
@@ -294,7 +308,8 @@ void Operator::on_answer(std::uint64_t number, const Reply& reply) {
   Known& seen = known(ended.node);
   const bool removes = ended.verb == MemberVerb::remove;
   seen.is_refused_removal = removes && reply.status == Status::bad_request;
-  if (!is_ok || ended.verb == MemberVerb::transfer) {
+  restarts_leader_ = is_ok && ended.verb == MemberVerb::transfer && random_.chance(0.5);
+  if (!is_ok || moves_leadership(ended.verb)) {
     return;
   }
   seen.unfinished.reset();

@@ -19,6 +19,9 @@ namespace kv::sim {
 
 /// The operator's commands, as `quintet ctl` calls them.
 constexpr std::string_view command_of(MemberVerb verb) {
+  if (verb == MemberVerb::resign) {
+    return "resign";
+  }
   return verb == MemberVerb::add ? "add" : verb == MemberVerb::remove ? "remove" : "transfer";
 }
 
@@ -96,6 +99,7 @@ class Operator {
   bool needs_repair(NodeId node) const;
   void repair(NodeId node);
   void change_at_will();
+  void restart_leader();
   void add(NodeId node);
   void ask(MemberVerb verb, NodeId node);
   std::optional<std::vector<NodeId>> dead_for(NodeId removed);
@@ -112,6 +116,8 @@ class Operator {
   Instant now_{};
   NodeId leader_;  // where it reads the member list, and sends its commands
   std::optional<Open> open_;
+  bool restarts_leader_ = false;  // next, as in a rolling restart
+  NodeId stopping_;               // it was asked to resign
   std::uint64_t commands_ = 0;
   std::size_t turn_ = 0;  // the nodes in trouble take turns
   bool repairs_ = false;

@@ -122,6 +122,8 @@ EventRows events_of_paxos() {
      .sender = OtherEnd::proposer, .sent_at = "prepare",
      .receiver = OtherEnd::proposer, .arrives_as = "leader"},
     {.name = "leader", .kind = local, .duty = Duty::leads},
+    {.name = "transfer", .kind = local, .duty = Duty::campaign},
+    {.name = "transfer_aborted", .kind = timer, .duty = Duty::campaign},
     {.name = "follow", .kind = local, .duty = Duty::campaign}});
   // clang-format on
   declare(rows, message, "forward image_lent image_taken");

@@ -1,0 +1,101 @@
+// Hands leadership to another voter, so that nobody waits for an election timeout.
+//
+//   leader → voters      Offer      who has applied everything that is chosen now?
+//   voter → leader       Willing    the first one becomes the successor. Writes continue until then
+//   leader → all         HandOver   it has stepped down, and so has given up its lease
+//   successor → all      HandOver   again, so that each acceptor has it before the Prepare
+//   successor → all      Prepare    acceptors promise at once: see Release
+//
+// The rest is an ordinary phase 1. It finds the open slots, and the frontends send their batches to
+// the new leader. If the successor fails, the old leader begins a new ballot before the others time
+// out. It never continues the old one, whose lease the acceptors no longer respect.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <set>
+
+#include "common/core/ids.h"
+#include "common/core/time.h"
+#include "phase4_paxos/ballot.h"
+#include "phase4_paxos/messages.h"
+#include "phase4_paxos/options.h"
+
+namespace kv::paxos {
+
+/// The leader's side. It serves one request at a time, and tries each successor once for it.
+class LeadershipTransfer {
+ public:
+  explicit LeadershipTransfer(const PaxosOptions& options)
+      : offer_timeout_(options.election_min), take_over_timeout_(options.grant()) {}
+
+  /// Whether begin() was called for the request with this number.
+  bool serves(std::uint64_t number) const { return number_ == number; }
+  /// A successor must have applied up to `chosen`.
+  void begin(Instant now, std::uint64_t number, Slot chosen);
+  /// The request still waits. Without this, its offer ends after an election timeout.
+  void renew(Instant now) { offer_ends_at_ = now + offer_timeout_; }
+  bool is_offered(Instant now) const { return now < offer_ends_at_; }
+  Offer offer(const Ballot& ballot) const { return {ballot, number_.value_or(0), chosen_}; }
+  /// False if that node is stopping, or was tried.
+  bool may_succeed(NodeId node) const { return !passed_over_.contains(node); }
+
+  /// True: `from` is the successor, and the leader must step down.
+  bool on_willing(Instant now, NodeId from, const Willing& willing);
+  void on_stopping(Instant now, NodeId from);
+
+  /// When the old leader begins a new ballot; `never` unless it waits for its successor.
+  Instant resume_at() const { return resume_at_; }
+  NodeId successor() const { return successor_; }
+  /// A ballot has begun, here or at another proposer.
+  void end_wait() { resume_at_ = never; }
+
+ private:
+  Duration offer_timeout_;
+  Duration take_over_timeout_;
+  std::optional<std::uint64_t> number_;
+  Slot chosen_;
+  Instant offer_ends_at_{};
+  std::set<NodeId> passed_over_;
+  NodeId successor_;
+  Instant resume_at_ = never;
+};
+
+/// The side of a proposer that may become the successor.
+class Succession {
+ public:
+  /// This replica is about to stop.
+  void stop() { is_stopping_ = true; }
+  bool is_stopping() const { return is_stopping_; }
+
+  void on_offer(const Offer& offer) { offer_ = offer; }
+  /// The answer to the last offer: once, when the learner has applied enough.
+  std::optional<Willing> take_answer(Slot applied);
+
+  /// False if it has tried to take over from that ballot, or from a later one.
+  bool begin(const Ballot& leader);
+  bool takes_over_from(const Ballot& leader) const { return leader.node != 0 && leader == from_; }
+
+ private:
+  bool is_stopping_ = false;
+  std::optional<Offer> offer_;
+  Ballot from_;
+};
+
+/// An acceptor's side: it need not protect a leader that has stepped down.
+class Release {
+ public:
+  void on_hand_over(const HandOver& hand_over) {
+    last_ = hand_over.ballot > last_.ballot ? hand_over : last_;
+  }
+  /// Whether `candidate` may get a promise, although this acceptor follows `leader`. Earlier
+  /// ballots are released too: their leases were over before the released one led.
+  bool frees(const Ballot& leader, const Ballot& candidate) const {
+    return leader <= last_.ballot && node_of(candidate) == last_.successor;
+  }
+
+ private:
+  HandOver last_;
+};
+
+}  // namespace kv::paxos

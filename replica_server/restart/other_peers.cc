@@ -1,0 +1,51 @@
+#include "replica_server/restart/other_peers.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <vector>
+
+#include "replica_server/server_parts.h"
+
+namespace kv::rpc {
+
+Result<std::string> judge_other_peers(const host::ServerFlags& flags, const FirstStart& first,
+                                      const MemberList& members) {
+  const std::vector<NodeId> named = founders_of(flags);
+  const Introduction& own = members.introduction;
+  if (own.standing != DiskStanding::member && own.list.cluster == 0) {
+    return Error{fmt::format(
+        "{} was first started with --peers of {}, and this is {}: start it with the same nodes as "
+        "the first time, and with --join if it had that, until it is a member. If the first start "
+        "was a mistake, delete the directory with all its data",
+        flags.data, first.line, founders_line(named))};
+  }
+  const bool is_alone = std::ranges::all_of(
+      members.members, [&flags](const Member& member) { return member.node == flags.node; });
+  if (flags.rpc.off && !is_alone) {
+    return Error{flags.data +
+                 " is of a cluster with other members: give this replica an address, with --peers "
+                 "and --rpc"};
+  }
+  std::vector<NodeId> strangers = named;
+  std::erase_if(strangers, [&](NodeId node) {
+    return node == flags.node || std::ranges::find(first.founders, node) != first.founders.end() ||
+           std::ranges::find(members.members, node, &Member::node) != members.members.end();
+  });
+  if (strangers.empty()) {
+    return std::string{};
+  }
+  if (is_alone) {  // so nobody was added while it was down
+    return Error{fmt::format(
+        "{} is a cluster of its own, and --peers has {}. To add them, start it with --join, and "
+        "use `quintet ctl add`. If it belongs to their cluster, its first start was a mistake: "
+        "delete the directory with all its data",
+        flags.data, founders_line(strangers))};
+  }
+  return fmt::format(
+      "--peers has {}, which the member list in {} lacks. That is right if the members changed "
+      "while this replica was down. But --peers adds no member: `quintet ctl add` does",
+      founders_line(strangers), flags.data);
+}
+
+}  // namespace kv::rpc

@@ -1,0 +1,22 @@
+// Judges a restart whose --peers or --join differ from those of the directory's first start.
+//
+// The directory knows its founders and its members, so --peers only adds addresses. It may name the
+// founders, the current members, or some of them. This holds once the replica has been a member.
+// Before that, other flags show that one of the two starts is a mistake.
+#pragma once
+
+#include <string>
+
+#include "common/core/result.h"
+#include "common/host/process/server_flags.h"
+#include "common/kv/members/members.h"
+#include "replica_server/founding.h"
+
+namespace kv::rpc {
+
+/// `members` is what the replica has recovered. Fails if the flags are certainly a mistake.
+/// Otherwise returns a warning, or an empty text.
+Result<std::string> judge_other_peers(const host::ServerFlags& flags, const FirstStart& first,
+                                      const MemberList& members);
+
+}  // namespace kv::rpc
