@@ -53,12 +53,13 @@ quintet_folder(phase5_raft/server USES phase5_raft replica_server)
 quintet_folder(phase5_raft/cs3700 USES phase5_raft)
 quintet_folder(quintet USES phase3_2pc/server phase4_paxos/server phase5_raft/server)
 quintet_folder(tools/remote USES replica_server)
+quintet_folder(tools/backup USES tools/remote phase3_2pc phase4_paxos phase5_raft)
 quintet_folder(tools/cluster USES common/sim tools/remote)
 quintet_folder(tools/load USES common/sim phase2_rpc)
 quintet_folder(tools/logs USES tools/load)
 quintet_folder(tools/bench USES tools/load WITHOUT peers)
 quintet_folder(tools/checks USES common/sim common/host)
-quintet_folder(tools USES tools/cluster tools/logs WITHOUT bench checks cluster load logs remote)
+quintet_folder(tools USES tools/backup tools/cluster tools/logs WITHOUT backup bench checks cluster load logs remote)
 
 # The HTML, CSS and JavaScript of the report and of a trace.
 quintet_embed(quintet_tools_logs tools/logs/pages/page_text.cc.in)
@@ -70,7 +71,8 @@ set_source_files_properties(${alone} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 find_files(simulated GLOB phase*/sim/sim_protocol.cc)
 # And a program may use the replicas' connections without their server.
 list(APPEND simulated replica_server/peers/peer_transport.cc replica_server/peers/peer_link.cc
-  replica_server/peers/peer_intake.cc replica_server/peers/return_queues.cc)
+  replica_server/peers/peer_intake.cc replica_server/peers/return_queues.cc
+  replica_server/backup/restored_directory.cc)
 set_source_files_properties(${simulated} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 # CLI11 takes long to compile, so this file is compiled beside the others of its folder.
 set_source_files_properties(common/host/flags.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -91,6 +91,11 @@ class Participant {
   bool restore_items(ByteView items) { return state_->restore_items(items); }
   void recover(RecordKind kind, ByteView body);
   void start(Instant now);
+  /// For a backup of a stopped replica, in the place of start(). Commits all that is promised, and
+  /// returns how many. Each may have been acknowledged, and none was denied to its client: a denial
+  /// waits for this replica's record of the abort (see Denials).
+  std::size_t commit_promised();
+  void read_now(const Command& command, Reply& reply) { state_->read(command, reply); }
   /// The role crashes and loses its memory. The next tick() refuses the waiting GETs.
   void die();
 

@@ -89,6 +89,16 @@ void Participant::start(Instant now) {
   }
 }
 
+/// They hold their locks, so their order makes no difference.
+std::size_t Participant::commit_promised() {
+  const std::size_t promised = held_.size();
+  while (!held_.empty()) {
+    const TxnId txn = held_.begin()->first;
+    recover_decision(txn, true);
+  }
+  return promised;
+}
+
 void Participant::die() {
   reads_.die();
   locks_.clear();

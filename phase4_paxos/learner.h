@@ -83,6 +83,11 @@ class Learner final : public Role {
   void recover(const Applied& applied);
   void recover(const SnapshotChunk& chunk, ByteView body);
   void start(Instant now);
+  /// For a backup of a stopped replica, in the place of start(). Applies the next values of the
+  /// last leader as if they were chosen, and returns how many.
+  std::size_t apply_undecided();
+  /// After that: executes a command that changes nothing.
+  void read_stopped(const Command& command, Reply& reply) { state_.machine->read(command, reply); }
 
   /// Freezes the state for this replica's own snapshot. False while a peer's snapshot is being
   /// received. After that, no other transfer begins before the own snapshot.

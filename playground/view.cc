@@ -14,6 +14,7 @@ std::string text_of(const Command& command) {
     case Verb::expire:
     case Verb::view:
     case Verb::update:
+    case Verb::backup:
       return "nothing";
     case Verb::get:
     case Verb::erase:

@@ -10,6 +10,8 @@
 #include "common/host/process/start_failure.h"
 #include "common/host/process/version.h"
 #include "common/sim/interrupts.h"
+#include "tools/backup/backup_command.h"
+#include "tools/backup/restore_command.h"
 #include "tools/cluster/cluster_command.h"
 #include "tools/cluster/control/ctl_command.h"
 #include "tools/cluster/replay_command.h"
@@ -35,6 +37,10 @@ constexpr std::array subcommands = {
                1, true},
     Subcommand{"ctl", "kills, pauses, separates and heals replicas of a running cluster",
                kv::tools::ctl_command},
+    Subcommand{"backup", "copies the store of a cluster or of a stopped replica into a file",
+               kv::tools::backup_command},
+    Subcommand{"restore", "founds a new cluster from a backup, or checks one",
+               kv::tools::restore_command},
     Subcommand{"bench", "puts load on a server and prints the results", kv::tools::bench_command},
     Subcommand{"compare", "compares the logs of several runs", kv::tools::compare_command},
     Subcommand{"replay", "repeats the recorded input of a replica", kv::tools::replay_command},

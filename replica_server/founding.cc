@@ -24,12 +24,17 @@ std::vector<NodeId> founders_in(std::string line) {
   return nodes;
 }
 
+}  // namespace
+
 /// A file system may have its own entries in an empty directory, such as `lost+found`.
 bool is_of_a_replica(const std::string& name) {
   return name == "owner" || name.starts_with("segment-") || name.starts_with("snapshot-");
 }
 
-}  // namespace
+std::string owner_line(std::uint32_t phase, NodeId node, const std::string& cluster) {
+  return "phase=" + std::to_string(phase) + " node=" + std::to_string(node.value) +
+         " cluster=" + cluster;
+}
 
 std::string founders_line(const std::vector<NodeId>& founders) {
   std::string line;
@@ -90,9 +95,14 @@ std::optional<FirstStart> first_start_on(host::Disk& disk, const std::string& di
   return std::nullopt;
 }
 
-bool began_as_founder(host::Disk& disk, const std::string& directory) {
+std::vector<NodeId> first_founders(host::Disk& disk, const std::string& directory) {
   std::string line;
-  return !host::read_line(disk, directory + "/founders", line) && !founders_in(line).empty();
+  return host::read_line(disk, directory + "/founders", line) ? std::vector<NodeId>{}
+                                                              : founders_in(line);
+}
+
+bool began_as_founder(host::Disk& disk, const std::string& directory) {
+  return !first_founders(disk, directory).empty();
 }
 
 }  // namespace kv::rpc

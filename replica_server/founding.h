@@ -3,6 +3,7 @@
 // So the same flags are safe at every start, also after the disk was lost.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -16,6 +17,12 @@ namespace kv::rpc {
 
 /// `nodes 1,2,3`, as in a data directory.
 std::string founders_line(const std::vector<NodeId>& founders);
+
+/// `phase=5 node=1 cluster=quintet`, as in a data directory.
+std::string owner_line(std::uint32_t phase, NodeId node, const std::string& cluster);
+
+/// Whether a file of this name shows that a replica has used its directory.
+bool is_of_a_replica(const std::string& name);
 
 /// The step. Creates `directory` if it is missing. If a replica has used it, the error has
 /// no `code`.
@@ -35,6 +42,9 @@ struct FirstStart {
 };
 /// Nothing if no replica has used `directory`, or if it has no valid note of that.
 std::optional<FirstStart> first_start_on(host::Disk& disk, const std::string& directory);
+
+/// The founders in the flags of the first start. Empty if it had --join.
+std::vector<NodeId> first_founders(host::Disk& disk, const std::string& directory);
 
 /// Whether the first start on `directory` was a founder's, with or without the step.
 bool began_as_founder(host::Disk& disk, const std::string& directory);

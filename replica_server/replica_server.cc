@@ -22,6 +22,8 @@
 #include "phase2_rpc/server/access_log.h"
 #include "phase2_rpc/server/rpc_metrics.h"
 #include "phase2_rpc/server/server_methods.h"
+#include "replica_server/backup/backup_method.h"
+#include "replica_server/backup/restored_directory.h"
 #include "replica_server/clock_watch.h"
 #include "replica_server/diagnosis.h"
 #include "replica_server/flag_mistakes.h"
@@ -241,6 +243,11 @@ void ReplicaServer::Parts::make_health_watch() {
 
 Result<> ReplicaServer::Parts::find_founders() {
   const host::ServerFlags& server = flags.server;
+  auto restored = restored_from(disk, server.data);
+  if (!restored) {
+    return restored.error();
+  }
+  backup = std::move(*restored);
   const auto noted = founders_by_step(disk, server.data);
   if (!noted) {
     return noted.error();
@@ -285,7 +292,8 @@ RpcPeerTransport::Options ReplicaServer::Parts::transport_options(std::uint64_t 
           .own_clock = std::bind_front(&ClockWatch::report, &clock),
           .on_clock = std::bind_front(&ClockWatch::hear, &clock),
           .reloaded_secret = std::bind_front(&host::Credentials::peer_secret, credentials),
-          .own_trouble = [this] { return trouble.load(); }};
+          .own_trouble = [this] { return trouble.load(); },
+          .restored_from = backup};
 }
 
 void ReplicaServer::Parts::on_listed(const Introduction& own, const DisksOfCluster& list) {
@@ -359,7 +367,8 @@ host::ReplicaHost::Options ReplicaServer::Parts::host_options(Random& chance) {
       .self = server.node,
       // A node with --join has no founders. But a replica with data may be started with other
       // flags than at first.
-      .claims = {.owner = log_context(program, server) + " cluster=" + flags.cluster,
+      .claims = {.owner = owner_line(static_cast<std::uint32_t>(program.phase), server.node,
+                                     flags.cluster),
                  .founders =
                      other_first_start || (server.joins && has_begun) ? "" : founders_text(server),
                  .choices = program.choices()},
@@ -438,6 +447,10 @@ sockets::FrontDoorOptions ReplicaServer::Parts::door_options() {
 Result<> ReplicaServer::Parts::open_doors() {
   serve_service(dispatcher, *replica);
   serve_members(dispatcher, *replica, operators());
+  serve_backups(dispatcher, *replica, operators(),
+                {.phase = static_cast<std::uint32_t>(program.phase),
+                 .cluster = flags.cluster,
+                 .node = flags.server.node.value});
   serve_server_methods(dispatcher, [this] { return door->healthy(); });
   access->attach(dispatcher);
   auto opened = sockets::FrontDoor::open(*replica, *log, door_options());

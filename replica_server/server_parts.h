@@ -16,9 +16,9 @@
 #include "phase2_rpc/rpc_server.h"
 #include "phase2_rpc/server/access_log.h"
 #include "replica_server/clock_watch.h"
+#include "replica_server/founding.h"
 #include "replica_server/health/disk_usage.h"
 #include "replica_server/health/health_watch.h"
-#include "replica_server/founding.h"
 #include "replica_server/peers/peer_transport.h"
 #include "replica_server/peers/peer_watch.h"
 #include "replica_server/replica_server.h"
@@ -87,6 +87,7 @@ struct ReplicaServer::Parts final : ReplicaServer {
   std::optional<FirstStart> other_first_start;  // if it had other --peers or --join
   std::string doubt_about_peers;
   bool may_lead = false;  // it has started, and its protocol has leaders
+  std::string backup;     // that the data directory was restored from; empty: none
   SecondClusterGuard guard;
   ClockWatch clock;
   std::atomic<PeerTrouble> trouble{PeerTrouble::none};  // its own

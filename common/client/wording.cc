@@ -70,6 +70,7 @@ std::string request_text(const Command& command) {
     case Verb::expire:
     case Verb::view:
     case Verb::update:
+    case Verb::backup:
     case Verb::batch:
       text = "BATCH of " + std::to_string(command.writes.size());
       break;

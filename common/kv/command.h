@@ -56,9 +56,10 @@ enum class Verb : std::uint8_t {
   expire,  // erases those keys of `writes` that have expired; then it is a get of `key`, if any
   view,    // `value` is a program that only reads: see program.h
   update,  // any program
+  backup,  // a read that no client's dialect has: see backup/backup_source.h
 };
 constexpr Verb last_of(Verb) {
-  return Verb::update;
+  return Verb::backup;
 }
 
 /// How an operation ended. The first three tell what the store found. After the others the store is
@@ -98,6 +99,8 @@ constexpr std::string_view name_of(Verb verb) {
       return "view";
     case Verb::update:
       return "update";
+    case Verb::backup:
+      return "backup";
   }
   return "?";
 }
@@ -233,7 +236,8 @@ inline void reset(Command& command) {
 }
 
 constexpr bool changes_something(Verb verb) {
-  return verb != Verb::get && verb != Verb::ping && verb != Verb::scan && verb != Verb::view;
+  return verb != Verb::get && verb != Verb::ping && verb != Verb::scan && verb != Verb::view &&
+         verb != Verb::backup;
 }
 
 /// A Reply whose strings belong to someone else. Use it at once; copy what you keep.

@@ -350,7 +350,7 @@ std::vector<std::string> owners_of(const Command& command) {
   std::vector<std::string> keys;
   if (command.verb == Verb::view || command.verb == Verb::update) {
     add_owners(program_of(command.value).value_or(Program{}), keys);
-  } else if (command.verb == Verb::scan) {
+  } else if (command.verb == Verb::scan || command.verb == Verb::backup) {
     keys.emplace_back();
   } else if (command.verb != Verb::batch && !command.key.empty()) {
     keys.push_back(item_key(0, command.key));

@@ -17,6 +17,17 @@ constexpr char snapshot_version = 1;
 constexpr std::size_t piece_body_bytes_max =
     snapshot_piece_bytes_max - fixed_bytes - varint_bytes_max - 2;
 
+Bytes head_of(std::uint64_t applied, std::uint64_t checksum, LogTime time, std::uint64_t items,
+              std::size_t sessions_bytes) {
+  Bytes head;
+  write_varint(head, applied);
+  write_fixed(head, checksum);
+  write_varint(head, static_cast<std::uint64_t>(time.time_since_epoch().count()));
+  write_varint(head, items);
+  write_varint(head, sessions_bytes);
+  return head;
+}
+
 }  // namespace
 
 StateMachine::StateMachine(SessionBounds bounds, std::uint64_t hash_seed)
@@ -53,11 +64,7 @@ void StateMachine::begin_snapshot(std::size_t place) {
   sessions_.encode_to(out.sessions);
   store_.begin_snapshot(place);
   // The head is encoded now, because the state may change.
-  write_varint(out.head, applied_);
-  write_fixed(out.head, checksum_);
-  write_varint(out.head, static_cast<std::uint64_t>(time_.time_since_epoch().count()));
-  write_varint(out.head, out.items);
-  write_varint(out.head, out.sessions.size());
+  out.head = head_of(applied_, checksum_, time_, out.items, out.sessions.size());
 }
 
 Bytes StateMachine::next_snapshot_piece(std::size_t place) {
@@ -93,6 +100,15 @@ Bytes StateMachine::next_snapshot_piece(std::size_t place) {
 void StateMachine::end_snapshot(std::size_t place) {
   store_.end_snapshot(place);
   out_[place] = {};
+}
+
+void StateMachine::write_first_snapshot(const RestoredState& state, const OnPiece& on_piece) {
+  Progress out;
+  Sessions{SessionBounds{}}.encode_to(out.sessions);
+  on_piece(sealed(out, Part::head, head_of(0, 0, LogTime{}, state.entries, out.sessions.size())));
+  on_piece(sealed(out, Part::sessions, out.sessions));
+  state.write_store([&](ByteView items) { on_piece(sealed(out, Part::items, items)); });
+  on_piece(sealed(out, Part::end, {}));
 }
 
 Bytes StateMachine::sealed(Progress& out, Part part, ByteView body) {

@@ -17,6 +17,7 @@
 
 #include "common/core/bytes.h"
 #include "common/core/time.h"
+#include "common/kv/backup/restored_state.h"
 #include "common/kv/command.h"
 #include "common/kv/sessions.h"
 #include "common/kv/store.h"
@@ -85,6 +86,9 @@ class StateMachine {
   Bytes next_snapshot_piece(std::size_t place = 0);
   /// Drops the rest of the snapshot.
   void end_snapshot(std::size_t place);
+
+  /// Passes on the pieces of a snapshot that has this store, and no sessions.
+  static void write_first_snapshot(const RestoredState& state, const OnPiece& on_piece);
 
   enum class Restored : std::uint8_t { more, done, damaged };
   /// Takes the pieces in order. The first one replaces the current state. Don't use the state

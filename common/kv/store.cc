@@ -4,6 +4,7 @@
 
 #include "common/core/check.h"
 #include "common/core/hash.h"
+#include "common/kv/backup/restored_state.h"
 #include "common/kv/command_bytes.h"
 #include "common/kv/execute.h"
 
@@ -65,6 +66,8 @@ const char* refusal_of(const Command& command) {
       return nullptr;
     case Verb::scan:
       return scan_of(command) ? nullptr : "a malformed scan";
+    case Verb::backup:
+      return backup_step_of(command) ? nullptr : "a malformed step of a backup";
     case Verb::batch:
       return refusal_of_batch(command);
     case Verb::expire:
@@ -117,6 +120,10 @@ ReplyView Store::apply(const Command& command) {
   if (command.stamp.now_ms == 0 && !clock_) {
     return apply_unstamped(command);
   }
+  if (awaits_epoch_ && changes_something(command.verb) && !enter_epoch(command.stamp))
+      [[unlikely]] {
+    return {.status = Status::aborted, .value = {}, .why = why_time_is_needed};
+  }
   if (ReplyView reply; apply_plain(command, reply)) [[likely]] {
     return reply;
   }
@@ -166,6 +173,13 @@ bool Store::apply_plain(const Command& command, ReplyView& reply) {
 
 ReplyView Store::apply_planned(const Command& command) {
   const bool writes = changes_something(command.verb);
+  if (!writes) {  // the stamp of a write may be old, and another replica's
+    backup_.drop_if_idle(*this, command.stamp.now_ms);
+  }
+  if (command.verb == Verb::backup) {
+    reply_ = backup_.serve(*this, command);
+    return reply_;
+  }
   Basis now = basis(command.stamp);
   if (writes && now.is_full() && has_expired(now.now_ms)) {
     time_ms_ = std::max(time_ms_, now.now_ms);
@@ -182,6 +196,14 @@ ReplyView Store::apply_planned(const Command& command) {
   }
   std::swap(reply_, plan.reply);  // an assignment could keep the memory of a long one
   return reply_;
+}
+
+bool Store::enter_epoch(const Stamp& stamp) {
+  if (awaits_epoch_ && stamp.now_ms > Stamp::time_unknown) {
+    see_revision(epoch_at(stamp.now_ms));
+    awaits_epoch_ = false;
+  }
+  return !awaits_epoch_;
 }
 
 Basis Store::basis(const Stamp& stamp) const {
@@ -419,6 +441,8 @@ void Store::clear() {
   subtables_of_depth_ = {1};
   time_ms_ = 0;
   revision_ = oldest_revision;
+  awaits_epoch_ = false;
+  backup_ = {};
   totals_ = {};
   expiry_.clear();
   erasures_ = {};
@@ -435,9 +459,13 @@ Totals Store::totals() {
 }
 
 std::size_t Store::memory_bytes() const {
+  std::size_t saved = 0;
+  for (const Image& image : images_) {
+    saved += image.saved.size();
+  }
   return sizeof(Store) + subtable_bytes_ + directory_.capacity() * sizeof(void*) +
-         (images_[0].saved.size() + images_[1].saved.size()) * sizeof(Saved) +
-         expiry_.size() * static_cast<std::size_t>(expiry_bytes) + erasures_.memory_bytes();
+         saved * sizeof(Saved) + expiry_.size() * static_cast<std::size_t>(expiry_bytes) +
+         erasures_.memory_bytes();
 }
 
 std::uint64_t Store::hash_of_key(ByteView key) const {

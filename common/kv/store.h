@@ -28,6 +28,7 @@
 #include <vector>
 
 #include "common/core/bytes.h"
+#include "common/kv/backup/backup_source.h"
 #include "common/kv/command.h"
 #include "common/kv/items/erasures.h"
 #include "common/kv/items/item.h"
@@ -95,6 +96,9 @@ class Store : public Items {
   void sweep_after(const Changes& changes) { sweep(2 * changes.writes.size()); }
   /// Later revisions will be higher than this one.
   void see_revision(Revision revision) { revision_ = std::max(revision_, revision); }
+  /// Call it before a write is executed. The first write of a restored store raises its revision to
+  /// the stamp's time (backup/restored_state.h). False if the stamp lacks the time for that.
+  bool enter_epoch(const Stamp& stamp);
 
   /// Hashes keys that will be used soon, and loads their entries into the CPU caches in parallel.
   void expect(std::span<HashedKey> keys) const;
@@ -126,9 +130,8 @@ class Store : public Items {
   /// not counted (8 to 16 bytes for each 4 KiB).
   std::size_t memory_bytes() const;
 
-  /// Freezes a snapshot of all items. Two snapshots can be open at once, in places 0 and 1
-  /// (snapshots_open_max), so that neither waits for the other. An older snapshot in `place` is
-  /// dropped.
+  /// Freezes a snapshot of all items. Each of snapshots_open_max places can have one, so that none
+  /// waits for another. The last place is BackupSource's. An older snapshot in `place` is dropped.
   ///
   /// Freezing costs nothing. Until the last piece is taken, the first change to a subtable copies
   /// it (10 to 50 us; long values are shared, not copied), and the copy is kept until its piece is
@@ -220,6 +223,7 @@ class Store : public Items {
   std::uint64_t used_elsewhere_ = 0;
   std::uint64_t time_ms_ = 0;  // of the latest change
   Revision revision_ = oldest_revision;
+  bool awaits_epoch_ = false;
   Totals totals_;
   std::multiset<std::pair<std::uint64_t, std::uint64_t>> expiry_;  // end, and the key's hash
   Erasures erasures_;
@@ -227,6 +231,7 @@ class Store : public Items {
 
   bool any_snapshot_open_ = false;
   std::array<Image, snapshots_open_max> images_;
+  BackupSource backup_;
 };
 
 /// Whether the guard holds if its key has this value, or none.

@@ -1,10 +1,9 @@
-// The store's snapshots. A piece is a sequence of keys and values, each with its length. A 0 in the
-// place of a key is followed by the revision of the next entries, which is oldest_revision before
-// that. After 0 0 comes the store's own state, with its length: time, revision, erasures.
+// The store's snapshots. backup/snapshot_piece.h has the format of their pieces.
 #include <algorithm>
 #include <utility>
 
 #include "common/core/varint.h"
+#include "common/kv/backup/snapshot_piece.h"
 #include "common/kv/store.h"
 
 namespace kv {
@@ -18,8 +17,10 @@ void Store::begin_snapshot(std::size_t place) {
     write_varint(state, time_ms_);
     write_varint(state, revision_);
     erasures_.encode_to(state);
-    image.state.assign(2, '\0');
-    write_string(image.state, state);
+    append_store_state(image.state, state);
+  }
+  if (awaits_epoch_) {
+    append_store_state(image.state, {});
   }
 }
 
@@ -65,26 +66,19 @@ bool Store::next_snapshot_piece(Bytes& out, std::size_t bytes_max, std::size_t p
 }
 
 bool Store::restore_piece(ByteView piece) {
-  for (Revision revision = oldest_revision; !piece.empty();) {
-    const std::optional<ByteView> key = read_string(piece);
-    if (key && key->empty()) {
-      revision = read_varint(piece).value_or(0);
-      if (revision == 0 && !restore_state(read_string(piece).value_or(""))) {
-        return false;
-      }
-      revision = std::max(revision, oldest_revision);
-      continue;
-    }
-    const std::optional<ByteView> value = key ? read_string(piece) : std::nullopt;
-    if (!value || !is_valid_entry(*key, *value)) {
-      return false;
-    }
-    write(hashed(*key), *value, revision);
-  }
-  return true;
+  return read_snapshot_piece(
+      piece,
+      [this](ByteView key, ByteView value, Revision revision) {
+        write(hashed(key), value, revision);
+      },
+      [this](ByteView state) { return restore_state(state); });
 }
 
 bool Store::restore_state(ByteView state) {
+  if (state.empty()) {
+    awaits_epoch_ = true;
+    return true;
+  }
   const std::optional<std::uint64_t> time_ms = read_varint(state);
   const std::optional<Revision> revision = time_ms ? read_varint(state) : std::nullopt;
   if (!revision) {

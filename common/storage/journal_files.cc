@@ -110,7 +110,8 @@ Result<JournalFiles> JournalFiles::open(const JournalDirectory& directory, const
   JournalFiles files{directory, options, std::move(*segments), std::move(lock)};
   if (files.segments_.empty()) {
     const auto is_new = refuse_companions(directory, names, options.companions);
-    if (const auto begun = is_new ? files.begin_first_segment() : is_new; !begun) {
+    if (const auto begun = is_new ? files.begin_first_segment(options.first_record) : is_new;
+        !begun) {
       return begun.error();
     }
   }
@@ -126,12 +127,12 @@ JournalFiles::JournalFiles(const JournalDirectory& directory, const Options& opt
       writer_(directory, id_),
       spares_(directory, std::max(options.segment_bytes, segment_bytes_least)) {}
 
-Result<> JournalFiles::begin_first_segment() {
+Result<> JournalFiles::begin_first_segment(std::uint64_t record) {
   auto spare = spares_.make();
   if (!spare) {
     return spare.error();
   }
-  const auto first = writer_.begin_segment(*spare, {});
+  const auto first = writer_.begin_segment(*spare, {.record = record});
   if (!first) {
     return first.error();
   }

@@ -32,6 +32,8 @@ class JournalFiles {
     std::uint64_t segment_bytes = segment_bytes_least;  // of new segments; whole units
     /// Names, or beginnings of names, of files that only exist if there was a journal.
     std::vector<std::string> companions;
+    /// Of a new journal. Not 0: it can only be recovered together with a snapshot.
+    std::uint64_t first_record = 0;
   };
   struct Recovery {
     std::uint64_t bytes = 0;       // on disk, of the batches that were passed on
@@ -70,7 +72,7 @@ class JournalFiles {
   JournalFiles(const JournalDirectory& directory, const Options& options, SegmentList segments,
                std::unique_ptr<DirectoryLock> lock);
 
-  Result<> begin_first_segment();
+  Result<> begin_first_segment(std::uint64_t record);
   Result<wire::SegmentEnd> recover_segment(const SegmentFile& segment, bool last,
                                            std::uint64_t from, const OnRecord& on_record,
                                            Recovery& recovery);

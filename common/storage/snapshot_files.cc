@@ -13,7 +13,6 @@
 namespace kv::storage {
 namespace {
 
-constexpr std::string_view unfinished_name = "unfinished-snapshot";
 constexpr ByteView magic = "QTSNAP01";
 constexpr std::uint32_t version = 1;
 constexpr std::size_t head_bytes = 40;

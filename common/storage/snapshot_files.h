@@ -31,6 +31,7 @@ class SnapshotFiles {
  public:
   /// The beginning of their file names.
   static constexpr std::string_view prefix = "snapshot-";
+  static constexpr std::string_view unfinished_name = "unfinished-snapshot";
   static constexpr std::size_t kept_max = 2;
 
   struct Kept {

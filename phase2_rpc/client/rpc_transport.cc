@@ -78,6 +78,7 @@ Request request_of(const Command& command) {
     case Verb::expire:
     case Verb::view:
     case Verb::update:
+    case Verb::backup:
       break;  // nothing that a client asks for
   }
   check(false);

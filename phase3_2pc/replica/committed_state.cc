@@ -59,6 +59,10 @@ CommittedState::Plan CommittedState::plan(const Command& command) {
   if (!command.origin.client.empty() && outcomes_.refuses(command, plan.reply)) {
     return plan;
   }
+  if (!store_.enter_epoch(command.stamp)) {
+    plan.reply = {.status = Status::aborted, .value = {}, .why = why_time_is_needed};
+    return plan;
+  }
   auto [reply, changes] = execute(command, store_, store_.basis(command.stamp));
   plan.reply = std::move(reply);
   plan.outcome = plan.reply.status;

@@ -149,6 +149,7 @@ void TwoPhaseReplica::restore(ByteView chunk) {
 
 /// An empty chunk stands before each transfer, because the last one may have ended anywhere.
 void TwoPhaseReplica::restore_received(ByteView chunk) {
+  has_partial_copy_ = chunk.empty() || static_cast<Chunk>(chunk.front()) != Chunk::end;
   if (chunk.empty()) {
     received_head_.clear();
   } else {
@@ -194,6 +195,27 @@ void TwoPhaseReplica::restore_chunk(ByteView chunk, std::optional<Part> only, By
 void TwoPhaseReplica::check_invariants() const {
   participant_.check_invariants();
   coordinator_.check_invariants();
+}
+
+// --- backups -------------------------------------------------------------------------------------
+
+/// The head is that of a founder that has never run.
+void TwoPhaseReplica::write_first_snapshot(const RestoredState& state, const OnPiece& on_piece) {
+  TwoPhaseReplica founder{state.founders.front(), state.founders, {}};
+  Configured founders = founder.changes_.configured();
+  founders.now.feature_level = state.feature_level;
+  founder.changes_.recover(founders);
+  check(founder.open_snapshot());
+  while (founder.next_chunk_ == Chunk::head) {
+    on_piece(founder.next_chunk());
+  }
+  state.write_store(
+      [&](ByteView items) { on_piece(Bytes(1, static_cast<char>(Chunk::items)).append(items)); });
+  on_piece(Bytes(1, static_cast<char>(Chunk::end)));
+}
+
+std::optional<std::size_t> TwoPhaseReplica::apply_undecided() {
+  return has_partial_copy_ ? std::nullopt : std::optional{participant_.commit_promised()};
 }
 
 // --- roles ---------------------------------------------------------------------------------------

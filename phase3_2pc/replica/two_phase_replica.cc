@@ -37,7 +37,7 @@ bool may_forward(const Command& command) {
   if (command.verb == Verb::update) {
     return !attempt_of(command.value).value_or(Attempt{}).stays;
   }
-  return command.verb != Verb::view && command.verb != Verb::expire;
+  return command.verb != Verb::view && command.verb != Verb::expire && command.verb != Verb::backup;
 }
 
 /// Why `update` can't be sent to its key's home; null if it can. A message that is too long would
@@ -116,8 +116,10 @@ void TwoPhaseReplica::request(Instant now, RequestId id, const Command& command,
     }
     return;
   }
-  if (changes_something(command.verb) ||
-      (command.verb == Verb::view && participant_.must_lock(command))) {
+  // A promised transaction may be committed and answered elsewhere. So a backup locks all keys: it
+  // freezes the store when all promises are decided.
+  const bool needs_one_moment = command.verb == Verb::view || begins_backup(command);
+  if (changes_something(command.verb) || (needs_one_moment && participant_.must_lock(command))) {
     return update(now, id, command, out);
   }
   if (!alive_.participant) {

@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "common/core/random.h"
+#include "common/kv/backup/restored_state.h"
 #include "common/kv/members/disk_identity.h"
 #include "common/kv/members/members.h"
 #include "common/kv/replica.h"
@@ -73,6 +74,14 @@ class TwoPhaseReplica : public Replica, public Roles, public Members {
   FeatureLevel feature_level() const override { return identity_.feature_level(); }
   /// Before start(). See DiskIdentity.
   void set_address(const std::string& address) { identity_.set_address(address); }
+
+  /// Passes on the snapshot with which a founder of a restored cluster starts.
+  static void write_first_snapshot(const RestoredState& state, const OnPiece& on_piece);
+  /// For a backup of a stopped replica, in the place of start(): see Participant. Nothing if its
+  /// store is only a part of another replica's.
+  std::optional<std::size_t> apply_undecided();
+  /// After that: executes a command that changes nothing.
+  void read_stopped(const Command& command, Reply& reply) { participant_.read_now(command, reply); }
 
   const Participant& participant() const { return participant_; }
   const Coordinator& coordinator() const { return coordinator_; }
@@ -191,7 +200,8 @@ class TwoPhaseReplica : public Replica, public Roles, public Members {
 
   // Snapshots that are being read (the head comes in parts) or written:
   Bytes head_in_;
-  Bytes received_head_;  // of the snapshot that this replica gets as a new member
+  Bytes received_head_;            // of the snapshot that this replica gets as a new member
+  bool has_partial_copy_ = false;  // that snapshot has begun and not ended
   Bytes head_out_;
   std::size_t head_out_done_ = 0;
   Chunk next_chunk_ = Chunk::end;

@@ -41,6 +41,11 @@ Configurations::Configurations(const std::vector<NodeId>& founders) {
   std::ranges::sort(first.voters, {}, &Voter::node);
 }
 
+Configurations::Configurations(const std::vector<NodeId>& founders, FeatureLevel feature_level)
+    : Configurations(founders) {
+  all_.front().feature_level = feature_level;
+}
+
 const Configuration& Configurations::latest() const {
   check(known());
   return all_.back();

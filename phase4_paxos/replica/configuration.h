@@ -85,6 +85,7 @@ class Configurations {
  public:
   Configurations() = default;
   explicit Configurations(const std::vector<NodeId>& founders);
+  Configurations(const std::vector<NodeId>& founders, FeatureLevel feature_level);
 
   bool known() const { return !all_.empty(); }
   const std::vector<Configuration>& all() const { return all_; }

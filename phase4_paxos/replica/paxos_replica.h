@@ -63,6 +63,11 @@ class PaxosReplica : public Replica, public Roles, public Members {
   /// Before start(). See DiskIdentity.
   void set_address(const std::string& address) { disk_.identity().set_address(address); }
 
+  /// Passes on the snapshot with which a founder of a restored cluster starts.
+  static void write_first_snapshot(const RestoredState& state, const OnPiece& on_piece);
+  /// For a backup of a stopped replica. Only after recover(), and in the place of start().
+  Learner& recovered_learner() { return *recovering_.learner; }
+
   /// The round of the greatest ballot that was heard from a leader.
   std::uint64_t round() const { return frontend_.round(); }
   Slot applied() const { return applied_; }

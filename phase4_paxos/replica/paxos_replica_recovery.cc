@@ -358,6 +358,14 @@ bool PaxosReplica::begin_snapshot() {
   return true;
 }
 
+/// It covers slot 1. So a learner that begins empty finds no value for it, and takes a snapshot.
+void PaxosReplica::write_first_snapshot(const RestoredState& state, const OnPiece& on_piece) {
+  const AppliedState founders{.configurations = {state.founders, state.feature_level}};
+  on_piece(pack(Head{.boot = 0, .promised = {}, .applied = Slot{1}}, founders.head_body()));
+  StateMachine::write_first_snapshot(state,
+                                     [&](ByteView chunk) { on_piece(pack(Machine{}, chunk)); });
+}
+
 Bytes PaxosReplica::next_snapshot_piece() {
   if (!first_chunks_.empty()) {
     Bytes chunk = std::move(first_chunks_.front());

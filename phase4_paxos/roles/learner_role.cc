@@ -242,6 +242,15 @@ void Learner::start(Instant now) {
   client_.start(now);
 }
 
+/// It stops at a gap, or at a value of an earlier leader. That slot may hold an acknowledged write,
+/// and a later write without it would be no moment of the history.
+std::size_t Learner::apply_undecided() {
+  const Slot before = applied();
+  on_chosen(chosen_.ballot, Slot{log_.end().value - 1});
+  apply_chosen(nullptr);
+  return static_cast<std::size_t>(applied() - before);
+}
+
 // --- this replica's own snapshot -----------------------------------------------------------------
 
 bool Learner::begin_snapshot() {

@@ -160,6 +160,32 @@ Bytes RaftNode::next_snapshot_piece() {
   return chunk;
 }
 
+// --- backups -------------------------------------------------------------------------------------
+
+/// It covers entry 1. So a follower that begins empty gets a snapshot, not only the log.
+void RaftNode::write_first_snapshot(const RestoredState& state, const OnPiece& on_piece) {
+  Raft::Saved saved{.hard = {.term = Term{1}, .voted_for = {}},
+                    .applied = Index{1},
+                    .applied_term = Term{1},
+                    .membership = voters_only(state.founders)};
+  saved.membership.feature_level = state.feature_level;
+  on_piece(head_tag + wire::encode(saved));
+  StateMachine::write_first_snapshot(
+      state, [&](ByteView chunk) { on_piece(Bytes(1, machine_tag).append(chunk)); });
+}
+
+/// These entries would be committed if this replica were elected.
+std::size_t RaftNode::apply_undecided() {
+  const Index before = applied_;
+  if (!diverged_ && !halts_at(raft_.membership())) {
+    for (Effects none; applied_ < raft_.log().last();) {
+      ++applied_;
+      apply_one(raft_.log().at(applied_), none);
+    }
+  }
+  return static_cast<std::size_t>(applied_ - before);
+}
+
 // --- snapshots for peers -------------------------------------------------------------------------
 
 void RaftNode::begin_sending() {

@@ -57,6 +57,14 @@ class RaftNode final : private StateSnapshots {
   void change_members(Instant now, RequestId id, const MemberChange& change, Effects& out);
   void set_address(const std::string& address) { identity_.set_address(address); }
 
+  /// Passes on the snapshot with which a founder of a restored cluster starts.
+  static void write_first_snapshot(const RestoredState& state, const OnPiece& on_piece);
+  /// For a backup of a stopped replica, in the place of start(). Applies the rest of the log as if
+  /// it were committed, and returns how many entries that were.
+  std::size_t apply_undecided();
+  /// After that: executes a command that changes nothing.
+  void read_stopped(const Command& command, Reply& reply) { machine_->read(command, reply); }
+
   const Raft& raft() const { return raft_; }
   Raft& raft() { return raft_; }
   Index applied() const { return applied_; }

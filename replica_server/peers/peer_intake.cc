@@ -10,6 +10,7 @@
 #include "common/wire/introduction.h"
 #include "common/wire/logfmt.h"
 #include "phase2_rpc/transport/cluster_secret.h"
+#include "replica_server/backup/restored_directory.h"
 
 namespace kv::rpc {
 namespace {
@@ -314,7 +315,14 @@ std::string PeerIntake::mismatch_of(const PeerHello& hello) const {
         "--node at that address",
         hello.to.value, self);
   }
-  const std::uint64_t cluster = own().list.cluster;
+  const Introduction introduction = own();
+  if (std::string backups = mismatch_of_backups(
+          {hello.from, !hello.founders.empty(), hello.restored_from, hello.introduction},
+          {options_.self, !options_.founders.empty(), options_.restored_from, introduction});
+      !backups.empty()) {
+    return backups;
+  }
+  const std::uint64_t cluster = introduction.list.cluster;
   const bool same_cluster = cluster != 0 && cluster == hello.introduction.list.cluster;
   if (!same_cluster && !hello.founders.empty() && !options_.founders.empty() &&
       hello.founders != options_.founders) {

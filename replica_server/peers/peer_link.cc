@@ -382,7 +382,8 @@ void PeerLink::say_hello_locked() {
                                              .advised = options_.advised,
                                              .versions = peer_versions,
                                              .nonce = nonce_,
-                                             .listed_here = listed_here});
+                                             .listed_here = listed_here,
+                                             .restored_from = options_.restored_from});
   const Instant now = host::run_now();
   CallResult refusal;
   const auto on_welcome = [this](CallResult&& result)

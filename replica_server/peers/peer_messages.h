@@ -35,8 +35,9 @@ struct PeerHello {
   std::uint32_t phase = 0;     // 3 to 5; 0: an older version
   std::string advised;         // flags that should be the same at all replicas
   PeerVersions versions;
-  Bytes nonce;               // for the proof in the welcome; empty: the caller has no secret
-  bool listed_here = false;  // the caller's committed list has node `to` at the dialled address
+  Bytes nonce;                  // for the proof in the welcome; empty: the caller has no secret
+  bool listed_here = false;     // the caller's committed list has node `to` at the dialled address
+  std::string restored_from{};  // as in PeerOptions
 
   bool operator==(const PeerHello&) const = default;
   static void fields(auto& self, auto& visit) {
@@ -53,6 +54,7 @@ struct PeerHello {
     visit("versions", self.versions);
     visit("nonce", self.nonce);
     visit("listed_here", self.listed_here);
+    visit("restored_from", self.restored_from);
   }
 };
 

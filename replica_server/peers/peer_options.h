@@ -86,6 +86,7 @@ struct PeerOptions {
   std::string current_secret() const { return reloaded_secret ? reloaded_secret() : secret; }
   /// For HealthWatch. Called from several threads.
   std::function<PeerTrouble()> own_trouble = [] { return PeerTrouble::none; };
+  std::string restored_from{};  // the backup, if this replica's directory was restored from one
 };
 
 /// Writes a line to the log.

@@ -5,7 +5,7 @@ set(tested common/kv/items/subtable.cc common/kv/items/item.cc common/kv/scan.cc
   phase2_rpc/rpc_frame.cc phase2_rpc/client/client_core.cc phase2_rpc/server/server_core.cc)
 list(TRANSFORM tested PREPEND ${PROJECT_SOURCE_DIR}/)
 find_files(decoders GLOB_RECURSE ../../common/wire/*.cc ../../common/commands/*.cc ../../common/kv/store*.cc
-  ../../common/kv/builtin/*.cc)
+  ../../common/kv/builtin/*.cc ../../common/kv/backup/*.cc)
 add_library(fuzzed STATIC EXCLUDE_FROM_ALL ${tested} ${decoders})
 set_target_properties(fuzzed PROPERTIES UNITY_BUILD OFF)  # files of different folders may share private names
 set_target_properties(fuzzed PROPERTIES EXPORT_COMPILE_COMMANDS OFF)  # or clang-tidy reads them twice

@@ -15,7 +15,7 @@ import sys
 from collections.abc import Callable
 from pathlib import Path
 
-from benchmarks import clients, commands, failover, machine, memory, replicas, rpc, sockets
+from benchmarks import backup, clients, commands, failover, machine, memory, replicas, rpc, sockets
 from benchmarks.bench import QUICK, ROOT, Bench, Settings
 from benchmarks.processes import Failure
 
@@ -31,6 +31,7 @@ GROUPS: dict[str, Callable[[Bench], None]] = {
     "replicas": replicas.replicas,
     "failover": failover.failover,
     "commands": commands.commands,
+    "backup": backup.backup,
 }
 
 
@@ -67,7 +68,9 @@ def parse_flags() -> argparse.Namespace:
     flag("--seconds", type=seconds, help=f"of one turn ({usual.seconds})")
     flag("--rounds", type=count, help=f"turns of each server ({usual.rounds})")
     flag("--items", type=counts, metavar="N,...", help=f"store sizes for the group memory ({usual.items[0]})")
-    flag("--keys", type=count, help=f"different keys of a load ({usual.keys})")
+    flag("--keys", type=counts, dest="backup_keys", metavar="N,...",
+         help=f"different keys of a load: the first N ({usual.keys}); store sizes for the group backup: all "
+              f"({','.join(map(str, usual.backup_keys))})")
     flag("--accept-seconds", type=seconds, metavar="SECONDS",
          help=f"over which the group connections opens its 100,000 ({usual.accept_seconds})")
     flag("--programs", type=Path, default=ROOT / "build/bin", metavar="DIR",
@@ -79,6 +82,8 @@ def parse_flags() -> argparse.Namespace:
 def settings_of(flags: argparse.Namespace) -> Settings:
     names = {field.name for field in dataclasses.fields(Settings)}
     given = {name: value for name, value in vars(flags).items() if name in names and value is not None}
+    if flags.backup_keys:
+        given["keys"] = flags.backup_keys[0]
     return dataclasses.replace(QUICK if flags.quick else Settings(), **given)
 
 

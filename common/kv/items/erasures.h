@@ -20,6 +20,13 @@ namespace kv {
 
 class Erasures {
  public:
+  /// As if every key had been erased at that revision.
+  static Erasures of_all_keys(Revision revision) {
+    Erasures erasures;
+    erasures.cells_.assign(cell_count, revision);
+    return erasures;
+  }
+
   void add(std::uint64_t hash, Revision revision) {
     if (revision <= oldest_revision) {
       return;

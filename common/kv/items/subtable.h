@@ -28,7 +28,7 @@ namespace kv {
 inline constexpr std::size_t subtable_items_max = 1024;
 inline constexpr std::size_t subtable_entry_bytes_max = 128 * 1024;
 /// How many snapshots of a store may be open at once.
-inline constexpr std::size_t snapshots_open_max = 2;
+inline constexpr std::size_t snapshots_open_max = 3;
 /// Longer values are stored outside the subtable.
 inline constexpr std::size_t inline_value_bytes_max = 512;
 

@@ -444,6 +444,7 @@ bool fits_line(const Command& command) {
     case Verb::expire:
     case Verb::view:
     case Verb::update:
+    case Verb::backup:
       return false;
   }
   return false;
@@ -479,6 +480,7 @@ void append_line_request(Bytes& out, const Command& command) {
     case Verb::expire:
     case Verb::view:
     case Verb::update:
+    case Verb::backup:
       out.append("PING");
       break;
   }

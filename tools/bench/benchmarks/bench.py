@@ -22,6 +22,7 @@ class Settings:
     keys: int = 1000
     accept_seconds: float = 60
     scale: float = 1  # of the times and counts that have no flag
+    backup_keys: tuple[int, ...] = (1_000_000, 10_000_000)
 
     def scaled_seconds(self, seconds: float) -> float:
         return seconds * self.scale
@@ -30,7 +31,8 @@ class Settings:
         return max(1, round(count * self.scale))
 
 
-QUICK = Settings(seconds=0.05, rounds=1, items=(2000,), keys=100, accept_seconds=0.1, scale=0.02)
+QUICK = Settings(seconds=0.05, rounds=1, items=(2000,), keys=100, accept_seconds=0.1, scale=0.02,
+                 backup_keys=(1000,))
 
 
 @dataclass(frozen=True)

@@ -1,0 +1,49 @@
+// Reads a piece of a store's snapshot. Snapshots and backups both consist of such pieces.
+//
+// A piece is a sequence of keys and values, each with its length. A 0 in the place of a key is
+// followed by the revision of the next entries, which is oldest_revision before that. After 0 0
+// comes the store's own state, with its length: time, revision, erasures. An empty state says that
+// the store awaits its epoch (Store::enter_epoch()).
+#pragma once
+
+#include <algorithm>
+#include <optional>
+
+#include "common/core/bytes.h"
+#include "common/core/varint.h"
+#include "common/kv/command.h"
+#include "common/kv/items/stored_key.h"
+
+namespace kv {
+
+inline void append_store_state(Bytes& piece, ByteView state) {
+  piece.append(2, '\0');
+  write_string(piece, state);
+}
+
+/// Calls `on_entry(key, stored, revision)` and `on_state(state)` in the piece's order. False if the
+/// piece is damaged, or if `on_state` returns false.
+bool read_snapshot_piece(ByteView piece, auto on_entry, auto on_state) {
+  for (Revision revision = oldest_revision; !piece.empty();) {
+    const std::optional<ByteView> key = read_string(piece);
+    if (key && key->empty()) {
+      revision = read_varint(piece).value_or(0);
+      if (revision == 0) {
+        const std::optional<ByteView> state = read_string(piece);
+        if (!state || !on_state(*state)) {
+          return false;
+        }
+      }
+      revision = std::max(revision, oldest_revision);
+      continue;
+    }
+    const std::optional<ByteView> value = key ? read_string(piece) : std::nullopt;
+    if (!key || !value || !is_valid_entry(*key, *value)) {
+      return false;
+    }
+    on_entry(*key, *value, revision);
+  }
+  return true;
+}
+
+}  // namespace kv

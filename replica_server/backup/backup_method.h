@@ -1,0 +1,41 @@
+// The RPC method with which `quintet backup` reads a replica's store.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "common/host/replica_host.h"
+#include "common/kv/backup/backup_source.h"
+#include "common/kv/command.h"
+#include "common/kv/members/feature_level.h"
+#include "phase2_rpc/dispatcher.h"
+#include "phase2_rpc/method.h"
+
+namespace kv::rpc {
+
+struct BackupAnswer {
+  Reply reply;  // see BackupPiece
+  std::uint32_t phase = 0;
+  std::string cluster;
+  std::uint32_t node = 0;
+  FeatureLevel feature_level = first_feature_level;
+
+  static void fields(auto& self, auto& visit) {
+    visit("reply", self.reply);
+    visit("phase", self.phase);
+    visit("cluster", self.cluster);
+    visit("node", self.node);
+    visit("feature_level", self.feature_level);
+  }
+};
+
+/// All steps of a backup go to the same replica. The caller retries: see BackupStep.
+inline constexpr Method<BackupStep, BackupAnswer> backup_read{
+    .id = 13, .name = "backup.read", .safety = Safety::never};
+
+/// Adds the method. `about` has this replica's phase, cluster and node. `host` must outlive the
+/// calls.
+void serve_backups(Dispatcher& dispatcher, host::ReplicaHost& host, Callers callers,
+                   const BackupAnswer& about);
+
+}  // namespace kv::rpc

@@ -1,0 +1,114 @@
+"""A backup of any phase founds a cluster of any other."""
+import shutil
+import subprocess
+import threading
+
+from backup_steps import answer_to, back_up, by_redis, files_in, lose, path, quintet, restore_all, token_from
+from member_calls import ADD, change, comes_true
+from replicas_by_hand import run_tests, test
+
+NEXT_PHASE = {3: 4, 4: 5, 5: 3}
+HASH = {b"field%d" % number: b"v" * 2000 for number in range(200)}  # several pages, and several pieces
+YEAR_2100_MS = 4102444800000
+
+
+def write_all_kinds(replica):
+    """Returns the name of a script."""
+    by_redis(replica, "SET", "lasting", "text", "PXAT", YEAR_2100_MS)
+    by_redis(replica, "HSET", "hash", *(word for pair in HASH.items() for word in pair))
+    by_redis(replica, "SET", b"\0\n", b"\xff", database=9)
+    return by_redis(replica, "SCRIPT", "LOAD", "return 7")
+
+
+def has_all_kinds(replica, script):
+    assert by_redis(replica, "PEXPIRETIME", "lasting") == YEAR_2100_MS
+    assert by_redis(replica, "HGETALL", "hash") == HASH
+    assert by_redis(replica, "GET", b"\0\n", database=9) == b"\xff"
+    assert by_redis(replica, "EVALSHA", script, 0) == 7
+
+
+class Writer(threading.Thread):
+    """Writes w0, w1, w2 …, each after the answer to the one before."""
+
+    def __init__(self, replicas):
+        super().__init__(daemon=True)
+        self.replicas = replicas
+        self.acknowledged = 0
+        self.stops = False
+
+    def run(self):
+        while not self.stops:
+            replica = self.replicas[self.acknowledged % len(self.replicas)]
+            assert answer_to(replica, f"PUT w{self.acknowledged} v") == "OK"
+            self.acknowledged += 1
+
+
+@test(3, 4, 5)
+def a_backup_under_load_founds_the_next_phase_with_all_items_and_higher_revisions(cluster):
+    replicas = cluster.start_all(resp=0)
+    cluster.works()
+    script = write_all_kinds(replicas[0])
+    writer = Writer(replicas)
+    writer.start()
+    comes_true(lambda: writer.acknowledged > 20, "no write succeeds")
+    before = writer.acknowledged
+    assert f"(phase {cluster.phase})" in back_up(cluster)
+    writer.stops = True
+    writer.join()
+    assert path(cluster, "saved").stat().st_mode & 0o777 == 0o600
+    assert answer_to(replicas[1], "PUT later 1") == "OK"
+    token = token_from(replicas[2])
+
+    cluster.phase = NEXT_PHASE[cluster.phase]
+    restore_all(cluster)
+    one = cluster.replicas[1]
+    assert answer_to(one, "GET later") == "NOT_FOUND"
+    written = sorted(int(key[1:]) for key in by_redis(one, "KEYS", "w*"))
+    assert written == list(range(len(written))) and len(written) >= before
+    assert by_redis(one, "REVISION", "lasting") > token
+    assert token < token_from(cluster.replicas[2]) < 2**53
+
+    cluster.rpc[4] = cluster.address()
+    four = cluster.start(4, join=True, resp=0)
+    change([cluster.replicas[node] for node in (1, 2, 3)], ADD, 4, cluster.rpc[4])
+    assert answer_to(four, "GET lasting") == "VALUE text"
+    has_all_kinds(four, script)
+
+
+@test(3, 4, 5, size=1)
+def a_killed_replica_gives_its_last_write_and_a_second_restore_has_higher_revisions(cluster):
+    one = cluster.start(1)
+    assert answer_to(one, "PUT last written") == "OK"
+    assert "is in use" in quintet(cluster, "backup", "--data", "data1", "saved", status=1)
+    one.kill()
+    files = files_in(path(cluster, "data1"))
+    assert "It lacks the writes that node 1 did not get" in quintet(cluster, "backup", "--data", "data1", "saved")
+    assert files_in(path(cluster, "data1")) == files
+    token = 0
+    for _ in range(2):
+        restore_all(cluster)
+        assert answer_to(cluster.replicas[1], "GET last") == "VALUE written"
+        assert token_from(cluster.replicas[1]) > token
+        token = max(token_from(cluster.replicas[1]) for _ in range(5))
+    assert token_from(cluster.start(1, join=True)) > token
+
+
+@test(3, 4, 5, size=1)
+def the_directories_of_releases_give_backups(cluster):
+    subprocess.run(["tar", "-xf", "tests/data/0.2.0.tar.xz", "-C", cluster.folder, f"phase{cluster.phase}/data/node4"],
+                   check=True)
+    quintet(cluster, "backup", "--data", f"phase{cluster.phase}/data/node4", "of_0.2")
+    restore_all(cluster, "of_0.2")
+    assert by_redis(cluster.replicas[1], "HGET", "late:hash", "city") == b"Paris"
+    assert by_redis(cluster.replicas[1], "PEXPIRETIME", "late:lasting") == YEAR_2100_MS
+    lose(cluster, 1)
+
+    shutil.copytree(f"tests/data/0.1.0/phase{cluster.phase}", path(cluster, "old"))
+    subprocess.run(["truncate", "-s", "32M", *path(cluster, "old").glob("segment-*")], check=True)
+    quintet(cluster, "backup", "--data", "old", "of_0.1")
+    restore_all(cluster, "of_0.1")
+    assert answer_to(cluster.replicas[1], "GET colour") == "VALUE deep blue"
+    assert answer_to(cluster.replicas[1], "GET last") == "VALUE after the snapshot"
+
+
+run_tests()

@@ -1,0 +1,117 @@
+#include "tools/backup/backup_file.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <ctime>
+#include <filesystem>
+#include <memory>
+#include <optional>
+#include <system_error>
+
+#include "common/host/disk/disk.h"
+
+namespace kv::backup {
+namespace {
+
+Result<> append_pieces(const FrozenStore& store, wire::BackupWriter& writer, NewFile& file) {
+  for (std::uint64_t number = 1;; ++number) {
+    const Result<Bytes> reply = store.take(number);
+    if (!reply) {
+      return reply.error();
+    }
+    const std::optional<BackupPiece> piece = backup_piece_of(*reply);
+    if (!piece || piece->moment != store.head.moment ||
+        piece->entries.size() > wire::backup_body_bytes_max) {
+      return Error{"the replica sent a piece that does not belong to this backup"};
+    }
+    if (!piece->entries.empty()) {
+      if (Result<> written = file.append(writer.piece(piece->entries)); !written) {
+        return written;
+      }
+    }
+    if (piece->is_last) {
+      return {};
+    }
+  }
+}
+
+/// A name from a file must not control the terminal.
+std::string printable(std::string text) {
+  std::ranges::replace_if(
+      text, [](char byte) { return static_cast<unsigned char>(byte) < ' ' || byte == '\x7f'; },
+      '?');
+  return text;
+}
+
+}  // namespace
+
+Result<wire::BackupSummary> write_backup(const FrozenStore& store, NewFile& file) {
+  wire::BackupWriter writer;
+  Result<> written = file.append(writer.head(store.head));
+  written = written ? append_pieces(store, writer, file) : written;
+  written = written ? file.append(writer.end()) : written;
+  if (!written) {
+    return written.error();
+  }
+  Result<wire::BackupSummary> summary =
+      wire::read_backup(std::bind_front(&NewFile::read, &file), [](ByteView /*piece*/) {});
+  if (!summary) {
+    return Error{"the new file " + summary.error().message, summary.error().code};
+  }
+  if (const Result<> published = file.publish(); !published) {
+    return published.error();
+  }
+  return summary;
+}
+
+Result<wire::BackupSummary> read_backup_file(const std::string& path, const OnPiece& on_piece) {
+  std::error_code error;
+  if (!std::filesystem::is_regular_file(path, error) && !error) {
+    return Error{path + " is no regular file"};  // a pipe can't be read twice, and may block
+  }
+  std::unique_ptr<host::File> file;
+  error = error ? error : host::SystemDisk{}.open(path, host::Disk::Open::read, file);
+  if (error) {
+    return Error{path + " cannot be read: " + error.message(), error};
+  }
+  const auto read = [&file](std::uint64_t offset, std::size_t count) -> Result<Bytes> {
+    Bytes bytes;
+    if (const std::error_code failed = file->read_at(offset, count, bytes)) {
+      return Error{"cannot be read: " + failed.message(), failed};
+    }
+    return bytes;
+  };
+  Result<wire::BackupSummary> summary = wire::read_backup(read, on_piece);
+  if (!summary) {
+    return Error{path + " " + summary.error().message, summary.error().code};
+  }
+  return summary;
+}
+
+std::string utc_text(std::uint64_t time_ms) {
+  const auto seconds = static_cast<std::time_t>(time_ms / 1000);
+  std::tm parts{};
+  std::array<char, 64> text{};
+  if (::gmtime_r(&seconds, &parts) == nullptr) {
+    return "an impossible time";
+  }
+  return {text.data(), std::strftime(text.data(), text.size(), "%Y-%m-%d %H:%M:%S UTC", &parts)};
+}
+
+std::string name_of(const wire::BackupSummary& backup) {
+  return fmt::format("backup {:016x}", backup.checksum);
+}
+
+std::string description_of(const std::string& path, const wire::BackupSummary& backup) {
+  const wire::BackupHead& head = backup.head;
+  return fmt::format(
+      "{}: {}, {} keys, {} bytes, revision {}, taken at {} from {}node {} of cluster {} "
+      "(phase {})\n",
+      path, name_of(backup), head.moment.items, backup.bytes, head.moment.revision,
+      utc_text(head.moment.time_ms), head.of_stopped_replica ? "the directory of " : "", head.node,
+      printable(head.cluster), head.phase);
+}
+
+}  // namespace kv::backup

@@ -1,0 +1,174 @@
+#include "tools/backup/restored_founder.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <system_error>
+
+#include "common/host/disk/directory_owner.h"
+#include "common/host/process/server_process.h"
+#include "common/storage/journal_files.h"
+#include "common/storage/snapshot_files.h"
+#include "phase3_2pc/replica/two_phase_replica.h"
+#include "phase4_paxos/replica/paxos_replica.h"
+#include "phase5_raft/replica/raft_node.h"
+#include "replica_server/backup/restored_directory.h"
+#include "replica_server/founding.h"
+#include "replica_server/replica_flags.h"
+#include "tools/backup/backup_file.h"
+#include "tools/backup/locked_disk.h"
+
+namespace kv::backup {
+namespace {
+
+/// Not 0. Otherwise a replica whose first snapshot is damaged would start with an empty store.
+constexpr std::uint64_t first_record = 1;
+
+/// The beginnings of the names that a restore writes, besides its mark and the lock.
+constexpr std::string_view restored_names[] = {"founded",
+                                               "owner",
+                                               storage::segment_prefix,
+                                               storage::spare_prefix,
+                                               storage::SnapshotFiles::prefix,
+                                               storage::SnapshotFiles::unfinished_name};
+
+Result<> result_in(const std::string& directory, std::error_code error) {
+  return error ? Error{"cannot write in " + directory + ": " + error.message(), error} : Result<>{};
+}
+
+/// An interrupted restore has left no data.
+Result<> refuse_data(host::Disk& disk, const std::string& directory) {
+  std::vector<std::string> names;
+  const std::error_code error = disk.list(directory, names);
+  if (error && error != std::errc::no_such_file_or_directory) {
+    return Error{"cannot read " + directory + ": " + error.message(), error};
+  }
+  if (std::ranges::any_of(names, rpc::is_of_a_replica) &&
+      std::ranges::find(names, rpc::restoring_file) == names.end()) {
+    return Error{directory +
+                 " has a replica's data, and a restore replaces nothing: move it away, or give "
+                 "another --data"};
+  }
+  return {};
+}
+
+/// The mark stays.
+std::error_code remove_restored(host::Disk& disk, const std::string& directory) {
+  std::vector<std::string> names;
+  std::error_code error = disk.list(directory, names);
+  for (const std::string& name : names) {
+    const auto is_its = [&name](std::string_view begin) { return name.starts_with(begin); };
+    if (!error && std::ranges::any_of(restored_names, is_its)) {
+      error = disk.remove(fmt::format("{}/{}", directory, name));
+    }
+  }
+  return error ? error : disk.sync_directory(directory);
+}
+
+void write_first_snapshot(std::uint32_t phase, const RestoredState& state,
+                          const OnPiece& on_piece) {
+  if (phase == 3) {
+    two_phase::TwoPhaseReplica::write_first_snapshot(state, on_piece);
+  } else if (phase == 4) {
+    paxos::PaxosReplica::write_first_snapshot(state, on_piece);
+  } else {
+    raft::RaftNode::write_first_snapshot(state, on_piece);
+  }
+}
+
+Result<> write_snapshot(storage::SnapshotFiles& files, const std::string& path,
+                        const wire::BackupSummary& backup, const Founder& founder) {
+  Result<wire::BackupSummary> read_again;
+  const RestoredState state{.founders = founder.founders,
+                            .feature_level = backup.head.feature_level,
+                            .revision = founder.revision,
+                            .entries = backup.head.moment.entries,
+                            .read_backup = [&](const OnPiece& on_piece) {
+                              read_again = read_backup_file(path, on_piece);
+                            }};
+  std::error_code error = files.begin(first_record);
+  write_first_snapshot(founder.phase, state,
+                       [&](ByteView piece) { error = error ? error : files.add(piece); });
+  if (!read_again) {
+    return read_again.error();
+  }
+  if (*read_again != backup) {
+    return Error{path + " has changed during the restore"};
+  }
+  return result_in(founder.directory, error ? error : files.finish());
+}
+
+Result<> fill_directory(host::Disk& disk, const std::string& path,
+                        const wire::BackupSummary& backup, const Founder& founder) {
+  const std::string& directory = founder.directory;
+  const std::string line = fmt::format("{} at revision {}", name_of(backup), founder.revision);
+  std::error_code error = host::write_line(disk, directory, rpc::restoring_file, line);
+  error = error ? error : remove_restored(disk, directory);
+  if (error) {
+    return result_in(directory, error);
+  }
+  if (Result<> founded = rpc::found_directory(disk, directory, founder.founders); !founded) {
+    return founded;
+  }
+  const auto journal = storage::JournalFiles::open(
+      {disk, directory, storage::Sync::always}, {.id = host::seed_or_drawn(std::nullopt),
+                                                 .segment_bytes = rpc::ReplicaFlags{}.segment_bytes,
+                                                 .first_record = first_record});
+  if (!journal) {
+    return journal.error();
+  }
+  storage::SnapshotFiles snapshots{disk, directory, journal->id()};
+  if (Result<> written = write_snapshot(snapshots, path, backup, founder); !written) {
+    return written;
+  }
+  const std::string owner = rpc::owner_line(founder.phase, founder.node, founder.cluster);
+  if (Result<> claimed = host::claim_directory(disk, directory, {.owner = owner}); !claimed) {
+    return claimed;
+  }
+  error = disk.rename(directory + "/" + rpc::restoring_file, directory + "/" + rpc::restored_file);
+  return result_in(directory, error ? error : disk.sync_directory(directory));
+}
+
+/// After a failure. If this fails too, the mark stays and keeps replicas out.
+void clean_up(host::Disk& disk, const std::string& directory) {
+  if (remove_restored(disk, directory)) {
+    return;
+  }
+  const std::string mark = rpc::restoring_file;
+  for (const std::string& name : {mark, mark + ".new", {rpc::restored_file}, {"lock"}}) {
+    static_cast<void>(disk.remove(fmt::format("{}/{}", directory, name)));  // it may not exist
+  }
+}
+
+}  // namespace
+
+std::size_t founders_max(std::uint32_t phase) {
+  return phase == 3 ? two_phase::members_max : phase == 4 ? paxos::voters_max : raft::members_max;
+}
+
+Result<> restore_founder(const std::string& path, const wire::BackupSummary& backup,
+                         const Founder& founder) {
+  const std::string& directory = founder.directory;
+  LockedDisk disk{LockedDisk::Writes::real};
+  Result<> done = refuse_data(disk, directory);  // before the lock's file is created
+  done = done ? result_in(directory, disk.make_directory(directory)) : done;
+  if (!done) {
+    return done;
+  }
+  const std::unique_ptr<host::DirectoryLock> lock = host::SystemDisk{}.lock(directory + "/lock");
+  if (!lock) {
+    return Error{directory + " is in use by another process, or cannot be written"};
+  }
+  if (Result<> still_empty = refuse_data(disk, directory); !still_empty) {
+    return still_empty;
+  }
+  done = fill_directory(disk, path, backup, founder);
+  if (!done) {
+    clean_up(disk, directory);
+  }
+  return done;
+}
+
+}  // namespace kv::backup

@@ -1,0 +1,235 @@
+#include "tools/backup/stopped_replica.h"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <sys/file.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <memory>
+#include <optional>
+#include <sstream>
+#include <utility>
+#include <vector>
+
+#include "common/host/clock.h"
+#include "common/host/disk/directory_owner.h"
+#include "common/host/process/descriptor.h"
+#include "common/storage/journal_files.h"
+#include "common/storage/snapshot_files.h"
+#include "phase3_2pc/replica/choices.h"
+#include "phase3_2pc/replica/two_phase_replica.h"
+#include "phase4_paxos/replica/paxos_replica.h"
+#include "phase5_raft/replica/raft_replica.h"
+#include "replica_server/backup/restored_directory.h"
+#include "replica_server/founding.h"
+#include "tools/backup/locked_disk.h"
+
+namespace kv::backup {
+namespace {
+
+/// What the small files of a directory say.
+struct Owner {
+  std::uint32_t phase = 0;
+  NodeId node;
+  std::string cluster;
+  std::vector<NodeId> founders;  // empty: it joined later
+  std::string choices;
+};
+
+/// A replica after its recovery, with the undecided writes.
+struct Recovered {
+  std::function<void(const Command&, Reply&)> read;  // owns the replica
+  std::optional<std::size_t> undecided;              // nothing: the store is not whole
+  DiskStanding standing = DiskStanding::member;
+  FeatureLevel feature_level = first_feature_level;
+};
+
+/// Gives a replica its snapshot and records.
+using Recover = std::function<Result<>(Replica&)>;
+
+/// Keeps replicas out, and creates no file. A copy of a directory may lack the lock's file.
+Result<host::Descriptor> lock_unchanged(const std::string& directory) {
+  host::Descriptor lock{::open((directory + "/lock").c_str(), O_RDONLY | O_CLOEXEC)};
+  if (lock.open() ? ::flock(lock.number(), LOCK_SH | LOCK_NB) == 0 : errno == ENOENT) {
+    return lock;
+  }
+  const std::error_code error{errno, std::generic_category()};
+  if (error == std::errc::operation_would_block) {
+    return Error{directory + " is in use: stop its replica, or take the backup with --servers"};
+  }
+  return Error{"cannot read " + directory + ": " + error.message(), error};
+}
+
+Result<Owner> owner_in(host::Disk& disk, const std::string& directory) {
+  if (const auto restored = rpc::restored_from(disk, directory); !restored) {
+    return restored.error();
+  }
+  std::string line;
+  if (const std::error_code error = host::read_line(disk, directory + "/owner", line)) {
+    return Error{fmt::format("{0} is no replica's data directory: cannot read {0}/owner: {1}",
+                             directory, error.message()),
+                 error};
+  }
+  Owner owner;
+  std::istringstream words{line};
+  const auto value = [&words]() -> std::istream& { return words.ignore(16, '='); };
+  value() >> owner.phase;
+  value() >> owner.node.value;
+  std::getline(value(), owner.cluster);
+  if (owner.phase < 3 || owner.phase > 5 || owner.node.value == 0 ||
+      line != rpc::owner_line(owner.phase, owner.node, owner.cluster)) {
+    return Error{directory + "/owner is damaged: it must be like `phase=5 node=1 cluster=quintet`"};
+  }
+  const std::error_code error = host::read_line(disk, directory + "/choices", owner.choices);
+  if (error && error != std::errc::no_such_file_or_directory) {  // Raft has none
+    return Error{"cannot read " + directory + "/choices: " + error.message(), error};
+  }
+  auto founders = rpc::founders_by_step(disk, directory);
+  if (!founders) {
+    return founders.error();
+  }
+  owner.founders = founders->empty() ? rpc::first_founders(disk, directory) : std::move(*founders);
+  return owner;
+}
+
+Result<> recover_from(host::Disk& disk, const std::string& directory, Replica& replica,
+                      std::vector<std::string>& remarks) {
+  auto journal = storage::JournalFiles::open({disk, directory, storage::Sync::never},
+                                             {.companions = {"owner"}});
+  if (!journal) {
+    return journal.error();
+  }
+  storage::SnapshotFiles snapshots{disk, directory, journal->id()};
+  if (Result<> found = snapshots.find(); !found) {
+    return found;
+  }
+  const auto from = snapshots.restore(
+      [&replica](ByteView piece) { replica.restore(piece); },
+      [&remarks](const std::string& why) { remarks.push_back(why + ". Older files replace it"); });
+  if (!from) {
+    return from.error();
+  }
+  const auto read =
+      journal->recover(*from, [&replica](ByteView record) { replica.recover(record); });
+  return read ? Result<>{} : read.error();
+}
+
+Result<Recovered> recover_two_phase(const Owner& owner, const Recover& recover) {
+  const bool commits = owner.choices == "--presumed commit";
+  const auto replica = std::make_shared<two_phase::TwoPhaseReplica>(
+      owner.node, owner.founders,
+      two_phase::options_of({.presumed = commits ? "commit" : "abort"}));
+  if (const Result<> recovered = recover(*replica); !recovered) {
+    return recovered.error();
+  }
+  return Recovered{
+      .read = [replica](const Command& step, Reply& reply) { replica->read_stopped(step, reply); },
+      .undecided = replica->apply_undecided(),
+      .standing = replica->identity().standing(),
+      .feature_level = std::max(replica->feature_level(), replica->changes().now().feature_level)};
+}
+
+Result<Recovered> recover_paxos(const Owner& owner, const Recover& recover) {
+  paxos::PaxosOptions options;
+  if (owner.choices == "--acceptor diskless") {
+    options.acceptor = paxos::AcceptorMemory::diskless;
+  }
+  const auto replica = std::make_shared<paxos::PaxosReplica>(owner.node, owner.founders, options);
+  if (const Result<> recovered = recover(*replica); !recovered) {
+    return recovered.error();
+  }
+  paxos::Learner& learner = replica->recovered_learner();
+  return Recovered{
+      .read = [replica](const Command& step,
+                        Reply& reply) { replica->recovered_learner().read_stopped(step, reply); },
+      .undecided = learner.apply_undecided(),
+      .standing = replica->disk().identity().standing(),
+      .feature_level = learner.feature_level()};
+}
+
+Result<Recovered> recover_raft(const Owner& owner, const Recover& recover) {
+  const auto replica =
+      std::make_shared<raft::RaftReplica>(owner.node, owner.founders, raft::RaftReplicaOptions{});
+  if (const Result<> recovered = recover(*replica); !recovered) {
+    return recovered.error();
+  }
+  raft::RaftNode& node = *replica->raft_node();
+  return Recovered{
+      .read = [replica](const Command& step,
+                        Reply& reply) { replica->raft_node()->read_stopped(step, reply); },
+      .undecided = node.apply_undecided(),
+      .standing = node.identity().standing(),
+      .feature_level = std::max(replica->feature_level(), node.raft().membership().feature_level)};
+}
+
+Result<FrozenStore> freeze_recovered(const std::string& directory, const Owner& owner,
+                                     const Recovered& replica) {
+  if (replica.feature_level > newest_feature_level) {
+    return Error{directory + ": " + why_too_old(replica.feature_level, newest_feature_level)};
+  }
+  const auto take = [read = replica.read,
+                     now_ms = host::wall_ms()](std::uint64_t number) -> Result<Bytes> {
+    Command step = command_of(BackupStep{.id = 1, .number = number});
+    step.stamp.now_ms = now_ms;
+    Reply reply;
+    read(step, reply);
+    return reply.status == Status::ok ? Result<Bytes>{std::move(reply.value)} : Error{reply.why};
+  };
+  const Result<Bytes> frozen = take(0);
+  if (!frozen) {
+    return frozen.error();
+  }
+  const BackupMoment moment = backup_piece_of(*frozen).value_or(BackupPiece{}).moment;
+  const bool is_member = replica.standing == DiskStanding::member;
+  if (!replica.undecided || (!is_member && moment.entries == 0)) {
+    return Error{directory +
+                 " never got the cluster's store: take the backup from another replica"};
+  }
+  FrozenStore store{.head = {.phase = owner.phase,
+                             .cluster = owner.cluster,
+                             .node = owner.node.value,
+                             .feature_level = replica.feature_level,
+                             .of_stopped_replica = true,
+                             .moment = moment},
+                    .take = take};
+  store.remarks.push_back(fmt::format(
+      "It lacks the writes that node {} did not get. It includes {} {} that the node did not know "
+      "as committed",
+      owner.node.value, *replica.undecided, owner.phase == 3 ? "transactions" : "log entries"));
+  if (replica.standing == DiskStanding::waiting) {
+    store.remarks.emplace_back("This disk was no member when it stopped, so its store may be old");
+  }
+  return store;
+}
+
+}  // namespace
+
+Result<FrozenStore> freeze_stopped(const std::string& directory) {
+  const Result<host::Descriptor> lock = lock_unchanged(directory);
+  if (!lock) {
+    return lock.error();
+  }
+  LockedDisk disk{LockedDisk::Writes::discarded};
+  const Result<Owner> owner = owner_in(disk, directory);
+  if (!owner) {
+    return owner.error();
+  }
+  std::vector<std::string> remarks;
+  const Recover recover = [&](Replica& replica) {
+    return recover_from(disk, directory, replica, remarks);
+  };
+  const Result<Recovered> replica = owner->phase == 3   ? recover_two_phase(*owner, recover)
+                                    : owner->phase == 4 ? recover_paxos(*owner, recover)
+                                                        : recover_raft(*owner, recover);
+  if (!replica) {
+    return replica.error();
+  }
+  Result<FrozenStore> store = freeze_recovered(directory, *owner, *replica);
+  if (store) {
+    store->remarks.insert(store->remarks.end(), remarks.begin(), remarks.end());
+  }
+  return store;
+}
+
+}  // namespace kv::backup
