@@ -22,6 +22,7 @@
 #include "phase2_rpc/server/access_log.h"
 #include "phase2_rpc/server/rpc_metrics.h"
 #include "phase2_rpc/server/server_methods.h"
+#include "replica_server/admin/server_status.h"
 #include "replica_server/backup/backup_method.h"
 #include "replica_server/backup/restored_directory.h"
 #include "replica_server/clock_watch.h"
@@ -452,6 +453,12 @@ Result<> ReplicaServer::Parts::open_doors() {
                  .cluster = flags.cluster,
                  .node = flags.server.node.value});
   serve_server_methods(dispatcher, [this] { return door->healthy(); });
+  serve_status(dispatcher, secret.empty() ? Callers::all : Callers::trusted,
+               {.phase = program.phase,
+                .flags = flags,
+                .replica = *replica,
+                .metrics = [this] { return door->metrics(); },
+                .why_unhealthy = [this] { return door->healthy() ? "" : "a write would fail"; }});
   access->attach(dispatcher);
   auto opened = sockets::FrontDoor::open(*replica, *log, door_options());
   if (!opened) {
