@@ -35,7 +35,7 @@ constexpr std::array subcommands = {
                kv::tools::run_command, 1, true},
     Subcommand{"cluster", "runs the replicas of a phase as processes", kv::tools::cluster_command,
                1, true},
-    Subcommand{"ctl", "kills, pauses, separates and heals replicas of a running cluster",
+    Subcommand{"ctl", "shows and changes a running cluster; injects faults into a local one",
                kv::tools::ctl_command},
     Subcommand{"backup", "copies the store of a cluster or of a stopped replica into a file",
                kv::tools::backup_command},

@@ -114,6 +114,7 @@ set_tests_properties(e2e.backup_troubles PROPERTIES LABELS "e2e;deep")
 set_tests_properties(e2e.demo_paxos PROPERTIES LABELS "e2e;deep")  # three clusters
 set_tests_properties(e2e.bench PROPERTIES LABELS "e2e;deep" PROCESSORS 2)  # needs Redis and memcached
 set_tests_properties(e2e.checkout e2e.ctl_status e2e.missing_replicas e2e.peers e2e.process_life e2e.wrong_flags PROPERTIES LABELS "e2e;deep")
+set_tests_properties(e2e.remote_ctl PROPERTIES LABELS "e2e;deep")
 
 # Rude clients against real servers, and rude servers against the clients.
 foreach(name rude_clients rude_servers)

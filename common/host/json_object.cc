@@ -24,6 +24,14 @@ JsonObject& JsonObject::add(std::string_view name, const JsonObject& nested) {
   return add_member(name, nested.text());
 }
 
+JsonObject& JsonObject::add_list(std::string_view name, const std::vector<JsonObject>& list) {
+  std::string elements;
+  for (const JsonObject& element : list) {
+    elements.append(elements.empty() ? "" : ", ").append(element.text());
+  }
+  return add_member(name, "[" + elements + "]");
+}
+
 // Boost.JSON does not write the numbers, because it would write 1.5 as 1.5E0.
 JsonObject& JsonObject::add(std::string_view name, double number) {
   return add_member(name, std::isfinite(number) ? fmt::format("{:.3f}", number) : "null");

@@ -7,6 +7,7 @@
 #include <concepts>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace kv::host {
 
@@ -14,6 +15,8 @@ class JsonObject {
  public:
   JsonObject& add(std::string_view name, std::string_view text);
   JsonObject& add(std::string_view name, const JsonObject& nested);
+  JsonObject& add_list(std::string_view name, const std::vector<JsonObject>& list);
+  JsonObject& add_null(std::string_view name) { return add_member(name, "null"); }
 
   JsonObject& add(std::string_view name, std::same_as<bool> auto truth) {
     return add_member(name, truth ? "true" : "false");

@@ -27,6 +27,16 @@ rm -r "$dir/data/node3"
 ctl restart 3
 sentence 'a replica on an empty disk is refused' eventually prints 3 with refused
 sentence 'and status says how to replace it' says 'disk of node 3 .*remove 3.*add 3'
+ctl status --json
+sentence 'so does the JSON' grep -q '"node": 3, [^}]*"disk_refused": true' "$scratch/out"
+ctl replace 2
+sentence 'a member that answers is not replaced' grep -q 'still answers' "$scratch/err"
+ctl replace 3
+sentence 'the refused one is' is "$status" 0
+sentence 'and its folder stands aside' [ -d "$dir/data/node3.left" ]
+capture "$quintet" ctl --servers "127.0.0.1:$(port_of 1 rpc)" status
+sentence 'with --servers, one address finds all' is "$(grep -cE ' (leader|follower) +voter ' "$scratch/out")" 3
+ctl kill 3
 ctl pause 1
 sentence 'without a majority it says that no replica leads' eventually says '^no replica leads'
 appears 'no majority' "$dir/logs/server-2.err"

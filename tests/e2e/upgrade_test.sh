@@ -10,13 +10,16 @@ says() { ctl status && grep -e "$1" "$scratch/out"; }
 refuses() { ctl raise "$1"; is "$status" 1 && grep -e "$2" "$scratch/err"; }
 raises() { ctl raise "$1"; is "$status" 0; }
 
-sentence 'three replicas start' start_cluster --phase 3 --replicas 3 --feature-level-max 2
-sentence 'status offers the raise' eventually says '^feature level: 1. All replicas support 2'
+sentence 'three replicas start' start_cluster --phase 3 --replicas 3 --feature-level-max 3
+sentence 'status offers the raise' eventually says '^feature level: 1. All replicas support 3'
 sentence 'a level that is no number is refused' refuses two 'is no feature level'
-sentence 'a level beyond a member is refused' refuses 3 'node 1 supports only feature level 2'
+sentence 'a level beyond a member is refused' refuses 4 'node 1 supports only feature level 3'
 sentence 'ctl raises the level' raises 2
-sentence 'status shows it' eventually says '^feature level: 2$'
+sentence 'status shows it' eventually says '^feature level: 2. '
 sentence 'it never falls' eventually refuses 1 'never falls'
+ctl upgrade
+sentence 'upgrade takes the highest level' grep -q 'the feature level is 3' "$scratch/out"
+sentence 'and then status offers no more' eventually says '^feature level: 3$'
 stop_cluster
 
 needs_python socket || exit 0

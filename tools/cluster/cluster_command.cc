@@ -225,7 +225,7 @@ Result<> Run::open(const ClusterOptions& options) {
   };
   player_ = std::make_unique<cluster::FaultPlayer>(loop_, *cluster_, find, options.seed);
   members_ = std::make_unique<cluster::MemberCommands>(
-      loop_, *cluster_, find, [this](const std::string& role, std::function<void(NodeId)> found) {
+      *cluster_, [this](const std::string& role, std::function<void(NodeId)> found) {
         player_->await_role(role, std::move(found));
       });
   commands_ = std::make_unique<cluster::ControlCommands>(

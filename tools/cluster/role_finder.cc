@@ -67,16 +67,6 @@ std::optional<double> claim_of(std::string_view text, std::string_view role) {
   return plays || names(members, "role", role) ? std::optional{term} : std::nullopt;
 }
 
-double metric_of(std::string_view text, std::string_view metric) {
-  boost::system::error_code error;
-  const json::value page = json::parse({text.data(), text.size()}, error);
-  return !error && page.is_object() ? metric_in(page.get_object(), metric) : 0;
-}
-
-bool shows(std::string_view text, std::string_view metric) {
-  return metric_of(text, metric) != 0;
-}
-
 void find_role(sockets::EventLoop& loop, const Cluster& cluster, const std::string& role,
                Duration timeout, std::function<void(NodeId)> found) {
   const auto search =

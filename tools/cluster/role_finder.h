@@ -21,12 +21,6 @@ namespace kv::cluster {
 /// replica does not have the role.
 std::optional<double> claim_of(std::string_view json, std::string_view role);
 
-/// 0 if the page does not have this metric.
-double metric_of(std::string_view json, std::string_view metric);
-
-/// Whether the page has this metric, and it is not 0.
-bool shows(std::string_view json, std::string_view metric);
-
 /// Calls `found` once, when all replicas have answered or `timeout` has ended; with 0 if no
 /// replica has the role.
 void find_role(sockets::EventLoop& loop, const Cluster& cluster, const std::string& role,

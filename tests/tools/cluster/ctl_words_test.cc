@@ -36,6 +36,8 @@ BOOST_AUTO_TEST_CASE(what_the_help_shows_is_accepted) {
                                  "add 4",
                                  "remove leader",
                                  "transfer 2",
+                                 "replace 2",
+                                 "upgrade",
                                  "for 2s slow 1 2 delay=20ms",
                                  "kill 3 disk=wiped"}) {
     BOOST_TEST(wrong(line) == "", line);

@@ -4,13 +4,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <limits>
 #include <memory>
-#include <optional>
 #include <utility>
 
 #include "tools/cluster/replica_page.h"
-#include "tools/cluster/role_finder.h"
+#include "tools/remote/change_checks.h"
+#include "tools/remote/status_report.h"
 
 namespace kv::cluster {
 namespace {
@@ -22,65 +21,46 @@ struct StatusRow {
   NodeId node;
   std::string columns;  // all but the role
   bool runs = false;
-  std::optional<std::string> page;
+  bool has_page = false;  // asked only in phases 1 and 2, which have no server.status
 };
 
-/// One question. It exists until all pages have arrived or timed out.
+/// One question. It exists until all answers have arrived or timed out.
 struct StatusSurvey {
   host::Phase phase;
   std::vector<StatusRow> rows;
   std::string links;  // empty: there is no proxy
-  std::function<void(const std::vector<std::string>&)> done;
+  remote::ClusterView view;
+  Result<> asked;  // whether the replicas could be asked
+  StatusDone done;
   std::size_t open = 1;
 
-  bool has_leaders() const { return phase >= host::Phase::paxos; }
-  NodeId leader() const;
-  std::string_view role_of(const StatusRow& row, NodeId leading) const;
+  std::string_view role_of(const StatusRow& row) const;
   std::string level_line() const;
   void one_over();
 };
 
-/// A leader that is cut off may not know yet that there is a later one.
-NodeId StatusSurvey::leader() const {
-  NodeId best;
-  double latest = -1;
-  for (const StatusRow& row : rows) {
-    const auto term = row.page && has_leaders() ? claim_of(*row.page, "leader") : std::nullopt;
-    if (term && *term > latest) {
-      best = row.node;
-      latest = *term;
-    }
+std::string_view StatusSurvey::role_of(const StatusRow& row) const {
+  if (const remote::MemberView* const member = view.find(row.node);
+      member != nullptr && member->probe.status) {
+    return view.role_of(*member);
   }
-  return best;
-}
-
-std::string_view StatusSurvey::role_of(const StatusRow& row, NodeId leading) const {
-  if (!row.page) {
-    return row.runs ? "silent" : "-";
-  }
-  if (shows(*row.page, "disk_refused")) {
+  const auto is_its = [&row](const remote::Probe& probe) {
+    return probe.status && probe.status->node == row.node;
+  };
+  if (std::ranges::any_of(view.others, is_its)) {
     return "refused";
   }
-  if (!has_leaders()) {
-    return has_peers(phase) ? "member" : "-";
-  }
-  return row.node == leading ? "leader" : "follower";
+  return row.runs && !row.has_page ? "silent" : "-";
 }
 
-/// Empty if no replica has answered. Levels never fall, so the highest is the latest.
+/// Empty if no replica has answered.
 std::string StatusSurvey::level_line() const {
-  double level = 0;
-  double supported = std::numeric_limits<double>::max();
-  for (const StatusRow& row : rows) {
-    const std::string page = row.page.value_or("");
-    level = std::max(level, metric_of(page, "feature_level"));
-    supported = std::min(supported, metric_of(page, "feature_level_max"));
-  }
-  if (supported > level) {
+  if (const FeatureLevel supported = remote::supported_level(view).by_all;
+      supported > view.feature_level) {
     return fmt::format("feature level: {0}. All replicas support {1}: `quintet ctl raise {1}`",
-                       level, supported);
+                       view.feature_level, supported);
   }
-  return level == 0 ? "" : fmt::format("feature level: {}", level);
+  return view.is_known() ? fmt::format("feature level: {}", view.feature_level) : "";
 }
 
 void StatusSurvey::one_over() {
@@ -90,10 +70,11 @@ void StatusSurvey::one_over() {
   std::vector<std::string> lines{
       fmt::format(status_columns, "node", "state", "pid", "tcp", "udp", "rpc", "http") + "role"};
   std::vector<std::string> remarks;
-  const NodeId leading = leader();
+  bool has_leader = false;
   for (const StatusRow& row : rows) {
-    const std::string_view role = role_of(row, leading);
+    const std::string_view role = role_of(row);
     lines.push_back(row.columns + std::string{role});
+    has_leader = has_leader || role == "leader";
     if (role == "refused") {
       remarks.push_back(fmt::format(
           "refused: the disk of node {0} is no member's, so it serves nobody. Replace it: "
@@ -105,7 +86,9 @@ void StatusSurvey::one_over() {
                       row.node.value));
     }
   }
-  if (has_leaders() && leading == NodeId{}) {
+  if (!asked) {
+    remarks = {"the replicas can't be asked: " + asked.error().message};
+  } else if (phase >= host::Phase::paxos && !has_leader) {
     remarks.emplace_back("no replica leads: an election is under way, or a majority is missing");
   }
   if (!links.empty()) {
@@ -115,7 +98,7 @@ void StatusSurvey::one_over() {
     lines.push_back(std::move(level));
   }
   lines.insert(lines.end(), remarks.begin(), remarks.end());
-  done(lines);
+  done(lines, {});
 }
 
 StatusRow status_row_of(NodeId node, const ReplicaProcess& replica) {
@@ -130,12 +113,23 @@ StatusRow status_row_of(NodeId node, const ReplicaProcess& replica) {
           .runs = replica.state() == ReplicaProcess::State::ready};
 }
 
+void ask_view(LocalCalls& calls, Duration timeout,
+              std::function<void(const Result<>&, const remote::ClusterView&)> done) {
+  const auto view = std::make_shared<remote::ClusterView>();
+  calls.start(
+      timeout,
+      [view](remote::ClusterClient& client) {
+        *view = client.survey();
+        return Result<>{};
+      },
+      [view, done = std::move(done)](const Result<>& asked) { done(asked, *view); });
+}
+
 }  // namespace
 
-void ask_status(const Cluster& cluster,
-                std::function<void(const std::vector<std::string>& lines)> done) {
-  const auto survey = std::make_shared<StatusSurvey>(
-      StatusSurvey{.phase = cluster.plan().phase, .done = std::move(done)});
+void ask_status(const Cluster& cluster, LocalCalls& calls, const StatusDone& done) {
+  const auto survey =
+      std::make_shared<StatusSurvey>(StatusSurvey{.phase = cluster.plan().phase, .done = done});
   const std::vector<NodeId> nodes = cluster.members();
   if (const FaultProxy* const links = cluster.links()) {
     survey->links =
@@ -144,17 +138,37 @@ void ask_status(const Cluster& cluster,
   }
   for (const NodeId node : nodes) {
     const std::size_t place = survey->rows.size();
-    survey->rows.push_back(status_row_of(node, cluster.replica(node)));
-    ++survey->open;
-    ask_page(cluster.loop(), cluster.replica(node), "/status", status_page_timeout,
-             [survey, place](int status, const std::string& body) {
-               if (status == HTTP_OK) {
-                 survey->rows[place].page = body;
-               }
-               survey->one_over();
-             });
+    const ReplicaProcess& replica = cluster.replica(node);
+    survey->rows.push_back(status_row_of(node, replica));
+    if (!has_peers(survey->phase) || !replica.addresses().contains("rpc")) {
+      ++survey->open;
+      ask_page(cluster.loop(), replica, "/status", status_page_timeout,
+               [survey, place](int status, const std::string&) {
+                 survey->rows[place].has_page = status == HTTP_OK;
+                 survey->one_over();
+               });
+    }
   }
-  survey->one_over();
+  if (!has_peers(survey->phase)) {
+    return survey->one_over();
+  }
+  ask_view(calls, status_page_timeout,
+           [survey](const Result<>& asked, const remote::ClusterView& view) {
+             survey->asked = asked;
+             survey->view = view;
+             survey->one_over();
+           });
+}
+
+void ask_status_json(const Cluster& cluster, LocalCalls& calls, const StatusDone& done) {
+  if (!has_peers(cluster.plan().phase)) {
+    return done({}, Error{"--json is for the clusters of phases 3 to 5"});
+  }
+  ask_view(calls, remote::ClusterClient::answer_timeout_default,
+           [done](const Result<>& asked, const remote::ClusterView& view) {
+             asked ? done({remote::status_json(view)}, remote::status_result(view))
+                   : done({}, asked);
+           });
 }
 
 }  // namespace kv::cluster

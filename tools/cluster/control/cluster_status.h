@@ -1,4 +1,4 @@
-// The answer to `quintet ctl status`: each replica's process, addresses and role.
+// The answer to `quintet ctl status` for the cluster that this process runs.
 #pragma once
 
 #include <functional>
@@ -7,14 +7,20 @@
 
 #include "common/core/time.h"
 #include "tools/cluster/cluster.h"
+#include "tools/cluster/control/local_calls.h"
 
 namespace kv::cluster {
 
-/// For a replica's /status page. One that `ctl pause` has paused is not asked.
+/// For a replica's answer. One that `ctl pause` has paused is not asked.
 inline constexpr Duration status_page_timeout = std::chrono::milliseconds{800};
 
-/// Calls `done` once, when all replicas have answered or timed out.
-void ask_status(const Cluster& cluster,
-                std::function<void(const std::vector<std::string>& lines)> done);
+using StatusDone = std::function<void(const std::vector<std::string>& lines, const Result<>&)>;
+
+// Both call `done` once, when all replicas have answered or timed out.
+
+/// Each replica's process, addresses and role. It never fails.
+void ask_status(const Cluster& cluster, LocalCalls& calls, const StatusDone& done);
+/// As remote::status_json(). It fails if the cluster takes no writes.
+void ask_status_json(const Cluster& cluster, LocalCalls& calls, const StatusDone& done);
 
 }  // namespace kv::cluster

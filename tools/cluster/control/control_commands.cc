@@ -68,8 +68,9 @@ void ControlCommands::handle(const std::shared_ptr<ControlCall>& call,
   const std::string word = request.words.empty() ? "" : request.words.front();
   const std::string who = request.words.size() > 1 ? request.words[1] : "";
   const bool force = request.words.size() > 2 && request.words[2] == "force";
+  const auto tell = [call](const std::string& line) { call->say(line); };
   if (word == "status") {
-    status(call);
+    status(call, who == "json");
   } else if (word == "restart") {
     restart(call, who);
   } else if (word == "resume") {
@@ -82,8 +83,11 @@ void ControlCommands::handle(const std::shared_ptr<ControlCall>& call,
   } else if (word == "add") {
     members_.add(who, force, answer_to(call));
   } else if (word == "remove") {
-    members_.remove(
-        who, force, [call](const std::string& line) { call->say(line); }, answer_to(call));
+    members_.remove(who, force, tell, answer_to(call));
+  } else if (word == "replace") {
+    members_.replace(who, force, tell, answer_to(call));
+  } else if (word == "upgrade") {
+    members_.upgrade(who, tell, answer_to(call));
   } else if (word == "transfer") {
     members_.transfer(who, answer_to(call));
   } else if (word == "raise") {
@@ -168,13 +172,14 @@ void ControlCommands::play(const Call& call, const std::string& text) {
       [call] { call->end({}); });
 }
 
-void ControlCommands::status(const Call& call) {
-  ask_status(cluster_, [call](const std::vector<std::string>& lines) {
+void ControlCommands::status(const Call& call, bool json) {
+  const StatusDone done = [call](const std::vector<std::string>& lines, const Result<>& result) {
     for (const std::string& line : lines) {
       call->say(line);
     }
-    call->end({});
-  });
+    call->end(result);
+  };
+  json ? ask_status_json(cluster_, calls_, done) : ask_status(cluster_, calls_, done);
 }
 
 }  // namespace kv::cluster

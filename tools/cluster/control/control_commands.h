@@ -7,6 +7,7 @@
 
 #include "tools/cluster/cluster.h"
 #include "tools/cluster/control/control_server.h"
+#include "tools/cluster/control/local_calls.h"
 #include "tools/cluster/control/member_commands.h"
 #include "tools/cluster/faults/fault_player.h"
 
@@ -17,7 +18,11 @@ class ControlCommands {
   /// `stop` stops the cluster and calls its argument when no replica is left.
   ControlCommands(Cluster& cluster, FaultPlayer& player, MemberCommands& members,
                   std::function<void(std::function<void()>)> stop)
-      : cluster_(cluster), player_(player), members_(members), stop_(std::move(stop)) {}
+      : cluster_(cluster),
+        player_(player),
+        members_(members),
+        stop_(std::move(stop)),
+        calls_(cluster) {}
 
   void handle(const std::shared_ptr<ControlCall>& call, const ControlRequest& request);
 
@@ -28,12 +33,13 @@ class ControlCommands {
   void restart(const Call& call, const std::string& who);
   void resume(const Call& call, const std::string& who);
   void play(const Call& call, const std::string& text);
-  void status(const Call& call);
+  void status(const Call& call, bool json);
 
   Cluster& cluster_;
   FaultPlayer& player_;
   MemberCommands& members_;
   std::function<void(std::function<void()>)> stop_;
+  LocalCalls calls_;
 };
 
 /// The scenario line for a fault command. `kill 3` becomes `crash 3`, `partition 1,2 3,4,5` becomes

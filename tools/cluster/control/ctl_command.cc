@@ -18,6 +18,7 @@
 #include "tools/cluster/by_hand.h"
 #include "tools/cluster/control/control_server.h"
 #include "tools/cluster/control/ctl_words.h"
+#include "tools/cluster/control/remote_ctl.h"
 
 namespace kv::tools {
 namespace {
@@ -102,35 +103,85 @@ Result<sockets::Descriptor> connect_to_the_running_cluster() {
 
 constexpr std::size_t scenario_bytes_max = std::size_t{64} * 1024 * 1024;
 
-}  // namespace
+constexpr Duration ctl_timeout_max = std::chrono::hours{24};
 
-int ctl_command(int argc, const char* const* argv) {
+struct CtlFlags {
   std::string dir;
   bool reset = false;
   bool force = false;
+  RemoteCtl remote;
   std::vector<std::string> words;
-  host::Flags flags{"quintet ctl",
-                    "Faults and members of a running cluster: " + list_of_verbs() +
-                        ". NODE is a number; to kill, pause or remove also a role such as leader; "
-                        "to kill or pause also any; to restart or resume also all. A fault may "
-                        "begin with `for TIME`, and then ends by itself."};
-  flags.add("--dir", dir, "the cluster's folder; by default cluster, or else that of `quintet run`",
-            "DIR");
-  flags.add_switch("--reset", reset,
-                   "links that are cut break their connections, instead of falling silent");
-  flags.add_switch("--force", force,
-                   "add or remove in phase 3 without a majority: the silent members are dead");
-  flags.add_rest("WORD", words, "what to do");
-  flags.finally([&words, &force] {
-    const std::string wrong = wrong_with(words);
-    const bool is_misplaced = wrong.empty() && force && words[0] != "add" && words[0] != "remove";
-    return is_misplaced ? "--force is only for add and remove" : wrong;
-  });
-  if (const auto exit_code = flags.parse(argc, argv)) {
-    return *exit_code;
+
+  bool is_remote() const { return !remote.access.servers.empty(); }
+};
+
+std::string read_remote_command(CtlFlags& ctl) {
+  const auto change = read_remote_words(ctl.words);
+  if (!change) {
+    return change.error().message;
   }
-  if (force) {
-    words.emplace_back("force");
+  ctl.remote.change = *change;
+  if (ctl.remote.change) {
+    ctl.remote.change->force = ctl.force;
+  }
+  return ctl.dir.empty() && !ctl.reset ? "" : "--dir and --reset don't go with --servers";
+}
+
+std::string wrong_with_local_command(const CtlFlags& ctl) {
+  const remote::RemoteFlags& access = ctl.remote.access;
+  if (access.security.tls.wanted() || access.security.insecure || !access.secret_file.empty() ||
+      ctl.remote.timeout) {
+    return "--timeout, --cluster-secret, --insecure and TLS need --servers";
+  }
+  return wrong_with(ctl.words);
+}
+
+/// The empty string, or what is wrong with the flags and the words.
+std::string read_command(CtlFlags& ctl) {
+  if (std::string wrong =
+          ctl.is_remote() ? read_remote_command(ctl) : wrong_with_local_command(ctl);
+      !wrong.empty()) {
+    return wrong;
+  }
+  const std::string& verb = ctl.words.front();
+  if (ctl.force && verb != "add" && verb != "remove" && verb != "replace") {
+    return "--force is only for add, remove and replace";
+  }
+  return ctl.remote.json && verb != "status" ? "--json is only for status" : "";
+}
+
+std::string read_ctl_timeout(std::string_view text, std::optional<Duration>& target) {
+  Duration timeout{};
+  if (std::string wrong = host::read_duration(text, timeout); !wrong.empty()) {
+    return wrong;
+  }
+  target = timeout;
+  return timeout > Duration{} && timeout <= ctl_timeout_max ? "" : "say more than 0, at most 24h";
+}
+
+void add_ctl_flags(host::Flags& flags, CtlFlags& ctl) {
+  flags.add("--dir", ctl.dir,
+            "the cluster's folder; by default cluster, or else that of `quintet run`", "DIR");
+  flags.add_switch("--reset", ctl.reset,
+                   "links that are cut break their connections, instead of falling silent");
+  flags.add_switch("--force", ctl.force,
+                   "add, remove or replace in phase 3 without a majority: the silent members are "
+                   "dead");
+  flags.add_switch("--json", ctl.remote.json, "status as one line of JSON");
+  remote::add_remote_flags(flags, ctl.remote.access);
+  flags.add_value(
+      "--timeout", "TIME", "",
+      [&ctl](std::string_view text) { return read_ctl_timeout(text, ctl.remote.timeout); },
+      "with --servers: how long status waits for a replica (1.5 s), or a change for progress (30 "
+      "s; 2 minutes during a catch-up)");
+  flags.add_rest("WORD", ctl.words, "what to do");
+  flags.finally([&ctl] { return read_command(ctl); });
+}
+
+int run_local_ctl(const CtlFlags& ctl) {
+  std::vector<std::string> words = ctl.words;
+  if (ctl.force || ctl.remote.json) {
+    words.emplace_back(ctl.force ? "force" : "json");
   }
   std::string text;
   if (words.front() == "play") {
@@ -142,7 +193,7 @@ int ctl_command(int argc, const char* const* argv) {
     words.resize(1);
   }
   const Result<sockets::Descriptor> socket =
-      dir.empty() ? connect_to_the_running_cluster() : cluster::connect_control(dir);
+      ctl.dir.empty() ? connect_to_the_running_cluster() : cluster::connect_control(ctl.dir);
   if (!socket) {
     return fail(socket.error().message);
   }
@@ -153,10 +204,33 @@ int ctl_command(int argc, const char* const* argv) {
         suspended));
   }
   if (!send_all(socket->number(),
-                fmt::format("{}{}\n{}", reset ? "reset " : "", fmt::join(words, " "), text))) {
+                fmt::format("{}{}\n{}", ctl.reset ? "reset " : "", fmt::join(words, " "), text))) {
     return fail("the cluster ended meanwhile");
   }
   return print_answer(socket->number());
+}
+
+}  // namespace
+
+int ctl_command(int argc, const char* const* argv) {
+  CtlFlags ctl;
+  host::Flags flags{
+      "quintet ctl",
+      "Shows and changes a running cluster. With --servers, any cluster: " +
+          list_of_remote_verbs() +
+          ". Without, the one of `quintet cluster` or `quintet run`: " + list_of_verbs() +
+          ". NODE is a number; to kill, pause or remove also a role such as leader; "
+          "to kill or pause also any; to restart or resume also all. A fault may "
+          "begin with `for TIME`, and then ends by itself."};
+  add_ctl_flags(flags, ctl);
+  if (const auto exit_code = flags.parse(argc, argv)) {
+    return *exit_code;
+  }
+  if (!ctl.is_remote()) {
+    return run_local_ctl(ctl);
+  }
+  const Result<> result = run_remote_ctl(ctl.remote);
+  return result ? 0 : fail(result.error().message);
 }
 
 }  // namespace kv::tools

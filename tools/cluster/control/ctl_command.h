@@ -1,4 +1,4 @@
-// `quintet ctl`: controls a running cluster through the socket in its folder.
+// `quintet ctl`: controls a running cluster, through the socket in its folder or over RPC.
 #pragma once
 
 namespace kv::tools {

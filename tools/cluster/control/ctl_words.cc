@@ -23,7 +23,9 @@ struct CtlVerb {
 constexpr CtlVerb verbs[] = {
     {"add", " NODE", 1, 1},
     {"remove", " NODE", 1, 1},
+    {"replace", " NODE", 1, 1},
     {"transfer", " NODE", 1, 1},
+    {"upgrade", " [LEVEL]", 0, 1},
     {"raise", " LEVEL", 1, 1},
     {"kill", " NODE", 1, 1, true},
     {"crash", " NODE", 1, 1, true},
@@ -52,6 +54,10 @@ std::string list_of_verbs() {
     list += (list.empty() ? "" : ", ") + std::string{verb.name} + std::string{verb.shape};
   }
   return list;
+}
+
+bool is_ctl_verb(const std::string& word) {
+  return word == "for" || std::ranges::find(verbs, word, &CtlVerb::name) != std::end(verbs);
 }
 
 std::string wrong_with(const std::vector<std::string>& words) {

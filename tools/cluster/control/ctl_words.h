@@ -10,6 +10,9 @@ namespace kv::tools {
 /// the error. Whether the node exists is for the cluster to check.
 std::string wrong_with(const std::vector<std::string>& words);
 
+/// Whether a command can begin with this word.
+bool is_ctl_verb(const std::string& word);
+
 /// All commands with their arguments, for --help.
 std::string list_of_verbs();
 

@@ -1,41 +1,31 @@
-// Changes the members, the leader and the feature level of a running cluster: add, remove, transfer
-// and raise of `quintet ctl`.
+// Changes the members, the leader and the feature level of the cluster that this process runs.
 //
-// The replicas make the change. This class asks the leader over RPC, and repeats the request, also
-// at the next leader, until it is done or finally refused. It also starts the process of a node
-// before it is added, and stops it after it was removed.
+// remote::change_cluster() makes the change. This class starts the process of a node before it is
+// added, and stops it after it was removed.
 #pragma once
 
 #include <functional>
-#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "common/core/result.h"
-#include "common/kv/command.h"
-#include "common/kv/members/members.h"
 #include "tools/cluster/cluster.h"
-
-namespace kv::rpc {
-class RpcClient;
-}
+#include "tools/cluster/control/local_calls.h"
+#include "tools/remote/cluster_change.h"
 
 namespace kv::cluster {
 
-/// Use it from its loop's thread. Its RPC client has its own thread.
+/// Use it from its loop's thread.
 class MemberCommands {
  public:
   using FindRole = std::function<void(const std::string& role, std::function<void(NodeId)>)>;
   /// Receives a line for the caller.
-  using Tell = std::function<void(const std::string& line)>;
+  using Tell = remote::Tell;
 
-  /// `find_role` finds the node with a role now; `await_role` waits until there is one.
-  MemberCommands(sockets::EventLoop& loop, Cluster& cluster, FindRole find_role,
-                 FindRole await_role);
-  MemberCommands(const MemberCommands&) = delete;
-  MemberCommands& operator=(const MemberCommands&) = delete;
-  ~MemberCommands();
+  /// `await_role` waits until a node has the role.
+  MemberCommands(Cluster& cluster, FindRole await_role)
+      : cluster_(cluster), await_role_(std::move(await_role)), calls_(cluster) {}
 
   // `done` is called once. Only one change at a time; others are refused meanwhile. `who` is a
   // node's number; for `remove` also a role such as `leader`. Without `force`, a minority of
@@ -47,39 +37,35 @@ class MemberCommands {
   /// Stops the process when the others work without it, and renames its data folder. It also
   /// removes members that only the replicas know. If `who` is a role, `tell` first gets the node.
   void remove(const std::string& who, bool force, const Tell& tell, Cluster::Done done);
-  void transfer(const std::string& who, Cluster::Done done);
-  void raise(const std::string& level, Cluster::Done done);
+  /// For a member that does not answer on its own disk. Stops its process, renames its data folder,
+  /// and starts it with an empty one.
+  void replace(const std::string& who, bool force, const Tell& tell, const Cluster::Done& done);
+  void transfer(const std::string& who, const Cluster::Done& done);
+  void raise(const std::string& level, const Cluster::Done& done);
+  /// As raise(), but with its progress. Without a level, it takes the highest that all support.
+  void upgrade(const std::string& level, const Tell& tell, const Cluster::Done& done);
 
  private:
-  struct Change;
+  using Ended = std::function<void(const remote::ChangeOutcome&)>;
 
   /// Fails if the members of this phase are fixed, or another change is under way.
   Result<> admit(const std::string& verb) const;
   /// The same for a change of the node `who`. Returns that node.
   Result<NodeId> admit(const std::string& verb, const std::string& who) const;
-  void begin(MemberVerb verb, NodeId node, Cluster::Done done);
-  void take_back(NodeId node, const Error& failure, const Cluster::Done& done);
-  void ask();
-  void ask_another();
-  void ask(NodeId leader);
-  bool is_down(NodeId node) const;
-  std::vector<NodeId> known_dead() const;
-  void look_for_member(NodeId leader);
-  void on_reply(const Reply& reply);
-  void on_list(NodeId leader, const std::optional<MemberList>& list, const std::string& why);
-  void again(const std::string& why);
-  const char* advice_after_timeout(const std::string& why) const;
-  void end(const Result<>& result);
+  remote::ChangeRequest request_for(remote::ChangeVerb verb, NodeId node, bool force) const;
+  void raise_level(const std::string& verb, const std::string& level, const Tell& tell,
+                   const Cluster::Done& done);
+  /// `tell` may be empty.
+  void begin(const remote::ChangeRequest& request, const Tell& tell, Ended ended);
+  remote::OwnProcesses processes_for(const remote::ChangeRequest& request);
+  void start_anew(NodeId node, const Cluster::Done& done);
+  void take_back(NodeId node, const remote::ChangeOutcome& failed, const Cluster::Done& done);
+  void note_end(const remote::ChangeRequest& request, const Result<>& result);
 
-  sockets::EventLoop& loop_;
   Cluster& cluster_;
-  FindRole find_role_;
   FindRole await_role_;
-  sockets::Alarm next_;
-  std::shared_ptr<Change> change_;  // under way
-  std::size_t turn_ = 0;            // the next node to ask if there is no leader
-  bool asked_ = false;              // for the last change that ended: see Change
-  std::unique_ptr<rpc::RpcClient> client_;
+  std::optional<remote::ChangeRequest> under_way_;
+  LocalCalls calls_;  // last: its threads end first
 };
 
 }  // namespace kv::cluster

@@ -1,0 +1,157 @@
+#include "tools/remote/cluster_change.h"
+
+#include <boost/test/unit_test.hpp>
+
+#include "tests/tools/remote/fake_cluster.h"
+
+namespace kv::remote {
+namespace {
+
+const ChangeRequest add_fourth{.verb = ChangeVerb::add, .node = {4}, .address = "n4:1"};
+const ChangeRequest remove_third{.verb = ChangeVerb::remove, .node = {3}};
+
+/// The lines that were told, and then "ok" or the error.
+std::string story_of(FakeCluster& cluster, const ChangeRequest& request,
+                     const OwnProcesses* own = nullptr) {
+  std::string story;
+  const ChangeOutcome outcome = change_cluster(
+      cluster, request, [&story](const std::string& line) { story += line + "\n"; }, own);
+  return story + (outcome.result ? "ok" : outcome.result.error().message);
+}
+
+bool tells(const std::string& story, std::string_view part) {
+  BOOST_TEST_INFO(story);
+  return story.find(part) != std::string::npos;
+}
+
+}  // namespace
+
+BOOST_AUTO_TEST_SUITE(tools_cluster_change)
+
+BOOST_AUTO_TEST_CASE(a_change_follows_the_next_leader) {
+  FakeCluster cluster{5, 5};
+  cluster.answer = [&cluster] {
+    if (cluster.asked_at.size() == 1) {
+      cluster.kill(1);
+      cluster.lead(4);
+      return Reply{.status = Status::unknown, .why = "the connection was lost"};
+    }
+    cluster.drop(3);
+    return Reply{.status = Status::ok};
+  };
+  BOOST_TEST(story_of(cluster, remove_third).ends_with("\nok"));
+  BOOST_TEST(cluster.asked_at == (std::vector<std::string>{"n1:1", "n4:1"}));
+}
+
+BOOST_AUTO_TEST_CASE(an_ok_that_the_replicas_do_not_show_is_no_success) {
+  for (const ChangeRequest& request :
+       {add_fourth, remove_third, ChangeRequest{.verb = ChangeVerb::transfer, .node = {2}},
+        ChangeRequest{.verb = ChangeVerb::upgrade, .level = 2}}) {
+    FakeCluster cluster{5, 3};
+    cluster.start_empty(4);
+    BOOST_TEST(story_of(cluster, request).ends_with("it may still take effect"));
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_catch_up_may_take_an_hour_but_must_not_stand_still) {
+  for (const std::size_t bytes_a_second : {1'000'000U, 2'000U}) {
+    FakeCluster cluster{4, 3};
+    cluster.start_empty(4);
+    cluster.answer = [&cluster, bytes_a_second] {
+      const std::size_t seconds = cluster.asked_at.size();
+      cluster.set(4, "message_bytes_received_total{peer=\"1\"}",
+                  std::to_string(seconds * bytes_a_second));
+      if (seconds < 3600) {
+        return Reply{.status = Status::unavailable, .why = "node 4 has not caught up yet"};
+      }
+      cluster.admit(4);
+      return Reply{.status = Status::ok};
+    };
+    BOOST_TEST(tells(story_of(cluster, add_fourth), bytes_a_second == 2'000
+                                                        ? "not done in time"
+                                                        : "3.4GiB received\nnode 4 is a member"));
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_leader_that_dies_during_a_catch_up_is_not_asked_again) {
+  FakeCluster cluster{5, 3};
+  cluster.start_empty(4);
+  cluster.answer = [&cluster] {
+    const std::size_t asked = cluster.asked_at.size();
+    cluster.set(4, "applied_entries", std::to_string(asked));
+    if (asked == 3) {
+      cluster.kill(1);
+      cluster.lead(2);
+    } else if (asked == 4) {
+      cluster.admit(4);
+    }
+    return Reply{.status = asked < 4 ? Status::unknown : Status::ok};
+  };
+  BOOST_TEST(story_of(cluster, add_fourth).ends_with("\nok"));
+  BOOST_TEST(cluster.asked_at.back() == "n2:1");
+}
+
+BOOST_AUTO_TEST_CASE(mistakes_are_refused_before_a_replica_is_asked) {
+  FakeCluster cluster{5, 3};
+  BOOST_TEST(tells(story_of(cluster, add_fourth), "Check the address"));
+  cluster.start_empty(4);
+  cluster.at(4).cluster = "other";
+  BOOST_TEST(tells(story_of(cluster, add_fourth), "with --cluster other"));
+  cluster.start_empty(4);
+  cluster.at(4).standing = DiskStanding::member;
+  BOOST_TEST(tells(story_of(cluster, add_fourth), "has the data of another cluster"));
+  cluster.at(4).committed.cluster = 8;
+  BOOST_TEST(tells(story_of(cluster, remove_third), "belongs to another cluster"));
+  cluster.kill(4);
+  BOOST_TEST(tells(story_of(cluster, {.verb = ChangeVerb::add, .node = {2}, .address = "typo:1"}),
+                   "Check the address"));
+  BOOST_TEST(tells(story_of(cluster, {.verb = ChangeVerb::replace, .node = {2}}), "still answers"));
+  cluster.kill(2);
+  BOOST_TEST(tells(story_of(cluster, remove_third), "without node 3 there is no majority"));
+  BOOST_TEST(tells(story_of(cluster, {.verb = ChangeVerb::upgrade}), "node 2 does not answer"));
+  cluster.kill(3);
+  BOOST_TEST(tells(story_of(cluster, remove_third), "restore a backup"));
+  BOOST_TEST(cluster.asked_at.empty());
+}
+
+BOOST_AUTO_TEST_CASE(a_process_is_not_started_for_a_change_that_is_refused) {
+  FakeCluster cluster{3, 3};
+  cluster.kill(2);
+  cluster.kill(3);
+  const OwnProcesses own{.start_node = [] { return Result<>{Error{"started"}}; }};
+  BOOST_TEST(tells(story_of(cluster, {.verb = ChangeVerb::replace, .node = {3}}, &own),
+                   "Phase 3 needs all other members"));
+}
+
+BOOST_AUTO_TEST_CASE(phase_3_hears_of_no_death_that_nobody_has_seen) {
+  FakeCluster cluster{3, 3};
+  cluster.kill(3);
+  cluster.answer = [] { return Reply{.status = Status::aborted, .why = "stop it"}; };
+  BOOST_TEST(story_of(cluster, remove_third).ends_with("stop it"));
+  BOOST_TEST_REQUIRE(cluster.asked_for.size() == 1);
+  BOOST_TEST((cluster.asked_for.back().dead == std::vector<NodeId>{}));
+  story_of(cluster, {.verb = ChangeVerb::remove, .node = {3}, .force = true});
+  BOOST_TEST(!cluster.asked_for.back().dead.has_value());
+  const OwnProcesses own{.ended = [] { return std::vector<NodeId>{{3}}; }};
+  BOOST_TEST(tells(story_of(cluster, remove_third, &own), "not done in time"));
+  BOOST_TEST((cluster.asked_for.back().dead == std::vector<NodeId>{{3}}));
+}
+
+BOOST_AUTO_TEST_CASE(an_upgrade_takes_what_all_support_and_names_who_holds_it_back) {
+  FakeCluster cluster{4, 3};
+  cluster.set(1, "feature_level_max", "3");
+  BOOST_TEST(tells(story_of(cluster, {.verb = ChangeVerb::upgrade}), "stays 1: nodes 2, 3"));
+  cluster.set(2, "feature_level_max", "2");
+  cluster.set(3, "feature_level_max", "3");
+  cluster.answer = [&cluster] {
+    cluster.at(1).members.feature_level = cluster.asked_for.back().feature_level;
+    return Reply{.status = Status::ok};
+  };
+  const std::string story = story_of(cluster, {.verb = ChangeVerb::upgrade});
+  BOOST_TEST(tells(story, "node 2 supports only feature level 2, and others support 3"));
+  BOOST_TEST(story.ends_with("the feature level is 2\nok"));
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+
+}  // namespace kv::remote

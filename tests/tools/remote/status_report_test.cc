@@ -1,0 +1,98 @@
+#include "tools/remote/status_report.h"
+
+#include <boost/test/unit_test.hpp>
+
+#include "common/core/utf8.h"
+#include "tests/tools/remote/fake_cluster.h"
+
+namespace kv::remote {
+namespace {
+
+bool report_has(const std::string& report, std::string_view part) {
+  BOOST_TEST_INFO(report);
+  return report.find(part) != std::string::npos;
+}
+
+}  // namespace
+
+BOOST_AUTO_TEST_SUITE(tools_status_report)
+
+BOOST_AUTO_TEST_CASE(writes_need_a_majority_or_in_phase_3_all_and_a_healthy_member) {
+  FakeCluster raft{5, 3};
+  raft.kill(3);
+  BOOST_TEST(status_result(raft.survey()).has_value());
+  raft.at(1).why_unhealthy = raft.at(2).why_unhealthy = "the disk is full";
+  BOOST_TEST(report_has(status_json(raft.survey()), R"({"writable": false, "why": "node 2 says)"));
+  raft.at(1).why_unhealthy = "";
+  raft.at(2).disk = 9;
+  BOOST_TEST(report_has(status_json(raft.survey()), "nodes 2, 3 are missing"));
+  FakeCluster two_phase{3, 3};
+  two_phase.kill(3);
+  BOOST_TEST(!status_result(two_phase.survey()).has_value());
+}
+
+BOOST_AUTO_TEST_CASE(a_member_that_only_the_caller_misses_still_counts) {
+  FakeCluster cluster{5, 3};
+  cluster.kill(2);
+  cluster.kill(3);
+  cluster.set(1, "peer_connected{peer=\"2\"}", "1");
+  BOOST_TEST(report_has(status_text(cluster.survey()), "refused. The others reach it"));
+  BOOST_TEST(status_result(cluster.survey()).has_value());
+}
+
+BOOST_AUTO_TEST_CASE(of_two_leaders_the_later_one_counts) {
+  FakeCluster cluster{5, 3};
+  cluster.set(3, "plays_leader", "1");
+  cluster.set(3, "raft_term", "2");
+  BOOST_TEST(cluster.survey().leader.value == 3);
+}
+
+BOOST_AUTO_TEST_CASE(a_metric_that_is_missing_or_no_number_is_null) {
+  FakeCluster cluster{4, 1};
+  cluster.set(1, "store_bytes", "3145728");
+  cluster.set(1, "store_items", "nan");
+  cluster.set(1, "disk_bytes", "1e300");
+  BOOST_TEST(report_has(status_json(cluster.survey()),
+                        R"("lag_entries": null, "store_items": null, "store_bytes": 3145728, )"
+                        R"("disk_bytes": null)"));
+  BOOST_TEST(report_has(status_text(cluster.survey()), "healthy  -    -     3.0MiB"));
+}
+
+BOOST_AUTO_TEST_CASE(the_wrong_clock_is_named_even_if_the_callers_is_wrong_too) {
+  FakeCluster cluster{5, 3};
+  cluster.at(1).wall_ms = cluster.at(2).wall_ms = 60'000;
+  const std::string text = status_text(cluster.survey());
+  BOOST_TEST(report_has(text, "the clock of node 3 is 60.0 s behind the others"));
+  BOOST_TEST(!report_has(text, "the clock of node 1"));
+}
+
+BOOST_AUTO_TEST_CASE(text_from_servers_stays_one_line_of_text) {
+  FakeCluster cluster{5, 1};
+  const std::string garbage = "\x1b[2J\nok\n\"\xff\xc2\x9b" + std::string(100'000, 'x');
+  ServerStatus& status = cluster.at(1);
+  status.version = status.cluster = status.why_unhealthy = garbage;
+  status.members.members.front().address = garbage;
+  for (const std::string& report : {status_text(cluster.survey()), status_json(cluster.survey())}) {
+    BOOST_TEST(report_has(report, "?[2J?ok?"));
+    BOOST_TEST((is_utf8(report) && report.find('\x1b') == report.npos && report.size() < 10'000));
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_member_without_a_listed_address_is_asked_at_those_of_the_flags) {
+  FakeCluster cluster{5, 3};
+  cluster.at(1).members.members[1].address = cluster.at(1).members.members[2].address = "";
+  cluster.at(1).peers = {{{2}, "proxy:2"}};
+  const std::vector<Probe> probes{cluster.probe("n1:1")};
+  BOOST_TEST(addresses_to_ask(probes) == std::vector<std::string>{"proxy:2"});
+  BOOST_TEST(report_has(status_text(view_of(probes)), "has no address of it"));
+}
+
+BOOST_AUTO_TEST_CASE(another_cluster_at_a_listed_address_is_no_member) {
+  FakeCluster cluster{5, 3};
+  cluster.at(2).committed = {.cluster = 8, .version = 99};
+  BOOST_TEST(report_has(status_text(cluster.survey()), "that is node 2 of another cluster"));
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+
+}  // namespace kv::remote

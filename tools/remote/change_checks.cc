@@ -1,0 +1,208 @@
+#include "tools/remote/change_checks.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <limits>
+#include <utility>
+#include <vector>
+
+#include "common/kv/members/member_rules.h"
+
+namespace kv::remote {
+namespace {
+
+Objection for_good(std::string why) {
+  return {.why = std::move(why), .may_pass = false};
+}
+
+Objection for_now(std::string why) {
+  return {.why = std::move(why), .may_pass = true};
+}
+
+/// 0 if it does not say.
+FeatureLevel level_max_of(const MemberView& member) {
+  const double level =
+      member.answers() ? metric_of(*member.probe.status, "feature_level_max").value_or(0) : 0;
+  constexpr double most = std::numeric_limits<FeatureLevel>::max();
+  return static_cast<FeatureLevel>(std::clamp(level, 0.0, most));
+}
+
+std::optional<Objection> objection_to_servers(const ClusterView& view) {
+  if (const Result<> known = view.check_known(); !known) {
+    return for_now(known.error().message);
+  }
+  for (const Probe& other : view.others) {
+    if (other.status && other.status->standing == DiskStanding::member &&
+        view.is_foreign(*other.status)) {
+      return for_good(other.address + " belongs to another cluster than the other addresses");
+    }
+  }
+  if (std::ranges::none_of(view.members, &MemberView::answers)) {
+    return for_now("no member answers on its own disk: `status` says why");
+  }
+  return std::nullopt;
+}
+
+/// Phase 3 commits with all members of the new list. Removals go to the replicas in any case, which
+/// remember them until the last silent member is named.
+std::optional<Objection> objection_of_two_phase(const ChangeRequest& request,
+                                                const ClusterView& view) {
+  const bool admits = request.verb == ChangeVerb::add || request.verb == ChangeVerb::replace;
+  for (const MemberView& member : view.members) {
+    if (admits && member.is_member && member.node != request.node && !member.is_alive()) {
+      return for_now(member.why_missing() +
+                     ". Phase 3 needs all other members: start it, or remove it first");
+    }
+  }
+  return std::nullopt;
+}
+
+std::optional<Objection> objection_to_majority(const ChangeRequest& request,
+                                               const ClusterView& view) {
+  if (const Result<> now = view.check_majority(); !now) {
+    return for_now("no majority: " + now.error().message +
+                   ". Start the missing replicas; if their disks are lost, restore a backup");
+  }
+  if (const Result<> later = view.check_majority(request.node);
+      request.verb == ChangeVerb::remove && !later) {
+    return for_now(fmt::format(
+        "without {} there is no majority: {}. First start, replace or remove what is missing",
+        node_text(request.node), later.error().message));
+  }
+  return std::nullopt;
+}
+
+std::optional<Objection> objection_to_replace(const ChangeRequest& request,
+                                              const ClusterView& view) {
+  const std::string node = node_text(request.node);
+  if (!view.is_member(request.node)) {
+    // Raft first removes the old disk. So this may be the repetition of an interrupted command.
+    return request.address.empty()
+               ? std::optional{for_good(node + " is no member: to add it, give its address")}
+               : std::nullopt;
+  }
+  const MemberView& member = *view.find(request.node);
+  const bool catches_up =
+      !member.votes() && (request.address.empty() || request.address == member.address);
+  if (member.is_alive() && !catches_up) {
+    return for_now(node + " still answers on the disk that the cluster lists. Stop it first, " +
+                   "unless this is the new disk already");
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+std::optional<Objection> objection_of_cluster(const ChangeRequest& request,
+                                              const ClusterView& view) {
+  if (auto objection = objection_to_servers(view)) {
+    return objection;
+  }
+  if (request.verb == ChangeVerb::transfer && !view.is_member(request.node)) {
+    return for_good(node_text(request.node) + " is no member");
+  }
+  if (auto objection = view.has_leaders() ? objection_to_majority(request, view)
+                                          : objection_of_two_phase(request, view)) {
+    return objection;
+  }
+  if (request.verb == ChangeVerb::replace) {
+    return objection_to_replace(request, view);
+  }
+  if (request.verb == ChangeVerb::upgrade && request.level == 0) {
+    for (const MemberView& member : view.members) {
+      if (member.is_member && level_max_of(member) == 0) {
+        return for_now(member.why_missing() + ". Every member must say which level it supports: " +
+                       "start it, or remove it");
+      }
+    }
+  }
+  return std::nullopt;
+}
+
+std::string newcomer_address(const ChangeRequest& request, const ClusterView& view) {
+  const MemberView* const member = view.find(request.node);
+  if (!request.address.empty() || member == nullptr) {
+    return request.address;
+  }
+  return member->address.empty() ? member->probe.address : member->address;
+}
+
+std::optional<Objection> objection_to_newcomer(const ChangeRequest& request,
+                                               const ClusterView& view, const Probe& newcomer) {
+  const std::string node = node_text(request.node);
+  const std::string how =
+      fmt::format("start it with --node {} and --join, on an empty directory", request.node.value);
+  if (!newcomer.status) {
+    return for_now(fmt::format("{} does not answer at {}: {}. Check the address, or {}", node,
+                               newcomer.address, newcomer.why_silent, how));
+  }
+  const ServerStatus& status = *newcomer.status;
+  if (status.node != request.node) {
+    return for_good(fmt::format("{} is {}, not {}: check the address and its --node",
+                                newcomer.address, node_text(status.node), node));
+  }
+  if (status.phase != view.phase || status.cluster != view.name) {
+    return for_good(fmt::format("{} runs phase {} with --cluster {}, not phase {} with {}",
+                                newcomer.address, status.phase, status.cluster, view.phase,
+                                view.name));
+  }
+  const MemberView* const member = view.is_member(request.node) ? view.find(request.node) : nullptr;
+  const bool speaks = status.standing == DiskStanding::member;
+  const bool is_listed = member != nullptr && (member->listed_disk == status.disk ||
+                                               (member->listed_disk == 0 && speaks));
+  if (view.is_foreign(status) || (speaks && !is_listed)) {
+    return for_now(fmt::format("{} has the data of another cluster, or of a former member: {}",
+                               newcomer.address, how));
+  }
+  if (request.verb == ChangeVerb::add && member != nullptr && member->listed_disk != 0 &&
+      !is_listed) {
+    return for_good(fmt::format("{} is a member already, on another disk: `replace {} {}`", node,
+                                request.node.value, newcomer.address));
+  }
+  return std::nullopt;
+}
+
+SupportedLevel supported_level(const ClusterView& view) {
+  FeatureLevel least = std::numeric_limits<FeatureLevel>::max();
+  FeatureLevel most = 0;
+  for (const MemberView& member : view.members) {
+    if (member.is_member) {
+      least = std::min(least, level_max_of(member));
+      most = std::max(most, level_max_of(member));
+    }
+  }
+  if (least == 0 || least >= most) {
+    return {.by_all = std::min(least, most), .held_back_by = {}};
+  }
+  std::vector<std::uint32_t> nodes;
+  for (const MemberView& member : view.members) {
+    if (member.is_member && level_max_of(member) == least) {
+      nodes.push_back(member.node.value);
+    }
+  }
+  const bool is_one = nodes.size() == 1;
+  return {.by_all = least,
+          .held_back_by = fmt::format("{} {} {} only feature level {}, and others support {}",
+                                      is_one ? "node" : "nodes", fmt::join(nodes, ", "),
+                                      is_one ? "supports" : "support", least, most)};
+}
+
+bool shows_result(const MemberChange& change, const ClusterView& view) {
+  const MemberView* const member = view.find(change.node);
+  switch (change.verb) {
+    case MemberVerb::add:
+      return member != nullptr && member->standing == MemberStanding::voter && member->answers() &&
+             (change.address.empty() || member->address == change.address);
+    case MemberVerb::remove:
+      return view.is_known() && !view.is_member(change.node);
+    case MemberVerb::transfer:
+      return view.leader == change.node;
+    case MemberVerb::raise:
+      return view.feature_level >= change.feature_level;
+  }
+  return false;
+}
+
+}  // namespace kv::remote

@@ -1,0 +1,403 @@
+#include "tools/remote/cluster_change.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "common/kv/members/member_rules.h"
+
+namespace kv::remote {
+namespace {
+
+constexpr Duration ask_again_after = std::chrono::milliseconds{200};
+constexpr Duration look_again_after = std::chrono::milliseconds{50};
+/// What a replica shows can be a second old.
+constexpr Duration result_timeout = std::chrono::seconds{3};
+constexpr const char* why_stopped = "the command was stopped";
+
+/// How much a new member has.
+struct CatchUp {
+  double received_bytes = 0;
+  double applied_entries = 0;
+};
+
+class ChangeRun {
+ public:
+  ChangeRun(ClusterClient& client, ChangeRequest request, const Tell& tell, const OwnProcesses* own)
+      : client_(client),
+        request_(std::move(request)),
+        tell_(tell),
+        own_(own),
+        until_(client.now() + request_.timeout.value_or(change_timeout_default)) {}
+
+  ChangeOutcome run() {
+    Result<> result = prepare();
+    if (result) {
+      result = carry_out();
+    }
+    if (result) {
+      tell_result();
+    }
+    return {.result = std::move(result), .may_have_begun = may_have_begun_};
+  }
+
+ private:
+  Result<> prepare();
+  Result<> await(const std::function<std::optional<Objection>()>& objection);
+  std::optional<Objection> check_cluster();
+  std::optional<Objection> check_newcomer();
+  Result<> prepare_newcomer();
+  Result<> choose_level();
+  void await_silence();
+
+  Result<> carry_out();
+  const MemberView* whom_to_ask();
+  Reply ask(const MemberView& member);
+  bool is_final(const Reply& reply) const;
+  bool await_result();
+  bool await_view(const std::function<bool()>& holds);
+  void watch_newcomer();
+  bool has_ended_here() const;
+  std::string advice_after_timeout(const std::string& why) const;
+  void tell_result();
+  void tell(const std::string& line);
+
+  ClusterClient& client_;
+  ChangeRequest request_;
+  const Tell& tell_;
+  const OwnProcesses* const own_;
+  Instant until_;
+  ClusterView view_;
+  MemberChange change_;
+  std::string newcomer_at_;  // where this process reaches it
+  CatchUp catch_up_;
+  NodeId asked_;  // last
+  std::string asked_at_;
+  std::string last_line_;
+  bool has_progressed_ = false;  // during the last request
+  bool asked_has_begun_ = false;
+  bool is_in_doubt_ = false;
+  bool may_have_begun_ = false;
+  bool was_member_ = false;
+};
+
+void ChangeRun::tell(const std::string& line) {
+  if (line != std::exchange(last_line_, line)) {
+    tell_(line);
+  }
+}
+
+// --- before the first request --------------------------------------------------------------------
+
+Result<> ChangeRun::prepare() {
+  if (Result<> possible = await([this] { return check_cluster(); }); !possible) {
+    return possible;
+  }
+  change_.node = request_.node;
+  was_member_ = view_.is_member(request_.node);
+  switch (request_.verb) {
+    case ChangeVerb::add:
+    case ChangeVerb::replace:
+      return prepare_newcomer();
+    case ChangeVerb::remove:
+      change_.verb = MemberVerb::remove;
+      await_silence();
+      return {};
+    case ChangeVerb::transfer:
+      change_.verb = MemberVerb::transfer;
+      return {};
+    case ChangeVerb::upgrade:
+      return choose_level();
+  }
+  return {};
+}
+
+Result<> ChangeRun::await(const std::function<std::optional<Objection>()>& objection) {
+  const Instant until =
+      own_ != nullptr ? until_ : std::min(until_, client_.now() + objection_timeout);
+  while (true) {
+    view_ = client_.survey();
+    const std::optional<Objection> found = objection();
+    if (!found) {
+      return {};
+    }
+    if (!found->may_pass || client_.now() >= until) {
+      return Error{found->why};
+    }
+    if (!client_.pause(ask_again_after)) {
+      return Error{why_stopped};
+    }
+  }
+}
+
+std::optional<Objection> ChangeRun::check_cluster() {
+  if (own_ == nullptr && request_.force && view_.has_leaders()) {
+    return Objection{.why = "--force is only for phase 3: Paxos and Raft need a majority"};
+  }
+  if (own_ != nullptr && request_.verb == ChangeVerb::replace) {
+    if (const MemberView* const member = view_.find(request_.node);
+        member != nullptr && member->answers() && member->votes()) {
+      return Objection{.why = fmt::format("{} still answers on its disk: `kill {}` first",
+                                          node_text(request_.node), request_.node.value)};
+    }
+  }
+  std::optional<Objection> objection = objection_of_cluster(request_, view_);
+  if (!objection && own_ != nullptr && own_->removes_only_members &&
+      !view_.is_member(request_.node)) {
+    return Objection{.why = node_text(request_.node) + " is no member"};
+  }
+  return objection;
+}
+
+Result<> ChangeRun::prepare_newcomer() {
+  change_.verb = MemberVerb::add;
+  change_.address = request_.address;
+  if (own_ != nullptr) {
+    newcomer_at_ = request_.address;
+    return own_->start_node();
+  }
+  if (const MemberView* const member = view_.find(request_.node);
+      member != nullptr && change_.address.empty()) {
+    change_.address = member->address;
+  }
+  return await([this] { return check_newcomer(); });
+}
+
+std::optional<Objection> ChangeRun::check_newcomer() {
+  if (auto objection = objection_of_cluster(request_, view_)) {
+    return objection;
+  }
+  const std::string address = newcomer_address(request_, view_);
+  if (address.empty()) {
+    return Objection{.why = "the member list has no address of " + node_text(request_.node) +
+                            ": give it after the number"};
+  }
+  Probe newcomer = client_.probe(address);
+  // Behind NAT, the operator reaches the node at another address than the members do.
+  const auto take_if_same = [&](const Probe& other) {
+    if (!newcomer.status && other.status && other.status->address == address) {
+      newcomer = other;
+    }
+  };
+  std::ranges::for_each(view_.others, take_if_same);
+  std::ranges::for_each(view_.members, take_if_same, &MemberView::probe);
+  newcomer_at_ = newcomer.address;
+  if (newcomer.status) {
+    catch_up_ = {metric_sum_of(*newcomer.status, "message_bytes_received_total"),
+                 metric_of(*newcomer.status, "applied_entries").value_or(0)};
+  }
+  return objection_to_newcomer(request_, view_, newcomer);
+}
+
+Result<> ChangeRun::choose_level() {
+  change_ = {.verb = MemberVerb::raise, .feature_level = request_.level};
+  if (request_.level != 0) {
+    return {};
+  }
+  const SupportedLevel supported = supported_level(view_);
+  change_.feature_level = std::max(supported.by_all, view_.feature_level);
+  if (supported.held_back_by.empty()) {
+    return {};
+  }
+  if (supported.by_all <= view_.feature_level) {
+    return Error{fmt::format("the feature level stays {}: {}. Install the newer version there",
+                             view_.feature_level, supported.held_back_by)};
+  }
+  tell(supported.held_back_by);
+  return {};
+}
+
+/// Phase 3 aborts a removal if the node falls silent during it. A node that was stopped a moment
+/// before the command would look like that.
+void ChangeRun::await_silence() {
+  const auto is_noticed = [this] {
+    const MemberView* const gone = view_.find(request_.node);
+    return gone == nullptr || !gone->is_member || gone->probe.status ||
+           std::ranges::none_of(view_.members, [](const MemberView& member) {
+             return member.answers() && metric_of(*member.probe.status, "silent_replicas") == 0.0;
+           });
+  };
+  if (!view_.has_leaders() && !has_ended_here() && !is_noticed()) {
+    await_view(is_noticed);  // if it is not, the members reach the node
+  }
+}
+
+// --- the requests --------------------------------------------------------------------------------
+
+Result<> ChangeRun::carry_out() {
+  while (true) {
+    const MemberView* const member = whom_to_ask();
+    Reply reply = member != nullptr
+                      ? ask(*member)
+                      : Reply{.status = Status::unavailable, .why = "no other member answers"};
+    if (reply.status == Status::ok) {
+      if (await_result()) {
+        return {};
+      }
+      reply = {.status = Status::unknown, .why = "the replicas do not show the change yet"};
+    }
+    if (is_final(reply)) {
+      may_have_begun_ = reply.status != Status::bad_request;
+      return Error{reply.why};
+    }
+    is_in_doubt_ = is_in_doubt_ || reply.status == Status::unknown;
+    if (change_.verb == MemberVerb::add && has_ended_here()) {
+      return Error{node_text(request_.node) + " ended before it was a member"};
+    }
+    if (client_.now() >= until_) {
+      return Error{"not done in time: " + reply.why + advice_after_timeout(reply.why)};
+    }
+    if (std::exchange(has_progressed_, false) && client_.probe(asked_at_).status) {
+      continue;  // without a pause: a new node gets data only while a request for it is open
+    }
+    tell("waiting: " + reply.why);
+    if (!client_.pause(ask_again_after)) {
+      return Error{why_stopped};
+    }
+    view_ = client_.survey();
+  }
+}
+
+/// Without a leader the members are asked in turn. In phase 3 each can make a change, and in the
+/// other phases each says why not.
+const MemberView* ChangeRun::whom_to_ask() {
+  if (const MemberView* const leader = view_.find(view_.leader);
+      leader != nullptr && leader->answers()) {
+    return leader;
+  }
+  std::vector<const MemberView*> members;
+  for (const MemberView& member : view_.members) {
+    if (member.votes() && member.answers()) {
+      members.push_back(&member);
+    }
+  }
+  // In phase 3 a member can't remove itself. But the last one says that it can't leave.
+  if (members.size() > 1 ||
+      std::ranges::count_if(view_.members, &MemberView::votes) > std::ssize(members)) {
+    std::erase_if(members, [this](const MemberView* member) {
+      return !view_.has_leaders() && member->node == request_.node;
+    });
+  }
+  const auto next = std::ranges::find_if(members, [this](const MemberView* member) {
+    return asked_has_begun_ ? member->node >= asked_ : member->node > asked_;
+  });
+  if (next != members.end()) {
+    return *next;
+  }
+  return members.empty() ? nullptr : members.front();
+}
+
+Reply ChangeRun::ask(const MemberView& member) {
+  if (member.node != std::exchange(asked_, member.node)) {
+    tell("asking " + node_text(member.node) + (member.node == view_.leader ? ", the leader" : ""));
+  }
+  if (!view_.has_leaders() && !request_.force) {
+    change_.dead = own_ != nullptr ? own_->ended() : std::vector<NodeId>{};
+    if (own_ != nullptr && request_.verb == ChangeVerb::replace) {
+      change_.dead->push_back(request_.node);  // start_node() has ended its old process
+    }
+  }
+  may_have_begun_ = true;
+  asked_at_ = member.probe.address;
+  Reply reply = client_.change(asked_at_, change_, [this] { watch_newcomer(); });
+  asked_has_begun_ = reply.status == Status::unknown || has_progressed_;
+  if (const MemberView* const leader = view_.find(view_.leader);
+      leader != nullptr && !leader->answers() && reply.status == Status::unavailable) {
+    reply.why += "; " + leader->why_missing();
+  }
+  return reply;
+}
+
+/// Programs don't retry `aborted`: see kv::Members. But the end of its process proves a node dead.
+bool ChangeRun::is_final(const Reply& reply) const {
+  if (reply.status == Status::aborted) {
+    return change_.verb != MemberVerb::remove || !has_ended_here();
+  }
+  return reply.status != Status::unavailable && reply.status != Status::unknown;
+}
+
+bool ChangeRun::has_ended_here() const {
+  return own_ != nullptr && std::ranges::count(own_->ended(), request_.node) > 0;
+}
+
+bool ChangeRun::await_result() {
+  return await_view([this] { return shows_result(change_, view_); });
+}
+
+bool ChangeRun::await_view(const std::function<bool()>& holds) {
+  const Instant until = client_.now() + result_timeout;
+  do {
+    view_ = client_.survey();
+  } while (!holds() && client_.now() < until && client_.pause(look_again_after));
+  return holds();
+}
+
+/// While a snapshot arrives, only the received bytes grow.
+void ChangeRun::watch_newcomer() {
+  const Probe probe = newcomer_at_.empty() ? Probe{} : client_.probe(newcomer_at_);
+  if (!probe.status) {
+    return;
+  }
+  const CatchUp now{metric_sum_of(*probe.status, "message_bytes_received_total"),
+                    metric_of(*probe.status, "applied_entries").value_or(0)};
+  const CatchUp before = std::exchange(catch_up_, now);
+  if (now.received_bytes < before.received_bytes + progress_bytes_min &&
+      now.applied_entries <= before.applied_entries) {
+    return;
+  }
+  has_progressed_ = true;
+  until_ = client_.now() + request_.timeout.value_or(catch_up_timeout_default);
+  std::string line = fmt::format("{} catches up: {} received", node_text(request_.node),
+                                 size_text(now.received_bytes));
+  const MemberView* const asked = view_.find(asked_);
+  const auto keys = metric_of(*probe.status, "store_items");
+  if (const auto all = asked != nullptr && asked->answers()
+                           ? metric_of(*asked->probe.status, "store_items")
+                           : std::nullopt;
+      keys && all) {
+    line += fmt::format(", {:.0f} of about {:.0f} keys loaded", *keys, std::max(*keys, *all));
+  }
+  tell(line);
+}
+
+std::string ChangeRun::advice_after_timeout(const std::string& why) const {
+  if (is_in_doubt_) {
+    return "; it may still take effect";
+  }
+  if (!view_.has_leaders() && change_.verb == MemberVerb::remove &&
+      why.ends_with("does not answer")) {
+    return ". Bring that node back, or remove it too; then repeat this command";
+  }
+  if (change_.verb == MemberVerb::add && own_ == nullptr &&
+      why.starts_with(node_text(request_.node) + " does not answer")) {
+    return ". It answers this command, so check that the members can reach " + newcomer_at_ +
+           ", and read its standard error";
+  }
+  return "";
+}
+
+void ChangeRun::tell_result() {
+  const std::string node = node_text(request_.node);
+  switch (change_.verb) {
+    case MemberVerb::add:
+      return tell(node + " is a member, and votes");
+    case MemberVerb::remove:
+      return tell(was_member_ ? node + " is removed. Stop it, and never start it on its old data"
+                              : node + " is no member");
+    case MemberVerb::transfer:
+      return tell(node + " leads");
+    case MemberVerb::raise:
+      return tell(fmt::format("the feature level is {}", view_.feature_level));
+  }
+}
+
+}  // namespace
+
+ChangeOutcome change_cluster(ClusterClient& client, const ChangeRequest& request, const Tell& tell,
+                             const OwnProcesses* own) {
+  return ChangeRun{client, request, tell, own}.run();
+}
+
+}  // namespace kv::remote

@@ -1,0 +1,350 @@
+#include "tools/remote/cluster_view.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <charconv>
+#include <cmath>
+#include <tuple>
+#include <utility>
+
+#include "common/core/quorum.h"
+#include "common/core/utf8.h"
+#include "common/kv/members/member_rules.h"
+
+namespace kv::remote {
+namespace {
+
+std::optional<double> finite_number_in(const std::string& text) {
+  double number = 0;
+  const char* const last = text.data() + text.size();
+  const auto [end, error] = std::from_chars(text.data(), last, number);
+  return error == std::errc{} && end == last && std::isfinite(number) ? std::optional{number}
+                                                                      : std::nullopt;
+}
+
+bool speaks_for_its_node(const ServerStatus& status) {
+  return status.standing == DiskStanding::member;
+}
+
+bool claims_to_lead(const ServerStatus& status) {
+  return metric_of(status, "plays_leader").value_or(0) != 0;
+}
+
+/// The first answer with the highest rank; null if there is none.
+const ServerStatus* best_answer(const std::vector<Probe>& probes, const auto& counts,
+                                const auto& rank) {
+  const ServerStatus* best = nullptr;
+  for (const Probe& probe : probes) {
+    if (probe.status && counts(probe) && (best == nullptr || rank(*probe.status) > rank(*best))) {
+      best = probe.status.get();
+    }
+  }
+  return best;
+}
+
+/// Only a given address says which cluster is meant: a listed one may be another cluster's by now.
+void identify_cluster(const std::vector<Probe>& probes, ClusterView& view) {
+  const auto is_given = [](const Probe& probe) { return probe.is_given; };
+  const ServerStatus* const first = best_answer(probes, is_given, speaks_for_its_node);
+  if (first == nullptr) {
+    return;
+  }
+  view.phase = first->phase;
+  view.name = first->cluster;
+  view.id = first->committed.cluster;
+  for (const Probe& probe : probes) {
+    if (view.id == 0 && probe.status && speaks_for_its_node(*probe.status) &&
+        !view.is_foreign(*probe.status)) {
+      view.id = probe.status->committed.cluster;
+    }
+  }
+}
+
+/// The replica with the newest member list. Only for a known cluster.
+const ServerStatus& list_source(const std::vector<Probe>& probes, const ClusterView& view) {
+  const ServerStatus* const source = best_answer(
+      probes, [&view](const Probe& probe) { return !view.is_foreign(*probe.status); },
+      [](const ServerStatus& status) {
+        return std::tuple{speaks_for_its_node(status), status.committed.version,
+                          claims_to_lead(status)};
+      });
+  check(source != nullptr);
+  return *source;
+}
+
+std::vector<std::string> addresses_of_member(const MemberView& member, const ServerStatus& source) {
+  std::vector<std::string> addresses;
+  if (!member.address.empty()) {
+    addresses.push_back(member.address);
+  }
+  for (const ServerStatus::Peer& peer : source.peers) {
+    if (peer.node == member.node) {
+      addresses.push_back(peer.address);
+    }
+  }
+  return addresses;
+}
+
+/// A node can answer twice, on its old and its new disk. Then the listed disk counts.
+Probe probe_of_member(MemberView member, const std::vector<Probe>& probes, const ClusterView& view,
+                      const ServerStatus& source) {
+  for (const Probe& probe : probes) {
+    if (!member.answers() && probe.status && probe.status->node == member.node &&
+        !view.is_foreign(*probe.status)) {
+      member.probe = probe;
+    }
+  }
+  if (member.probe.status) {
+    return member.probe;
+  }
+  const std::vector<std::string> addresses = addresses_of_member(member, source);
+  for (const std::string& address : addresses) {
+    const auto probe = std::ranges::find(probes, address, &Probe::address);
+    if (probe == probes.end()) {
+      continue;
+    }
+    if (!probe->status) {
+      return *probe;
+    }
+    return {.address = address,
+            .why_silent = "that is " + node_text(probe->status->node) +
+                          (view.is_foreign(*probe->status) ? " of another cluster" : "")};
+  }
+  return {.why_silent = addresses.empty() ? "the member list has no address of it: add one to "
+                                            "--servers"
+                                          : "it does not run here, or is paused"};
+}
+
+void list_members(const std::vector<Probe>& probes, const ServerStatus& source, ClusterView& view) {
+  for (const Member& listed : source.members.members) {
+    const DiskOfMember* const committed = source.committed.find(listed.node);
+    const std::string connected = fmt::format("peer_connected{{peer=\"{}\"}}", listed.node.value);
+    MemberView member{.node = listed.node,
+                      .address = listed.address,
+                      .standing = listed.standing,
+                      .is_member = committed != nullptr ||
+                                   listed.standing == MemberStanding::voter ||
+                                   listed.standing == MemberStanding::learner,
+                      .listed_disk = committed == nullptr ? 0 : committed->disk,
+                      .is_connected = metric_of(source, connected).value_or(0) != 0};
+    member.probe = probe_of_member(member, probes, view, source);
+    view.members.push_back(std::move(member));
+  }
+  std::ranges::sort(view.members, {}, &MemberView::node);
+}
+
+/// A leader that is cut off may not know yet that there is a later one.
+NodeId leader_among(const ClusterView& view, const ServerStatus& source) {
+  NodeId leader;
+  double latest = -1;
+  for (const MemberView& member : view.members) {
+    if (member.answers() && claims_to_lead(*member.probe.status)) {
+      const ServerStatus& status = *member.probe.status;
+      const double term = std::max(metric_of(status, "raft_term").value_or(0),
+                                   metric_of(status, "paxos_round").value_or(0));
+      if (term > latest) {
+        leader = member.node;
+        latest = term;
+      }
+    }
+  }
+  const MemberView* const named = view.find(source.members.leader);
+  const bool is_out_of_reach = named != nullptr && !named->probe.status && named->is_connected;
+  return leader == NodeId{} && is_out_of_reach ? named->node : leader;
+}
+
+/// With an even number of clocks, the caller's own decides which half is right.
+void compare_clocks(ClusterView& view) {
+  std::vector<std::int64_t> clocks;
+  for (const MemberView& member : view.members) {
+    if (member.probe.status) {
+      clocks.push_back(member.probe.clock_ahead_ms);
+    }
+  }
+  if (clocks.size() % 2 == 0) {
+    clocks.push_back(0);
+  }
+  std::ranges::sort(clocks);
+  for (MemberView& member : view.members) {
+    member.clock_skew_ms = member.probe.clock_ahead_ms - clocks[clocks.size() / 2];
+  }
+}
+
+}  // namespace
+
+bool MemberView::is_refused() const {
+  return probe.status && (probe.status->standing == DiskStanding::waiting ||
+                          (listed_disk != 0 && probe.status->disk != listed_disk));
+}
+
+std::string MemberView::why_missing() const {
+  if (is_refused()) {
+    return node_text(node) + " runs on a disk that is no member's";
+  }
+  return fmt::format("{} does not answer{}{}: {}", node_text(node),
+                     probe.address.empty() ? "" : " at ", probe.address, probe.why_silent);
+}
+
+const MemberView* ClusterView::find(NodeId node) const {
+  const auto found = std::ranges::find(members, node, &MemberView::node);
+  return found == members.end() ? nullptr : &*found;
+}
+
+bool ClusterView::is_member(NodeId node) const {
+  const MemberView* const member = find(node);
+  return member != nullptr && member->is_member;
+}
+
+bool ClusterView::is_foreign(const ServerStatus& status) const {
+  return status.phase != phase || status.cluster != name ||
+         (id != 0 && status.committed.cluster != 0 && status.committed.cluster != id);
+}
+
+std::string_view ClusterView::role_of(const MemberView& member) const {
+  if (!member.answers()) {
+    return member.is_refused() ? "refused" : "silent";
+  }
+  if (!has_leaders()) {
+    return "member";
+  }
+  return member.node == leader ? "leader" : "follower";
+}
+
+Result<> ClusterView::check_known() const {
+  if (is_known()) {
+    return {};
+  }
+  std::vector<std::string> reasons;
+  reasons.reserve(others.size());
+  for (const Probe& probe : others) {
+    reasons.push_back(probe.address + ": " + probe.why_silent);
+  }
+  return Error{others.empty() ? "no replica runs"
+                              : fmt::format("no replica answers. {}", fmt::join(reasons, "; "))};
+}
+
+Result<> ClusterView::check_majority(NodeId without) const {
+  std::size_t voters = 0;
+  std::vector<std::uint32_t> missing;
+  for (const MemberView& member : members) {
+    if (member.votes() && member.node != without) {
+      ++voters;
+      if (!member.is_alive()) {
+        missing.push_back(member.node.value);
+      }
+    }
+  }
+  if (missing.empty() || voters - missing.size() >= majority(voters)) {
+    return {};
+  }
+  return Error{fmt::format("{} {} {} missing, and a majority is {} of {}",
+                           missing.size() == 1 ? "node" : "nodes", fmt::join(missing, ", "),
+                           missing.size() == 1 ? "is" : "are", majority(voters), voters)};
+}
+
+Result<> ClusterView::check_writes() const {
+  if (Result<> enough = is_known() ? check_majority() : check_known(); !enough) {
+    return enough;
+  }
+  Result<> result = Error{"no member answers on its own disk"};
+  for (const MemberView& member : members) {
+    if (!has_leaders() && member.votes() && !member.is_alive()) {
+      return Error{node_text(member.node) + " is missing, and phase 3 needs all members"};
+    }
+    if (result || !member.votes() || !member.answers()) {
+      continue;
+    }
+    const std::string& why = member.probe.status->why_unhealthy;
+    result = why.empty() ? Result<>{} : Error{node_text(member.node) + " says: " + why};
+  }
+  return result;
+}
+
+ClusterView view_of(const std::vector<Probe>& probes) {
+  ClusterView view;
+  identify_cluster(probes, view);
+  if (view.is_known()) {
+    const ServerStatus& source = list_source(probes, view);
+    list_members(probes, source, view);
+    view.leader = view.has_leaders() ? leader_among(view, source) : NodeId{};
+    view.feature_level = source.members.feature_level;
+    compare_clocks(view);
+  }
+  for (const Probe& probe : probes) {
+    const auto is_its = [&](const MemberView& member) {
+      const ServerStatus* const own = member.probe.status.get();
+      return probe.status ? own != nullptr && own->node == probe.status->node &&
+                                own->disk == probe.status->disk
+                          : member.probe.address == probe.address;
+    };
+    if (probe.is_given && std::ranges::none_of(view.members, is_its)) {
+      view.others.push_back(probe);
+    }
+  }
+  return view;
+}
+
+std::vector<std::string> addresses_to_ask(const std::vector<Probe>& probes) {
+  const ClusterView view = view_of(probes);
+  std::vector<std::string> addresses;
+  for (const MemberView& member : view.members) {
+    if (!member.answers()) {
+      std::ranges::move(addresses_of_member(member, list_source(probes, view)),
+                        std::back_inserter(addresses));
+    }
+  }
+  return addresses;
+}
+
+std::optional<double> metric_of(const ServerStatus& status, std::string_view name) {
+  const auto found = std::ranges::find(status.metrics, name, &ServerStatus::Metric::name);
+  return found == status.metrics.end() ? std::nullopt : finite_number_in(found->value);
+}
+
+double metric_sum_of(const ServerStatus& status, std::string_view name) {
+  double sum = 0;
+  for (const ServerStatus::Metric& metric : status.metrics) {
+    if (std::string_view{metric.name}.substr(0, metric.name.find('{')) == name) {
+      sum += finite_number_in(metric.value).value_or(0);
+    }
+  }
+  return sum;
+}
+
+std::string printable(std::string_view text) {
+  text = cut_utf8(text, server_text_bytes_max);
+  std::string line;
+  while (!text.empty()) {
+    const std::size_t length = printable_utf8_length(text);
+    line += length == 0 ? "?" : text.substr(0, length);
+    text.remove_prefix(std::max<std::size_t>(length, 1));
+  }
+  return line;
+}
+
+ServerStatus printable(ServerStatus status) {
+  for (std::string* const text :
+       {&status.version, &status.cluster, &status.why_unhealthy, &status.address}) {
+    *text = printable(*text);
+  }
+  for (Member& member : status.members.members) {
+    member.address = printable(member.address);
+  }
+  for (ServerStatus::Peer& peer : status.peers) {
+    peer.address = printable(peer.address);
+  }
+  return status;
+}
+
+std::string size_text(double bytes) {
+  constexpr std::string_view units[] = {"B", "KiB", "MiB", "GiB", "TiB"};
+  std::size_t unit = 0;
+  for (; bytes >= 1024 && unit + 1 < std::size(units); ++unit) {
+    bytes /= 1024;
+  }
+  return fmt::format("{:.{}f}{}", bytes, unit == 0 ? 0 : 1, units[unit]);
+}
+
+}  // namespace kv::remote

@@ -1,0 +1,223 @@
+#include "tools/remote/status_report.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cmath>
+#include <cstdlib>
+#include <optional>
+#include <vector>
+
+#include "common/host/json_object.h"
+#include "common/kv/members/member_rules.h"
+#include "tools/remote/change_checks.h"
+
+namespace kv::remote {
+namespace {
+
+using StatusCells = std::vector<std::string>;
+
+/// Larger numbers are no counts: a double has no digits for them.
+constexpr double count_max = 9e15;
+
+std::optional<std::int64_t> count_at(const MemberView& member, std::string_view metric) {
+  const auto value = member.probe.status ? metric_of(*member.probe.status, metric) : std::nullopt;
+  return value && std::abs(*value) <= count_max ? std::optional<std::int64_t>{std::llround(*value)}
+                                                : std::nullopt;
+}
+
+std::string id_text(std::uint64_t id) {
+  return id == 0 ? "" : fmt::format("{:016x}", id);
+}
+
+const std::string& shown_address(const MemberView& member) {
+  return member.address.empty() ? member.probe.address : member.address;
+}
+
+/// Empty if it is healthy.
+std::string trouble_of(const MemberView& member) {
+  if (!member.probe.status) {
+    return member.probe.why_silent;
+  }
+  return member.is_refused() ? "its disk is no member's" : member.probe.status->why_unhealthy;
+}
+
+// --- for people ----------------------------------------------------------------------------------
+
+StatusCells cells_of(const MemberView& member, const ClusterView& view) {
+  const auto count = [&member](std::string_view metric) {
+    const auto value = count_at(member, metric);
+    return value ? std::to_string(*value) : "";
+  };
+  const auto size = [&member](std::string_view metric) {
+    const auto value = count_at(member, metric);
+    return value ? size_text(static_cast<double>(*value)) : "";
+  };
+  const ServerStatus* const status = member.probe.status.get();
+  const char* const health = trouble_of(member).empty() ? "healthy" : "unhealthy";
+  return {std::to_string(member.node.value),
+          shown_address(member),
+          std::string{view.role_of(member)},
+          std::string{name_of(member.standing)},
+          status != nullptr ? health : "",
+          count("lag_entries"),
+          count("store_items"),
+          size("store_bytes"),
+          id_text(status != nullptr ? status->disk : member.listed_disk),
+          size("disk_bytes"),
+          size("disk_free_bytes"),
+          status != nullptr ? status->version : "",
+          count("feature_level_max"),
+          status != nullptr ? fmt::format("{:+}ms", member.clock_skew_ms) : ""};
+}
+
+std::string table_of(const ClusterView& view) {
+  std::vector<StatusCells> rows{{"node", "address", "role", "standing", "health", "lag", "keys",
+                                 "store", "disk", "used", "free", "version", "supports", "skew"}};
+  for (const MemberView& member : view.members) {
+    rows.push_back(cells_of(member, view));
+  }
+  std::vector<std::size_t> widths(rows.front().size());
+  for (StatusCells& row : rows) {
+    for (std::size_t i = 0; i < row.size(); ++i) {
+      row[i] = row[i].empty() ? "-" : row[i];
+      widths[i] = std::max(widths[i], row[i].size());
+    }
+  }
+  std::string text;
+  for (const StatusCells& row : rows) {
+    for (std::size_t i = 0; i + 1 < row.size(); ++i) {
+      text += row[i] + std::string(widths[i] - row[i].size() + 2, ' ');
+    }
+    text += row.back() + "\n";
+  }
+  return text;
+}
+
+std::string remarks_on(const MemberView& member) {
+  const std::string node = node_text(member.node);
+  std::string text;
+  if (!member.probe.status) {
+    return member.why_missing() + (member.is_connected ? ". The others reach it\n" : "\n");
+  }
+  if (member.is_refused() && member.is_member) {
+    text = fmt::format("{}: `replace {}`\n", member.why_missing(), member.node.value);
+  } else if (!member.is_member) {
+    text =
+        node + (member.standing == MemberStanding::joining ? " is being added\n" : " has left\n");
+  } else if (const std::string trouble = trouble_of(member); !trouble.empty()) {
+    text = fmt::format("{} is unhealthy: {}\n", node, trouble);
+  }
+  if (std::abs(member.clock_skew_ms) >= skew_remarked_ms) {
+    text += fmt::format("the clock of {} is {:.1f} s {} the others\n", node,
+                        static_cast<double>(std::abs(member.clock_skew_ms)) / 1000,
+                        member.clock_skew_ms > 0 ? "ahead of" : "behind");
+  }
+  return text;
+}
+
+std::string why_no_member(const Probe& other, const ClusterView& view) {
+  if (!other.status) {
+    return "it does not answer: " + other.why_silent;
+  }
+  return "it is " + node_text(other.status->node) +
+         (view.is_foreign(*other.status) ? " of another cluster" : ", but no member");
+}
+
+std::string remark_on_level(const ClusterView& view) {
+  const SupportedLevel supported = supported_level(view);
+  if (supported.by_all > view.feature_level) {
+    return fmt::format("all members support feature level {}: `upgrade` raises it\n",
+                       supported.by_all);
+  }
+  return supported.held_back_by.empty() ? "" : supported.held_back_by + "\n";
+}
+
+// --- JSON ----------------------------------------------------------------------------------------
+
+void add_text_or_null(host::JsonObject& json, std::string_view name, std::string_view text) {
+  text.empty() ? json.add_null(name) : json.add(name, text);
+}
+
+void add_count_or_null(host::JsonObject& json, std::string_view name,
+                       std::optional<std::int64_t> count) {
+  count ? json.add(name, *count) : json.add_null(name);
+}
+
+std::optional<std::int64_t> unless_zero(std::uint32_t number) {
+  return number == 0 ? std::nullopt : std::optional<std::int64_t>{number};
+}
+
+host::JsonObject json_of(const MemberView& member, const ClusterView& view) {
+  const ServerStatus* const status = member.probe.status.get();
+  const std::string trouble = trouble_of(member);
+  host::JsonObject json;
+  json.add("node", member.node.value);
+  add_text_or_null(json, "address", shown_address(member));
+  json.add("role", view.role_of(member))
+      .add("standing", name_of(member.standing))
+      .add("answers", status != nullptr)
+      .add("healthy", status != nullptr && trouble.empty());
+  add_text_or_null(json, "why", trouble);
+  add_text_or_null(json, "version", status != nullptr ? status->version : "");
+  add_text_or_null(json, "disk", id_text(status != nullptr ? status->disk : member.listed_disk));
+  json.add("disk_refused", member.is_refused());
+  for (const char* const metric : {"feature_level_max", "applied_entries", "lag_entries",
+                                   "store_items", "store_bytes", "disk_bytes", "disk_free_bytes"}) {
+    add_count_or_null(json, metric, count_at(member, metric));
+  }
+  status != nullptr
+      ? json.add("clock_skew_seconds", static_cast<double>(member.clock_skew_ms) / 1000)
+      : json.add_null("clock_skew_seconds");
+  return json;
+}
+
+}  // namespace
+
+std::string status_text(const ClusterView& view) {
+  if (!view.is_known()) {
+    return {};
+  }
+  std::string text = fmt::format(
+      "cluster {}: phase {}, feature level {}, {}\n", view.name, view.phase, view.feature_level,
+      view.leader == NodeId{} ? "no leader" : node_text(view.leader) + " leads");
+  text += table_of(view);
+  for (const MemberView& member : view.members) {
+    text += remarks_on(member);
+  }
+  for (const Probe& other : view.others) {
+    text += other.address + ": " + why_no_member(other, view) + "\n";
+  }
+  return text + remark_on_level(view) + (view.check_writes() ? "the cluster takes writes\n" : "");
+}
+
+std::string status_json(const ClusterView& view) {
+  const Result<> writes = view.check_writes();
+  host::JsonObject json;
+  json.add("writable", writes.has_value());
+  add_text_or_null(json, "why", writes ? "" : writes.error().message);
+  add_text_or_null(json, "cluster", view.name);
+  add_text_or_null(json, "cluster_id", id_text(view.id));
+  add_count_or_null(json, "phase", unless_zero(view.phase));
+  add_count_or_null(json, "leader", unless_zero(view.leader.value));
+  add_count_or_null(json, "feature_level", unless_zero(view.feature_level));
+  std::vector<host::JsonObject> members;
+  members.reserve(view.members.size());
+  for (const MemberView& member : view.members) {
+    members.push_back(json_of(member, view));
+  }
+  std::vector<host::JsonObject> others;
+  for (const Probe& other : view.others) {
+    others.emplace_back().add("address", other.address).add("why", why_no_member(other, view));
+  }
+  return json.add_list("members", members).add_list("others", others).text();
+}
+
+Result<> status_result(const ClusterView& view) {
+  Result<> writes = view.check_writes();
+  return writes || !view.is_known()
+             ? writes
+             : Error{"the cluster takes no writes: " + writes.error().message};
+}
+
+}  // namespace kv::remote
