@@ -1,12 +1,13 @@
-# Phase 1: the server and both clients in an image of their own files and nothing else.
-#   docker build -t quintet-phase1 -f deploy/Dockerfile .
+# All programs, in an image of their own files and busybox. Without a command it runs phase 1.
+#   docker build -t quintet -f deploy/Dockerfile .
 FROM debian:12-slim AS build
 WORKDIR /src
 COPY tools/setup.sh tools/
 RUN tools/setup.sh build && apt-get install -y -qq --no-install-recommends busybox-static
 COPY . .
-RUN make phase1_sockets && \
-    deploy/image_root.sh /image build/bin/phase1_server build/bin/tcp_client build/bin/udp_client
+RUN make phase1_sockets phase2_rpc phase3_2pc phase4_paxos phase5_raft
+RUN deploy/image_root.sh /image build/bin/quintet build/bin/phase?_server build/bin/phase?_sim \
+    build/bin/*_client build/bin/cs3700_replica
 
 FROM scratch
 COPY --from=build /image /

@@ -1,3 +1,4 @@
+# Phase 1 and its clients. cluster/compose.yaml has five replicas.
 # docker compose -f deploy/compose.yaml up -d server
 # docker compose -f deploy/compose.yaml run --rm tcp_client
 services:

@@ -1,10 +1,14 @@
 #!/bin/sh
 # Makes the file tree of a container image: image_root.sh DIR PROGRAM…. It has the programs, their
-# libraries, a shell for the health check, and what line editing needs.
+# libraries, a shell and wget for the health checks, found_volumes, and what line editing needs.
 set -eu
 root=$1
 shift
 mkdir -p "$root/bin" "$root/etc" "$root/tmp" "$root/quintet/logs"
+# A new volume gets the owner of the folder on which it is first mounted.
+for folder in data volumes/1 volumes/2 volumes/3 volumes/4 volumes/5; do
+  mkdir -p "$root/quintet/$folder"
+done
 for program in "$@"; do
   strip -o "$root/bin/$(basename "$program")" "$program"
 done
@@ -13,11 +17,14 @@ for library in $(ldd "$@" | grep -o '/[^ :]*\.so[^ :]*' | sort -u); do
   cp -L "$library" "$root$library"
 done
 cp "$(command -v busybox)" "$root/bin/busybox"
-ln -s busybox "$root/bin/sh"
+for tool in sh wget cat ls; do
+  ln -s busybox "$root/bin/$tool"
+done
+cp "$(dirname "$0")/cluster/found_volumes.sh" "$root/bin/found_volumes"
 # So that people can type more than ASCII.
 mkdir -p "$root/usr/lib/locale/C.utf8"
 cp /usr/lib/locale/C.utf8/LC_CTYPE "$root/usr/lib/locale/C.utf8/"
 echo 'quintet:x:65532:65532::/quintet:/bin/sh' >"$root/etc/passwd"
 echo 'quintet:x:65532:' >"$root/etc/group"
 chmod 1777 "$root/tmp"
-chown -R 65532:65532 "$root/quintet"
+[ "$(id -u)" -ne 0 ] || chown -R 65532:65532 "$root/quintet"

@@ -73,6 +73,13 @@ install(CODE "set(units ${units})" CODE "set(here [=[${CMAKE_CURRENT_SOURCE_DIR}
     file(WRITE $ENV{DESTDIR}${CMAKE_INSTALL_PREFIX}/lib/systemd/system/${name} "${text}")
   endforeach()]])
 
+# logrotate reads only /etc, which an installation outside /usr leaves alone.
+install(FILES ../deploy/logrotate.conf DESTINATION share/quintet)
+install(CODE [[
+  if(CMAKE_INSTALL_PREFIX STREQUAL /usr)
+    file(INSTALL ${here}/../deploy/logrotate.conf DESTINATION /etc/logrotate.d RENAME quintet)
+  endif()]])
+
 # `make package`: a Debian package of all that, with a user for the units.
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_CONTACT "Quintet <quintet@localhost>")
@@ -83,10 +90,11 @@ set(CPACK_STRIP_FILES ON)
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
-set(CPACK_DEBIAN_PACKAGE_DEPENDS passwd)
-# Needed to compile against the package.
-set(CPACK_DEBIAN_PACKAGE_RECOMMENDS "libevent-dev, libspdlog-dev, libfmt-dev, libxxhash-dev, libssl-dev, \
+set(CPACK_DEBIAN_PACKAGE_DEPENDS "passwd, procps")  # useradd and kill
+# The libraries are needed to compile against the package.
+set(CPACK_DEBIAN_PACKAGE_RECOMMENDS "logrotate, libevent-dev, libspdlog-dev, libfmt-dev, libxxhash-dev, libssl-dev, \
 liblua5.1-0-dev, lua-cjson-dev, lua-bitop-dev, libboost1.81-dev | libboost-dev, libboost-json1.81-dev | libboost-json-dev")
-set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_SOURCE_DIR}/postinst)
+set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA conffiles postinst prerm postrm)
+list(TRANSFORM CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 include(CPack)

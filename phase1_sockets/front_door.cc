@@ -28,6 +28,7 @@ struct InfoTotals {
   double commands = 0;
   double connections = 0;
   double connections_ever = 0;
+  double evicted = 0;
 };
 
 InfoTotals totals_of(const std::vector<Metric>& metrics) {
@@ -37,6 +38,7 @@ InfoTotals totals_of(const std::vector<Metric>& metrics) {
     totals.commands += is_command ? metric.value : 0;
     totals.connections += metric.name == "connections" ? metric.value : 0;
     totals.connections_ever += metric.name == "connections_total" ? metric.value : 0;
+    totals.evicted += metric.name == "evicted_total" ? metric.value : 0;
   }
   return totals;
 }
@@ -355,7 +357,7 @@ std::string FrontDoor::info() const {
     return std::string{name} + std::to_string(static_cast<std::uint64_t>(value)) + "\r\n";
   };
   return "\r\n# Clients\r\n" + line("connected_clients:", totals.connections) +
-         "blocked_clients:0\r\n\r\n# Stats\r\n" +
+         "blocked_clients:0\r\n\r\n# Stats\r\n" + line("evicted_keys:", totals.evicted) +
          line("total_connections_received:", totals.connections_ever - connections_before) +
          line("total_commands_processed:", totals.commands - commands_before);
 }

@@ -15,6 +15,7 @@
 #include "tools/cluster/cluster_command.h"
 #include "tools/cluster/control/ctl_command.h"
 #include "tools/cluster/replay_command.h"
+#include "tools/copy/copy_command.h"
 #include "tools/load/bench_command.h"
 #include "tools/logs/compare/check_command.h"
 #include "tools/logs/compare/compare_command.h"
@@ -41,6 +42,7 @@ constexpr std::array subcommands = {
                kv::tools::backup_command},
     Subcommand{"restore", "founds a new cluster from a backup, or checks one",
                kv::tools::restore_command},
+    Subcommand{"copy", "copies keys between Quintet and Redis or Valkey", kv::tools::copy_command},
     Subcommand{"bench", "puts load on a server and prints the results", kv::tools::bench_command},
     Subcommand{"compare", "compares the logs of several runs", kv::tools::compare_command},
     Subcommand{"replay", "repeats the recorded input of a replica", kv::tools::replay_command},

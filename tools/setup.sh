@@ -14,7 +14,10 @@ packages_of() {
       echo "clang clang-format libclang-rt-dev openssl shellcheck xfsprogs ccache git python3"
       echo "redis-tools python3-redis libmemcached-tools python3-pymemcache nodejs npm"
       ;;
-    test_deep) echo "dpkg-dev file netcat-openbsd pkg-config procps redis-server memcached haproxy prometheus" ;;
+    test_deep)
+      echo "dpkg-dev file netcat-openbsd pkg-config procps redis-server memcached haproxy prometheus"
+      echo "systemd logrotate docker-compose python3-yaml busybox-static"
+      ;;
     package) echo "dpkg-dev file" ;;
     bench) echo "memcached redis-server redis-tools etcd-server zookeeper python3" ;;
     bench_rpc)

@@ -171,7 +171,7 @@ constexpr FolderRule folder_rules[] = {
     {"quintet",
      "common/core common/kv common/wire common/host replica_server phase3_2pc/server "
      "phase4_paxos/server phase5_raft/server",
-     "common/sim tools/backup tools/cluster tools/load tools/logs"},
+     "common/sim tools/backup tools/cluster tools/copy tools/load tools/logs"},
     {"tools/remote", "common/core common/kv common/wire common/host phase2_rpc replica_server"},
     {"tools/backup",
      "common/core common/kv common/wire common/storage common/host phase2_rpc replica_server "
@@ -179,6 +179,7 @@ constexpr FolderRule folder_rules[] = {
     {"tools/cluster",
      "common/core common/kv common/wire common/host common/net common/sim phase1_sockets "
      "phase2_rpc replica_server tools/remote"},
+    {"tools/copy", "common/core common/kv common/wire common/host"},
     {"tools/load",
      "common/core common/kv common/wire common/host common/sim common/client phase1_sockets "
      "phase2_rpc"},

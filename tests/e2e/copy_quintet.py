@@ -1,0 +1,204 @@
+"""`quintet copy` between Quintet's servers, with faults on the way."""
+import pathlib
+import re
+import signal
+
+from copy_sides import MIB, Proxy, copy, fill_with_every_kind, in_ms, once_at, quintet
+from replicas_by_hand import run_tests, test
+
+
+@test(5, size=0)
+def every_kind_of_key_arrives_and_a_second_run_writes_nothing(cluster):
+    source, target = quintet(cluster, 1), quintet(cluster)
+    fill_with_every_kind(source)
+    copy(source, target, says=["1524 copied", "0 not copied", "memcached's flags"])
+    assert target.content() == source.content()
+    revision = target.client.execute_command("REVISION", "many fields")
+    copy(source, target, "--replace", says="0 copied, 0 replaced, 1524 already there")
+    assert target.client.execute_command("REVISION", "many fields") == revision
+
+
+@test(1, size=0)
+def one_database_can_get_another_number_even_on_the_same_server(cluster):
+    side = quintet(cluster)
+    side.database(3).set("three", 3)
+    side.database(4).set("four", 4)
+    copy(side.url + "/3", side.url + "/5")
+    assert set(side.content()) == {(3, b"three"), (4, b"four"), (5, b"three")}
+    copy(side.url + "/16", side.url + "/5", status=1, says="has no database 16")
+    copy(side.url + "/3", side, status=1, says="the same store")
+
+
+@test(5, size=2)
+def two_replicas_of_one_cluster_are_refused(cluster):
+    one, other = cluster.start_all(resp=0)
+    cluster.works()
+    copy(*[f"redis://127.0.0.1:{each.ports['resp']}" for each in (one, other)], status=1, says="the same store")
+
+
+@test(1, size=0)
+def keys_that_differ_stay_unless_they_are_to_be_replaced(cluster):
+    source, target = quintet(cluster), quintet(cluster)
+    for side, value in (source, "new"), (target, "old"):
+        side.client.mset({"value": value, "expiry": "same", "type": "string", b"\x1b[2J\n\xff": value})
+        side.client.hset("hash", value, 1)
+        side.client.hset("large", mapping={**dict.fromkeys(range(5000), 1), "last": value})
+    source.client.expire("expiry", 1000)
+    source.client.delete("type")
+    source.client.hset("type", "is", "hash")
+    target.client.set("only here", 1)
+    before = target.content()
+    copy(source, target, "--show", "2", status=3, says=["6 keys: the target has it with another", "and 4 more"])
+    copy(source, target, "--show", "6", "--in-parts", status=3, says=r'db 0: "\u001b[2J\n\u00ff"')
+    assert target.content() == before
+    copy(source, target, "--replace", says="6 replaced")
+    assert target.content() == {**before, **source.content()}
+
+
+@test(1, size=0)
+def a_key_that_the_target_gets_during_the_copy_stays(cluster):
+    for fields in None, {"a": 1}, dict.fromkeys(range(5000), 1):
+        source, target = quintet(cluster), quintet(cluster)
+        source.client.hset("key", mapping=fields) if fields else source.client.set("key", "source's")
+        racing = Proxy(cluster, target, once_at(b"MULTI", lambda: target.client.set("key", "target's") and None))
+        copy(source, racing, status=3, says="1 not copied")
+        assert target.content() == {(0, b"key"): (b"target's", -1)}
+
+
+@test(1, size=0)
+def keys_that_change_at_the_source_are_read_again(cluster):
+    source, target = quintet(cluster), quintet(cluster)
+    source.client.mset({"deleted": 1, "becomes a hash": 1})
+
+    def change():
+        source.client.delete("deleted", "becomes a hash")
+        source.client.hset("becomes a hash", "a", 1)
+    copy(Proxy(cluster, source, once_at(b"GET", change)), target, says="1 copied, 0 replaced, 0 already there, 1 exp")
+    assert target.content() == source.content()
+
+
+@test(1, size=0)
+def an_interrupted_hash_does_not_show_and_the_next_run_finishes_it(cluster):
+    source, target = quintet(cluster), quintet(cluster)
+    source.client.hset("large", mapping=dict.fromkeys(range(5000), 1))
+    source.client.set("small", 1)
+    cut = Proxy(cluster, target, lambda piece, seen: b"" if seen.count(b"HSET") > 3 else None)
+    copy(source, cut, status=1, says=["1 copied", "closed the connection", "run it again"])
+    staging, = target.client.keys("quintet-copy:*")
+    assert not target.client.exists("large") and target.client.ttl(staging) > 0
+    source.client.hdel("large", target.client.hkeys(staging)[0])
+    copy(source, target, says="1 copied, 0 replaced, 1 already there")
+    assert target.content() == source.content()
+
+
+@test(1, size=0)
+def a_hash_whose_first_parts_vanish_is_begun_again(cluster):
+    for word in b"PEXPIREAT", b"WATCH", b"RENAMENX":
+        source, target = quintet(cluster), quintet(cluster)
+        source.client.hset("large", mapping=dict.fromkeys(range(5000), 1))
+        waiting = [True]
+
+        def vanish(piece, seen):
+            if word in piece and waiting and target.client.dbsize():
+                target.client.flushall()
+                waiting.clear()
+        copy(source, Proxy(cluster, target, vanish), says="1 copied")
+        assert not waiting and target.content() == source.content()
+
+
+@test(3, size=0)
+def a_hash_too_large_for_one_moment_is_copied_only_in_parts(cluster):
+    source, target = quintet(cluster, 1), quintet(cluster)
+    for field in range(30):
+        source.client.hset("huge", field, b"v" * (MIB // 5))
+    source.client.expire("huge", 1000)
+    copy(source, target, status=3, says=["see --in-parts", "db 0: huge"])
+    assert target.content() == {}
+    cut = Proxy(cluster, target, lambda piece, seen: b"" if seen.count(b"HSET\r\n$4\r\nhuge") > 1 else None)
+    copy(source, cut, "--in-parts", status=1)
+    assert 0 < target.client.hlen("huge") < 30 and target.client.ttl("huge") > 0
+    copy(source, target, "--in-parts", says="1 copied")
+    assert target.content() == source.content()
+
+
+@test(1, size=0)
+def a_key_keeps_the_time_that_it_has_left_if_the_clocks_differ(cluster):
+    source, target = quintet(cluster), quintet(cluster)
+    source.client.set("key", 1, ex=1000)
+
+    def an_hour_ahead(piece):
+        return re.sub(rb"^(\*2\r\n\$10\r\n)(\d+)", lambda time: time[1] + b"%d" % (int(time[2]) + 3600), piece)
+    copy(source, Proxy(cluster, target, edit=an_hour_ahead), says="s ahead of the source's")
+    assert in_ms(4500) < target.content()[0, b"key"][1] < in_ms(4700)
+
+
+@test(1, size=0)
+def a_target_without_a_leader_is_asked_again_until_the_timeout(cluster):
+    source, target = quintet(cluster), quintet(cluster)
+    source.client.set("key", 1)
+    down = b"-CLUSTERDOWN not done: no leader\r\n"
+    always = Proxy(cluster, target, lambda piece, seen: down if b"TYPE" in piece else None)
+    copy(source, always, "--timeout", "1s", status=1, says="the target")
+    copy(source, Proxy(cluster, target, once_at(b"TYPE", lambda: down)), says="1 copied")
+
+
+@test(1, size=0)
+def a_full_target_fails_the_copy_and_so_does_one_that_evicts(cluster):
+    source = quintet(cluster)
+    for key in range(40):
+        source.client.set(key, b"v" * (MIB // 8))
+    copy(source, quintet(cluster, memory_max="1MiB"), status=1, says="is full")
+    copy(source, quintet(cluster, memory_max="2MiB", when_full="evict"), status=1, says="has evicted")
+
+
+@test(1, size=0)
+def a_server_that_is_absent_or_hangs_or_speaks_another_protocol_is_named(cluster):
+    source, target = quintet(cluster), quintet(cluster)
+    nobody = cluster.address()
+    copy("redis://" + nobody, target, status=1, says=f"the source {nobody} cannot be reached: Connection refused")
+    copy(source, f"redis://127.0.0.1:{cluster.replicas[2].ports['tcp']}", status=1, says="not answer in Redis's")
+    copy(Proxy(cluster, source, once_at(b"SCAN", lambda: b"*1\r\n:1\r\n")), target, status=1, says="SCAN in an unknown")
+    source.process.send_signal(signal.SIGSTOP)
+    copy(source, target, "--timeout", "100ms", status=1, says="does not answer within --timeout")
+
+
+@test(1, size=0)
+def each_side_has_its_password_and_none_is_printed(cluster):
+    one, two = [pathlib.Path(cluster.folder, name) for name in ("one", "two")]
+    one.write_text("secret one\n")
+    two.write_text("secret two\n")
+    source, target = [quintet(cluster, requirepass_file=file, access={"password": file.read_text().strip()})
+                      for file in (one, two)]
+    source.client.set("key", 1)
+    echo = Proxy(cluster, source, once_at(b"AUTH", lambda: b"-ERR unknown command 'AUTH', with: 'secret one'\r\n"))
+    with_password = source.url.replace("//", "//:secret%20one@")
+    printed = [
+        copy(source, target, status=1, says="needs a password: give --from-password-file"),
+        copy(source, target, "--password-file", one, status=1, says="check --to-password-file"),
+        copy(echo, target, "--password-file", one, status=1, says="refuses the password"),
+        copy(source, target, with_password, status=2),
+        copy(source, target, "--show", with_password, status=2),
+        copy(with_password + "/x", target, status=2),
+        copy(source, target, "--from-password-file", one, "--to-password-file", two, says="1 copied"),
+        copy(with_password, target, "--password-file", two, says="1 already there"),
+        copy(source, quintet(cluster), "--password-file", one, says="1 copied")]
+    assert "secret" not in "".join(printed)
+
+
+@test(1, size=0)
+def flags_that_would_be_ignored_are_refused(cluster):
+    plain = "redis://" + cluster.address()
+    secure = plain.replace("redis", "rediss")
+    for *words, message in [
+            (plain, "TO is required"),
+            (plain, plain + "/1", "name one in FROM too"),
+            (plain, plain, "--tls-ca", "ca.pem", "needs rediss://"),
+            (plain, secure, "--from-tls-ca", "ca.pem", "needs rediss:// in FROM"),
+            (plain, secure, "needs --to-tls-ca"),
+            (plain, secure, "--tls-ca", "ca.pem", "--to-tls-key", "key", "need each other"),
+            (plain.replace("//", "//ann@"), plain, "give --from-password-file"),
+            (plain, plain, "--timeout", "0s", "more than 0")]:
+        copy(*words, status=2, says=message)
+
+
+run_tests()

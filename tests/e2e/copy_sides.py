@@ -1,0 +1,142 @@
+"""Servers and a proxy for the tests of `quintet copy`, and a way to compare two stores."""
+import contextlib
+import os
+import socket
+import subprocess
+import threading
+import time
+
+import redis
+
+from processes import eventually, start
+from replicas_by_hand import BIN, TIMEOUT_S
+
+MIB = 1024 * 1024
+
+
+class Side:
+    def __init__(self, port, process=None, scheme="redis", **access):
+        self.port = port
+        self.process = process
+        self.access = access
+        self.url = f"{scheme}://127.0.0.1:{port}"
+        self.client = self.database(0)
+
+    def database(self, number):
+        return redis.Redis("127.0.0.1", self.port, number, socket_timeout=TIMEOUT_S, **self.access)
+
+    def answers(self):
+        with contextlib.suppress(redis.ConnectionError):
+            return self.client.ping()
+
+    def content(self):
+        """For each database and key: its value or fields, and when it expires."""
+        found = {}
+        for number in range(16):
+            client = self.database(number)
+            keys = list(client.scan_iter(count=1000))
+            asked = client.pipeline(transaction=False)
+            for key in keys:
+                asked.type(key).get(key).execute_command("PEXPIRETIME", key)
+            answers = asked.execute(raise_on_error=False)
+            for key, kind, value, expiry in zip(keys, answers[::3], answers[1::3], answers[2::3]):
+                found[number, key] = (dict(client.hscan_iter(key, count=500)) if kind == b"hash" else value), expiry
+        return found
+
+
+def quintet(cluster, phase=None, scheme="redis", access=None, **flags):
+    """A single server of the test's phase."""
+    phase = phase or cluster.phase
+    unused = {"peers": None} if phase > 2 else dict.fromkeys(["node", "peers", "data", "sync"])
+    number = len(cluster.replicas) + 1
+    server = cluster.start(number, phase, **{"node": 1, **unused, "rpc": None if phase == 1 else 0, "resp": 0, **flags})
+    assert server.ports, server.process.stderr.read()
+    side = Side(server.ports["resp"], server.process, scheme, **access or {})
+    eventually(lambda: is_writable(side))
+    return side
+
+
+def is_writable(side):
+    with contextlib.suppress(redis.ResponseError):
+        return side.client.set("ready", 1) and side.client.delete("ready")
+
+
+def real_redis(cluster, *flags, scheme="redis", access=None):
+    """REDIS_SERVER names another program, such as valkey-server."""
+    port = cluster.address().split(":")[1]
+    ports = ["--port", port] if scheme == "redis" else ["--port", "0", "--tls-port", port]
+    program = os.environ.get("REDIS_SERVER", "redis-server")
+    process = start(cluster, [program, "--bind", "127.0.0.1", "--save", "", *ports, *flags], stdout=subprocess.DEVNULL)
+    side = Side(int(port), process, scheme, **access or {})
+    eventually(side.answers)
+    return side
+
+
+def copy(*words, status=0, says=()):
+    """Sides stand for their URLs. Returns all that it printed."""
+    command = [f"{BIN}/quintet", "copy", *[getattr(word, "url", word) for word in words]]
+    done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=4 * TIMEOUT_S)
+    printed = done.stdout + done.stderr
+    assert done.returncode == status, f"exit status {done.returncode}:\n{printed}"
+    for text in [says] if isinstance(says, str) else says:
+        assert text in printed, f"it lacks {text!r}:\n{printed}"
+    return printed
+
+
+def fill_with_every_kind(side):
+    every_byte = bytes(range(256))
+    client = side.client
+    client.mset({b"": b"empty key", b"empty": b"", every_byte: every_byte, b"k" * 4096: b"v" * MIB})
+    client.mset({f"key{i}": i for i in range(1500)})
+    client.set("expires", "later", px=3_600_000)
+    for name in "hash", "hash that expires":
+        client.hset(name, mapping={b"": b"", every_byte: every_byte, b"a": b"1"})
+    client.hset("many fields", mapping={i: i for i in range(5000)})
+    client.hset("long field", b"f" * MIB, b"v" * MIB)
+    for name in "hash that expires", "many fields":
+        client.pexpire(name, 7_200_000)
+    for number in range(1, 16):
+        side.database(number).set("database", number)
+
+
+class Proxy:
+    """Stands for a side. `meddle` sees each piece of the requests, with all before it, and can act or answer.
+
+    It returns None to pass the piece on, b"" to end the connection, or an answer in the server's place.
+    `edit` changes each piece of the answers.
+    """
+
+    def __init__(self, cluster, side, meddle=lambda piece, seen: None, edit=lambda piece: piece):
+        self.listener = socket.create_server(("127.0.0.1", 0))
+        cluster.held.append(self.listener)
+        self.url = f"redis://127.0.0.1:{self.listener.getsockname()[1]}"
+        threading.Thread(target=self.serve, args=(side, meddle, edit), daemon=True).start()
+
+    def serve(self, side, meddle, edit):
+        with contextlib.suppress(OSError), self.listener.accept()[0] as client, \
+                socket.create_connection(("127.0.0.1", side.port)) as server:
+            threading.Thread(target=self.answer, args=(server, client, edit), daemon=True).start()
+            seen = b""
+            while piece := client.recv(MIB):
+                seen += piece
+                instead = meddle(piece, seen)
+                if instead == b"":
+                    break
+                (server if instead is None else client).sendall(instead or piece)
+            server.shutdown(socket.SHUT_RDWR)
+
+    @staticmethod
+    def answer(server, client, edit):
+        with contextlib.suppress(OSError):
+            while piece := server.recv(MIB):
+                client.sendall(edit(piece))
+
+
+def once_at(word, action):
+    """For a Proxy: acts before the first request with that word, and returns what the action does."""
+    waiting = [action]
+    return lambda piece, seen: waiting.pop()() if waiting and word in piece else None
+
+
+def in_ms(seconds):
+    return int((time.time() + seconds) * 1000)

@@ -1,0 +1,178 @@
+#include "tools/copy/copier.h"
+
+#include <fmt/format.h>
+
+#include <cstdlib>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "common/host/process/server_process.h"
+#include "common/kv/command.h"
+#include "tools/copy/page_copier.h"
+
+namespace kv::copy {
+namespace {
+
+constexpr std::uint32_t usual_databases = 16;
+constexpr std::int64_t probe_lifetime_ms = 60'000;
+
+}  // namespace
+
+Copier::Copier(const Route& route, CopyReport& report, std::function<void()> on_key)
+    : route_(route), report_(report), on_key_(std::move(on_key)) {}
+
+Result<> Copier::run(std::optional<std::uint32_t> from, std::optional<std::uint32_t> to) {
+  if (auto selected = select_named(from.value_or(0), to.value_or(from.value_or(0))); !selected) {
+    return selected;
+  }
+  if (auto probed = probe_target(); !probed) {
+    return probed;
+  }
+  compare_clocks();
+  name_what_is_no_key();
+  if (from) {
+    return copy_database(*from, to.value_or(*from));
+  }
+  const std::vector<std::uint32_t> used = route_.source.info().databases();
+  std::set<std::uint32_t> numbers{used.begin(), used.end()};
+  for (std::uint32_t number = 0; number < usual_databases; ++number) {
+    numbers.insert(number);
+  }
+  for (const std::uint32_t number : numbers) {
+    if (auto copied = copy_database(number, number); !copied) {
+      return copied;
+    }
+  }
+  return {};
+}
+
+Result<> Copier::select_named(std::uint32_t from, std::uint32_t to) {
+  for (const auto& [side, number] : {std::pair{&route_.source, from}, {&route_.target, to}}) {
+    const auto exists = side->select(number);
+    if (!exists) {
+      return exists.error();
+    }
+    if (!*exists) {
+      return side->failure("has no database " + std::to_string(number));
+    }
+  }
+  return {};
+}
+
+/// Addresses can't tell that two replicas have the same store, but a key that appears in both can.
+Result<> Copier::probe_target() {
+  const std::string probe = "quintet-copy:probe:" + std::to_string(host::seed_or_drawn({}));
+  const std::string expiry = std::to_string(route_.target.now_ms() + probe_lifetime_ms);
+  const auto set = route_.target.ask(Requests{}.add({"SET", probe, "", "PXAT", expiry}));
+  if (!set) {  // a full target may have all keys already
+    return set.error().code == std::errc::no_space_on_device ? Result<>{} : set.error();
+  }
+  if (set->front().is_error()) {
+    return Error{route_.target.unexpected("SET with PXAT", set->front()).message +
+                 ": it must be Quintet, Valkey, or Redis from 6.2 on"};
+  }
+  const auto seen = route_.source.ask_for(RespAnswer::Kind::integer, {"EXISTS", probe});
+  const auto deleted = route_.target.ask_for(RespAnswer::Kind::integer, {"DEL", probe});
+  if (!seen || !deleted) {
+    return seen ? deleted.error() : seen.error();
+  }
+  if (seen->number != 0) {
+    return Error{"the source and the target are the same store, or replicas of it"};
+  }
+  return {};
+}
+
+void Copier::compare_clocks() {
+  const std::int64_t ahead_ms = route_.target.now_ms() - route_.source.now_ms();
+  const std::int64_t error_ms = route_.target.clock_error_ms() + route_.source.clock_error_ms();
+  if (std::abs(ahead_ms) > expiry_tolerance_ms + error_ms) {
+    route_.clock_shift_ms = ahead_ms;
+    report_.note(fmt::format(
+        "the target's clock is {:.1f} s {} the source's; keys keep the time that they have left",
+        static_cast<double>(std::abs(ahead_ms)) / 1000, ahead_ms > 0 ? "ahead of" : "behind"));
+  }
+}
+
+void Copier::name_what_is_no_key() {
+  const ServerInfo& info = route_.source.info();
+  if (const std::uint64_t count = info.number("number_of_functions"); count > 0) {
+    report_.leave(fmt::format("the source's functions ({})", count));
+  }
+  if (const std::uint64_t count = info.number("number_of_cached_scripts"); count > 0) {
+    report_.note(fmt::format(
+        "the source's cached scripts ({}) are not copied; clients load them again", count));
+  }
+  if (info.is_quintet()) {
+    report_.note("memcached's flags and the keys' revisions are not copied");
+  }
+}
+
+Result<> Copier::copy_database(std::uint32_t from, std::uint32_t to) {
+  const auto at_source = route_.source.select(from);
+  if (!at_source || !*at_source) {
+    return at_source ? Result<>{} : at_source.error();
+  }
+  const auto at_target = route_.target.select(to);
+  if (!at_target) {
+    return at_target.error();
+  }
+  for (Bytes cursor = "0";;) {
+    auto page = route_.source.ask_for(RespAnswer::Kind::array,
+                                      {"SCAN", cursor, "COUNT", std::to_string(page_keys)});
+    if (!page) {
+      return page.error();
+    }
+    if (page->elements.size() != 2 || page->elements[1].kind != RespAnswer::Kind::array) {
+      return route_.source.unexpected("SCAN", *page);
+    }
+    cursor = page->elements[0].text;
+    if (auto copied = copy_scanned(from, page->elements[1].elements, *at_target);
+        !copied || cursor == "0") {
+      return copied;
+    }
+  }
+}
+
+Result<> Copier::copy_scanned(std::uint32_t database, RespAnswers& keys, bool has_database) {
+  static_assert(key_bytes_max == 4096, "the message names it");
+  const OutcomeListener tell = [this, database](const Bytes& key, const Outcome& outcome) {
+    report_.count(database, key, outcome);
+    on_key_();
+  };
+  std::vector<Bytes> names;
+  for (RespAnswer& key : keys) {
+    if (!has_database) {
+      tell(key.text, {Outcome::Kind::left, "the target has no database of that number"});
+    } else if (std::cmp_greater(key.number, key_bytes_max)) {
+      tell(key.text, {Outcome::Kind::left, "the key is longer than 4096 bytes"});
+    } else {
+      names.push_back(std::move(key.text));
+    }
+  }
+  if (names.empty()) {
+    return {};
+  }
+  const Result<> copied = copy_page(route_, std::move(names), tell);
+  return copied ? check_evictions() : copied;
+}
+
+/// A full cache accepts every write, and erases other keys for it.
+Result<> Copier::check_evictions() {
+  const ServerInfo& before = route_.target.info();
+  if (before.text("evicted_keys").empty()) {
+    return {};
+  }
+  const auto now = route_.target.ask_info();
+  if (!now) {
+    return now.error();
+  }
+  if (now->number("evicted_keys") > before.number("evicted_keys")) {
+    return route_.target.failure(
+        fmt::format("is full, and has evicted {} keys: give it more memory",
+                    now->number("evicted_keys") - before.number("evicted_keys")));
+  }
+  return {};
+}
+
+}  // namespace kv::copy

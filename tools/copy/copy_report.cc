@@ -1,0 +1,57 @@
+#include "tools/copy/copy_report.h"
+
+#include <fmt/format.h>
+
+#include "tools/copy/safe_text.h"
+
+namespace kv::copy {
+
+void CopyReport::count(std::uint32_t database, ByteView key, const Outcome& outcome) {
+  ++counts_[outcome.kind];
+  if (outcome.kind != Outcome::Kind::left) {
+    return;
+  }
+  const bool has_room = left_keys_.size() < reasons_max || left_keys_.contains(outcome.why);
+  LeftKeys& left = left_keys_[has_room ? outcome.why : "other reasons"];
+  if (left.count++ < shown_max_) {
+    left.shown.push_back(fmt::format("  db {}: {}\n", database, safe_text(key)));
+  }
+}
+
+void CopyReport::leave(const std::string& what) {
+  left_besides_ += "not copied: " + what + "\n";
+}
+
+void CopyReport::note(const std::string& text) {
+  notes_ += "note: " + text + "\n";
+}
+
+std::uint64_t CopyReport::count_of(Outcome::Kind kind) const {
+  const auto found = counts_.find(kind);
+  return found == counts_.end() ? 0 : found->second;
+}
+
+std::string CopyReport::counts() const {
+  using enum Outcome::Kind;
+  return fmt::format(
+      "keys: {} copied, {} replaced, {} already there, {} expired or deleted meanwhile, {} not "
+      "copied",
+      count_of(copied), count_of(replaced), count_of(equal), count_of(gone), count_of(left));
+}
+
+std::string CopyReport::text() const {
+  std::string lines = counts() + "\n";
+  for (const auto& [why, left] : left_keys_) {
+    lines +=
+        fmt::format("not copied: {} {}: {}\n", left.count, left.count == 1 ? "key" : "keys", why);
+    for (const std::string& line : left.shown) {
+      lines += line;
+    }
+    if (left.count > left.shown.size()) {
+      lines += fmt::format("  and {} more; --show N lists them\n", left.count - left.shown.size());
+    }
+  }
+  return lines + left_besides_ + notes_;
+}
+
+}  // namespace kv::copy
