@@ -11,6 +11,7 @@ import subprocess
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
+FIVE_MACHINES = "docs/operations/five_machines.md"  # tests/five_machines/ types it
 failed = False
 
 
@@ -20,6 +21,7 @@ class Block:
     language: str
     is_run: bool
     lines: list
+    section: str
     is_closed: bool = False
 
 
@@ -33,7 +35,7 @@ def all_pages():
 
 
 def blocks_of(page):
-    blocks, before = [], ""
+    blocks, before, section = [], "", ""
     for number, line in enumerate((ROOT / page).read_text().splitlines(), 1):
         is_inside = blocks and not blocks[-1].is_closed
         fence = re.fullmatch(r"\s*```(\w*)", line)
@@ -43,9 +45,18 @@ def blocks_of(page):
             blocks[-1].lines.append(line.strip())
         elif fence:
             is_excused = re.fullmatch(r"\s*<!-- not run: .+ -->", before)
-            blocks.append(Block(number, fence[1], fence[1] == "sh" and not is_excused, []))
+            blocks.append(Block(number, fence[1], fence[1] == "sh" and not is_excused, [], section))
+        elif line.startswith("#"):
+            section = line.lstrip("# ")
         before = line
     return blocks
+
+
+def claims_of(line):
+    """The command without its comment, whether it must fail, and the texts that it must print."""
+    command, comment = re.fullmatch(r"(.*?)(?:\s+# (.*))?", line, re.S).groups("")
+    printed = re.match(r"prints ([^;]*)", comment)
+    return command, comment.startswith("fails"), printed[1].split(", then ") if printed else []
 
 
 def sentence(name, holds, details=""):

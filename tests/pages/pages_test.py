@@ -6,25 +6,23 @@ import re
 import sys
 
 from desk import Desk
-from pages import all_pages, blocks_of, finish, sentence
+from pages import FIVE_MACHINES, all_pages, blocks_of, claims_of, finish, sentence
 
 
 def type_line(desk, page, line):
-    command, comment = re.fullmatch(r"(.*?)(?:\s+# (.*))?", line).groups("")
+    command, must_fail, texts = claims_of(line)
     if variable := re.fullmatch(r"([A-Z]+)=(\S*|\$\(.*\))", command):
         terminal = desk.type(f'{command} && printf %s "${variable[1]}"')
         desk.environment[variable[1]] = terminal.shown
     else:
         terminal = desk.type(line)
-    holds = bool(terminal.status) == comment.startswith("fails")
-    if claim := re.match(r"prints ([^;]*)", comment):
-        holds = holds and all(terminal.shows(text) for text in claim[1].split(", then "))
+    holds = bool(terminal.status) == must_fail and all(map(terminal.shows, texts))
     sentence(f"{page}: {command}", holds, f"{terminal.shown}exit status {terminal.status}")
 
 
 def type_page(page):
     blocks = [block for block in blocks_of(page) if block.is_run]
-    if not blocks:
+    if not blocks or page == FIVE_MACHINES:
         return
     with Desk() as desk:
         for block in blocks:
