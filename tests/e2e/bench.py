@@ -25,6 +25,8 @@ TIMEOUT_S = 300
 GROUPS = {
     "replicas": (6, ["64 clients, linearizable reads N N N N", "after N writes N N N N", "five at once N",
                      "skipped etcd: etcd is missing", "skipped ZooKeeper:"]),
+    "sentinel": (2, ["freeze of the leader its own client N N the other clients N N",
+                     "phase 5: the longest of all, ms N"]),
     "commands": (18, ["a one-line script, to Redis N", "phase 5: pipelined SET EX, to SET N"]),
     "failover": (0, ["phase 4 N ms", "phase 5 N ms", "skipped etcd:"]),
     "backup": (3, ["backup, s N N N", "restore of 3 and their start, s N N N", "catch-up of a new member, s N N N"]),

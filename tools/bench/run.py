@@ -15,7 +15,7 @@ import sys
 from collections.abc import Callable
 from pathlib import Path
 
-from benchmarks import backup, clients, commands, failover, machine, memory, replicas, rpc, sockets
+from benchmarks import backup, clients, commands, failover, machine, memory, replicas, rpc, sentinel, sockets
 from benchmarks.bench import QUICK, ROOT, Bench, Settings
 from benchmarks.processes import Failure
 
@@ -30,6 +30,7 @@ GROUPS: dict[str, Callable[[Bench], None]] = {
     "rpc": rpc.rpc,
     "replicas": replicas.replicas,
     "failover": failover.failover,
+    "sentinel": sentinel.sentinel,
     "commands": commands.commands,
     "backup": backup.backup,
 }
