@@ -124,8 +124,14 @@ bench_pages: playground build/bin/quintet ## how fast the playground and the rep
 sim_soak: build/bin/trivial_sim ## many seeds of the simulator; SEED=1 SEEDS=10000
 	@$< --seed $(or $(SEED),1) --seeds $(or $(SEEDS),10000)
 
-soak: programs ## each phase's simulator over SEEDS (100000) seeds from SEED (1) on, on all cores, and each other way to run it over a tenth
+soak: programs ## real clusters with faults for MINUTES (30), then the simulators over SEEDS (100000) seeds from SEED (1) on; name one to run only that part
+ifneq ($(if $(SEEDS),$(MINUTES),both),)
+	@tools/setup.sh soak
+	@tests/endurance/endure.py $(BUILD)/bin --minutes $(or $(MINUTES),30) --seed $(or $(SEED),1)
+endif
+ifneq ($(if $(MINUTES),$(SEEDS),both),)
 	@tests/soak $(or $(SEED),1) $(or $(SEEDS),100000)
+endif
 
 mutants: ## plants bugs in a copy of the tree, and expects each to be found
 	@tests/mutants/run

@@ -139,6 +139,12 @@ foreach(name by_hand pages)
   set_tests_properties(pages.${name} PROPERTIES FIXTURES_REQUIRED fresh_clone RUN_SERIAL ON TIMEOUT 1500)
 endforeach()
 
+# The page "Run a cluster on five machines", for Paxos and Raft at once.
+check(five_machines "five_machines;deep" bash tests/five_machines/run.sh)
+
+# A few seconds of the real clusters of `make soak`.
+check(endurance deep bash tests/endurance/short.sh)
+
 # A lock that fifty clients take for a minute.
 check(lock_minute deep bash tests/e2e/lock_test.sh 60)
 
