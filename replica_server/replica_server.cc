@@ -453,12 +453,12 @@ Result<> ReplicaServer::Parts::open_doors() {
                  .cluster = flags.cluster,
                  .node = flags.server.node.value});
   serve_server_methods(dispatcher, [this] { return door->healthy(); });
-  serve_status(dispatcher, secret.empty() ? Callers::all : Callers::trusted,
+  serve_status(dispatcher, operators(),
                {.phase = program.phase,
                 .flags = flags,
                 .replica = *replica,
                 .metrics = [this] { return door->metrics(); },
-                .why_unhealthy = [this] { return door->healthy() ? "" : "a write would fail"; }});
+                .why_unhealthy = [this] { return door->why_unhealthy(); }});
   access->attach(dispatcher);
   auto opened = sockets::FrontDoor::open(*replica, *log, door_options());
   if (!opened) {
