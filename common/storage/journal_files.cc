@@ -110,8 +110,7 @@ Result<JournalFiles> JournalFiles::open(const JournalDirectory& directory, const
   JournalFiles files{directory, options, std::move(*segments), std::move(lock)};
   if (files.segments_.empty()) {
     const auto is_new = refuse_companions(directory, names, options.companions);
-    if (const auto begun = is_new ? files.begin_first_segment(options.first_record) : is_new;
-        !begun) {
+    if (const auto begun = is_new ? files.begin_first_segment() : is_new; !begun) {
       return begun.error();
     }
   }
@@ -124,15 +123,15 @@ JournalFiles::JournalFiles(const JournalDirectory& directory, const Options& opt
       lock_(std::move(lock)),
       id_(segments.empty() ? options.id : segments.front().header.journal),
       segments_(std::move(segments)),
-      writer_(directory, id_),
+      writer_(directory, id_, options.first_record),
       spares_(directory, std::max(options.segment_bytes, segment_bytes_least)) {}
 
-Result<> JournalFiles::begin_first_segment(std::uint64_t record) {
+Result<> JournalFiles::begin_first_segment() {
   auto spare = spares_.make();
   if (!spare) {
     return spare.error();
   }
-  const auto first = writer_.begin_segment(*spare, {.record = record});
+  const auto first = writer_.begin_segment(*spare, {});
   if (!first) {
     return first.error();
   }

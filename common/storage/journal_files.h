@@ -72,7 +72,7 @@ class JournalFiles {
   JournalFiles(const JournalDirectory& directory, const Options& options, SegmentList segments,
                std::unique_ptr<DirectoryLock> lock);
 
-  Result<> begin_first_segment(std::uint64_t record);
+  Result<> begin_first_segment();
   Result<wire::SegmentEnd> recover_segment(const SegmentFile& segment, bool last,
                                            std::uint64_t from, const OnRecord& on_record,
                                            Recovery& recovery);

@@ -19,10 +19,11 @@ std::span<const Bytes> next_batch(std::span<const Bytes> records, std::size_t by
   return records.first(count);
 }
 
-SegmentWriter::SegmentWriter(JournalDirectory directory, std::uint64_t journal_id)
+SegmentWriter::SegmentWriter(JournalDirectory directory, std::uint64_t journal_id,
+                             std::uint64_t first_record)
     : directory_(std::move(directory)),
       journal_id_(journal_id),
-      place_{.record = 0, .block = 1, .chain = journal_id} {}
+      place_{.record = first_record, .block = 1, .chain = journal_id} {}
 
 void SegmentWriter::resume(SegmentFile segment, std::unique_ptr<File> file,
                            const wire::SegmentEnd& end) {

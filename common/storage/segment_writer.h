@@ -25,8 +25,8 @@ std::span<const Bytes> next_batch(std::span<const Bytes> records, std::size_t by
 /// write() and sync(): a sync that failed may have dropped the data. After any other error, stop.
 class SegmentWriter {
  public:
-  /// It has no segment yet. The first one gets the first record of a new journal.
-  SegmentWriter(JournalDirectory directory, std::uint64_t journal_id);
+  /// It has no segment yet. Without resume(), it begins a new journal at `first_record`.
+  SegmentWriter(JournalDirectory directory, std::uint64_t journal_id, std::uint64_t first_record);
 
   /// Continues at the end of `segment`, which is open as `file` and durable up to there.
   void resume(SegmentFile segment, std::unique_ptr<File> file, const wire::SegmentEnd& end);
