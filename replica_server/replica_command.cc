@@ -11,7 +11,7 @@
 #include "replica_server/founding.h"
 #include "replica_server/replica_recorder.h"
 #include "replica_server/replica_server.h"
-#include "replica_server/server_parts.h"
+#include "replica_server/replica_server_parts.h"
 
 namespace kv::rpc {
 namespace {

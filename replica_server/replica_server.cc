@@ -34,10 +34,10 @@
 #include "replica_server/peers/peer_watch.h"
 #include "replica_server/port_check.h"
 #include "replica_server/replica_metrics.h"
+#include "replica_server/replica_server_parts.h"
 #include "replica_server/restart/hand_over.h"
 #include "replica_server/restart/other_peers.h"
 #include "replica_server/second_cluster.h"
-#include "replica_server/server_parts.h"
 
 namespace kv::rpc {
 namespace {

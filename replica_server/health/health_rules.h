@@ -6,7 +6,7 @@
 #include <string>
 
 #include "common/core/time.h"
-#include "common/host_core/host_driver.h"
+#include "common/host/replica_host.h"
 #include "common/kv/members/members.h"
 #include "common/kv/server_health.h"
 #include "replica_server/diagnosis.h"

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "replica_server/server_parts.h"
+#include "replica_server/replica_server_parts.h"
 
 namespace kv::rpc {
 
