@@ -201,6 +201,8 @@ bool shows_result(const MemberChange& change, const ClusterView& view) {
       return view.leader == change.node;
     case MemberVerb::raise:
       return view.feature_level >= change.feature_level;
+    case MemberVerb::resign:  // only a server asks for it
+      break;
   }
   return false;
 }

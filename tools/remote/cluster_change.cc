@@ -390,6 +390,8 @@ void ChangeRun::tell_result() {
       return tell(node + " leads");
     case MemberVerb::raise:
       return tell(fmt::format("the feature level is {}", view_.feature_level));
+    case MemberVerb::resign:  // only a server asks for it
+      return;
   }
 }
 
