@@ -14,6 +14,7 @@ from .servers import HOST, REDIS_TOOLS, log_of, ready_line, start_redis, start_s
 
 WARM_UP_S = 0.3
 EXPIRY_LOAD_S = 10  # five lives of a key
+EXPIRY_CLIENTS = 50
 FIELDS = 10_000
 SCRIPT = "return #ARGV"  # it calls no command, because Redis would count that too
 
@@ -77,7 +78,8 @@ def _pipelines(bench: Bench, phase: int, port: int) -> None:
 def _expiry(bench: Bench, phase: int, port: int) -> None:
     """Writes new keys as fast as it can. If expiry fell behind, the living ones would be a shrinking share."""
     with bench.scope():
-        load = _start_load(bench, port, ["--dbnum", 1, "-P", 100, "-r", 10**9, "set", "__rand_int__", "v", "px", 2000])
+        load = _start_load(bench, port, ["--dbnum", 1, "-c", bench.settings.scaled_count(EXPIRY_CLIENTS), "-P", 100,
+                                         "-r", 10**9, "set", "__rand_int__", "v", "px", 2000])
         load.wait_until(lambda: "db1:keys=" in _ask(bench, port, "info"), "wrote no key")
         time.sleep(bench.settings.scaled_seconds(EXPIRY_LOAD_S))
         held = _info(bench, port, "db1:keys=")  # first, because DBSIZE erases the expired ones
