@@ -85,6 +85,8 @@ class RpcClient {
     bool waits_for_hello = false;
     /// For servers that ask for one. With a wrong one, calls end as unauthenticated.
     std::string password = {};
+    /// From host::open_tls(), for clients that share it. Null: this client reads `tls` itself.
+    std::shared_ptr<boost::asio::ssl::context> tls_context = {};
   };
   using Notice = std::function<void(Level level, std::string_view fields)>;
 

@@ -153,7 +153,9 @@ struct RpcClient::Impl : std::enable_shared_from_this<RpcClient::Impl> {
         random(its_options.seed),
         reconnect(its_options.back_off) {
     check(!options.servers.empty());
-    if (options.tls.wanted()) {
+    if (options.tls_context) {
+      tls = options.tls_context;
+    } else if (options.tls.wanted()) {
       if (auto opened = host::open_tls(options.tls, host::TlsSide::client)) {
         tls = std::move(*opened);
       } else {

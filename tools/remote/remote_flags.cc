@@ -55,6 +55,13 @@ Result<rpc::RpcClient::Options> client_options(const RemoteFlags& remote) {
   options.secret = std::move(*secret);
   options.password = std::move(*password);
   options.waits_for_hello = true;
+  if (options.tls.wanted()) {  // once for all connections: a key may come through a pipe
+    auto context = host::open_tls(options.tls, host::TlsSide::client);
+    if (!context) {
+      return context.error();
+    }
+    options.tls_context = std::move(*context);
+  }
   return options;
 }
 
