@@ -27,6 +27,7 @@ def members_are_added_replaced_and_removed_through_one_address(cluster):
     ctl.refuses("is node 2, not node 4", "add", 4, cluster.rpc[2])
     ctl.does("add", 4, cluster.rpc[4])
     ctl.does("add", 4, cluster.rpc[4])
+    ctl.refuses("node 44 is no member", "remove", 44)
     ctl.refuses("still answers", "replace", 3, "--timeout", "100ms")
     start_empty(cluster, 3, cluster.rpc[3])
     ctl.comes_to_show(lambda status: status["members"][3]["disk_refused"])
@@ -37,14 +38,18 @@ def members_are_added_replaced_and_removed_through_one_address(cluster):
     ctl.does("replace", 2, cluster.rpc[2])
     ctl.does("remove", 1)
     ctl = Ctl(cluster.rpc[4])
-    assert "node 1 is no member" in ctl.does("remove", 1)
+    ctl.refuses("node 1 is no member", "remove", 1)
     cluster.replicas[1].kill()
     assert ctl.all_healthy(2, 3, 4)["members"][2]["address"] == cluster.rpc[2]
+    status = ctl.comes_to_show(lambda status: all(each["store_items"] == 1 for each in status["members"].values()))
+    for member in status["members"].values():
+        assert None not in [value for name, value in member.items() if name != "why"], member
+        assert member["store_bytes"] > 0 and member["disk_free_bytes"] > 0, member
     for node in 2, 3, 4:
         cluster.replicas[node].comes_to_answer("GET from", "VALUE 3$")
 
 
-@test(5)
+@test(4, 5)
 def leadership_moves_and_a_removal_keeps_the_majority(cluster):
     replicas = cluster.start_all()
     cluster.works()
@@ -56,6 +61,7 @@ def leadership_moves_and_a_removal_keeps_the_majority(cluster):
     replicas[2].kill()
     status = ctl.comes_to_show(lambda status: status["writable"] and not status["members"][3]["answers"])
     assert "refused" in status["members"][3]["why"], status
+    ctl.refuses("node 3 does not answer", "transfer", 3, "--timeout", "100ms")
     ctl.refuses("without node 2 there is no majority: node 3 is missing", "remove", 2)
     replicas[1].process.send_signal(signal.SIGSTOP)
     status = ctl.comes_to_show(lambda status: not status["writable"] and 2 in status["members"])
@@ -92,6 +98,24 @@ def tls_and_the_secret_let_it_in_and_their_lack_is_named(cluster):
     Ctl(cluster.rpc[1]).refuses("--tls-ca", "status")
     Ctl(cluster.rpc[1], *tls).refuses("give --cluster-secret", "status")
     Ctl(cluster.rpc[1], *tls, "--cluster-secret", folder / "other").refuses("another --cluster-secret", "remove", 3)
+    (folder / "both").write_text("the secret of another cluster\n--- or ---\nthe secret of this cluster\n")
+    Ctl(cluster.rpc[1], *tls, "--cluster-secret", folder / "both").does("transfer", 2)
+    piped = Ctl(cluster.rpc[1], *tls, "--tls-key", "/dev/stdin", "--cluster-secret", folder / "secret")
+    done = subprocess.run(piped.line + ["transfer", "1"], input=(folder / "key").read_bytes(), capture_output=True)
+    assert done.returncode == 0, done
+
+
+@test(3, 4, 5)
+def a_password_lets_it_in_where_there_is_no_secret(cluster):
+    folder = pathlib.Path(cluster.folder)
+    (folder / "password").write_text("the password of this cluster")
+    (folder / "other").write_text("the password of another cluster")
+    cluster.start_all(password_file="password", udp="off")
+    ctl = Ctl(cluster.rpc[1], "--password-file", folder / "password")
+    ctl.all_healthy(1, 2, 3)
+    Ctl(cluster.rpc[1]).refuses("--password-file", "status")
+    Ctl(cluster.rpc[1], "--password-file", folder / "other").refuses("the password is wrong", "status")
+    ctl.does("remove", 3)
 
 
 @test(5, size=1)

@@ -121,6 +121,14 @@ std::optional<Objection> objection_of_cluster(const ChangeRequest& request,
   return std::nullopt;
 }
 
+std::optional<Objection> objection_to_removal(NodeId node, const ClusterView& view) {
+  const MemberView* const member = view.find(node);
+  if (member != nullptr && (member->is_member || member->standing == MemberStanding::joining)) {
+    return std::nullopt;
+  }
+  return for_good(node_text(node) + " is no member");
+}
+
 std::string newcomer_address(const ChangeRequest& request, const ClusterView& view) {
   const MemberView* const member = view.find(request.node);
   if (!request.address.empty() || member == nullptr) {
@@ -205,6 +213,18 @@ bool shows_result(const MemberChange& change, const ClusterView& view) {
       break;
   }
   return false;
+}
+
+std::optional<std::string> why_not_serving(NodeId node, const ClusterView& view) {
+  const MemberView* const member = view.find(node);
+  if (member == nullptr || !member->answers()) {
+    return member == nullptr ? "it does not answer" : member->why_missing();
+  }
+  const ServerStatus& status = *member->probe.status;
+  if (status.why_unhealthy.empty() || metric_of(status, "store_full") == 1.0) {
+    return std::nullopt;
+  }
+  return status.why_unhealthy;
 }
 
 }  // namespace kv::remote

@@ -37,6 +37,8 @@ struct Objection {
 /// Why the cluster can't make the change.
 std::optional<Objection> objection_of_cluster(const ChangeRequest& request,
                                               const ClusterView& view);
+/// Objects if there is nothing to remove. Replicas would say ok, also to a mistyped number.
+std::optional<Objection> objection_to_removal(NodeId node, const ClusterView& view);
 
 /// For add and replace: where the new replica must answer. Empty if nobody knows.
 std::string newcomer_address(const ChangeRequest& request, const ClusterView& view);
@@ -52,5 +54,7 @@ SupportedLevel supported_level(const ClusterView& view);
 
 /// Whether the cluster shows the result of `change`.
 bool shows_result(const MemberChange& change, const ClusterView& view);
+/// Why this member does not serve yet. A full store is no reason: all members have it.
+std::optional<std::string> why_not_serving(NodeId node, const ClusterView& view);
 
 }  // namespace kv::remote

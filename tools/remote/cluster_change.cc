@@ -37,6 +37,11 @@ class ChangeRun {
     if (result) {
       result = carry_out();
     }
+    // A local add that fails is undone, and a member that votes must not be.
+    if (result && change_.verb == MemberVerb::add &&
+        (own_ == nullptr || request_.verb == ChangeVerb::replace)) {
+      result = await_newcomer();
+    }
     if (result) {
       tell_result();
     }
@@ -57,6 +62,7 @@ class ChangeRun {
   Reply ask(const MemberView& member);
   bool is_final(const Reply& reply) const;
   bool await_result();
+  Result<> await_newcomer();
   bool await_view(const std::function<bool()>& holds);
   void watch_newcomer();
   bool has_ended_here() const;
@@ -80,7 +86,6 @@ class ChangeRun {
   bool asked_has_begun_ = false;
   bool is_in_doubt_ = false;
   bool may_have_begun_ = false;
-  bool was_member_ = false;
 };
 
 void ChangeRun::tell(const std::string& line) {
@@ -96,7 +101,6 @@ Result<> ChangeRun::prepare() {
     return possible;
   }
   change_.node = request_.node;
-  was_member_ = view_.is_member(request_.node);
   switch (request_.verb) {
     case ChangeVerb::add:
     case ChangeVerb::replace:
@@ -115,8 +119,8 @@ Result<> ChangeRun::prepare() {
 }
 
 Result<> ChangeRun::await(const std::function<std::optional<Objection>()>& objection) {
-  const Instant until =
-      own_ != nullptr ? until_ : std::min(until_, client_.now() + objection_timeout);
+  const Instant soon = client_.now() + objection_timeout;
+  const Instant until = own_ != nullptr || request_.timeout ? until_ : soon;
   while (true) {
     view_ = client_.survey();
     const std::optional<Objection> found = objection();
@@ -126,6 +130,9 @@ Result<> ChangeRun::await(const std::function<std::optional<Objection>()>& objec
     if (!found->may_pass || client_.now() >= until) {
       return Error{found->why};
     }
+    if (client_.now() >= soon) {
+      tell("waiting: " + found->why);
+    }
     if (!client_.pause(ask_again_after)) {
       return Error{why_stopped};
     }
@@ -133,7 +140,7 @@ Result<> ChangeRun::await(const std::function<std::optional<Objection>()>& objec
 }
 
 std::optional<Objection> ChangeRun::check_cluster() {
-  if (own_ == nullptr && request_.force && view_.has_leaders()) {
+  if (request_.force && view_.has_leaders()) {
     return Objection{.why = "--force is only for phase 3: Paxos and Raft need a majority"};
   }
   if (own_ != nullptr && request_.verb == ChangeVerb::replace) {
@@ -144,11 +151,15 @@ std::optional<Objection> ChangeRun::check_cluster() {
     }
   }
   std::optional<Objection> objection = objection_of_cluster(request_, view_);
-  if (!objection && own_ != nullptr && own_->removes_only_members &&
-      !view_.is_member(request_.node)) {
-    return Objection{.why = node_text(request_.node) + " is no member"};
+  if (!objection && own_ == nullptr && request_.verb == ChangeVerb::transfer &&
+      view_.has_leaders() && !view_.find(request_.node)->is_alive()) {
+    // Writes would wait until the leader gives up.
+    return Objection{.why = view_.find(request_.node)->why_missing(), .may_pass = true};
   }
-  return objection;
+  if (objection || request_.verb != ChangeVerb::remove || (own_ != nullptr && own_->has_node)) {
+    return objection;
+  }
+  return objection_to_removal(request_.node, view_);
 }
 
 Result<> ChangeRun::prepare_newcomer() {
@@ -326,6 +337,30 @@ bool ChangeRun::await_result() {
   return await_view([this] { return shows_result(change_, view_); });
 }
 
+/// A new member votes before it has applied all that it has got. An operator stops the next node
+/// after the ok.
+Result<> ChangeRun::await_newcomer() {
+  const Instant began = client_.now();
+  until_ = std::max(until_, began + request_.timeout.value_or(change_timeout_default));
+  while (true) {
+    const std::optional<std::string> why = why_not_serving(request_.node, view_);
+    if (!why) {
+      return {};
+    }
+    if (client_.now() >= until_) {
+      return Error{node_text(request_.node) + " is a member now, but is not healthy: " + *why};
+    }
+    const bool is_slow = client_.now() >= began + objection_timeout;
+    if (is_slow) {
+      tell("waiting until " + node_text(request_.node) + " is healthy");
+    }
+    if (!client_.pause(is_slow ? ask_again_after : look_again_after)) {
+      return Error{why_stopped};
+    }
+    view_ = client_.survey();
+  }
+}
+
 bool ChangeRun::await_view(const std::function<bool()>& holds) {
   const Instant until = client_.now() + result_timeout;
   do {
@@ -384,8 +419,7 @@ void ChangeRun::tell_result() {
     case MemberVerb::add:
       return tell(node + " is a member, and votes");
     case MemberVerb::remove:
-      return tell(was_member_ ? node + " is removed. Stop it, and never start it on its old data"
-                              : node + " is no member");
+      return tell(node + " is removed. Stop it, and never start it on its old data");
     case MemberVerb::transfer:
       return tell(node + " leads");
     case MemberVerb::raise:

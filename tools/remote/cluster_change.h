@@ -2,7 +2,7 @@
 //
 // It checks the request, and asks the leader, or in phase 3 a member. It repeats the request, also
 // at the next leader, until it is done or refused for good. Then it waits until the replicas show
-// the result. Repeating a change does no harm.
+// the result, and until a new member is healthy. Repeating a change does no harm.
 #pragma once
 
 #include <chrono>
@@ -32,8 +32,8 @@ struct OwnProcesses {
   /// For add and replace, after the cluster's checks: ends the node's process, if there is one, and
   /// starts another on an empty disk.
   std::function<Result<>()> start_node;
-  /// Whether the removal of a node that is no member fails.
-  bool removes_only_members = false;
+  /// Whether it has a process or a folder of the node. Then it may repeat a removal that is done.
+  bool has_node = false;
 };
 
 struct ChangeOutcome {
@@ -44,8 +44,9 @@ struct ChangeOutcome {
 /// Receives a line about the progress, for people.
 using Tell = std::function<void(const std::string& line)>;
 
-/// Blocks until the change has ended. `own` is null for a cluster that others run. With `own`, an
-/// objection that may pass has the whole timeout, because a fault with a time limit may cause it.
+/// Blocks until the change has ended. `own` is null for a cluster that others run. An objection
+/// that may pass has the whole timeout if the request sets one. The same holds with `own`, because
+/// a fault with a time limit may cause it.
 ChangeOutcome change_cluster(ClusterClient& client, const ChangeRequest& request, const Tell& tell,
                              const OwnProcesses* own = nullptr);
 

@@ -248,6 +248,9 @@ Result<> ClusterView::check_writes() const {
   if (Result<> enough = is_known() ? check_majority() : check_known(); !enough) {
     return enough;
   }
+  if (lost_leader != NodeId{}) {  // the others are healthy until their election timeout
+    return Error{node_text(lost_leader) + " was the leader, and is missing: wait for the election"};
+  }
   Result<> result = Error{"no member answers on its own disk"};
   for (const MemberView& member : members) {
     if (!has_leaders() && member.votes() && !member.is_alive()) {
@@ -269,6 +272,10 @@ ClusterView view_of(const std::vector<Probe>& probes) {
     const ServerStatus& source = list_source(probes, view);
     list_members(probes, source, view);
     view.leader = view.has_leaders() ? leader_among(view, source) : NodeId{};
+    if (const MemberView* const named = view.find(source.members.leader);
+        view.has_leaders() && view.leader == NodeId{} && named != nullptr && !named->is_alive()) {
+      view.lost_leader = named->node;
+    }
     view.feature_level = source.members.feature_level;
     compare_clocks(view);
   }

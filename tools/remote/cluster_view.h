@@ -54,6 +54,7 @@ struct ClusterView {
   std::uint64_t id = 0;  // 0: it has none yet
   FeatureLevel feature_level = 0;
   NodeId leader;                    // 0: none
+  NodeId lost_leader;               // the others still follow it, but it is missing; 0: none
   std::vector<MemberView> members;  // by number
   std::vector<Probe> others;        // the given addresses that are no member's
 

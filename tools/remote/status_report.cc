@@ -42,11 +42,24 @@ std::string trouble_of(const MemberView& member) {
   return member.is_refused() ? "its disk is no member's" : member.probe.status->why_unhealthy;
 }
 
+/// A replica that is cut off knows of no lag, so it is compared with the others. A healthy one is
+/// not: the counts are up to a second old, which under load looks like lag.
+std::optional<std::int64_t> lag_of(const MemberView& member, const ClusterView& view) {
+  std::optional<std::int64_t> lag = count_at(member, "lag_entries");
+  const auto applied = count_at(member, "applied_entries");
+  if (!applied || (member.votes() && trouble_of(member).empty())) {
+    return lag;
+  }
+  for (const MemberView& other : view.members) {
+    lag = std::max(lag.value_or(0), count_at(other, "applied_entries").value_or(0) - *applied);
+  }
+  return lag;
+}
+
 // --- for people ----------------------------------------------------------------------------------
 
 StatusCells cells_of(const MemberView& member, const ClusterView& view) {
-  const auto count = [&member](std::string_view metric) {
-    const auto value = count_at(member, metric);
+  const auto count = [](std::optional<std::int64_t> value) {
     return value ? std::to_string(*value) : "";
   };
   const auto size = [&member](std::string_view metric) {
@@ -60,14 +73,14 @@ StatusCells cells_of(const MemberView& member, const ClusterView& view) {
           std::string{view.role_of(member)},
           std::string{name_of(member.standing)},
           status != nullptr ? health : "",
-          count("lag_entries"),
-          count("store_items"),
+          count(lag_of(member, view)),
+          count(count_at(member, "store_items")),
           size("store_bytes"),
           id_text(status != nullptr ? status->disk : member.listed_disk),
           size("disk_bytes"),
           size("disk_free_bytes"),
           status != nullptr ? status->version : "",
-          count("feature_level_max"),
+          count(count_at(member, "feature_level_max")),
           status != nullptr ? fmt::format("{:+}ms", member.clock_skew_ms) : ""};
 }
 
@@ -162,8 +175,9 @@ host::JsonObject json_of(const MemberView& member, const ClusterView& view) {
   add_text_or_null(json, "version", status != nullptr ? status->version : "");
   add_text_or_null(json, "disk", id_text(status != nullptr ? status->disk : member.listed_disk));
   json.add("disk_refused", member.is_refused());
-  for (const char* const metric : {"feature_level_max", "applied_entries", "lag_entries",
-                                   "store_items", "store_bytes", "disk_bytes", "disk_free_bytes"}) {
+  add_count_or_null(json, "lag_entries", lag_of(member, view));
+  for (const char* const metric : {"applied_entries", "feature_level_max", "store_items",
+                                   "store_bytes", "disk_bytes", "disk_free_bytes"}) {
     add_count_or_null(json, metric, count_at(member, metric));
   }
   status != nullptr
@@ -178,9 +192,10 @@ std::string status_text(const ClusterView& view) {
   if (!view.is_known()) {
     return {};
   }
-  std::string text = fmt::format(
-      "cluster {}: phase {}, feature level {}, {}\n", view.name, view.phase, view.feature_level,
-      view.leader == NodeId{} ? "no leader" : node_text(view.leader) + " leads");
+  const std::string leader =
+      view.leader == NodeId{} ? ", no leader" : ", " + node_text(view.leader) + " leads";
+  std::string text = fmt::format("cluster {}: phase {}, feature level {}{}\n", view.name,
+                                 view.phase, view.feature_level, view.has_leaders() ? leader : "");
   text += table_of(view);
   for (const MemberView& member : view.members) {
     text += remarks_on(member);

@@ -108,10 +108,36 @@ BOOST_AUTO_TEST_CASE(mistakes_are_refused_before_a_replica_is_asked) {
   BOOST_TEST(tells(story_of(cluster, {.verb = ChangeVerb::replace, .node = {2}}), "still answers"));
   cluster.kill(2);
   BOOST_TEST(tells(story_of(cluster, remove_third), "without node 3 there is no majority"));
+  BOOST_TEST(tells(story_of(cluster, {.verb = ChangeVerb::transfer, .node = {2}}), "not answer"));
   BOOST_TEST(tells(story_of(cluster, {.verb = ChangeVerb::upgrade}), "node 2 does not answer"));
   cluster.kill(3);
   BOOST_TEST(tells(story_of(cluster, remove_third), "restore a backup"));
   BOOST_TEST(cluster.asked_at.empty());
+}
+
+BOOST_AUTO_TEST_CASE(a_removal_needs_a_member_or_an_invited_node) {
+  FakeCluster cluster{5, 2};
+  BOOST_TEST(story_of(cluster, remove_third) == "node 3 is no member");
+  cluster.at(1).members.members.push_back({{3}, "typo:1", MemberStanding::joining});
+  BOOST_TEST(story_of(cluster, remove_third).ends_with("\nok"));
+}
+
+BOOST_AUTO_TEST_CASE(with_a_timeout_it_waits_for_a_new_node_to_start) {
+  FakeCluster cluster{5, 3};
+  ChangeRequest request = add_fourth;
+  request.timeout = std::chrono::minutes{1};
+  BOOST_TEST(story_of(cluster, request).starts_with("waiting: node 4 does not answer"));
+  BOOST_TEST((cluster.now() >= Instant{} + *request.timeout));
+}
+
+BOOST_AUTO_TEST_CASE(a_new_member_that_does_not_serve_is_no_success_unless_the_store_is_full) {
+  FakeCluster cluster{5, 3};
+  cluster.start_empty(4);
+  cluster.admit(4);
+  cluster.at(4).why_unhealthy = "the disk is full";
+  BOOST_TEST(story_of(cluster, add_fourth).ends_with("but is not healthy: the disk is full"));
+  cluster.set(4, "store_full", "1");
+  BOOST_TEST(story_of(cluster, add_fourth).ends_with("\nok"));
 }
 
 BOOST_AUTO_TEST_CASE(a_process_is_not_started_for_a_change_that_is_refused) {

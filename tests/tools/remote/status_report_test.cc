@@ -40,6 +40,25 @@ BOOST_AUTO_TEST_CASE(a_member_that_only_the_caller_misses_still_counts) {
   BOOST_TEST(status_result(cluster.survey()).has_value());
 }
 
+BOOST_AUTO_TEST_CASE(healthy_followers_of_a_dead_leader_take_no_writes) {
+  FakeCluster cluster{4, 3};
+  cluster.at(2).members.leader = cluster.at(3).members.leader = NodeId{1};
+  cluster.kill(1);
+  BOOST_TEST(report_has(status_json(cluster.survey()), R"(false, "why": "node 1 was the leader)"));
+  cluster.lead(3);
+  BOOST_TEST(status_result(cluster.survey()).has_value());
+}
+
+BOOST_AUTO_TEST_CASE(a_member_that_is_cut_off_shows_the_lag_that_it_does_not_know_of) {
+  FakeCluster cluster{5, 3};
+  cluster.set(1, "applied_entries", "900");
+  cluster.set(3, "applied_entries", "200");
+  cluster.set(3, "lag_entries", "0");
+  BOOST_TEST(report_has(status_json(cluster.survey()), R"(: 0, "applied_entries": 200)"));
+  cluster.at(3).why_unhealthy = "no majority";
+  BOOST_TEST(report_has(status_json(cluster.survey()), R"(: 700, "applied_entries": 200)"));
+}
+
 BOOST_AUTO_TEST_CASE(of_two_leaders_the_later_one_counts) {
   FakeCluster cluster{5, 3};
   cluster.set(3, "plays_leader", "1");
@@ -53,8 +72,8 @@ BOOST_AUTO_TEST_CASE(a_metric_that_is_missing_or_no_number_is_null) {
   cluster.set(1, "store_items", "nan");
   cluster.set(1, "disk_bytes", "1e300");
   BOOST_TEST(report_has(status_json(cluster.survey()),
-                        R"("lag_entries": null, "store_items": null, "store_bytes": 3145728, )"
-                        R"("disk_bytes": null)"));
+                        R"("lag_entries": null, "applied_entries": null, "feature_level_max": 1, )"
+                        R"("store_items": null, "store_bytes": 3145728, "disk_bytes": null)"));
   BOOST_TEST(report_has(status_text(cluster.survey()), "healthy  -    -     3.0MiB"));
 }
 

@@ -91,6 +91,9 @@ void StatusSurvey::one_over() {
   } else if (phase >= host::Phase::paxos && !has_leader) {
     remarks.emplace_back("no replica leads: an election is under way, or a majority is missing");
   }
+  if (const Result<> known = view.check_known(); !known && !view.others.empty()) {
+    remarks.push_back(known.error().message);  // for example after a change of the secret's file
+  }
   if (!links.empty()) {
     lines.push_back(links);
   }

@@ -221,10 +221,7 @@ remote::OwnProcesses MemberCommands::processes_for(const ChangeRequest& request)
   const auto start_node = [this, node = request.node] {
     return calls_.in_loop([this, node](const Cluster::Done& done) { start_anew(node, done); });
   };
-  return {.ended = ended,
-          .start_node = start_node,
-          .removes_only_members =
-              request.verb == ChangeVerb::remove && !cluster_.is_member(request.node)};
+  return {.ended = ended, .start_node = start_node, .has_node = cluster_.is_member(request.node)};
 }
 
 void MemberCommands::start_anew(NodeId node, const Cluster::Done& done) {
