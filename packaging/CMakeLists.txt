@@ -7,6 +7,7 @@ get_property(programs GLOBAL PROPERTY quintet_programs)
 list(FILTER programs EXCLUDE REGEX "^bench_|layout_check|trivial_sim|phase4_search")
 
 install(TARGETS ${programs})
+install(PROGRAMS ../deploy/certificates.sh TYPE BIN RENAME quintet-certificates)
 install(TARGETS ${libraries} quintet_dependencies EXPORT Quintet ARCHIVE DESTINATION lib INCLUDES DESTINATION include/quintet)
 foreach(folder ${folders})
   install(DIRECTORY ${PROJECT_SOURCE_DIR}/${folder}/ DESTINATION include/quintet/${folder} FILES_MATCHING PATTERN *.h)
@@ -52,7 +53,7 @@ endforeach()
 # headers, because manual_links.cmake looks for them.
 set(manual share/doc/quintet)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs DESTINATION ${manual})
-install(FILES ../deploy/alerts.yml ../deploy/haproxy.cfg DESTINATION ${manual}/deploy OPTIONAL)
+install(FILES ../deploy/alerts.yml ../deploy/haproxy.cfg DESTINATION ${manual}/deploy)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/tests/transcripts DESTINATION ${manual}/tests FILES_MATCHING PATTERN *.txt)
 foreach(page README.md CONTRIBUTING.md LICENSE phase1_sockets/README.md phase2_rpc/README.md phase3_2pc/README.md
     phase4_paxos/README.md phase5_raft/README.md tests/phase5_raft/RULES.md tests/scenarios/README.md logs/README.md)
@@ -73,8 +74,9 @@ install(CODE "set(units ${units})" CODE "set(here [=[${CMAKE_CURRENT_SOURCE_DIR}
     file(WRITE $ENV{DESTDIR}${CMAKE_INSTALL_PREFIX}/lib/systemd/system/${name} "${text}")
   endforeach()]])
 
+# Files for other tools. The manual's copies are not enough: many machines leave out share/doc.
+install(FILES ../deploy/alerts.yml ../deploy/haproxy.cfg ../deploy/logrotate.conf DESTINATION share/quintet)
 # logrotate reads only /etc, which an installation outside /usr leaves alone.
-install(FILES ../deploy/logrotate.conf DESTINATION share/quintet)
 install(CODE [[
   if(CMAKE_INSTALL_PREFIX STREQUAL /usr)
     file(INSTALL ${here}/../deploy/logrotate.conf DESTINATION /etc/logrotate.d RENAME quintet)
@@ -90,7 +92,7 @@ set(CPACK_STRIP_FILES ON)
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
-set(CPACK_DEBIAN_PACKAGE_DEPENDS "passwd, procps")  # useradd and kill
+set(CPACK_DEBIAN_PACKAGE_DEPENDS "openssl, passwd, procps")  # for quintet-certificates, useradd and kill
 # The libraries are needed to compile against the package.
 set(CPACK_DEBIAN_PACKAGE_RECOMMENDS "logrotate, libevent-dev, libspdlog-dev, libfmt-dev, libxxhash-dev, libssl-dev, \
 liblua5.1-0-dev, lua-cjson-dev, lua-bitop-dev, libboost1.81-dev | libboost-dev, libboost-json1.81-dev | libboost-json-dev")
