@@ -145,6 +145,16 @@ def a_client_on_the_host_finds_a_replica_by_sentinel(cluster):
         assert sentinel.discover_master("quintet") in map(project.published, REPLICAS)
 
 
+@test(5, size=0)
+def the_manuals_ctl_shows_the_cluster_from_a_container(cluster):
+    project = Project(cluster)
+    project.up(REPLICAS)
+    project.become_healthy(REPLICAS)
+    page = pathlib.Path("docs/operations/install.md").read_text()
+    name, *words = re.search(r"^docker compose exec (.*)", page, re.M)[1].split()
+    eventually(lambda: project.run(name, words).wait(TIMEOUT_S) == 0)
+
+
 @test(1, size=0)
 def the_image_alone_is_a_healthy_server_for_its_clients(cluster):
     tcp, udp = [cluster.address().split(":")[1] for _ in range(2)]

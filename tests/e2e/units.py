@@ -43,11 +43,15 @@ class Unit:
 
 
 def rotate(cluster, unit, name, process):
-    """Its `systemctl` reloads the process, if a pattern that it is given has the unit's name."""
+    """Its `systemctl` reloads or signals the process, if a pattern that it is given has the unit's name."""
     root = pathlib.Path(cluster.folder)
     systemctl = root / "systemctl"
     reload = " ".join(unit.words("ExecReload", MAINPID=str(process.pid)))
-    systemctl.write_text(f'#!/bin/sh\n[ $1 = try-reload-or-restart ] && case {name}.service in $2) {reload};; esac\n')
+    systemctl.write_text(f"""case $1 in
+        try-reload-or-restart) case {name}.service in $2) {reload};; esac;;
+        kill) case {name}.service in $3) kill -s ${{2#--signal=}} {process.pid};; esac;;
+        *) exit 1;;
+        esac""")
     systemctl.chmod(0o755)
     text = (DEPLOY / "logrotate.conf").read_text().replace("/var/log", f"{root}/var/log")
     text = text.replace("su quintet quintet", f"su {getpass.getuser()} {grp.getgrgid(os.getgid()).gr_name}")
@@ -102,6 +106,20 @@ def a_replica_is_founded_once_and_is_started_reloaded_and_stopped(cluster):
     assert start(cluster, found.words("ExecStart")).wait(TIMEOUT_S) == 1
     port = port_of(start(cluster, unit.words("ExecStart")))
     eventually(lambda: ask(port, ["GET kept"]) == ["VALUE 1"])
+
+
+@test(3, 4, 5, size=1)
+def the_flags_of_release_0_2_need_no_founding_and_a_reload_begins_a_new_log(cluster):
+    defaults = f"QUINTET_FLAGS=--node 1 --peers {cluster.peers()} --rpc {cluster.rpc[1]} --tcp 0 --udp off"
+    unit = Unit(cluster.folder, f"quintet@{cluster.phase}", defaults)
+    process = start(cluster, unit.words("ExecStart"))
+    port = port_of(process)
+    eventually(lambda: ask(port, ["PUT key 1"]) == ["OK"])
+    log = pathlib.Path(unit.environment["LOGS_DIRECTORY"], f"phase{cluster.phase}.log")
+    log.unlink()
+    subprocess.run(unit.words("ExecReload", MAINPID=str(process.pid)), check=True)
+    eventually(log.exists)
+    stop(unit, process)
 
 
 @test(1, size=0)
