@@ -67,7 +67,7 @@ def a_key_that_the_target_gets_during_the_copy_stays(cluster):
 
 @test(1, size=0)
 def keys_that_change_at_the_source_are_read_again(cluster):
-    source, target = quintet(cluster), quintet(cluster)
+    source, target = quintet(cluster, threads=1), quintet(cluster)  # so one page of the scan has both keys
     source.client.mset({"deleted": 1, "becomes a hash": 1})
 
     def change():

@@ -77,7 +77,8 @@ def a_full_redis_is_a_source_but_no_target(cluster):
     full.client.config_set("maxmemory", 1)
     copy(full, ours, says="1 copied")
     copy(ours, full, says="1 already there")
-    ours.client.mset({key: b"v" * 10_000 for key in range(500)})
+    for key in range(500):
+        ours.client.set(key, b"v" * 10_000)
     copy(ours, full, status=1, says="is full")
     full.client.config_set("maxmemory", "4mb")
     full.client.config_set("maxmemory-policy", "allkeys-lru")
