@@ -103,7 +103,7 @@ def after_a_kill_of_the_copy_or_of_its_source_the_next_run_finishes(cluster):
         if seen.count(b"SCAN") == 2:
             running.send_signal(signal.SIGSTOP)
     running = start(cluster, [f"{BIN}/quintet", "copy", Proxy(cluster, source, pause).url, target.url])
-    eventually(target.client.dbsize)
+    eventually(lambda: target.client.dbsize() > 1)  # one key may be its probe
     running.kill()
     copy(Proxy(cluster, dying, once_at(b"GET", lambda: dying.process.kill() or b"")), target, status=1, says="source")
     assert target.client.dbsize() < 3000
