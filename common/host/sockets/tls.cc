@@ -29,12 +29,19 @@ namespace {
 /// The list of all authorities of a system has about 200 KiB.
 constexpr std::size_t pem_bytes_max = std::size_t{4} * 1024 * 1024;
 
-/// What open_tls() attaches to a context, which owns it. OpenSSL can't change a context that is in
-/// use. So a renewal names a successor, and all that point to the first context keep it.
-struct ContextState {
+/// What a session's ticket rests on.
+struct TicketTerms {
   Bytes authority;  // the file's text
+  std::array<unsigned char, 80> keys{};
+};
+
+/// What open_tls() attaches to a context, which owns it. OpenSSL can't change a context that is in
+/// use. So a renewal names a successor, and all that point to the first context keep it. No renewal
+/// reads an earlier successor, which the last of its connections frees on another thread.
+struct ContextState {
   bool checks_dialed_name = false;
   Mutex mutex;
+  TicketTerms tickets QUINTET_GUARDED_BY(mutex);  // of the latest context
   std::shared_ptr<ssl::context> successor QUINTET_GUARDED_BY(mutex);
 };
 
@@ -50,6 +57,20 @@ int context_state_index() {
 ContextState* state_of_context(ssl::context& context) {
   return static_cast<ContextState*>(
       SSL_CTX_get_ex_data(context.native_handle(), context_state_index()));
+}
+
+void note_ticket_terms(ssl::context& context, Bytes authority) {
+  ContextState& state = *state_of_context(context);
+  const MutexLock lock{state.mutex};
+  state.tickets.authority = std::move(authority);
+  auto& keys = state.tickets.keys;
+  check(SSL_CTX_get_tlsext_ticket_keys(context.native_handle(), keys.data(), keys.size()) == 1);
+}
+
+TicketTerms ticket_terms_of(ssl::context& context) {
+  ContextState& state = *state_of_context(context);
+  const MutexLock lock{state.mutex};
+  return state.tickets;
 }
 
 /// A resumed handshake checks no certificate, so a client could outlive its own for ever.
@@ -105,7 +126,7 @@ Result<> use_pem(const std::string& file, const std::string& kind, const auto& t
   return error ? Error{error.message()} : Result<>{};
 }
 
-Result<> use_files(ssl::context& context, const TlsFiles& files, ContextState& state) {
+Result<> use_files(ssl::context& context, const TlsFiles& files, Bytes& authority) {
   bool encrypted = false;
   SSL_CTX_set_default_passwd_cb(context.native_handle(), ask_for_passphrase);
   SSL_CTX_set_default_passwd_cb_userdata(context.native_handle(), &encrypted);
@@ -130,7 +151,7 @@ Result<> use_files(ssl::context& context, const TlsFiles& files, ContextState& s
     file = &files.authority;
     used = use_pem(*file, "CERTIFICATE", [&](auto pem, auto& error) {
       context.add_certificate_authority(pem, error);
-      state.authority.assign(static_cast<const char*>(pem.data()), pem.size());
+      authority.assign(static_cast<const char*>(pem.data()), pem.size());
     });
   }
   SSL_CTX_set_default_passwd_cb_userdata(context.native_handle(), nullptr);
@@ -239,9 +260,11 @@ Result<std::shared_ptr<ssl::context>> open_tls(const TlsFiles& files, TlsSide si
     // Its authority may be a public one, which signs for everybody.
     state->checks_dialed_name = files.certificate.empty() && files.name.empty();
   }
-  if (const auto used = use_files(*context, files, *state); !used) {
+  Bytes authority;
+  if (const auto used = use_files(*context, files, authority); !used) {
     return used.error();
   }
+  note_ticket_terms(*context, std::move(authority));
   // Trust every certificate in that file, even an authority that is signed by another one.
   X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context->native_handle()),
                               X509_V_FLAG_PARTIAL_CHAIN);
@@ -253,15 +276,14 @@ Result<std::shared_ptr<ssl::context>> open_tls(const TlsFiles& files, TlsSide si
 }
 
 void renew_tls(ssl::context& context, std::shared_ptr<ssl::context> fresh) {
+  TicketTerms terms = ticket_terms_of(*fresh);
   ContextState& state = *state_of_context(context);
   const MutexLock lock{state.mutex};
-  ssl::context& current = state.successor ? *state.successor : context;
-  // A ticket stands for a certificate that the old authority signed.
-  if (state_of_context(current)->authority == state_of_context(*fresh)->authority) {
-    std::array<unsigned char, 80> keys{};
-    check(SSL_CTX_get_tlsext_ticket_keys(current.native_handle(), keys.data(), keys.size()) == 1);
+  if (terms.authority == state.tickets.authority) {
+    auto& keys = state.tickets.keys;
     check(SSL_CTX_set_tlsext_ticket_keys(fresh->native_handle(), keys.data(), keys.size()) == 1);
-    OPENSSL_cleanse(keys.data(), keys.size());
+  } else {
+    state.tickets = std::move(terms);  // a ticket stands for a certificate of the old authority
   }
   state.successor = std::move(fresh);  // open connections hold references to their own context
 }
