@@ -46,13 +46,14 @@ bool has_terminal() {
   return Descriptor{::open("/dev/tty", O_RDONLY | O_NOCTTY | O_CLOEXEC)}.open();
 }
 
-EndSignals::EndSignals() : has_terminal_(has_terminal()) {
+EndSignals::EndSignals(bool takes_ignored_hangup)
+    : hangup_ends_(has_terminal() && !is_ignored(SIGHUP)) {
   std::signal(SIGPIPE, SIG_IGN);
   sigemptyset(&signals_);
   sigaddset(&signals_, SIGTERM);
   sigaddset(&signals_, SIGINT);
-  if (!is_ignored(SIGHUP)) {
-    sigaddset(&signals_, SIGHUP);
+  if (takes_ignored_hangup || !is_ignored(SIGHUP)) {
+    sigaddset(&signals_, SIGHUP);  // Linux keeps a blocked signal, even an ignored one
   }
   ::pthread_sigmask(SIG_BLOCK, &signals_, nullptr);
 }

@@ -21,7 +21,10 @@ bool has_terminal();
 /// write() reports closed connections.
 class EndSignals {
  public:
-  EndSignals();
+  EndSignals() : EndSignals(false) {}
+  /// `takes_ignored_hangup`: an ignored SIGHUP is received too, and never ends the process. So a
+  /// server under nohup can reload.
+  explicit EndSignals(bool takes_ignored_hangup);
   EndSignals(const EndSignals&) = delete;
   EndSignals& operator=(const EndSignals&) = delete;
 
@@ -30,14 +33,14 @@ class EndSignals {
   int wait(const std::function<void()>& reopen_log) const;
 
   /// Whether this signal of set() asks the process to end.
-  bool ends(int signal) const { return signal != SIGHUP || has_terminal_; }
+  bool ends(int signal) const { return signal != SIGHUP || hangup_ends_; }
 
   /// For a signalfd, instead of wait().
   const sigset_t& set() const { return signals_; }
 
  private:
   sigset_t signals_{};
-  bool has_terminal_;
+  bool hangup_ends_;
 };
 
 /// Opens closed standard descriptors on /dev/null. Otherwise the first socket or the log would get
