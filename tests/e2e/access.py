@@ -1,16 +1,21 @@
 """Who may use a server's ports: docs/operations/security.md."""
 import contextlib
 import glob
+import itertools
 import json
 import os
+import pathlib
+import re
 import shutil
+import signal
 import socket
 import ssl
 import time
 
-from access_clients import (OK, SCRIPT, UNAUTHENTICATED, Server, certificates, frame, read, run, tls_of, write)
-from processes import eventually, server
-from replicas_by_hand import BIN, run_tests, test
+from access_clients import (OK, SCRIPT, UNAUTHENTICATED, UNIMPLEMENTED, Server, certificates, frame, read, run, tls_of,
+                            write)
+from processes import eventually, server, start
+from replicas_by_hand import BIN, TIMEOUT_S, run_tests, test
 
 PASSWORD = "open sesame"
 NEEDED = "ERROR a password is needed: AUTH password"
@@ -246,6 +251,62 @@ def sessions_resume_after_a_reload_unless_the_authority_has_changed(cluster):
         assert is_resumed and node.reload() and not visit(session)[1]
 
 
+# --- the tools ---
+
+def quintet(cluster, *words):
+    return run(cluster, f"{BIN}/quintet", *words)
+
+
+@test(3, 4, 5)
+def tools_work_with_the_credentials_and_only_with_them(cluster):
+    secret = ["--cluster-secret", write(cluster, "secret", "old words\n--- or ---\nnew words")]
+    node = Server(cluster, *without_client_certificates(cluster), *secret, "--log-level", "debug")
+    node.tls = tls_of(cluster)
+    serving(node)
+    assert {node.call(method)[0] for method in range(HEALTH + 1, 40)} == {UNAUTHENTICATED, UNIMPLEMENTED}
+    assert set(node.ask("resp", "ROLE", "SENTINEL MASTERS", "INFO")) == {"-NOAUTH Authentication required."}
+    servers = ["--servers", f"127.0.0.1:{node.ports['rpc']}", "--tls-ca", "tls/ca.pem"]
+    for command, last in ("ctl", "status"), ("backup", "refused"):
+        for flags, reason in [([], "--password-file"), (guarded(cluster), "needs the cluster's secret"),
+                              (["--password-file", write(cluster, "wrong", "no")], "the password is wrong")]:
+            status, said = quintet(cluster, command, *servers, *flags, last)
+            assert status == 1 and reason in said, said
+    assert not glob.glob(f"{cluster.folder}/*refused*")
+    for value in "old words", "new words":
+        one = ["--cluster-secret", write(cluster, "one", value)]
+        for words in ["ctl", *servers, *one, "status"], ["backup", *servers, *one, value]:
+            status, said = quintet(cluster, *words)
+            assert status == 0, said
+    target = Server(cluster, words=[f"{BIN}/phase1_server", *"--tcp 0 --udp off --resp 0 --log to".split()], log="to")
+    both = write(cluster, "both", f"{PASSWORD}\n--- or ---\nnext")
+    status, said = quintet(cluster, "copy", f"rediss://127.0.0.1:{node.ports['resp']}",
+                           f"redis://127.0.0.1:{target.ports['resp']}", "--tls-ca", "tls/ca.pem",
+                           "--from-password-file", both)
+    assert status == 0 and target.ask("tcp", "GET first") == ["VALUE 1"], said
+    node.stop()
+    for path in filter(os.path.isfile, glob.glob(f"{cluster.folder}/**", recursive=True)):
+        if os.path.basename(path) not in ("password", "both", "secret", "one"):
+            assert not re.search(b"sesame|(old|new) words", pathlib.Path(path).read_bytes()), path
+
+
+@test(5)
+def a_local_cluster_takes_a_password(cluster):
+    words = [f"{BIN}/quintet", "cluster", "--phase", "5", "--replicas", "2", "--dir", "local", "--base-port", "0"]
+    process = start(cluster, [*words, *guarded(cluster), "--sync", "never"])
+    lines = list(itertools.takewhile(lambda line: not line.startswith(b"ready"), process.stdout))
+    assert [b"udp=off" in line for line in lines if line.startswith(b"node ")] == [True, True], lines
+    for node in "1", "2":
+        status, said = quintet(cluster, "ctl", "--dir", "local", "transfer", node)
+        assert status == 0, said
+    assert "leader" in quintet(cluster, "ctl", "--dir", "local", "status")[1]
+    assert "need --servers" in quintet(cluster, "ctl", "--dir", "local", *guarded(cluster), "status")[1]
+    process.send_signal(signal.SIGHUP)
+    for node in 1, 2:
+        eventually(lambda: "event=reloaded" in read(cluster, f"local/logs/server-{node}.log"))
+    process.terminate()
+    assert process.wait(TIMEOUT_S) == 0
+
+
 # --- reloads ---
 
 @test(1, 2, 5)
@@ -280,6 +341,13 @@ def a_reload_takes_all_files_or_none(cluster):
     with kept:
         kept.sendall(b"GET first\n")
         assert kept.recv(100) == b"VALUE 1\n"
+
+
+@test(1)
+def a_server_under_nohup_reloads(cluster):
+    node = Server(cluster, *guarded(cluster), words=["nohup", *server(cluster, log="log")])
+    guarded(cluster, "new")
+    assert node.reload() and serving(node, "new")
 
 
 @test(1)

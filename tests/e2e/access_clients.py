@@ -17,7 +17,7 @@ from replicas_by_hand import BIN, TIMEOUT_S
 SCRIPT = os.path.abspath("deploy/certificates.sh")
 HEADER = struct.Struct("<IBBBBHHIQ")
 HELLO, REQUEST, ANSWER = 1, 2, 3
-OK, UNAUTHENTICATED = 0, 16
+OK, UNIMPLEMENTED, UNAUTHENTICATED = 0, 12, 16
 
 
 def write(cluster, name, text):

@@ -148,14 +148,18 @@ Result<> restore_folder(const Plan& plan, const FolderState& folder) {
 }
 
 std::string what_to_type_next(const Plan& plan, const FolderState& folder) {
-  const auto client = [&plan](std::string_view program, Door door) {
-    return fmt::format("{} 127.0.0.1 {}", as_typed(program), port_of(plan, door, NodeId{1}));
+  const std::string password = server_flag_of(plan, "--password-file");
+  const auto client = [&](std::string_view program, Door door) {
+    return fmt::format("{} 127.0.0.1 {}{}", as_typed(program), port_of(plan, door, NodeId{1}),
+                       password.empty() ? "" : " --password-file " + password);
   };
   const std::string ctl = as_typed("quintet") + " ctl ";
   const std::string victim = has_peers(plan.phase) && plan.replicas > 1 ? "2" : "1";
   std::string text = what_runs(plan, folder) + "In another terminal, type:\n\n";
   text += command_line(client("tcp_client", Door::tcp), "a few operations, then a prompt");
-  text += command_line(client("udp_client", Door::udp), "the same over UDP");
+  if (password.empty()) {
+    text += command_line(client("udp_client", Door::udp), "the same over UDP");
+  }
   if (plan.phase >= host::Phase::rpc) {
     text += command_line(client("rpc_client", Door::rpc), "the same by RPC");
   }

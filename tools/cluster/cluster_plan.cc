@@ -98,10 +98,25 @@ Company founders_company(const Plan& plan, bool through_proxy) {
   return company;
 }
 
+std::string server_flag_of(const Plan& plan, const std::string& flag) {
+  std::string found;
+  for (std::size_t i = 0; i < plan.server_flags.size(); ++i) {
+    const std::string& word = plan.server_flags[i];
+    if (word == flag && i + 1 < plan.server_flags.size()) {
+      found = plan.server_flags[i + 1];
+    } else if (word.starts_with(flag + "=")) {
+      found = word.substr(flag.size() + 1);
+    }
+  }
+  return found;
+}
+
 std::vector<std::string> arguments_of(const Plan& plan, NodeId node, const Company& company,
                                       const PeerPort& peer_port) {
+  const bool has_password = !server_flag_of(plan, "--password-file").empty();
+  const std::string udp = has_password ? "off" : loopback(port_of(plan, Door::udp, node));
   std::vector<std::string> arguments{"--tcp",      loopback(port_of(plan, Door::tcp, node)),
-                                     "--udp",      loopback(port_of(plan, Door::udp, node)),
+                                     "--udp",      udp,
                                      "--http",     loopback(port_of(plan, Door::http, node)),
                                      "--resp",     loopback(port_of(plan, Door::resp, node)),
                                      "--memcache", loopback(port_of(plan, Door::memcache, node)),
@@ -110,11 +125,6 @@ std::vector<std::string> arguments_of(const Plan& plan, NodeId node, const Compa
     arguments.push_back(std::move(name));
     arguments.push_back(std::move(value));
   };
-  if (std::ranges::any_of(plan.server_flags, [](const std::string& flag) {
-        return flag.starts_with("--password-file");
-      })) {
-    add("--udp", "off");  // the last one counts
-  }
   if (plan.phase >= host::Phase::rpc) {
     add("--rpc", loopback(port_of(plan, Door::rpc, node)));
   }

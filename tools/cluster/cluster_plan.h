@@ -77,6 +77,9 @@ std::string data_folder(const Plan& plan, NodeId node);
 /// The port at which `from` reaches the RPC of `to`.
 using PeerPort = std::function<std::uint16_t(NodeId from, NodeId to)>;
 
+/// The value of `flag` among the plan's flags for servers. Empty: it is not there.
+std::string server_flag_of(const Plan& plan, const std::string& flag);
+
 /// The arguments for a replica's program.
 std::vector<std::string> arguments_of(const Plan& plan, NodeId node, const Company& company,
                                       const PeerPort& peer_port);

@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "common/core/secret_text.h"
 #include "common/host/clock.h"
 #include "common/host/disk/secret_file.h"
 #include "common/host/flags.h"
@@ -151,7 +152,7 @@ Result<copy::Side::Options> options_of(const SideFlags& side, Duration timeout) 
   if (!password) {
     return password.error();
   }
-  fill_if_empty(options.url.password, *password);
+  fill_if_empty(options.url.password, std::string{values_of_secret(*password).front()});
   return options;
 }
 

@@ -136,7 +136,7 @@ std::string RpcClusterClient::explain(const SingleCall& call, const CallResult& 
   if (result.code == Code::unimplemented) {
     return "it is no replica of phases 3 to 5, or of version 0.2.0 or older";
   }
-  if (result.code == Code::unauthenticated && why.find("secret") != why.npos) {
+  if (result.code == Code::unauthenticated && why.ends_with("secret")) {
     return why + ": give --cluster-secret";
   }
   if (why == rpc::why_no_hello) {

@@ -130,8 +130,8 @@ std::string read_remote_command(CtlFlags& ctl) {
 std::string wrong_with_local_command(const CtlFlags& ctl) {
   const remote::RemoteFlags& access = ctl.remote.access;
   if (access.security.tls.wanted() || access.security.insecure || !access.secret_file.empty() ||
-      ctl.remote.timeout) {
-    return "--timeout, --cluster-secret, --insecure and TLS need --servers";
+      !access.password_file.empty() || ctl.remote.timeout) {
+    return "--timeout, --password-file, --cluster-secret, --insecure and TLS need --servers";
   }
   return wrong_with(ctl.words);
 }

@@ -13,27 +13,14 @@ namespace {
 
 constexpr Duration stop_look_interval = std::chrono::milliseconds{50};
 
-/// The servers' value for `flag`; empty: none.
-std::string flag_of(const Plan& plan, const std::string& flag) {
-  std::string found;
-  for (std::size_t i = 0; i < plan.server_flags.size(); ++i) {
-    const std::string& word = plan.server_flags[i];
-    if (word == flag && i + 1 < plan.server_flags.size()) {
-      found = plan.server_flags[i + 1];
-    } else if (word.starts_with(flag + "=")) {
-      found = word.substr(flag.size() + 1);
-    }
-  }
-  return found;
-}
-
 remote::RemoteFlags access_of(const Plan& plan) {
   remote::RemoteFlags access;
-  access.security.tls = {.certificate = flag_of(plan, "--tls-cert"),
-                         .key = flag_of(plan, "--tls-key"),
-                         .authority = flag_of(plan, "--tls-ca"),
-                         .name = flag_of(plan, "--tls-name")};
-  access.secret_file = flag_of(plan, "--cluster-secret");
+  access.security.tls = {.certificate = server_flag_of(plan, "--tls-cert"),
+                         .key = server_flag_of(plan, "--tls-key"),
+                         .authority = server_flag_of(plan, "--tls-ca"),
+                         .name = server_flag_of(plan, "--tls-name")};
+  access.secret_file = server_flag_of(plan, "--cluster-secret");
+  access.password_file = server_flag_of(plan, "--password-file");
   return access;
 }
 
