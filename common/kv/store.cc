@@ -218,6 +218,8 @@ Basis Store::basis(const Stamp& stamp) const {
 void Store::commit(const Changes& changes, const Observer& observer) {
   observer_ = observer ? &observer : nullptr;
   time_ms_ = std::max(time_ms_, changes.now_ms);
+  // In phase 3, the store that planned these changes has entered the epoch for all.
+  awaits_epoch_ = awaits_epoch_ && changes.revision <= revision_;
   see_revision(changes.revision);
   while (changes.erases_expired && has_expired(changes.now_ms)) {
     const Bytes key{key_of(*expiry_.begin())};

@@ -162,6 +162,21 @@ BOOST_AUTO_TEST_CASE(a_snapshot_keeps_the_wait_for_the_epoch_and_the_first_write
   BOOST_TEST(put_at(copy, "k", "v", start_ms + 9).revision == epoch_at(start_ms + 5) + 2);
 }
 
+BOOST_AUTO_TEST_CASE(a_store_that_commits_the_first_write_of_another_shares_its_epoch) {
+  Store store;
+  restore_into(store, small_file());
+  const Revision first = epoch_at(start_ms + 5) + 1;
+  store.commit({.now_ms = start_ms + 5, .revision = first, .writes = {{"k", "v", first}}});
+  BOOST_TEST(put_at(store, "k", "w", start_ms + 9000).revision == first + 1);
+}
+
+BOOST_AUTO_TEST_CASE(a_file_tells_the_time_of_its_last_write) {
+  Store store;
+  put_at(store, "k", "v", start_ms - 7);
+  const Bytes file = file_after(store, 1, step_at(store, {1, 0}));
+  BOOST_TEST(must(read_file(file)).last_write_ms == start_ms - 7);
+}
+
 BOOST_AUTO_TEST_CASE(a_file_that_is_cut_changed_or_longer_is_refused) {
   const Bytes file = small_file();
   BOOST_TEST(must(read_file(file)).bytes == file.size());
