@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/core/check.h"
+#include "common/core/varint.h"
 #include "common/kv/backup/snapshot_piece.h"
 #include "common/wire/checksum.h"
 #include "common/wire/fields.h"
@@ -119,14 +120,18 @@ class BackupCursor {
   std::uint64_t chain_ = 0;
 };
 
-/// Reads the frames after the head. They must hold what `moment` says.
-Result<> read_backup_pieces(BackupCursor& cursor, const BackupMoment& moment,
-                            const OnPiece& on_piece) {
+/// Reads the frames after the head. They must hold what that says.
+Result<> read_backup_pieces(BackupCursor& cursor, BackupSummary& summary, const OnPiece& on_piece) {
+  const BackupMoment& moment = summary.head.moment;
   BackupMoment found{.time_ms = moment.time_ms, .revision = moment.revision};
   const auto count = [&found](ByteView key, ByteView /*value*/, Revision revision) {
     ++found.entries;
     found.items += parts_of(key).space == KeySpace::item ? 1 : 0;
     found.revision = std::max(found.revision, revision);
+  };
+  const auto note_time = [&summary](ByteView state) {
+    summary.last_write_ms = std::max(summary.last_write_ms, read_varint(state).value_or(0));
+    return true;
   };
   for (std::uint64_t pieces = 0;; ++pieces) {
     const Result<BackupFrame> frame = cursor.next();
@@ -139,8 +144,7 @@ Result<> read_backup_pieces(BackupCursor& cursor, const BackupMoment& moment,
                  ? cursor.expect_no_more()
                  : cursor.damaged("ends a backup with other entries than its head names");
     }
-    if (frame->kind != BackupKind::piece ||
-        !read_snapshot_piece(frame->body, count, [](ByteView /*state*/) { return true; })) {
+    if (frame->kind != BackupKind::piece || !read_snapshot_piece(frame->body, count, note_time)) {
       return cursor.damaged("is no piece of a store");
     }
     on_piece(frame->body);
@@ -183,10 +187,13 @@ Result<BackupSummary> read_backup(const ReadBytes& read, const OnPiece& on_piece
                  ", and this program supports only " + std::to_string(newest_feature_level) +
                  ": use a newer version of Quintet"};
   }
-  if (const Result<> whole = read_backup_pieces(cursor, head->moment, on_piece); !whole) {
+  BackupSummary summary{.head = *head};
+  if (const Result<> whole = read_backup_pieces(cursor, summary, on_piece); !whole) {
     return whole.error();
   }
-  return BackupSummary{.head = *head, .bytes = cursor.offset(), .checksum = cursor.chain()};
+  summary.bytes = cursor.offset();
+  summary.checksum = cursor.chain();
+  return summary;
 }
 
 }  // namespace kv::wire

@@ -59,7 +59,8 @@ class BackupWriter {
 struct BackupSummary {
   BackupHead head;
   std::uint64_t bytes = 0;
-  std::uint64_t checksum = 0;  // the last one
+  std::uint64_t checksum = 0;       // the last one
+  std::uint64_t last_write_ms = 0;  // UTC, as the store has noted it; 0: it has no such note
 
   bool operator==(const BackupSummary&) const = default;
 };

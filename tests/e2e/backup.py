@@ -1,9 +1,12 @@
 """A backup of any phase founds a cluster of any other."""
+import hashlib
+import os
 import shutil
 import subprocess
 import threading
 
-from backup_steps import answer_to, back_up, by_redis, files_in, lose, path, quintet, restore_all, token_from
+from backup_steps import (answer_to, back_up, back_up_directory, by_redis, lose, path, quintet, restore_all,
+                          token_from)
 from member_calls import ADD, change, comes_true
 from replicas_by_hand import run_tests, test
 
@@ -81,9 +84,8 @@ def a_killed_replica_gives_its_last_write_and_a_second_restore_has_higher_revisi
     assert answer_to(one, "PUT last written") == "OK"
     assert "is in use" in quintet(cluster, "backup", "--data", "data1", "saved", status=1)
     one.kill()
-    files = files_in(path(cluster, "data1"))
-    assert "It lacks the writes that node 1 did not get" in quintet(cluster, "backup", "--data", "data1", "saved")
-    assert files_in(path(cluster, "data1")) == files
+    said = back_up_directory(cluster, "data1", "saved")
+    assert "It lacks the writes that node 1 did not get" in said and ", last write at 2" in said
     token = 0
     for _ in range(2):
         restore_all(cluster)
@@ -97,7 +99,7 @@ def a_killed_replica_gives_its_last_write_and_a_second_restore_has_higher_revisi
 def the_directories_of_releases_give_backups(cluster):
     subprocess.run(["tar", "-xf", "tests/data/0.2.0.tar.xz", "-C", cluster.folder, f"phase{cluster.phase}/data/node4"],
                    check=True)
-    quintet(cluster, "backup", "--data", f"phase{cluster.phase}/data/node4", "of_0.2")
+    back_up_directory(cluster, f"phase{cluster.phase}/data/node4", "of_0.2")
     restore_all(cluster, "of_0.2")
     assert by_redis(cluster.replicas[1], "HGET", "late:hash", "city") == b"Paris"
     assert by_redis(cluster.replicas[1], "PEXPIRETIME", "late:lasting") == YEAR_2100_MS
@@ -105,10 +107,28 @@ def the_directories_of_releases_give_backups(cluster):
 
     shutil.copytree(f"tests/data/0.1.0/phase{cluster.phase}", path(cluster, "old"))
     subprocess.run(["truncate", "-s", "32M", *path(cluster, "old").glob("segment-*")], check=True)
-    quintet(cluster, "backup", "--data", "old", "of_0.1")
+    back_up_directory(cluster, "old", "of_0.1")
     restore_all(cluster, "of_0.1")
     assert answer_to(cluster.replicas[1], "GET colour") == "VALUE deep blue"
     assert answer_to(cluster.replicas[1], "GET last") == "VALUE after the snapshot"
+
+
+@test(5, size=1)
+def a_file_of_format_1_is_restored(cluster):
+    """Never write that file again: users keep such files for years."""
+    file = os.path.abspath("tests/data/backups/format_1")
+    assert "backup b45e040b411bf0a0, 8 keys" in quintet(cluster, "restore", "--check", file)
+    restore_all(cluster, file, memcache=0)
+    one = cluster.replicas[1]
+    assert answer_to(one, "GET colour") == "VALUE deep blue"
+    assert answer_to(one, "GET deleted") == answer_to(one, "GET expired") == "NOT_FOUND"
+    assert one.ask("get flagged", "memcache") == "VALUE flagged 77 4"
+    assert by_redis(one, "GET", "k" * 1000) == b"v" * 600
+    assert by_redis(one, "PEXPIRETIME", "lasting") == YEAR_2100_MS
+    assert by_redis(one, "GET", b"\0\n", database=9) == b"\xff"
+    assert by_redis(one, "HGETALL", "small") == {b"city": b"Paris"}
+    assert by_redis(one, "HGETALL", "paged") == {b"field%d" % number: b"v" * 100 for number in range(40)}
+    assert by_redis(one, "EVALSHA", hashlib.sha1(b"return 7").hexdigest(), 0) == 7
 
 
 run_tests()

@@ -25,6 +25,14 @@ def files_in(folder):
     return {each.name: (each.stat().st_mtime_ns, each.stat().st_size) for each in folder.iterdir()}
 
 
+def back_up_directory(cluster, directory, file):
+    """It must leave the directory as it was."""
+    files = files_in(path(cluster, directory))
+    said = quintet(cluster, "backup", "--data", directory, file)
+    assert files_in(path(cluster, directory)) == files
+    return said
+
+
 def back_up(cluster, file="saved", *flags, **how):
     return quintet(cluster, "backup", "--servers", ",".join(cluster.rpc.values()), "--timeout", f"{TIMEOUT_S}s",
                    *flags, file, **how)

@@ -6,6 +6,7 @@ import struct
 import subprocess
 import time
 
+from access_clients import certificates, write
 from backup_steps import (answer_to, back_up, by_redis, files_in, lose, path, quintet, restore, restore_all,
                           restore_words, token_from)
 from member_calls import ADD, call, change, comes_true
@@ -30,6 +31,7 @@ def small_disk():
 def wrong_flags_are_refused(cluster):
     for words in ("backup f", "backup --data d --servers 1 f", "backup --data d --timeout 1s f", "backup --data d",
                   "backup --data d -", "backup --servers 1 --timeout 0s f", "restore f", "restore f --phase 5",
+                  "backup --data=d --insecure f",
                   "restore f --phase 2 --data d", "restore f --check --data d",
                   "restore f --phase 5 --data d --node 3 --peers 1=127.0.0.1:1"):
         assert len(quintet(cluster, *words.split(), status=2).splitlines()) == 1
@@ -99,6 +101,43 @@ def a_backup_needs_the_secret_and_above_raises_the_revisions(cluster):
     lose(cluster, 1)
     assert "Warning" in quintet(cluster, *restore_words(cluster, 1), "--above", 2**52 + 2**51)
     assert token_from(cluster.start(1, join=True)) > 2**52 + 2**51
+
+
+@test(5, size=1)
+def a_backup_works_over_tls_and_the_password_is_no_secret(cluster):
+    certificates(cluster)
+    password = ["--password-file", write(cluster, "password", "the password of this test")]
+    wrong = ["--password-file", write(cluster, "wrong", "another password")]
+    secret = ["--cluster-secret", write(cluster, "secret", "a secret of this test, long enough")]
+    authority = ["--tls-ca", "tls/ca.pem"]
+    guarded = {"tls_cert": "tls/server.pem", "tls_key": "tls/server.key", "tls_ca": "tls/ca.pem",
+               "tls_client_certs": "optional", "password_file": "password", "udp": None}
+    cluster.start(1, **guarded)
+    assert "password" in back_up(cluster, "refused", *authority, status=1)
+    assert "password" in back_up(cluster, "refused", *authority, *wrong, status=1)
+    back_up(cluster, "by_password", *authority, *password)
+
+    cluster.start(1, cluster_secret="secret", **guarded)
+    assert "needs the cluster's secret" in back_up(cluster, "refused", *authority, *password, status=1)
+    back_up(cluster, "by_secret", *authority, *secret)
+    assert not path(cluster, "refused").exists()
+
+
+@test(3, 4, 5)
+def a_restored_founder_restarts_with_one_address_or_with_the_current_members(cluster):
+    with_backup(cluster)
+    restore_all(cluster)
+    cluster.works()
+    founders = list(cluster.replicas.values())
+    cluster.rpc[4] = cluster.address()
+    cluster.start(4, join=True)
+    change(founders, ADD, 4, cluster.rpc[4])
+    cluster.works()
+    cluster.start(1)
+    cluster.start(2, peers=cluster.peers({1: None, 4: None}))
+    cluster.start(3, peers=cluster.peers({1: None, 2: None}), join=True)
+    cluster.works()
+    assert answer_to(cluster.replicas[1], "GET large") == "VALUE " + "x" * 1000000
 
 
 @test(3, 4, 5, size=1)

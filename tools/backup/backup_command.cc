@@ -1,9 +1,12 @@
 #include "tools/backup/backup_command.h"
 
+#include <algorithm>
 #include <chrono>
 #include <csignal>
 #include <cstdlib>
+#include <span>
 #include <string>
+#include <string_view>
 
 #include "common/host/flags.h"
 #include "common/host/process/standard_output.h"
@@ -24,12 +27,12 @@ struct Settings {
   Duration timeout = std::chrono::seconds{10};
 };
 
-/// `argc` counts the subcommand, FILE, and --data as one or two words.
-std::string why_wrong(const Settings& settings, int argc) {
+std::string why_wrong(const Settings& settings, std::span<const char* const> words) {
   if (settings.remote.servers.empty() == settings.data.empty()) {
     return "give either --servers of a running cluster, or --data of a stopped replica";
   }
-  if (!settings.data.empty() && argc > 4) {
+  const auto is_flag = [](std::string_view word) { return word.starts_with("--") && word != "--"; };
+  if (!settings.data.empty() && std::ranges::count_if(words, is_flag) > 1) {
     return "--data: the other flags are only for --servers";
   }
   if (settings.file == "-") {
@@ -81,7 +84,7 @@ int backup_command(int argc, const char* const* argv) {
             "with --servers: until a replica has frozen its store, and for each piece");
   flags.add("--data", settings.data, "instead of --servers: the directory of a stopped replica",
             "DIR");
-  flags.finally([&] { return why_wrong(settings, argc); });
+  flags.finally([&] { return why_wrong(settings, {argv + 1, argv + argc}); });
   if (const auto exit_code = flags.parse(argc, argv)) {
     return *exit_code;
   }

@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <memory>
 #include <optional>
+#include <string_view>
 #include <system_error>
 
 #include "common/host/disk/disk.h"
@@ -97,7 +98,8 @@ std::string utc_text(std::uint64_t time_ms) {
   if (::gmtime_r(&seconds, &parts) == nullptr) {
     return "an impossible time";
   }
-  return {text.data(), std::strftime(text.data(), text.size(), "%Y-%m-%d %H:%M:%S UTC", &parts)};
+  const std::size_t length = std::strftime(text.data(), text.size(), "%Y-%m-%d %H:%M:%S", &parts);
+  return fmt::format("{}.{:03} UTC", std::string_view{text.data(), length}, time_ms % 1000);
 }
 
 std::string name_of(const wire::BackupSummary& backup) {
@@ -106,12 +108,14 @@ std::string name_of(const wire::BackupSummary& backup) {
 
 std::string description_of(const std::string& path, const wire::BackupSummary& backup) {
   const wire::BackupHead& head = backup.head;
+  const bool tells_age = head.of_stopped_replica && backup.last_write_ms != 0;
   return fmt::format(
       "{}: {}, {} keys, {} bytes, revision {}, taken at {} from {}node {} of cluster {} "
-      "(phase {})\n",
+      "(phase {}){}\n",
       path, name_of(backup), head.moment.items, backup.bytes, head.moment.revision,
       utc_text(head.moment.time_ms), head.of_stopped_replica ? "the directory of " : "", head.node,
-      printable(head.cluster), head.phase);
+      printable(head.cluster), head.phase,
+      tells_age ? ", last write at " + utc_text(backup.last_write_ms) : "");
 }
 
 }  // namespace kv::backup

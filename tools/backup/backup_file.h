@@ -27,7 +27,7 @@ Result<wire::BackupSummary> write_backup(const FrozenStore& store, NewFile& file
 /// As wire::read_backup(). An error names the file.
 Result<wire::BackupSummary> read_backup_file(const std::string& path, const OnPiece& on_piece);
 
-/// `2031-05-17 08:30:00 UTC`.
+/// `2031-05-17 08:30:00.250 UTC`.
 std::string utc_text(std::uint64_t time_ms);
 /// `backup` and the file's checksum.
 std::string name_of(const wire::BackupSummary& backup);

@@ -101,12 +101,13 @@ std::string what_is_missing(const wire::BackupHead& head) {
 
 std::string report_of(const backup::Founder& founder, const wire::BackupHead& head) {
   std::string text = fmt::format(
-      "{} is a founder's now, of {}. Restore the same file at the other founders, and start "
-      "phase{}_server with --join\n"
+      "{} is a founder's now, of {}. {} phase{}_server with --join.\n"
       "Missing: {}, and the memory of retries. A lock from before may look held or free.\n"
       "Revisions start at {} or above.\n",
-      founder.directory, rpc::founders_line(founder.founders), founder.phase, what_is_missing(head),
-      founder.revision);
+      founder.directory, rpc::founders_line(founder.founders),
+      founder.founders.size() > 1 ? "Restore the same file at the other founders, and start"
+                                  : "Start",
+      founder.phase, what_is_missing(head), founder.revision);
   if (founder.revision > epoch_at(host::wall_ms() + clock_slack_ms)) {
     text +=
         "Warning: that is ahead of this machine's clock. Unless the clock is wrong, a later "
