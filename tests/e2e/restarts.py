@@ -1,6 +1,7 @@
 """A leader hands over before it stops. A replica restarts with any --peers of its cluster."""
 import concurrent.futures
 import pathlib
+import re
 import threading
 
 from member_calls import ADD, CHANGE, REMOVE, call, change, comes_true
@@ -36,6 +37,7 @@ def is_succeeded(cluster, **flags):
 @test(4, 5)
 def a_leader_hands_over_at_sigterm(cluster):
     assert is_succeeded(cluster)
+    assert "event=transfer" in log_of(cluster, 1)
 
 
 @test(4)
@@ -101,7 +103,8 @@ def a_member_restarts_with_the_founders_or_the_members_or_some_of_them(cluster):
         restarted = cluster.start(node, peers=peers)
         assert restarted.ready, restarted.says(".+")[0]
         cluster.works()
-        assert "--peers has" not in log_of(cluster, node) and "of its own" not in log_of(cluster, node)
+        doubts = re.findall(".*(?:adds no member|cluster of its own).*", log_of(cluster, node))
+        assert not doubts, (node, peers, doubts)
 
 
 @test(5)
