@@ -124,8 +124,12 @@ void ReplicaServer::Parts::stop() {
     health->stop();
   }
   if (std::exchange(may_lead, false)) {
-    hand_over(*replica, flags.server.node, std::bind_front(&Parts::connected, this),
-              std::min(resign_timeout, flags.drain_patience));
+    const Result<> handed =
+        hand_over(*replica, flags.server.node, std::bind_front(&Parts::connected, this),
+                  std::min(resign_timeout, flags.drain_patience));
+    if (!handed) {
+      note(LogFields{}.add("event", "no_successor").add("why", handed.error().message));
+    }
   }
   const Instant deadline = host::run_now() + flags.drain_patience;
   if (rpc) {

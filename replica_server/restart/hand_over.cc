@@ -6,6 +6,7 @@
 
 #include "common/core/quorum.h"
 #include "common/host/clock.h"
+#include "common/kv/members/member_rules.h"
 
 namespace kv::rpc {
 namespace {
@@ -25,24 +26,41 @@ bool majority_stays(const MemberList& list, NodeId self,
   return voters > 0 && staying >= majority(voters);
 }
 
+Reply resign_within(Duration timeout, host::ReplicaHost& replica,
+                    const std::function<bool()>& enough_stay) {
+  const Instant deadline = host::run_now() + timeout;
+  std::future<Reply> answer;
+  while (enough_stay()) {
+    if (host::run_now() >= deadline) {
+      return {.status = Status::unknown, .why = "no voter took over in time"};
+    }
+    if (!answer.valid()) {
+      // Shared, because the answer may come after the wait.
+      const auto answered = std::make_shared<std::promise<Reply>>();
+      answer = answered->get_future();
+      replica.change_members({.verb = MemberVerb::resign},
+                             [answered](const Reply& reply) { answered->set_value(reply); });
+    }
+    if (answer.wait_for(connections_look_interval) == std::future_status::ready) {
+      return answer.get();
+    }
+  }
+  return {.status = Status::aborted, .why = too_few_voters_stay};
+}
+
 }  // namespace
 
-void hand_over(host::ReplicaHost& replica, NodeId self,
-               const std::function<bool(NodeId)>& is_connected, Duration timeout) {
-  const Instant deadline = host::run_now() + timeout;
-  const auto may_succeed = [&] {
-    return host::run_now() < deadline && majority_stays(replica.members(), self, is_connected);
-  };
-  if (!may_succeed()) {
-    return;
+Result<> hand_over(host::ReplicaHost& replica, NodeId self,
+                   const std::function<bool(NodeId)>& is_connected, Duration timeout) {
+  const MemberList list = replica.members();
+  const bool leads_others = list.leader == self && list.members.size() > 1;
+  const Reply reply = resign_within(
+      timeout, replica, [&] { return majority_stays(replica.members(), self, is_connected); });
+  // bad_request: it runs without a leader.
+  if (leads_others && reply.status != Status::ok && reply.status != Status::bad_request) {
+    return Error{reply.why};
   }
-  // Shared, because the answer may come after the wait. Whatever it says, the stop continues.
-  const auto answered = std::make_shared<std::promise<void>>();
-  const std::future<void> answer = answered->get_future();
-  replica.change_members({.verb = MemberVerb::resign},
-                         [answered](const Reply&) { answered->set_value(); });
-  while (answer.wait_for(connections_look_interval) != std::future_status::ready && may_succeed()) {
-  }
+  return {};
 }
 
 }  // namespace kv::rpc

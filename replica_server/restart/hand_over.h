@@ -4,6 +4,7 @@
 #include <functional>
 
 #include "common/core/ids.h"
+#include "common/core/result.h"
 #include "common/core/time.h"
 #include "common/host/replica_host.h"
 
@@ -11,8 +12,8 @@ namespace kv::rpc {
 
 /// Asks the replica to resign (MemberVerb::resign), and waits for its answer, at most `timeout`. It
 /// only waits while it is connected to a majority of the voters besides `self`: fewer could not
-/// continue anyway. The replica serves meanwhile.
-void hand_over(host::ReplicaHost& replica, NodeId self,
-               const std::function<bool(NodeId)>& is_connected, Duration timeout);
+/// continue anyway. The replica serves meanwhile. Fails if it leads, and nobody takes over.
+Result<> hand_over(host::ReplicaHost& replica, NodeId self,
+                   const std::function<bool(NodeId)>& is_connected, Duration timeout);
 
 }  // namespace kv::rpc

@@ -72,6 +72,7 @@ def a_leader_without_a_majority_to_follow_it_does_not_hand_over(cluster):
     comes_true(lambda: "event=peer_lost" in log_of(cluster, 1), "node 1 does not miss node 3")
     stop(cluster.replicas[1])
     assert "event=transfer" not in log_of(cluster, 1)
+    assert 'event=no_successor why="too few voters stay' in log_of(cluster, 1)
 
 
 @test(4)

@@ -76,7 +76,8 @@ EventRows events_of_all_servers() {
           "connected closed refused tls_refused unsendable descriptors_exhausted accept_failed "
           "connection_refused rpc_dropped rpc_unreachable peer_connected peer_lost "
           "peer_unreachable peer_refused message_too_large waits removed divergence "
-          "second_cluster clock_skew advice start crash resume disk_rot disk_wiped disk_older");
+          "second_cluster clock_skew advice start crash resume disk_rot disk_wiped disk_older "
+          "no_successor");
   declare(rows, local, "port_open reloaded reload_failed certificate_end");
   return rows;
 }
