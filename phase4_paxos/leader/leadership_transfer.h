@@ -74,7 +74,6 @@ class Succession {
 
   /// False if it has tried to take over from that ballot, or from a later one.
   bool begin(const Ballot& leader);
-  bool takes_over_from(const Ballot& leader) const { return leader.node != 0 && leader == from_; }
 
  private:
   bool is_stopping_ = false;

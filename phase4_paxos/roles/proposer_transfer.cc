@@ -84,8 +84,7 @@ ChangeTold Proposer::resign(Instant now, const ChangeAsk& ask, RoleOutput& outpu
                : ChangeTold{ask.number, {}, leader_hands_over};
   }
   const bool has_stepped_down = transfer_.serves(ask.number) && node_of(leader_) == self_;
-  const bool will_lead = stage_ == Stage::preparing && succession_.takes_over_from(leader_);
-  if (has_stepped_down || will_lead) {
+  if (has_stepped_down || stage_ == Stage::preparing) {  // then it may lead in a moment
     return {ask.number, {}, leader_hands_over};
   }
   if (leader_.node != 0) {  // it may have offered to take over
