@@ -24,6 +24,8 @@ std::vector<sim::RareBranch> rare_branches() {
       {"no_member", "is no member"},
       {"transfer", "event=transfer;"},
       {"transfer_aborted", "event=transfer_aborted;"},
+      {"resigned", "resign is done;"},
+      {"too_few_stay", "too few voters stay"},
   });
 }
 

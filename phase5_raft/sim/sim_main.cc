@@ -22,6 +22,8 @@ std::vector<kv::sim::RareBranch> rare_branches() {
       {"step_down", "event=step_down;"},
       {"transfer", "event=transfer;"},
       {"transfer_aborted", "event=transfer_aborted;"},
+      {"resigned", "resign is done;"},
+      {"too_few_stay", "too few voters stay"},
   });
 }
 

@@ -71,6 +71,7 @@ void OperatedCluster::handle(const Event& event) {
   world_.tells.give(event.item);
   if (told.id == last_change_.id && told.reply.status == Status::ok) {
     check_done(last_change_);
+    world_.marks.insert(std::string{command_of(last_change_.what.verb)} + " is done;");
   }
   operator_.on_answer(told.id.value - operators_request(0).value, told.reply);
 }

@@ -46,9 +46,8 @@ Duration Operator::look(Instant now) {
     return soon;
   }
   open_.reset();
-  if (const NodeId node = std::exchange(stopping_, {}); node.value != 0) {
-    console_.stop(node);
-    console_.start(node);
+  if (!stopping_.empty()) {
+    restart_resigned();
     return soon;
   }
   if (!choose_leader()) {
@@ -172,8 +171,8 @@ void Operator::repair(NodeId node) {
 }
 
 void Operator::change_at_will() {
-  if (std::exchange(restarts_leader_, false)) {
-    return restart_leader();
+  if (std::exchange(moves_leader_, false)) {
+    return move_leader();
   }
   const bool may_remove = voters() > habits_.members_least;
   std::vector<NodeId> choice = nodes_;
@@ -194,10 +193,29 @@ void Operator::change_at_will() {
   }
 }
 
-/// As with SIGTERM: the leader resigns, and its process ends after the answer or a timeout.
-void Operator::restart_leader() {
+/// By a transfer, or as with SIGTERM. Another member often gets the signal at the same time.
+void Operator::move_leader() {
+  const NodeId other = nodes_[random_.below(nodes_.size())];
+  const bool is_follower =
+      !may_lead(other) && standing_of(other) && known(other).status.state == State::running;
+  if (is_follower && random_.chance(0.4)) {
+    return ask(MemberVerb::transfer, other);
+  }
+  if (is_follower && random_.chance(0.6)) {
+    console_.change(other, ++commands_ << purpose_bits,
+                    {.verb = MemberVerb::resign, .node = other, .dead = std::vector<NodeId>{}});
+    stopping_.push_back(other);
+  }
   ask(MemberVerb::resign, leader_);
-  stopping_ = leader_;
+  stopping_.push_back(leader_);
+}
+
+/// The leader has answered, or has taken too long.
+void Operator::restart_resigned() {
+  for (const NodeId node : std::exchange(stopping_, {})) {
+    console_.stop(node);
+    console_.start(node);
+  }
 }
 
 /// A directory is emptied only after the cluster has said that it does without it.
@@ -308,7 +326,7 @@ void Operator::on_answer(std::uint64_t number, const Reply& reply) {
   Known& seen = known(ended.node);
   const bool removes = ended.verb == MemberVerb::remove;
   seen.is_refused_removal = removes && reply.status == Status::bad_request;
-  restarts_leader_ = is_ok && ended.verb == MemberVerb::transfer && random_.chance(0.5);
+  moves_leader_ = is_ok && moves_leadership(ended.verb) && random_.chance(0.8);
   if (!is_ok || moves_leadership(ended.verb)) {
     return;
   }

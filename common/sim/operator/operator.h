@@ -99,7 +99,8 @@ class Operator {
   bool needs_repair(NodeId node) const;
   void repair(NodeId node);
   void change_at_will();
-  void restart_leader();
+  void move_leader();
+  void restart_resigned();
   void add(NodeId node);
   void ask(MemberVerb verb, NodeId node);
   std::optional<std::vector<NodeId>> dead_for(NodeId removed);
@@ -116,8 +117,8 @@ class Operator {
   Instant now_{};
   NodeId leader_;  // where it reads the member list, and sends its commands
   std::optional<Open> open_;
-  bool restarts_leader_ = false;  // next, as in a rolling restart
-  NodeId stopping_;               // it was asked to resign
+  bool moves_leader_ = false;     // once more, as in a rolling restart
+  std::vector<NodeId> stopping_;  // they were asked to resign
   std::uint64_t commands_ = 0;
   std::size_t turn_ = 0;  // the nodes in trouble take turns
   bool repairs_ = false;
