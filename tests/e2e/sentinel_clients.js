@@ -1,21 +1,21 @@
-// ioredis by Sentinel's discovery, for sentinel_clients.py: PORT,PORT… CERTIFICATE PASSWORD.
+// ioredis by Sentinel's discovery, for sentinel_clients.py: PORT,PORT… AUTHORITY PASSWORD.
 // For each line of input it writes until that succeeds, and prints the port that took the write.
-// CERTIFICATE is a path without .pem and .key. If it is empty, all options have their defaults.
+// AUTHORITY is the file for TLS. If it is empty, all options have their defaults.
 'use strict';
 const fs = require('fs');
 const readline = require('readline');
 const Redis = require('ioredis');
 
-const [ports, certificate, password] = process.argv.slice(2);
+const [ports, authority, password] = process.argv.slice(2);
 const options = {
   name: 'quintet',
   sentinels: ports.split(',').map((port) => ({ host: '127.0.0.1', port: Number(port) })),
 };
-if (certificate) {
-  const cert = fs.readFileSync(`${certificate}.pem`);
-  const tls = { ca: cert, cert, key: fs.readFileSync(`${certificate}.key`) };
+if (authority) { // as in docs/operations/failover.md
+  const tls = { ca: fs.readFileSync(authority) };
   Object.assign(options, {
     password, sentinelPassword: password, tls, sentinelTLS: tls, enableTLSForSentinelMode: true,
+    connectTimeout: 500, socketTimeout: 2000, sentinelCommandTimeout: 500,
   });
 }
 const redis = new Redis(options);

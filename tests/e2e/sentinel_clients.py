@@ -2,12 +2,13 @@
 import os
 import select
 import subprocess
+import time
 
 import redis
 from redis.sentinel import Sentinel
 
 from replicas_by_hand import TIMEOUT_S, run_tests, test
-from watched_replicas import Links, becomes_healthy, leader_first, start_watched, until
+from watched_replicas import Links, becomes_healthy, leader_first, metrics, start_watched, until
 
 PASSWORD = "open-sesame"
 
@@ -47,9 +48,9 @@ def python_writer(cluster, name="quintet", **options):
     return lambda: until(attempt, "a write")
 
 
-def with_ioredis(cluster, links, certificates=""):
+def with_ioredis(cluster, links, authority=""):
     ports = ",".join(map(str, ports_of(cluster)))
-    with subprocess.Popen(["node", "tests/e2e/sentinel_clients.js", ports, certificates, PASSWORD], text=True,
+    with subprocess.Popen(["node", "tests/e2e/sentinel_clients.js", ports, authority, PASSWORD], text=True,
                           stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                           env={**os.environ, "NODE_PATH": "build/npm/node_modules"}) as client:
         def write():
@@ -63,16 +64,17 @@ def with_ioredis(cluster, links, certificates=""):
 
 
 def start_guarded(cluster, links, /, **flags):
-    """With TLS and a password. Returns the path of the certificate's files without their suffix."""
-    stem = f"{cluster.folder}/own"
-    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-                    "-days", "400", "-subj", "/CN=own", "-addext", "subjectAltName=IP:127.0.0.1",
-                    "-keyout", f"{stem}.key", "-out", f"{stem}.pem"], check=True, capture_output=True)
-    with open(f"{stem}.password", "w", opener=lambda path, how: os.open(path, how, 0o600)) as file:
-        file.write(PASSWORD)
-    start_watched(cluster, links, tls_cert=f"{stem}.pem", tls_key=f"{stem}.key", tls_ca=f"{stem}.pem",
-                  requirepass_file=f"{stem}.password", **flags)
-    return stem
+    """As in docs/operations/security.md: clients need no certificate. Returns the authority's file."""
+    subprocess.run(["bash", "deploy/certificates.sh", f"{cluster.folder}/tls", "own=127.0.0.1"], check=True,
+                   capture_output=True)
+    for name, text in ("password", PASSWORD), ("secret", "only-for-replicas"):
+        with open(f"{cluster.folder}/{name}", "w", opener=lambda path, how: os.open(path, how, 0o600)) as file:
+            file.write(text)
+    start_watched(cluster, links, tls_cert="tls/own.pem", tls_key="tls/own.key", tls_ca="tls/ca.pem", udp=None,
+                  tls_client_certs="optional", password_file="password", cluster_secret="secret", **flags)
+    for replica in cluster.replicas.values():
+        assert 364 < (metrics(replica)["certificate_end_seconds"] - time.time()) / 86400 < 366
+    return f"{cluster.folder}/tls/ca.pem"
 
 
 @test(4)
@@ -85,9 +87,8 @@ def python_with_its_defaults_survives_a_cut_and_a_kill(cluster):
 @test(5)
 def python_with_a_timeout_tls_and_a_password_survives_a_cut_and_a_kill(cluster):
     links = Links(cluster)
-    stem = start_guarded(cluster, links, cluster="shop")
-    write = python_writer(cluster, "shop", socket_timeout=0.5, password=PASSWORD, ssl=True,
-                          ssl_ca_certs=f"{stem}.pem", ssl_certfile=f"{stem}.pem", ssl_keyfile=f"{stem}.key")
+    authority = start_guarded(cluster, links, cluster="shop")
+    write = python_writer(cluster, "shop", socket_timeout=0.5, password=PASSWORD, ssl=True, ssl_ca_certs=authority)
     survives_a_cut_and_a_kill(cluster, links, write)
 
 
