@@ -261,6 +261,15 @@ std::string why_peers_cannot_write(const ReplicaSetup& setup, const MemberList& 
   return cut_off.empty() ? "" : replicas_do_not(cut_off, "reach all the others");
 }
 
+bool has_healthy_peer(const ReplicaSetup& setup, const MemberList& members,
+                      const PeerContacts& contacts, Instant now) {
+  return std::ranges::any_of(voters_with(PeerTrouble::none, setup, members, contacts, now),
+                             [&](NodeId node) {
+                               const PeerCall& call = contacts.calls.at(node);
+                               return call.trouble_at - call.trouble_since >= setup.silence_max;
+                             });
+}
+
 Result<> accept_data(const std::string& directory, const MemberList& members) {
   if (members.is_too_old() && members.introduction.disk == 0) {
     return Error{directory + " is too new: " + why_program_is_too_old(members)};

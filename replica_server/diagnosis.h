@@ -54,6 +54,10 @@ struct OwnState {
 std::string why_peers_cannot_write(const ReplicaSetup& setup, const MemberList& members,
                                    const PeerContacts& contacts, const OwnState& own);
 
+/// Whether another voter has reported for `silence_max` that it is healthy.
+bool has_healthy_peer(const ReplicaSetup& setup, const MemberList& members,
+                      const PeerContacts& contacts, Instant now);
+
 /// Everything that is wrong now, and everything that is well. `serves`: a write would succeed.
 std::vector<Advice> advice_for(const ReplicaSetup& setup, const MemberList& members,
                                const PeerContacts& contacts, bool serves, Instant now);

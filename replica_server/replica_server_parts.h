@@ -90,7 +90,7 @@ struct ReplicaServer::Parts final : ReplicaServer {
   std::string backup;     // that the data directory was restored from; empty: none
   SecondClusterGuard guard;
   ClockWatch clock;
-  std::atomic<PeerTrouble> trouble{PeerTrouble::none};  // its own
+  std::atomic<PeerTrouble> trouble{PeerTrouble::other};  // its own
   DiskUsage disk_usage;
   Dispatcher dispatcher;
   std::unique_ptr<RpcPeerTransport> transport;

@@ -21,12 +21,12 @@ class HealthJudge {
 
   ServerHealth health() const {
     ServerHealth health{.why = why_blocked(), .other_voters = other_voters()};
-    health.is_out = is_no_member() || (is_in_outage() && signs_.outage.refuses) ||
-                    silence() >= 2 * recent_max(setup_);
+    // If the whole cluster is slow, or all disks are full, a client gains nothing by moving.
+    const bool others_serve = has_healthy_peer(setup_, signs_.members, signs_.contacts, signs_.now);
+    health.is_out = is_no_member() || has_lost_quorum() || (is_long_silent() && others_serve);
     health.offer = health.is_out || !has_round_trip() ? Offer::nothing : offer(health.why.empty());
-    health.dismisses_clients =
-        health.is_out || (!signs_.why_no_space.empty() && setup_.quorum == Quorum::majority &&
-                          health.other_voters > 0);
+    health.dismisses_clients = health.is_out || (!signs_.why_no_space.empty() && others_serve &&
+                                                 setup_.quorum == Quorum::majority);
     if (health.why.empty()) {
       health.why = why_unconfirmed();
     }
@@ -52,6 +52,15 @@ class HealthJudge {
     const bool serves_anyway = setup_.quorum == Quorum::majority && setup_.probes &&
                                signs_.serving && silence() < setup_.silence_max;
     return !signs_.outage.why.empty() && !serves_anyway;
+  }
+
+  bool is_long_silent() const { return silence() >= 2 * recent_max(setup_); }
+
+  /// Peers are silent too while all replicas work on one long command. Then the protocol still
+  /// serves, and the host refuses nothing.
+  bool has_lost_quorum() const {
+    return is_in_outage() && signs_.outage.refuses &&
+           (!signs_.serving || !setup_.probes || is_long_silent());
   }
 
   bool is_no_member() const {
@@ -129,21 +138,27 @@ ServerHealth health_of(const ReplicaSetup& setup, const HealthSigns& signs) {
 }
 
 PeerTrouble trouble_of(const ReplicaSetup& setup, const HealthSigns& signs) {
-  if (HealthJudge{setup, signs}.disk_hangs()) {
+  const HealthJudge judge{setup, signs};
+  if (judge.disk_hangs()) {
     return PeerTrouble::disk_hangs;
   }
   if (!signs.why_no_space.empty()) {
     return PeerTrouble::disk_full;
   }
-  return signs.outage.why.empty() ? PeerTrouble::none : PeerTrouble::misses_members;
+  if (!signs.outage.why.empty()) {
+    return PeerTrouble::misses_members;
+  }
+  return judge.health().why.empty() ? PeerTrouble::none : PeerTrouble::other;
 }
 
 Dismissals::Whom Dismissals::due(Instant now, const ServerHealth& health) {
   if (!health.dismisses_clients) {
     has_served_ = has_served_ || health.offer != Offer::nothing;
+    begins_at_ = never;
     return Whom::nobody;
   }
-  if (!has_served_ && now < next_at_) {
+  begins_at_ = std::min(begins_at_, now + delay);
+  if (now < begins_at_ || (!has_served_ && now < next_at_)) {
     return Whom::nobody;
   }
   next_at_ = now + interval;

@@ -29,7 +29,7 @@ struct HealthSigns {
 };
 
 /// A round trip is recent for so long, and a disk hangs after so long without progress. A replica
-/// is out after twice that time without a round trip.
+/// is out after twice that time without a round trip, if another replica is healthy.
 constexpr Duration recent_max(const ReplicaSetup& setup) {
   return setup.silence_max * 3 / 2;
 }
@@ -43,6 +43,8 @@ PeerTrouble trouble_of(const ReplicaSetup& setup, const HealthSigns& signs);
 /// read the reason.
 class Dismissals {
  public:
+  /// Before the first dismissal. A client that has just discovered this replica connects meanwhile.
+  static constexpr Duration delay = std::chrono::milliseconds{100};
   static constexpr Duration interval = std::chrono::seconds{5};
   enum class Whom : std::uint8_t {
     nobody,
@@ -54,6 +56,7 @@ class Dismissals {
 
  private:
   bool has_served_ = false;  // since the last dismissal
+  Instant begins_at_ = never;
   Instant next_at_{};
 };
 

@@ -19,10 +19,10 @@ enum class LinkFault : std::uint8_t {
   refused,      // the peer refuses this replica
 };
 
-/// What keeps a peer from writing although it answers.
-enum class PeerTrouble : std::uint8_t { none, disk_full, disk_hangs, misses_members };
+/// What keeps a peer from writing although it answers. `none`: it is healthy.
+enum class PeerTrouble : std::uint8_t { none, disk_full, disk_hangs, misses_members, other };
 constexpr PeerTrouble last_of(PeerTrouble) {
-  return PeerTrouble::misses_members;
+  return PeerTrouble::other;
 }
 
 /// The connection to one peer.
@@ -44,8 +44,9 @@ struct PeerCall {
   std::string refusal;      // empty: it was accepted
   Instant refused_since{};  // with this refusal
   std::string difference;   // in flags that should be the same; empty: none
-  PeerTrouble trouble = PeerTrouble::none;
-  Instant trouble_at{};  // when it was last reported
+  PeerTrouble trouble = PeerTrouble::other;
+  Instant trouble_at{};     // when it was last reported
+  Instant trouble_since{};  // when it was first reported
 };
 
 struct PeerContacts {

@@ -382,8 +382,11 @@ void PeerIntake::on_poll(const CallContext& context, ByteView body, Dispatcher::
     returns = table_.is_return_path(connection);
     is_heard = table_.hears(connection, poll->from);
     if (const auto last = calls_.find(poll->from); is_heard && last != calls_.end()) {
-      last->second.call.trouble = poll->trouble;
-      last->second.call.trouble_at = host::run_now();
+      PeerCall& call = last->second.call;
+      call.trouble_at = host::run_now();
+      if (std::exchange(call.trouble, poll->trouble) != poll->trouble) {
+        call.trouble_since = call.trouble_at;
+      }
     }
     own = table_.own();
   }

@@ -52,10 +52,13 @@ def a_replica_that_hears_the_others_but_is_not_heard_is_unhealthy(cluster):
     links = Links(cluster)
     start_watched(cluster, links)
     leader, follower, other = leader_first(cluster)
+    idle = Talk(cluster.replicas[follower].ports["resp"])
     links.cut((follower, leader), *([] if cluster.phase == 3 else [(follower, other)]))
     becomes_unhealthy(cluster.replicas[follower])
     if cluster.phase == 3:
         becomes_unhealthy(cluster.replicas[other], "reach all the others")
+    else:
+        assert idle.read() == ""
     links.heal()
     becomes_healthy(*cluster.replicas.values())
 
@@ -104,6 +107,20 @@ def a_leader_whose_disk_hangs_is_unhealthy(cluster):
     becomes_healthy(*cluster.replicas.values())
     found = metrics(cluster.replicas[leader])
     assert found['sync_seconds_bucket{le="1"}'] < found["sync_seconds_count"], found
+
+
+@test(3, 4, 5)
+def clients_stay_while_the_disks_of_all_replicas_hang(cluster):
+    set_disk = start_on_troubled_disks(cluster)
+    replicas = cluster.replicas.values()
+    idle = [Talk(replica.ports["resp"]) for replica in replicas]
+    for node in cluster.replicas:
+        set_disk(node, "hung")
+    assert cluster.replicas[leader_first(cluster)[0]].ask("PUT k v") != "OK"  # after its timeout
+    for node in cluster.replicas:
+        set_disk(node, "well")
+    becomes_healthy(*replicas)
+    assert [talk.ask("PING") for talk in idle] == ["+PONG"] * 3
 
 
 @test(4)

@@ -41,8 +41,9 @@ struct WatchedNode {
     signs.history = history.summary(signs.now);
     return health_of(setup, signs);
   }
-  void report(std::uint32_t node, PeerTrouble trouble) {
-    signs.contacts.calls[{node}] = {.trouble = trouble, .trouble_at = signs.now};
+  void report(std::uint32_t node, PeerTrouble trouble, Duration lasted = 1s) {
+    signs.contacts.calls[{node}] = {
+        .trouble = trouble, .trouble_at = signs.now, .trouble_since = signs.now - lasted};
   }
 
   ReplicaSetup setup{.self = {1}, .quorum = Quorum::majority};
@@ -66,9 +67,30 @@ BOOST_FIXTURE_TEST_CASE(a_known_leader_is_not_enough_without_round_trips, Watche
   BOOST_TEST(health().why == "");
   run(300ms);
   BOOST_TEST(health().why.starts_with("no round trip to a majority for 1"));
+  report(2, PeerTrouble::none);
   BOOST_TEST((health().offer == Offer::nothing && !health().is_out));
   run(1500ms);
+  report(2, PeerTrouble::none);
   BOOST_TEST((health().is_out && health().dismisses_clients));
+}
+
+BOOST_FIXTURE_TEST_CASE(a_cluster_that_is_slow_everywhere_keeps_its_clients, WatchedNode) {
+  BOOST_TEST((health().why == "" && trouble_of(setup, signs) == PeerTrouble::none));
+  probe_reply = probe_timeout;
+  run(1min);
+  report(2, PeerTrouble::other);
+  report(3, PeerTrouble::none, 500ms);  // it is only the first to recover
+  BOOST_TEST((health().why != "" && !health().dismisses_clients));
+  BOOST_TEST((trouble_of(setup, signs) == PeerTrouble::other));
+}
+
+BOOST_FIXTURE_TEST_CASE(silent_peers_send_no_client_away_during_a_long_command, WatchedNode) {
+  probe_reply = probe_timeout;
+  signs.outage = {.why = "no majority", .refuses = true};
+  run(2s);
+  BOOST_TEST((health().why == "no majority" && !health().dismisses_clients));
+  run(1s);
+  BOOST_TEST(health().dismisses_clients);
 }
 
 BOOST_FIXTURE_TEST_CASE(during_a_short_election_clients_stay, WatchedNode) {
@@ -143,6 +165,9 @@ BOOST_FIXTURE_TEST_CASE(the_disks_of_peers_matter_when_no_majority_is_left, Watc
 BOOST_FIXTURE_TEST_CASE(a_full_disk_sends_clients_away_only_if_others_can_write, WatchedNode) {
   signs.why_no_space = "the disk is full";
   signs.serving = false;
+  report(2, PeerTrouble::disk_full);
+  BOOST_TEST((health().offer == Offer::reads && !health().dismisses_clients));
+  report(3, PeerTrouble::none);
   BOOST_TEST((health().offer == Offer::reads && health().dismisses_clients && !health().is_out));
   setup.quorum = Quorum::all;
   BOOST_TEST((health().why == "the disk is full" && !health().dismisses_clients));
@@ -168,8 +193,10 @@ BOOST_AUTO_TEST_CASE(all_clients_are_dismissed_once_and_later_ones_after_a_while
   const ServerHealth out{.offer = Offer::nothing, .is_out = true, .dismisses_clients = true};
   const Instant start = Instant{} + 1min;
   Dismissals dismissals;
+  BOOST_TEST((dismissals.due(start - Dismissals::delay, out) == Whom::nobody));
   BOOST_TEST((dismissals.due(start, out) == Whom::earlier));  // it has never served
   BOOST_TEST((dismissals.due(start + 1s, {}) == Whom::nobody));
+  BOOST_TEST((dismissals.due(start + 2s - Dismissals::delay, out) == Whom::nobody));
   BOOST_TEST((dismissals.due(start + 2s, out) == Whom::all));
   BOOST_TEST((dismissals.due(start + 6s, out) == Whom::nobody));
   BOOST_TEST((dismissals.due(start + 7s, out) == Whom::earlier));
