@@ -78,7 +78,8 @@ def a_resumed_replica_does_not_trust_what_it_knew_before(cluster):
     start_watched(cluster)
     first, second, third = (cluster.replicas[node] for node in leader_first(cluster))
     first.process.send_signal(signal.SIGSTOP)
-    second.says("if it is paused, resume it")
+    long_enough = time.monotonic() + 2  # longer than a round trip stays recent
+    until(lambda: time.monotonic() > long_enough, "the time")
     second.kill()
     if cluster.phase != 3:
         third.kill()
