@@ -11,6 +11,7 @@ HOST = "127.0.0.1"
 PASSWORD = "endurance"
 TIMEOUT_S = 120  # only a failure waits as long
 POLL_S = 0.2
+ATTEMPTS = 4
 
 
 class Failure(Exception):
@@ -43,6 +44,7 @@ class Cluster:
         self.access = ["--tls-ca", self.ca, "--tls-cert", folder / "pki/node.pem", "--tls-key", folder / "pki/node.key",
                        "--password-file", folder / "password", "--cluster-secret", folder / "secret"]
         self.ports = {}  # by node and listener
+        self.repeats = []  # why commands were repeated
 
     @contextlib.contextmanager
     def running(self):
@@ -72,9 +74,22 @@ class Cluster:
     def ctl(self, *words):
         return run(self.quintet, "ctl", "--dir", self.folder, *words)
 
-    def remote(self, subcommand, *words):
+    def change(self, *words):
+        self.insist("ctl", "--dir", self.folder, *words)
+
+    def back_up(self):
+        (self.folder / "backup").unlink(missing_ok=True)
         servers = ",".join(f"{HOST}:{ports['rpc']}" for ports in self.ports.values())
-        return run(self.quintet, subcommand, "--servers", servers, *self.access, *words)
+        self.insist("backup", "--servers", servers, *self.access, self.folder / "backup")
+
+    def insist(self, *words):
+        """On a busy machine, an election can interrupt a command. The manual says to repeat it."""
+        for _ in range(ATTEMPTS - 1):
+            try:
+                return run(self.quintet, *words)
+            except Failure as failure:
+                self.repeats.append(str(failure).strip())
+        return run(self.quintet, *words)
 
     def pids(self):
         """Of the replicas that run."""

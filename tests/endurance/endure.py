@@ -17,6 +17,7 @@ import signal
 import subprocess
 import sys
 import tempfile
+import textwrap
 import threading
 import time
 from pathlib import Path
@@ -82,7 +83,7 @@ class Soak:
     def roll_faults(self):
         """Each round has every step once, in a new order."""
         steps = [self.kill, self.terminate, self.freeze, self.cut_off, self.reset_links, self.replace_disk,
-                 self.back_up, self.reload] + ([] if self.cluster.phase == 3 else [self.move_leader] * 2)
+                 self.cluster.back_up, self.reload] + ([] if self.cluster.phase == 3 else [self.move_leader] * 2)
         end = time.monotonic() + self.seconds
         while True:
             for step in self.draw.sample(steps, len(steps)):
@@ -129,18 +130,13 @@ class Soak:
 
     def replace_disk(self):
         node = self.mortal[-1]
-        for verb in "kill", "remove", "add":
-            self.cluster.ctl(verb, node)
+        self.cluster.change("replace", node)
         self.note_new_process(node)
         for left in self.cluster.folder.glob("data/*.left*"):
             shutil.rmtree(left)
 
     def move_leader(self):
-        self.cluster.ctl("transfer", self.draw.choice(self.cluster.nodes))
-
-    def back_up(self):
-        (self.cluster.folder / "backup").unlink(missing_ok=True)
-        self.cluster.remote("backup", self.cluster.folder / "backup")
+        self.cluster.change("transfer", self.draw.choice(self.cluster.nodes))
 
     def reload(self):
         self.cluster.renew_certificate()
@@ -177,6 +173,8 @@ def print_table(soaks):
     for soak in soaks:
         print(f"phase {soak.cluster.phase}: {sum(soak.workload.commands.values())} commands, "
               f"{soak.workload.visits} visitors, {len(soak.done)} faults and chores")
+        for why in soak.cluster.repeats:
+            print(textwrap.indent(f"repeated: {why}", "# "))
 
 
 def verdicts_of(soaks, minutes):
@@ -223,7 +221,7 @@ def main():
     print_table(soaks)
     print(f"all together used {sum(os.times()[:4]) / (time.monotonic() - began):.2f} of a core")
     verdicts = list(verdicts_of(soaks, flags.minutes))
-    print("\n".join(verdicts))
+    print("\n".join(verdicts), flush=True)
     if any(verdict.startswith("not ok") for verdict in verdicts):
         (folder / "samples.json").write_text(json.dumps({soak.cluster.phase: soak.samples for soak in soaks}))
         sys.exit(f"kept: {folder}")
