@@ -44,7 +44,7 @@ void LineConversation::take(ByteView bytes) {
 
 /// Keeps the unparsed input, because the caller's buffer is reused. Without any, no memory is held.
 void LineConversation::keep_rest() {
-  if (unread_.empty()) {
+  if (unread_.empty() || ending_ != Ending::none) {
     if (!held_.empty()) {
       free_bytes(held_);
     }

@@ -259,7 +259,7 @@ BOOST_AUTO_TEST_CASE(what_was_counted_is_shown) {
   const std::string json = to_json(world.door->metrics());
   BOOST_TEST(json.starts_with("{\"connections\": 1, "));
   BOOST_TEST(json.find("\"requests_total\": {\"get\": 0, \"put\": 1, ") != std::string::npos);
-  BOOST_TEST(json.ends_with("\"items\": 7}\n"));
+  BOOST_TEST(json.ends_with("\"items\": 7, \"healthy\": 1}\n"));
 }
 
 BOOST_AUTO_TEST_CASE(the_status_page_nests_labels_and_leaves_histograms_out) {

@@ -10,7 +10,7 @@ BOOST_AUTO_TEST_SUITE(phase1_line_entry)
 
 namespace {
 
-/// Cut in two at every position, and with the shortcut open. Nothing may be stored.
+/// Cut in two at every position, and with the shortcut open. The key k must stay untouched.
 void check_every_split_with_password(ByteView bytes, ByteView expected) {
   const PasswordCheck is_password = [](ByteView guess) { return guess == "open sesame"; };
   for (std::size_t at = 0; at <= bytes.size(); ++at) {
@@ -21,6 +21,9 @@ void check_every_split_with_password(ByteView bytes, ByteView expected) {
     talk.feed(bytes.substr(at));
     BOOST_REQUIRE_EQUAL(talk.out, expected);
     BOOST_REQUIRE(!talk.store.get("k").has_value());
+    for (const auto& [number, key] : talk.keys) {
+      BOOST_REQUIRE_NE(key, "k");
+    }
     BOOST_REQUIRE(!talk.session.holds_input());
   }
 }
@@ -28,9 +31,8 @@ void check_every_split_with_password(ByteView bytes, ByteView expected) {
 }  // namespace
 
 BOOST_AUTO_TEST_CASE(requests_count_only_after_the_password) {
-  check_every_split_with_password(
-      "PUT k 1\n@a.1 auth open sesame\r\nGET k\n",
-      "ERROR a password is needed: AUTH password\n@a.1 OK\nNOT_FOUND\n");
+  check_every_split_with_password("PUT k 1\n@a.1 auth open sesame\r\nPUT j 2\n",
+                                  "ERROR a password is needed: AUTH password\n@a.1 OK\nOK\n");
   check_every_split_with_password(
       frame_of("PUT k 1") + frame_of("AUTH open sesame"),
       frame_of("Not done: a password is needed: AUTH password") + frame_of("Done"));
