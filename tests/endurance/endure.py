@@ -130,6 +130,7 @@ class Soak:
 
     def replace_disk(self):
         node = self.mortal[-1]
+        self.cluster.ctl("kill", node)
         self.cluster.change("replace", node)
         self.note_new_process(node)
         for left in self.cluster.folder.glob("data/*.left*"):
