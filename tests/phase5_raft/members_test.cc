@@ -209,12 +209,16 @@ BOOST_AUTO_TEST_CASE(a_successor_that_is_stopped_before_its_election_is_replaced
   RaftGroup group{5};
   Operator op{group};
   BOOST_REQUIRE(group.make_leader(1));
+  bool was_chosen = false;
+  group.loses = [&](const auto& mail) {
+    const auto message = decode_message(mail.message);
+    const bool chooses = mail.to.value == 2 && std::holds_alternative<TimeoutNow>(*message);
+    was_chosen = was_chosen || chooses;
+    return chooses;
+  };
   const RequestId resigned = op.ask(1, MemberVerb::resign, 0);
-  group.step(1, [](RaftReplica& replica, Instant now, Effects& out) { replica.tick(now, out); });
-  while (!group.take_mail<TimeoutNow>(1, 2)) {
-    BOOST_REQUIRE(!group.mail().empty());
-    group.deliver_one();
-  }
+  group.settle();
+  BOOST_REQUIRE(was_chosen && group.raft(1).leads());
   op.ask(2, MemberVerb::resign, 0);
   group.settle();
   BOOST_TEST(group.raft(3).leads());
