@@ -60,11 +60,11 @@ const Reply probe_timeout{.status = Status::unavailable, .why = "too late"};
 }  // namespace
 
 BOOST_FIXTURE_TEST_CASE(a_known_leader_is_not_enough_without_round_trips, WatchedNode) {
-  BOOST_TEST(health().why == "");
+  BOOST_TEST(health().why.empty());
   BOOST_TEST(health().other_voters == 2U);
   probe_reply = probe_timeout;
   run(1200ms);
-  BOOST_TEST(health().why == "");
+  BOOST_TEST(health().why.empty());
   run(300ms);
   BOOST_TEST(health().why.starts_with("no round trip to a majority for 1"));
   report(2, PeerTrouble::none);
@@ -75,12 +75,12 @@ BOOST_FIXTURE_TEST_CASE(a_known_leader_is_not_enough_without_round_trips, Watche
 }
 
 BOOST_FIXTURE_TEST_CASE(a_cluster_that_is_slow_everywhere_keeps_its_clients, WatchedNode) {
-  BOOST_TEST((health().why == "" && trouble_of(setup, signs) == PeerTrouble::none));
+  BOOST_TEST((health().why.empty() && trouble_of(setup, signs) == PeerTrouble::none));
   probe_reply = probe_timeout;
   run(1min);
   report(2, PeerTrouble::other);
   report(3, PeerTrouble::none, 500ms);  // it is only the first to recover
-  BOOST_TEST((health().why != "" && !health().dismisses_clients));
+  BOOST_TEST((!health().why.empty() && !health().dismisses_clients));
   BOOST_TEST((trouble_of(setup, signs) == PeerTrouble::other));
 }
 
@@ -108,7 +108,7 @@ BOOST_FIXTURE_TEST_CASE(under_load_answers_stand_in_for_probes_but_not_for_ever,
   clients_are_served = true;
   signs.lag_entries = 70'000;
   run(5s);
-  BOOST_TEST(health().why == "");
+  BOOST_TEST(health().why.empty());
   run(2s);
   BOOST_TEST(health().why == "this replica is behind by 70000 entries; a read failed: too late");
 }
@@ -117,13 +117,13 @@ BOOST_FIXTURE_TEST_CASE(after_a_pause_only_a_new_probe_counts, WatchedNode) {
   const Instant before = signs.now += 200ms;
   BOOST_REQUIRE(history.begin_probe(before));
   signs.now += 700ms;
-  BOOST_TEST(health().why != "");
+  BOOST_TEST(!health().why.empty());
   history.look(signs.now, counts);
   history.on_probe(signs.now, before, probe_reply);
   history.look(signs.now, {.served = 10});
-  BOOST_TEST((health().why != "" && !health().is_out));
+  BOOST_TEST((!health().why.empty() && !health().is_out));
   run(100ms);
-  BOOST_TEST(health().why == "");
+  BOOST_TEST(health().why.empty());
 }
 
 BOOST_FIXTURE_TEST_CASE(unanswered_probes_are_limited, WatchedNode) {
@@ -136,7 +136,7 @@ BOOST_FIXTURE_TEST_CASE(unanswered_probes_are_limited, WatchedNode) {
 
 BOOST_FIXTURE_TEST_CASE(a_follower_that_reaches_only_its_leader_is_healthy, WatchedNode) {
   signs.outage = {.why = "no majority", .refuses = true};
-  BOOST_TEST(health().why == "");
+  BOOST_TEST(health().why.empty());
   signs.serving = false;
   BOOST_TEST((health().why == "no majority" && health().is_out));
 }
@@ -146,7 +146,7 @@ BOOST_FIXTURE_TEST_CASE(a_disk_hangs_only_while_nothing_becomes_durable, Watched
   for (int i = 0; i < 5; ++i) {
     ++counts.durable_records;
     run(1s);
-    BOOST_TEST(health().why == "");
+    BOOST_TEST(health().why.empty());
   }
   run(1s);
   BOOST_TEST(health().why.starts_with("the disk hangs"));
@@ -155,11 +155,11 @@ BOOST_FIXTURE_TEST_CASE(a_disk_hangs_only_while_nothing_becomes_durable, Watched
 
 BOOST_FIXTURE_TEST_CASE(the_disks_of_peers_matter_when_no_majority_is_left, WatchedNode) {
   report(2, PeerTrouble::disk_hangs);
-  BOOST_TEST(health().why == "");
+  BOOST_TEST(health().why.empty());
   signs.contacts.links[1] = {.node = {3}};
   BOOST_TEST(health().why == "no majority can write: the disk of replica 2 is hung");
   run(1s);
-  BOOST_TEST(health().why == "");  // the report is old
+  BOOST_TEST(health().why.empty());  // the report is old
 }
 
 BOOST_FIXTURE_TEST_CASE(a_full_disk_sends_clients_away_only_if_others_can_write, WatchedNode) {
@@ -175,7 +175,7 @@ BOOST_FIXTURE_TEST_CASE(a_full_disk_sends_clients_away_only_if_others_can_write,
 
 BOOST_FIXTURE_TEST_CASE(two_phase_commit_needs_an_answer_of_every_member, WatchedNode) {
   setup.quorum = Quorum::all;
-  BOOST_TEST(health().why == "");
+  BOOST_TEST(health().why.empty());
   deaf = {3};
   run(1100ms);
   BOOST_TEST(health().why == "two-phase commit needs all replicas: replica 3 does not answer");

@@ -5,8 +5,8 @@
 #include <thread>
 
 #include "common/core/check.h"
-#include "common/host/sockets/announced_address.h"
 #include "common/host/disk/directory_owner.h"
+#include "common/host/sockets/announced_address.h"
 
 namespace kv::host {
 namespace {
@@ -58,7 +58,7 @@ std::string settle_password(const GivenAccessFlags& given, ServerFlags& target) 
 std::string settle_tls(const GivenAccessFlags& given, ServerFlags& target) {
   TlsFiles& tls = target.security.tls;
   const bool has_all = !tls.certificate.empty() && !tls.key.empty() && !tls.authority.empty();
-  const std::string needs_all = "TLS needs all of --tls-cert, --tls-key and --tls-ca";
+  std::string needs_all = "TLS needs all of --tls-cert, --tls-key and --tls-ca";
   if (!has_all && (tls.wanted() || !tls.name.empty())) {
     return needs_all;
   }
