@@ -15,7 +15,7 @@ class Resource:
 
 
 RESOURCES = {
-    "memory": Resource("memory, MiB", 1, 0.1, digits=1),
+    "memory": Resource("memory, MiB", 1, 0.05, digits=1),
     "descriptors": Resource("descriptors", 3),
     "threads": Resource("threads", 1),
     "disk": Resource("disk, MiB", 36),  # a segment of the journal comes and goes
