@@ -2,6 +2,8 @@
 import pathlib
 import re
 import signal
+import socket
+import subprocess
 
 from copy_sides import MIB, Proxy, copy, fill_with_every_kind, in_ms, once_at, quintet
 from replicas_by_hand import run_tests, test
@@ -183,6 +185,19 @@ def each_side_has_its_password_and_none_is_printed(cluster):
         copy(with_password, target, "--password-file", two, says="1 already there"),
         copy(source, quintet(cluster), "--password-file", one, says="1 copied")]
     assert "secret" not in "".join(printed)
+
+
+@test(1, size=0)
+def a_password_leaves_loopback_in_plain_only_if_the_operator_says_so(cluster):
+    own = [each for each in subprocess.getoutput("hostname -I").split() if each.count(".") == 3]
+    if not own:
+        print("skipped a password beyond loopback: this machine has no other IPv4 address")
+        return
+    with socket.socket() as closed:
+        closed.bind((own[0], 0))
+        beyond, target = "redis://:secret@%s:%d" % closed.getsockname(), quintet(cluster)
+        copy(beyond, target, status=1, says="would get the password in plain")
+        copy(beyond, target, "--insecure", status=1, says="cannot be reached")
 
 
 @test(1, size=0)

@@ -42,6 +42,7 @@ struct CopyFlags {
   AccessFlags both;
   bool replaces = false;
   bool writes_in_parts = false;
+  bool insecure = false;
   std::uint32_t shown = 5;
   Duration timeout = std::chrono::seconds{15};
 };
@@ -115,6 +116,7 @@ void add_copy_flags(host::Flags& flags, CopyFlags& given) {
   flags.add_switch("--in-parts", given.writes_in_parts,
                    "also copies a hash that the target can't take at one moment; its clients can "
                    "then see a part of it");
+  flags.add_switch("--insecure", given.insecure, "sends a password to another machine without TLS");
   flags.add("--show", given.shown, {.most = 1'000'000},
             "how many keys to list for each reason why keys were not copied");
   flags.add("--timeout", given.timeout,
@@ -142,12 +144,13 @@ std::optional<int> parse_discreetly(host::Flags& flags, int argc, const char* co
   return exit_code;
 }
 
-Result<copy::Side::Options> options_of(const SideFlags& side, Duration timeout) {
+Result<copy::Side::Options> options_of(const SideFlags& side, const CopyFlags& given) {
   copy::Side::Options options{.role = side.role,
                               .password_flag = side.prefix + "password-file",
                               .url = side.url,
                               .tls = side.access.tls,
-                              .timeout = timeout};
+                              .timeout = given.timeout,
+                              .insecure = given.insecure};
   const auto password = host::read_secret_file(options.password_flag, side.access.password_file);
   if (!password) {
     return password.error();
@@ -203,8 +206,8 @@ int copy_command(int argc, const char* const* argv) {
   if (const auto exit_code = parse_discreetly(flags, argc, argv)) {
     return *exit_code;
   }
-  const auto from = options_of(given.from, given.timeout);
-  const auto to = options_of(given.to, given.timeout);
+  const auto from = options_of(given.from, given);
+  const auto to = options_of(given.to, given);
   if (!from || !to) {
     return fail(from ? to.error() : from.error());
   }

@@ -23,7 +23,8 @@ Error socket_failure(const std::string& what, int error) {
 
 }  // namespace
 
-Result<> RespConnection::open(const host::Endpoint& endpoint, const host::TlsFiles& tls) {
+Result<> RespConnection::open(const host::Endpoint& endpoint, const host::TlsFiles& tls,
+                              bool guards_password) {
   if (tls.wanted()) {
     const auto context = host::open_tls(tls, host::TlsSide::client);
     if (!context) {
@@ -36,6 +37,10 @@ Result<> RespConnection::open(const host::Endpoint& endpoint, const host::TlsFil
   search.wait(host::run_now() + timeout_, -1);
   Result<> connected = Error{"cannot be reached: " + search.why()};
   for (const host::SocketAddress& address : search.addresses()) {
+    if (guards_password && !tls.wanted() && !host::is_loopback(address)) {
+      return Error{
+          "would get the password in plain over the network: write rediss://, or give --insecure"};
+    }
     connected = connect_to(address);
     if (connected) {
       break;

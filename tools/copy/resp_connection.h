@@ -20,8 +20,9 @@ class RespConnection {
   /// `timeout` is for connecting, and for each answer.
   explicit RespConnection(Duration timeout) : timeout_(timeout) {}
 
-  /// It speaks TLS if `tls` is wanted().
-  Result<> open(const host::Endpoint& endpoint, const host::TlsFiles& tls);
+  /// It speaks TLS if `tls` is wanted(). Otherwise, with `guards_password`, it connects only to
+  /// loopback.
+  Result<> open(const host::Endpoint& endpoint, const host::TlsFiles& tls, bool guards_password);
 
   /// Sends all requests, and returns an answer for each. A failure closes the connection.
   Result<RespAnswers> exchange(const Requests& requests);

@@ -68,7 +68,9 @@ std::vector<std::uint32_t> ServerInfo::databases() const {
 Side::Side(Options options) : options_(std::move(options)), connection_(options_.timeout) {}
 
 Result<> Side::open() {
-  if (const auto opened = connection_.open(options_.url.endpoint, options_.tls); !opened) {
+  const bool guards_password = !options_.url.password.empty() && !options_.insecure;
+  if (const auto opened = connection_.open(options_.url.endpoint, options_.tls, guards_password);
+      !opened) {
     return failure(opened.error().message);
   }
   if (auto entered = log_in(); !entered) {

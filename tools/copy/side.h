@@ -40,6 +40,7 @@ class Side {
     RedisUrl url;
     host::TlsFiles tls;
     Duration timeout{};
+    bool insecure = false;  // the password may cross the network in plain
   };
 
   static constexpr Duration retry_pause = std::chrono::milliseconds{200};
