@@ -13,7 +13,6 @@ namespace kv::rpc {
 namespace {
 
 constexpr const char* addresses_file = "addresses";  // NODE DISK HOST:PORT, for each node
-constexpr const char* second_cluster_file = "second_cluster";
 
 /// 0: the list does not have one.
 std::uint64_t listed_disk_of(NodeId node, const DisksOfCluster& list) {

@@ -20,6 +20,9 @@
 
 namespace kv::rpc {
 
+/// In the data directory of a replica that the guard has stopped.
+inline constexpr const char* second_cluster_file = "second_cluster";
+
 /// Any thread. `own` is always this replica's introduction.
 class SecondClusterGuard {
  public:

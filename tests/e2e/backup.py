@@ -95,6 +95,17 @@ def a_killed_replica_gives_its_last_write_and_a_second_restore_has_higher_revisi
     assert token_from(cluster.start(1, join=True)) > token
 
 
+@test(4)
+def a_directory_without_the_acknowledged_writes_is_refused(cluster):
+    one = cluster.start_all(acceptor="diskless")[0]
+    assert answer_to(one, "PUT last written") == "OK"
+    one.kill()
+    assert "with --servers" in quintet(cluster, "backup", "--data", "data1", "saved", status=1)
+    path(cluster, "data1/second_cluster").write_text("stopped\n")
+    assert "a second cluster" in quintet(cluster, "backup", "--data", "data1", "saved", status=1)
+    assert not path(cluster, "saved").exists()
+
+
 @test(3, 4, 5, size=1)
 def the_directories_of_releases_give_backups(cluster):
     subprocess.run(["tar", "-xf", "tests/data/0.2.0.tar.xz", "-C", cluster.folder, f"phase{cluster.phase}/data/node4"],

@@ -23,6 +23,7 @@
 #include "phase5_raft/replica/raft_replica.h"
 #include "replica_server/backup/restored_directory.h"
 #include "replica_server/founding.h"
+#include "replica_server/second_cluster.h"
 #include "tools/backup/locked_disk.h"
 
 namespace kv::backup {
@@ -66,6 +67,11 @@ Result<Owner> owner_in(host::Disk& disk, const std::string& directory) {
     return restored.error();
   }
   std::string line;
+  if (!host::read_line(disk, directory + "/" + rpc::second_cluster_file, line)) {
+    return Error{directory +
+                 " has founded a second cluster, and lacks the first one's store: take the backup "
+                 "from another replica"};
+  }
   if (const std::error_code error = host::read_line(disk, directory + "/owner", line)) {
     return Error{fmt::format("{0} is no replica's data directory: cannot read {0}/owner: {1}",
                              directory, error.message()),
@@ -131,11 +137,13 @@ Result<Recovered> recover_two_phase(const Owner& owner, const Recover& recover) 
 }
 
 Result<Recovered> recover_paxos(const Owner& owner, const Recover& recover) {
-  paxos::PaxosOptions options;
   if (owner.choices == "--acceptor diskless") {
-    options.acceptor = paxos::AcceptorMemory::diskless;
+    return Error{
+        "with --acceptor diskless, no disk has the acknowledged writes: take the backup from the "
+        "running cluster, with --servers"};
   }
-  const auto replica = std::make_shared<paxos::PaxosReplica>(owner.node, owner.founders, options);
+  const auto replica =
+      std::make_shared<paxos::PaxosReplica>(owner.node, owner.founders, paxos::PaxosOptions{});
   if (const Result<> recovered = recover(*replica); !recovered) {
     return recovered.error();
   }
