@@ -22,20 +22,27 @@ std::string why_no_role(const ReplicaProgram& program, const ReplicaFlags& flags
   return {};
 }
 
+bool names_others(const host::ServerFlags& server) {
+  return std::ranges::any_of(
+      server.peers, [&server](const host::Peer& peer) { return peer.node != server.node; });
+}
+
 }  // namespace
+
+std::string why_unsafe_with_peers(const ReplicaFlags& flags) {
+  return flags.server.security.tls.client_certificates_optional && flags.secret_file.empty()
+             ? "--tls-client-certs optional would let every client act as a replica: give all "
+               "replicas a --cluster-secret"
+             : "";
+}
 
 void declare(host::Flags& flags, const ReplicaProgram& program, ReplicaFlags& target) {
   host::add_server_flags(flags, program.phase, target.server, program.roles);
   flags.add("--cluster", target.cluster, "its name: replicas of another one are refused", "NAME");
   flags.add("--cluster-secret", target.secret_file,
             "a file with the secret that all replicas must know", "FILE");
-  flags.finally([&]() -> std::string {
-    const host::ServerFlags& server = target.server;
-    return server.security.tls.client_certificates_optional && target.secret_file.empty() &&
-                   (server.peers.size() > 1 || server.joins)
-               ? "--tls-client-certs optional would let every client act as a replica: give all "
-                 "replicas a --cluster-secret"
-               : "";
+  flags.finally([&] {
+    return names_others(target.server) || target.server.joins ? why_unsafe_with_peers(target) : "";
   });
   flags.add("--connections-max", target.connections_max, {.least = 1},
             "connections at once, of TCP and of RPC; more are refused");
@@ -61,9 +68,7 @@ void declare(host::Flags& flags, const ReplicaProgram& program, ReplicaFlags& ta
     if (target.founds && !server.peers.empty() && own_entry(server).empty()) {
       return "--found: --peers must name all founders, also this one";
     }
-    const bool names_others = std::ranges::any_of(
-        server.peers, [&server](const host::Peer& peer) { return peer.node != server.node; });
-    return server.joins && !target.founds && !names_others && !host::holds_data(server.data)
+    return server.joins && !target.founds && !names_others(server) && !host::holds_data(server.data)
                ? "--join: --peers has no other node: name the members there, or leave --join out"
                : "";
   });

@@ -33,6 +33,9 @@ struct ReplicaFlags {
   std::function<void(const std::string& why)> on_disk_failure = host::die_of_disk;
 };
 
+/// Why a replica with these flags must have no peers. Empty if it may.
+std::string why_unsafe_with_peers(const ReplicaFlags& flags);
+
 /// Declares these flags and the program's own. Refuses a role that the program does not have.
 void declare(host::Flags& flags, const ReplicaProgram& program, ReplicaFlags& target);
 

@@ -188,6 +188,11 @@ Result<> ReplicaServer::Parts::open_rest() {
   if (Result<> recovered = open_replica(); !recovered) {
     return recovered;
   }
+  // The disk may know peers that the flags don't name.
+  if (std::string why = why_unsafe_with_peers(flags);
+      !why.empty() && replica->members().members.size() > 1) {
+    return Error{std::move(why)};
+  }
   make_health_watch();
   if (Result<> doors = open_doors(); !doors) {
     return doors;

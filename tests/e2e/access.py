@@ -164,6 +164,16 @@ def flags_that_cannot_protect_are_refused(cluster):
         assert reason in (said := refusal(cluster, *flags)), said
 
 
+@test(3, 4, 5)
+def a_restart_without_the_peers_in_its_flags_still_needs_the_secret(cluster):
+    cluster.start_all()
+    cluster.works()
+    cluster.replicas[1].kill()
+    flags = ["--node", "1", "--rpc", cluster.rpc[1], "--data", "data1", *without_client_certificates(cluster)]
+    for peers in ["--peers", f"2={cluster.rpc[2]}"], []:
+        assert "--cluster-secret" in (said := refusal(cluster, *flags, *peers)), said
+
+
 @test(2)
 def an_http_request_executes_nothing(cluster):
     node = Server(cluster)
