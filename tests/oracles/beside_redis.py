@@ -5,6 +5,7 @@ What may differ is in DIFFERENCES, which is also the table in docs/REDIS.md.
 """
 import hashlib
 import sys
+import time
 
 sys.dont_write_bytecode = True
 
@@ -170,6 +171,7 @@ class Comparison:
     def table(self):
         """Quintet declares each command as Redis does, and this test knows all of them."""
         names = [name.content.decode() for name in self.other.quintet.ask("command", "list").content]
+        names = [name for name in names if not name.startswith("sentinel")]  # only a Redis in that mode has them
         for name in set(names) - {"client|setinfo", "revision"}:  # of Redis 7.2, and our own
             theirs, ours = (declaration(client, name) for client in (self.other.redis, self.other.quintet))
             require(theirs == ours, SAME, f"{name} is {theirs} in Redis, {ours} here")
@@ -208,8 +210,17 @@ def declaration(client, name):
     return words, key_places, {flag.content for flag in flags.content} & {b"write", b"noscript"}
 
 
+def await_master(client):
+    """Until a replica has won its first election, it takes no writes, and ROLE and HELLO say so."""
+    deadline = time.monotonic() + 60
+    while client.ask("role").content[0].content != b"master":
+        require(time.monotonic() < deadline, "a server starts", "ROLE never says master")
+        time.sleep(0.01)
+
+
 def play(run):
     comparison = Comparison(run)
+    await_master(comparison.other.quintet)
     for _ in range(STEPS):
         getattr(comparison, run.pick(commands=30, transaction=10, command_in_script=10, script=35, server_command=8,
                                      scan=3, random_key=2, contents=2))()

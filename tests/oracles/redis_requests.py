@@ -39,7 +39,7 @@ FORMS = {
     "key cursor hscan_options": "hscan",
     "pattern": "keys",
     "value": "echo ping",
-    "": "ping",
+    "": "ping role",
 }
 COMMANDS = [(name, form.split()) for form, names in FORMS.items() for name in names.split()]
 
