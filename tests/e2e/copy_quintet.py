@@ -81,7 +81,7 @@ def keys_that_change_at_the_source_are_read_again(cluster):
 
 @test(1, size=0)
 def an_interrupted_hash_does_not_show_and_the_next_run_finishes_it(cluster):
-    source, target = quintet(cluster), quintet(cluster)
+    source, target = quintet(cluster, threads=1), quintet(cluster)  # in one page, small keys go first
     source.client.hset("large", mapping=dict.fromkeys(range(5000), 1))
     source.client.set("small", 1)
     cut = Proxy(cluster, target, lambda piece, seen: b"" if seen.count(b"HSET") > 3 else None)
@@ -176,7 +176,7 @@ def each_side_has_its_password_and_none_is_printed(cluster):
     with_password = source.url.replace("//", "//:secret%20one@")
     printed = [
         copy(source, target, status=1, says="needs a password: give --from-password-file"),
-        copy(source, target, "--password-file", one, status=1, says="check --to-password-file"),
+        copy(source, target, "--password-file", one, status=1, says="check --password-file"),
         copy(echo, target, "--password-file", one, status=1, says="refuses the password"),
         copy(source, target, with_password, status=2),
         copy(source, target, "--show", with_password, status=2),

@@ -31,6 +31,7 @@ struct SideFlags {
   std::string argument;  // FROM or TO
   std::string prefix;    // of its flags
   std::string role;
+  std::string password_flag = prefix + "password-file";  // for messages
   std::string url_text = {};
   copy::RedisUrl url = {};
   AccessFlags access = {};
@@ -70,13 +71,15 @@ std::string complete_side(SideFlags& side, const AccessFlags& both) {
   }
   side.url = std::move(*url);
   AccessFlags& access = side.access;
-  if (side.url.password.empty()) {
-    fill_if_empty(access.password_file, both.password_file);
-  } else if (!access.password_file.empty()) {
-    return side.argument + " has a password: leave it out, or " + side.prefix + "password-file";
+  if (!side.url.password.empty() && !access.password_file.empty()) {
+    return side.argument + " has a password: leave it out, or " + side.password_flag;
+  }
+  if (side.url.password.empty() && access.password_file.empty() && !both.password_file.empty()) {
+    access.password_file = both.password_file;
+    side.password_flag = "--password-file";
   }
   if (!side.url.user.empty() && side.url.password.empty() && access.password_file.empty()) {
-    return side.argument + " names a user: give " + side.prefix + "password-file";
+    return side.argument + " names a user: give " + side.password_flag;
   }
   if (!side.url.has_tls) {
     return access.has_tls() ? side.prefix + "tls-* needs rediss:// in " + side.argument : "";
@@ -146,7 +149,7 @@ std::optional<int> parse_discreetly(host::Flags& flags, int argc, const char* co
 
 Result<copy::Side::Options> options_of(const SideFlags& side, const CopyFlags& given) {
   copy::Side::Options options{.role = side.role,
-                              .password_flag = side.prefix + "password-file",
+                              .password_flag = side.password_flag,
                               .url = side.url,
                               .tls = side.access.tls,
                               .timeout = given.timeout,

@@ -47,7 +47,7 @@ std::string CopyReport::text() const {
     for (const std::string& line : left.shown) {
       lines += line;
     }
-    if (left.count > left.shown.size()) {
+    if (left.count > left.shown.size() && shown_max_ > 0) {
       lines += fmt::format("  and {} more; --show N lists them\n", left.count - left.shown.size());
     }
   }
