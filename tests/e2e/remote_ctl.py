@@ -127,7 +127,7 @@ def wrong_words_are_refused_before_any_call(cluster):
                          ("only for status", "remove 1 --json"), ("--force is only", "status --force"),
                          ("don't go with", "status --dir x"), ("more than 0", "status --timeout 0s")]:
         ctl.refuses(advice, *line.split(), status=2)
-    assert "no replica answers" in ctl.status()["why"]
+    assert "no replica gives its status" in ctl.status()["why"]
 
 
 run_tests()

@@ -45,13 +45,16 @@ std::optional<Objection> objection_to_servers(const ClusterView& view) {
   return std::nullopt;
 }
 
-/// Phase 3 commits with all members of the new list. Removals go to the replicas in any case, which
-/// remember them until the last silent member is named.
+/// Phase 3 commits with all members of the new list. The removal of a silent member goes to the
+/// replicas in any case, which remember it until the last silent member is named.
 std::optional<Objection> objection_of_two_phase(const ChangeRequest& request,
                                                 const ClusterView& view) {
   const bool admits = request.verb == ChangeVerb::add || request.verb == ChangeVerb::replace;
+  const bool removes_living = request.verb == ChangeVerb::remove && view.is_member(request.node) &&
+                              view.find(request.node)->is_alive();
   for (const MemberView& member : view.members) {
-    if (admits && member.is_member && member.node != request.node && !member.is_alive()) {
+    if ((admits || removes_living) && member.is_member && member.node != request.node &&
+        !member.is_alive()) {
       return for_now(member.why_missing() +
                      ". Phase 3 needs all other members: start it, or remove it first");
     }
@@ -76,19 +79,16 @@ std::optional<Objection> objection_to_majority(const ChangeRequest& request,
 
 std::optional<Objection> objection_to_replace(const ChangeRequest& request,
                                               const ClusterView& view) {
-  const std::string node = node_text(request.node);
   if (!view.is_member(request.node)) {
-    // Raft first removes the old disk. So this may be the repetition of an interrupted command.
-    return request.address.empty()
-               ? std::optional{for_good(node + " is no member: to add it, give its address")}
-               : std::nullopt;
+    return std::nullopt;  // for objection_to_stranger()
   }
   const MemberView& member = *view.find(request.node);
   const bool catches_up =
       !member.votes() && (request.address.empty() || request.address == member.address);
   if (member.is_alive() && !catches_up) {
-    return for_now(node + " still answers on the disk that the cluster lists. Stop it first, " +
-                   "unless this is the new disk already");
+    return for_now(node_text(request.node) +
+                   " still answers on the disk that the cluster lists. Stop it first, unless this "
+                   "is the new disk already");
   }
   return std::nullopt;
 }
@@ -121,12 +121,22 @@ std::optional<Objection> objection_of_cluster(const ChangeRequest& request,
   return std::nullopt;
 }
 
-std::optional<Objection> objection_to_removal(NodeId node, const ClusterView& view) {
-  const MemberView* const member = view.find(node);
+std::optional<Objection> objection_to_stranger(const ChangeRequest& request,
+                                               const ClusterView& view) {
+  const MemberView* const member = view.find(request.node);
   if (member != nullptr && (member->is_member || member->standing == MemberStanding::joining)) {
     return std::nullopt;
   }
-  return for_good(node_text(node) + " is no member");
+  if (request.verb == ChangeVerb::replace) {
+    // Raft first removes the old disk.
+    return for_good(
+        fmt::format("{} is no member. If it is new, or its `replace` was interrupted: `add {} {}`",
+                    node_text(request.node), request.node.value,
+                    request.address.empty() ? "HOST:PORT" : request.address));
+  }
+  return request.verb == ChangeVerb::remove
+             ? std::optional{for_good(node_text(request.node) + " is no member")}
+             : std::nullopt;
 }
 
 std::string newcomer_address(const ChangeRequest& request, const ClusterView& view) {

@@ -37,8 +37,9 @@ struct Objection {
 /// Why the cluster can't make the change.
 std::optional<Objection> objection_of_cluster(const ChangeRequest& request,
                                               const ClusterView& view);
-/// Objects if there is nothing to remove. Replicas would say ok, also to a mistyped number.
-std::optional<Objection> objection_to_removal(NodeId node, const ClusterView& view);
+/// Objects if there is nothing to remove or replace. Replicas would say ok to a mistyped number.
+std::optional<Objection> objection_to_stranger(const ChangeRequest& request,
+                                               const ClusterView& view);
 
 /// For add and replace: where the new replica must answer. Empty if nobody knows.
 std::string newcomer_address(const ChangeRequest& request, const ClusterView& view);

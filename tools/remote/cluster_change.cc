@@ -16,6 +16,7 @@ constexpr Duration look_again_after = std::chrono::milliseconds{50};
 /// What a replica shows can be a second old.
 constexpr Duration result_timeout = std::chrono::seconds{3};
 constexpr const char* why_stopped = "the command was stopped";
+constexpr const char* may_take_effect = "; it may still take effect";
 
 /// How much a new member has.
 struct CatchUp {
@@ -156,10 +157,10 @@ std::optional<Objection> ChangeRun::check_cluster() {
     // Writes would wait until the leader gives up.
     return Objection{.why = view_.find(request_.node)->why_missing(), .may_pass = true};
   }
-  if (objection || request_.verb != ChangeVerb::remove || (own_ != nullptr && own_->has_node)) {
+  if (objection || (own_ != nullptr && own_->has_node)) {
     return objection;
   }
-  return objection_to_removal(request_.node, view_);
+  return objection_to_stranger(request_, view_);
 }
 
 Result<> ChangeRun::prepare_newcomer() {
@@ -265,7 +266,7 @@ Result<> ChangeRun::carry_out() {
     }
     tell("waiting: " + reply.why);
     if (!client_.pause(ask_again_after)) {
-      return Error{why_stopped};
+      return Error{std::string{why_stopped} + may_take_effect};
     }
     view_ = client_.survey();
   }
@@ -399,7 +400,7 @@ void ChangeRun::watch_newcomer() {
 
 std::string ChangeRun::advice_after_timeout(const std::string& why) const {
   if (is_in_doubt_) {
-    return "; it may still take effect";
+    return may_take_effect;
   }
   if (!view_.has_leaders() && change_.verb == MemberVerb::remove &&
       why.ends_with("does not answer")) {

@@ -221,8 +221,9 @@ Result<> ClusterView::check_known() const {
   for (const Probe& probe : others) {
     reasons.push_back(probe.address + ": " + probe.why_silent);
   }
-  return Error{others.empty() ? "no replica runs"
-                              : fmt::format("no replica answers. {}", fmt::join(reasons, "; "))};
+  return Error{others.empty()
+                   ? "no replica runs"
+                   : fmt::format("no replica gives its status. {}", fmt::join(reasons, "; "))};
 }
 
 Result<> ClusterView::check_majority(NodeId without) const {

@@ -122,6 +122,21 @@ BOOST_AUTO_TEST_CASE(a_removal_needs_a_member_or_an_invited_node) {
   BOOST_TEST(story_of(cluster, remove_third).ends_with("\nok"));
 }
 
+BOOST_AUTO_TEST_CASE(a_mistyped_replace_adds_nobody) {
+  FakeCluster cluster{5, 3};
+  cluster.start_empty(4);
+  BOOST_TEST(story_of(cluster, {.verb = ChangeVerb::replace, .node = {4}, .address = "n4:1"})
+                 .ends_with("`add 4 n4:1`"));
+  BOOST_TEST(cluster.asked_at.empty());
+}
+
+BOOST_AUTO_TEST_CASE(phase_3_is_not_asked_to_remove_a_living_member_while_another_is_silent) {
+  FakeCluster cluster{3, 4};
+  cluster.kill(2);
+  BOOST_TEST(tells(story_of(cluster, remove_third), "Phase 3 needs all other members"));
+  BOOST_TEST(cluster.asked_at.empty());
+}
+
 BOOST_AUTO_TEST_CASE(with_a_timeout_it_waits_for_a_new_node_to_start) {
   FakeCluster cluster{5, 3};
   ChangeRequest request = add_fourth;
