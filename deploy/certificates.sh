@@ -144,3 +144,4 @@ for name in "${names[@]}"; do
   make_certificate "$name" "${hosts_of[$name]}"
 done
 install_files "${made[@]}" "${names[@]}"
+[ "$authority" = "$dir" ] || echo "$dir/ca.pem is a new authority: servers that trust another one refuse these certificates"

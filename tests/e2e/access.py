@@ -392,6 +392,19 @@ def replicas_dial_with_the_reloaded_secret_and_authority(cluster):
     assert "does not know" not in nodes[1].log() + nodes[2].log()
 
 
+@test(5)
+def a_replica_takes_a_certificate_of_a_new_authority_only_if_it_trusts_that(cluster):
+    node = Server(cluster, *certificates(cluster))
+    assert "is a new authority" in run(cluster, SCRIPT, "theirs", "server=127.0.0.1")[1]
+    assert "is a new authority" not in run(cluster, SCRIPT, "theirs", "server=127.0.0.1")[1]
+    for name in "server.pem", "server.key":
+        write(cluster, f"tls/{name}", read(cluster, f"theirs/{name}"))
+    assert not node.reload()
+    node.warns("no authority in tls/ca.pem has signed tls/server.pem")
+    write(cluster, "tls/ca.pem", read(cluster, "tls/ca.pem") + read(cluster, "theirs/ca.pem"))
+    assert node.reload()
+
+
 def sign_until(cluster, end_s):
     """Replaces the server's certificate by one that ends at this Unix time."""
     write(cluster, "index", "")

@@ -1,14 +1,17 @@
 #include "common/host/sockets/certificate_end.h"
 
+#include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
 #include <algorithm>
 #include <ctime>
+#include <memory>
 #include <utility>
 
 #include <boost/asio/ssl/context.hpp>
 
+#include "common/core/check.h"
 #include "common/host/log.h"
 
 namespace kv::host {
@@ -54,6 +57,20 @@ CertificateEnd certificate_end_of(boost::asio::ssl::context& context, const TlsF
       end_of_authority(SSL_CTX_get_cert_store(context.native_handle()), last);
   return authority < own ? CertificateEnd{authority, files.authority}
                          : CertificateEnd{own, files.certificate};
+}
+
+bool trusts_own_certificate(boost::asio::ssl::context& context) {
+  SSL_CTX* const own = context.native_handle();
+  STACK_OF(X509)* chain = nullptr;
+  SSL_CTX_get0_chain_certs(own, &chain);
+  const std::unique_ptr<X509_STORE_CTX, void (*)(X509_STORE_CTX*)> trial{X509_STORE_CTX_new(),
+                                                                         X509_STORE_CTX_free};
+  check(trial != nullptr && X509_STORE_CTX_init(trial.get(), SSL_CTX_get_cert_store(own),
+                                                SSL_CTX_get0_certificate(own), chain) == 1);
+  X509_STORE_CTX_set_flags(trial.get(), X509_V_FLAG_PARTIAL_CHAIN | X509_V_FLAG_NO_CHECK_TIME);
+  const bool is_trusted = X509_verify_cert(trial.get()) == 1;
+  ERR_clear_error();
+  return is_trusted;
 }
 
 }  // namespace kv::host

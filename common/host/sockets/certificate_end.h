@@ -29,4 +29,7 @@ struct CertificateEnd {
 /// what open_tls() returned for a server with `files`.
 CertificateEnd certificate_end_of(boost::asio::ssl::context& context, const TlsFiles& files);
 
+/// Whether a peer with the same authority would accept this side's certificate, apart from dates.
+bool trusts_own_certificate(boost::asio::ssl::context& context);
+
 }  // namespace kv::host

@@ -51,6 +51,10 @@ Result<> Credentials::reload() {
       end && before.end && end->at <= now && before.end->at > now) {
     return Error{"TLS: " + end->text(now)};
   }
+  if (files_.has_peers && before.trusts_own_certificate && !loaded->values.trusts_own_certificate) {
+    return Error{"TLS: no authority in " + files_.tls.authority + " has signed " +
+                 files_.tls.certificate + ": add the new authority there first, at all replicas"};
+  }
   lock.lock();
   if (loaded->server_tls) {
     renew_tls(*server_tls_, std::move(loaded->server_tls));
@@ -105,6 +109,7 @@ Result<> Credentials::load_tls(Loaded& loaded) const {
   }
   loaded.server_tls = std::move(*server);
   loaded.values.end = certificate_end_of(*loaded.server_tls, files_.tls);
+  loaded.values.trusts_own_certificate = trusts_own_certificate(*loaded.server_tls);
   if (files_.has_peers) {
     auto client = open_tls(files_.tls, TlsSide::client);
     if (!client) {

@@ -36,6 +36,7 @@ class Credentials {
 
   /// Reads the files again, all or nothing: after a failure every value is as before. A pipe gives
   /// its text only once, so its value stays. An expired certificate never replaces a valid one.
+  /// Nor, in a replica, does one that its own authority did not sign: its peers would refuse it.
   Result<> reload();
 
   const CredentialFiles& files() const { return files_; }
@@ -55,6 +56,7 @@ class Credentials {
     std::string password;
     std::string secret;
     std::optional<CertificateEnd> end;
+    bool trusts_own_certificate = false;
   };
   struct Loaded {
     Values values;
