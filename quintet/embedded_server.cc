@@ -85,6 +85,7 @@ void EmbeddedServer::stop_server() {
     kv::MutexLock lock{server_mutex_};
     const auto server = std::move(server_);
     lock.unlock();  // others get their refusals while it drains
+    const kv::MutexLock after_reload{reloading_};
   });
 }
 
@@ -145,17 +146,20 @@ kv::Reply EmbeddedServer::with_failure(kv::Reply reply) const {
 }
 
 kv::Result<> EmbeddedServer::reload() {
-  const kv::MutexLock lock{server_mutex_};
-  if (!server_) {
+  const kv::MutexLock keeps_server{reloading_};
+  kv::MutexLock lock{server_mutex_};
+  kv::rpc::ReplicaServer* const server = server_.get();
+  lock.unlock();  // operations go on while it reads the files
+  if (server == nullptr) {
     return kv::Error{is_closed_ ? "the node is closed" : "the node has stopped"};
   }
-  server_->reopen_log();
-  return server_->reload();
+  server->reopen_log();
+  return server->reload();
 }
 
 bool EmbeddedServer::healthy() const {
   const kv::MutexLock lock{server_mutex_};
-  return server_ && server_->host().healthy();
+  return server_ && server_->healthy();
 }
 
 kv::MemberList EmbeddedServer::members() const {

@@ -68,6 +68,7 @@ class EmbeddedServer : public std::enable_shared_from_this<EmbeddedServer> {
   bool has_started_ = false;  // only for the callback thread
   std::once_flag stopped_;
 
+  kv::Mutex reloading_;  // its holder may use the server without server_mutex_
   mutable kv::Mutex server_mutex_;
   /// Null after a failure or close().
   std::unique_ptr<kv::rpc::ReplicaServer> server_ QUINTET_GUARDED_BY(server_mutex_);

@@ -124,7 +124,7 @@ class Node {
 
   // --- The cluster ---
 
-  /// Whether a write would succeed now: enough nodes are there, and one leads.
+  /// Whether a write would succeed now, by the rules of /healthz (docs/operations/monitoring.md).
   bool healthy() const;
   /// Why the node has stopped by itself (Options::on_failure); nothing if it has not. From then on
   /// operations end as `unavailable`.

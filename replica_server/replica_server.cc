@@ -461,7 +461,7 @@ Result<> ReplicaServer::Parts::open_doors() {
                 {.phase = static_cast<std::uint32_t>(program.phase),
                  .cluster = flags.cluster,
                  .node = flags.server.node.value});
-  serve_server_methods(dispatcher, [this] { return door->healthy(); });
+  serve_server_methods(dispatcher, [this] { return healthy(); });
   serve_status(dispatcher, operators(),
                {.phase = program.phase,
                 .flags = flags,

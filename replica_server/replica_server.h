@@ -64,6 +64,8 @@ class ReplicaServer {
   /// What clients are served from: host() knows items (common/kv/items/item.h).
   virtual Service& values() = 0;
   virtual bool connected(NodeId peer) const = 0;
+  /// Whether /healthz is 200.
+  virtual bool healthy() const = 0;
 
  private:
   struct Parts;

@@ -45,6 +45,7 @@ struct ReplicaServer::Parts final : ReplicaServer {
   host::ReplicaHost& host() override { return *replica; }
   Service& values() override { return *replica; }
   bool connected(NodeId peer) const override { return transport->connected(peer); }
+  bool healthy() const override { return door->healthy(); }
 
   Result<> open_log();
   Result<> open_rest();

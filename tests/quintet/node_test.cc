@@ -76,6 +76,18 @@ BOOST_AUTO_TEST_CASE(the_first_write_of_a_node_without_its_peers_is_certainly_no
   }
 }
 
+BOOST_AUTO_TEST_CASE(a_node_whose_store_is_full_is_not_healthy) {
+  Nodes world{Protocol::raft, 1};
+  Options options = world.options(1);
+  options.flags = {"--memory-max", "4MiB"};
+  Node& node = world.open(options);
+  BOOST_TEST(kv::eventually([&] { return node.healthy(); }));
+  for (char key = 'a'; key <= 'z'; ++key) {
+    node.put(std::string(1, key), std::string(500'000, 'v'));
+  }
+  BOOST_TEST(kv::eventually([&] { return !node.healthy(); }));
+}
+
 BOOST_AUTO_TEST_CASE(a_node_is_founded_once_and_not_again_when_its_folder_is_lost) {
   Nodes world{Protocol::raft, 1};
   Options options = world.options(1);
