@@ -162,9 +162,12 @@ void PaxosReplica::request(Instant now, RequestId id, const Command& command, Ef
 }
 
 std::string PaxosReplica::why_refusing() const {
-  return disk_.identity().has_too_new_data()
-             ? why_too_old(feature_level(), options_.feature_level_max)
-             : "this replica must not serve: its log says why";
+  if (disk_.identity().has_too_new_data()) {
+    return why_too_old(feature_level(), options_.feature_level_max);
+  }
+  return diverged_
+             ? "this replica must not serve: its log says why"
+             : "this replica is no member: it lost its disk, was removed, or is not added yet";
 }
 
 /// Sends everything that has collected since the last tick, in as few messages as possible.

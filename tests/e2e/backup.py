@@ -7,7 +7,7 @@ import threading
 
 from backup_steps import (answer_to, back_up, back_up_directory, by_redis, lose, path, quintet, restore_all,
                           token_from)
-from member_calls import ADD, change, comes_true
+from member_calls import ADD, REMOVE, change, comes_true
 from replicas_by_hand import run_tests, test
 
 NEXT_PHASE = {3: 4, 4: 5, 5: 3}
@@ -85,7 +85,8 @@ def a_killed_replica_gives_its_last_write_and_a_second_restore_has_higher_revisi
     assert "is in use" in quintet(cluster, "backup", "--data", "data1", "saved", status=1)
     one.kill()
     said = back_up_directory(cluster, "data1", "saved")
-    assert "It lacks the writes that node 1 did not get" in said and ", last write at 2" in said
+    assert ("while node 1 was a member" if cluster.phase == 3 else "the writes that node 1 did not get") in said
+    assert ", last write at 2" in said and "no member" not in said
     token = 0
     for _ in range(2):
         restore_all(cluster)
@@ -104,6 +105,17 @@ def a_directory_without_the_acknowledged_writes_is_refused(cluster):
     path(cluster, "data1/second_cluster").write_text("stopped\n")
     assert "a second cluster" in quintet(cluster, "backup", "--data", "data1", "saved", status=1)
     assert not path(cluster, "saved").exists()
+
+
+@test(3, 4, 5)
+def the_backup_of_a_removed_replica_says_so(cluster):
+    one, two, three = cluster.start_all()
+    assert answer_to(three, "PUT last written") == "OK"
+    change([one, two], REMOVE, 3)
+    three.comes_to_answer("GET last", "UNAVAILABLE .*no member")
+    three.process.terminate()
+    three.process.wait()
+    assert "was no member when it stopped" in back_up_directory(cluster, "data3", "saved")
 
 
 @test(3, 4, 5, size=1)

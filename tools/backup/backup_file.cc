@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <array>
 #include <ctime>
 #include <filesystem>
@@ -12,6 +11,7 @@
 #include <system_error>
 
 #include "common/host/disk/disk.h"
+#include "tools/remote/cluster_view.h"
 
 namespace kv::backup {
 namespace {
@@ -36,14 +36,6 @@ Result<> append_pieces(const FrozenStore& store, wire::BackupWriter& writer, New
       return {};
     }
   }
-}
-
-/// A name from a file must not control the terminal.
-std::string printable(std::string text) {
-  std::ranges::replace_if(
-      text, [](char byte) { return static_cast<unsigned char>(byte) < ' ' || byte == '\x7f'; },
-      '?');
-  return text;
 }
 
 }  // namespace
@@ -114,7 +106,7 @@ std::string description_of(const std::string& path, const wire::BackupSummary& b
       "(phase {}){}\n",
       path, name_of(backup), head.moment.items, backup.bytes, head.moment.revision,
       utc_text(head.moment.time_ms), head.of_stopped_replica ? "the directory of " : "", head.node,
-      printable(head.cluster), head.phase,
+      remote::printable(head.cluster), head.phase,
       tells_age ? ", last write at " + utc_text(backup.last_write_ms) : "");
 }
 

@@ -15,6 +15,7 @@
 #include "common/host/clock.h"
 #include "common/host/disk/directory_owner.h"
 #include "common/host/process/descriptor.h"
+#include "common/kv/members/member_rules.h"
 #include "common/storage/journal_files.h"
 #include "common/storage/snapshot_files.h"
 #include "phase3_2pc/replica/choices.h"
@@ -43,6 +44,7 @@ struct Recovered {
   std::function<void(const Command&, Reply&)> read;  // owns the replica
   std::optional<std::size_t> undecided;              // nothing: the store is not whole
   DiskStanding standing = DiskStanding::member;
+  MemberList members;
   FeatureLevel feature_level = first_feature_level;
 };
 
@@ -133,6 +135,7 @@ Result<Recovered> recover_two_phase(const Owner& owner, const Recover& recover) 
       .read = [replica](const Command& step, Reply& reply) { replica->read_stopped(step, reply); },
       .undecided = replica->apply_undecided(),
       .standing = replica->identity().standing(),
+      .members = replica->members(),
       .feature_level = std::max(replica->feature_level(), replica->changes().now().feature_level)};
 }
 
@@ -153,6 +156,7 @@ Result<Recovered> recover_paxos(const Owner& owner, const Recover& recover) {
                         Reply& reply) { replica->recovered_learner().read_stopped(step, reply); },
       .undecided = learner.apply_undecided(),
       .standing = replica->disk().identity().standing(),
+      .members = replica->members(),
       .feature_level = learner.feature_level()};
 }
 
@@ -168,7 +172,30 @@ Result<Recovered> recover_raft(const Owner& owner, const Recover& recover) {
                         Reply& reply) { replica->raft_node()->read_stopped(step, reply); },
       .undecided = node.apply_undecided(),
       .standing = node.identity().standing(),
+      .members = replica->members(),
       .feature_level = std::max(replica->feature_level(), node.raft().membership().feature_level)};
+}
+
+std::vector<std::string> remarks_on(const Owner& owner, const Recovered& replica,
+                                    std::size_t undecided) {
+  const std::string node = node_text(owner.node);
+  std::vector<std::string> remarks{
+      owner.phase == 3 ? "It has every write that was acknowledged while " + node + " was a member"
+                       : "It lacks the writes that " + node + " did not get"};
+  if (undecided > 0) {
+    const char* const one = owner.phase == 3 ? "transaction" : "log entry";
+    const char* const many = owner.phase == 3 ? "transactions" : "log entries";
+    remarks.push_back(fmt::format("It includes {} {} that the node did not know as committed",
+                                  undecided, undecided == 1 ? one : many));
+  }
+  const auto stays = [&owner](const Member& member) {
+    return member.node == owner.node && member.standing != MemberStanding::leaving;
+  };
+  if (replica.standing == DiskStanding::waiting ||
+      std::ranges::none_of(replica.members.members, stays)) {
+    remarks.emplace_back("This disk was no member when it stopped, so its store may be old");
+  }
+  return remarks;
 }
 
 Result<FrozenStore> freeze_recovered(const std::string& directory, const Owner& owner,
@@ -194,21 +221,14 @@ Result<FrozenStore> freeze_recovered(const std::string& directory, const Owner& 
     return Error{directory +
                  " never got the cluster's store: take the backup from another replica"};
   }
-  FrozenStore store{.head = {.phase = owner.phase,
-                             .cluster = owner.cluster,
-                             .node = owner.node.value,
-                             .feature_level = replica.feature_level,
-                             .of_stopped_replica = true,
-                             .moment = moment},
-                    .take = take};
-  store.remarks.push_back(fmt::format(
-      "It lacks the writes that node {} did not get. It includes {} {} that the node did not know "
-      "as committed",
-      owner.node.value, *replica.undecided, owner.phase == 3 ? "transactions" : "log entries"));
-  if (replica.standing == DiskStanding::waiting) {
-    store.remarks.emplace_back("This disk was no member when it stopped, so its store may be old");
-  }
-  return store;
+  return FrozenStore{.head = {.phase = owner.phase,
+                              .cluster = owner.cluster,
+                              .node = owner.node.value,
+                              .feature_level = replica.feature_level,
+                              .of_stopped_replica = true,
+                              .moment = moment},
+                     .take = take,
+                     .remarks = remarks_on(owner, replica, *replica.undecided)};
 }
 
 }  // namespace
