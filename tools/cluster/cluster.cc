@@ -79,11 +79,12 @@ Cluster::~Cluster() = default;
 Result<> Cluster::prepare() {
   Plan& plan = options_.plan;
   if (plan.base_port == 0) {
-    const Result<std::uint16_t> port = find_base_port(plan);
+    Result<BasePort> port = find_base_port(plan);
     if (!port) {
       return port.error();
     }
-    plan.base_port = *port;
+    plan.base_port = port->number;
+    claimed_ports_ = std::move(port->claims);
   }
   if (Result<> made = make_folder(plan.dir + "/logs"); !made) {
     return made;

@@ -123,6 +123,7 @@ class Cluster {
   host::LogWriter log_;
   ClusterOptions options_;
   Events events_;
+  std::vector<host::Descriptor> claimed_ports_;
   std::unique_ptr<FaultProxy> proxy_;
   std::vector<std::unique_ptr<Seat>> seats_;
   RollCall roll_call_;

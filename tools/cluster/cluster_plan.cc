@@ -8,7 +8,6 @@
 #include <random>
 
 #include "common/core/random.h"
-#include "common/host/process/descriptor.h"
 
 namespace kv::cluster {
 namespace {
@@ -30,9 +29,10 @@ std::string name_of(NodeId node) {
   return std::to_string(node.value);
 }
 
-/// `reuse`: as for a server, connections that linger after their end don't count.
-bool is_free(std::uint16_t port, Door door, bool reuse = false) {
-  const host::Descriptor socket{
+/// Closed if the port is in use. `reuse`: as for a server, connections that linger after their end
+/// don't count.
+host::Descriptor claim_port(std::uint16_t port, Door door, bool reuse = false) {
+  host::Descriptor socket{
       ::socket(AF_INET, (door == Door::udp ? SOCK_DGRAM : SOCK_STREAM) | SOCK_CLOEXEC, 0)};
   const int on = reuse && door != Door::udp ? 1 : 0;
   ::setsockopt(socket.number(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
@@ -40,8 +40,14 @@ bool is_free(std::uint16_t port, Door door, bool reuse = false) {
   address.sin_family = AF_INET;
   address.sin_port = htons(port);
   address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  return socket.open() &&
-         ::bind(socket.number(), reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0;
+  if (::bind(socket.number(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0) {
+    socket.close();
+  }
+  return socket;
+}
+
+bool is_free(std::uint16_t port, Door door, bool reuse = false) {
+  return claim_port(port, door, reuse).open();
 }
 
 bool all_free(const Plan& plan) {
@@ -174,15 +180,19 @@ std::optional<std::uint16_t> usual_port_in_use(const Plan& plan) {
   return std::nullopt;
 }
 
-Result<std::uint16_t> find_base_port(const Plan& plan) {
+Result<BasePort> find_base_port(const Plan& plan) {
   Random random{std::random_device{}()};
   Plan tried = plan;
   tried.usual_ports = false;  // no base port changes them
   for (int i = 0; i < tries_max; ++i) {
     tried.base_port = static_cast<std::uint16_t>(
         lowest_base + 10 * random.below((highest_base - lowest_base) / 10));
-    if (all_free(tried)) {
-      return tried.base_port;
+    BasePort base{.number = tried.base_port};
+    for (const Door door : doors) {  // all by TCP: another base has other doors at these numbers
+      base.claims.push_back(claim_port(port_of(tried, door, {0}), Door::tcp));
+    }
+    if (std::ranges::all_of(base.claims, &host::Descriptor::open) && all_free(tried)) {
+      return base;
     }
   }
   return Error{"found no base port with all ports free"};

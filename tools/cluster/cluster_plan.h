@@ -14,6 +14,7 @@
 
 #include "common/core/ids.h"
 #include "common/core/result.h"
+#include "common/host/process/descriptor.h"
 #include "common/host/process/server_flags.h"
 
 namespace kv::cluster {
@@ -94,7 +95,13 @@ std::string flags_error(const std::vector<std::string>& server_flags);
 /// The first of the founders' usual ports that another program has. Nothing if all are free.
 std::optional<std::uint16_t> usual_port_in_use(const Plan& plan);
 
+struct BasePort {
+  std::uint16_t number = 0;
+  /// The ports of a node 0. While they are held, no other cluster finds a base with the same ports.
+  std::vector<host::Descriptor> claims;
+};
+
 /// A base port for which all ports of the plan are free. Another program may still take one first.
-Result<std::uint16_t> find_base_port(const Plan& plan);
+Result<BasePort> find_base_port(const Plan& plan);
 
 }  // namespace kv::cluster

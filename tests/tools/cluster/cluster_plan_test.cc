@@ -2,9 +2,11 @@
 #include "tools/cluster/cluster_plan.h"
 
 #include <algorithm>
+#include <cstdlib>
 
 #include <boost/test/unit_test.hpp>
 
+#include "tests/must.h"
 #include "tools/cluster/control/control_commands.h"
 #include "tools/cluster/role_finder.h"
 
@@ -30,6 +32,19 @@ BOOST_AUTO_TEST_CASE(ports_are_laid_out_as_promised) {
   BOOST_TEST(port_of(plan, Door::udp, {5}) == 7105);
   BOOST_TEST(port_of(plan, Door::rpc, {3}) == 7203);
   BOOST_TEST(port_of(plan, Door::http, {2}) == 7502);
+}
+
+BOOST_AUTO_TEST_CASE(clusters_that_start_at_once_get_different_ports) {
+  const Plan plan{.phase = host::Phase::sockets, .replicas = 1};
+  std::vector<BasePort> bases;
+  for (int cluster = 0; cluster < 40; ++cluster) {
+    BasePort base = must(find_base_port(plan));
+    for (const BasePort& other : bases) {
+      const int apart = std::abs(base.number - other.number);
+      BOOST_TEST((apart % 100 != 0 || apart > static_cast<int>(Door::http)));
+    }
+    bases.push_back(std::move(base));
+  }
 }
 
 BOOST_AUTO_TEST_CASE(a_replica_is_told_its_ports_files_and_peers) {
