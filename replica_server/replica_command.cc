@@ -9,6 +9,7 @@
 #include "common/host/process/standard_output.h"
 #include "common/host/process/start_failure.h"
 #include "replica_server/founding.h"
+#include "replica_server/health/heap_trimmer.h"
 #include "replica_server/replica_recorder.h"
 #include "replica_server/replica_server.h"
 #include "replica_server/replica_server_parts.h"
@@ -67,6 +68,7 @@ int run_replica_server(const ReplicaProgram& program, int argc, char** argv) {
   host::prepare_server_process(program.name);
   // The front door drains first, then the host.
   host::SignalWatch signals{program.name, 2 * settings.drain_patience};
+  const HeapTrimmer heap_trimmer;
   const auto started = ReplicaServer::start(
       settings.record.empty()
           ? program

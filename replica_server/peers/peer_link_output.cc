@@ -1,4 +1,6 @@
 // How a link batches and writes messages, on the sending thread.
+#include <algorithm>
+
 #include <boost/asio/post.hpp>
 
 #include "common/host/clock.h"
@@ -8,6 +10,13 @@
 #include "replica_server/peers/peer_messages.h"
 
 namespace kv::rpc {
+namespace {
+
+/// A catch-up makes the buffer large. It is freed once a batch needs only a small part of it.
+constexpr std::size_t batch_bytes_kept = std::size_t{128} * 1024;
+constexpr std::size_t batch_shrink_factor = 16;
+
+}  // namespace
 
 static_assert(peer_message_bytes_max + wire::frame_header_bytes <= payload_bytes_max);
 static_assert(peer_message_bytes_max <= wire::frame_body_bytes_max);
@@ -47,6 +56,9 @@ void PeerLink::flush() {
   }
   ++(sent ? calls_ : dropped_);
   dropped_ += sent ? 0 : batch_messages_ - 1;
+  if (batch_.capacity() > std::max(batch_bytes_kept, batch_shrink_factor * batch_.size())) {
+    free_bytes(batch_);
+  }
   batch_.clear();
   batch_messages_ = 0;
 }
