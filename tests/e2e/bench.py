@@ -23,8 +23,10 @@ TIMEOUT_S = 300
 
 # For each group: how many bars it judges, and rows that it prints. N stands for a number.
 GROUPS = {
-    "replicas": (6, ["64 clients, linearizable reads N N N N", "after N writes N N N N", "five at once N",
-                     "skipped etcd: etcd is missing", "skipped ZooKeeper:"]),
+    "replicas": (15, ["64 clients, linearizable reads N N N N N -", "phase 5* / bare*, p50 of one client N",
+                      "after N writes N N N N", "five at once N",
+                      "skipped etcd: etcd is missing", "skipped ZooKeeper:"]),
+    "wait": (6, ["256 clients N N N", "256 clients 0 0 0", "phase 5 / redis, writes/s, 64 clients N"]),
     "sentinel": (2, ["freeze of the leader its own client N N the other clients N N",
                      "phase 5: the longest of all, ms N"]),
     "commands": (18, ["a one-line script, to Redis N", "phase 5: pipelined SET EX, to SET N"]),

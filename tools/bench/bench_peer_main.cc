@@ -1,6 +1,6 @@
-// Puts the load of `quintet bench` on etcd or ZooKeeper and prints the same numbers. Clients run in
-// a closed loop with one call each, over our own connections, which cost less than the official
-// libraries. Values that are read are compared with those that were written.
+// Puts the load of `quintet bench` on etcd, ZooKeeper or replicas of Redis, and prints the same
+// numbers. Clients run in a closed loop with one call each, over our own connections, which cost
+// less than the official libraries. Values that are read are compared with those that were written.
 #include <sys/epoll.h>
 #include <sys/socket.h>
 
@@ -11,6 +11,7 @@
 #include <cstdlib>
 #include <memory>
 #include <string>
+#include <type_traits>
 #include <unordered_map>
 #include <vector>
 
@@ -20,6 +21,7 @@
 #include "common/host/process/server_process.h"
 #include "tools/bench/etcd_calls.h"
 #include "tools/bench/give_up.h"
+#include "tools/bench/resp_calls.h"
 #include "tools/bench/zookeeper_calls.h"
 #include "tools/load/clients/load_socket.h"
 #include "tools/load/load_outcome.h"
@@ -45,8 +47,18 @@ struct Plan {
   std::uint64_t keys = 10'000;
   std::uint64_t seconds = 5;
   std::uint64_t requests_max = UINT64_MAX;
+  std::uint64_t wait_for = 0;  // resp: replicas
   bool no_fill = false;
 };
+
+template <typename Calls>
+Calls calls_to(const kv::host::SocketAddress& address, const Plan& plan) {
+  if constexpr (std::is_same_v<Calls, RespCalls>) {
+    return Calls{plan.wait_for};
+  } else {
+    return Calls{to_text(address)};
+  }
+}
 
 /// For connections like EtcdCalls, or another class with the same functions.
 template <typename Calls>
@@ -99,7 +111,7 @@ class PeerLoad {
         give_up(errno_text("cannot watch a socket"));
       }
       links_.push_back(
-          std::make_unique<Link>(Link{std::move(*socket), Calls{kv::host::to_text(address)}, {}}));
+          std::make_unique<Link>(Link{std::move(*socket), calls_to<Calls>(address, plan_), {}}));
     }
   }
 
@@ -244,7 +256,8 @@ int main(int argc, char** argv) {
   Plan plan;
   kv::host::Flags flags{"bench_peer", "Puts load on what `make bench` compares replicas with."};
   flags.add_positional("ADDRESSES", plan.target.endpoints, "the members' client addresses");
-  flags.add_choice("--dialect", plan.dialect, {"etcd", "zookeeper"}, "what they speak");
+  flags.add_choice("--dialect", plan.dialect, {"etcd", "zookeeper", "resp"}, "what they speak");
+  flags.add("--wait", plan.wait_for, {0, 1000}, "resp: a WAIT for so many replicas after each SET");
   flags.add("--clients", plan.clients, {1, clients_most}, "each with one call under way");
   flags.add("--connections", plan.connections, {0, clients_most},
             "which the clients share, spread over the addresses; 0: one a client");
@@ -254,13 +267,17 @@ int main(int argc, char** argv) {
   flags.add("--seconds", plan.seconds, {1, 3600}, "how long to run");
   flags.add("--ops", plan.requests_max, {1, UINT64_MAX}, "end after that many, if that is sooner");
   flags.add_switch("--no-fill", plan.no_fill, "don't write every key once at the beginning");
+  flags.finally([&plan] {
+    return std::string{plan.wait_for > 0 && plan.dialect != "resp" ? "--wait: only with resp" : ""};
+  });
   if (const auto exit_code = flags.parse(argc, argv)) {
     return *exit_code;
   }
   std::signal(SIGPIPE, SIG_IGN);
   kv::host::raise_descriptor_limit();
-  const Outcome outcome =
-      plan.dialect == "etcd" ? play<EtcdCalls>(plan) : play<ZookeeperCalls>(plan);
+  const Outcome outcome = plan.dialect == "etcd"   ? play<EtcdCalls>(plan)
+                          : plan.dialect == "resp" ? play<RespCalls>(plan)
+                                                   : play<ZookeeperCalls>(plan);
   if (!outcome.first_error.empty()) {
     std::fprintf(stderr, "bench_peer: first error: %s\n", outcome.first_error.c_str());
   }

@@ -15,7 +15,7 @@ import sys
 from collections.abc import Callable
 from pathlib import Path
 
-from benchmarks import backup, clients, commands, failover, machine, memory, replicas, rpc, sentinel, sockets
+from benchmarks import backup, clients, commands, failover, machine, memory, replicas, rpc, sentinel, sockets, wait
 from benchmarks.bench import QUICK, ROOT, Bench, Settings
 from benchmarks.processes import Failure
 
@@ -29,6 +29,7 @@ GROUPS: dict[str, Callable[[Bench], None]] = {
     "connections": memory.connections,
     "rpc": rpc.rpc,
     "replicas": replicas.replicas,
+    "wait": wait.wait,
     "failover": failover.failover,
     "sentinel": sentinel.sentinel,
     "commands": commands.commands,

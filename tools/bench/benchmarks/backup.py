@@ -11,12 +11,12 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from .bench import Bench
+from .bench import HOST, Bench
 from .clusters import phase_name
 from .processes import Command, Failure, Process
 from .report import at_least, at_most
 from .rounds import Rounds, quotient
-from .servers import HOST, free_ports, log_of
+from .servers import log_of
 
 PHASES = (3, 4, 5)
 FOUNDERS = (1, 2, 3)
@@ -39,7 +39,7 @@ class _Replicas:
         self.bench = bench
         self.phase = phase
         self.founders = founders
-        ports = free_ports(2 * NEWCOMER)
+        ports = bench.free_ports(2 * NEWCOMER)
         self.tcp = dict(enumerate(ports[:NEWCOMER], 1))
         self.rpc = {node: f"{HOST}:{port}" for node, port in enumerate(ports[NEWCOMER:], 1)}
 

@@ -3,6 +3,7 @@ import contextlib
 import json
 import os
 import shutil
+import socket
 import tempfile
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -12,6 +13,7 @@ from .processes import Command, Cores, Failure, Process, Supervisor, text_of
 from .report import Report
 
 ROOT = Path(__file__).resolve().parents[3]
+HOST = "127.0.0.1"
 
 
 @dataclass(frozen=True)
@@ -59,6 +61,7 @@ class Bench:
         self.report = Report()
         self.processes = Supervisor()
         self.folder = programs.parent / "bench"  # not in /tmp, which may be in memory: we measure syncs
+        self._held = contextlib.ExitStack()  # until the end of the scope
 
     def program(self, name: str) -> Path:
         path = self.programs / name
@@ -76,14 +79,23 @@ class Bench:
     @contextlib.contextmanager
     def scope(self) -> Iterator[None]:
         """Inside, `folder` is new and empty. At the end, what was started inside is stopped and the folder removed."""
-        outer = self.folder
-        outer.mkdir(exist_ok=True)
-        with tempfile.TemporaryDirectory(prefix="", dir=outer) as folder, self.processes.scope():
-            self.folder = Path(folder)
+        outer = self.folder, self._held
+        self.folder.mkdir(exist_ok=True)
+        with (tempfile.TemporaryDirectory(prefix="", dir=self.folder) as folder, contextlib.ExitStack() as held,
+              self.processes.scope()):
+            self.folder, self._held = Path(folder), held
             try:
                 yield
             finally:
-                self.folder = outer
+                self.folder, self._held = outer
+
+    def free_ports(self, count: int) -> list[int]:
+        """For servers that can't take port 0. In this scope, the kernel gives these ports to nobody else."""
+        holders = [self._held.enter_context(socket.socket()) for _ in range(count)]
+        for holder in holders:
+            holder.bind((HOST, 0))
+            holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)  # so that a server can listen there
+        return [holder.getsockname()[1] for holder in holders]
 
     def start(self, name: str, command: Command, cores: Cores = ()) -> Process:
         return self.processes.start(name, command, self.folder, cores)

@@ -8,12 +8,12 @@ import math
 import resource
 import time
 
-from .bench import Bench
+from .bench import HOST, Bench
 from .comparison import Case, Load, compare
 from .processes import Command
 from .report import at_least
 from .rounds import Rounds, spread
-from .servers import HOST, REDIS_TOOLS, Server, start_memcached, start_ours, start_redis
+from .servers import REDIS_TOOLS, Server, start_memcached, start_ours, start_redis
 
 CLIENTS = 50
 BATCHES_PER_S = 40_000  # a guess: redis-benchmark takes a number of requests, and no time

@@ -1,4 +1,4 @@
-"""Starts five replicas of one system, puts load on them, and reads their counters. They may use every core."""
+"""Starts the replicas of one system, puts load on them, and reads their counters. They may use every core."""
 import abc
 import contextlib
 import math
@@ -9,15 +9,16 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
-from .bench import Bench, Peer
+from .bench import HOST, Bench, Peer
 from .machine import package_version
 from .processes import WAIT_TIMEOUT_S, Command, Failure, Process
-from .servers import HOST, START_ATTEMPTS, free_ports, log_of, ready_line, say_retry
+from .servers import START_ATTEMPTS, log_of, ready_line, say_retry
 
 REPLICAS = 5
+ROLE_THREADS = "phase 4+"  # the name of Paxos with a thread for each role
 ZOOKEEPER_JAR = "/usr/share/java/zookeeper.jar"
-ZOOKEEPER_WRITE_ATTEMPTS = 100
-ZOOKEEPER_RETRY_S = 0.2
+WRITE_ATTEMPTS = 100
+WRITE_RETRY_S = 0.2
 
 ETCD = Peer("etcd", ("etcd",))
 ZOOKEEPER = Peer("ZooKeeper", (ZOOKEEPER_JAR, "java"))
@@ -40,6 +41,7 @@ class Member:
 class Cluster(abc.ABC):
     """One system. It has members only inside running()."""
     dialect: str  # as bench_peer and bench_first_write name it
+    has_reads = True
 
     def __init__(self, bench: Bench, name: str, size: int = REPLICAS) -> None:
         self.bench = bench
@@ -71,8 +73,8 @@ class Cluster(abc.ABC):
                     return member
         return None
 
-    def put_first(self, member: Member) -> None:
-        place = self.members.index(member)
+    def put_leader_first(self) -> None:
+        place = self.members.index(self.leader() or self.members[0])
         self.members = self.members[place:] + self.members[:place]
 
     def load(self, clients: int, gets_percent: int, seconds: float, *flags: str | int) -> dict[str, float]:
@@ -94,7 +96,7 @@ class Cluster(abc.ABC):
     @contextlib.contextmanager
     def _started(self) -> Iterator[None]:
         with self.bench.scope():
-            free = free_ports(3 * self.size)
+            free = self.bench.free_ports(3 * self.size)
             ports = {node: Ports(*free[3 * node - 3:3 * node]) for node in range(1, self.size + 1)}
             self.members = [Member(self._start_member(node, ports), ports[node]) for node in ports]
             self._wait_for_write()
@@ -106,6 +108,20 @@ class Cluster(abc.ABC):
 
     def _wait_for_write(self) -> None:
         self.first_write("--patience", "1s")
+
+    def _repeat_one_write(self, client: Command = ()) -> None:
+        """For protocols that bench_first_write does not speak. bench_peer fails if its fill does."""
+        command: Command = [*(client or self._client(1, 1)), "--clients", self.size, "--gets", 0, "--keys", self.size,
+                            "--ops", 1]
+        for attempt in range(1, WRITE_ATTEMPTS + 1):
+            try:
+                self.bench.processes.run(command, quiet=True)
+                return
+            except Failure:
+                if attempt == WRITE_ATTEMPTS:
+                    raise
+            self.bench.processes.check()
+            time.sleep(WRITE_RETRY_S)
 
     @abc.abstractmethod
     def _prepare(self, node: int, ports: dict[int, Ports], data: Path) -> Command:
@@ -121,13 +137,15 @@ class Cluster(abc.ABC):
 
 
 class Quintet(Cluster):
-    """Phase 2 is one server without a disk."""
+    """Phase 2 is one server without a disk. Paxos has all roles on one thread, as the other systems have."""
     dialect = "line"
 
-    def __init__(self, bench: Bench, phase: int, syncs: bool = True) -> None:
-        super().__init__(bench, phase_name(phase, syncs), REPLICAS if phase > 2 else 1)
+    def __init__(self, bench: Bench, phase: int, syncs: bool = True, size: int = REPLICAS,
+                 role_threads: bool = False) -> None:
+        super().__init__(bench, ROLE_THREADS if role_threads else phase_name(phase, syncs), size if phase > 2 else 1)
         self.phase = phase
         self.syncs = syncs
+        self.colocates = phase == 4 and not role_threads
 
     def counters(self) -> dict[str, float]:
         metrics = "".join(_http_get(member.ports.extra, "/metrics") for member in self.members)
@@ -139,12 +157,15 @@ class Quintet(Cluster):
         command: Command = [self.bench.program(f"phase{self.phase}_server"), "--rpc", own.peer]
         if self.phase > 2:
             peers = ",".join(f"{other}={HOST}:{each.peer}" for other, each in ports.items())
-            colocate = ["--colocate"] if self.phase == 4 else []  # all roles on one thread, as in the other systems
+            colocate = ["--colocate"] if self.colocates else []
             command = [*command, "--node", node, "--data", data, "--peers", peers, *colocate]
             self.bench.processes.run([*command, "--found"])
             command = [*command, "--join", *([] if self.syncs else ["--sync", "never"])]
-        return [*command, "--tcp", own.client, "--udp", "off", "--http", own.extra,
+        return [*command, *self._client_flags(own.client), "--udp", "off", "--http", own.extra,
                 "--log", log_of(self.bench, str(node)), "--log-level", "warn"]
+
+    def _client_flags(self, port: int) -> Command:
+        return ["--tcp", port]
 
     def _wait_for_write(self) -> None:
         for member in self.members:
@@ -152,10 +173,34 @@ class Quintet(Cluster):
         super()._wait_for_write()
 
     def _client(self, clients: int, seconds: float) -> Command:
-        return [self.bench.program("quintet"), "bench", "--target", f"line://{self.addresses()}", "--seconds", seconds]
+        return _line_client(self, seconds)
 
     def _leads(self, member: Member) -> bool:
         return '"plays_leader": 1' in _http_get(member.ports.extra, "/status")
+
+
+class Bare(Cluster):
+    """bench_bare. Its clients are all at the first member, which leads."""
+    dialect = "line"
+    has_reads = False
+
+    def __init__(self, bench: Bench, syncs: bool = True) -> None:
+        super().__init__(bench, "bare" if syncs else "bare*")
+        self.syncs = syncs
+
+    def addresses(self) -> str:
+        return f"{HOST}:{self.members[0].ports.client}"
+
+    def _prepare(self, node: int, ports: dict[int, Ports], data: Path) -> Command:
+        followers = ",".join(f"{HOST}:{each.client}" for other, each in ports.items() if other != node)
+        return [self.bench.program("bench_bare"), "--tcp", ports[node].client, "--file", data,
+                "--sync", "always" if self.syncs else "never", *(["--followers", followers] if node == 1 else [])]
+
+    def _client(self, clients: int, seconds: float) -> Command:
+        return _line_client(self, seconds)
+
+    def _leads(self, member: Member) -> bool:
+        return member == self.members[0]
 
 
 class Etcd(Cluster):
@@ -194,18 +239,7 @@ class ZooKeeper(Cluster):
         return ["java", "-Xmx512m", "-cp", ZOOKEEPER_JAR, "org.apache.zookeeper.server.quorum.QuorumPeerMain", config]
 
     def _wait_for_write(self) -> None:
-        """bench_first_write does not speak this protocol, so we repeat a load of one write."""
-        command: Command = [*self._client(1, 1), "--clients", 1, "--gets", 0, "--keys", self.bench.settings.keys,
-                            "--no-fill", "--ops", 1]
-        for attempt in range(1, ZOOKEEPER_WRITE_ATTEMPTS + 1):
-            try:
-                self.bench.processes.run(command, quiet=True)
-                return
-            except Failure:
-                if attempt == ZOOKEEPER_WRITE_ATTEMPTS:
-                    raise
-            self.bench.processes.check()
-            time.sleep(ZOOKEEPER_RETRY_S)
+        self._repeat_one_write()
 
     def _client(self, clients: int, seconds: float) -> Command:
         """Each client has its own session. ZooKeeper answers a session in order, so sharing one delays reads."""
@@ -240,6 +274,11 @@ def zookeeper_cluster(bench: Bench) -> list[Cluster]:
         return []
     bench.report.line(f"ZooKeeper {package_version(bench, 'zookeeper')}")
     return [ZooKeeper(bench, "zookeeper")]
+
+
+def _line_client(cluster: Cluster, seconds: float) -> Command:
+    return [cluster.bench.program("quintet"), "bench", "--target", f"line://{cluster.addresses()}",
+            "--seconds", seconds]
 
 
 def _ask(port: int, request: str) -> str:

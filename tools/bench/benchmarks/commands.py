@@ -6,11 +6,11 @@ import re
 import statistics
 import time
 
-from .bench import Bench
+from .bench import HOST, Bench
 from .processes import Command, Cores, Failure, Process
 from .report import at_least
 from .rounds import median, paired_ratio, quotient
-from .servers import HOST, REDIS_TOOLS, log_of, ready_line, start_redis, start_server
+from .servers import REDIS_TOOLS, log_of, ready_line, start_redis, start_server
 
 WARM_UP_S = 0.3
 EXPIRY_LOAD_S = 10  # five lives of a key

@@ -23,7 +23,7 @@ def failover(bench: Bench) -> None:
         median, least, most = spread(rounds.values(cluster.name, "first_write_ms"))
         bench.report.row(cluster.name, f"{median:7.0f} ms  ({least:.0f} ... {most:.0f})")
     for name in map(phase_name, (4, 5)):
-        bench.report.judge(f"{name} / etcd, failover", rounds.ratio(name, "etcd", "first_write_ms"), at_most(0.5))
+        bench.report.judge(f"{name} / etcd, failover", rounds.ratio(name, "etcd", "first_write_ms"), at_most(0.05))
 
 
 def _kill_leader(bench: Bench, cluster: Cluster) -> dict[str, float]:

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from .bench import ROOT, Bench
 from .processes import Failure
-from .servers import MEMCACHED, REDIS
+from .servers import MEMCACHED, REDIS, REDIS_SERVER
 
 QUIET_LOAD_MAX = 0.5
 
@@ -16,7 +16,7 @@ def describe(bench: Bench) -> None:
     version = run([bench.program("quintet"), "--version"]).split()[1]
     say(f"Quintet {version}, {_commit(bench)}")
     if not REDIS.missing():
-        say(run(["redis-server", "--version"]).partition(" sha=")[0].strip())
+        say(run([REDIS_SERVER, "--version"]).partition(" sha=")[0].strip())
     if not MEMCACHED.missing():
         say(run(["memcached", "--version"]).strip())
     say(f"CPU: {_processor()}, {len(bench.cores)} cores; Linux {os.uname().release}")

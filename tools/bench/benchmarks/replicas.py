@@ -1,4 +1,4 @@
-"""The group `replicas`: five replicas of each phase beside etcd, ZooKeeper, and phase 2, which has no replication.
+"""The group `replicas`: five replicas of each phase beside the bare program, etcd, ZooKeeper, and phase 2 alone.
 
 Every system shares the cores with the load. The load is the same for all: closed-loop clients, spread over all
 replicas, with keys of 16 bytes and values of 64. A single client asks the leader, if there is one. In each round each
@@ -8,16 +8,15 @@ import os
 from dataclasses import dataclass
 
 from .bench import Bench
-from .clusters import REPLICAS, Cluster, etcd_cluster, our_clusters, phase_name, zookeeper_cluster
+from .clusters import (REPLICAS, ROLE_THREADS, Bare, Cluster, Quintet, etcd_cluster, our_clusters, phase_name,
+                       zookeeper_cluster)
 from .report import Report, at_least, at_most
-from .rounds import Rounds, median, paired_ratio, quotient
+from .rounds import Rounds, median, quotient
 
 FILL_S = 1
 MEMORY_WRITES = 50_000
 MEMORY_WRITES_TIMEOUT_S = 3600
 FLOOR_TIMES = 1000
-# NuRaft in memory with 64 clients, on the machine where the goal was set. There is no package to run it here.
-NURAFT_OPS_PER_S = 61_000
 
 
 @dataclass(frozen=True)
@@ -30,7 +29,7 @@ class Workload:
 
 WORKLOADS = [*(Workload(f"w{clients}", f"{clients} clients", clients) for clients in (1, 16, 64, 256)),
              Workload("r64", "64 clients, linearizable reads", 64, gets_percent=100)]
-WORKLOADS_WITHOUT_SYNC = [workload for workload in WORKLOADS if workload.name in ("w64", "w256")]
+WORKLOADS_WITHOUT_SYNC = [workload for workload in WORKLOADS if workload.name in ("w1", "w64", "w256")]
 
 BARS_BESIDE_ETCD = [
     ("writes/s, 64 clients", "w64.ops_per_s", at_least(5)),
@@ -40,36 +39,29 @@ BARS_BESIDE_ETCD = [
     ("p50, 256 clients", "w256.p50_us", at_most(0.2)),
     ("p99, 256 clients", "w256.p99_us", at_most(0.2)),
     ("p50 of one client", "w1.p50_us", at_most(0.5)),
-    ("linearizable reads/s, 64", "r64.ops_per_s", at_least(4)),
+    ("linearizable reads/s, 64", "r64.ops_per_s", at_least(8)),
     ("CPU a write, 64 clients", "w64.cpu_us", at_most(0.125)),
     ("memory of all", "resident_mib", at_most(0.2)),
 ]
-
-
-@dataclass(frozen=True)
-class Floor:
-    """The least that a single client's write costs."""
-    round_trips: int
-    syncs: int
-    code_us: int
-
-    def in_each_round(self, rounds: Rounds, sync_figure: str) -> list[float]:
-        times = zip(rounds.values("floor", "round_trip_us"), rounds.values("floor", sync_figure))
-        return [self.round_trips * trip_us + self.syncs * sync_us + self.code_us for trip_us, sync_us in times]
-
-
-FLOORS = {3: Floor(2, 2, 150), 4: Floor(2, 1, 100), 5: Floor(2, 1, 100)}
+# With syncs, and without.
+BARS_BESIDE_BARE = [
+    ("writes/s, 64 clients", "w64.ops_per_s", at_least(0.9), at_least(0.75)),
+    ("writes/s, 256 clients", "w256.ops_per_s", at_least(0.9), at_least(0.75)),
+    ("p50 of one client", "w1.p50_us", at_most(1.15), at_most(1.6)),
+]
 
 
 def replicas(bench: Bench) -> None:
-    durable = our_clusters(bench, 2, 3, 4, 5) + etcd_cluster(bench) + zookeeper_cluster(bench)
-    unsynced = our_clusters(bench, 3, 4, 5, syncs=False)
+    durable = our_clusters(bench, 2, 3, 4, 5)
+    if any(cluster.name == phase_name(4) for cluster in durable):
+        durable.append(Quintet(bench, 4, role_threads=True))
+    durable += [Bare(bench), *etcd_cluster(bench), *zookeeper_cluster(bench)]
+    unsynced = [*our_clusters(bench, 3, 4, 5, syncs=False), Bare(bench, syncs=False)]
     rounds = _measure_rounds(bench, durable, unsynced)
     _print_tables(bench, rounds, [cluster.name for cluster in durable], [cluster.name for cluster in unsynced])
     _print_commands(bench)
     _judge_beside_etcd(bench.report, rounds)
-    bench.report.heading("Our phases, in this run")
-    _judge_floors(bench.report, rounds)
+    _judge_beside_bare(bench.report, rounds)
     _judge_paxos_and_raft(bench.report, rounds)
 
 
@@ -92,10 +84,9 @@ def _measure_rounds(bench: Bench, durable: list[Cluster], unsynced: list[Cluster
 def _durable_turn(bench: Bench, cluster: Cluster, rounds: Rounds) -> None:
     with cluster.running():
         _fill(bench, cluster)
-        if leader := cluster.leader():
-            cluster.put_first(leader)
         for workload in WORKLOADS:
-            rounds.add(cluster.name, _measure(bench, cluster, workload))
+            if cluster.has_reads or not workload.gets_percent:
+                rounds.add(cluster.name, _measure(bench, cluster, workload))
         cluster.load(64, 0, MEMORY_WRITES_TIMEOUT_S, "--no-fill", "--ops", bench.settings.scaled_count(MEMORY_WRITES))
         rounds.add(cluster.name, {"resident_mib": cluster.resident_mib()})
 
@@ -109,6 +100,7 @@ def _unsynced_turn(bench: Bench, cluster: Cluster, rounds: Rounds) -> None:
 
 def _fill(bench: Bench, cluster: Cluster) -> None:
     cluster.load(64, 0, bench.settings.scaled_seconds(FILL_S))
+    cluster.put_leader_first()
 
 
 def _measure(bench: Bench, cluster: Cluster, workload: Workload) -> dict[str, float]:
@@ -132,7 +124,7 @@ def _print_tables(bench: Bench, rounds: Rounds, durable: list[str], unsynced: li
     memory_row = {"resident_mib": f"after {bench.settings.scaled_count(MEMORY_WRITES)} writes"}
     floor_rows = {"round_trip_us": "round trip between cores", "same_core_round_trip_us": "on one core",
                   "sync_us": "append and sync", "sync_at_once_us": "five at once"}
-    bench.report.heading("phase 2: one server, no replica, nothing on disk;  *: --sync never")
+    bench.report.heading("phase 2: one server, no replica, nothing on disk;  +: a thread a role;  *: --sync never")
     table("Operations a second", rounds, durable, _rows("ops_per_s"), digits=0)
     table("Median latency, us", rounds, durable, _rows("p50_us"), digits=0)
     table("99th percentile, us", rounds, durable, _rows("p99_us"), digits=0)
@@ -143,6 +135,8 @@ def _print_tables(bench: Bench, rounds: Rounds, durable: list[str], unsynced: li
     table("Errors (median of rounds)", rounds, durable, _rows("errors"), digits=0)
     table("Load's own share of a core", rounds, durable, _rows("generator_busy"), digits=2)
     table("Operations a second, --sync never", rounds, unsynced, _rows("ops_per_s", WORKLOADS_WITHOUT_SYNC), digits=0)
+    table("Median latency, us, --sync never", rounds, unsynced, _rows("p50_us", WORKLOADS_WITHOUT_SYNC), digits=0)
+    table("CPU, us an operation, --sync never", rounds, unsynced, _rows("cpu_us", WORKLOADS_WITHOUT_SYNC), digits=1)
     table("Floor, us", rounds, ["floor"], floor_rows, digits=1)
 
 
@@ -164,22 +158,21 @@ def _judge_beside_etcd(report: Report, rounds: Rounds) -> None:
             report.judge(f"phase {phase} / etcd, {words}", rounds.ratio(phase_name(phase), "etcd", figure), bar)
 
 
-def _judge_floors(report: Report, rounds: Rounds) -> None:
-    """All replicas share one disk here, so a second row counts five syncs at once for each sync."""
-    for phase, floor in FLOORS.items():
-        if phase_name(phase) in rounds:
-            latencies = rounds.values(phase_name(phase), "w1.p50_us")
-            report.judge(f"phase {phase}, p50 / ({floor.round_trips} trips + {floor.syncs} sync + {floor.code_us} us)",
-                         paired_ratio(latencies, floor.in_each_round(rounds, "sync_us")), at_most(1))
-            report.show("  with five syncs at once for a sync",
-                        paired_ratio(latencies, floor.in_each_round(rounds, "sync_at_once_us")))
+def _judge_beside_bare(report: Report, rounds: Rounds) -> None:
+    report.heading("Beside the bare program, in this run")
+    for phase in (4, 5):
+        durable, unsynced = phase_name(phase), phase_name(phase, syncs=False)
+        for words, figure, bar, bar_without_sync in BARS_BESIDE_BARE:
+            report.judge(f"{durable} / bare, {words}", rounds.ratio(durable, "bare", figure), bar)
+            report.judge(f"{unsynced} / bare*, {words}", rounds.ratio(unsynced, "bare*", figure), bar_without_sync)
+    report.judge("phase 3 / bare, writes/s, 64 clients", rounds.ratio(phase_name(3), "bare", "w64.ops_per_s"),
+                 at_least(0.4))
 
 
 def _judge_paxos_and_raft(report: Report, rounds: Rounds) -> None:
-    for phase in (4, 5):
-        if (name := phase_name(phase, syncs=False)) in rounds:
-            report.judge(f"phase {phase}, no sync, 64 / NuRaft's {NURAFT_OPS_PER_S}/s",
-                         rounds.median(name, "w64.ops_per_s") / NURAFT_OPS_PER_S, at_least(1.3))
+    report.heading("Our phases, in this run")
+    report.judge(f"{ROLE_THREADS} / phase 4, writes/s, 64 clients",
+                 rounds.ratio(ROLE_THREADS, phase_name(4), "w64.ops_per_s"), at_least(0.95))
     paxos, raft = phase_name(4), phase_name(5)
     if paxos in rounds and raft in rounds:
         pairs = zip(rounds.values(paxos, "w64.ops_per_s"), rounds.values(raft, "w64.ops_per_s"))

@@ -63,7 +63,8 @@ class Report:
         """Medians, with a column for each system. `rows` has the words for each figure."""
         self.heading(f"{title:<40}" + "".join(f" {system:>10}" for system in systems))
         for figure, words in rows.items():
-            cells = "".join(f" {rounds.median(system, figure):>10.{digits}f}" for system in systems)
+            cells = "".join(f" {rounds.median(system, figure):>10.{digits}f}" if rounds.has(system, figure)
+                            else f" {'-':>10}" for system in systems)
             self.line(f"  {words:<38}{cells}")
 
     def skip(self, what: str, reason: str) -> None:

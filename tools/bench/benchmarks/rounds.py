@@ -36,6 +36,9 @@ class Rounds:
         for figure, value in figures.items():
             self._figures.setdefault(system, {}).setdefault(figure, []).append(value)
 
+    def has(self, system: str, figure: str) -> bool:
+        return figure in self._figures[system]
+
     def values(self, system: str, figure: str) -> list[float]:
         return self._figures[system][figure]
 

@@ -2,12 +2,12 @@
 import re
 import urllib.request
 
-from .bench import ROOT, Bench, Peer
+from .bench import HOST, ROOT, Bench, Peer
 from .clusters import REPLICAS, phase_name
 from .processes import WAIT_TIMEOUT_S, Command
 from .report import at_most
 from .rounds import Rounds
-from .servers import HOST, ready_line
+from .servers import ready_line
 
 PYTHON = "/usr/bin/python3"  # the one that sees Debian's packages
 CLIENT = Peer("python3-redis", (PYTHON, "/usr/lib/python3/dist-packages/redis"))

@@ -1,5 +1,5 @@
 """Starts one server on the server's core and on free ports. Each function returns when the server listens."""
-import random
+import os
 import re
 import socket
 import sys
@@ -7,15 +7,14 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
-from .bench import Bench, Peer
+from .bench import HOST, Bench, Peer
 from .processes import Command, Cores, Failure, Process
 
-HOST = "127.0.0.1"
-PORTS = range(20_000, 30_000)  # below those that the kernel gives to outgoing connections
-START_ATTEMPTS = 3  # another program may take a free port before our server does
+START_ATTEMPTS = 3  # for example, the UDP port of a free TCP port may be in use
 CONNECTIONS_MAX = 19_000
 
-REDIS = Peer("Redis", ("redis-server",))
+REDIS_SERVER = os.environ.get("REDIS_SERVER") or "redis-server"
+REDIS = Peer("Redis", (REDIS_SERVER,))
 REDIS_TOOLS = Peer("redis-benchmark", ("redis-benchmark", "redis-cli"))
 MEMCACHED = Peer("memcached", ("memcached",))
 
@@ -40,17 +39,6 @@ class Server:
 
     def port(self, listener: str) -> int:
         return int(self.addresses[listener].rpartition(":")[2])
-
-
-def free_ports(count: int) -> list[int]:
-    """For servers that can't take port 0. The ports are free now, but not reserved."""
-    ports: list[int] = []
-    for port in random.sample(PORTS, len(PORTS)):
-        if _is_free(port):
-            ports.append(port)
-        if len(ports) == count:
-            return ports
-    raise Failure("no free ports")
 
 
 def ready_line(process: Process) -> str:
@@ -86,7 +74,7 @@ def start_redis(bench: Bench) -> Server | None:
     if not bench.has(REDIS):
         return None
     process, address = _start_on_free_port(bench, "redis", lambda port: [
-        "redis-server", "--port", port, "--bind", HOST, "--save", "", "--appendonly", "no", "--io-threads", 1,
+        REDIS_SERVER, "--port", port, "--bind", HOST, "--save", "", "--appendonly", "no", "--io-threads", 1,
         "--maxclients", CONNECTIONS_MAX, "--dir", bench.folder, "--loglevel", "warning"])
     return Server(process, {"resp": address}, "resp")
 
@@ -110,7 +98,7 @@ def say_retry(failure: Failure) -> None:
 
 def _start_on_free_port(bench: Bench, name: str, command_for: Callable[[int], Command]) -> tuple[Process, str]:
     for attempt in range(1, START_ATTEMPTS + 1):
-        [port] = free_ports(1)
+        [port] = bench.free_ports(1)
         process = bench.start(name, command_for(port), bench.server_cores)
         try:
             process.wait_until(lambda: _accepts(port) and process.is_running(), "did not start")
@@ -121,14 +109,6 @@ def _start_on_free_port(bench: Bench, name: str, command_for: Callable[[int], Co
             say_retry(failure)
             bench.processes.stop(process)
     return process, f"{HOST}:{port}"
-
-
-def _is_free(port: int) -> bool:
-    try:
-        socket.create_server((HOST, port)).close()
-    except OSError:
-        return False
-    return True
 
 
 def _accepts(port: int) -> bool:

@@ -1,0 +1,67 @@
+#include "tools/bench/resp_calls.h"
+
+#include <fmt/format.h>
+
+#include <charconv>
+#include <string>
+#include <utility>
+
+#include "tools/load/clients/load_dialect.h"
+
+namespace kv::load {
+
+RespCalls::Stream RespCalls::put(ByteView key, ByteView value) {
+  Bytes expected;
+  append_put(Dialect::resp, {key, value}, output_, expected);
+  if (replicas_ == 0) {
+    return begin(1);
+  }
+  const std::string count = std::to_string(replicas_);
+  output_ += fmt::format("*3\r\n$4\r\nWAIT\r\n${}\r\n{}\r\n$1\r\n0\r\n", count.size(), count);
+  return begin(2);
+}
+
+RespCalls::Stream RespCalls::get(ByteView key) {
+  Bytes expected;
+  append_get(Dialect::resp, {key, {}}, output_, expected);
+  return begin(1);
+}
+
+RespCalls::Stream RespCalls::begin(int replies) {
+  under_way_.push_back({{.stream = next_stream_, .answered = true}, replies});
+  return next_stream_++;
+}
+
+bool RespCalls::receive(ByteView bytes, std::vector<Answer>& answers) {
+  input_ += bytes;
+  ByteView rest = input_;
+  while (const std::size_t length = answer_bytes(Dialect::resp, rest, {})) {
+    if (length == answer_malformed || under_way_.empty()) {
+      return false;
+    }
+    Call& call = under_way_.front();
+    take_reply(rest.substr(0, length), call.answer);
+    rest.remove_prefix(length);
+    if (--call.replies_missing == 0) {
+      answers.push_back(std::move(call.answer));
+      under_way_.pop_front();
+    }
+  }
+  input_.erase(0, input_.size() - rest.size());
+  return true;
+}
+
+void RespCalls::take_reply(ByteView reply, Answer& answer) const {
+  const std::size_t after_line = reply.find('\n') + 1;
+  if (reply.starts_with('-')) {
+    answer.answered = false;
+  } else if (reply.starts_with(':')) {
+    std::uint64_t replicas = 0;
+    std::from_chars(reply.data() + 1, reply.data() + after_line, replicas);
+    answer.answered = answer.answered && replicas >= replicas_;
+  } else if (after_line < reply.size()) {
+    answer.value = reply.substr(after_line, reply.size() - after_line - 2);
+  }
+}
+
+}  // namespace kv::load
