@@ -65,6 +65,7 @@ int run_replica_server(const ReplicaProgram& program, int argc, char** argv) {
       host::print_warning({program.name, ": ", line});
     };
   }
+  limit_heap_arenas();  // under `ulimit -v`, the next line sets another limit
   host::prepare_server_process(program.name);
   // The front door drains first, then the host.
   host::SignalWatch signals{program.name, 2 * settings.drain_patience};

@@ -3,8 +3,10 @@
 #include <malloc.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <fstream>
+#include <thread>
 
 namespace kv::rpc {
 namespace {
@@ -23,6 +25,10 @@ bool is_small_process() {
 }
 
 }  // namespace
+
+void limit_heap_arenas() {
+  ::mallopt(M_ARENA_MAX, static_cast<int>(std::max(1U, std::thread::hardware_concurrency())));
+}
 
 HeapTrimmer::HeapTrimmer() {
   ticker_.start("heap trimmer", trim_interval, [] {
