@@ -405,6 +405,24 @@ def a_replica_takes_a_certificate_of_a_new_authority_only_if_it_trusts_that(clus
     assert node.reload()
 
 
+@test(5)
+def a_second_secret_without_its_separator_is_not_reloaded(cluster):
+    node = Server(cluster, "--cluster-secret", write(cluster, "secret", "first"))
+    for typo in "first\n---or---\nsecond", "second\nfirst\n":
+        write(cluster, "secret", typo)
+        assert not node.reload()
+    node.warns("A second secret follows a line '--- or ---'")
+    write(cluster, "secret", "two\nlines")
+    assert node.reload()
+
+
+@test(5)
+def a_backup_without_the_flags_for_tls_names_them(cluster):
+    node = Server(cluster, *certificates(cluster))
+    status, said = quintet(cluster, "backup", "--servers", str(node.ports["rpc"]), "--timeout", "2s", "saved")
+    assert status == 1 and "it may want TLS" in said, said
+
+
 def sign_until(cluster, end_s):
     """Replaces the server's certificate by one that ends at this Unix time."""
     write(cluster, "index", "")

@@ -22,6 +22,13 @@ bool share_a_value(ByteView one, ByteView other) {
   return std::ranges::find_first_of(values, values_of_secret(other)) != values.end();
 }
 
+/// A secret may have several lines, so a mistyped separator makes one value that no peer knows.
+bool adds_lines_to(const std::string& old, const std::string& fresh) {
+  const auto is_part = [&fresh](ByteView value) { return fresh.find(value) != fresh.npos; };
+  return !old.empty() && !share_a_value(old, fresh) && fresh.find('\n') != fresh.npos &&
+         std::ranges::any_of(values_of_secret(old), is_part);
+}
+
 }  // namespace
 
 Result<std::shared_ptr<Credentials>> Credentials::read(CredentialFiles files) {
@@ -76,6 +83,11 @@ Result<Credentials::Loaded> Credentials::load(const Values* before) const {
     auto secret = read_secret_file("--cluster-secret", files_.secret);
     if (!secret) {
       return secret.error();
+    }
+    if (adds_lines_to(values.secret, *secret)) {
+      return Error{"--cluster-secret: " + files_.secret +
+                   " has the old secret and more lines. A second secret follows a line '" +
+                   std::string{secret_separator} + "'"};
     }
     values.secret = std::move(*secret);
   }
