@@ -2,6 +2,7 @@
 // reordered messages, crashes and partitions, while clients write keys of their own.
 #include <algorithm>
 #include <chrono>
+#include <cstdlib>
 #include <map>
 #include <memory>
 #include <optional>
@@ -24,7 +25,6 @@ BOOST_AUTO_TEST_SUITE(backup_one_moment)
 
 namespace {
 
-constexpr int seed_count = 4;
 constexpr int steps_of_a_run = 600;
 
 using Keys = std::set<std::string>;
@@ -217,6 +217,8 @@ class BackupRun {
 };
 
 void run_seeds(int phase) {
+  const char* const wanted = std::getenv("BACKUP_SEEDS");
+  const int seed_count = wanted != nullptr ? std::stoi(wanted) : 4;
   int backups = 0;
   for (int seed = 1; seed <= seed_count; ++seed) {
     BOOST_TEST_CONTEXT("seed " << seed) {
