@@ -91,7 +91,7 @@ std::size_t replicas_needed(Quorum quorum, std::size_t voters, bool founding) {
 
 std::string why_too_few(Quorum quorum, const Absences& absent, std::size_t needed) {
   const std::string remedy =
-      absent.flags_suspected ? ". This server's terminal names flags that differ" : "";
+      absent.flags_suspected ? ". One refuses this replica: its standard error says why" : "";
   if (quorum == Quorum::all) {
     return fmt::format("two-phase commit needs all {} replicas: start or resume {}{}", needed,
                        replicas_text(absent.missing), remedy);
@@ -103,6 +103,12 @@ std::string why_too_few(Quorum quorum, const Absences& absent, std::size_t neede
       replicas_do_not(absent.missing, "answer"),
       needed > majority(absent.voters) ? "The first start" : "The cluster", needed, absent.voters,
       absent.missing.size() == 1 ? "it" : fmt::format("{} of them", needed - present), remedy);
+}
+
+std::string explained(const std::string& refusal) {
+  return refusal.find("not one of this replica's peers") == std::string::npos
+             ? refusal
+             : refusal + ". That is normal before an `add`, and after a `remove`";
 }
 
 Advice advice_for_missing(const PeerContact& link, const std::string& subject) {
@@ -130,7 +136,7 @@ Advice advice_for_missing(const PeerContact& link, const std::string& subject) {
     case LinkFault::refused:
       break;
   }
-  return {subject, link.why, fmt::format("{} refuses this one: {}", who, link.why)};
+  return {subject, link.why, fmt::format("{} refuses this one: {}", who, explained(link.why))};
 }
 
 /// One line for each node: a refusal is mostly mutual.
@@ -151,7 +157,8 @@ void advise_on_peers(const ReplicaSetup& setup, const PeerContacts& contacts, In
     const bool mutual = link != contacts.links.end() && link->fault == LinkFault::refused;
     if (!mutual && !call.refusal.empty() && call.at - call.refused_since >= refusal_told_after &&
         now - call.at < setup.silence_max) {
-      lines[node] = {subject, call.refusal, "this replica refuses a call: " + call.refusal};
+      lines[node] = {subject, call.refusal,
+                     "this replica refuses a call: " + explained(call.refusal)};
     } else if (!call.difference.empty() && lines.contains(node) && lines[node].kind.empty()) {
       lines[node] = {subject, call.difference, call.difference};
     }
@@ -169,17 +176,18 @@ Advice advice_for_disk(const ReplicaSetup& setup, const MemberList& members) {
     return {"disk", "", "this replica is a member now"};
   }
   if (setup.joins) {
-    return {"disk", "waits",
-            fmt::format("this replica has --join, and serves nobody until it is added: `quintet "
-                        "ctl add {0}`, or members.change over RPC. If it has lost its disk, "
-                        "`remove {0}` comes first. If it is a founder of a new cluster, "
-                        "delete {1} and start it without --join, or after --found",
-                        setup.self.value, setup.data)};
+    return {
+        "disk", "waits",
+        fmt::format("this replica has --join, and serves nobody until it is added: `quintet "
+                    "ctl --servers ... add {0} HOST:PORT`, or `replace {0}` if it is a member that "
+                    "has lost its disk. If it was removed, stop it. If it is a founder of a new "
+                    "cluster, delete {1} and start it without --join, or after --found",
+                    setup.self.value, setup.data)};
   }
   return {"disk", "refused",
           fmt::format("the cluster refuses {1} as the disk of node {0}, so this replica serves "
-                      "nobody. Check --node and --data. If the node lost its disk or was removed: "
-                      "`quintet ctl remove {0}`, then `add {0}`. If a founder of a new cluster had "
+                      "nobody. Check --node and --data. If the node lost its disk: `quintet ctl "
+                      "replace {0}`. If it was removed, stop it. If a founder of a new cluster had "
                       "--join, delete all replicas' directories and start all without it",
                       setup.self.value, setup.data)};
 }

@@ -207,7 +207,7 @@ def a_new_member_without_join_is_told(cluster):
     address = cluster.address()
     flags = {"peers": cluster.peers({4: address}), "rpc": address}
     cluster.start(4, **flags).says("needs --join and an empty --data")
-    cluster.start(4, join=True, data="new", **flags).says("until it is added: `quintet ctl add 4`")
+    cluster.start(4, join=True, data="new", **flags).says("until it is added: `quintet ctl .* add 4 ")
     cluster.works()
 
 

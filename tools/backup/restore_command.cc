@@ -101,10 +101,10 @@ std::string what_is_missing(const wire::BackupHead& head) {
 
 std::string report_of(const backup::Founder& founder, const wire::BackupHead& head) {
   std::string text = fmt::format(
-      "{} is a founder's now, of {}. {} phase{}_server with --join.\n"
+      "{} is a founder's now: node {}, of {}. {} phase{}_server with --join.\n"
       "Missing: {}, and the memory of retries. A lock from before may look held or free.\n"
       "Revisions start at {} or above.\n",
-      founder.directory, rpc::founders_line(founder.founders),
+      founder.directory, founder.node.value, rpc::founders_line(founder.founders),
       founder.founders.size() > 1 ? "Restore the same file at the other founders, and start"
                                   : "Start",
       founder.phase, what_is_missing(head), founder.revision);

@@ -15,6 +15,7 @@
 #include "common/host/clock.h"
 #include "common/host/process/server_process.h"
 #include "replica_server/backup/backup_method.h"
+#include "tools/remote/remote_flags.h"
 
 namespace kv::backup {
 namespace {
@@ -28,6 +29,7 @@ class BackupCaller {
  public:
   BackupCaller(rpc::RpcClient::Options options, const host::Endpoint& server)
       : address_(host::to_text(server)),
+        has_tls_(options.tls.wanted()),
         client_(only(std::move(options), server), [](auto, auto) {}) {}
 
   /// The answer if it is ok. Otherwise see why() and may_pass().
@@ -71,8 +73,9 @@ class BackupCaller {
       default:
         break;
     }
-    if (!client_.last_failure().empty()) {
-      return fail(client_.last_failure(), true);
+    if (const std::string why = client_.last_failure(); !why.empty()) {
+      const bool was_greeted = client_.counts().connected > 0;
+      return fail(was_greeted || has_tls_ ? why : remote::with_hint_at_tls(why), true);
     }
     // The last call gets little time. An earlier refusal says more than its timeout.
     const bool is_late = result.code == rpc::Code::deadline_exceeded;
@@ -87,6 +90,7 @@ class BackupCaller {
   }
 
   const std::string address_;
+  const bool has_tls_;
   rpc::RpcClient client_;
   std::string why_ = "there was no time to ask it";
   bool may_pass_ = true;

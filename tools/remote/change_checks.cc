@@ -87,8 +87,8 @@ std::optional<Objection> objection_to_replace(const ChangeRequest& request,
       !member.votes() && (request.address.empty() || request.address == member.address);
   if (member.is_alive() && !catches_up) {
     return for_now(node_text(request.node) +
-                   " still answers on the disk that the cluster lists. Stop it first, unless this "
-                   "is the new disk already");
+                   " still answers on the disk that the cluster lists. Stop it first. After a "
+                   "`replace` that has ended, nothing is left to do");
   }
   return std::nullopt;
 }

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <string_view>
 #include <utility>
 
 #include "common/kv/members/member_rules.h"
@@ -318,6 +319,9 @@ Reply ChangeRun::ask(const MemberView& member) {
   if (const MemberView* const leader = view_.find(view_.leader);
       leader != nullptr && !leader->answers() && reply.status == Status::unavailable) {
     reply.why += "; " + leader->why_missing();
+  }
+  if (constexpr std::string_view order = ": send the request there"; reply.why.ends_with(order)) {
+    reply.why.resize(reply.why.size() - order.size());  // this command follows it
   }
   return reply;
 }

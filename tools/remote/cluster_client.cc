@@ -145,10 +145,7 @@ std::string RpcClusterClient::explain(const SingleCall& call, const CallResult& 
   if (was_closed && was_greeted && !rpc_options_.secret.empty()) {
     return why + ": it may have another --cluster-secret";
   }
-  if (was_closed && !was_greeted && !rpc_options_.tls.wanted()) {
-    return why + ": it may want TLS (--tls-ca, --tls-cert, --tls-key), or this is not its RPC port";
-  }
-  return why;
+  return was_greeted || rpc_options_.tls.wanted() ? why : with_hint_at_tls(why);
 }
 
 Probe RpcClusterClient::probe_from(const SingleCall& call, const CallResult& result) const {

@@ -65,4 +65,12 @@ Result<rpc::RpcClient::Options> client_options(const RemoteFlags& remote) {
   return options;
 }
 
+std::string with_hint_at_tls(const std::string& why) {
+  const bool was_closed = why.find("closed") != why.npos || why.find("reset") != why.npos;
+  return was_closed ? why +
+                          ": it may want TLS (--tls-ca, --tls-cert, --tls-key), or this is not its "
+                          "RPC port"
+                    : why;
+}
+
 }  // namespace kv::remote

@@ -27,4 +27,7 @@ void add_remote_flags(host::Flags& flags, RemoteFlags& target);
 /// there is neither TLS nor --insecure.
 Result<rpc::RpcClient::Options> client_options(const RemoteFlags& remote);
 
+/// `why` a connection without TLS has failed before the server's hello, with the usual cause.
+std::string with_hint_at_tls(const std::string& why);
+
 }  // namespace kv::remote
