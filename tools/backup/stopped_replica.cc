@@ -179,9 +179,10 @@ Result<Recovered> recover_raft(const Owner& owner, const Recover& recover) {
 std::vector<std::string> remarks_on(const Owner& owner, const Recovered& replica,
                                     std::size_t undecided) {
   const std::string node = node_text(owner.node);
-  std::vector<std::string> remarks{
-      owner.phase == 3 ? "It has every write that was acknowledged while " + node + " was a member"
-                       : "It lacks the writes that " + node + " did not get"};
+  std::vector<std::string> remarks{owner.phase == 3
+                                       ? "It has every write that a client got OK for while " +
+                                             node + " was a member"
+                                       : "It lacks the writes that " + node + " did not get"};
   if (undecided > 0) {
     const char* const one = owner.phase == 3 ? "transaction" : "log entry";
     const char* const many = owner.phase == 3 ? "transactions" : "log entries";

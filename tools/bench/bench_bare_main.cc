@@ -194,7 +194,7 @@ class Leader {
     }
   }
 
-  /// The leader's own disk has every batch that it has begun.
+  /// The leader counts itself, because begin_batch() has written the batch to its file.
   bool is_committed() const {
     const auto others = std::ranges::count(followers_, batches_, &Follower::batches);
     return static_cast<std::size_t>(others) + 1 >= kv::majority(followers_.size() + 1);
