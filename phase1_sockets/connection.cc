@@ -111,6 +111,7 @@ void Connection::end(std::string_view why) {
 // --- one turn ------------------------------------------------------------------------------------
 
 void Connection::on_event(evutil_socket_t, short what, void* self) {
+  EventLoop::begin_turn();
   auto* const connection = static_cast<Connection*>(self);
   if ((what & (EV_READ | EV_CLOSED)) != 0) {
     connection->readable_ = true;
@@ -324,6 +325,35 @@ void Connection::discard_input() {
 }
 
 // --- answers outside of a turn -------------------------------------------------------------------
+
+void Connection::pass_on(std::uint64_t number, const Reply& reply, Room room) {
+  const bool is_delivered = context_.loop->visit([&] {
+    const bool is_last = unanswered() == 1;
+    if (is_last) {
+      deliver(number, reply, room);
+      send_as_visitor();
+    }
+    return is_last;
+  });
+  if (!is_delivered) {
+    home_.late.put({.connection = this, .number = number, .reply = reply, .room = room});
+  }
+}
+
+/// Saves the turn that deliver() has asked for, if that would only send the answer.
+void Connection::send_as_visitor() {
+  if (!socket_.open() || readable_ || input_over_ || draining_ || !is_idle(state_)) {
+    return;
+  }
+  if (!encrypt() || !send_output(unsent_)) {
+    broken_ = "reset";
+  } else if (unsent_.empty()) {
+    state_ = State::need_input;
+    context_.loop->forget(*this);
+    publish_held();
+    set_deadline();
+  }
+}
 
 void Connection::go_on_later() {
   if (!socket_.open()) {

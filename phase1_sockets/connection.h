@@ -134,6 +134,9 @@ class Connection : private Again,
   virtual void close_input() = 0;
   /// Nothing waits for an answer, and no answer waits for its turn.
   virtual bool quiet() const = 0;
+  /// After the last answer: whether feed() would do nothing before more bytes come. `state` is its
+  /// last result.
+  virtual bool is_idle(State state) const = 0;
   virtual std::size_t parked_bytes() const = 0;
   /// The size of the input that is incomplete or was not read yet.
   virtual std::size_t held_bytes() const = 0;
@@ -150,6 +153,9 @@ class Connection : private Again,
 
   /// Appends outside of feed(): the next turn sends it.
   Bytes& unsent() { return tls_ ? tls_->answers : unsent_; }
+  /// On the service's thread. If only this reply is missing and the loop sleeps, this thread
+  /// delivers and sends it. Otherwise the reply goes to the loop's inbox.
+  void pass_on(std::uint64_t number, const Reply& reply, Room room);
   /// After an answer outside of feed().
   void go_on_later();
   void publish_held();
@@ -188,6 +194,7 @@ class Connection : private Again,
   bool send_output(Bytes& out);
   void keep_unsent(Bytes& out, std::size_t sent);
   void go_on();
+  void send_as_visitor();
   void finish_input();
   void take_leave();
   void discard_input();

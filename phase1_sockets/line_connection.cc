@@ -107,10 +107,10 @@ void LineConnection::on_late_reply(std::uint64_t number, const Reply& reply, Roo
     return answer_late(number, room == Room::none ? Reply{} : reply, room);
   }
   if (room == Room::none) {
-    return home_.late.put({.connection = this, .number = number, .reply = {}, .room = room});
+    return pass_on(number, {}, room);
   }
   coming_.fetch_add(reply.value.size());
-  home_.late.put({.connection = this, .number = number, .reply = reply, .room = room});
+  pass_on(number, reply, room);
 }
 
 /// On any thread. It may count bytes on their way twice, but misses none.

@@ -32,6 +32,7 @@ class LineConnection final : public Connection {
   void end_input() override { conversation_.end_input(); }
   void close_input() override { conversation_.close_input(); }
   bool quiet() const override { return conversation_.quiet(); }
+  bool is_idle(State state) const override { return state == State::need_input && quiet(); }
   std::size_t parked_bytes() const override { return conversation_.parked_bytes(); }
   std::size_t held_bytes() const override { return conversation_.held_bytes(); }
   bool hesitates() const override { return conversation_.may_be_empty_line(); }

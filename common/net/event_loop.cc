@@ -32,12 +32,18 @@ InboxBase::~InboxBase() {
 }
 
 void InboxBase::wake() {
+  loop_.wake();
+}
+
+void EventLoop::wake() {
   const std::uint64_t one = 1;
   // This only fails if the counter is full, and then the loop is about to wake up anyway.
-  [[maybe_unused]] const auto written = ::write(loop_.wake_.number(), &one, sizeof one);
+  [[maybe_unused]] const auto written = ::write(wake_.number(), &one, sizeof one);
 }
 
 namespace {
+
+thread_local EventLoop* running_loop = nullptr;
 
 /// Opens so many descriptors and closes them again.
 bool has_descriptors(std::size_t count) {
@@ -94,15 +100,59 @@ Result<std::unique_ptr<EventLoop>> EventLoop::open() {
 
 void EventLoop::run() {
   thread_ = std::this_thread::get_id();
+  running_loop = this;
+  begin_turn();
   stopped_ = false;
   while (!stopped_) {
-    const int flags = EVLOOP_ONCE | (again_.empty() ? 0 : EVLOOP_NONBLOCK);
-    check(event_base_loop(base(), flags) >= 0);
+    const bool sleeps = again_.empty();
+    end_turn(sleeps);
+    check(event_base_loop(base(), EVLOOP_ONCE | (sleeps ? 0 : EVLOOP_NONBLOCK)) >= 0);
+    begin_turn();
     run_again();
     at_turn_end_();
   }
+  end_turn(false);
+  running_loop = nullptr;
   thread_ = std::thread::id{};
 }
+
+// --- visits --------------------------------------------------------------------------------------
+
+// The lock is taken in one function and released in another.
+
+void EventLoop::begin_turn() QUINTET_LOCKS_UNCHECKED {
+  EventLoop* const loop = running_loop;
+  if (loop != nullptr && !std::exchange(loop->has_turn_, true)) {
+    loop->visits_left_.store(0, std::memory_order_relaxed);
+    loop->turn_.lock();
+  }
+}
+
+void EventLoop::end_turn(bool sleeps) QUINTET_LOCKS_UNCHECKED {
+  has_turn_ = false;
+  visits_left_.store(sleeps ? visits_a_sleep_max : 0, std::memory_order_relaxed);
+  turn_.unlock();
+}
+
+bool EventLoop::begin_visit() QUINTET_LOCKS_UNCHECKED {
+  if (visits_left_.load(std::memory_order_relaxed) <= 0 || !turn_.try_lock()) {
+    return false;
+  }
+  if (visits_left_.fetch_sub(1, std::memory_order_relaxed) <= 0) {
+    turn_.unlock();
+    return false;
+  }
+  return true;
+}
+
+void EventLoop::end_visit() QUINTET_LOCKS_UNCHECKED {
+  if (!again_.empty()) {
+    wake();
+  }
+  turn_.unlock();
+}
+
+// --- the ways to be called -----------------------------------------------------------------------
 
 /// Only those that are in the list now. New ones wait for the next turn.
 void EventLoop::run_again() {

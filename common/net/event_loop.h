@@ -4,6 +4,9 @@
 // libevent's base has no locks, since only one thread uses it. Other threads use an Inbox, which
 // wakes the loop through a descriptor. Alarms share one timer descriptor: while the base has no
 // timers of its own, its sleep needs one system call less.
+//
+// Waking the loop costs more than a small task. So while it sleeps, another thread may visit() it,
+// and do the task in its place.
 #pragma once
 
 #include <event2/event.h>
@@ -91,6 +94,8 @@ class EventLoop {
  public:
   /// How many descriptors must be free: for the loop, its ports and their first clients.
   static constexpr std::size_t descriptors_max = 16;
+  /// Visitors have other work. The loop's own thread does the rest of a larger burst.
+  static constexpr int visits_a_sleep_max = 64;
 
   /// Fails if the system lacks descriptors or refuses one.
   static Result<std::unique_ptr<EventLoop>> open();
@@ -108,12 +113,20 @@ class EventLoop {
   EventPointer watch(const Descriptor& descriptor, Who& who, short more = 0) const {
     EventPointer event{event_new(
         base(), descriptor.number(), static_cast<short>(EV_READ | EV_PERSIST | more),
-        [](evutil_socket_t, short, void* self) { (static_cast<Who*>(self)->*method)(); }, &who)};
+        [](evutil_socket_t, short, void* self) {
+          begin_turn();
+          (static_cast<Who*>(self)->*method)();
+        },
+        &who)};
     if (event == nullptr || event_add(event.get(), nullptr) != 0) {
       throw std::system_error{errno, std::generic_category(), "cannot watch a descriptor"};
     }
     return event;
   }
+
+  /// Waits for a visitor to leave. A callback from libevent that watch() has not made calls it
+  /// first, unless it uses nothing that visitors use.
+  static void begin_turn();
 
   /// Runs until stop(). From now on, the calling thread is the loop's thread.
   void run();
@@ -141,6 +154,19 @@ class EventLoop {
     }
   }
 
+  /// From another thread. If the loop sleeps, calls `task()` on this thread, and returns its
+  /// result. Otherwise false. The task may use all that belongs to the loop, except libevent. It
+  /// leaves the rest to again().
+  template <typename Task>
+  bool visit(const Task& task) {
+    if (!begin_visit()) {
+      return false;
+    }
+    const bool done = task();
+    end_visit();
+    return done;
+  }
+
   /// From any thread. After the loop's end, tasks are dropped.
   void post(std::function<void()> task);
 
@@ -150,6 +176,10 @@ class EventLoop {
   using AgainList = boost::intrusive::list<Again, boost::intrusive::constant_time_size<false>>;
 
   EventLoop();
+  void wake();
+  void end_turn(bool sleeps);
+  bool begin_visit();
+  void end_visit();
   void run_again();
   void deliver();
   void ring_alarms();
@@ -162,6 +192,9 @@ class EventLoop {
   EventPointer timer_event_;
   boost::intrusive::list<Alarm, boost::intrusive::constant_time_size<false>> alarms_;  // by time
   std::atomic<std::thread::id> thread_{};
+  Mutex turn_;                       // held during a turn or a visit
+  bool has_turn_ = false;            // only for the loop's thread
+  std::atomic<int> visits_left_{0};  // in this sleep
   std::vector<InboxBase*> inboxes_;
   AgainList again_;
   bool stopped_ = false;

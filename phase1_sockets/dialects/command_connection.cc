@@ -38,12 +38,14 @@ bool CommandConnection::may_go_on() {
   return true;
 }
 
-/// The reply takes the way through the loop's inbox even if it comes at once: a conversation is not
-/// answered while it asks.
+bool CommandConnection::is_idle(State state) const {
+  return state == State::full && conversation_->quiet() && held_bytes() == 0 && why_over().empty();
+}
+
+/// A reply that comes at once goes through the loop's inbox: a conversation is not answered while
+/// it asks.
 Service::Done CommandConnection::later() {
-  return [this](const Reply& reply) {
-    home_.late.put({.connection = this, .number = 0, .reply = reply, .room = Room::reserved});
-  };
+  return [this](const Reply& reply) { pass_on(0, reply, Room::reserved); };
 }
 
 void CommandConnection::deliver(std::uint64_t, const Reply& reply, Room) {

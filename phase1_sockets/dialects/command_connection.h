@@ -23,6 +23,7 @@ class CommandConnection final : public Connection, private commands::Owner {
   void close_input() override { conversation_->close_input(); }
   /// Requests that are only queued need a turn, and no answer will cause one.
   bool quiet() const override { return conversation_->unanswered() == 0; }
+  bool is_idle(State state) const override;
   std::size_t parked_bytes() const override { return 0; }
   std::size_t held_bytes() const override { return conversation_->held_bytes(); }
   std::string_view why_over() const override { return conversation_->ending(); }
