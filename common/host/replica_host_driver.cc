@@ -81,6 +81,7 @@ void ReplicaHost::Driver::turn(HostCore::Pace pace) {
     }
   }
   const InputUsed used = core_->turn(input_, pace);
+  flush_sends();
   inbox_.took(used.answered, used.request_bytes, used.message_bytes);
   const Instant now = run_now();
   publish_state(now);
@@ -155,8 +156,7 @@ void ReplicaHost::Driver::carry_out_failures() {
 // --- what the core asks for ----------------------------------------------------------------------
 
 void ReplicaHost::Driver::send(std::vector<Send>& sends) {
-  const std::uint64_t first_msg = next_msg_;
-  for (const Send& send : sends) {
+  for (Send& send : sends) {
     const std::uint64_t msg = next_msg_++;
     ReplicaCounts::Peer& peer = counts_.peer(send.to);
     peer.messages_sent.add();
@@ -169,8 +169,16 @@ void ReplicaHost::Driver::send(std::vector<Send>& sends) {
                              .add("bytes", send.message.size())
                              .text());
     }
+    outgoing_.push_back(std::move(send));
   }
-  transport_.send(sends, first_msg);
+  sends.clear();
+}
+
+/// So all messages of a turn for one peer share a write, whether they waited for the disk or not.
+void ReplicaHost::Driver::flush_sends() {
+  if (!outgoing_.empty()) {
+    transport_.send(outgoing_, next_msg_ - outgoing_.size());
+  }
 }
 
 void ReplicaHost::Driver::see_message(const PeerMessage& message) {
@@ -193,6 +201,7 @@ void ReplicaHost::Driver::answer(RequestId /*id*/, const Reply& reply, const Don
 }
 
 void ReplicaHost::Driver::meet(const MemberList& members) {
+  flush_sends();  // some may be for a member that leaves
   publish_members(members);
   transport_.meet(members);
   if (options_.on_members) {

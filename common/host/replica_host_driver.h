@@ -74,6 +74,7 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   void bring_news();
   void work_a_while();
   void turn(HostCore::Pace pace);
+  void flush_sends();
   void hold_early_writes();
   Instant early_writes_due() const;
   Instant due() const;
@@ -107,6 +108,7 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   // Only for the thread that works (see ReplicaInbox).
   std::unique_ptr<HostCore> core_;
   TurnInput input_;
+  std::vector<Send> outgoing_;  // of this turn
   std::vector<WaitingRequest> early_writes_;
   std::optional<Instant> holds_writes_until_;  // empty once the writes are released
   LogWriter writer_;

@@ -8,18 +8,18 @@
 namespace kv::host {
 
 const char* ReplicaInbox::add(WaitingRequest& request, Wake wake) {
-  const MutexLock lock{mutex_};
+  MutexLock lock{mutex_};
   const char* const refusal = queue_.add(request);
   if (refusal == nullptr && wake == Wake::now) {
-    wake_locked();
+    wake_worker(lock);
   }
   return refusal;
 }
 
 void ReplicaInbox::add(std::vector<PeerMessage>& messages) {
-  const MutexLock lock{mutex_};
+  MutexLock lock{mutex_};
   add_locked(messages);
-  wake_locked();
+  wake_worker(lock);
 }
 
 bool ReplicaInbox::add_and_work(std::vector<PeerMessage>& messages, Batch& batch) {
@@ -49,16 +49,16 @@ void ReplicaInbox::add_locked(std::vector<PeerMessage>& messages) {
 }
 
 void ReplicaInbox::poke() {
-  const MutexLock lock{mutex_};
+  MutexLock lock{mutex_};
   poked_ = true;
-  wake_locked();
+  wake_worker(lock);
 }
 
 void ReplicaInbox::stop() {
-  const MutexLock lock{mutex_};
+  MutexLock lock{mutex_};
   queue_.stop();
   poked_ = true;
-  wake_locked();
+  wake_worker(lock);
 }
 
 bool ReplicaInbox::stopping() const {
@@ -66,10 +66,12 @@ bool ReplicaInbox::stopping() const {
   return queue_.stopping();
 }
 
-/// Not while another thread works: it checks again at the end.
-void ReplicaInbox::wake_locked() {
+/// Not while another thread works: it checks again at the end. It may release the lock first. A
+/// thread that is woken on this core runs at once, and would only fall asleep on the lock.
+void ReplicaInbox::wake_worker(MutexLock& lock) QUINTET_LOCKS_UNCHECKED {
   if (asleep_ && !working_) {
     asleep_ = false;  // the next caller need not wake it again
+    lock.unlock();
     wakes_.notify_one();
   }
 }
@@ -104,16 +106,16 @@ void ReplicaInbox::take(Batch& batch) {
 }
 
 bool ReplicaInbox::rest(Instant due, Batch* batch) {
-  const MutexLock lock{mutex_};
+  MutexLock lock{mutex_};
   check(working_);
-  if (batch != nullptr && something_waits_locked()) {
+  if (batch != nullptr && (something_waits_locked() || due <= run_now())) {
     begin_work_locked(*batch);
     return true;
   }
   working_ = false;
   due_ = due;
   if (something_waits_locked() || due < asleep_until_) {
-    wake_locked();
+    wake_worker(lock);
   }
   return false;
 }

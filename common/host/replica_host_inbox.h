@@ -44,8 +44,8 @@ class ReplicaInbox {
   /// Waits until there is work or `due` has come, and no other thread is working. Then the caller
   /// is the worker, and `batch` has what arrived.
   void take(Batch& batch);
-  /// The caller stops working; the next work is due at `due`. True if something arrived meanwhile
-  /// and `batch` is not null: then the caller continues with that batch.
+  /// The caller stops working; the next work is due at `due`. True if that time has come or
+  /// something has arrived, and `batch` is not null: then the caller continues with that batch.
   bool rest(Instant due, Batch* batch);
   /// See InputQueue::make_room().
   void took(std::size_t answered, std::size_t request_bytes, std::size_t message_bytes);
@@ -54,7 +54,7 @@ class ReplicaInbox {
   void add_locked(std::vector<PeerMessage>& messages) QUINTET_REQUIRES(mutex_);
   bool something_waits_locked() const QUINTET_REQUIRES(mutex_);
   void begin_work_locked(Batch& batch) QUINTET_REQUIRES(mutex_);
-  void wake_locked() QUINTET_REQUIRES(mutex_);
+  void wake_worker(MutexLock& lock) QUINTET_REQUIRES(mutex_);
 
   mutable Mutex mutex_;
   std::condition_variable wakes_;

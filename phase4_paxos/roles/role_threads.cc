@@ -120,7 +120,7 @@ bool RoleThreads::RoleThread::alive() const {
 }
 
 void RoleThreads::RoleThread::deliver(Letter letter, bool own, WakePolicy wake_policy) {
-  const MutexLock lock{mutex_};
+  MutexLock lock{mutex_};
   const std::size_t bytes = letter.message->size();
   if (!alive_ || (!own && mailbox_bytes_ > 0 && mailbox_bytes_ + bytes > mailbox_bytes_max)) {
     return;
@@ -128,6 +128,7 @@ void RoleThreads::RoleThread::deliver(Letter letter, bool own, WakePolicy wake_p
   mailbox_bytes_ += bytes;
   mailbox_.push_back(std::move(letter));
   if (wake_policy == WakePolicy::now && !std::exchange(must_wake_, true)) {
+    lock.unlock();  // or else the thread may wake up only to wait for it
     wakes_.notify_one();
   }
 }

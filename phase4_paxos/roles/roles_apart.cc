@@ -52,7 +52,9 @@ RolesApart::Letter RolesApart::hand_to_roles(NodeId from, ByteView message) {
   Parts receivers = receivers_of(message, from == self());
   Letter letter{from, std::make_shared<const Bytes>(message)};
   if (receivers.acceptor) {
-    deliver(Part::acceptor, letter, WakePolicy::now);
+    // What the learner has applied matters only for the answer to the next message.
+    const bool can_wait = kind_of(message) == Kind::progress || kind_of(message) == Kind::applied;
+    deliver(Part::acceptor, letter, can_wait ? WakePolicy::later : WakePolicy::now);
   }
   if (const auto accept = unpack_with_body<Accept>(message)) {
     // The others only need to know who leads. So does the learner, if no acceptor records the

@@ -77,6 +77,14 @@ BOOST_AUTO_TEST_CASE(a_message_takes_along_what_was_gathered) {
   BOOST_TEST(world.batch.messages.size() == 1U);
 }
 
+BOOST_AUTO_TEST_CASE(the_worker_goes_on_with_what_is_due_already) {
+  World world;
+  world.gather("a");
+  BOOST_REQUIRE(world.inbox.work_if_something(world.batch));
+  BOOST_TEST(world.inbox.rest(Instant{}, &world.batch));
+  BOOST_TEST(!world.inbox.rest(Instant{}, nullptr));
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 }  // namespace kv::host
