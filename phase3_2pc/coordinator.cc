@@ -409,10 +409,10 @@ TxnId Coordinator::mark() const {
 }
 
 /// Votes mostly arrive in order, so the search begins with the newest transaction.
-bool Coordinator::collects_votes_since(std::uint64_t sequence) const {
+bool Coordinator::is_deciding_since(std::uint64_t sequence) const {
   for (auto entry = entries_.rbegin();
        entry != entries_.rend() && entry->transaction.id.sequence >= sequence; ++entry) {
-    if (entry->state == State::voting) {
+    if (entry->state == State::voting || entry->state == State::persisting) {
       return true;
     }
   }

@@ -122,8 +122,9 @@ class Coordinator {
   /// Everything before this transaction is finished at all members.
   TxnId mark() const;
   std::uint64_t next_sequence() const { return first_sequence_ + entries_.size(); }
-  /// Whether the transaction with this sequence, or a later one, still waits for votes.
-  bool collects_votes_since(std::uint64_t sequence) const;
+  /// Whether the transaction with this sequence, or a later one, waits for votes or for its commit
+  /// record.
+  bool is_deciding_since(std::uint64_t sequence) const;
   /// Whether the commit record of this running transaction is on its way to the disk.
   bool is_committing(const TxnId& txn) const;
 

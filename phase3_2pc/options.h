@@ -35,7 +35,7 @@ struct TwoPhaseOptions {
   // Times. A lost message is repeated after resend_after, then less and less often.
   Duration resend_after = std::chrono::milliseconds{30};
   Duration acknowledge_after = std::chrono::milliseconds{5};  // at most; see Outbox
-  Duration gather_for = std::chrono::milliseconds{5};         // at most; see UpdateScheduler
+  Duration gather_for = std::chrono::milliseconds{10};        // at most; see UpdateScheduler
   Duration vote_patience = std::chrono::milliseconds{1000};   // then the transaction aborts
   Duration silence = std::chrono::milliseconds{1000};      // of a member; then updates are refused
   Duration inquire_after = std::chrono::milliseconds{60};  // without a decision; then repeatedly

@@ -2,7 +2,7 @@
 // single command leaves at once.
 //
 // While one batch is under way, the next one collects items. When the batch is done, most of its
-// clients send their next request at once. So the next batch waits for them: until three quarters
+// clients send their next request at once. So the next batch waits for them: until seven eighths
 // as many items wait as the last batch answered, but no longer than that batch took. With one or
 // two clients it never waits.
 #pragma once
@@ -29,7 +29,7 @@ class Gathering {
   /// Everything that left is done. The last batch answered `answered` items, and `waiting` items
   /// wait already.
   void done(Instant now, std::uint64_t answered, std::uint64_t waiting) {
-    enough_ = (answered + waiting) * 3 / 4;
+    enough_ = (answered + waiting) * 7 / 8;
     until_ = std::min(until_, now + (now - left_at_));
   }
 

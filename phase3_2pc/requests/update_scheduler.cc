@@ -31,7 +31,8 @@ UpdateScheduler::UpdateScheduler(NodeId self, const TwoPhaseOptions& options, Ot
       replies_(others.replies),
       outbox_(others.outbox),
       random_(options.seed),
-      pending_(options, others.replies) {}
+      pending_(options, others.replies),
+      gathering_(options.gather_for) {}
 
 // --- an update comes in --------------------------------------------------------------------------
 
@@ -84,6 +85,9 @@ void UpdateScheduler::flush(Instant now, Effects& out) {
   if (std::exchange(abandons_, false)) {
     abandon_all(now, out);
   }
+  if (round_size_ > 0 && !coordinator_.is_deciding_since(round_first_)) {
+    gathering_.done(now, std::exchange(round_size_, 0), ready_.size());
+  }
   if (may_begin() && now >= next_round_at()) {
     begin_round(now, out);
   }
@@ -94,16 +98,12 @@ bool UpdateScheduler::may_begin() const {
          (!ready_.empty() || participant_.has_granted());
 }
 
-/// The first update begins at once. Updates that come while its votes are on the way share the
-/// messages and syncs of the next round.
 Instant UpdateScheduler::next_round_at() const {
-  return coordinator_.collects_votes_since(round_first_) ? round_begun_ + options_.gather_for
-                                                         : Instant{};
+  return gathering_.due(Instant{}, ready_.size());
 }
 
 void UpdateScheduler::begin_round(Instant now, Effects& out) {
-  round_first_ = coordinator_.next_sequence();
-  round_begun_ = now;
+  const std::uint64_t first = coordinator_.next_sequence();
   while (may_begin()) {
     if (ready_.empty()) {
       std::ranges::copy(participant_.take_granted(), std::back_inserter(ready_));
@@ -115,6 +115,11 @@ void UpdateScheduler::begin_round(Instant now, Effects& out) {
     } else {
       participant_.release(now, ticket, out);
     }
+  }
+  if (coordinator_.next_sequence() > first) {
+    round_first_ = first;
+    round_size_ = coordinator_.next_sequence() - first;
+    gathering_.left(now);
   }
 }
 
@@ -324,6 +329,7 @@ void UpdateScheduler::clear() {
   pending_.clear();
   ready_.clear();
   retries_.clear();
+  round_size_ = 0;
 }
 
 void UpdateScheduler::drop_forwarded_by(Instant now, const std::vector<NodeId>& left,

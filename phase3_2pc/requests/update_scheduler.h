@@ -5,8 +5,9 @@
 // changes, or that it is a retry. The transaction carries that result to all members. If it loses a
 // conflict at another replica, the update pauses, and begins another transaction.
 //
-// Transactions begin in rounds. While the votes of one round are on their way, new updates collect
-// for the next. So a single update starts at once, and many updates share messages and syncs.
+// Transactions begin in rounds. Until one round is decided and its clients have come back, new
+// updates collect for the next (Gathering). So a single update starts at once, and many updates
+// share messages and syncs.
 //
 // It belongs to the coordinator's role, and crashes with it. Use it from one thread.
 #pragma once
@@ -18,6 +19,7 @@
 #include <optional>
 #include <vector>
 
+#include "common/core/gathering.h"
 #include "common/core/ids.h"
 #include "common/core/random.h"
 #include "common/core/time.h"
@@ -111,7 +113,8 @@ class UpdateScheduler {
   std::deque<Ticket> ready_;                // they have their locks, and wait for a round
   std::multimap<Instant, Ticket> retries_;  // by the end of their pause
   std::uint64_t round_first_ = 0;           // the first sequence of the newest round
-  Instant round_begun_{};
+  std::uint64_t round_size_ = 0;            // its transactions; 0 when all are decided
+  Gathering gathering_;
   bool participant_lost_ = false;
   bool abandons_ = false;  // abort everything undecided at the next flush()
   bool members_changing_ = false;

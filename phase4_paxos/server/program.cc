@@ -41,7 +41,7 @@ rpc::ReplicaProgress progress_of(const Replica& replica) {
 
 /// Some round trips and syncs within a machine or a rack. Too short to matter where round trips are
 /// long.
-constexpr Duration gather_default = std::chrono::milliseconds{2};
+constexpr Duration gather_default = std::chrono::milliseconds{5};
 
 struct Settings {
   paxos::PaxosOptions paxos;

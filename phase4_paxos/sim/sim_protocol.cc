@@ -25,6 +25,7 @@ PaxosOptions with_drawn_limits(PaxosOptions options) {
         &options.handed_in_bytes_max, &options.frontend_bytes_max}) {
     *limit = random.chance(0.1) ? random.between(1024, 16 * 1024) : *limit;
   }
+  options.gather = random.chance(0.5) ? std::chrono::milliseconds{5} : Duration{};
   options.mark_after = servers_mark_after;
   return options;
 }

@@ -13,7 +13,7 @@ constexpr Duration election_timeout_min = std::chrono::milliseconds{20};
 
 /// Some round trips and syncs within a machine or a rack. Too short to matter where round trips are
 /// long.
-constexpr Duration gather_default = std::chrono::milliseconds{2};
+constexpr Duration gather_default = std::chrono::milliseconds{5};
 
 void add_flags(host::Flags& flags, RaftReplicaOptions& options) {
   options.gather = gather_default;

@@ -51,6 +51,7 @@ RaftReplicaOptions with_drawn_limits(RaftReplicaOptions options) {
     *limit = random.chance(0.1) ? random.between(1024, 16 * 1024) : *limit;
   }
   options.requests_max = random.chance(0.1) ? random.between(2, 8) : options.requests_max;
+  options.gather = random.chance(0.5) ? milliseconds{5} : Duration{};
   options.disks.mark_after = servers_mark_after;
   return options;
 }

@@ -160,6 +160,27 @@ BOOST_AUTO_TEST_CASE(a_write_that_comes_elsewhere_costs_one_message_more) {
   BOOST_TEST(cluster.messages_sent() == 17);
 }
 
+BOOST_AUTO_TEST_CASE(clients_that_come_back_one_by_one_share_a_round_again) {
+  constexpr int clients = 16;
+  Cluster cluster{5};
+  const auto write = [&](int client) { cluster.ask(2, put(cluster.key_of_home(2, client), "v")); };
+  for (int client = 0; client <= clients; ++client) {
+    write(client);  // the first has a round of its own
+  }
+  while (cluster.messages[MessageKind::prepare] < 8) {
+    cluster.deliver_one();
+  }
+  cluster.idle(std::chrono::milliseconds{1});  // so long does the second round take
+  cluster.settle();
+  cluster.forget_counts();
+  for (int client = 0; client < clients * 7 / 8; ++client) {
+    BOOST_TEST(cluster.messages[MessageKind::prepare] == 0);
+    write(client);
+    cluster.settle();
+  }
+  BOOST_TEST(cluster.messages[MessageKind::prepare] == 4);
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 }  // namespace kv::two_phase

@@ -36,13 +36,13 @@ BOOST_AUTO_TEST_CASE(one_client_and_two_are_never_waited_for) {
   BOOST_TEST((gathering.due(at(9), 1) == at(9)));
 }
 
-BOOST_AUTO_TEST_CASE(a_batch_waits_for_three_quarters_of_the_clients_as_long_as_the_last_took) {
+BOOST_AUTO_TEST_CASE(a_batch_waits_for_seven_eighths_of_the_clients_as_long_as_the_last_took) {
   Gathering gathering{longest};
   gathering.left(at(5));
   gathering.done(at(7), 12, 4);
   BOOST_TEST((gathering.due(at(7), 4) == at(9)));
-  BOOST_TEST((gathering.due(at(8), 11) == at(9)));
-  BOOST_TEST((gathering.due(at(8), 12) == at(8)));
+  BOOST_TEST((gathering.due(at(8), 13) == at(9)));
+  BOOST_TEST((gathering.due(at(8), 14) == at(8)));
 }
 
 BOOST_AUTO_TEST_CASE(nobody_is_waited_for_beyond_the_longest_time) {
