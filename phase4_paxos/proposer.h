@@ -156,6 +156,7 @@ class Proposer final : public Role {
   bool holds_lease(Instant now) const;
 
   void on_link_signal(Instant now, NodeId from, const wire::LinkSignal& signal, RoleOutput& output);
+  void on_port_refuses(Instant now, NodeId node, RoleOutput& output);
   void on_long_promise(Instant now, NodeId from, const LongPromise& coming, RoleOutput& output);
   void await_long_promise(Instant now, RoleOutput& output);
   void extend_ballot(Instant now);

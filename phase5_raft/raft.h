@@ -212,7 +212,8 @@ class Raft {
   bool resign(Instant now, Instant until, Effects& out);
   void on(Instant now, NodeId from, const Stopping& stopping, Effects& out);
   /// Heartbeats and their answers queue behind a long message, so its bytes count in their place.
-  void on(Instant now, NodeId from, const wire::LinkSignal& signal);
+  /// A leader whose port refuses connections is given up at once.
+  void on(Instant now, NodeId from, const wire::LinkSignal& signal, Effects& out);
   /// With the next tick(), the leader sends a message to `to`, as if a heartbeat were due.
   void beat(Instant now, NodeId to);
   /// The checksum that heartbeats carry, to detect different states; see AppendEntries.
@@ -269,6 +270,7 @@ class Raft {
   void reset_election_timer(Instant now);
   bool may_campaign() const;
   Instant election_due_at() const;
+  void give_up_leader(Instant now, Effects& out);
   void ask_for_pre_votes(Instant now, Effects& out);
   void campaign(Instant now, bool transfer, Effects& out);
   void tell_if_stopping(Effects& out) const;
@@ -345,6 +347,7 @@ class Raft {
   std::uint64_t round_seen_ = 0;
   bool owes_answer_ = false;
   bool is_stopping_ = false;
+  Instant succeed_at_ = never;  // its turn to ask for votes, after the leader's process has ended
 
   // For a leader, besides followers_:
   Index term_start_;  // its first entry

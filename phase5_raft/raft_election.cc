@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "common/core/check.h"
+#include "common/core/successor.h"
 #include "common/wire/fields.h"
 #include "phase5_raft/raft.h"
 
@@ -18,6 +19,7 @@ Duration Raft::current_timeout() const {
 void Raft::reset_election_timer(Instant now) {
   const Duration least = current_timeout() * backoff_.retry_factor();
   election_at_ = now + random_.between(least, 2 * least);
+  succeed_at_ = never;
 }
 
 /// Thesis 4.2.2: a server that is not part of its own latest configuration should still start new
@@ -28,7 +30,23 @@ bool Raft::may_campaign() const {
 }
 
 Instant Raft::election_due_at() const {
-  return election_at_ == never || !may_campaign() ? never : election_at_ + election_delay();
+  return election_at_ == never || !may_campaign()
+             ? never
+             : std::min(succeed_at_, election_at_ + election_delay());
+}
+
+/// Beyond the paper: the leader's process seems to have ended. If it lives after all, the others
+/// still hear it and give no pre-votes, and its next message undoes this.
+void Raft::give_up_leader(Instant now, Effects& out) {
+  note(out, Level::info,
+       wire::LogFields{}
+           .add("event", "leader_given_up")
+           .add("term", term_.value)
+           .add("leader", leader_.value));
+  succeed_at_ =
+      now + successor_delay(self_, leader_, membership().voters, options_.heartbeat_every);
+  leader_ = {};
+  owes_answer_ = false;
 }
 
 // --- the candidate -------------------------------------------------------------------------------
@@ -216,7 +234,9 @@ void Raft::on(Instant now, NodeId from, const RequestVote& request, Effects& out
 /// Thesis 9.6: says whether it would grant the vote. Its term and its vote stay as they are.
 void Raft::answer_pre_vote(Instant now, NodeId from, const RequestVote& request, Effects& out) {
   const bool granted = request.term > term_ && up_to_date(request);
-  if (!granted) {
+  if (granted) {
+    succeed_at_ = never;  // a second candidate could split the vote
+  } else {
     on_pre_vote_withheld(now, request);
   }
   out.sends.push_back({from, encode_message(Vote{.term = granted ? request.term : term_,

@@ -142,18 +142,22 @@ bool Raft::take_early(Effects& out) {
 
 // --- slow and lossy links ------------------------------------------------------------------------
 
-void Raft::on(Instant now, NodeId from, const wire::LinkSignal& signal) {
+void Raft::on(Instant now, NodeId from, const wire::LinkSignal& signal, Effects& out) {
   now_ = now;
   if (Follower* const follower = followers_.find(from);
       follower != nullptr && signal.shows_transfer()) {
     follower->moved = now;
     snapshot_sender_.on_bytes_moved(now, *follower);
   }
+  const bool is_of_leader = role_ == Role::follower && from == leader_;
+  if (is_of_leader && signal.event == wire::LinkEvent::refused) {
+    return give_up_leader(now, out);
+  }
   // That the leader receives our bytes does not show that it still leads.
   if (signal.event != wire::LinkEvent::arriving) {
     return;
   }
-  if (role_ == Role::follower && from == leader_) {
+  if (is_of_leader) {
     heard_at_ = now;
     reset_election_timer(now);
   }

@@ -413,6 +413,8 @@ void Parser::check_fault(const Fault& fault) {
     fail("a clock's rate is 1% to 1000%");
   } else if (fault.kind == FaultKind::disk && (fault.factor < 1 || fault.factor > 100'000)) {
     fail("a disk's factor is 1 to 100000");
+  } else if (fault.refusals > percent(100)) {
+    fail("refusals: at most 100%");
   }
 }
 

@@ -381,6 +381,7 @@ void Simulator::begin_link_fault(std::uint32_t index, Active& active) {
       continue;
     }
     world_.network.cut(link);
+    world_.refuse_redial(link, fault.refusals);
     if (world_.noting()) {
       world_.notes().cuts(now(), index, link, true);
     }

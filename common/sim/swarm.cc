@@ -58,6 +58,7 @@ class Swarm {
     draw_long_absence();
     draw_member_faults();
     draw_narrow_links();
+    draw_refusals();
     std::ranges::stable_sort(scenario_.faults, {}, &Fault::at);
     return scenario_;
   }
@@ -75,6 +76,7 @@ class Swarm {
   void draw_long_absence();
   void draw_member_faults();
   void draw_narrow_links();
+  void draw_refusals();
   void draw_quiet_loss(Random& random);
   void draw_unheard_starts(Random& random, const Fault& loss);
   void draw_losses(Random& random);
@@ -470,6 +472,21 @@ void Swarm::draw_unheard_starts(Random& random, const Fault& loss) {
     crash.at += milliseconds{1};
     crash.lasts = crash.lasts.value_or(Duration{}) + milliseconds{20};
     scenario_.faults.push_back(crash);
+  }
+}
+
+/// A machine that stays up refuses connections for its dead process, and a firewall for a living
+/// one.
+void Swarm::draw_refusals() {
+  Random random{wire::checksum("refusals", seed_)};
+  if (random.chance(0.5)) {
+    return;
+  }
+  for (Fault& fault : scenario_.faults) {
+    if (fault.kind == FaultKind::crash || fault.kind == FaultKind::cut ||
+        fault.kind == FaultKind::partition) {
+      fault.refusals = percent(50 * static_cast<std::uint32_t>(random.between(0, 2)));
+    }
   }
 }
 

@@ -90,6 +90,18 @@ void World::report_parts(NodeId from, NodeId to, const Fate& fate, std::uint64_t
   }
 }
 
+void World::refuse_redial(Link link, Share chance) {
+  constexpr Duration redial_least = std::chrono::microseconds{2500};  // as in a server
+  if (chance == Share{} || random_.below(percent(100).ppm) >= chance.ppm) {
+    return;
+  }
+  const Send signal{link.from, wire::encode_link_signal({.event = wire::LinkEvent::refused})};
+  const std::uint32_t item = enclose(link.to, signal, 0);
+  envelopes[item].is_local = true;
+  after(random_.between(redial_least, 2 * redial_least) + 2 * door_delay(),
+        {.kind = EventKind::message, .target = link.from.value, .item = item});
+}
+
 std::uint32_t World::enclose(NodeId from, const Send& send, std::uint64_t msg) {
   const std::uint32_t item = envelopes.take();
   Envelope& envelope = envelopes[item];
@@ -97,7 +109,7 @@ std::uint32_t World::enclose(NodeId from, const Send& send, std::uint64_t msg) {
   wire::append_frame(envelope.frame,
                      {.from = from, .to = send.to, .msg = msg, .body = send.message});
   witness(ByteView{envelope.frame}.substr(0, wire::frame_header_bytes));  // with its checksum
-  envelope.flipped = false;
+  envelope.flipped = envelope.is_local = false;
   return item;
 }
 

@@ -136,6 +136,7 @@ class Pool {
 struct Envelope {
   Bytes frame;
   bool flipped = false;
+  bool is_local = false;         // from the receiver's own transport, so it needs no link
   std::uint64_t connection = 0;  // see Connections; 0: the run has none
 };
 
@@ -177,6 +178,9 @@ class World {
 
   /// Sends a message: frames it and lets the network decide what happens to it.
   void send(NodeId from, const Send& send, std::uint64_t connection = 0);
+  /// The link has broken. With this chance, `link.from` dials again, is refused, and tells its
+  /// replica.
+  void refuse_redial(Link link, Share chance);
   /// When the last of the messages arrives that this node has sent so far.
   Instant last_arrival_from(NodeId node) const { return last_arrivals_.at(node.value - 1); }
   void answer(const Answer& answer);

@@ -22,9 +22,10 @@ enum class LinkEvent : std::uint8_t {
   receiving,  // the answer to `arriving`: a part of your message has arrived
   probe,      // follows earlier messages on the link
   echo,       // the answer to `probe`
+  refused,    // from this replica's transport: the link broke, and the peer's port refuses another
 };
 constexpr LinkEvent last_of(LinkEvent) {
-  return LinkEvent::echo;
+  return LinkEvent::refused;
 }
 
 struct LinkSignal {

@@ -20,11 +20,17 @@ class ElectionTimer {
 
   /// Draws a new timeout, which counts from now.
   void restart(Instant now, Random& random) {
-    heard_at_ = now;
+    heard_leader(now);
     timeout_ = random.between(timeout_min_, timeout_max_);
   }
   /// A proposer leads, or is about to. It may be this one, which has just won.
-  void heard_leader(Instant now) { heard_at_ = now; }
+  void heard_leader(Instant now) {
+    heard_at_ = now;
+    succeed_at_ = never;
+  }
+  /// The leader's process has ended. This proposer's turn comes then, unless a leader is heard.
+  void succeed_at(Instant turn) { succeed_at_ = turn; }
+  bool has_turn() const { return succeed_at_ != never; }
   /// A leader says that all slots up to here are chosen.
   void heard_chosen(Slot slot) { chosen_ = std::max(chosen_, slot); }
   /// The timeout is 0 until restart().
@@ -32,17 +38,19 @@ class ElectionTimer {
 
   Instant heard_at() const { return heard_at_; }
   /// From heard_at() until the ballot. A proposer with many missing slots lets others go first.
-  Duration timeout(Slot applied) const {
-    return chosen_ > applied + lagging_slots ? 2 * timeout_ : timeout_;
-  }
+  Duration timeout(Slot applied) const { return lags(applied) ? 2 * timeout_ : timeout_; }
+  Instant turn(Slot applied) const { return lags(applied) ? never : succeed_at_; }
 
  private:
   static constexpr std::uint64_t lagging_slots = 1024;
+
+  bool lags(Slot applied) const { return chosen_ > applied + lagging_slots; }
 
   Duration timeout_min_;
   Duration timeout_max_;
   Duration timeout_{};
   Instant heard_at_{};
+  Instant succeed_at_ = never;
   Slot chosen_;
 };
 

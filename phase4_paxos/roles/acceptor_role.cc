@@ -79,11 +79,14 @@ void Acceptor::on_heartbeat(Instant now, const Heartbeat& heartbeat, RoleOutput&
   }
 }
 
-/// The leader's heartbeats queue behind its long message. This extends no lease.
+/// The leader's heartbeats queue behind its long message. A leader whose port refuses connections
+/// no longer keeps others from a promise. Neither changes a lease.
 void Acceptor::on_link_signal(Instant now, NodeId from, const wire::LinkSignal& signal) {
   links_.hear(now, from, signal);
   if (from == node_of(leader_) && signal.event == wire::LinkEvent::arriving) {
     leader_at_ = now;
+  } else if (from == node_of(leader_) && signal.event == wire::LinkEvent::refused) {
+    leader_heard_ = false;
   }
 }
 

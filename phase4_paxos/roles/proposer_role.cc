@@ -6,6 +6,7 @@
 
 #include "common/core/check.h"
 #include "common/core/hash.h"
+#include "common/core/successor.h"
 #include "common/core/varint.h"
 #include "common/wire/logfmt.h"
 #include "phase4_paxos/proposer.h"
@@ -86,8 +87,8 @@ Instant Proposer::wake_at() const {
         return !queue_.empty() || reads_.has_waiting() ? back_off_.retry_at() : never;
       }
       return std::min(
-          transfer_.resume_at(),
-          election_.heard_at() + links_.stretched(election_.timeout(learner_.applied())));
+          {transfer_.resume_at(), election_.turn(learner_.applied()),
+           election_.heard_at() + links_.stretched(election_.timeout(learner_.applied()))});
     case Stage::preparing:
       return voters_have_changed() ? now_ : std::min(phase1_.give_up_at, phase1_.resend_at);
     case Stage::leading: {
@@ -341,6 +342,9 @@ void Proposer::on_link_signal(Instant now, NodeId from, const wire::LinkSignal& 
                               RoleOutput& output) {
   now_ = now;
   links_.on_signal(now, from, signal);
+  if (signal.event == wire::LinkEvent::refused) {
+    return on_port_refuses(now, from, output);
+  }
   if (signal.event != wire::LinkEvent::arriving) {
     return;
   }
@@ -348,6 +352,24 @@ void Proposer::on_link_signal(Instant now, NodeId from, const wire::LinkSignal& 
     election_.heard_leader(now);
   } else if (stage_ == Stage::preparing && links_.expects_promise(from)) {
     await_long_promise(now, output);
+  }
+}
+
+/// That node's process seems to have ended. If it leads after all, the acceptors that still hear it
+/// refuse the Prepare. A lease must be waited out in any case.
+void Proposer::on_port_refuses(Instant now, NodeId node, RoleOutput& output) {
+  if (stage_ != Stage::following || node.value != leader_.node || election_.has_turn() || duels() ||
+      options_.reads == ReadsBy::lease) {
+    return;
+  }
+  election_.succeed_at(
+      now + successor_delay(self_, node, learner_.configurations().nodes(), options_.beat_every));
+  if (output.notes(Level::info)) {
+    output.note(Level::info, wire::LogFields{}
+                                 .add("role", "proposer")
+                                 .add("event", "leader_given_up")
+                                 .add("leader", node.value)
+                                 .text());
   }
 }
 

@@ -22,6 +22,7 @@ std::vector<sim::RareBranch> rare_branches() {
       {"image_lent", "event=image_lent;"},
       {"image_taken", "event=image_taken;"},
       {"no_member", "is no member"},
+      {"leader_given_up", "event=leader_given_up;"},
       {"transfer", "event=transfer;"},
       {"transfer_aborted", "event=transfer_aborted;"},
       {"resigned", "resign is done;"},

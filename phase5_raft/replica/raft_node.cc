@@ -247,7 +247,8 @@ void RaftNode::receive(Instant now, NodeId from, ByteView message, Effects& out)
   if (const auto signal = wire::link_signal_in(message)) {
     wire::answer_link_signal(from, *signal, out.sends);
     forwarded_.on(now, from, *signal);
-    return raft_.on(now, from, *signal);
+    raft_.on(now, from, *signal, out);
+    return after_step(now, out);
   }
   const std::optional<Message> decoded = decode_message(message);
   if (!decoded) {

@@ -20,6 +20,7 @@ std::vector<kv::sim::RareBranch> rare_branches() {
       {"image_taken", "event=image_taken;"},
       {"image_given_up", "event=image_given_up;"},
       {"step_down", "event=step_down;"},
+      {"leader_given_up", "event=leader_given_up;"},
       {"transfer", "event=transfer;"},
       {"transfer_aborted", "event=transfer_aborted;"},
       {"resigned", "resign is done;"},

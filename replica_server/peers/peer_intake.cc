@@ -240,6 +240,17 @@ void PeerIntake::hear_transfer(NodeId from, wire::LinkEvent event) {
   }
 }
 
+void PeerIntake::hear_refusal(NodeId node, const host::Endpoint& place) {
+  bool has_ended = false;
+  {
+    const WriteLock lock{table_mutex_};
+    has_ended = table_.on_refused(node, host::to_text(place));
+  }
+  if (has_ended) {
+    deliver_signal(node, wire::LinkEvent::refused);
+  }
+}
+
 bool PeerIntake::uses_link(NodeId node) const {
   const ReadLock lock{table_mutex_};
   return table_.uses_link(node);
@@ -448,7 +459,6 @@ bool PeerIntake::hear_caller(Instant now, PeerTable::Connection connection, Node
   return true;
 }
 
-/// A part of a message is a sign of life: see common/wire/link_monitor.h.
 void PeerIntake::deliver_signal(NodeId from, wire::LinkEvent event) {
   if (options_.phase == 0) {
     return;  // other protocols only know their own messages

@@ -64,6 +64,8 @@ class PeerIntake {
   void hear_returned(NodeId from, ByteView frames);
   /// Bytes of a long message move over a link that is the peer's return path.
   void hear_transfer(NodeId from, wire::LinkEvent event);
+  /// The port at `place` has refused a connection.
+  void hear_refusal(NodeId node, const host::Endpoint& place);
 
  private:
   struct LastCall {

@@ -97,6 +97,9 @@ void PeerLink::connect() {
 
 void PeerLink::on_dialed(Result<Dialer::Connected> dialed) {
   if (!dialed) {
+    if (dialed.error().code == std::errc::connection_refused) {
+      intake_.hear_refusal(peer_.node, place());
+    }
     fail(dialed.error().message);
     return;
   }

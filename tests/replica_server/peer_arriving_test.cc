@@ -1,4 +1,4 @@
-// What a replica hears while a long message is still arriving.
+// What a replica hears from its own transport: a long message is arriving, or a port refuses.
 #include <boost/test/unit_test.hpp>
 
 #include "common/wire/link_signal.h"
@@ -29,6 +29,17 @@ BOOST_AUTO_TEST_CASE(the_first_part_of_a_long_message_is_a_sign_of_life) {
 
 BOOST_AUTO_TEST_CASE(a_protocol_of_no_phase_only_hears_its_own_messages) {
   BOOST_TEST(first_of_a_long_message(0).bytes.size() == 3'000'000U);
+}
+
+BOOST_AUTO_TEST_CASE(a_port_that_refuses_after_the_link_broke_is_reported) {
+  Station one{1, {}, "", "quintet", {}, {}, {}, 5};
+  Station two{2, {}, "", "quintet", {}, {}, {}, 5};
+  connect_all({&one, &two});
+  two.transport->stop();
+  two.server->stop(Duration::zero());
+  const host::PeerMessage first = one.wait_for(1).front();
+  BOOST_TEST((first.from == NodeId{2}));
+  BOOST_TEST((wire::link_signal_in(first.bytes).value().event == wire::LinkEvent::refused));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

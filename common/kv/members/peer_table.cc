@@ -249,6 +249,22 @@ PeerTable::Verdict PeerTable::on_welcome(NodeId node, const std::string& address
   return verdict(callee, why);
 }
 
+void PeerTable::on_link_lost(NodeId node) {
+  if (const auto link = links_.extract(node)) {
+    lost_[node] = {.address = link.mapped().address};
+  }
+}
+
+bool PeerTable::on_refused(NodeId node, const std::string& address) {
+  const auto lost = lost_.find(node);
+  if (lost == lost_.end() || lost->second.address != address ||
+      lost->second.refusals_told == refusals_told_max || return_path(node)) {
+    return false;
+  }
+  ++lost->second.refusals_told;
+  return true;
+}
+
 bool PeerTable::uses_link(NodeId node) const {
   const auto link = links_.find(node);
   return link != links_.end() && refusal_of_link(link->second) == nullptr;

@@ -45,6 +45,10 @@ class PeerTable {
   /// A return path closes when its caller was silent for so long.
   static constexpr Duration return_path_timeout = std::chrono::seconds{5};
 
+  /// How often on_refused() says yes after a link is lost. Once is too little: a last message of
+  /// the process may be read after it.
+  static constexpr int refusals_told_max = 3;
+
   struct Verdict {
     const char* refusal = nullptr;  // null: messages may pass
     bool introduces = true;         // whether the replica gets the introduction
@@ -77,7 +81,10 @@ class PeerTable {
 
   /// The process that was dialled at `address` introduces itself, for the first time or again.
   Verdict on_welcome(NodeId node, const std::string& address, const Introduction& introduction);
-  void on_link_lost(NodeId node) { links_.erase(node); }
+  void on_link_lost(NodeId node);
+  /// The port at `address` has refused a connection. Whether the replica should hear that the
+  /// node's process has ended: its last link led there, and it has no return path.
+  bool on_refused(NodeId node, const std::string& address);
 
   // Queries.
 
@@ -114,6 +121,10 @@ class PeerTable {
     Instant heard;
     bool returns = false;  // at its last poll, no link was as good
   };
+  struct LostLink {
+    std::string address;
+    int refusals_told = 0;
+  };
   /// The address that a listed disk gave.
   struct StoredAddress {
     std::uint64_t disk = 0;
@@ -148,6 +159,7 @@ class PeerTable {
   std::map<NodeId, StoredAddress> stored_;
   std::map<Connection, Caller> callers_;
   std::map<NodeId, Process> links_;  // those that are up
+  std::map<NodeId, LostLink> lost_;  // the last of each node
 };
 
 }  // namespace kv

@@ -80,9 +80,12 @@ void Node::receive(const Envelope& envelope) {
     return;
   }
   check(whole && stream.empty() && frame.to == self_);
-  if (!world_.network.open({frame.from, self_}) ||
-      (connections_ != nullptr &&
-       !connections_->admits(self_, frame.from, envelope.connection, frame.body))) {
+  const auto link_carries = [&] {
+    return world_.network.open({frame.from, self_}) &&
+           (connections_ == nullptr ||
+            connections_->admits(self_, frame.from, envelope.connection, frame.body));
+  };
+  if (!envelope.is_local && !link_carries()) {
     ++world_.counts.messages_lost;  // the link was cut or closed meanwhile
     return;
   }

@@ -184,6 +184,12 @@ void Node::crash(const Armed& armed) {
     note_event(Level::warn, "crash", "point", name_of(armed.point));
     end_process();
     disk_.crash(random_);
+    const bool is_planned = armed.fault < scenario_.faults.size();  // or else the operator's
+    for (std::uint32_t peer = 1; is_planned && peer <= scenario_.nodes; ++peer) {
+      if (peer != self_.value) {
+        world_.refuse_redial({{peer}, self_}, scenario_.faults[armed.fault].refusals);
+      }
+    }
   }
   disk_waited_ = disk_waited_ && armed.damage == DiskDamage::none;
   if (armed.damage == DiskDamage::rot) {

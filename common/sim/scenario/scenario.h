@@ -233,6 +233,9 @@ struct Fault {
   std::string role;           // kill
   Trigger when;               // not empty: from `at` on, the fault waits for this
   Trigger until;              // not empty: this ends the fault, which then has no `lasts`
+  /// crash, cut, partition: of the nodes that lose a link, so many find that the port at its other
+  /// end refuses connections. The others only hear nothing.
+  Share refusals{};
 
   bool operator==(const Fault&) const = default;
 };

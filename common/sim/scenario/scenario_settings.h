@@ -25,6 +25,8 @@ class SettingReader {
     }
   }
 
+  void unless_zero(std::string_view name, Share& field) { (*this)(name, field); }
+
   bool found() const { return found_; }
   bool good() const { return good_; }
   const std::string& known() const { return known_; }
@@ -51,6 +53,11 @@ class SettingWriter {
     out_ += '=';
     out_ += text::format(field);
   }
+  void unless_zero(std::string_view name, Share field) {
+    if (field != Share{}) {
+      (*this)(name, field);
+    }
+  }
 
  private:
   std::string& out_;
@@ -63,6 +70,7 @@ struct FaultSettings {
       case FaultKind::crash:
         visit("point", fault.point);
         visit("disk", fault.damage);
+        visit.unless_zero("refusals", fault.refusals);
         return;
       case FaultKind::clock:
         visit("rate", fault.rate);
@@ -70,6 +78,10 @@ struct FaultSettings {
         return;
       case FaultKind::partition:
         visit("healing", fault.healing);
+        visit.unless_zero("refusals", fault.refusals);
+        return;
+      case FaultKind::cut:
+        visit.unless_zero("refusals", fault.refusals);
         return;
       case FaultKind::slow:
         visit("delay", fault.delay);
@@ -82,7 +94,6 @@ struct FaultSettings {
         visit("factor", fault.factor);
         return;
       case FaultKind::pause:
-      case FaultKind::cut:
       case FaultKind::kill:
         return;
     }

@@ -337,6 +337,26 @@ BOOST_AUTO_TEST_CASE(a_replica_that_has_left_its_listed_address_dials_what_its_f
   BOOST_TEST((one.table.dials().at({3}) == Texts{"new"}));
 }
 
+BOOST_FIXTURE_TEST_CASE(a_refusal_counts_a_few_times_and_only_where_the_last_link_led,
+                        TableOfNode) {
+  BOOST_TEST(!table.on_refused({3}, "new"));
+  BOOST_REQUIRE(dial({3}, member_on(33, new_list()), "new"));
+  table.on_link_lost({3});
+  BOOST_TEST(!table.on_refused({3}, "flag"));
+  for (int told = 0; told < PeerTable::refusals_told_max; ++told) {
+    BOOST_TEST(table.on_refused({3}, "new"));
+    table.on_link_lost({3});  // as after every attempt that fails
+  }
+  BOOST_TEST(!table.on_refused({3}, "new"));
+}
+
+BOOST_FIXTURE_TEST_CASE(a_node_with_a_return_path_lives_whatever_its_port_does, TableOfNode) {
+  BOOST_REQUIRE(dial({3}, member_on(33, new_list()), "new"));
+  table.on_link_lost({3});
+  BOOST_REQUIRE(call({3}, member_on(33, new_list()), "new") != 0U);
+  BOOST_TEST(!table.on_refused({3}, "new"));
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 }  // namespace kv

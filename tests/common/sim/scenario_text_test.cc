@@ -36,7 +36,7 @@ constexpr std::string_view everything =
     "at 1s for 500ms crash 2 disk=rot\n"
     "at 1s for 1s pause any   # a comment here too\n"
     "at 1s for 1s clock 3 rate=150.5% jump=1s\n"
-    "at 1s for 1s cut 1 to 2\n"
+    "at 1s for 1s cut 1 to 2 refusals=50%\n"
     "at 1s for 1s cut 1 2\n"
     "at 2s partition 1,2|3,4,5\n"
     "at 2s for 1s partition bridge of leader healing=200ms\n"
@@ -64,6 +64,7 @@ BOOST_AUTO_TEST_CASE(everything_that_can_be_said_is_understood) {
   BOOST_TEST((scenario.faults[1].damage == sim::DiskDamage::rot));
   BOOST_TEST(scenario.faults[3].rate.ppm == 1'505'000);
   BOOST_TEST(scenario.faults[4].one_way);
+  BOOST_TEST(scenario.faults[4].refusals.ppm == 500'000);
   BOOST_TEST(!scenario.faults[6].lasts.has_value());
   BOOST_TEST(scenario.faults[6].groups.size() == 2);
   BOOST_TEST(scenario.faults[9].weather.loss.ppm == 200'000);
@@ -239,6 +240,7 @@ BOOST_AUTO_TEST_CASE(what_is_not_understood_is_refused) {
                                       "at 1s crash",
                                       "at 1s crash 2",
                                       "at 1s crash 1 point=lunch",
+                                      "at 1s crash 1 refusals=101%",
                                       "at 1s crash 1 now",
                                       "at 1s crash L",
                                       "at 1s cut 1",
