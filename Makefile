@@ -15,7 +15,7 @@ build = cmake --build $(root)/$(BUILD) --parallel $$(nproc) --target
 
 .PHONY: all programs tests help setup clean test test_deep unit_test e2e_test demo run bench compare fuzz fuzz_short fuzzers lint \
         format peers phase1_sockets phase2_rpc phase3_2pc phase4_paxos phase5_raft soak bench_journal \
-        bench_sim bench_pages sim_soak mutants chaos lives install package playground playground_test FORCE
+        bench_sim bench_pages sim_soak mutants chaos lives no_election install package playground playground_test FORCE
 
 all: $(BUILD)/build.ninja compile_commands.json ## builds everything into build/
 	@$(build) all
@@ -109,7 +109,8 @@ bench: ## our phases beside the installed peers, as ratios in one run; BENCH=tcp
 	@tools/setup.sh bench $(if $(findstring rpc,$(or $(BENCH),rpc)),bench_rpc)
 	@$(MAKE) programs $(if $(findstring rpc,$(or $(BENCH),rpc)),peers)
 	@tools/bench/run.py $(if $(BENCH),--groups $(BENCH)) $(if $(SECONDS),--seconds $(SECONDS)) \
-	  $(if $(ROUNDS),--rounds $(ROUNDS)) $(if $(ITEMS),--items $(ITEMS)) $(if $(KEYS),--keys $(KEYS))
+	  $(if $(ROUNDS),--rounds $(ROUNDS)) $(if $(ITEMS),--items $(ITEMS)) $(if $(KEYS),--keys $(KEYS)) \
+	  $(if $(PUBLISH),--publish)
 
 bench_journal: build/bin/bench_journal build/bin/bench_replica_host ## the journal beside the bare disk; snapshots, restarts
 	@build/bin/bench_journal; journal=$$?; build/bin/bench_replica_host && exit $$journal
@@ -132,6 +133,9 @@ endif
 ifneq ($(if $(MINUTES),$(SEEDS),both),)
 	@tests/soak $(or $(SEED),1) $(or $(SEEDS),100000)
 endif
+
+no_election: programs ## Paxos and Raft keep their leader under full load for MINUTES (10)
+	@tests/endurance/no_election.sh $(or $(MINUTES),10)
 
 mutants: ## plants bugs in a copy of the tree, and expects each to be found
 	@tests/mutants/run

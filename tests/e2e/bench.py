@@ -2,6 +2,7 @@
 
 Each run sees only the peers that its test names. So it is equally short where etcd and ZooKeeper are installed.
 """
+import collections
 import concurrent.futures
 import contextlib
 import functools
@@ -103,8 +104,33 @@ def names_missing_peers():
     assert "skipped: Redis, memcached, redis-benchmark\nbench: the run is not complete" in output, output
 
 
+def writes_the_pages():
+    sys.path.insert(0, str(RUN.parent))
+    from benchmarks import pages, report, rounds
+    run, figures = report.Report(), rounds.Rounds()
+    run.line = lambda text: None
+    run.headlines = collections.defaultdict(lambda: 1234)
+    run.fact("CPU: none")
+    run.group = "replicas"
+    figures.add("bare*", {"rate": 56789})
+    run.table("Operations", figures, ["bare*"], {"rate": "64 clients"}, digits=0)
+    run.heading("Beside etcd (median)")
+    run.judge("writes", 4, report.at_least(5), digits=1)
+    with tempfile.TemporaryDirectory() as name:
+        Path(name, "docs").mkdir()
+        for page in pages.PAGES:
+            shutil.copy(RUN.parents[2] / page, Path(name, page))
+        pages.publish(run, Path(name))
+        readme, page, chart = (Path(name, path).read_text() for path in (*pages.PAGES, pages.CHART))
+    assert "Raft 1,234 ms" in readme and ">1,234<" in chart
+    assert "- CPU: none\n" in page and "|  |  | bare\\* |\n|---|---|---|\n| Operations | 64 clients | 56,789 |" in page
+    assert "| Beside etcd | writes | 4.0 | >= 5: missed |" in page and ": met" not in page, page
+    places = {name for _, names, _ in pages.PLACE.findall(page) for name in names.split(",")}
+    assert places == {"machine", *GROUPS}, places
+
+
 def refuses_wrong_flags():
-    for flags in (["--groups", "tcp,nothing"], ["--rounds", "0"], ["--seconds", "soon"], ["--fast"]):
+    for flags in (["--groups", "tcp,nothing"], ["--rounds", "0"], ["--seconds", "soon"], ["--fast"], ["--publish"]):
         output_of(*flags, status=2)
 
 
@@ -123,6 +149,7 @@ def ends_its_servers(number):
 TESTS = {
     **{f"the group {group} prints its rows": functools.partial(prints_its_rows, group) for group in GROUPS},
     "a peer that is not installed gives status 1, after the other rows": names_missing_peers,
+    "a run's figures replace those in the pages, and each group has a place": writes_the_pages,
     "a wrong flag gives status 2": refuses_wrong_flags,
     "a server that fails gives status 1 and its last words": shows_why_a_server_failed,
     "SIGINT ends all servers": functools.partial(ends_its_servers, signal.SIGINT),

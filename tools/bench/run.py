@@ -15,7 +15,8 @@ import sys
 from collections.abc import Callable
 from pathlib import Path
 
-from benchmarks import backup, clients, commands, failover, machine, memory, replicas, rpc, sentinel, sockets, wait
+from benchmarks import (backup, clients, commands, failover, machine, memory, pages, replicas, rpc, sentinel, sockets,
+                        wait)
 from benchmarks.bench import QUICK, ROOT, Bench, Settings
 from benchmarks.processes import Failure
 
@@ -78,7 +79,11 @@ def parse_flags() -> argparse.Namespace:
     flag("--programs", type=Path, default=ROOT / "build/bin", metavar="DIR",
          help="our programs (build/bin); the RPC peers are in DIR/../peers, and the data goes to DIR/../bench")
     flag("--quick", action="store_true", help="tiny times and sizes: shows that all runs, but the figures mean nothing")
-    return parser.parse_args()
+    flag("--publish", action="store_true", help="after a whole run, writes the figures into the docs and the README")
+    flags = parser.parse_args()
+    if flags.publish and (flags.quick or flags.groups != list(GROUPS)):
+        parser.error("--publish takes only the figures of a whole run: leave out --groups and --quick")
+    return flags
 
 
 def settings_of(flags: argparse.Namespace) -> Settings:
@@ -95,6 +100,7 @@ def run(bench: Bench, groups: list[str]) -> None:
     with bench.scope():
         machine.describe(bench)
     for group in groups:
+        bench.report.group = group
         with bench.scope():
             GROUPS[group](bench)
     bench.report.summarize()
@@ -106,7 +112,10 @@ def main() -> None:
     flags = parse_flags()
     os.environ["LC_ALL"] = "C"  # we parse what other programs print
     try:
-        run(Bench(flags.programs.absolute(), settings_of(flags)), flags.groups)
+        bench = Bench(flags.programs.absolute(), settings_of(flags))
+        run(bench, flags.groups)
+        if flags.publish:
+            pages.publish(bench.report, ROOT)
     except (Failure, OSError) as failure:
         sys.exit(f"bench: {failure}")
 

@@ -10,5 +10,6 @@ They share these modules:
     comparison  puts the same load on several servers in turns
     rounds      the figures of each round, and their ratios
     report      rows, tables and bars
+    pages       writes the figures into the docs
     machine     the first lines of the report
 """

@@ -264,7 +264,7 @@ def etcd_cluster(bench: Bench) -> list[Cluster]:
     """Prints its version. Empty if it is not installed."""
     if not bench.has(ETCD):
         return []
-    bench.report.line(bench.processes.run(["etcd", "--version"]).splitlines()[0])
+    bench.report.fact(bench.processes.run(["etcd", "--version"]).splitlines()[0])
     return [Etcd(bench, "etcd")]
 
 
@@ -272,7 +272,7 @@ def zookeeper_cluster(bench: Bench) -> list[Cluster]:
     """Prints its version. Empty if it is not installed."""
     if not bench.has(ZOOKEEPER):
         return []
-    bench.report.line(f"ZooKeeper {package_version(bench, 'zookeeper')}")
+    bench.report.fact(f"ZooKeeper {package_version(bench, 'zookeeper')}")
     return [ZooKeeper(bench, "zookeeper")]
 
 

@@ -12,14 +12,15 @@ QUIET_LOAD_MAX = 0.5
 
 
 def describe(bench: Bench) -> None:
-    say, run = bench.report.line, bench.processes.run
+    say, run = bench.report.fact, bench.processes.run
     version = run([bench.program("quintet"), "--version"]).split()[1]
     say(f"Quintet {version}, {_commit(bench)}")
     if not REDIS.missing():
         say(run([REDIS_SERVER, "--version"]).partition(" sha=")[0].strip())
     if not MEMCACHED.missing():
         say(run(["memcached", "--version"]).strip())
-    say(f"CPU: {_processor()}, {len(bench.cores)} cores; Linux {os.uname().release}")
+    say(f"CPU: {_processor()}, {len(bench.cores)} cores; Linux {os.uname().release.partition('-')[0]}")
+    say(f"{bench.settings.rounds} rounds of {bench.settings.seconds:g} s a case, unless a group has its own")
     averages = " ".join(f"{average:.2f}" for average in os.getloadavg())
     say(f"server on core {bench.server_cores[0]}, load on core {bench.load_cores[0]}; load average {averages}")
     if os.getloadavg()[0] > QUIET_LOAD_MAX:

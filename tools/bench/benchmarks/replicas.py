@@ -59,6 +59,8 @@ def replicas(bench: Bench) -> None:
     unsynced = [*our_clusters(bench, 3, 4, 5, syncs=False), Bare(bench, syncs=False)]
     rounds = _measure_rounds(bench, durable, unsynced)
     _print_tables(bench, rounds, [cluster.name for cluster in durable], [cluster.name for cluster in unsynced])
+    for cluster in durable:
+        bench.report.headlines[f"writes.{cluster.name}"] = rounds.median(cluster.name, "w64.ops_per_s")
     _print_commands(bench)
     _judge_beside_etcd(bench.report, rounds)
     _judge_beside_bare(bench.report, rounds)
@@ -129,15 +131,15 @@ def _print_tables(bench: Bench, rounds: Rounds, durable: list[str], unsynced: li
     table("Median latency, us", rounds, durable, _rows("p50_us"), digits=0)
     table("99th percentile, us", rounds, durable, _rows("p99_us"), digits=0)
     table("CPU of all replicas, us an operation", rounds, durable, _rows("cpu_us"), digits=1)
+    table("Resident, MiB, all replicas", rounds, durable, memory_row, digits=1)
     table("Messages an operation", rounds, replicated, _rows("messages"), digits=2)
     table("Syncs an operation", rounds, replicated, _rows("syncs"), digits=3)
-    table("Resident, MiB, all replicas", rounds, durable, memory_row, digits=1)
-    table("Errors (median of rounds)", rounds, durable, _rows("errors"), digits=0)
-    table("Load's own share of a core", rounds, durable, _rows("generator_busy"), digits=2)
+    table("Errors (median of rounds)", rounds, durable, _rows("errors"), digits=0, for_pages=False)
+    table("Load's own share of a core", rounds, durable, _rows("generator_busy"), digits=2, for_pages=False)
     table("Operations a second, --sync never", rounds, unsynced, _rows("ops_per_s", WORKLOADS_WITHOUT_SYNC), digits=0)
     table("Median latency, us, --sync never", rounds, unsynced, _rows("p50_us", WORKLOADS_WITHOUT_SYNC), digits=0)
     table("CPU, us an operation, --sync never", rounds, unsynced, _rows("cpu_us", WORKLOADS_WITHOUT_SYNC), digits=1)
-    table("Floor, us", rounds, ["floor"], floor_rows, digits=1)
+    table("Floor, us", rounds, ["floor"], floor_rows, digits=1, for_pages=False)
 
 
 def _print_commands(bench: Bench) -> None:

@@ -1,4 +1,5 @@
-"""Prints rows, tables and bars, and counts the bars that were met and missed."""
+"""Prints rows, tables and bars, counts the bars that were met and missed, and keeps the figures for the pages."""
+from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Literal
@@ -24,10 +25,24 @@ def at_most(bound: float) -> Bar:
     return Bar("<=", bound)
 
 
+@dataclass(frozen=True)
+class Row:
+    """For the pages. Neighbours with the same columns share a table."""
+    title: str
+    words: str
+    columns: tuple[str, ...]
+    cells: tuple[str, ...]
+
+
 class Report:
     """A value of None belongs to a peer that was skipped. Its row is left out."""
 
     def __init__(self) -> None:
+        self.group = ""  # the one that runs
+        self.rows: dict[str, list[Row]] = defaultdict(list)  # by group
+        self.facts: list[str] = []  # about the machine and the programs
+        self.headlines: dict[str, float] = {}  # for the README and the chart
+        self._title = ""
         self._met = 0
         self._missed = 0
         self._skipped: list[str] = []
@@ -35,7 +50,13 @@ class Report:
     def line(self, text: str) -> None:
         print(text, flush=True)
 
+    def fact(self, text: str) -> None:
+        if text not in self.facts:
+            self.facts.append(text)
+        self.line(text)
+
     def heading(self, text: str) -> None:
+        self._title = text.partition(" (")[0]
         self.line(f"\n{text}")
 
     def row(self, system: str, text: str) -> None:
@@ -48,6 +69,11 @@ class Report:
     def show(self, words: str, value: float | None, digits: int = 3) -> None:
         if value is not None:
             self.line(f"  {words:<44} {value:.{digits}f}")
+            self.keep(words, f"{value:,.{digits}f}")
+
+    def keep(self, words: str, figure: str, bar: str = "") -> None:
+        """Only for the pages."""
+        self.rows[self.group].append(Row(self._title, words, ("measured", "bar"), (figure, bar)))
 
     def judge(self, words: str, value: float | None, bar: Bar, digits: int = 3) -> None:
         """Judges the value as it is printed, so that the verdict agrees with the row."""
@@ -58,14 +84,18 @@ class Report:
         self._missed += not is_met
         verdict = "met" if is_met else "MISSED"
         self.line(f"  {words:<44} {value:<8.{digits}f} bar {bar.relation} {bar.bound:g}: {verdict}")
+        self.keep(words, f"{value:,.{digits}f}", f"{bar.relation} {bar.bound:g}: {verdict.lower()}")
 
-    def table(self, title: str, rounds: Rounds, systems: Sequence[str], rows: Mapping[str, str], digits: int) -> None:
+    def table(self, title: str, rounds: Rounds, systems: Sequence[str], rows: Mapping[str, str], digits: int,
+              for_pages: bool = True) -> None:
         """Medians, with a column for each system. `rows` has the words for each figure."""
         self.heading(f"{title:<40}" + "".join(f" {system:>10}" for system in systems))
         for figure, words in rows.items():
-            cells = "".join(f" {rounds.median(system, figure):>10.{digits}f}" if rounds.has(system, figure)
-                            else f" {'-':>10}" for system in systems)
-            self.line(f"  {words:<38}{cells}")
+            cells = tuple(f"{rounds.median(system, figure):,.{digits}f}" if rounds.has(system, figure) else "-"
+                          for system in systems)
+            self.line(f"  {words:<38}" + "".join(f" {cell.replace(',', ''):>10}" for cell in cells))
+            if for_pages:
+                self.rows[self.group].append(Row(title, words, tuple(systems), cells))
 
     def skip(self, what: str, reason: str) -> None:
         """Says it once in a run."""

@@ -20,6 +20,8 @@ def tcp(bench: Bench) -> None:
         bench.report.judge("ours / echo", rounds.ratio("ours", "echo", "ops_per_s"), at_least(echo_bar))
         bench.report.judge("ours / redis", rounds.ratio("ours", "redis", "ops_per_s"), at_least(redis_bar))
         bench.report.show("ours / memcached", rounds.ratio("ours", "memcached", "ops_per_s"))
+        if depth > 1 and (ratio := rounds.ratio("ours", "redis", "ops_per_s")):
+            bench.report.headlines["pipelined.redis"] = ratio
 
 
 def udp(bench: Bench) -> None:

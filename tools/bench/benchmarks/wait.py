@@ -75,7 +75,8 @@ def wait(bench: Bench) -> None:
     for title, figure in (("Writes a second", "ops_per_s"), ("Median latency, us", "p50_us"),
                           ("99th percentile, us", "p99_us"), ("Errors (median of rounds)", "errors")):
         bench.report.table(title, rounds, [cluster.name for cluster in clusters],
-                           {f"{clients}.{figure}": f"{clients} clients" for clients in CLIENTS}, digits=0)
+                           {f"{clients}.{figure}": f"{clients} clients" for clients in CLIENTS}, digits=0,
+                           for_pages=figure != "errors")
     bench.report.heading("Beside Redis, in this run")
     for name in map(phase_name, (4, 5)):
         for clients in CLIENTS:
