@@ -111,7 +111,7 @@ endforeach()
 set_tests_properties(e2e.replace PROPERTIES LABELS "e2e;deep")  # over a minute
 set_tests_properties(e2e.haproxy e2e.health e2e.promtool PROPERTIES LABELS "e2e;deep")
 set_tests_properties(e2e.backup_troubles PROPERTIES LABELS "e2e;deep")
-set_tests_properties(e2e.copy_redis e2e.units e2e.containers PROPERTIES LABELS "e2e;deep")  # need the set test_deep
+set_tests_properties(e2e.copy_redis e2e.libraries e2e.units e2e.containers PROPERTIES LABELS "e2e;deep")  # need the set test_deep
 set_tests_properties(e2e.demo_paxos PROPERTIES LABELS "e2e;deep")  # three clusters
 set_tests_properties(e2e.bench PROPERTIES LABELS "e2e;deep" PROCESSORS 2)  # needs Redis and memcached
 set_tests_properties(e2e.checkout e2e.ctl_status e2e.missing_replicas e2e.peers e2e.process_life e2e.wrong_flags PROPERTIES LABELS "e2e;deep")

@@ -17,6 +17,7 @@ packages_of() {
     test_deep)
       echo "dpkg-dev file netcat-openbsd pkg-config procps redis-server memcached haproxy prometheus"
       echo "systemd logrotate docker-compose python3-yaml busybox-static curl iproute2 iptables"
+      echo "python3-django-redis python3-tooz php-cli php-redis php-symfony-lock"
       ;;
     package) echo "dpkg-dev file" ;;
     bench) echo "memcached redis-server redis-tools etcd-server zookeeper python3 python3-redis" ;;
@@ -116,7 +117,7 @@ fi
 missing=$(missing_of "$@" | tr '\n' ' ')
 [ -z "$missing" ] || install_packages "$@"
 case " $* " in
-  *" test "*) install_for_node redis@6 ioredis@6 redlock@4 ;;  # for tests/e2e/redis_clients.js
+  *" test "*) install_for_node redis@6 ioredis@6 redlock@4 redis-semaphore@5 ;;  # for tests/e2e/redis_clients.js
 esac
 case " $* " in
   *" lint "*) install_for_node eslint@9 @eslint/js@9 globals@16 typescript@5 @types/node@20 ;;

@@ -81,7 +81,8 @@ bool RespConversation::append_builtin(ByteView bytes, Bytes& out) {
   if (!queue_) {
     const std::vector<ByteView>& words = reader_.words(bytes);
     const CommandInfo& command = *builtin_commands().find(words[0]);
-    request.seed = command.keys == Keys::every ? seed() : 0;
+    const bool may_draw = command.keys == Keys::every || command.keys == Keys::a_set;
+    request.seed = may_draw ? seed() : 0;
     begin_request(out, request);
     append_words(out, words);
     return command.access == Access::writes;

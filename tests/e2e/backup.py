@@ -19,6 +19,8 @@ def write_all_kinds(replica):
     """Returns the name of a script."""
     by_redis(replica, "SET", "lasting", "text", "PXAT", YEAR_2100_MS)
     by_redis(replica, "HSET", "hash", *(word for pair in HASH.items() for word in pair))
+    by_redis(replica, "SADD", "set", *HASH)
+    by_redis(replica, "ZADD", "ranks", *(word for pair in enumerate(HASH) for word in pair))
     by_redis(replica, "SET", b"\0\n", b"\xff", database=9)
     return by_redis(replica, "SCRIPT", "LOAD", "return 7")
 
@@ -26,6 +28,8 @@ def write_all_kinds(replica):
 def has_all_kinds(replica, script):
     assert by_redis(replica, "PEXPIRETIME", "lasting") == YEAR_2100_MS
     assert by_redis(replica, "HGETALL", "hash") == HASH
+    assert by_redis(replica, "SMEMBERS", "set") == set(HASH)
+    assert by_redis(replica, "ZRANGE", "ranks", 0, -1) == list(HASH)
     assert by_redis(replica, "GET", b"\0\n", database=9) == b"\xff"
     assert by_redis(replica, "EVALSHA", script, 0) == 7
 

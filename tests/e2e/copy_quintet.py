@@ -13,10 +13,10 @@ from replicas_by_hand import run_tests, test
 def every_kind_of_key_arrives_and_a_second_run_writes_nothing(cluster):
     source, target = quintet(cluster, 1), quintet(cluster)
     fill_with_every_kind(source)
-    copy(source, target, says=["1524 copied", "0 not copied", "memcached's flags"])
+    copy(source, target, says=["1528 copied", "0 not copied", "memcached's flags"])
     assert target.content() == source.content()
     revision = target.client.execute_command("REVISION", "many fields")
-    copy(source, target, "--replace", says="0 copied, 0 replaced, 1524 already there")
+    copy(source, target, "--replace", says="0 copied, 0 replaced, 1528 already there")
     assert target.client.execute_command("REVISION", "many fields") == revision
 
 
@@ -45,15 +45,18 @@ def keys_that_differ_stay_unless_they_are_to_be_replaced(cluster):
         side.client.mset({"value": value, "expiry": "same", "type": "string", b"\x1b[2J\n\xff": value})
         side.client.hset("hash", value, 1)
         side.client.hset("large", mapping={**dict.fromkeys(range(5000), 1), "last": value})
+        for size in 1, 5000:
+            side.client.sadd(f"set {size}", *range(size), value)
+            side.client.zadd(f"scores {size}", {**dict.fromkeys(range(size), 1), "last": ord(value[0])})
     source.client.expire("expiry", 1000)
     source.client.delete("type")
     source.client.hset("type", "is", "hash")
     target.client.set("only here", 1)
     before = target.content()
-    copy(source, target, "--show", "2", status=3, says=["6 keys: the target has it with another", "and 4 more"])
-    copy(source, target, "--show", "6", "--in-parts", status=3, says=r'db 0: "\u001b[2J\n\u00ff"')
+    copy(source, target, "--show", "2", status=3, says=["10 keys: the target has it with another", "and 8 more"])
+    copy(source, target, "--show", "10", "--in-parts", status=3, says=r'db 0: "\u001b[2J\n\u00ff"')
     assert target.content() == before
-    copy(source, target, "--replace", says="6 replaced")
+    copy(source, target, "--replace", says="10 replaced")
     assert target.content() == {**before, **source.content()}
 
 

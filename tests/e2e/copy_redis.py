@@ -14,8 +14,9 @@ def every_kind_of_key_goes_in_and_out_again(cluster):
     first, ours, last = real_redis(cluster), quintet(cluster), real_redis(cluster)
     fill_with_every_kind(first)
     before = first.content()
-    copy(first, ours, says="1524 copied")
-    copy(ours, last, says="1524 copied")
+    copy(first, ours, says="1528 copied")
+    copy(ours, last, says="1528 copied")
+    copy(first, ours, says="1528 already there")
     assert first.content() == before and ours.content() == before and last.content() == before
 
 
@@ -24,8 +25,8 @@ def what_cannot_be_carried_is_named_and_the_rest_arrives(cluster):
     source, target = real_redis(cluster, "--databases", "32"), quintet(cluster)
     client = source.client
     client.rpush("queue", 1)
-    client.sadd("tags", 1)
-    client.zadd("scores", {"a": 1})
+    client.sadd("tags", b"t" * (MIB + 1))
+    client.zadd("scores", {b"m" * 65537: 1})
     client.xadd("events", {"a": 1})
     client.mset({"plain": 1, "k" * 4097: 1, "k" * 2 * MIB: 1, "long value": b"v" * (MIB + 1)})
     client.hset("long field", mapping={"a": 1, "b": b"v" * (MIB + 1)})
@@ -34,7 +35,8 @@ def what_cannot_be_carried_is_named_and_the_rest_arrives(cluster):
     client.script_load("return 1")
     client.execute_command("FUNCTION LOAD", "#!lua name=a\nredis.register_function('one', function() return 1 end)")
     printed = copy(source, target, status=3, says=[
-        "1 copied", "10 not copied", "1 key: the type is list\n  db 0: queue", "is set", "is zset", "is stream",
+        "1 copied", "10 not copied", "1 key: the type is list\n  db 0: queue", "is stream",
+        "1 key: a member is longer", "a member of a sorted set: up to 65536 bytes",
         "2 keys: the key is longer", "1 key: the value is longer", "2 keys: a field's name or value is longer",
         "no database of that number\n  db 20: far", "functions (1)", "cached scripts (1)"])
     assert len(printed) < 2000 and target.content() == {(0, b"plain"): (b"1", -1)}

@@ -40,8 +40,14 @@ class Side:
                 asked.type(key).get(key).execute_command("PEXPIRETIME", key)
             answers = asked.execute(raise_on_error=False)
             for key, kind, value, expiry in zip(keys, answers[::3], answers[1::3], answers[2::3]):
-                found[number, key] = (dict(client.hscan_iter(key, count=500)) if kind == b"hash" else value), expiry
+                found[number, key] = (value if kind == b"string" else fields_of(client, key, kind)), expiry
         return found
+
+
+def fields_of(client, key, kind):
+    if kind == b"set":
+        return set(client.sscan_iter(key, count=500))
+    return client.zrange(key, 0, -1, withscores=True) if kind == b"zset" else dict(client.hscan_iter(key, count=500))
 
 
 def quintet(cluster, phase=None, scheme="redis", access=None, **flags):
@@ -93,7 +99,11 @@ def fill_with_every_kind(side):
         client.hset(name, mapping={b"": b"", every_byte: every_byte, b"a": b"1"})
     client.hset("many fields", mapping={i: i for i in range(5000)})
     client.hset("long field", b"f" * MIB, b"v" * MIB)
-    for name in "hash that expires", "many fields":
+    client.sadd("set", b"", every_byte)
+    client.sadd("large set", *range(5000))
+    client.zadd("sorted set", {b"": 0.1, every_byte: "-inf", b"a": 1e17, b"m" * 65536: 5e-324})
+    client.zadd("large sorted set", {i: i / 3 for i in range(5000)})
+    for name in "hash that expires", "many fields", "set", "large sorted set":
         client.pexpire(name, 7_200_000)
     for number in range(1, 16):
         side.database(number).set("database", number)

@@ -1,8 +1,9 @@
-// What applications do through node-redis, ioredis and redlock: redis_clients.js PORT… (of one server, or of a
-// cluster's replicas). Exits 1 at the first thing that goes wrong.
+// What applications do through node-redis, ioredis, redlock and redis-semaphore: redis_clients.js PORT… (of one server,
+// or of a cluster's replicas). Exits 1 at the first thing that goes wrong.
 const assert = require('assert');
 const { createClient } = require('redis');
 const Redis = require('ioredis');
+const { Mutex, Semaphore } = require('redis-semaphore');
 const Redlock = require('redlock');
 
 const ports = process.argv.slice(2).map(Number);
@@ -54,8 +55,25 @@ async function redlock() {
   clients.forEach((client) => client.disconnect());
 }
 
+async function semaphores() {
+  const clients = [new Redis(first), new Redis(last), new Redis(first)];
+  const options = { lockTimeout: 20000, acquireAttemptsLimit: 1, refreshInterval: 0 };
+  const [ann, bob, eve] = clients.map((client) => new Semaphore(client, 'js:seats', 2, options));
+  const [mine, yours] = clients.map((client) => new Mutex(client, 'js:mutex', options));
+  for (const [holders, waiter] of [[[ann, bob], eve], [[mine], yours]]) {
+    for (const holder of holders) {
+      await holder.acquire();
+    }
+    assert.strictEqual(await waiter.tryAcquire(), false);
+    await holders[0].release();
+    assert.strictEqual(await waiter.tryAcquire(), true);
+  }
+  await Promise.all([bob.release(), eve.release(), yours.release()]);
+  clients.forEach((client) => client.disconnect());
+}
+
 (async () => {
-  for (const check of [nodeRedis, ioredis, redlock]) {
+  for (const check of [nodeRedis, ioredis, redlock, semaphores]) {
     await check();
     console.log(check.name);
   }

@@ -1,6 +1,6 @@
 #!/bin/bash
-# Redis's own tools, python3-redis, node-redis, ioredis and redlock against phase 1 and five replicas of phases 3, 4
-# and 5.
+# Redis's own tools, python3-redis, node-redis, ioredis, redlock and redis-semaphore against phase 1 and five replicas
+# of phases 3, 4 and 5.
 # shellcheck source=tests/e2e/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/e2e/cluster_lib.sh
@@ -9,7 +9,7 @@ export NODE_PATH=$PWD/build/npm/node_modules
 needs redis-cli redis-benchmark script || exit 0
 with_python=true with_node=true
 needs_python redis || with_python=false
-needs_node redis ioredis redlock || with_node=false
+needs_node redis ioredis redlock redis-semaphore || with_node=false
 
 cli() { timeout "$patience_s" redis-cli -p "$1" "${@:2}" 2>&1; }
 benchmark() {
@@ -39,7 +39,7 @@ clients() {
     sentence "$what: python3-redis" "$python" tests/e2e/redis_clients.py "$@"
   fi
   if $with_node; then
-    sentence "$what: node-redis, ioredis and redlock" \
+    sentence "$what: node-redis, ioredis, redlock and redis-semaphore" \
       timeout 60 node tests/e2e/redis_clients.js "$@"
   fi
 }

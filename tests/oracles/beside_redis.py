@@ -11,7 +11,7 @@ sys.dont_write_bytecode = True
 
 import lua_scripts  # noqa: E402
 import servers  # noqa: E402
-from redis_requests import COMMANDS, KEYS, Requests  # noqa: E402
+from redis_requests import COMMANDS, KEYS, NAMES, SETS, SORTED_SETS, Requests  # noqa: E402
 from resp import Client, Value, words_of  # noqa: E402
 from servers import require  # noqa: E402
 
@@ -25,7 +25,8 @@ DIFFERENCES = {
     "other commands": [["lpush", "list", 1]],
     "`REVISION`": [["revision", "a"]],
     "keys": [["set", "k" * 4097, 1]],
-    "values and hashes": [["setrange", "long", 2**20, "x"]],
+    "values, hashes and sets": [["setrange", "long", 2**20, "x"]],
+    "sorted sets": [["zadd", "mixed", 1, "b", 2, "a"], ["zlexcount", "mixed", "-", "+"]],
     "size of one request": [["multi"], *(["set", key, "v" * 2**20] for key in range(5))],
     "`WATCH`": None,
     "`DBSIZE`": None,
@@ -46,13 +47,15 @@ OTHER_WORDS = [
 # Quintet checks a request's options and the type of its key first.
 FOUND_FIRST = (b"ERR syntax error", b"WRONGTYPE")
 FOUND_LATER = (b"ERR value is", b"ERR invalid", b"ERR offset", b"ERR decrement", b"WRONGTYPE", b"ERR wrong number",
-               b"ERR syntax error")
+               b"ERR syntax error", b"ERR min or max", b"ERR XX and NX", b"ERR GT, LT", b"ERR INCR option")
+CONTENT_SCANS = (b"hscan", b"sscan", b"zscan")
+UNORDERED = (b"keys", b"hkeys", b"hvals", b"smembers", b"sinter", b"sdiff", b"sunion")
 
 
 def comparable(words, answer):
     """Without the order of fields and keys, and what names a connection."""
     name = words[0].lower()
-    if answer.kind not in "*%" or answer.content is None:
+    if answer.kind not in "*%~" or answer.content is None:
         return answer
     parts = answer.content
     if name in (b"hgetall", b"hello"):
@@ -60,7 +63,12 @@ def comparable(words, answer):
         return Value(answer.kind, sorted(pair for pair in pairs if name != b"hello" or pair[0].content != b"id"))
     if name == b"hscan":
         return parts[0], comparable([b"hgetall"], parts[1])
-    return Value(answer.kind, sorted(parts)) if name in (b"keys", b"hkeys", b"hvals") else answer
+    if name == b"sscan":
+        return set(parts[1].content)
+    if name == b"zscan":  # the digits depend on how Redis has stored the set
+        return {(member, score.kind, float(score.content))
+                for member, score in zip(parts[1].content[::2], parts[1].content[1::2])}
+    return Value(answer.kind, sorted(parts)) if name in UNORDERED else answer
 
 
 def agree(words, theirs, ours):
@@ -71,10 +79,13 @@ def agree(words, theirs, ours):
     if theirs.kind == ours.kind == "-" and theirs != ours:
         return (any(theirs.content.startswith(a) and ours.content.startswith(b) for a, b in OTHER_WORDS)
                 or ours.content.startswith(FOUND_FIRST) and theirs.content.startswith(FOUND_LATER))
-    if ours.kind == "-" and theirs.kind != "-" and name in (b"hscan", b"getex") and len(words) > 3:
+    if ours.kind == "-" and theirs.kind != "-" and name in (*CONTENT_SCANS, b"getex") and len(words) > 3:
         # Redis reads the options only if the key exists.
-        is_absent = theirs.content in (None, b"") or name == b"hscan" and theirs.content[1].content == ()
+        is_absent = theirs.content in (None, b"") or name != b"getex" and theirs.content[1].content == ()
         return is_absent and ours.content.startswith((b"ERR syntax", b"ERR value is not an int", b"ERR invalid expire"))
+    if name in (b"sscan", b"zscan") and theirs.kind == ours.kind == "*":
+        if theirs.content[0].content != b"0" or ours.content[0].content != b"0":
+            return True  # the pages differ; Comparison.scan() compares all of them together
     return comparable(words, theirs) == comparable(words, ours)
 
 
@@ -111,6 +122,8 @@ class Comparison:
 
     def server_command(self):
         request = self.requests.about_the_server()
+        if request == ["command"]:
+            return  # Redis has more of them; table() compares ours
         # Redis keeps the name of a HELLO that it refuses.
         self.pair.pipeline([request] + [["client", "setname", "new"]] * (request[0] == "hello" and len(request) > 4))
 
@@ -156,8 +169,30 @@ class Comparison:
     def scan(self):
         options = self.requests.scan_options()
         self.run.tell(f"a whole scan with {options}")
-        theirs, ours = (whole_scan(client, options) for client in (self.pair.redis, self.pair.quintet))
-        self.pair.compare(["scan"], theirs, ours)
+        clients = self.pair.redis, self.pair.quintet
+        self.pair.compare(["scan"], *(whole_scan(client, ["scan"], options) for client in clients))
+        for command in ["sscan", *self.requests.set()], ["zscan", *self.requests.zset()]:
+            options = ["count", self.random.choice([1, 10, 1000])]
+            self.pair.compare(["scan"], *(whole_scan(client, command, options) for client in clients))
+
+    def draw(self):
+        """Quintet draws members. Redis says how many there must be, and loses the same ones."""
+        name, [key] = self.random.choice(["spop", "srandmember"]), self.requests.set()
+        count = self.requests.pop_count() if name == "spop" or self.run.chance(0.5) else [-5]
+        request = self.requests.spoiled([name, key, *count])
+        if self.run.chance(0.3):
+            request = ["eval", "return redis.pcall(unpack(ARGV))", 0, *request]
+        members = self.pair.redis.ask("smembers", key).content
+        [(theirs, ours)] = self.pair.answers([request])
+        if theirs.kind not in "*~$" or theirs.content in (None, ()):
+            return self.pair.compare(request, theirs, ours)
+        drawn, drawn_there = (answer.content if answer.kind in "*~" else [answer] for answer in (ours, theirs))
+        require(ours.kind == theirs.kind and set(drawn) <= set(members) and len(drawn) == len(drawn_there)
+                and (count == [-5] or len(set(drawn)) == len(drawn)), SAME, f"{request} drew {ours} of {members}")
+        if name == "spop":
+            self.pair.redis.pipeline([["sadd", key, member.content] for member in set(drawn_there) - set(drawn)]
+                                     + [["srem", key, member.content] for member in drawn])
+        self.pair.pipeline([["smembers", key]])
 
     def random_key(self):
         key = self.pair.quintet.ask("randomkey")
@@ -165,7 +200,9 @@ class Comparison:
         require(key in keys or not keys and not key.content, SAME, f"RANDOMKEY gave {key} of {keys}")
 
     def contents(self):
-        reads = [[name, key] for key in KEYS for name in ("type", "get", "hgetall", "pexpiretime")]
+        keys = sorted({*KEYS, *SETS, *SORTED_SETS, NAMES})
+        reads = [[name, key] for key in keys for name in ("type", "get", "hgetall", "smembers", "pexpiretime")]
+        reads += [["zrange", key, 0, -1, "withscores"] for key in keys]
         self.other.pipeline([["keys", "*"], *reads, ["dbsize"]])
 
     def table(self):
@@ -177,7 +214,7 @@ class Comparison:
             require(theirs == ours, SAME, f"{name} is {theirs} in Redis, {ours} here")
         unknown = {name.split("|")[0] for name in names} - {name for name, _ in COMMANDS} - set("""
             auth client command config dbsize discard eval eval_ro evalsha evalsha_ro exec flushall flushdb hello info
-            multi quit randomkey reset revision scan script select time unwatch watch""".split())
+            multi quit randomkey reset revision scan script select spop srandmember time unwatch watch""".split())
         require(not unknown, "every command is compared", f"no request has {unknown}")
         [(theirs, ours)] = self.other.answers([["time"]])
         apart_s = abs(int(theirs.content[0].content) - int(ours.content[0].content))
@@ -194,15 +231,15 @@ class Comparison:
         self.other.pipeline([["quit"]])
 
 
-def whole_scan(client, options):
-    cursor, keys = 0, set()
+def whole_scan(client, command, options):
+    cursor, found = 0, set()
     while cursor != b"0":
-        page = client.ask("scan", cursor, *options)
+        page = client.ask(*command, cursor, *options)
         if page.kind == "-":
             return page
         cursor = page.content[0].content
-        keys.update(page.content[1].content)
-    return Value("*", sorted(keys))
+        found.update(comparable([b"zscan" if command[0] == "zscan" else b"sscan"], page))
+    return Value("*", sorted(found))
 
 
 def declaration(client, name):
@@ -222,8 +259,8 @@ def play(run):
     comparison = Comparison(run)
     await_master(comparison.other.quintet)
     for _ in range(STEPS):
-        getattr(comparison, run.pick(commands=30, transaction=10, command_in_script=10, script=35, server_command=8,
-                                     scan=3, random_key=2, contents=2))()
+        getattr(comparison, run.pick(commands=45, transaction=10, command_in_script=10, script=35, server_command=8,
+                                     scan=3, draw=3, random_key=2, contents=2))()
     comparison.contents()
     comparison.table()
     comparison.differences()

@@ -1,7 +1,9 @@
 """Random requests in Redis's language: every offered command and option, valid and invalid."""
 import itertools
 
-KEYS = [b"a", b"b", b"c", b"key:1", b"key:2", b"h", b"hash", b"\0\xff\r\n"]
+SETS, SORTED_SETS = [b"s", b"t", b"u"], [b"z", b"ranks"]
+KEYS = [b"a", b"b", b"c", b"key:1", b"key:2", b"h", b"hash", b"\0\xff\r\n", SETS[0], SORTED_SETS[0]]
+NAMES = b"names"  # a sorted set whose scores are all 0
 FIELDS = [b"f", b"g", b"field", b"", b"\0"]
 INTEGERS = [0, 1, -1, 2, 7, -3, 100, 2**31, 2**63 - 1, -2**63, 2**63 - 2]
 NO_INTEGERS = [b"", b"x", b"1.5", b" 1", b"1 ", b"+1", b"01", b"-0", b"1e3", 2**63, b"0x10", b"1\0"]
@@ -37,6 +39,31 @@ FORMS = {
     "key field integer": "hincrby",
     "key field decimal": "hincrbyfloat",
     "key cursor hscan_options": "hscan",
+    "set": "scard smembers",
+    "set member": "sismember",
+    "set * member": "sadd sadd sadd srem smismember",
+    "set many_members": "sadd srem",
+    "set set member": "smove",
+    "* set": "sinter sdiff sunion",
+    "set * set": "sinterstore sdiffstore sunionstore",
+    "set cursor hscan_options": "sscan",
+    "zset": "zcard",
+    "zset zadd_options * score member": "zadd zadd zadd zadd",
+    "zset many_scores": "zadd",
+    "zset score member": "zincrby",
+    "zset member": "zscore zrank zrevrank",
+    "zset * member": "zrem zmscore",
+    "zset rank rank range_options": "zrange zrevrange",
+    "zset rank rank": "zremrangebyrank",
+    "zset bound bound range_options": "zrangebyscore zrevrangebyscore",
+    "zset bound bound byscore range_options": "zrange",
+    "zset bound bound": "zcount zremrangebyscore",
+    "zset pop_count": "zpopmin zpopmax",
+    "zset cursor hscan_options": "zscan",
+    "names * zero member": "zadd zadd",
+    "names name_bound name_bound range_options": "zrangebylex zrevrangebylex",
+    "names name_bound name_bound bylex range_options": "zrange",
+    "names name_bound name_bound": "zlexcount zremrangebylex",
     "pattern": "keys",
     "value": "echo ping",
     "": "ping role",
@@ -58,6 +85,59 @@ class Requests:
 
     def key(self):
         return self.one_of(KEYS)
+
+    def set(self):
+        return self.mostly(self.random.choice(SETS), KEYS)
+
+    def zset(self):
+        return self.mostly(self.random.choice(SORTED_SETS), KEYS)
+
+    def names(self):
+        return [NAMES]
+
+    def member(self):
+        return self.one_of(FIELDS, FIELDS, [1, 2, b"\xff"], self.many_members())
+
+    def many_members(self):
+        """Enough for several pages, and for three levels of a tree."""
+        first = self.random.randrange(100)
+        return [b"%d" % number + b"m" * 300 for number in range(first, first + self.random.randint(1, 60))]
+
+    def many_scores(self):
+        return [word for member in self.many_members() for word in (self.random.randint(-3, 7), member)]
+
+    def score(self):
+        [score] = self.mostly(self.random.randint(-3, 7), DECIMALS, DECIMALS, INTEGERS, NO_INTEGERS)
+        return [0 if score == b"-0" else score]
+
+    def zero(self):
+        return [0]
+
+    def rank(self):
+        return self.mostly(self.random.choice([0, -1, self.random.randint(-9, 9)]), INTEGERS, NO_INTEGERS)
+
+    def bound(self):
+        [score] = self.one_of(self.score(), self.score(), [b"-inf", b"+inf"])
+        return [self.random.choice([b"", b"", b"("]) + (score if isinstance(score, bytes) else b"%d" % score)]
+
+    def name_bound(self):
+        [name] = self.field()
+        return self.mostly(self.random.choice([b"-", b"+", b"[" + name, b"(" + name]), [b"", b"f", b"+f"])
+
+    def byscore(self):
+        return ["byscore"]
+
+    def bylex(self):
+        return ["bylex"]
+
+    def pop_count(self):
+        return self.mostly(self.random.choice([0, 1, 2, 30]), [-1], NO_INTEGERS) * self.random.randint(0, 1)
+
+    def zadd_options(self):
+        return self.options(["nx", "xx", "gt", "lt", "ch", "incr"])
+
+    def range_options(self):
+        return self.options(["withscores", "rev"], limit=lambda: self.rank() + self.rank())
 
     def field(self):
         return self.one_of(FIELDS)
@@ -121,7 +201,7 @@ class Requests:
         return self.options([], match=self.pattern, count=self.count)
 
     def scan_options(self):
-        kinds = ["string", "HASH", "list", "x"]
+        kinds = ["string", "HASH", "set", "zset", "list", "x"]
         return self.options([], match=self.pattern, count=self.count, type=lambda: self.one_of(kinds))
 
     def in_any_case(self, name):

@@ -117,7 +117,7 @@ void add_copy_flags(host::Flags& flags, CopyFlags& given) {
   flags.add_switch("--replace", given.replaces,
                    "overwrites keys that the target has with another value or expiry");
   flags.add_switch("--in-parts", given.writes_in_parts,
-                   "also copies a hash that the target can't take at one moment; its clients can "
+                   "also copies a key that the target can't take at one moment; its clients can "
                    "then see a part of it");
   flags.add_switch("--insecure", given.insecure, "sends a password to another machine without TLS");
   flags.add("--show", given.shown, {.most = 1'000'000},
@@ -202,9 +202,9 @@ int copy_command(int argc, const char* const* argv) {
   CopyFlags given;
   host::Flags flags{
       "quintet copy",
-      "Copies strings and hashes, with their expiry, between Quintet's --resp port "
-      "and Redis or Valkey. It is no snapshot: stop the writers first. Exit status: 0 "
-      "all copied, 3 some left, 1 failed."};
+      "Copies strings, hashes, sets and sorted sets, with their expiry, between Quintet's --resp "
+      "port and Redis or Valkey. It is no snapshot: stop the writers first. Exit status: 0 all "
+      "copied, 3 some left, 1 failed."};
   add_copy_flags(flags, given);
   if (const auto exit_code = parse_discreetly(flags, argc, argv)) {
     return *exit_code;

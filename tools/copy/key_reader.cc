@@ -1,7 +1,10 @@
 #include "tools/copy/key_reader.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
+#include "common/kv/builtin/sorted_set.h"
 #include "common/kv/command.h"
 #include "tools/copy/safe_text.h"
 
@@ -22,6 +25,22 @@ std::optional<std::int64_t> expiry_in(const Side& side, const RespAnswer& answer
   }
   const std::int64_t from_ms = side.has_expiry_times() ? 0 : side.now_ms();
   return std::min(answer.number, INT64_MAX - from_ms) + from_ms;
+}
+
+/// Servers write the same score with different digits.
+Bytes usual_score(ByteView text) {
+  const std::optional<double> score = commands::read_score(text);
+  return score ? fmt::format("{}", *score == 0 ? 0.0 : *score) : Bytes{text};
+}
+
+void add_content_request(Requests& requests, const KeyState& key) {
+  if (!key.has_fields()) {
+    requests.add({"GET", key.name});
+  } else if (key.collection().kind == ItemKind::sorted_set) {
+    requests.add({key.collection().read_all, key.name, "0", "-1", "WITHSCORES"});
+  } else {
+    requests.add({key.collection().read_all, key.name});
+  }
 }
 
 Result<> read_types(Side& side, KeyStates keys) {
@@ -59,15 +78,15 @@ Result<> take_content(const Side& side, std::span<RespAnswer> answers, KeyState&
       content.is_error("WRONGTYPE")) {
     return {};
   }
-  if (!key.is_hash() && content.is_error()) {
+  if (!key.has_fields() && content.is_error()) {
     return side.unexpected("GET", content);
   }
-  if (!key.is_hash() && content.kind == bulk && !content.is_cut()) {
+  if (!key.has_fields() && content.kind == bulk && !content.is_cut()) {
     key.value = std::move(content.text);
     key.content = KeyState::Content::read;
-  } else if (key.is_hash() && content.kind != array) {  // dropped here, or refused by Quintet
+  } else if (key.has_fields() && content.kind != array) {  // dropped here, or refused by Quintet
     key.content = KeyState::Content::too_large;
-  } else if (key.is_hash() && content.elements.size() >= 2) {
+  } else if (key.has_fields() && !content.elements.empty()) {
     take_fields(content, key);
     key.content = KeyState::Content::read;
   }
@@ -91,8 +110,8 @@ Result<> read_shapes(Side& side, KeyStates keys) {
   Requests requests;
   std::vector<KeyState*> asked;
   for (KeyState* key : keys) {
-    if (key->is_hash() || key->type == "string") {
-      requests.add({key->is_hash() ? "HLEN" : "STRLEN", key->name});
+    if (key->has_fields() || key->type == "string") {
+      requests.add({key->has_fields() ? key->collection().count : "STRLEN", key->name});
       asked.push_back(key);
     } else if (!key->is_absent()) {
       key->obstacle = "the type is " + safe_text(key->type, 40);
@@ -106,10 +125,10 @@ Result<> read_shapes(Side& side, KeyStates keys) {
     const RespAnswer& size = (*sizes)[i];
     if ((size.kind != RespAnswer::Kind::integer || size.number < 0) &&
         !size.is_error("WRONGTYPE")) {
-      return side.unexpected("STRLEN or HLEN", size);
+      return side.unexpected("a request for a key's size", size);
     }
     asked[i]->size = size.number;
-    if (!asked[i]->is_hash() && std::cmp_greater(size.number, value_bytes_max)) {
+    if (!asked[i]->has_fields() && std::cmp_greater(size.number, value_bytes_max)) {
       asked[i]->obstacle = "the value is longer than 1 MiB";
     }
   }
@@ -120,7 +139,7 @@ Result<> read_contents(Side& side, KeyStates keys) {
   Requests requests;
   for (const KeyState* key : keys) {
     requests.add({expiry_command(side), key->name});
-    requests.add({key->is_hash() ? "HGETALL" : "GET", key->name});
+    add_content_request(requests, *key);
     requests.add({expiry_command(side), key->name});
   }
   auto answers = side.ask(requests);
@@ -146,21 +165,38 @@ Result<bool> read_expiry(Side& side, KeyState& key) {
 
 void take_fields(RespAnswer& array, KeyState& key) {
   RespAnswers& words = array.elements;
+  const ItemKind kind = key.collection().kind;
   if (std::ranges::any_of(words, &RespAnswer::is_cut)) {
-    key.obstacle = "a field's name or value is longer than 1 MiB";
+    key.obstacle = kind == ItemKind::hash ? "a field's name or value is longer than 1 MiB"
+                                          : "a member is longer than 1 MiB";
     return;
   }
-  for (std::size_t i = 0; i + 1 < words.size(); i += 2) {
-    key.fields.emplace_back(std::move(words[i].text), std::move(words[i + 1].text));
+  const std::size_t step = kind == ItemKind::set ? 1 : 2;
+  for (std::size_t i = 0; i + step <= words.size(); i += step) {
+    Bytes& value = key.fields.emplace_back(std::move(words[i].text), Bytes{}).second;
+    if (kind == ItemKind::hash) {
+      value = std::move(words[i + 1].text);
+    } else if (kind == ItemKind::sorted_set) {
+      value = usual_score(words[i + 1].text);
+    }
   }
   std::ranges::sort(key.fields);
 }
 
-Result<> find_field_expiry(Side& side, KeyStates hashes) {
+bool confirms(const Collection& collection, const RespAnswer& answer, ByteView value) {
+  if (collection.kind == ItemKind::set) {
+    return answer.kind == RespAnswer::Kind::integer && answer.number == 1;
+  }
+  return answer.kind == RespAnswer::Kind::bulk && !answer.is_cut() &&
+         (collection.kind == ItemKind::hash ? answer.text == value
+                                            : usual_score(answer.text) == value);
+}
+
+Result<> find_field_expiry(Side& side, KeyStates keys) {
   Requests requests;
   std::vector<KeyState*> asked;
-  for (KeyState* hash : hashes) {
-    if (!side.has_field_expiry() || hash->fields.empty()) {
+  for (KeyState* hash : keys) {
+    if (!side.has_field_expiry() || hash->type != name_of(ItemKind::hash) || hash->fields.empty()) {
       continue;
     }
     std::vector<ByteView> names;

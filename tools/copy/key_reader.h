@@ -12,11 +12,12 @@
 
 #include "common/core/bytes.h"
 #include "common/core/result.h"
+#include "tools/copy/collection.h"
 #include "tools/copy/side.h"
 
 namespace kv::copy {
 
-using HashFields = std::vector<std::pair<Bytes, Bytes>>;
+using Fields = std::vector<std::pair<Bytes, Bytes>>;
 
 /// What one side has under a name.
 struct KeyState {
@@ -24,20 +25,22 @@ struct KeyState {
     unread,
     read,
     changed,    // or was deleted while it was read: begin again
-    too_large,  // a hash that must be read in parts
+    too_large,  // its fields must be read in parts
   };
 
   Bytes name;
   std::string type;       // as TYPE says it
-  std::int64_t size = 0;  // the bytes of a string, or the fields of a hash
+  std::int64_t size = 0;  // the bytes of a string, or the number of fields
   Content content = Content::unread;
   Bytes value;
-  HashFields fields;                       // sorted
+  Fields fields;                           // sorted
   std::optional<std::int64_t> expires_ms;  // by its side's clock
   std::string obstacle;                    // why it can't be carried; empty: it can
 
   bool is_absent() const { return type == "none"; }
-  bool is_hash() const { return type == "hash"; }
+  bool has_fields() const { return collection_named(type) != nullptr; }
+  /// Only if it has fields.
+  const Collection& collection() const { return *collection_named(type); }
 };
 using KeyStates = std::span<KeyState* const>;
 
@@ -49,17 +52,20 @@ bool is_same_expiry(std::optional<std::int64_t> one_ms, std::optional<std::int64
 /// Sets `type` and `size` by `name`, and `obstacle` if they are one.
 Result<> read_shapes(Side& side, KeyStates keys);
 
-/// For strings and hashes that have their shape. Sets `content`, and what it has read. Keys whose
-/// content would exceed the answers' memory are `too_large` or `changed`: put strings first.
+/// For strings and collections that have their shape. Sets `content`, and what it has read. Keys
+/// whose content would exceed the answers' memory are `too_large` or `changed`: put strings first.
 Result<> read_contents(Side& side, KeyStates keys);
 
 /// Sets `expires_ms` alone. False if the key is absent.
 Result<bool> read_expiry(Side& side, KeyState& key);
 
-/// Moves an array of names and values into `key.fields`. Sets `obstacle` if one is too long.
+/// Moves an array of fields into `key.fields`, as its type has them. Sets `obstacle` if one is too
+/// long.
 void take_fields(RespAnswer& array, KeyState& key);
+/// Whether this answer to Collection::read_one says that the field has this value.
+bool confirms(const Collection& collection, const RespAnswer& answer, ByteView value);
 
 /// Sets `obstacle` for hashes of which one of `fields` expires.
-Result<> find_field_expiry(Side& side, KeyStates hashes);
+Result<> find_field_expiry(Side& side, KeyStates keys);
 
 }  // namespace kv::copy

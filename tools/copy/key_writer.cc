@@ -10,15 +10,15 @@ namespace kv::copy {
 namespace {
 
 /// It exists only inside a MULTI.
-constexpr ByteView small_hash_staging = "quintet-copy:new";
+constexpr ByteView small_key_staging = "quintet-copy:new";
 
 /// Returns the index of the answer that tells the outcome, among those of EXEC.
 std::size_t add_write(Requests& requests, const Route& route, const KeyWrite& write) {
   const KeyState& key = *write.key;
-  if (key.is_hash()) {
-    requests.add({"DEL", small_hash_staging});
-    add_fields(requests, small_hash_staging, key.fields);
-    add_rename(requests, route, small_hash_staging, write);
+  if (key.has_fields()) {
+    requests.add({"DEL", small_key_staging});
+    add_fields(requests, key.collection(), small_key_staging, key.fields);
+    add_rename(requests, route, small_key_staging, write);
     return requests.count() - 3;
   }
   std::vector<ByteView> options;
@@ -75,13 +75,19 @@ Result<std::vector<Outcome>> write_keys(const Route& route, std::span<const KeyW
   return outcomes;
 }
 
-void add_fields(Requests& requests, ByteView hash, std::span<const HashFields::value_type> fields) {
+void add_fields(Requests& requests, const Collection& collection, ByteView key,
+                std::span<const Fields::value_type> fields) {
   std::vector<ByteView> words;
   for (const auto& [name, value] : fields) {
+    if (collection.kind == ItemKind::sorted_set) {
+      words.emplace_back(value);
+    }
     words.emplace_back(name);
-    words.emplace_back(value);
+    if (collection.kind == ItemKind::hash) {
+      words.emplace_back(value);
+    }
   }
-  requests.add({"HSET", hash}, words);
+  requests.add({collection.add, key}, words);
 }
 
 void add_expiry(Requests& requests, ByteView key, std::optional<std::int64_t> expires_ms) {

@@ -1,7 +1,7 @@
 // Writes keys to the target, so that each appears at one moment: whole, and with its expiry.
 //
-// HSET has no NX. So a hash is filled under another name and then renamed, by RENAMENX unless it
-// replaces a key.
+// HSET and SADD have no NX. So a collection is filled under another name and then renamed, by
+// RENAMENX unless it replaces a key.
 #pragma once
 
 #include <optional>
@@ -22,9 +22,10 @@ struct KeyWrite {
 /// Writes keys whose content is read, in one MULTI. Returns an outcome for each.
 Result<std::vector<Outcome>> write_keys(const Route& route, std::span<const KeyWrite> writes);
 
-// The steps of that, for hashes that are written in parts.
+// The steps of that, for collections that are written in parts.
 
-void add_fields(Requests& requests, ByteView hash, std::span<const HashFields::value_type> fields);
+void add_fields(Requests& requests, const Collection& collection, ByteView key,
+                std::span<const Fields::value_type> fields);
 void add_expiry(Requests& requests, ByteView key, std::optional<std::int64_t> expires_ms);
 /// Gives `staging` the expiry and the name of `write`, or else deletes it. The answer of the last
 /// request but one tells which.

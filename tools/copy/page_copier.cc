@@ -6,19 +6,19 @@
 
 #include "tools/copy/key_reader.h"
 #include "tools/copy/key_writer.h"
-#include "tools/copy/large_hash.h"
+#include "tools/copy/large_key.h"
 
 namespace kv::copy {
 namespace {
 
 /// The commands that write a key.
 constexpr std::size_t key_overhead_bytes = 512;
-/// No command tells the bytes of a hash before it is read.
+/// No command tells the bytes of the fields before they are read.
 constexpr std::size_t guessed_field_bytes = 256;
 
 std::size_t guessed_bytes(const KeyState& key) {
   return key_overhead_bytes + key.name.size() +
-         static_cast<std::size_t>(key.size) * (key.is_hash() ? guessed_field_bytes : 1);
+         static_cast<std::size_t>(key.size) * (key.has_fields() ? guessed_field_bytes : 1);
 }
 
 std::size_t field_bytes(const KeyState& key) {
@@ -55,7 +55,7 @@ class PageAttempt {
 
   const Route& route_;
   const OutcomeListener& tell_;
-  std::vector<Bytes> large_;
+  std::vector<KeyState> large_;  // only names and types
   std::vector<Bytes> again_;
 };
 
@@ -68,7 +68,7 @@ Result<std::vector<Bytes>> PageAttempt::run(std::vector<Bytes> names) {
   if (const auto read = read_shapes(route_.source, pointers_to(keys)); !read) {
     return read.error();
   }
-  std::ranges::stable_sort(keys, {}, &KeyState::is_hash);
+  std::ranges::stable_sort(keys, {}, &KeyState::has_fields);
   for (auto next = keys.begin(); next != keys.end();) {
     std::vector<KeyState> group;
     for (std::size_t bytes = 0; next != keys.end() && bytes < transaction_bytes_enough; ++next) {
@@ -81,12 +81,12 @@ Result<std::vector<Bytes>> PageAttempt::run(std::vector<Bytes> names) {
       return copied.error();
     }
   }
-  for (const Bytes& name : large_) {
-    const auto outcome = copy_large_hash(route_, name);
+  for (const KeyState& key : large_) {
+    const auto outcome = copy_large_key(route_, key.name, key.collection());
     if (!outcome) {
       return outcome.error();
     }
-    end(name, *outcome);
+    end(key.name, *outcome);
   }
   return std::move(again_);
 }
@@ -99,10 +99,10 @@ bool PageAttempt::is_small(const KeyState& key) {
     end(key.name, {Outcome::Kind::left, key.obstacle});
   } else if (key.content == KeyState::Content::changed) {
     end(key.name, {Outcome::Kind::again});
-  } else if (key.is_hash() &&
-             (key.size > small_hash_fields_max || key.content == KeyState::Content::too_large ||
+  } else if (key.has_fields() &&
+             (key.size > small_key_fields_max || key.content == KeyState::Content::too_large ||
               field_bytes(key) > transaction_bytes_enough)) {
-    large_.push_back(key.name);
+    large_.push_back({.name = key.name, .type = key.type});
   } else {
     return true;
   }
@@ -145,7 +145,7 @@ Result<std::vector<KeyState>> PageAttempt::read_at_target(std::span<const KeySta
   }
   std::vector<KeyState*> alike;
   for (std::size_t i = 0; i < group.size(); ++i) {
-    const std::size_t size = group[i].is_hash() ? group[i].fields.size() : group[i].value.size();
+    const std::size_t size = group[i].has_fields() ? group[i].fields.size() : group[i].value.size();
     if (keys[i].type == group[i].type && std::cmp_equal(keys[i].size, size)) {
       alike.push_back(&keys[i]);
     }
@@ -161,7 +161,7 @@ bool PageAttempt::needs_write(const KeyState& key, const KeyState& at_target) {
   if (at_target.content == KeyState::Content::changed) {
     end(key.name, {Outcome::Kind::again});
   } else if (at_target.content == KeyState::Content::too_large) {
-    large_.push_back(key.name);
+    large_.push_back({.name = key.name, .type = key.type});
   } else if (at_target.content == KeyState::Content::read && at_target.obstacle.empty() &&
              at_target.value == key.value && at_target.fields == key.fields &&
              route_.has_same_expiry(key, at_target)) {

@@ -13,8 +13,8 @@ namespace kv::copy {
 
 /// A key that changes during each of so many attempts is left.
 inline constexpr int key_attempts_max = 4;
-/// A hash with more fields is read in parts.
-inline constexpr std::int64_t small_hash_fields_max = 4096;
+/// A key with more fields is read in parts.
+inline constexpr std::int64_t small_key_fields_max = 4096;
 
 using OutcomeListener = std::function<void(const Bytes& key, const Outcome& outcome)>;
 

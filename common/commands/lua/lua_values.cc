@@ -1,12 +1,11 @@
 #include "common/commands/lua/lua_values.h"
 
 #include <algorithm>
-#include <array>
-#include <charconv>
 #include <cstdint>
 
 #include "common/core/check.h"
 #include "common/core/number_text.h"
+#include "common/kv/builtin/sorted_set.h"
 
 namespace kv::commands {
 namespace {
@@ -39,14 +38,6 @@ void write_scalar(wire::RespWriter& out, char kind, ByteView text) {
   } else {
     out.bulk(text);
   }
-}
-
-void write_double(wire::RespWriter& out, lua_Number number) {
-  constexpr int digits = 17;
-  std::array<char, 32> text{};
-  const auto written = std::to_chars(text.data(), text.data() + text.size(), number,
-                                     std::chars_format::general, digits);
-  write_scalar(out, ',', {text.data(), written.ptr});
 }
 
 /// Of {format=…, string=…} at the top. False if one of them is missing.
@@ -82,10 +73,8 @@ void write_pairs(lua_State* lua, wire::RespWriter& out, int depth, bool is_map) 
   }
   if (is_map) {
     out.map(count);
-  } else if (out.version() == 3) {
-    write_scalar(out, '~', wire::NumberText{count}.text());
   } else {
-    out.array(count);
+    out.set(count);
   }
   for (lua_pushnil(lua); lua_next(lua, -2) != 0; lua_pop(lua, 1)) {
     lua_pushvalue(lua, -2);
@@ -119,7 +108,7 @@ void write_table(lua_State* lua, wire::RespWriter& out, int depth) {
   } else if (push_text_field(lua, "ok")) {
     out.simple(one_line(lua_tostring(lua, -1)));
   } else if (push_field(lua, "double", LUA_TNUMBER)) {
-    write_double(out, lua_tonumber(lua, -1));
+    out.number_in_full(lua_tonumber(lua, -1));
   } else if (push_text_field(lua, "big_number")) {
     write_scalar(out, '(', one_line(string_at(lua, -1)));
   } else if (push_field(lua, "map", LUA_TTABLE)) {
@@ -163,15 +152,20 @@ void write_value_in(lua_State* lua, wire::RespWriter& out, int depth) {
   }
 }
 
-void push_map(lua_State* lua, ByteView& answer, std::int64_t pairs) {
+/// In a set, each value is true.
+void push_pairs(lua_State* lua, ByteView& answer, std::int64_t pairs, bool is_map) {
   lua_newtable(lua);
   lua_newtable(lua);
   for (std::int64_t i = 0; i < pairs; ++i) {
     push_answer(lua, answer);
-    push_answer(lua, answer);
+    if (is_map) {
+      push_answer(lua, answer);
+    } else {
+      lua_pushboolean(lua, 1);
+    }
     lua_rawset(lua, -3);
   }
-  lua_setfield(lua, -2, "map");
+  lua_setfield(lua, -2, is_map ? "map" : "set");
 }
 
 }  // namespace
@@ -200,6 +194,11 @@ bool push_answer(lua_State* lua, ByteView& answer) {
   const std::int64_t number = wire::integer_of(head).value_or(0);
   if (kind == ':') {
     lua_pushnumber(lua, static_cast<lua_Number>(number));
+  } else if (kind == ',') {
+    const double value = read_score_bound(head).value_or(0);
+    lua_newtable(lua);
+    lua_pushnumber(lua, value);
+    lua_setfield(lua, -2, "double");
   } else if (kind == '_') {
     lua_pushnil(lua);
   } else if (number < 0) {
@@ -208,8 +207,8 @@ bool push_answer(lua_State* lua, ByteView& answer) {
     const auto bytes = static_cast<std::size_t>(number);
     push_string(lua, answer.substr(0, bytes));
     answer.remove_prefix(bytes + 2);
-  } else if (kind == '%') {
-    push_map(lua, answer, number);
+  } else if (kind == '%' || kind == '~') {
+    push_pairs(lua, answer, number, kind == '%');
   } else {
     lua_createtable(lua, static_cast<int>(number), 0);
     for (int i = 1; i <= number; ++i) {

@@ -33,13 +33,26 @@ bool read_options(const CommandInfo& command, Call& call) {
   return end == call.size();
 }
 
+std::optional<ItemKind> kind_wanted_by(Keys keys) {
+  switch (keys) {
+    case Keys::a_string:
+      return ItemKind::string;
+    case Keys::a_hash:
+      return ItemKind::hash;
+    case Keys::a_set:
+      return ItemKind::set;
+    case Keys::a_sorted_set:
+      return ItemKind::sorted_set;
+    default:
+      return std::nullopt;
+  }
+}
+
 /// Whether the first key holds the right kind of value, or nothing.
 bool finds_its_kind(const CommandInfo& command, const Call& call) {
-  if (command.keys != Keys::a_string && command.keys != Keys::a_hash) {
-    return true;
-  }
-  const std::optional<Item> item = call.items.get(call[1]);
-  return !item || (item->kind == ItemKind::hash) == (command.keys == Keys::a_hash);
+  const std::optional<ItemKind> kind = kind_wanted_by(command.keys);
+  const std::optional<Item> item = kind ? call.items.get(call[1]) : std::nullopt;
+  return !item || item->kind == kind;
 }
 
 }  // namespace
@@ -114,8 +127,9 @@ const CommandInfo* CommandTable::find(ByteView name) const {
 }
 
 const CommandTable& builtin_commands() {
-  static const CommandTable table{
-      {string_commands(), number_commands(), hash_commands(), key_commands()}};
+  static const CommandTable table{{string_commands(), number_commands(), hash_commands(),
+                                   set_commands(), sorted_set_commands(), range_commands(),
+                                   key_commands()}};
   return table;
 }
 
@@ -146,6 +160,8 @@ std::array<int, 3> key_places(Keys keys) {
     case Keys::one:
     case Keys::a_string:
     case Keys::a_hash:
+    case Keys::a_set:
+    case Keys::a_sorted_set:
       return {1, 1, 1};
     case Keys::two:
       return {1, 2, 1};
@@ -159,6 +175,15 @@ std::array<int, 3> key_places(Keys keys) {
       break;
   }
   return {0, 0, 0};
+}
+
+std::optional<std::uint64_t> read_pop_count(Call& call) {
+  const std::int64_t count = call.size() == 2 ? 1 : call.integer(2).value_or(-1);
+  if (call.size() > 3 || count < 0) {
+    call.out.error(call.size() > 3 ? syntax_error : "ERR value is out of range, must be positive");
+    return std::nullopt;
+  }
+  return static_cast<std::uint64_t>(count);
 }
 
 std::optional<std::uint64_t> end_of(std::int64_t number, TimeUnit unit, std::uint64_t from_ms) {

@@ -84,6 +84,8 @@ enum class Keys : std::uint8_t {
   one,       // the first, of any kind
   a_string,  // the first; it holds a string, or nothing
   a_hash,
+  a_set,
+  a_sorted_set,
   two,
   all,
   pairs,    // every second word
@@ -127,6 +129,9 @@ const CommandTable& builtin_commands();
 std::vector<CommandInfo> string_commands();
 std::vector<CommandInfo> number_commands();
 std::vector<CommandInfo> hash_commands();
+std::vector<CommandInfo> set_commands();
+std::vector<CommandInfo> sorted_set_commands();
+std::vector<CommandInfo> range_commands();
 std::vector<CommandInfo> key_commands();
 
 /// Whether it can be called with so many words.
@@ -154,7 +159,13 @@ std::optional<std::uint64_t> end_of(std::int64_t number, TimeUnit unit, std::uin
 std::optional<Bytes> sum_of_integers(Call& call, ByteView old, std::int64_t amount,
                                      std::string_view why);
 
-/// What SCAN and HSCAN have in common.
+/// The count of SPOP or ZPOPMIN; 1 without one. Nothing: it has answered with an error.
+std::optional<std::uint64_t> read_pop_count(Call& call);
+
+/// Of HSCAN, SSCAN and ZSCAN.
+inline constexpr std::array<Option, 2> content_scan_options{{{"match", true}, {"count", true}}};
+
+/// What these and SCAN have in common.
 struct ScanRequest {
   std::uint64_t cursor = 0;
   std::uint64_t count = 0;
@@ -162,5 +173,7 @@ struct ScanRequest {
 };
 /// Nothing: it has answered with an error.
 std::optional<ScanRequest> read_scan_request(Call& call, ByteView cursor_text);
+/// So many words must follow.
+void begin_scan_answer(Call& call, std::uint64_t next_cursor, std::size_t words);
 
 }  // namespace kv::commands

@@ -70,8 +70,8 @@ Place place_of(ByteView page, ByteView name) {
 
 }  // namespace
 
-Hash::Hash(Workspace& items, ByteView key)
-    : items_(items), key_(key), item_(items.get(key).value_or(Item{})) {
+Hash::Hash(Workspace& items, ByteView key, ItemKind kind)
+    : items_(items), key_(key), item_(items.get(key).value_or(Item{.value = {}, .kind = kind})) {
   if (item_.pages == 0) {
     bytes_ = item_.value.size();
     size_ = fields_of(item_.value).size();
@@ -137,11 +137,30 @@ std::uint64_t Hash::scan(std::uint64_t cursor, std::uint64_t count, Fields& foun
   return cursor < end ? cursor : 0;
 }
 
+/// For a script, a page that is not fetched yet looks empty. It must not ask for all others then.
+std::optional<ByteView> Hash::draw_name() {
+  const std::uint64_t first_page = items_.random() % pages_;
+  const std::uint64_t field = items_.random();
+  for (std::uint32_t step = 0; step < pages_ && !items_.has_failed(); ++step) {
+    const auto number = static_cast<std::uint32_t>((first_page + step) % pages_);
+    const Fields fields = fields_of(page_at(number).content());
+    items_.budget().spend(fields.size());
+    if (!fields.empty()) {
+      return fields[static_cast<std::size_t>(field % fields.size())].first;
+    }
+    if (items_.misses()) {
+      break;
+    }
+  }
+  return std::nullopt;
+}
+
 // --- writing -------------------------------------------------------------------------------------
 
 bool Hash::set(ByteView name, ByteView value) {
   if (name.size() > value_bytes_max || value.size() > value_bytes_max) {
-    return items_.budget().refuse("a field's name and its value: up to 1048576 bytes each");
+    return items_.budget().refuse(
+        "a member, a field's name and its value: up to 1048576 bytes each");
   }
   Bytes field;
   write_field(field, {name, value});
@@ -152,7 +171,7 @@ bool Hash::set(ByteView name, ByteView value) {
   bytes_ += field.size();
   size_ += place.bytes == 0 ? 1 : 0;
   if (bytes_ > bytes_max) {
-    return items_.budget().refuse("a hash takes up to 512 MiB");
+    return items_.budget().refuse("a hash or a set takes up to 512 MiB");
   }
   balance();
   return place.bytes == 0;
@@ -220,7 +239,6 @@ void Hash::write() {
   write_varint(totals, bytes_);
   write_varint(totals, size_);
   item_.value = pages_ == 1 ? page_at(0).content() : totals;
-  item_.kind = ItemKind::hash;
   item_.pages = pages_ == 1 ? 0 : pages_;
   items_.put(key_, item_);
   for (const auto& [number, page] : loaded_) {

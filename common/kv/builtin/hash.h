@@ -27,8 +27,8 @@ class Hash {
   static constexpr std::uint64_t page_bytes = 1024;  // on average, at most
   static constexpr std::uint64_t bytes_max = 512 * 1024 * 1024;
 
-  /// `key` holds a hash, or nothing.
-  Hash(Workspace& items, ByteView key);
+  /// `key` holds this kind, or nothing. A set is a hash whose values are empty.
+  Hash(Workspace& items, ByteView key, ItemKind kind = ItemKind::hash);
 
   std::uint64_t size() const { return size_; }
   std::optional<ByteView> find(ByteView name);
@@ -37,6 +37,8 @@ class Hash {
   /// Adds about `count` fields from `cursor` on. Returns the next cursor; 0 at the end. A field
   /// that exists all the time comes once, however the hash grows or shrinks in between.
   std::uint64_t scan(std::uint64_t cursor, std::uint64_t count, Fields& found);
+  /// A random one. Every name is possible, but those in sparse pages are more likely.
+  std::optional<ByteView> draw_name();
 
   /// Whether the field is new.
   bool set(ByteView name, ByteView value);

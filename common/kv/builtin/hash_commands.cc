@@ -62,8 +62,6 @@ void hvals(Call& call) {
   }
 }
 
-constexpr std::array<Option, 2> hscan_options{{{"match", true}, {"count", true}}};
-
 void hscan(Call& call) {
   const std::optional<ScanRequest> request = read_scan_request(call, call[2]);
   if (!request) {
@@ -74,9 +72,7 @@ void hscan(Call& call) {
   std::erase_if(found, [&](const auto& field) {
     return !matches_glob(request->pattern, field.first, call.items.budget());
   });
-  call.out.array(2);
-  call.out.bulk(wire::NumberText{next}.text());
-  call.out.array(2 * found.size());
+  begin_scan_answer(call, next, 2 * found.size());
   for (const auto& [name, value] : found) {
     call.answer(name);
     call.answer(value);
@@ -156,13 +152,20 @@ std::vector<CommandInfo> hash_commands() {
   using enum Access;
   using enum Keys;
   return {
-      {"hset", -4, hset, writes, a_hash},      {"hmset", -4, hmset, writes, a_hash},
-      {"hsetnx", 4, hsetnx, writes, a_hash},   {"hdel", -3, hdel, writes, a_hash},
-      {"hincrby", 4, hincrby, writes, a_hash}, {"hget", 3, hget, reads, a_hash},
-      {"hmget", -3, hmget, reads, a_hash},     {"hgetall", 2, hgetall, reads, a_hash},
-      {"hkeys", 2, hkeys, reads, a_hash},      {"hvals", 2, hvals, reads, a_hash},
-      {"hlen", 2, hlen, reads, a_hash},        {"hstrlen", 3, hstrlen, reads, a_hash},
-      {"hexists", 3, hexists, reads, a_hash},  {"hscan", -3, hscan, reads, a_hash, hscan_options},
+      {"hset", -4, hset, writes, a_hash},
+      {"hmset", -4, hmset, writes, a_hash},
+      {"hsetnx", 4, hsetnx, writes, a_hash},
+      {"hdel", -3, hdel, writes, a_hash},
+      {"hincrby", 4, hincrby, writes, a_hash},
+      {"hget", 3, hget, reads, a_hash},
+      {"hmget", -3, hmget, reads, a_hash},
+      {"hgetall", 2, hgetall, reads, a_hash},
+      {"hkeys", 2, hkeys, reads, a_hash},
+      {"hvals", 2, hvals, reads, a_hash},
+      {"hlen", 2, hlen, reads, a_hash},
+      {"hstrlen", 3, hstrlen, reads, a_hash},
+      {"hexists", 3, hexists, reads, a_hash},
+      {"hscan", -3, hscan, reads, a_hash, content_scan_options},
   };
 }
 

@@ -178,18 +178,16 @@ void scan(Call& call) {
   }
   Scan wanted{.from = request->cursor, .keys_most = request->count};
   const std::optional<ByteView> type = call.options["type"];
-  for (const ItemKind kind : {ItemKind::string, ItemKind::hash}) {
-    if (type && in_small_letters(*type) == name_of(kind)) {
-      wanted.kind = kind;
+  for (std::size_t kind = 0; type && kind < item_kind_names.size(); ++kind) {
+    if (in_small_letters(*type) == item_kind_names[kind]) {
+      wanted.kind = static_cast<ItemKind>(kind);
     }
   }
   ScanPage page = call.items.list(wanted);
   std::erase_if(page.keys, [&](ByteView key) {
     return (type && !wanted.kind) || !matches_glob(request->pattern, key, call.items.budget());
   });
-  call.out.array(2);
-  call.out.bulk(wire::NumberText{page.next}.text());
-  call.out.array(page.keys.size());
+  begin_scan_answer(call, page.next, page.keys.size());
   for (const ByteView key : page.keys) {
     call.out.bulk(key);
   }
@@ -249,6 +247,12 @@ std::optional<ScanRequest> read_scan_request(Call& call, ByteView cursor_text) {
   return ScanRequest{.cursor = *cursor,
                      .count = static_cast<std::uint64_t>(*count),
                      .pattern = call.options["match"].value_or("*")};
+}
+
+void begin_scan_answer(Call& call, std::uint64_t next_cursor, std::size_t words) {
+  call.out.array(2);
+  call.out.bulk(wire::NumberText{next_cursor}.text());
+  call.out.array(words);
 }
 
 std::vector<CommandInfo> key_commands() {

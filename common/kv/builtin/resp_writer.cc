@@ -57,6 +57,10 @@ void RespWriter::array(std::size_t elements) {
   head('*', static_cast<std::int64_t>(elements));
 }
 
+void RespWriter::set(std::size_t elements) {
+  head(version_ == 3 ? '~' : '*', static_cast<std::int64_t>(elements));
+}
+
 void RespWriter::map(std::size_t pairs) {
   head(version_ == 3 ? '%' : '*', static_cast<std::int64_t>(version_ == 3 ? pairs : 2 * pairs));
 }
@@ -70,13 +74,22 @@ void RespWriter::boolean(bool value) {
 }
 
 void RespWriter::number(double value) {
-  std::array<char, 64> text{};
-  const auto end = std::to_chars(text.data(), text.data() + text.size(), value).ptr;
-  const ByteView digits{text.data(), static_cast<std::size_t>(end - text.data())};
+  std::array<char, 32> text{};
+  digits({text.data(), std::to_chars(text.data(), text.data() + text.size(), value).ptr});
+}
+
+void RespWriter::number_in_full(double value) {
+  std::array<char, 32> text{};
+  const auto written =
+      std::to_chars(text.data(), text.data() + text.size(), value, std::chars_format::general, 17);
+  digits({text.data(), written.ptr});
+}
+
+void RespWriter::digits(ByteView text) {
   if (version_ == 3) {
-    out_.append(1, ',').append(digits).append(line_end);
+    out_.append(1, ',').append(text).append(line_end);
   } else {
-    bulk(digits);
+    bulk(text);
   }
 }
 

@@ -22,12 +22,15 @@ class RespWriter {
   void bulk(ByteView bytes);
   void null();
   void null_array();
-  /// Begins an array or a map. So many elements or pairs must follow.
+  /// Begins an array, a set or a map. So many elements or pairs must follow.
   void array(std::size_t elements);
+  void set(std::size_t elements);
   void map(std::size_t pairs);
   void boolean(bool value);
   /// As a string in RESP2.
   void number(double value);
+  /// The same with 17 digits, as Redis 7.0 writes it.
+  void number_in_full(double value);
 
   int version() const { return version_; }
   void set_version(int version) { version_ = version; }
@@ -35,6 +38,7 @@ class RespWriter {
 
  private:
   void head(char kind, std::int64_t number);
+  void digits(ByteView text);
 
   Bytes& out_;
   int version_;

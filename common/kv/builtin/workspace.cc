@@ -260,7 +260,7 @@ ByteView Workspace::page(ByteView key, std::uint32_t number) {
 
 void Workspace::put_page(ByteView key, std::uint32_t number, ByteView content) {
   if (content.size() + head_bytes_max > entry_bytes_max) {
-    budget_->refuse("too many long fields of this hash have met in one page");
+    budget_->refuse("too many long fields or members of this key have met in one page");
   }
   if (const std::optional<ByteView> name = stored_key(key)) {
     write(page_key(*name, number),

@@ -1,7 +1,7 @@
 // An item: a value with its kind, its end, and the flags that a client gave it.
 //
-// If an item has an end or flags, or is a hash, or its value begins like a head, it is stored with
-// a head before the value:
+// If an item has an end or flags, or is no string, or its value begins like a head, it is stored
+// with a head before the value:
 //   head_mark (8 bytes), when it ends in ms (varint),
 //   flags + kind * 2^32 + is_awaited * 2^38 + has_unique * 2^39 + pages * 2^40 (varint),
 //   [unique (varint),] value
@@ -9,6 +9,7 @@
 // older store, which has no heads, looks like one. Write new values through stored().
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <string_view>
 
@@ -25,18 +26,21 @@ inline constexpr std::size_t stored_bytes_max = head_bytes_max + value_bytes_max
 /// What clients can do with a value.
 enum class ItemKind : std::uint8_t {
   string,
-  hash,  // Redis's: builtin/hash.h
+  hash,        // Redis's: builtin/hash.h
+  set,         // the same, with empty values
+  sorted_set,  // builtin/sorted_set.h
 };
 constexpr ItemKind last_of(ItemKind) {
-  return ItemKind::hash;
+  return ItemKind::sorted_set;
 }
-/// As Redis's TYPE says it.
+/// As Redis's TYPE says them.
+inline constexpr std::array<std::string_view, 4> item_kind_names{"string", "hash", "set", "zset"};
 constexpr std::string_view name_of(ItemKind kind) {
-  return kind == ItemKind::string ? "string" : "hash";
+  return item_kind_names[static_cast<std::size_t>(kind)];
 }
 /// The refusal for protocols that only know strings.
 inline constexpr const char* why_other_kind =
-    "the key holds a hash: only Redis's H commands read it";
+    "the key holds a hash or a set: only Redis's commands for those read it";
 
 struct Item {
   ByteView value;             // the bytes of another object

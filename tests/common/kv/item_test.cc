@@ -20,7 +20,8 @@ BOOST_AUTO_TEST_CASE(a_value_with_nothing_beside_it_stands_as_it_is) {
 BOOST_AUTO_TEST_CASE(what_stands_beside_a_value_comes_back) {
   for (const std::uint64_t ends_ms : {std::uint64_t{0}, std::uint64_t{1}, UINT64_MAX}) {
     for (const std::uint32_t flags : {0U, 7U, UINT32_MAX}) {
-      for (const ItemKind kind : {ItemKind::string, ItemKind::hash}) {
+      for (const ItemKind kind :
+           {ItemKind::string, ItemKind::hash, ItemKind::set, ItemKind::sorted_set}) {
         const Item item{.value = "value", .ends_ms = ends_ms, .flags = flags, .kind = kind};
         const Bytes bytes = stored(item);
         BOOST_TEST((item_of(bytes) == item));

@@ -9,6 +9,7 @@
 #include "common/core/random.h"
 #include "common/core/varint.h"
 #include "common/kv/store.h"
+#include "tests/common/kv/builtin/in_workspace.h"
 
 namespace kv::commands {
 BOOST_AUTO_TEST_SUITE(kv_hash)
@@ -16,22 +17,6 @@ BOOST_AUTO_TEST_SUITE(kv_hash)
 namespace {
 
 using Model = std::map<std::string, std::string>;
-
-/// Returns how many bytes it has written.
-std::size_t in_workspace(Store& store, const std::function<void(Workspace&)>& work) {
-  Budget budget;
-  Workspace items{store, store.basis()};
-  items.begin(budget);
-  work(items);
-  BOOST_REQUIRE(items.end());
-  const Changes changes = items.take_changes();
-  store.commit(changes);
-  std::size_t bytes = 0;
-  for (const Changes::Write& write : changes.writes) {
-    bytes += write.key.size() + write.stored.value_or("").size();
-  }
-  return bytes;
-}
 
 void set(Workspace& items, const std::string& name, const std::string& value) {
   Hash hash{items, "h"};

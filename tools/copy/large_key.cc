@@ -1,4 +1,4 @@
-#include "tools/copy/large_hash.h"
+#include "tools/copy/large_key.h"
 
 #include <algorithm>
 #include <array>
@@ -15,10 +15,10 @@
 namespace kv::copy {
 namespace {
 
-using HashPart = std::span<const HashFields::value_type>;
-/// An outcome ends the work on the hash. Nothing: go on.
+using Part = std::span<const Fields::value_type>;
+/// An outcome ends the work on the key. Nothing: go on.
 using Step = Result<std::optional<Outcome>>;
-using PartVisitor = std::function<Step(HashPart)>;
+using PartVisitor = std::function<Step(Part)>;
 
 constexpr std::size_t scan_fields_first = 16;
 constexpr std::size_t scan_fields_max = 4096;
@@ -27,7 +27,7 @@ bool ends(const Step& step) {
   return !step || step->has_value();
 }
 
-std::size_t bytes_of(HashPart part) {
+std::size_t bytes_of(Part part) {
   std::size_t bytes = 0;
   for (const auto& [name, value] : part) {
     bytes += name.size() + value.size();
@@ -35,7 +35,7 @@ std::size_t bytes_of(HashPart part) {
   return bytes;
 }
 
-Step visit_in_parts(HashPart fields, const PartVisitor& visit) {
+Step visit_in_parts(Part fields, const PartVisitor& visit) {
   while (!fields.empty()) {
     std::size_t count = 0;
     for (std::size_t bytes = 0; count < fields.size() && bytes < transaction_bytes_enough;) {
@@ -49,12 +49,13 @@ Step visit_in_parts(HashPart fields, const PartVisitor& visit) {
   return std::nullopt;
 }
 
-/// Visits every field that the hash has all the time, some perhaps twice.
-Step scan_hash(Side& side, const Bytes& name, const PartVisitor& visit) {
+/// Visits every field that the key has all the time, some perhaps twice.
+Step scan_fields(Side& side, const KeyState& key, const PartVisitor& visit) {
+  const ByteView scan = key.collection().scan;
   Bytes cursor = "0";
   for (std::size_t count = scan_fields_first;;) {
     auto answers =
-        side.ask(Requests{}.add({"HSCAN", name, cursor, "COUNT", std::to_string(count)}));
+        side.ask(Requests{}.add({scan, key.name, cursor, "COUNT", std::to_string(count)}));
     if (!answers) {
       return answers.error();
     }
@@ -68,11 +69,11 @@ Step scan_hash(Side& side, const Bytes& name, const PartVisitor& visit) {
         continue;
       }
       if (answer.kind != RespAnswer::Kind::dropped) {
-        return side.unexpected("HSCAN", answer);
+        return side.unexpected(scan, answer);
       }
       return Outcome{Outcome::Kind::left, "the server sends more than 16 MiB of it at once"};
     }
-    KeyState page{.name = name};
+    KeyState page{.name = key.name, .type = key.type};
     take_fields(answer.elements[1], page);
     if (const auto found = find_field_expiry(side, std::array{&page}); !found) {
       return found.error();
@@ -92,12 +93,13 @@ Step scan_hash(Side& side, const Bytes& name, const PartVisitor& visit) {
   }
 }
 
-class LargeHash {
+class LargeKey {
  public:
-  LargeHash(const Route& route, const Bytes& name)
+  LargeKey(const Route& route, const Bytes& name, const Collection& collection)
       : route_(route),
+        collection_(collection),
         staging_("quintet-copy:" + std::to_string(hash_of(name))),
-        at_source_{.name = name},
+        at_source_{.name = name, .type = std::string{name_of(collection.kind)}},
         at_target_{.name = name} {}
 
   Step copy();
@@ -105,14 +107,15 @@ class LargeHash {
  private:
   Step survey();
   Step compare();
-  Step compare_part(HashPart part);
+  Step compare_part(Part part);
   Step stage_and_rename();
   Step rename();
   Step write_in_place();
-  Step write_part(const Bytes& key, HashPart part);
+  Step write_part(const Bytes& key, Part part);
   Step reread_expiry();
 
   const Route& route_;
+  const Collection& collection_;
   const Bytes staging_;
   KeyState at_source_;
   KeyState at_target_;
@@ -123,7 +126,7 @@ class LargeHash {
   std::int64_t fields_written_ = 0;
 };
 
-Step LargeHash::copy() {
+Step LargeKey::copy() {
   if (Step step = survey(); ends(step)) {
     return step;
   }
@@ -143,14 +146,14 @@ Step LargeHash::copy() {
   }
   if (!route_.writes_in_parts) {
     return Outcome{Outcome::Kind::left,
-                   "the target can't take so large a hash at one moment; see --in-parts"};
+                   "the target can't take so large a key at one moment; see --in-parts"};
   }
   return write_in_place();
 }
 
 /// Finds an obstacle before anything is written.
-Step LargeHash::survey() {
-  Step step = scan_hash(route_.source, at_source_.name, [this](HashPart part) -> Step {
+Step LargeKey::survey() {
+  Step step = scan_fields(route_.source, at_source_, [this](Part part) -> Step {
     bytes_ += bytes_of(part);
     return std::nullopt;
   });
@@ -160,10 +163,10 @@ Step LargeHash::survey() {
   if (const auto read = read_shapes(route_.source, std::array{&at_source_}); !read) {
     return read.error();
   }
-  return at_source_.is_hash() ? reread_expiry() : Outcome{};
+  return at_source_.type == name_of(collection_.kind) ? reread_expiry() : Outcome{};
 }
 
-Step LargeHash::reread_expiry() {
+Step LargeKey::reread_expiry() {
   const auto exists = read_expiry(route_.source, at_source_);
   if (!exists) {
     return exists.error();
@@ -171,7 +174,7 @@ Step LargeHash::reread_expiry() {
   return *exists ? std::nullopt : std::optional{Outcome{Outcome::Kind::gone}};
 }
 
-Step LargeHash::compare() {
+Step LargeKey::compare() {
   if (const auto read = read_shapes(route_.target, std::array{&at_target_}); !read) {
     return read.error();
   }
@@ -181,10 +184,10 @@ Step LargeHash::compare() {
   if (const auto read = read_expiry(route_.target, at_target_); !read) {
     return read.error();
   }
-  if (at_target_.is_hash() && at_target_.size <= at_source_.size &&
+  if (at_target_.type == at_source_.type && at_target_.size <= at_source_.size &&
       route_.has_same_expiry(at_source_, at_target_)) {
-    Step step = scan_hash(route_.target, at_target_.name,
-                          [this](HashPart part) { return compare_part(part); });
+    Step step =
+        scan_fields(route_.target, at_target_, [this](Part part) { return compare_part(part); });
     if (!step) {
       return step;
     }
@@ -199,39 +202,38 @@ Step LargeHash::compare() {
 }
 
 /// Whether the source has these fields of the target.
-Step LargeHash::compare_part(HashPart part) {
-  std::vector<ByteView> names;
+Step LargeKey::compare_part(Part part) {
+  Requests requests;
   for (const auto& [name, value] : part) {
-    names.emplace_back(name);
+    requests.add({collection_.read_one, at_source_.name, name});
   }
-  const auto answers = route_.source.ask(Requests{}.add({"HMGET", at_source_.name}, names));
+  const auto answers = route_.source.ask(requests);
   if (!answers) {
     return answers.error();
   }
-  const auto is_equal = [](const RespAnswer& value, const HashFields::value_type& field) {
-    return value.kind == RespAnswer::Kind::bulk && !value.is_cut() && value.text == field.second;
+  const auto is_equal = [this](const RespAnswer& answer, const Fields::value_type& field) {
+    return confirms(collection_, answer, field.second);
   };
-  return std::ranges::equal(answers->front().elements, part, is_equal)
-             ? std::nullopt
-             : std::optional{Outcome::differs()};
+  return std::ranges::equal(*answers, part, is_equal) ? std::nullopt
+                                                      : std::optional{Outcome::differs()};
 }
 
-Step LargeHash::stage_and_rename() {
+Step LargeKey::stage_and_rename() {
   if (const auto cleared = route_.target.ask_for(RespAnswer::Kind::integer, {"DEL", staging_});
       !cleared) {
     return cleared.error();
   }
-  Step step = scan_hash(route_.source, at_source_.name,
-                        [this](HashPart part) { return write_part(staging_, part); });
+  Step step = scan_fields(route_.source, at_source_,
+                          [this](Part part) { return write_part(staging_, part); });
   if (!ends(step)) {
-    step = reread_expiry();  // a scan also ends when its hash is deleted
+    step = reread_expiry();  // a scan also ends when its key is deleted
   }
   return ends(step) ? step : rename();
 }
 
-Step LargeHash::rename() {
+Step LargeKey::rename() {
   const auto staged =
-      route_.target.ask(Requests{}.add({"WATCH", staging_}).add({"HLEN", staging_}));
+      route_.target.ask(Requests{}.add({"WATCH", staging_}).add({collection_.count, staging_}));
   if (!staged) {
     return staged.error();
   }
@@ -250,7 +252,7 @@ Step LargeHash::rename() {
   return outcome_of(write, done->elements.empty() ? *done : done->elements[1]);
 }
 
-Step LargeHash::write_in_place() {
+Step LargeKey::write_in_place() {
   fields_written_ = 0;
   if (replaces_ && !is_begun_) {
     const auto cleared = route_.target.ask_for(RespAnswer::Kind::integer, {"DEL", at_source_.name});
@@ -258,8 +260,8 @@ Step LargeHash::write_in_place() {
       return cleared.error();
     }
   }
-  Step step = scan_hash(route_.source, at_source_.name,
-                        [this](HashPart part) { return write_part(at_source_.name, part); });
+  Step step = scan_fields(route_.source, at_source_,
+                          [this](Part part) { return write_part(at_source_.name, part); });
   if (!ends(step)) {
     step = reread_expiry();
   }
@@ -275,11 +277,11 @@ Step LargeHash::write_in_place() {
   return step;
 }
 
-Step LargeHash::write_part(const Bytes& key, HashPart part) {
+Step LargeKey::write_part(const Bytes& key, Part part) {
   Requests requests;
-  requests.add({"MULTI"}).add({"HLEN", key});
-  add_fields(requests, key, part);
-  requests.add({"HLEN", key});
+  requests.add({"MULTI"}).add({collection_.count, key});
+  add_fields(requests, collection_, key, part);
+  requests.add({collection_.count, key});
   add_expiry(requests, key,
              key == staging_ ? route_.target.now_ms() + staging_lifetime.count()
                              : route_.expiry_at_target(at_source_));
@@ -300,8 +302,9 @@ Step LargeHash::write_part(const Bytes& key, HashPart part) {
 
 }  // namespace
 
-Result<Outcome> copy_large_hash(const Route& route, const Bytes& name) {
-  const Step step = LargeHash{route, name}.copy();
+Result<Outcome> copy_large_key(const Route& route, const Bytes& name,
+                               const Collection& collection) {
+  const Step step = LargeKey{route, name, collection}.copy();
   if (!step) {
     return step.error();
   }

@@ -1,0 +1,175 @@
+#include "common/kv/builtin/sorted_set.h"
+
+#include <algorithm>
+#include <bit>
+#include <cctype>
+#include <cerrno>
+#include <clocale>
+#include <cmath>
+#include <cstdlib>
+#include <string>
+
+#include "common/core/hash.h"
+#include "common/core/varint.h"
+
+namespace kv::commands {
+namespace {
+
+// The first byte of an entry.
+constexpr char score_half = 0;
+constexpr char name_half = 1;
+
+constexpr std::size_t score_bytes = 8;
+constexpr std::size_t name_hash_bytes = 4;
+constexpr std::uint64_t name_hash_max = UINT32_MAX;
+constexpr std::uint64_t sign_bit = std::uint64_t{1} << 63;
+
+/// The highest byte first, so that the entries have the order of their numbers.
+void append_in_order(Bytes& out, std::uint64_t number, std::size_t bytes) {
+  while (bytes-- > 0) {
+    out.push_back(static_cast<char>(number >> (8 * bytes)));
+  }
+}
+
+/// Takes so many bytes from `rest`, if it has them.
+std::uint64_t take_in_order(ByteView& rest, std::size_t bytes) {
+  std::uint64_t number = 0;
+  for (; bytes > 0 && !rest.empty(); --bytes, rest.remove_prefix(1)) {
+    number = number << 8 | static_cast<std::uint8_t>(rest.front());
+  }
+  return number;
+}
+
+/// A number that rises with the score. Both zeros have the same.
+std::uint64_t order_of(double score) {
+  const auto bits = std::bit_cast<std::uint64_t>(score == 0 ? 0.0 : score);
+  return (bits & sign_bit) != 0 ? ~bits : bits | sign_bit;
+}
+
+double take_score(ByteView& rest) {
+  const std::uint64_t order = take_in_order(rest, score_bytes);
+  return std::bit_cast<double>((order & sign_bit) != 0 ? order ^ sign_bit : ~order);
+}
+
+Bytes entry_by_score(std::uint64_t order, ByteView name) {
+  Bytes entry(1, score_half);
+  append_in_order(entry, order, score_bytes);
+  return entry.append(name);
+}
+
+Bytes entry_by_hash(std::uint64_t hash) {
+  Bytes entry(1, name_half);
+  append_in_order(entry, hash, name_hash_bytes);
+  return entry;
+}
+
+/// Without the score.
+Bytes entry_by_name(ByteView name) {
+  Bytes entry = entry_by_hash(hash_of(name));
+  write_string(entry, name);
+  return entry;
+}
+
+Bytes entry_by_name(const SortedSet::Member& member) {
+  Bytes entry = entry_by_name(member.name);
+  append_in_order(entry, order_of(member.score), score_bytes);
+  return entry;
+}
+
+std::uint64_t take_name_hash(ByteView& entry) {
+  return take_in_order(entry, 1 + name_hash_bytes) & name_hash_max;
+}
+
+}  // namespace
+
+// --- scores as text ------------------------------------------------------------------------------
+
+/// A program that embeds a replica may have set a locale with a decimal comma.
+std::optional<double> read_score_bound(ByteView text) {
+  static const auto plain_locale = newlocale(LC_ALL_MASK, "C", nullptr);
+  const std::string copy{text};
+  char* end = nullptr;
+  const double score = strtod_l(copy.c_str(), &end, plain_locale);
+  return *end == '\0' && !std::isnan(score) ? std::optional{score} : std::nullopt;
+}
+
+std::optional<double> read_score(ByteView text) {
+  if (text.empty() || text.front() <= ' ' || text.find('\0') != ByteView::npos) {
+    return std::nullopt;
+  }
+  errno = 0;
+  const std::optional<double> score = read_score_bound(text);
+  const bool is_out_of_range = score && errno == ERANGE && (std::isinf(*score) || *score == 0);
+  return is_out_of_range ? std::nullopt : score;
+}
+
+// --- reading -------------------------------------------------------------------------------------
+
+std::optional<double> SortedSet::find(ByteView name) {
+  const Bytes beginning = entry_by_name(name);
+  const std::uint64_t rank = tree_.rank_of(beginning);
+  const std::vector<ByteView> next = tree_.entries(rank, rank + 1);
+  if (next.empty() || !next.front().starts_with(beginning)) {
+    return std::nullopt;
+  }
+  ByteView rest = next.front().substr(beginning.size());
+  return take_score(rest);
+}
+
+std::uint64_t SortedSet::rank_of(const Member& member) {
+  return tree_.rank_of(entry_by_score(order_of(member.score), member.name));
+}
+
+std::uint64_t SortedSet::rank_after(double score) {
+  return tree_.rank_of(entry_by_score(order_of(score) + 1, {}));
+}
+
+SortedSet::Members SortedSet::members(Ranks ranks) {
+  Members found;
+  for (ByteView entry : tree_.entries(ranks.from, std::min(ranks.to, size()))) {
+    take_in_order(entry, 1);
+    const double score = take_score(entry);
+    found.push_back({entry, score});
+  }
+  return found;
+}
+
+/// The cursor is a hash. Members with the same hash come in one page.
+std::uint64_t SortedSet::scan(std::uint64_t cursor, std::uint64_t count, Members& found) {
+  if (cursor > name_hash_max) {
+    return 0;
+  }
+  const std::uint64_t from = tree_.rank_of(entry_by_hash(cursor));
+  std::uint64_t next = 0;
+  for (ByteView last : tree_.entries(from + count - 1, from + count)) {
+    next = (take_name_hash(last) + 1) & name_hash_max;
+  }
+  const std::uint64_t to = next == 0 ? tree_.size() : tree_.rank_of(entry_by_hash(next));
+  for (ByteView entry : tree_.entries(from, to)) {
+    take_name_hash(entry);
+    const ByteView name = read_string(entry).value_or("");
+    found.push_back({name, take_score(entry)});
+  }
+  return to < tree_.size() ? next : 0;
+}
+
+// --- writing -------------------------------------------------------------------------------------
+
+void SortedSet::insert(const Member& member) {
+  if (member.name.size() > name_bytes_max) {
+    budget_.refuse("a member of a sorted set: up to 65536 bytes");
+    return;
+  }
+  tree_.insert(entry_by_score(order_of(member.score), member.name));
+  tree_.insert(entry_by_name(member));
+  if (tree_.bytes() > bytes_max) {
+    budget_.refuse("a sorted set takes up to 512 MiB, and has each member twice");
+  }
+}
+
+void SortedSet::erase(const Member& member) {
+  tree_.erase(entry_by_score(order_of(member.score), member.name));
+  tree_.erase(entry_by_name(member));
+}
+
+}  // namespace kv::commands
