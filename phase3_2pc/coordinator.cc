@@ -168,11 +168,12 @@ void Coordinator::await_acks(Instant now, Entry& entry) {
 
 void Coordinator::on_ack(NodeId from, const TxnId& txn) {
   const auto recovered = recovered_.find(txn);
+  const bool is_recovered = recovered != recovered_.end();
   Entry* entry = find(txn);
-  if (recovered == recovered_.end() && (entry == nullptr || entry->state != State::announcing)) {
+  if (!is_recovered && (entry == nullptr || entry->state != State::announcing)) {
     return;
   }
-  Tally& acks = recovered != recovered_.end() ? recovered->second : entry->acks;
+  Tally& acks = is_recovered ? recovered->second : entry->acks;
   acks.add(from, outbox_.peers());
   // Rule C6: keep the decision until every participant has acknowledged it. Then record the end,
   // and forget the transaction. If that record is lost, the decision is only sent again.
@@ -180,7 +181,7 @@ void Coordinator::on_ack(NodeId from, const TxnId& txn) {
     return;
   }
   outbox_.record_later(RecordKind::ended, txn);
-  if (recovered != recovered_.end()) {
+  if (is_recovered) {
     recovered_.erase(recovered);
   } else {
     finish(*entry);
@@ -412,7 +413,7 @@ TxnId Coordinator::mark() const {
 bool Coordinator::is_deciding_since(std::uint64_t sequence) const {
   for (auto entry = entries_.rbegin();
        entry != entries_.rend() && entry->transaction.id.sequence >= sequence; ++entry) {
-    if (entry->state == State::voting || entry->state == State::persisting) {
+    if (entry->is_undecided() || entry->state == State::persisting) {
       return true;
     }
   }

@@ -86,7 +86,7 @@ void UpdateScheduler::flush(Instant now, Effects& out) {
     abandon_all(now, out);
   }
   if (round_size_ > 0 && !coordinator_.is_deciding_since(round_first_)) {
-    gathering_.done(now, std::exchange(round_size_, 0), ready_.size());
+    gathering_.done(now, std::exchange(round_size_, 0), pending());
   }
   if (may_begin() && now >= next_round_at()) {
     begin_round(now, out);
@@ -98,8 +98,9 @@ bool UpdateScheduler::may_begin() const {
          (!ready_.empty() || participant_.has_granted());
 }
 
+/// Updates that wait for a lock count too: their clients will send nothing more.
 Instant UpdateScheduler::next_round_at() const {
-  return gathering_.due(Instant{}, ready_.size());
+  return gathering_.due(Instant{}, pending());
 }
 
 void UpdateScheduler::begin_round(Instant now, Effects& out) {

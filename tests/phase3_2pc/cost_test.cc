@@ -181,6 +181,21 @@ BOOST_AUTO_TEST_CASE(clients_that_come_back_one_by_one_share_a_round_again) {
   BOOST_TEST(cluster.messages[MessageKind::prepare] == 4);
 }
 
+BOOST_AUTO_TEST_CASE(a_round_does_not_wait_for_clients_that_wait_for_a_lock) {
+  constexpr int keys = 4;
+  constexpr int clients = 64;
+  Cluster cluster{5};
+  for (int client = 0; client < clients; ++client) {
+    cluster.ask(2, put(cluster.key_of_home(2, client % keys), "v"));
+  }
+  while (cluster.messages[MessageKind::prepare] < 8) {
+    cluster.deliver_one();
+  }
+  cluster.idle(std::chrono::milliseconds{1});  // so long does the second round take
+  cluster.settle();
+  BOOST_TEST(cluster.messages[MessageKind::prepare] > 12);
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 }  // namespace kv::two_phase
