@@ -72,6 +72,18 @@ def hashes_of_long_values_are_copied_in_bounded_memory(cluster):
     assert b"71 already there" in subprocess.check_output(limited)
 
 
+@test(3, size=0)
+def a_large_sorted_set_arrives_in_parts_or_leaves_the_target_alone(cluster):
+    source, target = real_redis(cluster), quintet(cluster)
+    source.client.zadd("ranks", {b"%0200d" % i: i * 7919 % 20_000 for i in range(20_000)})
+    copy(source, target, "--in-parts", says="1 copied")
+    before = target.content()
+    assert before == source.content()
+    source.client.zadd("ranks", {b"m" * 65537: 1})
+    copy(source, target, "--in-parts", "--replace", status=3, says="a member is longer than 64 KiB")
+    assert target.content() == before
+
+
 @test(1, size=0)
 def a_full_redis_is_a_source_but_no_target(cluster):
     full, ours = real_redis(cluster), quintet(cluster)

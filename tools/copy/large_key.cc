@@ -10,6 +10,7 @@
 
 #include "common/core/hash.h"
 #include "common/kv/builtin/budget.h"
+#include "common/kv/builtin/sorted_set.h"
 #include "tools/copy/key_writer.h"
 
 namespace kv::copy {
@@ -35,11 +36,14 @@ std::size_t bytes_of(Part part) {
   return bytes;
 }
 
-Step visit_in_parts(Part fields, const PartVisitor& visit) {
+/// A part is one request. In a large sorted set, Quintet writes two pages for each member.
+Step visit_in_parts(ItemKind kind, Part fields, const PartVisitor& visit) {
+  const std::size_t overhead_bytes =
+      kind == ItemKind::sorted_set ? commands::PageTree::node_bytes_max : field_overhead_bytes;
   while (!fields.empty()) {
     std::size_t count = 0;
     for (std::size_t bytes = 0; count < fields.size() && bytes < transaction_bytes_enough;) {
-      bytes += bytes_of(fields.subspan(count++, 1)) + field_overhead_bytes;
+      bytes += bytes_of(fields.subspan(count++, 1)) + overhead_bytes;
     }
     if (Step step = visit(fields.first(count)); ends(step)) {
       return step;
@@ -85,7 +89,8 @@ Step scan_fields(Side& side, const KeyState& key, const PartVisitor& visit) {
       return Outcome{};
     }
     cursor = answer.elements[0].text;
-    if (Step step = visit_in_parts(page.fields, visit); ends(step) || cursor == "0") {
+    if (Step step = visit_in_parts(key.collection().kind, page.fields, visit);
+        ends(step) || cursor == "0") {
       return step;
     }
     const bool is_small = bytes_of(page.fields) < transaction_bytes_enough;
@@ -155,6 +160,13 @@ Step LargeKey::copy() {
 Step LargeKey::survey() {
   Step step = scan_fields(route_.source, at_source_, [this](Part part) -> Step {
     bytes_ += bytes_of(part);
+    const auto is_too_long = [](const auto& field) {
+      return field.first.size() > commands::SortedSet::name_bytes_max;
+    };
+    if (collection_.kind == ItemKind::sorted_set && route_.target.info().is_quintet() &&
+        std::ranges::any_of(part, is_too_long)) {
+      return Outcome{Outcome::Kind::left, "a member is longer than 64 KiB"};
+    }
     return std::nullopt;
   });
   if (ends(step)) {

@@ -99,12 +99,16 @@ Hash::Page& Hash::page_at(std::uint32_t number) {
 }
 
 Hash::Page& Hash::page_of(ByteView name) {
+  items_.budget().spend(name.size() / Budget::bytes_in_work);
   return page_at(number_of(hash_of_name(name)));
 }
 
 // --- reading -------------------------------------------------------------------------------------
 
 std::optional<ByteView> Hash::find(ByteView name) {
+  if (items_.has_failed()) {
+    return std::nullopt;
+  }
   const Place place = place_of(page_of(name).content(), name);
   return place.bytes != 0 ? std::optional{place.value} : std::nullopt;
 }
@@ -162,6 +166,9 @@ bool Hash::set(ByteView name, ByteView value) {
     return items_.budget().refuse(
         "a member, a field's name and its value: up to 1048576 bytes each");
   }
+  if (items_.has_failed()) {
+    return false;
+  }
   Bytes field;
   write_field(field, {name, value});
   Bytes& page = page_of(name).edit();
@@ -178,6 +185,9 @@ bool Hash::set(ByteView name, ByteView value) {
 }
 
 bool Hash::erase(ByteView name) {
+  if (items_.has_failed()) {
+    return false;
+  }
   Page& page = page_of(name);
   const Place place = place_of(page.content(), name);
   if (place.bytes == 0) {

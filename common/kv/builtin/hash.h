@@ -19,7 +19,8 @@
 namespace kv::commands {
 
 /// For one command. Names and values point into the transaction. After a change they point into
-/// this object, and the next change ends them.
+/// this object, and the next change invalidates them. Once the request is refused, nothing is
+/// found or changed.
 class Hash {
  public:
   using Fields = std::vector<std::pair<ByteView, ByteView>>;

@@ -124,7 +124,7 @@ void answer_members(Call& call, SortedSet::Members members, Order order, Scores 
       call.out.array(2);
     }
     call.answer(name);
-    if (scores != Scores::none) {
+    if (scores != Scores::none && !call.items.has_failed()) {
       call.out.number_in_full(score);
     }
   }
@@ -198,7 +198,7 @@ void zcount(Call& call) {
 
 // --- erasing -------------------------------------------------------------------------------------
 
-/// It ends the names of `erased`.
+/// It invalidates the names of `erased`.
 void erase_members(const Call& call, SortedSet& members, const SortedSet::Members& erased) {
   for (const SortedSet::Member& member : erased) {
     if (!call.items.has_failed()) {

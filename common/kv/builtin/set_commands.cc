@@ -94,7 +94,7 @@ void sadd(Call& call) {
   call.out.integer(added);
 }
 
-/// Returns how many were members. It ends names that point into this set.
+/// Returns how many were members. It invalidates names that point into this set.
 std::int64_t erase_names(Hash& members, std::span<const ByteView> names) {
   const auto erased =
       std::ranges::count_if(names, [&](ByteView name) { return members.erase(name); });
@@ -129,7 +129,8 @@ Names draw_different(Workspace& items, Hash& members, std::uint64_t count) {
     return draw_from_all(items, members, count);
   }
   std::set<ByteView> names;
-  for (std::uint64_t draws = 0; names.size() < count && draws < draws_a_name_max * count; ++draws) {
+  for (std::uint64_t draws = 0;
+       names.size() < count && draws < draws_a_name_max * count && !items.has_failed(); ++draws) {
     if (const std::optional<ByteView> name = members.draw_name()) {
       names.insert(*name);
     }
@@ -153,6 +154,13 @@ void spop(Call& call) {
   erase_names(members, names);
 }
 
+void answer_draws(Call& call, Hash& members, std::uint64_t count) {
+  call.out.array(static_cast<std::size_t>(count));
+  for (; count > 0 && !call.items.has_failed(); --count) {
+    call.answer(members.draw_name().value_or(""));
+  }
+}
+
 /// A negative count allows repeats.
 void srandmember(Call& call) {
   const std::optional<std::int64_t> count = call.size() == 2 ? 1 : call.integer(2);
@@ -165,13 +173,11 @@ void srandmember(Call& call) {
         "9223372036854775807");
   }
   Hash members = set_at(call);
-  Names names;
-  if (*count > 0) {
-    names = draw_different(call.items, members, static_cast<std::uint64_t>(*count));
+  if (*count < 0) {
+    return answer_draws(call, members,
+                        members.size() > 0 ? static_cast<std::uint64_t>(-*count) : 0);
   }
-  for (std::int64_t i = *count; i < 0 && members.size() > 0 && !call.items.has_failed(); ++i) {
-    names.push_back(members.draw_name().value_or(""));
-  }
+  const Names names = draw_different(call.items, members, static_cast<std::uint64_t>(*count));
   if (call.size() == 2) {
     return answer_one(call, names);
   }
@@ -201,9 +207,10 @@ void smove(Call& call) {
 }
 
 using Sets = std::deque<Hash>;
+using Combine = Names (*)(Sets&, Budget&);
 
 /// It reads all of the smallest set only.
-Names intersection_of(Sets& sets) {
+Names intersection_of(Sets& sets, Budget&) {
   Names names = names_of(std::ranges::min_element(sets, {}, &Hash::size)->fields());
   for (Hash& other : sets) {
     std::erase_if(names, [&other](ByteView name) { return !other.find(name); });
@@ -212,26 +219,29 @@ Names intersection_of(Sets& sets) {
 }
 
 /// The first without the others.
-Names difference_of(Sets& sets) {
+Names difference_of(Sets& sets, Budget& budget) {
   Names names = names_of(sets.front().fields());
-  for (auto other = sets.begin() + 1; other != sets.end(); ++other) {
+  for (auto other = sets.begin() + 1; other != sets.end() && !budget.is_refused(); ++other) {
     std::erase_if(names, [&other](ByteView name) { return other->find(name).has_value(); });
   }
   return names;
 }
 
-Names union_of(Sets& sets) {
+Names union_of(Sets& sets, Budget& budget) {
+  constexpr std::size_t work_of_an_insert = 64;
   std::set<ByteView> names;
   for (Hash& members : sets) {
     for (const auto& [name, value] : members.fields()) {
-      names.insert(name);
+      if (budget.spend(work_of_an_insert + name.size() / Budget::bytes_in_work)) {
+        names.insert(name);
+      }
     }
   }
   return {names.begin(), names.end()};
 }
 
 /// Of the sets from the word `first` on. Nothing: it has answered with an error.
-std::optional<Names> combined(Call& call, std::size_t first, Names (*combine)(Sets&)) {
+std::optional<Names> combined(Call& call, std::size_t first, Combine combine) {
   if (!are_sets(call, first, call.size())) {
     return std::nullopt;
   }
@@ -239,17 +249,17 @@ std::optional<Names> combined(Call& call, std::size_t first, Names (*combine)(Se
   for (std::size_t word = first; word < call.size(); ++word) {
     sets.push_back(set_at(call, word));
   }
-  return combine(sets);
+  return combine(sets, call.items.budget());
 }
 
-template <Names (*combine)(Sets&)>
+template <Combine combine>
 void answer_combined(Call& call) {
   if (const std::optional<Names> names = combined(call, 1, combine)) {
     answer_set(call, *names);
   }
 }
 
-template <Names (*combine)(Sets&)>
+template <Combine combine>
 void store_combined(Call& call) {
   const std::optional<Names> names = combined(call, 2, combine);
   if (!names) {

@@ -125,8 +125,11 @@ std::uint64_t SortedSet::rank_after(double score) {
 }
 
 SortedSet::Members SortedSet::members(Ranks ranks) {
+  constexpr std::uint64_t work_of_a_member = 64;
   Members found;
-  for (ByteView entry : tree_.entries(ranks.from, std::min(ranks.to, size()))) {
+  ranks.to = std::min(ranks.to, size());
+  budget_.spend(static_cast<std::size_t>(work_of_a_member * ranks.size()));
+  for (ByteView entry : tree_.entries(ranks.from, ranks.to)) {
     take_in_order(entry, 1);
     const double score = take_score(entry);
     found.push_back({entry, score});

@@ -36,7 +36,7 @@ class SortedSet {
     std::uint64_t size() const { return from < to ? to - from : 0; }
   };
 
-  /// A node of the tree has several.
+  /// So that several fit into one page of the tree.
   static constexpr std::size_t name_bytes_max = 64 * 1024;
   /// Of both halves.
   static constexpr std::uint64_t bytes_max = 512 * 1024 * 1024;

@@ -97,6 +97,22 @@ BOOST_AUTO_TEST_CASE(a_slow_pattern_of_keys_is_refused) {
   }
 }
 
+BOOST_AUTO_TEST_CASE(commands_on_sets_stop_when_they_are_refused) {
+  World world;
+  for (int part = 0; part < 10; ++part) {
+    std::string members;
+    for (int i = 0; i < 5000; ++i) {
+      members += " " + std::to_string(part * 5000 + i);
+    }
+    world.talk.ask("SADD s" + members + "\n");
+  }
+  for (const std::string& request :
+       {"SDIFF s" + repeated(" x", 30'000), "SUNIONSTORE t" + repeated(" s", 30'000),
+        std::string{"SRANDMEMBER s -1000000000000"}}) {
+    BOOST_TEST(world.talk.ask(request + "\n").starts_with("-ERR the request takes too long"));
+  }
+}
+
 BOOST_AUTO_TEST_CASE(only_the_keys_that_match_count_as_read) {
   World world;
   for (int i = 0; i < 5000; ++i) {

@@ -108,5 +108,17 @@ BOOST_AUTO_TEST_CASE(a_scan_gives_each_lasting_field_once_while_the_hash_grows_a
   BOOST_TEST(std::set(seen.begin(), seen.end()).size() == 501U);
 }
 
+/// Its pages no longer split then, so each further field would cost more than the last.
+BOOST_AUTO_TEST_CASE(a_refused_request_adds_no_field) {
+  Store store;
+  Budget budget;
+  Workspace items{store, store.basis()};
+  items.begin(budget);
+  Hash hash{items, "h"};
+  budget.refuse("enough");
+  hash.set("name", "value");
+  BOOST_TEST(hash.size() == 0U);
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 }  // namespace kv::commands
