@@ -327,7 +327,9 @@ void Connection::discard_input() {
 // --- answers outside of a turn -------------------------------------------------------------------
 
 void Connection::pass_on(std::uint64_t number, const Reply& reply, Room room) {
-  const bool is_delivered = context_.loop->visit([&] {
+  constexpr std::size_t visitor_bytes_max = 16 * 1024;  // other clients wait for this thread
+  const bool is_short = reply.value.size() <= visitor_bytes_max;
+  const bool is_delivered = is_short && context_.loop->visit([&] {
     const bool is_last = unanswered() == 1;
     if (is_last) {
       deliver(number, reply, room);
@@ -347,7 +349,7 @@ void Connection::send_as_visitor() {
   }
   if (!encrypt() || !send_output(unsent_)) {
     broken_ = "reset";
-  } else if (unsent_.empty()) {
+  } else if (unsent_.empty() && !may_hide_reset_) {
     state_ = State::need_input;
     context_.loop->forget(*this);
     publish_held();

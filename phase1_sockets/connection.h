@@ -153,8 +153,8 @@ class Connection : private Again,
 
   /// Appends outside of feed(): the next turn sends it.
   Bytes& unsent() { return tls_ ? tls_->answers : unsent_; }
-  /// On the service's thread. If only this reply is missing and the loop sleeps, this thread
-  /// delivers and sends it. Otherwise the reply goes to the loop's inbox.
+  /// On the service's thread. If the reply is short, no other is missing, and the loop sleeps, this
+  /// thread delivers and sends it. Otherwise the reply goes to the loop's inbox.
   void pass_on(std::uint64_t number, const Reply& reply, Room room);
   /// After an answer outside of feed().
   void go_on_later();
