@@ -174,7 +174,7 @@ void ReplicaHost::Driver::send(std::vector<Send>& sends) {
   sends.clear();
 }
 
-/// So all messages of a turn for one peer share a write, whether they waited for the disk or not.
+/// All messages of a turn for one peer share a write, whether they waited for the disk or not.
 void ReplicaHost::Driver::flush_sends() {
   if (!outgoing_.empty()) {
     transport_.send(outgoing_, next_msg_ - outgoing_.size());

@@ -97,7 +97,8 @@ void PeerLink::connect() {
 
 void PeerLink::on_dialed(Result<Dialer::Connected> dialed) {
   if (!dialed) {
-    if (dialed.error().code == std::errc::connection_refused) {
+    // The peer may never have listened at the other addresses of its name.
+    if (dialed.error().code == std::errc::connection_refused && attempts_ == attempts_when_up_) {
       intake_.hear_refusal(peer_.node, place());
     }
     fail(dialed.error().message);
@@ -298,6 +299,7 @@ void PeerLink::on_input(std::size_t count) {
   }
   if (welcome) {
     state_ = State::up;
+    attempts_when_up_ = attempts_;
     told_ = false;
     back_off_.reset();
     hellos_in_vain_ = 0;

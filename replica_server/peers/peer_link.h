@@ -96,8 +96,9 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   Random random_;
   BackOff back_off_;
   State state_ = State::idle;
-  std::size_t place_ = 0;           // index in peer_.at: the current address
-  std::size_t attempts_ = 0;        // failed, at the addresses of its name
+  std::size_t place_ = 0;     // index in peer_.at: the current address
+  std::size_t attempts_ = 0;  // failed, at the addresses of its name
+  std::size_t attempts_when_up_ = 0;
   std::size_t hellos_in_vain_ = 0;  // connections in a row that failed before they were ready
   host::SendProgress progress_;
   bool closing_ = false;

@@ -12,7 +12,7 @@ cc -O1 -shared -fPIC -o "$scratch/troubled_disk.so" tests/e2e/troubled_disk.c -l
 # The term or round of each replica. It rises with every election.
 terms() {
   local address
-  for address in $(grep -o 'http=[^ ]*' "$1.out" | cut -d = -f 2); do
+  grep -o 'http=[^ ]*' "$1.out" | cut -d = -f 2 | while read -r address; do
     "$python" -c 'import sys, urllib.request as u; print(u.build_opener(u.ProxyHandler({})).open(sys.argv[1]).read().decode())' \
       "http://$address/metrics" | sed -n 's/^quintet_\(raft_term\|paxos_round\) //p'
   done | xargs

@@ -45,8 +45,8 @@ class PeerTable {
   /// A return path closes when its caller was silent for so long.
   static constexpr Duration return_path_timeout = std::chrono::seconds{5};
 
-  /// How often on_refused() says yes after a link is lost. Once is too little: a last message of
-  /// the process may be read after it.
+  /// How often on_refused() says yes after a link is lost. One signal may not do: the replica
+  /// can read a last message of the process after it, and follow that leader again.
   static constexpr int refusals_told_max = 3;
 
   struct Verdict {
