@@ -25,6 +25,9 @@
 
 namespace kv::sockets {
 
+/// A sweep for expired keys holds the lock of every shard and of its loop. TSan follows at most 64.
+inline constexpr std::size_t shards_for_tsan = 60;
+
 inline FrontDoorOptions on_free_ports(FrontDoorOptions options = {}) {
   options.tcp = {.host = "127.0.0.1", .port = 0, .off = false};
   options.udp = {.host = "127.0.0.1", .port = 0, .off = false};
@@ -89,7 +92,7 @@ struct DoorWorld {
   }
 
   LogFile file;
-  ShardedStore store;
+  ShardedStore store{shards_for_tsan};
   ShardedStoreService service{store};
   Deduplicator once{service};
   std::unique_ptr<FrontDoor> door;
@@ -138,7 +141,7 @@ class PatientService final : public Service {
     return result;
   }
 
-  ShardedStore store_;
+  ShardedStore store_{shards_for_tsan};
   ShardedStoreService programs_{store_};
   mutable std::mutex mutex_;  // guards waiting_
   std::condition_variable changed_;

@@ -29,7 +29,7 @@ host::Endpoint at(const host::SocketAddress& taken) {
 /// Why a front door with these options can't be opened; empty if it can.
 std::string reason_against(const FrontDoorOptions& options) {
   LogFile file{Level::info};
-  ShardedStore store;
+  ShardedStore store{shards_for_tsan};
   ShardedStoreService service{store};
   const auto door = FrontDoor::open(service, file.log(), options);
   return door ? std::string{} : door.error().message;
@@ -187,7 +187,7 @@ BOOST_AUTO_TEST_CASE(the_forms_of_earlier_releases_open_ports_or_give_the_reason
   BOOST_TEST(bind_udp(free_port, 2, why).size() == 2U, why);
   BOOST_TEST((HttpServer::listen(loop->base(), free_port, {}, why) != nullptr), why);
   LogFile file{Level::info};
-  ShardedStore store;
+  ShardedStore store{shards_for_tsan};
   ShardedStoreService service{store};
   BOOST_TEST((FrontDoor::open(service, file.log(), on_free_ports(), why) != nullptr), why);
 
