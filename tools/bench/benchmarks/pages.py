@@ -17,7 +17,7 @@ PLACE = re.compile(r"^(<!-- make bench: (\S+) -->\n).*?^(<!-- end -->)$", re.MUL
 
 CHART_TITLE = "Durable writes a second: five replicas on two cores and one disk, 64 clients"
 CHART_SYSTEMS = {"bare": "the bare program", "phase 5": "Raft", "phase 4": "Paxos, --colocate",
-                 "phase 4+": "Paxos, role threads", "phase 3": "2PC", "etcd": "etcd", "ZooKeeper": "ZooKeeper"}
+                 "phase 4+": "Paxos, role threads", "phase 3": "2PC", "etcd": "etcd", "zookeeper": "ZooKeeper"}
 CHART_WIDTH, LABEL_WIDTH, BAR_WIDTH_MAX, LINE_HEIGHT = 680, 160, 440, 28
 
 
@@ -66,7 +66,7 @@ def _headlines(figures: Mapping[str, float]) -> str:
         ["memory for an item, 16-byte keys, 64-byte values", f"{figures['item_bytes.ours']:.0f} bytes",
          of("item_bytes", {"redis": "Redis", "memcached": "memcached"})],
         ["durable writes a second, five replicas on two cores and one disk, 64 clients", of("writes", ours),
-         of("writes", {"etcd": "etcd", "ZooKeeper": "ZooKeeper"})],
+         of("writes", {"etcd": "etcd", "zookeeper": "ZooKeeper"})],
         ["from the leader's `kill -9` to the next write", of("failover_ms", ours, " ms"),
          of("failover_ms", {"etcd": "etcd"}, " ms")]])
 

@@ -81,7 +81,8 @@ def _measure_phase(bench: Bench, phase: int) -> None:
         own, others = (f"{rounds.median(name, figure):5.0f} {max(rounds.values(name, figure)):5.0f}"
                        for figure in ("own_ms", "others_ms"))
         bench.report.line(f"  {name:<24} its own client {own}    the other clients {others}")
-        bench.report.keep(f"{name}, ms", f"{max(rounds.values(name, 'own_ms') + rounds.values(name, 'others_ms')):,.0f}")
+        waits = rounds.values(name, "own_ms") + rounds.values(name, "others_ms")
+        bench.report.keep(f"{name}, ms", f"{max(waits):,.0f}")
     longest = max(wait for name in cases for figure in ("own_ms", "others_ms") for wait in rounds.values(name, figure))
     bench.report.judge(f"{phase_name(phase)}: the longest of all, ms", longest, at_most(WAIT_MS_MAX), digits=0)
 
