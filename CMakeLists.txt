@@ -56,12 +56,13 @@ quintet_folder(tools/remote USES replica_server)
 quintet_folder(tools/backup USES tools/remote phase3_2pc phase4_paxos phase5_raft)
 quintet_folder(tools/cluster USES common/sim tools/remote)
 quintet_folder(tools/copy USES common/host)
+quintet_folder(tools/watch USES tools/remote)
 quintet_folder(tools/load USES common/sim phase2_rpc)
 quintet_folder(tools/logs USES tools/load)
-quintet_folder(tools/bench USES tools/load WITHOUT peers)
+quintet_folder(tools/bench USES tools/load tools/watch WITHOUT peers)
 quintet_folder(tools/checks USES common/sim common/host)
-quintet_folder(tools USES tools/backup tools/cluster tools/copy tools/logs
-               WITHOUT backup bench checks cluster copy load logs remote)
+quintet_folder(tools USES tools/backup tools/cluster tools/copy tools/logs tools/watch
+               WITHOUT backup bench checks cluster copy load logs remote watch)
 
 # The HTML, CSS and JavaScript of the report and of a trace.
 quintet_embed(quintet_tools_logs tools/logs/pages/page_text.cc.in)

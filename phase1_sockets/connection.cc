@@ -266,7 +266,7 @@ void Connection::go_on() {
   // libevent reports a reset like input, so one event may stand for both. A send finds the reset.
   // If no send is to come, another read must.
   readable_ |= may_hide_reset_ && unsent_.empty() && quiet();
-  const bool full_no_more = state_ == State::full && quiet();
+  const bool full_no_more = state_ == State::full && quiet() && !is_listening();
   const bool has_more =
       state_ == State::paused || full_no_more || (state_ == State::need_input && readable_);
   if ((has_more && !backlogged()) || (state_ == State::finished && readable_)) {
@@ -367,6 +367,14 @@ void Connection::go_on_later() {
   }
 }
 
+void Connection::feed_again() {
+  if (socket_.open()) {
+    const bool would_rest = state_ == State::full || (state_ == State::need_input && !readable_);
+    state_ = would_rest ? State::paused : state_;
+    context_.loop->again(*this);
+  }
+}
+
 // --- deadlines -----------------------------------------------------------------------------------
 
 /// Only one at a time: while a client does not take its output, it is not expected to complete a
@@ -376,7 +384,7 @@ void Connection::set_deadline() {
     wait_for(Wait::progress, progressed_);
   } else if (hesitates()) {
     wait_for(Wait::dialect, true);
-  } else if (state_ == State::need_input &&
+  } else if (state_ == State::need_input && !is_listening() &&
              (held_bytes() > 0 || (tls_ && !tls_->pipe.established()))) {
     wait_for(Wait::request, requests_done_ > 0);
   } else {
@@ -413,7 +421,7 @@ bool Connection::has_moved(Wait wait) const {
 }
 
 void Connection::on_deadline(Wait wait) {
-  const bool waits_for_us = wait == Wait::idle && !quiet();
+  const bool waits_for_us = wait == Wait::idle && (!quiet() || is_listening());
   if (waits_for_us || has_moved(wait)) {
     return wait_for(wait, true);
   }

@@ -137,6 +137,8 @@ class Connection : private Again,
   /// After the last answer: whether feed() would do nothing before more bytes come. `state` is its
   /// last result.
   virtual bool is_idle(State state) const = 0;
+  /// The client waits for changes, so it need not send anything.
+  virtual bool is_listening() const { return false; }
   virtual std::size_t parked_bytes() const = 0;
   /// The size of the input that is incomplete or was not read yet.
   virtual std::size_t held_bytes() const = 0;
@@ -158,6 +160,8 @@ class Connection : private Again,
   void pass_on(std::uint64_t number, const Reply& reply, Room room);
   /// After an answer outside of feed().
   void go_on_later();
+  /// Calls feed() as soon as there is room for answers, also without input.
+  void feed_again();
   void publish_held();
   bool open_still() const { return socket_.open(); }
   /// The size of the answers that it holds. Any thread.

@@ -56,6 +56,7 @@ void FrontDoorOptions::take(const host::ServerFlags& flags) {
   http = flags.http;
   resp = flags.resp;
   announce = flags.announce;
+  notices = flags.notices;
   memcache = flags.memcache;
   security = flags.security;
   tls_ports = flags.tls_ports;
@@ -146,6 +147,7 @@ FrontDoor::FrontDoor(Service& items, host::Log& log, FrontDoorOptions options)
     connections_at_reset_ = totals.connections_ever;
   };
   server_.health = [this] { return health(); };
+  server_.channels.set_notices(options_.notices);
   server_.service_name = options_.service_name;
   server_.announced_host = options_.announce.host;
   server_.announced_port = options_.announce.port;

@@ -76,6 +76,7 @@ struct FrontDoorOptions {
   /// For Sentinel's discovery: the name that clients ask for, and ServerFlags::announce.
   std::string service_name = "quintet";
   host::Endpoint announce = host::endpoint_off;
+  NoticeChoice notices{};
 
   /// The ports, and how they are protected.
   void take(const host::ServerFlags& flags);

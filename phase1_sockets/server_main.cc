@@ -97,7 +97,8 @@ int run(Settings& settings) {
   const std::uint64_t seed = host::seed_or_drawn(settings.server.seed);
   const std::size_t threads = settings.server.threads;
   const Backend backend{threads == 1 ? 1 : 16 * threads, seed, settings.server.memory_max.value,
-                        settings.when_full == "evict" ? WhenFull::evict : WhenFull::refuse};
+                        settings.when_full == "evict" ? WhenFull::evict : WhenFull::refuse,
+                        settings.server.history_max.value};
   {
     wire::LogFields line;
     line.add("event", "started").add("version", host::version());

@@ -87,6 +87,10 @@ void Dispatcher::Respond::operator()(const CallResult& result) const {
   }
 }
 
+bool Dispatcher::Respond::is_full() const {
+  return call_->path != nullptr && call_->path->is_full();
+}
+
 void* Dispatcher::Respond::release() && {
   return std::exchange(call_, nullptr);
 }

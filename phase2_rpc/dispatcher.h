@@ -108,6 +108,8 @@ class Dispatcher {
   class Respond {
    public:
     void operator()(const CallResult& result) const;
+    /// See ReturnPath.
+    bool is_full() const;
 
     /// For callbacks with room for one pointer: it owns the call. Pass it to adopt() exactly once.
     void* release() &&;

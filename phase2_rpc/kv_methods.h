@@ -5,7 +5,9 @@
 #include <string>
 #include <vector>
 
+#include "common/kv/changes/watch.h"
 #include "common/kv/command.h"
+#include "common/kv/program.h"
 #include "phase2_rpc/method.h"
 
 namespace kv::rpc {
@@ -71,11 +73,26 @@ struct Batch {
   std::vector<Guard> guards;
   std::vector<Write> writes;
   bool wants_revision = false;
+  std::uint64_t lives_ms = 0;  // of the values that it writes; 0: for ever
 
   static void fields(auto& self, auto& visit) {
     visit("guards", self.guards);
     visit("writes", self.writes);
-    visit_wants_revision(self, visit);
+    if (ends_here(self, self.lives_ms == 0)) {
+      return visit_wants_revision(self, visit);
+    }
+    visit("wants_revision", self.wants_revision);
+    visit("lives_ms", self.lives_ms);
+  }
+};
+
+struct ScanRequest {
+  std::string prefix;
+  std::uint64_t from = 0;  // 0: the beginning; else `next` of the page before, from any replica
+
+  static void fields(auto& self, auto& visit) {
+    visit("prefix", self.prefix);
+    visit("from", self.from);
   }
 };
 
@@ -88,5 +105,9 @@ inline constexpr Method<CompareAndSet, Reply> kv_cas{
     .id = 19, .name = "kv.cas", .safety = Safety::once};
 inline constexpr Method<Batch, Reply> kv_batch{
     .id = 20, .name = "kv.batch", .safety = Safety::once};
+inline constexpr Method<ScanRequest, KeyPage> kv_scan{
+    .id = 21, .name = "kv.scan", .safety = Safety::idempotent};
+inline constexpr Method<WatchRequest, WatchReply> kv_watch{
+    .id = 22, .name = "kv.watch", .safety = Safety::idempotent};
 
 }  // namespace kv::rpc

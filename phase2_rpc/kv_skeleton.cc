@@ -118,7 +118,8 @@ void serve_one(Dispatcher& dispatcher, const Method<Ask, Reply>& method, Verb ve
       return;
     }
     command.verb = verb;
-    command.lives_ms = verb == Verb::put ? std::min(command.lives_ms, lives_ms_max) : 0;
+    command.lives_ms =
+        verb == Verb::put || verb == Verb::batch ? std::min(command.lives_ms, lives_ms_max) : 0;
     if (!keys_are_good(command)) {
       answer(at_once, {.status = Status::bad_request, .value = {}, .why = key_rule});
       return;
@@ -147,6 +148,27 @@ void serve_service(Dispatcher& dispatcher, Service& service, Where where) {
   serve_one(dispatcher, kv_delete, Verb::erase, service, where);
   serve_one(dispatcher, kv_cas, Verb::compare_and_set, service, where);
   serve_one(dispatcher, kv_batch, Verb::batch, service, where);
+  dispatcher.serve_late(kv_scan, {.where = where},
+                        [&service](const CallContext&, const ScanRequest& scan, auto done) {
+                          service.submit(key_page_command(scan.from),
+                                         [prefix = scan.prefix, done](const Reply& reply) {
+                                           done(key_page_of(reply, prefix));
+                                         });
+                        });
+}
+
+void serve_watches(Dispatcher& dispatcher, OpenWatches& watches) {
+  const auto handler = [&watches](const CallContext&, ByteView bytes,
+                                  const Dispatcher::Respond& respond) {
+    const auto request = wire::decode<WatchRequest>(bytes);
+    if (!request) {
+      return respond(Dispatcher::malformed());
+    }
+    watches.start(
+        *request, [respond](const WatchReply& reply) { respond({.body = wire::encode(reply)}); },
+        [respond] { return respond.is_full(); });
+  };
+  dispatcher.add(kv_watch.id, kv_watch.name, kv_watch.safety, {}, Dispatcher::LateHandler{handler});
 }
 
 }  // namespace kv::rpc

@@ -3,6 +3,7 @@
 
 #include "common/kv/service.h"
 #include "phase2_rpc/dispatcher.h"
+#include "phase2_rpc/server/open_watches.h"
 
 namespace kv::rpc {
 
@@ -12,5 +13,8 @@ namespace kv::rpc {
 /// answers on any thread. It must outlive the dispatcher, and answer every command before the
 /// dispatcher ends.
 void serve_service(Dispatcher& dispatcher, Service& service, Where where = Where::reading_thread);
+
+/// Adds kv.watch. `watches` must outlive the calls.
+void serve_watches(Dispatcher& dispatcher, OpenWatches& watches);
 
 }  // namespace kv::rpc

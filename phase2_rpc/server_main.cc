@@ -69,9 +69,11 @@ struct RpcSide {
                 .insecure = settings.server.security.insecure,
                 .credentials = credentials},
                dispatcher,
-               [this](Level level, std::string_view fields) { access.write(level, fields); }) {
+               [this](Level level, std::string_view fields) { access.write(level, fields); }),
+        watches(service) {
     serve_service(dispatcher, service,
                   settings.handlers == "pool" ? Where::pool : Where::reading_thread);
+    serve_watches(dispatcher, watches);
     serve_server_methods(dispatcher, [&service] { return service.healthy(); });
     access.attach(dispatcher);
   }
@@ -96,6 +98,7 @@ struct RpcSide {
   Dispatcher dispatcher;
   WorkPool pool;  // finishes its tasks before the dispatcher is destroyed
   RpcServer server;
+  OpenWatches watches;
 };
 
 int fail(const Error& error) {
@@ -145,7 +148,8 @@ int run(const Settings& settings) {
   }
   const std::uint64_t seed = host::seed_or_drawn(settings.server.seed);
   const sockets::Backend backend{16 * settings.server.threads, seed,
-                                 settings.server.memory_max.value};
+                                 settings.server.memory_max.value, sockets::WhenFull::refuse,
+                                 settings.server.history_max.value};
   RpcSide rpc{settings, *backend.once, log, *credentials};
   rpc.access.write(Level::info, wire::LogFields{}
                                     .add("event", "started")
@@ -179,6 +183,7 @@ int run(const Settings& settings) {
   }
   const Instant deadline = host::run_now() + settings.drain_patience;  // for both together
   rpc.server.begin_stop();
+  rpc.watches.stop();
   door.stop();
   rpc.server.stop(deadline - host::run_now());
   return ready ? 0 : fail(ready.error());

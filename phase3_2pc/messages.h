@@ -110,6 +110,7 @@ struct Stamped {
   std::uint32_t flushed = 0;
   Revision reply_revision = 0;
   std::string reply_value{};  // only if it was forwarded
+  Bytes events{};
 
   bool operator==(const Stamped&) const = default;
   static void fields(auto& self, auto& visit) {
@@ -119,6 +120,9 @@ struct Stamped {
     visit("flushed", self.flushed);
     visit("reply_revision", self.reply_revision);
     visit("reply_value", self.reply_value);
+    if (!ends_here(self, self.events.empty())) {
+      visit("events", self.events);
+    }
   }
 };
 

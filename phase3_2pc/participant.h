@@ -117,6 +117,7 @@ class Participant {
   /// The rest of the snapshot is not needed.
   void end_snapshot();
 
+  void take_changes(Effects& out) { state_->take_changes(out.changes); }
   const CommittedState& state() const { return *state_; }
   const LockTable& locks() const { return locks_; }
   bool holds(const TxnId& txn) const { return held_.contains(txn); }

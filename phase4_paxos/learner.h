@@ -72,7 +72,10 @@ class Learner final : public Role {
   /// Report the replies for batches of that boot, from number `first` on, to the frontend.
   void answer_for(std::uint64_t boot, std::uint64_t first) { reports_.answer_for(boot, first); }
   /// Reports news to them: replies, and how far it is.
-  void report(RoleOutput& output) { reports_.send(log_, state_, divergence_, output); }
+  void report(RoleOutput& output) {
+    state_.machine->take_changes(output.changes());
+    reports_.send(log_, state_, divergence_, output);
+  }
 
   // After a restart: from a snapshot and the later records, then start().
   void restore(const Head& head, ByteView body);

@@ -199,7 +199,8 @@ void Proposer::advance(Instant now, RoleOutput& output) {
   note_chosen(chosen(), ballot_, acceptors_.heard_at(now), took, output);
   // 2.3: the leader is the distinguished learner, which tells the other learners.
   output.send(self_, pack(news()), Leaves::at_once);
-  heartbeats_.owe_news(waiters.seats & ~quorums_.of(self_));
+  const bool more_follows = !pipeline_.empty() || !queue_.empty();
+  heartbeats_.owe_news((waiters.seats | (more_follows ? 0 : watched(now))) & ~quorums_.of(self_));
 
   back_off_.reset();
   if (pipeline_.empty()) {

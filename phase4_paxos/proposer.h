@@ -156,6 +156,7 @@ class Proposer final : public Role {
   bool holds_lease(Instant now) const;
 
   void on_link_signal(Instant now, NodeId from, const wire::LinkSignal& signal, RoleOutput& output);
+  Seats watched(Instant now) const;
   void on_port_refuses(Instant now, NodeId node, RoleOutput& output);
   void on_long_promise(Instant now, NodeId from, const LongPromise& coming, RoleOutput& output);
   void await_long_promise(Instant now, RoleOutput& output);
@@ -209,6 +210,7 @@ class Proposer final : public Role {
   Succession succession_;
   LearnerProgress learner_;
   Heartbeats heartbeats_;
+  std::map<NodeId, Instant> watched_until_;  // so long clients wait for changes there
   FailureDetector acceptors_;
   ElectionTimer election_;
   DuelBackOff back_off_;

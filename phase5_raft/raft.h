@@ -249,6 +249,7 @@ class Raft {
   virtual void on_pre_vote_withheld(Instant /*now*/, const RequestVote& /*request*/) {}
 
   AppendEntries notice_of_commit() const;
+  void notify_watched(Instant now, Effects& out);
 
   const RaftOptions options_;
   Random random_;

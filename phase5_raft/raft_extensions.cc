@@ -149,6 +149,11 @@ void Raft::on(Instant now, NodeId from, const wire::LinkSignal& signal, Effects&
     follower->moved = now;
     snapshot_sender_.on_bytes_moved(now, *follower);
   }
+  if (Follower* const follower = followers_.find(from);
+      follower != nullptr && signal.event == wire::LinkEvent::watched) {
+    follower->watched_until = now + wire::watched_for;
+    notify_watched(now, out);
+  }
   const bool is_of_leader = role_ == Role::follower && from == leader_;
   if (is_of_leader && signal.event == wire::LinkEvent::refused) {
     return give_up_leader(now, out);
@@ -162,6 +167,21 @@ void Raft::on(Instant now, NodeId from, const wire::LinkSignal& signal, Effects&
     reset_election_timer(now);
   }
   snapshot_receiver_.on_bytes_arriving(now, from, leader_, commit_);
+}
+
+/// Followers with watchers hear of a commit at once, not with the next heartbeat. While more
+/// entries follow, those tell them.
+void Raft::notify_watched(Instant now, Effects& out) {
+  if (!leads() || commit_ < log_.last()) {
+    return;
+  }
+  for (Follower& each : followers_) {
+    if (now < each.watched_until && each.told_commit < commit_ &&
+        each.progress.match() >= commit_) {
+      each.told_commit = commit_;
+      out.sends.push_back({each.id, encode_message(notice_of_commit()), false});
+    }
+  }
 }
 
 void Raft::beat(Instant now, NodeId to) {

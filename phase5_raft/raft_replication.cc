@@ -175,7 +175,8 @@ void Raft::on(Instant now, NodeId from, const Appended& appended, Effects& out) 
   if (from == self_) {
     note_match(self_, leader_disk_.durable(), appended.match, out);
     leader_disk_.on_durable(now, appended.match);
-    return commit_by_counting(now, out);
+    commit_by_counting(now, out);
+    return notify_watched(now, out);
   }
   Follower* const follower = followers_.find(from);
   if (follower == nullptr) {
@@ -190,6 +191,7 @@ void Raft::on(Instant now, NodeId from, const Appended& appended, Effects& out) 
   }
   if (appended.matched) {
     on_matched(now, *follower, appended.match, out);
+    notify_watched(now, out);
     transfer_.advance(now, term_, log_.last(), followers_, out);
   } else {
     on_refused(*follower, appended, out);

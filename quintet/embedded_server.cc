@@ -117,6 +117,19 @@ void EmbeddedServer::start(const Request& request, Done done) {
   }
 }
 
+kv::WatchReply EmbeddedServer::watch(const kv::WatchRequest& request) {
+  const auto reply = std::make_shared<std::promise<kv::WatchReply>>();
+  kv::MutexLock lock{server_mutex_};
+  if (!server_) {
+    lock.unlock();
+    const kv::Reply refused = refusal();
+    return {.status = refused.status, .why = refused.why};
+  }
+  server_->await_changes(request, [reply](const kv::WatchReply& came) { reply->set_value(came); });
+  lock.unlock();
+  return reply->get_future().get();
+}
+
 void EmbeddedServer::submit(const Request& request, Done done) {
   kv::MutexLock lock{server_mutex_};
   const auto* const malformed = std::get_if<kv::Reply>(&request);

@@ -15,6 +15,7 @@
 
 #include "common/core/mutex.h"
 #include "common/core/result.h"
+#include "common/kv/changes/watch.h"
 #include "common/kv/command.h"
 #include "common/kv/members/members.h"
 #include "quintet/callback_thread.h"
@@ -42,6 +43,7 @@ class EmbeddedServer : public std::enable_shared_from_this<EmbeddedServer> {
 
   kv::Reply wait_for(const Request& request);
   void start(const Request& request, Done done);
+  kv::WatchReply watch(const kv::WatchRequest& request);
 
   kv::Result<> reload();
   bool healthy() const;

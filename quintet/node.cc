@@ -3,8 +3,6 @@
 
 #include <utility>
 
-#include "common/core/check.h"
-#include "common/core/varint.h"
 #include "common/host/sockets/address.h"
 #include "common/kv/program.h"
 #include "common/kv/scan.h"
@@ -36,25 +34,6 @@ EmbeddedServer::Request request_of(const Command& batch, const char* refusal) {
     return Reply{.status = Status::bad_request, .why = refusal};
   }
   return batch;
-}
-
-/// A program, because Verb::scan does not skip expired keys by the cluster's clock.
-Command scan_command(const Scan& scan) {
-  const Command question = kv::command_of({.from = scan.from, .keys_most = scan.keys_max});
-  Command view{.verb = Verb::view};
-  kv::append_program(view.value,
-                     {.attempt = {.stays = true},
-                      .is_guarded = true,
-                      .questions = {{.kind = kv::Question::Kind::list, .text = question.value}}});
-  return view;
-}
-
-/// Its keys are views of `reply`.
-kv::ScanPage page_in(const Reply& reply) {
-  kv::ByteView answers = kv::program_reply_of(reply.value).value_or(kv::ProgramReply{}).answers;
-  const std::optional<kv::ScanPage> page = kv::page_of(kv::read_string(answers).value_or(""));
-  kv::check(page.has_value());
-  return page.value_or(kv::ScanPage{});
 }
 
 }  // namespace
@@ -125,18 +104,14 @@ ScanPage Node::scan(const Scan& scan) {
   if (scan.keys_max == 0 || scan.keys_max > kv::scan_keys_max) {
     return {.status = Status::bad_request, .why = "keys_max must be from 1 to 1000"};
   }
-  const Reply reply = server_->wait_for(scan_command(scan));
-  if (reply.status != Status::ok) {
-    return {.status = reply.status, .why = reply.why, .next = scan.from};
-  }
-  const kv::ScanPage found = page_in(reply);
-  ScanPage page{.next = found.next};
-  for (const std::string_view key : found.keys) {
-    if (key.starts_with(scan.prefix)) {
-      page.keys.emplace_back(key);
-    }
-  }
-  return page;
+  kv::KeyPage page = kv::key_page_of(
+      server_->wait_for(kv::key_page_command(scan.from, scan.keys_max)), scan.prefix);
+  return {page.status, std::move(page.why), std::move(page.keys),
+          page.status == Status::ok ? page.next : scan.from};
+}
+
+Watch Node::watch(const WatchOptions& options) {
+  return Watch{server_, options};
 }
 
 // --- operations with a callback ------------------------------------------------------------------

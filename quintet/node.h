@@ -30,6 +30,7 @@
 #include "common/kv/command.h"
 #include "quintet/options.h"
 #include "quintet/transaction.h"
+#include "quintet/watch.h"
 
 namespace quintet {
 
@@ -107,6 +108,9 @@ class Node {
   ScanPage scan(const Scan& scan);
 
   // --- These return at once. ---
+
+  /// See watch.h.
+  Watch watch(const WatchOptions& options);
 
   /// Called once, on the node's callback thread, one at a time. It may use the node in any way,
   /// block, or throw; the replica continues meanwhile. It must not wait for another callback of

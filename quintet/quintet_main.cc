@@ -20,6 +20,8 @@
 #include "tools/logs/compare/check_command.h"
 #include "tools/logs/compare/compare_command.h"
 #include "tools/logs/trace/trace_command.h"
+#include "tools/watch/lock_command.h"
+#include "tools/watch/watch_command.h"
 
 namespace {
 
@@ -38,6 +40,8 @@ constexpr std::array subcommands = {
                1, true},
     Subcommand{"ctl", "shows and changes a running cluster; injects faults into a local one",
                kv::tools::ctl_command},
+    Subcommand{"watch", "prints the changes of a key or a prefix", kv::tools::watch_command},
+    Subcommand{"lock", "runs a command while it holds a lock", kv::tools::lock_command},
     Subcommand{"backup", "copies the store of a cluster or of a stopped replica into a file",
                kv::tools::backup_command},
     Subcommand{"restore", "founds a new cluster from a backup, or checks one",

@@ -132,6 +132,9 @@ void ReplicaServer::Parts::stop() {
     }
   }
   const Instant deadline = host::run_now() + flags.drain_patience;
+  if (open_watches) {
+    open_watches->stop();
+  }
   if (rpc) {
     rpc->dismiss_clients();
   }
@@ -401,7 +404,8 @@ host::ReplicaHost::Options ReplicaServer::Parts::host_options(Random& chance) {
       .outage = [this](const MemberList& members) { return watch->outage(members); },
       .stamp = std::bind_front(&ClockWatch::stamp, &clock),
       .on_members = [this](const MemberList& members) { clock.set_members(members); },
-      .outage_known_after = watch->judges_after()};
+      .outage_known_after = watch->judges_after(),
+      .history_bytes = server.history_max.value};
 }
 
 RpcServer::Options ReplicaServer::Parts::rpc_options() const {
@@ -456,6 +460,8 @@ sockets::FrontDoorOptions ReplicaServer::Parts::door_options() {
 
 Result<> ReplicaServer::Parts::open_doors() {
   serve_service(dispatcher, *replica);
+  open_watches = std::make_unique<OpenWatches>(*replica);
+  serve_watches(dispatcher, *open_watches);
   serve_members(dispatcher, *replica, operators());
   serve_backups(dispatcher, *replica, operators(),
                 {.phase = static_cast<std::uint32_t>(program.phase),

@@ -14,6 +14,7 @@
 //   }
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -22,6 +23,7 @@
 #include "common/host/process/server_flags.h"
 #include "common/host/replica_host.h"
 #include "common/host/sockets/address.h"
+#include "common/kv/changes/watch.h"
 #include "replica_server/replica_flags.h"
 #include "replica_server/replica_program.h"
 
@@ -63,6 +65,9 @@ class ReplicaServer {
   virtual host::ReplicaHost& host() = 0;
   /// What clients are served from: host() knows items (common/kv/items/item.h).
   virtual Service& values() = 0;
+  /// As the RPC method kv.watch. It calls `done` once, on any thread.
+  virtual void await_changes(const WatchRequest& request,
+                             std::function<void(const WatchReply&)> done) = 0;
   virtual bool connected(NodeId peer) const = 0;
   /// Whether /healthz is 200.
   virtual bool healthy() const = 0;

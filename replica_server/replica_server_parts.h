@@ -15,6 +15,7 @@
 #include "phase1_sockets/front_door.h"
 #include "phase2_rpc/rpc_server.h"
 #include "phase2_rpc/server/access_log.h"
+#include "phase2_rpc/server/open_watches.h"
 #include "replica_server/clock_watch.h"
 #include "replica_server/founding.h"
 #include "replica_server/health/disk_usage.h"
@@ -44,6 +45,9 @@ struct ReplicaServer::Parts final : ReplicaServer {
   host::SocketAddress http() const override { return door->http(); }
   host::ReplicaHost& host() override { return *replica; }
   Service& values() override { return *replica; }
+  void await_changes(const WatchRequest& request, OpenWatches::Done done) override {
+    open_watches->start(request, std::move(done));
+  }
   bool connected(NodeId peer) const override { return transport->connected(peer); }
   bool healthy() const override { return door->healthy(); }
 
@@ -97,6 +101,7 @@ struct ReplicaServer::Parts final : ReplicaServer {
   std::unique_ptr<RpcPeerTransport> transport;
   std::unique_ptr<PeerWatch> watch;
   std::unique_ptr<host::ReplicaHost> replica;
+  std::unique_ptr<OpenWatches> open_watches;
   std::unique_ptr<HealthWatch> health;
   std::unique_ptr<RpcServer> rpc;
   std::unique_ptr<sockets::FrontDoor> door;

@@ -12,9 +12,9 @@ namespace kv::commands {
 class ClientList {
  public:
   /// `conversation` only identifies the client.
-  void set(const void* conversation, std::string line) {
+  void set(const void* conversation, const std::string& line) {
     const MutexLock lock{mutex_};
-    lines_[conversation] = std::move(line);
+    lines_[conversation] = line;  // a copy has no spare capacity
   }
   void erase(const void* conversation) {
     const MutexLock lock{mutex_};

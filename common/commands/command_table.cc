@@ -6,8 +6,9 @@ namespace kv::commands {
 namespace {
 
 const CommandTable& table() {
-  static const CommandTable table{{builtin_commands().all(), decimal_commands(), server_commands(),
-                                   sentinel_commands(), table_commands(), script_commands()}};
+  static const CommandTable table{{builtin_commands().all(), decimal_commands(), event_commands(),
+                                   server_commands(), sentinel_commands(), table_commands(),
+                                   script_commands()}};
   return table;
 }
 

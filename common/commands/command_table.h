@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "common/commands/client_list.h"
+#include "common/commands/events/channels.h"
 #include "common/commands/secret.h"
 #include "common/core/bytes.h"
 #include "common/kv/builtin/call.h"
@@ -44,6 +45,7 @@ struct Server {
   std::string service_name = "quintet";
   std::string announced_host{};      // empty: the one that the client has reached
   std::uint16_t announced_port = 0;  // 0: the same
+  mutable Channels channels{};
 };
 
 /// The client of a conversation.
@@ -91,6 +93,7 @@ bool is_http(const std::vector<ByteView>& words);
 
 // By topic.
 std::vector<CommandInfo> decimal_commands();
+std::vector<CommandInfo> event_commands();
 std::vector<CommandInfo> server_commands();
 std::vector<CommandInfo> sentinel_commands();
 std::vector<CommandInfo> table_commands();

@@ -76,6 +76,9 @@ void Conversation::keep_rest() {
 Conversation::State Conversation::serve(Bytes& out, Owner& owner) {
   Service& service = owner.runner().service();
   while (unanswered() == 0) {
+    if (const auto state = is_listening() ? serve_listener(out, owner) : std::nullopt) {
+      return *state;
+    }
     if (!queued_.empty()) {
       if (!owner.has_room()) {
         return State::paused;
@@ -93,6 +96,27 @@ Conversation::State Conversation::serve(Bytes& out, Owner& owner) {
     }
   }
   return State::full;
+}
+
+/// Returns the state if no request can begin now. While one waits, input is still read: so the
+/// client's end is noticed.
+std::optional<Conversation::State> Conversation::serve_listener(Bytes& out, Owner& owner) {
+  if (!ending_.empty()) {
+    return std::nullopt;
+  }
+  if (!owner.has_room()) {
+    return State::paused;
+  }
+  const bool has_much_input = unread_.size() > blocked_bytes_max;
+  const Listening listening = listen(
+      out, owner, {.may_wait = !input_ended_ && !has_much_input, .has_input = !unread_.empty()});
+  if (listening == Listening::is_lost) {
+    finish("subscription_lost");
+  }
+  if (listening != Listening::blocks) {
+    return std::nullopt;
+  }
+  return has_much_input ? State::full : State::need_input;
 }
 
 /// Queues requests for the store, or begins a job. Returns the state if no further request can
@@ -311,9 +335,11 @@ void Conversation::drop(std::size_t count) {
 
 void Conversation::begin_job(Bytes& out, Owner& owner) {
   Runner& runner = owner.runner();
-  Job& job = job_.emplace(
-      Job{.run = [this](Workspace& items, Bytes& answer) { run(unread_, items, answer); },
+  job_ = std::make_unique<Job>(
+      Job{.run = [this, &owner](Workspace& items,
+                                Bytes& answer) { run(unread_, items, answer, owner); },
           .budget = Budget{[&runner] { return runner.loop().cpu_time(); }}});
+  Job& job = *job_;
   describe(unread_, job);
   if (runner.run(job)) {
     end_job(out);

@@ -9,6 +9,8 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <memory>
 #include <optional>
 #include <string_view>
 #include <vector>
@@ -37,6 +39,15 @@ class Owner {
   /// The input was no valid request.
   virtual void malformed(std::size_t bytes) = 0;
 
+  // Only for Redis's clients that wait for changes:
+
+  /// A function for any thread, also after the connection's end. It causes a feed() soon.
+  virtual std::function<void()> waker() {
+    return [] {};
+  }
+  /// Causes a feed() at that time, instead of the one that was planned before.
+  virtual void wake_at(Instant /*at*/) {}
+
  protected:
   ~Owner() = default;
 };
@@ -56,6 +67,19 @@ class Conversation {
     finished,             // reads no more: close when quiet() and the output is sent
     hungry = need_input,  // its name in release 0.2.0
   };
+
+  /// What a client's wait for changes means for its next request.
+  enum class Listening : std::uint8_t {
+    lets_go_on,
+    blocks,
+    is_lost,  // it has missed messages, and only a closed connection can tell it so
+  };
+  struct Urgency {
+    bool may_wait;   // false: a request that waits for changes must end
+    bool has_input;  // a request may be next
+  };
+  /// A request stops waiting for changes when so much input is behind it.
+  static constexpr std::size_t blocked_bytes_max = 64 * 1024;
 
   Conversation() = default;
   Conversation(const Conversation&) = delete;
@@ -78,6 +102,8 @@ class Conversation {
   std::string_view ending() const { return ending_; }
   /// Whether the client has yet to give the password.
   virtual bool is_stranger() const { return false; }
+  /// Whether the client waits for changes. Then its silence is no fault.
+  virtual bool is_listening() const { return false; }
 
  protected:
   enum class Found : std::uint8_t { whole, partial, broken };
@@ -96,7 +122,7 @@ class Conversation {
 
   // For all others: see Job.
   virtual void describe(ByteView /*bytes*/, Job& /*job*/) {}
-  virtual void run(ByteView bytes, Workspace& items, Bytes& out) = 0;
+  virtual void run(ByteView bytes, Workspace& items, Bytes& out, Owner& owner) = 0;
   /// The last run counts.
   virtual void done() = 0;
   /// No run counts: writes the error.
@@ -110,6 +136,11 @@ class Conversation {
   /// Whether the answer of a get has more than the value.
   virtual bool shows_flags() const = 0;
 
+  /// While is_listening(): writes what has come.
+  virtual Listening listen(Bytes& /*out*/, Owner& /*owner*/, Urgency /*urgency*/) {
+    return Listening::lets_go_on;
+  }
+
   /// Ends the conversation when all requests are answered.
   void finish(std::string_view why) { ending_ = why; }
 
@@ -120,6 +151,7 @@ class Conversation {
   };
 
   State serve(Bytes& out, Owner& owner);
+  std::optional<State> serve_listener(Bytes& out, Owner& owner);
   std::optional<State> take_requests(Bytes& out, Owner& owner);
   void queue();
   void consume();
@@ -150,7 +182,7 @@ class Conversation {
   std::size_t sent_max_ = SIZE_MAX;
   bool may_mix_ = true;  // reads and writes
   Attempts attempts_;
-  std::optional<Job> job_;
+  std::unique_ptr<Job> job_;
   std::string_view ending_;
   bool input_ended_ = false;
   bool input_closed_ = false;

@@ -111,7 +111,7 @@ void MemcacheConversation::answer_short(const wire::ShortRequest& request,
   out += request.gets ? "END\r\n" : "STORED\r\n";
 }
 
-void MemcacheConversation::run(ByteView bytes, Workspace& items, Bytes& out) {
+void MemcacheConversation::run(ByteView bytes, Workspace& items, Bytes& out, Owner& /*owner*/) {
   if (found_ == Read::passed) {
     return;
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/commands/events/listener.h"
 #include "common/core/hash.h"
 #include "common/wire/dialects/http_request_line.h"
 
@@ -66,7 +67,7 @@ std::uint64_t RespConversation::seed() const {
 
 bool RespConversation::is_builtin(ByteView bytes) {
   const std::vector<ByteView>& words = reader_.words(bytes);
-  if (!client_.trusted || words.empty() || reader_.bytes() > program_bytes_max) {
+  if (!client_.trusted || words.empty() || reader_.bytes() > program_bytes_max || is_confined()) {
     return false;
   }
   if (queue_) {
@@ -100,8 +101,8 @@ bool RespConversation::append_builtin(ByteView bytes, Bytes& out) {
 }
 
 bool RespConversation::read_short(ByteView bytes, wire::ShortRequest& request) const {
-  return !queue_ && client_.trusted && client_.database == 0 && reader_.bytes() == 0 &&
-         wire::read_short_resp(bytes, request);
+  return !queue_ && !listener_ && client_.trusted && client_.database == 0 &&
+         reader_.bytes() == 0 && wire::read_short_resp(bytes, request);
 }
 
 void RespConversation::answer_short(const wire::ShortRequest& request,
@@ -123,7 +124,7 @@ void RespConversation::describe(ByteView bytes, Job& job) {
   job.database = client_.database;
   job.seed = seed();
   const CommandInfo* const command = words.size() < 3 || queue_ ? nullptr : command_of(words);
-  if (command == nullptr || !client_.trusted) {
+  if (command == nullptr || !client_.trusted || is_confined()) {
     return;
   }
   job.is_eval = command->access == Access::script;
@@ -134,7 +135,7 @@ void RespConversation::describe(ByteView bytes, Job& job) {
   }
 }
 
-void RespConversation::run(ByteView bytes, Workspace& items, Bytes& out) {
+void RespConversation::run(ByteView bytes, Workspace& items, Bytes& out, Owner& owner) {
   const std::vector<ByteView>& words = reader_.words(bytes);
   after_ = After::nothing;
   if (words.empty()) {
@@ -146,7 +147,7 @@ void RespConversation::run(ByteView bytes, Workspace& items, Bytes& out) {
                    call.is(0, "quit") || call.is(0, "reset");
   if (!may) {
     writer.error("NOAUTH Authentication required.");
-  } else if (!run_own(call)) {
+  } else if (!run_listener(call, owner) && !run_own(call)) {
     commands::call(call);
   }
 }
@@ -156,7 +157,7 @@ void RespConversation::done() {
     case After::nothing:
       break;
     case After::begin_queue:
-      queue_ = Queue{.client = client_};
+      queue_ = std::make_unique<Queue>(Queue{.client = client_});
       break;
     case After::watch:
       for (const auto& [key, version] : to_watch_) {
@@ -165,6 +166,7 @@ void RespConversation::done() {
       watched_.merge(to_watch_);
       break;
     case After::reset:
+      listener_.reset();
       client_.version = 2;
       client_.database = 0;
       client_.name.clear();
@@ -188,6 +190,40 @@ void RespConversation::fail(const ReplyView& reply, Bytes& out) {
     end_queue();
   }
   append_resp_error(reply, out);
+}
+
+// --- waiting for changes -------------------------------------------------------------------------
+
+bool RespConversation::is_confined() const {
+  return listener_ && listener_->is_subscribed() && client_.version == 2;
+}
+
+/// Whether the request was the listener's. Those read no key, so they never lose a conflict.
+bool RespConversation::run_listener(DoorCall& call, Owner& owner) {
+  const CommandInfo* const command = queue_ ? nullptr : command_of(call.words);
+  if (command == nullptr || !takes(*command, call.size())) {
+    return false;
+  }
+  if (is_confined() && Listener::answers_as_subscriber(command->name, call)) {
+    return true;
+  }
+  if (!Listener::has_command(command->name)) {
+    return false;
+  }
+  if (!listener_) {
+    listener_ = std::make_unique<Listener>();
+  }
+  listener_->run(call, owner);
+  return true;
+}
+
+Conversation::Listening RespConversation::listen(Bytes& out, Owner& owner, Urgency urgency) {
+  wire::RespWriter writer{out, client_.version};
+  const Listening listening = listener_->listen(writer, owner, urgency);
+  if (listener_->is_idle() || listening == Listening::is_lost) {
+    listener_.reset();
+  }
+  return listening;
 }
 
 // --- MULTI and WATCH -----------------------------------------------------------------------------

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -13,6 +14,8 @@
 #include "common/wire/dialects/resp.h"
 
 namespace kv::commands {
+
+class Listener;
 
 class RespConversation final : public Conversation {
  public:
@@ -27,6 +30,7 @@ class RespConversation final : public Conversation {
   ~RespConversation() override;
 
   bool is_stranger() const override { return !client_.trusted; }
+  bool is_listening() const override { return listener_ != nullptr; }
 
  private:
   struct Queue {
@@ -48,16 +52,19 @@ class RespConversation final : public Conversation {
   bool is_builtin(ByteView bytes) override;
   bool append_builtin(ByteView bytes, Bytes& out) override;
   void describe(ByteView bytes, Job& job) override;
-  void run(ByteView bytes, Workspace& items, Bytes& out) override;
+  void run(ByteView bytes, Workspace& items, Bytes& out, Owner& owner) override;
   void done() override;
   void fail(const ReplyView& reply, Bytes& out) override;
   bool read_short(ByteView bytes, wire::ShortRequest& request) const override;
   void answer_short(const wire::ShortRequest& request, std::optional<ByteView> found,
                     Bytes& out) override;
   bool shows_flags() const override { return false; }
+  Listening listen(Bytes& out, Owner& owner, Urgency urgency) override;
 
   std::uint64_t seed() const;
   void list_client();
+  bool is_confined() const;
+  bool run_listener(DoorCall& call, Owner& owner);
   bool run_own(DoorCall& call);
   void enqueue(DoorCall& call);
   void watch(Call& call);
@@ -68,7 +75,8 @@ class RespConversation final : public Conversation {
   const Server& server_;
   Client client_;
   wire::RespReader reader_;
-  std::optional<Queue> queue_;
+  std::unique_ptr<Queue> queue_;
+  std::unique_ptr<Listener> listener_;  // while the client waits for changes
   Watched watched_;
   std::size_t watched_bytes_ = 0;
   Watched to_watch_;              // of this run

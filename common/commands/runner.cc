@@ -35,13 +35,13 @@ void run_near(Job& job, Store& store) {
   Workspace items{store, store.basis(), Workspace::Place::door};
   run_once(job, items);
   if (const Changes changes = items.take_changes(); !changes.empty()) {
-    store.commit(changes);
-    store.sweep_after(changes);
+    store.carry_out(changes);
   }
 }
 
 bool only_keeps_scripts(const Changes& changes) {
-  return changes.flushed == 0 && std::ranges::none_of(changes.writes, [](const auto& write) {
+  return changes.flushed == 0 && changes.events.empty() &&
+         std::ranges::none_of(changes.writes, [](const auto& write) {
            return parts_of(write.key).space == KeySpace::item;
          });
 }

@@ -260,18 +260,9 @@ void info(DoorCall& call) {
   call.answer(sections_asked_for(call, text));
 }
 
-/// The answer is empty, because the server's settings are its flags.
-void config_get(Call& call) {
-  call.out.map(0);
-}
-
 void config_resetstat(DoorCall& call) {
   call.server.reset_info();
   call.out.ok();
-}
-
-void config_set(Call& call) {
-  call.out.error("ERR the command line of the server sets it up; see --help there");
 }
 
 /// The store's, by which items expire.
@@ -316,10 +307,8 @@ std::vector<CommandInfo> server_commands() {
       {"select", 2, at_door<select>, server},
       {"info", -1, at_door<info>, server},
       {"config", -2, nullptr, server},
-      {"config|get", -3, config_get, connection},
       {"config|help", 2, help, server},
       {"config|resetstat", 2, at_door<config_resetstat>, connection},
-      {"config|set", -4, config_set, connection},
       {"time", 1, time, server},
       {"multi", 1, out_of_place, connection},
       {"exec", 1, out_of_place, connection},

@@ -21,7 +21,7 @@ std::vector<std::string_view> flags_of(const CommandInfo& command) {
     case Access::reads:
       return {"readonly"};
     case Access::writes:
-      return {"write"};
+      return {command.keys == Keys::none ? "pubsub" : "write"};
     case Access::connection:
       return {"noscript"};
     case Access::script:

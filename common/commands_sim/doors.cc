@@ -3,12 +3,14 @@
 #include <utility>
 
 #include "common/core/number_text.h"
+#include "common/kv/changes/change_feed.h"
 
 namespace kv::commands_sim {
 namespace {
 
 constexpr Duration utc_at_start = std::chrono::hours{24 * 365 * 50};
 constexpr Duration wrong_max = std::chrono::hours{48};
+constexpr std::uint64_t short_history_bytes = 4096;
 
 /// Takes one from the front. The conversation writes only whole answers.
 Answer read_answer(ByteView& bytes) {
@@ -49,12 +51,22 @@ class Doors::Door final : public Service {
     home_.submit(node_, command, std::move(done));
   }
   bool healthy() const override { return true; }
+  ChangeFeed* feed() override { return &feeds_.back(); }
+
+  /// A process begins without history. The clients of the one before lose their connections.
+  void restart() {
+    if (!feeds_.empty()) {
+      feeds_.back().suspend("the process has ended");
+    }
+    feeds_.emplace_back(home_.random_.chance(0.3) ? short_history_bytes : history_bytes_default);
+  }
 
   commands::Runner runner;
 
  private:
   Doors& home_;
   const NodeId node_;
+  std::deque<ChangeFeed> feeds_;
 };
 
 class Doors::Connection final : private commands::Owner {
@@ -100,6 +112,14 @@ class Doors::Connection final : private commands::Owner {
   bool may_go_on() override { return true; }
   bool has_room() override { return true; }
   void malformed(std::size_t) override { check(false); }
+  std::function<void()> waker() override {
+    return [this] { home_.after({}, [this] { feed({}); }); };
+  }
+  void wake_at(Instant at) override {
+    if (std::exchange(wakes_at_, at) != at && at != never) {
+      home_.after(at - home_.world_.now(), [this] { feed({}); });
+    }
+  }
 
   Doors& home_;
   Door& door_;
@@ -108,6 +128,7 @@ class Doors::Connection final : private commands::Owner {
   std::vector<Answer> answers_;
   std::size_t wanted_ = 0;
   Then then_;
+  Instant wakes_at_ = never;
 };
 
 Doors::Doors(sim::World& world, std::uint32_t nodes)
@@ -117,9 +138,17 @@ Doors::Doors(sim::World& world, std::uint32_t nodes)
     members.push_back({node});
     skews_.push_back(random_.between(Duration{}, skew_max));
     doors_.push_back(std::make_unique<Door>(*this, NodeId{node}));
+    doors_.back()->restart();
   }
   clock_.set_members(std::move(members));
   world.stamp = [this] { return stamp(); };
+  world.feed_of = [this](NodeId node, bool is_new) -> ChangeFeed* {
+    Door* const door = node.value <= doors_.size() ? doors_[node.value - 1].get() : nullptr;
+    if (door != nullptr && is_new) {
+      door->restart();
+    }
+    return door != nullptr ? door->feed() : nullptr;
+  };
 }
 
 Doors::~Doors() = default;

@@ -7,6 +7,7 @@
 
 #include "common/commands_sim/doors.h"
 #include "common/commands_sim/serializability.h"
+#include "common/commands_sim/watchers.h"
 #include "common/core/number_text.h"
 
 namespace kv::commands_sim {
@@ -103,6 +104,7 @@ class RespClients final : public sim::Guests {
   sim::World* world_ = nullptr;
   std::optional<Random> random_;
   std::unique_ptr<Doors> doors_;
+  std::unique_ptr<Watchers> watchers_;
   Duration pause_max_{};
   std::array<Client, clients> clients_;
   std::vector<Observed> history_;
@@ -115,6 +117,7 @@ void RespClients::start(sim::World& world, const sim::Scenario& scenario) {
   random_.emplace(world.random_for("resp", 0));
   doors_ = std::make_unique<Doors>(world, scenario.nodes);
   pause_max_ = 8 * std::max<Duration>(calm_after(scenario), std::chrono::seconds{1}) / rounds;
+  watchers_ = std::make_unique<Watchers>(world, *doors_, scenario.nodes, pause_max_ * rounds / 6);
   for (Client& client : clients_) {
     client.connection =
         &doors_->connect({static_cast<std::uint32_t>(random_->between(1, scenario.nodes))});
@@ -380,6 +383,9 @@ std::optional<sim::Violation> RespClients::judge() {
   if (std::optional<std::string> wrong = find_anomaly(history_)) {
     return sim::Violation{"transactions_are_strictly_serializable", std::move(*wrong)};
   }
+  if (std::optional<std::string> wrong = watchers_->judge()) {
+    return sim::Violation{"watchers_see_the_committed_history", std::move(*wrong)};
+  }
   if (std::ranges::count(history_, Result::done, &Observed::result) >= clients * rounds) {
     world_->marks.emplace("most transactions were done;");
   }
@@ -403,7 +409,10 @@ std::vector<sim::RareBranch> with_resp_branches(std::vector<sim::RareBranch> bra
                                      {"conflict", "a conflict"},
                                      {"turn", "a turn"},
                                      {"watch_failed", "a watched key has changed"},
-                                     {"lock_expired", "a lock has expired"}});
+                                     {"lock_expired", "a lock has expired"},
+                                     {"watched_write", "a watcher saw a write"},
+                                     {"watched_expiry", "a watcher saw an expiry"},
+                                     {"watcher_behind", "a watcher fell behind"}});
   }
   return branches;
 }

@@ -3,8 +3,10 @@
 // clocks.
 //
 //   transactions_are_strictly_serializable   see serializability.h
-//   a_transaction_is_whole                   a key that it erases is gone, one that it sets is
-//   there a_lock_lasts_as_long_as_asked            and it never returns no_command_is_called_bad
+//   a_transaction_is_whole                   all its writes happen
+//   a_lock_lasts_as_long_as_asked            and it never returns
+//   watchers_see_the_committed_history       see watchers.h
+//   no_command_is_called_bad
 #pragma once
 
 #include <memory>

@@ -27,6 +27,7 @@
 #include "common/host/peer_transport.h"
 #include "common/host/replica_counts.h"
 #include "common/host_core/host_driver.h"
+#include "common/kv/changes/change_feed.h"
 #include "common/kv/members/members.h"
 #include "common/kv/replica.h"
 #include "common/kv/service.h"
@@ -88,6 +89,7 @@ class ReplicaHost : public Service {
     /// How long after the start `outage` may still know nothing. Until then, writes wait for it or
     /// for `serving`. So they can end as `unavailable`, since the Replica never had them.
     Duration outage_known_after{};
+    std::uint64_t history_bytes = history_bytes_default;  // of feed(), which is never null
   };
 
   /// Loads the newest good snapshot and the journal after it, then starts. It fails if

@@ -43,6 +43,7 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   void probe(Done done) override;
   void change_members(const MemberChange& change, Done done) override;
   MemberList members() const override;
+  ChangeFeed* feed() override { return &feed_; }
   bool healthy() const override;
   const ReplicaCounts& counts() const override { return counts_; }
   std::uint64_t syncs() const override { return journal_->syncs(); }
@@ -57,6 +58,8 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   void note(Level level, std::string_view fields) override { writer_.write(level, fields); }
   void send(std::vector<Send>& sends) override;
   void answer(RequestId id, const Reply& reply, const Done& done) override;
+  void publish(std::vector<ChangeBatch>& changes) override { feed_.add(changes); }
+  bool is_watched() override { return feed_.take_interest(); }
   void meet(const MemberList& members) override;
   bool may_be_in_outage() const override { return options_.outage && !serving_; }
   Outage outage() override;
@@ -90,6 +93,7 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   std::unique_ptr<Replica> replica_;
   PeerTransport& transport_;
   const Options options_;
+  ChangeFeed feed_{options_.history_bytes};
   ReplicaInbox inbox_;
   std::unique_ptr<Journal> journal_;
   DiskThreads snapshot_thread_;

@@ -9,6 +9,7 @@
 #include "common/core/check.h"
 #include "common/core/slow_wait.h"
 #include "common/kv/command_bytes.h"
+#include "common/wire/link_signal.h"
 #include "common/wire/logfmt.h"
 
 namespace kv::host {
@@ -48,6 +49,7 @@ InputUsed HostCore::turn(TurnInput& input, Pace pace) {
   give_returned();
   give_requests();
   give_tick();
+  announce_watchers();
   settle();
   open_.expire(now_);
   snapshots_.go_on(now_, may_begin_snapshot());
@@ -233,9 +235,9 @@ void HostCore::settle() {
     return waits;
   });
   dispatch(effects_.sends);
-  if (!later.empty() || !effects_.answers.empty()) {
-    withheld_.push_back(
-        {journal_.next_record(), std::move(later), std::move(effects_.answers), now_});
+  if (!later.empty() || !effects_.answers.empty() || !effects_.changes.empty()) {
+    withheld_.push_back({journal_.next_record(), std::move(later), std::move(effects_.answers),
+                         std::move(effects_.changes), now_});
   }
   effects_.clear();
   release_durable();
@@ -245,6 +247,21 @@ void HostCore::look_at_members() {
   if (members_ != nullptr && members_met_ != members_->members_version()) {
     members_met_ = members_->members_version();
     driver_.meet(members_->members());
+  }
+}
+
+/// A follower learns of a commit with the leader's next message. If it has watchers, it asks for
+/// that message at once.
+void HostCore::announce_watchers() {
+  if (members_ == nullptr || now_ < announces_watchers_at_ || !driver_.is_watched()) {
+    return;
+  }
+  announces_watchers_at_ = now_ + wire::watched_for / 4;
+  for (const Member& member : members_->members().members) {
+    if (member.node != options_.self) {
+      effects_.sends.push_back(
+          {member.node, wire::encode_link_signal({.event = wire::LinkEvent::watched}), false});
+    }
   }
 }
 
@@ -258,6 +275,7 @@ void HostCore::release_durable() {
   }
   for (; !withheld_.empty() && withheld_.front().records <= durable; withheld_.pop_front()) {
     dispatch(withheld_.front().sends);
+    driver_.publish(withheld_.front().changes);
     for (const Answer& answer : withheld_.front().answers) {
       open_.answer(answer.request, answer.reply);
     }

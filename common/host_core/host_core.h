@@ -103,6 +103,7 @@ class HostCore {
     std::uint64_t records;
     std::vector<Send> sends;
     std::vector<Answer> answers;
+    std::vector<ChangeBatch> changes;
     Instant since;
   };
 
@@ -115,6 +116,7 @@ class HostCore {
   void give_returned();
   void give_tick();
   void look_at_members();
+  void announce_watchers();
   void settle();
   void dispatch(std::vector<Send>& sends);
   void note_wait(std::string_view event, Instant since);
@@ -143,6 +145,7 @@ class HostCore {
 
   Instant now_{};  // of this turn
   Instant stop_by_ = never;
+  Instant announces_watchers_at_{};
   std::deque<Bytes> own_messages_;  // from the Replica to itself, ready for it
   std::deque<PeerMessage> messages_;
   std::deque<WaitingRequest> requests_;

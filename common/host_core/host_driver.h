@@ -46,6 +46,10 @@ class HostDriver {
   virtual void send(std::vector<Send>& sends) = 0;
   /// Exactly once for each request, with the `done` that it came with.
   virtual void answer(RequestId id, const Reply& reply, const Service::Done& done) = 0;
+  /// Changes for watchers, once the records before them are durable. It may take them.
+  virtual void publish(std::vector<ChangeBatch>& /*changes*/) {}
+  /// Whether a client has waited for changes since the last call.
+  virtual bool is_watched() { return false; }
   /// The members have changed. It comes before any message to new ones.
   virtual void meet(const MemberList& /*members*/) {}
   /// False if the Replica serves as far as it knows. Then outage() only explains failed requests.

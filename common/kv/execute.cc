@@ -119,6 +119,7 @@ Reply run_verb(Workspace& items, const Command& command) {
 Reply run_plain(Workspace& items, const Command& command) {
   Budget budget;
   items.begin(budget);
+  items.notify_as(Notice::none);  // the writes tell enough
   Reply reply = run_verb(items, command);
   if (command.wants_revision && command.verb != Verb::batch && reply.status < Status::bad_request) {
     reply.revision = items.find(item_key(0, command.key)).revision;
@@ -225,6 +226,11 @@ bool answer_question(Workspace& items, const Question& question, Bytes& out) {
     return out.empty() || question.version == 0;
   }
   const Found found = items.find(question.text);
+  if (question.kind == Question::Kind::revisions) {
+    write_varint(out, std::max(items.basis().revision, found.revision));
+    write_varint(out, found.revision);
+    return true;
+  }
   const ByteView value = found.stored.value_or("");
   if (question.version != 0 && found.is_unchanged_since(question.version)) {
     return true;
@@ -253,6 +259,7 @@ bool run_guarded(Workspace& items, const Program& program, Budget& budget, Bytes
   }
   items.begin(budget);
   items.flush(program.changes.flushed);
+  items.adopt_events(program.changes.events);
   for (const Changes::Write& write : program.changes.writes) {
     items.write(write.key, write.stored);
   }

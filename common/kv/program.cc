@@ -65,7 +65,7 @@ void read_guarded(ProgramReader& reader, Program& program) {
   program.questions.resize(reader.count());
   for (Question& question : program.questions) {
     const std::uint64_t kind = reader.number();
-    reader.expect(kind <= static_cast<std::uint64_t>(Question::Kind::totals));
+    reader.expect(kind <= static_cast<std::uint64_t>(Question::Kind::revisions));
     question.kind = static_cast<Question::Kind>(kind);
     question.text = reader.text();
     question.version = reader.number();
@@ -79,6 +79,7 @@ void read_guarded(ProgramReader& reader, Program& program) {
     }
     reader.expect(is_valid_entry(write.key, write.stored ? ByteView{*write.stored} : ""));
   }
+  program.changes.events = reader.rest();
 }
 
 }  // namespace
@@ -165,6 +166,7 @@ void append_program(Bytes& out, const Program& program) {
       write_string(out, *write.stored);
     }
   }
+  out += program.changes.events;
 }
 
 std::optional<Program> program_of(ByteView bytes) {
@@ -196,6 +198,27 @@ std::optional<ProgramReply> program_reply_of(ByteView bytes) {
   ProgramReader reader{bytes};
   const ProgramReply reply{reader.number(), reader.number(), reader.rest()};
   return reader.is_good() ? std::optional{reply} : std::nullopt;
+}
+
+Command key_page_command(std::uint64_t from, std::size_t keys_max) {
+  const Command question = command_of(Scan{.from = from, .keys_most = keys_max});
+  Command view{.verb = Verb::view};
+  append_program(view.value, {.attempt = {.stays = true},
+                              .is_guarded = true,
+                              .questions = {{Question::Kind::list, question.value}}});
+  return view;
+}
+
+KeyPage key_page_of(const Reply& reply, ByteView prefix) {
+  ByteView answers = program_reply_of(reply.value).value_or(ProgramReply{}).answers;
+  const ScanPage found = page_of(read_string(answers).value_or("")).value_or(ScanPage{});
+  KeyPage page{.status = reply.status, .why = reply.why, .next = found.next};
+  for (const ByteView key : found.keys) {
+    if (key.starts_with(prefix)) {
+      page.keys.emplace_back(key);
+    }
+  }
+  return page;
 }
 
 std::uint64_t version_of(const ScanPage& page) {

@@ -15,6 +15,7 @@
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <string>
 #include <vector>
 
 #include "common/core/bytes.h"
@@ -64,6 +65,7 @@ struct Question {
     short_key,  // the same, but a long value gives no answer
     list,       // `text` is a Scan. Its answer: a page
     totals,     // its answer: the numbers of Totals
+    revisions,  // `text` is a stored key. Its answer: the store's revision and the key's
   };
   static constexpr std::size_t short_bytes_max = 16 * 1024;
 
@@ -78,7 +80,7 @@ struct Program {
   bool is_guarded = false;
   ByteView requests;  // each with its length
   std::vector<Question> questions;
-  Changes changes;  // only `flushed`, and the keys and values of `writes`
+  Changes changes;  // only `flushed`, `events`, and the keys and values of `writes`
 };
 
 /// The value of a program's reply.
@@ -109,6 +111,25 @@ std::optional<Attempt> attempt_of(ByteView bytes);
 
 void append_reply(Bytes& out, const ProgramReply& reply);
 std::optional<ProgramReply> program_reply_of(ByteView bytes);
+
+/// Some keys of database 0, for clients.
+struct KeyPage {
+  Status status = Status::ok;
+  std::string why{};
+  std::vector<std::string> keys{};  // in no useful order; a page may have none
+  std::uint64_t next = 0;           // 0: this was the last page
+
+  static void fields(auto& self, auto& visit) {
+    visit("status", self.status);
+    visit("why", self.why);
+    visit("keys", self.keys);
+    visit("next", self.next);
+  }
+};
+/// Asks for that page. It is a program, because Verb::scan does not know the cluster's clock.
+Command key_page_command(std::uint64_t from, std::size_t keys_max = scan_keys_max);
+/// The keys in its reply that begin with `prefix`.
+KeyPage key_page_of(const Reply& reply, ByteView prefix);
 
 /// The version of a page: a hash that is never 0 and does not depend on the order of its keys.
 std::uint64_t version_of(const ScanPage& page);

@@ -13,6 +13,7 @@
 #include "common/core/ids.h"
 #include "common/core/level.h"
 #include "common/core/time.h"
+#include "common/kv/changes/change.h"
 #include "common/kv/command.h"
 
 namespace kv {
@@ -39,21 +40,23 @@ struct LogEvent {
 };
 
 /// What a Replica wants done after one or more steps. The host makes all records durable, in this
-/// order, before it sends any answer or any message that is `after_records`.
+/// order, before it sends any answer, any change, or any message that is `after_records`.
 struct Effects {
   std::vector<Bytes> records;
   std::vector<Send> sends;
   std::vector<Answer> answers;
   std::vector<LogEvent> notes;
+  std::vector<ChangeBatch> changes{};  // for watchers: see Store::take_changes()
 
   void clear() {
     records.clear();
     sends.clear();
     answers.clear();
     notes.clear();
+    changes.clear();
   }
   bool empty() const {
-    return records.empty() && sends.empty() && answers.empty() && notes.empty();
+    return records.empty() && sends.empty() && answers.empty() && notes.empty() && changes.empty();
   }
 };
 

@@ -9,6 +9,7 @@
 
 namespace kv {
 
+class ChangeFeed;
 class Store;
 
 class Service {
@@ -47,6 +48,10 @@ class Service {
   /// The store behind this service, if only the calling thread uses it and plain gets and puts may
   /// go there directly instead of through submit(). Null if there is no such store.
   virtual Store* near_store() { return nullptr; }
+
+  /// The latest changes of the store; null if it has none. A server without replicas keeps them
+  /// from the first call on.
+  virtual ChangeFeed* feed() { return nullptr; }
 
   /// Whether a write would succeed now. /healthz reports it.
   virtual bool healthy() const = 0;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bitset>
 #include <map>
+#include <span>
 
 #include "common/core/check.h"
 #include "common/core/hash.h"
@@ -19,6 +20,44 @@ bool asks_for_totals(const Command& command) {
 }
 
 }  // namespace
+
+/// While it lives, the stores continue the revisions of all shards, if there is a feed.
+class ShardedStore::InOrder {
+ public:
+  InOrder(ShardedStore& home, std::span<Store* const> stores) : home_(home), stores_(stores) {
+    if (home.feed_ != nullptr) [[unlikely]] {
+      lock_ = std::unique_lock<std::mutex>{home.order_};
+      align();
+    }
+  }
+  InOrder(const InOrder&) = delete;
+  InOrder& operator=(const InOrder&) = delete;
+  ~InOrder() {
+    if (lock_) [[unlikely]] {
+      align();
+      home_.recorder_->take(home_.batches_);
+      home_.feed_->add(home_.batches_);
+    }
+  }
+
+  /// Call it when one of the stores has raised its revision, and another one may do so next.
+  void align() {
+    if (!lock_) {
+      return;
+    }
+    for (const Store* store : stores_) {
+      home_.revision_ = std::max(home_.revision_, store->revision());
+    }
+    for (Store* store : stores_) {
+      store->see_revision(home_.revision_);
+    }
+  }
+
+ private:
+  ShardedStore& home_;
+  const std::span<Store* const> stores_;
+  std::unique_lock<std::mutex> lock_;
+};
 
 /// The shards of one command, while it has their locks.
 class ShardedStore::Locked final : public Items {
@@ -82,21 +121,41 @@ class ShardedStore::Locked final : public Items {
     return sum;
   }
 
-  void commit(Changes changes) {
+  std::span<Store* const> stores() const { return stores_; }
+
+  void commit(Changes changes, InOrder& order) {
+    if (home_.recorder_) {
+      home_.recorder_->add(changes, *this);
+    }
+    const std::uint64_t before = used_bytes();
     std::map<Store*, std::vector<Changes::Write>> writes;
     for (Changes::Write& write : changes.writes) {
       writes[&store_of(write.key)].push_back(std::move(write));
     }
     for (Store* store : stores_) {
-      const std::uint64_t before = store->used_bytes();
-      changes.writes = std::move(writes[store]);
+      changes.writes.swap(writes[store]);
       store->commit(changes);
-      store->sweep_after(changes);
-      home_.used_bytes_ += store->used_bytes() - before;
+      changes.writes.swap(writes[store]);
     }
+    for (auto& [store, own] : writes) {
+      if (!own.empty()) {
+        changes.writes = std::move(own);
+        store->sweep_after(changes);
+        order.align();
+      }
+    }
+    home_.used_bytes_ += used_bytes() - before;
   }
 
  private:
+  std::uint64_t used_bytes() const {
+    std::uint64_t bytes = 0;
+    for (const Store* store : stores_) {
+      bytes += store->used_bytes();
+    }
+    return bytes;
+  }
+
   Store& store_of(ByteView key) const QUINTET_LOCKS_UNCHECKED {
     const std::size_t number = home_.number_of(owner_of(key));
     check(has_.test(number));
@@ -143,15 +202,18 @@ void ShardedStore::apply(const Command& command, Reply& reply) {
     return apply_in(*shards_[number_of(keys.front())], command, reply);
   }
   Locked locked{*this, wanted};
+  InOrder order{*this, locked.stores()};
   Plan plan = execute(command, locked, locked.basis(command.stamp));
   if (!plan.changes.empty()) {
-    locked.commit(std::move(plan.changes));
+    locked.commit(std::move(plan.changes), order);
   }
   reply = std::move(plan.reply);
 }
 
 void ShardedStore::apply_in(Shard& shard, const Command& command, Reply& reply) {
   const MutexLock lock{shard.mutex};
+  Store* const store = &shard.store;
+  const InOrder order{*this, {&store, 1}};
   if (memory_max_ == 0) [[likely]] {
     return shard.store.apply(command, reply);
   }
@@ -159,6 +221,18 @@ void ShardedStore::apply_in(Shard& shard, const Command& command, Reply& reply) 
   shard.store.set_memory_max(memory_max_, used_bytes_ - before);
   shard.store.apply(command, reply);
   used_bytes_ += shard.store.used_bytes() - before;
+}
+
+void ShardedStore::publish_to(ChangeFeed& feed, Revision revision) {
+  const Locked locked{*this, std::bitset<shards_max>{}.set()};
+  feed_ = &feed;
+  const InOrder order{*this, locked.stores()};
+  feed.skip(revision_, revision);
+  revision_ = std::max(revision_, revision);
+  recorder_ = std::make_shared<ChangeRecorder>(ChangeOrder::of_all_keys, revision_);
+  for (Store* store : locked.stores()) {
+    store->record_in(recorder_);
+  }
 }
 
 std::size_t ShardedStore::size() const {

@@ -2,6 +2,7 @@
 // lock.
 //
 // Callable from any thread. Each command takes effect at one instant between call and return.
+// Watchers need one order of all changes. So after publish_to(), commands run one at a time.
 #pragma once
 
 #include <atomic>
@@ -11,6 +12,7 @@
 #include <vector>
 
 #include "common/core/mutex.h"
+#include "common/kv/changes/change_feed.h"
 #include "common/kv/command.h"
 #include "common/kv/store.h"
 
@@ -31,6 +33,9 @@ class ShardedStore {
   /// As Store::apply. A command locks all shards that it needs, so it is atomic too.
   void apply(const Command& command, Reply& reply);
 
+  /// From now on `feed` gets all changes. Their revisions are above `revision`. Call it once.
+  void publish_to(ChangeFeed& feed, Revision revision);
+
   // Totals over all shards. The shards are read one after another.
   std::size_t size() const;
   std::size_t memory_bytes() const;
@@ -48,6 +53,7 @@ class ShardedStore {
   };
 
   class Locked;
+  class InOrder;
 
   std::size_t number_of(ByteView key) const;
   void apply_in(Shard& shard, const Command& command, Reply& reply);
@@ -57,6 +63,12 @@ class ShardedStore {
   std::uint64_t memory_max_ = 0;
   std::atomic<std::uint64_t> used_bytes_{0};
   std::vector<std::unique_ptr<Shard>> shards_;
+
+  ChangeFeed* feed_ = nullptr;  // set under the locks of all shards
+  Mutex order_;                 // taken after those; it guards the rest
+  std::shared_ptr<ChangeRecorder> recorder_;
+  Revision revision_ = oldest_revision;
+  std::vector<ChangeBatch> batches_;
 };
 
 }  // namespace kv

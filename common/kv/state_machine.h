@@ -14,6 +14,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <vector>
 
 #include "common/core/bytes.h"
 #include "common/core/time.h"
@@ -63,6 +64,8 @@ class StateMachine {
   void apply(const Entry& entry, Reply& reply);
   /// Answers a command that changes nothing, from the current state and without a log entry.
   void read(const Command& command, Reply& reply);
+  /// For Effects::changes. Call it after each step that may have applied an entry.
+  void take_changes(std::vector<ChangeBatch>& out) { store_.take_changes(out); }
 
   /// How many entries were applied, restarts included.
   std::uint64_t applied() const { return applied_; }

@@ -167,7 +167,7 @@ bool Store::apply_plain(const Command& command, ReplyView& reply) {
     return false;
   }
   time_ms_ = std::max(time_ms_, command.stamp.now_ms);
-  write(hashed(command.key), command.value, ++revision_);
+  write_alone(hashed(command.key), command.value, ++revision_);
   return true;
 }
 
@@ -191,8 +191,7 @@ ReplyView Store::apply_planned(const Command& command) {
     return {.status = Status::aborted, .value = {}, .why = why_time_is_needed};
   }
   if (!plan.changes.empty()) {
-    commit(plan.changes);
-    sweep_after(plan.changes);
+    carry_out(plan.changes);
   }
   std::swap(reply_, plan.reply);  // an assignment could keep the memory of a long one
   return reply_;
@@ -215,15 +214,33 @@ Basis Store::basis(const Stamp& stamp) const {
           .has_turns = totals_.turns > 0};
 }
 
+void Store::carry_out(const Changes& changes) {
+  record(changes);
+  commit(changes);
+  sweep_after(changes);
+}
+
+void Store::record(const Changes& changes) {
+  if (recorder_) {
+    recorder_->add(changes, *this);
+  }
+}
+
+void Store::take_changes(std::vector<ChangeBatch>& out, ChangeOrder order) {
+  if (!recorder_) {
+    recorder_ = std::make_shared<ChangeRecorder>(order, revision_);
+  }
+  recorder_->take(out);
+}
+
 void Store::commit(const Changes& changes, const Observer& observer) {
   observer_ = observer ? &observer : nullptr;
   time_ms_ = std::max(time_ms_, changes.now_ms);
   // In phase 3, the store that planned these changes has entered the epoch for all.
   awaits_epoch_ = awaits_epoch_ && changes.revision <= revision_;
   see_revision(changes.revision);
-  while (changes.erases_expired && has_expired(changes.now_ms)) {
-    const Bytes key{key_of(*expiry_.begin())};
-    remove(hashed(key), changes.revision);
+  if (changes.erases_expired) {
+    erase_expired(changes);
   }
   if (changes.flushed != 0) {
     flush(changes.flushed, changes.revision);
@@ -289,11 +306,18 @@ Found Store::find(ByteView key) {
 
 void Store::put(const HashedKey& key, ByteView value) {
   check(fits(key.key, value));
-  write(key, value, next_revision());
+  write_alone(key, value, next_revision());
 }
 
 Status Store::erase(ByteView key) {
-  return remove(hashed(key), next_revision()) ? Status::ok : Status::not_found;
+  const Revision revision = next_revision();
+  if (!remove(hashed(key), revision)) {
+    return Status::not_found;
+  }
+  if (recorder_) {
+    recorder_->add_erase(key, revision);
+  }
+  return Status::ok;
 }
 
 Status Store::compare_and_set(ByteView key, ByteView expected, ByteView value) {
@@ -304,6 +328,18 @@ Status Store::compare_and_set(ByteView key, ByteView expected, ByteView value) {
   }
   put(found, value);
   return Status::ok;
+}
+
+/// A write that is no part of a commit().
+void Store::write_alone(const HashedKey& key, ByteView value, Revision revision) {
+  if (recorder_) {
+    const std::uint64_t now_ms = expiry_.empty() ? 0 : basis().now_ms;
+    if (has_expired(now_ms) && item_of(get(key).value_or("")).is_over(now_ms)) {
+      recorder_->add_expiry(key.key, revision);
+    }
+    recorder_->add_put(key.key, value, revision);
+  }
+  write(key, value, revision);
 }
 
 void Store::write(const HashedKey& key, ByteView value, Revision revision) {
@@ -394,6 +430,21 @@ void Store::sweep(std::size_t items_max) {
   for (; items_max > 0 && has_expired(time_ms_); --items_max) {
     const Bytes key{key_of(*expiry_.begin())};
     remove(hashed(key), ++revision_);
+    if (recorder_) {
+      recorder_->add_expiry(key, revision_);
+    }
+  }
+}
+
+void Store::erase_expired(const Changes& changes) {
+  while (has_expired(changes.now_ms)) {
+    const Bytes key{key_of(*expiry_.begin())};
+    remove(hashed(key), changes.revision);
+    // record() has told what became of the other keys.
+    if (recorder_ && !is_flushed(key, changes.flushed) &&
+        !std::ranges::binary_search(changes.writes, key, {}, &Changes::Write::key)) {
+      recorder_->add_expiry(key, changes.revision);
+    }
   }
 }
 
@@ -448,6 +499,7 @@ void Store::clear() {
   totals_ = {};
   expiry_.clear();
   erasures_ = {};
+  recorder_.reset();
 }
 
 std::size_t Store::size() const {

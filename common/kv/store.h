@@ -29,6 +29,7 @@
 
 #include "common/core/bytes.h"
 #include "common/kv/backup/backup_source.h"
+#include "common/kv/changes/change_recorder.h"
 #include "common/kv/command.h"
 #include "common/kv/items/erasures.h"
 #include "common/kv/items/item.h"
@@ -90,6 +91,10 @@ class Store : public Items {
     return !expiry_.empty() && expiry_.begin()->first <= now_ms;
   }
   Totals totals() override;
+  /// record(), commit() and sweep_after().
+  void carry_out(const Changes& changes);
+  /// For watchers. Call it before commit().
+  void record(const Changes& changes);
   void commit(const Changes& changes, const Observer& observer = {});
   /// Erases two expired items for each write of `changes`, so that expiry keeps up with any writer.
   /// Only where all replicas commit in the same order.
@@ -99,6 +104,14 @@ class Store : public Items {
   /// Call it before a write is executed. The first write of a restored store raises its revision to
   /// the stamp's time (backup/restored_state.h). False if the stamp lacks the time for that.
   bool enter_epoch(const Stamp& stamp);
+
+  /// Appends what has changed since the last call. It records changes from the first call on, and
+  /// again from the first one after clear() or restore_piece().
+  void take_changes(std::vector<ChangeBatch>& out, ChangeOrder order = ChangeOrder::of_all_keys);
+  /// Instead of that, for stores that have one history together.
+  void record_in(std::shared_ptr<ChangeRecorder> recorder) { recorder_ = std::move(recorder); }
+  /// The highest so far.
+  Revision revision() const { return revision_; }
 
   /// Hashes keys that will be used soon, and loads their entries into the CPU caches in parallel.
   void expect(std::span<HashedKey> keys) const;
@@ -184,12 +197,14 @@ class Store : public Items {
   bool apply_plain(const Command& command, ReplyView& reply);
   ReplyView apply_planned(const Command& command);
   Revision next_revision() { return clock_ ? ++revision_ : oldest_revision; }
+  void write_alone(const HashedKey& key, ByteView value, Revision revision);
   void write(const HashedKey& key, ByteView value, Revision revision);
   bool remove(const HashedKey& key, Revision revision);
   void count(const HashedKey& key, ByteView value, bool comes);
   void remove_pages(ByteView key, std::uint32_t from, std::uint32_t to, Revision revision);
   ByteView key_of(const std::pair<std::uint64_t, std::uint64_t>& expiry) const;
   void sweep(std::size_t items_max);
+  void erase_expired(const Changes& changes);
   void flush(std::uint32_t spaces, Revision revision);
 
   std::uint64_t scan(const Scan& scan, commands::Budget& budget, Bytes& page) const;
@@ -227,7 +242,8 @@ class Store : public Items {
   Totals totals_;
   std::multiset<std::pair<std::uint64_t, std::uint64_t>> expiry_;  // end, and the key's hash
   Erasures erasures_;
-  const Observer* observer_ = nullptr;  // during commit()
+  const Observer* observer_ = nullptr;        // during commit()
+  std::shared_ptr<ChangeRecorder> recorder_;  // null: nobody takes the changes
 
   bool any_snapshot_open_ = false;
   std::array<Image, snapshots_open_max> images_;

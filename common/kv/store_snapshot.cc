@@ -66,6 +66,7 @@ bool Store::next_snapshot_piece(Bytes& out, std::size_t bytes_max, std::size_t p
 }
 
 bool Store::restore_piece(ByteView piece) {
+  recorder_.reset();
   return read_snapshot_piece(
       piece,
       [this](ByteView key, ByteView value, Revision revision) {

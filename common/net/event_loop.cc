@@ -207,8 +207,14 @@ void Alarm::arm(Duration after) {
   const Instant now = host::run_now();
   due_ = now + std::min(after, Instant::max() - now);
   auto& alarms = loop_.alarms_;
-  const auto is_later = [this](const Alarm& other) { return other.due_ > due_; };
-  alarms.insert(std::find_if(alarms.begin(), alarms.end(), is_later), *this);
+  // Thousands of clients may wait with the same timeout, so it searches from both ends.
+  auto early = alarms.begin();
+  auto late = alarms.end();
+  while (early != late && early->due_ <= due_ && std::prev(late)->due_ > due_) {
+    ++early;
+    --late;
+  }
+  alarms.insert(early == late || early->due_ > due_ ? early : late, *this);
   if (&alarms.front() == this) {
     loop_.set_timer();
   }

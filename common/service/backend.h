@@ -18,15 +18,16 @@ enum class WhenFull : std::uint8_t { refuse, evict };
 struct Backend {
   /// With one shard, only one thread may use it.
   Backend(std::size_t shards, std::uint64_t seed, std::uint64_t memory_max,
-          WhenFull when_full = WhenFull::refuse) {
+          WhenFull when_full = WhenFull::refuse,
+          std::uint64_t history_bytes = history_bytes_default) {
     // A cache has no limit that could refuse a write, but its store must count its size.
     const std::uint64_t limit = when_full == WhenFull::evict ? INT64_MAX : memory_max;
     if (shards == 1) {
       single = std::make_unique<Store>(seed);
-      service = std::make_unique<StoreService>(*single, limit);
+      service = std::make_unique<StoreService>(*single, limit, history_bytes);
     } else {
       sharded = std::make_unique<ShardedStore>(std::min(shards, ShardedStore::shards_max), seed);
-      service = std::make_unique<ShardedStoreService>(*sharded, limit);
+      service = std::make_unique<ShardedStoreService>(*sharded, limit, history_bytes);
     }
     if (when_full == WhenFull::evict) {
       evictor = std::make_unique<Evictor>(*service, memory_max, [this] {

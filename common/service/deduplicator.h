@@ -56,11 +56,13 @@ class Deduplicator final : public Service {
   /// shard are running.
   void submit(const Command& command, Done done) override;
 
-  /// begin() has nothing to do then, and the normal path is one call shorter.
+  /// The normal path is one call shorter so.
   void gather(const Command& command, Done done) override { submit(command, std::move(done)); }
   bool try_now(const Command& command, ReplyView& reply) override {
     return command.origin.client.empty() && inner_.try_now(command, reply);
   }
+  void begin() override { inner_.begin(); }
+  ChangeFeed* feed() override { return inner_.feed(); }
   bool is_local() const override { return inner_.is_local(); }
   Store* near_store() override { return inner_.near_store(); }
 

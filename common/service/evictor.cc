@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/core/check.h"
+#include "common/kv/changes/change.h"
 #include "common/kv/command_bytes.h"
 #include "common/kv/execute.h"
 #include "common/kv/program.h"
@@ -82,6 +83,10 @@ bool Evictor::evict_some() {
   Program program{.attempt = {.ignores_turns = true}, .is_guarded = true};
   for (auto key = keys.begin(); program.changes.writes.size() < most; ++key) {
     program.changes.writes.push_back({.key = key->second, .stored = std::nullopt});
+    ChangeView notice = change_of(key->second, std::nullopt, 0);
+    notice.kind = ChangeKind::notice;
+    notice.notice = Notice::evicted;
+    append_change(program.changes.events, notice);
   }
   Command command{.verb = Verb::update};
   append_program(command.value, program);

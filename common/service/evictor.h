@@ -25,6 +25,8 @@ class Evictor final : public Service {
 
   void submit(const Command& command, Done done) override;
   bool try_now(const Command& command, ReplyView& reply) override;
+  void begin() override { inner_.begin(); }
+  ChangeFeed* feed() override { return inner_.feed(); }
   bool is_local() const override { return true; }
   bool healthy() const override { return true; }
   std::uint64_t evicted() const { return evicted_; }

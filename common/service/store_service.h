@@ -2,8 +2,12 @@
 #pragma once
 
 #include <cstdint>
+#include <mutex>
+#include <optional>
+#include <vector>
 
 #include "common/host/clock.h"
+#include "common/kv/changes/change_feed.h"
 #include "common/kv/service.h"
 #include "common/kv/sharded_store.h"
 #include "common/kv/store.h"
@@ -14,8 +18,9 @@ namespace kv::sockets {
 class StoreService final : public Service {
  public:
   /// Gives the store its clock and its limit; 0: none.
-  explicit StoreService(Store& store, std::uint64_t memory_max = 0)
-      : store_(store), memory_max_(memory_max) {
+  explicit StoreService(Store& store, std::uint64_t memory_max = 0,
+                        std::uint64_t history_bytes = history_bytes_default)
+      : store_(store), memory_max_(memory_max), history_bytes_(history_bytes) {
     store.set_clock(host::wall_ms);
     store.set_memory_max(memory_max);
   }
@@ -29,6 +34,9 @@ class StoreService final : public Service {
     return true;
   }
   bool is_local() const override { return true; }
+  /// The feed gets the changes of a turn here.
+  void begin() override;
+  ChangeFeed* feed() override;
   /// With a limit there is none, because the store does not refuse direct writes.
   Store* near_store() override { return memory_max_ == 0 ? &store_ : nullptr; }
   /// On the loop's thread, if there is a limit.
@@ -37,14 +45,18 @@ class StoreService final : public Service {
  private:
   Store& store_;
   const std::uint64_t memory_max_;
+  const std::uint64_t history_bytes_;
   Reply reply_;
+  std::optional<ChangeFeed> feed_;
+  std::vector<ChangeBatch> batches_;
 };
 
 /// For any number of event loops.
 class ShardedStoreService final : public Service {
  public:
-  explicit ShardedStoreService(ShardedStore& store, std::uint64_t memory_max = 0)
-      : store_(store), memory_max_(memory_max) {
+  explicit ShardedStoreService(ShardedStore& store, std::uint64_t memory_max = 0,
+                               std::uint64_t history_bytes = history_bytes_default)
+      : store_(store), memory_max_(memory_max), feed_(history_bytes) {
     store.set_clock(host::wall_ms);
     store.set_memory_max(memory_max);
   }
@@ -55,6 +67,7 @@ class ShardedStoreService final : public Service {
     return true;
   }
   bool is_local() const override { return true; }
+  ChangeFeed* feed() override;
   bool healthy() const override { return memory_max_ == 0 || store_.used_bytes() < memory_max_; }
 
  private:
@@ -66,6 +79,8 @@ class ShardedStoreService final : public Service {
 
   ShardedStore& store_;
   const std::uint64_t memory_max_;
+  ChangeFeed feed_;
+  std::once_flag has_feed_;
 };
 
 }  // namespace kv::sockets

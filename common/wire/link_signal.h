@@ -1,5 +1,5 @@
 // Short messages that tell a protocol how the link to a peer is doing. They are the same for all
-// protocols, and no other message has the same first byte. They only influence timeouts.
+// protocols, and no other message has the same first byte. They only influence timing.
 #pragma once
 
 #include <chrono>
@@ -17,15 +17,19 @@ inline constexpr char link_signal_tag = '\xfe';
 /// How often the transport reports a message that is still arriving, at most.
 inline constexpr Duration arriving_interval = std::chrono::milliseconds{20};
 
+/// How long a `watched` holds.
+inline constexpr Duration watched_for = std::chrono::seconds{1};
+
 enum class LinkEvent : std::uint8_t {
   arriving,   // from this replica's transport: a part of the peer's message has arrived
   receiving,  // the answer to `arriving`: a part of your message has arrived
   probe,      // follows earlier messages on the link
   echo,       // the answer to `probe`
   refused,    // from this replica's transport: the link broke, and the peer's port refuses another
+  watched,    // clients wait for changes at the peer: tell it of each commit at once
 };
 constexpr LinkEvent last_of(LinkEvent) {
-  return LinkEvent::refused;
+  return LinkEvent::watched;
 }
 
 struct LinkSignal {

@@ -39,7 +39,8 @@ bool CommandConnection::may_go_on() {
 }
 
 bool CommandConnection::is_idle(State state) const {
-  return state == State::full && conversation_->quiet() && held_bytes() == 0 && why_over().empty();
+  return state == State::full && conversation_->quiet() && held_bytes() == 0 &&
+         why_over().empty() && !is_listening();
 }
 
 /// A reply that comes at once goes through the loop's inbox: a conversation is not answered while
@@ -51,6 +52,33 @@ Service::Done CommandConnection::later() {
 void CommandConnection::deliver(std::uint64_t, const Reply& reply, Room) {
   conversation_->answer(reply, unsent(), *this);
   go_on_later();
+}
+
+std::function<void()> CommandConnection::waker() {
+  if (!alarm_) {
+    alarm_ = std::make_shared<Alarm>(*context_.loop, [this] {
+      alarm_at_ = never;
+      feed_again();
+    });
+  }
+  return [this, &loop = *context_.loop, is_alive = std::weak_ptr{alarm_}] {
+    loop.post([this, is_alive] {
+      if (!is_alive.expired()) {
+        feed_again();
+      }
+    });
+  };
+}
+
+/// Only after waker().
+void CommandConnection::wake_at(Instant at) {
+  if (std::exchange(alarm_at_, at) == at) {
+    return;
+  }
+  alarm_->disarm();
+  if (at != never) {
+    alarm_->arm(at - host::run_now());
+  }
 }
 
 void CommandConnection::malformed(std::size_t bytes) {

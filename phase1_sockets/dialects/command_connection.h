@@ -24,6 +24,7 @@ class CommandConnection final : public Connection, private commands::Owner {
   /// Requests that are only queued need a turn, and no answer will cause one.
   bool quiet() const override { return conversation_->unanswered() == 0; }
   bool is_idle(State state) const override;
+  bool is_listening() const override { return conversation_->is_listening(); }
   std::size_t parked_bytes() const override { return 0; }
   std::size_t held_bytes() const override { return conversation_->held_bytes(); }
   std::string_view why_over() const override { return conversation_->ending(); }
@@ -33,8 +34,12 @@ class CommandConnection final : public Connection, private commands::Owner {
   bool may_go_on() override;
   bool has_room() override { return output_->size() < output_bytes_max(); }
   void malformed(std::size_t bytes) override;
+  std::function<void()> waker() override;
+  void wake_at(Instant at) override;
 
   const std::unique_ptr<commands::Conversation> conversation_;
+  std::shared_ptr<Alarm> alarm_;  // since its first wait for changes; wakers have weak pointers
+  Instant alarm_at_ = never;
   const Bytes* output_ = nullptr;  // while the conversation is fed
 };
 

@@ -74,13 +74,14 @@ CommittedState::Plan CommittedState::plan(const Command& command) {
     return plan;
   }
   plan.parts = parts_of(command, changes.writes);
-  if (bytes_of(plan.parts) > command_bytes_max) {
+  if (bytes_of(plan.parts) + changes.events.size() > command_bytes_max) {
     return {.reply = {.status = Status::bad_request,
                       .why = "in phase 3 one request changes at most 5 MiB"}};
   }
   if (command.stamp.now_ms != 0) {
-    plan.stamped = {changes.now_ms, changes.revision, changes.erases_expired, changes.flushed,
-                    plan.reply.revision};
+    plan.stamped = {changes.now_ms,           changes.revision,    changes.erases_expired,
+                    changes.flushed,          plan.reply.revision, {},
+                    std::move(changes.events)};
   }
   return plan;
 }
@@ -156,7 +157,8 @@ void CommittedState::apply(const Transaction& transaction) {
                   std::max(stamped.revision, oldest_revision),
                   stamped.erases_expired,
                   stamped.flushed,
-                  {}};
+                  {},
+                  stamped.events};
   for (const Part& part : transaction.parts) {
     if (part.change != Change::none) {
       changes.writes.push_back(
@@ -165,6 +167,7 @@ void CommittedState::apply(const Transaction& transaction) {
            std::max(part.revision, oldest_revision)});
     }
   }
+  store_.record(changes);
   store_.commit(changes, [this](ByteView key, ByteView value, bool comes) {
     checksum_ += comes ? weight_of(key, value) : 0 - weight_of(key, value);
   });

@@ -50,6 +50,9 @@ class CommittedState {
   /// rises above that of every erasure that any replica can have seen.
   void see(const Transaction& transaction) { store_.see_revision(transaction.stamped.revision); }
   void apply(const Transaction& transaction);
+  void take_changes(std::vector<ChangeBatch>& out) {
+    store_.take_changes(out, ChangeOrder::of_each_key);
+  }
 
   /// A hash of the key's value; 0 if there is none.
   std::uint64_t print_of(ByteView key) const;

@@ -203,7 +203,8 @@ void TwoPhaseReplica::receive(Instant now, NodeId from, ByteView message, Effect
   const auto kind = static_cast<MessageKind>(message.front());
   message.remove_prefix(1);
   if (from != self_) {
-    return route(now, from, kind, message, out);
+    route(now, from, kind, message, out);
+    return participant_.take_changes(out);
   }
   const auto durable = wire::decode<Durable>(message);
   check(kind == MessageKind::durable && durable.has_value());
@@ -450,6 +451,7 @@ void TwoPhaseReplica::flush(Instant now, Effects& out) {
     scheduler_.flush(now, out);
     coordinator_.record_commits(out);
   }
+  participant_.take_changes(out);
   if (is_out()) {
     heartbeat_at_ = never;  // so that no coordinator waits for its vote
   } else if (now >= heartbeat_at_) {

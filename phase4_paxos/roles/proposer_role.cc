@@ -231,6 +231,14 @@ void Proposer::send_news(RoleOutput& output) {
   heartbeats_.news_sent();
 }
 
+Seats Proposer::watched(Instant now) const {
+  Seats seats = 0;
+  for (const auto& [node, until] : watched_until_) {
+    seats |= now < until ? quorums_.of(node) : 0;
+  }
+  return seats;
+}
+
 /// A heartbeat that says what is chosen, and asks for no answer.
 Heartbeat Proposer::news() const {
   return {.ballot = ballot_,
@@ -342,6 +350,9 @@ void Proposer::on_link_signal(Instant now, NodeId from, const wire::LinkSignal& 
                               RoleOutput& output) {
   now_ = now;
   links_.on_signal(now, from, signal);
+  if (signal.event == wire::LinkEvent::watched) {
+    watched_until_[from] = now + wire::watched_for;
+  }
   if (signal.event == wire::LinkEvent::refused) {
     return on_port_refuses(now, from, output);
   }

@@ -41,6 +41,8 @@ class RoleOutput {
   /// For link signals, which always leave through the host.
   std::vector<Send>& sends() { return out_->sends; }
 
+  std::vector<ChangeBatch>& changes() { return out_->changes; }
+
   void record(Bytes record) { out_->records.push_back(std::move(record)); }
   void answer(RequestId request, Reply reply) {
     out_->answers.push_back({request, std::move(reply)});

@@ -180,8 +180,9 @@ bool RoleThreads::RoleThread::step(const std::vector<Letter>& letters, RoleOutpu
                                    Effects& saying, Instant& until) {
   const MutexLock lock{steps_};
   // What another role records about this message must not reach the disk before this role's record.
+  // And changes come before the answers that show them.
   const auto tell_others = [&] {
-    if (!saying.records.empty()) {
+    if (!saying.records.empty() || !saying.changes.empty()) {
       replica_.post(saying);
     }
     replica_.deliver_local(output);

@@ -26,6 +26,7 @@ void RolesApart::append(Effects& to, Effects& from) {
   move_to_end(to.sends, from.sends);
   move_to_end(to.answers, from.answers);
   move_to_end(to.notes, from.notes);
+  move_to_end(to.changes, from.changes);
 }
 
 void RolesApart::drop_before_restart(Effects& outbox) const {

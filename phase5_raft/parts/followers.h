@@ -29,6 +29,9 @@ struct Follower {
   bool catches_up = false;       // it has installed a snapshot, and needs more log than others
   Instant transfer_failed_at{};  // the last failed transfer of leadership to it
 
+  Instant watched_until{};  // so long clients wait for changes there
+  Index told_commit{};      // by notify_watched()
+
   // Only Cs3700Raft sets these:
   bool waits = false;  // it gets entries with heartbeats only
   bool quiet = false;  // it need not answer entries

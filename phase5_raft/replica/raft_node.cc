@@ -369,6 +369,7 @@ void RaftNode::after_step(Instant now, Effects& out) {
   if (diverged_) {
     return;
   }
+  machine_->take_changes(out.changes);
   if (raft_.term() != seen_term_ || raft_.leader() != seen_leader_) {
     seen_term_ = raft_.term();
     seen_leader_ = raft_.leader();

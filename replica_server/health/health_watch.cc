@@ -73,6 +73,7 @@ void HealthWatch::publish(sockets::FrontDoor& door) {
   const ServerHealth health = health_of(setup(), seen);
   sources_.trouble = trouble_of(setup(), seen);
   door.set_out(health.is_out);
+  sources_.host.feed()->suspend(health.is_out ? health.why : "");
   switch (dismissals_.due(seen.now, health)) {
     case Dismissals::Whom::nobody:
       return;

@@ -75,7 +75,7 @@ for flags in '--threads 1' '--threads 2' '--threads 2 --handlers pool'; do
   "$bin/rpc_client" "$rpc" --list >"$scratch/list" 2>&1
   sentence "$flags: the server lists its methods" \
     is "$(awk 'NR > 1 { printf "%s ", $2 }' "$scratch/list")" \
-    'server.health server.methods kv.get kv.put kv.delete kv.cas kv.batch '
+    'server.health server.methods kv.get kv.put kv.delete kv.cas kv.batch kv.scan kv.watch '
   page /metrics >"$scratch/metrics"
   sentence "$flags: /metrics counts the calls by method and code" \
     grep -q '^quintet_rpc_calls_total{method="kv.put",code="ok"} 11$' "$scratch/metrics"

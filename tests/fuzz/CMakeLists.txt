@@ -6,7 +6,7 @@ set(tested common/kv/items/subtable.cc common/kv/items/item.cc common/kv/scan.cc
   tools/copy/resp_client_codec.cc)
 list(TRANSFORM tested PREPEND ${PROJECT_SOURCE_DIR}/)
 find_files(decoders GLOB_RECURSE ../../common/wire/*.cc ../../common/commands/*.cc ../../common/kv/store*.cc
-  ../../common/kv/builtin/*.cc ../../common/kv/backup/*.cc)
+  ../../common/kv/builtin/*.cc ../../common/kv/backup/*.cc ../../common/kv/changes/*.cc)
 add_library(fuzzed STATIC EXCLUDE_FROM_ALL ${tested} ${decoders})
 set_target_properties(fuzzed PROPERTIES UNITY_BUILD OFF)  # files of different folders may share private names
 set_target_properties(fuzzed PROPERTIES EXPORT_COMPILE_COMMANDS OFF)  # or clang-tidy reads them twice

@@ -11,6 +11,7 @@ sys.dont_write_bytecode = True
 
 import lua_scripts  # noqa: E402
 import servers  # noqa: E402
+from subscribers import Subscribers  # noqa: E402
 from redis_requests import COMMANDS, KEYS, NAMES, SETS, SORTED_SETS, Requests  # noqa: E402
 from resp import Client, Value, words_of  # noqa: E402
 from servers import require  # noqa: E402
@@ -24,6 +25,9 @@ TIMES = {b"ttl": 1, b"expiretime": 1, b"pttl": 1000, b"pexpiretime": 1000}  # th
 DIFFERENCES = {
     "other commands": [["lpush", "list", 1]],
     "`REVISION`": [["revision", "a"]],
+    "`CHANGES`": [["changes", "a"]],
+    "channels": [["publish", "c" * 4097, 1]],
+    "keyspace notifications": [["config", "set", "notify-keyspace-events", "Kn"]],
     "keys": [["set", "k" * 4097, 1]],
     "values, hashes and sets": [["setrange", "long", 2**20, "x"]],
     "sorted sets": [["zadd", "mixed", 1, "b", 2, "a"], ["zlexcount", "mixed", "-", "+"]],
@@ -116,6 +120,8 @@ class Comparison:
         self.run, self.random = run, run.random
         self.requests = Requests(run.random)
         self.pair, self.other = Pair(run, connects), Pair(run, connects)
+        await_master(self.other.quintet)
+        self.subscribers = Subscribers(run, Pair(run, connects), self.other)
 
     def commands(self):
         self.pair.pipeline([self.requests.about_keys() for _ in range(self.random.randint(1, 4))])
@@ -192,7 +198,17 @@ class Comparison:
         if name == "spop":
             self.pair.redis.pipeline([["sadd", key, member.content] for member in set(drawn_there) - set(drawn)]
                                      + [["srem", key, member.content] for member in drawn])
+            self.subscribers.received()  # these have made Redis say more
         self.pair.pipeline([["smembers", key]])
+
+    def subscription(self):
+        self.subscribers.change()
+
+    def publish(self):
+        request = ["publish", *self.subscribers.channel(), *self.requests.value()]
+        self.pair.pipeline(self.random.choice([
+            [request], [["multi"], ["set", "a", 1], request, ["del", "a"], ["exec"]],
+            [[self.random.choice(["eval", "eval_ro"]), "return redis.pcall(unpack(ARGV))", 0, *request]]]))
 
     def random_key(self):
         key = self.pair.quintet.ask("randomkey")
@@ -209,12 +225,13 @@ class Comparison:
         """Quintet declares each command as Redis does, and this test knows all of them."""
         names = [name.content.decode() for name in self.other.quintet.ask("command", "list").content]
         names = [name for name in names if not name.startswith("sentinel")]  # only a Redis in that mode has them
-        for name in set(names) - {"client|setinfo", "revision"}:  # of Redis 7.2, and our own
+        for name in set(names) - {"client|setinfo", "revision", "changes"}:  # of Redis 7.2, and our own
             theirs, ours = (declaration(client, name) for client in (self.other.redis, self.other.quintet))
             require(theirs == ours, SAME, f"{name} is {theirs} in Redis, {ours} here")
         unknown = {name.split("|")[0] for name in names} - {name for name, _ in COMMANDS} - set("""
             auth client command config dbsize discard eval eval_ro evalsha evalsha_ro exec flushall flushdb hello info
-            multi quit randomkey reset revision scan script select spop srandmember time unwatch watch""".split())
+            multi quit randomkey reset revision scan script select spop srandmember time unwatch watch
+            changes psubscribe publish pubsub punsubscribe subscribe unsubscribe""".split())
         require(not unknown, "every command is compared", f"no request has {unknown}")
         [(theirs, ours)] = self.other.answers([["time"]])
         apart_s = abs(int(theirs.content[0].content) - int(ours.content[0].content))
@@ -257,10 +274,10 @@ def await_master(client):
 
 def play(run):
     comparison = Comparison(run)
-    await_master(comparison.other.quintet)
     for _ in range(STEPS):
         getattr(comparison, run.pick(commands=45, transaction=10, command_in_script=10, script=35, server_command=8,
-                                     scan=3, draw=3, random_key=2, contents=2))()
+                                     scan=3, draw=3, random_key=2, contents=2, subscription=8, publish=5))()
+        comparison.subscribers.compare()
     comparison.contents()
     comparison.table()
     comparison.differences()

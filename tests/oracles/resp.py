@@ -28,7 +28,7 @@ class Client:
         kind, head = line[:1].decode(), line[1:-2]
         if kind == ":":
             return Value(kind, int(head))
-        if kind not in "$=*~%" or head == b"-1":
+        if kind not in "$=*~%>" or head == b"-1":
             return Value(kind, None if kind in "$*" else head)
         if kind in "$=":
             return Value(kind, self.input.read(int(head) + 2)[:-2])

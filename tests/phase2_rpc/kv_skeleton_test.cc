@@ -186,8 +186,9 @@ BOOST_AUTO_TEST_CASE(a_server_lists_its_methods) {
     names.push_back(line.name);
     BOOST_TEST((line.name != "kv.get" || (line.calls == 1 && line.safety == "idempotent")));
   }
-  BOOST_TEST((names == std::vector<std::string>{"server.health", "server.methods", "kv.get",
-                                                "kv.put", "kv.delete", "kv.cas", "kv.batch"}));
+  BOOST_TEST(
+      (names == std::vector<std::string>{"server.health", "server.methods", "kv.get", "kv.put",
+                                         "kv.delete", "kv.cas", "kv.batch", "kv.scan"}));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

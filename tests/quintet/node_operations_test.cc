@@ -3,6 +3,7 @@
 #include <functional>
 #include <set>
 #include <string>
+#include <thread>
 
 #include <boost/test/unit_test.hpp>
 
@@ -115,6 +116,31 @@ BOOST_AUTO_TEST_CASE(a_wrong_argument_is_refused_and_nothing_is_written) {
   BOOST_TEST((node.get("k").status == Status::not_found));
   BOOST_TEST((node.scan({.keys_max = 0}).status == Status::bad_request));
   BOOST_TEST((node.scan({.keys_max = 1001}).status == Status::bad_request));
+}
+
+BOOST_AUTO_TEST_CASE(a_watch_loads_the_key_and_sees_the_writes_of_another_node_until_close) {
+  with_each_protocol([](Node& one, Node& two) {
+    one.put("k", "old");
+    Watch watch = two.watch({.key = "k", .loads = true});
+    std::string seen;
+    const auto comes_to_see = [&](const std::string& wanted) {
+      return kv::eventually([&] {
+        for (const Change& change : watch.next(std::chrono::seconds{1}).changes) {
+          seen += std::string{name_of(change.kind)} + " " + change.value + ";";
+        }
+        return seen == wanted;
+      });
+    };
+    BOOST_TEST(comes_to_see("reload ;put old;loaded ;"), seen);
+    seen.clear();
+    one.put("k", "new");
+    one.erase("k");
+    BOOST_TEST(comes_to_see("put new;delete ;"), seen);
+    std::jthread closer{[&two] { two.close(); }};
+    BOOST_TEST((watch.next(std::chrono::minutes{1}).status != Status::ok));
+    closer.join();
+    BOOST_TEST(watch.next({}).why == "the node is closed");
+  });
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -76,6 +76,11 @@ void append_bytes_field(Bytes& out, unsigned field, ByteView bytes) {
   out += bytes;
 }
 
+void append_number_field(Bytes& out, unsigned field, std::uint64_t number) {
+  append_varint(out, field << 3);
+  append_varint(out, number);
+}
+
 std::optional<std::uint64_t> take_varint(ByteView& bytes) {
   std::uint64_t number = 0;
   for (unsigned shift = 0; shift < 64 && !bytes.empty(); shift += 7) {
@@ -148,6 +153,35 @@ EtcdCalls::Stream EtcdCalls::get(ByteView key) {
   return call(range_path, message);
 }
 
+EtcdCalls::Stream EtcdCalls::watch(ByteView key) {
+  Bytes create;
+  append_bytes_field(create, 1, key);
+  Bytes message;
+  append_bytes_field(message, 1, create);
+  watch_ = next_stream_;
+  return call("/etcdserverpb.Watch/Watch", message);
+}
+
+EtcdCalls::Stream EtcdCalls::grant_lease(std::uint64_t id, std::uint64_t seconds) {
+  Bytes message;
+  append_number_field(message, 1, seconds);
+  append_number_field(message, 2, id);
+  return call("/etcdserverpb.Lease/LeaseGrant", message);
+}
+
+EtcdCalls::Stream EtcdCalls::lock(ByteView name, std::uint64_t lease) {
+  Bytes message;
+  append_bytes_field(message, 1, name);
+  append_number_field(message, 2, lease);
+  return call("/v3lockpb.Lock/Lock", message);
+}
+
+EtcdCalls::Stream EtcdCalls::unlock(ByteView taken) {
+  Bytes message;
+  append_bytes_field(message, 1, bytes_field(taken, 2).value_or(""));  // LockResponse.key
+  return call("/v3lockpb.Lock/Unlock", message);
+}
+
 EtcdCalls::Stream EtcdCalls::call(std::string_view path, const Bytes& message) {
   check(next_stream_ < window_max);  // no run makes a billion calls on a connection
   const Stream stream = next_stream_;
@@ -184,7 +218,8 @@ void EtcdCalls::send_held() {
   while (!held_.empty() && window_ >= static_cast<std::int64_t>(held_.front().data.size())) {
     const Held& next = held_.front();
     window_ -= static_cast<std::int64_t>(next.data.size());
-    append_frame(output_, type_data, flag_end_stream, next.stream, next.data);
+    append_frame(output_, type_data, next.stream == watch_ ? 0 : flag_end_stream, next.stream,
+                 next.data);
     held_.pop_front();
   }
 }
@@ -256,7 +291,13 @@ bool EtcdCalls::on_data(const Frame& frame, std::vector<Answer>& answers) {
     uncredited_ = 0;
   }
   if (const auto call = under_way_.find(frame.stream); call != under_way_.end()) {
-    call->second += frame.payload;
+    Bytes& got = call->second.append(frame.payload);
+    while (frame.stream == watch_ && got.size() >= grpc_prefix_bytes &&
+           got.size() - grpc_prefix_bytes >= read_number(got.substr(1, 4))) {
+      const std::size_t size = read_number(got.substr(1, 4));
+      answers.push_back({watch_, true, {}, got.substr(grpc_prefix_bytes, size)});
+      got.erase(0, grpc_prefix_bytes + size);
+    }
   }
   if ((frame.flags & flag_end_stream) != 0) {
     end(frame.stream, answers);
@@ -273,9 +314,8 @@ void EtcdCalls::end(Stream stream, std::vector<Answer>& answers) {
   const bool whole = got.size() > grpc_prefix_bytes &&
                      read_number(got.substr(1, 4)) == got.size() - grpc_prefix_bytes &&
                      got.front() == '\0';
-  answers.push_back({.stream = stream,
-                     .answered = whole,
-                     .value = whole ? Bytes{range_value(got.substr(grpc_prefix_bytes))} : Bytes{}});
+  const ByteView message = whole ? got.substr(grpc_prefix_bytes) : ByteView{};
+  answers.push_back({stream, whole, Bytes{range_value(message)}, Bytes{message}});
   under_way_.erase(call);
 }
 

@@ -1,4 +1,4 @@
-// etcd's Put and Range over one HTTP/2 connection, without the socket. This is the cheapest way for
+// Some of etcd's calls over one HTTP/2 connection, without the socket. This is the cheapest way for
 // the benchmark to call etcd, for both sides.
 //
 // gRPC is HTTP/2 with a prefix of five bytes before each message. A request is a HEADERS and a DATA
@@ -25,6 +25,7 @@ class EtcdCalls {
     Stream stream = 0;
     bool answered = false;  // false: the call failed; it may have been executed
     Bytes value;            // the requested value; empty if there is none
+    Bytes message{};        // as it came
   };
 
   /// `authority` is HOST:PORT. A new connection has output at once.
@@ -33,6 +34,12 @@ class EtcdCalls {
   Stream put(ByteView key, ByteView value);
   /// A linearizable read, which is Range's default.
   Stream get(ByteView key);
+  /// It stays open. Each of its messages is an answer; the first one confirms it. Call it once.
+  Stream watch(ByteView key);
+  Stream grant_lease(std::uint64_t id, std::uint64_t seconds);
+  Stream lock(ByteView name, std::uint64_t lease);
+  /// `taken` is the message that has answered lock().
+  Stream unlock(ByteView taken);
 
   /// Processes bytes from the server and appends the completed answers. False if the connection
   /// can't be used any more; then open calls never end.
@@ -61,6 +68,7 @@ class EtcdCalls {
   Bytes output_;
   Bytes input_;  // an incomplete frame
   Stream next_stream_ = 1;
+  Stream watch_ = 0;
   std::unordered_map<Stream, Bytes>
       under_way_;                 // open calls, with the received part of each answer
   std::int64_t window_ = 65'535;  // how many bytes of DATA the server accepts now

@@ -16,7 +16,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from benchmarks import (backup, clients, commands, failover, machine, memory, pages, replicas, rpc, sentinel, sockets,
-                        wait)
+                        wait, watch)
 from benchmarks.bench import QUICK, ROOT, Bench, Settings
 from benchmarks.processes import Failure
 
@@ -32,6 +32,7 @@ GROUPS: dict[str, Callable[[Bench], None]] = {
     "replicas": replicas.replicas,
     "wait": wait.wait,
     "failover": failover.failover,
+    "watch": watch.watch,
     "sentinel": sentinel.sentinel,
     "commands": commands.commands,
     "backup": backup.backup,

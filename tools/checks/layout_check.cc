@@ -171,7 +171,7 @@ constexpr FolderRule folder_rules[] = {
     {"quintet",
      "common/core common/kv common/wire common/host replica_server phase3_2pc/server "
      "phase4_paxos/server phase5_raft/server",
-     "common/sim tools/backup tools/cluster tools/copy tools/load tools/logs"},
+     "common/sim tools/backup tools/cluster tools/copy tools/load tools/logs tools/watch"},
     {"tools/remote", "common/core common/kv common/wire common/host phase2_rpc replica_server"},
     {"tools/backup",
      "common/core common/kv common/wire common/storage common/host phase2_rpc replica_server "
@@ -180,11 +180,13 @@ constexpr FolderRule folder_rules[] = {
      "common/core common/kv common/wire common/host common/net common/sim phase1_sockets "
      "phase2_rpc replica_server tools/remote"},
     {"tools/copy", "common/core common/kv common/wire common/host"},
+    {"tools/watch", "common/core common/kv common/wire common/host phase2_rpc tools/remote"},
     {"tools/load",
      "common/core common/kv common/wire common/host common/sim common/client phase1_sockets "
      "phase2_rpc"},
     {"tools/logs", "common/core common/kv common/wire common/host common/sim tools/load"},
-    {"tools/bench", "common/core common/kv common/wire common/host common/sim tools/load"},
+    {"tools/bench",
+     "common/core common/kv common/wire common/host common/sim tools/load tools/watch"},
     {"tools/checks", "common/host common/sim"},
 };
 
@@ -237,11 +239,13 @@ bool may_include(std::string_view path, std::string_view target) {
 
 /// Files of pure folders that are not pure themselves.
 constexpr std::string_view impure_files[] = {
-    "common/core/mutex.",        // only for impure code
-    "common/kv/sharded_store.",  // has a lock for each shard
-    "common/sim/runner.",        // runs worlds in processes
-    "common/sim/interrupts.",    // takes their signals
-    "common/sim/note_files.",    // writes notes
+    "common/core/mutex.",              // only for impure code
+    "common/kv/sharded_store.",        // has a lock for each shard
+    "common/kv/changes/change_feed.",  // where the store's thread meets those of the watchers
+    "common/kv/changes/watch.",
+    "common/sim/runner.",      // runs worlds in processes
+    "common/sim/interrupts.",  // takes their signals
+    "common/sim/note_files.",  // writes notes
 };
 
 /// Pure code is told time, chance and messages, and touches nothing.

@@ -197,6 +197,16 @@ void add_server_flags(Flags& flags, Phase phase, ServerFlags& target,
   });
   flags.add("--memory-max", target.memory_max,
             "of the store: beyond it writes are refused, and deletes go on; 0: no limit");
+  flags.add("--history-max", target.history_max,
+            "of the latest changes, for watchers and subscribers that are behind");
+  flags.add_value(
+      "--notify-keyspace-events", "LETTERS", "",
+      [&target](std::string_view text) {
+        const std::optional<NoticeChoice> choice = NoticeChoice::of(text);
+        target.notices = choice.value_or(target.notices);
+        return std::string{choice ? "" : NoticeChoice::rule};
+      },
+      "as in Redis: what its subscribers learn about keys; KEA is all");
   flags.add("--http", target.http, "/metrics, /status, /healthz and /livez");
   if (phase <= Phase::rpc) {
     flags.add("--threads", target.threads, {.least = 1, .most = threads_max},

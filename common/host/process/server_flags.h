@@ -8,6 +8,7 @@
 #include "common/host/flags.h"
 #include "common/host/sockets/credentials.h"
 #include "common/host/sockets/tls.h"
+#include "common/kv/changes/change_feed.h"
 
 namespace kv::host {
 
@@ -48,6 +49,9 @@ struct ServerFlags {
   bool password_guards_all = false;
 
   Endpoint announce = endpoint_off;  // port 0: the one that the client has reached
+
+  ByteCount history_max{history_bytes_default};
+  NoticeChoice notices{};
 };
 
 /// Declares the flags of `phase`. After parse(), `log` and `data` are set, and --peers includes

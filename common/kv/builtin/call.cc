@@ -109,7 +109,8 @@ CommandTable::CommandTable(const std::vector<std::vector<CommandInfo>>& topics) 
     all_.insert(all_.end(), topic.begin(), topic.end());
   }
   std::ranges::sort(all_, {}, &CommandInfo::name);
-  for (const CommandInfo& command : all_) {
+  for (CommandInfo& command : all_) {
+    command.notice = notice_of_command(command.name);
     check(command.name.size() <= name_bytes_max);
     check(command.options.size() <= GivenOptions::declared_max);
     by_name_.emplace(command.name, &command);
@@ -152,6 +153,7 @@ void run(const CommandInfo& command, Call& call) {
   if (!finds_its_kind(command, call)) {
     return call.out.error(wrong_type_error);
   }
+  call.items.notify_as(command.notice);
   command.run(call);
 }
 

@@ -101,6 +101,7 @@ struct CommandInfo {
   Keys keys = Keys::none;
   std::span<const Option> options;     // if any: all words after the necessary ones
   bool names_unknown_options = false;  // in its error, as Redis does for a few commands
+  Notice notice = Notice::none;        // set by the table
 };
 
 /// Finds commands by their names, in any letter case.

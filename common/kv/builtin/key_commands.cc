@@ -58,6 +58,8 @@ void rename(Call& call, bool if_absent) {
       call.items.put_page(call[2], page, call.items.page(call[1], page));
     }
     call.items.erase(call[1]);
+    call.items.notify(Notice::rename_from, call[1]);
+    call.items.notify(Notice::rename_to, call[2]);
   }
   if (if_absent) {
     call.out.integer(1);
@@ -231,7 +233,7 @@ void flush(Call& call) {
   if (call.size() > 2) {
     return call.out.error(syntax_error);
   }
-  call.items.flush(call.is(0, "flushall") ? all_databases : 1U << call.items.database());
+  call.items.flush_databases(call.is(0, "flushall") ? all_databases : 1U << call.items.database());
   call.out.ok();
 }
 

@@ -168,7 +168,7 @@ void flush(MemcacheCall& call) {
   if (*seconds > 0) {
     return call.line("SERVER_ERROR flush_all takes effect at once: it takes no delay");
   }
-  call.items.flush(1U << call.items.database());
+  call.items.flush_databases(1U << call.items.database());
   call.line("OK");
 }
 

@@ -65,6 +65,10 @@ void RespWriter::map(std::size_t pairs) {
   head(version_ == 3 ? '%' : '*', static_cast<std::int64_t>(version_ == 3 ? pairs : 2 * pairs));
 }
 
+void RespWriter::push(std::size_t elements) {
+  head(version_ == 2 ? '*' : '>', static_cast<std::int64_t>(elements));
+}
+
 void RespWriter::boolean(bool value) {
   if (version_ == 3) {
     out_ += value ? "#t\r\n" : "#f\r\n";

@@ -26,6 +26,8 @@ class RespWriter {
   void array(std::size_t elements);
   void set(std::size_t elements);
   void map(std::size_t pairs);
+  /// What a client gets without asking. An array in RESP2.
+  void push(std::size_t elements);
   void boolean(bool value);
   /// As a string in RESP2.
   void number(double value);

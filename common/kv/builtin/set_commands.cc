@@ -198,7 +198,9 @@ void smove(Call& call) {
   const bool is_member = from.find(call[3]).has_value();
   if (is_member && call[1] != call[2]) {
     from.erase(call[3]);
+    call.items.notify_as(Notice::srem);
     from.write();
+    call.items.notify_as(Notice::sadd);
     if (Hash to = set_at(call, 2); to.set(call[3], {})) {
       to.write();
     }
@@ -272,9 +274,11 @@ void store_combined(Call& call) {
     }
   }
   if (call.items.get(call[1])) {
+    call.items.notify_as(copies.empty() ? Notice::del : Notice::none);
     call.items.erase(call[1]);
   }
   if (!copies.empty()) {
+    call.items.notify_as(notice_of_command(in_small_letters(call[0])));
     Hash members = set_at(call);
     for (const Bytes& name : copies) {
       members.set(name, {});

@@ -156,6 +156,7 @@ void zadd(Call& call) {
     ++changed;
   }
   if (changed > 0) {
+    call.items.notify_as(additions->increments ? Notice::zincr : Notice::zadd);
     members.write();
   }
   if (additions->increments) {

@@ -87,6 +87,9 @@ void set(Call& call) {
   if (sets) {
     call.items.put(call[1],
                    {.value = call[2], .ends_ms = keeps_end && old ? old->ends_ms : *ends_ms});
+    if (*ends_ms != 0 && *ends_ms > call.items.now_ms()) {
+      call.items.notify(Notice::expire, call[1]);
+    }
   }
 }
 
@@ -101,6 +104,7 @@ void setnx(Call& call) {
 void set_until(Call& call, TimeUnit unit) {
   if (const auto ends_ms = read_end(call, call[2], unit, call.items.now_ms())) {
     call.items.put(call[1], {.value = call[3], .ends_ms = *ends_ms});
+    call.items.notify(Notice::expire, call[1]);
     call.out.ok();
   }
 }
@@ -136,6 +140,7 @@ void getex(Call& call) {
   if (item && (*ends_ms != 0 || call.options.has("persist"))) {
     const bool changes = std::exchange(item->ends_ms, *ends_ms) != 0 || *ends_ms != 0;
     if (changes) {
+      call.items.notify_as(*ends_ms != 0 ? Notice::expire : Notice::persist);
       call.items.put(call[1], *item);
     }
   }

@@ -40,6 +40,9 @@ void Workspace::begin(Budget& budget, unsigned database, std::uint64_t seed) {
   random_ = seed;
   flushed_before_ = flushed_;
   has_listed_ = false;
+  events_before_ = events_.size();
+  notice_bytes_ = 0;
+  notice_ = Notice::set;
 }
 
 bool Workspace::end() {
@@ -56,7 +59,12 @@ bool Workspace::end() {
     take_back();
     return false;
   }
-  revision_ += !undo_.empty() || is_wide_ ? 1 : 0;
+  if (notice_bytes_ > notice_bytes_max) {
+    shorten_notices();
+  }
+  revision_ += !undo_.empty() || is_wide_ || events_.size() > events_before_ ? 1 : 0;
+  keep_replaced();
+  events_before_ = events_.size();
   undo_.clear();
   is_wide_ = false;
   return true;
@@ -87,6 +95,7 @@ void Workspace::take_back() {
   }
   undo_.clear();
   flushed_ = flushed_before_;
+  events_.resize(events_before_);
 }
 
 Changes Workspace::take_changes() {
@@ -94,7 +103,8 @@ Changes Workspace::take_changes() {
                   .revision = revision_ + (is_wide_ ? 1 : 0),
                   .erases_expired = erases_expired_,
                   .flushed = flushed_,
-                  .writes = {}};
+                  .writes = {},
+                  .events = std::move(events_)};
   changes.writes.reserve(entries_.size());
   while (!entries_.empty()) {
     auto node = entries_.extract(entries_.begin());
@@ -235,12 +245,19 @@ void Workspace::put_with_marks(ByteView key, const Item& item) {
   if (const std::optional<ByteView> name = stored_key(key)) {
     const bool is_over = item.ends_ms != 0 && item.is_over(now_ms());
     write(*name, is_over ? std::nullopt : std::optional{stored(item)});
+    notify(is_over && notice_ == Notice::expire ? Notice::del : notice_, key);
+    if (is_over && notice_ == Notice::set) {
+      notify(Notice::expire, key);
+      notify(Notice::expired, key);
+    }
   }
 }
 
 void Workspace::erase(ByteView key) {
   if (const std::optional<ByteView> name = stored_key(key)) {
     write(*name, std::nullopt);
+    notify(removes_members(notice_) ? notice_ : Notice::none, key);
+    notify(notice_ == Notice::none ? notice_ : Notice::del, key);
   }
 }
 
@@ -265,6 +282,72 @@ void Workspace::put_page(ByteView key, std::uint32_t number, ByteView content) {
   if (const std::optional<ByteView> name = stored_key(key)) {
     write(page_key(*name, number),
           content.empty() ? std::nullopt : std::optional{stored({.value = content})});
+  }
+}
+
+// --- events --------------------------------------------------------------------------------------
+
+void Workspace::flush_databases(std::uint32_t spaces) {
+  flush(spaces);
+  for (unsigned database = 0; database < databases; ++database) {
+    if ((spaces >> database & 1) != 0) {
+      add_event({.kind = ChangeKind::flush, .database = database});
+    }
+  }
+}
+
+void Workspace::notify(Notice notice, ByteView key) {
+  if (notice != Notice::none && notice_bytes_ <= notice_bytes_max) {
+    const std::size_t before = events_.size();
+    add_event({.kind = ChangeKind::notice, .notice = notice, .database = database_, .key = key});
+    notice_bytes_ += events_.size() - before;
+  }
+}
+
+/// One notice without a name takes the place of the request's others: see Changes::events.
+void Workspace::shorten_notices() {
+  const Bytes own = events_.substr(events_before_);
+  events_.resize(events_before_);
+  ChangeView event;
+  for (ByteView rest = own; read_change(rest, event);) {
+    if (event.kind != ChangeKind::notice) {
+      append_change(events_, event);
+    }
+  }
+  append_change(events_, {.position = {revision(), 0}, .kind = ChangeKind::notice});
+}
+
+void Workspace::publish(ByteView channel, ByteView message) {
+  if (channel.size() > key_bytes_max || message.size() > value_bytes_max) {
+    budget_->refuse("channel: up to 4096 bytes; message: up to 1048576 bytes");
+  }
+  add_event({.kind = ChangeKind::message, .key = channel, .value = message});
+}
+
+void Workspace::adopt_events(ByteView events) {
+  std::vector<ChangeView> all;
+  for (ChangeView event; read_change(events, event);) {
+    all.push_back(event);
+  }
+  std::ranges::stable_sort(all, {}, [](const ChangeView& each) { return each.position.revision; });
+  for (const ChangeView& event : all) {
+    add_event(event);
+  }
+}
+
+void Workspace::add_event(ChangeView event) {
+  if (budget_->hold(sizeof event + event.key.size() + event.value.size())) {
+    event.position = {revision(), 0};
+    append_change(events_, event);
+  }
+}
+
+/// The store gets only the last value of a key. Watchers also get those of earlier requests.
+void Workspace::keep_replaced() {
+  for (const auto& [place, before] : undo_) {
+    if (before && parts_of(place->first).space == KeySpace::item) {
+      append_change(events_, change_of(place->first, view_of(before->stored), before->revision));
+    }
   }
 }
 

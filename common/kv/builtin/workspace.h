@@ -17,6 +17,7 @@
 
 #include "common/core/bytes.h"
 #include "common/kv/builtin/budget.h"
+#include "common/kv/changes/change.h"
 #include "common/kv/items/item.h"
 #include "common/kv/items/items.h"
 #include "common/kv/scan.h"
@@ -27,6 +28,9 @@ class Workspace {
  public:
   /// `door`: its changes will get their revisions elsewhere.
   enum class Place : bool { store, door };
+
+  /// Beyond it, a request's notices are only `set` or `del`, one for each key.
+  static constexpr std::size_t notice_bytes_max = 64 * 1024;
 
   Workspace(Items& items, const Basis& basis, Place place = Place::store)
       : items_(items), basis_(basis), place_(place), revision_(basis.revision) {}
@@ -72,6 +76,8 @@ class Workspace {
   std::uint64_t size();
   /// `spaces`: see all_databases.
   void flush(std::uint32_t spaces);
+  /// The same, and watchers are told.
+  void flush_databases(std::uint32_t spaces);
   /// Without the changes of this workspace.
   Totals totals() { return items_.totals(); }
 
@@ -88,10 +94,19 @@ class Workspace {
   /// Drops what this request has changed so far.
   void take_back();
 
+  // --- for a request: what Redis's subscribers get ---
+
+  /// What put() and erase() cause from now on; at first `set`. Notice::none: nothing.
+  void notify_as(Notice notice) { notice_ = notice; }
+  void notify(Notice notice, ByteView key);
+  void publish(ByteView channel, ByteView message);
+
   // --- for any entry, in stored form ---
 
   Found find(ByteView key);
   void write(ByteView key, std::optional<Bytes> stored);
+  /// Changes::events of a workspace at a front door become those of this request.
+  void adopt_events(ByteView events);
   /// As list(), but without the changes of this workspace.
   Listing list_stored(Scan scan);
 
@@ -114,6 +129,9 @@ class Workspace {
   bool was_listed(const Scan& scan, ByteView key);
   Entries::iterator set(ByteView key, Entry entry);
   std::int64_t growth();
+  void add_event(ChangeView event);
+  void shorten_notices();
+  void keep_replaced();
 
   Items& items_;
   const Basis basis_;
@@ -125,6 +143,7 @@ class Workspace {
   bool lacks_time_ = false;
   std::int64_t grown_bytes_ = 0;
   std::uint64_t touched_bytes_ = 0;
+  Bytes events_;  // see Changes
 
   // Of the current request.
   Budget* budget_ = nullptr;
@@ -134,6 +153,9 @@ class Workspace {
   std::uint32_t flushed_before_ = 0;
   bool is_wide_ = false;  // it has changed keys without naming them
   bool has_listed_ = false;
+  std::size_t events_before_ = 0;
+  std::size_t notice_bytes_ = 0;
+  Notice notice_ = Notice::set;
 
   Bytes key_buffer_;
   Listing listing_;

@@ -108,8 +108,12 @@ struct Changes {
   bool erases_expired = false;          // everything that has expired at now_ms
   std::uint32_t flushed = 0;            // see all_databases
   std::vector<Write> writes;            // sorted by key
+  /// What watchers need besides `writes` (changes/change.h): values that a later request has
+  /// replaced, flushes, messages and notices. After a notice without a name, each write of its
+  /// revision is a `set` or a `del`. The same holds if there are no events.
+  Bytes events{};
 
-  bool empty() const { return writes.empty() && flushed == 0 && !erases_expired; }
+  bool empty() const { return writes.empty() && flushed == 0 && !erases_expired && events.empty(); }
 };
 
 }  // namespace kv

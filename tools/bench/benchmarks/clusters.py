@@ -179,6 +179,19 @@ class Quintet(Cluster):
         return '"plays_leader": 1' in _http_get(member.ports.extra, "/status")
 
 
+class QuintetByResp(Quintet):
+    dialect = "resp"
+
+    def _client_flags(self, port: int) -> Command:
+        return ["--tcp", 0, "--resp", port]
+
+    def _wait_for_write(self) -> None:
+        self._repeat_one_write()
+
+    def _client(self, clients: int, seconds: float) -> Command:
+        return resp_client(self, seconds)
+
+
 class Bare(Cluster):
     """bench_bare. Its clients are all at the first member, which leads."""
     dialect = "line"
@@ -274,6 +287,11 @@ def zookeeper_cluster(bench: Bench) -> list[Cluster]:
         return []
     bench.report.fact(f"ZooKeeper {package_version(bench, 'zookeeper')}")
     return [ZooKeeper(bench, "zookeeper")]
+
+
+def resp_client(cluster: Cluster, seconds: float, *flags: str | int) -> Command:
+    return [cluster.bench.program("bench_peer"), cluster.addresses(), "--dialect", cluster.dialect,
+            "--seconds", math.ceil(seconds), *flags]
 
 
 def _line_client(cluster: Cluster, seconds: float) -> Command:

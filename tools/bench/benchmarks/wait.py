@@ -3,11 +3,10 @@
 Both get SETs in Redis's protocol from the same client. At Redis each is followed by `WAIT 1`, so two of three servers
 have it, as with us. Redis's clients are all at its primary; ours are spread, and a single one asks the leader.
 """
-import math
 from pathlib import Path
 
 from .bench import HOST, Bench
-from .clusters import Cluster, Member, Ports, Quintet, phase_name
+from .clusters import Cluster, Member, Ports, QuintetByResp, phase_name, resp_client
 from .processes import Command
 from .report import at_least
 from .rounds import Rounds
@@ -15,19 +14,6 @@ from .servers import REDIS, REDIS_SERVER
 
 SIZE = 3
 CLIENTS = (1, 64, 256)
-
-
-class _QuintetByResp(Quintet):
-    dialect = "resp"
-
-    def _client_flags(self, port: int) -> Command:
-        return ["--tcp", 0, "--resp", port]
-
-    def _wait_for_write(self) -> None:
-        self._repeat_one_write()
-
-    def _client(self, clients: int, seconds: float) -> Command:
-        return _resp_client(self, seconds)
 
 
 class _Redis(Cluster):
@@ -45,22 +31,17 @@ class _Redis(Cluster):
                 *follows]
 
     def _wait_for_write(self) -> None:
-        self._repeat_one_write(_resp_client(self, 1, "--wait", SIZE - 1))
+        self._repeat_one_write(resp_client(self, 1, "--wait", SIZE - 1))
 
     def _client(self, clients: int, seconds: float) -> Command:
-        return _resp_client(self, seconds, "--wait", SIZE // 2)
+        return resp_client(self, seconds, "--wait", SIZE // 2)
 
     def _leads(self, member: Member) -> bool:
         return member == self.members[0]
 
 
-def _resp_client(cluster: Cluster, seconds: float, *flags: str | int) -> Command:
-    return [cluster.bench.program("bench_peer"), cluster.addresses(), "--dialect", cluster.dialect,
-            "--seconds", math.ceil(seconds), *flags]
-
-
 def wait(bench: Bench) -> None:
-    clusters: list[Cluster] = [_QuintetByResp(bench, phase, size=SIZE) for phase in (4, 5)]
+    clusters: list[Cluster] = [QuintetByResp(bench, phase, size=SIZE) for phase in (4, 5)]
     clusters += [_Redis(bench, "redis", SIZE)] if bench.has(REDIS) else []
     rounds = Rounds()
     limit: list[str | int] = ["--ops", 100] if bench.settings.seconds < 1 else []  # bench_peer counts whole seconds

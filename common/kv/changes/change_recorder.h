@@ -1,0 +1,55 @@
+// Writes down what a store changes, in the order of the revisions, until its host takes it.
+//
+// Deterministic: all replicas give a change the same position. Use it from one thread.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+#include "common/kv/changes/change.h"
+#include "common/kv/items/items.h"
+
+namespace kv {
+
+class ChangeRecorder {
+ public:
+  /// Beyond it, the changes so far are dropped, and the next batch says so.
+  static constexpr std::size_t bytes_max = 32 * 1024 * 1024;
+
+  /// The store is at `revision`.
+  ChangeRecorder(ChangeOrder order, Revision revision)
+      : order_(order), highest_(revision), begins_after_(revision) {}
+
+  /// Call it before `changes` are committed to `items`. It leaves out Changes::erases_expired.
+  void add(const Changes& changes, Items& items);
+  // Single changes. Key and value are in their stored form.
+  void add_put(ByteView key, ByteView stored, Revision revision);
+  void add_erase(ByteView key, Revision revision);
+  void add_expiry(ByteView key, Revision revision);
+
+  /// Appends a batch, if there is news.
+  void take(std::vector<ChangeBatch>& out);
+
+ private:
+  /// Whether a key exists at some point within one commit.
+  enum class Exists : std::uint8_t { as_before, yes, no };
+
+  void collect(const Changes& changes);
+  void add_expired(const Changes& changes, Items& items);
+  bool follow(const ChangeView& change, const Changes& changes, Items& items);
+  void append(ChangeView change);
+
+  const ChangeOrder order_;
+  Bytes changes_;
+  Position next_{0, 0};
+  Revision highest_;
+  Revision begins_after_;
+
+  // Of the current commit; kept for their capacity.
+  std::vector<ChangeView> steps_;
+  std::vector<Exists> exists_;  // for each of its writes
+  Bytes key_;
+};
+
+}  // namespace kv

@@ -1,0 +1,52 @@
+// A client's watch of database 0 that outlives the servers' history.
+//
+// When the history no longer has its position, it notes the current one, reads the keys page by
+// page, and watches from the noted position. Changes that are older than what it has read are
+// dropped. So a caller that applies all changes to a copy has the store's content.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "common/kv/changes/watch.h"
+#include "common/kv/program.h"
+
+namespace kv {
+
+/// Each call blocks. Use it from one thread.
+class ResumingWatch {
+ public:
+  /// Calls to any replica.
+  struct Calls {
+    std::function<WatchReply(const WatchRequest&)> watch;
+    std::function<KeyPage(const std::string& prefix, std::uint64_t from)> scan;
+    /// A get that wants the revision.
+    std::function<Reply(const std::string& key)> read;
+  };
+  /// As `after`: it is before every history, so the watch begins with the current keys.
+  static constexpr Position beginning{0};
+
+  /// Without `after` it watches from its first next() on.
+  ResumingWatch(Calls calls, std::string key, bool is_prefix, std::optional<Position> after);
+
+  /// The next changes; maybe none, also before `wait_ms` are over. After `unavailable` call it
+  /// again: nothing is lost. The keys between `reload` and `loaded` have the position `beginning`.
+  WatchReply next(std::uint64_t wait_ms);
+
+ private:
+  WatchReply begin_loading();
+  WatchReply load_page();
+  void drop_known(std::vector<Change>& changes);
+
+  const Calls calls_;
+  WatchRequest request_;
+  std::optional<std::uint64_t> page_;     // while it loads: the next one
+  std::map<std::string, Revision> read_;  // until the watch has passed them all
+  Revision read_highest_ = 0;
+};
+
+}  // namespace kv

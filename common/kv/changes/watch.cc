@@ -1,0 +1,185 @@
+#include "common/kv/changes/watch.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/core/varint.h"
+#include "common/kv/program.h"
+
+namespace kv {
+namespace {
+
+constexpr const char* why_history_is_gone =
+    "this server's history (--history-max) does not reach back to that position: read the keys "
+    "again";
+constexpr const char* why_position_is_unknown =
+    "this store has never been at that position: read the keys again";
+constexpr const char* why_no_prefixes =
+    "two-phase commit has no order across keys: it watches single keys only";
+
+WatchReply failed_watch(Status status, std::string why) {
+  return {.status = status, .why = std::move(why)};
+}
+
+}  // namespace
+
+/// The service may answer after the watch has ended.
+struct Watch::Reading {
+  Mutex mutex;
+  std::function<void()> wake QUINTET_GUARDED_BY(mutex);
+  std::optional<Reply> reply QUINTET_GUARDED_BY(mutex);
+
+  void answer(const Reply& came) {
+    const MutexLock lock{mutex};
+    reply = came;
+    if (wake) {
+      wake();
+    }
+  }
+  std::optional<Reply> take() {
+    const MutexLock lock{mutex};
+    return std::exchange(reply, std::nullopt);
+  }
+  void set_wake(std::function<void()> function) {
+    const MutexLock lock{mutex};
+    wake = std::move(function);
+  }
+};
+
+Watch::Watch(Service& service, WatchRequest request, std::function<void()> wake)
+    : service_(service), request_(std::move(request)), wake_(std::move(wake)) {
+  if (ChangeFeed* const feed = refusal() == nullptr ? service.feed() : nullptr) {
+    reader_.emplace(*feed, [this] { wake_(); }).add_topic(topic());
+  }
+}
+
+Watch::~Watch() {
+  if (reading_) {
+    reading_->set_wake({});
+  }
+  if (reader_) {
+    reader_->remove_topic(topic());
+  }
+}
+
+const char* Watch::refusal() const {
+  static_assert(key_bytes_max == 4096 && watch_changes_max == 1000 && databases == 16);
+  if (request_.key.size() > key_bytes_max) {
+    return "key: up to 4096 bytes";
+  }
+  if (request_.changes_max == 0 || request_.changes_max > watch_changes_max) {
+    return "a reply has 1 to 1000 changes";
+  }
+  return request_.database < databases ? nullptr : "database: 0 to 15";
+}
+
+std::optional<WatchReply> Watch::poll(bool may_wait) {
+  if (!reader_) {
+    const char* const why = refusal();
+    return failed_watch(Status::bad_request, why != nullptr ? why : "this server has no history");
+  }
+  if (!is_placed_ && !reading_) {
+    if (std::optional<WatchReply> failure = seek()) {
+      return failure;
+    }
+  }
+  if (const std::optional<Reply> reply = reading_ ? reading_->take() : std::nullopt) {
+    reading_.reset();
+    if (std::optional<WatchReply> failure = judge(*reply)) {
+      return failure;
+    }
+  }
+  return is_placed_ ? collect(may_wait) : std::nullopt;
+}
+
+/// If the history lacks the position, the reader waits at its end while the store is read. So it
+/// has every change that the read does not show.
+std::optional<WatchReply> Watch::seek() {
+  const auto [found, newest, order, why] = reader_->seek(request_.after.value_or(Position{}));
+  is_ordered_ = order == ChangeOrder::of_all_keys;
+  is_behind_ = request_.after && found == Found::gap;
+  if (found == Found::suspended || newest == 0) {
+    return failed_watch(Status::unavailable, newest == 0 ? "this replica is starting" : why);
+  }
+  if (request_.is_prefix && !is_ordered_) {
+    return failed_watch(Status::bad_request, why_no_prefixes);
+  }
+  if (found == Found::skipped) {
+    return failed_watch(Status::not_found, why_position_is_unknown);
+  }
+  if (request_.is_prefix && is_behind_) {
+    return failed_watch(Status::not_found, why_history_is_gone);
+  }
+  is_placed_ = found == Found::more;
+  if (!is_placed_) {
+    const Bytes key = item_key(request_.database, request_.key);
+    Command view{.verb = Verb::view};
+    append_program(view.value, {.attempt = {.stays = true},
+                                .is_guarded = true,
+                                .questions = {{Question::Kind::revisions, key}}});
+    reading_ = std::make_shared<Reading>();
+    reading_->set_wake(wake_);
+    service_.submit(view, [reading = reading_](const Reply& reply) { reading->answer(reply); });
+  }
+  return std::nullopt;
+}
+
+std::optional<WatchReply> Watch::judge(const Reply& reply) {
+  if (reply.status != Status::ok) {
+    return failed_watch(Status::unavailable, reply.why);
+  }
+  ByteView answers = program_reply_of(reply.value).value_or(ProgramReply{}).answers;
+  ByteView answer = read_string(answers).value_or("");
+  const Position of_store{read_varint(answer).value_or(0)};
+  const Position of_key{read_varint(answer).value_or(0)};
+  const Position after = request_.after.value_or(of_key);
+  if (after > of_store) {
+    return failed_watch(Status::not_found, why_position_is_unknown);
+  }
+  if (is_behind_ && of_key > after) {
+    return failed_watch(Status::not_found, why_history_is_gone);
+  }
+  // Without an order of all keys, the key's next change can have a lower revision than the store.
+  request_.after = is_ordered_ && (is_behind_ || !request_.after) ? of_store : after;
+  is_placed_ = true;
+  return std::nullopt;
+}
+
+std::optional<WatchReply> Watch::collect(bool may_wait) {
+  WatchReply reply{.position = request_.after.value_or(Position{})};
+  std::size_t bytes = 0;
+  const auto outcome = reader_->read([&](const ChangeView& change) {
+    if (!changes_keys(change.kind) || change.position <= reply.position) {
+      return true;
+    }
+    const bool is_wanted = wants(change);
+    if (is_wanted) {
+      reply.changes.push_back(
+          {change.position, change.kind, Bytes{change.key}, Bytes{change.value}});
+      bytes += change.key.size() + change.value.size();
+    }
+    reply.position = is_wanted || is_ordered_ ? change.position : reply.position;
+    return reply.changes.size() < request_.changes_max && bytes < watch_bytes_enough;
+  });
+  if (outcome.found == Found::end && (is_ordered_ || !reply.changes.empty())) {
+    reply.position =
+        std::max(reply.position, {is_ordered_ ? outcome.newest : reply.position.revision});
+  }
+  request_.after = reply.position;
+  if (!reply.changes.empty() || (outcome.found == Found::end && !may_wait)) {
+    return reply;
+  }
+  if (outcome.found != Found::end) {
+    is_placed_ = outcome.found == Found::more;
+    wake_();
+  }
+  return std::nullopt;
+}
+
+bool Watch::wants(const ChangeView& change) const {
+  return change.database == request_.database &&
+         (change.kind == ChangeKind::flush ||
+          (request_.is_prefix ? change.key.starts_with(request_.key) : change.key == request_.key));
+}
+
+}  // namespace kv

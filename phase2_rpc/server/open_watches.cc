@@ -1,0 +1,120 @@
+#include "phase2_rpc/server/open_watches.h"
+
+#include <algorithm>
+#include <system_error>
+
+#include "common/host/clock.h"
+#include "common/host/process/blocked_signals.h"
+#include "common/host/process/thread_name.h"
+
+namespace kv::rpc {
+namespace {
+
+constexpr const char* why_watches_stop = "the server stops";
+
+}  // namespace
+
+void OpenWatches::start(const WatchRequest& request, Done done, std::function<bool()> is_full) {
+  MutexLock lock{mutex_};
+  if (const char* const why = admit()) {
+    lock.unlock();
+    return done({.status = Status::unavailable, .why = why});
+  }
+  const Duration wait = std::chrono::milliseconds{std::min(request.wait_ms, wait_ms_max)};
+  arrived_.emplace(++last_number_,
+                   Open{request, std::move(done), std::move(is_full), host::run_now() + wait});
+  woken_.push_back(last_number_);
+  changed_.notify_one();
+}
+
+/// Null if there is room for one more.
+const char* OpenWatches::admit() {
+  if (is_stopped_ || count_ == watches_max) {
+    return is_stopped_ ? why_watches_stop : "too many watches are open";
+  }
+  if (!thread_.joinable()) {
+    try {
+      const host::BlockedSignals blocked;
+      thread_ = std::thread{[this] { run(); }};
+    } catch (const std::system_error&) {
+      return "the system has no thread for watches";
+    }
+  }
+  ++count_;
+  return nullptr;
+}
+
+void OpenWatches::stop() {
+  MutexLock lock{mutex_};
+  is_stopped_ = true;
+  changed_.notify_one();
+  std::thread thread = std::move(thread_);
+  lock.unlock();
+  if (thread.joinable()) {
+    thread.join();
+  }
+}
+
+void OpenWatches::run() {
+  host::name_this_thread("watches");
+  for (std::vector<std::uint64_t> due; take_work(due); due.clear()) {
+    const Instant now = host::run_now();
+    for (; !deadlines_.empty() && deadlines_.begin()->first <= now;
+         deadlines_.erase(deadlines_.begin())) {
+      due.push_back(deadlines_.begin()->second);
+    }
+    for (const std::uint64_t number : due) {
+      poll(number);
+    }
+  }
+  for (const auto& [number, open] : std::exchange(open_, {})) {
+    open.done({.status = Status::unavailable, .why = why_watches_stop});
+  }
+}
+
+/// Waits until a watch is woken or a deadline may have come. False after stop().
+bool OpenWatches::take_work(std::vector<std::uint64_t>& due) {
+  MutexLock lock{mutex_};
+  if (woken_.empty() && !is_stopped_) {
+    if (deadlines_.empty()) {
+      changed_.wait(lock);
+    } else {
+      changed_.wait_until(lock, host::steady_time_of(deadlines_.begin()->first));
+    }
+  }
+  open_.merge(arrived_);
+  due.swap(woken_);
+  return !is_stopped_;
+}
+
+void OpenWatches::poll(std::uint64_t number) {
+  const auto place = open_.find(number);
+  if (place == open_.end()) {
+    return;
+  }
+  Open& open = place->second;
+  if (!open.watch) {
+    open.watch = std::make_unique<Watch>(service_, std::move(open.request),
+                                         [this, number] { wake(number); });
+    deadlines_.emplace(open.until, number);
+  }
+  const std::optional<WatchReply> reply =
+      open.is_full && open.is_full() ? WatchReply{.status = Status::unavailable,
+                                                  .why = "too many answers wait for this client"}
+                                     : open.watch->poll(host::run_now() < open.until);
+  if (reply) {
+    open.done(*reply);
+    deadlines_.erase({open.until, number});
+    open_.erase(place);
+    const MutexLock lock{mutex_};
+    --count_;
+  }
+}
+
+void OpenWatches::wake(std::uint64_t number) {
+  const MutexLock lock{mutex_};
+  woken_.push_back(number);
+  changed_.notify_one();
+}
+
+}  // namespace kv::rpc

@@ -1,0 +1,270 @@
+// Measures waiting for changes at Quintet or etcd: the time from a write to its event, or how often
+// a lock changes hands.
+#include <poll.h>
+#include <sys/socket.h>
+
+#include <array>
+#include <condition_variable>
+#include <csignal>
+#include <cstdio>
+#include <cstdlib>
+#include <mutex>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "common/host/clock.h"
+#include "common/host/flags.h"
+#include "common/host/json_object.h"
+#include "tools/bench/etcd_calls.h"
+#include "tools/bench/give_up.h"
+#include "tools/load/clients/load_socket.h"
+#include "tools/load/load_outcome.h"
+#include "tools/load/load_pacer.h"
+#include "tools/watch/store_lock.h"
+
+namespace {
+
+using namespace kv::load;
+using kv::Bytes;
+using kv::ByteView;
+using kv::host::Endpoint;
+
+constexpr std::chrono::milliseconds pause_between_writes{2};  // so the watcher is waiting again
+constexpr std::chrono::seconds lock_life{600};
+
+/// Blocks, and gives up at the first failure.
+class Line {
+ public:
+  explicit Line(const Endpoint& server) {
+    const auto addresses = resolve_all(Target{.endpoints = {server}});
+    auto socket = addresses ? connect_socket(addresses->front(), Transport::tcp, Waiting::yes)
+                            : addresses.error();
+    if (!socket) {
+      give_up(socket.error().message);
+    }
+    socket_ = std::move(*socket);
+  }
+
+  void send(ByteView bytes) {
+    if (::send(socket_.number(), bytes.data(), bytes.size(), 0) != std::ssize(bytes)) {
+      give_up(errno_text("cannot send"));
+    }
+  }
+  Bytes receive() {
+    constexpr int timeout_ms = 10'000;
+    std::array<char, 4096> buffer{};
+    pollfd readable{.fd = socket_.number(), .events = POLLIN, .revents = 0};
+    const ssize_t got = ::poll(&readable, 1, timeout_ms) == 1
+                            ? ::recv(socket_.number(), buffer.data(), buffer.size(), 0)
+                            : 0;
+    if (got <= 0) {
+      give_up("the server does not answer");
+    }
+    return {buffer.data(), static_cast<std::size_t>(got)};
+  }
+  /// For Redis's protocol.
+  Bytes receive_until(ByteView end) {
+    Bytes answer;
+    while (!answer.ends_with(end)) {
+      answer += receive();
+      if (answer.starts_with('-')) {
+        give_up(answer);
+      }
+    }
+    return answer;
+  }
+
+ private:
+  Descriptor socket_;
+};
+
+struct EtcdLine {
+  explicit EtcdLine(const Endpoint& server) : line(server), calls(kv::host::to_text(server)) {}
+
+  void send() { line.send(std::exchange(calls.output(), {})); }
+  /// The next answer, or the next message of a watch.
+  Bytes await() {
+    std::vector<EtcdCalls::Answer> answers;
+    for (send(); answers.empty(); send()) {
+      if (!calls.receive(line.receive(), answers) || (!answers.empty() && !answers[0].answered)) {
+        give_up("etcd has refused a call");
+      }
+    }
+    return answers.front().message;
+  }
+
+  Line line;
+  EtcdCalls calls;
+};
+
+// --- from a write to its event -------------------------------------------------------------------
+
+class EtcdEvents {
+ public:
+  EtcdEvents(const Endpoint& writer, const Endpoint& watcher) : writer_(writer), watcher_(watcher) {
+    watcher_.calls.watch("event");
+    watcher_.await();
+  }
+  void write_and_await(const std::string& value) {
+    writer_.calls.put("event", value);
+    writer_.send();
+    while (watcher_.await().find(value) == Bytes::npos) {
+    }
+  }
+  void prepare_next() { writer_.await(); }
+
+ private:
+  EtcdLine writer_;
+  EtcdLine watcher_;
+};
+
+class RespEvents {
+ public:
+  RespEvents(const Endpoint& writer, const Endpoint& watcher) : writer_(writer), watcher_(watcher) {
+    watcher_.send("CHANGES event\r\n");
+    answer_ = watcher_.receive_until("*0\r\n");
+    watch();
+  }
+  void write_and_await(const std::string& value) {
+    writer_.send("SET event " + value + "\r\n");
+    answer_ = watcher_.receive_until(value + "\r\n");
+  }
+  void prepare_next() {
+    writer_.receive_until("\r\n");
+    watch();
+  }
+
+ private:
+  /// The position is the third line of the last answer.
+  void watch() {
+    const std::size_t begin = answer_.find('\n', answer_.find('$')) + 1;
+    const Bytes position = answer_.substr(begin, answer_.find('\r', begin) - begin);
+    watcher_.send("CHANGES event BLOCK 0 AFTER " + position + "\r\n");
+  }
+
+  Line writer_;
+  Line watcher_;
+  Bytes answer_;
+};
+
+template <typename Events>
+Outcome time_events(const std::vector<Endpoint>& servers, Moment end) {
+  Events events{servers.front(), servers.back()};
+  Outcome outcome;
+  do {
+    std::this_thread::sleep_for(pause_between_writes);
+    const Moment begun = Clock::now();
+    events.write_and_await("value-" + std::to_string(++outcome.ops) + ".");
+    outcome.latency.record(Clock::now() - begun);
+    events.prepare_next();
+  } while (Clock::now() < end);
+  return outcome;
+}
+
+// --- a lock changes hands ------------------------------------------------------------------------
+
+/// By etcd's own lock service.
+class EtcdLock {
+ public:
+  EtcdLock(const Endpoint& server, std::uint64_t id) : etcd_(server), lease_(id) {
+    etcd_.calls.grant_lease(lease_, lock_life.count());
+    etcd_.await();
+  }
+  void take() {
+    etcd_.calls.lock("lock", lease_);
+    taken_ = etcd_.await();
+  }
+  void release() {
+    etcd_.calls.unlock(taken_);
+    etcd_.await();
+  }
+
+ private:
+  EtcdLine etcd_;
+  const std::uint64_t lease_;
+  Bytes taken_;
+};
+
+/// As `quintet lock` does it.
+class RpcLock {
+ public:
+  RpcLock(const Endpoint& server, std::uint64_t id)
+      : store_(open(server)), lock_(store_, "lock", std::to_string(id), lock_life) {}
+  void take() { expect_ok(lock_.take(kv::host::run_now() + std::chrono::seconds{10})); }
+  void release() { expect_ok(lock_.release()); }
+
+ private:
+  static kv::tools::StoreCalls open(const Endpoint& server) {
+    auto store = kv::tools::StoreCalls::open({.servers = {server}});
+    if (!store) {
+      give_up(store.error().message);
+    }
+    return std::move(*store);
+  }
+  static void expect_ok(const kv::Reply& reply) {
+    if (reply.status != kv::Status::ok) {
+      give_up(reply.why);
+    }
+  }
+
+  kv::tools::StoreCalls store_;
+  kv::tools::StoreLock lock_;
+};
+
+/// One client at each server. After a release it lets another client take the lock first.
+template <typename Lock>
+Outcome count_hand_overs(const std::vector<Endpoint>& servers, Moment end) {
+  std::mutex mutex;
+  std::condition_variable taken;
+  Outcome outcome;
+  const auto contend = [&](const Endpoint& server, std::uint64_t id) {
+    Lock lock{server, id};
+    while (Clock::now() < end) {
+      lock.take();
+      std::unique_lock guard{mutex};
+      const std::uint64_t own = ++outcome.ops;
+      guard.unlock();
+      taken.notify_all();
+      lock.release();
+      guard.lock();
+      taken.wait_until(guard, end, [&] { return outcome.ops > own; });
+    }
+  };
+  std::vector<std::jthread> clients;
+  clients.reserve(servers.size());
+  for (const Endpoint& server : servers) {
+    clients.emplace_back(contend, server, clients.size() + 1);
+  }
+  clients.clear();
+  return outcome;
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {
+  std::vector<Endpoint> servers;
+  std::string dialect = "quintet";
+  bool locks = false;
+  kv::Duration time = std::chrono::seconds{2};
+  kv::host::Flags flags{"bench_watch",
+                        "Writes at the first server, and times the events at the last one."};
+  flags.add_positional("ADDRESSES", servers, "Quintet: those for RESP; with --lock, for RPC");
+  flags.add_choice("--dialect", dialect, {"quintet", "etcd"}, "what they are");
+  flags.add_switch("--lock", locks, "instead, a client at each server takes one lock in turns");
+  flags.add("--time", time, "how long to run");
+  if (const auto exit_code = flags.parse(argc, argv)) {
+    return *exit_code;
+  }
+  std::signal(SIGPIPE, SIG_IGN);
+  const bool is_etcd = dialect == "etcd";
+  const auto play = locks ? (is_etcd ? count_hand_overs<EtcdLock> : count_hand_overs<RpcLock>)
+                          : (is_etcd ? time_events<EtcdEvents> : time_events<RespEvents>);
+  const Moment begun = Clock::now();
+  Outcome outcome = play(servers, begun + time);
+  outcome.seconds = seconds_between(begun, Clock::now());
+  kv::host::JsonObject json;
+  outcome.add_to(json);
+  std::printf("%s\n", json.text().c_str());
+  return EXIT_SUCCESS;
+}

@@ -1,0 +1,144 @@
+#include "tools/watch/lock_command.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <climits>
+#include <cstdlib>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "common/host/clock.h"
+#include "common/host/process/server_process.h"
+#include "common/host/process/standard_output.h"
+#include "tools/remote/cluster_view.h"
+#include "tools/watch/child_command.h"
+#include "tools/watch/store_lock.h"
+
+namespace kv::tools {
+namespace {
+
+constexpr const char* program = "quintet lock";
+constexpr Duration life_least = std::chrono::milliseconds{300};
+constexpr Duration life_max = std::chrono::hours{24};
+
+struct Settings {
+  std::string name;
+  std::vector<std::string> command;
+  Duration life = std::chrono::seconds{15};
+  std::optional<Duration> wait;
+  remote::RemoteFlags remote;
+};
+
+std::string why_wrong(const Settings& settings) {
+  if (settings.name.empty() || settings.command.empty()) {
+    return "it takes a name and a command: quintet lock NAME -- COMMAND...";
+  }
+  return settings.life < life_least || settings.life > life_max ? "--ttl: must be 300ms to 24h"
+                                                                : "";
+}
+
+/// People can see in it who holds a lock.
+std::string own_name() {
+  std::array<char, HOST_NAME_MAX + 1> machine{};
+  ::gethostname(machine.data(), machine.size() - 1);
+  return std::string{machine.data()} + ":" + std::to_string(::getpid()) + ":" +
+         std::to_string(host::seed_or_drawn({}));
+}
+
+void complain(const Settings& settings, std::string_view what, const std::string& why) {
+  host::print_error({program, ": ", settings.name, ": ", what, ": ", remote::printable(why)});
+}
+
+/// Renews after a third of the lock's life, and tries until two thirds are over.
+Reply renew_in_time(StoreLock& lock, ChildCommand& child, Duration life) {
+  const Instant until = lock.written_at() + life * 2 / 3;
+  Reply reply{.status = Status::unavailable, .why = "this process was paused"};
+  while (reply.status == Status::unavailable && host::run_now() < until) {
+    reply = lock.renew(std::min({StoreCalls::answer_timeout, life / 9, until - host::run_now()}));
+    const Instant again = std::min(until, host::run_now() + StoreCalls::retry_pause);
+    if (reply.status == Status::unavailable && child.wait(again)) {
+      return {};  // it has ended while the lock was valid
+    }
+  }
+  return reply;
+}
+
+int hold(const Settings& settings, StoreLock& lock, ChildCommand& child) {
+  for (;;) {
+    const std::optional<int> status = child.wait(lock.written_at() + settings.life / 3);
+    if (status && host::run_now() < lock.written_at() + settings.life) {
+      const Reply released = lock.release();
+      if (released.status == Status::conflict) {
+        complain(settings, "the lock was lost while the command ran", "its key has changed");
+        return exit_no_lock;
+      }
+      if (released.status != Status::ok) {
+        complain(settings, "it stays locked until it expires", released.why);
+      }
+      return *status;
+    }
+    if (const Reply renewed = renew_in_time(lock, child, settings.life);
+        renewed.status != Status::ok) {
+      child.send(SIGTERM);
+      const Instant soon = host::run_now() + settings.life / 4;
+      child.wait(std::min(soon, lock.written_at() + settings.life * 11 / 12));
+      child.send(SIGKILL);
+      child.wait(never);
+      complain(settings, "the lock is lost, so the command was ended", renewed.why);
+      return exit_no_lock;
+    }
+  }
+}
+
+int run_locked(const Settings& settings) {
+  auto store = StoreCalls::open(settings.remote);
+  if (!store) {
+    host::print_error({program, ": ", store.error().message});
+    return EXIT_FAILURE;
+  }
+  StoreLock lock{*store, settings.name, own_name(), settings.life};
+  const Reply taken = lock.take(settings.wait ? host::run_now() + *settings.wait : never);
+  if (taken.status != Status::ok) {
+    complain(settings, "not locked", taken.why);
+    return taken.status == Status::bad_request ? EXIT_FAILURE : exit_no_lock;
+  }
+  ::setenv("QUINTET_FENCING_TOKEN", std::to_string(taken.revision).c_str(), 1);
+  ChildCommand child;
+  if (const Result<> started = child.start(settings.command); !started) {
+    host::print_error({program, ": ", started.error().message});
+    lock.release();
+    return EXIT_FAILURE;
+  }
+  return hold(settings, lock, child);
+}
+
+}  // namespace
+
+int lock_command(int argc, const char* const* argv) {
+  const std::span words{argv, static_cast<std::size_t>(argc)};
+  const auto dashes = std::ranges::find(words, std::string_view{"--"});
+  Settings settings;
+  settings.command.assign(dashes == words.end() ? dashes : dashes + 1, words.end());
+  host::Flags flags{program,
+                    "Runs the command after `--` while it holds a lock. The command gets "
+                    "QUINTET_FENCING_TOKEN."};
+  flags.add_positional("NAME", settings.name, "the lock's key");
+  flags.add("--ttl", settings.life, "how long the lock outlives its last renewal");
+  flags.add_value(
+      "--wait", "DURATION", "",
+      [&settings](std::string_view text) {
+        return host::read_duration(text, settings.wait.emplace());
+      },
+      "for the lock; without it, for ever");
+  add_store_flags(flags, settings.remote);
+  flags.finally([&settings] { return why_wrong(settings); });
+  if (const auto exit_code = flags.parse(static_cast<int>(dashes - words.begin()), argv)) {
+    return *exit_code;
+  }
+  return run_locked(settings);
+}
+
+}  // namespace kv::tools
