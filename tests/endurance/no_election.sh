@@ -9,12 +9,12 @@ clients=256
 needs cc || exit 1
 cc -O1 -shared -fPIC -o "$scratch/troubled_disk.so" tests/e2e/troubled_disk.c -ldl || exit 1
 
-# The term or round of each replica. It rises with every election.
+# The term or round of each replica. It rises with every election. The other protocol's is 0.
 terms() {
   local address
   grep -o 'http=[^ ]*' "$1.out" | cut -d = -f 2 | while read -r address; do
     "$python" -c 'import sys, urllib.request as u; print(u.build_opener(u.ProxyHandler({})).open(sys.argv[1]).read().decode())' \
-      "http://$address/metrics" | sed -n 's/^quintet_\(raft_term\|paxos_round\) //p'
+      "http://$address/metrics" | sed -n 's/^quintet_\(raft_term\|paxos_round\) \([1-9]\)/\2/p'
   done | xargs
 }
 has_one_term() { [[ $(terms "$1" | xargs -n 1 | uniq -c | xargs) =~ ^5\ [1-9][0-9]*$ ]]; }
