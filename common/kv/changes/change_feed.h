@@ -15,8 +15,9 @@
 #include <map>
 #include <memory>
 #include <string>
-#include <unordered_map>
 #include <vector>
+
+#include <boost/unordered/unordered_flat_map.hpp>
 
 #include "common/core/mutex.h"
 #include "common/kv/changes/change.h"
@@ -63,7 +64,7 @@ class ChangeFeed {
   };
   /// By their numbers, so that they wake in the same order in each simulated run.
   using Readers = std::map<std::uint64_t, Reader*>;
-  using Index = std::unordered_map<Bytes, Readers>;
+  using Index = boost::unordered_flat_map<Bytes, Readers>;  // a miss reads one cache line
 
   void add_one(ChangeBatch batch) QUINTET_REQUIRES(mutex_);
   void begin_again(Revision after) QUINTET_REQUIRES(mutex_);
