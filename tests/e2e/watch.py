@@ -177,6 +177,20 @@ def quintet_lock_renews_and_ends_its_command_when_it_cannot(cluster):
 
 
 @test(2)
+def the_commands_say_which_server_is_missing_and_a_watch_ends_with_its_reader(cluster):
+    locker = quintet(cluster, "lock", "job", "--", "true")
+    assert f"it keeps trying: no answer from {cluster.rpc[1]}" in locker.stderr.readline()
+    assert quintet(cluster, "lock", "job", "--wait", "1ms", "--", "true").wait() == 1
+    assert "two dashes" in quintet(cluster, "lock", "job", "true").stderr.read()
+    serve(cluster)[0].set("any", 1)
+    assert locker.wait() == 0
+    watch = quintet(cluster, "watch", "--prefix", "--load")
+    assert "key=any" in [watch.stdout.readline() for _ in range(3)][1]
+    watch.stdout.close()
+    assert watch.wait() == 0
+
+
+@test(2)
 def quintet_lock_passes_a_signal_on_and_frees_the_lock(cluster):
     db = serve(cluster)[0]
     locker, child = holder_of_a_lock(cluster, "1h")

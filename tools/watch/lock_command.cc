@@ -25,7 +25,7 @@ constexpr Duration life_least = std::chrono::milliseconds{300};
 constexpr Duration life_max = std::chrono::hours{24};
 
 struct Settings {
-  std::string name;
+  std::vector<std::string> names;  // one
   std::vector<std::string> command;
   Duration life = std::chrono::seconds{15};
   std::optional<Duration> wait;
@@ -33,8 +33,8 @@ struct Settings {
 };
 
 std::string why_wrong(const Settings& settings) {
-  if (settings.name.empty() || settings.command.empty()) {
-    return "it takes a name and a command: quintet lock NAME -- COMMAND...";
+  if (settings.names.size() != 1 || settings.names[0].empty() || settings.command.empty()) {
+    return "it takes a name, two dashes and a command: quintet lock NAME -- COMMAND...";
   }
   return settings.life < life_least || settings.life > life_max ? "--ttl: must be 300ms to 24h"
                                                                 : "";
@@ -49,7 +49,8 @@ std::string own_name() {
 }
 
 void complain(const Settings& settings, std::string_view what, const std::string& why) {
-  host::print_error({program, ": ", settings.name, ": ", what, ": ", remote::printable(why)});
+  host::print_error(
+      {program, ": ", settings.names.front(), ": ", what, ": ", remote::printable(why)});
 }
 
 /// Renews after a third of the lock's life, and tries until two thirds are over.
@@ -99,11 +100,13 @@ int run_locked(const Settings& settings) {
     host::print_error({program, ": ", store.error().message});
     return EXIT_FAILURE;
   }
-  StoreLock lock{*store, settings.name, own_name(), settings.life};
-  const Reply taken = lock.take(settings.wait ? host::run_now() + *settings.wait : never);
+  StoreLock lock{*store, settings.names.front(), own_name(), settings.life};
+  const Reply taken = lock.take(
+      settings.wait ? host::run_now() + *settings.wait : never,
+      [&settings](const std::string& why) { complain(settings, "it keeps trying", why); });
   if (taken.status != Status::ok) {
     complain(settings, "not locked", taken.why);
-    return taken.status == Status::bad_request ? EXIT_FAILURE : exit_no_lock;
+    return taken.status == Status::conflict ? exit_no_lock : EXIT_FAILURE;
   }
   ::setenv("QUINTET_FENCING_TOKEN", std::to_string(taken.revision).c_str(), 1);
   ChildCommand child;
@@ -125,7 +128,7 @@ int lock_command(int argc, const char* const* argv) {
   host::Flags flags{program,
                     "Runs the command after `--` while it holds a lock. The command gets "
                     "QUINTET_FENCING_TOKEN."};
-  flags.add_positional("NAME", settings.name, "the lock's key");
+  flags.add_rest("NAME", settings.names, "the lock's key");
   flags.add("--ttl", settings.life, "how long the lock outlives its last renewal");
   flags.add_value(
       "--wait", "DURATION", "",

@@ -3,7 +3,7 @@
 
 namespace kv::tools {
 
-/// The lock could not be taken in time, or was lost. As EX_TEMPFAIL.
+/// Another client has held the lock until the end of the wait, or it was lost. As EX_TEMPFAIL.
 inline constexpr int exit_no_lock = 75;
 
 /// argv[0] is the subcommand's name. Returns the exit status: mostly that of the command.

@@ -39,7 +39,14 @@ Status StoreCalls::status_of(rpc::Code code) {
 
 std::string StoreCalls::why_of(const rpc::CallResult& result) const {
   const std::string& failure = client_->last_failure();
-  return failure.empty() || status_of(result.code) == Status::bad_request ? result.why : failure;
+  if (failure.empty() || status_of(result.code) == Status::bad_request) {
+    return result.why;
+  }
+  std::string servers;
+  for (const host::Endpoint& server : options_.servers) {
+    servers += (servers.empty() ? "" : ",") + host::to_text(server);
+  }
+  return "no answer from " + servers + ": " + failure + "; --servers takes the ports of --rpc";
 }
 
 rpc::RpcClient& StoreCalls::client() {
@@ -51,7 +58,7 @@ rpc::RpcClient& StoreCalls::client() {
 
 void StoreCalls::choose_next_server() {
   client_.reset();
-  std::ranges::rotate(options_.servers, options_.servers.begin() + 1);
+  std::rotate(options_.servers.begin(), options_.servers.begin() + 1, options_.servers.end());
 }
 
 }  // namespace kv::tools

@@ -17,12 +17,16 @@ std::uint64_t whole_ms(Duration span) {
 
 }  // namespace
 
-Reply StoreLock::take(Instant until) {
-  for (;;) {
+Reply StoreLock::take(Instant until, const std::function<void(const std::string&)>& on_trouble) {
+  for (Status before = Status::ok;;) {
     Reply reply = try_to_take(until);
     if (reply.status == Status::ok || reply.status == Status::bad_request ||
         host::run_now() >= until) {
       return reply;
+    }
+    if (std::exchange(before, reply.status) != reply.status &&
+        reply.status == Status::unavailable && on_trouble) {
+      on_trouble(reply.why);
     }
     if (reply.status == Status::unavailable) {
       has_watched_ = false;

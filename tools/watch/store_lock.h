@@ -3,6 +3,7 @@
 // It is the same as Redis's SET NX PX, so both kinds of holders exclude each other.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <utility>
 
@@ -19,7 +20,8 @@ class StoreLock {
       : store_(store), name_(std::move(name)), holder_(std::move(holder)), life_(life) {}
 
   /// Waits for the lock with a watch. Replies ok, bad_request, or why it has none by `until`.
-  Reply take(Instant until);
+  /// It tells `on_trouble` when the servers begin to fail.
+  Reply take(Instant until, const std::function<void(const std::string& why)>& on_trouble = {});
   /// `conflict`: the lock is lost. `unavailable`: try again.
   Reply renew(Duration timeout) { return write({.key = name_, .value = holder_}, timeout); }
   /// Tries for a moment. `conflict`: the lock was lost before. After other failures it expires.

@@ -1,8 +1,12 @@
 #include "tools/watch/watch_command.h"
 
+#include <poll.h>
+#include <unistd.h>
+
 #include <cstdlib>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include "common/host/clock.h"
 #include "common/host/process/standard_output.h"
@@ -17,7 +21,7 @@ namespace {
 constexpr const char* program = "quintet watch";
 
 struct Settings {
-  std::string key;
+  std::vector<std::string> keys;  // one at most
   bool is_prefix = false;
   bool loads = false;
   std::optional<Position> after;
@@ -25,6 +29,20 @@ struct Settings {
   Duration timeout = std::chrono::seconds{30};
   remote::RemoteFlags remote;
 };
+
+std::string why_wrong(const Settings& settings) {
+  const bool has_key = !settings.keys.empty() && !settings.keys.front().empty();
+  if (settings.keys.size() > 1 || (!has_key && !settings.is_prefix)) {
+    return "it takes one KEY";
+  }
+  return settings.loads && settings.after ? "give either --load or --after" : "";
+}
+
+/// So that `quintet watch … | head` ends also if the key is quiet.
+bool has_reader() {
+  pollfd output{.fd = STDOUT_FILENO, .events = 0, .revents = 0};
+  return ::poll(&output, 1, 0) <= 0 || (output.revents & POLLERR) == 0;
+}
 
 std::string line_of(const Change& change) {
   wire::LogFields line;
@@ -55,10 +73,11 @@ Result<> print_changes(const Settings& settings) {
   if (!store) {
     return store.error();
   }
-  ResumingWatch watch{calls_by(*store), settings.key, settings.is_prefix,
+  ResumingWatch watch{calls_by(*store), settings.keys.empty() ? "" : settings.keys.front(),
+                      settings.is_prefix,
                       settings.loads ? ResumingWatch::beginning : settings.after};
   std::uint64_t left = settings.count == 0 ? UINT64_MAX : settings.count;
-  for (Instant answered = host::run_now(); left > 0;) {
+  for (Instant answered = host::run_now(); left > 0 && has_reader();) {
     const WatchReply reply = watch.next(StoreCalls::watch_wait_ms);
     if (reply.status == Status::bad_request ||
         (reply.status != Status::ok && host::run_now() - answered > settings.timeout)) {
@@ -85,7 +104,7 @@ Result<> print_changes(const Settings& settings) {
 int watch_command(int argc, const char* const* argv) {
   Settings settings;
   host::Flags flags{program, "Prints each change of a key or a prefix, once and in order."};
-  flags.add_positional("KEY", settings.key, "of database 0");
+  flags.add_rest("KEY", settings.keys, "of database 0; with --prefix and none, all keys");
   flags.add_switch("--prefix", settings.is_prefix, "all keys that begin with KEY; not in phase 3");
   flags.add_switch("--load", settings.loads, "begin with the current values");
   flags.add_value(
@@ -98,11 +117,7 @@ int watch_command(int argc, const char* const* argv) {
   flags.add("--count", settings.count, {}, "end after so many lines; 0: never");
   flags.add("--timeout", settings.timeout, "give up if no server answers for so long");
   add_store_flags(flags, settings.remote);
-  flags.finally([&settings] {
-    return std::string{settings.loads && settings.after ? "give either --load or --after"
-                       : settings.key.empty() && !settings.is_prefix ? "KEY: must not be empty"
-                                                                     : ""};
-  });
+  flags.finally([&settings] { return why_wrong(settings); });
   if (const auto exit_code = flags.parse(argc, argv)) {
     return *exit_code;
   }

@@ -68,7 +68,7 @@ const char* Watch::refusal() const {
     return "key: up to 4096 bytes";
   }
   if (request_.changes_max == 0 || request_.changes_max > watch_changes_max) {
-    return "a reply has 1 to 1000 changes";
+    return "the count of changes must be 1 to 1000";
   }
   return request_.database < databases ? nullptr : "database: 0 to 15";
 }
