@@ -7,7 +7,8 @@ headers := /usr/include
 
 # Each folder is compiled as one source with its subfolders, without the files that need threads, processes or a disk.
 folders := common/kv common/wire common/storage common/host_core common/sim phase3_2pc phase4_paxos phase5_raft playground
-left_out := $(addprefix %/,sharded_store.cc runner.cc note_files.cc history.cc plain_history.cc swarm.cc shrink.cc \
+left_out := $(addprefix %/,sharded_store.cc change_feed.cc watch.cc resuming_watch.cc \
+  runner.cc note_files.cc history.cc plain_history.cc swarm.cc shrink.cc \
   interrupts.cc role_threads.cc search.cc server/program.cc) phase5_raft/cs3700/%
 sources_of = $(filter-out %_main.cc $(left_out),$(wildcard $1/*.cc $1/*/*.cc)) $(wildcard $1/module_main.cc)
 name_of = $(subst /,_,$1)

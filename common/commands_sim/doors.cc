@@ -142,12 +142,18 @@ Doors::Doors(sim::World& world, std::uint32_t nodes)
   }
   clock_.set_members(std::move(members));
   world.stamp = [this] { return stamp(); };
-  world.feed_of = [this](NodeId node, bool is_new) -> ChangeFeed* {
-    Door* const door = node.value <= doors_.size() ? doors_[node.value - 1].get() : nullptr;
-    if (door != nullptr && is_new) {
-      door->restart();
+  // Nodes that an operator adds have no door.
+  world.publish = [this](NodeId node, bool is_first, std::vector<ChangeBatch>& changes) {
+    if (node.value <= doors_.size()) {
+      Door& door = *doors_[node.value - 1];
+      if (is_first) {
+        door.restart();
+      }
+      door.feed()->add(changes);
     }
-    return door != nullptr ? door->feed() : nullptr;
+  };
+  world.is_watched = [this](NodeId node) {
+    return node.value <= doors_.size() && doors_[node.value - 1]->feed()->take_interest();
   };
 }
 

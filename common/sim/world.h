@@ -22,10 +22,6 @@
 #include "common/sim/machine/network.h"
 #include "common/sim/scenario/scenario.h"
 
-namespace kv {
-class ChangeFeed;
-}
-
 namespace kv::sim {
 
 /// A broken invariant.
@@ -223,8 +219,9 @@ class World {
   bool hosts_drop_messages = true;  // false: their queues for messages have a server's size
   /// For the hosts. Without guests, commands have no time.
   std::function<Stamp()> stamp = [] { return Stamp{}; };
-  /// The feed of a node's process; null without guests. `is_new`: that process has just started.
-  std::function<ChangeFeed*(NodeId, bool is_new)> feed_of = [](NodeId, bool) { return nullptr; };
+  /// As in HostDriver. `is_first`: the node's process has published nothing before.
+  std::function<void(NodeId, bool is_first, std::vector<ChangeBatch>&)> publish = [](auto&&...) {};
+  std::function<bool(NodeId)> is_watched = [](NodeId) { return false; };
 
  private:
   void mark_event(std::string_view fields);

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "common/core/check.h"
-#include "common/kv/changes/change_feed.h"
 #include "common/sim/machine/connections.h"
 #include "common/wire/dialects/line.h"
 #include "common/wire/frame.h"
@@ -188,15 +187,9 @@ void Node::send(std::vector<Send>& sends) {
 }
 
 void Node::publish(std::vector<ChangeBatch>& changes) {
-  if (ChangeFeed* const feed = world_.feed_of(self_, !std::exchange(process_->has_feed, true));
-      feed != nullptr && !process_->struck) {
-    feed->add(changes);
+  if (!process_->struck) {
+    world_.publish(self_, !std::exchange(process_->has_published, true), changes);
   }
-}
-
-bool Node::is_watched() {
-  ChangeFeed* const feed = world_.feed_of(self_, false);
-  return feed != nullptr && feed->take_interest();
 }
 
 void Node::meet(const MemberList& members) {

@@ -99,7 +99,7 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
     bool records_wait = false;  // the journal may have a batch to write
     bool syncing = false;       // a batch is written and not synced
     bool released = false;      // effects that waited for the disk have left in this event
-    bool has_feed = false;      // see World::feed_of
+    bool has_published = false;
     /// The process has reached this crash point. Nothing that it still does has an effect.
     std::optional<Armed> struck;
 
@@ -125,7 +125,7 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   void send(std::vector<Send>& sends) override;
   void answer(RequestId id, const Reply& reply, const Service::Done& done) override;
   void publish(std::vector<ChangeBatch>& changes) override;
-  bool is_watched() override;
+  bool is_watched() override { return world_.is_watched(self_); }
   void meet(const MemberList& members) override;
   Stamp stamp() override { return world_.stamp(); }
   bool may_be_in_outage() const override { return scenario_.host.outages != Share{}; }
