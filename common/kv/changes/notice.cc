@@ -74,8 +74,8 @@ Notice notice_of_command(std::string_view command) {
       return notice;
     }
   }
-  const auto* const own = std::ranges::find(notices, command, &NoticeInfo::name);
-  return own == notices.end() ? Notice::set : static_cast<Notice>(own - notices.begin());
+  const auto own = std::ranges::find(notices, command, &NoticeInfo::name) - notices.begin();
+  return own == std::ssize(notices) ? Notice::set : static_cast<Notice>(own);
 }
 
 std::optional<NoticeChoice> NoticeChoice::of(std::string_view letters) {
