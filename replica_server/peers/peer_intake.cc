@@ -246,7 +246,10 @@ void PeerIntake::hear_refusal(NodeId node, const host::Endpoint& place) {
     const WriteLock lock{table_mutex_};
     has_ended = table_.on_refused(node, host::to_text(place));
   }
-  if (has_ended) {
+  // Only Paxos and Raft have a leader to give up. A protocol that was written for release 0.2.0
+  // would take this signal for one of its own messages.
+  constexpr std::uint32_t first_phase_with_leader = 4;
+  if (has_ended && options_.phase >= first_phase_with_leader) {
     deliver_signal(node, wire::LinkEvent::refused);
   }
 }
