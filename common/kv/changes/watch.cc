@@ -92,8 +92,8 @@ std::optional<WatchReply> Watch::poll(bool may_wait) {
   return is_placed_ ? collect(may_wait) : std::nullopt;
 }
 
-/// If the history lacks the position, the reader waits at its end while the store is read. So it
-/// has every change that the read does not show.
+/// If the history lacks the position, the watch reads the store. Its reader moves to the end of the
+/// history first. So the reader gets all changes that come after the read.
 std::optional<WatchReply> Watch::seek() {
   const auto [found, newest, order, why] = reader_->seek(request_.after.value_or(Position{}));
   is_ordered_ = order == ChangeOrder::of_all_keys;
