@@ -3,7 +3,7 @@
 set(tested common/kv/items/subtable.cc common/kv/items/item.cc common/kv/scan.cc common/kv/execute.cc
   common/kv/program.cc phase1_sockets/line_conversation.cc phase1_sockets/dialects/open_batch.cc
   phase2_rpc/rpc_frame.cc phase2_rpc/client/client_core.cc phase2_rpc/server/server_core.cc
-  tools/copy/resp_client_codec.cc)
+  tools/copy/resp_client_codec.cc common/sim/checker/edn.cc common/sim/checker/jepsen_history.cc)
 list(TRANSFORM tested PREPEND ${PROJECT_SOURCE_DIR}/)
 find_files(decoders GLOB_RECURSE ../../common/wire/*.cc ../../common/commands/*.cc ../../common/kv/store*.cc
   ../../common/kv/builtin/*.cc ../../common/kv/backup/*.cc ../../common/kv/changes/*.cc)

@@ -23,7 +23,7 @@ char lower_case(char letter) {
   return letter >= 'A' && letter <= 'Z' ? static_cast<char>(letter - 'A' + 'a') : letter;
 }
 
-constexpr const char* verbs = "get, put, delete or cas";
+constexpr const char* verbs = "get, put, append, delete or cas";
 constexpr const char* results =
     "ok, not_found, conflict, aborted, unavailable, bad_request or unknown";
 
@@ -60,12 +60,31 @@ class Fields {
     return found == nullptr || found->is_null() ? nullptr : found;
   }
 
-  void read(std::string_view name, std::string& text, const std::string& what = "a text") {
+  void read(std::string_view name, std::string& text, const std::string& what) {
     const json::value* const found = find(name);
     if (found == nullptr || !found->is_string()) {
       return wrong(name, (found == nullptr ? "is missing: " : "must be ") + what);
     }
     text = std::string_view{found->get_string()};
+  }
+
+  /// A key or a value. A whole number counts as its digits.
+  void read_datum(std::string_view name, std::string& text) {
+    const json::value* const found = find(name);
+    if (std::int64_t number = 0;
+        found != nullptr && found->is_number() && read_whole(*found, number)) {
+      text = std::to_string(number);
+    } else {
+      read(name, text, "a text or a whole number");
+    }
+  }
+
+  void read(std::string_view name, bool& truth) {
+    const json::value* const found = find(name);
+    if (found != nullptr && !found->is_bool()) {
+      return wrong(name, "must be true or false");
+    }
+    truth = found != nullptr && found->get_bool();
   }
 
   void read(std::string_view name, HistoryTime& time) {
@@ -102,18 +121,13 @@ class Fields {
   std::string why_;
 };
 
-/// One of `names`, in any case, with or without blanks around it.
-template <typename Enum>
-std::optional<Enum> read_name(Fields& fields, std::string_view field, const std::string& names) {
+/// It should be one of `names`, in any case, with or without blanks around it.
+std::string read_name(Fields& fields, std::string_view field, const std::string& names) {
   std::string name;
   fields.read(field, name, names);
   std::erase(name, ' ');
   std::ranges::transform(name, name.begin(), lower_case);
-  const std::optional<Enum> read = named<Enum>(name);
-  if (!read) {
-    fields.wrong(field, "must be " + names);
-  }
-  return read;
+  return name;
 }
 
 void read_result(Fields& fields, Operation& operation) {
@@ -131,8 +145,10 @@ void read_result(Fields& fields, Operation& operation) {
     }
     return;
   }
-  const std::optional<Status> status = read_name<Status>(fields, "result", results);
-  if (status && !can_end(operation.verb, *status)) {
+  const std::optional<Status> status = named<Status>(read_name(fields, "result", results));
+  if (!status) {
+    fields.wrong("result", "must be " + std::string{results});
+  } else if (!can_end(operation.verb, *status)) {
     fields.wrong("result", "is not possible for this op");
   }
   if (!status || *status == Status::unknown) {
@@ -149,7 +165,9 @@ void read_result(Fields& fields, Operation& operation) {
 }
 
 void read_fields(Fields& fields, Operation& operation) {
-  const std::optional<Verb> verb = read_name<Verb>(fields, "op", verbs);
+  const std::string op = read_name(fields, "op", verbs);
+  operation.appends = op == "append";
+  const std::optional<Verb> verb = operation.appends ? Verb::put : named<Verb>(op);
   if (!verb || !is_about_one_key(*verb)) {
     return fields.wrong("op", "must be " + std::string{verbs});
   }
@@ -157,15 +175,18 @@ void read_fields(Fields& fields, Operation& operation) {
   if (fields.find("client") != nullptr) {
     fields.read("client", operation.client);
   }
-  fields.read("key", operation.key);
+  fields.read_datum("key", operation.key);
   fields.read("call", operation.call);
   read_result(fields, operation);
   const bool reads = operation.verb == Verb::get && operation.result == Status::ok;
   if (operation.verb == Verb::put || operation.verb == Verb::compare_and_set || reads) {
-    fields.read("value", operation.value);
+    fields.read_datum("value", operation.value);
   }
   if (operation.verb == Verb::compare_and_set) {
-    fields.read("old", operation.expected);
+    fields.read_datum("old", operation.expected);
+  }
+  if (reads || operation.result == Status::conflict) {
+    fields.read("or_absent", operation.or_absent);
   }
 }
 
@@ -174,7 +195,7 @@ void read_fields(Fields& fields, Operation& operation) {
 void append_json(Bytes& out, const Operation& operation) {
   json::object object;
   object["client"] = operation.client;
-  object["op"] = name_of(operation.verb);
+  object["op"] = op_name(operation);
   object["key"] = operation.key;
   const bool reads = operation.verb == Verb::get && operation.result == Status::ok;
   if (operation.verb == Verb::compare_and_set) {
@@ -190,6 +211,9 @@ void append_json(Bytes& out, const Operation& operation) {
     object["return"] = operation.returned.time_since_epoch().count();
   }
   object["result"] = name_of(operation.result);
+  if (operation.or_absent) {
+    object["or_absent"] = true;
+  }
   out += json::serialize(object);
   out += '\n';
 }

@@ -1,6 +1,7 @@
 #include "common/sim/checker/key_events.h"
 
 #include <algorithm>
+#include <string>
 #include <string_view>
 #include <tuple>
 #include <unordered_map>
@@ -14,9 +15,13 @@ class Builder {
     for (const Operation& operation : operations_) {
       if (says_something(operation)) {
         name_values(operation);
+        result_.has_appends |= operation.appends;
       }
     }
-    result_.writers.resize(first_named + named_.size());
+    result_.writers.resize(result_.values.end());
+    if (result_.has_appends) {
+      result_.values.name_beginnings();
+    }
   }
 
   KeyEvents build() {
@@ -37,32 +42,33 @@ class Builder {
   void name_values(const Operation& operation) {
     if (operation.verb == Verb::compare_and_set &&
         (is_unknown(operation) || operation.result != Status::not_found)) {
-      named_.try_emplace(operation.expected, static_cast<Held>(first_named + named_.size()));
+      result_.values.name(operation.expected);
     }
     if (operation.verb == Verb::get && operation.result == Status::ok) {
-      named_.try_emplace(operation.value, static_cast<Held>(first_named + named_.size()));
+      result_.values.name(operation.value);
     }
   }
 
-  Held held(std::string_view value) const {
-    const auto found = named_.find(value);
-    return found == named_.end() ? unnamed : found->second;
-  }
+  Held held(std::string_view value) { return result_.values.of(value); }
 
   /// What the operation does if it happens and ends with `result`.
-  Step step_of(const Operation& operation, Status result) const {
+  Step step_of(const Operation& operation, Status result) {
     if (result == Status::not_found) {
       return {.need = {Need::Kind::exactly, nothing}};
     }
+    if (operation.appends) {
+      const Held piece = result_.values.piece_of(operation.value);
+      return {.need = {}, .writes = true, .leaves = piece, .appends = true};
+    }
     switch (operation.verb) {
       case Verb::get:
-        return {.need = {Need::Kind::exactly, held(operation.value)}};
+        return {.need = {Need::Kind::exactly, held(operation.value), operation.or_absent}};
       case Verb::erase:
         return {.need = {Need::Kind::something, nothing}, .writes = true, .leaves = nothing};
       case Verb::compare_and_set: {
         const Held old = held(operation.expected);
         if (result == Status::conflict) {
-          return {.need = {Need::Kind::something_but, old}};
+          return {.need = {Need::Kind::something_but, old, operation.or_absent}};
         }
         const Held leaves = held(operation.value);
         return {.need = {Need::Kind::exactly, old}, .writes = leaves != old, .leaves = leaves};
@@ -75,7 +81,7 @@ class Builder {
   void add(const Operation& operation) {
     const bool unknown = is_unknown(operation);
     const Step step = step_of(operation, unknown ? Status::ok : operation.result);
-    if (step.writes) {
+    if (step.writes && !result_.has_appends) {
       ++result_.writers[step.leaves];
     }
     if (unknown) {
@@ -92,7 +98,8 @@ class Builder {
 
   Kind kind_of(const Step& step) {
     const std::uint64_t name = (static_cast<std::uint64_t>(step.need.kind) << 62) ^
-                               (static_cast<std::uint64_t>(step.need.held) << 31) ^ step.leaves;
+                               (static_cast<std::uint64_t>(step.appends) << 61) ^
+                               (static_cast<std::uint64_t>(step.need.held) << 30) ^ step.leaves;
     const auto [found, added] = kinds_.try_emplace(name, static_cast<Kind>(result_.kinds.size()));
     if (added) {
       result_.kinds.push_back(step);
@@ -101,12 +108,49 @@ class Builder {
   }
 
   const std::vector<Operation>& operations_;
-  std::unordered_map<std::string_view, Held> named_;
   std::unordered_map<std::uint64_t, Kind> kinds_;
   KeyEvents result_;
 };
 
 }  // namespace
+
+Held HeldValues::Numbers::add(std::string_view text) {
+  const auto [found, added] = by_text.try_emplace(text, static_cast<Held>(texts.size()));
+  if (added) {
+    texts.push_back(text);
+  }
+  return found->second;
+}
+
+void HeldValues::name(std::string_view value) {
+  values_.add(value);
+}
+
+void HeldValues::name_beginnings() {
+  sorted_.assign(values_.texts.begin() + first_named, values_.texts.end());
+  std::ranges::sort(sorted_);
+}
+
+Held HeldValues::of(std::string_view value) {
+  if (const auto found = values_.by_text.find(value); found != values_.by_text.end()) {
+    return found->second;
+  }
+  const auto longer = std::ranges::lower_bound(sorted_, value);
+  return longer != sorted_.end() && longer->starts_with(value)
+             ? values_.add(longer->substr(0, value.size()))
+             : unnamed;
+}
+
+Held HeldValues::appended(Held found, Held piece) {
+  if (found == unnamed) {
+    return unnamed;
+  }
+  const auto [known, is_new] = appended_.try_emplace(std::uint64_t{found} << 32 | piece);
+  if (is_new) {
+    known->second = of(std::string{values_.texts[found]}.append(pieces_.texts[piece]));
+  }
+  return known->second;
+}
 
 bool says_something(const Operation& operation) {
   switch (operation.result) {

@@ -149,11 +149,11 @@ class Frontier {
 
 class Search {
  public:
-  Search(const KeyEvents& key, SearchBudget& budget) : key_(key), budget_(budget) {
+  Search(KeyEvents& key, SearchBudget& budget) : key_(key), budget_(budget) {
     called_.resize(key_.kinds.size());
     finders_.resize(key_.writers.size());
     for (const Step& step : key_.steps) {
-      if (step.need.kind == Need::Kind::exactly) {
+      if (step.need.is_one_value()) {
         ++finders_[step.need.held];
       }
     }
@@ -253,7 +253,7 @@ class Search {
     for (Pending& pending : pending_) {
       pending.earlier_twins.drop(place);
     }
-    if (key_.steps[which].need.kind == Need::Kind::exactly) {
+    if (key_.steps[which].need.is_one_value()) {
       --finders_[key_.steps[which].need.held];
     }
   }
@@ -274,6 +274,9 @@ class Search {
           go_on(one, pending, open);
         }
       }
+      if (key_.has_appends) {
+        use_any_unknown(one, open);
+      }
       out_of_budget_ = budget_.steps == 0 || open.size() > budget_.configurations_max ||
                        seen_.size() > budget_.configurations_max;
     }
@@ -285,17 +288,33 @@ class Search {
     std::vector<Configuration> ready;
     if (next.need.met_by(from.held)) {
       ready.push_back(from);
-    } else {
+    } else if (!key_.has_appends) {
       enable(from, next.need, ready);
     }
     for (Configuration& one : ready) {
       one.done.add(pending.place);
-      if (pay() && leave(one, next.after(one.held))) {
-        settle(one);
-        if (seen_.add(one)) {
-          open.push_back(std::move(one));
-        }
+      if (pay() && leave(one, key_.after(next, one.held))) {
+        keep(std::move(one), open);
       }
+    }
+  }
+
+  /// Without rule 2 in key_search.h.
+  void use_any_unknown(const Configuration& from, std::vector<Configuration>& open) {
+    for (Kind kind = 0; kind < key_.kinds.size(); ++kind) {
+      if (!key_.kinds[kind].need.met_by(from.held)) {
+        continue;
+      }
+      if (std::optional<Configuration> next = with(from, kind)) {
+        keep(std::move(*next), open);
+      }
+    }
+  }
+
+  void keep(Configuration one, std::vector<Configuration>& open) {
+    settle(one);
+    if (seen_.add(one)) {
+      open.push_back(std::move(one));
     }
   }
 
@@ -311,7 +330,7 @@ class Search {
   /// rule 5 in key_search.h.
   bool leave(Configuration& one, Held held) const {
     const Held before = std::exchange(one.held, held);
-    if (before < first_named || before == held || key_.writers[before] != 1) {
+    if (key_.has_appends || before < first_named || before == held || key_.writers[before] != 1) {
       return true;
     }
     std::size_t left = finders_[before];
@@ -342,7 +361,7 @@ class Search {
     }
     Configuration next = one;
     next.used.add(kind);
-    if (!leave(next, key_.kinds[kind].leaves)) {
+    if (!leave(next, key_.after(key_.kinds[kind], next.held))) {
       return std::nullopt;
     }
     return next;
@@ -388,7 +407,7 @@ class Search {
     }
   }
 
-  const KeyEvents& key_;
+  KeyEvents& key_;
   SearchBudget& budget_;
   std::vector<Configuration> configurations_;
   std::vector<Pending> pending_;
@@ -406,7 +425,7 @@ class Search {
 }  // namespace
 
 KeyVerdict search_key(const std::vector<Operation>& operations, SearchBudget& budget) {
-  const KeyEvents key = key_events(operations);
+  KeyEvents key = key_events(operations);
   return Search{key, budget}.run();
 }
 

@@ -32,6 +32,9 @@
 //
 // 6. Of two pending operations that do the same, the one that returns first takes effect first.
 //    In any other explanation they can swap their places.
+//
+// What an append leaves depends on the value before it. So on a key with appends, rules 2 and 5 are
+// not used, and in rule 4 each beginning of a mentioned value counts as mentioned.
 #pragma once
 
 #include <cstddef>

@@ -35,7 +35,8 @@ struct Noticed {
       if (operation.verb == Verb::get && operation.result == Status::ok) {
         values.push_back(operation.value);
       }
-      absence |= operation.result == Status::not_found;
+      appends |= operation.appends;
+      absence |= operation.result == Status::not_found || operation.or_absent;
       presence |= operation.result == Status::conflict ||
                   (operation.verb == Verb::erase && operation.result == Status::ok);
     }
@@ -46,12 +47,18 @@ struct Noticed {
   /// value, or in a chain to such a one.
   bool can_have_noticed(const Operation& unknown) const {
     if (unknown.verb == Verb::erase) {
-      return absence;
+      return absence || appends;
+    }
+    if (appends) {  // its value stays a part of the key's, until that is replaced
+      return presence || std::ranges::any_of(values, [&unknown](std::string_view value) {
+               return value.find(unknown.value) != std::string_view::npos;
+             });
     }
     return presence || std::ranges::binary_search(values, std::string_view{unknown.value});
   }
 
   std::vector<std::string_view> values;
+  bool appends = false;
   bool absence = false;
   bool presence = false;
 };
@@ -127,13 +134,13 @@ std::vector<Operation> sources_of(const std::vector<Operation>& rest,
     last.emplace(value, nullptr);
   }
   for (const Operation& operation : rest) {
-    if (operation.verb == Verb::put) {
+    if (overwrites(operation)) {
       last.erase(operation.value);
     }
   }
   for (const Operation& operation : piece) {
     const auto found = last.find(operation.value);
-    if (operation.verb == Verb::put && operation.returned < time && found != last.end() &&
+    if (overwrites(operation) && operation.returned < time && found != last.end() &&
         (found->second == nullptr || found->second->returned < operation.returned)) {
       found->second = &operation;
     }
@@ -217,7 +224,7 @@ class Cutter {
   void cut_beginning() {
     std::vector<Operation> puts;
     std::ranges::copy_if(piece_, std::back_inserter(puts), [](const Operation& operation) {
-      return operation.verb == Verb::put && !is_unknown(operation);
+      return overwrites(operation) && !is_unknown(operation);
     });
     std::ranges::sort(puts, std::ranges::greater{}, &Operation::returned);
     for (std::size_t back = 1; back <= puts.size(); back *= 2) {

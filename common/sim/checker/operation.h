@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "common/core/time.h"
 #include "common/kv/command.h"
@@ -25,12 +26,26 @@ struct Operation {
   HistoryTime returned = never_returned;
   Status result = Status::unknown;  // then `returned` has no meaning
 
+  // Only in histories of other systems:
+  bool appends = false;    // put: `value` goes after the old value, if there is one
+  bool or_absent = false;  // an ok get, or a conflict: an absent key gives this result too
+
   bool operator==(const Operation&) const = default;
 };
 
 /// Whether it may take effect at any later time, or never.
 inline bool is_unknown(const Operation& operation) {
   return operation.result == Status::unknown || operation.returned == never_returned;
+}
+
+/// As `op` in a history.
+inline std::string_view op_name(const Operation& operation) {
+  return operation.appends ? "append" : name_of(operation.verb);
+}
+
+/// Whether it leaves the same value whatever it finds.
+inline bool overwrites(const Operation& operation) {
+  return operation.verb == Verb::put && !operation.appends;
 }
 
 }  // namespace kv::sim

@@ -90,6 +90,7 @@ bool take(const PlainLine& line, Operation& operation) {
   operation.returned =
       ended ? HistoryTime{std::chrono::nanoseconds{*line.return_ns}} : never_returned;
   operation.result = ended ? line.result : Status::unknown;
+  operation.appends = operation.or_absent = false;
   return true;
 }
 

@@ -20,6 +20,9 @@ using Shown = std::vector<const Operation*>;
 /// For each trial in the search for the wrong answer. A reduced piece needs far less.
 constexpr SearchBudget trial_budget{.steps = 100'000'000, .configurations_max = 1'000'000};
 
+/// A longer row does not widen the others.
+constexpr std::size_t aligned_row_bytes_max = 200;
+
 std::string value_text(std::string_view value) {
   std::string text;
   wire::append_logfmt_value(text, value);
@@ -41,7 +44,7 @@ std::string outcome_text(const Operation& operation) {
 }
 
 std::string question_text(const Operation& operation) {
-  std::string text = fmt::format("{} {}", name_of(operation.verb), value_text(operation.key));
+  std::string text = fmt::format("{} {}", op_name(operation), value_text(operation.key));
   if (operation.verb == Verb::compare_and_set) {
     text += " " + value_text(operation.expected);
   }
@@ -135,6 +138,9 @@ class Sentence {
     if (why_.reason == Reason::lost) {
       return "A lost write";
     }
+    if (why_.reason == Reason::lacks_append) {
+      return "A read that lacks an append";
+    }
     if (wrong_.verb == Verb::compare_and_set) {
       return wrong_.result == Status::ok ? "A cas that could not succeed"
                                          : "A cas that could not fail in this way";
@@ -152,6 +158,7 @@ class Sentence {
         return "A read before its write";
       case Reason::replaced:
       case Reason::seen_newer:
+      case Reason::lacks_put:
         return "A stale read";
       default:
         return "An impossible read";
@@ -163,7 +170,8 @@ class Sentence {
       return "found no key";
     }
     if (operation.result == Status::conflict) {
-      return "found another value than " + quoted_text(operation.expected);
+      return (operation.or_absent ? "did not find " : "found another value than ") +
+             quoted_text(operation.expected);
     }
     return operation.verb == Verb::erase ? "found the key"
            : operation.verb == Verb::get ? "found " + quoted_text(operation.value)
@@ -202,6 +210,13 @@ class Sentence {
                            name(*why_.witness), found_by(*why_.witness), supplies());
       case Reason::used_up:
         return used_up();
+      case Reason::lacks_put:
+        return fmt::format(
+            "{} was acknowledged before it began, and no write since then begins that value",
+            name(*why_.witness));
+      case Reason::lacks_append:
+        return fmt::format("{} was acknowledged before it began, and nothing replaces the value",
+                           name(*why_.witness));
       case Reason::no_order:
         break;
     }
@@ -289,7 +304,10 @@ Proof prove(const std::vector<Operation>& history, const std::vector<Operation>&
     citations.push_back(citation_of(*each));
   }
   const std::vector<std::string> rows = rows_of(proof.operations, citations, times);
-  const std::size_t width = std::ranges::max(rows, {}, &std::string::size).size();
+  std::size_t width = 0;
+  for (const std::string& row : rows) {
+    width = row.size() <= aligned_row_bytes_max ? std::max(width, row.size()) : width;
+  }
   for (std::size_t i = 0; i < rows.size(); ++i) {
     proof.text += fmt::format("{:<{}}  {}{}\n", rows[i], width, place_text(citations[i]),
                               i == proof.wrong ? "  <- wrong" : "");

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <utility>
 
@@ -30,7 +31,7 @@ KeyState left_by(const Operation& write) {
 
 /// Whether `operation` gets its answer if it finds `state`.
 bool answer_fits(const Operation& operation, KeyState state) {
-  if (operation.result == Status::not_found) {
+  if (operation.result == Status::not_found || (operation.or_absent && !state)) {
     return !state;
   }
   switch (operation.verb) {
@@ -47,7 +48,7 @@ bool answer_fits(const Operation& operation, KeyState state) {
 
 /// The state of the key right after `operation`, if its answer tells that.
 std::optional<KeyState> state_after(const Operation& operation) {
-  if (is_unknown(operation) ||
+  if (is_unknown(operation) || operation.or_absent ||
       (operation.result != Status::ok && operation.result != Status::not_found)) {
     return std::nullopt;
   }
@@ -114,7 +115,7 @@ class Argument {
     }
     for (const Operation* const each : operations_) {
       if (each->verb == Verb::get && each->result == Status::ok && !is_unknown(*each) &&
-          each->value == sources_.front()->value) {
+          !each->or_absent && each->value == sources_.front()->value) {
         done = std::min(done, each->returned);
       }
     }
@@ -175,11 +176,60 @@ class Argument {
   Cited refused_;
 };
 
+/// An append before the read, after which nothing can have replaced the value. Null: none is
+/// missing.
+const Operation* missing_append(const Operation& read, const Cited& operations) {
+  HistoryTime replaced = HistoryTime::min();  // at the latest
+  for (const Operation* const each : operations) {
+    if (may_have_written(*each) && !each->appends && each->call <= read.returned) {
+      replaced = std::max(replaced, is_unknown(*each) ? never_returned : each->returned);
+    }
+  }
+  const auto found = std::ranges::find_if(operations, [&](const Operation* each) {
+    return each->appends && is_acknowledged_write(*each) && each->call > replaced &&
+           each->returned < read.call && read.value.find(each->value) == std::string::npos;
+  });
+  return found == operations.end() ? nullptr : *found;
+}
+
+/// The last put before the read, if neither it nor a later write gives the value its beginning.
+const Operation* missing_put(const Operation& read, const Cited& operations) {
+  const Operation* last = nullptr;
+  for (const Operation* const each : operations) {
+    if (overwrites(*each) && is_acknowledged_write(*each) && each->returned < read.call &&
+        (last == nullptr || each->call > last->call)) {
+      last = each;
+    }
+  }
+  const auto may_begin_it = [&](const Operation* each) {
+    return may_have_written(*each) && !each->appends && each->call <= read.returned &&
+           (is_unknown(*each) || each->returned >= last->call) &&
+           (each->verb == Verb::erase || read.value.starts_with(each->value));
+  };
+  return last != nullptr && std::ranges::none_of(operations, may_begin_it) ? last : nullptr;
+}
+
+/// The other reasons don't hold on a key with appends: there a value has many writers.
+WrongAnswer why_wrong_with_appends(const Operation& wrong, const Cited& operations) {
+  if (wrong.verb != Verb::get) {
+    return {};
+  }
+  if (const Operation* const put = missing_put(wrong, operations)) {
+    return {.reason = WrongAnswer::Reason::lacks_put, .witness = put};
+  }
+  const Operation* const append = missing_append(wrong, operations);
+  return append == nullptr
+             ? WrongAnswer{}
+             : WrongAnswer{.reason = WrongAnswer::Reason::lacks_append, .witness = append};
+}
+
 }  // namespace
 
 WrongAnswer why_wrong(const Operation& wrong, const std::vector<const Operation*>& operations,
                       const std::vector<const Operation*>& preferred) {
-  return Argument{wrong, operations}.find(preferred);
+  return std::ranges::any_of(operations, &Operation::appends)
+             ? why_wrong_with_appends(wrong, operations)
+             : Argument{wrong, operations}.find(preferred);
 }
 
 }  // namespace kv::sim

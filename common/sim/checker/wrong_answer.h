@@ -19,6 +19,8 @@ struct WrongAnswer {
     lost,           // the same; the key was not found, and no later answer shows `witness`
     seen_newer,     // `witness` found another state after all sources, and before the call
     used_up,        // `rivals` succeeded too, and there are too few sources for all
+    lacks_append,   // `witness` appended before the call, and nothing has replaced the value since
+    lacks_put,      // the value begins neither with that of `witness`, nor with a later one
     no_order,       // none of these
   };
   Reason reason = Reason::no_order;

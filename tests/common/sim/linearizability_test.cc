@@ -74,9 +74,12 @@ Value effect(const Operation& operation, const Value& found, bool& possible) {
     possible = !found.has_value();
     return found;
   }
+  if (operation.or_absent && !found) {
+    return found;
+  }
   switch (operation.verb) {
     case Verb::put:
-      return operation.value;
+      return (operation.appends ? found.value_or("") : "") + operation.value;
     case Verb::get:
       possible = unknown || found == operation.value;
       return found;
@@ -156,6 +159,24 @@ History alphabet() {
           erase(none, Status::unknown),
           cas("a", "b", none, Status::unknown),
           cas("b", "a", none, Status::unknown)};
+}
+
+void check_random_histories(const History& letters) {
+  Random random{3};
+  int good = 0;
+  constexpr int rounds = 10'000;
+  for (int round = 0; round < rounds; ++round) {
+    History history(random.between(4, 8));
+    for (Operation& operation : history) {
+      operation = letters[random.below(letters.size())];
+      const auto call = static_cast<std::int64_t>(random.below(12));
+      operation.call = at(call);
+      operation.returned = at(call + static_cast<std::int64_t>(random.below(12)));
+    }
+    good += check_against_brute_force(history) ? 1 : 0;
+  }
+  BOOST_TEST(good > rounds / 20);
+  BOOST_TEST(good < rounds - rounds / 20);
 }
 
 /// Every way in which `count` intervals can overlap, ordered by their start.
@@ -330,22 +351,25 @@ BOOST_AUTO_TEST_CASE(it_agrees_with_brute_force_on_every_history_of_up_to_three_
 }
 
 BOOST_AUTO_TEST_CASE(it_agrees_with_brute_force_on_longer_histories_drawn_at_random) {
-  const History letters = alphabet();
-  Random random{3};
-  int good = 0;
-  constexpr int rounds = 10'000;
-  for (int round = 0; round < rounds; ++round) {
-    History history(random.between(4, 8));
-    for (Operation& operation : history) {
-      operation = letters[random.below(letters.size())];
-      const auto call = static_cast<std::int64_t>(random.below(12));
-      operation.call = at(call);
-      operation.returned = at(call + static_cast<std::int64_t>(random.below(12)));
-    }
-    good += check_against_brute_force(history) ? 1 : 0;
+  check_random_histories(alphabet());
+}
+
+BOOST_AUTO_TEST_CASE(it_agrees_with_brute_force_on_appends_and_on_results_that_absence_gives_too) {
+  History letters = alphabet();
+  for (Operation each : {get("", {}), cas("a", "b", {}, Status::conflict)}) {
+    each.or_absent = true;
+    letters.push_back(each);
   }
-  BOOST_TEST(good > rounds / 20);
-  BOOST_TEST(good < rounds - rounds / 20);
+  letters.push_back(put("", {}));
+  check_random_histories(letters);
+  for (const Status status : {Status::ok, Status::ok, Status::unknown}) {
+    for (Operation each : {put("a", {}, status), put("b", {}, status), put("ab", {}, status)}) {
+      each.appends = true;
+      letters.push_back(each);
+    }
+  }
+  letters.insert(letters.end(), {get("ab", {}), get("aab", {}), get("ba", {}), cas("ab", "a", {})});
+  check_random_histories(letters);
 }
 
 BOOST_AUTO_TEST_CASE(a_long_history_of_a_right_store_is_linearizable_whether_values_repeat_or_not) {

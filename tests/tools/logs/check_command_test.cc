@@ -12,35 +12,13 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include "tests/tools/logs/history_files.h"
 #include "tools/logs/log_lines.h"
 
 namespace kv::tools {
 namespace {
 
-/// Files that are removed at the end of the test.
-class Files {
- public:
-  Files() {
-    std::string name = (std::filesystem::temp_directory_path() / "quintet-check-XXXXXX").string();
-    BOOST_REQUIRE(::mkdtemp(name.data()) != nullptr);
-    folder_ = name;
-  }
-  Files(const Files&) = delete;
-  Files& operator=(const Files&) = delete;
-  ~Files() {
-    std::error_code ignored;  // a file that remains in a temporary folder does no harm
-    std::filesystem::remove_all(folder_, ignored);
-  }
-
-  std::string add(const std::string& name, const std::string& text) const {
-    const std::string path = (folder_ / name).string();
-    std::ofstream{path, std::ios::binary} << text;
-    return path;
-  }
-
- private:
-  std::filesystem::path folder_;
-};
+using Files = HistoryFiles;
 
 CheckReport check(const std::vector<std::string>& files, const sim::CheckLimits& limits = {}) {
   return check_files(files, limits);

@@ -102,8 +102,8 @@ int check_command(int argc, const char* const* argv) {
   std::string first;
   std::vector<std::string> files;
   host::Flags flags{"quintet check",
-                    "Checks whether histories (a JSON object for each operation) or clients' logs "
-                    "are linearizable: "
+                    "Checks whether histories (a JSON object for each operation, or the files of "
+                    "Jepsen and Porcupine) or clients' logs are linearizable: "
                     "exits with 0 if they are, 1 if not (and says which answer is wrong, "
                     "and why), 2 if it can't decide."};
   flags.add("--steps", limits.steps_max, {.least = 1},

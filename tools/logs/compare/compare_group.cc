@@ -126,6 +126,9 @@ Result<> Group::read(const std::string& path) {
   const std::uint64_t overlong = tally_.overlong;
   Result<> read = read_lines(
       path, [this](std::string_view text) { line(text); }, tally_);
+  if (file_.jepsen) {
+    end_jepsen();
+  }
   if (tally_.overlong > overlong) {
     miss(path + " has a line that is too long");
   }
@@ -221,6 +224,9 @@ void Group::line(std::string_view text) {
   const std::size_t begin = text.find_first_not_of(" \t");
   if (begin == text.npos) {
     return;
+  }
+  if (file_.jepsen || begins_jepsen(text)) {
+    return jepsen_line(text);
   }
   if (text[begin] == '{') {
     return history_line(text);
@@ -484,6 +490,7 @@ void Group::cluster_line(Micros at, std::string_view event, std::string_view fie
   const auto node = static_cast<std::uint32_t>(number_in(fields, "on"));
   if (event == "cluster_started") {
     nodes_ = std::max(nodes_, static_cast<std::uint32_t>(number_in(fields, "replicas")));
+    is_foreign_ = find_field(fields, "engine").has_value();
   } else if (event == "fault_begins" || event == "fault_ends") {
     mark({.at = at,
           .kind = event == "fault_ends" ? Mark::Kind::fault_ends : Mark::Kind::fault_begins,
@@ -497,6 +504,9 @@ void Group::cluster_line(Micros at, std::string_view event, std::string_view fie
   } else if (event == "healed") {
     mark({.at = at, .kind = Mark::Kind::healed, .node = 0, .what = "all links are whole"});
   } else if (event == "cluster_stopped") {
+    if (find_field(fields, "messages_sent")) {  // the judge counts for its nodes
+      totals_.line(at, 0, fields);
+    }
     mark({.at = at,
           .kind = Mark::Kind::healed,
           .node = 0,

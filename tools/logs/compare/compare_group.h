@@ -3,12 +3,13 @@
 //
 // There are three kinds of lines, recognized by their content: histories (JSON), clients' logs
 // (client=…) and servers' logs. Operations come from the clients. If there are no files of clients,
-// they come from the servers' front doors.
+// they come from the servers' front doors. A file of Jepsen is only judged, and gives no figures.
 #pragma once
 
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -16,6 +17,7 @@
 
 #include "common/core/result.h"
 #include "common/sim/checker/history.h"
+#include "common/sim/checker/jepsen_history.h"
 #include "tools/logs/client_log.h"
 #include "tools/logs/compare/judged_history.h"
 #include "tools/logs/compare/server_totals.h"
@@ -70,6 +72,8 @@ class Group {
   /// Aborts that no client's log or history shows, because the write was tried again.
   std::uint64_t hidden_aborts() const;
   std::uint64_t elections() const { return elections_; }
+  /// The replicas are another system's. Their logs don't tell their syncs and elections.
+  bool is_foreign() const { return is_foreign_; }
   bool has_replicas() const { return nodes_ > 1; }
   std::uint32_t nodes() const { return nodes_; }
   std::uint32_t phase() const { return phase_; }  // 0: no server's line says it
@@ -97,9 +101,10 @@ class Group {
     std::uint64_t lines_before = 0;
     bool is_log = false;  // it has a line with a time
     bool is_servers = false;
-    bool is_borrowed = false;  // see RunShare
-    bool has_event = false;    // the last line
-    std::string first_odd;     // the error of the first line that belongs to neither
+    bool is_borrowed = false;                 // see RunShare
+    bool has_event = false;                   // the last line
+    std::string first_odd;                    // the error of the first line that belongs to neither
+    std::optional<sim::JepsenReader> jepsen;  // it has all further lines
   };
 
   void line(std::string_view text);
@@ -115,6 +120,10 @@ class Group {
   void wait_line(Micros at, std::uint32_t node, Wait::Kind kind, std::string_view fields);
   void doubt_line(Micros at, std::uint32_t node, std::string_view event, std::string_view fields);
   void end_doubts();
+  bool begins_jepsen(std::string_view text);
+  void jepsen_line(std::string_view text);
+  void end_jepsen();
+  void add_jepsen(sim::Operation operation, std::uint64_t line);
   void history_line(std::string_view text);
   Result<> read_operation(std::string_view text);
   void add_history(const sim::Operation& operation, std::string_view id);
@@ -141,6 +150,7 @@ class Group {
   std::uint64_t elections_ = 0;
   std::uint32_t nodes_ = 0;
   std::uint32_t phase_ = 0;
+  bool is_foreign_ = false;
   std::vector<Mark> marks_;
   std::vector<KeyInDoubt> doubts_;
   std::vector<Wait> waits_;
@@ -149,6 +159,7 @@ class Group {
   File file_;
   SeenLines seen_;
   std::uint64_t repeated_ = 0;
+  std::uint32_t jepsen_files_ = 0;
   std::vector<std::string> missed_;
   ClientLog client_log_;
   Micros set_back_ = 0;       // how far the clock was set back, by client_log_

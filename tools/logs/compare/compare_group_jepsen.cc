@@ -1,0 +1,52 @@
+// How a Group reads the files of Jepsen, Maelstrom and Porcupine.
+#include <functional>
+#include <utility>
+
+#include "tools/logs/compare/compare_group.h"
+
+namespace kv::logs {
+
+/// One of our own logs may quote such a line in a value.
+bool Group::begins_jepsen(std::string_view text) {
+  const auto form = file_.is_log ? std::nullopt : sim::JepsenReader::form_of(text);
+  if (!form || time_.read(from_time(text))) {
+    return false;
+  }
+  file_.jepsen.emplace(*form, std::bind_front(&Group::add_jepsen, this));
+  if (form == sim::JepsenReader::Form::log) {
+    file_.first_odd.clear();  // for example what the build tool has printed
+  }
+  ++jepsen_files_;
+  return true;
+}
+
+void Group::jepsen_line(std::string_view text) {
+  if (const Result<> read = file_.jepsen->read(text, tally_.lines); !read) {
+    ++not_understood_;
+    histories_.doubt({.why = place() +
+                             (tally_.unfinished ? " may be cut, and was left out: " : ": ") +
+                             read.error().message,
+                      .hides = !tally_.unfinished});
+  }
+}
+
+void Group::end_jepsen() {
+  if (const Result<> ended = file_.jepsen->finish(); !ended) {
+    histories_.doubt({.why = place() + ": " + ended.error().message});
+  }
+  file_.jepsen.reset();
+}
+
+/// Each file is a history of its own: it has its own clock, and begins with an empty store.
+void Group::add_jepsen(sim::Operation operation, std::uint64_t line) {
+  if (jepsen_files_ > 1) {
+    operation.key += " (file " + std::to_string(jepsen_files_) + ")";
+  }
+  if (tally_.unfinished && line == tally_.lines && operation.verb == Verb::get &&
+      file_.jepsen->form() != sim::JepsenReader::Form::maps) {
+    histories_.may_be_cut(operation.key, operation.value, place() + " may be cut");
+  }
+  histories_.add(operation, line, std::to_string(operation.client));
+}
+
+}  // namespace kv::logs
