@@ -13,6 +13,7 @@
 #include "common/host/sockets/address.h"
 #include "common/wire/logfmt.h"
 #include "replica_server/founding.h"
+#include "tools/cluster/etcd_replica.h"
 
 namespace kv::cluster {
 namespace {
@@ -108,6 +109,9 @@ Result<> Cluster::prepare_data_folders() const {
       return made;
     }
   }
+  if (plan().is_etcd) {
+    return connect_etcd_members(plan(), *proxy_);
+  }
   return founded_ ? Result<>{} : found_empty_folders(plan());
 }
 
@@ -123,13 +127,13 @@ void Cluster::add_seat() {
 }
 
 void Cluster::start() {
-  note(Level::info, wire::LogFields{}
-                        .add("event", "cluster_started")
-                        .add("replicas", size())
-                        .add("base_port", plan().base_port)
-                        .add("links", proxy_ ? "proxy" : "direct")
-                        .add("seed", options_.seed)
-                        .text());
+  wire::LogFields started;
+  started.add("event", "cluster_started")
+      .add("replicas", size())
+      .add("base_port", plan().base_port)
+      .add("links", proxy_ ? "proxy" : "direct")
+      .add("seed", options_.seed);
+  note(Level::info, (plan().is_etcd ? started.add("engine", "etcd") : started).text());
   start_timeout_.arm(options_.start_patience);
   for (const NodeId node : members()) {
     if (const Result<> launched = started_ ? Result<>{} : launch(node); !launched) {
@@ -139,6 +143,9 @@ void Cluster::start() {
 }
 
 Result<> Cluster::launch(NodeId node) {
+  if (plan().is_etcd) {
+    return seat_of(node).process->start(etcd_launch_of(plan(), node));
+  }
   const ReplicaProcess::Launch launch{
       .program = plan().program,
       .arguments = arguments_of(plan(), node, company_of(node),
@@ -168,7 +175,7 @@ void Cluster::on_ready(NodeId node) {
   Seat& here = seat_of(node);
   const auto rpc = here.process->addresses().find("rpc");
   host::Endpoint endpoint;
-  if (proxy_ && rpc != here.process->addresses().end() &&
+  if (proxy_ && !plan().is_etcd && rpc != here.process->addresses().end() &&
       host::read_endpoint(rpc->second, endpoint).empty()) {
     if (const auto found = host::resolve(endpoint, SOCK_STREAM, host::Purpose::connect)) {
       proxy_->set_target(node, found->front());
@@ -352,7 +359,9 @@ Result<> Cluster::wipe(NodeId node) {
   }
   std::error_code failure;
   for (const auto& entry : fs::directory_iterator{data_folder(plan(), node), failure}) {
-    fs::remove_all(entry.path(), failure);
+    if (!entry.is_socket(failure)) {  // those are the proxy's
+      fs::remove_all(entry.path(), failure);
+    }
   }
   return result_for(data_folder(plan(), node), failure);
 }

@@ -28,7 +28,7 @@ struct ClusterOptions {
 };
 
 /// Use it from its loop's thread.
-class Cluster {
+class Cluster final : public FaultTarget {
  public:
   struct Failure {
     std::string why;  // the reason, in one line
@@ -41,15 +41,12 @@ class Cluster {
     std::function<void(NodeId)> up;       // a replica is ready; called each time
     std::function<void(NodeId, const ReplicaProcess::End&)> lost;  // a replica ended by itself
   };
-  using Done = std::function<void(const Result<>&)>;
 
   /// Fails if a folder or port is not available.
   static Result<std::unique_ptr<Cluster>> open(sockets::EventLoop& loop, ProcessGuard& guard,
                                                host::Log& log, ClusterOptions options,
                                                Events events);
-  Cluster(const Cluster&) = delete;
-  Cluster& operator=(const Cluster&) = delete;
-  ~Cluster();  // kills all running replicas
+  ~Cluster() override;  // kills all running replicas
 
   void start();
   /// Stops all replicas in order. Calls `stopped` when none is left.
@@ -59,14 +56,13 @@ class Cluster {
   /// Those of the replicas that are ready.
   void reopen_logs();
 
-  // These fail if the replica is not in the right state:
-  Result<> kill(NodeId node);
-  Result<> pause(NodeId node);
-  Result<> resume(NodeId node);
-  /// Stops the replica if it runs, and starts it. Calls `done` when it is ready or has failed.
-  void restart(NodeId node, Done done);
-  /// Deletes the replica's data folder. Only while it is down.
-  Result<> wipe(NodeId node);
+  Result<> kill(NodeId node) override;
+  Result<> pause(NodeId node) override;
+  Result<> resume(NodeId node) override;
+  void restart(NodeId node, Done done) override;
+  Result<> wipe(NodeId node) override;
+  bool is_down(NodeId node) const override { return replica(node).is_ending(); }
+  bool elects() const override { return plan().phase != host::Phase::two_phase; }
 
   /// Starts a node that is no member, with an empty disk. It waits there until it is added. Calls
   /// `done` when it is ready or has failed. From now on the node is part of this cluster.
@@ -75,17 +71,17 @@ class Cluster {
   /// forgets it. Calls `done` when it is down.
   void unseat(NodeId node, Done done);
   bool is_member(NodeId node) const;
-  std::vector<NodeId> members() const;
+  std::vector<NodeId> members() const override;
 
-  /// The highest node number, now or earlier.
-  std::uint32_t size() const { return static_cast<std::uint32_t>(seats_.size()); }
+  std::uint32_t size() const override { return static_cast<std::uint32_t>(seats_.size()); }
   sockets::EventLoop& loop() const { return loop_; }
   const Plan& plan() const { return options_.plan; }
   const ReplicaProcess& replica(NodeId node) const { return *seats_.at(node.value - 1)->process; }
   /// Null in phases 1 and 2, and without a proxy.
   FaultProxy* links() const { return proxy_.get(); }
+  FaultProxy* links() override { return proxy_.get(); }
 
-  void note(Level level, std::string_view fields);
+  void note(Level level, std::string_view fields) override;
 
  private:
   struct Seat {

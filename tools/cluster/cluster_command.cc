@@ -32,8 +32,8 @@ constexpr int exit_failed = 1;
 constexpr Duration role_timeout = std::chrono::milliseconds{500};
 constexpr Duration warning_timeout = std::chrono::milliseconds{50};
 constexpr std::array own_switches{"--help", "--version", "-h", "--fresh"};
-constexpr std::array own_values{"--phase", "--replicas", "--dir",   "--base-port",
-                                "--seed",  "--server",   "--links", "--ready-within"};
+constexpr std::array own_values{"--phase",  "--replicas", "--dir",          "--base-port", "--seed",
+                                "--server", "--links",    "--ready-within", "--engine"};
 
 /// The command line in two parts: our flags and the server's.
 struct Arguments {
@@ -65,6 +65,7 @@ struct Settings {
   std::optional<std::uint64_t> seed;
   bool by_hand = false;  // `quintet run`
   bool fresh = false;
+  std::string engine = "quintet";
 
   std::string command() const { return by_hand ? "quintet run" : "quintet cluster"; }
 };
@@ -80,8 +81,26 @@ void complete_by_hand(cluster::Plan& plan) {
   }
 }
 
+/// Returns the error, or the empty string.
+std::string complete_for_etcd(Settings& settings) {
+  cluster::Plan& plan = settings.options.plan;
+  constexpr std::uint16_t base_port_max = cluster::base_port_max - 200;
+  if (settings.phase != 0 || !settings.options.through_proxy || plan.base_port > base_port_max) {
+    return fmt::format("--engine etcd takes no --phase and no --links, and a --base-port up to {}",
+                       base_port_max);
+  }
+  plan.is_etcd = true;
+  plan.program = plan.program.empty() ? beside_us("etcd_gateway") : plan.program;
+  settings.phase = static_cast<std::uint32_t>(host::Phase::raft);
+  return {};
+}
+
 std::string combination_error(Settings& settings) {
   cluster::Plan& plan = settings.options.plan;
+  if (std::string why = settings.engine == "etcd" ? complete_for_etcd(settings) : "";
+      !why.empty()) {
+    return why;
+  }
   if (settings.phase == 0) {
     return "--phase is missing: say which, 1 to 5";
   }
@@ -118,6 +137,8 @@ void declare(host::Flags& flags, Settings& settings) {
                      "the replicas start empty, and not with the data of the last run");
   } else {
     flags.add("--dir", plan.dir, "holds logs/, data/ and the socket for `quintet ctl`", "DIR");
+    flags.add_choice("--engine", settings.engine, {"quintet", "etcd"},
+                     "etcd, instead of --phase: each replica is a member of etcd with a gateway");
   }
   flags.add_value(
       "--base-port", "PORT", plan.usual_ports ? "" : std::to_string(plan.base_port),
@@ -358,9 +379,9 @@ int run(const Settings& settings) {
     return fail(settings, guard.error().message);
   }
   host::SignalWatch signals{settings.command(), settings.options.stop_patience};
-  const auto log =
-      host::Log::open({.path = cluster::cluster_log_file(plan),
-                       .context = "phase=" + std::to_string(settings.phase) + " process=cluster"});
+  const std::string phase = plan.is_etcd ? "" : fmt::format("phase={} ", settings.phase);
+  const auto log = host::Log::open(
+      {.path = cluster::cluster_log_file(plan), .context = phase + "process=cluster"});
   if (!log) {
     return fail(settings, log.error().message);
   }

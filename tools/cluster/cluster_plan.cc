@@ -14,12 +14,19 @@ namespace {
 
 constexpr std::array own_flags{"--node", "--peers", "--join", "--found", "--routes", "--data",
                                "--log",  "--tcp",   "--udp",  "--rpc",   "--resp",   "--http"};
-constexpr std::array doors{Door::tcp, Door::udp, Door::rpc, Door::resp, Door::memcache, Door::http};
 
 // Below the range from which the kernel assigns ports.
 constexpr std::uint64_t lowest_base = 20'000;
 constexpr std::uint64_t highest_base = 31'000;
 constexpr int tries_max = 200;
+
+std::vector<Door> doors_of(const Plan& plan) {
+  std::vector doors{Door::tcp, Door::udp, Door::rpc, Door::resp, Door::memcache, Door::http};
+  if (plan.is_etcd) {
+    doors.insert(doors.end(), {Door::etcd_client, Door::etcd_peer});
+  }
+  return doors;
+}
 
 std::string loopback(std::uint16_t port) {
   return "127.0.0.1:" + std::to_string(port);
@@ -53,7 +60,7 @@ bool is_free(std::uint16_t port, Door door, bool reuse = false) {
 bool all_free(const Plan& plan) {
   const std::uint32_t nodes = has_peers(plan.phase) ? replicas_max : plan.replicas;
   for (std::uint32_t node = 1; node <= nodes; ++node) {
-    for (const Door door : doors) {
+    for (const Door door : doors_of(plan)) {
       if (!is_free(port_of(plan, door, {node}), door)) {
         return false;
       }
@@ -188,7 +195,8 @@ Result<BasePort> find_base_port(const Plan& plan) {
     tried.base_port = static_cast<std::uint16_t>(
         lowest_base + 10 * random.below((highest_base - lowest_base) / 10));
     BasePort base{.number = tried.base_port};
-    for (const Door door : doors) {  // all by TCP: another base has other doors at these numbers
+    for (const Door door :
+         doors_of(plan)) {  // all by TCP: another base has other doors at these numbers
       base.claims.push_back(claim_port(port_of(tried, door, {0}), Door::tcp));
     }
     if (std::ranges::all_of(base.claims, &host::Descriptor::open) && all_free(tried)) {

@@ -28,7 +28,9 @@ enum class Door : std::uint16_t {
   rpc = 200,
   resp = 300,
   memcache = 400,
-  http = 500
+  http = 500,
+  etcd_client = 600,
+  etcd_peer = 700,
 };
 
 struct Plan {
@@ -40,6 +42,7 @@ struct Plan {
   std::string program;                    // the path of the server
   std::vector<std::string> server_flags;  // passed to each replica unchanged
   std::optional<std::uint64_t> seed;      // node i gets seed + i
+  bool is_etcd = false;                   // see etcd_replica.h; `phase` is Raft
 };
 
 /// What a replica is told about the others when it starts.

@@ -97,6 +97,7 @@ void ProcessGuard::stand_guard(int words, const std::string& leftover) {
   if (!released) {
     for (const auto& [pid, process] : watched) {
       ::syscall(SYS_pidfd_send_signal, process.number(), SIGKILL, nullptr, 0);
+      ::kill(-pid, SIGKILL);  // while a group has members, its number is not reused
     }
     ::unlink(leftover.c_str());
   }

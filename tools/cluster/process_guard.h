@@ -1,5 +1,5 @@
 // A helper process that cleans up if this process dies suddenly, even by SIGKILL: it kills all
-// children that it was told of, and removes a leftover file.
+// children that it was told of with their process groups, and removes a leftover file.
 //
 // The kernel also kills children when their parent dies (PR_SET_PDEATHSIG), but a program may have
 // cleared that. And only the guard can remove the control socket.

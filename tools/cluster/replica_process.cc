@@ -6,6 +6,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <csignal>
 #include <cstring>
@@ -18,10 +19,28 @@ namespace kv::cluster {
 namespace {
 
 constexpr std::size_t line_bytes_max = 4096;
+constexpr std::size_t pipe_bytes = 64 * 1024;
 constexpr int exit_no_program = 127;
 
 host::Descriptor open_for_append(const std::string& path) {
   return host::Descriptor{::open(path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644)};
+}
+
+std::vector<char*> environment_of(const ReplicaProcess::Launch& launch) {
+  std::vector<char*> all;
+  all.reserve(launch.environment.size());
+  for (const std::string& each : launch.environment) {
+    all.push_back(const_cast<char*>(each.c_str()));
+  }
+  for (char** own = environ; *own != nullptr; ++own) {
+    const std::string_view name{*own, std::strcspn(*own, "=") + 1};
+    if (std::ranges::none_of(launch.environment,
+                             [name](const std::string& each) { return each.starts_with(name); })) {
+      all.push_back(*own);
+    }
+  }
+  all.push_back(nullptr);
+  return all;
 }
 
 std::vector<char*> argv_of(const ReplicaProcess::Launch& launch) {
@@ -34,7 +53,8 @@ std::vector<char*> argv_of(const ReplicaProcess::Launch& launch) {
 }
 
 /// In the child, between fork and exec. Only async-signal-safe calls are allowed.
-[[noreturn]] void become(char* const* argv, pid_t parent, int output, int errors) {
+[[noreturn]] void become(char* const* argv, char* const* environment, pid_t parent, int input,
+                         int output, int errors) {
   // In its own process group, so that Ctrl-C only reaches us. Then we stop the replicas.
   ::setpgid(0, 0);
   ::prctl(PR_SET_PDEATHSIG, SIGKILL);
@@ -45,11 +65,10 @@ std::vector<char*> argv_of(const ReplicaProcess::Launch& launch) {
   sigemptyset(&none);
   ::sigprocmask(SIG_SETMASK, &none, nullptr);
   ::signal(SIGPIPE, SIG_DFL);
-  const int nothing = ::open("/dev/null", O_RDONLY);
-  ::dup2(nothing, STDIN_FILENO);
+  ::dup2(input >= 0 ? input : ::open("/dev/null", O_RDONLY), STDIN_FILENO);
   ::dup2(output, STDOUT_FILENO);
   ::dup2(errors, STDERR_FILENO);
-  ::execv(argv[0], argv);
+  ::execve(argv[0], argv, environment);
   const char* const why = ::strerrordesc_np(errno);
   for (const char* const part : {static_cast<const char*>(argv[0]), ": ", why, "\n"}) {
     [[maybe_unused]] const ssize_t said = ::write(STDERR_FILENO, part, std::strlen(part));
@@ -84,7 +103,7 @@ ReplicaProcess::~ReplicaProcess() {
 
 void ReplicaProcess::end_at_once() {
   if (pid_ != 0) {
-    ::kill(pid_, SIGKILL);
+    signal_group(SIGKILL);
     ::waitpid(pid_, nullptr, 0);
     guard_.forget(pid_);
     pid_ = 0;
@@ -105,15 +124,18 @@ Result<> ReplicaProcess::start(const Launch& launch) {
   error_file_ = launch.error_file;
   error_begin_ = ::lseek(errors.number(), 0, SEEK_END);
   const std::vector<char*> argv = argv_of(launch);
+  const std::vector<char*> environment = environment_of(launch);
   const pid_t parent = ::getpid();
   pid_ = ::fork();
   if (pid_ == 0) {
-    become(argv.data(), parent, output_end.number(), errors.number());
+    become(argv.data(), environment.data(), parent, launch.input, output_end.number(),
+           errors.number());
   }
   if (pid_ < 0) {
     pid_ = 0;
     return Error{std::string{"cannot fork: "} + std::strerror(errno)};
   }
+  ::setpgid(pid_, pid_);  // the child may not have come so far
   guard_.watch(pid_);
   process_ = open_process(pid_);
   if (!process_.open()) {
@@ -121,8 +143,8 @@ Result<> ReplicaProcess::start(const Launch& launch) {
     end_at_once();
     return error;
   }
-  state_ = State::starting;
-  was_ready_ = false;
+  was_ready_ = events_.output != nullptr;
+  state_ = was_ready_ ? State::ready : State::starting;
   was_asked_ = false;
   line_.clear();
   process_event_ = loop_.watch<&ReplicaProcess::on_exit>(process_, *this);
@@ -134,6 +156,13 @@ bool ReplicaProcess::signal(int number) {
   return pid_ != 0 && ::kill(pid_, number) == 0;
 }
 
+bool ReplicaProcess::signal_group(int number) {
+  if (pid_ != 0) {
+    ::kill(-pid_, number);
+  }
+  return signal(number);  // it may have left its group
+}
+
 bool ReplicaProcess::stop() {
   if (state_ == State::down) {
     return false;
@@ -141,7 +170,7 @@ bool ReplicaProcess::stop() {
   was_asked_ = true;
   const bool sent = signal(SIGTERM);
   if (state_ == State::paused) {
-    signal(SIGCONT);
+    signal_group(SIGCONT);
   }
   state_ = State::stopping;
   return sent;
@@ -153,7 +182,7 @@ bool ReplicaProcess::kill() {
   }
   was_asked_ = true;
   state_ = State::stopping;
-  return signal(SIGKILL);
+  return signal_group(SIGKILL);
 }
 
 bool ReplicaProcess::reopen_log() {
@@ -161,7 +190,7 @@ bool ReplicaProcess::reopen_log() {
 }
 
 bool ReplicaProcess::pause() {
-  if (state_ != State::ready || !signal(SIGSTOP)) {
+  if (state_ != State::ready || !signal_group(SIGSTOP)) {
     return false;
   }
   state_ = State::paused;
@@ -169,16 +198,16 @@ bool ReplicaProcess::pause() {
 }
 
 bool ReplicaProcess::resume() {
-  if (state_ != State::paused || !signal(SIGCONT)) {
+  if (state_ != State::paused || !signal_group(SIGCONT)) {
     return false;
   }
   state_ = State::ready;
   return true;
 }
 
-/// Reads all output, so that the replica never blocks. Only the ready line matters.
+/// Reads all output, so that the replica never blocks.
 void ReplicaProcess::on_output() {
-  char buffer[4096];
+  char buffer[pipe_bytes];
   const ssize_t got = ::read(output_.number(), buffer, sizeof buffer);
   if (got <= 0) {
     if (got == 0 || (errno != EAGAIN && errno != EINTR)) {
@@ -186,7 +215,11 @@ void ReplicaProcess::on_output() {
     }
     return;
   }
-  for (const char byte : std::string_view{buffer, static_cast<std::size_t>(got)}) {
+  const std::string_view bytes{buffer, static_cast<std::size_t>(got)};
+  if (events_.output) {
+    return events_.output(bytes);
+  }
+  for (const char byte : bytes) {
     if (byte == '\n') {
       on_line(line_);
       line_.clear();
@@ -214,6 +247,7 @@ void ReplicaProcess::on_line(std::string_view line) {
 
 void ReplicaProcess::on_exit() {
   int status = 0;
+  ::kill(-pid_, SIGKILL);  // before waitpid(), while no other group can have this number
   check(::waitpid(pid_, &status, 0) == pid_);
   guard_.forget(pid_);
   if (output_event_) {
@@ -240,8 +274,10 @@ void ReplicaProcess::on_exit() {
 }
 
 std::string ReplicaProcess::last_words() const {
-  std::ifstream file{error_file_};
-  file.seekg(error_begin_);
+  std::ifstream file{error_file_, std::ios::ate};
+  const off_t end = file.tellg();
+  // The file may be huge, or may have been emptied.
+  file.seekg(std::max(error_begin_ <= end ? error_begin_ : 0, end - off_t{line_bytes_max}));
   std::string last;
   for (std::string line; std::getline(file, line);) {
     if (!line.empty()) {

@@ -1,5 +1,7 @@
 // One replica as a child process. It can be started, stopped, killed, paused and restarted; it is
 // ready when its standard output says `ready`. It always ends with this process.
+//
+// The processes that it starts are paused and killed with it, unless they leave its process group.
 #pragma once
 
 #include <sys/types.h>
@@ -24,7 +26,9 @@ class ReplicaProcess {
   struct Launch {
     std::string program;
     std::vector<std::string> arguments;
-    std::string error_file;  // standard error is appended to it
+    std::string error_file;                  // standard error is appended to it
+    int input = -1;                          // a descriptor for standard input; -1: there is none
+    std::vector<std::string> environment{};  // NAME=VALUE, before those of this process
   };
 
   /// How a process ended, for people: "signal 9", "exit status 1".
@@ -39,6 +43,8 @@ class ReplicaProcess {
   struct Events {
     std::function<void()> ready;
     std::function<void(const End&)> ended;
+    /// If set, it gets all standard output, and the process counts as ready from its start.
+    std::function<void(std::string_view bytes)> output{};
   };
 
   ReplicaProcess(sockets::EventLoop& loop, ProcessGuard& guard, Events events);
@@ -57,6 +63,7 @@ class ReplicaProcess {
   bool reopen_log();  // SIGHUP
 
   State state() const { return state_; }
+  bool is_ending() const { return state_ == State::down || state_ == State::stopping; }
   pid_t pid() const { return pid_; }
   /// The addresses in its ready line: {"tcp", "127.0.0.1:17001"}, ….
   const std::map<std::string, std::string, std::less<>>& addresses() const { return addresses_; }
@@ -67,6 +74,7 @@ class ReplicaProcess {
   void on_exit();
   void end_at_once();
   bool signal(int number);
+  bool signal_group(int number);
   std::string last_words() const;
 
   sockets::EventLoop& loop_;

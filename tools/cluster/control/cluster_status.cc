@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "tools/cluster/replica_page.h"
+#include "tools/cluster/role_finder.h"
 #include "tools/remote/change_checks.h"
 #include "tools/remote/status_report.h"
 
@@ -21,7 +22,8 @@ struct StatusRow {
   NodeId node;
   std::string columns;  // all but the role
   bool runs = false;
-  bool has_page = false;  // asked only in phases 1 and 2, which have no server.status
+  bool has_page = false;  // asked only where there is no server.status: in phases 1 and 2, and etcd
+  std::string_view etcd_role = "-";
 };
 
 /// One question. It exists until all answers have arrived or timed out.
@@ -50,7 +52,7 @@ std::string_view StatusSurvey::role_of(const StatusRow& row) const {
   if (std::ranges::any_of(view.others, is_its)) {
     return "refused";
   }
-  return row.runs && !row.has_page ? "silent" : "-";
+  return row.runs && !row.has_page ? "silent" : row.etcd_role;
 }
 
 /// Empty if no replica has answered.
@@ -104,6 +106,11 @@ void StatusSurvey::one_over() {
   done(lines, {});
 }
 
+/// Whether the servers tell their members and roles by RPC.
+bool has_views(const Plan& plan) {
+  return has_peers(plan.phase) && !plan.is_etcd;
+}
+
 StatusRow status_row_of(NodeId node, const ReplicaProcess& replica) {
   const auto address = [&replica](std::string_view door) -> std::string {
     const auto found = replica.addresses().find(door);
@@ -143,16 +150,21 @@ void ask_status(const Cluster& cluster, LocalCalls& calls, const StatusDone& don
     const std::size_t place = survey->rows.size();
     const ReplicaProcess& replica = cluster.replica(node);
     survey->rows.push_back(status_row_of(node, replica));
-    if (!has_peers(survey->phase) || !replica.addresses().contains("rpc")) {
+    if (!has_views(cluster.plan()) || !replica.addresses().contains("rpc")) {
       ++survey->open;
-      ask_page(cluster.loop(), replica, "/status", status_page_timeout,
-               [survey, place](int status, const std::string&) {
-                 survey->rows[place].has_page = status == HTTP_OK;
-                 survey->one_over();
-               });
+      ask_page(
+          cluster.loop(), replica, "/status", status_page_timeout,
+          [survey, place, is_etcd = cluster.plan().is_etcd](int status, const std::string& page) {
+            StatusRow& row = survey->rows[place];
+            row.has_page = status == HTTP_OK;
+            if (is_etcd && row.has_page) {
+              row.etcd_role = claim_of(page, "leader") ? "leader" : "follower";
+            }
+            survey->one_over();
+          });
     }
   }
-  if (!has_peers(survey->phase)) {
+  if (!has_views(cluster.plan())) {
     return survey->one_over();
   }
   ask_view(calls, status_page_timeout,
@@ -164,7 +176,7 @@ void ask_status(const Cluster& cluster, LocalCalls& calls, const StatusDone& don
 }
 
 void ask_status_json(const Cluster& cluster, LocalCalls& calls, const StatusDone& done) {
-  if (!has_peers(cluster.plan().phase)) {
+  if (!has_views(cluster.plan())) {
     return done({}, Error{"--json is for the clusters of phases 3 to 5"});
   }
   ask_view(calls, remote::ClusterClient::answer_timeout_default,

@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <array>
 #include <span>
 #include <variant>
 
@@ -13,6 +14,9 @@
 
 namespace kv::cluster {
 namespace {
+
+constexpr std::array<std::string_view, 6> member_words{"add",     "remove",   "replace",
+                                                       "upgrade", "transfer", "raise"};
 
 std::string joined(const std::vector<std::string>& words, std::size_t from, const char* separator) {
   const std::span<const std::string> rest = std::span{words}.subspan(std::min(from, words.size()));
@@ -69,7 +73,9 @@ void ControlCommands::handle(const std::shared_ptr<ControlCall>& call,
   const std::string who = request.words.size() > 1 ? request.words[1] : "";
   const bool force = request.words.size() > 2 && request.words[2] == "force";
   const auto tell = [call](const std::string& line) { call->say(line); };
-  if (word == "status") {
+  if (cluster_.plan().is_etcd && std::ranges::count(member_words, word) > 0) {
+    call->end(Error{"the members of etcd are changed by etcdctl"});
+  } else if (word == "status") {
     status(call, who == "json");
   } else if (word == "restart") {
     restart(call, who);

@@ -24,13 +24,14 @@ bool is_of_links(FaultKind kind) {
 }
 
 /// Fails if this fault is impossible for real processes.
-Result<> possible_for_processes(const Fault& fault) {
+Result<> possible_for_processes(const Fault& fault, bool can_repeat) {
   const sim::NetworkConfig& weather = fault.weather;
   const bool only_spoils = weather.loss.ppm + weather.late.ppm == 0 &&
                            weather.delay == sim::NetworkConfig{}.delay &&
                            weather.repeat.ppm + weather.flip.ppm > 0;
-  if (fault.kind == FaultKind::storm && only_spoils) {
-    return Error{"TCP neither repeats nor changes data"};
+  if (fault.kind == FaultKind::storm && only_spoils && !(can_repeat && weather.repeat.ppm > 0)) {
+    return Error{can_repeat ? "no bit of a message is changed"
+                            : "TCP neither repeats nor changes data"};
   }
   if (fault.kind == FaultKind::clock) {
     return Error{"the clock of a real process is the machine's"};
@@ -54,18 +55,21 @@ Result<> possible_for_processes(const Fault& fault) {
 }
 
 /// Settings that have no effect here, with the reason; empty: there are none.
-std::string left_out(const sim::NetworkConfig& weather) {
+std::string left_out(const sim::NetworkConfig& weather, bool can_repeat) {
   const bool repeats = weather.repeat.ppm > 0;
   const bool flips = weather.flip.ppm > 0;
+  if (can_repeat) {
+    return flips ? "flip ignored: no bit of a message is changed" : "";
+  }
   return !repeats && !flips
              ? ""
              : std::string{repeats ? "repeat" : ""} + (repeats && flips ? " and " : "") +
                    (flips ? "flip" : "") + " ignored: not possible over TCP";
 }
 
-std::string left_out(const Fault& fault) {
+std::string left_out(const Fault& fault, bool can_repeat) {
   if (fault.kind == FaultKind::storm) {
-    return left_out(fault.weather);
+    return left_out(fault.weather, can_repeat);
   }
   return fault.kind == FaultKind::crash && fault.point != sim::CrashPoint::now
              ? "point ignored: a real process dies at once"
@@ -99,7 +103,7 @@ struct FaultPlayer::Active {
   std::vector<Link> links;
   Instant until{};  // when there must be a leader
   Tell tell;        // receives the node behind a role
-  Cluster::Done begun;
+  FaultTarget::Done begun;
   std::function<void()> over;  // called when it has ended or will never begin
 };
 
@@ -116,13 +120,13 @@ struct FaultPlayer::Play {
   }
 };
 
-FaultPlayer::FaultPlayer(sockets::EventLoop& loop, Cluster& cluster, FindRole find_role,
+FaultPlayer::FaultPlayer(sockets::EventLoop& loop, FaultTarget& cluster, FindRole find_role,
                          std::uint64_t seed)
     : loop_(loop), cluster_(cluster), find_role_(std::move(find_role)), random_(seed) {}
 
 FaultPlayer::~FaultPlayer() = default;
 
-void FaultPlayer::begin(const Fault& fault, Cut how, Tell tell, Cluster::Done done) {
+void FaultPlayer::begin(const Fault& fault, Cut how, Tell tell, FaultTarget::Done done) {
   const auto active = std::make_shared<Active>();
   active->fault = fault;
   active->how = how;
@@ -173,7 +177,7 @@ void FaultPlayer::await_role(const std::string& role, std::function<void(NodeId)
 void FaultPlayer::find_until(const std::string& role, Instant until,
                              std::function<void(NodeId)> found) {
   find_role_(role, [this, role, until, found = std::move(found)](NodeId node) {
-    const bool may_come = role == "leader" && cluster_.plan().phase != host::Phase::two_phase;
+    const bool may_come = role == "leader" && cluster_.elects();
     if (node.value != 0 || !may_come || host::run_now() >= until) {
       return found(node);
     }
@@ -188,7 +192,7 @@ void FaultPlayer::strike(const std::shared_ptr<Active>& active, NodeId who, Node
   if (struck) {
     note("fault_begins", *active, {});
     in_force_.push_back(active);
-    if (const std::string left = left_out(fault); !left.empty() && active->tell) {
+    if (const std::string left = left_out(fault, can_repeat()); !left.empty() && active->tell) {
       active->tell(left);
     }
     if (fault.lasts) {
@@ -208,7 +212,7 @@ void FaultPlayer::strike(const std::shared_ptr<Active>& active, NodeId who, Node
 Result<> FaultPlayer::try_strike(const std::shared_ptr<Active>& active, NodeId to) {
   const Fault& fault = active->fault;
   const NodeId who = active->node;
-  if (Result<> possible = possible_for_processes(fault); !possible) {
+  if (Result<> possible = possible_for_processes(fault, can_repeat()); !possible) {
     return possible;
   }
   if ((!fault.who.empty() && who.value == 0) || (!fault.to.empty() && to.value == 0)) {
@@ -238,10 +242,10 @@ Result<> FaultPlayer::strike_node(const Active& active) {
 
 Result<> FaultPlayer::strike_links(const std::shared_ptr<Active>& active, NodeId to) {
   const Fault& fault = active->fault;
-  FaultProxy* const links = cluster_.links();
+  FaultyLinks* const links = cluster_.links();
   if (links == nullptr) {
-    return Error{has_peers(cluster_.plan().phase) ? "there is no proxy between the replicas"
-                                                  : "this phase has no links between replicas"};
+    return Error{cluster_.size() > 1 ? "there is no proxy between the replicas"
+                                     : "this phase has no links between replicas"};
   }
   if (fault.kind == FaultKind::storm) {
     begin_weather(active);
@@ -293,9 +297,7 @@ void FaultPlayer::end(const std::shared_ptr<Active>& active) {
 }
 
 void FaultPlayer::end_crash(Active& active) {
-  const bool down = cluster_.replica(active.node).state() == ReplicaProcess::State::down ||
-                    cluster_.replica(active.node).state() == ReplicaProcess::State::stopping;
-  if (has_company(active) || !down) {
+  if (has_company(active) || !cluster_.is_down(active.node)) {
     if (active.over) {
       active.over();
     }
@@ -314,7 +316,7 @@ void FaultPlayer::end_crash(Active& active) {
 }
 
 void FaultPlayer::end_links(const std::shared_ptr<Active>& active) {
-  FaultProxy& links = *cluster_.links();
+  FaultyLinks& links = *cluster_.links();
   if (active->fault.kind == FaultKind::storm) {
     return end_weather(active);
   }
@@ -349,7 +351,7 @@ void FaultPlayer::begin_weather(const std::shared_ptr<Active>& active) {
 
 void FaultPlayer::end_weather(const std::shared_ptr<Active>& active) {
   std::erase(weathers_, active);
-  cluster_.links()->set_weather(weathers_.empty() ? FaultProxy::calm
+  cluster_.links()->set_weather(weathers_.empty() ? cluster_.links()->calm_weather()
                                                   : weathers_.back()->fault.weather);
 }
 
@@ -363,7 +365,7 @@ std::shared_ptr<FaultPlayer::Active> FaultPlayer::begin_network(const sim::Netwo
     tell("network: skipped, there is no proxy between the replicas");
     return nullptr;
   }
-  if (const std::string left = left_out(weather); !left.empty()) {
+  if (const std::string left = left_out(weather, can_repeat()); !left.empty()) {
     tell("network: " + left);
   }
   auto active = std::make_shared<Active>();
@@ -417,9 +419,9 @@ void FaultPlayer::play(const sim::Scenario& scenario, Tell tell, std::function<v
     }
     const auto active = std::make_shared<Active>();
     active->fault = fault;
-    active->begun = [play, active = active.get()](const Result<>& struck) {
+    active->begun = [this, play, active = active.get()](const Result<>& struck) {
       const Fault& begun = active->fault;
-      const std::string left = left_out(begun);
+      const std::string left = left_out(begun, can_repeat());
       const bool named = !begun.who.empty() && !node_of(begun.who) && active->node.value != 0;
       play->tell(sim::format_duration(begun.at) + " " + describe(begun) +
                  (named ? " (node " + std::to_string(active->node.value) + ")" : "") +
@@ -461,6 +463,16 @@ void FaultPlayer::heal() {
     cluster_.links()->heal_all();
     cluster_.note(Level::warn, "event=healed");
   }
+}
+
+void FaultPlayer::end_all() {
+  while (!in_force_.empty()) {
+    end(std::shared_ptr{in_force_.front()});  // a copy, since end() erases it
+  }
+}
+
+bool FaultPlayer::can_repeat() const {
+  return cluster_.links() != nullptr && cluster_.links()->can_repeat();
 }
 
 void FaultPlayer::note(const char* event, const Active& active, const std::string& why) {

@@ -19,6 +19,7 @@
 #include "common/core/result.h"
 #include "common/sim/scenario/scenario.h"
 #include "tools/cluster/cluster.h"
+#include "tools/cluster/faults/fault_target.h"
 
 namespace kv::cluster {
 
@@ -29,7 +30,8 @@ class FaultPlayer {
   /// Finds the node with this role and calls with it; 0 if there is none.
   using FindRole = std::function<void(const std::string& role, std::function<void(NodeId)>)>;
 
-  FaultPlayer(sockets::EventLoop& loop, Cluster& cluster, FindRole find_role, std::uint64_t seed);
+  FaultPlayer(sockets::EventLoop& loop, FaultTarget& cluster, FindRole find_role,
+              std::uint64_t seed);
   FaultPlayer(const FaultPlayer&) = delete;
   FaultPlayer& operator=(const FaultPlayer&) = delete;
   ~FaultPlayer();
@@ -37,7 +39,7 @@ class FaultPlayer {
   /// Starts `fault` now, and ends it after its time, if it has one. Calls `done` when it has
   /// started, or with the reason why it was skipped. If the target is a role, `tell` first gets
   /// the node. If there is no leader at the moment, it waits for one.
-  void begin(const sim::Fault& fault, Cut how, Tell tell, Cluster::Done done);
+  void begin(const sim::Fault& fault, Cut how, Tell tell, FaultTarget::Done done);
 
   /// Finds the node with this role as begin() does.
   void await_role(const std::string& role, std::function<void(NodeId)> found);
@@ -55,6 +57,9 @@ class FaultPlayer {
 
   /// Restores all links at once, and ends all faults of links.
   void heal();
+
+  /// Ends all faults, as if their time were over.
+  void end_all();
 
  private:
   struct Active;  // a fault that runs or waits for its time
@@ -75,11 +80,12 @@ class FaultPlayer {
   void end_weather(const std::shared_ptr<Active>& active);
   void resolve(const std::string& who, Instant until, std::function<void(NodeId)> found);
   void find_until(const std::string& role, Instant until, std::function<void(NodeId)> found);
+  bool can_repeat() const;
   void note(const char* event, const Active& active, const std::string& why);
   void after(Duration delay, std::function<void()> task);
 
   sockets::EventLoop& loop_;
-  Cluster& cluster_;
+  FaultTarget& cluster_;
   FindRole find_role_;
   Random random_;
   std::vector<std::shared_ptr<Active>> in_force_;

@@ -1,8 +1,12 @@
 #include "tools/cluster/faults/fault_proxy.h"
 
+#include <fcntl.h>
 #include <sys/socket.h>
+#include <sys/un.h>
 
 #include <algorithm>
+#include <cerrno>
+#include <cstring>
 
 #include "common/core/check.h"
 #include "phase1_sockets/listen.h"
@@ -18,17 +22,11 @@ Result<std::unique_ptr<FaultProxy>> FaultProxy::open(sockets::EventLoop& loop, s
       if (from == to) {
         continue;
       }
-      auto listener = std::make_unique<Listener>();
-      listener->proxy = proxy.get();
-      listener->link = {{from}, {to}};
       auto socket = sockets::listen_tcp({.host = "127.0.0.1", .port = 0});
       if (!socket) {
         return socket.error();
       }
-      listener->socket = std::move(*socket);
-      listener->event = loop.watch<&Listener::take>(listener->socket, *listener);
-      proxy->lines_[listener->link];
-      proxy->listeners_.push_back(std::move(listener));
+      proxy->add_listener({{from}, {to}}, std::move(*socket));
     }
   }
   return proxy;
@@ -43,6 +41,29 @@ std::uint16_t FaultProxy::port(Link link) const {
       std::ranges::find(listeners_, link, [](const auto& each) { return each->link; });
   check(found != listeners_.end());
   return host::address_of((*found)->socket.number()).port();
+}
+
+/// A socket's path must be short, so it names the folder by a descriptor.
+Result<> FaultProxy::listen_in(const std::string& folder, const std::string& name, Link link) {
+  const host::Descriptor place{::open(folder.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC)};
+  const std::string path = "/proc/self/fd/" + std::to_string(place.number()) + "/" + name;
+  sockaddr_un address{.sun_family = AF_UNIX, .sun_path = {}};
+  path.copy(address.sun_path, sizeof address.sun_path - 1);
+  ::unlink(address.sun_path);
+  host::Descriptor socket{::socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)};
+  if (::bind(socket.number(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0 ||
+      ::listen(socket.number(), SOMAXCONN) != 0) {
+    return Error{folder + "/" + name + ": " + std::strerror(errno)};
+  }
+  add_listener(link, std::move(socket));
+  return {};
+}
+
+void FaultProxy::add_listener(Link link, host::Descriptor socket) {
+  auto listener = std::make_unique<Listener>(Listener{this, link, std::move(socket), nullptr});
+  listener->event = loop_.watch<&Listener::take>(listener->socket, *listener);
+  lines_[link];
+  listeners_.push_back(std::move(listener));
 }
 
 void FaultProxy::set_target(NodeId node, const host::SocketAddress& address) {

@@ -23,17 +23,14 @@
 #include "common/host/sockets/address.h"
 #include "common/net/event_loop.h"
 #include "common/sim/machine/network.h"
+#include "tools/cluster/faults/fault_target.h"
 
 namespace kv::cluster {
-
-using sim::Link;
-
-enum class Cut : std::uint8_t { silent, reset };
 
 class ProxyPipe;
 
 /// Use it from its loop's thread.
-class FaultProxy {
+class FaultProxy final : public FaultyLinks {
  public:
   static constexpr std::size_t connections_max = 4096;
   static constexpr sim::NetworkConfig calm{.delay = {}, .late_by = {}};
@@ -42,25 +39,24 @@ class FaultProxy {
   /// Reserves a free port for each link among nodes 1 to `nodes`. Fails if there is none.
   static Result<std::unique_ptr<FaultProxy>> open(sockets::EventLoop& loop, std::uint32_t nodes,
                                                   std::uint64_t seed);
-  FaultProxy(const FaultProxy&) = delete;
-  FaultProxy& operator=(const FaultProxy&) = delete;
-  ~FaultProxy();
+  ~FaultProxy() override;
 
   std::uint16_t port(Link link) const;
+  /// Opens a Unix socket in `folder` as a further entrance to the link. It replaces a file of that
+  /// name.
+  Result<> listen_in(const std::string& folder, const std::string& name, Link link);
 
   /// The real address of `node`. Before this call it can't be reached.
   void set_target(NodeId node, const host::SocketAddress& address);
 
-  // Faults may overlap: a link that was cut twice must be healed twice. Healing a link that is not
-  // cut does nothing.
-  void cut(Link link, Cut how);
-  void heal(Link link, Cut how);
-  void slow(Link link, Duration delay);
-  void hasten(Link link, Duration delay);
-  /// The delay and losses of all links. Over TCP nothing is repeated or flipped.
-  void set_weather(const sim::NetworkConfig& weather) { weather_ = weather; }
-  /// Removes all faults from all links.
-  void heal_all();
+  void cut(Link link, Cut how) override;
+  void heal(Link link, Cut how) override;
+  void slow(Link link, Duration delay) override;
+  void hasten(Link link, Duration delay) override;
+  void set_weather(const sim::NetworkConfig& weather) override { weather_ = weather; }
+  sim::NetworkConfig calm_weather() const override { return calm; }
+  void heal_all() override;
+  bool can_repeat() const override { return false; }
 
   /// Whether neither kind of cut is in force.
   bool whole(Link link) const;
@@ -86,6 +82,7 @@ class FaultProxy {
   };
 
   FaultProxy(sockets::EventLoop& loop, std::uint64_t seed);
+  void add_listener(Link link, host::Descriptor socket);
   void accept(const Listener& listener);
   void refresh(Link link);
   void sweep();
