@@ -219,7 +219,8 @@ void ClientJoin::read_servers(std::uint32_t folder) {
     static_cast<void>(read_log_lines(file.path, take, unused));
   }
   for (std::size_t i = first; i < servers_.size(); ++i) {
-    servers_[i].lives.finish(servers_[i].phase >= first_durable_phase);
+    const std::uint32_t phase = servers_[i].phase;  // 0: another system's
+    servers_[i].lives.finish(phase == 0 || phase >= first_durable_phase);
   }
 }
 

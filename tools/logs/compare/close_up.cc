@@ -1,6 +1,7 @@
 #include "tools/logs/compare/close_up.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <string_view>
 #include <utility>
 
@@ -117,6 +118,26 @@ Result<std::vector<CloseUp>> read_close_ups(const std::string& folder) {
     std::erase_if(*close_ups, [](const CloseUp& each) { return !is_deep(each); });
   }
   return close_ups;
+}
+
+Result<std::vector<Step>> read_steps_around_proof(const Group& run) {
+  const std::filesystem::path path = std::filesystem::path{run.folder()} / proof_steps_file;
+  std::vector<Step> steps;
+  if (std::error_code unknown;
+      run.judgement().verdict != Verdict::no || !std::filesystem::exists(path, unknown)) {
+    return steps;
+  }
+  TimeReader time;
+  FileTally unused;
+  const auto take = [&](std::string_view line) {
+    if (const auto at = time.read(line); at && steps.size() < Traces::way_steps_max) {
+      steps.push_back(step_of(*at, fields_of(line)));
+    }
+  };
+  if (const Result<> read = read_lines(path, take, unused); !read) {
+    return read.error();
+  }
+  return steps;
 }
 
 }  // namespace kv::logs

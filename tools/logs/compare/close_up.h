@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "common/core/result.h"
@@ -29,5 +30,12 @@ Result<std::vector<CloseUp>> look_closely(const Group& run, const std::vector<No
 /// and an ordinary put and get. Empty if there is no such folder, or its servers did not log at
 /// debug. Fails if a file can't be read.
 Result<std::vector<CloseUp>> read_close_ups(const std::string& folder);
+
+/// In the folder of a run: the messages around a wrong answer, as lines of a log. `quintet judge`
+/// writes it.
+inline constexpr std::string_view proof_steps_file = "proof.steps";
+
+/// Empty if the run is linearizable, or has no such file. Fails if that can't be read.
+Result<std::vector<Step>> read_steps_around_proof(const Group& run);
 
 }  // namespace kv::logs

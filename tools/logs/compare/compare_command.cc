@@ -86,8 +86,8 @@ std::vector<logs::Group> read_lessons(const std::vector<logs::Group>& groups) {
   return lessons;
 }
 
-Result<> write_report(const std::string& path, const std::vector<logs::Group>& groups,
-                      const std::vector<logs::Row>& rows, logs::ReportExtras extras) {
+Result<> write_page(const std::string& path, const std::vector<logs::Group>& groups,
+                    const std::vector<logs::Row>& rows, logs::ReportExtras extras) {
   std::vector<logs::ReportedRun> runs;
   for (std::size_t i = 0; i < groups.size(); ++i) {
     auto slow = look_closely(groups[i], groups[i].slow().all());
@@ -101,10 +101,15 @@ Result<> write_report(const std::string& path, const std::vector<logs::Group>& g
     if (!close_ups) {
       return close_ups.error();
     }
+    auto around_proof = logs::read_steps_around_proof(groups[i]);
+    if (!around_proof) {
+      return around_proof.error();
+    }
     runs.push_back({.group = &groups[i],
                     .row = rows[i],
                     .slow = std::move(*slow),
-                    .close_ups = std::move(*close_ups)});
+                    .close_ups = std::move(*close_ups),
+                    .around_proof = std::move(*around_proof)});
     if (rows[i].acceptors_failed > 0) {
       extras.lessons.push_back({.group = &groups[i], .row = rows[i], .slow = {}, .close_ups = {}});
     }
@@ -161,12 +166,19 @@ Result<JudgedRuns> read_groups(const std::vector<std::string>& folders) {
   return JudgedRuns{.groups = std::move(groups), .notes = std::move(found.notes)};
 }
 
+Result<> write_report(const std::string& path, const JudgedRuns& runs) {
+  std::vector<logs::Row> rows(runs.groups.size());
+  std::ranges::transform(runs.groups, rows.begin(), logs::row_of);
+  return write_page(path, runs.groups, rows, {.notes = runs.notes, .lessons = {}});
+}
+
 int compare_command(int argc, const char* const* argv) {
   std::vector<std::string> folders;
   host::Flags flags{
       "quintet compare",
       "Compares the runs whose logs are in these folders (default: logs/) in a table: a "
-      "row for each sub-folder called phase…, or for the folder itself. A client's operations "
+      "row for each sub-folder called phase…, judge… or etcd, or for the folder itself. A client's "
+      "operations "
       "count for the run whose servers logged them."};
   std::string html;
   flags.add("--html", html, "write the report there too: one file, to be opened in a browser",
@@ -202,7 +214,7 @@ int compare_command(int argc, const char* const* argv) {
                 lesson_of(extras.lessons.back().row).c_str());
   }
   if (!html.empty()) {
-    if (const Result<> written = write_report(html, groups, rows, std::move(extras)); !written) {
+    if (const Result<> written = write_page(html, groups, rows, std::move(extras)); !written) {
       return fail(written.error().message);
     }
     std::printf("the report: %s\n", html.c_str());

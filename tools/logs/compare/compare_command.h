@@ -21,6 +21,9 @@ struct JudgedRuns {
 /// Fails if there is nothing to read.
 Result<JudgedRuns> read_groups(const std::vector<std::string>& folders);
 
+/// The page of `--html`, without the runs of lessons.
+Result<> write_report(const std::string& path, const JudgedRuns& runs);
+
 /// Exit status: 0 if there was something to compare, 1 if not, 2 for a wrong flag.
 int compare_command(int argc, const char* const* argv);
 

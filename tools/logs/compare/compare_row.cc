@@ -146,9 +146,11 @@ Row row_of(const Group& group) {
     };
     row.messages_per_write = per_write(totals.messages);
     row.bytes_per_write = per_write(totals.bytes);
-    row.syncs_per_write = per_write(totals.syncs);
+    row.syncs_per_write =
+        group.is_foreign() ? std::nullopt : std::optional{per_write(totals.syncs)};
   }
-  if (group.has_replicas()) {
+  row.has_replicas = group.has_replicas();
+  if (group.has_replicas() && !group.is_foreign()) {
     row.elections = group.elections();
   }
   return row;

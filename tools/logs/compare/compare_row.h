@@ -37,6 +37,7 @@ struct Row {
   std::uint64_t unavailable = 0;
   std::uint64_t unknown = 0;
   std::uint64_t refused = 0;  // invalid or too long
+  bool has_replicas = false;
   std::optional<std::uint64_t> elections;
   double longest_stall_s = 0;
   std::optional<double> without_writes_s;

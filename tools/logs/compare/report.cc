@@ -157,6 +157,23 @@ json::object lesson_json(const ReportedRun& run) {
   return object;
 }
 
+/// The columns have the names that the judged program knows.
+json::object proof_json(const ReportedRun& run) {
+  std::vector<Step> steps = run.around_proof;
+  const auto name_of_node = [](std::uint32_t node) { return "n" + std::to_string(node - 1); };
+  for (Step& step : steps) {
+    step.who = step.node == 0 ? step.who : name_of_node(step.node);
+  }
+  json::object data =
+      space_time_data("", "The messages around the proof.", steps, run.group->nodes());
+  json::array names{"client"};
+  for (std::uint32_t node = 1; node <= run.group->nodes(); ++node) {
+    names.emplace_back(name_of_node(node));
+  }
+  data["names"] = std::move(names);
+  return data;
+}
+
 }  // namespace
 
 std::string report_json(const std::vector<ReportedRun>& runs, const ReportExtras& extras) {
@@ -169,6 +186,7 @@ std::string report_json(const std::vector<ReportedRun>& runs, const ReportExtras
       near.back().as_object()["command"] = each.command;
     }
     object["near"] = std::move(near);
+    object["proof"] = run.around_proof.empty() ? json::value() : proof_json(run);
     list.push_back(std::move(object));
   }
   json::array lessons;

@@ -16,6 +16,7 @@ struct ReportedRun {
   Row row;
   std::vector<CloseUp> slow;  // of the run itself, without their steps
   std::vector<CloseUp> close_ups;
+  std::vector<Step> around_proof{};  // see read_steps_around_proof()
 };
 
 /// What the page shows beside the comparison.

@@ -104,16 +104,20 @@ void RunFinder::add_folder(const fs::path& path) {
     }
   }
   std::ranges::sort(inside);
-  const auto is_phase = [](const fs::path& each) {
-    return last_name_of(each).starts_with("phase");
+  const auto is_run = [](const fs::path& each) {
+    const std::string name = last_name_of(each);
+    return name.starts_with("phase") || name.starts_with("judge") || name == "etcd";
   };
-  if (std::ranges::none_of(inside, is_phase)) {
+  if (std::ranges::none_of(inside, is_run)) {
     return folders_.push_back({.path = path, .files = files_in(path)});
   }
-  std::stable_partition(inside.begin(), inside.end(), is_phase);
+  std::stable_partition(inside.begin(), inside.end(), is_run);
+  std::stable_partition(inside.begin(), inside.end(), [](const fs::path& each) {
+    return last_name_of(each).starts_with("phase");
+  });
   for (const fs::path& each : inside) {
     const bool is_aside = each.filename() == "before" || each.filename() == "close_up";
-    const Kind kind = is_phase(each) ? Kind::run : is_aside ? Kind::aside : Kind::other;
+    const Kind kind = is_run(each) ? Kind::run : is_aside ? Kind::aside : Kind::other;
     folders_.push_back({.path = each, .kind = kind, .files = files_in(each)});
   }
   folders_.push_back({.path = path, .kind = Kind::other, .files = files_directly_in(path)});

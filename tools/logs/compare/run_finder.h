@@ -1,9 +1,9 @@
 // Finds the runs in folders of logs, and what belongs to each.
 //
-// A run is a sub-folder called phase…, or else the folder itself. Its servers' logs lie in it. Its
-// clients' logs can lie anywhere in the given folders: see ClientJoin. Servers in a sub-folder with
-// another name are a run if a client's log outside that sub-folder talked to them. `before` and
-// `close_up` never are.
+// A run is a sub-folder called phase…, judge… or etcd, or else the folder itself. Its servers' logs
+// lie in it. Its clients' logs can lie anywhere in the given folders: see ClientJoin. Servers in a
+// sub-folder with another name are a run if a client's log outside that sub-folder talked to them.
+// `before` and `close_up` never are.
 #pragma once
 
 #include <string>

@@ -9,6 +9,10 @@ std::string times_text(std::uint64_t count) {
   return count == 1 ? "once" : std::to_string(count) + " times";
 }
 
+bool is_one_process(const Row& row) {
+  return !row.has_replicas && !row.elections;
+}
+
 /// Only what the run has tested: see Row for the outages.
 Advice advice_of_right_answers(const Row& row) {
   const double stopped = row.without_writes_s.value_or(0);
@@ -26,7 +30,7 @@ Advice advice_of_right_answers(const Row& row) {
                               "replica and no link failed while clients asked.",
                               times_text(row.acceptors_failed))};
   }
-  if (!row.elections) {
+  if (is_one_process(row)) {
     return {
         "what one process may hold",
         "Every answer was right, but there is no copy that could take over" +
@@ -74,7 +78,7 @@ Advice advice_of(const Row& row) {
       return advice;
     }
     case Verdict::no:
-      if (row.went_down && !row.elections) {
+      if (row.went_down && is_one_process(row)) {
         return {"caches, and data that can be rebuilt",
                 "When its process was killed, it forgot what it had acknowledged."};
       }
@@ -107,9 +111,11 @@ std::string lesson_of(const Row& row) {
 
 std::string figures_of(const Row& row) {
   std::string text = speed_text(row.writes, "writes") + " · " + speed_text(row.reads, "reads");
-  if (row.messages_per_write) {
+  if (row.messages_per_write && row.syncs_per_write) {
     text += fmt::format(" · {:.1f} messages and {:.1f} forced writes a write",
-                        *row.messages_per_write, row.syncs_per_write.value_or(0));
+                        *row.messages_per_write, *row.syncs_per_write);
+  } else if (row.messages_per_write) {
+    text += fmt::format(" · {:.1f} messages a write", *row.messages_per_write);
   }
   text += fmt::format(" · stood still: writes {:.1f} s, reads {:.1f} s",
                       row.without_writes_s.value_or(0), row.without_reads_s.value_or(0));

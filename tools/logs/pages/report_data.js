@@ -30,6 +30,7 @@
  * @typedef {object} Advice
  * @property {string} name
  * @property {number} verdict linearizable, not linearizable, cannot tell, not judged: 0 to 3
+ * @property {string} why the proof, if it is not linearizable
  * @property {string} trust
  * @property {string} because
  * @property {string} figures
@@ -37,7 +38,7 @@
 
 /**
  * @typedef {Record<Exclude<keyof typeof columns, "name">, number | null>} Figures
- * @typedef {Timeline & Advice & Figures & { near: CloseUp[] }} Run
+ * @typedef {Timeline & Advice & Figures & { near: CloseUp[], proof: SpaceTime | null }} Run
  * @typedef {Timeline & { folder: string, words: string, dead: Trouble[] }} Lesson
  */
 

@@ -63,6 +63,7 @@ function setPrinting(printing) {
 }
 
 addCards();
+addProofs();
 addLegends();
 addZoom();
 addChoiceOfPhase();

@@ -57,6 +57,20 @@ function drawWrites() {
   }));
 }
 
+/** The wrong answers of judged programs. */
+function addProofs() {
+  for (const { name, why, proof } of runs) {
+    if (!proof) continue;
+    const section = byId("proofs", HTMLElement), words = make("p", "", "words message");
+    const scroll = make("div", undefined, "scroll"), diagram = newSvg();
+    section.hidden = false;
+    scroll.append(diagram);
+    section.append(make("h2", "Why " + name + " is not linearizable"), make("pre", why), scroll,
+                   words);
+    drawSpaceTime(diagram, proof, text => { words.textContent = text; });
+  }
+}
+
 function addOperations() {
   const choice = byId("op", HTMLSelectElement);
   byId("near", HTMLElement).hidden = closeUps.length === 0;

@@ -23,7 +23,13 @@
  */
 
 /**
- * @typedef {{ op: string, words: string, nodes: number, steps: Step[], arrows: Arrow[] }} SpaceTime
+ * @typedef {object} SpaceTime
+ * @property {string} op
+ * @property {string} words
+ * @property {number} nodes
+ * @property {Step[]} steps
+ * @property {Arrow[]} arrows
+ * @property {string[]} [names] of the columns; without them, the nodes' numbers
  */
 
 /**
@@ -84,7 +90,8 @@ function drawSpaceTime(svg, data, tell) {
     return { step, x: xOf(step.node), y };
   });
   for (let node = 0; node <= data.nodes; ++node) {
-    add("text", { x: xOf(node), y: 12, "text-anchor": "middle" }, String(node || "client"));
+    const name = data.names?.[node] ?? String(node || "client");
+    add("text", { x: xOf(node), y: 12, "text-anchor": "middle" }, name);
     add("path", { class: "node", d: "M" + xOf(node) + " 18 V" + (y + 12) });
   }
   for (const { from, to, sent, arrived, unseen } of data.arrows) {
@@ -127,6 +134,7 @@ function drawSpaceTime(svg, data, tell) {
   svg.setAttribute("tabindex", "0");
   svg.setAttribute("role", "img");
   svg.setAttribute("aria-label", data.words + " The arrow keys read each step.");
-  svg.setAttribute("width", String(labels + 150));
+  const longest = steps.reduce((most, step) => Math.max(most, step.label.length), 0);
+  svg.setAttribute("width", String(labels + (data.names ? 7 * longest : 150)));
   svg.setAttribute("height", String(y + row));
 }

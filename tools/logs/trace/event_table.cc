@@ -34,7 +34,7 @@ EventRows events_of_clients() {
   declare(rows, timer, "timeout", Duty::answer);
   declare(rows, local, "lost not_sent", Duty::answer);
   declare(rows, timer, "resend");
-  declare(rows, message, "unsolicited malformed refused");
+  declare(rows, message, "unsolicited malformed refused send receive");
   declare(rows, local,
           "start stop start_failed wrong_line ignored_more connected connect_failed disconnected "
           "send_failed rpc_unreachable moved");

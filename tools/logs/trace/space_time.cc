@@ -14,6 +14,9 @@ namespace {
 
 /// The event, and what tells it from others of its name.
 std::string label_of(const Step& step) {
+  if (const auto given = find_field(step.rest, "label")) {
+    return unquoted(*given);
+  }
   const EventType& type = type_of(step);
   std::string label = step.event;
   std::ranges::replace(label, '_', ' ');

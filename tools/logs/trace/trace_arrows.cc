@@ -4,6 +4,8 @@
 #include <string>
 #include <string_view>
 
+#include "tools/logs/log_lines.h"
+
 namespace kv::logs {
 namespace {
 
@@ -73,12 +75,30 @@ std::optional<Arrow> leaving_at(const std::vector<Step>& steps, std::size_t at) 
   return arrow;
 }
 
+/// Both ends of such a message have its number.
+std::optional<Arrow> numbered_at(const std::vector<Step>& steps, std::size_t at) {
+  const Step& step = steps[at];
+  const auto number = step.event == "send" ? find_field(step.rest, "msg") : std::nullopt;
+  if (!number) {
+    return std::nullopt;
+  }
+  Arrow arrow{.from = step.node, .to = node_at(OtherEnd::to, step.rest), .sent = at};
+  for (std::size_t i = at + 1; i < steps.size() && !arrow.arrived; ++i) {
+    if (steps[i].event == "receive" && find_field(steps[i].rest, "msg") == number) {
+      arrow.arrived = i;
+    }
+  }
+  arrow.unseen = !arrow.arrived;
+  return arrow;
+}
+
 }  // namespace
 
 std::vector<Arrow> arrows_of(const std::vector<Step>& steps) {
   std::vector<Arrow> arrows;
   for (std::size_t at = 0; at < steps.size(); ++at) {
-    for (const std::optional<Arrow>& arrow : {arriving_at(steps, at), leaving_at(steps, at)}) {
+    for (const std::optional<Arrow>& arrow :
+         {arriving_at(steps, at), leaving_at(steps, at), numbered_at(steps, at)}) {
       if (arrow) {
         arrows.push_back(*arrow);
       }
