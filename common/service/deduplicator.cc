@@ -1,38 +1,12 @@
 #include "common/service/deduplicator.h"
 
-#include <xxhash.h>
-
 #include <utility>
 
 #include "common/core/check.h"
+#include "common/kv/request_hash.h"
 
 namespace kv::sockets {
 namespace {
-
-std::uint64_t mix(std::string_view text, std::uint64_t seed) {
-  return XXH3_64bits_withSeed(text.data(), text.size(), seed);
-}
-
-std::uint64_t mix(std::uint64_t number, std::uint64_t seed) {
-  return XXH3_64bits_withSeed(&number, sizeof number, seed);
-}
-
-/// A hash of the request without its ID. Each part seeds the next one, so bytes can't move between
-/// parts unnoticed.
-std::uint64_t request_hash(const Command& command) {
-  std::uint64_t hash = mix(static_cast<std::uint64_t>(command.verb), 0);
-  hash = mix(command.key, hash);
-  hash = mix(command.value, mix(command.lives_ms != 0 ? 1U : 0U, hash));
-  hash = mix(command.expected, hash);
-  hash = mix(command.guards.size(), hash);
-  for (const Guard& guard : command.guards) {
-    hash = mix(guard.value, mix(guard.key, mix(2 * guard.revision + (guard.absent ? 1 : 0), hash)));
-  }
-  for (const Write& write : command.writes) {
-    hash = mix(write.value, mix(write.key, mix(write.erase ? 1U : 0U, hash)));
-  }
-  return hash;
-}
 
 /// Whether an operation with this result may have changed something, or would have the same result
 /// again.
@@ -65,7 +39,7 @@ void Deduplicator::submit(const Command& command, Done done) {
   const Origin& origin = command.origin;
   Id id{.client = origin.client,
         .sequence = origin.sequence,
-        .hash = mix(origin.client, mix(origin.sequence, options_.seed))};
+        .hash = hash_of(origin.client, options_.seed + origin.sequence)};
   Shard& shard = shard_of(id);
   Arrival arrival = admit(shard, std::move(id), request_hash(command), done);
   if (arrival.first != nullptr) {

@@ -1,0 +1,51 @@
+// The server program of phase 2, for any Service: RPC and the front door of phase 1, with their
+// flags, log and signals.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "common/core/result.h"
+#include "common/host/log.h"
+#include "common/host/metric.h"
+#include "common/host/process/server_flags.h"
+#include "common/kv/server_health.h"
+#include "common/kv/service.h"
+#include "phase2_rpc/transport/spin.h"
+
+namespace kv::rpc {
+
+struct ServiceSettings {
+  host::ServerFlags server;
+  std::string handlers = "reading-thread";
+  Duration spin = SpinHabit::spin_default;
+  std::uint64_t queue_max = 100'000;
+  std::uint64_t connections_max = 10'000;
+  Duration drain_patience = std::chrono::seconds{5};
+};
+
+void add_service_flags(host::Flags& flags, ServiceSettings& settings);
+
+/// The functions are called from any thread, while `service` lives.
+struct Served {
+  std::shared_ptr<Service> service;
+  std::function<void(std::vector<host::Metric>&)> add_metrics;
+  std::function<ServerHealth()> health{};  // empty: Service::healthy() decides
+  /// Answers all open commands, and from then on each new one at once.
+  std::function<void()> stop = [] {};
+};
+
+struct ServiceProgram {
+  std::string name;
+  std::string log_context;
+  /// The log outlives the result.
+  std::function<Result<Served>(host::Log&, std::uint64_t seed)> open;
+};
+
+/// Serves until SIGTERM or SIGINT, then stops in order. Returns the exit status.
+int run_service(const ServiceProgram& program, const ServiceSettings& settings);
+
+}  // namespace kv::rpc
