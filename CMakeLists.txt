@@ -52,6 +52,7 @@ quintet_folder(phase4_paxos/server USES phase4_paxos replica_server)
 quintet_folder(phase5_raft/server USES phase5_raft replica_server)
 quintet_folder(phase5_raft/cs3700 USES phase5_raft)
 quintet_folder(quintet USES phase3_2pc/server phase4_paxos/server phase5_raft/server)
+quintet_folder(gateway USES phase2_rpc WITHOUT grpc)
 quintet_folder(tools/remote USES replica_server)
 quintet_folder(tools/backup USES tools/remote phase3_2pc phase4_paxos phase5_raft)
 quintet_folder(tools/cluster USES common/sim tools/remote)
@@ -59,10 +60,12 @@ quintet_folder(tools/copy USES common/host)
 quintet_folder(tools/watch USES tools/remote)
 quintet_folder(tools/load USES common/sim phase2_rpc)
 quintet_folder(tools/logs USES tools/load)
+quintet_folder(tools/maelstrom USES phase4_paxos/server phase5_raft/server)
+quintet_folder(tools/judge USES tools/cluster tools/logs tools/maelstrom)
 quintet_folder(tools/bench USES tools/load tools/watch WITHOUT peers)
 quintet_folder(tools/checks USES common/sim common/host)
-quintet_folder(tools USES tools/backup tools/cluster tools/copy tools/logs tools/watch
-               WITHOUT backup bench checks cluster copy load logs remote watch)
+quintet_folder(tools USES gateway tools/backup tools/copy tools/judge tools/watch
+               WITHOUT backup bench checks cluster copy judge load logs maelstrom remote watch)
 
 # The HTML, CSS and JavaScript of the report and of a trace.
 quintet_embed(quintet_tools_logs tools/logs/pages/page_text.cc.in)
@@ -75,7 +78,7 @@ find_files(simulated GLOB phase*/sim/sim_protocol.cc)
 # And a program may use the replicas' connections without their server.
 list(APPEND simulated replica_server/peers/peer_transport.cc replica_server/peers/peer_link.cc
   replica_server/peers/peer_intake.cc replica_server/peers/return_queues.cc
-  replica_server/backup/restored_directory.cc)
+  replica_server/backup/restored_directory.cc phase2_rpc/service_program.cc)
 set_source_files_properties(${simulated} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 # CLI11 takes long to compile, so this file is compiled beside the others of its folder.
 set_source_files_properties(common/host/flags.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
@@ -104,6 +107,7 @@ if(PROJECT_IS_TOP_LEVEL)
     COMMAND ${CMAKE_COMMAND} -E create_symlink layout_check $<TARGET_FILE_DIR:layout_check>/house_check)
   add_custom_target(house_check DEPENDS layout_check)
   enable_testing()
+  add_subdirectory(gateway/grpc)
   add_subdirectory(playground)
   add_subdirectory(tests)
   add_subdirectory(tools/bench/peers)

@@ -15,7 +15,8 @@ build = cmake --build $(root)/$(BUILD) --parallel $$(nproc) --target
 
 .PHONY: all programs tests help setup clean test test_deep unit_test e2e_test demo run bench compare fuzz fuzz_short fuzzers lint \
         format peers phase1_sockets phase2_rpc phase3_2pc phase4_paxos phase5_raft soak bench_journal \
-        bench_sim bench_pages sim_soak mutants chaos lives no_election install package playground playground_test FORCE
+        bench_sim bench_pages sim_soak mutants chaos lives no_election install package playground playground_test gateway \
+        judge judge_trials FORCE
 
 all: $(BUILD)/build.ninja compile_commands.json ## builds everything into build/
 	@$(build) all
@@ -69,6 +70,7 @@ test: ## installs what is missing, builds, runs every quick test; last line: N p
 test_deep: ## the rest: sanitizers, more seeds, the linters, installing, the playground; last line as above
 	@tools/setup.sh build test test_deep lint playground_test
 	@$(MAKE) all
+	@$(MAKE) gateway || true # then its tests fail
 	@tests/run deep
 
 unit_test: tests ## the Boost.Test program alone
@@ -85,9 +87,20 @@ run: $(phase_target) ## PHASE=1 to 5: builds it, starts it, says what to type ne
 # The programs that `make demo` and `make chaos` start.
 cluster_programs = $(build) quintet $(CLIENTS) phase1_server phase2_server phase3_server phase4_server phase5_server
 
-demo: $(BUILD)/build.ninja ## installs what is missing, builds, runs every phase with its clients, compares their logs
+demo: $(BUILD)/build.ninja ## installs what is missing, builds, runs every phase with its clients, compares their logs; ENGINE=etcd adds etcd
+	$(if $(filter-out etcd,$(ENGINE)),$(error ENGINE=$(ENGINE) is unknown: take etcd))
 	@$(cluster_programs)
-	@tools/demo.sh
+	@$(if $(ENGINE),$(MAKE) gateway && QUINTET_DEMO_PHASES='1 2 3 4 5 etcd') tools/demo.sh
+
+gateway: $(BUILD)/build.ninja ## installs gRPC and etcd, and builds the optional program behind `quintet gateway`
+	@tools/setup.sh gateway
+	@$(build) quintet etcd_gateway
+
+judge: $(BUILD)/build.ninja ## builds `quintet judge`, and our Paxos and Raft as nodes for it
+	@$(build) quintet maelstrom_replica
+
+judge_trials: judge ## the judge must pass our Paxos and Raft RUNS (20) times, and find planted bugs; SLOW=1: slow elections
+	@tests/judge/trials.py $(BUILD)/bin --runs $(or $(RUNS),20) $(if $(SLOW),--slow)
 
 chaos: $(BUILD)/build.ninja ## real processes killed, paused, parted, their power cut, each run judged; SECONDS=60 SEED=1
 	@[ "$$(id -u)" -ne 0 ] || tools/setup.sh chaos
@@ -107,7 +120,7 @@ compare: build/bin/quintet ## the comparison over whatever logs/ holds
 
 bench: ## our phases beside the installed peers, as ratios in one run; BENCH=tcp,log SECONDS=3 ROUNDS=5
 	@tools/setup.sh bench $(if $(findstring rpc,$(or $(BENCH),rpc)),bench_rpc)
-	@$(MAKE) programs $(if $(findstring rpc,$(or $(BENCH),rpc)),peers)
+	@$(MAKE) programs $(if $(findstring rpc,$(or $(BENCH),rpc)),peers) $(findstring gateway,$(or $(BENCH),gateway))
 	@tools/bench/run.py $(if $(BENCH),--groups $(BENCH)) $(if $(SECONDS),--seconds $(SECONDS)) \
 	  $(if $(ROUNDS),--rounds $(ROUNDS)) $(if $(ITEMS),--items $(ITEMS)) $(if $(KEYS),--keys $(KEYS)) \
 	  $(if $(PUBLISH),--publish)
@@ -170,6 +183,7 @@ playground_test: $(BUILD)/build.ninja ## that page in a headless browser, and it
 
 install: all ## PREFIX=/usr/local DESTDIR=: programs, libraries, headers, man pages, completion, units
 	@DESTDIR='$(DESTDIR)' cmake --install $(BUILD) --prefix '$(or $(PREFIX),/usr/local)' >$(BUILD)/install.log
+	@DESTDIR='$(DESTDIR)' cmake --install $(BUILD) --prefix '$(or $(PREFIX),/usr/local)' --component gateway >>$(BUILD)/install.log
 
 package: ## a Debian package of the same: build/quintet_VERSION_ARCHITECTURE.deb
 	@tools/setup.sh build package

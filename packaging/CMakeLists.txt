@@ -53,7 +53,8 @@ endforeach()
 # headers, because manual_links.cmake looks for them.
 set(manual share/doc/quintet)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs DESTINATION ${manual})
-install(FILES ../deploy/alerts.yml ../deploy/haproxy.cfg DESTINATION ${manual}/deploy)
+install(FILES ../deploy/alerts.yml ../deploy/haproxy.cfg ../deploy/nutcracker.yml DESTINATION ${manual}/deploy)
+install(FILES ../examples/maelstrom_node/node.py DESTINATION ${manual}/examples/maelstrom_node OPTIONAL)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/tests/transcripts DESTINATION ${manual}/tests FILES_MATCHING PATTERN *.txt)
 foreach(page README.md CONTRIBUTING.md LICENSE phase1_sockets/README.md phase2_rpc/README.md phase3_2pc/README.md
     phase4_paxos/README.md phase5_raft/README.md tests/phase5_raft/RULES.md tests/scenarios/README.md logs/README.md)
@@ -75,7 +76,7 @@ install(CODE "set(units ${units})" CODE "set(here [=[${CMAKE_CURRENT_SOURCE_DIR}
   endforeach()]])
 
 # Files for other tools. The manual's copies are not enough: many machines leave out share/doc.
-install(FILES ../deploy/alerts.yml ../deploy/haproxy.cfg ../deploy/logrotate.conf DESTINATION share/quintet)
+install(FILES ../deploy/alerts.yml ../deploy/haproxy.cfg ../deploy/nutcracker.yml ../deploy/logrotate.conf DESTINATION share/quintet)
 # logrotate reads only /etc, which an installation outside /usr leaves alone.
 install(CODE [[
   if(CMAKE_INSTALL_PREFIX STREQUAL /usr)

@@ -1,21 +1,29 @@
 // The `quintet` command with its subcommands.
+#include <unistd.h>
+
 #include <array>
+#include <cerrno>
 #include <cstdio>
 #include <cstdlib>
+#include <cstring>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "common/host/process/server_process.h"
 #include "common/host/process/standard_output.h"
 #include "common/host/process/start_failure.h"
 #include "common/host/process/version.h"
 #include "common/sim/interrupts.h"
+#include "gateway/settings.h"
 #include "tools/backup/backup_command.h"
 #include "tools/backup/restore_command.h"
 #include "tools/cluster/cluster_command.h"
 #include "tools/cluster/control/ctl_command.h"
+#include "tools/cluster/own_folder.h"
 #include "tools/cluster/replay_command.h"
 #include "tools/copy/copy_command.h"
+#include "tools/judge/judge_command.h"
 #include "tools/load/bench_command.h"
 #include "tools/logs/compare/check_command.h"
 #include "tools/logs/compare/compare_command.h"
@@ -24,6 +32,22 @@
 #include "tools/watch/watch_command.h"
 
 namespace {
+
+/// It only checks the flags. Then it becomes the optional program that needs gRPC.
+int gateway_command(int argc, const char* const* argv) {
+  kv::etcd::GatewaySettings settings;
+  if (const auto exit_code = kv::etcd::parse_gateway_flags(argc, argv, settings)) {
+    return *exit_code;
+  }
+  const std::string program = kv::tools::beside_us("etcd_gateway");
+  std::vector<const char*> words{argv, argv + argc};
+  words.front() = program.c_str();
+  words.push_back(nullptr);
+  ::execv(program.c_str(), const_cast<char* const*>(words.data()));
+  kv::host::print_error({kv::etcd::gateway_name, ": ", program, ": ", std::strerror(errno),
+                         ". It is optional: `make gateway` builds it"});
+  return EXIT_FAILURE;
+}
 
 struct Subcommand {
   std::string_view name;
@@ -53,6 +77,9 @@ constexpr std::array subcommands = {
     Subcommand{"trace", "shows one operation's way through all nodes", kv::tools::trace_command},
     Subcommand{"check", "checks whether recorded histories are linearizable",
                kv::tools::check_command, 2},
+    Subcommand{"judge", "plays load and faults on your own program, and judges its answers",
+               kv::tools::judge_command, 2},
+    Subcommand{"gateway", "serves our clients from an etcd cluster", gateway_command, 1, true},
 };
 
 constexpr int exit_wrong_use = 2;

@@ -115,7 +115,16 @@ set_tests_properties(e2e.copy_redis e2e.libraries e2e.units e2e.containers PROPE
 set_tests_properties(e2e.demo_paxos PROPERTIES LABELS "e2e;deep")  # three clusters
 set_tests_properties(e2e.bench PROPERTIES LABELS "e2e;deep" PROCESSORS 2)  # needs Redis and memcached
 set_tests_properties(e2e.checkout e2e.ctl_status e2e.missing_replicas e2e.peers e2e.process_life e2e.wrong_flags PROPERTIES LABELS "e2e;deep")
-set_tests_properties(e2e.remote_ctl PROPERTIES LABELS "e2e;deep")
+set_tests_properties(e2e.remote_ctl e2e.judge e2e.shards PROPERTIES LABELS "e2e;deep")
+set_tests_properties(e2e.gateway e2e.demo_etcd PROPERTIES LABELS "e2e;deep" PROCESSORS 2)  # need `make gateway`
+
+# The judge finds planted bugs, and passes right programs.
+check(judge_trials deep tests/judge/trials.py $<TARGET_FILE_DIR:quintet> --runs 1 --seconds 15)
+set_tests_properties(judge_trials PROPERTIES PROCESSORS 2)
+
+# More seeds of the gateways on a simulated etcd.
+check(seeds.gateway "seeds;deep" ${CMAKE_COMMAND} -E env GATEWAY_SEEDS=1000 $<TARGET_FILE:tests>
+  --run_test=gateway_simulated/histories*)
 
 # Rude clients against real servers, and rude servers against the clients.
 foreach(name rude_clients rude_servers)

@@ -3,7 +3,7 @@
 # compares their logs. Everything that it started ends with it. Exits with 0 only if everything
 # succeeded. `make demo` builds the programs and calls it.
 #
-# Settings and their defaults: QUINTET_LOGS (logs), QUINTET_DEMO_PHASES (1 2 3 4 5),
+# Settings and their defaults: QUINTET_LOGS (logs), QUINTET_DEMO_PHASES (1 2 3 4 5; etcd can follow),
 # QUINTET_DEMO_SECONDS (11), QUINTET_DEMO_SCENARIO (tests/scenarios/demo.scn).
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -13,7 +13,8 @@ phases=${QUINTET_DEMO_PHASES:-1 2 3 4 5}
 seconds=${QUINTET_DEMO_SECONDS:-11}
 scenario=${QUINTET_DEMO_SCENARIO:-tests/scenarios/demo.scn}
 patience_s=60
-names=("" phase1_sockets phase2_rpc phase3_2pc phase4_paxos phase5_raft)
+names=("" phase1_sockets phase2_rpc phase3_2pc phase4_paxos phase5_raft etcd)
+etcd=6  # its place among the phases
 
 scratch=$(mktemp -d)
 children=()
@@ -49,10 +50,11 @@ fresh() {
 
 # start_cluster PHASE FOLDER [FLAG…]: leaves its addresses in $addresses and its process in $cluster.
 start_cluster() {
-  local fifo=$scratch/cluster line
+  local fifo=$scratch/cluster line which=(--phase "$1")
+  [ "$1" -ne "$etcd" ] || which=(--engine etcd)
   rm -f "$fifo"
   mkfifo "$fifo"
-  "$bin/quintet" cluster --phase "$1" --dir "${@:2}" --base-port 0 >"$fifo" </dev/null &
+  "$bin/quintet" cluster "${which[@]}" --dir "${@:2}" --base-port 0 >"$fifo" </dev/null &
   cluster=$!
   children+=("$cluster")
   exec 9<"$fifo"
@@ -62,7 +64,7 @@ start_cluster() {
     [ "$line" != ready ] || return 0
     addresses+=$line$'\n'
   done
-  fail "phase $1 did not start"
+  fail "${names[$1]} did not start"
 }
 
 # places KEY: HOST:PORT,HOST:PORT… of KEY=HOST:PORT in the addresses.
@@ -192,7 +194,7 @@ demo() {
   run_clients "$phase"
   run_load "$phase"
   stop_cluster
-  if [ "$phase" -ge 3 ]; then
+  if [ "$phase" -ge 3 ] && [ "$phase" -ne "$etcd" ]; then
     echo 'a short run with every step logged'
     run_close_up "$phase"
   fi
@@ -209,14 +211,14 @@ for name in "${names[@]:1}"; do
     fail "a cluster runs in $logs/$name: stop it with Ctrl-C in its terminal"
 done
 played=0
-for phase in $phases; do
-  if [ -x "$bin/phase${phase}_server" ]; then
+for phase in ${phases/etcd/$etcd}; do
+  if [ -x "$bin/phase${phase}_server" ] || [ "$phase" -eq "$etcd" ]; then
     demo "$phase"
     played=$((played + 1))
   fi
 done
 [ "$played" -gt 0 ] || fail "no server is built"
-title "$played phases, the same load, the same faults"
+title "$played runs, the same load, the same faults"
 "$bin/quintet" compare "$logs" --html "$logs/report.html"
 if [ -e build/playground.html ]; then
   link="<p><a href=\"$PWD/build/playground.html\">Break phases 3 to 5 yourself</a></p>"

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Installs missing Debian packages: setup.sh SET…, with the sets build, test, test_deep, package,
-# bench, bench_rpc, chaos, soak, lint, fuzz, playground, playground_test. The sets test and lint also put
+# gateway, bench, bench_rpc, chaos, soak, lint, fuzz, playground, playground_test. The sets test and lint also put
 # packages for Node.js into build/npm. Says what it installs. Does nothing if all are installed.
 set -eu
 
@@ -17,9 +17,10 @@ packages_of() {
     test_deep)
       echo "dpkg-dev file netcat-openbsd pkg-config procps redis-server memcached haproxy prometheus"
       echo "systemd logrotate docker-compose python3-yaml busybox-static curl iproute2 iptables"
-      echo "python3-django-redis python3-tooz php-cli php-redis php-symfony-lock"
+      echo "python3-django-redis python3-tooz php-cli php-redis php-symfony-lock nutcracker"
       ;;
     package) echo "dpkg-dev file" ;;
+    gateway) echo "libgrpc++-dev libprotozero-dev etcd-server etcd-client" ;;
     bench) echo "memcached redis-server redis-tools etcd-server zookeeper python3 python3-redis" ;;
     bench_rpc)
       echo "libgrpc++-dev libprotobuf-dev protobuf-compiler-grpc libthrift-dev thrift-compiler"
@@ -27,12 +28,12 @@ packages_of() {
       ;;
     chaos) echo "iptables iproute2 e2fsprogs" ;;
     soak) echo "openssl python3 python3-redis" ;;
-    lint) echo "clang clang-format clang-tidy shellcheck flake8 mypy nodejs npm" ;;
+    lint) echo "clang clang-format clang-tidy shellcheck flake8 mypy nodejs npm libgrpc++-dev libprotozero-dev" ;;
     fuzz) echo "clang libclang-rt-dev" ;;
     playground) echo "clang-19 lld-19 libc++-19-dev-wasm32 libclang-rt-19-dev-wasm32 wasi-libc" ;;
     playground_test) echo "chromium nodejs" ;;
     *)
-      echo "setup: '$1' is not a set: take build, test, test_deep, package, bench, bench_rpc, chaos, soak, lint, fuzz, playground or playground_test" >&2
+      echo "setup: '$1' is not a set: take build, test, test_deep, package, gateway, bench, bench_rpc, chaos, soak, lint, fuzz, playground or playground_test" >&2
       exit 2
       ;;
   esac
@@ -97,9 +98,10 @@ install_packages() {
   echo "setup: installing $missing"
   for package in $missing; do
     case "$package" in
-      haproxy | prometheus | redis-server | memcached)
+      haproxy | prometheus | redis-server | memcached | nutcracker)
         echo "setup: Debian may start the service $package. No test needs it: systemctl disable --now $package"
         ;;
+      etcd-server) echo "setup: Debian may start the service etcd. No test needs it: systemctl disable --now etcd" ;;
     esac
   done
   # shellcheck disable=SC2086 # a list of names

@@ -33,6 +33,7 @@ GROUPS = {
     "commands": (18, ["a one-line script, to Redis N", "phase 5: pipelined SET EX, to SET N"]),
     "failover": (0, ["phase 4 N ms", "phase 5 N ms", "skipped etcd:"]),
     "watch": (6, ["the same at a follower, us N N", "hand-overs of a lock a second N N", "skipped etcd:"]),
+    "gateway": (0, ["skipped etcd:"]),
     "backup": (3, ["backup, s N N N", "restore of 3 and their start, s N N N", "catch-up of a new member, s N N N"]),
     "rpc": (3, ["asio N", "pool N", "asleep N", "ours N", "skipped the RPC peers:"]),
     "tcp": (4, ["ours N", "echo N", "redis N", "memcached N", "ours / memcached N"]),

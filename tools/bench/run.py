@@ -15,8 +15,8 @@ import sys
 from collections.abc import Callable
 from pathlib import Path
 
-from benchmarks import (backup, clients, commands, failover, machine, memory, pages, replicas, rpc, sentinel, sockets,
-                        wait, watch)
+from benchmarks import (backup, clients, commands, failover, gateway, machine, memory, pages, replicas, rpc, sentinel,
+                        sockets, wait, watch)
 from benchmarks.bench import QUICK, ROOT, Bench, Settings
 from benchmarks.processes import Failure
 
@@ -33,6 +33,7 @@ GROUPS: dict[str, Callable[[Bench], None]] = {
     "wait": wait.wait,
     "failover": failover.failover,
     "watch": watch.watch,
+    "gateway": gateway.gateway,
     "sentinel": sentinel.sentinel,
     "commands": commands.commands,
     "backup": backup.backup,

@@ -1,6 +1,6 @@
 """The benchmarks of `make bench`. The entry point is tools/bench/run.py.
 
-The groups are in sockets, clients, memory, rpc, replicas, failover, sentinel, commands and backup.
+The groups are in sockets, clients, memory, rpc, replicas, wait, failover, watch, gateway, sentinel, commands and backup.
 They share these modules:
 
     bench       one run: its settings, programs, cores and scratch folder

@@ -1,0 +1,210 @@
+"""A small Raft for `quintet judge`, with classic bugs to plant: small_raft.py [BUG] [--slow]
+
+Reads go through the log. With --slow it needs 2 to 4 s for an election, and sends a heartbeat each second.
+"""
+import json
+import os
+import random
+import select
+import sys
+import time
+
+BUGS = {
+    "local_reads": "the leader reads from its own store",
+    "follower_reads": "a follower reads from its own store",
+    "minority_commits": "two of five replicas are enough to commit",
+    "early_answer": "the leader answers a write before it is committed",
+    "shorter_log": "it votes for a candidate with a shorter log",
+    "two_votes": "it votes twice in a term",
+    "minority_elects": "two of five votes are enough to lead",
+    "no_match_check": "a follower does not compare the term of the entry before",
+    "no_truncation": "a follower keeps entries that conflict with the leader's",
+    "old_leader": "a follower obeys the leader of an earlier term",
+    "forgets": "it keeps nothing on its disk; needs --kills",
+}
+BUG = next((word for word in sys.argv[1:] if word in BUGS), None)
+ELECTION_S, HEARTBEAT_S = (2.0, 1.0) if "--slow" in sys.argv else (0.3, 0.08)
+GATHER_S = 0.02
+ENTRIES_MAX = 200
+
+
+class Raft:
+    def __init__(self, init):
+        self.name = init["node_id"]
+        self.peers = [name for name in init["node_ids"] if name != self.name]
+        self.majority = len(init["node_ids"]) // 2 + 1
+        self.term, self.voted_for, self.log = 0, None, [{"term": 0}]
+        self.role, self.leader = "follower", None
+        self.commit = self.applied = 0
+        self.store, self.votes, self.next, self.match, self.sent_at = {}, set(), {}, {}, {}
+        self.waiting = set()  # indexes whose clients this leader answers
+        self.disk = open(os.path.join(os.environ["QUINTET_DATA"], "journal"), "a+")
+        self.disk.seek(0)
+        for line in self.disk if BUG != "forgets" else []:
+            if line.endswith("\n"):
+                self.term, self.voted_for, index, entries = json.loads(line)
+                self.log[index:] = entries
+        self.reset_timer()
+
+    def persist(self, index=None):
+        index = len(self.log) if index is None else index
+        print(json.dumps([self.term, self.voted_for, index, self.log[index:]]), file=self.disk, flush=True)
+
+    def send(self, dest, body, src=None):
+        print(json.dumps({"src": src or self.name, "dest": dest, "body": body}), flush=True)
+
+    def answer(self, request, body):
+        self.send(request["src"], {**body, "in_reply_to": request["body"]["msg_id"]})
+
+    def reset_timer(self):
+        self.deadline = time.monotonic() + ELECTION_S * (1 + random.random())
+
+    # --- clients ---
+
+    def execute(self, body, changes=True):
+        if body["type"] != "write" and body["key"] not in self.store:
+            return {"type": "error", "code": 20}
+        if body["type"] == "read":
+            return {"type": "read_ok", "value": self.store[body["key"]]}
+        if body["type"] == "cas" and self.store[body["key"]] != body["from"]:
+            return {"type": "error", "code": 22}
+        if changes:
+            self.store[body["key"]] = body.get("value", body.get("to"))
+        return {"type": body["type"] + "_ok"}
+
+    def on_request(self, request):
+        body, leads = request["body"], self.role == "leader"
+        if body["type"] == "read" and BUG == ("local_reads" if leads else "follower_reads"):
+            self.answer(request, self.execute(body))
+        elif leads:
+            self.log.append({"term": self.term, "request": {"src": request["src"], "body": body}})
+            self.persist(len(self.log) - 1)
+            if BUG == "early_answer" and body["type"] == "write":
+                self.answer(request, self.execute(body, changes=False))
+            else:
+                self.waiting.add(len(self.log) - 1)
+        elif self.leader:
+            self.send(self.leader, body, src=request["src"])
+        else:
+            self.answer(request, {"type": "error", "code": 11, "text": "there is no leader"})
+
+    def apply(self):
+        while self.applied < min(self.commit, len(self.log) - 1):
+            self.applied += 1
+            if request := self.log[self.applied].get("request"):
+                result = self.execute(request["body"])
+                if self.applied in self.waiting:
+                    self.answer(request, result)
+
+    # --- elections ---
+
+    def campaign(self):
+        self.term, self.voted_for, self.votes = self.term + 1, self.name, {self.name}
+        self.role, self.leader = "candidate", None
+        self.persist()
+        self.reset_timer()
+        for peer in self.peers:
+            self.send(peer, {"type": "vote", "term": self.term, "last": [self.log[-1]["term"], len(self.log)]})
+        self.count_votes()
+
+    def on_vote(self, peer, body):
+        is_free = self.voted_for in (None, peer) or BUG == "two_votes"
+        is_current = body["last"] >= [self.log[-1]["term"], len(self.log)] or BUG == "shorter_log"
+        granted = body["term"] == self.term and is_free and is_current
+        if granted:
+            self.voted_for = peer
+            self.persist()
+            self.reset_timer()
+        self.send(peer, {"type": "vote_reply", "term": self.term, "granted": granted})
+
+    def on_vote_reply(self, peer, body):
+        if self.role == "candidate" and body["term"] == self.term and body["granted"]:
+            self.votes.add(peer)
+            self.count_votes()
+
+    def count_votes(self):
+        if len(self.votes) >= self.majority - (BUG == "minority_elects"):
+            self.role, self.leader = "leader", self.name
+            self.next = dict.fromkeys(self.peers, len(self.log))
+            self.match, self.sent_at = dict.fromkeys(self.peers, 0), dict.fromkeys(self.peers, 0)
+            self.log.append({"term": self.term})
+            self.persist(len(self.log) - 1)
+
+    # --- replication ---
+
+    def replicate(self):
+        for peer, first in self.next.items():
+            if time.monotonic() - self.sent_at[peer] >= (GATHER_S if first < len(self.log) else HEARTBEAT_S):
+                self.sent_at[peer] = time.monotonic()
+                self.send(peer, {"type": "append", "term": self.term, "first": first, "commit": self.commit,
+                                 "before": self.log[first - 1]["term"], "entries": self.log[first:first + ENTRIES_MAX]})
+        copies = sorted([len(self.log) - 1, *self.match.values()], reverse=True)
+        index = copies[self.majority - 1 - (BUG == "minority_commits")]
+        if self.log[index]["term"] == self.term:
+            self.commit = max(self.commit, index)
+
+    def on_append(self, peer, body):
+        first, entries = body["first"], body["entries"]
+        reply = {"type": "append_reply", "term": self.term}
+        if body["term"] < self.term and BUG != "old_leader":
+            return self.send(peer, reply)
+        reply["term"] = body["term"]
+        self.role, self.leader = "follower", peer
+        self.waiting.clear()
+        self.reset_timer()
+        if first > len(self.log) or (self.log[first - 1]["term"] != body["before"] and BUG != "no_match_check"):
+            return self.send(peer, {**reply, "next": min(self.commit, first - 2) + 1})
+        for index, entry in enumerate(entries, first):
+            conflicts = index < len(self.log) and self.log[index]["term"] != entry["term"] and BUG != "no_truncation"
+            if index == len(self.log) or conflicts:
+                self.log[index:] = entries[index - first:]
+                self.persist(index)
+                break
+        self.commit = max(self.commit, min(body["commit"], first + len(entries) - 1))
+        self.send(peer, {**reply, "match": first + len(entries) - 1})
+
+    def on_append_reply(self, peer, body):
+        if self.role == "leader" and body["term"] == self.term:
+            self.match[peer] = max(self.match[peer], body.get("match", 0))
+            self.next[peer] = max(self.match[peer] + 1, body.get("next", 0))
+
+    # --- the loop ---
+
+    def receive(self, message):
+        body = message["body"]
+        if body["type"] in ("read", "write", "cas"):
+            return self.on_request(message)
+        if body["term"] > self.term:
+            self.term, self.voted_for, self.role, self.leader = body["term"], None, "follower", None
+            self.waiting.clear()
+            self.persist()
+        getattr(self, "on_" + body["type"])(message["src"], body)
+
+    def tick(self):
+        if self.role == "leader":
+            self.reset_timer()
+            self.replicate()
+        elif time.monotonic() > self.deadline:
+            self.campaign()
+        self.apply()
+
+
+def main():
+    raft, partial = None, b""
+    while True:
+        if select.select([0], [], [], GATHER_S / 2)[0]:
+            if not (more := os.read(0, 1 << 20)):
+                return
+            *lines, partial = (partial + more).split(b"\n")
+            for message in map(json.loads, lines):
+                if raft:
+                    raft.receive(message)
+                else:
+                    raft = Raft(message["body"])
+                    raft.answer(message, {"type": "init_ok"})
+        if raft:
+            raft.tick()
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,118 @@
+// The parts of the judge that need no process. tests/e2e/judge.py has the whole.
+#include <algorithm>
+
+#include <boost/test/unit_test.hpp>
+
+#include "common/sim/scenario_text.h"
+#include "tools/judge/rounds.h"
+#include "tools/judge/services.h"
+#include "tools/judge/verdict.h"
+
+namespace kv::judge {
+BOOST_AUTO_TEST_SUITE(tools_judge)
+
+namespace {
+
+using std::chrono::milliseconds;
+
+/// Each node forwards every request to that service.
+Record record_of_a_proxy_to(const std::string& service) {
+  Clients clients{3, 200, Random{1}};
+  Services services{Random{2}};
+  for (Duration now{}; now <= milliseconds{4000} || clients.is_reviewing();
+       now += milliseconds{4}) {
+    if (now == milliseconds{4000}) {
+      clients.begin_review(UINT64_MAX);
+    }
+    for (const Request* const request : clients.begin_due(now)) {
+      maelstrom::Message asked = request->message();
+      asked.dest = service;
+      const auto answer = maelstrom::reply_to(asked, "n0", services.answer(request->node, asked));
+      BOOST_REQUIRE(*clients.take_answer(now + Duration{1}, request->node, answer) == request);
+    }
+  }
+  return {.requests = {clients.requests().begin(), clients.requests().end()},
+          .faults = {{Instant{milliseconds{100}}, "a fault"}},
+          .calm_since = Instant{milliseconds{4000}}};
+}
+
+maelstrom::Message message_of(const std::string& body) {
+  return *maelstrom::parse_message(R"({"src":"n0","dest":"c1","body":)" + body + "}");
+}
+
+}  // namespace
+
+BOOST_AUTO_TEST_CASE(a_proxy_passes_with_the_linearizable_service_and_fails_with_the_weak_ones) {
+  BOOST_TEST(verdict_of(record_of_a_proxy_to("lin-kv"), "h").sentence.starts_with("Linearizable"));
+  for (const char* const weak : {"seq-kv", "lww-kv"}) {
+    BOOST_TEST(
+        verdict_of(record_of_a_proxy_to(weak), "h").sentence.starts_with("Not linearizable: n"));
+  }
+}
+
+BOOST_AUTO_TEST_CASE(right_answers_are_no_pass_if_one_kind_is_missing_or_they_end_early) {
+  const Record whole = record_of_a_proxy_to("lin-kv");
+  const auto sentence_without = [&whole](const auto& is_silent) {
+    Record record = whole;
+    for (Request& request : record.requests) {
+      request.operation.result =
+          is_silent(request.operation) ? Status::unknown : request.operation.result;
+    }
+    return verdict_of(record, "h").sentence;
+  };
+  for (const Verb verb : {Verb::get, Verb::put, Verb::compare_and_set}) {
+    BOOST_TEST(sentence_without([verb](const sim::Operation& each) {
+                 return each.verb == verb;
+               }).starts_with("Cannot tell: after the first fault only"));
+  }
+  BOOST_TEST(sentence_without([&whole](const sim::Operation& each) {
+               return each.call >= *whole.calm_since;
+             }).starts_with("Cannot tell: no read succeeded after the last fault"));
+}
+
+BOOST_AUTO_TEST_CASE(a_late_answer_counts_and_its_client_has_gone_on_under_a_new_name) {
+  Clients clients{1, 200, Random{1}};
+  const Request& first = *clients.begin_due({}).front();
+  BOOST_TEST(clients.begin_due(Clients::timeout / 2).empty());
+  BOOST_TEST(clients.begin_due(Clients::timeout).front()->operation.client !=
+             first.operation.client);
+  const maelstrom::Message answer = message_of(R"({"type":"read_ok","in_reply_to":1,"value":"7"})");
+  BOOST_TEST(*clients.take_answer(5 * Clients::timeout, {1}, answer) == &first);
+  BOOST_TEST(first.operation.value == "\"7\"");  // no number
+  BOOST_TEST(*clients.take_answer(6 * Clients::timeout, {1}, answer) == nullptr);
+}
+
+BOOST_AUTO_TEST_CASE(only_definite_errors_say_that_nothing_was_done) {
+  for (const std::int64_t code : {1, 10, 11, 12, 14, 20, 21, 22, 30}) {
+    const Status status = maelstrom::status_of_error(Verb::put, code);
+    BOOST_TEST((status >= Status::bad_request && status < Status::unknown), code);
+  }
+  for (const std::int64_t code : {0, 13, 99, 1000, -1}) {
+    BOOST_TEST((maelstrom::status_of_error(Verb::put, code) == Status::unknown), code);
+  }
+  BOOST_TEST(*message_of(R"({"value":3.0})").datum("value") == "3");
+}
+
+BOOST_AUTO_TEST_CASE(
+    every_round_for_every_size_is_a_valid_scenario_that_waits_only_for_a_majority) {
+  for (std::uint32_t nodes = 1; nodes <= sim::nodes_max; ++nodes) {
+    for (const bool kills : {false, true}) {
+      Rounds rounds{nodes, kills, Random{nodes}};
+      sim::Scenario all{.nodes = nodes};
+      for (std::uint32_t round = 0; round < 24; ++round) {
+        const std::vector<Stage> stages = rounds.next({round % nodes + 1}, milliseconds{300});
+        BOOST_TEST(!stages.front().keeps_faults);
+        for (const Stage& stage : stages) {
+          all.faults.insert(all.faults.end(), stage.faults.begin(), stage.faults.end());
+          BOOST_TEST((!stage.waits || 2 * stage.apart.size() < nodes));
+        }
+      }
+      BOOST_TEST(std::holds_alternative<sim::Scenario>(sim::parse_scenario(format_scenario(all))));
+      BOOST_TEST((std::ranges::count(all.faults, sim::FaultKind::crash, &sim::Fault::kind) > 0) ==
+                 kills);
+    }
+  }
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+}  // namespace kv::judge

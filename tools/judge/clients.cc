@@ -1,0 +1,203 @@
+#include "tools/judge/clients.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "tools/judge/names.h"
+
+namespace kv::judge {
+namespace {
+
+constexpr std::uint32_t roaming_clients = 4;
+constexpr std::uint64_t keys_written_at_once = 2;
+constexpr std::uint64_t wear_max = 24;
+constexpr std::uint64_t wear_of_a_success = 3;  // besides 1 for the attempt
+constexpr Duration pause_after_refusal = std::chrono::milliseconds{20};
+
+std::uint64_t number_of_datum(const std::string& text) {
+  return wire::integer_of<std::uint64_t>(text).value_or(0);
+}
+
+/// An error is worded to follow "the line".
+Result<> take_result(const maelstrom::Message& answer, sim::Operation& operation) {
+  const std::string ok = std::string{maelstrom::type_of(operation.verb)} + "_ok";
+  if (answer.type() == "error") {
+    operation.result = maelstrom::status_of_error(operation.verb, answer.number("code"));
+    operation.or_absent = operation.result == Status::conflict;
+    return {};
+  }
+  if (answer.type() != ok) {
+    return Error{"should be " + ok + " or an error"};
+  }
+  if (operation.verb != Verb::get) {
+    operation.result = Status::ok;
+    return {};
+  }
+  const std::optional<std::string> value = answer.datum("value");
+  if (!value) {
+    return Error{R"(needs a "value")"};
+  }
+  operation.result = *value == "null" ? Status::not_found : Status::ok;
+  operation.value = *value == "null" ? "" : *value;
+  return {};
+}
+
+}  // namespace
+
+maelstrom::Message Request::message() const {
+  boost::json::object body{{"type", maelstrom::type_of(operation.verb)},
+                           {"msg_id", msg_id},
+                           {"key", number_of_datum(operation.key)}};
+  if (operation.verb == Verb::put) {
+    body["value"] = number_of_datum(operation.value);
+  } else if (operation.verb == Verb::compare_and_set) {
+    body["from"] = number_of_datum(operation.expected);
+    body["to"] = number_of_datum(operation.value);
+  }
+  return {.src = client_name(operation.client), .dest = node_name(node), .body = std::move(body)};
+}
+
+Clients::Clients(std::uint32_t nodes, std::uint32_t rate, Random random)
+    : nodes_(nodes), random_(random) {
+  for (std::uint32_t node = 1; node <= nodes; ++node) {
+    clients_.push_back({.habit = Habit::reads, .node = {node}, .name = ++names_});
+    clients_.push_back({.habit = Habit::writes, .node = {node}, .name = ++names_});
+  }
+  for (std::uint32_t i = 0; i < roaming_clients; ++i) {
+    clients_.push_back({.habit = Habit::roams, .node = {i % nodes + 1}, .name = ++names_});
+  }
+  pause_max_ = Duration{std::chrono::seconds{2 * clients_.size()}} / rate;
+}
+
+std::vector<Request*> Clients::begin_due(Duration now) {
+  std::vector<Request*> begun;
+  for (Client& client : clients_) {
+    if (client.due > now) {
+      continue;
+    }
+    if (client.open != nullptr) {
+      end_request(client, now, /*has_failed=*/true);
+      client.name = ++names_;
+      client.sent = 0;
+    }
+    begun.push_back(&begin(now, client, draw(client.habit)));
+  }
+  return begun;
+}
+
+std::vector<Request*> Clients::begin_burst(Duration now, NodeId node) {
+  first_key_ += keys_written_at_once + 1;
+  std::vector<Request*> begun;
+  while (begun.size() < burst_writes) {
+    Client once{.node = node, .name = ++names_};
+    begun.push_back(&begin(now, once,
+                           {.verb = Verb::put,
+                            .key = std::to_string(first_key_ - 1),
+                            .value = std::to_string(first_value + values_++)}));
+  }
+  return begun;
+}
+
+Request& Clients::begin(Duration now, Client& client, sim::Operation operation) {
+  operation.client = client.name;
+  operation.call = sim::HistoryTime{now};
+  Request& request = requests_.emplace_back(
+      Request{.operation = std::move(operation), .msg_id = ++client.sent, .node = client.node});
+  client.open = open_[{client.name, request.msg_id}] = &request;
+  client.due = now + timeout;
+  return request;
+}
+
+Result<Request*> Clients::take_answer(Duration now, NodeId from, const maelstrom::Message& answer) {
+  const auto open = open_.extract(
+      {number_after('c', answer.dest).value_or(0), answer.number("in_reply_to").value_or(0)});
+  if (!open) {
+    return static_cast<Request*>(nullptr);
+  }
+  Request& request = *open.mapped();
+  sim::Operation& operation = request.operation;
+  if (const Result<> taken = take_result(answer, operation); !taken) {
+    return taken.error();
+  }
+  request.answered_by = from;
+  operation.returned =
+      operation.result == Status::unknown ? sim::never_returned : sim::HistoryTime{now};
+  learn(operation);
+  if (const auto client = std::ranges::find(clients_, &request, &Client::open);
+      client != clients_.end()) {
+    end_request(*client, now, operation.result > Status::conflict);
+  }
+  return &request;
+}
+
+void Clients::end_request(Client& client, Duration now, bool has_failed) {
+  client.open = nullptr;
+  client.due = now + (!is_reviewing() ? random_.between(Duration{}, pause_max_)
+                      : has_failed    ? pause_after_refusal
+                                      : Duration{});
+  if (has_failed && client.habit == Habit::roams) {
+    client.node = {static_cast<std::uint32_t>(random_.between(1, nodes_))};
+  }
+}
+
+sim::Operation Clients::draw(Habit habit) {
+  if (is_reviewing()) {
+    unread_.push_back(std::move(unread_.front()));
+    unread_.pop_front();
+    return {.verb = Verb::get, .key = unread_.back()};
+  }
+  if (habit == Habit::reads || random_.chance(habit == Habit::writes ? 0.1 : 0.3)) {
+    return {.verb = Verb::get, .key = std::to_string(key_to_read())};
+  }
+  if (++wear_ > wear_max) {
+    wear_ = 0;
+    ++first_key_;
+  }
+  sim::Operation write{.verb = Verb::put,
+                       .key = std::to_string(first_key_ + random_.below(keys_written_at_once)),
+                       .value = std::to_string(first_value + values_++)};
+  if (const auto seen = last_seen_.find(write.key);
+      seen != last_seen_.end() && random_.chance(0.4)) {
+    write.verb = Verb::compare_and_set;
+    write.expected = random_.chance(0.8) ? seen->second : std::to_string(first_value - 1);
+  }
+  return write;
+}
+
+/// Mostly one that has just been written.
+std::uint64_t Clients::key_to_read() {
+  if (written_.empty() || random_.chance(0.15)) {
+    return first_key_ + random_.below(keys_written_at_once);
+  }
+  const std::size_t latest = random_.chance(0.6) ? 4 : 200;
+  return written_[written_.size() - 1 - random_.below(std::min(latest, written_.size()))];
+}
+
+void Clients::learn(const sim::Operation& operation) {
+  // A wrong read may have any value, which no cas can expect.
+  if (operation.result == Status::ok && number_of_datum(operation.value) != 0) {
+    last_seen_[operation.key] = operation.value;
+  }
+  if (operation.result == Status::ok && operation.verb != Verb::get) {
+    written_.push_back(number_of_datum(operation.key));
+    wear_ += wear_of_a_success;
+  }
+  if (operation.verb == Verb::get && operation.result <= Status::not_found) {
+    std::erase(unread_, operation.key);
+  }
+}
+
+void Clients::begin_review(std::uint64_t keys) {
+  unread_.clear();
+  for (std::uint64_t key = first_key_ + keys_written_at_once; key > 0 && unread_.size() < keys;) {
+    unread_.push_back(std::to_string(--key));
+  }
+}
+
+std::vector<sim::Operation> Clients::history() const {
+  std::vector<sim::Operation> history(requests_.size());
+  std::ranges::transform(requests_, history.begin(), &Request::operation);
+  return history;
+}
+
+}  // namespace kv::judge

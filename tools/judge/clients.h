@@ -1,0 +1,100 @@
+// The load of a judged run, and its history. It is told time and answers, and has no I/O.
+//
+// The load is made to show wrong answers:
+// - Each node has a client that only reads. It goes on while writes to that node hang.
+// - Each value is written once, so a read names its write.
+// - A key gets a few writes, and then only reads. So no later write hides a lost one.
+// - An answer counts however late it comes. Meanwhile its client goes on under a new name.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "common/core/ids.h"
+#include "common/core/random.h"
+#include "common/sim/checker/operation.h"
+#include "tools/maelstrom/message.h"
+
+namespace kv::judge {
+
+struct Request {
+  sim::Operation operation;  // its times count from the start of the run
+  std::int64_t msg_id = 0;
+  NodeId node;
+  NodeId answered_by{};  // 0: there is no answer yet
+  // Their numbers in the MessageLog.
+  std::uint64_t request_message = 0;
+  std::uint64_t answer_message = 0;
+
+  bool has_written() const { return operation.verb != Verb::get && operation.result == Status::ok; }
+  maelstrom::Message message() const;
+};
+
+class Clients {
+ public:
+  static constexpr Duration timeout = std::chrono::seconds{1};
+  /// High enough not to be mistaken for a term or an index in a node's messages.
+  static constexpr std::uint64_t first_value = 100'001;
+  /// Below sim::pending_max, so that the checker can take late answers to all.
+  static constexpr std::size_t burst_writes = 80;
+
+  /// Together they send at most about `rate` requests a second.
+  Clients(std::uint32_t nodes, std::uint32_t rate, Random random);
+
+  /// Begins the requests that are due. They stay at their addresses.
+  std::vector<Request*> begin_due(Duration now);
+  /// Null if it answers no open request. An error is worded to follow "the line".
+  Result<Request*> take_answer(Duration now, NodeId from, const maelstrom::Message& answer);
+
+  /// Many writes at once, to a key of their own. Nobody waits for their answers.
+  std::vector<Request*> begin_burst(Duration now, NodeId node);
+
+  /// They only read, until each of the latest `keys` keys is read. 0 ends a review.
+  void begin_review(std::uint64_t keys);
+  bool is_reviewing() const { return !unread_.empty(); }
+
+  const std::deque<Request>& requests() const { return requests_; }
+  std::vector<sim::Operation> history() const;
+
+ private:
+  enum class Habit : std::uint8_t {
+    reads,   // at one node
+    writes,  // mostly; at one node
+    roams,   // reads and writes at one node, until that fails
+  };
+  struct Client {
+    Habit habit = Habit::reads;
+    NodeId node;
+    std::uint64_t name = 0;
+    std::int64_t sent = 0;
+    const Request* open = nullptr;
+    Duration due{};  // for its next request, or the timeout of the open one
+  };
+
+  Request& begin(Duration now, Client& client, sim::Operation operation);
+  void end_request(Client& client, Duration now, bool has_failed);
+  sim::Operation draw(Habit habit);
+  std::uint64_t key_to_read();
+  void learn(const sim::Operation& operation);
+
+  const std::uint32_t nodes_;
+  Random random_;
+  std::vector<Client> clients_;
+  Duration pause_max_{};
+  std::uint64_t names_ = 0;
+  std::deque<Request> requests_;
+  std::map<std::pair<std::uint64_t, std::int64_t>, Request*> open_;  // by client and msg_id
+  std::uint64_t values_ = 0;
+  std::uint64_t first_key_ = 0;         // of those that are written now
+  std::uint64_t wear_ = 0;              // rises with each write; then first_key_ moves on
+  std::vector<std::uint64_t> written_;  // the key of each acknowledged write
+  std::map<std::string, std::string> last_seen_;
+  std::deque<std::string> unread_;
+};
+
+}  // namespace kv::judge

@@ -1,0 +1,330 @@
+#include "tools/judge/judged_run.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <deque>
+#include <map>
+#include <utility>
+
+#include "common/host/clock.h"
+#include "common/sim/checker/linearizability.h"
+#include "common/sim/interrupts.h"
+#include "common/wire/logfmt.h"
+#include "tools/cluster/faults/fault_player.h"
+#include "tools/judge/names.h"
+#include "tools/judge/rounds.h"
+#include "tools/judge/router.h"
+#include "tools/judge/services.h"
+
+namespace kv::judge {
+namespace {
+
+constexpr Duration tick_length = std::chrono::milliseconds{4};
+constexpr std::size_t type_bytes_max = 32;
+/// The check between two rounds only saves time. It must not hold up the messages.
+constexpr sim::CheckLimits quick_check{.steps_max = 500'000};
+
+class JudgedRun {
+ public:
+  JudgedRun(sockets::EventLoop& loop, cluster::ProcessGuard& guard, host::Log& log,
+            const RunOptions& options)
+      : loop_(loop),
+        options_(options),
+        random_(options.seed),
+        router_(loop, random_.fork(), std::bind_front(&JudgedRun::arrive, this)),
+        programs_(loop, guard, log, router_, options.programs,
+                  {.printed = std::bind_front(&JudgedRun::route, this),
+                   .failed = std::bind_front(&JudgedRun::fail, this)}),
+        player_(loop, programs_, std::bind_front(&JudgedRun::find_role, this), random_.next()),
+        services_(random_.fork()),
+        clients_(programs_.size(), options.rate, random_.fork()),
+        rounds_(programs_.size(), options.kills, random_.fork()),
+        tick_(loop, [this] { tick(); }) {}
+
+  Record play();
+
+ private:
+  enum class Part : std::uint8_t { start, warm_up, faults, read_back };
+
+  void tick();
+  void send(const std::vector<Request*>& requests);
+  void go_on(Instant now);
+  void begin_faults(Instant now);
+  bool stage_is_over(Instant now);
+  void next_stage(Instant now);
+  void begin_read_back(Instant now);
+  void mark(const std::string& words);
+  void find_role(const std::string& role, const std::function<void(NodeId)>& found);
+  void fail(const Error& error);
+
+  Result<> route(NodeId from, const maelstrom::Message& message, std::string_view line);
+  Result<> take_answer(NodeId from, const maelstrom::Message& answer, std::uint64_t number);
+  std::uint64_t log(NodeId from, NodeId to, const maelstrom::Message& message,
+                    std::string_view line);
+  std::uint64_t give(NodeId to, const maelstrom::Message& message);
+  void arrive(const Router::Letter& letter);
+
+  sockets::EventLoop& loop_;
+  const RunOptions& options_;
+  const sim::Interrupts interrupts_;
+  Random random_;
+  Record record_;
+  Router router_;
+  Programs programs_;
+  cluster::FaultPlayer player_;
+  Services services_;
+  Clients clients_;
+  Rounds rounds_;
+  sockets::Alarm tick_;
+  std::uint64_t peer_messages_ = 0;
+  std::uint64_t peer_bytes_ = 0;
+
+  Part part_ = Part::start;
+  std::deque<Stage> stages_;  // of this round; the first is played now
+  std::uint64_t rounds_played_ = 0;
+  Instant stage_began_{};  // or the warm-up, or the read-back
+  Instant stage_ends_ = never;
+  std::uint32_t stage_writes_ = 0;
+  Duration election_{};
+};
+
+Record JudgedRun::play() {
+  record_.began = host::run_now();
+  record_.began_at = host::wall_now();
+  programs_.note(Level::info, wire::LogFields{}
+                                  .add("event", "cluster_started")
+                                  .add("replicas", programs_.size())
+                                  .add("engine", "maelstrom")
+                                  .add("seed", options_.seed)
+                                  .text());
+  for (const NodeId node : programs_.members()) {
+    programs_.restart(node, {});
+  }
+  tick_.arm(tick_length);
+  if (!record_.failure) {
+    loop_.run();
+  }
+  programs_.note(Level::info, wire::LogFields{}
+                                  .add("event", "cluster_stopped")
+                                  .add("messages_sent", peer_messages_)
+                                  .add("bytes_sent", peer_bytes_)
+                                  .text());
+  record_.requests.assign(clients_.requests().begin(), clients_.requests().end());
+  return std::move(record_);
+}
+
+void JudgedRun::fail(const Error& error) {
+  record_.failure = record_.failure.value_or(error);
+  loop_.stop();
+}
+
+// --- time ----------------------------------------------------------------------------------------
+
+void JudgedRun::tick() {
+  tick_.arm(tick_length);
+  if (interrupts_.came()) {
+    return fail({"the run was interrupted"});
+  }
+  programs_.watch(host::run_now());
+  go_on(host::run_now());
+  if (part_ != Part::start && (part_ != Part::read_back || clients_.is_reviewing())) {
+    send(clients_.begin_due(host::run_now() - record_.began));
+  }
+}
+
+void JudgedRun::send(const std::vector<Request*>& requests) {
+  for (Request* const request : requests) {
+    request->request_message = give(request->node, request->message());
+  }
+}
+
+void JudgedRun::go_on(Instant now) {
+  switch (part_) {
+    case Part::start:
+      part_ = programs_.are_ready() ? Part::warm_up : Part::start;
+      stage_began_ = now;
+      return;
+    case Part::warm_up:
+      if (stage_writes_ >= Stage::writes_enough) {
+        return begin_faults(now);
+      }
+      return now - stage_began_ > warm_up_max ? loop_.stop() : void();
+    case Part::faults:
+      if (!options_.scenario && rounds_played_ > 0 && now - record_.began > options_.length) {
+        return begin_read_back(now);
+      }
+      return !options_.scenario && stage_is_over(now) ? next_stage(now) : void();
+    case Part::read_back:
+      if ((!clients_.is_reviewing() && programs_.are_ready()) ||
+          now - stage_began_ > read_back_max) {
+        loop_.stop();
+      }
+  }
+}
+
+void JudgedRun::begin_faults(Instant now) {
+  part_ = Part::faults;
+  if (!options_.scenario) {
+    return next_stage(now);
+  }
+  player_.play(*options_.scenario, std::bind_front(&JudgedRun::mark, this),
+               [this] { loop_.post([this] { begin_read_back(host::run_now()); }); });
+}
+
+bool JudgedRun::stage_is_over(Instant now) {
+  const Stage& stage = stages_.front();
+  if (stage.reviews) {
+    return !clients_.is_reviewing() || now - stage_began_ > Stage::review_max;
+  }
+  const bool has_waited =
+      !stage.waits || stage_writes_ >= Stage::writes_enough || now - stage_began_ > Stage::wait_max;
+  if (has_waited && programs_.are_ready()) {
+    stage_ends_ = std::min(stage_ends_, now + stage.linger);
+  }
+  return now >= stage_ends_;
+}
+
+void JudgedRun::next_stage(Instant now) {
+  if (!stages_.empty()) {
+    stages_.pop_front();
+    rounds_played_ += stages_.empty() ? 1 : 0;
+  }
+  if (stages_.empty()) {
+    if (sim::check_history(clients_.history(), quick_check).verdict ==
+        sim::Verdict::not_linearizable) {
+      return loop_.stop();
+    }
+    const std::vector<Stage> round = rounds_.next(router_.busiest(), election_);
+    stages_.assign(round.begin(), round.end());
+  }
+  const Stage& stage = stages_.front();
+  if (!stage.keeps_faults) {
+    player_.end_all();
+  }
+  for (const sim::Fault& fault : stage.faults) {
+    player_.begin(fault, cluster::Cut::silent, {}, {});
+  }
+  for (const NodeId node : stage.resumed) {
+    static_cast<void>(player_.resume(node));  // if it has crashed, the run ends anyway
+  }
+  mark(stage.words);
+  clients_.begin_review(stage.reviews ? Stage::reviewed_keys : 0);
+  if (stage.gets_burst.value != 0) {
+    send(clients_.begin_burst(host::run_now() - record_.began, stage.gets_burst));
+  }
+  stage_began_ = now;
+  stage_ends_ = never;
+  stage_writes_ = 0;
+}
+
+void JudgedRun::begin_read_back(Instant now) {
+  part_ = Part::read_back;
+  player_.end_all();
+  clients_.begin_review(UINT64_MAX);
+  mark("all faults end, and the clients read every key");
+  record_.calm_since = stage_began_ = now;
+}
+
+void JudgedRun::mark(const std::string& words) {
+  record_.faults.push_back({host::run_now(), words});
+  const std::chrono::duration<double> time = host::run_now() - record_.began;
+  options_.tell(fmt::format("{:5.1f} s  {}", time.count(), words));
+}
+
+void JudgedRun::find_role(const std::string& role, const std::function<void(NodeId)>& found) {
+  const NodeId leader = router_.busiest();
+  found(role == "leader"     ? leader
+        : role == "follower" ? NodeId{leader.value % programs_.size() + 1}
+                             : NodeId{});
+}
+
+// --- messages ------------------------------------------------------------------------------------
+
+/// The pipe says who sends it: a node may forward a request with the client's `src`.
+Result<> JudgedRun::route(NodeId from, const maelstrom::Message& message, std::string_view line) {
+  if (const auto peer = number_after('n', message.dest); peer && *peer < programs_.size()) {
+    const NodeId to{static_cast<std::uint32_t>(*peer) + 1};
+    const std::uint64_t number = log(from, to, message, line);
+    ++peer_messages_;
+    peer_bytes_ += line.size() + 1;
+    router_.send({number,
+                  {from, to},
+                  message.has_id ? std::string{line}
+                                 : fmt::format(R"({{"id":{},{})", number, line.substr(1))});
+    return {};
+  }
+  const bool is_answer = number_after('c', message.dest).has_value();
+  if (!is_answer && !Services::has(message.dest)) {
+    return Error{R"(has a "dest" that is no node, client or service)"};
+  }
+  const std::uint64_t number = log(from, {}, message, line);
+  record_.messages.arrived(number, host::run_now());
+  if (is_answer) {
+    return take_answer(from, message, number);
+  }
+  const maelstrom::Message answer =
+      maelstrom::reply_to(message, message.dest, services_.answer(from, message));
+  if (number_after('c', answer.dest)) {  // the node has forwarded a client's request
+    return route(from, answer, maelstrom::format_message(answer));
+  }
+  give(from, answer);
+  return {};
+}
+
+Result<> JudgedRun::take_answer(NodeId from, const maelstrom::Message& answer,
+                                std::uint64_t number) {
+  if (!answer.number("in_reply_to")) {
+    return Error{R"(goes to a client, and needs a number as "in_reply_to")"};
+  }
+  const Instant now = host::run_now();
+  const Result<Request*> taken = clients_.take_answer(now - record_.began, from, answer);
+  if (!taken || *taken == nullptr) {
+    return taken ? Result<>{} : taken.error();
+  }
+  Request& request = **taken;
+  request.answer_message = number;
+  const std::vector<NodeId> none;
+  const std::vector<NodeId>& apart = stages_.empty() ? none : stages_.front().apart;
+  const bool shows_progress =
+      request.has_written() && record_.instant_of(request.operation.call) >= stage_began_ &&
+      std::ranges::count(apart, request.node) == 0 && std::ranges::count(apart, from) == 0;
+  if (shows_progress && ++stage_writes_ == 1 && (part_ == Part::warm_up || !apart.empty())) {
+    election_ = std::max(election_ * 9 / 10, now - stage_began_);
+  }
+  return {};
+}
+
+std::uint64_t JudgedRun::log(NodeId from, NodeId to, const maelstrom::Message& message,
+                             std::string_view line) {
+  return record_.messages.add({.sent = host::run_now(),
+                               .from = from,
+                               .to = to,
+                               .sender = from.value == 0 ? message.src : node_name(from),
+                               .receiver = to.value == 0 ? message.dest : node_name(to),
+                               .type = excerpt_of(message.type(), type_bytes_max),
+                               .text = excerpt_of(line, MessageLog::text_bytes_max)});
+}
+
+/// Faults don't strike the links of clients and services.
+std::uint64_t JudgedRun::give(NodeId to, const maelstrom::Message& message) {
+  const std::string line = maelstrom::format_message(message);
+  const std::uint64_t number = log({}, to, message, line);
+  arrive({number, {{}, to}, fmt::format(R"({{"id":{},{})", number, line.substr(1))});
+  return number;
+}
+
+void JudgedRun::arrive(const Router::Letter& letter) {
+  if (programs_.give(letter.link.to, letter.line)) {
+    record_.messages.arrived(letter.number, host::run_now());
+  }
+}
+
+}  // namespace
+
+Record run_judged(sockets::EventLoop& loop, cluster::ProcessGuard& guard, host::Log& log,
+                  const RunOptions& options) {
+  return JudgedRun{loop, guard, log, options}.play();
+}
+
+}  // namespace kv::judge

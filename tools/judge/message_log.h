@@ -1,0 +1,63 @@
+// The latest messages of a judged run, with what became of them.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "common/core/ids.h"
+#include "common/core/time.h"
+
+namespace kv::judge {
+
+struct LoggedMessage {
+  std::uint64_t number = 0;
+  Instant sent{};
+  std::optional<Instant> arrived{};  // in the receiver's input; nothing: it is lost
+  NodeId from;                       // 0: a client or a service
+  NodeId to;
+  std::string sender;  // who has printed it, whatever its `src` says
+  std::string receiver;
+  std::string type;
+  std::string text;  // the beginning of its line, without control characters
+};
+
+class MessageLog {
+ public:
+  static constexpr std::size_t text_bytes_max = 1024;
+  static constexpr std::size_t bytes_max = std::size_t{64} * 1024 * 1024;
+
+  /// Returns its number. They count from 1.
+  std::uint64_t add(LoggedMessage message) {
+    message.number = ++count_;
+    bytes_ += bytes_of(message);
+    messages_.push_back(std::move(message));
+    for (; bytes_ > bytes_max; messages_.pop_front()) {
+      bytes_ -= bytes_of(messages_.front());
+    }
+    return count_;
+  }
+
+  void arrived(std::uint64_t number, Instant at) {
+    if (const std::uint64_t later = count_ - number; later < messages_.size()) {
+      std::optional<Instant>& arrived = messages_[messages_.size() - 1 - later].arrived;
+      arrived = arrived.value_or(at);
+    }
+  }
+
+  const std::deque<LoggedMessage>& all() const { return messages_; }
+
+ private:
+  static std::size_t bytes_of(const LoggedMessage& message) {
+    return sizeof message + message.text.size();
+  }
+
+  std::deque<LoggedMessage> messages_;
+  std::uint64_t count_ = 0;
+  std::size_t bytes_ = 0;
+};
+
+}  // namespace kv::judge

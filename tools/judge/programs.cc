@@ -1,0 +1,311 @@
+#include "tools/judge/programs.h"
+
+#include <event2/buffer.h>
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <filesystem>
+#include <fstream>
+#include <utility>
+
+#include "common/core/utf8.h"
+#include "common/host/clock.h"
+#include "common/wire/logfmt.h"
+#include "tools/judge/names.h"
+
+namespace kv::judge {
+namespace {
+
+namespace fs = std::filesystem;
+using cluster::ReplicaProcess;
+
+constexpr std::string_view byte_order_mark = "\xef\xbb\xbf";
+
+std::int64_t seconds_of(Duration duration) {
+  return std::chrono::duration_cast<std::chrono::seconds>(duration).count();
+}
+
+/// The program appends, so it goes on at the new end.
+void empty_if_long(const std::string& path) {
+  std::error_code failure;
+  if (fs::file_size(path, failure) > Programs::error_bytes_max && !failure) {
+    std::ofstream{path} << "quintet judge: this file grew beyond "
+                        << (Programs::error_bytes_max >> 20) << " MiB, and was emptied\n";
+  }
+}
+
+}  // namespace
+
+std::string excerpt_of(std::string_view text, std::size_t bytes_max) {
+  std::string shown;
+  for (std::string_view rest = cut_utf8(text, bytes_max); !rest.empty();) {
+    const std::size_t bytes = printable_utf8_length(rest);
+    shown += bytes == 0 ? "?" : rest.substr(0, bytes);
+    rest.remove_prefix(std::max<std::size_t>(bytes, 1));
+  }
+  return text.size() > bytes_max ? shown + "..." : shown;
+}
+
+Programs::Programs(sockets::EventLoop& loop, cluster::ProcessGuard& guard, host::Log& log,
+                   cluster::FaultyLinks& links, Options options, Events events)
+    : loop_(loop),
+      log_(log),
+      links_(links),
+      options_(std::move(options)),
+      events_(std::move(events)),
+      nodes_(options_.nodes) {
+  for (const NodeId id : Programs::members()) {
+    Node& node = of(id);
+    node.id = id;
+    node.process = std::make_unique<ReplicaProcess>(
+        loop, guard,
+        ReplicaProcess::Events{
+            .ready = {},
+            .ended = [this, &node](const ReplicaProcess::End& end) { on_end(node, end); },
+            .output = [this, &node](std::string_view bytes) { on_output(node, bytes); }});
+  }
+}
+
+Programs::~Programs() = default;
+
+std::vector<NodeId> Programs::members() const {
+  std::vector<NodeId> all;
+  for (std::uint32_t node = 1; node <= options_.nodes; ++node) {
+    all.push_back({node});
+  }
+  return all;
+}
+
+std::string Programs::error_file(NodeId node) const {
+  return options_.dir + "/" + node_name(node) + ".err";
+}
+
+std::string Programs::data_folder(NodeId node) const {
+  return options_.dir + "/data/" + node_name(node);
+}
+
+void Programs::note(Level level, std::string_view fields) {
+  log_.write(level, fields);
+}
+
+void Programs::fail(std::string why) {
+  if (!std::exchange(has_failed_, true)) {
+    events_.failed({std::move(why)});
+  }
+}
+
+// --- starts and ends -----------------------------------------------------------------------------
+
+void Programs::restart(NodeId id, Done done) {
+  Node& node = of(id);
+  node.when_ready = std::move(done);
+  node.starts_again = node.process->state() != ReplicaProcess::State::down;
+  if (node.starts_again) {
+    node.process->kill();
+  } else {
+    start(node);
+  }
+}
+
+void Programs::start(Node& node) {
+  node.starts_again = node.is_ready = false;
+  node.partial.clear();
+  node.lines = 0;
+  if (const Result<> launched = launch(node); !launched) {
+    return fail(node_name(node.id) + " did not start: " + launched.error().message);
+  }
+  boost::json::array names;
+  for (const NodeId each : members()) {
+    names.emplace_back(node_name(each));
+  }
+  give(node.id, maelstrom::format_message({.src = client_name(0),
+                                           .dest = node_name(node.id),
+                                           .body = {{"type", "init"},
+                                                    {"msg_id", 1},
+                                                    {"node_id", node_name(node.id)},
+                                                    {"node_ids", std::move(names)}}})
+                    .insert(1, R"("id":0,)"));
+  node.waits_since = host::run_now();
+}
+
+Result<> Programs::launch(Node& node) {
+  std::error_code failure;
+  fs::create_directories(data_folder(node.id), failure);
+  if (failure) {
+    return Error{data_folder(node.id) + ": " + failure.message()};
+  }
+  int ends[2];
+  if (::pipe2(ends, O_CLOEXEC) != 0) {
+    return Error{std::string{"cannot make a pipe: "} + std::strerror(errno)};
+  }
+  const host::Descriptor its_end{ends[0]};
+  evutil_make_socket_nonblocking(ends[1]);
+  node.input.reset(bufferevent_socket_new(loop_.base(), ends[1], BEV_OPT_CLOSE_ON_FREE));
+  check(node.input != nullptr);
+  return node.process->start(
+      {.program = options_.program,
+       .arguments = options_.arguments,
+       .error_file = error_file(node.id),
+       .input = its_end.number(),
+       .environment = {"QUINTET_DATA=" + fs::absolute(data_folder(node.id), failure).string()}});
+}
+
+void Programs::on_ready(Node& node) {
+  node.is_ready = true;
+  note(Level::info,
+       wire::LogFields{}.add("event", "replica_ready").add("on", node.id.value).text());
+  if (const Done done = std::exchange(node.when_ready, {})) {
+    done({});
+  }
+}
+
+bool Programs::are_ready() const {
+  return std::ranges::all_of(nodes_, [](const Node& node) {
+    return node.process->is_ending() ? !node.starts_again : node.is_ready;
+  });
+}
+
+void Programs::on_end(Node& node, const ReplicaProcess::End& end) {
+  node.input.reset();
+  note(end.was_asked ? Level::info : Level::error, wire::LogFields{}
+                                                       .add("event", "replica_ended")
+                                                       .add("on", node.id.value)
+                                                       .add("how", end.how)
+                                                       .add("asked", end.was_asked ? "yes" : "no")
+                                                       .text());
+  if (!end.was_asked) {
+    return fail(fmt::format(
+        "{} has crashed with {}. {}{}", node_name(node.id), end.how, output_so_far(node),
+        end.last_words.empty() ? ""
+                               : fmt::format("\nThe last line of {} is: {}", error_file(node.id),
+                                             excerpt_of(end.last_words))));
+  }
+  if (node.starts_again) {
+    start(node);
+  }
+}
+
+Result<> Programs::kill(NodeId id) {
+  Node& node = of(id);
+  node.starts_again = false;
+  if (const Done done = std::exchange(node.when_ready, {})) {
+    done(Error{node_name(id) + " was killed"});
+  }
+  return node.process->kill() ? Result<>{} : Error{node_name(id) + " is down already"};
+}
+
+Result<> Programs::pause(NodeId id) {
+  return of(id).process->pause() ? Result<>{} : Error{node_name(id) + " does not run"};
+}
+
+Result<> Programs::resume(NodeId id) {
+  Node& node = of(id);
+  if (!node.process->resume()) {
+    return Error{node_name(id) + " is not paused"};
+  }
+  node.waits_since = node.is_ready ? never : host::run_now();
+  return {};
+}
+
+Result<> Programs::wipe(NodeId node) {
+  std::error_code failure;
+  fs::remove_all(data_folder(node), failure);
+  return failure ? Error{data_folder(node) + ": " + failure.message()} : Result<>{};
+}
+
+// --- input and output ----------------------------------------------------------------------------
+
+bool Programs::give(NodeId id, std::string_view line) {
+  Node& node = of(id);
+  if (node.process->is_ending() ||
+      evbuffer_get_length(bufferevent_get_output(node.input.get())) > input_bytes_max) {
+    return false;
+  }
+  node.waits_since = std::min(node.waits_since, host::run_now());
+  return bufferevent_write(node.input.get(), line.data(), line.size()) == 0 &&
+         bufferevent_write(node.input.get(), "\n", 1) == 0;
+}
+
+void Programs::on_output(Node& node, std::string_view bytes) {
+  if (const Instant now = host::run_now(); now - node.second_began >= std::chrono::seconds{1}) {
+    node.second_began = now;
+    node.lines_in_second = node.bytes_in_second = 0;
+  }
+  node.bytes_in_second += bytes.size();
+  while (!has_failed_ && !bytes.empty()) {
+    const std::size_t end = bytes.find('\n');
+    node.partial.append(bytes.substr(0, end));
+    if (node.partial.size() > line_bytes_max) {
+      return fail(fmt::format("{} floods: line {} of its output has more than {} MiB: {}",
+                              node_name(node.id), node.lines + 1, line_bytes_max >> 20,
+                              excerpt_of(node.partial)));
+    }
+    if (end == std::string_view::npos) {
+      return;
+    }
+    bytes.remove_prefix(end + 1);
+    const std::string line = std::exchange(node.partial, {});
+    node.last_line = excerpt_of(line);
+    ++node.lines;
+    if (const Result<> taken = take_line(node, line); !taken) {
+      return fail(fmt::format("line {} of {}'s output {}: {}", node.lines, node_name(node.id),
+                              taken.error().message, node.last_line));
+    }
+  }
+}
+
+Result<> Programs::take_line(Node& node, std::string_view line) {
+  if (++node.lines_in_second > lines_a_second_max || node.bytes_in_second > bytes_a_second_max) {
+    return Error{fmt::format("is part of a flood (more than {} lines or {} MiB in a second)",
+                             lines_a_second_max, bytes_a_second_max >> 20)};
+  }
+  line.remove_prefix(line.starts_with(byte_order_mark) ? byte_order_mark.size() : 0);
+  const std::size_t begin = line.find_first_not_of(" \t\r");
+  if (begin == std::string_view::npos) {
+    return {};
+  }
+  line = line.substr(begin, line.find_last_not_of(" \t\r") + 1 - begin);
+  const Result<maelstrom::Message> message = maelstrom::parse_message(line);
+  if (!message) {
+    return Error{message.error().message +
+                 (line.starts_with('{') ? "" : " (logs belong on standard error)")};
+  }
+  if (!node.is_ready && message->dest == client_name(0)) {
+    if (message->type() != "init_ok") {
+      return Error{"should be init_ok"};
+    }
+    on_ready(node);
+  }
+  node.waits_since = node.is_ready ? never : node.waits_since;
+  return events_.printed(node.id, *message, line);
+}
+
+void Programs::watch(Instant now) {
+  for (const Node& node : nodes_) {
+    empty_if_long(error_file(node.id));
+    const Duration limit = node.is_ready ? silence_max : init_timeout;
+    if (node.process->state() == ReplicaProcess::State::ready && node.waits_since < now - limit) {
+      fail(fmt::format("{} hangs: it has {} for {} s. {}", node_name(node.id),
+                       node.is_ready ? "got messages and printed none" : "not answered init",
+                       seconds_of(limit), output_so_far(node)));
+    }
+  }
+}
+
+std::string Programs::output_so_far(const Node& node) const {
+  if (!node.partial.empty()) {
+    return fmt::format("Line {} of its output has no line end: {}", node.lines + 1,
+                       excerpt_of(node.partial));
+  }
+  if (node.lines > 0) {
+    return fmt::format("Its output ends with line {}: {}", node.lines, node.last_line);
+  }
+  return node.process->is_ending() ? "It ended before line 1 of its output."
+                                   : "Line 1 of its output is missing: flush after each line.";
+}
+
+}  // namespace kv::judge

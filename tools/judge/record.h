@@ -1,0 +1,37 @@
+// What a judged run leaves behind.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "common/core/result.h"
+#include "common/core/time.h"
+#include "tools/judge/clients.h"
+#include "tools/judge/message_log.h"
+
+namespace kv::judge {
+
+struct FaultMark {
+  Instant at{};
+  std::string words;
+};
+
+struct Record {
+  Instant began{};  // the history's times count from here
+  WallTime began_at{};
+  std::vector<Request> requests;
+  MessageLog messages;
+  std::vector<FaultMark> faults;
+  std::optional<Instant> calm_since;  // the last fault has ended
+  std::optional<Error> failure;       // why it ended early
+
+  Instant instant_of(sim::HistoryTime time) const {
+    return time == sim::never_returned
+               ? never
+               : began + std::chrono::duration_cast<Duration>(time.time_since_epoch());
+  }
+};
+
+}  // namespace kv::judge

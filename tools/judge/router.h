@@ -1,0 +1,61 @@
+// Carries the messages between judged nodes, with the faults of the simulator's network.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <string>
+
+#include "common/net/event_loop.h"
+#include "tools/cluster/faults/fault_target.h"
+
+namespace kv::judge {
+
+/// Use it from its loop's thread.
+class Router final : public cluster::FaultyLinks {
+ public:
+  /// Further messages are lost.
+  static constexpr std::size_t under_way_bytes_max = std::size_t{256} * 1024 * 1024;
+  static constexpr sim::NetworkConfig calm{
+      .delay = {std::chrono::microseconds{500}, std::chrono::milliseconds{3}}};
+
+  struct Letter {
+    std::uint64_t number = 0;
+    sim::Link link;
+    std::string line;
+  };
+
+  /// `arrive` is never called during send().
+  Router(sockets::EventLoop& loop, Random random, std::function<void(const Letter&)> arrive);
+
+  void send(Letter letter);
+  /// The node that has lately reached the most others. That is the leader, if there is one.
+  NodeId busiest() const;
+
+  void cut(sim::Link link, cluster::Cut) override { network_.cut(link); }
+  void heal(sim::Link link, cluster::Cut how) override;
+  void slow(sim::Link link, Duration delay) override { network_.slow(link, delay, {}); }
+  void hasten(sim::Link link, Duration delay) override { network_.hasten(link, delay, {}); }
+  void set_weather(const sim::NetworkConfig& weather) override { network_.set_weather(weather); }
+  sim::NetworkConfig calm_weather() const override { return calm; }
+  void heal_all() override { network_ = {calm, random_.fork()}; }
+  bool can_repeat() const override { return true; }
+
+ private:
+  static constexpr std::size_t latest_max = 100;
+
+  void post(Instant due, Letter letter);
+  void deliver();
+
+  Random random_;
+  sim::Network network_;
+  std::function<void(const Letter&)> arrive_;
+  std::multimap<Instant, Letter> under_way_;
+  std::size_t under_way_bytes_ = 0;
+  std::deque<sim::Link> latest_;  // of the messages that arrived
+  sockets::Alarm alarm_;
+};
+
+}  // namespace kv::judge

@@ -1,0 +1,197 @@
+#include "tools/judge/run_files.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <iterator>
+#include <map>
+#include <set>
+#include <tuple>
+#include <vector>
+
+#include "common/host/log.h"
+#include "common/sim/checker/history.h"
+#include "common/wire/logfmt.h"
+#include "tools/judge/names.h"
+#include "tools/judge/programs.h"
+
+namespace kv::judge {
+namespace {
+
+/// A message that takes longer gets a line of its own for its arrival.
+constexpr Duration arrival_shown_after = std::chrono::milliseconds{50};
+constexpr std::size_t witnesses_shown_max = 8;
+
+/// The chosen messages by their numbers, each with its label.
+using Chosen = std::map<std::uint64_t, std::string>;
+using MessageSort = std::tuple<NodeId, NodeId, std::string, bool>;
+
+MessageSort sort_of(const LoggedMessage& message) {
+  return {message.from, message.to, message.type, message.arrived.has_value()};
+}
+
+bool is_between_nodes(const LoggedMessage& message) {
+  return message.from.value != 0 && message.to.value != 0;
+}
+
+std::string question_of(const sim::Operation& operation) {
+  return fmt::format("{} key {}{}{}", maelstrom::type_of(operation.verb), operation.key,
+                     operation.expected.empty() ? "" : " from " + operation.expected,
+                     operation.verb == Verb::get ? "" : " to " + operation.value);
+}
+
+/// The first message on each link that has the written value or the client's name, and the next
+/// one back.
+void choose_carriers(const Record& record, const Request& request, Instant end, Chosen& chosen) {
+  const sim::Operation& operation = request.operation;
+  const std::string sign =
+      operation.verb == Verb::get ? '"' + client_name(operation.client) + '"' : operation.value;
+  const Instant until = std::min(end, record.instant_of(operation.returned));
+  std::set<MessageSort> seen;
+  std::map<std::pair<NodeId, NodeId>, Instant> awaited;  // links of replies, and from when
+  for (const LoggedMessage& message : record.messages.all()) {
+    if (!is_between_nodes(message) || message.number < request.request_message ||
+        message.sent > until) {
+      continue;
+    }
+    const auto reply = awaited.find({message.from, message.to});
+    if (message.text.find(sign) != std::string::npos && seen.insert(sort_of(message)).second) {
+      chosen[message.number] = message.type + " with " + sign;
+      awaited.try_emplace({message.to, message.from}, message.arrived.value_or(never));
+    } else if (reply != awaited.end() && message.sent >= reply->second) {
+      chosen.try_emplace(message.number, message.type);
+      reply->second = never;
+    }
+  }
+}
+
+/// Without the forwarded requests of other clients. If there are too many, the earliest and the
+/// latest.
+void choose_context(const Record& record, Instant begin, Instant end, Chosen& chosen) {
+  std::vector<const LoggedMessage*> firsts;
+  std::set<MessageSort> seen;
+  auto fault = record.faults.begin();
+  for (const LoggedMessage& message : record.messages.all()) {
+    for (; fault != record.faults.end() && fault->at <= message.sent; ++fault) {
+      seen.clear();
+    }
+    const bool is_request =
+        message.type == "read" || message.type == "write" || message.type == "cas";
+    if (is_between_nodes(message) && !is_request && message.sent >= begin && message.sent <= end &&
+        seen.insert(sort_of(message)).second) {
+      firsts.push_back(&message);
+    }
+  }
+  for (std::size_t i = 0; i < firsts.size(); ++i) {
+    if (std::min(i, firsts.size() - 1 - i) < context_messages_max / 2) {
+      chosen.try_emplace(firsts[i]->number, firsts[i]->type);
+    }
+  }
+}
+
+void choose_operation(const Request& request, bool is_wrong, Chosen& chosen) {
+  const sim::Operation& operation = request.operation;
+  const std::string client = client_name(operation.client);
+  const bool has_value = operation.verb == Verb::get && operation.result == Status::ok;
+  chosen[request.request_message] = client + ": " + question_of(operation);
+  chosen[request.answer_message] = fmt::format(
+      "{}to {}: {}{}", is_wrong ? "WRONG answer " : "answer ", client, name_of(operation.result),
+      has_value ? " " + excerpt_of(operation.value, 40) : "");
+}
+
+std::string step_fields(const LoggedMessage& message, const std::string& label, bool is_arrival) {
+  const NodeId node = is_arrival ? message.to : message.from;
+  wire::LogFields fields;
+  if (node.value == 0) {
+    fields.add("client", message.sender);
+  } else {
+    fields.add("node", node.value);
+  }
+  fields.add("event", is_arrival ? "receive" : "send").add("msg", message.number);
+  if (is_arrival) {
+    return fields.add("label", "arrives late: " + label).text();
+  }
+  if (!message.arrived) {
+    fields.add("lost", "yes");
+  }
+  return fields.add("to", message.to.value)
+      .add("label", message.arrived ? label : label + " (lost)")
+      .add("line", message.text)
+      .text();
+}
+
+}  // namespace
+
+std::string history_text(const Record& record) {
+  std::string text;
+  for (const Request& request : record.requests) {
+    std::string more = fmt::format(R"(,"node":"{}")", node_name(request.node));
+    if (text.empty()) {
+      more += fmt::format(R"(,"wall_ns":{})",
+                          std::chrono::nanoseconds{record.began_at.time_since_epoch()}.count());
+    }
+    sim::append_json(text, request.operation);
+    text.insert(text.size() - std::string_view{"}\n"}.size(), more);
+  }
+  return text;
+}
+
+std::string messages_text(const Record& record) {
+  const auto seconds_at = [&record](Instant at) {
+    return std::chrono::duration<double>{at - record.began}.count();
+  };
+  std::string text;
+  auto fault = record.faults.begin();
+  for (const LoggedMessage& message : record.messages.all()) {
+    for (; fault != record.faults.end() && fault->at <= message.sent; ++fault) {
+      text += fmt::format("{:.6f} fault: {}\n", seconds_at(fault->at), fault->words);
+    }
+    text += fmt::format(
+        "{:.6f} {} {} {} {}\n", seconds_at(message.sent), message.sender, message.receiver,
+        message.arrived ? fmt::format("{:.6f}", seconds_at(*message.arrived)) : "lost",
+        message.text);
+  }
+  return text;
+}
+
+std::string proof_steps_text(const Record& record, const Verdict& verdict) {
+  const Instant end = record.instant_of(verdict.wrong->operation.returned);
+  Instant begin = end;
+  Chosen chosen;
+  for (std::size_t i = 0; i < verdict.witnesses.size(); ++i) {
+    const Request& request = *verdict.witnesses[i];
+    if (i + witnesses_shown_max >= verdict.witnesses.size() || &request == verdict.wrong) {
+      begin = std::min(begin, record.instant_of(request.operation.call));
+      choose_carriers(record, request, end, chosen);
+      choose_operation(request, &request == verdict.wrong, chosen);
+    }
+  }
+  const auto later = std::ranges::upper_bound(record.faults, begin, {}, &FaultMark::at);
+  const auto first = later == record.faults.begin() ? later : std::prev(later);
+  choose_context(record, later == first ? begin : first->at, end, chosen);
+
+  std::multimap<Instant, std::string> steps;
+  for (auto fault = first; fault != record.faults.end() && fault->at <= end; ++fault) {
+    steps.emplace(fault->at, wire::LogFields{}
+                                 .add("process", "cluster")
+                                 .add("event", "fault_begins")
+                                 .add("label", fault->words)
+                                 .text());
+  }
+  for (const LoggedMessage& message : record.messages.all()) {
+    if (const auto label = chosen.find(message.number); label != chosen.end()) {
+      steps.emplace(message.sent, step_fields(message, label->second, /*is_arrival=*/false));
+      if (message.arrived > message.sent + arrival_shown_after) {
+        steps.emplace(*message.arrived, step_fields(message, label->second, /*is_arrival=*/true));
+      }
+    }
+  }
+  std::string text;
+  host::TimeStamp stamp;
+  for (const auto& [at, fields] : steps) {
+    text += fmt::format("{} info {}\n", stamp.of(record.began_at + (at - record.began)), fields);
+  }
+  return text;
+}
+
+}  // namespace kv::judge

@@ -1,0 +1,129 @@
+#include "tools/judge/verdict.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "common/sim/checker/linearizability.h"
+#include "common/sim/checker/proof.h"
+#include "tools/judge/names.h"
+#include "tools/judge/programs.h"
+
+namespace kv::judge {
+namespace {
+
+struct Successes {
+  std::size_t writes = 0;
+  std::size_t swaps = 0;
+  std::size_t reads = 0;
+};
+
+Successes successes_since(const Record& record, Instant since) {
+  Successes counts;
+  for (const Request& request : record.requests) {
+    const sim::Operation& operation = request.operation;
+    if (operation.result == Status::ok && record.instant_of(operation.call) >= since) {
+      ++(operation.verb == Verb::get   ? counts.reads
+         : operation.verb == Verb::put ? counts.writes
+                                       : counts.swaps);
+    }
+  }
+  return counts;
+}
+
+/// What became of the other requests.
+std::string failures_text(const Record& record) {
+  std::size_t silent = 0;
+  std::size_t errors = 0;
+  std::uint64_t last_error = 0;
+  for (const Request& request : record.requests) {
+    const bool has_error =
+        request.answered_by.value != 0 && request.operation.result > Status::conflict;
+    silent += request.answered_by.value == 0 ? 1 : 0;
+    errors += has_error ? 1 : 0;
+    last_error = has_error ? request.answer_message : last_error;
+  }
+  const auto& messages = record.messages.all();
+  const auto found = std::ranges::find(messages, last_error, &LoggedMessage::number);
+  return fmt::format(
+      "Of {} requests, {} got no answer and {} an error.{}\n", record.requests.size(), silent,
+      errors, found == messages.end() ? "" : " The last error: " + excerpt_of(found->text, 300));
+}
+
+/// Empty if there are enough answers.
+std::string why_too_few(const Record& record) {
+  if (record.faults.empty()) {
+    const Successes all = successes_since(record, record.began);
+    return fmt::format("even without faults, only {} writes succeeded", all.writes + all.swaps);
+  }
+  const Successes tested = successes_since(record, record.faults.front().at);
+  if (tested.writes < writes_least || tested.reads < reads_least || tested.swaps < swaps_least) {
+    return fmt::format(
+        "after the first fault only {} writes, {} reads of a value and {} cas succeeded, and a "
+        "pass needs {}, {} and {}",
+        tested.writes, tested.reads, tested.swaps, writes_least, reads_least, swaps_least);
+  }
+  return successes_since(record, record.calm_since.value_or(never)).reads == 0
+             ? "no read succeeded after the last fault, so writes may be lost"
+             : "";
+}
+
+std::string wrong_answer_text(const Request& request) {
+  const sim::Operation& operation = request.operation;
+  const std::string answer = operation.result == Status::not_found  ? "\"no such key\""
+                             : operation.result == Status::conflict ? "\"another value\""
+                             : operation.verb == Verb::get ? excerpt_of(operation.value, 40)
+                                                           : "cas_ok";
+  return fmt::format("{} answered a {} of key {} with {}", node_name(request.answered_by),
+                     maelstrom::type_of(operation.verb), operation.key, answer);
+}
+
+Verdict refutation(const Record& record, const std::vector<sim::Operation>& history,
+                   const std::vector<sim::Operation>& piece, const std::string& history_file) {
+  const sim::Proof proof = sim::prove(history, piece, [&](std::size_t index) {
+    const sim::Operation& operation = history[index];
+    return sim::Citation{
+        history_file, index + 1,
+        client_name(operation.client) + " at " + node_name(record.requests[index].node),
+        operation.call, operation.returned};
+  });
+  Verdict verdict{.kind = sim::Verdict::not_linearizable, .sentence = {}, .proof = proof.text};
+  for (const sim::Operation& operation : proof.operations) {
+    verdict.witnesses.push_back(
+        &*std::ranges::find(record.requests, operation, &Request::operation));
+  }
+  verdict.wrong = verdict.witnesses[proof.wrong];
+  verdict.sentence = "Not linearizable: " + wrong_answer_text(*verdict.wrong) +
+                     ", which no order of the operations explains.";
+  return verdict;
+}
+
+}  // namespace
+
+Verdict verdict_of(const Record& record, const std::string& history_file) {
+  std::vector<sim::Operation> history(record.requests.size());
+  std::ranges::transform(record.requests, history.begin(), &Request::operation);
+  const sim::CheckResult result = sim::check_history(history);
+  if (result.verdict == sim::Verdict::not_linearizable) {
+    Verdict verdict = refutation(record, history, result.piece, history_file);
+    verdict.proof += record.failure ? "Also, " + record.failure->message + "\n" : "";
+    return verdict;
+  }
+  if (record.failure) {
+    return {.sentence = "Cannot tell: " + record.failure->message};
+  }
+  if (result.verdict == sim::Verdict::cannot_tell) {
+    return {.sentence = "Cannot tell: " + result.why + "."};
+  }
+  if (const std::string why = why_too_few(record); !why.empty()) {
+    return {.sentence = "Cannot tell: " + why + ".", .proof = failures_text(record)};
+  }
+  const auto answers = std::ranges::count_if(
+      history, [](const sim::Operation& each) { return each.result <= Status::conflict; });
+  return {.kind = sim::Verdict::linearizable,
+          .sentence = fmt::format(
+              "Linearizable: one order of the operations explains all {} answers of this run.",
+              answers)};
+}
+
+}  // namespace kv::judge

@@ -1,0 +1,31 @@
+// Says whether a judged program has passed.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "common/sim/checker/key_search.h"
+#include "tools/judge/record.h"
+
+namespace kv::judge {
+
+// A pass needs so many successes after the first fault began. A program that answers nothing is
+// linearizable too.
+inline constexpr std::size_t writes_least = 20;
+inline constexpr std::size_t reads_least = 20;  // that found a value
+inline constexpr std::size_t swaps_least = 3;
+
+struct Verdict {
+  sim::Verdict kind = sim::Verdict::cannot_tell;
+  std::string sentence;
+  std::string proof{};                      // its lines
+  std::vector<const Request*> witnesses{};  // the operations of the proof
+  const Request* wrong = nullptr;           // one of them
+};
+
+/// It points into `record`. The proof cites `history_file`, which has a line for each request.
+Verdict verdict_of(const Record& record, const std::string& history_file);
+
+}  // namespace kv::judge
