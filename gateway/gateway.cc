@@ -132,7 +132,7 @@ void Gateway::fetch(Place job) {
     return;
   }
   job->failure = {.status = Status::unavailable, .why = "it takes too long to read it from etcd"};
-  etcd_.txn(job->items->wanted(), time_for_call(*job, true), [this, job](Response response) {
+  calls_.txn(job->items->wanted(), time_for_call(*job, true), [this, job](Response response) {
     if (response.status != Status::ok) {
       return retry(job, response);
     }
@@ -155,8 +155,8 @@ void Gateway::commit(Place job) {
       response.status == Status::ok ? commit(job) : retry(job, response);
     });
   }
-  etcd_.txn(job->step.txn, time_for_call(*job, is_repeatable(*job)),
-            [this, job](const Response& response) { on_commit(job, response); });
+  calls_.txn(std::move(job->step.txn), time_for_call(*job, is_repeatable(*job)),
+             [this, job](const Response& response) { on_commit(job, response); });
 }
 
 void Gateway::on_commit(Place job, const Response& response) {

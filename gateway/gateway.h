@@ -21,6 +21,7 @@
 #include "gateway/leases.h"
 #include "gateway/outcome.h"
 #include "gateway/plan.h"
+#include "gateway/shared_calls.h"
 
 namespace kv::etcd {
 
@@ -36,7 +37,7 @@ class Gateway {
 
   /// Each command is answered within about `timeout`.
   Gateway(Etcd& etcd, std::string prefix, Duration timeout)
-      : etcd_(etcd), layout_(std::move(prefix)), leases_(etcd), timeout_(timeout) {}
+      : etcd_(etcd), layout_(std::move(prefix)), calls_(etcd), leases_(etcd), timeout_(timeout) {}
 
   /// Writes to one key happen in the order of these calls, as a pipeline of the line protocol needs
   /// it. The caller limits the number of open commands.
@@ -83,6 +84,7 @@ class Gateway {
 
   Etcd& etcd_;
   const Layout layout_;
+  SharedCalls calls_;
   Leases leases_;
   const Duration timeout_;
   std::list<Job> jobs_;

@@ -20,7 +20,7 @@ Body = dict[str, Any]
 class Node:
     def __init__(self, init: Body) -> None:
         self.name: str = init["node_id"]
-        self.peers = [name for name in init["node_ids"] if name != self.name]
+        self.peers: list[str] = [name for name in init["node_ids"] if name != self.name]
         self.heard = {name: time.monotonic() for name in self.peers}
         self.store: dict[str, Any] = {}
 

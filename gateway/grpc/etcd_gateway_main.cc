@@ -1,5 +1,6 @@
 // etcd_gateway: what `quintet gateway` runs. It is a Gateway on a thread of its own, as the Service
 // behind the ports of phase 2.
+#include <absl/synchronization/mutex.h>
 #include <grpc/support/log.h>
 
 #include <cstdlib>
@@ -225,6 +226,7 @@ int main(int argc, char** argv) {
   if (const auto exit_code = etcd::parse_gateway_flags(argc, argv, settings)) {
     return *exit_code;
   }
+  absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);  // Debian's default is slow
   if (std::getenv("GRPC_VERBOSITY") == nullptr) {
     gpr_set_log_function([](gpr_log_func_args*) {});  // it would repeat each failed handshake
   }

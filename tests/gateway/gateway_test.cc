@@ -188,6 +188,41 @@ BOOST_AUTO_TEST_CASE(pipelined_writes_to_one_key_keep_their_order) {
   BOOST_TEST((statuses == std::vector(30, Status::ok)));
 }
 
+BOOST_AUTO_TEST_CASE(concurrent_requests_share_calls_and_each_gets_its_own_answer) {
+  std::vector<Reply> replies(300);
+  for (const Verb verb : {Verb::put, Verb::compare_and_set, Verb::get, Verb::erase}) {
+    const std::uint64_t before = etcd.txns;
+    for (std::size_t i = 0; i < replies.size(); ++i) {
+      const std::string name = std::to_string(i);
+      gateway.submit({.verb = verb, .key = name, .value = name, .expected = i % 2 == 0 ? name : ""},
+                     [&reply = replies[i]](const Reply& own) { reply = own; });
+    }
+    etcd.run();
+    BOOST_TEST(etcd.txns - before < 20U);
+    for (std::size_t i = 0; i < replies.size(); ++i) {
+      const bool differs = verb == Verb::compare_and_set && i % 2 == 1;
+      BOOST_REQUIRE((replies[i] == Reply{.status = differs ? Status::conflict : Status::ok,
+                                         .value = verb == Verb::get ? std::to_string(i) : ""}));
+    }
+  }
+}
+
+BOOST_AUTO_TEST_CASE(transactions_that_read_what_another_writes_share_no_call) {
+  SharedCalls calls{etcd};
+  int succeeded = 0;
+  const auto put_if_absent = [&](const KeyRange& read, const Bytes& written) {
+    calls.txn({.ifs = {{.keys = read}}, .then = {put_op(written, "v")}}, timeout,
+              [&succeeded](const Response& response) { succeeded += response.result.succeeded; });
+  };
+  put_if_absent({"first"}, "first");  // the others wait for it
+  put_if_absent({"a"}, "b");
+  put_if_absent({"b"}, "c");
+  put_if_absent({"a0", "b0"}, "d");
+  put_if_absent({"x"}, "y");
+  etcd.run();
+  BOOST_TEST(succeeded == 3);
+}
+
 BOOST_AUTO_TEST_CASE(with_a_full_quota_writes_are_not_sent_and_reads_go_on) {
   ask(put("k", "v"));
   etcd.own_health.is_full = true;

@@ -109,13 +109,13 @@ class Crowd {
   explicit Crowd(std::uint64_t seed) : etcd_(seed), random_(~seed) {
     etcd_.faults = 0.3 * random_.unit();
     etcd_.delay_max = std::chrono::milliseconds{random_.between(1, 40)};
-    for (int i = 0; i < 3; ++i) {
+    for (std::uint64_t left = random_.between(1, 3); left > 0; --left) {
       gateways_.emplace_back(etcd_, "/q/", GatewayWorld::timeout);
     }
   }
 
   void play_and_judge() {
-    for (std::uint64_t client = 1; client <= 4; ++client) {
+    for (std::uint64_t client = 1; client <= 6; ++client) {
       begin(client, 12);
     }
     count(8);
@@ -140,7 +140,7 @@ class Crowd {
     if (left == 0) {
       return;
     }
-    const std::string key = random_.chance(0.7) ? "a" : "b";
+    const std::string key = random_.chance(0.5) ? "a" : std::to_string(random_.below(5));
     Command command{.verb = static_cast<Verb>(random_.below(4)),
                     .origin = {random_.chance(0.7) ? std::to_string(client) : "", left},
                     .key = key,
