@@ -13,6 +13,8 @@ namespace {
 
 constexpr std::uint64_t cell_count = 1024;
 constexpr std::size_t place_digits = scan_place_bits / 4;
+/// In the year 2255. etcd has no longer leases, and a later end never comes.
+constexpr std::uint64_t leased_end_ms_max = 9'000'000'000'000;
 constexpr unsigned second_bits = 40;
 constexpr std::uint64_t lease_mark = 0x716e74;  // "qnt"
 
@@ -105,7 +107,9 @@ Bytes Layout::outcome_of(const Origin& origin) const {
 }
 
 std::uint64_t lease_for(std::uint64_t ends_ms) {
-  return ends_ms == 0 ? 0 : lease_mark << second_bits | (ends_ms + 999) / 1000;
+  return ends_ms == 0 || ends_ms > leased_end_ms_max
+             ? 0
+             : lease_mark << second_bits | (ends_ms + 999) / 1000;
 }
 
 std::optional<std::uint64_t> end_ms_of(std::uint64_t lease) {

@@ -54,7 +54,7 @@ class Layout {
 };
 
 /// All that expires within one second has the same lease, at all gateways. Its ID says when.
-/// The lease only frees the space: an item's own expiry time decides.
+/// The lease only frees the space: an item's own expiry time decides. 0: it needs none.
 std::uint64_t lease_for(std::uint64_t ends_ms);
 /// The end of that second. Nothing if it is no gateway's lease.
 std::optional<std::uint64_t> end_ms_of(std::uint64_t lease);

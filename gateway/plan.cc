@@ -14,8 +14,6 @@ namespace {
 
 /// Far from every real revision.
 constexpr Revision far_away = std::uint64_t{1} << 40;
-/// etcd's longest lease, less some reserve.
-constexpr std::uint64_t lives_ms_longest = 8'999'000'000'000;
 
 /// Made-up revisions: what a result shares with a run with others does not depend on them.
 struct Guess {
@@ -59,15 +57,13 @@ const char* refusal_of_changes(const Command& command, const Changes& changes,
   if (publishes(changes)) {
     return "a gateway to etcd has no PUBLISH";
   }
-  std::set<std::uint64_t> kept_ends{0};
+  std::set<std::uint64_t> kept_ends;
   items.each_item([&kept_ends](ByteView, const Item& item) { kept_ends.insert(item.ends_ms); });
   for (const Changes::Write& write : changes.writes) {
     const std::uint64_t ends_ms = write.stored ? item_of(*write.stored).ends_ms : 0;
-    if (parts_of(write.key).space != KeySpace::item || kept_ends.contains(ends_ms)) {
+    if (parts_of(write.key).space != KeySpace::item || lease_for(ends_ms) == 0 ||
+        kept_ends.contains(ends_ms)) {
       continue;
-    }
-    if (ends_ms > items.now_ms() + lives_ms_longest) {
-      return "expiry: etcd's leases last at most 285 years";
     }
     if (ends_ms % 1000 != 0 && ends_ms % 1000 != items.now_ms() % 1000 &&
         !is_from_a_script(command)) {

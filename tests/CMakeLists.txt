@@ -138,6 +138,9 @@ foreach(name redis memcached)
   set_tests_properties(oracles.${name} PROPERTIES PROCESSORS 2)
 endforeach()
 
+check(oracles.gateway "oracles;deep" tests/oracles/gateway_beside_redis.py $<TARGET_FILE_DIR:quintet> --seeds 12)
+set_tests_properties(oracles.gateway PROPERTIES PROCESSORS 2)
+
 # The commands of the manual. The deep tests type them in one fresh clone, and need the usual ports.
 set(python python3 -B)
 check(pages.names pages ${python} tests/pages/names_test.py)

@@ -79,6 +79,7 @@ def the_example_is_wrong_under_a_partition_and_the_report_shows_why(cluster):
     [run] = report_of(cluster)[1]
     labels = "\n".join(step["label"] for step in run["proof"]["steps"])
     assert re.search(r"^cut off n", labels, re.MULTILINE) and "(lost)" in labels and "WRONG answer" in labels, labels
+    assert {arrow["unseen"] for arrow in run["proof"]["arrows"]} == {True, False}
     assert run["verdict"] == 1 and run["messages"] > 0 and run["syncs"] is None and run["elections"] is None
     line = re.search(r"The wrong answer is in line (\d+) ", said)[1]
     check = subprocess.run([f"{BIN}/quintet", "check", "logs/judge/history.jsonl"], cwd=cluster.folder,

@@ -97,7 +97,6 @@ BOOST_AUTO_TEST_CASE(what_it_cannot_do_exactly_is_refused_by_name_and_changes_no
   };
   is_refused(redis({{"set", "k", "v", "px", "1500"}}), "expiry to the millisecond");
   is_refused({.verb = Verb::put, .key = "k", .lives_ms = 1}, "expiry to the millisecond");
-  is_refused(redis({{"set", "k", "v", "ex", "9999999999"}}), "285 years");
   is_refused(redis({{"set", "k", "v"}, {"revision", "k"}}), "revision");
   is_refused(redis({with_many({"mset"}, 129, 1)}), "too many operations");
   is_refused(redis({with_many({"mset"}, 2, value_bytes_max)}), "too large");

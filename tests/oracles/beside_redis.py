@@ -114,14 +114,16 @@ class Pair:
 
 
 class Comparison:
-    def __init__(self, run):
+    def __init__(self, run, start_gateway=None):
         flags = ["--port", "0", "--unixsocket", "socket", "--save", "", "--hash-max-listpack-value", "1000"]
-        connects = servers.start_original(run, "redis-server", flags), servers.start_quintet(run, "resp")
+        start_ours = start_gateway or servers.start_quintet
+        connects = servers.start_original(run, "redis-server", flags), start_ours(run, "resp")
         self.run, self.random = run, run.random
+        self.is_gateway = start_gateway is not None
         self.requests = Requests(run.random)
         self.pair, self.other = Pair(run, connects), Pair(run, connects)
         await_master(self.other.quintet)
-        self.subscribers = Subscribers(run, Pair(run, connects), self.other)
+        self.subscribers = None if start_gateway else Subscribers(run, Pair(run, connects), self.other)
 
     def commands(self):
         self.pair.pipeline([self.requests.about_keys() for _ in range(self.random.randint(1, 4))])
@@ -137,7 +139,7 @@ class Comparison:
         if self.run.chance(0.4):
             self.pair.pipeline([["watch", *self.requests.fill(["*", "key"])]])
             key = self.requests.key()
-            meanwhile = [["set", *key, 1], ["del", *key], ["flushdb"]]
+            meanwhile = [["set", *key, 1], ["del", *key], ["ping" if self.is_gateway else "flushdb"]]
             self.other.pipeline(self.random.sample(meanwhile, self.random.choice([0, 1, 1, 2])))
         queued = [self.requests.about_keys() for _ in range(self.random.randint(0, 5))]
         queued += [self.random.choice([["multi"], ["watch", "a"], ["nonsense"], ["unwatch"]])] * self.run.chance(0.1)
@@ -198,7 +200,8 @@ class Comparison:
         if name == "spop":
             self.pair.redis.pipeline([["sadd", key, member.content] for member in set(drawn_there) - set(drawn)]
                                      + [["srem", key, member.content] for member in drawn])
-            self.subscribers.received()  # these have made Redis say more
+            if self.subscribers:
+                self.subscribers.received()  # these have made Redis say more
         self.pair.pipeline([["smembers", key]])
 
     def subscription(self):

@@ -63,6 +63,9 @@ class Cluster final : public FaultTarget {
   Result<> wipe(NodeId node) override;
   bool is_down(NodeId node) const override { return replica(node).is_ending(); }
   bool elects() const override { return plan().phase != host::Phase::two_phase; }
+  Duration scenario_leader_timeout() const override {
+    return std::chrono::seconds{plan().is_etcd ? 5 : 0};
+  }
 
   /// Starts a node that is no member, with an empty disk. It waits there until it is added. Calls
   /// `done` when it is ready or has failed. From now on the node is part of this cluster.

@@ -156,7 +156,9 @@ std::vector<std::string> folders_to_compare(const fs::path& dir) {
       folders.push_back(entry.path().lexically_normal());
     }
   }
-  std::ranges::sort(folders);
+  std::ranges::sort(folders, {}, [](const std::string& each) {
+    return std::pair{each.ends_with("etcd"), each};
+  });
   folders.push_back(dir);
   return folders;
 }

@@ -430,7 +430,10 @@ void FaultPlayer::play(const sim::Scenario& scenario, Tell tell, std::function<v
                                   : ""));
     };
     active->over = [play] { play->one_over(); };
-    after(fault.at, [this, active] { find_and_strike(active); });
+    after(fault.at, [this, active] {
+      active->until = host::run_now() + cluster_.scenario_leader_timeout();
+      find_and_strike(active);
+    });
   }
 }
 

@@ -65,6 +65,8 @@ class FaultTarget {
   virtual std::uint32_t size() const = 0;
   /// Whether a missing leader will be elected.
   virtual bool elects() const = 0;
+  /// How long a fault of a scenario waits for that election. Ours are too short to be worth it.
+  virtual Duration scenario_leader_timeout() const { return {}; }
   /// Null if no link can be struck.
   virtual FaultyLinks* links() = 0;
 

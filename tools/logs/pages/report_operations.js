@@ -61,7 +61,7 @@ function drawWrites() {
 function addProofs() {
   for (const { name, why, proof } of runs) {
     if (!proof) continue;
-    const section = byId("proofs", HTMLElement), words = make("p", "", "words message");
+    const section = byId("proofs", HTMLElement), words = make("p", "", "words chosen");
     const scroll = make("div", undefined, "scroll"), diagram = newSvg();
     section.hidden = false;
     scroll.append(diagram);

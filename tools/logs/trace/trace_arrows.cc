@@ -75,7 +75,7 @@ std::optional<Arrow> leaving_at(const std::vector<Step>& steps, std::size_t at) 
   return arrow;
 }
 
-/// Both ends of such a message have its number.
+/// A message of `quintet judge`. Its arrival is a step only if it is late, and has the same number.
 std::optional<Arrow> numbered_at(const std::vector<Step>& steps, std::size_t at) {
   const Step& step = steps[at];
   const auto number = step.event == "send" ? find_field(step.rest, "msg") : std::nullopt;
@@ -88,7 +88,7 @@ std::optional<Arrow> numbered_at(const std::vector<Step>& steps, std::size_t at)
       arrow.arrived = i;
     }
   }
-  arrow.unseen = !arrow.arrived;
+  arrow.unseen = find_field(step.rest, "lost").has_value();
   return arrow;
 }
 
