@@ -122,6 +122,16 @@ def a_program_that_answers_too_little_never_passes(cluster):
 for request in requests:
     answer(request, type="error", code=10, text="not yet") if request["body"]["type"] == "cas" else forward(request)
 """), 2, r"^Cannot tell: after the first fault only .* 0 cas succeeded.*not yet", "--seconds", "2")
+    [run] = report_of(cluster)[1]
+    assert run["verdict"] == 2 and run["trust"] == "nothing yet" and "0 cas succeeded" in run["why"]
+
+
+@test(1)
+def the_files_of_a_node_are_no_logs_and_the_children_of_a_shell_stay(cluster):
+    program = node('print("{}", file=open(os.environ["QUINTET_DATA"] + "/wal.jsonl", "w"), flush=True)' + PROXY)
+    process = start(cluster, ["bash", "-c", 'exec "$@" > >(cat)', "-", f"{BIN}/quintet", "judge", "--seconds", "2",
+                              "--", *program], text=True)
+    assert process.communicate()[0].startswith("Linearizable") and report_of(cluster)[1][0]["verdict"] == 0
 
 
 @test(1)

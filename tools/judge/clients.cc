@@ -3,15 +3,19 @@
 #include <algorithm>
 #include <utility>
 
+#include "tools/judge/excerpt.h"
 #include "tools/judge/names.h"
 
 namespace kv::judge {
 namespace {
 
-constexpr std::uint32_t roaming_clients = 4;
+constexpr std::uint32_t roaming_clients = 5;
+constexpr std::string_view swapped_key = "99999";
+/// The clients write shorter ones, so the rest of a longer value proves nothing more.
+constexpr std::size_t value_bytes_kept = 100;
 constexpr std::uint64_t keys_written_at_once = 2;
-constexpr std::uint64_t wear_max = 24;
-constexpr std::uint64_t wear_of_a_success = 3;  // besides 1 for the attempt
+constexpr std::uint64_t weight_of_a_key = 24;
+constexpr std::uint64_t weight_of_a_success = 3;  // besides 1 for the attempt
 constexpr Duration pause_after_refusal = std::chrono::milliseconds{20};
 
 std::uint64_t number_of_datum(const std::string& text) {
@@ -38,7 +42,7 @@ Result<> take_result(const maelstrom::Message& answer, sim::Operation& operation
     return Error{R"(needs a "value")"};
   }
   operation.result = *value == "null" ? Status::not_found : Status::ok;
-  operation.value = *value == "null" ? "" : *value;
+  operation.value = *value == "null" ? "" : excerpt_of(*value, value_bytes_kept);
   return {};
 }
 
@@ -64,7 +68,8 @@ Clients::Clients(std::uint32_t nodes, std::uint32_t rate, Random random)
     clients_.push_back({.habit = Habit::writes, .node = {node}, .name = ++names_});
   }
   for (std::uint32_t i = 0; i < roaming_clients; ++i) {
-    clients_.push_back({.habit = Habit::roams, .node = {i % nodes + 1}, .name = ++names_});
+    clients_.push_back(
+        {.habit = i == 0 ? Habit::swaps : Habit::roams, .node = {i % nodes + 1}, .name = ++names_});
   }
   pause_max_ = Duration{std::chrono::seconds{2 * clients_.size()}} / rate;
 }
@@ -135,7 +140,7 @@ void Clients::end_request(Client& client, Duration now, bool has_failed) {
   client.due = now + (!is_reviewing() ? random_.between(Duration{}, pause_max_)
                       : has_failed    ? pause_after_refusal
                                       : Duration{});
-  if (has_failed && client.habit == Habit::roams) {
+  if (has_failed && client.habit >= Habit::roams) {
     client.node = {static_cast<std::uint32_t>(random_.between(1, nodes_))};
   }
 }
@@ -146,22 +151,35 @@ sim::Operation Clients::draw(Habit habit) {
     unread_.pop_front();
     return {.verb = Verb::get, .key = unread_.back()};
   }
+  if (habit == Habit::swaps) {
+    return next_swap();
+  }
   if (habit == Habit::reads || random_.chance(habit == Habit::writes ? 0.1 : 0.3)) {
     return {.verb = Verb::get, .key = std::to_string(key_to_read())};
   }
-  if (++wear_ > wear_max) {
-    wear_ = 0;
+  if (++writes_weight_ > weight_of_a_key) {
+    writes_weight_ = 0;
     ++first_key_;
   }
   sim::Operation write{.verb = Verb::put,
                        .key = std::to_string(first_key_ + random_.below(keys_written_at_once)),
                        .value = std::to_string(first_value + values_++)};
-  if (const auto seen = last_seen_.find(write.key);
-      seen != last_seen_.end() && random_.chance(0.4)) {
+  const auto seen = last_seen_.find(write.key);
+  const bool may_succeed = seen != last_seen_.end() && random_.chance(0.8);
+  if (random_.chance(may_succeed ? 0.4 : 0.25)) {
     write.verb = Verb::compare_and_set;
-    write.expected = random_.chance(0.8) ? seen->second : std::to_string(first_value - 1);
+    write.expected = may_succeed ? seen->second : std::to_string(first_value - 1);
   }
   return write;
+}
+
+/// If the last one has not succeeded, it begins again with a write.
+sim::Operation Clients::next_swap() {
+  const auto seen = last_seen_.extract(std::string{swapped_key});
+  return {.verb = seen ? Verb::compare_and_set : Verb::put,
+          .key = std::string{swapped_key},
+          .value = std::to_string(first_value + values_++),
+          .expected = seen ? seen.mapped() : ""};
 }
 
 /// Mostly one that has just been written.
@@ -178,9 +196,10 @@ void Clients::learn(const sim::Operation& operation) {
   if (operation.result == Status::ok && number_of_datum(operation.value) != 0) {
     last_seen_[operation.key] = operation.value;
   }
-  if (operation.result == Status::ok && operation.verb != Verb::get) {
+  if (operation.result == Status::ok && operation.verb != Verb::get &&
+      operation.key != swapped_key) {
     written_.push_back(number_of_datum(operation.key));
-    wear_ += wear_of_a_success;
+    writes_weight_ += weight_of_a_success;
   }
   if (operation.verb == Verb::get && operation.result <= Status::not_found) {
     std::erase(unread_, operation.key);

@@ -66,6 +66,7 @@ class Clients {
     reads,   // at one node
     writes,  // mostly; at one node
     roams,   // reads and writes at one node, until that fails
+    swaps,   // roams too, and is the only one on its key: so a cas succeeds even in a slow program
   };
   struct Client {
     Habit habit = Habit::reads;
@@ -79,6 +80,7 @@ class Clients {
   Request& begin(Duration now, Client& client, sim::Operation operation);
   void end_request(Client& client, Duration now, bool has_failed);
   sim::Operation draw(Habit habit);
+  sim::Operation next_swap();
   std::uint64_t key_to_read();
   void learn(const sim::Operation& operation);
 
@@ -91,7 +93,7 @@ class Clients {
   std::map<std::pair<std::uint64_t, std::int64_t>, Request*> open_;  // by client and msg_id
   std::uint64_t values_ = 0;
   std::uint64_t first_key_ = 0;         // of those that are written now
-  std::uint64_t wear_ = 0;              // rises with each write; then first_key_ moves on
+  std::uint64_t writes_weight_ = 0;     // since first_key_ has moved on
   std::vector<std::uint64_t> written_;  // the key of each acknowledged write
   std::map<std::string, std::string> last_seen_;
   std::deque<std::string> unread_;

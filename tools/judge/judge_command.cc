@@ -24,6 +24,7 @@
 #include "tools/judge/run_files.h"
 #include "tools/logs/compare/close_up.h"
 #include "tools/logs/compare/compare_command.h"
+#include "tools/logs/compare/run_finder.h"
 
 namespace kv::tools {
 namespace {
@@ -33,14 +34,13 @@ namespace fs = std::filesystem;
 constexpr const char* program = "quintet judge";
 constexpr int exit_cannot_tell = 2;
 constexpr std::size_t scenario_bytes_max = 1024 * 1024;
-/// It also marks the folder as one whose files the judge may replace.
-constexpr const char* lock_name = "judge.lock";
+constexpr std::uint32_t seconds_default = 40;
 
 struct Settings {
   judge::RunOptions run{.programs = {.program = {}, .arguments = {}, .dir = "logs/judge"}};
   std::vector<std::string> command;
   std::vector<std::string> before_dashes;
-  std::uint32_t seconds = 40;
+  std::uint32_t seconds = seconds_default;
   std::optional<std::uint64_t> seed;
   std::string scenario;
 };
@@ -81,8 +81,9 @@ std::string complete(Settings& settings) {
   if (settings.scenario.empty()) {
     return {};
   }
-  if (run.kills) {
-    return "--kills adds to the judge's own faults: with --scenario, write `crash` into the file";
+  if (run.kills || settings.seconds != seconds_default) {
+    return "--kills and --seconds are for the judge's own faults: with --scenario, the file "
+           "decides";
   }
   Result<sim::Scenario> scenario = read_scenario(settings.scenario, run.programs.nodes);
   if (!scenario) {
@@ -96,10 +97,12 @@ std::string complete(Settings& settings) {
 Result<host::Descriptor> claim_folder(const fs::path& dir) {
   std::error_code failure;
   fs::create_directories(dir, failure);
-  if (!failure && !fs::is_empty(dir, failure) && !fs::exists(dir / lock_name, failure)) {
+  if (!failure && !fs::is_empty(dir, failure) &&
+      !fs::exists(dir / logs::judge_lock_file, failure)) {
     return Error{dir.string() + " has other files: give an empty folder as --dir"};
   }
-  host::Descriptor lock{::open((dir / lock_name).c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644)};
+  host::Descriptor lock{
+      ::open((dir / logs::judge_lock_file).c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644)};
   if (!lock.open()) {
     return Error{dir.string() + ": " + (failure ? failure.message() : std::strerror(errno))};
   }
@@ -138,8 +141,8 @@ Result<judge::Record> play(const judge::RunOptions& options) {
   return judge::run_judged(**loop, **guard, **log, options);
 }
 
-Result<> write_file(const fs::path& path, const std::string& text) {
-  std::ofstream file{path, std::ios::binary};
+Result<> append_to(const fs::path& path, const std::string& text) {
+  std::ofstream file{path, std::ios::app};
   file << text << std::flush;
   return file ? Result<>{} : Error{path.string() + ": cannot be written: " + std::strerror(errno)};
 }
@@ -165,10 +168,13 @@ std::vector<std::string> folders_to_compare(const fs::path& dir) {
 
 Result<> write_files(const fs::path& dir, const judge::Record& record,
                      const judge::Verdict& verdict) {
-  Result<> written = write_file(dir / "history.jsonl", history_text(record));
-  written = written ? write_file(dir / "messages.txt", messages_text(record)) : written;
+  Result<> written = append_to(dir / "history.jsonl", history_text(record));
+  written = written ? append_to(dir / "messages.txt", messages_text(record)) : written;
   if (written && verdict.wrong != nullptr) {
-    written = write_file(dir / logs::proof_steps_file, proof_steps_text(record, verdict));
+    written = append_to(dir / logs::proof_steps_file, proof_steps_text(record, verdict));
+  }
+  if (written && verdict.kind == sim::Verdict::cannot_tell) {
+    written = append_to(dir / "cluster.log", doubt_line(verdict));
   }
   if (!written || record.requests.empty()) {
     return written;
@@ -223,7 +229,7 @@ int judge_command(int argc, const char* const* argv) {
   flags.add_rest("PROGRAM", settings.before_dashes, "after `--`, with its arguments");
   flags.add("--nodes", options.programs.nodes, {.least = 1, .most = sim::nodes_max}, "how many");
   flags.add("--seconds", settings.seconds, {.least = 1, .most = 600},
-            "from the start until the faults end; a wrong answer ends them earlier");
+            "from the start until the faults end; a round with a wrong answer ends the run");
   flags.add("--rate", options.rate, {.least = 10, .most = 2000}, "requests a second, at most");
   flags.add_switch("--kills", options.kills,
                    "also kill and restart nodes; the folder in QUINTET_DATA survives that");

@@ -12,6 +12,7 @@
 #include "common/sim/interrupts.h"
 #include "common/wire/logfmt.h"
 #include "tools/cluster/faults/fault_player.h"
+#include "tools/judge/excerpt.h"
 #include "tools/judge/names.h"
 #include "tools/judge/rounds.h"
 #include "tools/judge/router.h"

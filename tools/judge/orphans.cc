@@ -4,6 +4,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <csignal>
 #include <filesystem>
 #include <fstream>
@@ -41,7 +42,7 @@ std::vector<pid_t> own_children() {
 
 }  // namespace
 
-Orphans::Orphans() {
+Orphans::Orphans() : inherited_(own_children()) {
   ::prctl(PR_SET_CHILD_SUBREAPER, 1);
 }
 
@@ -50,7 +51,9 @@ Orphans::~Orphans() {
   for (bool any = true; any;) {
     any = false;
     for (const pid_t child : own_children()) {
-      any = (::kill(child, SIGKILL) == 0 && ::waitpid(child, nullptr, 0) == child) || any;
+      if (std::ranges::count(inherited_, child) == 0 && ::kill(child, SIGKILL) == 0) {
+        any = ::waitpid(child, nullptr, 0) == child || any;
+      }
     }
   }
   ::prctl(PR_SET_CHILD_SUBREAPER, 0);

@@ -12,9 +12,9 @@
 #include <fstream>
 #include <utility>
 
-#include "common/core/utf8.h"
 #include "common/host/clock.h"
 #include "common/wire/logfmt.h"
+#include "tools/judge/excerpt.h"
 #include "tools/judge/names.h"
 
 namespace kv::judge {
@@ -39,16 +39,6 @@ void empty_if_long(const std::string& path) {
 }
 
 }  // namespace
-
-std::string excerpt_of(std::string_view text, std::size_t bytes_max) {
-  std::string shown;
-  for (std::string_view rest = cut_utf8(text, bytes_max); !rest.empty();) {
-    const std::size_t bytes = printable_utf8_length(rest);
-    shown += bytes == 0 ? "?" : rest.substr(0, bytes);
-    rest.remove_prefix(std::max<std::size_t>(bytes, 1));
-  }
-  return text.size() > bytes_max ? shown + "..." : shown;
-}
 
 Programs::Programs(sockets::EventLoop& loop, cluster::ProcessGuard& guard, host::Log& log,
                    cluster::FaultyLinks& links, Options options, Events events)

@@ -110,7 +110,4 @@ class Programs final : public cluster::FaultTarget {
   bool has_failed_ = false;
 };
 
-/// The beginning of a program's text, for a terminal: without control characters.
-std::string excerpt_of(std::string_view text, std::size_t bytes_max = 160);
-
 }  // namespace kv::judge

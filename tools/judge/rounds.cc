@@ -39,6 +39,17 @@ std::vector<sim::Fault> faults_for(FaultKind kind, std::span<const NodeId> nodes
   return faults;
 }
 
+std::vector<Stage> kill_all(std::span<const NodeId> nodes) {
+  return {
+      {.words = "kill all nodes", .faults = faults_for(FaultKind::crash, nodes), .waits = false}};
+}
+
+std::vector<Stage> kill_leader(NodeId leader) {
+  return {{.words = "kill the leader " + node_name(leader),
+           .faults = faults_for(FaultKind::crash, {&leader, 1}),
+           .apart = {leader}}};
+}
+
 std::vector<Stage> then_calm(std::vector<Stage> stages) {
   stages.push_back({.words = "all faults end"});
   return stages;
@@ -60,37 +71,47 @@ std::vector<Stage> Rounds::next(NodeId leader, Duration election) {
   std::vector<Stage> stages = faults_of_round(draw_order(leader), election);
   if (nodes_ < nodes_with_a_minority_least) {  // nobody can go on
     for (Stage& stage : stages) {
-      stage.waits = false;
+      stage.waits = stage.waits && stage.faults.empty();
     }
   }
   ++played_;
   return stages;
 }
 
-/// A slow program gets only the first few. The first three belong together: a leader collects
-/// entries that nobody commits, returns under the next leader but one, and then leads again.
+/// A slow program gets only the first few rounds.
+Rounds::Kind Rounds::kind_of_round() const {
+  std::vector kinds{Kind::kill_all, Kind::depose,      Kind::pause, Kind::reinstate,
+                    Kind::race,     Kind::kill_leader, Kind::storm, Kind::odd_partition};
+  std::erase_if(kinds, [this](Kind kind) {
+    const bool is_kill = kind == Kind::kill_all || kind == Kind::kill_leader;
+    return is_kill ? !kills_ : kind != Kind::pause && nodes_ < nodes_with_a_minority_least;
+  });
+  return kinds[played_ % kinds.size()];
+}
+
+/// `depose` leaves a leader with entries that nobody commits. In `pause`, it returns to a cluster
+/// that is two leaders further. In `reinstate` it leads again, and shows what its log has now.
 std::vector<Stage> Rounds::faults_of_round(const Nodes& order, Duration election) {
-  if (nodes_ < nodes_with_a_minority_least) {
-    return then_calm(kills_ && played_ % 2 == 0 ? kill(order) : pause_leader(order));
-  }
-  const std::uint64_t number = kills_ ? played_ % 8 : played_ % 6 + 1;
-  switch (number) {
-    case 1:
+  switch (kind_of_round()) {
+    case Kind::depose:
       deposed_ = order.front();
       return shift_majority(order, {});
-    case 2:
+    case Kind::pause:
       return then_calm(pause_leader(order));
-    case 3:
+    case Kind::reinstate:
       return then_calm(then_review(shift_majority(order, deposed_)));
-    case 4:
+    case Kind::race:
       return then_calm(then_review(race(order, election)));
-    case 5:
+    case Kind::storm:
       return then_calm(then_review(storm(order)));
-    case 6:
+    case Kind::odd_partition:
       return then_calm(odd_partition(order));
-    default:
-      return then_review(then_calm(kill(order)));
+    case Kind::kill_leader:
+      return then_review(then_calm(kill_leader(order.front())));
+    case Kind::kill_all:
+      break;
   }
+  return then_review(then_calm(kill_all(order)));
 }
 
 /// The leader, then the others.
@@ -207,17 +228,6 @@ std::vector<Stage> Rounds::odd_partition(const Nodes& order) {
                        .shape = shape}},
            .waits = false,
            .linger = milliseconds{1500}}};
-}
-
-std::vector<Stage> Rounds::kill(const Nodes& order) const {
-  if (played_ % 2 == 1) {
-    return {
-        {.words = "kill all nodes", .faults = faults_for(FaultKind::crash, order), .waits = false}};
-  }
-  const Nodes leader{order.front()};
-  return {{.words = "kill the leader " + names_of(leader),
-           .faults = faults_for(FaultKind::crash, leader),
-           .apart = leader}};
 }
 
 }  // namespace kv::judge

@@ -44,7 +44,18 @@ class Rounds {
 
  private:
   using Nodes = std::vector<NodeId>;
+  enum class Kind : std::uint8_t {
+    depose,
+    pause,
+    reinstate,
+    race,
+    storm,
+    odd_partition,
+    kill_leader,
+    kill_all
+  };
 
+  Kind kind_of_round() const;
   std::vector<Stage> faults_of_round(const Nodes& order, Duration election);
   Nodes draw_order(NodeId leader);
   std::vector<Stage> shift_majority(Nodes order, NodeId heir) const;
@@ -52,7 +63,6 @@ class Rounds {
   std::vector<Stage> race(const Nodes& order, Duration election) const;
   std::vector<Stage> storm(const Nodes& order) const;
   std::vector<Stage> odd_partition(const Nodes& order);
-  std::vector<Stage> kill(const Nodes& order) const;
   Stage cut_off(const Nodes& minority, const Nodes& order) const;
 
   const std::uint32_t nodes_;

@@ -9,11 +9,12 @@
 #include <tuple>
 #include <vector>
 
+#include "common/host/clock.h"
 #include "common/host/log.h"
 #include "common/sim/checker/history.h"
 #include "common/wire/logfmt.h"
+#include "tools/judge/excerpt.h"
 #include "tools/judge/names.h"
-#include "tools/judge/programs.h"
 
 namespace kv::judge {
 namespace {
@@ -152,6 +153,12 @@ std::string messages_text(const Record& record) {
         message.text);
   }
   return text;
+}
+
+std::string doubt_line(const Verdict& verdict) {
+  const std::string_view why = std::string_view{verdict.sentence}.substr(cannot_tell_words.size());
+  return fmt::format("{} warn process=cluster {}\n", host::TimeStamp{}.of(host::wall_now()),
+                     wire::LogFields{}.add("event", "cannot_tell").add("why", why).text());
 }
 
 std::string proof_steps_text(const Record& record, const Verdict& verdict) {

@@ -15,6 +15,9 @@ std::string history_text(const Record& record);
 /// For people: a line for each message, and for each change of the faults.
 std::string messages_text(const Record& record);
 
+/// For the cluster's log, so that `quintet compare` can't tell either.
+std::string doubt_line(const Verdict& verdict);
+
 /// Of other messages than those of the proof's operations.
 inline constexpr std::size_t context_messages_max = 30;
 

@@ -6,8 +6,8 @@
 
 #include "common/sim/checker/linearizability.h"
 #include "common/sim/checker/proof.h"
+#include "tools/judge/excerpt.h"
 #include "tools/judge/names.h"
-#include "tools/judge/programs.h"
 
 namespace kv::judge {
 namespace {
@@ -110,13 +110,13 @@ Verdict verdict_of(const Record& record, const std::string& history_file) {
     return verdict;
   }
   if (record.failure) {
-    return {.sentence = "Cannot tell: " + record.failure->message};
+    return {.sentence = cannot_tell_words + record.failure->message};
   }
   if (result.verdict == sim::Verdict::cannot_tell) {
-    return {.sentence = "Cannot tell: " + result.why + "."};
+    return {.sentence = cannot_tell_words + result.why + "."};
   }
   if (const std::string why = why_too_few(record); !why.empty()) {
-    return {.sentence = "Cannot tell: " + why + ".", .proof = failures_text(record)};
+    return {.sentence = cannot_tell_words + why + ".", .proof = failures_text(record)};
   }
   const auto answers = std::ranges::count_if(
       history, [](const sim::Operation& each) { return each.result <= Status::conflict; });

@@ -17,6 +17,9 @@ inline constexpr std::size_t writes_least = 20;
 inline constexpr std::size_t reads_least = 20;  // that found a value
 inline constexpr std::size_t swaps_least = 3;
 
+/// They begin the sentence of that verdict.
+inline const std::string cannot_tell_words = "Cannot tell: ";
+
 struct Verdict {
   sim::Verdict kind = sim::Verdict::cannot_tell;
   std::string sentence;

@@ -1,5 +1,8 @@
 #include "tools/maelstrom/message.h"
 
+#include <algorithm>
+#include <iterator>
+#include <map>
 #include <utility>
 
 namespace kv::maelstrom {
@@ -31,6 +34,24 @@ std::optional<std::int64_t> whole_number(const json::value* value) {
 const json::string* string_in(const json::object& object, std::string_view field) {
   const json::value* const value = object.if_contains(field);
   return value == nullptr ? nullptr : value->if_string();
+}
+
+/// Whole numbers have no fraction, and fields are sorted.
+json::value in_one_form(const json::value& value) {
+  if (const json::object* const object = value.if_object()) {
+    std::map<std::string_view, json::value> sorted;
+    for (const auto& field : *object) {
+      sorted.emplace(field.key(), in_one_form(field.value()));
+    }
+    return json::object(sorted.begin(), sorted.end());
+  }
+  if (const json::array* const array = value.if_array()) {
+    json::array parts;
+    std::ranges::transform(*array, std::back_inserter(parts), in_one_form);
+    return parts;
+  }
+  const std::optional<std::int64_t> number = whole_number(&value);
+  return number ? json::value(*number) : value;
 }
 
 Code code_of(Status status) {
@@ -103,8 +124,7 @@ Message reply_to(const Message& request, std::string_view from, json::object bod
 }
 
 std::string datum_text(const json::value& value) {
-  const std::optional<std::int64_t> number = whole_number(&value);
-  return number ? std::to_string(*number) : json::serialize(value);
+  return json::serialize(in_one_form(value));
 }
 
 Result<Command> command_of(const Message& request) {

@@ -36,7 +36,8 @@ std::string format_message(const Message& message);
 /// The answer of `from`, which may have got the request from another node.
 Message reply_to(const Message& request, std::string_view from, boost::json::object body);
 
-/// A key or a value as JSON text: the same for 3 and 3.0, but another for "3".
+/// A key or a value as JSON text: one text for equal values, such as 3 and 3.0, but another for
+/// "3".
 std::string datum_text(const boost::json::value& value);
 
 /// The command of a `read`, `write` or `cas`, with keys and values as datum_text().

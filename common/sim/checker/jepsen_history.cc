@@ -50,12 +50,22 @@ std::string_view columns_in_log(std::string_view line) {
   return {};
 }
 
+std::optional<Verb> verb_of(const Edn& function) {
+  if (function.is(":write") || function.is(":put") || function.is(":append")) {
+    return Verb::put;
+  }
+  if (function.is(":read") || function.is(":get")) {
+    return Verb::get;
+  }
+  return function.is(":cas") ? std::optional{Verb::compare_and_set} : std::nullopt;
+}
+
 /// `:fail` means "not done". For a cas, and for a read of an absent key, it can tell more.
 void judge_failure(Operation& operation, const std::string& error) {
   const bool compares = operation.verb == Verb::compare_and_set;
   if (operation.verb != Verb::put && (error == ":key-does-not-exist" || error == ":not-found")) {
     operation.result = Status::not_found;
-  } else if (compares && (error == "nil" || error == ":precondition-failed")) {
+  } else if (compares && error == ":precondition-failed") {
     operation.result = Status::conflict;
     operation.or_absent = true;
   } else {
@@ -79,6 +89,11 @@ struct JepsenReader::Event {
   std::string error = "nil";
   std::string_view clock = "line";
   std::optional<std::int64_t> time{};
+
+  /// It may have another name, but then it does nothing that a client does.
+  bool is_of_nemesis() const {
+    return process.is(":nemesis") || (process.text.starts_with(':') && !verb_of(function));
+  }
 };
 
 std::optional<JepsenReader::Form> JepsenReader::form_of(std::string_view line) {
@@ -103,17 +118,23 @@ Result<> JepsenReader::read(std::string_view line, std::uint64_t number) {
     return read_maps(line);
   }
   if (form_ == Form::log) {
+    // Porcupine's logs are old ones. In them, a cas fails only if it does not find its value.
+    const bool is_old = has_part(line, "jepsen.util - ");
     line = columns_in_log(line);
-    return line.empty() ? Result<>{} : read_columns(line);
+    return line.empty() ? Result<>{} : read_columns(line, is_old ? ":precondition-failed" : "nil");
   }
-  return read_columns(line);
+  return read_columns(line, "nil");
 }
 
 Result<> JepsenReader::finish() {
   for (auto& [process, invoked] : std::exchange(open_, {})) {
     take_(std::move(invoked.operation), invoked.line);
   }
-  return map_.empty() ? Result<>{} : Error{"the last map is cut, and was left out"};
+  return map_.empty() ? Result<>{} : Error{"the last map has no end, and was left out"};
+}
+
+bool JepsenReader::open_map_has_several_events() const {
+  return map_.find(":process") != map_.rfind(":process");
 }
 
 // --- lines ---------------------------------------------------------------------------------------
@@ -167,16 +188,17 @@ Result<> JepsenReader::read_map(std::string_view text) {
 }
 
 /// The error is printed for people, and need not be EDN.
-Result<> JepsenReader::read_columns(std::string_view text) {
+Result<> JepsenReader::read_columns(std::string_view text, const char* usual_error) {
   Event event;
+  event.error = usual_error;
   for (Edn* const column : {&event.process, &event.type, &event.function, &event.value}) {
     Result<Edn> read = read_edn(text);
     if (!read) {
       return Error{read.error().message + ": the columns are process, type, f and value"};
     }
     *column = std::move(*read);
-    if (event.process.text.starts_with(':')) {
-      return {};  // the nemesis
+    if (column == &event.function && event.is_of_nemesis()) {
+      return {};
     }
   }
   text.remove_prefix(std::min(text.find_first_not_of(" \t["), text.size()));
@@ -189,8 +211,8 @@ Result<> JepsenReader::read_columns(std::string_view text) {
 // --- events --------------------------------------------------------------------------------------
 
 Result<> JepsenReader::take_event(const Event& event) {
-  if (event.process.text.starts_with(':')) {
-    return {};  // the nemesis
+  if (event.is_of_nemesis()) {
+    return {};
   }
   const std::optional<std::uint64_t> process = number_in<std::uint64_t>(event.process);
   if (!process || std::ranges::count(event_types, event.type.text) == 0) {
@@ -208,11 +230,15 @@ Result<> JepsenReader::take_event(const Event& event) {
     }
     Result<Operation> question = question_of(event);
     if (!question) {
+      left_out_.insert(*process);
       return question.error();
     }
     question->client = *process;
     question->call = time;
     open_[*process] = {std::move(*question), line_};
+    return {};
+  }
+  if (!earlier && left_out_.erase(*process) > 0) {
     return {};
   }
   if (!earlier || time < earlier.mapped().operation.call) {
@@ -227,15 +253,11 @@ Result<> JepsenReader::take_event(const Event& event) {
 
 /// For a read, `value` has what the event says of the result; empty for nil.
 Result<Operation> JepsenReader::question_of(const Event& event) {
-  const Edn& function = event.function;
-  Operation operation{.appends = function.is(":append")};
-  if (function.is(":write") || function.is(":put") || operation.appends) {
-    operation.verb = Verb::put;
-  } else if (function.is(":cas")) {
-    operation.verb = Verb::compare_and_set;
-  } else if (!function.is(":read") && !function.is(":get")) {
+  const std::optional<Verb> verb = verb_of(event.function);
+  if (!verb) {
     return Error{"f must be :read, :write, :cas, :get, :put or :append"};
   }
+  Operation operation{.verb = *verb, .appends = event.function.is(":append")};
   const bool compares = operation.verb == Verb::compare_and_set;
   const bool has_key =
       !event.key && event.value.is_pair() && (!compares || event.value.parts[1].is_pair());

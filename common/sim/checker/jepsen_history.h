@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -42,6 +43,8 @@ class JepsenReader {
   Result<> read(std::string_view line, std::uint64_t number);
   /// Passes on the operations without a completion, as unknown. Fails if the last map is cut.
   Result<> finish();
+  /// Then the file is not cut: a bracket is missing.
+  bool open_map_has_several_events() const;
 
  private:
   struct Event;
@@ -52,7 +55,7 @@ class JepsenReader {
 
   Result<> read_maps(std::string_view line);
   Result<> read_map(std::string_view text);
-  Result<> read_columns(std::string_view text);
+  Result<> read_columns(std::string_view text, const char* usual_error);
   Result<> take_event(const Event& event);
   Result<Operation> question_of(const Event& event);
   Result<> complete(Operation& operation, const Event& event);
@@ -63,6 +66,7 @@ class JepsenReader {
   std::string map_;  // the lines so far of one that has not ended
   EdnBrackets brackets_;
   std::map<std::uint64_t, Invoked> open_;  // by process
+  std::set<std::uint64_t> left_out_;       // processes whose invocation was not understood
   // The first event decides these. In a mixed file, they could only be guessed.
   std::optional<bool> names_keys_;
   std::optional<std::string_view> clock_;

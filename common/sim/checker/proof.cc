@@ -158,8 +158,9 @@ class Sentence {
         return "A read before its write";
       case Reason::replaced:
       case Reason::seen_newer:
-      case Reason::lacks_put:
         return "A stale read";
+      case Reason::lacks_put:
+        return "A read that lacks a put";
       default:
         return "An impossible read";
     }
@@ -212,7 +213,8 @@ class Sentence {
         return used_up();
       case Reason::lacks_put:
         return fmt::format(
-            "{} was acknowledged before it began, and no write since then begins that value",
+            "{} was acknowledged before it began, and the value starts neither with that nor with "
+            "a later write",
             name(*why_.witness));
       case Reason::lacks_append:
         return fmt::format("{} was acknowledged before it began, and nothing replaces the value",

@@ -192,7 +192,7 @@ const Operation* missing_append(const Operation& read, const Cited& operations) 
   return found == operations.end() ? nullptr : *found;
 }
 
-/// The last put before the read, if neither it nor a later write gives the value its beginning.
+/// The last put before the read, if the value starts neither with it nor with a later write.
 const Operation* missing_put(const Operation& read, const Cited& operations) {
   const Operation* last = nullptr;
   for (const Operation* const each : operations) {

@@ -90,7 +90,20 @@ BOOST_AUTO_TEST_CASE(only_definite_errors_say_that_nothing_was_done) {
   for (const std::int64_t code : {0, 13, 99, 1000, -1}) {
     BOOST_TEST((maelstrom::status_of_error(Verb::put, code) == Status::unknown), code);
   }
-  BOOST_TEST(*message_of(R"({"value":3.0})").datum("value") == "3");
+}
+
+BOOST_AUTO_TEST_CASE(equal_values_have_one_text) {
+  BOOST_TEST(*message_of(R"({"value":[{"b":3.0,"a":"3"}]})").datum("value") ==
+             R"([{"a":"3","b":3}])");
+}
+
+BOOST_AUTO_TEST_CASE(the_load_has_a_cas_on_an_absent_key_and_kills_come_first) {
+  const Record record = record_of_a_proxy_to("lin-kv");
+  BOOST_TEST(std::ranges::any_of(record.requests, [](const Request& each) {
+    return each.operation.verb == Verb::compare_and_set &&
+           each.operation.result == Status::not_found;
+  }));
+  BOOST_TEST((Rounds{5, true, Random{1}}.next({1}, {}).front().words == "kill all nodes"));
 }
 
 BOOST_AUTO_TEST_CASE(

@@ -85,12 +85,17 @@ BOOST_AUTO_TEST_CASE(a_failed_cas_says_what_its_error_says) {
     return exit_for(after_a_write(
         {"1 :invoke :cas [" + from + " 5]", "1 :fail :cas [" + from + " 5] " + error}));
   };
-  BOOST_TEST(with_cas("4", "") == 0);
-  BOOST_TEST(with_cas("3", "") == 1);
+  BOOST_TEST(with_cas("3", "") == 0);
+  BOOST_TEST(with_cas("4", ":precondition-failed") == 0);
   BOOST_TEST(with_cas("3", "[:precondition-failed \"had 4\"]") == 1);
   BOOST_TEST(with_cas("4", "[:key-does-not-exist nil]") == 1);
   BOOST_TEST(with_cas("3", "[:temporarily-unavailable not a leader]") == 0);
-  BOOST_TEST(exit_for({"1 :invoke :cas [3 5]", "1 :fail :cas [3 5]"}) == 0);  // the key is absent
+}
+
+BOOST_AUTO_TEST_CASE(in_porcupines_logs_a_failed_cas_has_found_another_value_or_none) {
+  const Lines fails{"1 :invoke :cas [3 5]", "1 :fail :cas [3 5]"};
+  BOOST_TEST(exit_for(fails, "INFO  jepsen.util - ") == 0);
+  BOOST_TEST(exit_for(after_a_write(fails), "INFO  jepsen.util - ") == 1);
 }
 
 BOOST_AUTO_TEST_CASE(an_operation_that_timed_out_or_has_no_end_may_happen_later) {
@@ -139,7 +144,7 @@ BOOST_AUTO_TEST_CASE(porcupines_keys_begin_empty_and_a_proof_names_the_missing_w
   expect_reason(porcupine({{":append", "a"}, {":append", "b"}, {":get", "a"}}),
                 "A read that lacks an append: the get found \"a\", but append k b (");
   expect_reason(porcupine({{":append", "a"}, {":put", "b"}, {":append", "c"}, {":get", "ac"}}),
-                "A stale read: the get found \"ac\", but put k b (");
+                "A read that lacks a put: the get found \"ac\", but put k b (");
   expect_reason(porcupine({{":append", "a"}, {":append", "b"}, {":get", "ba"}}),
                 "An impossible read");
 }
@@ -168,6 +173,14 @@ BOOST_AUTO_TEST_CASE(what_could_only_be_guessed_is_refused_with_its_line) {
   expect_refusal({"{:process 0 :type :invoke :f :read :time 1}", "{:process 0 :type :ok :f :read}"},
                  "line 2: some events have :time");
   expect_refusal({"{:value " + std::string(5000, '[') + std::string(5000, ']') + "}"}, "nested");
+  expect_refusal(after_a_write({":a :invoke :read nil"}), "line 3: an event needs a number");
+  expect_refusal(
+      {"{:process 0 :type :invoke :f :write :value 1}", "{:process 0 :type :ok :f :write :value 1}",
+       "{:process 0 :type :invoke :f :read", "{:process 0 :type :ok :f :read :value 2}"},
+      "the last map has no end");
+  expect_refusal({R"({"op":"put","key":"k","value":"a","call":1,"return":2,"result":"ok"})",
+                  "INFO converted from jepsen's store"},
+                 "line 2: no JSON object");
   expect_refusal({"[", R"({"op": "get"})", "]"}, "line 2: this is a JSON array");
 }
 

@@ -178,8 +178,7 @@ int compare_command(int argc, const char* const* argv) {
       "quintet compare",
       "Compares the runs whose logs are in these folders (default: logs/) in a table: a "
       "row for each sub-folder called phase…, judge… or etcd, or for the folder itself. A client's "
-      "operations "
-      "count for the run whose servers logged them."};
+      "operations count for the run whose servers logged them."};
   std::string html;
   flags.add("--html", html, "write the report there too: one file, to be opened in a browser",
             "FILE");

@@ -501,6 +501,8 @@ void Group::cluster_line(Micros at, std::string_view event, std::string_view fie
           .kind = event == "replica_ready" ? Mark::Kind::up : Mark::Kind::down,
           .node = node,
           .what = text_in(fields, "how")});
+  } else if (event == "cannot_tell") {  // the judge knows more than its history shows
+    histories_.doubt({.why = text_in(fields, "why"), .hides = true});
   } else if (event == "healed") {
     mark({.at = at, .kind = Mark::Kind::healed, .node = 0, .what = "all links are whole"});
   } else if (event == "cluster_stopped") {
@@ -529,6 +531,7 @@ void Group::history_line(std::string_view text) {
                                                                  : ": " + read.error().message),
                              .hides = !tally_.unfinished});
   }
+  file_.is_history = true;
   if (seen_.again(text)) {
     ++repeated_;
     if (id_.empty()) {  // without an ID it may be a different, equal operation

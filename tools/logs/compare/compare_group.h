@@ -99,7 +99,8 @@ class Group {
   struct File {  // the file that is being read
     std::string path;
     std::uint64_t lines_before = 0;
-    bool is_log = false;  // it has a line with a time
+    bool is_log = false;      // it has a line with a time
+    bool is_history = false;  // it has an operation in JSON
     bool is_servers = false;
     bool is_borrowed = false;                 // see RunShare
     bool has_event = false;                   // the last line

@@ -8,7 +8,8 @@ namespace kv::logs {
 
 /// One of our own logs may quote such a line in a value.
 bool Group::begins_jepsen(std::string_view text) {
-  const auto form = file_.is_log ? std::nullopt : sim::JepsenReader::form_of(text);
+  const auto form =
+      file_.is_log || file_.is_history ? std::nullopt : sim::JepsenReader::form_of(text);
   if (!form || time_.read(from_time(text))) {
     return false;
   }
@@ -32,7 +33,8 @@ void Group::jepsen_line(std::string_view text) {
 
 void Group::end_jepsen() {
   if (const Result<> ended = file_.jepsen->finish(); !ended) {
-    histories_.doubt({.why = place() + ": " + ended.error().message});
+    histories_.doubt({.why = place() + ": " + ended.error().message,
+                      .hides = file_.jepsen->open_map_has_several_events()});
   }
   file_.jepsen.reset();
 }
@@ -42,9 +44,13 @@ void Group::add_jepsen(sim::Operation operation, std::uint64_t line) {
   if (jepsen_files_ > 1) {
     operation.key += " (file " + std::to_string(jepsen_files_) + ")";
   }
-  if (tally_.unfinished && line == tally_.lines && operation.verb == Verb::get &&
+  if (tally_.unfinished && line == tally_.lines &&
       file_.jepsen->form() != sim::JepsenReader::Form::maps) {
-    histories_.may_be_cut(operation.key, operation.value, place() + " may be cut");
+    if (operation.verb == Verb::get) {
+      histories_.may_be_cut(operation.key, operation.value, place() + " may be cut");
+    } else if (operation.result == Status::conflict) {  // its error may be missing
+      histories_.doubt({.why = place() + " may be cut", .key = operation.key});
+    }
   }
   histories_.add(operation, line, std::to_string(operation.client));
 }

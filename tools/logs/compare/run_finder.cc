@@ -31,6 +31,16 @@ std::string last_name_of(const fs::path& folder) {
   return plain.has_filename() ? plain.filename().string() : plain.parent_path().filename().string();
 }
 
+bool has_file(const fs::path& folder, std::string_view name) {
+  std::error_code unknown;
+  return fs::exists(folder / name, unknown);
+}
+
+/// Below a judge's folder are the program's own files, whatever they are called.
+Files files_of(const fs::path& folder) {
+  return has_file(folder, judge_lock_file) ? files_directly_in(folder) : files_in(folder);
+}
+
 /// Also its rotated parts.
 bool is_default_log(const fs::path& path) {
   const std::string end = last_name_of(path.parent_path()) + "/" + path.filename().string();
@@ -106,10 +116,11 @@ void RunFinder::add_folder(const fs::path& path) {
   std::ranges::sort(inside);
   const auto is_run = [](const fs::path& each) {
     const std::string name = last_name_of(each);
-    return name.starts_with("phase") || name.starts_with("judge") || name == "etcd";
+    return name.starts_with("phase") ||
+           ((name.starts_with("judge") || name == "etcd") && has_file(each, "history.jsonl"));
   };
   if (std::ranges::none_of(inside, is_run)) {
-    return folders_.push_back({.path = path, .files = files_in(path)});
+    return folders_.push_back({.path = path, .files = files_of(path)});
   }
   std::stable_partition(inside.begin(), inside.end(), is_run);
   std::stable_partition(inside.begin(), inside.end(), [](const fs::path& each) {
@@ -118,7 +129,7 @@ void RunFinder::add_folder(const fs::path& path) {
   for (const fs::path& each : inside) {
     const bool is_aside = each.filename() == "before" || each.filename() == "close_up";
     const Kind kind = is_run(each) ? Kind::run : is_aside ? Kind::aside : Kind::other;
-    folders_.push_back({.path = each, .kind = kind, .files = files_in(each)});
+    folders_.push_back({.path = each, .kind = kind, .files = files_of(each)});
   }
   folders_.push_back({.path = path, .kind = Kind::other, .files = files_directly_in(path)});
 }

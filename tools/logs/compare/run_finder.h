@@ -13,6 +13,9 @@
 
 namespace kv::logs {
 
+/// It marks the folder of a run of `quintet judge`.
+inline constexpr const char* judge_lock_file = "judge.lock";
+
 struct FoundRun {
   std::string name;
   std::string folder;
