@@ -8,9 +8,6 @@
 namespace kv::etcd {
 namespace {
 
-/// A command that would write more cells writes the one that stands for all.
-constexpr std::size_t cells_written_max = 8;
-
 Item item_or_none(const std::optional<ByteView>& stored) {
   return item_of(stored.value_or(""));
 }
@@ -57,10 +54,21 @@ class Commit {
     for (KeyRange& range : layout_.flushed_by(flushed_)) {
       erase_except(std::move(range), put_keys, ops);
     }
-    for (const Bytes& cell : cells()) {
-      ops.push_back(put_op(cell, {}));
-    }
     return ops;
+  }
+
+  /// A lease erases its items without a trace, so their cells are written now.
+  std::set<Bytes> cells() const {
+    if ((flushed_ & all_databases) != 0) {
+      return {layout_.last_cell()};
+    }
+    std::set<Bytes> cells;
+    for (const auto& [key, stored] : writes_) {
+      if (parts_of(key).space == KeySpace::item && (!stored || item_of(*stored).ends_ms != 0)) {
+        cells.insert(layout_.cell_of(key));
+      }
+    }
+    return cells;
   }
 
   /// An item that is known to have no pages needs no operation for them.
@@ -99,18 +107,6 @@ class Commit {
     ops.push_back(erase_op(std::move(range)));
   }
 
-  /// A lease erases its items without a trace, so their cells are written now.
-  std::set<Bytes> cells() const {
-    std::set<Bytes> cells;
-    for (const auto& [key, stored] : writes_) {
-      if (parts_of(key).space == KeySpace::item && (!stored || item_of(*stored).ends_ms != 0)) {
-        cells.insert(layout_.cell_of(key));
-      }
-    }
-    const bool is_wide = (flushed_ & all_databases) != 0 || cells.size() > cells_written_max;
-    return is_wide ? std::set{layout_.last_cell()} : cells;
-  }
-
   const std::uint32_t flushed_;
   ReadItems& items_;
   const Layout& layout_;
@@ -122,11 +118,20 @@ class Commit {
 std::vector<Op> ops_of(const Changes& changes, ReadItems& items, const Layout& layout) {
   Commit commit{changes, items, layout};
   std::vector<Op> ops = commit.ops();
-  if (ops.size() < txn_ops_max) {
-    return ops;
+  std::set<Bytes> cells = commit.cells();
+  // One more operation stores the outcome.
+  const auto fits = [&] { return ops.size() + cells.size() < txn_ops_max; };
+  if (!fits()) {
+    commit.read_written_items();
+    ops = commit.ops();
   }
-  commit.read_written_items();
-  return commit.ops();
+  if (!fits() && !cells.empty()) {
+    cells = {layout.last_cell()};
+  }
+  for (const Bytes& cell : cells) {
+    ops.push_back(put_op(cell, {}));
+  }
+  return ops;
 }
 
 }  // namespace kv::etcd

@@ -20,9 +20,7 @@ void Gateway::submit(Command command, Service::Done done) {
   job->done = std::move(done);
   job->deadline = etcd_.now() + timeout_;
   job->tries_one_call = is_one_call(job->command);
-  if (needs_order(job->command)) {
-    job->keys = owners_of(job->command);
-  }
+  job->keys = keys_to_wait_for(job->command);
   for (const std::string& key : job->keys) {
     std::list<Place>& line = lines_[key];
     job->lines_ahead += line.empty() ? 0 : 1;
@@ -50,15 +48,20 @@ std::optional<Reply> Gateway::reply_without_etcd(const Command& command) const {
   return command.verb == Verb::ping ? std::optional{Reply{}} : std::nullopt;
 }
 
-/// A client sends its next program only after the answer. So a program stands in line only if it
-/// reads before it writes: then it does not conflict with this gateway's other commands.
-bool Gateway::needs_order(const Command& command) const {
-  if (command.verb != Verb::update) {
-    return changes_something(command.verb);
+/// The line keeps this gateway's commands from conflicting. A client sends its next program only
+/// after the answer. So a program that reads nothing needs the line only if others stand in it.
+std::vector<std::string> Gateway::keys_to_wait_for(const Command& command) const {
+  if (!changes_something(command.verb)) {
+    return {};
+  }
+  std::vector<std::string> keys = owners_of(command);
+  const auto has_line = [this](const std::string& key) { return lines_.contains(key); };
+  if (command.verb != Verb::update || std::ranges::any_of(keys, has_line)) {
+    return keys;
   }
   ReadItems nothing_yet{layout_, etcd_.wall_ms()};
   execute(command, nothing_yet, {.now_ms = nothing_yet.now_ms()});
-  return nothing_yet.misses();
+  return nothing_yet.misses() ? keys : std::vector<std::string>{};
 }
 
 /// A loop, since a long line may fail job after job.
@@ -83,13 +86,20 @@ void Gateway::finish(Place job, const Reply& reply) {
     }
   }
   job->done(reply);
+  forget_reads(*job);
   jobs_.erase(job);
   start_ready();
 }
 
 // --- one attempt ---------------------------------------------------------------------------------
 
+void Gateway::forget_reads(Job& job) {
+  read_bytes_ -= job.items ? job.items->bytes() : 0;
+  job.items.reset();
+}
+
 void Gateway::attempt(Place job) {
+  forget_reads(*job);
   const std::uint64_t now_ms = etcd_.wall_ms();
   job->outcome.emplace(job->command, layout_, now_ms);
   if (!job->tries_one_call) {
@@ -118,7 +128,8 @@ void Gateway::go_on(Place job) {
   // something.
   step.txn.then = job->outcome->after(std::move(step.txn.then), step.reply);
   job->outcome->guard(step.txn);
-  if (!step.txn.then.empty()) {
+  // While etcd is full, nothing can keep an expired item. So a read need not erase it.
+  if (!step.txn.then.empty() && (changes_something(job->command.verb) || !etcd_.health().is_full)) {
     return commit(job);
   }
   if (step.reply.revision == revision_of_commit) {
@@ -128,7 +139,7 @@ void Gateway::go_on(Place job) {
 }
 
 void Gateway::fetch(Place job) {
-  if (ends_here(job)) {
+  if (fails_now(job)) {
     return;
   }
   job->failure = {.status = Status::unavailable, .why = "it takes too long to read it from etcd"};
@@ -136,8 +147,14 @@ void Gateway::fetch(Place job) {
     if (response.status != Status::ok) {
       return retry(job, response);
     }
-    if (const Result<> learnt = job->items->learn(std::move(response)); !learnt) {
+    const std::size_t before = job->items->bytes();
+    const Result<> learnt = job->items->learn(std::move(response));
+    read_bytes_ += job->items->bytes() - before;
+    if (!learnt) {
       return fail(job, {.status = Status::bad_request, .why = learnt.error().message});
+    }
+    if (read_bytes_ > read_bytes_max_) {
+      return fail(job, {.status = Status::unavailable, .why = "too many long reads are open"});
     }
     go_on(job);
   });
@@ -147,12 +164,15 @@ void Gateway::commit(Place job) {
   if (etcd_.health().is_full) {
     return fail(job, {.status = Status::unavailable, .why = why_etcd_is_full});
   }
-  if (ends_here(job)) {
+  if (fails_now(job)) {
     return;
   }
   if (const std::uint64_t lease = leases_.missing_in(job->step.txn); lease != 0) {
     return leases_.grant(lease, time_for_call(*job, true), [this, job](const Response& response) {
-      response.status == Status::ok ? commit(job) : retry(job, response);
+      if (response.status != Status::ok) {
+        return retry(job, response);
+      }
+      commit(job);
     });
   }
   calls_.txn(std::move(job->step.txn), time_for_call(*job, is_repeatable(*job)),
@@ -178,8 +198,11 @@ void Gateway::on_commit(Place job, const Response& response) {
     ++conflicts_;
     job->failure = {.status = Status::aborted, .why = "others change the same keys all the time"};
   }
+  if (response.result.succeeded && job->step.take_further()) {
+    return commit(job);
+  }
   if (!response.result.succeeded || !is_the_write) {
-    return ends_here(job) ? void() : attempt(job);
+    return attempt_again(job);
   }
   Reply& reply = job->step.reply;
   if (std::exchange(job->tries_one_call, false)) {
@@ -192,7 +215,7 @@ void Gateway::on_commit(Place job, const Response& response) {
 
 // --- failures ------------------------------------------------------------------------------------
 
-/// Its current transaction. A read only erases what has expired.
+/// Whether the job's transaction may be sent twice. That of a read only erases what has expired.
 bool Gateway::is_repeatable(const Job& job) const {
   return job.outcome->is_kept() || !changes_something(job.command.verb) ||
          job.step.kind == Step::Kind::restart;
@@ -203,9 +226,9 @@ Duration Gateway::time_for_call(const Job& job, bool is_repeatable) const {
   return is_repeatable ? std::min(left, repeatable_call_timeout) : left;
 }
 
-/// Answers it if it may begin no further call. With almost no time left, a write would only end as
-/// unknown.
-bool Gateway::ends_here(Place job) {
+/// Ends the job if it may begin no further call. With almost no time left, a write would only end
+/// as unknown.
+bool Gateway::fails_now(Place job) {
   if (is_stopped_) {
     job->failure = {.status = Status::unavailable, .why = "the gateway stops"};
   } else if (etcd_.now() + timeout_ / 20 < job->deadline) {
@@ -213,6 +236,12 @@ bool Gateway::ends_here(Place job) {
   }
   fail(job, job->failure);
   return true;
+}
+
+void Gateway::attempt_again(Place job) {
+  if (!fails_now(job)) {
+    attempt(job);
+  }
 }
 
 /// An election is worth waiting for, but a long outage is not.
@@ -224,7 +253,7 @@ void Gateway::retry(Place job, const Response& failed) {
   if (is_refused || (!health.why_out.empty() && etcd_.now() - health.out_since > timeout_)) {
     return fail(job, job->failure);
   }
-  etcd_.after(retry_pause, [this, job] { ends_here(job) ? void() : attempt(job); });
+  etcd_.after(retry_pause, [this, job] { attempt_again(job); });
 }
 
 void Gateway::fail(Place job, Reply reply) {

@@ -34,15 +34,23 @@ class Gateway {
   /// A call that may be repeated waits no longer: etcd can lose it when its leader changes.
   static constexpr Duration repeatable_call_timeout = std::chrono::milliseconds{1500};
   static constexpr Duration retry_pause = std::chrono::milliseconds{30};
+  static constexpr std::size_t usual_read_bytes_max = std::size_t{256} * 1024 * 1024;
 
-  /// Each command is answered within about `timeout`.
-  Gateway(Etcd& etcd, std::string prefix, Duration timeout)
-      : etcd_(etcd), layout_(std::move(prefix)), calls_(etcd), leases_(etcd), timeout_(timeout) {}
+  /// Each command is answered within about `timeout`. All open ones together hold at most
+  /// `read_bytes_max` from etcd.
+  Gateway(Etcd& etcd, std::string prefix, Duration timeout,
+          std::size_t read_bytes_max = usual_read_bytes_max)
+      : etcd_(etcd),
+        layout_(std::move(prefix)),
+        calls_(etcd),
+        leases_(etcd),
+        timeout_(timeout),
+        read_bytes_max_(read_bytes_max) {}
 
   /// Writes to one key happen in the order of these calls, as a pipeline of the line protocol needs
   /// it. The caller limits the number of open commands.
   void submit(Command command, Service::Done done);
-  /// From now on it begins no call. Commands are answered when their open calls end.
+  /// From now on no command goes on. Each is answered when its open call ends.
   void stop() { is_stopped_ = true; }
 
   bool is_idle() const { return jobs_.empty(); }
@@ -68,15 +76,17 @@ class Gateway {
   using Place = std::list<Job>::iterator;
 
   std::optional<Reply> reply_without_etcd(const Command& command) const;
-  bool needs_order(const Command& command) const;
+  std::vector<std::string> keys_to_wait_for(const Command& command) const;
   void start_ready();
+  void forget_reads(Job& job);
   void attempt(Place job);
   void go_on(Place job);
   void fetch(Place job);
   void commit(Place job);
   void on_commit(Place job, const Response& response);
   bool is_repeatable(const Job& job) const;
-  bool ends_here(Place job);
+  bool fails_now(Place job);
+  void attempt_again(Place job);
   Duration time_for_call(const Job& job, bool is_repeatable) const;
   void retry(Place job, const Response& failed);
   void fail(Place job, Reply reply);
@@ -87,9 +97,11 @@ class Gateway {
   SharedCalls calls_;
   Leases leases_;
   const Duration timeout_;
+  const std::size_t read_bytes_max_;
   std::list<Job> jobs_;
   std::map<std::string, std::list<Place>> lines_;  // by key
   std::deque<Place> ready_;
+  std::size_t read_bytes_ = 0;
   bool is_starting_ = false;
   bool is_stopped_ = false;
   std::uint64_t conflicts_ = 0;

@@ -10,7 +10,7 @@
 namespace kv::etcd {
 namespace {
 
-/// Outcomes of so long share a lease. etcd deletes them in one step, and serves nobody meanwhile.
+/// Outcomes within this time share a lease. etcd deletes them at once, and serves nobody meanwhile.
 constexpr std::uint64_t lease_step_ms = 2000;
 
 }  // namespace

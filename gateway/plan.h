@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <vector>
 
 #include "gateway/read_items.h"
 
@@ -21,6 +22,11 @@ struct Step {
   Kind kind = Kind::fetch;
   Reply reply{};
   Txn txn{};
+  /// They follow `txn`, if more items have expired than one transaction can erase.
+  std::vector<Txn> further{};
+
+  /// Makes one of them `txn`. False if none is left.
+  bool take_further();
 };
 
 /// `command` is one that refusal_of() accepts.

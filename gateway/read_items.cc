@@ -77,7 +77,7 @@ Revision ReadItems::revision_of_absent(ByteView key) {
 void ReadItems::list(const Scan& scan, commands::Budget& budget, Listing& listing) {
   const KeyRange keys =
       layout_.items_of(scan.database, is_one_page(scan) ? scan.from & scan_place_mask : 0);
-  List& list = lists_.try_emplace(command_of(scan).value, List{scan, keys}).first->second;
+  List& list = lists_.try_emplace(command_of(scan).value, List{scan, keys, keys}).first->second;
   list.is_used = true;
   misses_ = misses_ || !list.is_known;
   if (!list.is_known || !budget.read(list.listing.keys.size())) {
@@ -199,7 +199,10 @@ Result<> ReadItems::take_keys(List& list, const OpResult& result) {
   if (is_cut && (items.empty() || items.front().first.place == items.back().first.place)) {
     return Error{"too many keys have the same hash: use a larger COUNT"};
   }
-  list.listing.next = is_cut ? items.back().first.place : 0;
+  if (is_cut) {
+    list.listing.next = items.back().first.place;
+    list.keys.end = layout_.items_of(list.scan.database, list.listing.next).key;
+  }
   commands::Budget budget;
   for (const auto& [item, lease] : items) {
     if (!is_cut || item.place != list.listing.next) {
@@ -216,7 +219,11 @@ Result<> ReadItems::take_keys(List& list, const OpResult& result) {
 /// A lease tells within one second when its item expires.
 void ReadItems::take_key(List& list, ByteView name, std::uint64_t lease, commands::Budget& budget) {
   const std::uint64_t end_ms = end_ms_of(lease).value_or(UINT64_MAX);
-  if (end_ms <= now_ms_ || !commands::matches_glob(list.scan.pattern, name, budget)) {
+  if (!commands::matches_glob(list.scan.pattern, name, budget)) {
+    return;
+  }
+  if (end_ms <= now_ms_) {
+    list.has_expired_keys = true;
     return;
   }
   if (list.scan.kind || end_ms - 1000 < now_ms_) {
@@ -251,6 +258,10 @@ bool ReadItems::has_missed_an_item() const {
   });
 }
 
+bool ReadItems::has_listed() const {
+  return std::ranges::any_of(lists_, [](const auto& each) { return each.second.is_used; });
+}
+
 std::vector<Compare> ReadItems::guards(bool with_cells) const {
   using enum Compare::Target;
   std::vector<Compare> guards;
@@ -268,8 +279,9 @@ std::vector<Compare> ReadItems::guards(bool with_cells) const {
   }
   for (const auto& [text, list] : lists_) {
     if (list.is_used) {
-      guards.push_back(unchanged_since(layout_.items_of(list.scan.database),
-                                       list.scan.kind ? mod_revision : create_revision, revision_));
+      const bool values_matter = list.scan.kind || list.has_expired_keys;
+      guards.push_back(
+          unchanged_since(list.keys, values_matter ? mod_revision : create_revision, revision_));
       guards.push_back(unchanged_since(layout_.cells(), mod_revision, revision_));
     }
   }

@@ -40,6 +40,8 @@ class ReadItems final : public Items {
   Result<> learn(Response response);
 
   std::uint64_t now_ms() const { return now_ms_; }
+  /// Of the values and names that it holds.
+  std::size_t bytes() const { return bytes_; }
   /// 0 if nothing was read.
   Revision revision() const { return revision_; }
   /// What this run has found at that key. Nothing if it has not asked.
@@ -47,6 +49,7 @@ class ReadItems final : public Items {
   /// The items that this run has found.
   void each_item(const std::function<void(ByteView key, const Item&)>& visit) const;
   bool has_missed_an_item() const;
+  bool has_listed() const;
   /// They hold as long as all that this run has read is true. Without `with_cells`, an absent key
   /// may have come and gone.
   std::vector<Compare> guards(bool with_cells) const;
@@ -60,9 +63,11 @@ class ReadItems final : public Items {
   };
   struct List {
     Scan scan;
+    KeyRange keys;  // that it covers
     KeyRange rest;  // that is not fetched yet
     bool is_known = false;
     bool is_used = false;
+    bool has_expired_keys = false;  // a write to one of them makes no new key in etcd
     Listing listing{};
     std::vector<Bytes> doubtful{};  // names whose values decide
   };

@@ -33,20 +33,20 @@ class SharedCalls {
     Instant deadline{};
     Etcd::Done done;
   };
-  struct Lane {
+  struct Queue {
     bool writes = false;
     std::list<Part> waiting{};
     std::size_t open_calls = 0;
     bool has_timer = false;
   };
 
-  void send_due(Lane& lane);
-  static std::vector<Part> take_parts(Lane& lane);
-  void send(Lane& lane, std::vector<Part> parts);
-  void hand_out(Lane& lane, std::vector<Part>& parts, Response response);
+  void send_due(Queue& queue);
+  static std::vector<Part> take_parts(Queue& queue);
+  void send(Queue& queue, std::vector<Part> parts);
+  void hand_out(Queue& queue, std::vector<Part>& parts, Response response);
 
   Etcd& etcd_;
-  std::array<Lane, 2> lanes_{Lane{.writes = false}, Lane{.writes = true}};
+  std::array<Queue, 2> queues_{Queue{.writes = false}, Queue{.writes = true}};
 };
 
 }  // namespace kv::etcd

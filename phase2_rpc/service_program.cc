@@ -169,11 +169,11 @@ int run_service(const ServiceProgram& program, const ServiceSettings& settings) 
       std::ignore = door.reload();  // it reports its outcome
     });
   }
-  const Instant deadline = host::run_now() + settings.drain_patience;  // for both together
+  const Instant deadline = host::run_now() + settings.drain_patience;  // for all together
   rpc.server.begin_stop();
   rpc.watches.stop();
   door.stop();
-  served->stop();
+  served->stop(deadline - host::run_now());
   rpc.server.stop(deadline - host::run_now());
   return ready ? 0 : fail(ready.error());
 }

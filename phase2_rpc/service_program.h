@@ -34,8 +34,8 @@ struct Served {
   std::shared_ptr<Service> service;
   std::function<void(std::vector<host::Metric>&)> add_metrics;
   std::function<ServerHealth()> health{};  // empty: Service::healthy() decides
-  /// Answers all open commands, and from then on each new one at once.
-  std::function<void()> stop = [] {};
+  /// Answers all open commands within about that time, and from then on each new one at once.
+  std::function<void(Duration)> stop = [](Duration) {};
 };
 
 struct ServiceProgram {

@@ -283,6 +283,9 @@ void Conversation::hear(const ReplyView& reply, Bytes& out, Runner& runner) {
   const ProgramReply answer = program_reply_of(reply.value).value_or(ProgramReply{});
   if (reply.status == Status::ok && answer.done > 0) {
     out += answer.answers;
+    if (answer.done < sent) {  // the values are long: a service may fetch those of all requests
+      sent_max_ = static_cast<std::size_t>(2 * answer.done);
+    }
     return drop(static_cast<std::size_t>(std::min<std::uint64_t>(answer.done, sent)));
   }
   const Instant now = runner.loop().now();

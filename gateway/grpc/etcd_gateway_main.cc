@@ -3,6 +3,7 @@
 #include <absl/synchronization/mutex.h>
 #include <grpc/support/log.h>
 
+#include <condition_variable>
 #include <cstdlib>
 #include <memory>
 #include <thread>
@@ -43,7 +44,7 @@ class EtcdService final : public Service {
           members_.start();
           queue_.run([this] { return has_stopped_ && gateway_.is_idle(); });
         }) {}
-  ~EtcdService() override { stop(); }
+  ~EtcdService() override { stop({}); }
 
   void submit(const Command& command, Done done) override {
     const std::size_t bytes = bytes_of(command);
@@ -62,9 +63,12 @@ class EtcdService final : public Service {
     }
   }
 
-  /// Answers all open commands.
-  void stop() {
+  /// Answers all open commands. It cancels those that take longer.
+  void stop(Duration patience) {
     if (MutexLock lock{mutex_}; !std::exchange(is_stopping_, true)) {
+      const auto deadline = std::chrono::steady_clock::now() + patience;
+      while (open_ > 0 && all_closed_.wait_until(lock, deadline) == std::cv_status::no_timeout) {
+      }
       queue_.post([this] {
         has_stopped_ = true;
         gateway_.stop();
@@ -115,8 +119,10 @@ class EtcdService final : public Service {
 
   void close_command(std::size_t bytes) {
     const MutexLock lock{mutex_};
-    --open_;
     open_bytes_ -= bytes;
+    if (--open_ == 0) {
+      all_closed_.notify_all();
+    }
   }
 
   void publish_status() {
@@ -175,6 +181,7 @@ class EtcdService final : public Service {
   bool has_stopped_ = false;
 
   mutable Mutex mutex_;
+  std::condition_variable all_closed_;
   std::vector<Accepted> inbox_ QUINTET_GUARDED_BY(mutex_);
   std::size_t open_ QUINTET_GUARDED_BY(mutex_) = 0;
   std::size_t open_bytes_ QUINTET_GUARDED_BY(mutex_) = 0;

@@ -133,11 +133,12 @@ void Members::grant(std::uint64_t lease, std::uint64_t seconds, Duration timeout
 
 void Members::call(const std::string& method, const Bytes& request, Duration timeout, Decode decode,
                    Done done) {
-  Member* const member = best_member();
+  Member* const member = is_stopped_ ? nullptr : best_member();
   if (member == nullptr) {
-    return after({}, [done = std::move(done), why = health_.why_out] {
-      done({.status = Status::unavailable, .why = why});
-    });
+    return after(
+        {}, [done = std::move(done), why = is_stopped_ ? "the gateway stops" : health_.why_out] {
+          done({.status = Status::unavailable, .why = why});
+        });
   }
   ++calls_;
   queue_.call(

@@ -141,6 +141,20 @@ def it_keeps_to_its_prefix_lists_in_pages_and_lets_etcd_free_what_has_expired(cl
 
 
 @test(2, size=1)
+def quintet_copy_brings_keys_with_their_expiry_times(cluster):
+    etcd = Etcd(cluster)
+    source, target = Gateway(cluster, etcd.addresses()), Gateway(cluster, etcd.addresses(), "--prefix", "new/")
+    for number in range(200):
+        source.redis.set(number, "v", ex=1000 + number)
+    source.redis.hset("hash", mapping={number: "v" * 100 for number in range(300)})
+    source.redis.expire("hash", 1000)
+    done = subprocess.run([f"{BIN}/quintet", "copy", *(f"redis://127.0.0.1:{each.ports['resp']}" for each in (source, target))],
+                          capture_output=True, text=True, cwd=cluster.folder, timeout=TIMEOUT_S)
+    assert done.returncode == 0 and target.redis.dbsize() == 201, done
+    assert 900 < target.redis.ttl("hash") <= 1001
+
+
+@test(2, size=1)
 def limits_are_refused_by_name_and_a_full_quota_stops_only_writes(cluster):
     etcd = Etcd(cluster, "--quota-backend-bytes", str(6 << 20))
     gateway, mebibyte = Gateway(cluster, etcd.addresses()), "v" * (1 << 20)

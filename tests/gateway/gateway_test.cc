@@ -105,6 +105,67 @@ BOOST_AUTO_TEST_CASE(what_it_cannot_do_exactly_is_refused_by_name_and_changes_no
   BOOST_TEST(say(with_many({"del"}, 127)) == ":127\r\n");
 }
 
+BOOST_AUTO_TEST_CASE(a_point_in_time_may_have_milliseconds) {
+  const std::string end = std::to_string(etcd.wall_ms() + 1500);
+  BOOST_TEST(say({"set", "k", "1", "pxat", end}) == "+OK\r\n");
+  BOOST_TEST(say({"incr", "k"}) == ":2\r\n");
+  BOOST_TEST(say({"pttl", "k"}) == ":1500\r\n");
+}
+
+BOOST_AUTO_TEST_CASE(a_read_erases_any_number_of_expired_items) {
+  for (int i = 0; i < 200; ++i) {
+    say({"set", "name" + std::to_string(i), "v", "ex", i < 150 ? "1" : "100"});
+  }
+  etcd.pass(milliseconds{1001});
+  BOOST_TEST(answer_in(ask(as_read(redis({with_many({"exists"}, 300)})))) == ":50\r\n");
+  BOOST_TEST(etcd.keys("/q/items/").size() == 50U);
+}
+
+BOOST_AUTO_TEST_CASE(a_list_conflicts_with_a_write_over_an_expired_item) {
+  say({"set", "k", "v", "ex", "1"});
+  etcd.pass(seconds{2});
+  BOOST_REQUIRE(etcd.keys("/q/items/").size() == 1U);
+  const std::uint64_t its_read = etcd.txns + 1;
+  etcd.on_txn = [&] {
+    if (etcd.txns == its_read) {
+      etcd.txn({.then = {put_op(Layout{"/q/"}.key_of("k"), "new")}}, timeout,
+               [](const Response&) {});
+    }
+  };
+  BOOST_TEST(answer_in(ask(redis({{"dbsize"}, {"set", "x", "1"}}))) == "*2\r\n:1\r\n+OK\r\n");
+}
+
+BOOST_AUTO_TEST_CASE(a_pipeline_is_split_before_it_burdens_other_commands) {
+  std::vector<Words> expiring;
+  for (int i = 0; i < 100; ++i) {
+    expiring.push_back({"setex", std::to_string(i), "100", "v"});
+  }
+  BOOST_TEST((ask(pipeline(expiring)).status == Status::bad_request));
+  expiring.resize(50);
+  BOOST_TEST((ask(pipeline(expiring)).status == Status::ok));
+  BOOST_TEST(etcd.keys(Layout{"/q/"}.last_cell()).empty());
+  BOOST_TEST((ask(pipeline({{"dbsize"}, {"set", "k", "v"}})).status == Status::bad_request));
+}
+
+BOOST_AUTO_TEST_CASE(an_increment_is_not_starved_by_sets_of_its_key) {
+  etcd.delay_max = milliseconds{5};
+  bool has_counted = false;
+  const std::function<void()> set_again = [&] {
+    gateway.submit(redis({{"set", "hot", "1"}}), [&](const Reply&) {
+      if (!has_counted) {
+        etcd.after({}, set_again);
+      }
+    });
+  };
+  for (int client = 0; client < 20; ++client) {
+    set_again();
+  }
+  BOOST_TEST(say({"incr", "hot"}) == ":2\r\n");
+  BOOST_TEST(gateway.conflicts() < 20U);
+  has_counted = true;
+  etcd.run();
+}
+
 BOOST_AUTO_TEST_CASE(a_watch_notices_a_key_that_came_and_went_even_during_the_exec) {
   const auto watch = [this] {
     const Revision revision = ask({.key = "k", .wants_revision = true}).revision;
@@ -222,12 +283,44 @@ BOOST_AUTO_TEST_CASE(transactions_that_read_what_another_writes_share_no_call) {
   BOOST_TEST(succeeded == 3);
 }
 
+BOOST_AUTO_TEST_CASE(transactions_with_different_deadlines_share_no_call) {
+  SharedCalls calls{etcd};
+  for (const auto& [key, limit_s] : {std::pair{"first", 4}, {"a", 1}, {"b", 4}, {"c", 1}}) {
+    calls.txn({.then = {put_op(key, "v")}}, seconds{limit_s}, [](const Response&) {});
+  }
+  etcd.run();
+  BOOST_TEST(etcd.txns == 3U);
+}
+
+BOOST_AUTO_TEST_CASE(open_commands_hold_a_limited_amount_of_what_they_have_read) {
+  Gateway small{etcd, "/q/", timeout, /*read_bytes_max=*/25'000};
+  for (const char* const key : {"a", "b", "c"}) {
+    ask(put(key, std::string(10'000, 'v')));
+  }
+  std::multiset<Status> statuses;
+  const auto append_to = [&](const char* key) {
+    small.submit(redis({{"append", key, "!"}}),
+                 [&statuses](const Reply& reply) { statuses.insert(reply.status); });
+  };
+  for (const char* const key : {"first", "a", "b", "c"}) {  // the last three share a read
+    append_to(key);
+  }
+  etcd.run();
+  BOOST_TEST((statuses.count(Status::ok) == 3 && statuses.count(Status::unavailable) == 1));
+  append_to("c");
+  etcd.run();
+  BOOST_TEST(statuses.count(Status::ok) == 4U);
+}
+
 BOOST_AUTO_TEST_CASE(with_a_full_quota_writes_are_not_sent_and_reads_go_on) {
   ask(put("k", "v"));
+  say({"set", "expired", "v", "ex", "1"});
+  etcd.pass(milliseconds{1001});
   etcd.own_health.is_full = true;
   BOOST_TEST(
       (ask(put("k", "other")) == Reply{.status = Status::unavailable, .why = why_etcd_is_full}));
   BOOST_TEST(ask({.key = "k"}).value == "v");
+  BOOST_TEST((ask({.key = "expired"}).status == Status::not_found));
 }
 
 BOOST_AUTO_TEST_CASE(a_command_that_etcd_never_answers_ends_in_time) {

@@ -33,6 +33,24 @@ inline Command redis(const std::vector<Words>& commands, std::vector<WatchedKey>
   return command;
 }
 
+/// Each command is a request of its own.
+inline Command pipeline(const std::vector<Words>& commands) {
+  Bytes requests;
+  for (const Words& words : commands) {
+    const Command one = redis({words});
+    requests += program_of(one.value)->requests;
+  }
+  Command command{.verb = Verb::update};
+  append_program(command.value, {.requests = requests});
+  return command;
+}
+
+/// As a front door sends commands that only read.
+inline Command as_read(Command command) {
+  command.verb = Verb::view;
+  return command;
+}
+
 /// In Redis's protocol, or the reason of a failure.
 inline std::string answer_in(const Reply& reply) {
   return reply.status == Status::ok ? std::string{program_reply_of(reply.value)->answers}
