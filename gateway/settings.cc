@@ -16,19 +16,22 @@ void declare(host::Flags& flags, GatewaySettings& settings) {
   flags.add("--etcd-key", settings.tls.key, "its key", "FILE");
   flags.add("--prefix", settings.prefix,
             "of all keys in etcd; the same at all gateways of a store");
-  flags.add("--timeout", settings.timeout, "a request is answered within this time");
-  flags.add("--node", settings.node, {.least = 1}, "this gateway's number in logs");
+  flags.add("--timeout", settings.timeout, "how long etcd may take for a request");
+  flags.add("--node", settings.node, {.least = 1},
+            "this gateway's number; its log is logs/etcd/server-NUMBER.log");
   flags.finally([&settings] {  // before the usual default
     std::string& log = settings.service.server.log;
     log = log.empty() ? "logs/etcd/server-" + std::to_string(settings.node) + ".log" : log;
     return std::string{};
   });
   rpc::add_service_flags(flags, settings.service);
+  flags.refuse("--memory-max", "the limit of a gateway is etcd's --quota-backend-bytes");
+  flags.refuse("--history-max", "a gateway has no watches");
+  flags.refuse("--notify-keyspace-events", "a gateway has no watches and no subscriptions");
 }
 
 /// Returns the error, or the empty string.
 std::string check_combination(const GatewaySettings& settings) {
-  const host::ServerFlags& server = settings.service.server;
   const host::TlsFiles& tls = settings.tls;
   if (settings.members.empty()) {
     return "--etcd is missing: name etcd's members, as 127.0.0.1:2379";
@@ -42,12 +45,6 @@ std::string check_combination(const GatewaySettings& settings) {
   if (settings.timeout < std::chrono::milliseconds{100} ||
       settings.timeout > std::chrono::minutes{1}) {
     return "--timeout: 100ms to 1m";
-  }
-  if (server.memory_max.value != 0) {
-    return "--memory-max: the limit of a gateway is etcd's --quota-backend-bytes";
-  }
-  if (server.history_max.value != history_bytes_default || !server.notices.text().empty()) {
-    return "--history-max, --notify-keyspace-events: a gateway has no watches and subscriptions";
   }
   return {};
 }

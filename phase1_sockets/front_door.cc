@@ -148,6 +148,7 @@ FrontDoor::FrontDoor(Service& items, host::Log& log, FrontDoorOptions options)
   };
   server_.health = [this] { return health(); };
   server_.channels.set_notices(options_.notices);
+  server_.has_feed = options_.has_feed;
   server_.service_name = options_.service_name;
   server_.announced_host = options_.announce.host;
   server_.announced_port = options_.announce.port;

@@ -73,6 +73,7 @@ struct FrontDoorOptions {
   std::function<void(const std::string& line)> on_warning;
   /// Called from any thread. Empty: Service::healthy() decides.
   std::function<ServerHealth()> health{};
+  bool has_feed = true;  // whether Service::feed() gives one
   /// For Sentinel's discovery: the name that clients ask for, and ServerFlags::announce.
   std::string service_name = "quintet";
   host::Endpoint announce = host::endpoint_off;

@@ -85,6 +85,7 @@ sockets::FrontDoorOptions door_options(const std::string& name, const ServiceSet
   door.connections_max = settings.connections_max;
   door.drain_patience = settings.drain_patience;
   door.health = served.health;
+  door.has_feed = served.has_feed;
   door.more_figures = [&served, &rpc](std::vector<host::Metric>& metrics) {
     served.add_metrics(metrics);
     append_metrics(rpc.dispatcher, rpc.server, metrics);

@@ -34,6 +34,7 @@ struct Served {
   std::shared_ptr<Service> service;
   std::function<void(std::vector<host::Metric>&)> add_metrics;
   std::function<ServerHealth()> health{};  // empty: Service::healthy() decides
+  bool has_feed = true;                    // whether Service::feed() gives one
   /// Answers all open commands within about that time, and from then on each new one at once.
   std::function<void(Duration)> stop = [](Duration) {};
 };

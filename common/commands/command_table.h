@@ -46,6 +46,7 @@ struct Server {
   std::string announced_host{};      // empty: the one that the client has reached
   std::uint16_t announced_port = 0;  // 0: the same
   mutable Channels channels{};
+  bool has_feed = true;  // Service::feed() would tell, but it begins the history
 };
 
 /// The client of a conversation.

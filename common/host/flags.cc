@@ -99,6 +99,9 @@ std::string read_role_failure(std::string_view text, RoleFailure& failure) {
 
 /// An endpoint to connect to.
 std::string read_reachable(std::string_view text, Endpoint& endpoint) {
+  if (text.find("://") != std::string_view::npos) {
+    return in_quotes(text) + " is a URL: give only HOST:PORT";
+  }
   Endpoint read;
   std::string why = read_endpoint(text, read);
   if (why.empty() && (read.off || read.port == 0)) {
@@ -417,6 +420,10 @@ void Flags::add_port(const std::string& shape, std::uint16_t& target, const std:
 void Flags::add_rest(const std::string& shape, std::vector<std::string>& target,
                      const std::string& help) {
   parser_->app.add_option(shape, target, help)->type_name(shape);
+}
+
+void Flags::refuse(const std::string& name, const std::string& why) {
+  parser_->app.get_option(name)->group("")->check([why](const std::string&) { return why; });
 }
 
 void Flags::finally(std::function<std::string()> step) {

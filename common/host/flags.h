@@ -101,6 +101,9 @@ class Flags {
   void add_value(const std::string& name, const std::string& shape, const std::string& initial,
                  const Reader& reader, const std::string& help);
 
+  /// For a flag that came with a shared group: --help omits it, and its use is this error.
+  void refuse(const std::string& name, const std::string& why);
+
   // Required arguments without a name, in this order.
   void add_positional(const std::string& shape, std::string& target, const std::string& help);
   void add_positional(const std::string& shape, Endpoint& target, const std::string& help);

@@ -33,10 +33,12 @@ class EtcdService final : public Service {
   static constexpr std::size_t command_bytes_open_max = std::size_t{64} * 1024 * 1024;
   /// A shorter trouble, such as an election, is not worth a line.
   static constexpr Duration advice_after = std::chrono::seconds{1};
+  static constexpr Duration probe_pause = std::chrono::seconds{1};
 
   EtcdService(const GatewaySettings& settings,
               const std::shared_ptr<grpc::ChannelCredentials>& credentials, host::Log& log)
       : log_(log),
+        prefix_(settings.prefix),
         members_(queue_, settings.members, credentials, [this] { publish_status(); }),
         gateway_(members_, settings.prefix, settings.timeout),
         why_unhealthy_(members_.health().why_out),
@@ -125,9 +127,23 @@ class EtcdService final : public Service {
     }
   }
 
+  /// etcd tells its status to everybody, even if it refuses their reads.
+  void probe_access() {
+    if (host::run_now() < next_probe_) {
+      return;
+    }
+    next_probe_ = host::run_now() + probe_pause;
+    members_.txn({.then = {{.keys = {prefix_}}}}, probe_pause, [this](const Response& response) {
+      why_refused_ = response.status == Status::bad_request ? response.why : "";
+    });
+  }
+
   void publish_status() {
+    probe_access();
     const Health& health = members_.health();
-    const std::string why = health.is_full ? why_etcd_is_full : health.why_out;
+    const std::string why = !why_refused_.empty() ? why_refused_
+                            : health.is_full      ? why_etcd_is_full
+                                                  : health.why_out;
     const MemberStatus& first = members_.first_status();
     const bool leads = first.leader != 0 && first.leader == first.member;
     if (leads && std::exchange(led_term_, first.term) != first.term) {
@@ -155,7 +171,8 @@ class EtcdService final : public Service {
 
   void advise(const std::string& why) {
     const Health& health = members_.health();
-    const bool lasts = health.is_full || host::run_now() - health.out_since > advice_after;
+    const bool lasts = health.is_full || !why_refused_.empty() ||
+                       host::run_now() - health.out_since > advice_after;
     if (why.empty() ? !has_advised_ : has_advised_ || !lasts) {
       return;
     }
@@ -173,9 +190,12 @@ class EtcdService final : public Service {
 
   // Only for its own thread.
   host::LogWriter log_;
+  const std::string prefix_;
   CallQueue queue_;
   Members members_;
   Gateway gateway_;
+  Instant next_probe_{};
+  std::string why_refused_;  // of the last probe
   std::uint64_t led_term_ = 0;
   bool has_advised_ = false;
   bool has_stopped_ = false;
@@ -220,6 +240,7 @@ Result<rpc::Served> open(const GatewaySettings& settings, host::Log& log) {
   return rpc::Served{.service = service,
                      .add_metrics = std::bind_front(&EtcdService::add_metrics, service.get()),
                      .health = std::bind_front(&EtcdService::health, service.get()),
+                     .has_feed = false,
                      .stop = std::bind_front(&EtcdService::stop, service.get())};
 }
 

@@ -92,8 +92,10 @@ void Members::judge_health() {
   if (stranger != members_.end()) {
     why = known->address + " and " + stranger->address + " belong to different etcd clusters";
   } else if (std::ranges::none_of(members_, &std::string::empty, &Member::trouble)) {
-    why = "no member of etcd can serve; " + members_.front().address + ": " +
-          members_.front().trouble;
+    // One that answers tells more than one that is down.
+    const Member& shown = *std::ranges::max_element(
+        members_, {}, [](const Member& member) { return member.status.member != 0; });
+    why = "no member of etcd can serve; " + shown.address + ": " + shown.trouble;
   }
   health_.out_since = health_.why_out.empty() ? now() : health_.out_since;
   health_.why_out = std::move(why);
@@ -167,8 +169,8 @@ Response Members::response_of_error(Member& member, const grpc::Status& status) 
   if (says("too many operations")) {
     return {.status = Status::bad_request,
             .why =
-                "too many operations for one transaction of etcd (its --max-txn-ops): name "
-                "fewer keys or fields at once"};
+                "too many operations for one transaction of etcd (its --max-txn-ops): too many "
+                "keys, or too large a hash or set"};
   }
   if (says("request is too large") || says("received message larger than max")) {
     return {.status = Status::bad_request,
@@ -177,6 +179,10 @@ Response Members::response_of_error(Member& member, const grpc::Status& status) 
   if (says("Received message larger than max")) {  // by us; only reads have long responses
     return {.status = Status::bad_request,
             .why = "one request reads at most 16 MiB: ask for less at once"};
+  }
+  if (says("user name is empty")) {
+    return {.status = Status::bad_request,
+            .why = "etcd asks for a user, and a gateway has no login by password"};
   }
   const grpc::StatusCode code = status.error_code();
   if (code == grpc::INVALID_ARGUMENT || code == grpc::PERMISSION_DENIED ||

@@ -148,8 +148,9 @@ def quintet_copy_brings_keys_with_their_expiry_times(cluster):
         source.redis.set(number, "v", ex=1000 + number)
     source.redis.hset("hash", mapping={number: "v" * 100 for number in range(300)})
     source.redis.expire("hash", 1000)
-    done = subprocess.run([f"{BIN}/quintet", "copy", *(f"redis://127.0.0.1:{each.ports['resp']}" for each in (source, target))],
-                          capture_output=True, text=True, cwd=cluster.folder, timeout=TIMEOUT_S)
+    sides = [f"redis://127.0.0.1:{each.ports['resp']}" for each in (source, target)]
+    done = subprocess.run([f"{BIN}/quintet", "copy", *sides], capture_output=True, text=True, cwd=cluster.folder,
+                          timeout=TIMEOUT_S)
     assert done.returncode == 0 and target.redis.dbsize() == 201, done
     assert 900 < target.redis.ttl("hash") <= 1001
 
@@ -163,7 +164,8 @@ def limits_are_refused_by_name_and_a_full_quota_stops_only_writes(cluster):
                         (["mset", "a", mebibyte, "b", mebibyte, "c", mebibyte], "--max-request-bytes"),
                         (["set", "a", "v", "px", 1500], "expiry to the millisecond"),
                         (["publish", "a", "b"], "no PUBLISH"), (["subscribe", "a"], "no subscriptions"),
-                        (["changes", "a"], "no watches")]:
+                        (["changes", "a"], "no watches"),
+                        (["config", "set", "notify-keyspace-events", "KEA"], "no keyspace notifications")]:
         assert name in (said := gateway.refusal(*words)), said
     assert gateway.redis.dbsize() == 0
     eventually(lambda: "quota is full" in gateway.ask(f"PUT large {mebibyte}")[0])
@@ -190,6 +192,17 @@ def without_etcd_it_says_why_and_with_two_clusters_it_serves_neither(cluster):
     eventually(lambda: "belong to different etcd clusters" in mixed.ask("GET k")[0])
     gateway.process.terminate()
     assert gateway.process.wait() == 0
+
+
+@test(2, size=1)
+def it_is_unhealthy_while_etcd_asks_for_a_user(cluster):
+    etcd = Etcd(cluster)
+    gateway = Gateway(cluster, etcd.addresses())
+    for words in ["user", "add", "root:secret"], ["user", "grant-role", "root", "root"], ["auth", "enable"]:
+        etcd.ctl(*words)
+    eventually(lambda: "asks for a user" in gateway.page("healthz"))
+    etcd.ctl("--user", "root:secret", "auth", "disable")
+    eventually(lambda: gateway.page("healthz").startswith("ok"))
 
 
 @test(2, size=1)
@@ -245,6 +258,7 @@ def wrong_flags_are_refused_in_one_line(cluster):
         closed.bind(("127.0.0.1", 0))
         members = ["--etcd", f"127.0.0.1:{closed.getsockname()[1]}"]
         for flags, status, words in [([], 2, "--etcd is missing"), (["--etcd", "a:b"], 2, "--etcd"),
+                                     (["--etcd", f"http://{members[1]}"], 2, "only HOST:PORT"),
                                      ([*members, "--prefix", "q"], 2, "slash"),
                                      ([*members, "--memory-max", "1GiB"], 2, "--quota-backend-bytes"),
                                      ([*members, "--notify-keyspace-events", "KEA"], 2, "no watches"),

@@ -224,7 +224,8 @@ def other_commands_with_several_keys_are_right_only_with_a_hash_tag(cluster):
 def unsupported_commands_close_the_connection(cluster):
     proxy = Nutcracker(cluster, start_shards(cluster))
     for command in ("MULTI", "WATCH k", "SCAN 0", "KEYS *", "RENAME k l", "SELECT 1", "HELLO 3", "INFO", "REVISION k",
-                    "CHANGES k", "PUBLISH c m", "SUBSCRIBE c", "SCRIPT LOAD return", "EVAL return 0", "EXPIRE k 9 NX"):
+                    "CHANGES k", "PUBLISH c m", "SUBSCRIBE c", "SCRIPT LOAD return", "EVAL return 0", "EXPIRE k 9 NX",
+                    "DBSIZE", "FLUSHALL", "ECHO e", "CLIENT SETNAME n", "MSETNX k v", "EXPIRETIME k"):
         assert error_of(proxy.client.execute_command, *command.split()).startswith("ConnectionError"), command
     for command in "gat 9 k", "mg k v", "flush_all":
         assert Talk(proxy.memcache).ask(command) == "", command

@@ -85,9 +85,11 @@ void complete_by_hand(cluster::Plan& plan) {
 std::string complete_for_etcd(Settings& settings) {
   cluster::Plan& plan = settings.options.plan;
   constexpr std::uint16_t base_port_max = cluster::base_port_max - 200;
-  if (settings.phase != 0 || !settings.options.through_proxy || plan.base_port > base_port_max) {
-    return fmt::format("--engine etcd takes no --phase and no --links, and a --base-port up to {}",
-                       base_port_max);
+  if (settings.phase != 0 || !settings.options.through_proxy) {
+    return fmt::format("--engine etcd takes no {}", settings.phase != 0 ? "--phase" : "--links");
+  }
+  if (plan.base_port > base_port_max) {
+    return fmt::format("--base-port: with --engine etcd at most {}", base_port_max);
   }
   plan.is_etcd = true;
   plan.program = plan.program.empty() ? beside_us("etcd_gateway") : plan.program;

@@ -63,6 +63,9 @@ void config_set(DoorCall& call) {
   if (!choice) {
     return call.out.error("ERR " + std::string{notices_setting} + " " + NoticeChoice::rule);
   }
+  if (!call.server.has_feed && !call[3].empty()) {
+    return call.out.error("ERR a gateway to etcd has no keyspace notifications");
+  }
   call.server.channels.set_notices(*choice);
   call.out.ok();
 }

@@ -54,7 +54,7 @@ void Listener::run(DoorCall& call, Owner& owner) {
   } else {
     ChangeFeed* const feed = owner.runner().service().feed();
     if (feed == nullptr) {
-      return call.out.error("ERR this server has no history of changes, and so no subscriptions");
+      return call.out.error("ERR this kind of server has no subscriptions");
     }
     subscriber_ = std::make_unique<Subscriber>(*feed, call.server.channels, owner.waker());
   }

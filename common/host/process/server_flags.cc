@@ -180,7 +180,8 @@ void add_server_flags(Flags& flags, Phase phase, ServerFlags& target,
       },
       "the line protocol over UDP; off closes it, 0 takes a free port");
   if (phase >= Phase::rpc) {
-    flags.add("--rpc", target.rpc, "RPC for clients and peers");
+    flags.add("--rpc", target.rpc,
+              phase == Phase::rpc ? "RPC for clients" : "RPC for clients and peers");
   } else {
     target.rpc = endpoint_off;
   }

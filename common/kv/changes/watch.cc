@@ -76,9 +76,8 @@ const char* Watch::refusal() const {
 std::optional<WatchReply> Watch::poll(bool may_wait) {
   if (!reader_) {
     const char* const why = refusal();
-    return failed_watch(
-        Status::bad_request,
-        why != nullptr ? why : "this server has no history of changes, and so no watches");
+    return failed_watch(Status::bad_request,
+                        why != nullptr ? why : "this kind of server has no watches");
   }
   if (!is_placed_ && !reading_) {
     if (std::optional<WatchReply> failure = seek()) {
