@@ -144,12 +144,13 @@ def a_program_that_refuses_everything_never_passes(cluster):
 def a_rude_line_is_named_with_its_node_and_number(cluster):
     for code, pattern in {
         'print("debug: hello")': r"line 2 of n1's output is no JSON object \(logs belong on .*: debug: hello",
-        "print({'src': name})": "line 2 of n1's output is no JSON object: {'src'",
+        "print({'src': name})": "line 2 of n1's output is no JSON object .JSON has double quotes.: {'src'",
         'print("{}")': 'line 2 of n1\'s output needs "src" and "dest"',
         'send("n9", {})': 'line 2 of n1\'s output has a "dest" that is no node',
         'send("c1", {"type": "read_ok"})': 'line 2 of n1\'s output .* "in_reply_to"',
         'answer(next(requests), type="done")': r"line 2 of n1's output should be \w+_ok or an error",
         'raise KeyError("term")': "n1 has crashed with exit status 1. Its output ends with line 1: .*KeyError: 'term'",
+        'sys.exit("Error: no module\\n    at load\\n}\\nNode.js v20")': "n1 has crashed .*n1.err: Error: no module",
         'while True: os.write(1, b"\\n" * 9999)': r"line \d+ of n1's output is part of a flood",
         'while True: os.write(1, b"x" * 9999)': "n1 floods: line 2 of its output has more than 16 MiB",
     }.items():

@@ -280,7 +280,8 @@ std::string ReplicaProcess::last_words() const {
   file.seekg(std::max(error_begin_ <= end ? error_begin_ : 0, end - off_t{line_bytes_max}));
   std::string last;
   for (std::string line; std::getline(file, line);) {
-    if (!line.empty()) {
+    const bool ends_a_trace = line.find_first_of(" \t}") == 0 || line.starts_with("Node.js v");
+    if (!line.empty() && !ends_a_trace) {
       last = line;
     }
   }

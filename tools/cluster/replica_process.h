@@ -37,7 +37,7 @@ class ReplicaProcess {
     bool was_asked = false;  // by stop() or kill()
     int exit_status = -1;    // -1: a signal
     std::string how;
-    std::string last_words;  // the last line on its standard error
+    std::string last_words;  // the last line on its standard error, without a stack trace
   };
 
   struct Events {

@@ -10,13 +10,15 @@ namespace kv::judge {
 namespace {
 
 constexpr std::uint32_t roaming_clients = 5;
+constexpr std::int64_t requests_per_election = 90;
+constexpr std::int64_t adapted_rate_least = 25;
 constexpr std::string_view swapped_key = "99999";
 /// The clients write shorter ones, so the rest of a longer value proves nothing more.
 constexpr std::size_t value_bytes_kept = 100;
 constexpr std::uint64_t keys_written_at_once = 2;
 constexpr std::uint64_t weight_of_a_key = 24;
 constexpr std::uint64_t weight_of_a_success = 3;  // besides 1 for the attempt
-constexpr Duration pause_after_refusal = std::chrono::milliseconds{20};
+constexpr Duration pause_after_refusal_max = std::chrono::milliseconds{200};
 
 std::uint64_t number_of_datum(const std::string& text) {
   return wire::integer_of<std::uint64_t>(text).value_or(0);
@@ -62,7 +64,7 @@ maelstrom::Message Request::message() const {
 }
 
 Clients::Clients(std::uint32_t nodes, std::uint32_t rate, Random random)
-    : nodes_(nodes), random_(random) {
+    : nodes_(nodes), random_(random), rate_max_(rate), rate_(rate) {
   for (std::uint32_t node = 1; node <= nodes; ++node) {
     clients_.push_back({.habit = Habit::reads, .node = {node}, .name = ++names_});
     clients_.push_back({.habit = Habit::writes, .node = {node}, .name = ++names_});
@@ -71,13 +73,20 @@ Clients::Clients(std::uint32_t nodes, std::uint32_t rate, Random random)
     clients_.push_back(
         {.habit = i == 0 ? Habit::swaps : Habit::roams, .node = {i % nodes + 1}, .name = ++names_});
   }
-  pause_max_ = Duration{std::chrono::seconds{2 * clients_.size()}} / rate;
+}
+
+void Clients::adapt_to(Duration election) {
+  const auto fitting =
+      requests_per_election * std::chrono::seconds{1} / std::max(election, Duration{1});
+  rate_ = static_cast<std::uint32_t>(
+      std::min<std::int64_t>(std::max<std::int64_t>(fitting, adapted_rate_least), rate_max_));
 }
 
 std::vector<Request*> Clients::begin_due(Duration now) {
   std::vector<Request*> begun;
+  const Duration patience = std::clamp((now - last_success_) / 2, timeout, stalled_timeout);
   for (Client& client : clients_) {
-    if (client.due > now) {
+    if (now < client.since + (client.open != nullptr ? patience : Duration{})) {
       continue;
     }
     if (client.open != nullptr) {
@@ -93,7 +102,7 @@ std::vector<Request*> Clients::begin_due(Duration now) {
 std::vector<Request*> Clients::begin_burst(Duration now, NodeId node) {
   first_key_ += keys_written_at_once + 1;
   std::vector<Request*> begun;
-  while (begun.size() < burst_writes) {
+  while (begun.size() < std::min<std::size_t>(burst_writes, rate_)) {
     Client once{.node = node, .name = ++names_};
     begun.push_back(&begin(now, once,
                            {.verb = Verb::put,
@@ -109,7 +118,7 @@ Request& Clients::begin(Duration now, Client& client, sim::Operation operation) 
   Request& request = requests_.emplace_back(
       Request{.operation = std::move(operation), .msg_id = ++client.sent, .node = client.node});
   client.open = open_[{client.name, request.msg_id}] = &request;
-  client.due = now + timeout;
+  client.since = now;
   return request;
 }
 
@@ -128,6 +137,7 @@ Result<Request*> Clients::take_answer(Duration now, NodeId from, const maelstrom
   operation.returned =
       operation.result == Status::unknown ? sim::never_returned : sim::HistoryTime{now};
   learn(operation);
+  last_success_ = operation.result == Status::ok ? now : last_success_;
   if (const auto client = std::ranges::find(clients_, &request, &Client::open);
       client != clients_.end()) {
     end_request(*client, now, operation.result > Status::conflict);
@@ -136,10 +146,11 @@ Result<Request*> Clients::take_answer(Duration now, NodeId from, const maelstrom
 }
 
 void Clients::end_request(Client& client, Duration now, bool has_failed) {
+  const Duration pause_max = Duration{std::chrono::seconds{2 * clients_.size()}} / rate_;
   client.open = nullptr;
-  client.due = now + (!is_reviewing() ? random_.between(Duration{}, pause_max_)
-                      : has_failed    ? pause_after_refusal
-                                      : Duration{});
+  client.since = now + (!is_reviewing() ? random_.between(Duration{}, pause_max)
+                        : has_failed    ? std::min(pause_max / 8, pause_after_refusal_max)
+                                        : Duration{});
   if (has_failed && client.habit >= Habit::roams) {
     client.node = {static_cast<std::uint32_t>(random_.between(1, nodes_))};
   }

@@ -4,6 +4,7 @@
 // - Each node has a client that only reads. It goes on while writes to that node hang.
 // - Each value is written once, so a read names its write.
 // - A key gets a few writes, and then only reads. So no later write hides a lost one.
+// - A slow program gets a slow load. Many repair a log by one entry a round trip.
 // - An answer counts however late it comes. Meanwhile its client goes on under a new name.
 #pragma once
 
@@ -38,6 +39,8 @@ struct Request {
 class Clients {
  public:
   static constexpr Duration timeout = std::chrono::seconds{1};
+  /// While nothing succeeds, the timeout rises to this.
+  static constexpr Duration stalled_timeout = std::chrono::seconds{3};
   /// High enough not to be mistaken for a term or an index in a node's messages.
   static constexpr std::uint64_t first_value = 100'001;
   /// Below sim::pending_max, so that the checker can take late answers to all.
@@ -45,6 +48,9 @@ class Clients {
 
   /// Together they send at most about `rate` requests a second.
   Clients(std::uint32_t nodes, std::uint32_t rate, Random random);
+
+  /// `election` is how long the program takes to go on after a fault.
+  void adapt_to(Duration election);
 
   /// Begins the requests that are due. They stay at their addresses.
   std::vector<Request*> begin_due(Duration now);
@@ -74,7 +80,7 @@ class Clients {
     std::uint64_t name = 0;
     std::int64_t sent = 0;
     const Request* open = nullptr;
-    Duration due{};  // for its next request, or the timeout of the open one
+    Duration since{};  // when it has sent the open request, or sends the next one
   };
 
   Request& begin(Duration now, Client& client, sim::Operation operation);
@@ -87,7 +93,9 @@ class Clients {
   const std::uint32_t nodes_;
   Random random_;
   std::vector<Client> clients_;
-  Duration pause_max_{};
+  const std::uint32_t rate_max_;
+  std::uint32_t rate_;
+  Duration last_success_{};
   std::uint64_t names_ = 0;
   std::deque<Request> requests_;
   std::map<std::pair<std::uint64_t, std::int64_t>, Request*> open_;  // by client and msg_id

@@ -72,7 +72,9 @@ std::string complete(Settings& settings) {
   }
   Result<std::string> path = find_program(settings.command.front());
   if (!path) {
-    return path.error().message;
+    std::error_code unknown;
+    const bool is_a_file = std::filesystem::is_regular_file(settings.command.front(), unknown);
+    return path.error().message + (is_a_file ? "; for a script, name its interpreter first" : "");
   }
   run.programs.program = std::move(*path);
   run.programs.arguments.assign(settings.command.begin() + 1, settings.command.end());

@@ -17,14 +17,28 @@
 #include "tools/judge/rounds.h"
 #include "tools/judge/router.h"
 #include "tools/judge/services.h"
+#include "tools/judge/verdict.h"
 
 namespace kv::judge {
 namespace {
 
 constexpr Duration tick_length = std::chrono::milliseconds{4};
 constexpr std::size_t type_bytes_max = 32;
+constexpr std::size_t gist_bytes_max = 80;
 /// The check between two rounds only saves time. It must not hold up the messages.
 constexpr sim::CheckLimits quick_check{.steps_max = 500'000};
+
+std::string gist_of(const maelstrom::Message& message) {
+  std::string gist;
+  for (const auto& field : message.body) {
+    const std::string_view name{field.key().data(), field.key().size()};
+    if ((field.value().is_number() || field.value().is_bool()) && name != "msg_id" &&
+        name != "in_reply_to" && gist.size() < gist_bytes_max) {
+      gist += fmt::format(" {}={}", name, boost::json::serialize(field.value()));
+    }
+  }
+  return excerpt_of(gist, gist_bytes_max);
+}
 
 class JudgedRun {
  public:
@@ -49,6 +63,7 @@ class JudgedRun {
   enum class Part : std::uint8_t { start, warm_up, faults, read_back };
 
   void tick();
+  bool has_all_answers() const;
   void send(const std::vector<Request*>& requests);
   void go_on(Instant now);
   void begin_faults(Instant now);
@@ -83,11 +98,12 @@ class JudgedRun {
 
   Part part_ = Part::start;
   std::deque<Stage> stages_;  // of this round; the first is played now
-  std::uint64_t rounds_played_ = 0;
+  std::size_t rounds_played_ = 0;
   Instant stage_began_{};  // or the warm-up, or the read-back
   Instant stage_ends_ = never;
   std::uint32_t stage_writes_ = 0;
   Duration election_{};
+  Successes tested_;  // since the first fault
 };
 
 Record JudgedRun::play() {
@@ -129,9 +145,14 @@ void JudgedRun::tick() {
   }
   programs_.watch(host::run_now());
   go_on(host::run_now());
-  if (part_ != Part::start && (part_ != Part::read_back || clients_.is_reviewing())) {
+  if (part_ != Part::start && !has_all_answers()) {
     send(clients_.begin_due(host::run_now() - record_.began));
   }
+}
+
+/// After the last reads, the usual load goes on if too little has succeeded.
+bool JudgedRun::has_all_answers() const {
+  return part_ == Part::read_back && !clients_.is_reviewing() && tested_.are_enough();
 }
 
 void JudgedRun::send(const std::vector<Request*>& requests) {
@@ -152,13 +173,17 @@ void JudgedRun::go_on(Instant now) {
       }
       return now - stage_began_ > warm_up_max ? loop_.stop() : void();
     case Part::faults:
-      if (!options_.scenario && rounds_played_ > 0 && now - record_.began > options_.length) {
+      if (options_.scenario) {
+        return;
+      }
+      if (now - record_.began > options_.length &&
+          (rounds_played_ > 0 || now - stage_began_ > Stage::wait_max)) {
+        record_.kinds_left_out = rounds_.kinds() - std::min(rounds_.kinds(), rounds_played_);
         return begin_read_back(now);
       }
-      return !options_.scenario && stage_is_over(now) ? next_stage(now) : void();
+      return stage_is_over(now) ? next_stage(now) : void();
     case Part::read_back:
-      if ((!clients_.is_reviewing() && programs_.are_ready()) ||
-          now - stage_began_ > read_back_max) {
+      if ((has_all_answers() && programs_.are_ready()) || now - stage_began_ > read_back_max) {
         loop_.stop();
       }
   }
@@ -178,8 +203,12 @@ bool JudgedRun::stage_is_over(Instant now) {
   if (stage.reviews) {
     return !clients_.is_reviewing() || now - stage_began_ > Stage::review_max;
   }
-  const bool has_waited =
-      !stage.waits || stage_writes_ >= Stage::writes_enough || now - stage_began_ > Stage::wait_max;
+  const bool has_waited = !stage.waits || stage_writes_ >= Stage::writes_enough;
+  const bool has_faults = stage.keeps_faults || !stage.faults.empty();
+  if (!has_waited && has_faults && now - stage_began_ > Stage::wait_max) {
+    stages_ = {stage, Rounds::calm()};  // further faults would test nothing
+    return true;
+  }
   if (has_waited && programs_.are_ready()) {
     stage_ends_ = std::min(stage_ends_, now + stage.linger);
   }
@@ -285,13 +314,18 @@ Result<> JudgedRun::take_answer(NodeId from, const maelstrom::Message& answer,
   }
   Request& request = **taken;
   request.answer_message = number;
+  const Instant called = record_.instant_of(request.operation.call);
+  if (!record_.faults.empty() && called >= record_.faults.front().at) {
+    tested_.add(request.operation);
+  }
   const std::vector<NodeId> none;
   const std::vector<NodeId>& apart = stages_.empty() ? none : stages_.front().apart;
-  const bool shows_progress =
-      request.has_written() && record_.instant_of(request.operation.call) >= stage_began_ &&
-      std::ranges::count(apart, request.node) == 0 && std::ranges::count(apart, from) == 0;
+  const bool shows_progress = request.has_written() && called >= stage_began_ &&
+                              std::ranges::count(apart, request.node) == 0 &&
+                              std::ranges::count(apart, from) == 0;
   if (shows_progress && ++stage_writes_ == 1 && (part_ == Part::warm_up || !apart.empty())) {
     election_ = std::max(election_ * 9 / 10, now - stage_began_);
+    clients_.adapt_to(election_);
   }
   return {};
 }
@@ -304,6 +338,7 @@ std::uint64_t JudgedRun::log(NodeId from, NodeId to, const maelstrom::Message& m
                                .sender = from.value == 0 ? message.src : node_name(from),
                                .receiver = to.value == 0 ? message.dest : node_name(to),
                                .type = excerpt_of(message.type(), type_bytes_max),
+                               .gist = gist_of(message),
                                .text = excerpt_of(line, MessageLog::text_bytes_max)});
 }
 

@@ -26,7 +26,7 @@ struct RunOptions {
 
 /// For the first acknowledged writes, and for the last reads.
 inline constexpr Duration warm_up_max = std::chrono::seconds{15};
-inline constexpr Duration read_back_max = std::chrono::seconds{10};
+inline constexpr Duration read_back_max = std::chrono::seconds{15};
 
 /// It ends early after a wrong answer, a failure of a node, or a signal. No node is left.
 Record run_judged(sockets::EventLoop& loop, cluster::ProcessGuard& guard, host::Log& log,

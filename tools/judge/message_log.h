@@ -22,6 +22,7 @@ struct LoggedMessage {
   std::string sender;  // who has printed it, whatever its `src` says
   std::string receiver;
   std::string type;
+  std::string gist;  // the body's numbers and truth values: " term=3 vote_granted=true"
   std::string text;  // the beginning of its line, without control characters
 };
 
@@ -52,7 +53,7 @@ class MessageLog {
 
  private:
   static std::size_t bytes_of(const LoggedMessage& message) {
-    return sizeof message + message.text.size();
+    return sizeof message + message.gist.size() + message.text.size();
   }
 
   std::deque<LoggedMessage> messages_;

@@ -171,7 +171,7 @@ void Programs::on_end(Node& node, const ReplicaProcess::End& end) {
     return fail(fmt::format(
         "{} has crashed with {}. {}{}", node_name(node.id), end.how, output_so_far(node),
         end.last_words.empty() ? ""
-                               : fmt::format("\nThe last line of {} is: {}", error_file(node.id),
+                               : fmt::format("\nIts last words in {}: {}", error_file(node.id),
                                              excerpt_of(end.last_words))));
   }
   if (node.starts_again) {

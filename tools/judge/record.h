@@ -25,6 +25,7 @@ struct Record {
   MessageLog messages;
   std::vector<FaultMark> faults;
   std::optional<Instant> calm_since;  // the last fault has ended
+  std::size_t kinds_left_out = 0;     // of the rounds, because the time was over
   std::optional<Error> failure;       // why it ended early
 
   Instant instant_of(sim::HistoryTime time) const {

@@ -51,7 +51,7 @@ std::vector<Stage> kill_leader(NodeId leader) {
 }
 
 std::vector<Stage> then_calm(std::vector<Stage> stages) {
-  stages.push_back({.words = "all faults end"});
+  stages.push_back(Rounds::calm());
   return stages;
 }
 
@@ -79,20 +79,20 @@ std::vector<Stage> Rounds::next(NodeId leader, Duration election) {
 }
 
 /// A slow program gets only the first few rounds.
-Rounds::Kind Rounds::kind_of_round() const {
+std::vector<Rounds::Kind> Rounds::cycle() const {
   std::vector kinds{Kind::kill_all, Kind::depose,      Kind::pause, Kind::reinstate,
                     Kind::race,     Kind::kill_leader, Kind::storm, Kind::odd_partition};
   std::erase_if(kinds, [this](Kind kind) {
     const bool is_kill = kind == Kind::kill_all || kind == Kind::kill_leader;
     return is_kill ? !kills_ : kind != Kind::pause && nodes_ < nodes_with_a_minority_least;
   });
-  return kinds[played_ % kinds.size()];
+  return kinds;
 }
 
 /// `depose` leaves a leader with entries that nobody commits. In `pause`, it returns to a cluster
 /// that is two leaders further. In `reinstate` it leads again, and shows what its log has now.
 std::vector<Stage> Rounds::faults_of_round(const Nodes& order, Duration election) {
-  switch (kind_of_round()) {
+  switch (cycle()[played_ % kinds()]) {
     case Kind::depose:
       deposed_ = order.front();
       return shift_majority(order, {});

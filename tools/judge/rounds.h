@@ -15,8 +15,8 @@
 namespace kv::judge {
 
 struct Stage {
-  /// It waits no longer for its writes.
-  static constexpr Duration wait_max = std::chrono::seconds{9};
+  /// With faults, it waits no longer for its writes. Then the round ends with Rounds::calm().
+  static constexpr Duration wait_max = std::chrono::seconds{13};
   static constexpr std::uint32_t writes_enough = 10;
   static constexpr Duration review_max = std::chrono::seconds{2};
   static constexpr std::uint64_t reviewed_keys = 60;
@@ -39,6 +39,9 @@ class Rounds {
   Rounds(std::uint32_t nodes, bool kills, Random random)
       : nodes_(nodes), kills_(kills), random_(random) {}
 
+  static Stage calm() { return {.words = "all faults end"}; }
+  /// After so many rounds they repeat.
+  std::size_t kinds() const { return cycle().size(); }
   /// `election` is how long the program took for its last one.
   std::vector<Stage> next(NodeId leader, Duration election);
 
@@ -55,7 +58,7 @@ class Rounds {
     kill_all
   };
 
-  Kind kind_of_round() const;
+  std::vector<Kind> cycle() const;
   std::vector<Stage> faults_of_round(const Nodes& order, Duration election);
   Nodes draw_order(NodeId leader);
   std::vector<Stage> shift_majority(Nodes order, NodeId heir) const;

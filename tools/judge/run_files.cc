@@ -35,6 +35,10 @@ bool is_between_nodes(const LoggedMessage& message) {
   return message.from.value != 0 && message.to.value != 0;
 }
 
+bool is_request(const LoggedMessage& message) {
+  return message.type == "read" || message.type == "write" || message.type == "cas";
+}
+
 std::string question_of(const sim::Operation& operation) {
   return fmt::format("{} key {}{}{}", maelstrom::type_of(operation.verb), operation.key,
                      operation.expected.empty() ? "" : " from " + operation.expected,
@@ -57,10 +61,10 @@ void choose_carriers(const Record& record, const Request& request, Instant end, 
     }
     const auto reply = awaited.find({message.from, message.to});
     if (message.text.find(sign) != std::string::npos && seen.insert(sort_of(message)).second) {
-      chosen[message.number] = message.type + " with " + sign;
+      chosen[message.number] = message.type + " with " + sign + message.gist;
       awaited.try_emplace({message.to, message.from}, message.arrived.value_or(never));
-    } else if (reply != awaited.end() && message.sent >= reply->second) {
-      chosen.try_emplace(message.number, message.type);
+    } else if (reply != awaited.end() && message.sent >= reply->second && !is_request(message)) {
+      chosen.try_emplace(message.number, message.type + message.gist);
       reply->second = never;
     }
   }
@@ -76,16 +80,14 @@ void choose_context(const Record& record, Instant begin, Instant end, Chosen& ch
     for (; fault != record.faults.end() && fault->at <= message.sent; ++fault) {
       seen.clear();
     }
-    const bool is_request =
-        message.type == "read" || message.type == "write" || message.type == "cas";
-    if (is_between_nodes(message) && !is_request && message.sent >= begin && message.sent <= end &&
-        seen.insert(sort_of(message)).second) {
+    if (is_between_nodes(message) && !is_request(message) && message.sent >= begin &&
+        message.sent <= end && seen.insert(sort_of(message)).second) {
       firsts.push_back(&message);
     }
   }
   for (std::size_t i = 0; i < firsts.size(); ++i) {
     if (std::min(i, firsts.size() - 1 - i) < context_messages_max / 2) {
-      chosen.try_emplace(firsts[i]->number, firsts[i]->type);
+      chosen.try_emplace(firsts[i]->number, firsts[i]->type + firsts[i]->gist);
     }
   }
 }

@@ -12,20 +12,11 @@
 namespace kv::judge {
 namespace {
 
-struct Successes {
-  std::size_t writes = 0;
-  std::size_t swaps = 0;
-  std::size_t reads = 0;
-};
-
 Successes successes_since(const Record& record, Instant since) {
   Successes counts;
   for (const Request& request : record.requests) {
-    const sim::Operation& operation = request.operation;
-    if (operation.result == Status::ok && record.instant_of(operation.call) >= since) {
-      ++(operation.verb == Verb::get   ? counts.reads
-         : operation.verb == Verb::put ? counts.writes
-                                       : counts.swaps);
+    if (record.instant_of(request.operation.call) >= since) {
+      counts.add(request.operation);
     }
   }
   return counts;
@@ -46,8 +37,10 @@ std::string failures_text(const Record& record) {
   const auto& messages = record.messages.all();
   const auto found = std::ranges::find(messages, last_error, &LoggedMessage::number);
   return fmt::format(
-      "Of {} requests, {} got no answer and {} an error.{}\n", record.requests.size(), silent,
-      errors, found == messages.end() ? "" : " The last error: " + excerpt_of(found->text, 300));
+      "Of {} requests, {} got no answer and {} an error.{}\n"
+      "If the program only recovers slowly, try a lower --rate and more --seconds.\n",
+      record.requests.size(), silent, errors,
+      found == messages.end() ? "" : " The last error: " + excerpt_of(found->text, 300));
 }
 
 /// Empty if there are enough answers.
@@ -57,7 +50,7 @@ std::string why_too_few(const Record& record) {
     return fmt::format("even without faults, only {} writes succeeded", all.writes + all.swaps);
   }
   const Successes tested = successes_since(record, record.faults.front().at);
-  if (tested.writes < writes_least || tested.reads < reads_least || tested.swaps < swaps_least) {
+  if (!tested.are_enough()) {
     return fmt::format(
         "after the first fault only {} writes, {} reads of a value and {} cas succeeded, and a "
         "pass needs {}, {} and {}",
@@ -95,10 +88,21 @@ Verdict refutation(const Record& record, const std::vector<sim::Operation>& hist
   verdict.wrong = verdict.witnesses[proof.wrong];
   verdict.sentence = "Not linearizable: " + wrong_answer_text(*verdict.wrong) +
                      ", which no order of the operations explains.";
+  if (verdict.wrong->answered_by != verdict.wrong->node) {
+    verdict.proof +=
+        fmt::format("{} got that request, and {} answered it.\n", node_name(verdict.wrong->node),
+                    node_name(verdict.wrong->answered_by));
+  }
   return verdict;
 }
 
 }  // namespace
+
+void Successes::add(const sim::Operation& operation) {
+  if (operation.result == Status::ok) {
+    ++(operation.verb == Verb::get ? reads : operation.verb == Verb::put ? writes : swaps);
+  }
+}
 
 Verdict verdict_of(const Record& record, const std::string& history_file) {
   std::vector<sim::Operation> history(record.requests.size());
@@ -120,10 +124,17 @@ Verdict verdict_of(const Record& record, const std::string& history_file) {
   }
   const auto answers = std::ranges::count_if(
       history, [](const sim::Operation& each) { return each.result <= Status::conflict; });
-  return {.kind = sim::Verdict::linearizable,
-          .sentence = fmt::format(
-              "Linearizable: one order of the operations explains all {} answers of this run.",
-              answers)};
+  return {
+      .kind = sim::Verdict::linearizable,
+      .sentence = fmt::format(
+          "Linearizable: one order of the operations explains all {} answers of this run.",
+          answers),
+      .proof =
+          record.kinds_left_out == 0
+              ? ""
+              : fmt::format(
+                    "There was no time for {} of the rounds of faults: raise --seconds for all.\n",
+                    record.kinds_left_out)};
 }
 
 }  // namespace kv::judge

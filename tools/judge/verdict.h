@@ -20,6 +20,17 @@ inline constexpr std::size_t swaps_least = 3;
 /// They begin the sentence of that verdict.
 inline const std::string cannot_tell_words = "Cannot tell: ";
 
+struct Successes {
+  std::size_t writes = 0;
+  std::size_t swaps = 0;
+  std::size_t reads = 0;
+
+  void add(const sim::Operation& operation);
+  bool are_enough() const {
+    return writes >= writes_least && reads >= reads_least && swaps >= swaps_least;
+  }
+};
+
 struct Verdict {
   sim::Verdict kind = sim::Verdict::cannot_tell;
   std::string sentence;

@@ -94,7 +94,8 @@ Result<Message> parse_message(std::string_view line) {
   json::value value = json::parse({line.data(), line.size()}, failure, {}, options);
   json::object* const object = value.if_object();
   if (failure || object == nullptr) {
-    return Error{"is no JSON object"};
+    return Error{line.starts_with("{'") ? "is no JSON object (JSON has double quotes)"
+                                        : "is no JSON object"};
   }
   const json::string* const src = string_in(*object, "src");
   const json::string* const dest = string_in(*object, "dest");

@@ -82,6 +82,26 @@ BOOST_AUTO_TEST_CASE(a_late_answer_counts_and_its_client_has_gone_on_under_a_new
   BOOST_TEST(*clients.take_answer(6 * Clients::timeout, {1}, answer) == nullptr);
 }
 
+BOOST_AUTO_TEST_CASE(a_program_with_slow_elections_gets_a_slow_load) {
+  const auto requests_in_10_s = [](Duration election, bool answers) {
+    Clients clients{5, 200, Random{1}};
+    Services services{Random{2}};
+    clients.adapt_to(election);
+    for (Duration now{}; now < std::chrono::seconds{10}; now += milliseconds{4}) {
+      for (const Request* const request : clients.begin_due(now)) {
+        maelstrom::Message asked = request->message();
+        asked.dest = "lin-kv";
+        const auto answer = maelstrom::reply_to(asked, "n0", services.answer(request->node, asked));
+        BOOST_REQUIRE(!answers || clients.take_answer(now, request->node, answer));
+      }
+    }
+    return clients.requests().size();
+  };
+  BOOST_TEST(requests_in_10_s(milliseconds{200}, true) > 1800U);
+  BOOST_TEST(requests_in_10_s(milliseconds{4000}, true) < 300U);
+  BOOST_TEST(requests_in_10_s(milliseconds{200}, false) < 100U);
+}
+
 BOOST_AUTO_TEST_CASE(only_definite_errors_say_that_nothing_was_done) {
   for (const std::int64_t code : {1, 10, 11, 12, 14, 20, 21, 22, 30}) {
     const Status status = maelstrom::status_of_error(Verb::put, code);

@@ -114,7 +114,8 @@ function drawSpaceTime(svg, data, tell) {
                     rx: step.kind === "sync" ? 0 : 5 });
     }
     add("text", { x: left, y: y + 4, "text-anchor": "end" }, text(step.at - first));
-    add("text", { class: step.fault ? "fault" : "", x: labels, y: y + 4 }, step.label);
+    const standsOut = step.fault || step.label.startsWith("WRONG answer ");
+    add("text", { class: standsOut ? "fault" : "", x: labels, y: y + 4 }, step.label);
     add("rect", { class: "line", y: y - row / 2, width: "100%", height: row }).onclick =
         () => choose(i);
   });
