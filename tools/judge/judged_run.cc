@@ -177,7 +177,7 @@ void JudgedRun::go_on(Instant now) {
         return;
       }
       if (now - record_.began > options_.length &&
-          (rounds_played_ > 0 || now - stage_began_ > Stage::wait_max)) {
+          (rounds_played_ > 0 || now - stage_began_ > stages_.front().wait_max)) {
         record_.kinds_left_out = rounds_.kinds() - std::min(rounds_.kinds(), rounds_played_);
         return begin_read_back(now);
       }
@@ -205,8 +205,10 @@ bool JudgedRun::stage_is_over(Instant now) {
   }
   const bool has_waited = !stage.waits || stage_writes_ >= Stage::writes_enough;
   const bool has_faults = stage.keeps_faults || !stage.faults.empty();
-  if (!has_waited && has_faults && now - stage_began_ > Stage::wait_max) {
-    stages_ = {stage, Rounds::calm()};  // further faults would test nothing
+  if (!has_waited && has_faults && now - stage_began_ > stage.wait_max) {
+    if (stages_.size() == 1) {
+      stages_.push_back(Rounds::calm());  // the next round needs a cluster that works
+    }
     return true;
   }
   if (has_waited && programs_.are_ready()) {

@@ -147,9 +147,11 @@ std::vector<Stage> Rounds::shift_majority(Nodes order, NodeId heir) const {
   }
   Stage first = cut_off(list_of(std::span{order}.last(minority)), order);
   first.linger = {};
+  first.wait_max = std::chrono::seconds{4};  // it needs no election
   Stage second = cut_off(list_of(std::span{order}.first(minority)), order);
   second.words += " instead, with the leader " + node_name(order.front());
   second.gets_burst = order.front();
+  second.wait_max = std::chrono::seconds{13};  // it may need several
   return {first, second};
 }
 

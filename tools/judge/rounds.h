@@ -15,8 +15,6 @@
 namespace kv::judge {
 
 struct Stage {
-  /// With faults, it waits no longer for its writes. Then the round ends with Rounds::calm().
-  static constexpr Duration wait_max = std::chrono::seconds{13};
   static constexpr std::uint32_t writes_enough = 10;
   static constexpr Duration review_max = std::chrono::seconds{2};
   static constexpr std::uint64_t reviewed_keys = 60;
@@ -29,7 +27,8 @@ struct Stage {
   /// It waits for writes_enough new writes that no node of `apart` has got or answered. Then it
   /// lingers.
   bool waits = true;
-  bool reviews = false;  // instead it waits until the latest keys are read
+  Duration wait_max = std::chrono::seconds{9};  // only while it has faults
+  bool reviews = false;                         // instead it waits until the latest keys are read
   std::vector<NodeId> apart{};
   Duration linger = std::chrono::milliseconds{250};
 };
