@@ -38,12 +38,15 @@ struct Compare {
   Bytes value{};
 };
 
-struct Op;
-struct Txn {
+/// A template, because an Op holds one too: clang would need the Op here already.
+template <typename Operation>
+struct TxnOf {
   std::vector<Compare> ifs{};
-  std::vector<Op> then{};
-  std::vector<Op> otherwise{};
+  std::vector<Operation> then{};
+  std::vector<Operation> otherwise{};
 };
+struct Op;
+using Txn = TxnOf<Op>;
 
 struct Op {
   enum class Kind : std::uint8_t { range = 1, put, erase, txn };  // with etcd's numbers

@@ -17,8 +17,8 @@ namespace kv::etcd {
 using Words = std::vector<std::string>;
 
 /// Several commands are a MULTI.
-inline Command redis(const std::vector<Words>& commands, std::vector<WatchedKey> watched = {},
-                     unsigned database = 0) {
+inline Command redis(const std::vector<Words>& commands,
+                     const std::vector<WatchedKey>& watched = {}, unsigned database = 0) {
   Bytes request;
   begin_request(request, {.database = database,
                           .is_multi = commands.size() > 1 || !watched.empty(),

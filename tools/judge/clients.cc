@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/core/check.h"
 #include "tools/judge/excerpt.h"
 #include "tools/judge/names.h"
 
@@ -65,6 +66,7 @@ maelstrom::Message Request::message() const {
 
 Clients::Clients(std::uint32_t nodes, std::uint32_t rate, Random random)
     : nodes_(nodes), random_(random), rate_max_(rate), rate_(rate) {
+  check(nodes > 0 && rate > 0);
   for (std::uint32_t node = 1; node <= nodes; ++node) {
     clients_.push_back({.habit = Habit::reads, .node = {node}, .name = ++names_});
     clients_.push_back({.habit = Habit::writes, .node = {node}, .name = ++names_});
