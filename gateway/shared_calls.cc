@@ -158,11 +158,15 @@ void SharedCalls::hand_out(Queue& queue, std::vector<Part>& parts, Response resp
     } else if (rest.size() < count) {
       part.done({.status = Status::unknown, .why = "etcd's answer is damaged"});
     } else {
-      OpResult own{.succeeded = true};
-      std::ranges::move(rest.first(count), std::back_inserter(own.results));
+      Response own{.revision = response.revision};
+      if (is_flat(part.txn)) {
+        own.result.succeeded = true;
+        std::ranges::move(rest.first(count), std::back_inserter(own.result.results));
+      } else {
+        own.result = std::move(rest.front());
+      }
       rest = rest.subspan(count);
-      part.done({.revision = response.revision,
-                 .result = is_flat(part.txn) ? std::move(own) : std::move(own.results.front())});
+      part.done(std::move(own));
     }
   }
 }
