@@ -3,6 +3,8 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <set>
+#include <sstream>
 #include <string>
 
 #include "common/commands/memcache_conversation.h"
@@ -35,10 +37,23 @@ class Fuzzed {
   Talk<MemcacheConversation> memcache_{store_, server_};
 };
 
+/// Keys are listed in no order: it depends on how their writes were grouped.
+std::multiset<Bytes> lines_of(const Bytes& answers) {
+  std::multiset<Bytes> lines;
+  std::istringstream text{answers};
+  for (Bytes line; std::getline(text, line);) {
+    lines.insert(line);
+  }
+  return lines;
+}
+
 void converse(ByteView input) {
   const bool redis = input.front() % 2 == 0;
   Random random{static_cast<std::uint8_t>(input.front())};
   input.remove_prefix(1);
+  const std::string words = in_small_letters(input);
+  const bool lists =
+      words.find("keys") != std::string::npos || words.find("scan") != std::string::npos;
   Fuzzed whole{redis, Way::at_once};
   whole.feed(input);
   Fuzzed late{redis, Way::late};
@@ -49,8 +64,9 @@ void converse(ByteView input) {
     near.feed(piece);
     input.remove_prefix(piece.size());
   }
-  check(whole.out == late.out);
-  check(whole.out == near.out);
+  for (const Bytes* const other : {&late.out, &near.out}) {
+    check(lists ? lines_of(whole.out) == lines_of(*other) : whole.out == *other);
+  }
 }
 
 }  // namespace

@@ -87,20 +87,22 @@ BOOST_AUTO_TEST_CASE(a_line_that_is_no_operation_is_named_with_what_is_wrong) {
   BOOST_TEST(refusal_of(good + "\n\r\n" + good + "x").starts_with("line 3: no JSON object: "));
   BOOST_TEST(refusal_of("[]").starts_with(
       "line 1: no JSON object: a history is one JSON object a line, as {"));
-  BOOST_TEST(refusal_of(R"({"op":"scan"})") == "line 1: \"op\" must be get, put, delete or cas");
+  BOOST_TEST(refusal_of(R"({"op":"scan"})") ==
+             "line 1: \"op\" must be get, put, append, delete or cas");
   BOOST_TEST(
       refusal_of(R"({"client":1,"op":"scan","key":"k","call":1,"return":2,"result":"ok"})") ==
-      "line 1: \"op\" must be get, put, delete or cas");
+      "line 1: \"op\" must be get, put, append, delete or cas");
   BOOST_TEST(refusal_of(R"({"op":"get","client":1.5})") ==
              "line 1: \"client\" must be a whole number in its range");
   BOOST_TEST(refusal_of(R"({"op":"get","client":-1})") ==
              "line 1: \"client\" must be a whole number in its range");
-  BOOST_TEST(refusal_of(R"({"op":"get","client":1,"key":5})") == "line 1: \"key\" must be a text");
+  BOOST_TEST(refusal_of(R"({"op":"get","client":1,"key":1.5})") ==
+             "line 1: \"key\" must be a text or a whole number");
   const std::string begin = R"({"client":1,"key":"k","call":5,)";
   BOOST_TEST(refusal_of(begin + R"("op":"put","return":9,"result":"ok"})") ==
-             "line 1: \"value\" is missing: a text");
+             "line 1: \"value\" is missing: a text or a whole number");
   BOOST_TEST(refusal_of(begin + R"("op":"cas","value":"v","return":9,"result":"ok"})") ==
-             "line 1: \"old\" is missing: a text");
+             "line 1: \"old\" is missing: a text or a whole number");
   BOOST_TEST(refusal_of(begin + R"("op":"get","return":4,"result":"not_found"})") ==
              "line 1: \"return\" is before \"call\"");
   BOOST_TEST(refusal_of(begin + R"("op":"put","value":"v","return":9,"result":"conflict"})") ==
@@ -121,7 +123,7 @@ BOOST_AUTO_TEST_CASE(an_outcome_under_another_name_is_missed) {
   BOOST_TEST(refusal_of(begin + R"("return":9,"result":"done"})")
                  .starts_with("line 1: \"result\" must be ok, not_found, "));
   BOOST_TEST(refusal_of(R"({"f":"read","process":0,"type":"invoke"})") ==
-             "line 1: \"op\" is missing: get, put, delete or cas");
+             "line 1: \"op\" is missing: get, put, append, delete or cas");
 }
 
 BOOST_AUTO_TEST_CASE(what_other_tools_write_is_read_alike) {
