@@ -159,6 +159,7 @@ check(endurance deep bash tests/endurance/short.sh)
 
 # A lock that fifty clients take for a minute.
 check(lock_minute deep bash tests/e2e/lock_test.sh 60)
+set_tests_properties(lock_minute PROPERTIES COST 200)  # it begins early, or it would run alone
 
 # The report in a headless browser, and more of the runs in which the simulator knows the cause.
 check(report_page "browser;deep" node tests/report_page_test.mjs)
