@@ -16,6 +16,8 @@ from processes import ask, eventually, start
 from replicas_by_hand import BIN, TIMEOUT_S, run_tests, test
 
 CERTIFICATES = os.path.abspath("deploy/certificates.sh")
+KILLS = int(os.environ.get("GATEWAY_KILLS", 3))
+LIFE_S = (KILLS + 7) * TIMEOUT_S  # of servers and loads: longer than any test that passes
 
 
 class Etcd:
@@ -31,7 +33,7 @@ class Etcd:
             "etcd", "--name", f"m{node}", "--data-dir", f"etcd{id(self)}-{node}", "--initial-cluster", members,
             "--listen-client-urls", client, "--advertise-client-urls", client, "--listen-peer-urls", peer,
             "--initial-advertise-peer-urls", peer, "--heartbeat-interval", "50", "--election-timeout", "500",
-            *self.flags], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+            *self.flags], LIFE_S, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
     def addresses(self):
         return ",".join(self.clients.values())
@@ -50,7 +52,7 @@ class Gateway:
     def __init__(self, cluster, members, *flags, tcp="0", serves=True):
         doors = [word for door in ("udp", "rpc", "resp", "memcache", "http") for word in (f"--{door}", "0")]
         self.process = start(cluster, [f"{BIN}/quintet", "gateway", "--etcd", members, "--tcp", tcp, *doors,
-                                       "--threads", "1", "--log-level", "warn", *flags])
+                                       "--threads", "1", "--log-level", "warn", *flags], LIFE_S)
         ready = self.process.stdout.readline().decode()
         self.ports = {name: int(port) for name, port in re.findall(r"(\w+)=\S+:(\d+)", ready)}
         assert self.ports, self.process.stderr.read()
@@ -223,8 +225,9 @@ def histories_are_linearizable_while_members_and_gateways_are_killed(cluster):
     places = [cluster.address() for _ in range(3)]
     gateways = [Gateway(cluster, etcd.addresses(), tcp=place) for place in places]
     loads = [start(cluster, [f"{BIN}/quintet", "bench", "--target", "line://" + ",".join(places), "--clients", "6",
-                             "--seconds", "100", "--rate", "400", "--keys", "5", "--deletes", "10", "--swaps", "20",
-                             "--history", f"history{len(ids)}.jsonl", *ids], stderr=subprocess.DEVNULL)
+                             "--seconds", str(LIFE_S), "--rate", "400", "--keys", "5", "--deletes", "10",
+                             "--swaps", "20", "--history", f"history{len(ids)}.jsonl", *ids],
+                   LIFE_S, stderr=subprocess.DEVNULL)
              for ids in ([], ["--ids"])]
 
     def calls(gateway):
@@ -234,7 +237,7 @@ def histories_are_linearizable_while_members_and_gateways_are_killed(cluster):
         before = sum(map(calls, gateways))
         eventually(lambda: gateways[0].ask("PUT probe v") == ["OK"] and sum(map(calls, gateways)) > before + 300)
 
-    for turn in range(int(os.environ.get("GATEWAY_KILLS", 3))):
+    for turn in range(KILLS):
         load_goes_on()
         eventually(etcd.leader)
         victim = etcd.leader() or 1
@@ -245,6 +248,7 @@ def histories_are_linearizable_while_members_and_gateways_are_killed(cluster):
         load_goes_on()
         etcd.processes[victim] = etcd.start(victim)
     for load in loads:
+        assert load.poll() is None, "a load has ended before the kills"
         load.terminate()
         load.wait()
     said = subprocess.run([f"{BIN}/quintet", "check", *Path(cluster.folder).glob("history?.jsonl")], text=True,

@@ -17,12 +17,12 @@ def eventually(holds):
         time.sleep(POLL_S)
 
 
-def start(cluster, words, **how):
-    """It is killed at the end of the test, or when a test that fails has waited long for it."""
+def start(cluster, words, lives_s=2 * TIMEOUT_S, **how):
+    """It is killed at the end of the test, or after `lives_s`, so that a test that fails stops waiting for it."""
     how = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE, **how}
     process = subprocess.Popen(words, cwd=cluster.folder, start_new_session=True, **how)
     cluster.started.append(process)
-    last_resort = threading.Timer(2 * TIMEOUT_S, process.kill)
+    last_resort = threading.Timer(lives_s, process.kill)
     last_resort.daemon = True
     last_resort.start()
     return process
