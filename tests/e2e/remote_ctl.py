@@ -5,6 +5,7 @@ import signal
 import subprocess
 
 from ctl_calls import Ctl
+from processes import start
 from replicas_by_hand import run_tests, test
 
 
@@ -47,6 +48,20 @@ def members_are_added_replaced_and_removed_through_one_address(cluster):
         assert member["store_bytes"] > 0 and member["disk_free_bytes"] > 0, member
     for node in 2, 3, 4:
         cluster.replicas[node].comes_to_answer("GET from", "VALUE 3$")
+
+
+@test(4)
+def replace_waits_for_a_node_that_is_slow_to_start(cluster):
+    cluster.start_all()
+    cluster.works()
+    ctl = Ctl(cluster.rpc[1])
+    ctl.all_healthy(1, 2, 3)
+    newcomer = start_empty(cluster, 3, cluster.rpc[3]).process
+    newcomer.send_signal(signal.SIGSTOP)
+    replace = start(cluster, ctl.line + ["replace", "3"], text=True)
+    assert replace.stdout.readline().startswith("waiting: node 3 does not answer"), replace.communicate()
+    newcomer.send_signal(signal.SIGCONT)
+    assert replace.stdout.read().endswith("\nok\n"), replace.stderr.read()
 
 
 @test(4, 5)

@@ -85,15 +85,25 @@ std::optional<Objection> objection_to_replace(const ChangeRequest& request,
   const MemberView& member = *view.find(request.node);
   const bool catches_up =
       !member.votes() && (request.address.empty() || request.address == member.address);
-  if (member.is_alive() && !catches_up) {
-    return for_now(node_text(request.node) +
-                   " still answers on the disk that the cluster lists. Stop it first. After a "
-                   "`replace` that has ended, nothing is left to do");
+  if (!member.is_alive() || catches_up) {
+    return std::nullopt;
   }
-  return std::nullopt;
+  if (!member.probe.status) {
+    return until_it_answers(member.probe,
+                            member.why_missing() +
+                                ". The others reach it, so it may still run on its old disk: stop "
+                                "it, or add your own way to it to --servers");
+  }
+  return for_now(node_text(request.node) +
+                 " still answers on the disk that the cluster lists. Stop it first. After a "
+                 "`replace` that has ended, nothing is left to do");
 }
 
 }  // namespace
+
+Objection until_it_answers(const Probe& silent, std::string why) {
+  return {.why = std::move(why), .may_pass = true, .may_be_starting = silent.is_mute};
+}
 
 std::optional<Objection> objection_of_cluster(const ChangeRequest& request,
                                               const ClusterView& view) {
@@ -153,8 +163,9 @@ std::optional<Objection> objection_to_newcomer(const ChangeRequest& request,
   const std::string how =
       fmt::format("start it with --node {} and --join, on an empty directory", request.node.value);
   if (!newcomer.status) {
-    return for_now(fmt::format("{} does not answer at {}: {}. Check the address, or {}", node,
-                               newcomer.address, newcomer.why_silent, how));
+    return until_it_answers(
+        newcomer, fmt::format("{} does not answer at {}: {}. Check the address, or {}", node,
+                              newcomer.address, newcomer.why_silent, how));
   }
   const ServerStatus& status = *newcomer.status;
   if (status.node != request.node) {

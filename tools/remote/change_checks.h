@@ -32,7 +32,12 @@ struct ChangeRequest {
 struct Objection {
   std::string why;
   bool may_pass = false;  // for example when a process has started, or an election has ended
+  /// The node that the request names is mute. On a slow disk, a start can take long.
+  bool may_be_starting = false;
 };
+
+/// The objection that the node which the request names has not answered `silent`.
+Objection until_it_answers(const Probe& silent, std::string why);
 
 /// Why the cluster can't make the change.
 std::optional<Objection> objection_of_cluster(const ChangeRequest& request,

@@ -122,12 +122,15 @@ Result<> ChangeRun::prepare() {
 
 Result<> ChangeRun::await(const std::function<std::optional<Objection>()>& objection) {
   const Instant soon = client_.now() + objection_timeout;
-  const Instant until = own_ != nullptr || request_.timeout ? until_ : soon;
+  Instant until = own_ != nullptr || request_.timeout ? until_ : soon;
   while (true) {
     view_ = client_.survey();
     const std::optional<Objection> found = objection();
     if (!found) {
       return {};
+    }
+    if (found->may_be_starting) {
+      until = until_;
     }
     if (!found->may_pass || client_.now() >= until) {
       return Error{found->why};
@@ -156,7 +159,8 @@ std::optional<Objection> ChangeRun::check_cluster() {
   if (!objection && own_ == nullptr && request_.verb == ChangeVerb::transfer &&
       view_.has_leaders() && !view_.find(request_.node)->is_alive()) {
     // Writes would wait until the leader gives up.
-    return Objection{.why = view_.find(request_.node)->why_missing(), .may_pass = true};
+    const MemberView& successor = *view_.find(request_.node);
+    return until_it_answers(successor.probe, successor.why_missing());
   }
   if (objection || (own_ != nullptr && own_->has_node)) {
     return objection;

@@ -20,7 +20,8 @@ namespace kv::remote {
 inline constexpr Duration change_timeout_default = std::chrono::seconds{30};
 /// … or so long, once a new member has got data: it may be loading a snapshot.
 inline constexpr Duration catch_up_timeout_default = std::chrono::seconds{120};
-/// How long an objection that may pass is given to do so.
+/// How long an objection that may pass is given to do so. A node that may be starting has the
+/// whole timeout.
 inline constexpr Duration objection_timeout = std::chrono::seconds{2};
 /// A new member makes progress if it receives so much between two looks. Heartbeats are far less.
 inline constexpr double progress_bytes_min = 16 * 1024;

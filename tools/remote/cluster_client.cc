@@ -153,6 +153,7 @@ Probe RpcClusterClient::probe_from(const SingleCall& call, const CallResult& res
   auto answered = RpcClient::read<ServerStatus>(result);
   if (!answered.answer) {
     probe.why_silent = explain(call, answered.result);
+    probe.is_mute = result.why == rpc::why_no_hello || result.code == Code::deadline_exceeded;
     return probe;
   }
   ServerStatus& status = *answered.answer;

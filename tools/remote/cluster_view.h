@@ -24,6 +24,7 @@ struct Probe {
   bool is_given = false;                       // by the operator, and not by a member list
   std::shared_ptr<const ServerStatus> status;  // null: no answer
   std::string why_silent;
+  bool is_mute = false;  // its port is open, but no answer came in time: it starts, or is frozen
   std::int64_t clock_ahead_ms = 0;  // of the caller's clock
 };
 

@@ -145,6 +145,34 @@ BOOST_AUTO_TEST_CASE(with_a_timeout_it_waits_for_a_new_node_to_start) {
   BOOST_TEST((cluster.now() >= Instant{} + *request.timeout));
 }
 
+BOOST_AUTO_TEST_CASE(a_node_whose_port_is_open_gets_time_to_start) {
+  for (const ChangeRequest& request :
+       {add_fourth, ChangeRequest{.verb = ChangeVerb::replace, .node = {3}},
+        ChangeRequest{.verb = ChangeVerb::transfer, .node = {3}}}) {
+    for (const char* const is_connected : {"0", "1"}) {
+      FakeCluster cluster{4, 3};
+      const std::uint32_t node = request.node.value;
+      if (request.verb != ChangeVerb::transfer) {
+        cluster.start_empty(node);
+      }
+      cluster.set(1, "peer_connected{peer=\"3\"}", is_connected);
+      cluster.mute_until[FakeCluster::address_of(node)] = Instant{} + std::chrono::seconds{20};
+      cluster.answer = [] { return Reply{.status = Status::bad_request, .why = "it was asked"}; };
+      BOOST_TEST(tells(story_of(cluster, request), "it was asked"));
+    }
+  }
+}
+
+BOOST_AUTO_TEST_CASE(nothing_is_claimed_of_the_disk_of_a_node_that_only_the_members_reach) {
+  FakeCluster cluster{4, 3};
+  cluster.set(1, "peer_connected{peer=\"3\"}", "1");
+  cluster.mute_until["n3:1"] = never;
+  const std::string story = story_of(cluster, {.verb = ChangeVerb::replace, .node = {3}});
+  BOOST_TEST(tells(story, "node 3 does not answer at n3:1: no hello. The others reach it"));
+  BOOST_TEST((cluster.now() < Instant{} + change_timeout_default + objection_timeout));
+  BOOST_TEST(cluster.asked_at.empty());
+}
+
 BOOST_AUTO_TEST_CASE(a_new_member_that_does_not_serve_is_no_success_unless_the_store_is_full) {
   FakeCluster cluster{5, 3};
   cluster.start_empty(4);

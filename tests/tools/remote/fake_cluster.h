@@ -75,6 +75,10 @@ class FakeCluster final : public ClusterClient {
     if (found == running.end()) {
       return {.address = address, .is_given = true, .why_silent = "Connection refused"};
     }
+    if (now_ < mute_until[address]) {
+      now_ += answer_timeout_default;
+      return {.address = address, .is_given = true, .why_silent = "no hello", .is_mute = true};
+    }
     return {.address = address,
             .is_given = true,
             .status = std::make_shared<const ServerStatus>(printable(found->second)),
@@ -98,6 +102,7 @@ class FakeCluster final : public ClusterClient {
   }
 
   std::map<std::string, ServerStatus> running;
+  std::map<std::string, Instant> mute_until;
   std::function<Reply()> answer = [] { return Reply{.status = Status::ok}; };
   std::vector<std::string> asked_at;
   std::vector<MemberChange> asked_for;
