@@ -13,6 +13,7 @@ namespace kv::remote {
 namespace {
 
 constexpr Duration ask_again_after = std::chrono::milliseconds{200};
+constexpr Duration transfer_again_after = std::chrono::seconds{1};
 constexpr Duration look_again_after = std::chrono::milliseconds{50};
 /// What a replica shows can be a second old.
 constexpr Duration result_timeout = std::chrono::seconds{3};
@@ -81,6 +82,7 @@ class ChangeRun {
   MemberChange change_;
   std::string newcomer_at_;  // where this process reaches it
   CatchUp catch_up_;
+  int aborted_attempts_ = 0;
   NodeId asked_;  // last
   std::string asked_at_;
   std::string last_line_;
@@ -255,6 +257,8 @@ Result<> ChangeRun::carry_out() {
       }
       reply = {.status = Status::unknown, .why = "the replicas do not show the change yet"};
     }
+    const bool is_aborted = reply.status == Status::aborted;
+    aborted_attempts_ += is_aborted ? 1 : 0;
     if (is_final(reply)) {
       may_have_begun_ = reply.status != Status::bad_request;
       return Error{reply.why};
@@ -270,7 +274,8 @@ Result<> ChangeRun::carry_out() {
       continue;  // without a pause: a new node gets data only while a request for it is open
     }
     tell("waiting: " + reply.why);
-    if (!client_.pause(ask_again_after)) {
+    if (!client_.pause(is_aborted && change_.verb == MemberVerb::transfer ? transfer_again_after
+                                                                          : ask_again_after)) {
       return Error{std::string{why_stopped} + may_take_effect};
     }
     view_ = client_.survey();
@@ -330,8 +335,14 @@ Reply ChangeRun::ask(const MemberView& member) {
   return reply;
 }
 
-/// Programs don't retry `aborted`: see kv::Members. But the end of its process proves a node dead.
+/// Programs don't retry `aborted`: see kv::Members. But the end of its process proves a node dead,
+/// and a successor that answers may only have been slow.
 bool ChangeRun::is_final(const Reply& reply) const {
+  if (reply.status == Status::aborted && change_.verb == MemberVerb::transfer) {
+    const MemberView* const successor = view_.find(request_.node);
+    return successor == nullptr || !successor->is_alive() ||
+           aborted_attempts_ >= transfer_attempts_max;
+  }
   if (reply.status == Status::aborted) {
     return change_.verb != MemberVerb::remove || !has_ended_here();
   }

@@ -23,6 +23,8 @@ inline constexpr Duration catch_up_timeout_default = std::chrono::seconds{120};
 /// How long an objection that may pass is given to do so. A node that may be starting has the
 /// whole timeout.
 inline constexpr Duration objection_timeout = std::chrono::seconds{2};
+/// One slow sync can make a transfer fail. Writes wait during each attempt, so there are few.
+inline constexpr int transfer_attempts_max = 3;
 /// A new member makes progress if it receives so much between two looks. Heartbeats are far less.
 inline constexpr double progress_bytes_min = 16 * 1024;
 

@@ -173,6 +173,28 @@ BOOST_AUTO_TEST_CASE(nothing_is_claimed_of_the_disk_of_a_node_that_only_the_memb
   BOOST_TEST(cluster.asked_at.empty());
 }
 
+BOOST_AUTO_TEST_CASE(a_transfer_is_tried_three_times_while_the_successor_answers) {
+  const ChangeRequest transfer{.verb = ChangeVerb::transfer, .node = {2}};
+  for (const std::size_t failures : {2U, 3U}) {
+    FakeCluster cluster{4, 3};
+    cluster.answer = [&cluster, failures] {
+      if (cluster.asked_at.size() <= failures) {
+        return Reply{.status = Status::aborted, .why = "too slow"};
+      }
+      cluster.lead(2);
+      return Reply{.status = Status::ok};
+    };
+    BOOST_TEST(story_of(cluster, transfer).ends_with(failures == 2 ? "\nok" : "\ntoo slow"));
+    BOOST_TEST(cluster.asked_at.size() == 3);
+  }
+  FakeCluster cluster{4, 3};
+  cluster.kill(2);
+  cluster.answer = [] { return Reply{.status = Status::aborted, .why = "too slow"}; };
+  const OwnProcesses own;
+  BOOST_TEST(story_of(cluster, transfer, &own).ends_with("too slow"));
+  BOOST_TEST(cluster.asked_at.size() == 1);
+}
+
 BOOST_AUTO_TEST_CASE(a_new_member_that_does_not_serve_is_no_success_unless_the_store_is_full) {
   FakeCluster cluster{5, 3};
   cluster.start_empty(4);
