@@ -38,7 +38,7 @@ struct Compare {
   Bytes value{};
 };
 
-/// A template, because an Op holds one too: clang would need the Op here already.
+/// An Op and a Txn hold each other. Without the template, clang rejects the incomplete Op.
 template <typename Operation>
 struct TxnOf {
   std::vector<Compare> ifs{};

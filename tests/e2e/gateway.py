@@ -248,7 +248,7 @@ def histories_are_linearizable_while_members_and_gateways_are_killed(cluster):
         load_goes_on()
         etcd.processes[victim] = etcd.start(victim)
     for load in loads:
-        assert load.poll() is None, "a load has ended before the kills"
+        assert load.poll() is None, "a load ended before the last kill"
         load.terminate()
         load.wait()
     said = subprocess.run([f"{BIN}/quintet", "check", *Path(cluster.folder).glob("history?.jsonl")], text=True,

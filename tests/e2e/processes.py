@@ -18,7 +18,7 @@ def eventually(holds):
 
 
 def start(cluster, words, lives_s=2 * TIMEOUT_S, **how):
-    """It is killed at the end of the test, or after `lives_s`, so that a test that fails stops waiting for it."""
+    """It is killed at the end of the test, or after `lives_s`. So no test waits for it for ever."""
     how = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE, **how}
     process = subprocess.Popen(words, cwd=cluster.folder, start_new_session=True, **how)
     cluster.started.append(process)

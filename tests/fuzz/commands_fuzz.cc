@@ -37,7 +37,7 @@ class Fuzzed {
   Talk<MemcacheConversation> memcache_{store_, server_};
 };
 
-/// Keys are listed in no order: it depends on how their writes were grouped.
+/// KEYS and SCAN promise no order. Ours depends on how the writes were grouped.
 std::multiset<Bytes> lines_of(const Bytes& answers) {
   std::multiset<Bytes> lines;
   std::istringstream text{answers};

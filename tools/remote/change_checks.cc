@@ -92,7 +92,7 @@ std::optional<Objection> objection_to_replace(const ChangeRequest& request,
     return until_it_answers(member.probe,
                             member.why_missing() +
                                 ". The others reach it, so it may still run on its old disk: stop "
-                                "it, or add your own way to it to --servers");
+                                "it, or give --servers an address at which you reach it");
   }
   return for_now(node_text(request.node) +
                  " still answers on the disk that the cluster lists. Stop it first. After a "

@@ -32,11 +32,11 @@ struct ChangeRequest {
 struct Objection {
   std::string why;
   bool may_pass = false;  // for example when a process has started, or an election has ended
-  /// The node that the request names is mute. On a slow disk, a start can take long.
+  /// The node's port is open, but it does not answer. On a slow disk, a start can take long.
   bool may_be_starting = false;
 };
 
-/// The objection that the node which the request names has not answered `silent`.
+/// For a probe of the request's node that got no answer.
 Objection until_it_answers(const Probe& silent, std::string why);
 
 /// Why the cluster can't make the change.
