@@ -1,10 +1,10 @@
 #include "replica_server/replica_flags.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 
+#include "common/core/joined.h"
 #include "common/host/disk/directory_owner.h"
 #include "replica_server/flag_mistakes.h"
 
@@ -16,7 +16,7 @@ std::string why_no_role(const ReplicaProgram& program, const ReplicaFlags& flags
     if (failure.role != "all" &&
         std::ranges::find(program.roles, failure.role) == program.roles.end()) {
       return fmt::format("--fail: {} has no role {}, but {}{}all", program.name, failure.role,
-                         fmt::join(program.roles, ", "), program.roles.empty() ? "" : ", ");
+                         joined(program.roles, ", "), program.roles.empty() ? "" : ", ");
     }
   }
   return {};

@@ -1,8 +1,5 @@
 #include "common/host/flags.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <algorithm>
 #include <charconv>
 #include <cstdio>
@@ -13,6 +10,7 @@
 #include <CLI/CLI.hpp>
 
 #include "common/core/check.h"
+#include "common/core/joined.h"
 #include "common/host/process/standard_output.h"
 #include "common/host/process/version.h"
 
@@ -377,7 +375,7 @@ void Flags::add_switch(const std::string& name, bool& target, const std::string&
 void Flags::add_choice(const std::string& name, std::string& target, std::vector<std::string> words,
                        const std::string& help) {
   check(std::ranges::find(words, target) != words.end());
-  const std::string shape = fmt::format("{}", fmt::join(words, "|"));
+  const std::string shape = joined(words, "|");
   const auto reader = [&target, words = std::move(words), shape](std::string_view text) {
     if (std::ranges::find(words, text) == words.end()) {
       return in_quotes(text) + " is none of " + shape;

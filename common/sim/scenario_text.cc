@@ -1,7 +1,6 @@
 #include "common/sim/scenario_text.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
@@ -10,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/core/joined.h"
 #include "common/sim/scenario/scenario_quotes.h"
 #include "common/sim/scenario/scenario_settings.h"
 #include "common/sim/scenario/scenario_values.h"
@@ -435,8 +435,8 @@ void Parser::check_role(const std::string& role) {
   if (roles_.empty() || std::ranges::find(roles_, role) != roles_.end()) {
     return;
   }
-  fail(fmt::format("no node has the role '{}'; there are the roles {}", role,
-                   fmt::join(roles_, ", ")));
+  fail(
+      fmt::format("no node has the role '{}'; there are the roles {}", role, joined(roles_, ", ")));
 }
 
 void Parser::check_load(const Load& load) {

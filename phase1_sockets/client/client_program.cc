@@ -1,6 +1,6 @@
 #include "phase1_sockets/client/client_program.h"
 
-#include <fmt/chrono.h>
+#include <fmt/format.h>
 #include <sys/signalfd.h>
 #include <unistd.h>
 
@@ -49,7 +49,10 @@ class LogEvents final : public client::EventSink {
 /// has the same IDs.
 std::string draw_run() {
   static constexpr char letters[] = "abcdefghijklmnopqrstuvwxyz234567";
-  std::string run = fmt::format("{:%H%M%S}-", fmt::gmtime(std::time(nullptr)));
+  const std::time_t now = std::time(nullptr);
+  std::tm utc{};
+  ::gmtime_r(&now, &utc);
+  std::string run = fmt::format("{:02}{:02}{:02}-", utc.tm_hour, utc.tm_min, utc.tm_sec);
   Random random{host::seed_or_drawn({})};
   for (int i = 0; i < 5; ++i) {
     run += letters[random.below(sizeof letters - 1)];

@@ -1,7 +1,6 @@
 #include "tools/backup/running_replica.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <chrono>
@@ -12,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/core/joined.h"
 #include "common/host/clock.h"
 #include "common/host/process/server_process.h"
 #include "replica_server/backup/backup_method.h"
@@ -153,7 +153,7 @@ Result<FrozenStore> freeze_running(const rpc::RpcClient::Options& options, Durat
   }
   std::vector<std::string> reasons(callers.size());
   std::ranges::transform(callers, reasons.begin(), &BackupCaller::why);
-  return Error{fmt::format("no replica can give a backup. {}", fmt::join(reasons, "; "))};
+  return Error{fmt::format("no replica can give a backup. {}", joined(reasons, "; "))};
 }
 
 }  // namespace kv::backup

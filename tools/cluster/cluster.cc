@@ -1,14 +1,12 @@
 #include "tools/cluster/cluster.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
 #include <utility>
 
 #include "common/core/check.h"
+#include "common/core/joined.h"
 #include "common/host/disk/directory_owner.h"
 #include "common/host/sockets/address.h"
 #include "common/wire/logfmt.h"
@@ -206,10 +204,7 @@ void Cluster::on_roll_called(const std::vector<NodeId>& silent) {
   std::vector<std::uint32_t> numbers(silent.size());
   std::ranges::transform(silent, numbers.begin(), &NodeId::value);
   note(silent.empty() ? Level::info : Level::warn,
-       wire::LogFields{}
-           .add("event", "cluster_ready")
-           .add("silent", fmt::format("{}", fmt::join(numbers, ",")))
-           .text());
+       wire::LogFields{}.add("event", "cluster_ready").add("silent", joined(numbers, ",")).text());
   events_.ready(silent);
 }
 

@@ -1,6 +1,5 @@
 #include "tools/cluster/narrator.h"
 
-#include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <poll.h>
 #include <unistd.h>
@@ -68,7 +67,8 @@ void tell_if_there_is_room(const std::string& sentence) {
   const std::time_t now = std::time(nullptr);
   std::tm local{};
   ::localtime_r(&now, &local);
-  const std::string line = fmt::format("{:%H:%M:%S} {:.{}}\n", local, sentence, PIPE_BUF / 8);
+  const std::string line = fmt::format("{:02}:{:02}:{:02} {:.{}}\n", local.tm_hour, local.tm_min,
+                                       local.tm_sec, sentence, PIPE_BUF / 8);
   pollfd output{.fd = STDOUT_FILENO, .events = POLLOUT};
   if (::poll(&output, 1, 0) == 1) {
     [[maybe_unused]] const ssize_t told = ::write(STDOUT_FILENO, line.data(), line.size());

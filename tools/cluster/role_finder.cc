@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <utility>
 
-#include <boost/json.hpp>
+#include <boost/json/parse.hpp>
 
 #include "tools/cluster/replica_page.h"
 

@@ -1,11 +1,11 @@
 #include "tools/load/load_target.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
 
+#include "common/core/joined.h"
 #include "common/host/flags.h"
 
 namespace kv::load {
@@ -38,7 +38,7 @@ std::string read_target(std::string_view text, Target& target) {
     std::array<std::string_view, schemes.size()> names;
     std::ranges::transform(schemes, names.begin(), &Scheme::name);
     return fmt::format("want SCHEME://HOST:PORT[,HOST:PORT...], SCHEME one of {}",
-                       fmt::join(names, ", "));
+                       joined(names, ", "));
   }
   std::vector<host::Endpoint> endpoints;
   if (std::string wrong = host::read_endpoints(text.substr(slashes + 3), endpoints);

@@ -1,13 +1,13 @@
 #include "tools/remote/change_checks.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <limits>
 #include <utility>
 #include <vector>
 
+#include "common/core/joined.h"
 #include "common/kv/members/member_rules.h"
 
 namespace kv::remote {
@@ -214,7 +214,7 @@ SupportedLevel supported_level(const ClusterView& view) {
   const bool is_one = nodes.size() == 1;
   return {.by_all = least,
           .held_back_by = fmt::format("{} {} {} only feature level {}, and others support {}",
-                                      is_one ? "node" : "nodes", fmt::join(nodes, ", "),
+                                      is_one ? "node" : "nodes", joined(nodes, ", "),
                                       is_one ? "supports" : "support", least, most)};
 }
 

@@ -1,7 +1,6 @@
 #include "tools/remote/cluster_view.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <charconv>
@@ -9,6 +8,7 @@
 #include <tuple>
 #include <utility>
 
+#include "common/core/joined.h"
 #include "common/core/quorum.h"
 #include "common/core/utf8.h"
 #include "common/kv/members/member_rules.h"
@@ -223,7 +223,7 @@ Result<> ClusterView::check_known() const {
   }
   return Error{others.empty()
                    ? "no replica runs"
-                   : fmt::format("no replica gives its status. {}", fmt::join(reasons, "; "))};
+                   : fmt::format("no replica gives its status. {}", joined(reasons, "; "))};
 }
 
 Result<> ClusterView::check_majority(NodeId without) const {
@@ -241,7 +241,7 @@ Result<> ClusterView::check_majority(NodeId without) const {
     return {};
   }
   return Error{fmt::format("{} {} {} missing, and a majority is {} of {}",
-                           missing.size() == 1 ? "node" : "nodes", fmt::join(missing, ", "),
+                           missing.size() == 1 ? "node" : "nodes", joined(missing, ", "),
                            missing.size() == 1 ? "is" : "are", majority(voters), voters)};
 }
 

@@ -7,7 +7,9 @@
 #include <optional>
 #include <string_view>
 
-#include <boost/json.hpp>
+#include <boost/json/monotonic_resource.hpp>
+#include <boost/json/parse.hpp>
+#include <boost/json/serialize.hpp>
 
 #include "common/core/utf8.h"
 #include "common/kv/names.h"

@@ -1,13 +1,11 @@
 #include "tools/cluster/control/control_commands.h"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <algorithm>
 #include <array>
 #include <span>
 #include <variant>
 
+#include "common/core/joined.h"
 #include "common/sim/scenario_text.h"
 #include "common/wire/text_encoding.h"
 #include "tools/cluster/control/cluster_status.h"
@@ -18,9 +16,9 @@ namespace {
 constexpr std::array<std::string_view, 6> member_words{"add",     "remove",   "replace",
                                                        "upgrade", "transfer", "raise"};
 
-std::string joined(const std::vector<std::string>& words, std::size_t from, const char* separator) {
-  const std::span<const std::string> rest = std::span{words}.subspan(std::min(from, words.size()));
-  return fmt::format("{}", fmt::join(rest, separator));
+std::string words_from(const std::vector<std::string>& words, std::size_t from,
+                       const char* separator) {
+  return joined(std::span{words}.subspan(std::min(from, words.size())), separator);
 }
 
 /// The nodes that `who` names: a number, or all.
@@ -49,13 +47,13 @@ std::string fault_line(const std::vector<std::string>& words) {
   }
   const std::string& kind = words[next];
   if (kind == "kill") {
-    return line + "crash " + joined(words, next + 1, " ");
+    return line + "crash " + words_from(words, next + 1, " ");
   }
   if (kind == "partition" && next + 1 < words.size() && !words[next + 1].empty() &&
       words[next + 1].find_first_not_of("0123456789,|") == std::string::npos) {
-    return line + "partition " + joined(words, next + 1, "|");
+    return line + "partition " + words_from(words, next + 1, "|");
   }
-  return line + joined(words, next, " ");
+  return line + words_from(words, next, " ");
 }
 
 std::string address_line(const Cluster& cluster, NodeId node) {

@@ -1,7 +1,6 @@
 #include "tools/cluster/control/ctl_command.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -12,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "common/core/joined.h"
 #include "common/host/disk/whole_file.h"
 #include "common/host/flags.h"
 #include "common/host/process/standard_output.h"
@@ -95,8 +95,7 @@ Result<sockets::Descriptor> connect_to_the_running_cluster() {
                  " or logs/: start one with `make run PHASE=5`, or name its folder with --dir"};
   }
   if (running.size() > 1) {
-    return Error{
-        fmt::format("clusters run in {}: name one with --dir", fmt::join(running, " and "))};
+    return Error{fmt::format("clusters run in {}: name one with --dir", joined(running, " and "))};
   }
   return cluster::connect_control(running.front());
 }
@@ -204,7 +203,7 @@ int run_local_ctl(const CtlFlags& ctl) {
         suspended));
   }
   if (!send_all(socket->number(),
-                fmt::format("{}{}\n{}", ctl.reset ? "reset " : "", fmt::join(words, " "), text))) {
+                fmt::format("{}{}\n{}", ctl.reset ? "reset " : "", joined(words, " "), text))) {
     return fail("the cluster ended meanwhile");
   }
   return print_answer(socket->number());

@@ -1,7 +1,6 @@
 #include "tools/logs/trace/causes.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <functional>
@@ -12,6 +11,7 @@
 #include <sstream>
 #include <utility>
 
+#include "common/core/joined.h"
 #include "tools/logs/trace/stalls.h"
 
 namespace kv::logs {
@@ -280,7 +280,7 @@ std::string Causes::disk_reason(const Moment& moment, std::uint32_t node) {
   }
   return slow.size() == 1
              ? ": the disk of " + node_text(node) + " was slow"
-             : fmt::format(": the disks of nodes {} were slow together", fmt::join(slow, ", "));
+             : fmt::format(": the disks of nodes {} were slow together", joined(slow, ", "));
 }
 
 // --- what the operation waited for ---------------------------------------------------------------
@@ -432,7 +432,7 @@ bool Causes::by_disks(const Moment& moment, Part& part) const {
   }
   part.node = *slow.begin();
   part.what = slow.size() == 1 ? "for the disk of " + node_text(part.node)
-                               : fmt::format("for the disks of nodes {}", fmt::join(slow, ", "));
+                               : fmt::format("for the disks of nodes {}", joined(slow, ", "));
   part.rule = agreement_rule(run_.phase);
   return true;
 }

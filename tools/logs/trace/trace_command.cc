@@ -1,9 +1,9 @@
 #include "tools/logs/trace/trace_command.h"
 
-#include <fmt/chrono.h>
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <cstdio>
 #include <ctime>
 #include <fstream>
@@ -29,7 +29,7 @@ namespace {
 constexpr int exit_not_found = 1;
 constexpr std::size_t slowest_usual = 10;
 
-int fail(const std::string& why) {
+int fail_trace(const std::string& why) {
   std::fprintf(stderr, "quintet trace: %s\n", why.c_str());
   return exit_not_found;
 }
@@ -60,7 +60,11 @@ std::string zero_text(const logs::Group& run) {
   if (zero <= 0 || ::localtime_r(&whole, &local) == nullptr) {
     return {};
   }
-  return fmt::format("0 s is {0:%F %T}.{1:03} {0:%Z}.\n", local, zero % second / 1000);
+  std::array<char, 64> time{};
+  std::array<char, 64> zone{};
+  std::strftime(time.data(), time.size(), "%F %T", &local);
+  std::strftime(zone.data(), zone.size(), "%Z", &local);
+  return fmt::format("0 s is {}.{:03} {}.\n", time.data(), zero % second / 1000, zone.data());
 }
 
 // --- by its ID -----------------------------------------------------------------------------------
@@ -126,13 +130,13 @@ int trace_one(const std::vector<std::string>& folders, const std::string& op,
   std::vector<Found> all;
   for (logs::Group& run : runs_in(folders)) {
     if (const Result<> looked = look_in(run, op, all); !looked) {
-      return fail(looked.error().message);
+      return fail_trace(looked.error().message);
     }
   }
   if (all.empty()) {
     Result<Found> found = look_everywhere(folders, op);
     if (!found) {
-      return fail(found.error().message);
+      return fail_trace(found.error().message);
     }
     all.push_back(std::move(*found));
   }
@@ -149,7 +153,7 @@ int trace_one(const std::vector<std::string>& folders, const std::string& op,
     file << logs::trace_html(op, first.close_up.words + " " + first.zero, first.close_up.steps, 1)
          << std::flush;
     if (!file) {
-      return fail(html + ": cannot be written");
+      return fail_trace(html + ": cannot be written");
     }
     std::printf("the diagram: %s\n", html.c_str());
   }
@@ -216,7 +220,7 @@ int list_slowest(const std::vector<std::string>& folders, const Search& search) 
   for (logs::Group& run : runs_in(folders)) {
     name_missed(run);
     if (const Result<> read = read_files(run); !read) {
-      return fail(read.error().message);
+      return fail_trace(read.error().message);
     }
     // The beginning of the load is only known now. So read the part that counts again.
     logs::Group part{run.name(), run.folder()};
@@ -225,7 +229,7 @@ int list_slowest(const std::vector<std::string>& folders, const Search& search) 
       const logs::Micros zero = run.load_span().begin;
       part.look_for({zero + search.within->begin, zero + search.within->end}, {});
       if (const Result<> read = read_files(part); !read) {
-        return fail(read.error().message);
+        return fail_trace(read.error().message);
       }
     }
     const auto slowest = (search.within ? part : run)
@@ -237,10 +241,10 @@ int list_slowest(const std::vector<std::string>& folders, const Search& search) 
     std::printf("%s", any ? "\n" : "");
     any = true;
     if (const Result<> printed = print_slowest(run, slowest); !printed) {
-      return fail(printed.error().message);
+      return fail_trace(printed.error().message);
     }
   }
-  return any ? 0 : fail("no client's log or history has an operation there");
+  return any ? 0 : fail_trace("no client's log or history has an operation there");
 }
 
 }  // namespace
