@@ -13,7 +13,7 @@ endif
 root = "$$(cmake/plain_root.sh)"
 build = cmake --build $(root)/$(BUILD) --parallel $$(nproc) --target
 
-.PHONY: all programs tests help setup clean test test_deep unit_test e2e_test demo run bench compare fuzz fuzz_short fuzzers lint \
+.PHONY: all programs tests quick_tests help setup clean test test_deep unit_test e2e_test demo run bench compare fuzz fuzz_short fuzzers lint \
         format peers phase1_sockets phase2_rpc phase3_2pc phase4_paxos phase5_raft soak bench_journal \
         bench_sim bench_pages sim_soak mutants chaos lives no_election install package playground playground_test gateway \
         judge judge_trials FORCE
@@ -21,7 +21,7 @@ build = cmake --build $(root)/$(BUILD) --parallel $$(nproc) --target
 all: $(BUILD)/build.ninja compile_commands.json ## builds everything into build/
 	@$(build) all
 
-programs tests peers: $(BUILD)/build.ninja
+programs tests quick_tests peers: $(BUILD)/build.ninja
 	@$(build) $@
 
 $(BUILD)/bin/%: $(BUILD)/build.ninja FORCE
@@ -63,14 +63,14 @@ setup: ## installs the packages that are missing, by name; nothing if all are th
 
 test: ## installs what is missing, builds, runs every quick test; last line: N passed, N failed
 	@tools/setup.sh build test
-	@$(MAKE) all
-	@$(MAKE) fuzzers || true # then their tests fail
+	@$(MAKE) quick_tests
 	@tests/run
 
 test_deep: ## the rest: sanitizers, more seeds, the linters, installing, the playground; last line as above
 	@tools/setup.sh build test test_deep lint playground_test
 	@$(MAKE) all
 	@$(MAKE) gateway || true # then its tests fail
+	@$(MAKE) fuzzers || true # the same
 	@tests/run deep
 
 unit_test: tests ## the Boost.Test program alone
@@ -79,17 +79,26 @@ unit_test: tests ## the Boost.Test program alone
 e2e_test: programs ## the scripts of tests/e2e/ alone
 	@tests/run e2e
 
-phase_target = $(filter phase$(PHASE)_% $(PHASE),$(PHASES))
-run: $(phase_target) ## PHASE=1 to 5: builds it, starts it, says what to type next; FLAGS go to `quintet run`
-	$(if $(phase_target),,$(error say which phase, 1 to 5: make run PHASE=4))
-	@exec $(BUILD)/bin/quintet run --phase $(patsubst phase%,%,$(firstword $(subst _, ,$(phase_target)))) $(FLAGS)
+# `make run` and `make demo` build only parts of `quintet`. Until the whole is built, a script stands in for it. The
+# script's old date makes the build replace it.
+quintet := $(BUILD)/bin/quintet
+quintet_is_whole = $(filter ELF,$(shell head -c 4 $(quintet) 2>/dev/null | tail -c 3))
+stand_in = [ -e $(quintet) ] || { cp tools/stand_in.sh $(quintet) && touch -t 200001010000 $(quintet); }
+
+phase = $(patsubst phase%,%,$(firstword $(subst _, ,$(filter phase$(PHASE)_% $(PHASE),$(PHASES)))))
+run: $(BUILD)/build.ninja ## PHASE=1 to 5: builds it, starts it, says what to type next; FLAGS go to `quintet run`
+	$(if $(phase),,$(error say which phase, 1 to 5: make run PHASE=4))
+	@$(build) phase$(phase)_server $(filter-out $(if $(filter 1,$(phase)),rpc_client),$(CLIENTS)) quintet_run
+	@$(stand_in)
+	@exec $(BUILD)/bin/quintet_run run --phase $(phase) $(FLAGS)
 
 # The programs that `make demo` and `make chaos` start.
-cluster_programs = $(build) quintet $(CLIENTS) phase1_server phase2_server phase3_server phase4_server phase5_server
+cluster_programs = $(CLIENTS) phase1_server phase2_server phase3_server phase4_server phase5_server
 
 demo: $(BUILD)/build.ninja ## installs what is missing, builds, runs every phase with its clients, compares their logs; ENGINE=etcd adds etcd
 	$(if $(filter-out etcd,$(ENGINE)),$(error ENGINE=$(ENGINE) is unknown: take etcd))
-	@$(cluster_programs)
+	@$(build) $(cluster_programs) quintet_run quintet_logs quintet_load $(if $(quintet_is_whole),quintet)
+	@$(stand_in)
 	@$(if $(ENGINE),$(MAKE) gateway && QUINTET_DEMO_PHASES='1 2 3 4 5 etcd') tools/demo.sh
 
 gateway: $(BUILD)/build.ninja ## installs gRPC and etcd, and builds the optional program behind `quintet gateway`
@@ -104,7 +113,7 @@ judge_trials: judge ## the judge must pass our Paxos and Raft RUNS (20) times, a
 
 chaos: $(BUILD)/build.ninja ## real processes killed, paused, parted, their power cut, each run judged; SECONDS=60 SEED=1
 	@[ "$$(id -u)" -ne 0 ] || tools/setup.sh chaos
-	@$(cluster_programs)
+	@$(build) $(cluster_programs) quintet
 	@for run in chaos_test network_chaos; do \
 	  bash tests/e2e/$$run.sh $(or $(SECONDS),60) $(or $(SEED),1); \
 	done | tee build/chaos.log; ! grep -q '^not ok' build/chaos.log
@@ -115,7 +124,7 @@ lives: $(BUILD)/build.ninja ## rude clients against the servers, and rude server
 	  tests/lives/$$script.py $(BUILD)/bin --seed $(or $(SEED),1) --seeds $(or $(SEEDS),200) || status=1; \
 	done; exit $$status
 
-compare: build/bin/quintet ## the comparison over whatever logs/ holds
+compare: build/bin/quintet_logs ## the comparison over whatever logs/ holds
 	@$< compare logs --html logs/report.html
 
 bench: ## our phases beside the installed peers, as ratios in one run; BENCH=tcp,log SECONDS=3 ROUNDS=5
@@ -174,7 +183,7 @@ format: ## lays out every source as .clang-format says
 
 playground: ## the three protocols in a browser, to be broken: build/playground.html
 	@tools/setup.sh playground
-	@$(MAKE) --no-print-directory -f playground/build.mk -j $$(nproc)
+	@$(MAKE) --no-print-directory -f tools/playground/build.mk -j $$(nproc)
 
 playground_test: $(BUILD)/build.ninja ## that page in a headless browser, and its runs against the simulators'
 	@tools/setup.sh playground_test

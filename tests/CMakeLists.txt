@@ -16,11 +16,12 @@ if(Boost_VERSION VERSION_GREATER 1.81.0)  # in 1.91, each BOOST_TEST with a mess
 endif()
 target_compile_definitions(test_settings INTERFACE BOOST_TEST_DYN_LINK _GLIBCXX_ASSERTIONS)  # the default of newer GCCs at -O0
 target_link_libraries(test_settings INTERFACE quintet_tools quintet_tools_bench quintet_tools_checks
-  quintet_quintet quintet_phase5_raft_cs3700 quintet_playground Boost::unit_test_framework)
+  quintet_quintet quintet_phase5_raft_cs3700 quintet_lib_playground Boost::unit_test_framework)
 
 add_library(tests_precompiled OBJECT ${PROJECT_BINARY_DIR}/precompiled.cc)
 target_link_libraries(tests_precompiled PRIVATE test_settings)
-target_precompile_headers(tests_precompiled PRIVATE ${standard_headers} <boost/test/unit_test.hpp>)
+target_precompile_headers(tests_precompiled PRIVATE ${standard_headers} <boost/system/result.hpp>
+  <boost/test/unit_test.hpp>)
 
 add_executable(tests main.cc)
 target_link_libraries(tests PRIVATE test_settings)
@@ -179,8 +180,8 @@ foreach(way package fetch find_package pkg_config)
 endforeach()
 
 # The page in a headless browser, alone: it measures times.
-check(playground "playground;deep" node playground/tests/page_test.mjs)
+check(playground "playground;deep" node tools/playground/tests/page_test.mjs)
 set_tests_properties(playground PROPERTIES PROCESSORS 2)
-check(playground_stories "playground;deep" node playground/tests/story_test.mjs)
+check(playground_stories "playground;deep" node tools/playground/tests/story_test.mjs)
 
 add_subdirectory(fuzz)

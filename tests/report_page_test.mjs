@@ -5,7 +5,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-import { Browser } from "../playground/tests/browser.mjs";
+import { Browser } from "../tools/playground/tests/browser.mjs";
 import { makeLargeReport } from "./large_report.mjs";
 
 const pictures = "build/test-logs";

@@ -18,7 +18,7 @@
 #include "phase1_sockets/client/client_program.h"
 #include "phase2_rpc/client/rpc_transport.h"
 #include "phase2_rpc/rpc_client.h"
-#include "phase2_rpc/server/server_methods.h"
+#include "phase2_rpc/standard_methods.h"
 
 namespace kv::rpc {
 namespace {

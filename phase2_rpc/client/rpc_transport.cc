@@ -12,7 +12,7 @@
 #include "common/host/clock.h"
 #include "common/wire/dialects/line.h"
 #include "phase2_rpc/kv_methods.h"
-#include "phase2_rpc/server/server_methods.h"
+#include "phase2_rpc/standard_methods.h"
 
 namespace kv::rpc {
 namespace {

@@ -99,7 +99,7 @@ class NamespaceMachines(Machines):
     def boot(self, node):
         etc = f"{self.package}/etc:/etc" if (self.package / "etc").exists() else "/etc"
         machine = subprocess.Popen(
-            ["unshare", "--net", "--mount", "sh", "-ec", BOOT, etc, HERE.parents[1] / "packaging/postinst"],
+            ["unshare", "--net", "--mount", "sh", "-ec", BOOT, etc, HERE.parents[1] / "cmake/packaging/postinst"],
             cwd=self.folder_of(node), env={"PATH": SYSTEM_PATH}, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         assert machine.stdout.readline() == b"booted\n", f"machine {node} did not boot"
         inside = f"nsenter --target {machine.pid} --net"

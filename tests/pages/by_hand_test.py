@@ -2,7 +2,7 @@
 import json
 import re
 
-from desk import Desk
+from desk import CLONE, Desk
 from pages import blocks_of, finish, sentence
 
 FOLDERS = {1: "phase1_sockets", 2: "phase2_rpc", 3: "phase3_2pc", 4: "phase4_paxos", 5: "phase5_raft"}
@@ -68,6 +68,28 @@ def again_in_another_order(desk, operations):
     check_rows(desk, "after some ran again", operations)
 
 
+def first_run(desk):
+    """The shortest way to a first write, and what is built along it."""
+    def built():
+        return {program.name for program in (CLONE / "build/bin").iterdir() if program.read_bytes()[:2] != b"#!"}
+
+    needed = {"phase1_server", "tcp_client", "udp_client", "quintet_run"}
+    server = desk.type("make run PHASE=1")
+    server.shows("Ctrl-C stops it")
+    suggested = re.findall(r"^  (build/bin/.*?) +#", server.shown, re.M)
+    sentence("make run suggests clients, a crash and a restart", len(suggested) == 4, server.shown)
+    for command in [*suggested, "build/bin/quintet --help"]:
+        typed = desk.type(command)
+        sentence(f"then {command} works", typed.status == 0, typed.shown)
+    misspelt = desk.type("build/bin/quintet clt")
+    sentence("a misspelt subcommand is refused", misspelt.status == 2, misspelt.shown)
+    sentence("all that needs four programs", built() == needed, built())
+    for subcommand, program in ("compare logs", "quintet_logs"), ("backup --help", "quintet"):
+        needed.add(program)
+        typed = desk.type(f"build/bin/quintet {subcommand}")
+        sentence(f"quintet {subcommand} builds {program}, and works", typed.status == 0 and built() == needed, typed.shown)
+
+
 def started_directly(desk):
     operations = {}
     for phase in 4, 2, 5, 1, 3:
@@ -81,6 +103,8 @@ def started_directly(desk):
 for number, folder in FOLDERS.items():
     top = [line.split(" #")[0].strip() for line in blocks_of(f"{folder}/README.md")[0].lines]
     sentence(f"{folder}/README.md begins with the four lines", top == four_lines(number), top)
+with Desk() as new_desk:
+    first_run(new_desk)
 with Desk() as first_desk:
     again_in_another_order(first_desk, one_after_the_other(first_desk))
 with Desk() as second_desk:

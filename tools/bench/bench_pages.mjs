@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 
-import { Browser } from "../../playground/tests/browser.mjs";
+import { Browser } from "../playground/tests/browser.mjs";
 import { makeLargeReport } from "../../tests/large_report.mjs";
 
 const playground = `file://${resolve("build/playground.html")}`;

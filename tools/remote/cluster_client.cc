@@ -7,7 +7,7 @@
 
 #include "common/host/clock.h"
 #include "common/host/process/start_failure.h"
-#include "replica_server/member_methods.h"
+#include "replica_server/admin/operator_methods.h"
 
 namespace kv::remote {
 namespace {

@@ -12,7 +12,8 @@
 #include <vector>
 
 #include "common/core/result.h"
-#include "replica_server/admin/server_status.h"
+#include "common/host/process/server_flags.h"
+#include "replica_server/admin/operator_methods.h"
 
 namespace kv::remote {
 

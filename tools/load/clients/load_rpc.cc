@@ -8,7 +8,7 @@
 
 #include "common/kv/session_expiry.h"
 #include "common/sim/interrupts.h"
-#include "phase2_rpc/server/server_methods.h"
+#include "phase2_rpc/standard_methods.h"
 
 namespace kv::load {
 namespace {

@@ -1,0 +1,118 @@
+# The libraries, from the bottom up, and the programs. A program compiles only the libraries that it uses.
+#
+# HAS lists beginnings of paths. A file belongs to the library with the longest one that matches, so a new file or
+# subfolder needs no change here. USES lists the libraries whose headers it includes, directly or through one of them.
+# layout_check reads this file: it checks the includes, and that the first programs of a newcomer stay small.
+
+# --- common --------------------------------------------------------------------------------------
+quintet_library(core HAS common/core/ common/storage/disk.h)
+quintet_library(kv HAS common/kv/ common/kv/builtin/budget USES core FAST)
+quintet_library(store USES kv FAST
+  HAS common/kv/store common/kv/sharded_store common/kv/execute common/kv/sessions common/kv/state_machine
+      common/kv/builtin/ common/kv/backup/ common/kv/items/subtable common/kv/changes/change_recorder)
+quintet_library(wire HAS common/wire/ USES kv FAST)
+quintet_library(storage USES wire store
+  HAS common/storage/ common/host_core/ common/wire/journal_format common/wire/backup_format)
+quintet_library(process HAS common/host/ USES wire)
+quintet_library(replica_host USES process storage
+  HAS common/host/replica_ common/host/role_failures common/host/peer_transport common/host/memory_transport
+      common/host/disk/journal common/host/disk/disk_threads)
+quintet_library(net HAS common/net/ phase1_sockets/listen USES process FAST)
+quintet_library(commands USES wire store FAST
+  HAS common/commands/ common/wire/dialects/resp common/wire/dialects/memcache common/wire/dialects/short_request)
+quintet_library(interrupts HAS common/sim/interrupts USES core)
+quintet_library(scenario HAS common/sim/scenario common/sim/machine/network USES wire)
+quintet_library(checker HAS common/sim/checker/ USES wire)
+quintet_library(sim HAS common/sim/ common/sim/scenario/shrink common/sim/scenario/triggers
+  USES storage interrupts scenario checker)
+quintet_library(commands_sim HAS common/commands_sim/ USES sim commands)
+
+# --- phases 1 and 2 ------------------------------------------------------------------------------
+quintet_library(console HAS common/client/ phase1_sockets/client/ USES process)
+quintet_library(front_door HAS phase1_sockets/ common/service/ USES net commands FAST)
+quintet_program(tcp_client phase1_sockets/client/tcp_client_main.cc USES console)
+quintet_program(udp_client phase1_sockets/client/udp_client_main.cc USES console)
+quintet_program(phase1_server phase1_sockets/server_main.cc USES front_door)
+
+quintet_library(rpc HAS phase2_rpc/ USES process)
+quintet_library(rpc_console HAS phase2_rpc/client/rpc_transport USES rpc console)
+quintet_library(rpc_server USES rpc net
+  HAS phase2_rpc/server/ phase2_rpc/rpc_server phase2_rpc/dispatcher phase2_rpc/answer_table phase2_rpc/kv_skeleton
+      phase2_rpc/work_pool)
+quintet_library(service_program HAS phase2_rpc/service_program USES rpc_server front_door)
+quintet_program(rpc_client phase2_rpc/client/rpc_client_main.cc USES rpc_console)
+quintet_program(phase2_server phase2_rpc/server_main.cc USES service_program)
+
+# --- phases 3 to 5 -------------------------------------------------------------------------------
+quintet_library(operator HAS replica_server/founding replica_server/admin/operator_methods USES rpc)
+quintet_library(replica_server HAS replica_server/ USES replica_host front_door rpc_server operator)
+
+quintet_library(two_phase HAS phase3_2pc/ USES wire store)
+quintet_library(two_phase_server HAS phase3_2pc/server/ USES two_phase replica_server)
+quintet_library(two_phase_sim HAS phase3_2pc/sim/ USES two_phase sim)
+quintet_program(phase3_server phase3_2pc/server_main.cc USES two_phase_server)
+quintet_program(phase3_sim phase3_2pc/sim/sim_main.cc USES two_phase_sim commands_sim process)
+
+quintet_library(paxos HAS phase4_paxos/ USES wire store)
+quintet_library(role_threads HAS phase4_paxos/roles/role_threads USES paxos replica_host)
+quintet_library(paxos_server HAS phase4_paxos/server/ USES role_threads replica_server)
+quintet_library(paxos_sim HAS phase4_paxos/sim/ USES paxos sim)
+quintet_program(phase4_server phase4_paxos/server_main.cc USES paxos_server)
+quintet_program(phase4_sim phase4_paxos/sim/sim_main.cc USES paxos_sim commands_sim process)
+quintet_program(phase4_search phase4_paxos/sim/search_main.cc USES paxos_sim process)
+
+quintet_library(raft HAS phase5_raft/ USES wire store)
+quintet_library(raft_server HAS phase5_raft/server/ USES raft replica_server)
+quintet_library(raft_sim HAS phase5_raft/sim/ USES raft sim)
+quintet_library(cs3700 HAS phase5_raft/cs3700/ USES raft)
+quintet_program(phase5_server phase5_raft/server_main.cc USES raft_server)
+quintet_program(phase5_sim phase5_raft/sim/sim_main.cc USES raft_sim commands_sim process)
+quintet_program(cs3700_replica phase5_raft/cs3700/cs3700_main.cc USES cs3700 process)
+
+quintet_library(node HAS quintet/ USES two_phase_server paxos_server raft_server)
+
+# --- tools ---------------------------------------------------------------------------------------
+quintet_library(subcommands HAS tools/subcommands USES process interrupts)
+quintet_library(remote HAS tools/remote/ USES operator)
+quintet_library(cluster HAS tools/cluster/ USES remote net scenario)
+quintet_library(replay HAS tools/cluster/replay_command USES cluster replica_host)
+quintet_library(backup HAS tools/backup/ USES remote replica_server two_phase paxos raft)
+quintet_library(copy HAS tools/copy/ USES process commands)
+quintet_library(watch HAS tools/watch/ USES remote)
+quintet_library(histogram HAS tools/load/load_histogram USES core)
+quintet_library(load HAS tools/load/ USES histogram console rpc checker interrupts)
+quintet_library(logs HAS tools/logs/ USES histogram process checker)
+quintet_library(maelstrom HAS tools/maelstrom/ USES kv)
+quintet_library(judge HAS tools/judge/ USES cluster logs maelstrom interrupts)
+quintet_library(gateway_flags HAS tools/gateway/settings USES service_program)
+quintet_library(gateway HAS tools/gateway/ USES gateway_flags)
+quintet_program(quintet tools/quintet_main.cc USES subcommands replay backup copy watch load judge gateway_flags)
+quintet_program(quintet_run tools/quintet_run_main.cc USES subcommands cluster)
+quintet_program(quintet_load tools/quintet_load_main.cc USES subcommands load)
+quintet_program(quintet_logs tools/quintet_logs_main.cc USES subcommands logs)
+quintet_program(maelstrom_replica tools/maelstrom/maelstrom_replica_main.cc USES maelstrom paxos_server raft_server)
+
+quintet_library(etcd HAS tools/gateway/grpc/ USES gateway OPTIONAL)
+quintet_program(etcd_gateway tools/gateway/grpc/etcd_gateway_main.cc USES etcd OPTIONAL)
+
+# For the tests. tools/playground/build.mk builds the page.
+quintet_library(playground HAS tools/playground/ USES two_phase_sim paxos_sim raft_sim OPTIONAL)
+
+# --- checks and benchmarks -----------------------------------------------------------------------
+quintet_library(checks HAS tests/checks/ USES core)
+quintet_program(layout_check tests/checks/layout_check_main.cc USES checks process)
+quintet_program(trivial_sim tests/checks/trivial_sim_main.cc USES sim process)
+
+quintet_library(bench HAS tools/bench/ USES load)
+quintet_program(bench_asio_echo tools/bench/bench_asio_echo_main.cc USES bench)
+quintet_program(bench_bare tools/bench/bench_bare_main.cc USES bench)
+quintet_program(bench_echo tools/bench/bench_echo_main.cc USES process)
+quintet_program(bench_first_write tools/bench/bench_first_write_main.cc USES bench)
+quintet_program(bench_floor tools/bench/bench_floor_main.cc USES bench)
+quintet_program(bench_journal tools/bench/bench_journal_main.cc USES bench replica_host)
+quintet_program(bench_paxos phase4_paxos/sim/bench_main.cc USES paxos process)
+quintet_program(bench_peer tools/bench/bench_peer_main.cc USES bench)
+quintet_program(bench_replica_host tools/bench/bench_replica_host_main.cc USES bench replica_host)
+quintet_program(bench_sim tools/bench/bench_sim_main.cc USES sim load)
+quintet_program(bench_store tools/bench/bench_store_main.cc USES store)
+quintet_program(bench_watch tools/bench/bench_watch_main.cc USES bench watch)

@@ -1,0 +1,62 @@
+// layout_check: checks the rules in layout_check.h; exits with 0 if the tree keeps them, else
+// with 1.
+#include <algorithm>
+#include <cstdio>
+#include <filesystem>
+#include <fstream>
+
+#include "common/host/flags.h"
+#include "tests/checks/layout_check.h"
+#include "tests/checks/library_rules.h"
+
+namespace {
+
+namespace fs = std::filesystem;
+
+bool is_source(const fs::path& path) {
+  const std::string ending = path.extension();
+  return ending == ".h" || ending == ".cc" || ending == ".sh" || path.filename() == "run" ||
+         path.string().ends_with(kv::tools::library_table_path);
+}
+
+bool is_source_folder(const std::string& name) {
+  return name == "common" || name == "tools" || name == "tests" || name == "deploy" ||
+         name == "cmake" || name == "quintet" || name == "replica_server" ||
+         name.starts_with("phase");
+}
+
+std::vector<kv::tools::SourceFile> read_tree(const fs::path& root) {
+  std::vector<kv::tools::SourceFile> files;
+  for (const auto& folder : fs::directory_iterator{root}) {
+    if (!folder.is_directory() || !is_source_folder(folder.path().filename())) {
+      continue;
+    }
+    for (const auto& entry : fs::recursive_directory_iterator{folder}) {
+      if (entry.is_regular_file() && is_source(entry.path())) {
+        std::ifstream stream{entry.path(), std::ios::binary};
+        files.push_back({entry.path().lexically_relative(root).string(),
+                         std::string{std::istreambuf_iterator<char>{stream}, {}}});
+      }
+    }
+  }
+  std::ranges::sort(files, {}, &kv::tools::SourceFile::path);
+  return files;
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {
+  kv::host::Flags flags{"layout_check", "Checks the layout rules of the source tree."};
+  std::string root = ".";
+  flags.add("--root", root, "the root of the tree", "DIR");
+  if (const auto exit_code = flags.parse(argc, argv)) {
+    return *exit_code;
+  }
+  const auto files = read_tree(root);
+  const auto findings = kv::tools::check_layout(files);
+  for (const auto& finding : findings) {
+    std::printf("%s\n", to_text(finding).c_str());
+  }
+  std::printf("layout_check: %zu files, %zu findings\n", files.size(), findings.size());
+  return findings.empty() && !files.empty() ? 0 : 1;
+}

@@ -1,0 +1,266 @@
+// etcd_gateway: what `quintet gateway` runs. It is a Gateway on a thread of its own, as the Service
+// behind the ports of phase 2.
+#include <absl/synchronization/mutex.h>
+#include <grpc/support/log.h>
+
+#include <condition_variable>
+#include <cstdlib>
+#include <memory>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "common/core/mutex.h"
+#include "common/host/disk/whole_file.h"
+#include "common/host/process/before_main.h"
+#include "common/host/process/server_process.h"
+#include "common/host/process/standard_output.h"
+#include "common/kv/command_bytes.h"
+#include "common/wire/logfmt.h"
+#include "tools/gateway/gateway.h"
+#include "tools/gateway/grpc/members.h"
+#include "tools/gateway/settings.h"
+
+namespace kv::etcd {
+namespace {
+
+constexpr std::size_t pem_bytes_max = 1024 * 1024;
+
+class EtcdService final : public Service {
+ public:
+  // Accepted and not answered. More are refused.
+  static constexpr std::size_t commands_max = 8192;
+  static constexpr std::size_t command_bytes_open_max = std::size_t{64} * 1024 * 1024;
+  /// A shorter trouble, such as an election, is not worth a line.
+  static constexpr Duration advice_after = std::chrono::seconds{1};
+  static constexpr Duration probe_pause = std::chrono::seconds{1};
+
+  EtcdService(const GatewaySettings& settings,
+              const std::shared_ptr<grpc::ChannelCredentials>& credentials, host::Log& log)
+      : log_(log),
+        prefix_(settings.prefix),
+        members_(queue_, settings.members, credentials, [this] { publish_status(); }),
+        gateway_(members_, settings.prefix, settings.timeout),
+        why_unhealthy_(members_.health().why_out),
+        thread_([this] {
+          members_.start();
+          queue_.run([this] { return has_stopped_ && gateway_.is_idle(); });
+        }) {}
+  ~EtcdService() override { stop({}); }
+
+  void submit(const Command& command, Done done) override {
+    const std::size_t bytes = bytes_of(command);
+    MutexLock lock{mutex_};
+    if (is_stopping_ || open_ >= commands_max || open_bytes_ + bytes > command_bytes_open_max) {
+      const char* const why =
+          is_stopping_ ? "the gateway stops" : "too many requests wait for etcd";
+      lock.unlock();
+      return done({.status = Status::unavailable, .why = why});
+    }
+    ++open_;
+    open_bytes_ += bytes;
+    inbox_.push_back({command, std::move(done), bytes});
+    if (inbox_.size() == 1) {
+      queue_.post([this] { take_inbox(); });
+    }
+  }
+
+  /// Answers all open commands. It cancels those that take longer.
+  void stop(Duration patience) {
+    if (MutexLock lock{mutex_}; !std::exchange(is_stopping_, true)) {
+      const auto deadline = std::chrono::steady_clock::now() + patience;
+      while (open_ > 0 && all_closed_.wait_until(lock, deadline) == std::cv_status::no_timeout) {
+      }
+      queue_.post([this] {
+        has_stopped_ = true;
+        gateway_.stop();
+        members_.stop();
+        queue_.cancel_calls();
+        take_inbox();
+      });
+      lock.unlock();
+      thread_.join();
+    }
+  }
+
+  bool healthy() const override { return health().why.empty(); }
+
+  ServerHealth health() const {
+    using enum ServerHealth::Offer;
+    const MutexLock lock{mutex_};
+    return {.why = why_unhealthy_,
+            .offer = why_unhealthy_.empty()               ? writes
+                     : why_unhealthy_ == why_etcd_is_full ? reads
+                                                          : nothing};
+  }
+
+  void add_metrics(std::vector<host::Metric>& metrics) const {
+    const MutexLock lock{mutex_};
+    metrics.insert(metrics.end(), metrics_.begin(), metrics_.end());
+  }
+
+ private:
+  struct Accepted {
+    Command command;
+    Done done;
+    std::size_t bytes = 0;
+  };
+
+  void take_inbox() {
+    MutexLock lock{mutex_};
+    std::vector<Accepted> all = std::exchange(inbox_, {});
+    lock.unlock();
+    for (Accepted& each : all) {
+      gateway_.submit(std::move(each.command),
+                      [this, bytes = each.bytes, done = std::move(each.done)](const Reply& reply) {
+                        close_command(bytes);
+                        done(reply);
+                      });
+    }
+  }
+
+  void close_command(std::size_t bytes) {
+    const MutexLock lock{mutex_};
+    open_bytes_ -= bytes;
+    if (--open_ == 0) {
+      all_closed_.notify_all();
+    }
+  }
+
+  /// etcd tells its status to everybody, even if it refuses their reads.
+  void probe_access() {
+    if (host::run_now() < next_probe_) {
+      return;
+    }
+    next_probe_ = host::run_now() + probe_pause;
+    members_.txn({.then = {{.keys = {prefix_}}}}, probe_pause, [this](const Response& response) {
+      why_refused_ = response.status == Status::bad_request ? response.why : "";
+    });
+  }
+
+  void publish_status() {
+    probe_access();
+    const Health& health = members_.health();
+    const std::string why = !why_refused_.empty() ? why_refused_
+                            : health.is_full      ? why_etcd_is_full
+                                                  : health.why_out;
+    const MemberStatus& first = members_.first_status();
+    const bool leads = first.leader != 0 && first.leader == first.member;
+    if (leads && std::exchange(led_term_, first.term) != first.term) {
+      note(Level::info, wire::LogFields{}.add("event", "leader").add("term", first.term));
+    }
+    advise(why);
+    using enum host::Metric::Kind;
+    const auto real = [](std::uint64_t number) { return static_cast<double>(number); };
+    const MutexLock lock{mutex_};
+    why_unhealthy_ = why;
+    metrics_ = {
+        {gauge, "plays_leader", "Whether the first member of --etcd leads", {}, leads ? 1.0 : 0.0},
+        {gauge, "raft_term", "The term of that member", {}, real(first.term)},
+        {counter,
+         "etcd_calls_total",
+         "Transactions and grants of leases",
+         {},
+         real(members_.calls())},
+        {counter,
+         "etcd_conflicts_total",
+         "Commits whose reads were outdated",
+         {},
+         real(gateway_.conflicts())}};
+  }
+
+  void advise(const std::string& why) {
+    const Health& health = members_.health();
+    const bool lasts = health.is_full || !why_refused_.empty() ||
+                       host::run_now() - health.out_since > advice_after;
+    if (why.empty() ? !has_advised_ : has_advised_ || !lasts) {
+      return;
+    }
+    has_advised_ = !why.empty();
+    const std::string words = has_advised_ ? why : "etcd serves again";
+    note(has_advised_ ? Level::warn : Level::info,
+         wire::LogFields{}.add("event", "advice").add("why", words));
+    host::print_warning({gateway_name, ": ", words});
+  }
+
+  void note(Level level, const wire::LogFields& fields) {
+    log_.write(level, fields.text());
+    log_.flush();
+  }
+
+  // Only for its own thread.
+  host::LogWriter log_;
+  const std::string prefix_;
+  CallQueue queue_;
+  Members members_;
+  Gateway gateway_;
+  Instant next_probe_{};
+  std::string why_refused_;  // of the last probe
+  std::uint64_t led_term_ = 0;
+  bool has_advised_ = false;
+  bool has_stopped_ = false;
+
+  mutable Mutex mutex_;
+  std::condition_variable all_closed_;
+  std::vector<Accepted> inbox_ QUINTET_GUARDED_BY(mutex_);
+  std::size_t open_ QUINTET_GUARDED_BY(mutex_) = 0;
+  std::size_t open_bytes_ QUINTET_GUARDED_BY(mutex_) = 0;
+  bool is_stopping_ QUINTET_GUARDED_BY(mutex_) = false;
+  std::string why_unhealthy_ QUINTET_GUARDED_BY(mutex_);
+  std::vector<host::Metric> metrics_ QUINTET_GUARDED_BY(mutex_);
+  std::thread thread_;
+};
+
+Result<std::shared_ptr<grpc::ChannelCredentials>> credentials_of(const host::TlsFiles& files) {
+  if (files.authority.empty()) {
+    return grpc::InsecureChannelCredentials();
+  }
+  grpc::SslCredentialsOptions options;
+  for (const auto& [path, pem] : {std::pair{files.authority, &options.pem_root_certs},
+                                  std::pair{files.certificate, &options.pem_cert_chain},
+                                  std::pair{files.key, &options.pem_private_key}}) {
+    Result<Bytes> text = path.empty() ? Bytes{} : host::read_whole_file(path, pem_bytes_max);
+    if (!text) {
+      return Error{path + " " + text.error().message};
+    }
+    if (!path.empty() && text->find("-----BEGIN ") == Bytes::npos) {
+      return Error{path + " is not in PEM's format"};
+    }
+    *pem = std::move(*text);
+  }
+  return grpc::SslCredentials(options);
+}
+
+Result<rpc::Served> open(const GatewaySettings& settings, host::Log& log) {
+  const auto credentials = credentials_of(settings.tls);
+  if (!credentials) {
+    return credentials.error();
+  }
+  const auto service = std::make_shared<EtcdService>(settings, *credentials, log);
+  return rpc::Served{.service = service,
+                     .add_metrics = std::bind_front(&EtcdService::add_metrics, service.get()),
+                     .health = std::bind_front(&EtcdService::health, service.get()),
+                     .has_feed = false,
+                     .stop = std::bind_front(&EtcdService::stop, service.get())};
+}
+
+}  // namespace
+}  // namespace kv::etcd
+
+int main(int argc, char** argv) {
+  using namespace kv;
+  host::prepare_server_process(etcd::gateway_name);
+  etcd::GatewaySettings settings;
+  if (const auto exit_code = etcd::parse_gateway_flags(argc, argv, settings)) {
+    return *exit_code;
+  }
+  absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);  // Debian's default is slow
+  if (std::getenv("GRPC_VERBOSITY") == nullptr) {
+    gpr_set_log_function([](gpr_log_func_args*) {});  // it would repeat each failed handshake
+  }
+  return rpc::run_service(
+      {.name = etcd::gateway_name,
+       .log_context = "engine=etcd node=" + std::to_string(settings.node),
+       .open = [&settings](host::Log& log, std::uint64_t) { return etcd::open(settings, log); }},
+      settings.service);
+}

@@ -1,0 +1,71 @@
+// A real etcd cluster. It asks each member for its status all the time, and sends each call to the
+// leader, or else to a member that knows one.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "common/host/clock.h"
+#include "common/host/sockets/address.h"
+#include "tools/gateway/grpc/call_queue.h"
+#include "tools/gateway/grpc/codec.h"
+
+namespace kv::etcd {
+
+/// Use it from its queue's thread.
+class Members final : public Etcd {
+ public:
+  static constexpr Duration status_pause = std::chrono::milliseconds{100};
+  static constexpr Duration status_timeout = std::chrono::seconds{1};
+  static constexpr int response_bytes_max = 64 * 1024 * 1024;
+
+  /// Calls `on_status` whenever it has heard a member's status, or has failed to.
+  Members(CallQueue& queue, const std::vector<host::Endpoint>& addresses,
+          const std::shared_ptr<grpc::ChannelCredentials>& credentials,
+          std::function<void()> on_status);
+
+  void start();
+  void stop() { is_stopped_ = true; }
+
+  /// Of the first address; empty while that does not answer.
+  const MemberStatus& first_status() const { return members_.front().status; }
+  /// Without those for the status.
+  std::uint64_t calls() const { return calls_; }
+
+  void txn(const Txn& txn, Duration timeout, Done done) override;
+  void grant(std::uint64_t lease, std::uint64_t seconds, Duration timeout, Done done) override;
+  const Health& health() const override { return health_; }
+  void after(Duration delay, std::function<void()> task) override;
+  Instant now() const override { return host::run_now(); }
+  std::uint64_t wall_ms() const override { return host::wall_ms(); }
+
+ private:
+  struct Member {
+    std::string address;
+    std::shared_ptr<grpc::Channel> channel;
+    std::unique_ptr<grpc::GenericStub> stub;
+    MemberStatus status{};
+    std::uint64_t cluster = 0;                        // by its last answer
+    std::string trouble = "it has not answered yet";  // empty: it can serve
+  };
+  using Decode = std::optional<Response> (*)(ByteView);
+
+  void ask_status(Member& member);
+  void judge_health();
+  Member* best_member();
+  void call(const std::string& method, const Bytes& request, Duration timeout, Decode decode,
+            Done done);
+  Response response_of_error(Member& member, const grpc::Status& status);
+
+  CallQueue& queue_;
+  std::vector<Member> members_;
+  std::function<void()> on_status_;
+  Health health_;
+  std::uint64_t calls_ = 0;
+  bool is_stopped_ = false;
+};
+
+}  // namespace kv::etcd

@@ -1,0 +1,45 @@
+# `make playground`: compiles the module to WebAssembly, and puts it into the page, build/playground.html.
+# Run it in the root of the tree.
+
+out := build/wasm
+page := build/playground.html
+headers := /usr/include
+
+# Each folder is compiled as one source with its subfolders, without the files that need threads, processes or a disk.
+folders := common/kv common/wire common/storage common/host_core common/sim phase3_2pc phase4_paxos phase5_raft tools/playground
+left_out := $(addprefix %/,sharded_store.cc change_feed.cc watch.cc resuming_watch.cc \
+  runner.cc note_files.cc history.cc plain_history.cc swarm.cc shrink.cc \
+  interrupts.cc role_threads.cc search.cc server/program.cc) phase5_raft/cs3700/%
+sources_of = $(filter-out %_main.cc $(left_out),$(wildcard $1/*.cc $1/*/*.cc)) $(wildcard $1/module_main.cc)
+name_of = $(subst /,_,$1)
+objects := $(foreach folder,$(folders),$(out)/$(call name_of,$(folder)).o)
+
+compile := $(if $(shell command -v ccache),ccache) clang++-19 --target=wasm32-wasi -std=c++20 -Os -fno-exceptions -DFMT_HEADER_ONLY -DFMT_EXCEPTIONS=0 \
+  -DBOOST_NO_EXCEPTIONS -DBOOST_SYSTEM_DISABLE_THREADS -Wall -Wextra -Wno-missing-field-initializers -I. -isystem $(out)/include
+
+parts := $(addprefix tools/playground/page/,page.html page.css)
+scripts := $(patsubst %,tools/playground/page/%.js,elements module protocols scenario recording session pace operations reasons stage details stories main)
+
+$(page): $(out)/module.wasm $(parts) $(scripts) tools/playground/put_together.sh
+	@tools/playground/put_together.sh $(out)/module.wasm $(parts) $(scripts) > $@.new
+	@mv $@.new $@
+	@echo "$@: $$(($$(wc -c < $@) / 1024)) KiB, opens in any browser"
+
+$(out)/module.wasm: $(objects)
+	@clang++-19 --target=wasm32-wasi -mexec-model=reactor -fno-exceptions -Wl,--strip-all,--gc-sections \
+	  -Wl,-z,stack-size=1048576 $^ -o $@
+
+# Only these of the system's headers: the others are for this machine, not for WebAssembly.
+$(out)/include:
+	@mkdir -p $@
+	@ln -s $(headers)/boost $(headers)/fmt $(headers)/xxhash.h $@
+
+define unit
+$(out)/Unity/unity_$(call name_of,$1).cc: $(call sources_of,$1) tools/playground/build.mk | $(out)/include
+	@mkdir -p $$(@D)
+	@printf '#include "%s"\n' $(call sources_of,$1) > $$@
+$(out)/$(call name_of,$1).o: $(out)/Unity/unity_$(call name_of,$1).cc
+	@$$(compile) -MMD -MP -MT $$@ -MF $$(@:.o=.d) -o $$@ -c $$<
+endef
+$(foreach folder,$(folders),$(eval $(call unit,$(folder))))
+-include $(objects:.o=.d)

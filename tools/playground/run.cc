@@ -1,0 +1,282 @@
+#include "tools/playground/run.h"
+
+#include <algorithm>
+#include <array>
+#include <cstdio>
+#include <utility>
+#include <variant>
+
+#include "common/sim/scenario_text.h"
+#include "common/wire/link_signal.h"
+#include "phase3_2pc/replica/choices.h"
+#include "phase3_2pc/sim/sim_protocol.h"
+#include "phase4_paxos/sim/sim_protocol.h"
+#include "phase5_raft/sim/sim_protocol.h"
+
+namespace kv::playground {
+namespace {
+
+struct Made {
+  std::unique_ptr<sim::Protocol> protocol;
+  std::unique_ptr<View> view;
+};
+
+/// The flags that the page offers, as phase4_sim takes them. Nothing if there is another one.
+std::optional<paxos::PaxosOptions> paxos_options(std::string_view flags) {
+  paxos::PaxosOptions options = paxos::simulated_options();
+  const auto accept = [&flags](std::string_view flag) {
+    const bool is_next = flags.starts_with(flag);
+    flags.remove_prefix(is_next ? flag.size() : 0);
+    return is_next;
+  };
+  if (accept(" --leader none")) {
+    options.leadership = paxos::Leadership::none;
+  }
+  if (accept(" --acceptor ask-majority")) {
+    options.acceptor = paxos::AcceptorMemory::ask_majority;
+  } else if (accept(" --acceptor diskless")) {
+    options.acceptor = paxos::AcceptorMemory::diskless;
+  }
+  options.watch_durability = options.acceptor == paxos::AcceptorMemory::durable;
+  return flags.empty() ? std::optional{options} : std::nullopt;
+}
+
+/// Empty if the page does not offer this program with these flags.
+Made make_protocol(std::string_view program) {
+  const std::size_t end = std::min(program.find(' '), program.size());
+  const std::string_view name = program.substr(0, end);
+  const std::string_view flags = program.substr(end);
+  if (name == "phase3_sim" && flags.empty()) {
+    return {two_phase::make_simulated_two_phase(two_phase::options_of({}), false),
+            make_two_phase_view()};
+  }
+  if (name == "phase5_sim" && flags.empty()) {
+    return {raft::make_simulated_raft(Level::info, false), make_raft_view()};
+  }
+  const auto paxos = name == "phase4_sim" ? paxos_options(flags) : std::nullopt;
+  if (!paxos) {
+    return {};
+  }
+  return {paxos::make_simulated_paxos(*paxos, false, false), make_paxos_view()};
+}
+
+std::string text_of(const sim::ScenarioError& error) {
+  return "line " + std::to_string(error.line) + ": " + error.why;
+}
+
+std::uint64_t micros(Instant at) {
+  return static_cast<std::uint64_t>(at.time_since_epoch().count());
+}
+
+}  // namespace
+
+/// Reports each replica after its step, then runs the protocol's own checks.
+class Run::Watched final : public sim::Protocol {
+ public:
+  Watched(Run& run, std::unique_ptr<sim::Protocol> protocol)
+      : run_(run), protocol_(std::move(protocol)) {}
+
+  std::unique_ptr<Replica> make(NodeId self, std::uint32_t nodes, std::uint64_t seed) override {
+    return protocol_->make(self, nodes, seed);
+  }
+  std::optional<sim::Violation> check(std::span<const Replica* const> replicas,
+                                      NodeId stepped) override {
+    run_.see(stepped, replicas[stepped.value - 1]);
+    return protocol_->check(replicas, stepped);
+  }
+  bool serves_with(std::uint32_t up, std::uint32_t nodes) const override {
+    return protocol_->serves_with(up, nodes);
+  }
+  bool may_lose_disk(NodeId node) override { return protocol_->may_lose_disk(node); }
+  void note_at_least(Level level) override { protocol_->note_at_least(level); }
+
+ private:
+  Run& run_;
+  std::unique_ptr<sim::Protocol> protocol_;
+};
+
+Result<std::unique_ptr<Run>> Run::make(std::string_view program, std::string_view scenario,
+                                       std::uint64_t seed) {
+  Made made = make_protocol(program);
+  if (made.protocol == nullptr) {
+    return Error{"there is no '" + std::string{program} + "' here"};
+  }
+  auto parsed = sim::parse_scenario(scenario);
+  if (const auto* wrong = std::get_if<sim::ScenarioError>(&parsed)) {
+    return Error{text_of(*wrong)};
+  }
+  auto& whole = std::get<sim::Scenario>(parsed);
+  if (!whole.ends) {
+    return Error{"it has no 'end', so that what comes later would change what came before"};
+  }
+  return std::unique_ptr<Run>{
+      new Run{std::move(made.protocol), std::move(made.view), std::move(whole), seed}};
+}
+
+Run::Run(std::unique_ptr<sim::Protocol> protocol, std::unique_ptr<View> view,
+         sim::Scenario scenario, std::uint64_t seed)
+    : nodes_(scenario.nodes),
+      view_(std::move(view)),
+      protocol_(std::make_unique<Watched>(*this, std::move(protocol))),
+      seen_(scenario.nodes),
+      timers_(scenario.nodes, never) {
+  for (const sim::Asked& asked : scenario.asked) {
+    know_key(asked.key);
+  }
+  for (std::uint32_t key = 0; scenario.load.operations > 0 && key < scenario.load.keys; ++key) {
+    know_key("k" + std::to_string(key));
+  }
+  for (const sim::Fault& fault : scenario.faults) {
+    open_.push_back(!fault.lasts && fault.when.empty() && fault.until.empty());
+  }
+  simulator_ = std::make_unique<sim::Simulator>(*protocol_, std::move(scenario), seed,
+                                                static_cast<sim::NoteSink*>(this));
+}
+
+Run::~Run() = default;
+
+Result<> Run::act(std::string_view line) {
+  auto parsed = sim::parse_scenario("nodes " + std::to_string(nodes_) + '\n' + std::string{line});
+  if (const auto* wrong = std::get_if<sim::ScenarioError>(&parsed)) {
+    return Error{wrong->why};
+  }
+  const auto& added = std::get<sim::Scenario>(parsed);
+  if (Result<> admitted = admit(added); !admitted) {
+    return admitted;
+  }
+  for (const sim::Fault& fault : added.faults) {
+    simulator_->add(fault);
+    open_.push_back(!fault.lasts);
+  }
+  for (const sim::Asked& asked : added.asked) {
+    know_key(asked.key);
+    simulator_->add(asked);
+  }
+  return {};
+}
+
+Result<> Run::admit(const sim::Scenario& added) const {
+  if (added.faults.size() + added.asked.size() != 1) {
+    return Error{"one line that begins with 'at' is wanted"};
+  }
+  if (sim::has_triggers(added)) {
+    return Error{"only the first scenario may have 'when' and 'until'"};
+  }
+  const Duration at = added.faults.empty() ? added.asked.front().at : added.faults.front().at;
+  if (Instant{} + at <= now_) {
+    return Error{"that time has passed"};
+  }
+  return {};
+}
+
+Result<> Run::end_fault(std::uint32_t number, Duration at) {
+  if (number >= open_.size() || !open_[number]) {
+    return Error{"no such fault lasts"};
+  }
+  if (Instant{} + at <= now_) {
+    return Error{"that time has passed"};
+  }
+  open_[number] = false;
+  simulator_->end(number, at);
+  return {};
+}
+
+void Run::run_until(Duration at) {
+  now_ = std::max(now_, Instant{} + at);
+  simulator_->run_until(now_);
+  const std::optional<sim::Violation>& broken = simulator_->violation();
+  if (broken && !std::exchange(told_broken_, true)) {
+    JsonObject event = begin(simulator_->now(), "broken");
+    event("invariant", broken->invariant)("detail", broken->detail).end();
+  }
+}
+
+std::string Run::fingerprint() const {
+  std::array<char, 20> text{};
+  std::snprintf(
+      text.data(), text.size(), "%016llx",
+      static_cast<unsigned long long>(sim::add_fingerprint(0, simulator_->fingerprint())));
+  return text.data();
+}
+
+// --- events
+
+JsonObject Run::begin(Instant at, const char* what) {
+  events_ += events_.empty() ? "" : ",\n";
+  JsonObject event{events_};
+  event("t", micros(at))("e", what);
+  return event;
+}
+
+void Run::line(Instant at, NodeId node, Level, std::string_view fields) {
+  if (fields.starts_with("event=send") || fields.starts_with("event=receive")) {
+    return;  // departs() reports more
+  }
+  begin(at, "line")("node", node.value)("text", fields).end();
+}
+
+void Run::departs(const sim::Departure& departure) {
+  JsonObject event = begin(departure.at, "send");
+  event("from", departure.from.value)("to", departure.to.value)("msg", departure.msg);
+  event("arrives", departure.arrives ? std::optional{micros(*departure.arrives)} : std::nullopt);
+  if (wire::link_signal_in(departure.message)) {
+    event("name", "LinkSignal")("quiet", true);
+  } else {
+    view_->message(departure.from, departure.to, departure.message, event);
+  }
+  event.end();
+}
+
+void Run::writes(Instant at, NodeId node, std::uint64_t written, std::uint64_t synced) {
+  begin(at, "disk")("node", node.value)("written", written)("synced", synced).end();
+}
+
+void Run::strikes(Instant at, std::uint32_t fault, NodeId node, bool begins) {
+  begin(at, "fault")("fault", fault)("node", node.value)("begins", begins).end();
+}
+
+void Run::cuts(Instant at, std::uint32_t fault, sim::Link link, bool begins) {
+  JsonObject event = begin(at, "cut");
+  event("fault", fault)("from", link.from.value)("to", link.to.value)("begins", begins).end();
+}
+
+void Run::asks(Instant at, std::uint32_t asked, NodeId node) {
+  begin(at, "ask")("asked", asked)("node", node.value).end();
+}
+
+void Run::see_timer(NodeId node, const Replica* replica) {
+  const Instant local = replica == nullptr ? never : view_->election_at(*replica);
+  if (local == std::exchange(timers_[node.value - 1], local)) {
+    return;
+  }
+  const auto due =
+      local == never ? std::nullopt : std::optional{micros(simulator_->time_of(node, local))};
+  begin(simulator_->now(), "timer")("node", node.value)("due", due).end();
+}
+
+void Run::see(NodeId node, const Replica* replica) {
+  see_timer(node, replica);
+  std::string state;
+  JsonObject shown{state};
+  shown("node", node.value)("up", replica != nullptr);
+  if (replica != nullptr) {
+    view_->replica(*replica, keys_, shown);
+  }
+  shown.end();
+  std::string& before = seen_[node.value - 1];
+  if (state == before) {
+    return;
+  }
+  before = state;
+  JsonObject event = begin(simulator_->now(), "node");
+  event.key("state") += state;
+  event.end();
+}
+
+void Run::know_key(const std::string& key) {
+  if (keys_.size() < keys_shown_max) {
+    keys_.insert(key);
+  }
+}
+
+}  // namespace kv::playground

@@ -1,0 +1,137 @@
+#include <utility>
+
+#include "common/wire/fields.h"
+#include "phase3_2pc/messages.h"
+#include "phase3_2pc/replica/two_phase_replica.h"
+#include "tools/playground/view.h"
+
+namespace kv::two_phase {
+namespace {
+
+using playground::JsonObject;
+
+std::string text_of_part(const Part& part) {
+  return part.change == Change::put ? part.key + " = " + part.value : "delete " + part.key;
+}
+
+std::string text_of_item(const Transaction& transaction) {
+  std::string text;
+  for (const Part& part : transaction.parts) {
+    (text += text.empty() ? "" : ", ") += text_of_part(part);
+  }
+  return text;
+}
+std::string text_of_item(const Vote& vote) {
+  switch (vote.value) {
+    case VoteValue::yes:
+      return "yes";
+    case VoteValue::busy:
+      return "no: busy";
+    case VoteValue::no_room:
+      return "no: disk full";
+    case VoteValue::refused:
+    case VoteValue::diverged:
+    case VoteValue::withdrawn:
+      return "no";
+  }
+  return "?";
+}
+std::string text_of_item(const Decision& decision) {
+  return decision.commit ? "commit" : "abort";
+}
+std::string text_of_item(const TxnId& txn) {
+  return text_of(txn);
+}
+std::string text_of_item(const Forward& forward) {
+  return playground::text_of(forward.command);
+}
+std::string text_of_item(const ForwardReply& reply) {
+  return reply.taken ? std::string{name_of(reply.reply.status)} : "not taken";
+}
+
+template <typename Item>
+void add(JsonObject& out, const char* name, ByteView body) {
+  out("name", name);
+  if (const auto message = wire::decode<ListMessage<Item>>(body)) {
+    std::string text;
+    for (const Item& item : message->items) {
+      (text += text.empty() ? "" : ", ") += text_of_item(item);
+    }
+    out("text", text)("fields", *message);
+  }
+}
+
+/// A key that a transaction has locked.
+struct LockShown {
+  std::string key;
+  std::string transaction;
+  bool promised = false;  // it voted yes, and has not heard the decision
+
+  static void fields(auto& self, auto& visit) {
+    visit("key", self.key);
+    visit("transaction", self.transaction);
+    visit("promised", self.promised);
+  }
+};
+
+class TwoPhaseView final : public playground::View {
+ public:
+  void replica(const Replica& replica, const std::set<std::string>& keys,
+               JsonObject& out) override {
+    const auto& member = static_cast<const TwoPhaseReplica&>(replica);
+    const bool coordinates = member.coordinator().undecided() + member.coordinator().unsecured() +
+                                 member.coordinator().unacknowledged() >
+                             0;
+    out("role", coordinates ? "coordinator" : "participant")("silent", !member.takes_part());
+    std::vector<LockShown> locks;
+    for (const std::string& key : keys) {
+      if (const Claim* claim = member.participant().locks().holder_of(key)) {
+        locks.push_back({.key = key,
+                         .transaction = claim->own() ? "its own" : text_of(claim->txn),
+                         .promised = claim->prepared && !claim->own()});
+      }
+    }
+    out("locks", locks);
+    playground::add_store(out, keys, [&](const std::string& key) {
+      return member.participant().state().value_of(key);
+    });
+  }
+
+  void message(NodeId, NodeId, ByteView bytes, JsonObject& out) override {
+    const auto kind = static_cast<MessageKind>(bytes.empty() ? '\0' : bytes.front());
+    const ByteView body = bytes.substr(bytes.empty() ? 0 : 1);
+    switch (kind) {
+      case MessageKind::prepare:
+        return add<Transaction>(out, "Prepare", body);
+      case MessageKind::vote:
+        return add<Vote>(out, "Vote", body);
+      case MessageKind::decide:
+        return add<Decision>(out, "Decision", body);
+      case MessageKind::ack:
+        return add<TxnId>(out, "Ack", body);
+      case MessageKind::inquire:
+        return add<TxnId>(out, "Inquire", body);
+      case MessageKind::forward:
+        return add<Forward>(out, "Forward", body);
+      case MessageKind::forward_reply:
+        return add<ForwardReply>(out, "ForwardReply", body);
+      case MessageKind::heartbeat:
+        out("name", "heartbeat")("quiet", true);
+        return;
+      case MessageKind::lease_request:
+      case MessageKind::lease_grant:
+        out("name", "lease")("quiet", true);
+        return;
+      default:
+        out("name", "Introduction")("quiet", true);
+    }
+  }
+};
+
+}  // namespace
+
+}  // namespace kv::two_phase
+
+std::unique_ptr<kv::playground::View> kv::playground::make_two_phase_view() {
+  return std::make_unique<two_phase::TwoPhaseView>();
+}

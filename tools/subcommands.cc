@@ -1,0 +1,101 @@
+#include "tools/subcommands.h"
+
+#include <algorithm>
+#include <array>
+#include <cstdio>
+#include <cstdlib>
+#include <string>
+
+#include "common/host/process/server_process.h"
+#include "common/host/process/standard_output.h"
+#include "common/host/process/start_failure.h"
+#include "common/host/process/version.h"
+#include "common/sim/interrupts.h"
+
+namespace kv::tools {
+namespace {
+
+struct Subcommand {
+  std::string_view name;
+  std::string_view purpose;
+  int exit_failed = 1;
+  bool serves = false;  // then it may run without standard output
+};
+
+constexpr std::array subcommands = {
+    Subcommand{"run", "runs a phase on the usual ports, and says what to type next", 1, true},
+    Subcommand{"cluster", "runs the replicas of a phase as processes", 1, true},
+    Subcommand{"ctl", "shows and changes a running cluster; injects faults into a local one"},
+    Subcommand{"watch", "prints the changes of a key or a prefix"},
+    Subcommand{"lock", "runs a command while it holds a lock"},
+    Subcommand{"backup", "copies the store of a cluster or of a stopped replica into a file"},
+    Subcommand{"restore", "founds a new cluster from a backup, or checks one"},
+    Subcommand{"copy", "copies keys between Quintet and Redis or Valkey"},
+    Subcommand{"bench", "puts load on a server and prints the results"},
+    Subcommand{"compare", "compares the logs of several runs"},
+    Subcommand{"replay", "repeats the recorded input of a replica"},
+    Subcommand{"trace", "shows one operation's way through all nodes"},
+    Subcommand{"check", "checks whether recorded histories are linearizable", 2},
+    Subcommand{"judge", "plays load and faults on your own program, and judges its answers", 2},
+    Subcommand{"gateway", "serves our clients from an etcd cluster", 1, true},
+};
+
+constexpr int exit_wrong_use = 2;
+
+void print_help() {
+  std::printf("usage: quintet SUBCOMMAND [FLAG...]\n\n");
+  for (const Subcommand& subcommand : subcommands) {
+    std::printf("  %-10.*s %.*s\n", static_cast<int>(subcommand.name.size()),
+                subcommand.name.data(), static_cast<int>(subcommand.purpose.size()),
+                subcommand.purpose.data());
+  }
+  std::printf("\nSee `quintet SUBCOMMAND --help`. --version prints the version.\n");
+}
+
+int run(const Subcommand& subcommand, std::initializer_list<LinkedSubcommand> linked, int argc,
+        char** argv) {
+  const std::string program = "quintet " + std::string{subcommand.name};
+  const auto* const code = std::ranges::find(linked, subcommand.name, &LinkedSubcommand::name);
+  if (code == linked.end()) {
+    host::print_error({program, ": only the whole program has it: `make build/bin/quintet`"});
+    return subcommand.exit_failed;
+  }
+  if (subcommand.serves) {
+    host::prepare_server_process(program);
+  } else {
+    host::exit_when_resources_lack(program, subcommand.exit_failed);
+    host::reserve_standard_descriptors();
+  }
+  return host::exit_when_printed(program, code->run(argc, argv));
+}
+
+int wrong_use(const std::string& why) {
+  std::fprintf(stderr, "quintet: %s; try `quintet --help`\n", why.c_str());
+  return exit_wrong_use;
+}
+
+}  // namespace
+
+int run_subcommand(std::initializer_list<LinkedSubcommand> linked, int argc, char** argv) {
+  sim::end_program_at_signals();
+  const std::string_view word = argc > 1 ? argv[1] : "";
+  if (word.empty()) {
+    return wrong_use("which subcommand?");
+  }
+  if (word == "--help" || word == "-h") {
+    print_help();
+    return host::exit_when_printed("quintet", EXIT_SUCCESS);
+  }
+  if (word == "--version") {
+    std::printf("%s\n", host::version_line("").c_str());
+    return host::exit_when_printed("quintet", EXIT_SUCCESS);
+  }
+  for (const Subcommand& subcommand : subcommands) {
+    if (subcommand.name == word) {
+      return run(subcommand, linked, argc - 1, argv + 1);
+    }
+  }
+  return wrong_use("'" + std::string{word} + "' is no subcommand");
+}
+
+}  // namespace kv::tools
