@@ -52,7 +52,7 @@ class ReplicaHost : public Service {
     std::string directory;         // of the journal and the snapshots
     std::uint64_t journal_id = 1;  // the ID for a new journal; draw it at random
     Journal::Sync sync = Journal::Sync::always;
-    std::uint64_t segment_bytes = 32 * 1024 * 1024;
+    std::uint64_t segment_bytes = 32 * 1024 * 1024;     // the journal's files grow to this length
     Duration patience = std::chrono::seconds{5};        // for a request, from submit() on
     Duration drain_patience = std::chrono::seconds{5};  // for stop()
     std::size_t requests_max = 64 * 1024;               // accepted and not answered

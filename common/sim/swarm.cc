@@ -161,6 +161,11 @@ void Swarm::draw_disk() {
   disk.segment_bytes = magnitude(8, 512) * 512;
   disk.segment_bytes = std::max<std::uint32_t>(disk.segment_bytes, 4096);
   disk.snapshot_after = random_.chance(0.2) ? 0 : magnitude(4096, 1024 * 1024);
+  // Its own generator, so that the seed's other draws do not change.
+  Random growth{wire::checksum("growth", seed_)};
+  if (growth.chance(0.5)) {
+    disk.first_segment_bytes = static_cast<std::uint32_t>(growth.between(3, 6)) * 4096;
+  }
 }
 
 /// In some runs, limits are so small that the load reaches them.

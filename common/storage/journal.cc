@@ -17,10 +17,18 @@ std::size_t bytes_of_records(std::span<const Bytes> records) {
   return bytes;
 }
 
+/// What a new segment of this length has for batches.
+std::uint64_t room_in_segment(std::uint64_t bytes) {
+  return bytes - 2 * wire::journal_unit_bytes;
+}
+
 }  // namespace
 
 Journal::Journal(JournalFiles files, Limits limits, DiskDriver& driver)
-    : limits_(limits), driver_(driver), files_(std::move(files)) {}
+    : limits_(limits),
+      driver_(driver),
+      files_(std::move(files)),
+      spare_bytes_(files_.sizes().bytes_after(files_.segments().back().header.bytes)) {}
 
 Result<JournalFiles::Recovery> Journal::recover(std::uint64_t from,
                                                 const JournalFiles::OnRecord& on_record) {
@@ -108,16 +116,10 @@ std::uint64_t Journal::first_record() const {
 
 // --- room ----------------------------------------------------------------------------------------
 
-/// What a new segment has for batches.
-std::uint64_t Journal::segment_room() const {
-  return std::max(limits_.segment_bytes, JournalFiles::segment_bytes_least) -
-         2 * wire::journal_unit_bytes;
-}
-
 /// A lower bound. Pending records need two batches at most, and each adds the headers of its blocks
 /// and padding.
 std::uint64_t Journal::room_left_locked() const {
-  const std::uint64_t room = room_bytes_ + (spare_ ? segment_room() : 0);
+  const std::uint64_t room = room_bytes_ + (spare_ ? room_in_segment(spare_bytes_) : 0);
   const std::uint64_t cost =
       pending_bytes_ == 0 ? 0 : 2 * (pending_bytes_ + wire::journal_unit_bytes);
   return room - std::min(room, cost);
@@ -125,7 +127,8 @@ std::uint64_t Journal::room_left_locked() const {
 
 Journal::Room Journal::room() const {
   const DiskDriver::Guard guard{driver_};
-  const bool tight = room_left_locked() < limits_.segment_bytes / 4;
+  const std::uint64_t left = room_left_locked();
+  const bool tight = left < limits_.segment_bytes / 4;
   if (no_write_ || (no_spare_ && tight && writer_starves_)) {
     return Room::none;
   }
@@ -134,7 +137,9 @@ Journal::Room Journal::room() const {
   if (was_full_) {
     return Room::full;
   }
-  return tight || pending_bytes_ >= limits_.queue_bytes_max ? Room::wait : Room::free;
+  // A small journal is always tight. Its requests wait only if the spare is late for its own size.
+  const bool awaits_spare = tight && left < spare_bytes_ / 4;
+  return awaits_spare || pending_bytes_ >= limits_.queue_bytes_max ? Room::wait : Room::free;
 }
 
 std::string Journal::why_no_space() const {
@@ -158,7 +163,7 @@ DiskStep Journal::write() {
   return written ? DiskStep::done : after_failure(written.error());
 }
 
-/// Takes as many records as fit half a segment. After a retry it takes the same ones again.
+/// Takes as many records as fit half the spare. After a retry it takes the same ones again.
 DiskStep Journal::take_batch() {
   const DiskDriver::Guard guard{driver_};
   if (unsynced_.empty()) {
@@ -170,7 +175,7 @@ DiskStep Journal::take_batch() {
     return dead_ || records_end_ ? DiskStep::ended : DiskStep::idle;
   }
   const std::uint64_t bytes_max =
-      std::min<std::uint64_t>(wire::journal_batch_bytes_max, segment_room()) / 2;
+      std::min<std::uint64_t>(wire::journal_batch_bytes_max, room_in_segment(spare_bytes_)) / 2;
   batch_ = next_batch(unsynced_, static_cast<std::size_t>(bytes_max));
   return DiskStep::done;
 }
@@ -202,6 +207,7 @@ DiskStep Journal::take_spare() {
     if (writer_starves_) {
       return records_end_ && no_spare_ ? DiskStep::ended : DiskStep::idle;
     }
+    spare_bytes_ = files_.sizes().bytes_after(segment_bytes_for(*next_segment_, batch_));
   }
   driver_.wake(DiskJob::segments);
   return DiskStep::done;
@@ -293,7 +299,7 @@ Result<> Journal::free_segment(SegmentFile& old) {
 }
 
 Result<> Journal::make_spare() {
-  Result<Spare> made = files_.spares().make();
+  Result<Spare> made = files_.spares().make(locked(spare_bytes_));
   if (!made) {
     return made.error();
   }
@@ -355,7 +361,8 @@ void Journal::close_files() {
 Result<> Journal::mark_orderly_stop() {
   SegmentWriter& segment = files_.writer();
   if (!segment.fits({})) {
-    Result<Spare> spare = spare_ ? Result<Spare>{std::move(*spare_)} : files_.spares().make();
+    Result<Spare> spare =
+        spare_ ? Result<Spare>{std::move(*spare_)} : files_.spares().make(spare_bytes_);
     if (!spare) {
       return spare.error();
     }

@@ -8,6 +8,10 @@
 // If a write or sync fails, the process ends. Errors that may_pass() are retried. Space is reserved
 // in advance, so room() reports a full disk while the accepted records still fit. On file systems
 // where every write takes new blocks, it reports it only when nothing is left.
+//
+// The reserve is the rest of the last segment, and one spare segment. It grows with the segments
+// (segment_sizes.h). If no spare can be made, the disk counts as full once less than a quarter of
+// Limits::segment_bytes is left. So a small journal keeps all of its reserve for accepted records.
 #pragma once
 
 #include <cstdint>
@@ -122,7 +126,6 @@ class Journal {
   void publish_position_locked();
   void free_old_locked();
   std::uint64_t room_left_locked() const;
-  std::uint64_t segment_room() const;
 
   const Limits limits_;
   DiskDriver& driver_;
@@ -148,6 +151,7 @@ class Journal {
   std::uint64_t unneeded_ = 0;  // lower records can be deleted …
   bool being_read_ = false;     // … but not while this is true
   std::optional<Spare> spare_;
+  std::uint64_t spare_bytes_;      // its length, also before it is made
   std::error_code no_spare_;       // why there is no spare, while that is retried
   std::error_code no_write_;       // the same for a write
   mutable bool was_full_ = false;  // when room() was asked last

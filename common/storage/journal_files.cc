@@ -88,6 +88,7 @@ Result<> refuse_companions(const JournalDirectory& directory, const Names& names
 
 Result<JournalFiles> JournalFiles::open(const JournalDirectory& directory, const Options& options) {
   check(options.segment_bytes % wire::journal_unit_bytes == 0);
+  check(options.first_segment_bytes % wire::journal_unit_bytes == 0);
   Disk& disk = directory.disk();
   if (const auto error = disk.make_directory(directory.path())) {
     return journal_error("make", directory.path(), error);
@@ -122,12 +123,13 @@ JournalFiles::JournalFiles(const JournalDirectory& directory, const Options& opt
     : directory_(directory),
       lock_(std::move(lock)),
       id_(segments.empty() ? options.id : segments.front().header.journal),
+      sizes_(options.first_segment_bytes, options.segment_bytes),
       segments_(std::move(segments)),
       writer_(directory, id_, options.first_record),
-      spares_(directory, std::max(options.segment_bytes, segment_bytes_least)) {}
+      spares_(directory, sizes_.bytes_max()) {}
 
 Result<> JournalFiles::begin_first_segment() {
-  auto spare = spares_.make();
+  auto spare = spares_.make(sizes_.first_bytes());
   if (!spare) {
     return spare.error();
   }

@@ -14,6 +14,7 @@
 #include "common/core/result.h"
 #include "common/storage/journal_directory.h"
 #include "common/storage/segment_list.h"
+#include "common/storage/segment_sizes.h"
 #include "common/storage/segment_writer.h"
 #include "common/storage/spare_segments.h"
 
@@ -24,16 +25,17 @@ class JournalFiles {
  public:
   using OnRecord = std::function<void(ByteView)>;
 
-  /// A header, a batch, and the marker at the end.
-  static constexpr std::uint64_t segment_bytes_least = 3 * wire::journal_unit_bytes;
+  static constexpr std::uint64_t segment_bytes_least = SegmentSizes::bytes_least;
 
   struct Options {
     std::uint64_t id = 1;                               // for a new journal; draw it at random
-    std::uint64_t segment_bytes = segment_bytes_least;  // of new segments; whole units
+    std::uint64_t segment_bytes = segment_bytes_least;  // segments grow to this; whole units
     /// Names, or beginnings of names, of files that only exist if there was a journal.
     std::vector<std::string> companions;
     /// Of a new journal. Not 0: it can only be recovered together with a snapshot.
     std::uint64_t first_record = 0;
+    /// Of a new journal's first segment, unless `segment_bytes` is less; whole units.
+    std::uint64_t first_segment_bytes = SegmentSizes::first_bytes_default;
   };
   struct Recovery {
     std::uint64_t bytes = 0;       // on disk, of the batches that were passed on
@@ -63,6 +65,7 @@ class JournalFiles {
   void close();
 
   std::uint64_t id() const { return id_; }
+  const SegmentSizes& sizes() const { return sizes_; }
   SegmentList& segments() { return segments_; }
   const SegmentList& segments() const { return segments_; }
   SegmentWriter& writer() { return writer_; }
@@ -83,6 +86,7 @@ class JournalFiles {
   JournalDirectory directory_;
   std::unique_ptr<DirectoryLock> lock_;
   std::uint64_t id_;
+  SegmentSizes sizes_;
   SegmentList segments_;
   SegmentWriter writer_;
   SpareSegments spares_;

@@ -41,6 +41,7 @@ class SegmentList {
 
   bool empty() const { return all_.empty(); }
   const SegmentFile& front() const { return all_.front(); }
+  const SegmentFile& back() const { return all_.back(); }
   std::uint64_t first_record() const { return front().header.start.record; }
 
  private:

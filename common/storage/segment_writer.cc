@@ -19,6 +19,11 @@ std::span<const Bytes> next_batch(std::span<const Bytes> records, std::size_t by
   return records.first(count);
 }
 
+std::uint64_t segment_bytes_for(const Spare& spare, std::span<const Bytes> batch) {
+  return std::max<std::uint64_t>(spare.bytes,
+                                 wire::journal_batch_bytes(batch) + 2 * journal_unit_bytes);
+}
+
 SegmentWriter::SegmentWriter(JournalDirectory directory, std::uint64_t journal_id,
                              std::uint64_t first_record)
     : directory_(std::move(directory)),
@@ -44,10 +49,10 @@ bool SegmentWriter::fits(std::span<const Bytes> batch) const {
 }
 
 Result<SegmentFile> SegmentWriter::begin_segment(Spare& spare, std::span<const Bytes> batch) {
-  const std::uint64_t needed = wire::journal_batch_bytes(batch) + 2 * journal_unit_bytes;
   const SegmentFile next{
       .path = directory_.segment_path(place_.block),
-      .header = {.journal = journal_id_, .bytes = std::max(spare.bytes, needed), .start = place_}};
+      .header = {
+          .journal = journal_id_, .bytes = segment_bytes_for(spare, batch), .start = place_}};
   // A repeated call leaves the header alone: a loss of power could wipe it during the write.
   if (spare.path != next.path) {
     if (const auto named = name_segment(spare, next); !named) {

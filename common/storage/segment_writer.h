@@ -21,6 +21,9 @@ namespace kv::storage {
 /// The first of `records` that share a batch: at least one, and otherwise less than `bytes_max`.
 std::span<const Bytes> next_batch(std::span<const Bytes> records, std::size_t bytes_max);
 
+/// The length of the segment that `spare` becomes if `batch` is its first.
+std::uint64_t segment_bytes_for(const Spare& spare, std::span<const Bytes> batch);
+
 /// Use it from one thread at a time. After an error that may_pass(), repeat begin_segment(), or
 /// write() and sync(): a sync that failed may have dropped the data. After any other error, stop.
 class SegmentWriter {

@@ -4,16 +4,16 @@
 
 namespace kv::storage {
 
-SpareSegments::SpareSegments(JournalDirectory directory, std::uint64_t segment_bytes)
-    : directory_(std::move(directory)), segment_bytes_(segment_bytes) {}
+SpareSegments::SpareSegments(JournalDirectory directory, std::uint64_t reused_bytes)
+    : directory_(std::move(directory)), reused_bytes_(reused_bytes) {}
 
-Result<Spare> SpareSegments::make() {
+Result<Spare> SpareSegments::make(std::uint64_t bytes) {
   Disk& disk = directory_.disk();
-  const bool reuses = !reusable_.empty();
-  Spare spare{.path = reuses ? reusable_ : next_path(), .file = nullptr, .bytes = segment_bytes_};
+  const bool reuses = !reusable_.empty() && bytes == reused_bytes_;
+  Spare spare{.path = reuses ? reusable_ : next_path(), .file = nullptr, .bytes = bytes};
   auto error = disk.open(spare.path, reuses ? Disk::Open::write : Disk::Open::create, spare.file);
   if (!error && !reuses) {
-    error = directory_.fill_with_zeros(*spare.file, segment_bytes_);
+    error = directory_.fill_with_zeros(*spare.file, bytes);
   }
   if (error && spare.file) {
     spare.file.reset();
@@ -23,8 +23,11 @@ Result<Spare> SpareSegments::make() {
   if (error) {
     return journal_error("make a segment in", directory_.path(), error);
   }
-  paths_used_ += reuses ? 0 : 1;
-  reusable_.clear();
+  if (reuses) {
+    reusable_.clear();
+  } else {
+    ++paths_used_;
+  }
   return spare;
 }
 
@@ -39,7 +42,7 @@ Result<> SpareSegments::free(SegmentFile& segment) {
   if (const auto error = directory_.sync_names()) {
     return journal_error("free", path, error);
   }
-  if (reusable_.empty() && segment.header.bytes == segment_bytes_ && segment.has_current_format()) {
+  if (reusable_.empty() && segment.header.bytes == reused_bytes_ && segment.has_current_format()) {
     reusable_ = path;
     return {};
   }

@@ -20,17 +20,20 @@ struct Spare {
 /// Use it from one thread at a time. Repeat a call after an error that may_pass().
 class SpareSegments {
  public:
-  SpareSegments(JournalDirectory directory, std::uint64_t segment_bytes);
+  /// Only segments of `reused_bytes` are used again.
+  SpareSegments(JournalDirectory directory, std::uint64_t reused_bytes);
 
-  Result<Spare> make();
-  /// Keeps the file for the next make(), or removes it. Nobody may be reading it.
+  Result<Spare> make(std::uint64_t bytes);
+  /// A spare of `reused_bytes`.
+  Result<Spare> make() { return make(reused_bytes_); }
+  /// Keeps the file for a later make(), or removes it. Nobody may be reading it.
   Result<> free(SegmentFile& segment);
 
  private:
   std::string next_path() const;
 
   JournalDirectory directory_;
-  std::uint64_t segment_bytes_;
+  std::uint64_t reused_bytes_;
   std::string reusable_;  // the path of a freed segment
   std::uint64_t paths_used_ = 0;
 };

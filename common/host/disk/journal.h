@@ -24,9 +24,9 @@ class Journal final : public storage::Journal {
   using Sync = storage::Sync;
 
   struct Options {
-    std::string directory;  // created if missing
-    std::uint64_t id = 1;   // the ID for a new journal; draw it at random
-    std::uint64_t segment_bytes = 32 * 1024 * 1024;
+    std::string directory;                           // created if missing
+    std::uint64_t id = 1;                            // the ID for a new journal; draw it at random
+    std::uint64_t segment_bytes = 32 * 1024 * 1024;  // segments grow to this length
     /// From this size on, room() is `wait`. A soft limit: append() never refuses.
     std::size_t queue_bytes_max = 16 * 1024 * 1024;
     Sync sync = Sync::always;

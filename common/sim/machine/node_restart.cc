@@ -71,12 +71,18 @@ void Node::start() {
 }
 
 Result<host::HostCore::Recovery> Node::recover() {
-  const std::uint64_t segment_bytes =
-      scenario_.disk.segment_bytes / wire::journal_unit_bytes * wire::journal_unit_bytes;
+  const auto in_whole_units = [](std::uint64_t bytes) {
+    return bytes / wire::journal_unit_bytes * wire::journal_unit_bytes;
+  };
+  const DiskSpec& spec = scenario_.disk;
+  const std::uint64_t segment_bytes = in_whole_units(spec.segment_bytes);
+  const std::uint64_t first_bytes =
+      spec.first_segment_bytes == 0 ? segment_bytes : in_whole_units(spec.first_segment_bytes);
   auto files =
       storage::JournalFiles::open({mounted_, data_directory, storage::Sync::always},
                                   {.segment_bytes = segment_bytes,
-                                   .companions = {std::string{storage::SnapshotFiles::prefix}}});
+                                   .companions = {std::string{storage::SnapshotFiles::prefix}},
+                                   .first_segment_bytes = first_bytes});
   if (!files) {
     return files.error();
   }

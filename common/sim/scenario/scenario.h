@@ -106,6 +106,7 @@ struct DiskSpec {
   std::uint32_t segment_bytes = 64 * 1024;    // of the journal
   std::uint32_t snapshot_after = 256 * 1024;  // bytes of journal since the last one; 0: never
   Span snapshot_piece{std::chrono::microseconds{20}, std::chrono::microseconds{500}};
+  std::uint32_t first_segment_bytes = 0;  // segments grow from this to segment_bytes; 0: no growth
 
   bool operator==(const DiskSpec&) const = default;
   static void fields(auto& self, auto& visit) {
@@ -113,6 +114,7 @@ struct DiskSpec {
     visit("segment_bytes", self.segment_bytes);
     visit("snapshot_after", self.snapshot_after);
     visit("snapshot_piece", self.snapshot_piece);
+    visit("first_segment_bytes", self.first_segment_bytes);
   }
 };
 

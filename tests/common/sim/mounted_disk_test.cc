@@ -32,13 +32,14 @@ struct Machine final : storage::DiskDriver {
   Result<std::uint64_t> open() {
     records.clear();
     pieces.clear();
-    auto files = storage::JournalFiles::open({mounted, "data", storage::Sync::always},
-                                             {.segment_bytes = segment_bytes});
+    auto files = storage::JournalFiles::open(
+        {mounted, "data", storage::Sync::always},
+        {.segment_bytes = grows_to, .first_segment_bytes = segment_bytes});
     if (!files) {
       return files.error();
     }
     journal = std::make_unique<storage::Journal>(
-        std::move(*files), storage::Journal::Limits{segment_bytes, 1'000'000}, *this);
+        std::move(*files), storage::Journal::Limits{grows_to, 1'000'000}, *this);
     snapshots = std::make_unique<storage::SnapshotFiles>(mounted, "data", journal->id());
     if (const auto found = snapshots->find(); !found) {
       return found.error();
@@ -142,6 +143,7 @@ struct Machine final : storage::DiskDriver {
     crash();
   }
 
+  std::uint64_t grows_to = segment_bytes;
   Random random;
   Disk disk;
   MountedDisk mounted{disk};
@@ -171,8 +173,9 @@ BOOST_AUTO_TEST_CASE(what_was_synced_is_recovered_over_many_segments) {
 
 BOOST_AUTO_TEST_CASE(a_loss_of_power_at_any_change_of_the_disk_costs_no_synced_record) {
   std::size_t torn = 0;
-  for (std::uint64_t seed = 0; seed < 300; ++seed) {
+  for (std::uint64_t seed = 0; seed < 450; ++seed) {
     Machine machine{seed};
+    machine.grows_to *= seed < 300 ? 1 : 10;
     Random& random = machine.random;
     for (int boot = 0; boot < 4; ++boot) {
       machine.mounted.lose_power_after(random.below(150));

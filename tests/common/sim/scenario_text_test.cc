@@ -31,7 +31,7 @@ constexpr std::string_view everything =
     "load clients=4 operations=100 keys=2 gets=1 puts=1 deletes=0 swaps=0 think=1ms..2.5ms "
     "timeout=50ms patience=1s value_bytes=9\n"
     "network delay=10us..3ms loss=0.5% repeat=1% flip=0.01% late=2% late_by=1s\n"
-    "disk sync=20us segment_bytes=8192 snapshot_after=0\n"
+    "disk sync=20us segment_bytes=8192 snapshot_after=0 first_segment_bytes=4096\n"
     "at 1s for 500ms crash leader point=after_write\n"
     "at 1s for 500ms crash 2 disk=rot\n"
     "at 1s for 1s pause any   # a comment here too\n"
@@ -88,6 +88,18 @@ BOOST_AUTO_TEST_CASE(every_drawn_scenario_can_be_written_and_read_again) {
     const Scenario scenario = sim::draw_scenario(traits, seed);
     BOOST_TEST((good(sim::format_scenario(scenario)) == scenario), "seed " << seed);
   }
+}
+
+BOOST_AUTO_TEST_CASE(seeds_draw_growing_segments_and_fixed_ones) {
+  const sim::ProtocolTraits traits{.name = "any", .context = "", .cluster_sizes = {3}};
+  int growing = 0;
+  for (std::uint64_t seed = 0; seed < 200; ++seed) {
+    const sim::DiskSpec disk = sim::draw_scenario(traits, seed).disk;
+    growing +=
+        disk.first_segment_bytes > 0 && disk.first_segment_bytes < disk.segment_bytes ? 1 : 0;
+  }
+  BOOST_TEST(growing > 40);
+  BOOST_TEST(growing < 160);
 }
 
 BOOST_AUTO_TEST_CASE(a_mistake_is_told_with_its_line_and_what_would_be_right) {
