@@ -1,10 +1,12 @@
 #!/bin/bash
 # Runs every phase that is built, with its clients, the same load and the same faults. Then it
 # compares their logs. Everything that it started ends with it. Exits with 0 only if everything
-# succeeded. `make demo` builds the programs and calls it.
+# succeeded. It keeps the logs, and removes the data of its replicas. `make demo` builds the programs
+# and calls it.
 #
 # Settings and their defaults: QUINTET_LOGS (logs), QUINTET_DEMO_PHASES (1 2 3 4 5; etcd can follow),
-# QUINTET_DEMO_SECONDS (11), QUINTET_DEMO_SCENARIO (tests/scenarios/demo.scn).
+# QUINTET_DEMO_SECONDS (11), QUINTET_DEMO_SCENARIO (tests/scenarios/demo.scn). Unless one of these two
+# is set, phases 1 and 2 run for 4 s around the crash of their server.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 bin=${QUINTET_BIN:-build/bin}
@@ -12,18 +14,27 @@ logs=${QUINTET_LOGS:-logs}
 phases=${QUINTET_DEMO_PHASES:-1 2 3 4 5}
 seconds=${QUINTET_DEMO_SECONDS:-11}
 scenario=${QUINTET_DEMO_SCENARIO:-tests/scenarios/demo.scn}
+brief_s=4
 patience_s=60
 names=("" phase1_sockets phase2_rpc phase3_2pc phase4_paxos phase5_raft etcd)
 etcd=6  # its place among the phases
 
 scratch=$(mktemp -d)
 children=()
+own_data=  # the data folder of the cluster that runs
+
+remove_own_data() {
+  [ -z "$own_data" ] || rm -rf "$own_data"
+  own_data=
+}
+
 cleanup() {
   local pid
   for pid in "${children[@]}"; do
     kill -TERM "$pid" 2>/dev/null || true
   done
   wait
+  remove_own_data
   rm -rf "$scratch"
 }
 trap cleanup EXIT
@@ -49,11 +60,13 @@ fresh() {
 }
 
 # start_cluster PHASE FOLDER [FLAG…]: leaves its addresses in $addresses and its process in $cluster.
+# FOLDER is new, so all data in it is the demo's.
 start_cluster() {
   local fifo=$scratch/cluster line which=(--phase "$1")
   [ "$1" -ne "$etcd" ] || which=(--engine etcd)
   rm -f "$fifo"
   mkfifo "$fifo"
+  own_data=$2/data
   "$bin/quintet" cluster "${which[@]}" --dir "${@:2}" --base-port 0 >"$fifo" </dev/null &
   cluster=$!
   children+=("$cluster")
@@ -106,9 +119,16 @@ run_clients() {
   fi
 }
 
+# is_brief PHASE: a single server has only one of the faults, and its load logs about 60 MB a second.
+is_brief() {
+  [ "$1" -le 2 ] && [ -z "${QUINTET_DEMO_SECONDS:-}${QUINTET_DEMO_SCENARIO:-}" ]
+}
+
 # scenario_for PHASE: 2PC has no leader; there every replica is a coordinator.
 scenario_for() {
-  if [ "$1" -eq 3 ]; then
+  if is_brief "$1"; then
+    printf 'nodes 5\nat 1500ms for 1.5s crash leader\n'
+  elif [ "$1" -eq 3 ]; then
     sed -E '/^at /{s/ leader/ 1/; s/ follower/ 5/}' "$scenario"
   else
     cat "$scenario"
@@ -130,13 +150,14 @@ show_errors() {
 
 # The load, half of it reads, and the faults. It skips a fault that a phase can't have, and says so.
 run_load() {
-  local faults load
+  local faults load load_s=$seconds
+  ! is_brief "$1" || load_s=$brief_s
   scenario_for "$1" >"$scratch/faults.scn"
   "$bin/quintet" ctl --dir "$folder" play "$scratch/faults.scn" |
     sed -n 's/^[0-9]/  fault at &/p' &
   faults=$!
   children+=("$faults")
-  "$bin/quintet" bench --target "line://$(places tcp)" --clients 8 --seconds "$seconds" --ids \
+  "$bin/quintet" bench --target "line://$(places tcp)" --clients 8 --seconds "$load_s" --ids \
     --readers 4 --keys 50 --gets 0 --deletes 5 --swaps 5 --history "$folder/history.jsonl" --read-back \
     >"$scratch/bench.json" 2>"$scratch/bench.err" &
   load=$!
@@ -183,6 +204,7 @@ run_failing_acceptors() {
 stop_cluster() {
   "$bin/quintet" ctl --dir "$folder" stop
   wait "$cluster" || fail "the cluster ended with exit status $?"
+  remove_own_data
 }
 
 demo() {
