@@ -163,8 +163,9 @@ void Swarm::draw_disk() {
   disk.snapshot_after = random_.chance(0.2) ? 0 : magnitude(4096, 1024 * 1024);
   // Its own generator, so that the seed's other draws do not change.
   Random growth{wire::checksum("growth", seed_)};
-  if (growth.chance(0.5)) {
-    disk.first_segment_bytes = static_cast<std::uint32_t>(growth.between(3, 6)) * 4096;
+  if (growth.chance(0.3)) {
+    disk.first_segment_bytes = 3 * 4096;  // the least; 48 and 96 KiB follow
+    disk.segment_bytes = static_cast<std::uint32_t>(growth.between(4, 32)) * 4096;
   }
 }
 
