@@ -11,6 +11,7 @@ quintet_library(store USES kv FAST
   HAS common/kv/store common/kv/sharded_store common/kv/execute common/kv/sessions common/kv/state_machine
       common/kv/builtin/ common/kv/backup/ common/kv/items/subtable common/kv/changes/change_recorder)
 quintet_library(wire HAS common/wire/ USES kv FAST)
+quintet_library(link_monitor HAS common/wire/link_monitor USES wire)
 quintet_library(storage USES wire store
   HAS common/storage/ common/host_core/ common/wire/journal_format common/wire/backup_format)
 quintet_library(process HAS common/host/ USES wire)
@@ -47,13 +48,13 @@ quintet_program(phase2_server phase2_rpc/server_main.cc USES service_program)
 quintet_library(operator HAS replica_server/founding replica_server/admin/operator_methods USES rpc)
 quintet_library(replica_server HAS replica_server/ USES replica_host front_door rpc_server operator)
 
-quintet_library(two_phase HAS phase3_2pc/ USES wire store)
+quintet_library(two_phase HAS phase3_2pc/ USES link_monitor store)
 quintet_library(two_phase_server HAS phase3_2pc/server/ USES two_phase replica_server)
 quintet_library(two_phase_sim HAS phase3_2pc/sim/ USES two_phase sim)
 quintet_program(phase3_server phase3_2pc/server_main.cc USES two_phase_server)
 quintet_program(phase3_sim phase3_2pc/sim/sim_main.cc USES two_phase_sim commands_sim process)
 
-quintet_library(paxos HAS phase4_paxos/ USES wire store)
+quintet_library(paxos HAS phase4_paxos/ USES link_monitor store)
 quintet_library(role_threads HAS phase4_paxos/roles/role_threads USES paxos replica_host)
 quintet_library(paxos_server HAS phase4_paxos/server/ USES role_threads replica_server)
 quintet_library(paxos_sim HAS phase4_paxos/sim/ USES paxos sim)
@@ -61,7 +62,7 @@ quintet_program(phase4_server phase4_paxos/server_main.cc USES paxos_server)
 quintet_program(phase4_sim phase4_paxos/sim/sim_main.cc USES paxos_sim commands_sim process)
 quintet_program(phase4_search phase4_paxos/sim/search_main.cc USES paxos_sim process)
 
-quintet_library(raft HAS phase5_raft/ USES wire store)
+quintet_library(raft HAS phase5_raft/ USES link_monitor store)
 quintet_library(raft_server HAS phase5_raft/server/ USES raft replica_server)
 quintet_library(raft_sim HAS phase5_raft/sim/ USES raft sim)
 quintet_library(cs3700 HAS phase5_raft/cs3700/ USES raft)

@@ -2,7 +2,7 @@
 # HAS names libraries of libraries.cmake, which are internal. USES names targets of this file.
 quintet_package_target(common_core HAS core)
 quintet_package_target(common_kv HAS store)
-quintet_package_target(common_wire HAS storage commands)
+quintet_package_target(common_wire HAS storage commands link_monitor)
 quintet_package_target(common_storage USES common_wire)
 quintet_package_target(common_host_core USES common_wire)
 quintet_package_target(common_host HAS replica_host USES common_wire)
