@@ -196,8 +196,11 @@ constexpr std::string_view sleeps[] = {"sleep_for", "sleep_until", "usleep", "na
 
 constexpr std::string_view busy_waits[] = {"this_thread::yield", "sched_yield", "do :; done"};
 
-/// They define `eventually`, which pauses between two looks at a condition.
-constexpr std::string_view may_sleep[] = {"tests/e2e/lib.sh", "tests/eventually.h"};
+constexpr std::string_view may_sleep[] = {
+    "tests/eventually.h",          // `eventually` pauses between two looks at a condition
+    "tests/harness/waiting.py",    // the same
+    "tests/e2e/network_chaos.py",  // each fault lasts for a drawn time
+};
 
 // Split, so that this file and its test do not match.
 constexpr std::string_view postponed[] = {
@@ -212,6 +215,12 @@ constexpr std::string_view postponed[] = {
 
 constexpr std::string_view junk_drawers[] = {"util",    "utils",    "helper", "helpers",
                                              "manager", "managers", "misc",   "base"};
+
+/// In a line of Python. A program's name and an argument may have that word too.
+bool calls_sleep(std::string_view line) {
+  line.remove_prefix(std::min(line.find_first_not_of(' '), line.size()));
+  return line.starts_with("time.sleep(") || line.starts_with("from time import");
+}
 
 // --- one file ------------------------------------------------------------------------------------
 
@@ -391,8 +400,9 @@ class FileCheck {
       const std::string_view line = shell ? lines_[i].substr(0, lines_[i].find('#'))
                                     : i < code_lines_.size() ? code_lines_[i]
                                                              : std::string_view{};
-      const auto sleeping = std::ranges::find_if(
-          sleeps, [line](std::string_view token) { return has_token(line, token); });
+      const auto sleeping = std::ranges::find_if(sleeps, [this, line](std::string_view token) {
+        return has_token(line, token) && (!file_.path.ends_with(".py") || calls_sleep(line));
+      });
       if (sleeping != std::end(sleeps)) {
         add(i, std::string{*sleeping} + " in a test", "no_sleep",
             "wait for the event itself, hand in the time, or use eventually");

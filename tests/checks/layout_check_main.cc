@@ -15,8 +15,10 @@ namespace fs = std::filesystem;
 
 bool is_source(const fs::path& path) {
   const std::string ending = path.extension();
-  return ending == ".h" || ending == ".cc" || ending == ".sh" || path.filename() == "run" ||
-         path.string().ends_with(kv::tools::library_table_path);
+  const std::string folder = path.parent_path().filename();
+  const bool is_e2e_test = ending == ".py" && (folder == "e2e" || folder == "harness");
+  return is_e2e_test || ending == ".h" || ending == ".cc" || ending == ".sh" ||
+         path.filename() == "run" || path.string().ends_with(kv::tools::library_table_path);
 }
 
 bool is_source_folder(const std::string& name) {

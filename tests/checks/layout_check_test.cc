@@ -313,7 +313,9 @@ BOOST_AUTO_TEST_CASE(a_test_that_sleeps_is_found) {
 BOOST_AUTO_TEST_CASE(a_test_that_waits_in_a_busy_loop_is_found_and_eventually_may_pause) {
   BOOST_TEST(broken("tests/a_test.cc", "std::this_thread::yield();") == "no_busy_loop:1");
   BOOST_TEST(broken("tests/e2e/a_test.sh", "until up; do :; done\n") == "no_busy_loop:1");
-  BOOST_TEST(broken("tests/e2e/lib.sh", "sleep 0.05\n").empty());
+  BOOST_TEST(broken("tests/e2e/a_test.py", "    time.sleep(1)\n") == "no_sleep:1");
+  BOOST_TEST(broken("tests/e2e/a_test.py", "box.start(\"sleep\", \"infinity\")\n").empty());
+  BOOST_TEST(broken("tests/harness/waiting.py", "time.sleep(0.05)\n").empty());
 }
 
 BOOST_AUTO_TEST_CASE(findings_come_file_by_file_in_the_order_of_their_lines) {
