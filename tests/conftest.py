@@ -1,0 +1,87 @@
+"""The fixtures of tests/e2e. `phase` and `size` are defaults: a test changes them with parametrize."""
+import os
+import re
+import shutil
+import signal
+
+import pytest
+
+from harness.cluster import Cluster
+from harness.programs import ROOT
+from harness.replicas import Replicas
+from harness.sandbox import Sandbox
+from harness.server import start_server
+
+TEST_TIMEOUT_S = 300
+
+
+@pytest.fixture
+def box():
+    with Sandbox() as sandbox:
+        yield sandbox
+
+
+@pytest.fixture(scope="module")
+def module_box():
+    """For a server or cluster that the tests of a file share."""
+    with Sandbox() as sandbox:
+        yield sandbox
+
+
+@pytest.fixture
+def phase():
+    return 5
+
+
+@pytest.fixture
+def size():
+    return 3
+
+
+@pytest.fixture
+def server(box, phase):
+    """One server without peers, with all its ports open."""
+    return start_server(box, phase, http=0, resp=0, memcache=0)
+
+
+@pytest.fixture
+def cluster(box, phase, size):
+    """A `quintet cluster` that is ready."""
+    return Cluster(box, phase, replicas=size if phase >= 3 else None)
+
+
+@pytest.fixture
+def replicas(box, phase, size):
+    """Replicas by hand. None runs yet."""
+    return Replicas(box, phase, size)
+
+
+def pytest_configure():
+    os.environ["PATH"] += ":/usr/sbin:/sbin"
+    # These signals end the run in order. And no program inherits them as ignored, for example from nohup.
+    for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
+        signal.signal(number, signal.default_int_handler)
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_call(item):
+    """A test that hangs fails, and the next one runs."""
+    marker = item.get_closest_marker("timeout")
+    timeout_s = marker.args[0] if marker else TEST_TIMEOUT_S
+    signal.signal(signal.SIGALRM, lambda *_: pytest.fail(f"the test did not end in {timeout_s} s"))
+    signal.setitimer(signal.ITIMER_REAL, timeout_s)
+    yield
+    signal.setitimer(signal.ITIMER_REAL, 0)
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_makereport(item):
+    """A failure shows what the test's processes printed, and keeps their logs."""
+    report = (yield).get_result()
+    if report.failed and Sandbox.open:
+        kept = ROOT / "build/test-logs" / item.path.stem / re.sub(r"[^\w.-]+", "_", item.name)[:200]
+        shutil.rmtree(kept, ignore_errors=True)
+        for number, sandbox in enumerate(Sandbox.open, 1):
+            sandbox.save_evidence(kept / str(number))
+            if sandbox.processes:
+                report.sections.append((f"processes; their logs are in {kept}/{number}", sandbox.report()))
