@@ -2,7 +2,7 @@
 import os
 import pathlib
 import select
-import signal
+from signal import SIGCONT, SIGKILL, SIGSTOP, SIGTERM
 
 from harness.logs import Log
 from harness.programs import Finished, command_line, spawn
@@ -85,20 +85,20 @@ class Process:
         if self.popen.returncode is None:
             os.kill(self.pid, number)
 
-    def stop(self, number=signal.SIGTERM, timeout_s=TIMEOUT_S):
+    def stop(self, number=SIGTERM, timeout_s=TIMEOUT_S):
         """Sends the signal, waits for its end, and returns its status."""
         self.signal(number)
         return self.wait(timeout_s)
 
     def kill(self):
-        self.stop(signal.SIGKILL)
+        self.stop(SIGKILL)
 
     def pause(self):
-        self.signal(signal.SIGSTOP)
+        self.signal(SIGSTOP)
         wait_until_stopped(self.pid)
 
     def resume(self):
-        self.signal(signal.SIGCONT)
+        self.signal(SIGCONT)
 
     def type(self, keys):
         """Writes text or bytes to a process that was started with stdin=subprocess.PIPE."""
@@ -110,6 +110,6 @@ class Process:
         """Kills it and its process group."""
         if self.popen.returncode is None:
             is_leader = os.getpgid(self.pid) == self.pid
-            (os.killpg if is_leader else os.kill)(self.pid, signal.SIGKILL)
+            (os.killpg if is_leader else os.kill)(self.pid, SIGKILL)
             with self.popen:  # closes its pipes
                 self.popen.wait()
