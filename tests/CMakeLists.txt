@@ -42,6 +42,10 @@ endforeach()
 # --- what CTest runs -----------------------------------------------------------------------------
 # Labels say which kind of test it is, and whether it only runs in `make test_deep` (deep).
 
+# tests/run gives CTest three slots a core, so that tests which mostly wait can overlap. PROCESSORS counts slots.
+set(one_core 3)
+set(two_cores 6)
+
 # CTest reads the suites from build/bin/tests and the sanitizers' programs when it starts.
 configure_file(suites.cmake.in suites.cmake @ONLY)
 set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES ${CMAKE_CURRENT_BINARY_DIR}/suites.cmake)
@@ -49,7 +53,12 @@ set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES ${CMAKE_CURRENT_BINARY
 # check(NAME LABELS COMMAND...): a test that runs in the root of the tree.
 function(check name labels)
   add_test(NAME ${name} COMMAND ${ARGN} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-  set_tests_properties(${name} PROPERTIES LABELS "${labels}" TIMEOUT 600)
+  set_tests_properties(${name} PROPERTIES LABELS "${labels}" TIMEOUT 600 PROCESSORS ${one_core})
+endfunction()
+
+# check_with_pytest(NAME LABELS ARGUMENT...): tests/run counts its cases.
+function(check_with_pytest name labels)
+  check(${name} "${labels}" tests/pytest --sentences ${ARGN})
 endfunction()
 
 check(layout "lint;layout;house" layout_check)
@@ -59,13 +68,14 @@ check(optimized lint tests/lint optimized)
 check(planted_bugs_fit lint tests/lint planted)
 check(scripts "lint;deep" tests/lint scripts)
 check(tidy "lint;deep" tests/lint tidy)
-set_tests_properties(tidy PROPERTIES TIMEOUT 1500 PROCESSORS 2)  # half a minute a file
+set_tests_properties(tidy PROPERTIES TIMEOUT 1500 PROCESSORS ${two_cores})  # half a minute a file
 
 # The simulators: some hundred seeds of each protocol, and up to 2,000 as deep tests. Then the other
 # modes of phase 4: roles on their own threads with late messages; reads under a lease, with clocks
 # that are slightly wrong; an operator who changes the members and replaces lost disks.
 function(seeds name labels first count program)
   check(seeds.${name} "seeds;${labels}" ${program} --seed ${first} --seeds ${count} ${ARGN})
+  set_tests_properties(seeds.${name} PROPERTIES COST ${count})  # the long ones begin first
 endfunction()
 foreach(phase 3 4 5)
   seeds(phase${phase} "" 1 150 phase${phase}_sim)
@@ -102,25 +112,11 @@ foreach(phase 4 5)
   scenario(${phase} narrow_link 3)
 endforeach()
 
-find_files(scripts GLOB e2e/*_test.sh)
-foreach(script ${scripts})
-  cmake_path(GET script STEM name)
-  string(REPLACE _test "" name ${name})
-  check(e2e.${name} e2e bash tests/${script})
-endforeach()
-set_tests_properties(e2e.replace PROPERTIES LABELS "e2e;deep")  # over a minute
-set_tests_properties(e2e.haproxy e2e.health e2e.promtool PROPERTIES LABELS "e2e;deep")
-set_tests_properties(e2e.backup_troubles PROPERTIES LABELS "e2e;deep")
-set_tests_properties(e2e.copy_redis e2e.libraries e2e.units e2e.containers PROPERTIES LABELS "e2e;deep")  # need the set test_deep
-set_tests_properties(e2e.demo_paxos PROPERTIES LABELS "e2e;deep")  # three clusters
-set_tests_properties(e2e.bench PROPERTIES LABELS "e2e;deep" PROCESSORS 2)  # needs Redis and memcached
-set_tests_properties(e2e.checkout e2e.ctl_status e2e.missing_replicas e2e.peers e2e.process_life e2e.wrong_flags PROPERTIES LABELS "e2e;deep")
-set_tests_properties(e2e.remote_ctl e2e.judge e2e.shards PROPERTIES LABELS "e2e;deep")
-set_tests_properties(e2e.gateway e2e.demo_etcd PROPERTIES LABELS "e2e;deep" PROCESSORS 2)  # need `make gateway`
+add_subdirectory(e2e)
 
 # The judge finds planted bugs, and passes right programs.
 check(judge_trials deep tests/judge/trials.py $<TARGET_FILE_DIR:quintet> --runs 1 --seconds 15)
-set_tests_properties(judge_trials PROPERTIES PROCESSORS 2)
+set_tests_properties(judge_trials PROPERTIES PROCESSORS ${two_cores})
 
 # More seeds of the gateways on a simulated etcd.
 check(seeds.gateway "seeds;deep" ${CMAKE_COMMAND} -E env GATEWAY_SEEDS=1000 $<TARGET_FILE:tests>
@@ -129,17 +125,17 @@ check(seeds.gateway "seeds;deep" ${CMAKE_COMMAND} -E env GATEWAY_SEEDS=1000 $<TA
 # Rude clients against real servers, and rude servers against the clients.
 foreach(name rude_clients rude_servers)
   check(lives.${name} "lives;deep" tests/lives/${name}.py $<TARGET_FILE_DIR:phase1_server> --seeds 60)
-  set_tests_properties(lives.${name} PROPERTIES PROCESSORS 2)
+  set_tests_properties(lives.${name} PROPERTIES PROCESSORS ${two_cores})
 endforeach()
 
 # The same random requests to Quintet and to the server that it imitates.
 foreach(name redis memcached)
   check(oracles.${name} "oracles;deep" tests/oracles/beside_${name}.py $<TARGET_FILE_DIR:phase1_server> --seeds 60)
-  set_tests_properties(oracles.${name} PROPERTIES PROCESSORS 2)
+  set_tests_properties(oracles.${name} PROPERTIES PROCESSORS ${two_cores})
 endforeach()
 
 check(oracles.gateway "oracles;deep" tests/oracles/gateway_beside_redis.py $<TARGET_FILE_DIR:quintet> --seeds 12)
-set_tests_properties(oracles.gateway PROPERTIES PROCESSORS 2)
+set_tests_properties(oracles.gateway PROPERTIES PROCESSORS ${two_cores})
 
 # The commands of the manual. The deep tests type them in one fresh clone, and need the usual ports.
 set(python python3 -B)
@@ -175,12 +171,12 @@ endforeach()
 # Each builds a program with Quintet installed in another way.
 foreach(way package fetch find_package pkg_config)
   check(install.${way} "install;deep" tests/install ${way})
-  set_tests_properties(install.${way} PROPERTIES PROCESSORS 2)
+  set_tests_properties(install.${way} PROPERTIES PROCESSORS ${two_cores})
 endforeach()
 
 # The page in a headless browser, alone: it measures times.
 check(playground "playground;deep" node playground/tests/page_test.mjs)
-set_tests_properties(playground PROPERTIES PROCESSORS 2)
+set_tests_properties(playground PROPERTIES PROCESSORS ${two_cores})
 check(playground_stories "playground;deep" node playground/tests/story_test.mjs)
 
 add_subdirectory(fuzz)

@@ -56,6 +56,10 @@ def replicas(box, phase, size):
     return Replicas(box, phase, size)
 
 
+def pytest_addoption(parser):
+    parser.addoption("--sentences", action="store_true", help="ends with a line for each test, which tests/run counts")
+
+
 def pytest_configure():
     os.environ["PATH"] += ":/usr/sbin:/sbin"
     # These signals end the run in order. And no program inherits them as ignored, for example from nohup.
@@ -85,3 +89,18 @@ def pytest_runtest_makereport(item):
             sandbox.save_evidence(kept / str(number))
             if sandbox.processes:
                 report.sections.append((f"processes; their logs are in {kept}/{number}", sandbox.report()))
+
+
+def pytest_terminal_summary(terminalreporter, config):
+    if config.option.sentences:
+        for outcome, word in ("passed", "ok"), ("skipped", "skipped"), ("failed", "not ok"), ("error", "not ok"):
+            for report in terminalreporter.getreports(outcome):
+                reason = report.longrepr[2].removeprefix("Skipped") if report.skipped else ""
+                terminalreporter.write_line(f"{word} {report.nodeid.split('::', 1)[-1]}{reason}")
+
+
+def pytest_sessionfinish(session, exitstatus):
+    """A file without tests fails, unless it was skipped as a whole."""
+    reporter = session.config.pluginmanager.get_plugin("terminalreporter")
+    if exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED and reporter.getreports("skipped"):
+        session.exitstatus = pytest.ExitCode.OK

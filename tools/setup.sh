@@ -11,7 +11,7 @@ packages_of() {
       echo "liblua5.1-0-dev lua-cjson-dev lua-bitop-dev libboost"
       ;;
     test)
-      echo "clang clang-format libclang-rt-dev openssl shellcheck xfsprogs ccache git python3"
+      echo "clang clang-format libclang-rt-dev openssl shellcheck xfsprogs ccache git python3 python3-pytest"
       echo "redis-tools python3-redis libmemcached-tools python3-pymemcache nodejs npm"
       ;;
     test_deep)
@@ -26,7 +26,7 @@ packages_of() {
       echo "libgrpc++-dev libprotobuf-dev protobuf-compiler-grpc libthrift-dev thrift-compiler"
       echo "libcapnp-dev capnproto"
       ;;
-    chaos) echo "iptables iproute2 e2fsprogs" ;;
+    chaos) echo "python3-pytest iptables iproute2 e2fsprogs" ;;
     soak) echo "openssl python3 python3-redis" ;;
     lint) echo "clang clang-format clang-tidy shellcheck flake8 mypy nodejs npm libgrpc++-dev libprotozero-dev" ;;
     fuzz) echo "clang libclang-rt-dev" ;;
