@@ -5,6 +5,7 @@ import re
 import struct
 
 import rpc_frames as rpc
+from harness import resp
 
 DONE, NOT_DONE, UNKNOWN = "done", "not done", "unknown"
 
@@ -115,7 +116,7 @@ class Resp(Dialect):
         if request.silent:
             return b"\r\n"
         words = [b"SET", request.key, request.value] if request.verb == "put" else [b"GET", request.key]
-        return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(word), word) for word in words)
+        return resp.encode(*words)
 
     def take_answer(self, link):
         bulk = re.match(rb"\$(\d+)\r\n", link.received)

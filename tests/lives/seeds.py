@@ -15,6 +15,8 @@ import sys
 import tempfile
 import traceback
 
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1]))  # for the package `harness`
+
 STORIES_MAX = 5
 MEMORY_FOLDER = "/dev/shm"
 FOLDER_BYTES_MAX = 384 << 20  # of one seed: each of two replicas reserves segments of its journal

@@ -5,7 +5,6 @@ What may differ is in DIFFERENCES, which is also the table in docs/REDIS.md.
 """
 import hashlib
 import sys
-import time
 
 sys.dont_write_bytecode = True
 
@@ -13,7 +12,8 @@ import lua_scripts  # noqa: E402
 import servers  # noqa: E402
 from subscribers import Subscribers  # noqa: E402
 from redis_requests import COMMANDS, KEYS, NAMES, SETS, SORTED_SETS, Requests  # noqa: E402
-from resp import Client, Value, words_of  # noqa: E402
+from harness.resp import Client, Value, words_of  # noqa: E402
+from harness.waiting import becomes  # noqa: E402
 from servers import require  # noqa: E402
 
 SAME = "Quintet answers as Redis does"
@@ -269,10 +269,7 @@ def declaration(client, name):
 
 def await_master(client):
     """Until a replica has won its first election, it takes no writes, and ROLE and HELLO say so."""
-    deadline = time.monotonic() + 60
-    while client.ask("role").content[0].content != b"master":
-        require(time.monotonic() < deadline, "a server starts", "ROLE never says master")
-        time.sleep(0.01)
+    becomes(lambda: client.ask("role").content[0].content, b"master", timeout_s=60)
 
 
 def play(run):

@@ -4,11 +4,11 @@ import re
 import socket
 import subprocess
 import sys
-import time
 
 sys.path.append(str(pathlib.Path(__file__).parent.parent / "lives"))
 
 import seeds  # noqa: E402
+from harness.waiting import eventually  # noqa: E402
 
 MANUAL = pathlib.Path(__file__).parent.parent.parent / "docs" / "REDIS.md"
 main, require = seeds.main, seeds.require
@@ -32,11 +32,10 @@ def start_original(run, program, flags):
     run.processes.append(process)
 
     def connect():
-        deadline = time.monotonic() + run.timeout_s
         link = run.keep(socket.socket(socket.AF_UNIX))
-        while link.connect_ex(str(run.folder / "socket")) != 0:
-            require(process.poll() is None and time.monotonic() < deadline, f"{program} starts", "it does not listen")
-            time.sleep(0.005)
+        eventually(lambda: process.poll() is not None or link.connect_ex(str(run.folder / "socket")) == 0,
+                   what=f"{program} does not listen", timeout_s=run.timeout_s)
+        require(process.poll() is None, f"{program} starts", "it has ended")
         link.settimeout(run.timeout_s)
         return link
     return connect
