@@ -1,0 +1,126 @@
+"""The feature level, a rolling upgrade there and back, and addresses from the member list."""
+import contextlib
+import itertools
+import re
+import threading
+
+import pytest
+
+from harness.cluster import Cluster
+from harness.members import ADD, LIST, RAISE, Ctl, call, change
+from harness.waiting import becomes, eventually
+
+PHASES = [pytest.param(3, marks=pytest.mark.deep), pytest.param(4, marks=pytest.mark.deep), 5]
+OLD, NEW = 1, 2  # the feature levels of two programs
+WRITE_INTERVAL_S = 0.005
+
+
+class Writer(threading.Thread):
+    """Writes new keys at all replicas in turn, and remembers those that were acknowledged."""
+
+    def __init__(self, replicas):
+        super().__init__(daemon=True)
+        self.replicas, self.acknowledged, self.closed = replicas, [], threading.Event()
+        self.start()
+
+    def run(self):
+        for number in itertools.count():
+            with contextlib.suppress(OSError):  # that replica restarts
+                if self.replicas[number % 3 + 1].ask(f"PUT key{number} {number}") == "OK":
+                    self.acknowledged.append(number)
+            if self.closed.wait(WRITE_INTERVAL_S):
+                return
+
+    def continues(self):
+        wanted = len(self.acknowledged) + 6
+        eventually(lambda: len(self.acknowledged) >= wanted, what="no more writes are acknowledged")
+
+    def close(self):
+        self.closed.set()
+        self.join()
+
+
+def test_ctl_shows_and_raises_the_level_of_a_local_cluster(box):
+    cluster = Cluster(box, 3, replicas=3, feature_level_max=3)
+
+    def status_shows(pattern):
+        eventually(lambda: cluster.ctl("status", status=None).out, re.compile(pattern, re.M).search)
+
+    status_shows(r"^feature level: 1\. All replicas support 3")
+    assert "is no feature level" in cluster.ctl("raise", "two", status=1).err
+    assert "node 1 supports only feature level 3" in cluster.ctl("raise", 4, status=1).err
+    cluster.ctl("raise", 2)
+    status_shows(r"^feature level: 2\. ")
+    eventually(lambda: cluster.ctl("raise", 1, status=None),
+               lambda done: done.status == 1 and "never falls" in done.err)
+    assert "the feature level is 3" in cluster.ctl("upgrade").out
+    status_shows("^feature level: 3$")
+
+
+@pytest.mark.deep
+@pytest.mark.parametrize("phase", [3, 4, 5])
+def test_a_cluster_under_load_goes_to_a_new_program_and_back_and_loses_no_write(box, replicas, phase):
+    ports = {node: box.free_port() for node in replicas.rpc}  # so the writer never reaches another program
+    for node, port in ports.items():
+        replicas.start(node, tcp=port, feature_level_max=OLD)
+    replicas.works()
+    ctl = Ctl(replicas.servers)
+    writer = box.keep(Writer(replicas))
+
+    def install(level, *nodes):
+        for node in nodes:
+            assert replicas[node].stop() == 0
+            if phase != 3:
+                writer.continues()
+            replicas.start(node, tcp=ports[node], feature_level_max=level)
+            assert ctl.all_healthy(1, 2, 3)["members"][node]["feature_level_max"] == level
+            writer.continues()
+
+    install(NEW, 1, 2)
+    ctl.refuses("node 3 supports only feature level 1", "upgrade")
+    install(NEW, 3)
+    install(OLD, 3, 2, 1)
+    assert "the feature level is 1" in ctl.does("upgrade")
+    install(NEW, 1, 2, 3)
+    assert "the feature level is 2" in ctl.does("upgrade")
+    ctl.does("raise", NEW)
+    ctl.refuses("never falls", "upgrade", OLD)
+    writer.continues()
+    writer.close()
+    reads = [f"GET key{number}" for number in writer.acknowledged]
+    for replica in replicas.values():
+        becomes(lambda: replica.tell(*reads)[:len(reads)], [f"VALUE {number}" for number in writer.acknowledged])
+
+
+@pytest.mark.parametrize("phase", PHASES)
+def test_the_old_program_returns_until_the_raise_and_is_refused_after_it(box, replicas):
+    replicas.start_all(but=3, feature_level_max=NEW)
+    replicas.start(3)
+    replicas.works()
+    change(replicas.values(), RAISE, 0, level=NEW, refusal="node 3 supports only feature level 1")
+    replicas.start(2)
+    replicas.works()
+    members = [replicas[1], *replicas.start_all(but=1, feature_level_max=NEW)]
+    change(members, RAISE, 0, level=NEW)
+    address = box.free_address()
+    joiner = replicas.start(4, rpc=address, peers=replicas.peers({4: address}), join=True)
+    change(members, ADD, 4, address, refusal="node 4 supports only feature level 1")
+    joiner.err.shows("the cluster is at feature level 2, and this program supports only 1")
+    replicas.works()
+    old = replicas.start(3, must_start=False)
+    old.err.shows("data3 is too new: the cluster is at feature level 2")
+    assert old.wait() == 1
+    replicas.start(3, feature_level_max=NEW)
+    replicas.works()
+
+
+@pytest.mark.parametrize("phase", PHASES)
+def test_founders_without_their_flags_find_each_other_by_the_member_list(replicas):
+    for replica in replicas.start_all():
+        eventually(lambda: call(replica, LIST),
+                   lambda members: all(at.encode() in members for at in replicas.rpc.values()))
+    replicas.works()
+    for replica in replicas.values():
+        replica.kill()
+    replicas.start_all(peers=None, join=True)
+    replicas.works()
