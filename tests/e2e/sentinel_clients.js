@@ -1,4 +1,4 @@
-// ioredis by Sentinel's discovery, for sentinel_clients.py: PORT,PORT… AUTHORITY PASSWORD.
+// ioredis by Sentinel's discovery, for sentinel_test.py: PORT,PORT… AUTHORITY PASSWORD.
 // For each line of input it writes until that succeeds, and prints the port that took the write.
 // AUTHORITY is the file for TLS. If it is empty, all options have their defaults.
 'use strict';

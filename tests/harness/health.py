@@ -17,9 +17,13 @@ def becomes_unhealthy(server, reason=""):
 
 
 def start_healthy(replicas, links=None, /, **flags):
-    """Starts all Replicas with their pages and their Redis port, on these Links. Waits until they are healthy."""
+    """Starts all Replicas with their pages and their Redis port, on these Links. Waits until they are healthy.
+
+    The ports stay reserved after a kill, so clients that still try them reach no other program.
+    """
     for node in replicas.rpc:
-        replicas.start(node, **{"http": 0, "resp": 0, "routes": links and links.routes(node), **flags})
+        ports = {name: replicas.box.free_port() for name in ("http", "resp")}
+        replicas.start(node, **{**ports, "routes": links and links.routes(node), **flags})
     becomes_healthy(*replicas.values())
 
 

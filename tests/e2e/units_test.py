@@ -1,0 +1,139 @@
+"""The units and the logrotate file of deploy/. No systemd runs here: the tests run their commands in a scratch root."""
+import getpass
+import grp
+import os
+import re
+
+import pytest
+
+from harness.logs import Log
+from harness.needs import needs
+from harness.programs import BIN, ROOT
+from harness.server import start_listening
+from harness.waiting import eventually
+
+pytestmark = pytest.mark.deep
+needs("systemd-analyze", "systemctl", "logrotate", "/bin/kill")
+
+DEPLOY = ROOT / "deploy"
+
+
+def installed(name):
+    return (DEPLOY / name).read_text().replace("/usr/local/bin", str(BIN))
+
+
+class Unit:
+    """As systemd reads it. `defaults` is the text of its file in /etc/default."""
+
+    def __init__(self, box, name, defaults):
+        self.box, self.name, self.server = box, name, None
+        template, at, instance = name.partition("@")
+        text = installed(f"{template}{at}.service").replace("%i", instance)
+        self.settings = dict(re.findall(r"^(\w+)=(.*)", text, re.M))
+        self.environment = dict(re.findall(r"(\w+)=(\S*)", self.settings.get("Environment", "")))
+        self.environment.update(re.findall(r"^(\w+)=(.*)", defaults, re.M))
+        for setting, variable, parent in ("StateDirectory", "STATE", "lib"), ("LogsDirectory", "LOGS", "log"):
+            if setting in self.settings:
+                folder = box / "var" / parent / self.settings[setting]
+                folder.mkdir(0o755, parents=True, exist_ok=True)
+                self.environment[variable + "_DIRECTORY"] = str(folder)
+
+    def words(self, setting):
+        """$NAME is split into words, and ${NAME} is not."""
+        words = []
+        for word in self.settings[setting].split():
+            if re.fullmatch(r"\$\w+", word):
+                words += self.environment.get(word[1:], "").split()
+            else:
+                words.append(re.sub(r"\$\{(\w+)\}", lambda found: self.environment[found[1]], word))
+        return words
+
+    def run(self, setting="ExecStart", status=0):
+        self.box.run(*self.words(setting), status=status)
+
+    def start(self):
+        self.server = start_listening(self.box, *self.words("ExecStart"))
+        self.environment["MAINPID"] = str(self.server.pid)
+        return self.server
+
+    def stop(self):
+        assert self.server.stop(timeout_s=int(self.settings["TimeoutStopSec"].removesuffix("s"))) == 0
+
+
+def rotate_logs(box, unit):
+    """Its `systemctl` reloads or signals the server, if a pattern that it is given has the unit's name."""
+    systemctl = box.write("systemctl", f"""case $1 in
+        try-reload-or-restart) case {unit.name}.service in $2) {" ".join(unit.words("ExecReload"))};; esac;;
+        kill) case {unit.name}.service in $3) kill -s ${{2#--signal=}} {unit.server.pid};; esac;;
+        *) exit 1;;
+        esac""")
+    text = (DEPLOY / "logrotate.conf").read_text().replace("/var/log", str(box / "var/log"))
+    text = text.replace("su quintet quintet", f"su {getpass.getuser()} {grp.getgrgid(os.getgid()).gr_name}")
+    config = box.write("logrotate.conf", text.replace("systemctl", f"sh {systemctl}"), mode=0o644)
+    box.run("logrotate", "--force", "--state", box / "state", config)
+
+
+def log_survives_rotation(box, unit, name):
+    log = box / "var/log/quintet" / name
+    for key in "first", "second":
+        assert unit.server.ask(f"PUT {key} 1") == "OK"
+        Log(log).shows(key)
+        rotate_logs(box, unit)
+        eventually(log.exists)
+    assert "second" in log.with_suffix(".log.1").read_text() and log.with_suffix(".log.2.gz").exists()
+
+
+@pytest.fixture
+def flags(box):
+    """Of a replica that is the only member."""
+    address = box.free_address()
+    return f"--node 1 --peers 1={address} --rpc {address} --tcp 0 --udp off"
+
+
+def test_the_units_are_valid_and_can_be_enabled(box):
+    for unit in DEPLOY.glob("*.service"):
+        box.write(f"etc/systemd/system/{unit.name}", installed(unit.name), mode=0o644)
+    folder = box / "etc/systemd/system"
+    enabled = ["quintet@3.service", "quintet@4.service", "quintet@5.service", "quintet-phase1.service"]
+    paths = [folder / name for name in [*enabled, "quintet-found@5.service"]]
+    assert "quintet" not in box.run("systemd-analyze", "verify", "--man=no", *paths).err
+    box.run("systemctl", "--root", box.folder, "enable", *enabled)
+    assert sorted(os.listdir(folder / "multi-user.target.wants")) == sorted(enabled)
+
+
+@pytest.mark.parametrize("phase", [3, 4, 5])
+def test_a_replica_is_founded_once_and_is_started_reloaded_and_stopped(box, phase, flags):
+    unit, found = (Unit(box, f"{name}@{phase}", f"QUINTET_FLAGS=--join {flags}")
+                   for name in ("quintet", "quintet-found"))
+    assert unit.settings["EnvironmentFile"] == found.settings["EnvironmentFile"] == f"-/etc/default/quintet-{phase}"
+    found.run()
+    unit.start().comes_to_answer("PUT kept 1", "OK$")
+    log_survives_rotation(box, unit, f"phase{phase}.log")
+    unit.stop()
+    assert (box / f"var/lib/quintet/phase{phase}/owner").exists()
+    found.run(status=1)
+    unit.start().comes_to_answer("GET kept", "VALUE 1$")
+
+
+@pytest.mark.parametrize("phase", [3, 4, 5])
+def test_the_flags_of_release_0_2_need_no_founding_and_a_reload_begins_a_new_log(box, phase, flags):
+    unit = Unit(box, f"quintet@{phase}", f"QUINTET_FLAGS={flags}")
+    unit.start().comes_to_answer("PUT key 1", "OK$")
+    log = box / f"var/log/quintet/phase{phase}.log"
+    log.unlink()
+    unit.run("ExecReload")
+    eventually(log.exists)
+    unit.stop()
+
+
+def test_the_server_of_phase_1_is_started_reloaded_and_stopped(box):
+    unit = Unit(box, "quintet-phase1", "QUINTET_TCP=0\nQUINTET_UDP=0")
+    unit.start()
+    log_survives_rotation(box, unit, "server.log")
+    unit.stop()
+
+
+@pytest.mark.parametrize("name", ["quintet-phase1", "quintet@5"])
+def test_a_wrong_flag_is_not_tried_again(box, name):
+    unit = Unit(box, name, "QUINTET_FLAGS=--wrong")
+    unit.run(status=int(unit.settings["RestartPreventExitStatus"]))
