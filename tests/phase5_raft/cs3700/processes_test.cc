@@ -1,6 +1,6 @@
 // Five real cs3700_replica processes, and a router on a UDP socket in place of the course's
 // simulator. It takes some seconds of real time, so it only runs by name: `build/bin/tests -t
-// cs3700_processes`, as in tests/e2e/cs3700_test.sh.
+// cs3700_processes`, as in tests/e2e/cs3700_test.py.
 #include <arpa/inet.h>
 #include <poll.h>
 #include <sys/socket.h>
