@@ -1,22 +1,20 @@
-"""Runs the code of docs/RECIPES.md. watch.py starts these tests."""
+"""Runs the code of docs/RECIPES.md."""
 import concurrent.futures
-import queue
 import re
-import threading
 import types
-from pathlib import Path
 
-from processes import eventually
-from replicas_by_hand import TIMEOUT_S, test
-from watch_steps import serve
+import pytest
+
+from harness.programs import ROOT
+from harness.stores import serve
 
 page = types.ModuleType("recipes")
-exec("".join(re.findall(r"(?s)```python\n(.*?)```", Path("docs/RECIPES.md").read_text())), vars(page))
+exec("".join(re.findall(r"(?s)```python\n(.*?)```", (ROOT / "docs/RECIPES.md").read_text())), vars(page))
 
 
-@test(3, 5)
-def a_fenced_lock_has_one_holder_and_shuts_out_a_paused_one(cluster):
-    clients, resource = serve(cluster), page.Resource()
+@pytest.mark.parametrize("phase", [pytest.param(3, marks=pytest.mark.deep), 5])
+def test_a_fenced_lock_has_one_holder_and_shuts_out_a_paused_one(replicas):
+    clients, resource = serve(replicas), page.Resource()
     paused = page.take(clients[0], "lock", "paused", 100)
 
     def count(db):
@@ -30,9 +28,9 @@ def a_fenced_lock_has_one_holder_and_shuts_out_a_paused_one(cluster):
     assert clients[0].get("count") == "30" and paused < resource.highest
 
 
-@test(4)
-def an_election_has_one_leader_at_a_time_with_rising_terms(cluster):
-    clients, terms = serve(cluster), []
+@pytest.mark.parametrize("phase", [4])
+def test_an_election_has_one_leader_at_a_time_with_rising_terms(replicas):
+    clients, terms = serve(replicas), []
 
     def campaign(number):
         def work(token):
@@ -46,9 +44,9 @@ def an_election_has_one_leader_at_a_time_with_rising_terms(cluster):
     assert len(terms) == 9 and terms == sorted(terms) and all(seen == own for _, seen, own in terms), terms
 
 
-@test(1, 5)
-def a_live_configuration_follows_changes_also_after_falling_behind(cluster):
-    writer, _, reader = serve(cluster, history_max="4KiB")
+@pytest.mark.parametrize("phase", [1, 5])
+def test_a_live_configuration_follows_changes_also_after_falling_behind(replicas):
+    writer, _, reader = serve(replicas, history_max="4KiB")
     writer.mset({"config/a": 1, "config/b": 2, "other": 3})
     versions = page.follow(reader, "config/")
     assert next(versions) == {"config/a": "1", "config/b": "2"}
@@ -59,23 +57,15 @@ def a_live_configuration_follows_changes_also_after_falling_behind(cluster):
     assert reader.get("config/b") == "99" and next(versions) == {"config/b": "99", "config/c": "4"}
 
 
-@test(4)
-def a_list_of_members_loses_one_that_falls_silent(cluster):
-    writer, _, reader = serve(cluster)
-    lists = queue.Queue()
-
-    def observe():
-        for members in page.members(reader):
-            lists.put(members)
-            if members == {"a": "10.0.0.3"}:
-                return
-
+@pytest.mark.parametrize("phase", [4])
+def test_a_list_of_members_loses_one_that_falls_silent(replicas):
+    writer, _, reader = serve(replicas)
     page.announce(writer, "a", "10.0.0.1", 600_000)
-    threading.Thread(target=observe, daemon=True).start()
-    assert lists.get(timeout=TIMEOUT_S) == {"a": "10.0.0.1"}
+    lists = page.members(reader)
+    assert next(lists) == {"a": "10.0.0.1"}
     page.announce(writer, "b", "10.0.0.2", 600_000)
-    assert lists.get(timeout=TIMEOUT_S) == {"a": "10.0.0.1", "b": "10.0.0.2"}
+    assert next(lists) == {"a": "10.0.0.1", "b": "10.0.0.2"}
     page.announce(writer, "b", "10.0.0.2", 50)
-    assert lists.get(timeout=TIMEOUT_S) == {"a": "10.0.0.1"}
+    assert next(lists) == {"a": "10.0.0.1"}
     page.announce(writer, "a", "10.0.0.3")
-    eventually(lambda: not lists.empty())
+    assert next(lists) == {"a": "10.0.0.3"}
