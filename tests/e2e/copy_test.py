@@ -1,17 +1,24 @@
 """`quintet copy` between Quintet's servers, with faults on the way."""
-import pathlib
 import re
-import signal
 import socket
-import subprocess
 
-from copy_sides import MIB, Proxy, copy, fill_with_every_kind, in_ms, once_at, quintet
-from replicas_by_hand import run_tests, test
+import pytest
+
+from harness.copies import MIB, Proxy, copy, fill_with_every_kind, in_ms, once_at, start_quintet
 
 
-@test(5, size=0)
-def every_kind_of_key_arrives_and_a_second_run_writes_nothing(cluster):
-    source, target = quintet(cluster, 1), quintet(cluster)
+@pytest.fixture
+def source(box):
+    return start_quintet(box)
+
+
+@pytest.fixture
+def target(box):
+    return start_quintet(box)
+
+
+def test_every_kind_of_key_arrives_and_a_second_run_writes_nothing(box, source):
+    target = start_quintet(box, 5)
     fill_with_every_kind(source)
     copy(source, target, says=["1528 copied", "0 not copied", "memcached's flags"])
     assert target.content() == source.content()
@@ -20,9 +27,8 @@ def every_kind_of_key_arrives_and_a_second_run_writes_nothing(cluster):
     assert target.client.execute_command("REVISION", "many fields") == revision
 
 
-@test(1, size=0)
-def one_database_can_get_another_number_even_on_the_same_server(cluster):
-    side = quintet(cluster)
+def test_one_database_can_get_another_number_even_on_the_same_server(box):
+    side = start_quintet(box)
     side.database(3).set("three", 3)
     side.database(4).set("four", 4)
     copy(side.url + "/3", side.url + "/5")
@@ -31,16 +37,14 @@ def one_database_can_get_another_number_even_on_the_same_server(cluster):
     copy(side.url + "/3", side, status=1, says="the same store")
 
 
-@test(5, size=2)
-def two_replicas_of_one_cluster_are_refused(cluster):
-    one, other = cluster.start_all(resp=0)
-    cluster.works()
+@pytest.mark.parametrize("size", [2])
+def test_two_replicas_of_one_cluster_are_refused(replicas):
+    one, other = replicas.start_all(resp=0)
+    replicas.works()
     copy(*[f"redis://127.0.0.1:{each.ports['resp']}" for each in (one, other)], status=1, says="the same store")
 
 
-@test(1, size=0)
-def keys_that_differ_stay_unless_they_are_to_be_replaced(cluster):
-    source, target = quintet(cluster), quintet(cluster)
+def test_keys_that_differ_stay_unless_they_are_to_be_replaced(source, target):
     for side, value in (source, "new"), (target, "old"):
         side.client.mset({"value": value, "expiry": "same", "type": "string", b"\x1b[2J\n\xff": value})
         side.client.hset("hash", value, 1)
@@ -60,34 +64,33 @@ def keys_that_differ_stay_unless_they_are_to_be_replaced(cluster):
     assert target.content() == {**before, **source.content()}
 
 
-@test(1, size=0)
-def a_key_that_the_target_gets_during_the_copy_stays(cluster):
-    for fields in None, {"a": 1}, dict.fromkeys(range(5000), 1):
-        source, target = quintet(cluster), quintet(cluster)
-        source.client.hset("key", mapping=fields) if fields else source.client.set("key", "source's")
-        racing = Proxy(cluster, target, once_at(b"MULTI", lambda: target.client.set("key", "target's") and None))
-        copy(source, racing, status=3, says="1 not copied")
-        assert target.content() == {(0, b"key"): (b"target's", -1)}
+@pytest.mark.parametrize("fields", [0, 1, 5000])
+def test_a_key_that_the_target_gets_during_the_copy_stays(box, source, target, fields):
+    if fields:
+        source.client.hset("key", mapping=dict.fromkeys(range(fields), 1))
+    else:
+        source.client.set("key", "source's")
+    racing = Proxy(box, target, once_at(b"MULTI", lambda: target.client.set("key", "target's") and None))
+    copy(source, racing, status=3, says="1 not copied")
+    assert target.content() == {(0, b"key"): (b"target's", -1)}
 
 
-@test(1, size=0)
-def keys_that_change_at_the_source_are_read_again(cluster):
-    source, target = quintet(cluster, threads=1), quintet(cluster)  # so one page of the scan has both keys
+def test_keys_that_change_at_the_source_are_read_again(box, target):
+    source = start_quintet(box, threads=1)  # so one page of the scan has both keys
     source.client.mset({"deleted": 1, "becomes a hash": 1})
 
     def change():
         source.client.delete("deleted", "becomes a hash")
         source.client.hset("becomes a hash", "a", 1)
-    copy(Proxy(cluster, source, once_at(b"GET", change)), target, says="1 copied, 0 replaced, 0 already there, 1 exp")
+    copy(Proxy(box, source, once_at(b"GET", change)), target, says="1 copied, 0 replaced, 0 already there, 1 exp")
     assert target.content() == source.content()
 
 
-@test(1, size=0)
-def an_interrupted_hash_does_not_show_and_the_next_run_finishes_it(cluster):
-    source, target = quintet(cluster, threads=1), quintet(cluster)  # in one page, small keys go first
+def test_an_interrupted_hash_does_not_show_and_the_next_run_finishes_it(box, target):
+    source = start_quintet(box, threads=1)  # in one page, small keys go first
     source.client.hset("large", mapping=dict.fromkeys(range(5000), 1))
     source.client.set("small", 1)
-    cut = Proxy(cluster, target, lambda piece, seen: b"" if seen.count(b"HSET") > 3 else None)
+    cut = Proxy(box, target, lambda piece, seen: b"" if seen.count(b"HSET") > 3 else None)
     copy(source, cut, status=1, says=["1 copied", "closed the connection", "run it again"])
     staging, = target.client.keys("quintet-copy:*")
     assert not target.client.exists("large") and target.client.ttl(staging) > 0
@@ -96,86 +99,71 @@ def an_interrupted_hash_does_not_show_and_the_next_run_finishes_it(cluster):
     assert target.content() == source.content()
 
 
-@test(1, size=0)
-def a_hash_whose_first_parts_vanish_is_begun_again(cluster):
-    for word in b"PEXPIREAT", b"WATCH", b"RENAMENX":
-        source, target = quintet(cluster), quintet(cluster)
-        source.client.hset("large", mapping=dict.fromkeys(range(5000), 1))
-        waiting = [True]
+@pytest.mark.parametrize("word", [b"PEXPIREAT", b"WATCH", b"RENAMENX"])
+def test_a_hash_whose_first_parts_vanish_is_begun_again(box, source, target, word):
+    source.client.hset("large", mapping=dict.fromkeys(range(5000), 1))
+    flushes = []
 
-        def vanish(piece, seen):
-            if word in piece and waiting and target.client.dbsize():
-                target.client.flushall()
-                waiting.clear()
-        copy(source, Proxy(cluster, target, vanish), says="1 copied")
-        assert not waiting and target.content() == source.content()
+    def vanish(piece, seen):
+        if word in piece and not flushes and target.client.dbsize():
+            flushes.append(target.client.flushall())
+    copy(source, Proxy(box, target, vanish), says="1 copied")
+    assert flushes and target.content() == source.content()
 
 
-@test(3, size=0)
-def a_hash_too_large_for_one_moment_is_copied_only_in_parts(cluster):
-    source, target = quintet(cluster, 1), quintet(cluster)
+def test_a_hash_too_large_for_one_moment_is_copied_only_in_parts(box, source):
+    target = start_quintet(box, 3)
     for field in range(30):
         source.client.hset("huge", field, b"v" * (MIB // 5))
     source.client.expire("huge", 1000)
     copy(source, target, status=3, says=["see --in-parts", "db 0: huge"])
     assert target.content() == {}
-    cut = Proxy(cluster, target, lambda piece, seen: b"" if seen.count(b"HSET\r\n$4\r\nhuge") > 1 else None)
+    cut = Proxy(box, target, lambda piece, seen: b"" if seen.count(b"HSET\r\n$4\r\nhuge") > 1 else None)
     copy(source, cut, "--in-parts", status=1)
     assert 0 < target.client.hlen("huge") < 30 and target.client.ttl("huge") > 0
     copy(source, target, "--in-parts", says="1 copied")
     assert target.content() == source.content()
 
 
-@test(1, size=0)
-def a_key_keeps_the_time_that_it_has_left_if_the_clocks_differ(cluster):
-    source, target = quintet(cluster), quintet(cluster)
+def test_a_key_keeps_the_time_that_it_has_left_if_the_clocks_differ(box, source, target):
     source.client.set("key", 1, ex=1000)
 
     def an_hour_ahead(piece):
         return re.sub(rb"^(\*2\r\n\$10\r\n)(\d+)", lambda time: time[1] + b"%d" % (int(time[2]) + 3600), piece)
-    copy(source, Proxy(cluster, target, edit=an_hour_ahead), says="s ahead of the source's")
+    copy(source, Proxy(box, target, edit=an_hour_ahead), says="s ahead of the source's")
     assert in_ms(4500) < target.content()[0, b"key"][1] < in_ms(4700)
 
 
-@test(1, size=0)
-def a_target_without_a_leader_is_asked_again_until_the_timeout(cluster):
-    source, target = quintet(cluster), quintet(cluster)
+def test_a_target_without_a_leader_is_asked_again_until_the_timeout(box, source, target):
     source.client.set("key", 1)
     down = b"-CLUSTERDOWN not done: no leader\r\n"
-    always = Proxy(cluster, target, lambda piece, seen: down if b"TYPE" in piece else None)
+    always = Proxy(box, target, lambda piece, seen: down if b"TYPE" in piece else None)
     copy(source, always, "--timeout", "1s", status=1, says="the target")
-    copy(source, Proxy(cluster, target, once_at(b"TYPE", lambda: down)), says="1 copied")
+    copy(source, Proxy(box, target, once_at(b"TYPE", lambda: down)), says="1 copied")
 
 
-@test(1, size=0)
-def a_full_target_fails_the_copy_and_so_does_one_that_evicts(cluster):
-    source = quintet(cluster)
+def test_a_full_target_fails_the_copy_and_so_does_one_that_evicts(box, source):
     for key in range(40):
         source.client.set(key, b"v" * (MIB // 8))
-    copy(source, quintet(cluster, memory_max="1MiB"), status=1, says="is full")
-    copy(source, quintet(cluster, memory_max="2MiB", when_full="evict"), status=1, says="has evicted")
+    copy(source, start_quintet(box, memory_max="1MiB"), status=1, says="is full")
+    copy(source, start_quintet(box, memory_max="2MiB", when_full="evict"), status=1, says="has evicted")
 
 
-@test(1, size=0)
-def a_server_that_is_absent_or_hangs_or_speaks_another_protocol_is_named(cluster):
-    source, target = quintet(cluster), quintet(cluster)
-    nobody = cluster.address()
+def test_a_server_that_is_absent_or_hangs_or_speaks_another_protocol_is_named(box, source, target):
+    nobody = box.free_address()
     copy("redis://" + nobody, target, status=1, says=f"the source {nobody} cannot be reached: Connection refused")
-    copy(source, f"redis://127.0.0.1:{cluster.replicas[2].ports['tcp']}", status=1, says="not answer in Redis's")
-    copy(Proxy(cluster, source, once_at(b"SCAN", lambda: b"*1\r\n:1\r\n")), target, status=1, says="SCAN in an unknown")
-    source.process.send_signal(signal.SIGSTOP)
+    copy(source, f"redis://127.0.0.1:{target.process.ports['tcp']}", status=1, says="not answer in Redis's")
+    copy(Proxy(box, source, once_at(b"SCAN", lambda: b"*1\r\n:1\r\n")), target, status=1, says="SCAN in an unknown")
+    source.process.pause()
     copy(source, target, "--timeout", "100ms", status=1, says="does not answer within --timeout")
 
 
-@test(1, size=0)
-def each_side_has_its_password_and_none_is_printed(cluster):
-    one, two = [pathlib.Path(cluster.folder, name) for name in ("one", "two")]
-    one.write_text("secret one\n")
-    two.write_text("secret two\n")
-    source, target = [quintet(cluster, requirepass_file=file, access={"password": file.read_text().strip()})
-                      for file in (one, two)]
+def test_each_side_has_its_password_and_none_is_printed(box):
+    one, two = box.write("one", "secret one\n"), box.write("two", "secret two\n")
+    source = start_quintet(box, requirepass_file=one, access={"password": "secret one"})
+    target = start_quintet(box, requirepass_file=two, access={"password": "secret two"})
     source.client.set("key", 1)
-    echo = Proxy(cluster, source, once_at(b"AUTH", lambda: b"-ERR unknown command 'AUTH', with: 'secret one'\r\n"))
+    echo = Proxy(box, source, once_at(b"AUTH", lambda: b"-ERR unknown command 'AUTH', with: 'secret one'\r\n"))
     with_password = source.url.replace("//", "//:secret%20one@")
     printed = [
         copy(source, target, status=1, says="needs a password: give --from-password-file"),
@@ -186,26 +174,23 @@ def each_side_has_its_password_and_none_is_printed(cluster):
         copy(with_password + "/x", target, status=2),
         copy(source, target, "--from-password-file", one, "--to-password-file", two, says="1 copied"),
         copy(with_password, target, "--password-file", two, says="1 already there"),
-        copy(source, quintet(cluster), "--password-file", one, says="1 copied")]
+        copy(source, start_quintet(box), "--password-file", one, says="1 copied")]
     assert "secret" not in "".join(printed)
 
 
-@test(1, size=0)
-def a_password_leaves_loopback_in_plain_only_if_the_operator_says_so(cluster):
-    own = [each for each in subprocess.getoutput("hostname -I").split() if each.count(".") == 3]
+def test_a_password_leaves_loopback_in_plain_only_if_the_operator_says_so(box, target):
+    own = [each for each in box.run("hostname", "-I").out.split() if each.count(".") == 3]
     if not own:
-        print("skipped a password beyond loopback: this machine has no other IPv4 address")
-        return
+        pytest.skip("this machine has no IPv4 address beyond loopback")
     with socket.socket() as closed:
         closed.bind((own[0], 0))
-        beyond, target = "redis://:secret@%s:%d" % closed.getsockname(), quintet(cluster)
+        beyond = "redis://:secret@%s:%d" % closed.getsockname()
         copy(beyond, target, status=1, says="would get the password in plain")
         copy(beyond, target, "--insecure", status=1, says="cannot be reached")
 
 
-@test(1, size=0)
-def flags_that_would_be_ignored_are_refused(cluster):
-    plain = "redis://" + cluster.address()
+def test_flags_that_would_be_ignored_are_refused(box):
+    plain = "redis://" + box.free_address()
     secure = plain.replace("redis", "rediss")
     for *words, message in [
             (plain, "TO is required"),
@@ -217,6 +202,3 @@ def flags_that_would_be_ignored_are_refused(cluster):
             (plain.replace("//", "//ann@"), plain, "give --from-password-file"),
             (plain, plain, "--timeout", "0s", "more than 0")]:
         copy(*words, status=2, says=message)
-
-
-run_tests()

@@ -2,32 +2,30 @@
 import contextlib
 import os
 import socket
-import subprocess
 import threading
 import time
 
-import redis
-
-from processes import eventually, start
-from replicas_by_hand import BIN, TIMEOUT_S
+from harness.programs import program, run
+from harness.server import start_server
+from harness.stores import redis, redis_at
+from harness.waiting import TIMEOUT_S, eventually
 
 MIB = 1024 * 1024
+REDIS_SERVER = os.environ.get("REDIS_SERVER", "redis-server")
 
 
 class Side:
-    def __init__(self, port, process=None, scheme="redis", **access):
+    """The source or the target of a copy. `access` has the options that python3-redis needs for it."""
+
+    def __init__(self, port, process, **access):
         self.port = port
         self.process = process
         self.access = access
-        self.url = f"{scheme}://127.0.0.1:{port}"
+        self.url = f"{'rediss' if access.get('ssl') else 'redis'}://127.0.0.1:{port}"
         self.client = self.database(0)
 
     def database(self, number):
-        return redis.Redis("127.0.0.1", self.port, number, socket_timeout=TIMEOUT_S, **self.access)
-
-    def answers(self):
-        with contextlib.suppress(redis.ConnectionError):
-            return self.client.ping()
+        return redis_at(self.port, db=number, **self.access)
 
     def content(self):
         """For each database and key: its value or fields, and when it expires."""
@@ -50,40 +48,27 @@ def fields_of(client, key, kind):
     return client.zrange(key, 0, -1, withscores=True) if kind == b"zset" else dict(client.hscan_iter(key, count=500))
 
 
-def quintet(cluster, phase=None, scheme="redis", access=None, **flags):
-    """A single server of the test's phase."""
-    phase = phase or cluster.phase
-    unused = {"peers": None} if phase > 2 else dict.fromkeys(["node", "peers", "data", "sync"])
-    number = len(cluster.replicas) + 1
-    server = cluster.start(number, phase, **{"node": 1, **unused, "rpc": None if phase == 1 else 0, "resp": 0, **flags})
-    assert server.ports, server.process.stderr.read()
-    side = Side(server.ports["resp"], server.process, scheme, **access or {})
-    eventually(lambda: is_writable(side))
+def start_quintet(box, phase=1, access=None, **flags):
+    """One server with a folder of its own."""
+    server = start_server(box.another(), phase, resp=0, **flags)
+    side = Side(server.ports["resp"], server, **access or {})
+    eventually(lambda: side.client.set("ready", 1) and side.client.delete("ready"), despite=redis.ResponseError)
     return side
 
 
-def is_writable(side):
-    with contextlib.suppress(redis.ResponseError):
-        return side.client.set("ready", 1) and side.client.delete("ready")
-
-
-def real_redis(cluster, *flags, scheme="redis", access=None):
-    """REDIS_SERVER names another program, such as valkey-server."""
-    port = cluster.address().split(":")[1]
-    ports = ["--port", port] if scheme == "redis" else ["--port", "0", "--tls-port", port]
-    program = os.environ.get("REDIS_SERVER", "redis-server")
-    process = start(cluster, [program, "--bind", "127.0.0.1", "--save", "", *ports, *flags], stdout=subprocess.DEVNULL)
-    side = Side(int(port), process, scheme, **access or {})
-    eventually(side.answers)
+def start_redis(box, *flags, **access):
+    port = box.free_port()
+    ports = ["--port", 0, "--tls-port", port] if access.get("ssl") else ["--port", port]
+    side = Side(port, box.start(REDIS_SERVER, "--bind", "127.0.0.1", "--save", "", *ports, *flags), **access)
+    eventually(side.client.ping, despite=redis.ConnectionError)
     return side
 
 
 def copy(*words, status=0, says=()):
-    """Sides stand for their URLs. Returns all that it printed."""
-    command = [f"{BIN}/quintet", "copy", *[getattr(word, "url", word) for word in words]]
-    done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=4 * TIMEOUT_S)
-    printed = done.stdout + done.stderr
-    assert done.returncode == status, f"exit status {done.returncode}:\n{printed}"
+    """Runs `quintet copy`, with sides for their URLs. Returns all that it printed."""
+    __tracebackhide__ = True
+    words = [getattr(word, "url", word) for word in words]
+    printed = run(program("quintet"), "copy", *words, status=status, timeout_s=4 * TIMEOUT_S).text
     for text in [says] if isinstance(says, str) else says:
         assert text in printed, f"it lacks {text!r}:\n{printed}"
     return printed
@@ -116,9 +101,8 @@ class Proxy:
     `edit` changes each piece of the answers.
     """
 
-    def __init__(self, cluster, side, meddle=lambda piece, seen: None, edit=lambda piece: piece):
-        self.listener = socket.create_server(("127.0.0.1", 0))
-        cluster.held.append(self.listener)
+    def __init__(self, box, side, meddle=lambda piece, seen: None, edit=lambda piece: piece):
+        self.listener = box.keep(socket.create_server(("127.0.0.1", 0)))
         self.url = f"redis://127.0.0.1:{self.listener.getsockname()[1]}"
         threading.Thread(target=self.serve, args=(side, meddle, edit), daemon=True).start()
 

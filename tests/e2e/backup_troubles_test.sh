@@ -1,7 +1,0 @@
-#!/bin/bash
-# Backups and restores that go wrong: damage, crashes, full disks, and replicas of other clusters.
-# shellcheck source=tests/e2e/lib.sh
-. "$(dirname "$0")/lib.sh"
-built quintet phase3_server phase4_server phase5_server
-needs_python redis || exit 0
-"$python" -B tests/e2e/backup_troubles.py "$@"

@@ -1,0 +1,69 @@
+"""What an operator does with backups, at Replicas. The file is `saved` unless a test names another."""
+import shutil
+
+from harness.stores import redis, redis_of
+from harness.waiting import TIMEOUT_S, eventually
+
+
+def files_in(folder):
+    return {each.name: (each.stat().st_mtime_ns, each.stat().st_size) for each in folder.iterdir()}
+
+
+def back_up_directory(box, directory, file):
+    """Returns what it printed. It must leave the directory as it was."""
+    files = files_in(box / directory)
+    said = box.quintet("backup", "--data", directory, file).text
+    assert files_in(box / directory) == files
+    return said
+
+
+def back_up(replicas, file="saved", *flags, **how):
+    """Returns what it printed."""
+    return replicas.box.quintet("backup", "--servers", replicas.servers, "--timeout", f"{TIMEOUT_S}s", *flags, file,
+                                timeout_s=2 * TIMEOUT_S, **how).text
+
+
+def restore_words(replicas, node, file="saved"):
+    return ["restore", file, "--phase", replicas.phase, "--node", node, "--peers", replicas.peers(),
+            "--data", f"data{node}"]
+
+
+def lose(replicas, node):
+    """Kills the node, and removes its data."""
+    if node in replicas:
+        replicas[node].kill()
+    if (data := replicas.box / f"data{node}").exists():
+        shutil.rmtree(data)
+
+
+def restore(replicas, node, file="saved"):
+    lose(replicas, node)
+    replicas.box.quintet(*restore_words(replicas, node, file))
+
+
+def restore_all(replicas, file="saved", **flags):
+    for node in replicas.rpc:
+        restore(replicas, node, file)
+    replicas.start_all(join=True, resp=0, **flags)
+
+
+def answer_to(replica, line):
+    """The first answer that is no refusal."""
+    return replica.comes_to_answer(line, "(?!UNAV|UNKN|ABOR)")
+
+
+def token_from(replica):
+    return int(answer_to(replica, "REV PUT lock mine").split()[1])
+
+
+def by_redis(replica, *words, database=0):
+    """Repeats a command while a new cluster refuses it, and returns its answer."""
+    def ask():
+        try:
+            with redis_of(replica, db=database) as client:
+                return client.execute_command(*words)
+        except redis.ResponseError as error:
+            assert any(word in str(error) for word in ("not done", "unknown", "DOWN", "TRYAGAIN")), error
+            raise
+
+    return eventually(ask, lambda _: True, despite=redis.ResponseError, what=f"{words[0]} is refused")
