@@ -1,4 +1,4 @@
-// The parts of the judge that need no process. tests/e2e/judge.py has the whole.
+// The parts of the judge that need no process. tests/e2e/judge_test.py has the whole.
 #include <algorithm>
 
 #include <boost/test/unit_test.hpp>

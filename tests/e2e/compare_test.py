@@ -1,0 +1,80 @@
+"""`quintet compare` as a program. tests/tools/logs/compare_test.cc tests its figures."""
+import re
+import signal
+
+import pytest
+
+from harness.programs import with_ulimit
+from harness.server import start_server
+from harness.waiting import TIMEOUT_S
+
+
+def rows(finished, pattern):
+    """The words of each line that begins with the pattern."""
+    return [line.split() for line in finished.lines if re.match(pattern, line)]
+
+
+@pytest.fixture
+def made(box):
+    for phase in 1, 2:
+        box.write(f"made/phase{phase}_made/made.log", "".join(
+            f"2026-01-01T00:00:0{n}.000000Z info phase={phase} client=c event=request op=c.{n} verb=get "
+            'key="a client=x event=answer us=7"\n'
+            f"2026-01-01T00:00:0{n}.0000{n}0Z info phase={phase} client=c event=answer op=c.{n} result=not_found "
+            f"us={n}0\n" for n in (3, 1, 5, 2, 4)))
+
+
+def test_comparing_no_logs_is_exit_1_with_a_reason(box):
+    assert box.quintet("compare", "nothing", status=1).err
+
+
+def test_each_folder_of_a_phase_is_a_row(box, made):
+    table = box.quintet("compare", "made", "--html", "report.html")
+    assert [(row[0], row[1], row[6]) for row in rows(table, "phase[12]_made *5 ")] == [
+        ("phase1_made", "5", "0.03"), ("phase2_made", "5", "0.03")]
+    assert len(rows(table, "phase[12]_made *nothing yet")) == 2, "below it stands what to trust each with"
+    assert '"name":"phase2_made"' in (box / "report.html").read_text(), "the report is one file"
+
+
+def test_folders_can_be_named_one_by_one(box, made):
+    assert len(rows(box.quintet("compare", "made/phase1_made", "made/phase2_made"), "phase[12]_made *5 ")) == 2
+
+
+def test_check_judges_a_clients_log_too(box, made):
+    assert box.quintet("check", "made/phase1_made/made.log").lines == ["linearizable: 5 operations on 1 key"]
+
+
+def test_a_report_that_cannot_be_written_is_exit_1(box, made):
+    box.quintet("compare", "made", "--html", "nowhere/at/all.html", status=1)
+
+
+@pytest.mark.deep
+def test_a_log_that_is_larger_than_the_memory_is_compared(box):
+    answer = ("2026-01-01T00:00:01.000030Z info phase=1 event=answer to=127.0.0.1:9 transport=tcp verb=get result=ok "
+              "us=30")
+    with open(box.write("large/server-1.log", ""), "w") as log:  # 400 MB
+        log.writelines(f"{answer} op=c.{number}\n" for number in range(1, 3_500_001))
+    table = box.run(*with_ulimit("-v 300000"), box.program("quintet"), "compare", "large")
+    assert rows(table, r"large \* *3500000")
+
+
+def test_a_client_that_never_reached_a_server_is_no_run_of_phase_1(box):
+    box.write("lone/phase1_sockets/tcp_client.log",
+              "2026-01-01T00:00:01.000000Z info phase=1 client=c event=request op=c.1 verb=get key=a\n")
+    assert "1 operation is left out" in box.quintet("compare", "lone", status=None).err
+
+
+def test_phases_that_were_run_by_hand_each_have_their_own_operations_and_verdict(box):
+    """Servers and clients log where they do by default, and phase 2 runs twice."""
+    for phase in 2, 5, 1, 2:
+        server = start_server(box, phase, log=None, data=None)
+        for port, lines in ("tcp", f"GET a\nPUT a {phase}\n"), ("udp", "GET a\n"):
+            box.run(box.program(f"{port}_client"), server.host(port), server.ports[port], "--no-demo",
+                    "--timeout", f"{TIMEOUT_S}s", input=lines)
+        server.stop(signal.SIGINT)
+
+    table = rows(box.quintet("compare", "logs"), "phase[0-9]_")
+    assert [(row[0], row[1], row[-1]) for row in table if len(row) == 20] == [
+        ("phase1_sockets", "3", "yes"), ("phase2_rpc", "6", "yes"), ("phase5_raft", "3", "yes")]
+    trace = box.quintet("trace", "logs/phase5_raft", "--slowest", 9)
+    assert rows(trace, "phase5_raft: 3 operations"), "trace finds the clients of a phase too"

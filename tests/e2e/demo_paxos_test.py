@@ -1,0 +1,22 @@
+"""tools/demo.sh for phase 4: faults by role, and the run in which acceptors fail."""
+import re
+
+import pytest
+
+from harness.demo import start_demo, table_of
+
+pytestmark = [pytest.mark.deep, pytest.mark.busy]
+
+
+def test_the_demo_shows_failing_acceptors_in_a_run_of_their_own(box):
+    process = start_demo(box, "4", 2, "nodes 5\nat 300ms for 1s crash follower\n")
+    demo, printed = process.finish(timeout_s=180), process.out
+    assert printed.count(r"fault at 300ms crash follower \(node [1-5]\)$")
+    assert printed.count("^  the acceptor of node [1-5] fails$")
+    assert printed.count("Acceptor threads failed .* Every answer was right")
+    assert [len(row) for row in table_of(demo)] == [20], "their run has no row"
+
+    logs = list(box.folder.glob("logs/phase4_paxos/logs/*.log"))
+    assert logs and not [log for log in logs if b"event=role_died" in log.read_bytes()], \
+        "no acceptor fails in the run that is compared"
+    assert re.search(r'"lessons":\[{.*"dead":\[\[', (box / "logs/report.html").read_text()), "the report shows them"

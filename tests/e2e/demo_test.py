@@ -1,0 +1,45 @@
+"""tools/demo.sh for the phases that are one process, with one fault."""
+import re
+import signal
+
+from harness.demo import start_demo, table_of
+from harness.load import check
+from harness.logs import Log
+from harness.process import thread_states
+
+SCENARIO = """scenario the only one is paused
+nodes 5
+at 300ms for 400ms pause leader
+at 400ms for 100ms partition 1,2|3,4,5
+"""
+LONGEST_PAUSE = 15  # its column
+
+
+def test_the_demo_runs_clients_load_and_faults_and_compares_the_phases(box):
+    process = start_demo(box, "1 2", 1, SCENARIO)
+    demo, printed = process.finish(), process.out
+    assert printed.count("^[a-z]*_client *23 operations, 23 answered$") == 5
+    assert printed.count("^[0-9:.]{15} +(request|answer) ") == 24, \
+        "three operations of both clients of phase 1 stand side by side in both logs"
+    assert "fault at 300ms pause leader (node 1)\n" in demo.out
+    assert re.search("fault at 400ms partition .*: skipped, ", demo.out), "the phase has no part for this fault"
+
+    table = table_of(demo)
+    assert [(row[0], row[-1]) for row in table] == [("phase1_sockets", "yes"), ("phase2_rpc", "yes")]
+    assert all(float(row[LONGEST_PAUSE]) >= 0.3 for row in table), table
+    assert '"name":"phase2_rpc"' in (box / "logs/report.html").read_text()
+
+    folder = box / "logs/phase1_sockets"
+    assert all((folder / name).stat().st_size for name in ("logs/server-1.log", "tcp_client.log", "history.jsonl"))
+    assert Log(folder / "logs/server-1.log").count("event=stopped") == 1
+    check(box, folder / "history.jsonl")
+
+
+def test_an_interrupted_demo_leaves_no_server_and_keeps_the_logs_of_the_one_before(box):
+    box.write("logs/phase1_sockets/tcp_client.log", "of the demo before\n")
+    demo = start_demo(box, "1 2", 60, SCENARIO)
+    demo.out.shows("fault at")
+    server = demo.out.shows(r"^node 1 .*pid=(\d+)$")[1]
+    assert demo.stop() == 128 + signal.SIGTERM
+    assert not thread_states(server)
+    assert (box / "logs/before/phase1_sockets/tcp_client.log").read_text() == "of the demo before\n"

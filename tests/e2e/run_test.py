@@ -1,0 +1,98 @@
+"""`quintet run` on free ports, and `quintet ctl` without flags. tests/pages/by_hand_test.py has the usual ports."""
+import re
+import shutil
+import subprocess
+
+import pytest
+
+from harness.clients import Endpoints
+from harness.programs import BIN
+from harness.sandbox import Sandbox
+
+PAXOS = ("--phase", 4, "--replicas", 3)
+
+
+@pytest.fixture
+def box(tmp_path):
+    """Its `quintet` lies outside the tree: there `ctl` would also find a cluster that a person runs."""
+    programs = tmp_path / "far/bin"
+    programs.mkdir(parents=True)
+    for program in BIN.glob("quintet*"):
+        shutil.copy(program, programs)
+    for server in BIN.glob("phase?_server"):
+        (programs / server.name).symlink_to(server)
+    with Sandbox(programs) as sandbox:
+        yield sandbox
+    shutil.rmtree(programs)
+
+
+def start(box, *flags):
+    """Returns the Process. Its `out` is the terminal."""
+    run = box.start(box.program("quintet"), "run", "--base-port", 0, *flags, stderr=subprocess.STDOUT)
+    box.at_end.callback(run.stop)
+    box.at_end.callback(run.resume)
+    run.out.shows("^Ctrl-C stops it")
+    return run
+
+
+def suggested_server(run):
+    port = run.out.shows(r"tcp_client 127\.0\.0\.1 (\d+)")[1]
+    return Endpoints(f"tcp=127.0.0.1:{port}")
+
+
+def test_without_a_cluster_ctl_says_how_to_start_one(box):
+    assert "make run PHASE" in box.quintet("ctl", "status", status=None).err
+
+
+def test_the_terminal_shows_the_leader_and_the_acceptors_that_fail(box):
+    terminal = start(box, *PAXOS, "--seed", 1).out
+    terminal.shows("^..:..:.. node . is the leader, in ballot [0-9]")
+    terminal.shows("node .: its acceptor failed$")
+    terminal.shows("node .: its acceptor restarted$")
+
+
+def test_ctl_finds_the_cluster_and_the_terminal_shows_what_it_does(box):
+    run = start(box, *PAXOS, "--seed", 1)
+    suggested_server(run).comes_to_answer("PUT colour blue", "OK$")
+    box.quintet("ctl", "kill", 2)
+    run.out.shows("node 2 is down: .*ctl restart 2")
+
+    run.pause()  # Ctrl-Z
+    assert re.search("suspended.*type fg", box.quintet("ctl", "kill", 3, status=None).err)
+    run.resume()
+    box.quintet("ctl", "pause", 3)  # so the kill was not left to run later
+    run.out.shows("node 3 is paused: .*ctl resume 3")
+    run.out.shows("^..:..:.. node 1: no majority")
+    assert "--routes" not in run.out.text, "it relays no advice about the proxy's ports"
+
+
+def test_a_run_moves_the_demos_files_and_keeps_its_data_until_a_fresh_start(box):
+    folder, moved = box / "logs/phase4_paxos", box / "logs/before/phase4_paxos/history.jsonl"
+    (folder / "data").mkdir(parents=True)
+    for name in "history.jsonl", "server-1.log":
+        (folder / name).touch()
+    run = start(box, *PAXOS, "--seed", 1)
+    assert moved.exists()
+    assert (folder / "server-1.log").exists(), "the log of a replica that was started directly stays"
+    suggested_server(run).comes_to_answer("PUT colour blue", "OK$")
+
+    second = box.quintet("run", "--phase", 4, "--base-port", 0, "--fresh", status=None)
+    assert "a cluster runs in logs/phase4_paxos already" in second.err
+    assert moved.exists(), "a start that is refused moves nothing"
+    run.stop()
+
+    run = start(box, *PAXOS, "--fail", "learner=1h:1s")
+    suggested_server(run).comes_to_answer("GET colour", "VALUE blue$")
+    run.stop()
+
+    box.quintet("run", *PAXOS, "--base-port", 0, "--fresh", "--log-levl", "debug", status=2)
+    assert "verb=put key=colour" in (folder / "logs/server-1.log").read_text(), "a mistyped flag moves nothing"
+    suggested_server(start(box, *PAXOS, "--fresh")).comes_to_answer("GET colour", "NOT_FOUND$")
+
+
+def test_phase_1_moves_an_earlier_servers_log_and_leaves_the_clients(box):
+    for name in "tcp_client.log", "server-1.log":
+        box.write(f"logs/phase1_sockets/{name}", "")
+    start(box, "--phase", 1)
+    assert (box / "logs/phase1_sockets/tcp_client.log").exists(), "it has other phases' operations too"
+    assert (box / "logs/before/phase1_sockets/server-1.log").exists()

@@ -1,0 +1,19 @@
+"""tools/demo.sh, as `make demo` runs it, but shorter."""
+import re
+
+from harness.programs import ROOT
+
+
+def start_demo(box, phases, seconds, scenario):
+    """Returns the Process. Its logs go to box / "logs"."""
+    demo = box.start(ROOT / "tools/demo.sh", env={
+        "QUINTET_BIN": box.programs, "QUINTET_LOGS": box / "logs", "QUINTET_DEMO_PHASES": phases,
+        "QUINTET_DEMO_SECONDS": seconds, "QUINTET_DEMO_SCENARIO": box.write("short.scn", scenario)})
+    box.at_end.callback(demo.stop)
+    return demo
+
+
+def table_of(demo):
+    """The words of each row in the comparison that a finished demo has printed."""
+    rows = (line.split() for line in demo.lines if re.match("phase[0-9]_|etcd ", line))
+    return [row for row in rows if len(row) > 15]
