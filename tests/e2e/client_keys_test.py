@@ -2,11 +2,11 @@
 import random
 import re
 import signal
-import socket
 import subprocess
 
-from replicas_by_hand import TIMEOUT_S, run_tests, test
-from running_clients import Client, TerminalClient, eventually, start_server
+import pytest
+
+from harness.terminal import client_words, start_at_terminal
 
 UP, DOWN, RIGHT, LEFT, ALT = b"\x1b[A", b"\x1b[B", b"\x1b[C", b"\x1b[D", b"\x1b"
 LONG = b"".join(b"%d-" % number for number in range(700))
@@ -41,60 +41,54 @@ EDITS = [
 ]
 
 
-def stored(server, key=b"k"):
-    with socket.create_connection(("127.0.0.1", server.ports["tcp"]), TIMEOUT_S) as client:
-        client.sendall(b"GET %s\n" % key)
-        return client.makefile("rb").readline()[len("VALUE "):-1]
+@pytest.fixture
+def phase():
+    return 2
 
 
-def enter(client, keys, result=b" -> OK"):
+def stored(server, key="k"):
+    with server.talk() as talk:
+        talk.send(f"GET {key}")
+        return talk.input.readline()[len("VALUE "):-1]
+
+
+def enter(client, keys, result=" -> OK"):
     client.type(keys + b"\r")
-    client.shows(result)
+    client.screen.take(result)
 
 
-@test(2, size=0)
-def every_editing_key_keeps_the_bytes_of_a_long_line(cluster):
-    server = start_server(cluster)
-    for environment in ({}, {"LANG": "C", "TERM": "dumb"}):
-        client = TerminalClient(cluster, server.ports["tcp"], environment)
-        for keys, value in EDITS:
-            enter(client, b"PUT k " + OLD)
-            enter(client, b"PUT k " + keys)
-            assert stored(server) == value, (keys[-40:], stored(server)[-40:])
+@pytest.mark.parametrize("env", [{}, {"LANG": "C", "TERM": "dumb"}], ids=["xterm", "dumb"])
+def test_every_editing_key_keeps_the_bytes_of_a_long_line(box, server, env):
+    client = start_at_terminal(box, server, env)
+    for keys, value in EDITS:
+        enter(client, b"PUT k " + OLD)
+        enter(client, b"PUT k " + keys)
+        assert stored(server) == value, keys[-40:]
 
 
-@test(2, size=0)
-def a_paste_of_several_long_lines_is_stored_and_a_line_end_in_a_value_is_refused(cluster):
-    server = start_server(cluster)
-    client = TerminalClient(cluster, server.ports["tcp"])
-    enter(client, b"PUT a " + LONG * 20 + b"\nPUT b " + ODD + b"\r\nPUT k last", b"k last -> OK")
-    enter(client, b"PUT k other" + ctrl("VM"), b"not sent: ")
-    assert [stored(server, key) for key in (b"a", b"b", b"k")] == [LONG * 20, ODD, b"last"]
+def test_a_paste_of_several_long_lines_is_stored_and_a_line_end_in_a_value_is_refused(box, server):
+    client = start_at_terminal(box, server)
+    enter(client, b"PUT a " + LONG * 20 + b"\nPUT b " + ODD + b"\r\nPUT k last", "k last -> OK")
+    enter(client, b"PUT k other" + ctrl("VM"), "not sent: ")
+    assert [stored(server, key) for key in "abk"] == [LONG * 20, ODD, b"last"]
 
 
-@test(2, size=0)
-def without_the_editor_backspace_takes_one_invalid_byte(cluster):
-    server = start_server(cluster)
-    client = TerminalClient(cluster, server.ports["tcp"], stdout=subprocess.DEVNULL)
-    client.type(b"PUT k ab\xa9\x7f\r")
-    eventually(lambda: server.ask("GET k") != "NOT_FOUND")
+def test_without_the_editor_backspace_takes_one_invalid_byte(box, server):
+    start_at_terminal(box, server, stdout=subprocess.DEVNULL).type(b"PUT k ab\xa9\x7f\r")
+    server.comes_to_answer("GET k", "VALUE")
     assert stored(server) == b"ab"
 
 
-@test(2, size=0)
-def a_cr_in_the_long_first_line_of_a_file_is_not_its_end(cluster):
-    server = start_server(cluster)
-    with open(f"{cluster.folder}/lines", "w+b") as lines:
-        lines.write(b"PUT k a\r" + LONG * 20 + b"\n")
-        lines.seek(0)
-        Client(cluster, "tcp", f"127.0.0.1:{server.ports['tcp']}", stdin=lines).process.wait(TIMEOUT_S)
+def test_a_cr_in_the_long_first_line_of_a_file_is_not_its_end(box, server):
+    with box.write("lines", b"PUT k a\r" + LONG * 20 + b"\n").open() as lines:
+        box.run(*client_words(box, "tcp", server.addresses["tcp"]), stdin=lines, status=None)
     assert server.ask("GET k") == "NOT_FOUND"
 
 
 def screen_after(output, columns):
     """The text of a terminal that wraps. 字 takes two columns."""
     cells, row, column = {}, 0, 0
-    for rows, command, character in re.findall(r"\x1b\[(\d*)([AJ])|([^\a])", output.decode()):
+    for rows, command, character in re.findall(r"\x1b\[(\d*)([AJ])|([^\a])", output):
         if command == "A":
             row -= int(rows)
         elif command == "J":
@@ -112,37 +106,31 @@ def screen_after(output, columns):
     return "".join(cell for _, cell in sorted(cells.items()))
 
 
-@test(2, size=0)
-def the_screen_shows_the_line_that_is_stored(cluster):
-    server = start_server(cluster)
-    client = TerminalClient(cluster, server.ports["tcp"])
+def test_the_screen_shows_the_line_that_is_stored(box, server):
+    client = start_at_terminal(box, server)
     chance = random.Random(1)
     texts = [b"a", b"0123456789" * 3, "é".encode(), "字字".encode()]
     edits = [LEFT * 35, RIGHT * 9, b"\x7f" * 4, ctrl("K"), ctrl("T")]
     for _ in range(5):
         client.type(b"PUT k " + b"." * 290)
-        shown = client.shows(rb"PUT k (\.\s*){290}")
+        shown = client.screen.take(r"PUT k (\.\s*){290}")
         for letter in "αβγδεζηθ":  # a new letter on the screen tells that the edit before it is drawn
             client.type(chance.choice(texts) + chance.choice(edits) + letter.encode())
-            shown += client.shows(letter.encode())
+            shown += client.screen.take(letter)
         client.type(b"\r")
-        shown += client.shows(b" -> OK.*\n")
+        shown += client.screen.take(" -> OK.*\n")
         line = screen_after(shown, 80).replace(" ", "").split("):PUTk")[1].split("PUTk")[0]
-        assert line == stored(server).decode(), (line, stored(server))
+        assert line == stored(server).decode()
 
 
-@test(2, size=0)
-def a_long_line_outlives_a_new_window_size_and_a_stop(cluster):
-    server = start_server(cluster)
-    client = TerminalClient(cluster, server.ports["tcp"])
+def test_a_long_line_outlives_a_new_window_size_and_a_stop(box, server):
+    client = start_at_terminal(box, server)
     client.type(b"PUT k " + LONG)
-    for rows, columns in ((1, 2), (5, 20), (200, 300)):
+    for rows, columns in (1, 2), (5, 20), (200, 300):
         client.resize(rows, columns)
-        for each in (signal.SIGWINCH, signal.SIGSTOP, signal.SIGCONT):
-            client.process.send_signal(each)
+        client.signal(signal.SIGWINCH)
+        client.pause()
+        client.resume()
         client.type(UP + DOWN + b"x")
     enter(client, b"")
     assert stored(server) == LONG + b"xxx"
-
-
-run_tests()
