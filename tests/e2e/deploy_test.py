@@ -1,0 +1,172 @@
+"""deploy.sh and run_client.sh with plain processes, and what they ask of a Docker engine.
+
+A stand-in for `docker` writes down its arguments. These tests can't tell whether an engine obeys them.
+"""
+import os
+import pathlib
+import re
+import shutil
+import signal
+
+import pytest
+
+from harness.clients import Endpoints
+from harness.logs import Log
+from harness.process import has_ended, wait_until_stopped
+from harness.programs import ROOT
+from harness.terminal import Client
+
+DEPLOY, RUN_CLIENT = ROOT / "deploy/deploy.sh", ROOT / "deploy/run_client.sh"
+BUILD_TIMEOUT_S = 280  # deploy.sh calls make
+DOCKER = """#!/bin/sh
+echo "$*" >>docker.log
+case $1 in
+  ps) echo left-over ;;
+  logs) echo 'ready tcp=0.0.0.0:7 udp=0.0.0.0:8' ;;
+esac
+"""
+
+
+class Deployment:
+    """The two scripts, with their state and logs in the sandbox."""
+
+    def __init__(self, box):
+        self.box = box
+        self.state, self.logs = box / "state", box / "logs"
+        self.env = {"QUINTET_MODE": "process", "QUINTET_TCP": 0, "QUINTET_UDP": 0, "QUINTET_STATE": self.state,
+                    "QUINTET_LOGS": self.logs}
+
+    def run(self, *words, status=0, **settings):
+        __tracebackhide__ = True
+        return self.box.run(*words, status=status, env={**self.env, **settings}, timeout_s=BUILD_TIMEOUT_S)
+
+    def clean_up(self):
+        return self.run(DEPLOY, "cleanup-only")
+
+    def server(self):
+        return Endpoints((self.state / "server.out").read_text())
+
+    def server_pid(self):
+        return int((self.state / "quintet-server.pid").read_text().split()[0])
+
+    def start_client(self, name, port, protocol="TCP", **how):
+        return self.box.start(RUN_CLIENT, name, port, protocol, env=self.env, **how)
+
+    def start_waiting_client(self, name, port):
+        """It has run its demo, and waits for input."""
+        client = self.start_client(name, port, kind=Client)
+        client.out.shows("no-such-fruit")
+        return client
+
+    def with_docker(self, script):
+        """The setting that makes this script the program `docker`."""
+        return {"PATH": f"{self.box.write('bin/docker', script, 0o755).parent}:{os.environ['PATH']}"}
+
+
+@pytest.fixture
+def deployment(box):
+    deployment = Deployment(box)
+    yield deployment
+    deployment.clean_up()
+
+
+def test_a_wrong_number_of_arguments_prints_how_run_client_is_used(box, deployment):
+    usage = deployment.run(RUN_CLIENT, "alice", box.free_port(), status=1).out
+    assert usage == "Usage: ./run_client.sh <container-name> <port-number> <protocol>\n"
+
+
+@pytest.mark.parametrize("name, protocol, reason", [("alice", "SCTP", "is no protocol"),
+                                                    ("../alice", "TCP", "is no name"),
+                                                    ("server-1", "TCP", "is the name of a server's log")])
+def test_run_client_refuses_a_wrong_name_or_protocol(box, deployment, name, protocol, reason):
+    assert reason in deployment.run(RUN_CLIENT, name, box.free_port(), protocol, status=1).err
+
+
+def test_a_folder_that_cannot_be_written_is_one_clear_line(box, deployment):
+    ended = deployment.run(RUN_CLIENT, "alice", box.free_port(), "TCP", QUINTET_LOGS="/proc/nowhere", status=1)
+    assert "the folder /proc/nowhere cannot be written" in ended.complaint()
+
+
+def test_asking_for_containers_without_an_engine_is_one_clear_line(deployment):
+    no_engine = deployment.with_docker("#!/bin/sh\nexit 1\n")
+    ended = deployment.run(DEPLOY, "cleanup-only", QUINTET_MODE="docker", **no_engine, status=1)
+    assert "no Docker engine answers" in ended.complaint()
+
+
+@pytest.mark.parametrize("name, value", [
+    ("QUINTET_PATIENCE_S", "15s"), ("QUINTET_PATIENCE_S", "08"), ("QUINTET_TCP", "abc"), ("QUINTET_UDP", "70000"),
+    ("QUINTET_LEGACY", "1"), ("QUINTET_MODE", "podman"), ("QUINTET_SERVER", "../server")])
+def test_a_wrong_setting_is_one_clear_line_and_exit_1(deployment, name, value):
+    assert f"{name} is '{value}'" in deployment.run(DEPLOY, **{name: value}, status=1).complaint()
+
+
+def test_an_unknown_argument_of_deploy_is_exit_1(deployment):
+    deployment.run(DEPLOY, "twice", status=1)
+
+
+def test_cleaning_up_where_nothing_runs_is_no_error(deployment):
+    assert re.search("nothing .* was running", deployment.clean_up().out)
+
+
+def test_a_deployed_server_serves_clients_until_the_cleanup(box, deployment):
+    assert "running plain processes" in deployment.run(DEPLOY, QUINTET_LEGACY="yes").out
+    server, pid = deployment.server(), deployment.server_pid()
+    tcp, udp = server.ports["tcp"], server.ports["udp"]
+    clients = [deployment.start_client("alice", tcp), deployment.start_client("bob", udp, "udp")]
+    assert [client.wait() for client in clients] == [0, 0], "both get all their answers at the same time"
+    assert (deployment.logs / "alice.log").read_text() and (deployment.logs / "bob.log").read_text()
+    with server.connect("udp") as legacy:
+        legacy.send(b"PUT k one")
+        assert legacy.recv(15) == b"Stored k -> one", "the original course's UDP clients are served"
+
+    carol = deployment.start_waiting_client("carol", tcp)
+    assert "runs already" in deployment.run(RUN_CLIENT, "carol", tcp, "TCP", status=1).err
+
+    stranger = box.start("sleep", "infinity")
+    box.write("state/stranger.pid", f"{stranger.pid} 1\n")  # a process ID that came again
+    deployment.clean_up()
+    assert has_ended(pid)
+    assert carol.wait() == 0, "the cleanup politely ends a client that waits for input"
+    assert "op=alice-" in (deployment.logs / "server-1.log").read_text()
+    assert stranger.is_running
+    assert not list(deployment.state.glob("*.pid"))
+
+
+def test_without_the_pid_files_names_stay_taken_and_the_cleanup_ends_all(deployment):
+    """`make clean` removes the folder with these files."""
+    deployment.run(DEPLOY)
+    tcp, pid = deployment.server().ports["tcp"], deployment.server_pid()
+    erin = deployment.start_waiting_client("erin", tcp)
+    with open(os.pidfd_open(pid), "rb", 0) as server:
+        shutil.rmtree(deployment.state)
+        assert "runs already" in deployment.run(RUN_CLIENT, "erin", tcp, "TCP", status=1).err
+        signal.pidfd_send_signal(server.fileno(), signal.SIGSTOP)
+        wait_until_stopped(pid)
+        said = deployment.clean_up().out
+        if not has_ended(pid):
+            signal.pidfd_send_signal(server.fileno(), signal.SIGKILL)
+            pytest.fail("the cleanup does not end the server")
+    assert "killed" not in said, "it ends politely, although it was paused"
+    assert has_ended(erin.pid)
+    assert re.search("nothing .* was running", deployment.clean_up().out)
+
+
+@pytest.mark.parametrize("script", [DEPLOY, RUN_CLIENT], ids=lambda script: script.name)
+def test_the_scripts_leave_addresses_and_ports_to_the_settings(script):
+    assert not re.search(r"127\.0\.0\.1|[^0-9](1111|5555)", script.read_text())
+
+
+def test_where_an_engine_runs_the_server_and_its_clients_are_containers(box, deployment):
+    settings = {"QUINTET_MODE": "auto", "QUINTET_TCP": 7, "QUINTET_UDP": 8, **deployment.with_docker(DOCKER)}
+    earlier = box.start("sleep", "infinity")
+    started_at = pathlib.Path(f"/proc/{earlier.pid}/stat").read_text().split()[21]
+    box.write("state/earlier.pid", f"{earlier.pid} {started_at}\n")
+    said = deployment.run(DEPLOY, **settings).out
+    assert has_ended(earlier.pid), "a process from before the engine started is stopped too"
+    assert "using containers" in said and "ready tcp=" in said
+    asked = Log(box / "docker.log")
+    assert asked.count("^rm -f left-over$"), "it removes what an earlier call left"
+    assert asked.count(r"^run -d .* -p \S*:7:7/tcp -p \S*:8:8/udp ")
+    deployment.run(RUN_CLIENT, "dave", 8, "UDP", **settings)
+    assert asked.count("^run --rm -i --name dave .* udp_client quintet-server 8 --name dave ")
+    assert not asked.count("--user 0"), "nothing runs as root"
