@@ -76,7 +76,8 @@ test_deep: ## the rest: sanitizers, more seeds, the linters, installing, the pla
 unit_test: tests ## the Boost.Test program alone
 	@$(BUILD)/bin/tests
 
-e2e_test: programs ## the scripts of tests/e2e/ alone
+e2e_test: programs ## the tests of tests/e2e/ alone
+	@tools/setup.sh test
 	@tests/run e2e
 
 phase_target = $(filter phase$(PHASE)_% $(PHASE),$(PHASES))
@@ -103,11 +104,10 @@ judge_trials: judge ## the judge must pass our Paxos and Raft RUNS (20) times, a
 	@tests/judge/trials.py $(BUILD)/bin --runs $(or $(RUNS),20) $(if $(SLOW),--slow)
 
 chaos: $(BUILD)/build.ninja ## real processes killed, paused, parted, their power cut, each run judged; SECONDS=60 SEED=1
-	@[ "$$(id -u)" -ne 0 ] || tools/setup.sh chaos
+	@tools/setup.sh pytest $$([ "$$(id -u)" -ne 0 ] || echo chaos)
 	@$(cluster_programs)
-	@for run in chaos_test network_chaos; do \
-	  bash tests/e2e/$$run.sh $(or $(SECONDS),60) $(or $(SEED),1); \
-	done | tee build/chaos.log; ! grep -q '^not ok' build/chaos.log
+	@QUINTET_BIN=$(BUILD)/bin QUINTET_CHAOS_SECONDS=$(or $(SECONDS),60) QUINTET_CHAOS_SEED=$(or $(SEED),1) \
+	  tests/pytest -v tests/e2e/chaos_test.py tests/e2e/network_chaos.py
 
 lives: $(BUILD)/build.ninja ## rude clients against the servers, and rude servers against the clients; SEED=1 SEEDS=200
 	@$(build) $(CLIENTS) phase1_server phase2_server phase5_server
@@ -148,7 +148,8 @@ ifneq ($(if $(MINUTES),$(SEEDS),both),)
 endif
 
 no_election: programs ## Paxos and Raft keep their leader under full load for MINUTES (10)
-	@tests/endurance/no_election.sh $(or $(MINUTES),10)
+	@tools/setup.sh pytest
+	@QUINTET_BIN=$(BUILD)/bin QUINTET_MINUTES=$(or $(MINUTES),10) tests/pytest -s tests/endurance/no_election.py
 
 mutants: ## plants bugs in a copy of the tree, and expects each to be found
 	@tests/mutants/run

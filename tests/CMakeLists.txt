@@ -148,14 +148,10 @@ foreach(name by_hand pages)
 endforeach()
 
 # The page "Run a cluster on five machines", for Paxos and Raft at once.
-check(five_machines "five_machines;deep" bash tests/five_machines/run.sh)
+check_with_pytest(five_machines "five_machines;deep" tests/five_machines/five_machines_test.py)
 
 # A few seconds of the real clusters of `make soak`.
-check(endurance deep bash tests/endurance/short.sh)
-
-# A lock that fifty clients take for a minute.
-check(lock_minute deep bash tests/e2e/lock_test.sh 60)
-set_tests_properties(lock_minute PROPERTIES COST 200)  # it begins early, or it would run alone
+check_with_pytest(endurance deep tests/endurance)
 
 # The report in a headless browser, and more of the runs in which the simulator knows the cause.
 check(report_page "browser;deep" node tests/report_page_test.mjs)
@@ -164,15 +160,16 @@ check(named_causes "deep" ${CMAKE_COMMAND} -E env CAUSES_SEEDS=3 $<TARGET_FILE:t
 
 # Servers under load that are killed and restarted, with a sanitizer.
 foreach(sanitizer asan tsan)
-  check(servers.${sanitizer} "${sanitizer};deep" tests/sanitized ${sanitizer})
+  check_with_pytest(servers.${sanitizer} "${sanitizer};deep" tests/sanitized_test.py -k ${sanitizer})
   set_tests_properties(servers.${sanitizer} PROPERTIES RUN_SERIAL ON)  # a server's port is free while it is down
 endforeach()
 
 # Each builds a program with Quintet installed in another way.
 foreach(way package fetch find_package pkg_config)
-  check(install.${way} "install;deep" tests/install ${way})
-  set_tests_properties(install.${way} PROPERTIES PROCESSORS ${two_cores})
+  check_with_pytest(install.${way} "install;deep" tests/install/${way}_test.py)
+  set_tests_properties(install.${way} PROPERTIES PROCESSORS ${two_cores} TIMEOUT 1500)
 endforeach()
+set_tests_properties(install.package install.find_package install.pkg_config PROPERTIES RESOURCE_LOCK make)  # each runs make in build/
 
 # The page in a headless browser, alone: it measures times.
 check(playground "playground;deep" node playground/tests/page_test.mjs)

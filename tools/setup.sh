@@ -1,6 +1,6 @@
 #!/bin/sh
 # Installs missing Debian packages: setup.sh SET…, with the sets build, test, test_deep, package,
-# gateway, bench, bench_rpc, chaos, soak, lint, fuzz, playground, playground_test. The sets test and lint also put
+# gateway, bench, bench_rpc, pytest, chaos, soak, lint, fuzz, playground, playground_test. The sets test and lint also put
 # packages for Node.js into build/npm. Says what it installs. Does nothing if all are installed.
 set -eu
 
@@ -26,14 +26,15 @@ packages_of() {
       echo "libgrpc++-dev libprotobuf-dev protobuf-compiler-grpc libthrift-dev thrift-compiler"
       echo "libcapnp-dev capnproto"
       ;;
-    chaos) echo "python3-pytest iptables iproute2 e2fsprogs" ;;
+    pytest) echo "python3-pytest" ;;
+    chaos) echo "iptables iproute2 e2fsprogs" ;;
     soak) echo "openssl python3 python3-redis" ;;
     lint) echo "clang clang-format clang-tidy shellcheck flake8 mypy nodejs npm libgrpc++-dev libprotozero-dev" ;;
     fuzz) echo "clang libclang-rt-dev" ;;
     playground) echo "clang-19 lld-19 libc++-19-dev-wasm32 libclang-rt-19-dev-wasm32 wasi-libc" ;;
     playground_test) echo "chromium nodejs" ;;
     *)
-      echo "setup: '$1' is not a set: take build, test, test_deep, package, gateway, bench, bench_rpc, chaos, soak, lint, fuzz, playground or playground_test" >&2
+      echo "setup: '$1' is not a set: take build, test, test_deep, package, gateway, bench, bench_rpc, pytest, chaos, soak, lint, fuzz, playground or playground_test" >&2
       exit 2
       ;;
   esac

@@ -1,4 +1,4 @@
 """Starts Quintet's programs and talks to them: for the tests in tests/e2e, and for scripts.
 
-Begin with sandbox.py. Only needs.py depends on pytest; the fixtures are in tests/conftest.py.
+Begin with sandbox.py. The fixtures are in tests/conftest.py. Only needs.py and its users import pytest.
 """

@@ -60,7 +60,7 @@ def claims_of(line):
 
 
 def sentence(name, holds, details=""):
-    """As lib.sh's: one test."""
+    """One test, as tests/run counts it."""
     global failed
     print(("ok " if holds else "not ok ") + name, flush=True)
     if not holds:
