@@ -1,26 +1,30 @@
-"""Runs tools/bench/run.py with --quick, on the programs in the folder that the first argument names.
+"""Every group of `make bench` runs and prints its rows. No figure is judged.
 
 Each run sees only the peers that its test names. So it is equally short where etcd and ZooKeeper are installed.
 """
 import collections
 import concurrent.futures
 import contextlib
-import functools
 import os
+import pathlib
 import re
 import shutil
 import signal
 import subprocess
 import sys
-import tempfile
-import traceback
-from pathlib import Path
 
-RUN = Path(__file__).resolve().parents[2] / "tools/bench/run.py"
-BIN = Path(sys.argv[1]).absolute()
+import pytest
+
+from harness.needs import needs, needs_python
+from harness.programs import BIN, ROOT
+from harness.sandbox import Sandbox
+
+pytestmark = [pytest.mark.deep, pytest.mark.busy]
+
+RUN = ROOT / "tools/bench/run.py"
 PEERS = ("redis-server", "redis-benchmark", "redis-cli", "memcached")
-TESTS_AT_ONCE = 4  # clusters mostly wait for their elections
-TIMEOUT_S = 300
+GROUPS_AT_ONCE = 4  # clusters mostly wait for their elections
+RUN_TIMEOUT_S = 300
 
 # For each group: how many bars it judges, and rows that it prints. N stands for a number.
 GROUPS = {
@@ -46,53 +50,65 @@ GROUPS = {
 }
 
 
+@pytest.fixture(scope="module", autouse=True)
+def machine():
+    needs("taskset", *PEERS)
+    needs_python("redis")
+    if len(os.sched_getaffinity(0)) < 2:
+        pytest.skip("the benchmarks need two cores")
+
+
+def session_of(leader):
+    """The IDs of its other processes."""
+    found = []
+    for pid in map(int, filter(str.isdigit, os.listdir("/proc"))):
+        with contextlib.suppress(ProcessLookupError):  # it has just ended
+            if pid != leader and os.getsid(pid) == leader:
+                found.append(pid)
+    return found
+
+
 @contextlib.contextmanager
 def started(*flags, peers=PEERS, scripts=None):
     """`scripts` replace some of our programs. At the end, the run must have left no process and no file."""
-    with tempfile.TemporaryDirectory() as name:
-        programs = Path(name, "bin")
-        fill(programs, [*BIN.iterdir(), *map(shutil.which, ("taskset", *peers))], scripts or {})
-        with subprocess.Popen([sys.executable, "-B", RUN, "--quick", "--programs", programs, *flags],
-                              env={"PATH": str(programs)}, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                              text=True, start_new_session=True) as run:
-            try:
-                yield run
-            finally:
-                had_processes = kill_group(run.pid)
-        assert not had_processes, "it left processes behind"
-        assert not list(Path(name).glob("bench/*")), "it left files behind"
-
-
-def fill(folder, programs, scripts):
-    folder.mkdir()
-    for program in map(Path, programs):
-        if program.name not in scripts:
-            (folder / program.name).symlink_to(program)
-    for name, text in scripts.items():
-        (folder / name).write_text(f"#!/bin/sh\n{text}\n")
-        (folder / name).chmod(0o755)
-
-
-def kill_group(leader):
-    """Whether it still had a process."""
-    try:
-        os.killpg(leader, signal.SIGKILL)
-    except ProcessLookupError:
-        return False
-    return True
+    with Sandbox() as box:
+        programs = box / "bin"
+        programs.mkdir()
+        for name, text in (scripts or {}).items():
+            box.write(programs / name, f"#!/bin/sh\n{text}\n", 0o755)
+        for program in map(pathlib.Path, [*BIN.iterdir(), *map(shutil.which, ("taskset", *peers))]):
+            if not (programs / program.name).exists():
+                (programs / program.name).symlink_to(program)
+        run = box.start("env", "-i", f"PATH={programs}", sys.executable, "-B", RUN, "--quick", "--programs", programs,
+                        *flags, stderr=subprocess.STDOUT)
+        yield run
+        assert not session_of(run.pid), "it left processes behind"
+        assert not list(box.folder.glob("bench/*")), "it left files behind"
 
 
 def output_of(*flags, status=0, **how):
     with started(*flags, **how) as run:
-        output, _ = run.communicate(timeout=TIMEOUT_S)
-    assert run.returncode == status, f"exit status {run.returncode}\n{output}"
-    return output
+        return run.finish(status, RUN_TIMEOUT_S).out
 
 
-def prints_its_rows(group):
+@pytest.fixture(scope="module")
+def outputs(request, machine):
+    """A future for each group whose test is selected."""
+    def output_of_group(group):
+        lacks_peers = any(row.startswith("skipped") for row in GROUPS[group][1])
+        return output_of("--groups", group, status=1 if lacks_peers else 0)
+
+    selected = [item.callspec.params["group"] for item in request.session.items
+                if item.function is test_a_group_prints_its_rows]
+    with concurrent.futures.ThreadPoolExecutor(GROUPS_AT_ONCE) as pool:
+        yield {group: pool.submit(output_of_group, group) for group in selected}
+        pool.shutdown(cancel_futures=True)
+
+
+@pytest.mark.parametrize("group", GROUPS)
+def test_a_group_prints_its_rows(outputs, group):
     bars, rows = GROUPS[group]
-    lacks_peers = any(row.startswith("skipped") for row in rows)
-    output = output_of("--groups", group, status=1 if lacks_peers else 0)
+    output = outputs[group].result()
     for row in rows:
         pattern = " +".join(r"-?[\d.]+" if word == "N" else re.escape(word) for word in row.split())
         assert re.search(f"^ *{pattern}", output, re.MULTILINE), f"no row '{row}'\n{output}"
@@ -100,14 +116,14 @@ def prints_its_rows(group):
     assert met + missed == bars and f"bars met: {met}, missed: {missed}" in output, output
 
 
-def names_missing_peers():
+def test_a_peer_that_is_not_installed_gives_status_1_after_the_other_rows():
     output = output_of("--groups", "tcp,commands", peers=(), status=1)
     assert "ours / echo" in output and "ours / redis" not in output, output
     assert "skipped: Redis, memcached, redis-benchmark\nbench: the run is not complete" in output, output
 
 
-def writes_the_pages():
-    sys.path.insert(0, str(RUN.parent))
+def test_a_runs_figures_replace_those_in_the_pages_and_each_group_has_a_place(box, monkeypatch):
+    monkeypatch.syspath_prepend(RUN.parent)
     from benchmarks import pages, report, rounds
     run, figures = report.Report(), rounds.Rounds()
     run.line = lambda text: None
@@ -118,12 +134,10 @@ def writes_the_pages():
     run.table("Operations", figures, ["bare*"], {"rate": "64 clients"}, digits=0)
     run.heading("Beside etcd (median)")
     run.judge("writes", 4, report.at_least(5), digits=1)
-    with tempfile.TemporaryDirectory() as name:
-        Path(name, "docs").mkdir()
-        for page in pages.PAGES:
-            shutil.copy(RUN.parents[2] / page, Path(name, page))
-        pages.publish(run, Path(name))
-        readme, page, chart = (Path(name, path).read_text() for path in (*pages.PAGES, pages.CHART))
+    for page in pages.PAGES:
+        box.write(page, (ROOT / page).read_bytes())
+    pages.publish(run, box.folder)
+    readme, page, chart = ((box / path).read_text() for path in (*pages.PAGES, pages.CHART))
     assert "Raft 1,234 ms" in readme and ">1,234<" in chart
     assert "- CPU: none\n" in page and "|  |  | bare\\* |\n|---|---|---|\n| Operations | 64 clients | 56,789 |" in page
     assert "| Beside etcd | writes | 4.0 | >= 5: missed |" in page and ": met" not in page, page
@@ -131,44 +145,18 @@ def writes_the_pages():
     assert places == {"machine", *GROUPS}, places
 
 
-def refuses_wrong_flags():
-    for flags in (["--groups", "tcp,nothing"], ["--rounds", "0"], ["--seconds", "soon"], ["--fast"], ["--publish"]):
-        output_of(*flags, status=2)
+@pytest.mark.parametrize("flags", ["--groups tcp,nothing", "--rounds 0", "--seconds soon", "--fast", "--publish"])
+def test_a_wrong_flag_gives_status_2(flags):
+    output_of(*flags.split(), status=2)
 
 
-def shows_why_a_server_failed():
+def test_a_server_that_fails_gives_status_1_and_its_last_words():
     output = output_of("--groups", "tcp", scripts={"bench_echo": "echo 'no memory' >&2; exit 3"}, status=1)
     assert "bench: echo did not start (exit status 3)\n  no memory" in output, output
 
 
-def ends_its_servers(number):
-    with started("--groups", "tcp", "--seconds", str(TIMEOUT_S)) as run:
-        assert any(line.startswith("TCP") for line in run.stdout), "it ended before its first load"
-        run.send_signal(number)
-        assert run.wait(TIMEOUT_S) == 128 + number
-
-
-TESTS = {
-    **{f"the group {group} prints its rows": functools.partial(prints_its_rows, group) for group in GROUPS},
-    "a peer that is not installed gives status 1, after the other rows": names_missing_peers,
-    "a run's figures replace those in the pages, and each group has a place": writes_the_pages,
-    "a wrong flag gives status 2": refuses_wrong_flags,
-    "a server that fails gives status 1 and its last words": shows_why_a_server_failed,
-    "SIGINT ends all servers": functools.partial(ends_its_servers, signal.SIGINT),
-    "SIGTERM ends all servers": functools.partial(ends_its_servers, signal.SIGTERM),
-}
-
-
-def outcome_of(sentence):
-    try:
-        TESTS[sentence]()
-    except Exception:
-        return "\n# ".join([f"not ok {sentence}", *traceback.format_exc().splitlines()])
-    return f"ok {sentence}"
-
-
-signal.signal(signal.SIGINT, signal.default_int_handler)  # if it was ignored, the runs would ignore it too
-with concurrent.futures.ThreadPoolExecutor(TESTS_AT_ONCE) as pool:
-    outcomes = list(pool.map(outcome_of, TESTS))
-print("\n".join(outcomes))
-sys.exit(any(outcome.startswith("not ok") for outcome in outcomes))
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
+def test_a_signal_ends_all_servers(number):
+    with started("--groups", "tcp", "--seconds", RUN_TIMEOUT_S) as run:
+        run.out.shows("^TCP", timeout_s=RUN_TIMEOUT_S)
+        assert run.stop(number, RUN_TIMEOUT_S) == 128 + number
