@@ -2,36 +2,27 @@
 import contextlib
 import os
 import re
-import subprocess
-import time
+import sys
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
+sys.path.append(str(Path(__file__).resolve().parents[1]))
+import harness.cluster  # noqa: E402
+import harness.programs  # noqa: E402
+from harness.sandbox import Sandbox  # noqa: E402
+from harness.waiting import eventually  # noqa: E402
+
 HOST = "127.0.0.1"
 PASSWORD = "endurance"
 TIMEOUT_S = 120  # only a failure waits as long
-POLL_S = 0.2
 ATTEMPTS = 4
 
 
-class Failure(Exception):
-    pass
-
-
 def run(*words):
-    done = subprocess.run(list(map(str, words)), stdin=subprocess.DEVNULL, capture_output=True, text=True,
-                          timeout=2 * TIMEOUT_S)
-    if done.returncode:
-        raise Failure(f"`{' '.join(done.args)}` ended with {done.returncode}: {done.stdout}{done.stderr}")
-    return done.stdout
+    return harness.programs.run(*words, timeout_s=2 * TIMEOUT_S).out
 
 
 def wait_until(holds, otherwise):
-    deadline = time.monotonic() + TIMEOUT_S
-    while not holds():
-        if time.monotonic() > deadline:
-            raise Failure(f"after {TIMEOUT_S} s, {otherwise}")
-        time.sleep(POLL_S)
+    eventually(holds, what=otherwise, timeout_s=TIMEOUT_S)
 
 
 class Cluster:
@@ -52,24 +43,19 @@ class Cluster:
         (self.folder / "password").write_text(PASSWORD)
         (self.folder / "secret").write_text(os.urandom(16).hex())
         self.renew_certificate()
-        words = [self.quintet, "cluster", "--phase", self.phase, "--replicas", len(self.nodes), "--dir", self.folder,
-                 "--base-port", 0, "--log-level", "warn", "--snapshot-every", "4MiB", "--tls-ports", "resp",
-                 "--tls-client-certs", "optional", *self.access]
-        output = self.folder / "output"
-        with open(output, "w") as file, subprocess.Popen(list(map(str, words)), stdin=subprocess.DEVNULL, stdout=file,
-                                                         stderr=file) as process:
+        with Sandbox(self.quintet.parent) as box:
+            cluster = harness.cluster.Cluster(
+                box, self.phase, *self.access, dir=self.folder, replicas=len(self.nodes), log_level="warn",
+                snapshot_every="4MiB", tls_ports="resp", tls_client_certs="optional", timeout_s=TIMEOUT_S)
+            self.ports = {number: node.ports for number, node in cluster.items()}
             try:
-                wait_until(lambda: process.poll() is not None or "\nready" in output.read_text(), "it is not ready")
-                if process.poll() is not None:
-                    raise Failure(f"it did not start: {output.read_text()}")
-                for node, line in re.findall(r"^node (\d+) (.*pid=.*)", output.read_text(), re.M):
-                    self.ports[int(node)] = {name: int(port) for name, port in re.findall(r"(\w+)=\S+:(\d+)", line)}
                 yield
             finally:
-                process.terminate()
+                cluster.process.stop(timeout_s=TIMEOUT_S)
+                (self.folder / "output").write_text(cluster.process.out.text + cluster.process.err.text)
 
     def renew_certificate(self):
-        run(ROOT / "deploy/certificates.sh", self.folder / "pki", f"node={HOST}")
+        run(harness.programs.ROOT / "deploy/certificates.sh", self.folder / "pki", f"node={HOST}")
 
     def ctl(self, *words):
         return run(self.quintet, "ctl", "--dir", self.folder, *words)
@@ -85,10 +71,10 @@ class Cluster:
     def insist(self, *words):
         """On a busy machine, an election can interrupt a command. The manual says to repeat it."""
         for _ in range(ATTEMPTS - 1):
-            try:
-                return run(self.quintet, *words)
-            except Failure as failure:
-                self.repeats.append(str(failure).strip())
+            attempt = harness.programs.run(self.quintet, *words, status=None, timeout_s=2 * TIMEOUT_S)
+            if attempt.status == 0:
+                return attempt.out
+            self.repeats.append(repr(attempt).strip())
         return run(self.quintet, *words)
 
     def pids(self):

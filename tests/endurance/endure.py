@@ -14,7 +14,6 @@ import os
 import random
 import shutil
 import signal
-import subprocess
 import sys
 import tempfile
 import textwrap
@@ -24,7 +23,7 @@ from pathlib import Path
 
 import redis
 
-from cluster import Cluster, Failure, process_use, wait_until
+from cluster import Cluster, process_use, wait_until
 from growth import RESOURCES, cell, grows
 from workload import Workload
 
@@ -57,7 +56,7 @@ class Soak:
                 with self.workload.running(), self.sampling():
                     self.roll_faults()
                 self.check_counter()
-        except (Failure, OSError, subprocess.TimeoutExpired, redis.RedisError) as failure:
+        except (AssertionError, OSError, redis.RedisError) as failure:
             self.failure = f"{failure} (after {', '.join(self.done[-3:]) or 'the start'})"
 
     @contextlib.contextmanager
@@ -147,9 +146,9 @@ class Soak:
     def check_whole(self):
         def all_write():
             if self.workload.crashes:
-                raise Failure(f"the load has crashed: {self.workload.crashes[0]}")
+                raise AssertionError(f"the load has crashed: {self.workload.crashes[0]}")
             if ended := [node for node, pid in self.pids.items() if not os.path.exists(f"/proc/{pid}")]:
-                raise Failure(f"node {ended[0]} has ended unasked")
+                raise AssertionError(f"node {ended[0]} has ended unasked")
             return min(self.workload.last_write.values()) > since
 
         since = time.monotonic()
@@ -159,7 +158,7 @@ class Soak:
         least, most = sum(self.workload.increments.values()), sum(self.workload.attempts.values())
         counter = int(self.workload.client_of(1, 30).get("counter") or 0)
         if not least <= counter <= most:
-            raise Failure(f"the counter is {counter}, after {least} acknowledged increments of {most}")
+            raise AssertionError(f"the counter is {counter}, after {least} acknowledged increments of {most}")
 
     def has_grown(self):
         return any(grows(name, values) for samples in self.samples.values() for name, values in samples.items())

@@ -11,11 +11,12 @@ import time
 
 import redis
 
+from harness.waiting import eventually
+
 REGISTERS = [f"register:{number}" for number in range(4)]
 LOCK = "lock"
 PAUSE_S = 0.03  # between two operations of a client
 TIMEOUT_S = 60  # only a failure waits as long
-POLL_S = 0.02
 SWAP = """local found = redis.call('get', KEYS[1])
 if not found then return 'not_found' elseif found ~= ARGV[1] then return 'conflict' end
 redis.call('set', KEYS[1], ARGV[2])
@@ -24,23 +25,18 @@ return 'ok'"""
 now = time.monotonic_ns
 
 
-def eventually(holds):
-    deadline = time.monotonic() + TIMEOUT_S
-    while not (result := holds()) and time.monotonic() < deadline:
-        time.sleep(POLL_S)
-    return result
+def comes_true(holds):
+    """Whether it does before the timeout."""
+    try:
+        return eventually(holds, timeout_s=TIMEOUT_S)
+    except AssertionError:
+        return False
 
 
 def insist(request):
     """The answer to a request that may be repeated."""
-    deadline = time.monotonic() + TIMEOUT_S
-    while True:
-        try:
-            return request()
-        except redis.RedisError:
-            if time.monotonic() > deadline:
-                raise
-            time.sleep(POLL_S)
+    return eventually(request, lambda _: True, despite=redis.RedisError, what="Redis's client fails",
+                      timeout_s=TIMEOUT_S)
 
 
 def read_of(key, value, call, returned):
@@ -173,7 +169,7 @@ class Load:
 
     def all_write_again(self):
         since = now()
-        return eventually(lambda: all(client.last_write > since for client in self.clients))
+        return comes_true(lambda: all(client.last_write > since for client in self.clients))
 
     def all_of(self, name):
         """The clients' lists of that name, as one."""

@@ -83,7 +83,7 @@ class NamespaceMachines(Machines):
     """This process is the first of its own namespaces, so all that it makes here ends with it."""
 
     def __init__(self, package, folder):
-        assert os.getpid() == 1, "run.sh makes the namespaces for this process"
+        assert os.getpid() == 1, "five_machines_test.py makes the namespaces for this process"
         super().__init__(package, folder)
         self.environment = {"MACHINES": str(folder), "PATH": f"{HERE}/stand_ins:{SYSTEM_PATH}"}
         run(f"mount -t overlay -o 'lowerdir={package}/usr:/usr' overlay /usr",

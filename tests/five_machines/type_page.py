@@ -1,4 +1,4 @@
-"""Types "Run a cluster on five machines" for one phase, under load. run.sh starts it.
+"""Types "Run a cluster on five machines" for one phase, under load. five_machines_test.py starts it.
 
 Arguments: the phase, `namespaces` or `loopback`, the root of the package, and an empty folder.
 """
@@ -14,7 +14,7 @@ from pathlib import Path
 
 import redis
 
-from load import Load, eventually, now
+from load import Load, comes_true, now
 from machines import NODES, Machines, NamespaceMachines, Shell, commands_in
 from moment import Ballast, Judge, bounds_of_moment, contents_of, falsified, read_back
 
@@ -67,7 +67,7 @@ class Rehearsal:
         command = self.machines.adapt(f"P={self.phase}" if command == "P=5" else command)
         has_failed, shown = self.shell.type(command)
         if must_fail and not has_failed:  # the page says "after a second or two"
-            has_failed = eventually(lambda: self.shell.type(command)[0])
+            has_failed = comes_true(lambda: self.shell.type(command)[0])
         self.require(command.splitlines()[0], has_failed == must_fail and all(text in shown for text in texts), shown)
 
     def type_block(self, block):
@@ -102,7 +102,7 @@ class Rehearsal:
                 client.store.connection_pool.master_address[0] == self.machines.address(client.number)
                 for client in self.load.clients)
 
-        self.require("each replica has a client that writes", eventually(is_spread))
+        self.require("each replica has a client that writes", comes_true(is_spread))
 
     def survive(self, block):
         self.spread_clients()
@@ -118,7 +118,7 @@ class Rehearsal:
 
         pids, old = self.machines.replica_pids(), "".join(Path(f"pki/node{node}.pem").read_text() for node in NODES)
         self.survive(block)
-        self.sentence("each replica shows its new certificate", eventually(lambda: all(map(serves_its_file, NODES))))
+        self.sentence("each replica shows its new certificate", comes_true(lambda: all(map(serves_its_file, NODES))))
         self.sentence("none has restarted for that", self.machines.replica_pids() == pids)
 
     def restart(self, block):
@@ -135,7 +135,7 @@ class Rehearsal:
             self.type_command(command)
             self.backup_run = began, now()
         self.require("then every client writes again", self.load.all_write_again())
-        self.require("a token and a pair of keys come after the backup", eventually(lambda: (
+        self.require("a token and a pair of keys come after the backup", comes_true(lambda: (
             any(call > self.backup_run[1] for call, _, _ in self.load.all_of("tokens"))
             and any(line["call"] > self.backup_run[1] and line["key"].startswith("left:") and line["result"] == "ok"
                     for line in self.load.all_of("history")))))
@@ -147,7 +147,7 @@ class Rehearsal:
         lost = now()
         for command in rest:
             self.type_command(command)
-        eventually(lambda: all(client.history[-1]["call"] > lost for client in self.load.clients))
+        comes_true(lambda: all(client.history[-1]["call"] > lost for client in self.load.clients))
         self.load.stop()
         self.history = self.load.all_of("history") + reads
         answered = [line for line in self.history if line["result"] not in ("unknown", "unavailable")]
@@ -173,7 +173,7 @@ class Rehearsal:
         old_tokens = len(self.load.all_of("tokens"))
         self.load.start()
         self.sentence("the same clients write in the new cluster", self.load.all_write_again())
-        self.sentence("one takes the lock", eventually(lambda: len(self.load.all_of("tokens")) > old_tokens))
+        self.sentence("one takes the lock", comes_true(lambda: len(self.load.all_of("tokens")) > old_tokens))
         self.load.stop()
         tokens = self.load.all_of("tokens")
         fallen = [(earlier, later) for _, returned, earlier in tokens for call, _, later in tokens
