@@ -19,7 +19,7 @@ from harness.needs import needs, needs_python
 from harness.programs import BIN, ROOT
 from harness.sandbox import Sandbox
 
-pytestmark = [pytest.mark.deep, pytest.mark.busy]
+pytestmark = [pytest.mark.deep, pytest.mark.busy(cores=2)]
 
 RUN = ROOT / "tools/bench/run.py"
 PEERS = ("redis-server", "redis-benchmark", "redis-cli", "memcached")

@@ -10,7 +10,7 @@ from harness.logs import Log
 from harness.needs import needs
 from harness.waiting import becomes
 
-pytestmark = [pytest.mark.deep, pytest.mark.busy]
+pytestmark = [pytest.mark.deep, pytest.mark.busy(cores=2)]
 
 SCENARIO = """nodes 5
 at 500ms for 500ms crash follower
