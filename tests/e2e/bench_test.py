@@ -1,0 +1,162 @@
+"""Every group of `make bench` runs and prints its rows. No figure is judged.
+
+Each run sees only the peers that its test names. So it is equally short where etcd and ZooKeeper are installed.
+"""
+import collections
+import concurrent.futures
+import contextlib
+import os
+import pathlib
+import re
+import shutil
+import signal
+import subprocess
+import sys
+
+import pytest
+
+from harness.needs import needs, needs_python
+from harness.programs import BIN, ROOT
+from harness.sandbox import Sandbox
+
+pytestmark = [pytest.mark.deep, pytest.mark.busy(cores=2)]
+
+RUN = ROOT / "tools/bench/run.py"
+PEERS = ("redis-server", "redis-benchmark", "redis-cli", "memcached")
+GROUPS_AT_ONCE = 4  # clusters mostly wait for their elections
+RUN_TIMEOUT_S = 300
+
+# For each group: how many bars it judges, and rows that it prints. N stands for a number.
+GROUPS = {
+    "replicas": (15, ["64 clients, linearizable reads N N N N N -", "phase 5* / bare*, p50 of one client N",
+                      "after N writes N N N N", "five at once N",
+                      "skipped etcd: etcd is missing", "skipped ZooKeeper:"]),
+    "wait": (6, ["256 clients N N N", "256 clients 0 0 0", "phase 5 / redis, writes/s, 64 clients N"]),
+    "sentinel": (2, ["freeze of the leader its own client N N the other clients N N",
+                     "phase 5: the longest of all, ms N"]),
+    "commands": (18, ["a one-line script, to Redis N", "phase 5: pipelined SET EX, to SET N"]),
+    "failover": (0, ["phase 4 N ms", "phase 5 N ms", "skipped etcd:"]),
+    "watch": (6, ["the same at a follower, us N N", "hand-overs of a lock a second N N", "skipped etcd:"]),
+    "gateway": (0, ["skipped etcd:"]),
+    "backup": (3, ["backup, s N N N", "restore of 3 and their start, s N N N", "catch-up of a new member, s N N N"]),
+    "rpc": (3, ["asio N", "pool N", "asleep N", "ours N", "skipped the RPC peers:"]),
+    "tcp": (4, ["ours N", "echo N", "redis N", "memcached N", "ours / memcached N"]),
+    "udp": (1, ["ours+ids N", "ours with IDs / memcached N", "ours / echo N"]),
+    "clients": (5, ["redis-benchmark -t get -P 16", "ours / redis N", "ours / memcached N"]),
+    "latency": (2, ["ours / echo, median latency N", "ours / echo, mean latency N"]),
+    "log": (1, ["ours_logging N", "lines written N", "lines dropped N"]),
+    "memory": (2, ["ours N bytes an item", "redis N bytes an item", "memcached N bytes an item"]),
+    "connections": (2, ["memcached N bytes a connection", "as fast as they come: N a second"]),
+}
+
+
+@pytest.fixture(scope="module", autouse=True)
+def machine():
+    needs("taskset", *PEERS)
+    needs_python("redis")
+    if len(os.sched_getaffinity(0)) < 2:
+        pytest.skip("the benchmarks need two cores")
+
+
+def session_of(leader):
+    """The IDs of its other processes."""
+    found = []
+    for pid in map(int, filter(str.isdigit, os.listdir("/proc"))):
+        with contextlib.suppress(ProcessLookupError):  # it has just ended
+            if pid != leader and os.getsid(pid) == leader:
+                found.append(pid)
+    return found
+
+
+@contextlib.contextmanager
+def started(*flags, peers=PEERS, scripts=None):
+    """`scripts` replace some of our programs. At the end, the run must have left no process and no file."""
+    with Sandbox() as box:
+        programs = box / "bin"
+        programs.mkdir()
+        for name, text in (scripts or {}).items():
+            box.write(programs / name, f"#!/bin/sh\n{text}\n", 0o755)
+        for program in map(pathlib.Path, [*BIN.iterdir(), *map(shutil.which, ("taskset", *peers))]):
+            if not (programs / program.name).exists():
+                (programs / program.name).symlink_to(program)
+        run = box.start("env", "-i", f"PATH={programs}", sys.executable, "-B", RUN, "--quick", "--programs", programs,
+                        *flags, stderr=subprocess.STDOUT)
+        yield run
+        assert not session_of(run.pid), "it left processes behind"
+        assert not list(box.folder.glob("bench/*")), "it left files behind"
+
+
+def output_of(*flags, status=0, **how):
+    with started(*flags, **how) as run:
+        return run.finish(status, RUN_TIMEOUT_S).out
+
+
+@pytest.fixture(scope="module")
+def outputs(request, machine):
+    """A future for each group whose test is selected."""
+    def output_of_group(group):
+        lacks_peers = any(row.startswith("skipped") for row in GROUPS[group][1])
+        return output_of("--groups", group, status=1 if lacks_peers else 0)
+
+    selected = [item.callspec.params["group"] for item in request.session.items
+                if item.function is test_a_group_prints_its_rows]
+    with concurrent.futures.ThreadPoolExecutor(GROUPS_AT_ONCE) as pool:
+        yield {group: pool.submit(output_of_group, group) for group in selected}
+        pool.shutdown(cancel_futures=True)
+
+
+@pytest.mark.parametrize("group", GROUPS)
+def test_a_group_prints_its_rows(outputs, group):
+    bars, rows = GROUPS[group]
+    output = outputs[group].result()
+    for row in rows:
+        pattern = " +".join(r"-?[\d.]+" if word == "N" else re.escape(word) for word in row.split())
+        assert re.search(f"^ *{pattern}", output, re.MULTILINE), f"no row '{row}'\n{output}"
+    met, missed = output.count(": met\n"), output.count(": MISSED\n")
+    assert met + missed == bars and f"bars met: {met}, missed: {missed}" in output, output
+
+
+def test_a_peer_that_is_not_installed_gives_status_1_after_the_other_rows():
+    output = output_of("--groups", "tcp,commands", peers=(), status=1)
+    assert "ours / echo" in output and "ours / redis" not in output, output
+    assert "skipped: Redis, memcached, redis-benchmark\nbench: the run is not complete" in output, output
+
+
+def test_a_runs_figures_replace_those_in_the_pages_and_each_group_has_a_place(box, monkeypatch):
+    monkeypatch.syspath_prepend(RUN.parent)
+    from benchmarks import pages, report, rounds
+    run, figures = report.Report(), rounds.Rounds()
+    run.line = lambda text: None
+    run.headlines = collections.defaultdict(lambda: 1234)
+    run.fact("CPU: none")
+    run.group = "replicas"
+    figures.add("bare*", {"rate": 56789})
+    run.table("Operations", figures, ["bare*"], {"rate": "64 clients"}, digits=0)
+    run.heading("Beside etcd (median)")
+    run.judge("writes", 4, report.at_least(5), digits=1)
+    for page in pages.PAGES:
+        box.write(page, (ROOT / page).read_bytes())
+    pages.publish(run, box.folder)
+    readme, page, chart = ((box / path).read_text() for path in (*pages.PAGES, pages.CHART))
+    assert "Raft 1,234 ms" in readme and ">1,234<" in chart
+    assert "- CPU: none\n" in page and "|  |  | bare\\* |\n|---|---|---|\n| Operations | 64 clients | 56,789 |" in page
+    assert "| Beside etcd | writes | 4.0 | >= 5: missed |" in page and ": met" not in page, page
+    places = {name for _, names, _ in pages.PLACE.findall(page) for name in names.split(",")}
+    assert places == {"machine", *GROUPS}, places
+
+
+@pytest.mark.parametrize("flags", ["--groups tcp,nothing", "--rounds 0", "--seconds soon", "--fast", "--publish"])
+def test_a_wrong_flag_gives_status_2(flags):
+    output_of(*flags.split(), status=2)
+
+
+def test_a_server_that_fails_gives_status_1_and_its_last_words():
+    output = output_of("--groups", "tcp", scripts={"bench_echo": "echo 'no memory' >&2; exit 3"}, status=1)
+    assert "bench: echo did not start (exit status 3)\n  no memory" in output, output
+
+
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
+def test_a_signal_ends_all_servers(number):
+    with started("--groups", "tcp", "--seconds", RUN_TIMEOUT_S) as run:
+        run.out.shows("^TCP", timeout_s=RUN_TIMEOUT_S)
+        assert run.stop(number, RUN_TIMEOUT_S) == 128 + number
