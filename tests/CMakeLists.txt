@@ -5,6 +5,10 @@ if(mode STREQUAL tsan)
   # Only tests with threads. The others can't have races, and would be many times slower.
   list(FILTER sources INCLUDE REGEX "^common/(client|host|service)/|^phase[12]_|^replica_server|sharded_store_test|role_threads_test|\
 bench_command_test|node_callbacks_test|fault_proxy_test|load_[a-z_]*_test|(^|/)test_")
+  list(FILTER sources EXCLUDE REGEX "^(phase5_raft|tools/gateway|transcripts)/")
+  library_targets(tested node service_program rpc_console cluster load sim)
+else()
+  library_targets(tested node rpc_console replay backup copy watch judge gateway bench playground commands_sim cs3700 checks)
 endif()
 
 # Boost.Test's macros take three times as long to compile when optimized. The tested code is in the
@@ -15,8 +19,7 @@ if(Boost_VERSION VERSION_GREATER 1.81.0)  # in 1.91, each BOOST_TEST with a mess
   target_compile_options(test_settings INTERFACE -Wno-conversion)
 endif()
 target_compile_definitions(test_settings INTERFACE BOOST_TEST_DYN_LINK _GLIBCXX_ASSERTIONS)  # the default of newer GCCs at -O0
-target_link_libraries(test_settings INTERFACE quintet_tools quintet_tools_bench quintet_tools_checks
-  quintet_quintet quintet_phase5_raft_cs3700 quintet_lib_playground Boost::unit_test_framework)
+target_link_libraries(test_settings INTERFACE ${tested} Boost::unit_test_framework)
 
 add_library(tests_precompiled OBJECT ${PROJECT_BINARY_DIR}/precompiled.cc)
 target_link_libraries(tests_precompiled PRIVATE test_settings)
