@@ -1,0 +1,133 @@
+"""What the releases offered to programs, from git: examples, headers and CMake targets. And how a user builds them."""
+import contextlib
+import os
+import re
+import socket
+
+from harness.needs import needs
+from harness.programs import ROOT, run
+from harness.waiting import eventually
+
+RELEASES = {"0.2.0": "f15df69", "0.3.0": "49409c47"}  # the oldest first
+BUILD_TIMEOUT_S = 1400
+RUN_TIMEOUT_S = 120
+PROJECT = "cmake_minimum_required(VERSION 3.25)\nproject(user CXX)\n"
+EMBEDDED_REPLICAS = 5
+OLD_HEADERS = "cmake/old_headers.txt"
+
+
+def git(*words):
+    needs("git")
+    return run("git", "-C", ROOT, *words)
+
+
+def folders_of(release):
+    """Each was a library, and was installed with all headers below it."""
+    return re.findall(r"^quintet_folder\(([\w/]+)", git("show", f"{RELEASES[release]}:CMakeLists.txt").out, re.M)
+
+
+def headers_of(release):
+    """All that it installed, forwarding headers too, except the ones that old_headers.txt marks as replaced."""
+    replaced = re.findall(r"^(\S+) +-$", (ROOT / OLD_HEADERS).read_text(), re.M)
+    files = git("ls-tree", "-r", "--name-only", RELEASES[release], "--", *folders_of(release), OLD_HEADERS).lines
+    if OLD_HEADERS in files:
+        files += re.findall(r"^([^#\s]+) +[^-\s]", git("show", f"{RELEASES[release]}:{OLD_HEADERS}").out, re.M)
+    return [name for name in files if name.endswith(".h") and name not in replaced]
+
+
+def targets():
+    """Of all releases."""
+    return sorted({"Quintet::" + folder.replace("/", "_") for release in RELEASES for folder in folders_of(release)})
+
+
+def listing_of_missing(names):
+    """CMake code that writes those of the targets that don't exist into missing.txt, in the build folder."""
+    return f"""set(missing "")
+foreach(name {" ".join(names)})
+  if(NOT TARGET ${{name}})
+    list(APPEND missing ${{name}})
+  endif()
+endforeach()
+file(WRITE ${{CMAKE_BINARY_DIR}}/missing.txt "${{missing}}")
+"""
+
+
+def examples_in(folder):
+    """Those in C++: for each name, the contents of its files."""
+    return {lists.parent.name: {path.name: path.read_bytes() for path in lists.parent.iterdir() if path.is_file()}
+            for lists in sorted(folder.glob("*/CMakeLists.txt"))}
+
+
+def unpack_examples(box, release):
+    """Returns their folder."""
+    folder = box / release
+    folder.mkdir()
+    git("archive", "--output", box / "examples.tar", f"{RELEASES[release]}:examples")
+    box.run("tar", "-xf", "examples.tar", "-C", folder)
+    return folder
+
+
+def make(*words):
+    run("make", "-C", ROOT, *words, timeout_s=BUILD_TIMEOUT_S)
+
+
+def configure(folder, *flags, **how):
+    return run("cmake", "-S", folder, "-B", folder / "build", *flags, timeout_s=BUILD_TIMEOUT_S, **how)
+
+
+def build(folder, **how):
+    run("cmake", "--build", folder / "build", "--parallel", len(os.sched_getaffinity(0)), timeout_s=BUILD_TIMEOUT_S,
+        **how)
+
+
+def build_released_examples(box, *flags, env=None, then=""):
+    """Builds them unchanged in box / RELEASE / "build", and returns the programs. `then` is more CMake code.
+
+    An example that a later release has too is built only there. Those of one release are one project, so that a fetched
+    Quintet is built once.
+    """
+    programs, seen = [], []
+    for release in reversed(RELEASES):
+        folder = unpack_examples(box, release)
+        examples = examples_in(folder)
+        assert examples, f"release {release} has examples"
+        if names := [name for name, files in examples.items() if files not in seen]:
+            box.write(folder / "CMakeLists.txt",
+                      PROJECT + "".join(f"add_subdirectory({name})\n" for name in names) + then)
+            configure(folder, *flags, env=env)
+            build(folder, env=env)
+            programs += [folder / "build" / name / name for name in names]
+        seen += examples.values()
+    return programs
+
+
+def free_ports_in_a_row(box, count):
+    """Holds them as Sandbox.free_port() does, and returns the first."""
+    def hold():
+        first = box.free_port()
+        with contextlib.ExitStack() as holders:
+            for port in range(first + 1, first + count):
+                holder = holders.enter_context(socket.socket())
+                holder.bind(("127.0.0.1", port))  # before the option, so it fails if another test holds the port
+                holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            box.keep(holders.pop_all())
+        return first
+
+    return eventually(hold, despite=(OSError, OverflowError), what="no ports in a row are free")
+
+
+def run_example(box, program, name=None):
+    """It must succeed, in a new folder. `name` says which example it is, if its own name does not."""
+    name = name or program.name
+    box = box.another()
+    if name == "embedded":
+        finished = box.run(program, free_ports_in_a_row(box, EMBEDDED_REPLICAS), timeout_s=RUN_TIMEOUT_S)
+        assert finished.text == "ok\n", finished
+    else:
+        box.run(program, *(["--seeds", 20] if name == "sixth_protocol" else []), timeout_s=RUN_TIMEOUT_S)
+
+
+def check_manual(prefix):
+    run(ROOT / "tests/dead_links.py", prefix, timeout_s=RUN_TIMEOUT_S)
+    page = (prefix / "share/doc/quintet/docs/ARCHITECTURE.md").read_text()
+    assert "/include/quintet/common/kv/replica.h)" in page, "a link to a header leads to the installed one"
