@@ -1,0 +1,73 @@
+"""How much disk a small store takes, that it keeps a reserve for a full disk, and what the demo leaves behind."""
+import signal
+
+import pytest
+
+from harness.cluster import Cluster
+from harness.demo import start_demo
+from harness.disks import LARGE_VALUE, SmallDisk, fill
+from harness.logs import Log
+from harness.server import start_server
+from harness.waiting import becomes
+
+PHASES = [pytest.param(3, marks=pytest.mark.deep), 4, pytest.param(5, marks=pytest.mark.deep)]
+SCENARIO = "nodes 5\nat 300ms for 200ms pause 5\n"
+
+
+def mib_in(folder):
+    return sum(path.lstat().st_blocks for path in folder.rglob("*")) / 2048
+
+
+def data_folders(logs):
+    return [str(path.relative_to(logs)) for path in logs.rglob("data")]
+
+
+@pytest.mark.parametrize("phase", PHASES)
+def test_five_replicas_take_at_most_10_mib_after_one_write(box, phase):
+    cluster = Cluster(box, phase, replicas=5)
+    cluster[1].comes_to_answer("PUT city Paris", "OK$")
+    for node in cluster.values():
+        node.comes_to_answer("GET city", "VALUE Paris$")
+    becomes(lambda: len(list(cluster.dir.glob("data/*/spare-*"))), 5)
+    cluster.stop()
+    assert mib_in(cluster.dir) <= 10
+
+
+@pytest.mark.parametrize("phase", PHASES)
+def test_a_small_store_on_a_full_disk_finishes_a_long_write_refuses_the_next_and_recovers(box, phase):
+    disk = SmallDisk(box, "small")
+    disk.skip_unless_mounted()
+    replica = start_server(box, phase, data="small/data", sync="always")
+    replica.comes_to_answer("PUT small 1", "OK$")
+    box.run("dd", "if=/dev/zero", "of=small/filler", "bs=64k", status=1)
+
+    assert fill(replica) == "UNAVAILABLE the disk is full"
+    assert replica.tell("GET small", "GET large1") == ["VALUE 1", f"VALUE {LARGE_VALUE}"]
+
+    (box / "small/filler").unlink()
+    replica.comes_to_answer("PUT small 2", "OK$")
+    assert replica.stop() == 0
+
+
+@pytest.mark.deep
+def test_the_demo_keeps_its_logs_and_removes_only_the_data_that_it_made(box):
+    box.write("logs/phase4_paxos/data/node1/owner", "of a run by hand")
+    box.write("logs/phase5_raft/data/node1/owner", "of another phase")
+    start_demo(box, "4", 1, SCENARIO).finish()
+
+    logs = box / "logs"
+    assert sorted(data_folders(logs)) == ["before/phase4_paxos/data", "phase5_raft/data"]
+    assert (logs / "before/phase4_paxos/data/node1/owner").read_text() == "of a run by hand"
+    assert (logs / "phase5_raft/data/node1/owner").read_text() == "of another phase"
+    for run in "phase4_paxos", "close_up/phase4_paxos", "close_up/phase4_paxos_acceptors":
+        assert Log(logs / run / "logs/server-1.log").count("event=request"), run
+
+
+def test_an_interrupted_demo_removes_only_the_data_that_it_made(box):
+    box.write("logs/phase5_raft/data/node1/owner", "of a run by hand")
+    demo = start_demo(box, "5", 60, SCENARIO)
+    demo.out.shows("^ready$")
+    assert "phase5_raft/data" in data_folders(box / "logs")
+    assert demo.stop() == 128 + signal.SIGTERM
+    assert data_folders(box / "logs") == ["before/phase5_raft/data"]
+    assert (box / "logs/before/phase5_raft/data/node1/owner").read_text() == "of a run by hand"
