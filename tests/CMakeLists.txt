@@ -74,28 +74,32 @@ check(scripts "lint;deep" tests/lint scripts)
 check(tidy "lint;deep" tests/lint tidy)
 set_tests_properties(tidy PROPERTIES TIMEOUT 1500 PROCESSORS ${two_cores})  # half a minute a file
 
-# The simulators: some hundred seeds of each protocol, and up to 2,000 as deep tests. Then the other
-# modes of phase 4: roles on their own threads with late messages; reads under a lease, with clocks
-# that are slightly wrong; an operator who changes the members and replaces lost disks.
+# The simulators: 50 seeds of each protocol, and up to 2,000 as deep tests. Then the other modes: roles on their own
+# threads with late messages; reads under a lease, with clocks that are slightly wrong; an operator who changes the
+# members and replaces lost disks; Redis's clients.
 function(seeds name labels first count program)
   check(seeds.${name} "seeds;${labels}" ${program} --seed ${first} --seeds ${count} ${ARGN})
   set_tests_properties(seeds.${name} PROPERTIES COST ${count})  # the long ones begin first
 endfunction()
+
+# quick_and_deep_seeds(NAME QUICK LAST PROGRAM FLAG...): seeds 1 to QUICK, and from there to LAST as a deep test.
+function(quick_and_deep_seeds name quick last)
+  seeds(${name} "" 1 ${quick} ${ARGN})
+  math(EXPR first "${quick} + 1")
+  math(EXPR count "${last} - ${quick}")
+  seeds(${name}_more deep ${first} ${count} ${ARGN})
+endfunction()
+
 foreach(phase 3 4 5)
-  seeds(phase${phase} "" 1 150 phase${phase}_sim)
-  seeds(phase${phase}_more deep 151 925 phase${phase}_sim)
-  seeds(phase${phase}_most deep 1076 925 phase${phase}_sim)
+  quick_and_deep_seeds(phase${phase} 50 1000 phase${phase}_sim)
+  seeds(phase${phase}_most deep 1001 1000 phase${phase}_sim)
+  quick_and_deep_seeds(phase${phase}_operated 15 240 phase${phase}_sim --operated)
+  quick_and_deep_seeds(phase${phase}_commands 20 60 phase${phase}_sim --commands)
 endforeach()
-seeds(phase4_apart "" 1 40 phase4_sim --apart)
-seeds(phase4_lease "" 1 40 phase4_sim --reads lease)
-foreach(phase 3 4 5)
-  seeds(phase${phase}_operated "" 1 40 phase${phase}_sim --operated)
-  seeds(phase${phase}_operated_more deep 41 200 phase${phase}_sim --operated)
-  seeds(phase${phase}_commands "" 1 60 phase${phase}_sim --commands)
-endforeach()
-seeds(phase3_commands_wait_die "" 61 30 phase3_sim --commands --conflict wait-die)
-seeds(phase4_apart_more deep 41 40 phase4_sim --apart)
-seeds(phase4_lease_more deep 41 40 phase4_sim --reads lease)
+quick_and_deep_seeds(phase4_apart 15 80 phase4_sim --apart)
+quick_and_deep_seeds(phase4_lease 15 80 phase4_sim --reads lease)
+seeds(phase3_commands_wait_die "" 61 10 phase3_sim --commands --conflict wait-die)
+seeds(phase3_commands_wait_die_more deep 71 20 phase3_sim --commands --conflict wait-die)
 seeds(phase4_operated_apart deep 1 40 phase4_sim --operated --apart)
 seeds(phase4_operated_lease deep 1 40 phase4_sim --operated --reads lease)
 

@@ -16,7 +16,7 @@ def documented():
     table = (ROOT / "docs/operations/monitoring.md").read_text().split("## Metrics")[1].split("\n## ")[0]
     names = {name for cell in re.findall(r"(?m)^\| (.*?) \|", table) for name in re.findall(r"`(\w+)`", cell)}
     for path in [*(ROOT / "docs").rglob("*.md"), ROOT / "deploy/alerts.yml"]:
-        if path.name not in ("LIBRARY.md", "CHANGES.md"):  # these name CMake's targets
+        if path.name not in ("BUILDING.md", "LIBRARY.md", "CHANGES.md"):  # these name CMake's targets
             names.update(re.findall(r"\bquintet_([a-z_]+)\b(?!:)", path.read_text()))
     assert {"store_bytes", "sync_seconds", "evicted_total", "sync_seconds_bucket"} <= names
     return names
