@@ -11,7 +11,8 @@ endif
 .NOTPARALLEL: # each call of CMake uses all cores
 
 root = "$$(cmake/plain_root.sh)"
-build = cmake --build $(root)/$(BUILD) --parallel $$(nproc) --target
+# Ninja takes no lock, and a second terminal may build too.
+build = flock $(BUILD)/build.lock cmake --build $(root)/$(BUILD) --parallel $$(nproc) --target
 
 .PHONY: all programs tests quick_tests help setup clean test test_deep unit_test e2e_test demo run bench compare fuzz fuzz_short fuzzers lint \
         format peers phase1_sockets phase2_rpc phase3_2pc phase4_paxos phase5_raft soak bench_journal \
@@ -83,13 +84,15 @@ e2e_test: programs ## the tests of tests/e2e/ alone
 # `make run` and `make demo` build only parts of `quintet`. Until the whole is built, a script stands in for it. The
 # script's old date makes the build replace it.
 quintet := $(BUILD)/bin/quintet
-quintet_is_whole = $(filter ELF,$(shell head -c 4 $(quintet) 2>/dev/null | tail -c 3))
-stand_in = [ -e $(quintet) ] || { cp tools/stand_in.sh $(quintet) && touch -t 200001010000 $(quintet); }
+whole_quintet = $(if $(filter ELF,$(shell head -c 4 $(quintet) 2>/dev/null | tail -c 3)),quintet)
+# What was built before is brought up to date, so that no subcommand runs old code.
+quintet_so_far = $(or $(whole_quintet),$(notdir $(wildcard $(quintet)_logs $(quintet)_load)))
+stand_in = $(if $(whole_quintet),,install tools/stand_in.sh $(quintet) && touch -t 200001010000 $(quintet))
 
 phase = $(patsubst phase%,%,$(firstword $(subst _, ,$(filter phase$(PHASE)_% $(PHASE),$(PHASES)))))
-run: $(BUILD)/build.ninja ## PHASE=1 to 5: builds it, starts it, says what to type next; FLAGS go to `quintet run`
+run: $(if $(phase),$(BUILD)/build.ninja) ## PHASE=1 to 5: builds it, starts it, says what to type next; FLAGS go to `quintet run`
 	$(if $(phase),,$(error say which phase, 1 to 5: make run PHASE=4))
-	@$(build) phase$(phase)_server $(filter-out $(if $(filter 1,$(phase)),rpc_client),$(CLIENTS)) quintet_run
+	@$(build) phase$(phase)_server $(filter-out $(if $(filter 1,$(phase)),rpc_client),$(CLIENTS)) quintet_run $(quintet_so_far)
 	@$(stand_in)
 	@exec $(BUILD)/bin/quintet_run run --phase $(phase) $(FLAGS)
 
@@ -98,7 +101,7 @@ cluster_programs = $(CLIENTS) phase1_server phase2_server phase3_server phase4_s
 
 demo: $(BUILD)/build.ninja ## installs what is missing, builds, runs every phase with its clients, compares their logs; ENGINE=etcd adds etcd
 	$(if $(filter-out etcd,$(ENGINE)),$(error ENGINE=$(ENGINE) is unknown: take etcd))
-	@$(build) $(cluster_programs) quintet_run quintet_logs quintet_load $(if $(quintet_is_whole),quintet)
+	@$(build) $(cluster_programs) quintet_run quintet_logs quintet_load $(whole_quintet)
 	@$(stand_in)
 	@$(if $(ENGINE),$(MAKE) gateway && QUINTET_DEMO_PHASES='1 2 3 4 5 etcd') tools/demo.sh
 

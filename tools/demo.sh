@@ -241,6 +241,9 @@ for phase in ${phases/etcd/$etcd}; do
 done
 [ "$played" -gt 0 ] || fail "no server is built"
 title "$played runs, the same load, the same faults"
+for phase in $phases; do
+  ! is_brief "$phase" || echo "Phase $phase ran for only $brief_s s, so its crash lowers its rate more."
+done
 "$bin/quintet" compare "$logs" --html "$logs/report.html"
 if [ -e build/playground.html ]; then
   link="<p><a href=\"$PWD/build/playground.html\">Break phases 3 to 5 yourself</a></p>"

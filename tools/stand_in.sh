@@ -2,7 +2,9 @@
 # `make run` and `make demo` copy this script to build/bin/quintet, unless that program is built already. It passes
 # each subcommand to a program that has it, and builds that program at its first use.
 set -eu
-bin=$(dirname "$0")
+self=$0
+[ ! -L "$self" ] || self=$(readlink -f "$self")
+bin=$(dirname "$self")
 
 case ${1-} in
   run | cluster | ctl) program=quintet_run ;;
@@ -17,7 +19,7 @@ case ${1-} in
 esac
 
 if [ $program = quintet ] || [ ! -x "$bin/$program" ]; then
-  echo "quintet $1: this subcommand is built first" >&2
-  cmake --build "$bin/.." --parallel "$(nproc)" --target $program >&2 </dev/null
+  echo "quintet $1: building this subcommand first, which can take minutes" >&2
+  flock "$bin/../build.lock" cmake --build "$bin/.." --parallel "$(nproc)" --target $program >&2 </dev/null
 fi
 exec "$bin/$program" "$@"

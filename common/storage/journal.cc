@@ -137,7 +137,7 @@ Journal::Room Journal::room() const {
   if (was_full_) {
     return Room::full;
   }
-  // A small journal is always tight. Its requests wait only if the spare is late for its own size.
+  // A small journal is always tight. It waits only with less room than a quarter of its spare.
   const bool awaits_spare = tight && left < spare_bytes_ / 4;
   return awaits_spare || pending_bytes_ >= limits_.queue_bytes_max ? Room::wait : Room::free;
 }

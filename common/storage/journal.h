@@ -11,7 +11,7 @@
 //
 // The reserve is the rest of the last segment, and one spare segment. It grows with the segments
 // (segment_sizes.h). If no spare can be made, the disk counts as full once less than a quarter of
-// Limits::segment_bytes is left. So a small journal keeps all of its reserve for accepted records.
+// Limits::segment_bytes is left. So a small journal refuses writes as soon as a spare fails.
 #pragma once
 
 #include <cstdint>
