@@ -1,4 +1,4 @@
-"""Gateways on real etcd members. Their logic is simulated in tests/gateway; this checks what etcd really does.
+"""Gateways on real etcd members. Their logic is simulated in tests/tools/gateway; this checks what etcd really does.
 
 GATEWAY_KILLS says how often a member and a gateway are killed under load.
 """
