@@ -5,6 +5,7 @@ The replicas are phase 1's server, a stand-in for replicas with peers, and serve
 import os
 import re
 import signal
+import time
 
 import pytest
 
@@ -164,10 +165,22 @@ def test_a_scenario_that_is_not_there_is_refused(box, five):
     five.ctl("play", box / "nothing.scn", status=1)
 
 
+def undo_and_repeat_two_faults(cluster):
+    """Both are repeated before their ends. A slow machine needs longer faults for that. Returns their length."""
+    for lasts_ms in 300, 1500, 7500:
+        first_end = time.monotonic() + lasts_ms / 1000
+        for command in "for {}ms pause 2", "resume all", "pause 2", "for {}ms cut 1 2", "heal", "cut 1 2":
+            cluster.ctl(*command.format(lasts_ms).split())
+        if time.monotonic() < first_end:
+            return lasts_ms
+        cluster.ctl("resume", "all")
+        cluster.ctl("heal")
+    pytest.fail("each fault ended before it was repeated")
+
+
 def test_the_end_of_a_fault_that_was_undone_does_not_undo_the_next(box, five):
-    for command in "for 100ms pause 2", "resume 2", "pause 2", "for 100ms cut 1 2", "heal", "cut 1 2":
-        five.ctl(*command.split())
-    five.ctl("play", box.write("later.scn", "nodes 5\nat 300ms for 10ms pause 3\n"))  # outlasts both ends
+    after_both_ends_ms = undo_and_repeat_two_faults(five) + 200
+    five.ctl("play", box.write("later.scn", f"nodes 5\nat {after_both_ends_ms}ms for 10ms pause 3\n"))
     assert five.status()[2].state == "paused"
     assert "links: 2 of 20 cut" in five.ctl("status").out
 

@@ -18,7 +18,7 @@ def test_replicas_without_free_descriptors_write_take_snapshots_and_let_each_oth
             box.keep(node.connect(port))
     write(30)
     cluster[1].log.shows("event=snapshot ")
-    assert [node.page("/healthz").status for node in cluster.values()] == [200] * 3
+    becomes(lambda: [node.page("/healthz").status for node in cluster.values()], [200] * 3)
 
     cluster.ctl("kill", 3)
     cluster.ctl("restart", 3)

@@ -1,14 +1,22 @@
 """A coordinator of phase 3 crashes between the promises and its decision, with real processes."""
 import re
+import select
 
 import pytest
 
 from harness.cluster import Cluster
+from harness.health import becomes_healthy
 from harness.waiting import becomes, eventually
 
 
 def wait_for_doubts(cluster, count, **how):
     becomes(lambda: [cluster[node].metrics()["in_doubt"] for node in (2, 3)], [count, count], **how)
+
+
+def wait_until_prepared_or_answered(cluster, client, op):
+    """On a slow machine, node 1 finds the others silent before the write, and refuses it without a prepare."""
+    eventually(lambda: all(cluster[node].log.count(f"event=prepare op={op} ") for node in (2, 3)) or
+               select.select([client.link], [], [], 0)[0], what=f"{op} is neither prepared nor answered")
 
 
 def crash_the_coordinator_in_a_write(cluster):
@@ -19,8 +27,7 @@ def crash_the_coordinator_in_a_write(cluster):
         cluster.ctl("cut", 3, "to", 1)
         with cluster[1].talk() as client:
             client.send(f"@{op} PUT k new")
-            for node in 2, 3:
-                cluster[node].log.shows(f"event=prepare op={op} ")
+            wait_until_prepared_or_answered(cluster, client, op)
             cluster.ctl("kill", 1)
         cluster.ctl("heal")
         try:
@@ -35,7 +42,7 @@ def crash_the_coordinator_in_a_write(cluster):
 def test_a_key_in_doubt_is_visible_and_refused_until_its_coordinator_restarts(box):
     cluster = Cluster(box, 3, replicas=3, conflict="wait-die", log_level="debug")
     one, two, three = cluster.values()
-    assert one.ask("PUT k old") == "OK"
+    one.comes_to_answer("PUT k old", "OK$")  # a replica that waits for the processor counts as silent
     op = crash_the_coordinator_in_a_write(cluster)
 
     assert re.search('"in_doubt": *1', two.page("/status").body)
@@ -50,4 +57,5 @@ def test_a_key_in_doubt_is_visible_and_refused_until_its_coordinator_restarts(bo
     cluster.ctl("restart", 1)
     wait_for_doubts(cluster, 0)
     assert two.ask("GET k") == "VALUE old", "the coordinator had no commit record: that means abort"
+    becomes_healthy(three)
     assert three.ask("PUT k newest") == "OK"
