@@ -135,7 +135,9 @@ def test_no_port_executes_anything_before_the_password(box, phase):
     assert certificate_end(server) == 0
     assert server.stop() == 0
     assert server.err.text == ""
-    for path in server.log.path, *box.folder.glob("recorded/*"):
+    recorded = list(box.folder.glob("recorded/*"))
+    assert recorded or phase <= 2
+    for path in server.log.path, *recorded:
         assert b"sesame" not in path.read_bytes(), path
 
 
@@ -268,8 +270,10 @@ def test_our_clients_need_only_the_authority_and_the_password(box, phase, passwo
             said = run_client(box, server, protocol, *TRUST, *words, status=1)
             assert reason in said and "unknown" not in said
     assert "sesame" not in (box / "client.log").read_text()
-    with contextlib.suppress(OSError):  # the refusal may come as an alert or a reset
-        assert server.ask("PING", tls=client_context(box, own="theirs/client")) == ""
+    stranger = client_context(box, own="theirs/client")
+    with contextlib.suppress(ssl.SSLError, ConnectionError):  # the refusal may come as an alert or a reset
+        assert server.ask("PING", tls=stranger) == ""
+    comes_to_serve(server, tls=client_context(box))
 
 
 def test_a_client_without_a_certificate_checks_the_name_of_the_server(box, password_and_tls):
@@ -498,9 +502,20 @@ def test_the_end_of_a_certificate_is_reported(box, phase):
     warns(start(box, phase, *tls, log="late.log"), "tls/server.pem has expired at")
 
 
+def start_just_before_the_end(box, words):
+    """A slow machine needs a later end."""
+    for left_s in 3, 9, 27:
+        end_s = int(time.time()) + left_s
+        sign_until(box, end_s)
+        server = start(box, 1, *words, log=f"{left_s}.log")
+        if time.time() < end_s:
+            return server
+        server.kill()
+    pytest.fail("each certificate ended before its server was ready")
+
+
 def test_the_end_is_reported_while_the_server_runs(box, certified):
-    sign_until(box, time.time() + 3)
-    warns(start(box, 1, *certified), "error.*has expired at|: the certificate.*has expired at")
+    warns(start_just_before_the_end(box, certified), "error.*has expired at|: the certificate.*has expired at")
 
 
 def test_an_authority_that_ends_first_counts(box, certified):

@@ -62,7 +62,9 @@ def test_a_lone_founder_starts_with_join_only_on_the_directory_of_the_step(repli
     replicas.start(1, join=True)
     replicas.works()
     lose_disk(replicas, 1)
-    assert not replicas.start(1, join=True, must_start=False).ready
+    refused = replicas.start(1, join=True, must_start=False)
+    assert not refused.ready
+    assert refused.wait() > 0 and "--join" in refused.err.text
 
 
 @pytest.mark.parametrize("size", [3])

@@ -118,7 +118,8 @@ def test_clients_stay_while_the_disks_of_all_replicas_hang(box, replicas, disks)
     idle = [box.keep(replica.talk("resp")) for replica in replicas.values()]
     for node in replicas:
         disks.set(node, "hung")
-    assert replicas[leader_first(replicas)[0]].ask("PUT k v") != "OK"  # after its timeout
+    answer = replicas[leader_first(replicas)[0]].ask("PUT k v")  # after its timeout
+    assert answer.startswith(("UNKNOWN", "UNAVAILABLE", "ABORTED"))
     for node in replicas:
         disks.set(node, "no")
     becomes_healthy(*replicas.values())
