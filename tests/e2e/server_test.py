@@ -1,4 +1,6 @@
 """A server from start to end: ready line, answers, signals, exit codes."""
+import json
+import os
 import re
 import shlex
 import signal
@@ -9,6 +11,7 @@ import pytest
 
 from harness.logs import Log
 from harness.needs import needs
+from harness.outputs import output_of_kind
 from harness.programs import with_ulimit
 from harness.server import server_words, start_server
 from harness.waiting import eventually
@@ -58,10 +61,24 @@ def test_without_a_terminal_sighup_makes_a_server_open_a_new_log(box):
     assert "key=after" in server.log.text
 
 
-def test_under_nohup_a_server_continues_after_sighup(box):
-    server = start_server(box, 1, udp="off", wrapper=["nohup"])
+@pytest.fixture
+def at_a_terminal():
+    """Words before a command. The first terminal that the leader of a session opens becomes its own."""
+    with output_of_kind("terminal") as (_, terminal):
+        yield ["sh", "-c", 'exec "$@" 3<>"$0"', os.ttyname(terminal.fileno())]
+
+
+def test_at_a_terminal_sighup_ends_a_server(box, at_a_terminal):
+    assert start_server(box, 1, udp="off", wrapper=at_a_terminal).stop(signal.SIGHUP) == 0
+
+
+def test_under_nohup_a_server_continues_after_sighup(box, at_a_terminal):
+    server = start_server(box, 1, udp="off", wrapper=[*at_a_terminal, "nohup"])
+    server.log.path.rename(box / "server.log.1")
     server.signal(signal.SIGHUP)
+    eventually(server.log.path.exists, what="the signal does not arrive")
     assert server.tell("PING") == ["OK"]
+    assert server.stop() == 0
 
 
 def test_a_server_ends_in_order_when_its_terminal_closes(box):
@@ -106,4 +123,4 @@ def test_a_server_opens_its_pages_with_http(box):
         assert web.ask("GET /healthz HTTP/1.1", "Host: x", "").startswith("HTTP/1.1 200")
         assert web.read_all(), "the server closes after the page"
     assert re.search("(?m)^# TYPE ", server.page("/metrics").body), "/metrics is Prometheus text"
-    assert re.search("(?m)^{.*}$", server.page("/status").body), "/status is JSON"
+    assert re.search("(?m)^{.*}$", status := server.page("/status").body) and json.loads(status), "/status is JSON"
