@@ -36,7 +36,9 @@ def run_disturbed(box, phase, watched, env):
         """Clients come and go, and find their server again. Some of their requests fail."""
         while load.process.is_running:
             for words, lines in visits:
-                box.run(*words, "--no-demo", "--log", os.devnull, input=lines, env=env, status=None, timeout_s=VISIT_S)
+                ended = box.run(*words, "--no-demo", "--log", os.devnull, input=lines, env=env, status=None,
+                                timeout_s=VISIT_S)
+                assert ended.status in (0, 1), ended
 
     cluster = Cluster(box, phase, server=program(f"phase{phase}_server", watched), replicas=3,
                       ready_within=f"{SLOW_S}s", timeout_s=SLOW_S, env=env)

@@ -89,7 +89,8 @@ def test_the_loss_of_any_two_replicas_refuses_nothing(replicas):
     for stopped in {1, 2}, {3, 4}, {5, 1}:  # one of them leads, sooner or later
         for node in stopped:
             replicas[node].kill()
-        assert "majority:" not in replicas[min(replicas.keys() - stopped)].ask("PUT k v")
+        answer = replicas[min(replicas.keys() - stopped)].ask("PUT k v")
+        assert answer and "majority:" not in answer
         for node in stopped:
             replicas.start(node)
         replicas.works()

@@ -86,6 +86,7 @@ def test_a_cluster_that_cannot_print_ends_with_its_servers(box, full_pipe):
                         stdout=full_pipe, stderr=full_pipe)
     Log(box / "logs/cluster.log").shows("event=cluster_ready")
     children = children_of(cluster)
+    assert children
     assert cluster.stop() == 0
     eventually(lambda: all(map(has_ended, children)))
 

@@ -51,7 +51,9 @@ def test_an_operation_that_nobody_asked_for_is_not_reached(box, recorded):
 
 
 def test_a_recording_that_was_cut_short_replays_as_far_as_it_goes(box, recorded):
-    box.quintet("replay", box.write("cut.recording", recorded.recordings[-1].read_bytes()[:1000]))
+    whole = recorded.recordings[-1].read_bytes()
+    assert len(whole) > 1000
+    box.quintet("replay", box.write("cut.recording", whole[:1000]))
 
 
 def test_what_is_no_recording_is_refused_in_one_line(box):

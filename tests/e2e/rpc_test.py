@@ -75,6 +75,7 @@ def test_what_sixteen_clients_logged_is_linearizable_and_a_forged_log_is_not(box
         process.type(typed_by(name))
     for process in clients.values():
         process.finish()
+    assert server.stop() == 0, "after all these calls, SIGTERM drains and exits 0"
     check(box, *logs.values())
     for log in logs.values():
         log.write_text(re.sub("(event=answer .* value=).*", r"\1never-put", log.read_text()))

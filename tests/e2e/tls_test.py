@@ -58,6 +58,9 @@ def test_by_default_the_line_protocol_stays_plain_and_redis_needs_a_certificate(
     server = start_server(box, 1, udp="off", resp=0, **tls_flags)
     assert server.tell("PUT city Rome") == ["OK"]
     assert redis_cli(server, "get", "city") == "Rome\n"
+    without = box.run("redis-cli", "--tls", "--cacert", tls_flags["tls_ca"], "-p", server.ports["resp"], "get", "city",
+                      status=1)
+    assert "Rome" not in without.text
 
 
 @pytest.mark.parametrize("port", ["resp", "memcache"])

@@ -77,10 +77,10 @@ def log_survives_rotation(box, unit, name):
     log = box / "var/log/quintet" / name
     for key in "first", "second":
         assert unit.server.ask(f"PUT {key} 1") == "OK"
-        Log(log).shows(key)
+        Log(log).shows(f"key={key}")
         rotate_logs(box, unit)
         eventually(log.exists)
-    assert "second" in log.with_suffix(".log.1").read_text() and log.with_suffix(".log.2.gz").exists()
+    assert "key=second" in log.with_suffix(".log.1").read_text() and log.with_suffix(".log.2.gz").exists()
 
 
 @pytest.fixture

@@ -99,7 +99,7 @@ def test_its_quintet_cluster_starts_five_replicas_which_serve_its_client(box, us
     assert len(cluster) == 5
     box.run(usr / "bin/tcp_client", cluster[1].host(), cluster[1].ports["tcp"], "--log", "client.log",
             timeout_s=RUN_TIMEOUT_S)
-    cluster.process.stop(signal.SIGINT)
+    assert cluster.process.stop(signal.SIGINT) == 0
 
 
 def test_the_examples_of_the_releases_build_against_it_and_run(box, usr):
