@@ -48,7 +48,8 @@ def python_writer(replicas, name="quintet", **options):
         return master.connection_pool.master_address[1]
 
     write()
-    assert sentinel.slave_for(name).get("k") == b"v"
+    first_answer = eventually(lambda: [sentinel.slave_for(name).get("k")], despite=redis.TimeoutError)
+    assert first_answer == [b"v"]
     return write
 
 
