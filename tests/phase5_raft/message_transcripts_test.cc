@@ -35,7 +35,8 @@ class Describer {
   /// Empty for heartbeats, their answers, and messages about disks.
   std::string operator()(ByteView message) {
     const auto decoded = decode_message(message);
-    return decoded ? std::visit([this](const auto& each) { return line(each); }, *decoded) : "";
+    const auto describe = [this](const auto& each) { return this->line(each); };
+    return decoded ? std::visit(describe, *decoded) : "";
   }
 
  private:
