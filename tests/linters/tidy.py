@@ -1,0 +1,203 @@
+#!/usr/bin/env python3
+"""Runs clang-tidy for `tests/lint tidy`. docs/TESTING.md says which files it reads.
+
+Most of a source's time goes into its headers, so a group of the unity build is read as one file. That file holds the
+text of the sources, not #include lines: several checks look only at the main file.
+"""
+import bisect
+import hashlib
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from functools import cache
+from pathlib import Path
+
+import history
+from groups import Group, all_groups, find_inputs, generate_headers, root
+
+JOBS = int(os.environ.get("LINT_JOBS") or len(os.sched_getaffinity(0)))
+CI_MINUTES_MAX = float(os.environ.get("LINT_MINUTES") or 15)
+CI_RECENT_COMMITS = 50
+ANALYZED_SOURCES = 4
+# Processor seconds on a core of 2 GHz, for CI's estimate.
+GROUP_SECONDS, SOURCE_SECONDS, ANALYZER_SECONDS = 9, 1.5, 19
+# An empty file for each check that was clean. All clones share them.
+CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "quintet/lint"
+
+
+@cache
+def digest(path):
+    return hashlib.sha256(Path(path).read_bytes()).hexdigest()
+
+
+@cache
+def tool_digest():
+    return digest(shutil.which("clang-tidy")) + digest(__file__)
+
+
+def configurations(path):
+    """The .clang-tidy files that apply to a file of the tree."""
+    return [str(folder / ".clang-tidy") for folder in Path(path).parents if (folder / ".clang-tidy").exists()]
+
+
+@dataclass
+class Check:
+    """One run of clang-tidy."""
+    group: Group
+    analyzer: bool = False
+
+    def mark(self):
+        """Its file in the cache. The name depends on all that clang-tidy reads, but not on the path of the clone."""
+        flags = [flag.replace(root(), "") for flag in self.group.flags]
+        files = sorted(self.group.inputs) + configurations(self.group.sources[0])
+        key = (tool_digest(), self.analyzer, self.group.sources, flags, [(path, digest(path)) for path in files])
+        return CACHE / hashlib.sha256(repr(key).encode()).hexdigest()
+
+    def is_cached(self):
+        return bool(self.group.inputs) and os.path.exists(self.mark())
+
+    def seconds(self):
+        return GROUP_SECONDS + len(self.group.sources) * (SOURCE_SECONDS + self.analyzer * ANALYZER_SECONDS)
+
+
+def concatenate(sources, folder):
+    """Writes the sources into one file, below copies of their configurations. Returns it, and where each begins."""
+    file = folder / Path(sources[0]).with_name("group.cc")
+    file.parent.mkdir(parents=True)
+    for configuration in configurations(sources[0]):
+        shutil.copy(configuration, folder / configuration)
+    text, first_lines = b"", []
+    for source in sources:
+        first_lines.append(text.count(b"\n") + 1)
+        text += Path(source).read_bytes() + b"\n"
+    file.write_bytes(text)
+    return file, first_lines
+
+
+def clang_tidy(file, check):
+    done = subprocess.run(["clang-tidy", "--quiet", *([] if check.analyzer else ["--checks=-clang-analyzer-*"]), file,
+                           "--", *check.group.flags], stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    said = re.sub(r"^\d+ warnings? generated\.\n", "", done.stdout.decode(errors="replace"), flags=re.MULTILINE)
+    return done.returncode == 0, said
+
+
+def run(check, scratch):
+    """Whether the check is clean, and what clang-tidy said, with the paths and lines of the sources."""
+    sources = check.group.sources
+    if len(sources) == 1:
+        return clang_tidy(sources[0], check)
+    file, first_lines = concatenate(sources, Path(tempfile.mkdtemp(dir=scratch)))
+
+    def place(match):
+        index = bisect.bisect(first_lines, int(match[1])) - 1
+        return f"{sources[index]}:{int(match[1]) - first_lines[index] + 1}"
+
+    clean, said = clang_tidy(file, check)
+    return clean, re.sub(re.escape(str(file)) + r":(\d+)", place, said).replace(str(file), str(check.group))
+
+
+def remember(mark):
+    try:
+        CACHE.mkdir(parents=True, exist_ok=True)
+        mark.touch()
+    except OSError as error:
+        print(f"clang-tidy: a clean result is not cached: {error}", flush=True)
+
+
+def run_all(checks, scratch):
+    """Runs the checks that the cache lacks, the longest first. Returns whether all are clean."""
+    def run_one(check):
+        clean, said = run(check, scratch)
+        verdict = f"{'clean' if clean else 'FINDINGS'}{' with the analyzer' if check.analyzer else ''}: {check.group}"
+        print(said.replace(root() + "/", "") + verdict + "\n", end="", flush=True)
+        # A file that was edited meanwhile may have been read in either state.
+        inputs = check.group.inputs
+        if clean and inputs and all(digest.__wrapped__(path) == digest(path) for path in inputs):
+            remember(check.mark())
+        return clean
+
+    missing = sorted((check for check in checks if not check.is_cached()), key=Check.seconds, reverse=True)
+    print(f"clang-tidy: {len(missing)} to run, {len(checks) - len(missing)} clean in the cache", flush=True)
+    with ThreadPoolExecutor(JOBS) as pool:
+        return all(list(pool.map(run_one, missing)))
+
+
+def groups_for(files, groups):
+    """The groups of the sources. A header needs one group that includes it: a chosen one, its own, or the smallest."""
+    chosen = [group for group in groups if files.intersection(group.sources)]
+    for header in sorted(file for file in files if file.endswith(".h")):
+        if not any(header in group.inputs for group in chosen):
+            includers = [group for group in groups if header in group.inputs]
+            if not includers:
+                sys.exit(f"lint: no source that compiles here includes {header}")
+            own = header.removesuffix(".h") + ".cc"
+            chosen.append(min(includers, key=lambda group: (own not in group.sources, len(group.sources))))
+    return chosen
+
+
+def alone(sources, groups, scratch):
+    """A group of its own for each of the sources."""
+    singles = [Group([source], group.flags) for group in groups for source in group.sources if source in sources]
+    find_inputs(singles, scratch)
+    return singles
+
+
+def analyzers_share(files):
+    """Some of the sources. The next commit takes the next ones."""
+    sources = sorted(file for file in files if file.endswith(".cc"))
+    first = history.commit_count() * ANALYZED_SOURCES
+    return {sources[(first + step) % len(sources)] for step in range(min(ANALYZED_SOURCES, len(sources)))}
+
+
+def checks_for(files, groups, scratch):
+    return ([Check(group) for group in groups_for(files, groups)]
+            + [Check(group, analyzer=True) for group in alone(analyzers_share(files), groups, scratch)])
+
+
+def checks_for_changes(files, release, groups, scratch):
+    """The checks of the files that changed since the release, or in CI only of recent ones if all take too long."""
+    checks = checks_for(files, groups, scratch)
+    minutes = sum(check.seconds() for check in checks if not check.is_cached()) / JOBS / 60
+    start = f"HEAD~{CI_RECENT_COMMITS}"
+    if os.environ.get("CI") == "true" and minutes > CI_MINUTES_MAX and history.has_commit(start):
+        recent = files & history.changed_since(start)
+        if recent != files:
+            print(f"clang-tidy: the {len(recent)} files that the last {CI_RECENT_COMMITS} commits changed; "
+                  f"all {len(files)} since release {release} would take {minutes:.0f} minutes")
+            return checks_for(recent, groups, scratch)
+    print(f"clang-tidy: the {len(files)} files that changed since release {release}")
+    return checks
+
+
+def main(words, scratch):
+    present = history.cpp_files()
+    release = list(history.releases())[-1]
+    if not words:
+        files = history.changed_since(history.commit_of(release))
+    else:
+        files = present if words == ["all"] else set(map(os.path.relpath, words))
+    if files - present:
+        sys.exit(f"lint: there is no C++ file {min(files - present)}")
+
+    groups = all_groups({file for file in present if file.endswith(".cc")})
+    folders = {Path(file).parent for file in files}
+    generate_headers([group for group in groups if Path(group.sources[0]).parent in folders])
+    find_inputs(groups, scratch)
+    if not words:
+        checks = checks_for_changes(files, release, groups, scratch)
+    elif words == ["all"]:
+        checks = checks_for(files, groups, scratch)
+    else:
+        candidates = {source for group in groups_for(files, groups) for source in group.sources}
+        checks = [Check(group, analyzer=True) for group in groups_for(files, alone(candidates, groups, scratch))]
+    return run_all(checks, scratch)
+
+
+if __name__ == "__main__":
+    with tempfile.TemporaryDirectory(prefix="quintet-lint-") as temporary:
+        sys.exit(0 if main(sys.argv[1:], Path(temporary)) else 1)
