@@ -163,7 +163,7 @@ no_election: programs ## Paxos and Raft keep their leader under full load for MI
 	@tools/setup.sh pytest
 	@QUINTET_BIN=$(BUILD)/bin QUINTET_MINUTES=$(or $(MINUTES),10) tests/pytest -s tests/endurance/no_election.py
 
-mutants: ## plants bugs in a copy of the tree, and expects each to be found
+mutants: ## plants bugs in copies of the programs, and expects each to be found
 	@tests/mutants/run
 
 # Only clang has a fuzzer.
@@ -177,7 +177,7 @@ fuzz: fuzzers ## fuzzes every decoder, FUZZ_SECONDS (600) each; what it finds st
 fuzz_short: fuzzers ## the same for a few seconds, from one seed: the same inputs each time
 	@tests/fuzz/run short build/fuzz/bin/*_fuzz
 
-lint: ## the linters over the scripts, and clang-tidy over every C++ file that changed since it was last clean
+lint: ## the linters over the scripts, and clang-tidy over every C++ file that changed since the last release
 	@tools/setup.sh lint
 	@tests/lint all
 

@@ -72,7 +72,8 @@ check(optimized lint tests/lint optimized)
 check(planted_bugs_fit lint tests/lint planted)
 check(scripts "lint;deep" tests/lint scripts)
 check(tidy "lint;deep" tests/lint tidy)
-set_tests_properties(tidy PROPERTIES TIMEOUT 1500 PROCESSORS ${two_cores})  # half a minute a file
+set_tests_properties(tidy PROPERTIES TIMEOUT 3600 PROCESSORS ${two_cores})  # an empty cache, and changes in every folder
+check(planted_bugs "mutants;deep" tests/mutants/run --two)
 
 # The simulators: 50 seeds of each protocol, and up to 2,000 as deep tests. Then the other modes: roles on their own
 # threads with late messages; reads under a lease, with clocks that are slightly wrong; an operator who changes the
