@@ -125,17 +125,17 @@ BOOST_AUTO_TEST_SUITE_END()
 
 namespace {
 
-/// Node 1 leads two others, and its learner has applied everything.
+/// Node 1 leads two others, and its learner has applied everything but what it has adopted.
 struct Leading {
-  Leading() {
+  explicit Leading(const std::vector<Proposal>& adopted = {}) {
     proposer.start(at(0));
     proposer.on_booted(1);
     proposer.tick(at(1000), said.output);
     mine = proposer.ballot();
     for (const NodeId from : {two, one}) {
-      proposer.on_promise(at(1001), from,
-                          {.ballot = mine, .from = {1}, .next = {}, .floor = {}, .accepted = {}},
-                          said.output);
+      proposer.on_promise(
+          at(1001), from,
+          {.ballot = mine, .from = {1}, .next = {}, .floor = {}, .accepted = adopted}, said.output);
     }
     // Question 3 is possible from here on, so the next answers count for it.
     proposer.on_change_ask(at(1001),
@@ -268,6 +268,18 @@ BOOST_AUTO_TEST_CASE(a_member_that_moved_is_made_known_at_its_new_address) {
 BOOST_AUTO_TEST_CASE(what_is_so_already_is_done) {
   BOOST_TEST((judged(MemberVerb::add, two).status == Status::ok));
   BOOST_TEST((judged(MemberVerb::remove, {9}).status == Status::ok));
+}
+
+BOOST_AUTO_TEST_CASE(a_removal_is_not_done_already_while_an_adopted_slot_may_add_the_node) {
+  Leading successor{{{{1}, ballot(1, 2), "perhaps the add of node 9"}}};
+  const ChangeTold told = successor.judged(MemberVerb::remove, {9});
+  BOOST_TEST(!told.status.has_value());
+  BOOST_TEST(told.why.starts_with("the other members have not confirmed"));
+}
+
+BOOST_AUTO_TEST_CASE(a_removal_is_not_done_already_while_the_add_of_the_node_is_under_way) {
+  BOOST_TEST(judged(MemberVerb::add, {9}, 5, true).has_proposed);
+  BOOST_TEST(!judged(MemberVerb::remove, {9}).status.has_value());
 }
 
 BOOST_AUTO_TEST_CASE(a_member_that_is_silent_may_have_lost_its_disk_and_is_not_said_to_be_added) {
