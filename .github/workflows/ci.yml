@@ -13,6 +13,7 @@ jobs:
     env:
       CCACHE_DIR: /var/cache/ccache
       CCACHE_MAXSIZE: 2G
+      XDG_CACHE_HOME: /var/cache
     steps:
       - name: Install git, without which the checkout is no clone
         run: |
@@ -24,7 +25,9 @@ jobs:
           fetch-depth: 0  # tests/lint compares files with old commits
       - uses: actions/cache@v5
         with:
-          path: ${{ env.CCACHE_DIR }}
+          path: |
+            ${{ env.CCACHE_DIR }}
+            ${{ env.XDG_CACHE_HOME }}/quintet/lint
           key: ccache-${{ github.sha }}
           restore-keys: ccache-
       - run: .ci/run

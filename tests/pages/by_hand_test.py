@@ -87,7 +87,8 @@ def first_run(desk):
     for subcommand, program in ("compare logs", "quintet_logs"), ("backup --help", "quintet"):
         needed.add(program)
         typed = desk.type(f"build/bin/quintet {subcommand}")
-        sentence(f"quintet {subcommand} builds {program}, and works", typed.status == 0 and built() == needed, typed.shown)
+        sentence(f"quintet {subcommand} builds {program}, and works",
+                 typed.status == 0 and built() == needed, typed.shown)
 
 
 def started_directly(desk):
