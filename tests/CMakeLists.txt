@@ -149,6 +149,7 @@ set_tests_properties(oracles.gateway PROPERTIES PROCESSORS ${two_cores})
 # The commands of the manual. The deep tests type them in one fresh clone, and need the usual ports.
 set(python python3 -B)
 check(pages.names pages ${python} tests/pages/names_test.py)
+check(pages.names_with_benchmarks "pages;deep" ${python} tests/pages/names_test.py)
 check(pages.clone "pages;deep" ${python} tests/pages/desk.py)
 set_tests_properties(pages.clone PROPERTIES FIXTURES_SETUP fresh_clone)
 foreach(name by_hand pages)

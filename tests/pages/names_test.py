@@ -10,6 +10,8 @@ BIN = ROOT / "build/bin"
 COMMAND = re.compile(r"(\w+=\S+ )*(make|build/|tests/|tools/|deploy/|quintet|printf|grep|redis-cli|curl|git)\b")
 TARGETS = {name for names in re.findall(r"^([\w ]+):", (ROOT / "Makefile").read_text(), re.M) for name in names.split()}
 PROGRAMS = {program.name for program in BIN.iterdir()}
+# `make test` does not build the benchmarks. `make test_deep` does, and runs this test again.
+BENCHMARKS = set(re.findall(r"quintet_program\((bench_\w+)", (ROOT / "cmake/libraries.cmake").read_text()))
 
 
 @functools.cache
@@ -25,7 +27,7 @@ def unknown_names(command):
         return [word for word in words[1:2] if re.fullmatch(r"[a-z0-9_]+", word) and word not in TARGETS]
     program = words[0].removeprefix("build/bin/")
     if program not in PROGRAMS:
-        return [words[0]] if re.fullmatch(r"build/bin/[a-z0-9_]+", words[0]) else []
+        return [words[0]] if re.fullmatch(r"build/bin/[a-z0-9_]+", words[0]) and program not in BENCHMARKS else []
     subcommand = [word for word in words[1:2] if program == "quintet" and re.fullmatch(r"[a-z]+", word)]
     flags = [flag for word in words for flag in re.findall(r"^--[a-z_-]+", word)]
     if not flags and not subcommand:
