@@ -154,8 +154,8 @@ const char* PeerTable::refusal_of_caller(const Process& caller) const {
   // A member of this cluster may have joined or left without this replica's knowledge.
   const bool is_guest =
       cluster() != 0 && its.list.cluster == cluster() && its.standing != DiskStanding::waiting;
-  const bool waits = own_.disk != 0 && own_.standing == DiskStanding::waiting;
-  return members_.contains(caller.node) || is_guest || waits ? nullptr : no_peer;
+  const bool is_waiting = own_.disk != 0 && own_.standing == DiskStanding::waiting;
+  return members_.contains(caller.node) || is_guest || is_waiting ? nullptr : no_peer;
 }
 
 /// A refused process may still bring a newer list, or show that this disk must wait. But the
