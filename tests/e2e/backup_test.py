@@ -120,9 +120,9 @@ def test_a_directory_without_the_acknowledged_writes_is_refused(box, replicas):
 
 @pytest.mark.parametrize("phase", [deep(3), deep(4), 5])
 def test_the_backup_of_a_removed_replica_says_so(box, replicas):
-    one, two, three = replicas.start_all()
+    *_, three = replicas.start_all()
     assert answer_to(three, "PUT last written") == "OK"
-    change([one, two], REMOVE, 3)
+    change(replicas.values(), REMOVE, 3)  # only the leader takes it, and that may be node 3
     three.comes_to_answer("GET last", "UNAVAILABLE .*no member")
     three.stop()
     assert "was no member when it stopped" in back_up_directory(box, "data3", "saved")
