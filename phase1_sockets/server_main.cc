@@ -78,8 +78,10 @@ Result<> start(FrontDoor& door) {
 
 int run(Settings& settings) {
   host::SignalWatch signals{"phase1_server", settings.door.drain_patience};
-  const auto opened_log = host::Log::open(
-      {.path = settings.server.log, .context = "phase=1", .level = settings.server.log_level});
+  const auto opened_log = host::Log::open({.path = settings.server.log,
+                                           .context = "phase=1",
+                                           .level = settings.server.log_level,
+                                           .steps = settings.server.log_steps});
   if (!opened_log) {
     return fail(opened_log.error());
   }

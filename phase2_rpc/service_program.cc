@@ -125,7 +125,8 @@ int run_service(const ServiceProgram& program, const ServiceSettings& settings) 
   host::SignalWatch signals{program.name, settings.drain_patience};
   const auto opened_log = host::Log::open({.path = settings.server.log,
                                            .context = program.log_context,
-                                           .level = settings.server.log_level});
+                                           .level = settings.server.log_level,
+                                           .steps = settings.server.log_steps});
   if (!opened_log) {
     return fail(opened_log.error());
   }

@@ -252,8 +252,8 @@ void Raft::commit_by_counting(Instant now, Effects& out) {
   commit_ = counted;
   const Duration took = now - commit_progress_;
   commit_progress_ = now;
-  on_commit(out);
   note_commit(now, took, out);
+  on_commit(out);
   continue_membership_change(now, out);
 }
 

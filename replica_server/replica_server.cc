@@ -155,7 +155,8 @@ void ReplicaServer::Parts::stop() {
 Result<> ReplicaServer::Parts::open_log() {
   auto opened = host::Log::open({.path = flags.server.log,
                                  .context = log_context(program, flags.server),
-                                 .level = flags.server.log_level});
+                                 .level = flags.server.log_level,
+                                 .steps = flags.server.log_steps});
   if (!opened) {
     return opened.error();
   }

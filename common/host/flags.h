@@ -101,6 +101,12 @@ class Flags {
   void add_value(const std::string& name, const std::string& shape, const std::string& initial,
                  const Reader& reader, const std::string& help);
 
+  /// --help lists the flags that are declared from now on under this heading. A heading may come
+  /// again. Headings stand in the order of their first use.
+  void topic(const std::string& heading);
+  /// --help lists these declared flags before all topics, in this order. It adds to earlier calls.
+  void show_first(const std::vector<std::string>& names);
+
   /// For a flag that came with a shared group: --help omits it, and its use is this error.
   void refuse(const std::string& name, const std::string& why);
 

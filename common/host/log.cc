@@ -11,11 +11,13 @@
 #include <cstring>
 #include <new>
 #include <optional>
+#include <utility>
 
 #include "common/core/check.h"
 #include "common/core/mutex.h"
 #include "common/host/clock.h"
 #include "common/host/log_file.h"
+#include "common/host/log_sample.h"
 #include "common/host/process/signal_watch.h"
 #include "common/host/process/standard_output.h"
 #include "common/wire/logfmt.h"
@@ -237,6 +239,56 @@ struct Log::Queue {
   std::shared_ptr<spdlog::async_logger> logger;
 };
 
+/// The lines of all writers, in one order. Thread-safe.
+class Log::SharedBatch {
+ public:
+  explicit SharedBatch(Log& log) : log_{log}, batch_(sizeof(BatchHead), '\0') {}
+
+  /// The line gets its time here, under the lock.
+  void add(Level level, std::string_view fields) {
+    const MutexLock lock{mutex_};
+    const WallTime now = wall_now();
+    const LogSample::Choice choice =
+        log_.options_.steps ? sample_.choose(now, level, fields) : LogSample::Choice{};
+    if (!choice.notice.empty()) {
+      append(now, Level::info, choice.notice);
+    }
+    if (choice.keeps) {
+      append(now, level, fields);
+    }
+    if (batch_.size() >= LogWriter::batch_bytes) {
+      hand_over();
+    }
+  }
+
+  void flush() {
+    const MutexLock lock{mutex_};
+    hand_over();
+  }
+
+ private:
+  void append(WallTime time, Level level, std::string_view fields) QUINTET_REQUIRES(mutex_) {
+    const std::string& context = log_.options_.context;
+    batch_.append(stamp_.of(time)).append(" ").append(name_of(level)).append(" ");
+    batch_.append(context).append(context.empty() ? "" : " ").append(fields).append("\n");
+    ++lines_;
+  }
+
+  void hand_over() QUINTET_REQUIRES(mutex_) {
+    if (lines_ > 0) {
+      log_.hand_over(batch_.data(), batch_.size(), std::exchange(lines_, 0));
+      batch_.resize(sizeof(BatchHead));
+    }
+  }
+
+  Log& log_;
+  Mutex mutex_;
+  TimeStamp stamp_ QUINTET_GUARDED_BY(mutex_);
+  LogSample sample_ QUINTET_GUARDED_BY(mutex_);
+  std::string batch_ QUINTET_GUARDED_BY(mutex_);  // a BatchHead, then lines
+  std::uint64_t lines_ QUINTET_GUARDED_BY(mutex_) = 0;
+};
+
 // --- Log -----------------------------------------------------------------------------------------
 
 Result<std::unique_ptr<Log>> Log::open(const Options& options) {
@@ -248,7 +300,10 @@ Result<std::unique_ptr<Log>> Log::open(const Options& options) {
 }
 
 Log::Log(Options options, std::shared_ptr<Sink> sink)
-    : options_{std::move(options)}, sink_{std::move(sink)}, queue_{new Queue{sink_}} {}
+    : options_{std::move(options)},
+      sink_{std::move(sink)},
+      queue_{new Queue{sink_}},
+      shared_{wants(Level::debug) ? std::make_unique<SharedBatch>(*this) : nullptr} {}
 
 Log::~Log() {
   close();
@@ -341,9 +396,15 @@ char* LogWriter::begin(Level level, WallTime time, std::size_t room) {
 }
 
 void LogWriter::end(Level level, const char* fields_end) {
-  used_ = static_cast<std::size_t>(fields_end - batch_.data());
-  check(used_ < batch_.size());
-  batch_[used_++] = '\n';
+  if (log_.shared_) [[unlikely]] {
+    const std::size_t head_bytes =
+        TimeStamp::bytes + after_time_[static_cast<std::size_t>(level)].size();
+    log_.shared_->add(level, {batch_.data() + used_ + head_bytes, fields_end});
+  } else {
+    used_ = static_cast<std::size_t>(fields_end - batch_.data());
+    check(used_ < batch_.size());
+    batch_[used_++] = '\n';
+  }
   ++lines_;
   if (used_ >= batch_bytes || level == Level::error) {
     flush();
@@ -354,7 +415,11 @@ void LogWriter::flush() {
   if (lines_ == 0) {
     return;
   }
-  log_.hand_over(batch_.data(), used_, lines_);
+  if (log_.shared_) {
+    log_.shared_->flush();
+  } else {
+    log_.hand_over(batch_.data(), used_, lines_);
+  }
   lines_ = 0;
   used_ = sizeof(BatchHead);
   if (batch_.size() > 4 * batch_bytes) {

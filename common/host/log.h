@@ -8,6 +8,9 @@
 // written and lines dropped add up to all lines. When there is room again, and at the latest at
 // close(), a line `event=dropped_lines count=N` reports the loss. If the file can't be written,
 // each batch tries again, and standard error reports it at most once a minute.
+//
+// At level debug all writers share one batch, under a lock. Then the file has the lines in the
+// order of their times, so an effect never stands before its cause.
 #pragma once
 
 #include <cstdint>
@@ -47,6 +50,9 @@ class Log {
     bool for_owner_alone = false;  // only the owner can read a new file, since it has values
     std::size_t pending_bytes_max = std::size_t{16} * 1024 * 1024;
     Duration close_patience = std::chrono::seconds{2};
+    /// At level debug, for a person who follows single operations: replicas leave idle traffic out,
+    /// and under load the log takes only a sample (LogSample).
+    bool steps = false;
   };
 
   /// How many batches may wait, whatever their size.
@@ -73,6 +79,9 @@ class Log {
 
   bool wants(Level level) const { return level >= options_.level; }
 
+  /// Whether heartbeats are worth their lines while no client waits for them.
+  bool wants_idle_traffic() const { return wants(Level::debug) && !options_.steps; }
+
   /// Lines dropped since the start.
   std::uint64_t lines_dropped() const;
 
@@ -83,6 +92,7 @@ class Log {
   friend class LogWriter;
   struct Sink;
   struct Queue;
+  class SharedBatch;
   Log(Options options, std::shared_ptr<Sink> sink);
 
   /// `batch` has room for a BatchHead, which is filled in here, and then whole lines. Never waits.
@@ -90,7 +100,8 @@ class Log {
 
   Options options_;
   std::shared_ptr<Sink> sink_;
-  std::unique_ptr<Queue> queue_;  // null after close()
+  std::unique_ptr<Queue> queue_;         // null after close()
+  std::unique_ptr<SharedBatch> shared_;  // null above level debug
 };
 
 /// Writes the log lines of one thread. Must not outlive its Log.
@@ -102,6 +113,7 @@ class LogWriter {
   ~LogWriter();  // flushes
 
   bool wants(Level level) const { return log_.wants(level); }
+  bool wants_idle_traffic() const { return log_.wants_idle_traffic(); }
 
   /// Adds a line if the log wants its level. `fields` are in logfmt. A line of level error is
   /// passed on at once, others when batch_bytes are full or at flush().

@@ -42,6 +42,8 @@ std::string totals_line(const ReplicaCounts& counts, std::uint64_t syncs) {
   line.add("bytes_received", counts.sum(&OfPeer::bytes_received));
   line.add("records", counts.records.read()).add("record_bytes", counts.record_bytes.read());
   line.add("syncs", syncs).add("snapshots", counts.snapshots.read());
+  line.add("write_messages", counts.write_messages.read());
+  line.add("write_bytes", counts.write_bytes.read()).add("write_syncs", counts.write_syncs.read());
   return line.text();
 }
 

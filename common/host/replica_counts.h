@@ -34,6 +34,11 @@ struct ReplicaCounts {
   Counter messages_dropped;  // messages of peers that found no room
   std::array<Peer, nodes_max> peers;
 
+  // The part of the sent messages, their bytes, and the syncs that clients' writes have caused.
+  Counter write_messages;
+  Counter write_bytes;
+  Counter write_syncs;
+
   // The current state.
   Counter requests_open;     // accepted and not answered
   Counter requests_waiting;  // of these, not yet passed to the Replica

@@ -190,7 +190,7 @@ void ReplicaHost::Driver::add(WaitingRequest request, ReplicaInbox::Wake wake) {
 
 void ReplicaHost::Driver::probe(Done done) {
   ++probes_open_;
-  submit({.verb = Verb::get, .key = "quintet health probe"},
+  submit({.verb = Verb::get, .key = std::string{health_probe_key}},
          [this, done = std::move(done)](const Reply& reply) {
            --probes_open_;
            done(reply);

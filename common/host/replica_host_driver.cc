@@ -16,6 +16,10 @@ constexpr int turns_lent_max = 4;
 
 constexpr Duration totals_interval = std::chrono::seconds{1};
 
+/// A bit in the numbers of messages that leave with the question of a client's read, at level
+/// debug. The leader can't tell that from a health probe's otherwise. The logs don't show the bit.
+constexpr std::uint64_t clients_read = std::uint64_t{1} << 63;
+
 }  // namespace
 
 /// The host's own thread.
@@ -80,10 +84,12 @@ void ReplicaHost::Driver::turn(HostCore::Pace pace) {
       counts_.pings.add();
     }
   }
+  see_syncs();
   const InputUsed used = core_->turn(input_, pace);
   flush_sends();
   inbox_.took(used.answered, used.request_bytes, used.message_bytes);
   const Instant now = run_now();
+  traffic_.end_turn(now);
   publish_state(now);
   tell_totals(now);
   flush_log(now);
@@ -156,18 +162,20 @@ void ReplicaHost::Driver::carry_out_failures() {
 // --- what the core asks for ----------------------------------------------------------------------
 
 void ReplicaHost::Driver::send(std::vector<Send>& sends) {
+  see_syncs();
   for (Send& send : sends) {
     const std::uint64_t msg = next_msg_++;
     ReplicaCounts::Peer& peer = counts_.peer(send.to);
     peer.messages_sent.add();
     peer.bytes_sent.add(send.message.size());
-    if (writer_.wants(Level::debug)) {
-      note(Level::debug, wire::LogFields{}
-                             .add("event", "send")
-                             .add("msg", msg)
-                             .add("to", send.to.value)
-                             .add("bytes", send.message.size())
-                             .text());
+    const Traffic::Message seen = traffic_.send(send.to, label_of(replica_.get(), send.message));
+    if (seen.purpose == MessagePurpose::write) {
+      counts_.write_messages.add();
+      counts_.write_bytes.add(send.message.size());
+    }
+    outgoing_has_clients_read_ |= seen.asks_for_client;
+    if (logs(seen)) {
+      note(Level::debug, send_line(replica_.get(), msg, send));
     }
     outgoing_.push_back(std::move(send));
   }
@@ -177,7 +185,8 @@ void ReplicaHost::Driver::send(std::vector<Send>& sends) {
 /// All messages of a turn for one peer share a write, whether they waited for the disk or not.
 void ReplicaHost::Driver::flush_sends() {
   if (!outgoing_.empty()) {
-    transport_.send(outgoing_, next_msg_ - outgoing_.size());
+    const std::uint64_t mark = std::exchange(outgoing_has_clients_read_, false) ? clients_read : 0;
+    transport_.send(outgoing_, (next_msg_ - outgoing_.size()) | mark);
   }
 }
 
@@ -185,18 +194,55 @@ void ReplicaHost::Driver::see_message(const PeerMessage& message) {
   ReplicaCounts::Peer& peer = counts_.peer(message.from);
   peer.messages_received.add();
   peer.bytes_received.add(message.bytes.size());
-  if (writer_.wants(Level::debug)) {
-    note(Level::debug, wire::LogFields{}
-                           .add("event", "receive")
-                           .add("msg", message.msg)
-                           .add("from", message.from.value)
-                           .add("bytes", message.bytes.size())
-                           .text());
+  const MessageLabel label = label_of(replica_.get(), message.bytes);
+  write_awaits_records_ |= label.purpose == MessagePurpose::write;
+  if (logs(traffic_.receive(message.from, label, (message.msg & clients_read) != 0))) {
+    note(Level::debug,
+         receive_line(replica_.get(), message.msg & ~clients_read, message.from, message.bytes));
   }
 }
 
-void ReplicaHost::Driver::answer(RequestId /*id*/, const Reply& reply, const Done& done) {
+bool ReplicaHost::Driver::logs(const Traffic::Message& message) const {
+  return writer_.wants_idle_traffic() || (writer_.wants(Level::debug) && !message.is_idle);
+}
+
+void ReplicaHost::Driver::see_request(const WaitingRequest& request) {
+  if (request.change) {
+    return;
+  }
+  if (changes_something(request.command.verb)) {
+    write_awaits_records_ = true;
+  } else if (writer_.wants(Level::debug) && request.command.key != health_probe_key) {
+    traffic_.begin_read(request.id);
+  }
+}
+
+/// Counts and logs the journal's new syncs. Call it before anything that waited for them leaves.
+void ReplicaHost::Driver::see_syncs() {
+  const bool are_for_writes = durable_seen_ < write_records_end_;
+  if (options_.sync == Journal::Sync::never || (!are_for_writes && !writer_.wants(Level::debug))) {
+    return;
+  }
+  const std::uint64_t durable = journal_->durable_records();
+  if (durable == durable_seen_) {
+    return;
+  }
+  const std::uint64_t syncs = journal_->syncs();
+  counts_.write_syncs.add(are_for_writes ? syncs - syncs_seen_ : 0);
+  if (writer_.wants(Level::debug)) {
+    note(Level::debug,
+         wire::LogFields{}.add("event", "sync").add("records", durable - durable_seen_).text());
+  }
+  durable_seen_ = durable;
+  syncs_seen_ = syncs;
+}
+
+void ReplicaHost::Driver::answer(RequestId id, const Reply& reply, const Done& done) {
   counts_.answers[static_cast<std::size_t>(reply.status)].add();
+  if (writer_.wants(Level::debug)) {
+    see_syncs();
+    traffic_.end_read(id);
+  }
   done(reply);
 }
 
@@ -225,6 +271,15 @@ void ReplicaHost::Driver::see_effects(const Effects& effects) {
   for (const Bytes& record : effects.records) {
     counts_.record_bytes.add(record.size());
   }
+  if (effects.records.empty() || !std::exchange(write_awaits_records_, false)) {
+    return;
+  }
+  if (durable_seen_ >= write_records_end_) {  // the syncs since the last write were for others
+    see_syncs();
+    durable_seen_ = journal_->durable_records();
+    syncs_seen_ = journal_->syncs();
+  }
+  write_records_end_ = journal_->next_record() + effects.records.size();
 }
 
 void ReplicaHost::Driver::see_snapshot(SnapshotEvent event) {

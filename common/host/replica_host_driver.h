@@ -20,6 +20,7 @@
 #include "common/host/role_failures.h"
 #include "common/host/threaded.h"
 #include "common/host_core/host_core.h"
+#include "common/host_core/traffic.h"
 
 namespace kv::host {
 
@@ -65,6 +66,7 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   Outage outage() override;
   void fail(const std::string& why) override;
   void see_message(const PeerMessage& message) override;
+  void see_request(const WaitingRequest& request) override;
   void see_effects(const Effects& effects) override;
   void see_snapshot(SnapshotEvent event) override;
 
@@ -78,6 +80,8 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   void work_a_while();
   void turn(HostCore::Pace pace);
   void flush_sends();
+  bool logs(const Traffic::Message& message) const;
+  void see_syncs();
   void hold_early_writes();
   Instant early_writes_due() const;
   Instant due() const;
@@ -121,6 +125,12 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   Instant gauges_due_{};
   std::uint64_t activity_told_ = 0;
   std::uint64_t next_msg_ = 0;
+  Traffic traffic_;
+  bool outgoing_has_clients_read_ = false;
+  bool write_awaits_records_ = false;    // a write has arrived since the last records
+  std::uint64_t write_records_end_ = 0;  // the records of writes end here
+  std::uint64_t durable_seen_ = 0;
+  std::uint64_t syncs_seen_ = 0;
   std::optional<RoleFailures> failures_;
   std::optional<RoleFailures::Event> next_failure_;
 };

@@ -76,6 +76,10 @@ class RecordingReplica final : public Replica, public Roles, public Members {
   bool begin_snapshot() override;
   Bytes next_snapshot_piece() override;
   void check_invariants() const override { inner_->check_invariants(); }
+  MessageLabel label_of(ByteView message) const override { return inner_->label_of(message); }
+  std::string log_fields_of(ByteView message) const override {
+    return inner_->log_fields_of(message);
+  }
 
   bool plays(std::string_view role) const override;
   bool has_role(std::string_view role) const override;

@@ -6,7 +6,9 @@
 // real sockets, timers and disks, and sim::Simulator with simulated ones.
 #pragma once
 
+#include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "common/core/bytes.h"
@@ -38,6 +40,27 @@ struct LogEvent {
   Level level = Level::info;
   std::string fields;
 };
+
+/// Why replicas send a message. The cost of a write counts only the messages for writes.
+enum class MessagePurpose : std::uint8_t {
+  write,       // for clients' writes
+  read_query,  // asks the leader how far this replica must have applied to answer a read
+  read_grant,  // the reply
+  idle,        // also sent while no client asks: heartbeats, leases and their replies
+  control,     // elections, members and catching up
+  answer,      // has the purpose of the last message in the other direction that was not idle
+};
+
+struct MessageLabel {
+  std::string_view name = "message";  // a constant, for logs
+  MessagePurpose purpose = MessagePurpose::write;
+  /// The log position that an answer confirms. An answer that repeats the last one is idle. 0: the
+  /// answer is always news.
+  std::uint64_t confirms = 0;
+};
+
+/// The key that a replica reads to check its own health. Such reads leave no log lines.
+inline constexpr std::string_view health_probe_key = "quintet health probe";
 
 /// What a Replica wants done after one or more steps. The host makes all records durable, in this
 /// order, before it sends any answer, any change, or any message that is `after_records`.
@@ -103,6 +126,13 @@ class Replica {
 
   /// Stops the process if an invariant of the protocol is broken.
   virtual void check_invariants() const = 0;
+
+  // For logs and costs. Both depend only on `message`, which may be any bytes from a peer.
+
+  /// The host asks it for every message, so it must be cheap.
+  virtual MessageLabel label_of(ByteView /*message*/) const { return {}; }
+  /// What else a log line says about the message, in logfmt: "slot=2 ballot=2.5.1".
+  virtual std::string log_fields_of(ByteView /*message*/) const { return {}; }
 };
 
 inline constexpr std::size_t snapshot_piece_bytes_max = 256 * 1024;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/core/check.h"
+#include "common/host_core/traffic.h"
 #include "common/wire/checksum.h"
 #include "common/wire/frame.h"
 #include "common/wire/link_signal.h"
@@ -46,18 +47,12 @@ std::optional<Event> World::next(Instant end) {
   return event;
 }
 
-void World::send(NodeId from, const Send& send, std::uint64_t connection) {
+void World::send(NodeId from, const Send& send, std::uint64_t connection, const Replica* sender) {
   check(send.to.value >= 1 && send.to.value <= last_arrivals_.size());
   const std::uint64_t msg = ++last_msg_;
   ++counts.messages;
   if (noting()) {
-    trace(from, Level::debug,
-          wire::LogFields{}
-              .add("event", "send")
-              .add("msg", msg)
-              .add("to", send.to.value)
-              .add("bytes", send.message.size())
-              .text());
+    trace(from, Level::debug, host::send_line(sender, msg, send));
   }
   Fate fate = network.fate(now_, {from, send.to}, send.message.size());
   if (noting()) {

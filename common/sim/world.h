@@ -176,8 +176,10 @@ class World {
   /// Removes the next event and advances the time to it. Nothing if there is none until `end`.
   std::optional<Event> next(Instant end);
 
-  /// Sends a message: frames it and lets the network decide what happens to it.
-  void send(NodeId from, const Send& send, std::uint64_t connection = 0);
+  /// Sends a message: frames it and lets the network decide what happens to it. `sender` names it
+  /// in the log.
+  void send(NodeId from, const Send& send, std::uint64_t connection = 0,
+            const Replica* sender = nullptr);
   /// The link has broken. With this chance, `link.from` dials again, is refused, and tells its
   /// replica.
   void refuse_redial(Link link, Share chance);

@@ -59,6 +59,8 @@ class TwoPhaseReplica : public Replica, public Roles, public Members {
   bool begin_snapshot() override;
   Bytes next_snapshot_piece() override;
   void check_invariants() const override;
+  MessageLabel label_of(ByteView message) const override;
+  std::string log_fields_of(ByteView message) const override;
 
   // Roles: coordinator and participant. A replica is `leader` while it has running transactions.
   bool plays(std::string_view role) const override;

@@ -199,7 +199,9 @@ void ClientFrontend::note_reads(const char* event, const char* side, RoleOutput&
     return;
   }
   for (const auto& read : asked_->reads) {
-    output.note(Level::debug, wire::hop_fields(event, read.command.origin, side, {leader_.node}));
+    if (read.command.key != health_probe_key) {
+      output.note(Level::debug, wire::hop_fields(event, read.command.origin, side, {leader_.node}));
+    }
   }
 }
 

@@ -46,6 +46,8 @@ class PaxosReplica : public Replica, public Roles, public Members {
   bool begin_snapshot() override;
   Bytes next_snapshot_piece() override;
   void check_invariants() const override;
+  MessageLabel label_of(ByteView message) const override;
+  std::string log_fields_of(ByteView message) const override;
 
   /// `leader` if a majority has promised its ballot; also each running role.
   bool plays(std::string_view role) const override;

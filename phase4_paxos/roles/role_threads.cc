@@ -180,9 +180,9 @@ bool RoleThreads::RoleThread::step(const std::vector<Letter>& letters, RoleOutpu
                                    Effects& saying, Instant& until) {
   const MutexLock lock{steps_};
   // What another role records about this message must not reach the disk before this role's record.
-  // And changes come before the answers that show them.
+  // Changes come before the answers that show them, and log lines before those of their effects.
   const auto tell_others = [&] {
-    if (!saying.records.empty() || !saying.changes.empty()) {
+    if (!saying.records.empty() || !saying.changes.empty() || !saying.notes.empty()) {
       replica_.post(saying);
     }
     replica_.deliver_local(output);
@@ -265,13 +265,17 @@ void RoleThreads::deliver_home(Letter letter) {
 }
 
 std::vector<RolesApart::Letter> RoleThreads::take_home_letters() {
-  const MutexLock lock{home_mutex_};
-  return std::exchange(home_letters_, {});
+  return std::exchange(collected_letters_, {});
 }
 
+/// It takes the letters first. So the effects that a role posted before a letter come before it.
 void RoleThreads::collect(Instant, Effects& out) {
   if (!news_.exchange(false)) {
     return;
+  }
+  {
+    const MutexLock lock{home_mutex_};
+    collected_letters_.swap(home_letters_);
   }
   const MutexLock lock{outbox_mutex_};
   append(out, outbox_);

@@ -66,6 +66,7 @@ class RoleThreads final : public RolesApart, public host::Threaded {
   std::atomic<std::size_t> outbox_bytes_{0};  // posted since the last collect()
   Mutex home_mutex_;
   std::vector<Letter> home_letters_ QUINTET_GUARDED_BY(home_mutex_);
+  std::vector<Letter> collected_letters_;  // only for the home part
   std::array<std::unique_ptr<RoleThread>, parts.size()> threads_;
 };
 

@@ -27,6 +27,8 @@ class RaftReplica : public Replica, public Roles, public Members {
   bool begin_snapshot() override;
   Bytes next_snapshot_piece() override;
   void check_invariants() const override;
+  MessageLabel label_of(ByteView message) const override;
+  std::string log_fields_of(ByteView message) const override;
 
   bool plays(std::string_view role) const override;
   bool has_role(std::string_view role) const override { return role == "raft"; }

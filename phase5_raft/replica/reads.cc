@@ -75,7 +75,9 @@ void Reads::note_hop(const char* event, const Batch& batch, const char* side, No
     return;
   }
   for (const Read& read : batch.reads) {
-    out.notes.push_back({Level::debug, wire::hop_fields(event, read.command.origin, side, peer)});
+    if (read.command.key != health_probe_key) {
+      out.notes.push_back({Level::debug, wire::hop_fields(event, read.command.origin, side, peer)});
+    }
   }
 }
 

@@ -59,7 +59,7 @@ constexpr FolderRule folder_rules[] = {
      "phase3_2pc phase4_paxos phase5_raft tools/remote"},
     {"tools/cluster",
      "common/core common/kv common/wire common/host common/net common/sim phase1_sockets "
-     "phase2_rpc replica_server tools/remote"},
+     "phase2_rpc replica_server tools/logs tools/remote"},
     {"tools/copy", "common/core common/kv common/wire common/host"},
     {"tools/watch", "common/core common/kv common/wire common/host phase2_rpc tools/remote"},
     {"tools/load",

@@ -13,17 +13,9 @@
 
 #include "common/kv/command.h"
 #include "tools/load/load_histogram.h"
+#include "tools/logs/log_time.h"
 
 namespace kv::logs {
-
-/// Microseconds since 1970.
-using Micros = std::int64_t;
-
-struct Interval {
-  Micros begin = 0;
-  Micros end = 0;
-  bool operator==(const Interval&) const = default;
-};
 
 /// The times at which something happened, with a precision of one millisecond; in runs of more than
 /// about 18 hours two, four …

@@ -24,7 +24,10 @@ void add_log_flags(Flags& flags, Phase phase, ServerFlags& target) {
       "where requests and answers are logged, except those of --resp and --memcache; - is standard "
       "error");
   flags.add("--log-level", target.log_level, "the least level that is logged");
+  flags.add_switch("--log-steps", target.log_steps,
+                   "the level debug without idle traffic; under load it logs only a sample");
   flags.finally([&target, folder] {
+    target.log_level = target.log_steps ? Level::debug : target.log_level;
     if (target.log.empty()) {
       target.log = "logs/" + folder + "/server-" + std::to_string(target.node.value) + ".log";
     }

@@ -52,6 +52,8 @@ struct ServerFlags {
 
   ByteCount history_max{history_bytes_default};
   NoticeChoice notices{};
+
+  bool log_steps = false;  // see Log::Options::steps; then `log_level` is debug
 };
 
 /// Declares the flags of `phase`. After parse(), `log` and `data` are set, and --peers includes

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "common/core/check.h"
+#include "common/host_core/traffic.h"
 #include "common/sim/machine/connections.h"
 #include "common/wire/dialects/line.h"
 #include "common/wire/frame.h"
@@ -179,9 +180,9 @@ void Node::send(std::vector<Send>& sends) {
     }
     check_standing(send);
     if (connections_ == nullptr) {
-      world_.send(self_, send);
+      world_.send(self_, send, 0, process_->replica.get());
     } else if (const auto connection = connections_->route(self_, send)) {
-      world_.send(self_, send, *connection);
+      world_.send(self_, send, *connection, process_->replica.get());
     }
   }
 }
@@ -268,12 +269,9 @@ void Node::note_event(Level level, std::string_view event, std::string_view key,
 
 void Node::see_message(const host::PeerMessage& message) {
   if (world_.noting() && !process_->struck && message.msg != link_signal_msg) {
-    world_.trace(self_, Level::debug,
-                 wire::LogFields{}
-                     .add("event", "receive")
-                     .add("msg", message.msg)
-                     .add("from", message.from.value)
-                     .text());
+    world_.trace(
+        self_, Level::debug,
+        host::receive_line(process_->replica.get(), message.msg, message.from, message.bytes));
   }
 }
 

@@ -70,7 +70,7 @@ EventRows events_of_all_servers() {
   declare(rows, local, "role_died role_born", Duty::fault);
   declare(rows, message, "send receive malformed");
   declare(rows, timer, "totals drain_deadline snapshot_late");
-  declare(rows, sync, "slow_disk snapshot");
+  declare(rows, sync, "sync slow_disk snapshot");
   declare(rows, local,
           "started not_started listening ready stopped recovered no_sync dropped_lines "
           "dropped_messages slow_queue disk_full disk_has_room no_snapshot snapshot_damaged "
@@ -79,7 +79,8 @@ EventRows events_of_all_servers() {
           "peer_unreachable peer_refused message_too_large waits removed divergence "
           "second_cluster clock_skew advice start crash resume disk_rot disk_wiped disk_older "
           "no_successor clients_dismissed");
-  declare(rows, local, "port_open reloaded reload_failed certificate_end");
+  declare(rows, local,
+          "port_open reloaded reload_failed certificate_end skips_lines skipped_lines");
   return rows;
 }
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "tools/logs/compare_stats.h"
+#include "tools/logs/log_time.h"
 #include "tools/logs/trace/event_table.h"
 
 namespace kv::logs {

@@ -1,0 +1,99 @@
+#include "common/host_core/traffic.h"
+
+#include <utility>
+
+#include "common/wire/introduction.h"
+#include "common/wire/link_signal.h"
+#include "common/wire/logfmt.h"
+
+namespace kv::host {
+namespace {
+
+std::string message_line(wire::LogFields fields, const Replica* replica, ByteView message) {
+  fields.add("bytes", message.size()).add("name", label_of(replica, message).name);
+  const std::string more = replica == nullptr ? "" : replica->log_fields_of(message);
+  return more.empty() ? std::move(fields).text() : fields.text() + " " + more;
+}
+
+bool may_be_idle(MessagePurpose purpose) {
+  return purpose == MessagePurpose::idle || purpose == MessagePurpose::read_query ||
+         purpose == MessagePurpose::read_grant;
+}
+
+}  // namespace
+
+MessageLabel label_of(const Replica* replica, ByteView message) {
+  if (message.starts_with(wire::link_signal_tag)) {
+    return {.name = "link_signal", .purpose = MessagePurpose::idle};
+  }
+  if (message.starts_with(wire::introduction_tag)) {
+    return {.name = "introduction", .purpose = MessagePurpose::idle};
+  }
+  return replica == nullptr ? MessageLabel{} : replica->label_of(message);
+}
+
+std::string send_line(const Replica* replica, std::uint64_t msg, const Send& send) {
+  return message_line(
+      wire::LogFields{}.add("event", "send").add("msg", msg).add("to", send.to.value), replica,
+      send.message);
+}
+
+std::string receive_line(const Replica* replica, std::uint64_t msg, NodeId from, ByteView message) {
+  return message_line(
+      wire::LogFields{}.add("event", "receive").add("msg", msg).add("from", from.value), replica,
+      message);
+}
+
+Traffic::Message Traffic::send(NodeId to, const MessageLabel& label) {
+  Peer& receiver = peer(to);
+  const MessagePurpose purpose = purpose_of(label, receiver.out, receiver.in);
+  if (!may_be_idle(purpose) || !serves_read()) {
+    return {.purpose = purpose, .is_idle = may_be_idle(purpose)};
+  }
+  receiver.owes_reply |= purpose == MessagePurpose::idle;
+  if (purpose == MessagePurpose::read_grant && std::exchange(receiver.awaits_grant, false)) {
+    --grants_owed_;
+  }
+  return {.purpose = purpose,
+          .asks_for_client = purpose == MessagePurpose::read_query && !reads_.empty()};
+}
+
+Traffic::Message Traffic::receive(NodeId from, const MessageLabel& label, bool asks_for_client) {
+  Peer& sender = peer(from);
+  const MessagePurpose purpose = purpose_of(label, sender.in, sender.out);
+  if (purpose == MessagePurpose::read_query && asks_for_client) {
+    grants_owed_ += std::exchange(sender.awaits_grant, true) ? 0 : 1;
+    grants_due_ = never;
+  }
+  const bool is_reply = purpose == MessagePurpose::idle && std::exchange(sender.owes_reply, false);
+  return {.purpose = purpose, .is_idle = may_be_idle(purpose) && !serves_read() && !is_reply};
+}
+
+MessagePurpose Traffic::purpose_of(const MessageLabel& label, Direction& own,
+                                   const Direction& other) {
+  if (label.purpose == MessagePurpose::answer) {
+    const bool repeats =
+        std::exchange(own.confirmed, label.confirms) == label.confirms && label.confirms != 0;
+    return repeats ? MessagePurpose::idle : other.asked;
+  }
+  if (!may_be_idle(label.purpose)) {
+    own.asked = label.purpose;
+  }
+  return label.purpose;
+}
+
+void Traffic::end_turn(Instant now) {
+  if (grants_owed_ == 0) {
+    return;
+  }
+  if (grants_due_ == never) {
+    grants_due_ = now + read_timeout;
+  } else if (now >= grants_due_) {
+    for (Peer& each : peers_) {
+      each.awaits_grant = false;
+    }
+    grants_owed_ = 0;
+  }
+}
+
+}  // namespace kv::host

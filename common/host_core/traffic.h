@@ -1,0 +1,74 @@
+// The messages of a replica as its log shows them: their names, and what each is for.
+//
+//   event=send msg=17 to=2 bytes=66 name=accept slot=2 ballot=2.5.1
+#pragma once
+
+#include <array>
+#include <chrono>
+#include <cstdint>
+#include <set>
+#include <string>
+
+#include "common/core/bytes.h"
+#include "common/core/ids.h"
+#include "common/core/time.h"
+#include "common/kv/replica.h"
+
+namespace kv::host {
+
+/// As Replica::label_of(), and also for the messages that all protocols share. Those need no
+/// `replica`, here and below.
+MessageLabel label_of(const Replica* replica, ByteView message);
+
+std::string send_line(const Replica* replica, std::uint64_t msg, const Send& send);
+std::string receive_line(const Replica* replica, std::uint64_t msg, NodeId from, ByteView message);
+
+/// Follows the messages of one replica in their order, and tells idle traffic from the rest.
+///
+/// A leader confirms a read by a round of heartbeats, and health probes are reads too. So such
+/// messages are idle, unless a client's read waits for them. Use it from one thread at a time.
+class Traffic {
+ public:
+  /// A leader that has not answered a peer's read by then is not expected to.
+  static constexpr Duration read_timeout = std::chrono::seconds{1};
+
+  struct Message {
+    MessagePurpose purpose = MessagePurpose::idle;  // never `answer`
+    bool is_idle = false;
+    bool asks_for_client = false;  // it asks the leader about a client's read
+  };
+
+  Message send(NodeId to, const MessageLabel& label);
+  /// `asks_for_client`: as the sender found it.
+  Message receive(NodeId from, const MessageLabel& label, bool asks_for_client);
+
+  /// A client's read is open at this replica. end_read() ignores other requests.
+  void begin_read(RequestId id) { reads_.insert(id.value); }
+  void end_read(RequestId id) { reads_.erase(id.value); }
+  void end_turn(Instant now);
+
+ private:
+  struct Direction {
+    MessagePurpose asked = MessagePurpose::control;  // by its last message that needs an answer
+    std::uint64_t confirmed = 0;                     // by its last answer
+  };
+  struct Peer {
+    Direction out;
+    Direction in;
+    bool awaits_grant = false;  // for a client's read
+    bool owes_reply = false;    // to a heartbeat that a client's read waited for
+  };
+
+  static MessagePurpose purpose_of(const MessageLabel& label, Direction& own,
+                                   const Direction& other);
+  /// Nodes whose numbers differ by 64 share one: that only blurs the counts.
+  Peer& peer(NodeId node) { return peers_[node.value % peers_.size()]; }
+  bool serves_read() const { return !reads_.empty() || grants_owed_ > 0; }
+
+  std::array<Peer, 64> peers_{};
+  std::set<std::uint64_t> reads_;  // the host limits its open requests
+  std::uint32_t grants_owed_ = 0;
+  Instant grants_due_ = never;
+};
+
+}  // namespace kv::host

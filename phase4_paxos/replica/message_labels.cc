@@ -1,0 +1,106 @@
+// The messages of Paxos in the log: `name=accept slot=2 ballot=2.5.1 chosen=1`.
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "common/core/varint.h"
+#include "common/wire/logfmt.h"
+#include "phase4_paxos/messages.h"
+#include "phase4_paxos/replica/command_batch.h"
+#include "phase4_paxos/replica/paxos_replica.h"
+
+namespace kv::paxos {
+namespace {
+
+/// The messages that carry no client's operation.
+constexpr std::pair<Kind, std::string_view> control_names[] = {
+    {Kind::prepare, "prepare"},
+    {Kind::promise, "promise"},
+    {Kind::refused, "refused"},
+    {Kind::learn, "learn"},
+    {Kind::learned, "learned"},
+    {Kind::snapshot_ask, "snapshot_ask"},
+    {Kind::snapshot_chunk, "snapshot_chunk"},
+    {Kind::recover_ask, "recover_ask"},
+    {Kind::recover_tell, "recover_tell"},
+    {Kind::join_request, "join_request"},
+    {Kind::long_promise, "long_promise"},
+    {Kind::offer, "offer"},
+    {Kind::willing, "willing"},
+    {Kind::stopping, "stopping"},
+    {Kind::hand_over, "hand_over"},
+};
+
+/// False for a no-op, and for a change of the members, whose batch has the node 0.
+bool has_commands(ByteView value) {
+  const auto batch = !value.empty() && read_time(value) ? read_string(value) : std::nullopt;
+  return batch && !batch->starts_with('\0');
+}
+
+MessageLabel label_of_accept(ByteView message) {
+  const auto accept = unpack_with_body<Accept>(message);
+  const bool writes = accept && has_commands(accept->second);
+  return {"accept", writes ? MessagePurpose::write : MessagePurpose::control};
+}
+
+/// A heartbeat that needs no reply tells a waiting replica that its slot is chosen.
+MessageLabel label_of_heartbeat(ByteView message) {
+  const bool is_news = unpack<Heartbeat>(message).value_or(Heartbeat{}).round == 0;
+  return {"heartbeat", is_news ? MessagePurpose::write : MessagePurpose::idle};
+}
+
+}  // namespace
+
+MessageLabel PaxosReplica::label_of(ByteView message) const {
+  const Kind kind = kind_of(message).value_or(Kind{});
+  switch (kind) {
+    case Kind::forward:
+      return {"forward", MessagePurpose::write};
+    case Kind::accept:
+      return label_of_accept(message);
+    case Kind::accepted:
+      return {"accepted", MessagePurpose::answer};
+    case Kind::heartbeat:
+      return label_of_heartbeat(message);
+    case Kind::confirmed:
+      return {"confirmed", MessagePurpose::idle};
+    case Kind::read_ask:
+      return {"read_query", MessagePurpose::read_query};
+    case Kind::read_at:
+      return {"read_grant", MessagePurpose::read_grant};
+    default:
+      break;
+  }
+  const auto* const control =
+      std::ranges::find(control_names, kind, &std::pair<Kind, std::string_view>::first);
+  return {control == std::end(control_names) ? "malformed" : control->second,
+          MessagePurpose::control};
+}
+
+std::string PaxosReplica::log_fields_of(ByteView message) const {
+  wire::LogFields fields;
+  if (const auto accept = unpack_with_body<Accept>(message)) {
+    fields.add("slot", accept->first.slot.value).add("ballot", to_text(accept->first.ballot));
+    fields.add("chosen", accept->first.chosen.value);
+  } else if (const auto accepted = unpack<Accepted>(message);
+             accepted && !accepted->slots.empty()) {
+    fields.add("first", accepted->slots.front().first.value);
+    fields.add("last", accepted->slots.back().last.value).add("ballot", to_text(accepted->ballot));
+  } else if (const auto heartbeat = unpack<Heartbeat>(message)) {
+    fields.add("ballot", to_text(heartbeat->ballot)).add("chosen", heartbeat->chosen.value);
+    fields.add("round", heartbeat->round);
+  } else if (const auto confirmed = unpack<Confirmed>(message)) {
+    fields.add("ballot", to_text(confirmed->ballot)).add("round", confirmed->round);
+  } else if (const auto prepare = unpack<Prepare>(message)) {
+    fields.add("ballot", to_text(prepare->ballot)).add("from_slot", prepare->from.value);
+  } else if (const auto promise = unpack<Promise>(message)) {
+    fields.add("ballot", to_text(promise->ballot)).add("accepted", promise->accepted.size());
+  } else if (const auto refused = unpack<Refused>(message)) {
+    fields.add("ballot", to_text(refused->ballot)).add("promised", to_text(refused->promised));
+  } else if (const auto grant = unpack<ReadAt>(message)) {
+    fields.add("slot", grant->slot.value);
+  }
+  return std::move(fields).text();
+}
+
+}  // namespace kv::paxos

@@ -1,0 +1,17 @@
+// The time of log lines.
+#pragma once
+
+#include <cstdint>
+
+namespace kv::logs {
+
+/// Microseconds since 1970.
+using Micros = std::int64_t;
+
+struct Interval {
+  Micros begin = 0;
+  Micros end = 0;
+  bool operator==(const Interval&) const = default;
+};
+
+}  // namespace kv::logs
