@@ -76,8 +76,7 @@ quintet_library(node HAS quintet/ USES two_phase_server paxos_server raft_server
 quintet_library(subcommands HAS tools/subcommands USES process interrupts)
 quintet_library(remote HAS tools/remote/ USES operator)
 quintet_library(steps USES process
-  HAS tools/logs/steps/ tools/logs/log_ tools/logs/seen_lines tools/logs/trace/event_table tools/logs/trace/trace.
-      tools/logs/trace/trace_arrows tools/logs/trace/trace_entry tools/logs/trace/trace_step)
+  HAS tools/logs/steps/ tools/logs/log_ tools/logs/seen_lines tools/logs/trace/event_table tools/logs/trace/trace)
 quintet_library(cluster HAS tools/cluster/ USES remote net scenario steps)
 quintet_library(replay HAS tools/cluster/replay_command USES cluster replica_host)
 quintet_library(backup HAS tools/backup/ USES remote replica_server two_phase paxos raft)
@@ -85,7 +84,8 @@ quintet_library(copy HAS tools/copy/ USES process commands)
 quintet_library(watch HAS tools/watch/ USES remote)
 quintet_library(histogram HAS tools/load/load_histogram USES core)
 quintet_library(load HAS tools/load/ USES histogram console rpc checker interrupts)
-quintet_library(logs HAS tools/logs/ USES steps histogram checker)
+quintet_library(logs HAS tools/logs/ tools/logs/trace/trace_command tools/logs/trace/trace_page
+  USES steps histogram checker)
 quintet_library(maelstrom HAS tools/maelstrom/ USES kv)
 quintet_library(judge HAS tools/judge/ USES cluster logs maelstrom interrupts)
 quintet_library(gateway_flags HAS tools/gateway/settings USES service_program)

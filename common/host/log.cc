@@ -250,8 +250,8 @@ class Log::SharedBatch {
     const WallTime now = wall_now();
     const LogSample::Choice choice =
         log_.options_.steps ? sample_.choose(now, level, fields) : LogSample::Choice{};
-    if (!choice.notice.empty()) {
-      append(now, Level::info, choice.notice);
+    for (const std::string& notice : choice.notices) {
+      append(now, Level::info, notice);
     }
     if (choice.keeps) {
       append(now, level, fields);

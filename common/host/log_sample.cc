@@ -18,10 +18,13 @@ std::int64_t second_of(WallTime time) {
 }  // namespace
 
 LogSample::Choice LogSample::choose(WallTime now, Level level, std::string_view fields) {
-  if (level > Level::debug && is_rare(now, fields)) {
-    return {};
+  Choice choice;
+  debug_.see_pause(now, choice);
+  info_.see_pause(now, choice);
+  if (level == Level::debug || !is_rare(now, fields)) {
+    (level == Level::debug ? debug_ : info_).spend(now, std::ssize(fields), choice);
   }
-  return (level == Level::debug ? debug_ : info_).spend(now, std::ssize(fields));
+  return choice;
 }
 
 bool LogSample::is_rare(WallTime now, std::string_view fields) {
@@ -35,25 +38,34 @@ bool LogSample::is_rare(WallTime now, std::string_view fields) {
   return ++lines_by_event_[std::string{fields.substr(0, fields.find(' '))}] <= rare_lines_max;
 }
 
-LogSample::Choice LogSample::Budget::spend(WallTime now, std::int64_t bytes) {
-  const bool keeps = fits(now, bytes);
-  const std::uint64_t skipped = std::exchange(skipped_, keeps ? 0 : skipped_ + 1);
-  if (keeps == (skipped == 0)) {  // the line before had the same fate
-    return {.keeps = keeps};
+void LogSample::Budget::see_pause(WallTime now, Choice& choice) {
+  if (is_under_load_ && now - last_line_ >= pause_least) {
+    is_under_load_ = false;
+    end_gap(now, choice);
   }
-  wire::LogFields notice;
-  if (keeps) {
-    notice.add("event", "skipped_lines").add("of", name_of(level_)).add("count", skipped);
-  } else {
-    notice.add("event", "skips_lines").add("of", name_of(level_));
+}
+
+void LogSample::Budget::spend(WallTime now, std::int64_t bytes, Choice& choice) {
+  choice.keeps = fits(now, bytes);
+  if (choice.keeps) {
+    end_gap(now, choice);
+  } else if (skipped_++ == 0) {
+    choice.notices.push_back(
+        wire::LogFields{}.add("event", "skips_lines").add("of", name_of(level_)).text());
   }
-  return {.keeps = keeps, .notice = std::move(notice).text()};
+  last_line_ = now;
+}
+
+void LogSample::Budget::end_gap(WallTime now, Choice& choice) {
+  if (skipped_ > 0) {
+    wire::LogFields notice;
+    notice.add("event", "skipped_lines").add("of", name_of(level_));
+    notice.add("count", std::exchange(skipped_, 0)).add("quiet_us", (now - last_line_).count());
+    choice.notices.push_back(std::move(notice).text());
+  }
 }
 
 bool LogSample::Budget::fits(WallTime now, std::int64_t bytes) {
-  if (now - std::exchange(last_line_, now) >= pause_least) {
-    is_under_load_ = false;
-  }
   if (second_of(now) != second_) {
     refill(second_of(now));
   }

@@ -5,8 +5,8 @@
 // Replicas on one machine share the clock, so their samples show the same operations. Samples get
 // ever rarer while the load lasts. After a pause in the load, all lines are kept again.
 //
-//   event=skips_lines of=debug               from here on lines are missing; `of=info`: requests
-//   too event=skipped_lines of=debug count=4711  until here
+//   event=skips_lines of=debug                            lines are missing from here on …
+//   event=skipped_lines of=debug count=4711 quiet_us=250  … until 250 us before this line
 //
 // Rare events such as elections and faults are always kept.
 #pragma once
@@ -17,6 +17,7 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "common/core/level.h"
 #include "common/core/time.h"
@@ -38,7 +39,7 @@ class LogSample {
 
   struct Choice {
     bool keeps = true;
-    std::string notice;  // not empty: the fields of a line that comes first
+    std::vector<std::string> notices{};  // the fields of lines that come first
   };
   Choice choose(WallTime now, Level level, std::string_view fields);
 
@@ -46,9 +47,11 @@ class LogSample {
   class Budget {
    public:
     Budget(Level level, std::int64_t bytes) : level_(level), bytes_max_(bytes), bytes_(bytes) {}
-    Choice spend(WallTime now, std::int64_t bytes);
+    void see_pause(WallTime now, Choice& choice);
+    void spend(WallTime now, std::int64_t bytes, Choice& choice);
 
    private:
+    void end_gap(WallTime now, Choice& choice);
     bool fits(WallTime now, std::int64_t bytes);
     void refill(std::int64_t second);
 

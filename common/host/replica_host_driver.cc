@@ -6,6 +6,7 @@
 #include <iterator>
 #include <utility>
 
+#include "common/wire/hop_fields.h"
 #include "common/wire/logfmt.h"
 
 namespace kv::host {
@@ -212,7 +213,7 @@ void ReplicaHost::Driver::see_request(const WaitingRequest& request) {
   }
   if (changes_something(request.command.verb)) {
     write_awaits_records_ = true;
-  } else if (writer_.wants(Level::debug) && request.command.key != health_probe_key) {
+  } else if (writer_.wants(Level::debug) && wire::is_clients_read(request.command)) {
     traffic_.begin_read(request.id);
   }
 }

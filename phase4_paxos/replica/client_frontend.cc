@@ -199,7 +199,7 @@ void ClientFrontend::note_reads(const char* event, const char* side, RoleOutput&
     return;
   }
   for (const auto& read : asked_->reads) {
-    if (read.command.key != health_probe_key) {
+    if (wire::is_clients_read(read.command)) {
       output.note(Level::debug, wire::hop_fields(event, read.command.origin, side, {leader_.node}));
     }
   }

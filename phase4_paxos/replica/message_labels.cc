@@ -46,7 +46,7 @@ MessageLabel label_of_accept(ByteView message) {
 /// A heartbeat that needs no reply tells a waiting replica that its slot is chosen.
 MessageLabel label_of_heartbeat(ByteView message) {
   const bool is_news = unpack<Heartbeat>(message).value_or(Heartbeat{}).round == 0;
-  return {"heartbeat", is_news ? MessagePurpose::write : MessagePurpose::idle};
+  return {"heartbeat", is_news ? MessagePurpose::answer : MessagePurpose::idle};
 }
 
 }  // namespace

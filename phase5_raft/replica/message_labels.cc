@@ -24,7 +24,7 @@ constexpr std::array<MessageLabel, std::variant_size_v<Message>> message_labels{
     {"installed", MessagePurpose::control},
     {"timeout_now", MessagePurpose::control},
     {"forward", MessagePurpose::write},
-    {"forward_reply", MessagePurpose::write},
+    {"forward_reply", MessagePurpose::answer},
     {"read_query", MessagePurpose::read_query},
     {"read_grant", MessagePurpose::read_grant},
     {"stopping", MessagePurpose::control},
@@ -54,7 +54,7 @@ MessageLabel label_of_append(ByteView body) {
   AppendReader read{.rest = body};
   AppendEntries::fields(append, read);
   if (read.entries.empty()) {
-    return {"heartbeat", append.round == 0 ? MessagePurpose::write : MessagePurpose::idle};
+    return {"heartbeat", append.round == 0 ? MessagePurpose::answer : MessagePurpose::idle};
   }
   while (const auto entry = take_entry(read.entries)) {
     if (entry->kind == EntryKind::command) {

@@ -75,7 +75,7 @@ void Reads::note_hop(const char* event, const Batch& batch, const char* side, No
     return;
   }
   for (const Read& read : batch.reads) {
-    if (read.command.key != health_probe_key) {
+    if (wire::is_clients_read(read.command)) {
       out.notes.push_back({Level::debug, wire::hop_fields(event, read.command.origin, side, peer)});
     }
   }

@@ -272,6 +272,7 @@ void Cluster::fail(Failure failure) {
 }
 
 void Cluster::stop(std::function<void()> stopped) {
+  note(Level::info, "event=cluster_stopping");
   stopping_ = true;
   started_ = true;
   start_timeout_.disarm();

@@ -70,8 +70,12 @@ struct Settings {
   std::string command() const { return by_hand ? "quintet run" : "quintet cluster"; }
 };
 
-void complete_by_hand(cluster::Plan& plan) {
+/// Another server than ours may not know --log-steps.
+void complete_by_hand(cluster::Plan& plan, bool is_our_server) {
   plan.dir = cluster::by_hand_folder(plan.phase);
+  if (is_our_server && cluster::server_flag_of(plan, "--log-level").empty()) {
+    plan.server_flags.insert(plan.server_flags.begin(), "--log-steps");
+  }
   const bool has_failures = std::ranges::any_of(plan.server_flags, [](const std::string& word) {
     return word.substr(0, word.find('=')) == "--fail";
   });
@@ -110,11 +114,12 @@ std::string combination_error(Settings& settings) {
   if (!cluster::has_peers(plan.phase)) {
     plan.replicas = 1;
   }
-  if (plan.program.empty()) {
+  const bool is_our_server = plan.program.empty();
+  if (is_our_server) {
     plan.program = beside_us("phase" + std::to_string(settings.phase) + "_server");
   }
   if (settings.by_hand) {
-    complete_by_hand(plan);
+    complete_by_hand(plan, is_our_server);
   }
   plan.seed = settings.seed;
   settings.options.seed = host::seed_or_drawn(settings.seed);
@@ -220,7 +225,7 @@ int Run::play(host::SignalWatch& signals) {
     return fail(settings_, opened.error().message);
   }
   if (settings_.by_hand) {
-    narrator_.emplace(loop_, cluster_->plan());
+    narrator_.emplace(cluster_->plan());
   }
   // A task only runs while this object exists, but a signal may come later.
   signals.tell([this, &signals, &loop = loop_] {
@@ -277,10 +282,11 @@ void Run::on_ready(const std::vector<NodeId>& silent) {
   text += "ready\n";
   if (narrator_) {
     text += cluster::what_to_type_next(cluster_->plan(), folder_);
-    narrator_->start();
   }
   if (const Result<> printed = host::print_now(text); !printed) {
     on_failed({.why = printed.error().message});
+  } else if (narrator_) {
+    narrator_->start();
   }
 }
 
@@ -316,9 +322,6 @@ void Run::stop(std::function<void()> stopped) {
     return;
   }
   stopping_ = true;
-  if (narrator_) {
-    narrator_->stop();
-  }
   cluster_->stop([this] {
     for (const auto& tell : when_stopped_) {
       tell();

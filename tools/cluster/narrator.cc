@@ -1,25 +1,25 @@
 #include "tools/cluster/narrator.h"
 
-#include <fmt/format.h>
 #include <poll.h>
 #include <unistd.h>
 
 #include <climits>
-#include <ctime>
 #include <filesystem>
-#include <fstream>
+#include <utility>
+
+#include "common/host/clock.h"
 
 namespace kv::cluster {
 namespace {
 
-/// For fields without quotes that stand before any text of a client.
-std::string_view bare_field(std::string_view line, std::string_view key) {
-  const std::size_t at = line.find(key);
-  if (at == std::string_view::npos) {
-    return {};
-  }
-  line.remove_prefix(at + key.size());
-  return line.substr(0, line.find(' '));
+/// Where the clients log unless they are told otherwise, whichever phase they talk to.
+constexpr std::string_view default_client_logs[] = {"logs/phase1_sockets/tcp_client.log",
+                                                    "logs/phase1_sockets/udp_client.log",
+                                                    "logs/phase2_rpc/rpc_client.log"};
+constexpr std::size_t warnings_max = 100;
+
+logs::Micros wall_micros() {
+  return host::wall_now().time_since_epoch().count();
 }
 
 std::uintmax_t size_or_zero(const std::string& path) {
@@ -28,8 +28,13 @@ std::uintmax_t size_or_zero(const std::string& path) {
   return missing ? 0 : size;
 }
 
+struct NewLines {
+  std::string text;
+  bool skips = false;  // older ones
+};
+
 /// The whole lines that follow `seen_bytes`, which moves behind them.
-std::string new_lines_of(const std::string& path, std::uintmax_t& seen_bytes) {
+NewLines new_lines_of(const std::string& path, std::uintmax_t& seen_bytes) {
   const std::uintmax_t size = size_or_zero(path);
   if (size < seen_bytes) {  // it was rotated
     seen_bytes = 0;
@@ -37,105 +42,128 @@ std::string new_lines_of(const std::string& path, std::uintmax_t& seen_bytes) {
   if (size == seen_bytes) {
     return {};
   }
-  std::string text(std::min<std::uintmax_t>(size - seen_bytes, Narrator::read_bytes_max), '\0');
+  const bool skips = size - seen_bytes > Narrator::read_bytes_max;
+  seen_bytes = skips ? size - Narrator::read_bytes_max : seen_bytes;
+  std::string text(size - seen_bytes, '\0');
   std::ifstream file{path, std::ios::binary};
   file.seekg(static_cast<std::streamoff>(seen_bytes));
   file.read(text.data(), static_cast<std::streamsize>(text.size()));
   text.resize(static_cast<std::size_t>(file.gcount()));
-  const std::size_t whole_bytes = text.rfind('\n') + 1;  // 0 if there is no line end
-  const bool too_long = whole_bytes == 0 && text.size() == Narrator::read_bytes_max;
-  seen_bytes += too_long ? text.size() : whole_bytes;
-  text.resize(whole_bytes);
-  return text;
+  text.resize(text.rfind('\n') + 1);  // 0 if there is no line end
+  seen_bytes += text.size();
+  return {skips ? text.substr(text.find('\n') + 1) : std::move(text), skips};
 }
 
-/// A replica's advice about a single peer names flags and ports that the person did not choose, and
-/// the cluster knows better what happened to that peer.
-std::string sentence_for_warning(NodeId node, std::string_view line) {
-  const std::size_t name_ends = line.find(": ");
-  const std::string_view text =
-      name_ends == std::string_view::npos ? line : line.substr(name_ends + 2);
-  const bool of_one_peer =
-      text.starts_with("replica ") &&
-      (text.find(" at 127.0.0.1:") != std::string_view::npos || text.ends_with("answers now"));
-  return of_one_peer ? std::string{} : fmt::format("{}: {}", text_of(node), text);
-}
-
-/// The links between the replicas run on this thread, so a pipe that nobody reads must not stop it.
-/// A pipe that polls as writable takes PIPE_BUF bytes at once.
-void tell_if_there_is_room(const std::string& sentence) {
-  const std::time_t now = std::time(nullptr);
-  std::tm local{};
-  ::localtime_r(&now, &local);
-  const std::string line = fmt::format("{:02}:{:02}:{:02} {:.{}}\n", local.tm_hour, local.tm_min,
-                                       local.tm_sec, sentence, PIPE_BUF / 8);
-  pollfd output{.fd = STDOUT_FILENO, .events = POLLOUT};
-  if (::poll(&output, 1, 0) == 1) {
-    [[maybe_unused]] const ssize_t told = ::write(STDOUT_FILENO, line.data(), line.size());
+/// A terminal or pipe that nobody reads must not keep the cluster from stopping. A pipe that polls
+/// as writable takes PIPE_BUF bytes at once.
+void print_if_there_is_room(std::string_view text) {
+  while (!text.empty()) {
+    const std::string_view line = text.substr(0, text.find('\n') + 1);
+    text.remove_prefix(line.size());
+    pollfd output{.fd = STDOUT_FILENO, .events = POLLOUT};
+    if (::poll(&output, 1, 0) != 1 ||
+        ::write(STDOUT_FILENO, line.data(), std::min<std::size_t>(line.size(), PIPE_BUF)) < 0) {
+      return;
+    }
   }
 }
 
 }  // namespace
 
-std::string sentence_for(std::string_view log_line) {
-  const auto field = [log_line](std::string_view key) { return bare_field(log_line, key); };
-  const std::string_view event = field(" event=");
-  if (event == "role_died") {
-    return fmt::format("node {}: its {} failed", field(" node="), field(" role="));
-  }
-  if (event == "role_born") {
-    return fmt::format("node {}: its {} restarted", field(" node="), field(" role="));
-  }
-  if (event == "leader") {
-    const std::string_view ballot = field(" ballot=");
-    return fmt::format("node {} is the leader, in {} {}", field(" node="),
-                       ballot.empty() ? "term" : "ballot",
-                       ballot.empty() ? field(" term=") : ballot);
-  }
-  if (event == "replica_ended") {
-    return fmt::format("node {0} is down: `quintet ctl restart {0}` starts it", field(" on="));
-  }
-  if (event == "fault_begins" && field(" fault=") == "pause") {
-    return fmt::format("node {0} is paused: `quintet ctl resume {0}` wakes it", field(" on="));
-  }
-  if (event == "replica_ready") {
-    return fmt::format("node {} is up", field(" on="));
-  }
-  return {};
-}
-
-Narrator::Narrator(sockets::EventLoop& loop, const Plan& plan)
-    : cluster_log_(cluster_log_file(plan)), poll_(loop, [this] { poll(); }) {
+Narrator::Narrator(const Plan& plan)
+    : steps_path_(plan.dir + "/" + std::string{logs::steps_file_name}) {
   for (std::uint32_t node = 1; node <= replicas_max; ++node) {
     follow(log_file(plan, {node}));
     follow(error_file(plan, {node}), {node});
   }
+  follow(cluster_log_file(plan));
+  for (const std::string_view path : default_client_logs) {
+    follow(std::string{path});
+  }
+}
+
+Narrator::~Narrator() {
+  {
+    const MutexLock lock{mutex_};
+    is_ending_ = true;
+  }
+  ends_.notify_all();
+  if (thread_.joinable()) {
+    thread_.join();
+  }
 }
 
 void Narrator::start() {
-  follow(cluster_log_);  // only now: `ready` says that all are up
-  poll_.arm(poll_interval);
+  thread_ = std::thread{[this] { run(); }};
 }
 
 void Narrator::follow(const std::string& path, NodeId error_output_of) {
   files_[path] = {.seen_bytes = size_or_zero(path), .error_output_of = error_output_of};
 }
 
-void Narrator::poll() {
+void Narrator::run() {
+  steps_.open(steps_path_, std::ios::app);
+  steps_ << (size_or_zero(steps_path_) > 0 ? "\n" : "");  // a run that continues
+  for (bool is_last = false; !is_last;) {
+    {
+      MutexLock lock{mutex_};
+      is_last = ends_.wait_for(lock, poll_interval,
+                               [this]() QUINTET_REQUIRES(mutex_) { return is_ending_; });
+    }
+    read_files();
+    for (const logs::Scene& scene : is_last ? reader_.finish() : reader_.take(read_at_)) {
+      tell(scene);
+      keep(scene);
+    }
+    if (!is_last) {
+      tell_warnings(read_at_ - logs::SceneReader::delay);
+    }
+  }
+}
+
+void Narrator::read_files() {
+  const logs::Micros before = std::exchange(read_at_, wall_micros());
   for (auto& [path, file] : files_) {
-    const std::string text = new_lines_of(path, file.seen_bytes);
-    for (std::string_view rest = text; !rest.empty();) {
+    const NewLines lines = new_lines_of(path, file.seen_bytes);
+    if (lines.skips) {
+      reader_.miss({before - logs::SceneReader::delay, read_at_});
+    }
+    for (std::string_view rest = lines.text; !rest.empty();) {
       const std::string_view line = rest.substr(0, rest.find('\n'));
       rest.remove_prefix(line.size() + 1);
-      const std::string sentence = file.error_output_of == NodeId{}
-                                       ? sentence_for(line)
-                                       : sentence_for_warning(file.error_output_of, line);
-      if (!sentence.empty()) {
-        tell_if_there_is_room(sentence);
+      if (file.error_output_of == NodeId{}) {
+        reader_.add(line);
+      } else if (warnings_.size() < warnings_max) {
+        warnings_.push_back({read_at_, file.error_output_of, std::string{line}});
       }
     }
   }
-  poll_.arm(poll_interval);
+}
+
+void Narrator::tell_warnings(logs::Micros until) {
+  for (; !warnings_.empty() && warnings_.front().at <= until; warnings_.pop_front()) {
+    const Warning& warning = warnings_.front();
+    std::string sentence = reader_.faults().tell_warning(warning.node.value, warning.line);
+    if (!sentence.empty()) {
+      tell({.kind = logs::Scene::Kind::notice, .at = warning.at, .title = std::move(sentence)});
+    }
+  }
+}
+
+/// An empty line stands around each scene with rows.
+void Narrator::tell(const logs::Scene& scene) {
+  const bool has_rows = !scene.rows.empty();
+  const bool needs_gap = std::exchange(last_had_rows_, has_rows) || has_rows;
+  print_if_there_is_room((needs_gap ? "\n" : "") + terminal_text(scene));
+}
+
+void Narrator::keep(const logs::Scene& scene) {
+  if (steps_path_.empty() || steps_ << steps_text_.of(scene) << std::flush) {
+    return;
+  }
+  tell({.kind = logs::Scene::Kind::notice,
+        .at = scene.at,
+        .title = std::exchange(steps_path_, {}) + " cannot be written, so it ends here"});
 }
 
 }  // namespace kv::cluster

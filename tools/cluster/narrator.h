@@ -1,46 +1,75 @@
-// Tells the person at the terminal what happens in a cluster: crashes, elections, roles that fail,
-// and the servers' own warnings. It learns that from their logs.
+// Tells the person at the terminal what happens in a cluster: the steps of each operation,
+// elections, faults, and the servers' own warnings. It reads that from the logs of servers and
+// clients, and keeps the same text in the run's steps.txt.
 #pragma once
 
+#include <condition_variable>
 #include <cstdint>
+#include <deque>
+#include <fstream>
 #include <map>
 #include <string>
-#include <string_view>
+#include <thread>
+#include <vector>
 
-#include "common/net/event_loop.h"
+#include "common/core/mutex.h"
+#include "common/core/time.h"
 #include "tools/cluster/cluster_plan.h"
+#include "tools/logs/steps/scene_reader.h"
+#include "tools/logs/steps/scene_text.h"
 
 namespace kv::cluster {
 
-/// A sentence for a line of a server's or the cluster's log. Empty for what is not worth telling.
-std::string sentence_for(std::string_view log_line);
-
-/// Use it from its loop's thread. It never waits for the terminal: it drops what finds no room.
+/// It has a thread of its own, so it never delays the links between the replicas. It drops what
+/// finds no room at the terminal. Call it from one thread.
 class Narrator {
  public:
   static constexpr Duration poll_interval = std::chrono::milliseconds{100};
-  /// Of one file in one poll. Under a load that logs more, the sentences come late.
-  static constexpr std::size_t read_bytes_max = std::size_t{1024} * 1024;
+  /// Of one file in one poll. It skips the older lines of a file that has grown by more.
+  static constexpr std::size_t read_bytes_max = std::size_t{4} * 1024 * 1024;
 
   /// Make it before the replicas start. It ignores what the files have already.
-  Narrator(sockets::EventLoop& loop, const Plan& plan);
+  explicit Narrator(const Plan& plan);
+  Narrator(const Narrator&) = delete;
+  Narrator& operator=(const Narrator&) = delete;
+  /// Tells the rest. Destroy it after the replicas have ended.
+  ~Narrator();
 
   /// Call it when the cluster is ready.
   void start();
-  void stop() { poll_.disarm(); }
 
  private:
   struct File {
     std::uintmax_t seen_bytes = 0;
     NodeId error_output_of;  // 0 for a log
   };
+  struct Warning {
+    logs::Micros at = 0;
+    NodeId node;
+    std::string line;
+  };
 
   void follow(const std::string& path, NodeId error_output_of = {});
-  void poll();
+  void run();
+  void read_files();
+  void tell_warnings(logs::Micros until);
+  void tell(const logs::Scene& scene);
+  void keep(const logs::Scene& scene);
 
-  std::string cluster_log_;
+  std::string steps_path_;  // empty after a failure
+  std::thread thread_;
+  Mutex mutex_;
+  std::condition_variable ends_;
+  bool is_ending_ QUINTET_GUARDED_BY(mutex_) = false;
+
+  // Only for its thread, once that runs.
   std::map<std::string, File> files_;  // by path
-  sockets::Alarm poll_;
+  logs::SceneReader reader_;
+  logs::Micros read_at_ = 0;
+  std::deque<Warning> warnings_;  // they wait as long as scenes do
+  logs::StepsText steps_text_;
+  std::ofstream steps_;
+  bool last_had_rows_ = false;
 };
 
 }  // namespace kv::cluster

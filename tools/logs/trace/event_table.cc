@@ -48,7 +48,8 @@ EventRows events_of_clusters() {
   declare(rows, local, "fault_begins fault_ends healed replica_ended replica_ready", Duty::fault);
   declare(rows, local,
           "cluster_started cluster_ready cluster_stopped start_failed fault_skipped member_change "
-          "member_change_failed calm cannot_tell not_judged invariant_broken operator excused "
+          "cluster_stopping member_change_failed calm cannot_tell not_judged invariant_broken "
+          "operator excused "
           "stranger");
   return rows;
 }

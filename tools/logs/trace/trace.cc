@@ -60,7 +60,7 @@ void fold_resends(std::vector<Step>& steps) {
   steps = std::move(folded);
 }
 
-/// Within one turn, Raft logs an apply before the commit that caused it.
+/// Within one turn, Raft of release 0.3.0 logs an apply before the commit that caused it.
 void apply_after(const Step& decision, std::uint64_t place, std::vector<Step>& steps) {
   for (Step& step : steps) {
     const EventType& type = type_of(step);
@@ -98,9 +98,21 @@ Result<> Traces::read(const std::vector<std::string>& files) {
   return read_with(&Traces::other_line, files);
 }
 
-Result<> Traces::read_with(void (Traces::*take)(std::string_view),
+void Traces::take(const std::vector<std::string_view>& lines) {
+  for (const std::string_view line : lines) {
+    own_line(line);
+  }
+  for (auto& [op, way] : ways_) {
+    find_ties(way);
+  }
+  for (const std::string_view line : lines) {
+    other_line(line);
+  }
+}
+
+Result<> Traces::read_with(void (Traces::*pass)(std::string_view),
                            const std::vector<std::string>& files) {
-  const auto take_line = [this, take](std::string_view text) { (this->*take)(text); };
+  const auto take_line = [this, pass](std::string_view text) { (this->*pass)(text); };
   for (const std::string& file : files) {
     FileTally tally;
     if (Result<> read = read_log_lines(file, take_line, tally); !read) {

@@ -38,6 +38,9 @@ class Traces {
   /// without its ID. Fails if one can't be read.
   Result<> read(const std::vector<std::string>& files);
 
+  /// The same for lines in memory.
+  void take(const std::vector<std::string_view>& lines);
+
   /// Sorted by time. Faults only from shortly before the first step to the last.
   std::vector<Step> steps_of(std::string_view op) const;
 
@@ -54,7 +57,7 @@ class Traces {
     std::map<std::uint64_t, Entry> entries;  // by slot or index
   };
 
-  Result<> read_with(void (Traces::*take)(std::string_view), const std::vector<std::string>& files);
+  Result<> read_with(void (Traces::*pass)(std::string_view), const std::vector<std::string>& files);
   bool counts(const LineHead& head) const;
   void own_line(std::string_view text);
   void find_ties(Way& way);

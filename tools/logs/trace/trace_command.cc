@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "common/core/result.h"
@@ -19,6 +20,8 @@
 #include "tools/logs/compare/compare_command.h"
 #include "tools/logs/log_files.h"
 #include "tools/logs/slow_operations.h"
+#include "tools/logs/steps/scene_reader.h"
+#include "tools/logs/steps/scene_text.h"
 #include "tools/logs/trace/trace.h"
 #include "tools/logs/trace/trace_arrows.h"
 #include "tools/logs/trace/trace_page.h"
@@ -247,6 +250,28 @@ int list_slowest(const std::vector<std::string>& folders, const Search& search) 
   return any ? 0 : fail_trace("no client's log or history has an operation there");
 }
 
+// --- all of a run --------------------------------------------------------------------------------
+
+int print_steps(const std::vector<std::string>& folders) {
+  bool any = false;
+  for (const logs::Group& run : runs_in(folders)) {
+    name_missed(run);
+    logs::StepsText text;
+    const char* gap = any ? "\n" : "";
+    const auto print = [&](const logs::Scene& scene) {
+      if (const std::string lines = text.of(scene); !lines.empty()) {
+        std::printf("%s%s", std::exchange(gap, ""), lines.c_str());
+        any = true;
+      }
+    };
+    if (const Result<> read = logs::read_scenes(logs::logs_among(run.files().readable), print);
+        !read) {
+      return fail_trace(read.error().message);
+    }
+  }
+  return any ? 0 : fail_trace("no server's log has an operation there");
+}
+
 }  // namespace
 
 int trace_command(int argc, const char* const* argv) {
@@ -264,11 +289,18 @@ int trace_command(int argc, const char* const* argv) {
       "--between", "FROM TO", "",
       [&search](std::string_view text) { return read_interval(text, search.within); },
       "only operations that were unfinished between these times after the load's start: 2s 3s");
+  bool steps = false;
+  flags.add_switch("--steps", steps,
+                   "instead of --op: print the whole run as its steps.txt has it");
   flags.add("--html", html, "draw it as a space-time diagram, to be opened in a browser", "FILE");
   flags.add_rest("DIR", folders, "folders of logs");
   flags.finally([&] {
     const bool lists = search.slowest > 0 || search.within.has_value();
-    return std::string{op.empty() && !lists ? "name an operation with --op ID, or use --slowest 10"
+    if (steps && (lists || !op.empty() || !html.empty())) {
+      return std::string{"--steps prints the whole run: leave the other flags out"};
+    }
+    return std::string{op.empty() && !lists && !steps
+                           ? "name an operation with --op ID, or use --slowest 10"
                        : !op.empty() && lists   ? "--op names one operation: leave the others out"
                        : lists && !html.empty() ? "--html draws one operation: name it by --op"
                        : folders.empty()        ? "say in which folder the logs are"
@@ -279,6 +311,9 @@ int trace_command(int argc, const char* const* argv) {
   std::ranges::transform(arguments, std::back_inserter(pointers), &std::string::c_str);
   if (const auto exit_code = flags.parse(static_cast<int>(pointers.size()), pointers.data())) {
     return *exit_code;
+  }
+  if (steps) {
+    return print_steps(folders);
   }
   if (op.empty()) {
     return list_slowest(folders, search);

@@ -1,0 +1,265 @@
+"""What the person types, the terminal of `quintet run` and its steps.txt show."""
+import json
+import re
+import subprocess
+
+import pytest
+
+from harness.clients import Endpoints
+from harness.logs import Log, fields_of
+from harness.programs import ROOT
+from harness.waiting import eventually
+
+FOLDERS = {1: "phase1_sockets", 2: "phase2_rpc", 3: "phase3_2pc", 4: "phase4_paxos", 5: "phase5_raft"}
+NO_FAILURES = ("--fail", "acceptor=1000h:1ms")
+
+
+class Run:
+    def __init__(self, box, phase, *flags):
+        self.box, self.phase, self.folder = box, phase, box / "logs" / FOLDERS[phase]
+        flags = (*NO_FAILURES, *flags) if phase == 4 else flags
+        self.process = box.start(box.program("quintet"), "run", "--phase", phase, "--base-port", 0, *flags,
+                                 stderr=subprocess.STDOUT)
+        box.at_end.callback(self.process.stop)
+        self.terminal = self.process.out
+        self.terminal.take("^Ctrl-C stops it.*\n")
+        self.nodes = {int(node): Endpoints(line)
+                      for node, line in re.findall(r"^node (\d) (.*) pid=", self.terminal.text, re.M)}
+        self.steps = Log(self.folder / "steps.txt")
+
+    def lead(self):
+        """The leader, or the coordinator of the key `colour`."""
+        if self.phase <= 3:
+            return 1 if self.phase <= 2 else 4
+        self.terminal.shows(r"node \d is the leader")
+        return int(re.findall(r"node (\d) is the leader", self.terminal.text)[-1])
+
+    def other(self, number=0):
+        return [node for node in self.nodes if node != self.lead()][number]
+
+    def type(self, node, line, transport="tcp"):
+        """Returns the block that the terminal shows for it."""
+        self.box.run(self.box.program(f"{transport}_client"), self.nodes[node].addresses[transport], "--no-demo",
+                     input=line + "\n", status=None)
+        return self.block(re.escape(line))
+
+    def block(self, title):
+        self.terminal.take(f"^(?={title})")
+        return self.terminal.take("^  cost: .*\n" if self.phase > 2 else "^  server → client .*\n")
+
+    def ctl(self, *words):
+        self.box.quintet("ctl", "--dir", self.folder, *words)
+
+    def server_lines(self):
+        return [line for path in sorted(self.folder.glob("logs/server-*.log")) for line in Log(path).lines]
+
+
+def names_in(block):
+    """Of its steps, each once, in their order."""
+    names = re.findall(r"^  (?:[\d ]*\d|client|server)(?: → (?:[\d ]*\d|client|server))? +(\w+(?: \w+)?)", block, re.M)
+    return list(dict.fromkeys(names))
+
+
+def has_in_order(block, *names):
+    return [name for name in names_in(block) if name in names] == list(names)
+
+
+def cost_in(block):
+    """Without the copies that a slow machine causes."""
+    messages, syncs = re.search(r"cost: (\d+) messages? between replicas, (\d+) syncs?", block).groups()
+    unasked = sum(map(int, re.findall(r"(\d+) sent again", block)))
+    return int(messages) - unasked, int(syncs)
+
+
+def readme_cost(phase):
+    row = re.search(rf"^\| {phase} \[.*\| (\d+) messages, (\d+) syncs", (ROOT / "README.md").read_text(), re.M)
+    return int(row[1]), int(row[2])
+
+
+WRITES = {3: ("prepare", "vote yes", "decide", "commit", "OK"), 4: ("accept", "accepted", "chosen", "OK"),
+          5: ("append_entries", "appended", "commit", "OK")}
+
+
+@pytest.mark.parametrize("phase", WRITES)
+def test_a_write_and_a_read_show_their_messages_and_cost_what_the_readme_says(box, phase):
+    run = Run(box, phase)
+
+    def undisturbed(node, line):
+        """A machine that stalls makes a step late, or repeats it. Another try shows the usual way."""
+        block = run.type(node, line)
+        return block if not re.search("sent again|inquire|no answer|no vote", block) else None
+
+    write = eventually(lambda: undisturbed(run.lead(), "PUT colour deep blue"), what="a usual write")
+    assert f"over TCP, at node {run.lead()}" in write
+    assert has_in_order(write, *WRITES[phase]), write
+    assert cost_in(write) == readme_cost(phase), write
+    assert "heartbeat" not in write
+
+    forwarded = eventually(lambda: undisturbed(run.other(), "PUT colour red"), what="a forwarded write")
+    assert has_in_order(forwarded, "forward", *WRITES[phase]), forwarded
+    assert cost_in(forwarded) == (readme_cost(phase)[0] + (1 if phase == 3 else 2), readme_cost(phase)[1]), forwarded
+
+    read = eventually(lambda: undisturbed(run.other(), "GET colour"), what="a usual read")
+    steps = () if phase == 3 else ("read_query", "heartbeat", "confirmed", "still leads", "read_grant")
+    assert has_in_order(read, *steps, "read", "VALUE red"), read
+    assert cost_in(read) == (0 if phase == 3 else 10, 0), read
+
+    assert all(len(line) <= 100 for line in (write + forwarded + read).splitlines())
+    run.process.stop()
+    assert run.steps.text == box.quintet("trace", "--steps", "logs").out, "the same code reads the same logs"
+    assert not re.search(r"\d\d:\d\d|\d\.\d|node \d|127\.|slot \d|index \d", run.steps.text), run.steps.text
+    assert "PUT colour deep blue (over TCP, at the " in run.steps.text
+    assert all(len(line) <= 61 for line in run.steps.lines), "diff -y shows that much"
+
+
+@pytest.mark.parametrize("phase", WRITES)
+def test_the_hosts_own_counts_agree_with_the_steps_and_idle_replicas_log_no_message(box, phase):
+    run = Run(box, phase)
+    shown = [run.type(run.other(number), f"PUT colour {number}") for number in range(3)]
+    run.type(run.lead(), "GET colour")
+
+    def last_totals():
+        return {fields["node"]: fields for fields in map(fields_of, run.server_lines()) if fields["event"] == "totals"}
+
+    def total(name):
+        return sum(int(fields[name]) for fields in last_totals().values())
+
+    messages = sum(int(re.search(r"cost: (\d+)", block)[1]) for block in shown)
+    eventually(lambda: total("write_messages") == messages, what=f"the totals count {messages} messages")
+    assert total("write_syncs") >= sum(cost_in(block)[1] for block in shown)
+
+    logged, sent = sum(" event=send " in line for line in run.server_lines()), total("messages_sent")
+    eventually(lambda: total("messages_sent") > sent + 100, what="idle traffic")
+    later = [line for line in sorted(run.server_lines()) if " event=send " in line][logged:]
+    assert not [line for line in later if re.search("name=(heartbeat|read_|lease_|confirmed)", line)]
+
+
+@pytest.mark.parametrize("phase, cause", [(3, "decide"), (4, "chosen"), (5, "commit")])
+def test_in_the_file_every_message_has_a_name_and_no_answer_precedes_its_cause(box, phase, cause):
+    run = Run(box, phase, "--log-level", "debug")
+    lead = run.lead()
+    box.run(box.program("tcp_client"), run.nodes[lead].addresses["tcp"], "--no-demo", input="PUT colour v\n" * 300)
+    run.process.stop()
+    assert all(re.search(r" name=(?!message|malformed)\w", line)
+               for line in run.server_lines() if re.search(" event=(send|receive) ", line))
+    lines = Log(run.folder / f"logs/server-{lead}.log").lines
+    assert lines == sorted(lines, key=lambda line: line[:27])
+    order = "".join({"request": "r", cause: "c", "answer": "a"}.get(fields_of(line)["event"], "") for line in lines)
+    assert len(re.findall("rc+a", order)) == 300, order
+
+
+def test_phase_1_shows_connections_and_datagrams(box):
+    run = Run(box, 1)
+    assert names_in(run.type(1, "PUT colour blue")) == ["connect", "request", "store", "OK"]
+    read = run.type(1, "GET colour", "udp")
+    assert names_in(read) == ["datagram", "read", "VALUE blue"]
+    assert "over UDP" in read
+
+
+def test_phase_2_shows_stub_call_worker_and_lock(box):
+    write = Run(box, 2).type(1, "PUT colour blue", "rpc")
+    assert names_in(write) == ["stub", "call", "worker", "lock", "store", "OK"]
+    assert re.search(r"worker +worker-\d", write)
+
+
+@pytest.mark.parametrize("phase", WRITES)
+def test_a_request_without_an_id_or_a_clients_log_has_its_steps_too(box, phase):
+    run = Run(box, phase)
+    assert run.nodes[run.other()].ask("PUT colour blue") == "OK"
+    assert has_in_order(run.block("PUT colour …"), "forward", *WRITES[phase])
+
+
+def test_two_phase_commit_shows_the_vote_that_is_missing(box):
+    run = Run(box, 3)
+    run.ctl("pause", 5)
+    box.at_end.callback(run.ctl, "resume", 5)
+    box.run(box.program("tcp_client"), run.nodes[4].addresses["tcp"], "--no-demo", input="PUT colour blue\n",
+            status=None)
+    run.terminal.shows("two-phase commit needs")
+    run.steps.shows(r"(?s)participant E.*two-phase\s+commit\s+needs")
+
+
+@pytest.mark.parametrize("phase, asks, answers", [(4, "prepare", "promise"), (5, "request_vote", "vote yes")])
+def test_an_election_shows_its_messages_and_a_dead_replica_gives_no_answer(box, phase, asks, answers):
+    run = Run(box, phase)
+    first = run.lead()
+    run.terminal.take("is the leader")
+    run.ctl("kill", first)
+    election = run.terminal.take("is the leader")
+    assert f"node {first} is down" in election
+    assert has_in_order(election, asks, answers), election
+    run.steps.shows(rf"(?s)the leader is down.*: {asks}\n.* [B-E] is the leader")
+
+
+def test_text_of_a_client_stays_text(box):
+    run = Run(box, 1)
+    box.run(box.program("tcp_client"), run.nodes[1].addresses["tcp"], "--no-demo",
+            input="PUT k \x1b[2J" + "é" * 100 + "\n")
+    assert "\\u001b[2Jé" in run.block("PUT k")
+    assert "\x1b" not in run.terminal.text + run.steps.text
+
+
+@pytest.mark.busy(cores=2)
+@pytest.mark.parametrize("phase", [1, 5])
+def test_under_load_it_shows_a_sample_says_so_and_bounds_its_logs(box, phase):
+    run = Run(box, phase)
+    target = "line://" + ",".join(node.addresses["tcp"] for node in run.nodes.values())
+    log = Log(run.folder / "logs/server-1.log")
+    while not log.count("event=skips_lines of=info"):
+        box.quintet("bench", "--target", target, "--clients", 16, "--seconds", 2, "--ids")
+    run.terminal.shows("you see a sample")
+    run.terminal.shows(r"this is a sample: \d+ more")
+    assert sum(path.stat().st_size for path in run.folder.glob("logs/*")) < len(run.nodes) * 12 * 2**20
+    assert run.terminal.count("^(PUT|GET) ") < 200
+    assert run.type(1, "PUT colour blue"), "after the load every operation is shown again"
+
+
+def test_compare_begins_with_one_write_and_one_read_of_each_phase(box):
+    for phase in 1, 3, 5:
+        run = Run(box, phase)
+        for node in run.nodes:
+            run.type(node, "PUT colour blue")
+            run.type(node, "GET colour")
+        run.process.stop()
+    printed = box.quintet("compare", "logs", "--html", "report.html").out
+    assert re.match(r"one write +messages +syncs\n", printed), printed
+    assert re.search(r"^ +phase 3 +prepare ×4, vote yes ×4, commit ×4, ack ×4 +16 +9$", printed, re.M), printed
+    assert re.search(r"^ +phase 5 +append_entries ×4, appended ×4 +8 +5$", printed, re.M), printed
+    assert re.search(r"^one read.*\n(.*\n)* +phase 3 +read +0 +0$", printed, re.M), printed
+    runs = json.loads(re.search(r'id="data">(.*?)</script>', (box / "report.html").read_text(), re.S)[1])["runs"]
+    assert [run["one_write"]["messages"] for run in runs] == [0, 16, 8]
+    assert "leader → followers B C D E: append_entries" in runs[2]["one_write"]["steps"]
+
+
+def kinds_in(text, pattern):
+    return set(re.findall(pattern, text, re.M))
+
+
+@pytest.mark.parametrize("phase", FOLDERS)
+def test_the_example_logs_have_the_kinds_of_steps_that_a_run_has_today(box, phase):
+    """`make log_examples` writes them anew."""
+    examples = ROOT / "logs/examples" / FOLDERS[phase]
+    step, event = r"^  \S.*: (\w+)", r" event=(\w+)(?:.* name=(\w+))?"
+
+    def is_the_same():
+        """A machine that stalls adds steps or leaves some out, so one run that agrees is enough."""
+        fresh = box.another()
+        steps = fresh.run(ROOT / "tools/logs/steps.sh", phase, "run", env={"QUINTET_BIN": box.programs}).out
+        logged = "".join(path.read_text() for path in (fresh / "run").rglob("*.log"))
+        shown = kinds_in((examples / "server.log").read_text() + (examples / "client.log").read_text(), event)
+        return (kinds_in(steps, step) == kinds_in((examples / "steps.txt").read_text(), step)
+                and shown <= kinds_in(logged, event) | BY_CHANCE)
+
+    assert any(is_the_same() for _ in range(3))
+
+
+# Lines that depend on the moment.
+BY_CHANCE = {("slow_disk", ""), ("slow_queue", ""), ("send", "link_signal"), ("receive", "link_signal"),
+             ("send", "introduction"), ("receive", "introduction")}
+
+
+def test_compare_and_trace_skip_the_examples(box):
+    box.run("cp", "-r", ROOT / "logs/examples", box.write("logs/README.md", "").parent)
+    assert "no operations" in box.quintet("compare", "logs", status=1).err
+    example = fields_of(Log(box / "logs/examples/phase5_raft/client.log").shows(".*event=request.*")[0])["op"]
+    box.quintet("trace", "logs", "--op", example, status=1)

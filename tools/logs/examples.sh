@@ -1,0 +1,23 @@
+#!/bin/bash
+# examples.sh [FOLDER]
+#
+# Writes the example logs anew, by default into logs/examples: for each phase the script of steps.sh
+# as its client logged it, as the server logged it that the client asked, and as steps.txt.
+# Setting: QUINTET_BIN.
+set -euo pipefail
+here=$(dirname "$0")
+examples=${1:-logs/examples}
+scratch=$(mktemp -d)
+trap 'rm -rf "$scratch"' EXIT
+
+for name in phase1_sockets phase2_rpc phase3_2pc phase4_paxos phase5_raft; do
+  run=$scratch/$name
+  "$here/steps.sh" "${name:5:1}" "$run" >"$scratch/steps.txt"
+  mkdir -p "$examples/$name"
+  cp "$scratch/steps.txt" "$examples/$name/steps.txt"
+  cat "$run/client.log" >"$examples/$name/client.log"
+  # From the first client to the last answer.
+  grep -l ' event=request .* key=colour' "$run"/logs/server-*.log | xargs cat |
+    sed -nE '/ event=(connected|request) /,$p' | tac | sed -n '/ event=answer /,$p' | tac \
+    >"$examples/$name/server.log"
+done

@@ -1,0 +1,27 @@
+// Makes the scene of one operation from the logs. Traces finds its steps, as for `quintet trace`.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "tools/logs/steps/log_window.h"
+#include "tools/logs/steps/scene.h"
+
+namespace kv::logs {
+
+/// Lines so long before an operation's request can belong to it: its client's, and its connection.
+inline constexpr Micros operation_lead = 1'000'000;
+
+struct LoggedOperation {
+  std::string id;
+  Interval when;  // from its first request to its end, at a server or its client
+  std::uint32_t phase = 0;
+  std::uint32_t nodes = 1;   // of the cluster
+  std::uint32_t target = 0;  // the node that its client asks; 0: not known
+};
+
+/// `lines` should reach beyond the operation's end, for late answers. Values come from the
+/// clients' lines, since servers log none.
+Scene scene_of(const LoggedOperation& operation, LogWindow lines);
+
+}  // namespace kv::logs

@@ -1,0 +1,46 @@
+// Scenes as text: for the terminal, and for steps.txt.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "tools/logs/steps/scene.h"
+
+namespace kv::logs {
+
+inline constexpr std::string_view steps_file_name = "steps.txt";
+
+/// Whole lines of at most 100 columns, with the numbers of nodes. A sentence begins with its local
+/// time.
+std::string terminal_text(const Scene& scene);
+
+/// "8 messages between replicas, 5 syncs"
+std::string cost_text(const Scene& scene);
+
+/// Writes the scenes of one run so that another run of the same operations gives the same text:
+/// without times and IDs, with the nodes named by their roles, and with replies in one row in
+/// whichever order they came. Copies of a message are left out, also of the cost. The first leader
+/// or coordinator is A. The others are B, C … in the order of their numbers.
+class StepsText {
+ public:
+  /// `diff -y` shows so much of each file.
+  static constexpr std::size_t columns_max = 61;
+
+  /// Whole lines. Empty for the founding of a cluster, which is left to chance.
+  std::string of(const Scene& scene);
+
+ private:
+  std::string letter_of(std::uint32_t node) const;
+  std::string names_of(const NodeSet& nodes, std::string_view role) const;
+  std::string with_roles(std::string_view sentence) const;
+  std::string rows_of(const Scene& scene) const;
+
+  std::uint32_t phase_ = 0;
+  std::uint32_t first_lead_ = 0;  // 0: there was none when the text began
+  std::uint32_t lead_ = 0;
+  bool has_begun_ = false;
+};
+
+}  // namespace kv::logs

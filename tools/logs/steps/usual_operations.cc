@@ -1,0 +1,186 @@
+#include "tools/logs/steps/usual_operations.h"
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <tuple>
+#include <utility>
+
+#include "tools/logs/log_lines.h"
+#include "tools/logs/steps/operation_scene.h"
+
+namespace kv::logs {
+namespace {
+
+// Around an operation: for its connection, and for late answers.
+constexpr Micros usual_lead = 100'000;
+constexpr Micros usual_trail = 1'000'000;
+constexpr Micros usual_trail_least = 50'000;
+constexpr std::size_t requests_open_max = 1024;
+/// The scenes that are tried read at most so many lines together.
+constexpr std::size_t lines_tried_max = 10 * UsualOperations::lines_max;
+
+struct Candidate {
+  LoggedOperation operation;
+  bool writes = false;
+  std::size_t rank = 0;  // among those of its server
+};
+
+/// Finds the first answered writes and reads in a server's log.
+class CandidateFinder {
+ public:
+  CandidateFinder(std::uint32_t phase, std::vector<Candidate>& found)
+      : phase_(phase), found_(found) {}
+
+  void take(std::string_view line) {
+    if (std::ranges::min(counts_) == UsualOperations::candidates_max) {
+      return;
+    }
+    const std::string_view fields = fields_of(line);
+    const LineHead head = head_of(fields);
+    const auto field = [fields](std::string_view name) {
+      return find_field(fields, name).value_or("");
+    };
+    const auto at = time_.read(line);
+    if (!at || head.author != Author::server || (phase_ != 0 && head.phase != phase_)) {
+      return;
+    }
+    if (head.event == "started") {
+      nodes_ = static_cast<std::uint32_t>(number_of(field("nodes")).value_or(1));
+    } else if (head.event == "request" && open_.size() < requests_open_max) {
+      open_.try_emplace(std::string{field("op")}, *at);
+    } else if (const auto request = open_.find(field("op"));
+               head.event == "answer" && request != open_.end()) {
+      const bool writes = field("verb") != "get";
+      const bool counts = field("verb") != "ping" &&
+                          (field("result") == "ok" || (!writes && field("result") == "not_found"));
+      if (counts && counts_[writes ? 1 : 0] < UsualOperations::candidates_max) {
+        found_.push_back({{request->first, {request->second, *at}, head.phase, nodes_},
+                          writes,
+                          counts_[writes ? 1 : 0]++});
+      }
+      open_.erase(request);
+    }
+  }
+
+ private:
+  const std::uint32_t phase_;
+  std::vector<Candidate>& found_;
+  TimeReader time_;
+  std::uint32_t nodes_ = 1;
+  std::map<std::string, Micros, std::less<>> open_;
+  std::array<std::size_t, 2> counts_{};  // reads, writes
+};
+
+Interval around(const LoggedOperation& operation) {
+  return {operation.when.begin - usual_lead,
+          operation.when.end + (operation.phase > 2 ? usual_trail : usual_trail_least)};
+}
+
+struct Surroundings {
+  std::vector<TimedLine> lines;
+  Micros whole_until = INT64_MAX;  // later lines may be missing
+};
+
+Result<Surroundings> lines_around(const std::vector<Candidate>& candidates,
+                                  const std::vector<std::string>& files) {
+  std::map<Micros, Micros> ends;  // by beginning: the latest end so far
+  for (const Candidate& each : candidates) {
+    const Interval when = around(each.operation);
+    ends[when.begin] = std::max(ends[when.begin], when.end);
+  }
+  Micros latest = INT64_MIN;
+  for (auto& [begin, end] : ends) {
+    latest = end = std::max(latest, end);
+  }
+  Surroundings found;
+  TimeReader time;
+  for (const std::string& file : files) {
+    std::size_t room = UsualOperations::lines_max / files.size();
+    const auto keep = [&](std::string_view line) {
+      const Micros at = time.read(line).value_or(INT64_MAX);
+      const auto next = ends.upper_bound(at);
+      if (next == ends.begin() || at > std::prev(next)->second) {
+        return;
+      }
+      if (room == 0 || head_of(fields_of(line)).event == "skips_lines") {
+        found.whole_until = std::min(found.whole_until, at);
+        return;
+      }
+      --room;
+      found.lines.push_back({at, std::string{line}});
+    };
+    FileTally tally;
+    if (Result<> read = read_log_lines(file, keep, tally); !read) {
+      return read.error();
+    }
+  }
+  std::ranges::stable_sort(found.lines, {}, &TimedLine::at);
+  return found;
+}
+
+/// 2 is the best.
+int merit_of(const Scene& scene) {
+  return !scene.is_usual ? 0 : scene.lead == 0 || scene.lead == scene.asked ? 2 : 1;
+}
+
+}  // namespace
+
+Result<UsualOperations> usual_operations_in(const std::vector<std::string>& files,
+                                            std::uint32_t phase) {
+  std::vector<Candidate> candidates;
+  for (const std::string& file : files) {
+    CandidateFinder finder{phase, candidates};
+    FileTally tally;
+    const auto take = [&finder](std::string_view line) { finder.take(line); };
+    if (Result<> read = read_log_lines(file, take, tally); !read) {
+      return read.error();
+    }
+  }
+  if (candidates.empty()) {
+    return UsualOperations{};
+  }
+  const Result<Surroundings> near = lines_around(candidates, files);
+  if (!near) {
+    return near.error();
+  }
+  std::ranges::sort(candidates, {}, [](const Candidate& each) {
+    return std::tuple{each.rank, each.operation.when.begin};
+  });
+  UsualOperations usual;
+  std::size_t lines_tried = 0;
+  for (const Candidate& each : candidates) {
+    std::optional<Scene>& best = each.writes ? usual.write : usual.read;
+    if ((best && merit_of(*best) == 2) || lines_tried > lines_tried_max ||
+        each.operation.when.end + usual_trail_least > near->whole_until) {
+      continue;
+    }
+    const LogWindow window = part_of(near->lines, around(each.operation));
+    lines_tried += window.size();
+    Scene scene = scene_of(each.operation, window);
+    if (scene.has_cost && (!best || merit_of(scene) > merit_of(*best))) {
+      best = std::move(scene);
+    }
+  }
+  return usual;
+}
+
+std::string outline_of(const Scene& scene) {
+  std::vector<std::pair<std::string, std::uint32_t>> steps;  // with their messages
+  for (const SceneRow& row : scene.rows) {
+    const bool is_told = scene.phase <= 2 || row.messages > 0 || row.name == "read";
+    if (!is_told || row.to.contains(0) || row.name == "connect") {
+      continue;
+    }
+    const auto same = std::ranges::find(steps, row.name, &decltype(steps)::value_type::first);
+    (same == steps.end() ? steps.emplace_back(row.name, 0) : *same).second += row.messages;
+  }
+  std::string text;
+  for (const auto& [name, messages] : steps) {
+    text += (text.empty() ? "" : ", ") + name;
+    text += messages > 1 ? " ×" + std::to_string(messages) : "";
+  }
+  return text;
+}
+
+}  // namespace kv::logs
