@@ -17,7 +17,7 @@ build = flock $(BUILD)/build.lock cmake --build $(root)/$(BUILD) --parallel $$(n
 .PHONY: all programs tests quick_tests help setup clean test test_deep unit_test e2e_test demo run bench compare fuzz fuzz_short fuzzers lint \
         format peers phase1_sockets phase2_rpc phase3_2pc phase4_paxos phase5_raft soak bench_journal \
         bench_sim bench_pages sim_soak mutants chaos lives no_election install package playground playground_test gateway \
-        judge judge_trials FORCE
+        judge judge_trials log_examples FORCE
 
 all: $(BUILD)/build.ninja compile_commands.json ## builds everything into build/
 	@$(build) all
@@ -104,6 +104,10 @@ demo: $(BUILD)/build.ninja ## installs what is missing, builds, runs every phase
 	@$(build) $(cluster_programs) quintet_run quintet_logs quintet_load $(whole_quintet)
 	@$(stand_in)
 	@$(if $(ENGINE),$(MAKE) gateway && QUINTET_DEMO_PHASES='1 2 3 4 5 etcd') tools/demo.sh
+
+log_examples: $(BUILD)/build.ninja ## writes logs/examples/ anew
+	@$(build) $(cluster_programs) quintet
+	@QUINTET_BIN=$(BUILD)/bin tools/logs/examples.sh
 
 gateway: $(BUILD)/build.ninja ## installs gRPC and etcd, and builds the optional program behind `quintet gateway`
 	@tools/setup.sh gateway

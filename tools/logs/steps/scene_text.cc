@@ -208,23 +208,38 @@ std::string StepsText::with_roles(std::string_view sentence) const {
   return text;
 }
 
-std::string StepsText::rows_of(const Scene& scene) const {
+std::vector<StepsText::Line> StepsText::joined_lines_of(const Scene& scene) const {
   std::vector<SceneRow> rows;
   for (SceneRow row : scene.rows) {
     row.facts.clear();
     add_row(rows, std::move(row));
   }
-  std::string text;
+  std::vector<Line> lines;
   for (const SceneRow& row : rows) {
     const std::string to = row.to.empty() ? "" : " → " + names_of(row.to, row.role);
-    text += wrapped("  ", names_of(row.from, row.role) + to + ": " + row.name, 4, columns_max);
-    text += row.remark.empty() ? "" : wrapped("      ", with_roles(row.remark), 6, columns_max);
+    lines.push_back({names_of(row.from, row.role) + to, row.name, with_roles(row.remark)});
   }
-  Scene steady{.title = {}, .syncs = scene.syncs};
-  for (const SceneRow& row : rows) {
-    steady.messages += row.messages - row.resent;
+  return lines;
+}
+
+std::vector<StepsText::Line> StepsText::lines_of(const Scene& scene) {
+  StepsText text;
+  text.phase_ = scene.phase;
+  text.first_lead_ = text.lead_ = scene.lead;
+  return text.joined_lines_of(scene);
+}
+
+std::string StepsText::rows_of(const Scene& scene) const {
+  std::string text;
+  for (const Line& line : joined_lines_of(scene)) {
+    text += wrapped("  ", line.nodes + ": " + line.name, 4, columns_max);
+    text += line.remark.empty() ? "" : wrapped("      ", line.remark, 6, columns_max);
   }
-  return scene.has_cost ? text + "  cost: " + cost_text(steady) + "\n" : text;
+  Scene without_copies{.title = {}, .syncs = scene.syncs};
+  for (const SceneRow& row : scene.rows) {
+    without_copies.messages += row.messages - row.resent;
+  }
+  return scene.has_cost ? text + "  cost: " + cost_text(without_copies) + "\n" : text;
 }
 
 std::string StepsText::of(const Scene& scene) {

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "tools/logs/steps/scene.h"
 
@@ -31,10 +32,19 @@ class StepsText {
   /// Whole lines. Empty for the founding of a cluster, which is left to chance.
   std::string of(const Scene& scene);
 
+  struct Line {
+    std::string nodes;  // "leader → followers B C"
+    std::string name;
+    std::string remark;
+  };
+  /// The rows of one operation, as the first scene of a run.
+  static std::vector<Line> lines_of(const Scene& scene);
+
  private:
   std::string letter_of(std::uint32_t node) const;
   std::string names_of(const NodeSet& nodes, std::string_view role) const;
   std::string with_roles(std::string_view sentence) const;
+  std::vector<Line> joined_lines_of(const Scene& scene) const;
   std::string rows_of(const Scene& scene) const;
 
   std::uint32_t phase_ = 0;

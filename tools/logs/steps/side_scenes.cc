@@ -10,6 +10,7 @@ namespace {
 
 std::string title_of_topic(StepTopic topic) {
   return topic == StepTopic::election   ? "an election"
+         : topic == StepTopic::members  ? "the replicas agree on who is a member"
          : topic == StepTopic::catch_up ? "a replica catches up"
                                         : "between the replicas";
 }

@@ -13,6 +13,7 @@ enum class StepTopic : std::uint8_t {
   operation,  // for writes
   idle,       // heartbeats and the like: shown only if an operation waited for them
   election,
+  members,
   catch_up,
   other,
 };

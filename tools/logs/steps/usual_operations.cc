@@ -1,5 +1,7 @@
 #include "tools/logs/steps/usual_operations.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <array>
 #include <map>
@@ -17,6 +19,7 @@ constexpr Micros usual_lead = 100'000;
 constexpr Micros usual_trail = 1'000'000;
 constexpr Micros usual_trail_least = 50'000;
 constexpr std::size_t requests_open_max = 1024;
+constexpr std::size_t outline_columns = 73;
 /// The scenes that are tried read at most so many lines together.
 constexpr std::size_t lines_tried_max = 10 * UsualOperations::lines_max;
 
@@ -124,6 +127,34 @@ int merit_of(const Scene& scene) {
   return !scene.is_usual ? 0 : scene.lead == 0 || scene.lead == scene.asked ? 2 : 1;
 }
 
+/// Its steps in a few words: "accept ×4, accepted ×4".
+std::string outline_of(const Scene& scene) {
+  std::vector<std::pair<std::string, std::uint32_t>> steps;  // with their messages
+  for (const SceneRow& row : scene.rows) {
+    const bool is_told = scene.phase <= 2 || row.messages > 0 || row.name == "read";
+    if (!is_told || row.to.contains(0) || row.name == "connect") {
+      continue;
+    }
+    const auto same = std::ranges::find(steps, row.name, &decltype(steps)::value_type::first);
+    (same == steps.end() ? steps.emplace_back(row.name, 0) : *same).second += row.messages;
+  }
+  std::string text;
+  for (const auto& [name, messages] : steps) {
+    text += (text.empty() ? "" : ", ") + name;
+    text += messages > 1 ? " ×" + std::to_string(messages) : "";
+  }
+  return text;
+}
+
+std::string usual_line(std::uint32_t phase, const std::optional<Scene>& scene) {
+  if (!scene) {
+    return fmt::format("  phase {}  none in these logs{}\n", phase,
+                       phase > 2 ? " has its steps: `make run` and --log-steps log them" : "");
+  }
+  return fmt::format("  phase {}  {:<{}} {:>8} {:>5}\n", phase, outline_of(*scene), outline_columns,
+                     scene->messages, scene->syncs);
+}
+
 }  // namespace
 
 Result<UsualOperations> usual_operations_in(const std::vector<std::string>& files,
@@ -138,7 +169,7 @@ Result<UsualOperations> usual_operations_in(const std::vector<std::string>& file
     }
   }
   if (candidates.empty()) {
-    return UsualOperations{};
+    return UsualOperations{.phase = phase};
   }
   const Result<Surroundings> near = lines_around(candidates, files);
   if (!near) {
@@ -147,7 +178,7 @@ Result<UsualOperations> usual_operations_in(const std::vector<std::string>& file
   std::ranges::sort(candidates, {}, [](const Candidate& each) {
     return std::tuple{each.rank, each.operation.when.begin};
   });
-  UsualOperations usual;
+  UsualOperations usual{.phase = phase};
   std::size_t lines_tried = 0;
   for (const Candidate& each : candidates) {
     std::optional<Scene>& best = each.writes ? usual.write : usual.read;
@@ -165,22 +196,19 @@ Result<UsualOperations> usual_operations_in(const std::vector<std::string>& file
   return usual;
 }
 
-std::string outline_of(const Scene& scene) {
-  std::vector<std::pair<std::string, std::uint32_t>> steps;  // with their messages
-  for (const SceneRow& row : scene.rows) {
-    const bool is_told = scene.phase <= 2 || row.messages > 0 || row.name == "read";
-    if (!is_told || row.to.contains(0) || row.name == "connect") {
-      continue;
+std::string usual_operations_text(const std::vector<UsualOperations>& runs) {
+  std::string writes;
+  std::string reads;
+  for (const UsualOperations& run : runs) {
+    if (run.phase != 0) {
+      writes += usual_line(run.phase, run.write);
+      reads += usual_line(run.phase, run.read);
     }
-    const auto same = std::ranges::find(steps, row.name, &decltype(steps)::value_type::first);
-    (same == steps.end() ? steps.emplace_back(row.name, 0) : *same).second += row.messages;
   }
-  std::string text;
-  for (const auto& [name, messages] : steps) {
-    text += (text.empty() ? "" : ", ") + name;
-    text += messages > 1 ? " ×" + std::to_string(messages) : "";
-  }
-  return text;
+  const auto head = [](std::string_view title) {
+    return fmt::format("{:<{}} messages syncs\n", title, outline_columns + 11);
+  };
+  return writes.empty() ? "" : head("one write") + writes + head("one read") + reads + "\n";
 }
 
 }  // namespace kv::logs

@@ -17,6 +17,7 @@ struct UsualOperations {
   static constexpr std::size_t candidates_max = 16;
   static constexpr std::size_t lines_max = 100'000;  // around them
 
+  std::uint32_t phase = 0;
   std::optional<Scene> write;
   std::optional<Scene> read;
 };
@@ -26,7 +27,8 @@ struct UsualOperations {
 Result<UsualOperations> usual_operations_in(const std::vector<std::string>& files,
                                             std::uint32_t phase);
 
-/// Its steps in a few words: "accept ×4, accepted ×4, chosen".
-std::string outline_of(const Scene& scene);
+/// Two tables, with a line for each run: the steps in a few words, the messages and the syncs. Runs
+/// without a phase are left out.
+std::string usual_operations_text(const std::vector<UsualOperations>& runs);
 
 }  // namespace kv::logs
