@@ -40,8 +40,58 @@ std::string text_of_value(ByteView value) {
   return text.empty() ? "nothing" : text;
 }
 
-std::string short_text(const paxos::Ballot& ballot) {
-  return std::to_string(ballot.round) + '.' + std::to_string(ballot.node);
+/// An accepted value in a Promise or a RecoverTell.
+struct ProposalShown {
+  std::uint64_t slot = 0;
+  std::string ballot;
+  std::string value;
+
+  static void fields(auto& self, auto& visit) {
+    visit("slot", self.slot);
+    visit("ballot", self.ballot);
+    visit("value", self.value);
+  }
+};
+
+/// Writes the fields of a message, but leaves out its ballots, which it visits as three numbers.
+class FieldsWithoutBallots {
+ public:
+  explicit FieldsWithoutBallots(JsonObject& out) : out_(out) {}
+
+  void operator()(std::string_view name, const auto& value) {
+    in_ballot_ = in_ballot_ || name == "round";
+    if (!in_ballot_) {
+      out_(name, value);
+    }
+    in_ballot_ = in_ballot_ && name != "boot";
+  }
+  void operator()(std::string_view name, const std::vector<Proposal>& proposals) {
+    std::vector<ProposalShown> shown;
+    shown.reserve(proposals.size());
+    for (const Proposal& each : proposals) {
+      shown.push_back({each.slot.value, to_text(each.ballot), text_of_value(each.value)});
+    }
+    out_(name, shown);
+  }
+
+ private:
+  JsonObject& out_;
+  bool in_ballot_ = false;  // from its `round` to its `boot`
+};
+
+/// Adds `fields`, with each ballot as the logs write it.
+template <typename M>
+void add_fields(JsonObject& out, const M& message) {
+  JsonObject fields{out.key("fields")};
+  if constexpr (requires { message.ballot; }) {
+    fields("ballot", to_text(message.ballot));
+  }
+  if constexpr (requires { message.promised; }) {
+    fields("promised", to_text(message.promised));
+  }
+  FieldsWithoutBallots rest{fields};
+  M::fields(message, rest);
+  fields.end();
 }
 
 class PaxosView final : public playground::View {
@@ -52,12 +102,12 @@ class PaxosView final : public playground::View {
     const Proposer* proposer = paxos.proposer();
     const Acceptor* acceptor = paxos.acceptor();
     if (proposer != nullptr) {
-      out("role", role_of(paxos));
+      out("role", stage_of(paxos))("ballot", to_text(proposer->ballot()));
     }
     if (acceptor != nullptr) {
-      out("epoch", "ballot " + short_text(acceptor->promised()));
+      out("epoch", "ballot " + to_text(acceptor->promised()));
     }
-    out("silent", !paxos.disk().votes());
+    out("running", running_roles(paxos))("silent", !paxos.disk().votes());
     if (const Learner* learner = paxos.learner()) {
       out("log", log_of(*learner, acceptor));
       playground::add_store(
@@ -67,19 +117,25 @@ class PaxosView final : public playground::View {
 
   Instant election_at(const Replica& replica) const override {
     const auto& paxos = dynamic_cast<const PaxosReplica&>(replica);
-    const bool follows = paxos.proposer() != nullptr && role_of(paxos) == "follower";
-    return follows ? paxos.proposer()->wake_at() : never;
+    const bool waits = paxos.proposer() != nullptr && stage_of(paxos) == "waiting";
+    return waits ? paxos.proposer()->wake_at() : never;
   }
 
   void message(NodeId, NodeId, ByteView message, JsonObject& out) override;
 
  private:
-  /// Of a replica whose proposer lives.
-  static std::string role_of(const PaxosReplica& paxos) {
+  static std::vector<std::string> running_roles(const PaxosReplica& paxos) {
+    std::vector<std::string> roles{"proposer", "acceptor", "learner"};
+    std::erase_if(roles, [&paxos](const std::string& role) { return !paxos.plays(role); });
+    return roles;
+  }
+
+  /// What the replica's proposer does. It must run.
+  static std::string stage_of(const PaxosReplica& paxos) {
     const Ballot& ballot = paxos.proposer()->ballot();
     const bool prepares = ballot.node == paxos.self().value && paxos.acceptor() != nullptr &&
                           ballot >= paxos.acceptor()->promised();
-    return paxos.proposer()->leading() ? "leader" : prepares ? "proposer" : "follower";
+    return paxos.proposer()->leading() ? "leader" : prepares ? "preparing" : "waiting";
   }
 
   /// The slots that the learner has applied, then those that only the acceptor has.
@@ -108,10 +164,12 @@ void add(JsonObject& out, const char* name, ByteView bytes, auto text, bool quie
   out("name", name)("quiet", quiet);
   if constexpr (WithBody<M>) {
     if (const auto message = unpack_with_body<M>(bytes)) {
-      out("text", text(message->first, message->second))("fields", message->first);
+      out("text", text(message->first, message->second));
+      add_fields(out, message->first);
     }
   } else if (const auto message = unpack<M>(bytes)) {
-    out("text", text(*message))("fields", *message);
+    out("text", text(*message));
+    add_fields(out, *message);
   }
 }
 
@@ -129,11 +187,11 @@ void PaxosView::message(NodeId, NodeId, ByteView bytes, JsonObject& out) {
   switch (kind_of(bytes).value_or(Kind::introduction)) {
     case Kind::prepare:
       return add<Prepare>(out, "Prepare", bytes, [](const Prepare& message) {
-        return "ballot " + short_text(message.ballot);
+        return "ballot " + to_text(message.ballot);
       });
     case Kind::promise:
       return add<Promise>(out, "Promise", bytes, [](const Promise& message) {
-        return "ballot " + short_text(message.ballot) +
+        return "ballot " + to_text(message.ballot) +
                (message.accepted.empty()
                     ? ""
                     : ", accepted before: " + text_of_value(message.accepted.front().value));
@@ -146,7 +204,7 @@ void PaxosView::message(NodeId, NodeId, ByteView bytes, JsonObject& out) {
                            [](const Accepted& message) { return places(message.slots); });
     case Kind::refused:
       return add<Refused>(out, "Refused", bytes, [](const Refused& message) {
-        return "promised " + short_text(message.promised);
+        return "promised " + to_text(message.promised);
       });
     case Kind::heartbeat:
       return add<Heartbeat>(out, "heartbeat", bytes, nothing, true);
@@ -156,10 +214,10 @@ void PaxosView::message(NodeId, NodeId, ByteView bytes, JsonObject& out) {
       return add<Forward>(out, "Forward", bytes,
                           [](const Forward&, ByteView batch) { return text_of_batch(batch); });
     case Kind::read_ask:
-      return add<ReadAsk>(out, "ReadAsk", bytes, [](const auto&) { return "how far?"; });
+      return add<ReadAsk>(out, "ReadQuery", bytes, [](const auto&) { return "how far?"; });
     case Kind::read_at:
-      return add<ReadAt>(out, "ReadAt", bytes, [](const ReadAt& message) {
-        return "up to " + std::to_string(message.slot.value);
+      return add<ReadAt>(out, "ReadGrant", bytes, [](const ReadAt& message) {
+        return "up to slot " + std::to_string(message.slot.value);
       });
     case Kind::learn:
       return add<Learn>(out, "Learn", bytes, [](const Learn& message) {
@@ -170,14 +228,14 @@ void PaxosView::message(NodeId, NodeId, ByteView bytes, JsonObject& out) {
         return std::to_string(message.values.size()) + " values";
       });
     case Kind::snapshot_ask:
-      return add<SnapshotAsk>(out, "ImageAsk", bytes, nothing);
+      return add<SnapshotAsk>(out, "SnapshotAsk", bytes, nothing);
     case Kind::snapshot_chunk:
-      return add<SnapshotChunk>(out, "ImagePiece", bytes, nothing);
+      return add<SnapshotChunk>(out, "SnapshotChunk", bytes, nothing);
     case Kind::recover_ask:
       return add<RecoverAsk>(out, "RecoverAsk", bytes, [](const auto&) { return "I forgot"; });
     case Kind::recover_tell:
       return add<RecoverTell>(out, "RecoverTell", bytes, [](const RecoverTell& message) {
-        return "promised " + short_text(message.promised);
+        return "promised " + to_text(message.promised);
       });
     case Kind::join_request:
       return add<JoinRequest>(out, "JoinRequest", bytes, nothing, true);

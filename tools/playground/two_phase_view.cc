@@ -92,6 +92,13 @@ class TwoPhaseView final : public playground::View {
       }
     }
     out("locks", locks);
+    if (member.takes_part()) {
+      JsonObject homes{out.key("homes")};  // by key: the node that coordinates its writes
+      for (const std::string& key : keys) {
+        homes(key, member.home_of(key).value);
+      }
+      homes.end();
+    }
     playground::add_store(out, keys, [&](const std::string& key) {
       return member.participant().state().value_of(key);
     });

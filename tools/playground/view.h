@@ -26,7 +26,8 @@ class View {
   virtual ~View() = default;
 
   /// Adds `role`, `epoch` (its term or ballot), `silent` (it may not vote), its `log` or `locks`,
-  /// and from its `store` the values of `keys`.
+  /// and from its `store` the values of `keys`. Paxos adds its `running` roles and its proposer's
+  /// `ballot`, and two-phase commit the `homes` of the keys.
   virtual void replica(const Replica& replica, const std::set<std::string>& keys,
                        JsonObject& out) = 0;
   /// When, by its own clock, the replica will try to become leader unless it hears one.

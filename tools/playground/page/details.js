@@ -2,6 +2,15 @@
 
 const linesOfTalk = 9;
 const entriesShownMax = 4;
+const columns = {
+  "2pc": ["Node", "", "Locks", "Disk", "Store"],
+  paxos: ["Node", "Proposer", "Acceptor", "Slots", "Disk", "Learner’s store"],
+  raft: ["Node", "", "Log, with terms", "Disk", "Store"],
+};
+
+function deadCell(text) {
+  return element("td", { class: "is-dead" }, text);
+}
 
 class Details {
   constructor(box, protocol) {
@@ -9,7 +18,7 @@ class Details {
     this.nodes = element("tbody");
     this.talk = element("ol", { class: "talk" });
     this.shown = "";
-    const head = ["Node", "", { "2pc": "Locks", paxos: "Log", raft: "Log, with terms" }[protocol], "Disk", "Store"].map((title) => element("th", {}, title));
+    const head = columns[protocol].map((title) => element("th", {}, title));
     box.replaceChildren(
       element("table", { class: "nodes" }, element("thead", {}, element("tr", {}, ...head)), this.nodes),
       element("h3", {}, "Messages"),
@@ -19,7 +28,7 @@ class Details {
 
   show(session, t) {
     const { recording } = session.runs[this.protocol];
-    const nodes = recording.statesAt(t).map((state, i) => ({ state, disk: recording.disk(i + 1, t) }));
+    const nodes = recording.statesAt(t).map((state, i) => ({ state, disk: recording.disk(i + 1, t), dead: session.deadRoles(this.protocol, i + 1, t) }));
     const key = JSON.stringify(nodes);
     if (key !== this.shown) {
       this.shown = key;
@@ -32,29 +41,46 @@ class Details {
     }
   }
 
-  row(number, { state, disk }) {
+  row(number, { state, disk, dead }) {
     if (!state.up) {
-      return element("tr", { class: "is-down" }, element("td", {}, number), element("td", { colspan: 4 }, `down: it has only its disk, with ${disk?.synced ?? 0} records`));
+      return element("tr", { class: "is-down" }, element("td", {}, number), element("td", { colspan: columns[this.protocol].length - 1 }, `down: it has only its disk, with ${disk?.synced ?? 0} records`));
     }
     const log = element("td", { class: "log" });
     const entries = state.log ?? [];
+    const [open, final] = this.protocol === "paxos" ? ["accepted", "chosen"] : ["can still be replaced", "final"];
     log.append(entries.length > entriesShownMax ? "… " : "");
     for (const { text, term, chosen } of entries.slice(-entriesShownMax)) {
-      log.append(element("span", { class: chosen ? "is-chosen" : "", title: chosen ? "final" : "can still be replaced" }, shortened(text), element("small", {}, term ? ` ${term}` : "")));
+      log.append(element("span", { class: chosen ? "is-chosen" : "", title: chosen ? final : open }, shortened(text), element("small", {}, term ? ` ${term}` : "")));
     }
     for (const { key, promised } of state.locks ?? []) {
       log.append(element("span", { class: "is-locked" }, `${shortened(key)}: ${promised ? "promised" : "locked"}`));
     }
     const waiting = disk ? disk.written - disk.synced : 0;
+    const store = Object.entries(state.store ?? {}).map(([name, value]) => shortened(`${name} = ${value}`)).join(", ");
     return element(
       "tr",
       {},
       element("td", {}, number),
-      element("td", {}, state.silent ? "may not vote" : protocols[this.protocol].roles[state.role] || (state.role ?? ""), element("small", {}, ` ${state.epoch ?? ""}`)),
+      ...(this.protocol === "paxos" ? this.paxosCells(state, dead) : [this.roleCell(state, dead)]),
       log,
       element("td", {}, waiting > 0 ? `writing ${waiting}` : `${disk?.synced ?? 0} records`),
-      element("td", {}, Object.entries(state.store ?? {}).map(([name, value]) => shortened(`${name} = ${value}`)).join(", ")),
+      dead.includes("learner") ? deadCell("down") : element("td", {}, store),
     );
+  }
+
+  roleCell({ silent, role, epoch }, dead) {
+    if (dead.length > 0) {
+      return deadCell(`${dead.join(" and ")} down`);
+    }
+    return element("td", {}, silent ? "may not vote" : protocols[this.protocol].roles[role] || (role ?? ""), element("small", {}, ` ${epoch ?? ""}`));
+  }
+
+  /** The proposer with its own ballot, and the acceptor with the one that it has promised. */
+  paxosCells({ silent, role, ballot, epoch }, dead) {
+    const cell = (text, small = "") => element("td", {}, text, element("small", { class: "ballot" }, small));
+    const proposer = cell(protocols.paxos.roles[role] ?? "", role === "leader" || role === "preparing" ? `ballot ${ballot}` : "");
+    const acceptor = silent ? cell("may not vote") : cell(epoch ? "promised" : "recovers", epoch);
+    return [dead.includes("proposer") ? deadCell("down") : proposer, dead.includes("acceptor") ? deadCell("down") : acceptor];
   }
 
   /** The newest first. A message to several nodes is one line. */

@@ -79,8 +79,11 @@ class Page {
       byId(name).value = setup[name];
     }
     byId("paxos-choice").hidden = !this.names.includes("paxos");
-    byId("legend-log").hidden = setup.show === "2pc";
+    byId("legend-log").hidden = !this.names.includes("raft");
+    byId("legend-slots").hidden = setup.show !== "paxos";
     byId("legend-timer").hidden = setup.show === "2pc";
+    setText("timer-name", setup.show === "paxos" ? "proposer’s timer" : "election timer");
+    byId("legend-ballot").hidden = !this.names.includes("paxos");
     byId("legend-lock").hidden = !this.names.includes("2pc");
     for (const button of byId("show").children) {
       button.setAttribute("aria-pressed", button.value === setup.show);
@@ -274,17 +277,13 @@ class Page {
             ? ["Make its disk fast again", "A write takes 1 to 3 ms.", disk]
             : ["Make its disk slow", "A write takes 40 times as long.", slowDisk(number)],
         ];
+    const roles = crash ? [] : Object.keys(protocols[name].parts);
     const menu = byId("menu");
     menu.replaceChildren(
-      element("h2", {}, `Node ${number}`),
-      ...choices.map(([title, why, what]) => {
-        const button = element("button", {}, title, element("small", {}, why));
-        button.addEventListener("click", () => {
-          menu.close();
-          this.toggle(what);
-        });
-        return button;
-      }),
+      element("h2", { id: "menu-title" }, `Node ${number}`),
+      ...choices.map(([title, why, what]) => menuButton(title, why, () => this.toggle(what))),
+      ...(roles.length > 0 ? [element("h3", {}, `${protocols[name].title}: one role alone`)] : []),
+      ...roles.map((role) => this.roleButton(name, number, role)),
     );
     menu.showModal();
     const near = group.getBoundingClientRect();
@@ -292,6 +291,18 @@ class Page {
     menu.style.left = `${Math.max(8, Math.min(near.right + 6, innerWidth - width - 8))}px`;
     menu.style.top = `${Math.max(8, Math.min(near.top, innerHeight - height - 8))}px`;
     menu.onclick = ({ target }) => target === menu && menu.close();
+  }
+
+  /** Kills or restarts a role. It goes by the role, not by the fault: a node that restarts has all its roles again. */
+  roleButton(name, number, role) {
+    const { session } = this;
+    const fault = session.faultOnRole(name, number, role);
+    if (fault) {
+      return menuButton(`Restart its ${role}`, "A new one takes over.", () => this.attempt(() => session.stop(fault)));
+    }
+    const takesAcceptor = rolesEndedBy(role, name, session.setup).length > 1;
+    const why = takesAcceptor ? "Without a disk, the acceptor dies too." : protocols[name].parts[role];
+    return menuButton(`Kill its ${role}`, why, () => this.act(`kill ${role} of ${number}`));
   }
 
   // --- stories and links
@@ -355,6 +366,15 @@ class Page {
 }
 
 const oldNews = 150_000; // microseconds
+
+function menuButton(title, why, act) {
+  const button = element("button", {}, title, element("small", {}, why));
+  button.addEventListener("click", () => {
+    byId("menu").close();
+    act();
+  });
+  return button;
+}
 
 /** Leaves the same text alone, so that the visitor can select it. */
 function setText(id, text) {

@@ -7,6 +7,7 @@ const paxosVariants = {
   "--leader none --acceptor ask-majority": "no disk, no leader: unsafe",
 };
 
+// `roles` has the label of each state of a node. `parts` has the roles that can die alone, each with what its death costs.
 // `sentence` describes a step rather than one message: so it stays the same while several nodes take that step.
 const protocols = {
   "2pc": {
@@ -14,6 +15,7 @@ const protocols = {
     idea: "all must say yes",
     program: () => "phase3_sim",
     roles: { coordinator: "decides", participant: "" },
+    parts: { coordinator: "It decides nothing more.", participant: "It votes on nothing more." },
     idle: () => "The nodes wait for the client.",
     sentence({ from, to, name, text }) {
       return {
@@ -31,24 +33,25 @@ const protocols = {
     title: "Paxos",
     idea: "a majority must accept",
     program: (setup) => ["phase4_sim", setup.paxos].filter(Boolean).join(" "),
-    roles: { leader: "leader", proposer: "proposing", follower: "" },
-    idle: (leader) => (leader ? `Node ${leader} leads, and sends heartbeats.` : "The nodes wait for the client."),
-    sentence({ from, to, name, text }) {
+    roles: { leader: "leads", preparing: "prepares", waiting: "does not lead" },
+    parts: { proposer: "It proposes nothing more.", acceptor: "It promises and accepts nothing more.", learner: "It applies no more chosen values." },
+    idle: (leader) => (leader ? `Proposer ${leader} leads, and sends heartbeats.` : "No proposer leads."),
+    sentence({ sender, receiver, name, text, fields }) {
       return {
-        Prepare: `${from} wants to lead. It asks all for a promise: ${text}.`,
-        Promise: `Nodes promise ${to} to refuse all lower ballots.`,
-        Accept: `${from} asks all to accept “${text}”.`,
-        Accepted: `Each node writes it to its disk, and tells ${to}. A majority is enough.`,
-        Refused: `${from} refuses ${to}: it has ${text}.`,
-        Forward: `${from} passes “${text}” to the leader, ${to}.`,
-        ReadAsk: `${from} wants to read. It asks ${to} for the newest slot.`,
-        ReadAt: `${from} has asked a majority. It tells ${to} to read ${text}.`,
-        Learn: `${from} missed something, and asks for it.`,
-        Learned: `${from} sends ${to} what it missed.`,
-        ImageAsk: `${from} asks ${to} for its whole store.`,
-        ImagePiece: `${from} sends ${to} its whole store.`,
-        RecoverAsk: `${from} has forgotten its promises. It asks the others what they remember.`,
-        RecoverTell: `The others tell ${to} what they remember.`,
+        Prepare: `Proposer ${sender} wants to lead. It asks all acceptors to promise ${text}.`,
+        Promise: `Acceptors promise proposer ${receiver} to refuse all ballots below ${fields?.ballot}.`,
+        Accept: `Proposer ${sender} asks all acceptors to accept “${text}” in slot ${fields?.slot}.`,
+        Accepted: `Each acceptor records it, and tells proposer ${receiver}. With a majority it is chosen.`,
+        Refused: `Acceptor ${sender} refuses proposer ${receiver}: it has ${text}.`,
+        Forward: `Node ${sender} passes “${text}” to proposer ${receiver}, which leads.`,
+        ReadQuery: `Node ${sender} wants to read. It asks proposer ${receiver} for the newest slot.`,
+        ReadGrant: `Proposer ${sender} has asked a majority. It tells node ${receiver} to read ${text}.`,
+        Learn: `Learner ${sender} missed chosen values, and asks for them.`,
+        Learned: `Learner ${sender} sends learner ${receiver} what it missed.`,
+        SnapshotAsk: `Learner ${sender} asks learner ${receiver} for its whole store.`,
+        SnapshotChunk: `Learner ${sender} sends learner ${receiver} its whole store.`,
+        RecoverAsk: `Acceptor ${sender} has forgotten its promises. It asks the others what they remember.`,
+        RecoverTell: `The other acceptors tell acceptor ${receiver} what they remember.`,
       }[name];
     },
   },
@@ -57,6 +60,7 @@ const protocols = {
     idea: "one leads, a majority follows",
     program: () => "phase5_sim",
     roles: { leader: "leader", candidate: "candidate", pre_candidate: "candidate", follower: "" },
+    parts: {},
     idle: (leader) => (leader ? `Node ${leader} leads, and sends heartbeats.` : "Nobody leads."),
     sentence({ from, to, name, text }) {
       return {
@@ -79,9 +83,17 @@ const protocols = {
   },
 };
 
-/** What the last message means; node numbers become “Node 3”. */
+/** The roles that `kill ROLE of NODE` ends. Without a disk, the acceptor cannot outlive its learner. */
+function rolesEndedBy(role, protocol, setup) {
+  if (role === "all") {
+    return Object.keys(protocols[protocol].parts);
+  }
+  return role === "learner" && setup.paxos.includes("--acceptor") ? ["acceptor", role] : [role];
+}
+
+/** What the last message means. `from` and `to` become “Node 3”; `sender` and `receiver` are their numbers. */
 function sentenceOf(protocol, message) {
-  const named = { ...message, from: `Node ${message.from}`, to: `node ${message.to}` };
+  const named = { ...message, sender: message.from, receiver: message.to, from: `Node ${message.from}`, to: `node ${message.to}` };
   return protocols[protocol].sentence(named) ?? "";
 }
 
@@ -116,6 +128,6 @@ function kindOf({ name, text, quiet }) {
   if (name === "Refused" || name === "Inquire" || (!hasKeys && /^(no|abort|lacks)/.test(text ?? ""))) {
     return "no";
   }
-  const answers = ["Appended", "Accepted", "Ack", "Vote", "PreVote answer", "Promise", "Forwarded", "ForwardReply", "ReadAt", "ReadGrant"];
+  const answers = ["Appended", "Accepted", "Ack", "Vote", "PreVote answer", "Promise", "Forwarded", "ForwardReply", "ReadGrant"];
   return answers.includes(name) ? "yes" : "ask";
 }

@@ -43,6 +43,7 @@ class Recording {
     this.states = Array.from({ length: nodes }, () => []);
     this.disks = Array.from({ length: nodes }, () => []);
     this.timers = Array.from({ length: nodes }, () => []);
+    this.kills = Array.from({ length: nodes }, () => []); // { t, roles }: the roles that were killed, and have not restarted
     this.lines = []; // of the log
     this.faults = []; // { fault, node, at, until }: `fault` is its number in the scenario
     this.cuts = []; // { fault, from, to, at, until }
@@ -61,6 +62,9 @@ class Recording {
         }
       } else if (event.e === "node") {
         this.states[event.state.node - 1].push(event);
+        if (!event.state.up) {
+          this.kills[event.state.node - 1].push({ t: event.t, roles: [] }); // the next process starts all its roles
+        }
       } else if (event.e === "disk") {
         this.disks[event.node - 1].push(event);
       } else if (event.e === "timer") {
@@ -86,10 +90,21 @@ class Recording {
 
   hear(line) {
     this.lines.push(line);
-    const fields = line.node === 0 ? fieldsOf(line) : {};
+    const fields = line.node === 0 || line.text.startsWith("event=role_") ? fieldsOf(line) : {};
     if (fields.event === "answered") {
       this.answers.set(fields.op, { t: line.t, result: fields.result, value: fields.value, us: Number(fields.us) });
+    } else if (fields.event === "role_died" || fields.event === "role_born") {
+      const others = this.killedRoles(line.node, line.t).filter((role) => role !== fields.role);
+      this.kills[line.node - 1].push({ t: line.t, roles: fields.event === "role_died" ? [...others, fields.role] : others });
+    } else if (fields.event === "fault_skipped" && fields.on) {
+      this.faults.pop(); // it has just begun, at a node without that role
     }
+  }
+
+  /** The roles of a node that a fault has killed, and that have not restarted by `t`. */
+  killedRoles(number, t) {
+    const list = this.kills[number - 1];
+    return list[placeAt(list, t)]?.roles ?? [];
   }
 
   /** The lines of the log that have all these fields: "node=5 event=leader". */

@@ -103,6 +103,7 @@ function titleOf(what) {
       return `${verb} ${key}${verb === "put" ? ` = ${value || "“”"}` : ""} at node ${node}`;
     },
     crash: () => `kill node ${node}${what.includes("disk=wiped") ? " and its disk" : ""}`,
+    kill: () => `kill ${node === "all" ? "all roles" : `the ${node}`} of node ${third}`,
     pause: () => `pause node ${node}`,
     cut: () => `cut ${node} – ${third ?? second}`,
     disk: () => `${second} disk at node ${node}`,

@@ -24,9 +24,9 @@ class Session {
     return this.setup.show === "all" ? Object.keys(protocols) : [this.setup.show];
   }
 
-  /** The actions by time. One that waits for an event has the times that it got in the first picture, or is left out. */
+  /** The actions by time. One that waits for an event has the times of the first picture in which it happened, or is left out. */
   get timedActions() {
-    const { faults, asks } = this.runs[this.names[0]].recording;
+    const [faults, asks] = ["faults", "asks"].map((kind) => this.names.flatMap((name) => this.runs[name].recording[kind]));
     const numbers = { faults: 0, asks: 0 };
     const timed = this.actions.flatMap((action) => {
       const number = numbers[isOperation(action) ? "asks" : "faults"]++;
@@ -194,6 +194,22 @@ class Session {
   /** The `what` of a fault of this kind that lasts on that node. */
   faultOn(name, node, kind, t = this.shown) {
     return this.faultsAt(name, t).findLast((fault) => fault.node === node && fault.what.startsWith(`${kind} `))?.what;
+  }
+
+  /** The roles that are down at a node whose process runs. */
+  deadRoles(name, node, t = this.shown) {
+    const { recording } = this.runs[name];
+    const ended = recording.killedRoles(node, t).flatMap((role) => rolesEndedBy(role, name, this.setup));
+    return [...new Set(ended)].filter((role) => !recording.state(node, t).running?.includes(role));
+  }
+
+  /** The `what` of the fault that keeps this role of a node down now. */
+  faultOnRole(name, node, role) {
+    const killed = this.runs[name].recording.killedRoles(node, this.shown);
+    return this.faultsAt(name).findLast((fault) => {
+      const [kind, victim] = fault.what.split(" ");
+      return kind === "kill" && fault.node === node && killed.includes(victim) && rolesEndedBy(victim, name, this.setup).includes(role);
+    })?.what;
   }
 
   /** The `what` of a fault that cuts these nodes apart now. */

@@ -7,6 +7,7 @@ const nodeRadius = 34;
 const timerRing = "M0 -31a31 31 0 0 1 0 62a31 31 0 0 1 0 -62"; // within the node, clockwise from the top
 const underNode = 34; // its log and store
 const entriesDrawnMax = 6;
+const tagPlaces = [29, -31, 6]; // of a node's dead roles, below its centre: on the lower rim, the upper rim, in the middle
 
 class Stage {
   /** `onNode(number, shape)` and `onLink(one, other)`: what was clicked. */
@@ -58,12 +59,13 @@ class Stage {
       transform: `translate(${place.x} ${place.y})`,
       role: "button",
       tabindex: "0",
-      "aria-label": `node ${number}`,
     });
     draw(group, "circle", { r: nodeRadius });
     const timer = draw(group, "path", { class: "timer", pathLength: 1, d: timerRing });
     const name = draw(group, "text", { class: "number" }, String(number));
-    const role = draw(group, "text", { class: "role", y: 13 });
+    const role = draw(group, "text", { class: "role" });
+    const ballot = draw(group, "text", { class: "role", y: 17 });
+    const tags = draw(group, "g", { class: "dead-roles" });
     const mark = draw(group, "path", { class: "mark", transform: "translate(24 -25)" });
     const log = draw(group, "g");
     const entries = Array.from({ length: entriesDrawnMax }, (_, i) => {
@@ -72,7 +74,7 @@ class Stage {
     });
     const store = draw(group, "text", { class: "store" });
     onPress(group, () => onNode(number, group));
-    return { group, timer, name, role, mark, log, entries, store };
+    return { number, group, timer, name, role, ballot, tags, mark, log, entries, store };
   }
 
   show(session, t) {
@@ -87,8 +89,9 @@ class Stage {
         node.timeLeft = timeLeft;
         node.timer.setAttribute("stroke-dasharray", `${timeLeft} 1`);
       }
-      if (node.state !== state || node.sign !== trouble.mark || node.key !== key) {
-        Object.assign(node, { state, sign: trouble.mark, key });
+      const sign = `${trouble.mark} ${trouble.dead}`;
+      if (node.state !== state || node.sign !== sign || node.key !== key) {
+        Object.assign(node, { state, sign, key });
         this.showNode(node, state, trouble, key);
       }
     });
@@ -102,10 +105,13 @@ class Stage {
   /** Of the store, what stands under `key`; if nothing does, under the last one. */
   showNode(node, state, trouble, key) {
     const isDown = state.up === false;
-    const role = isDown ? "down" : state.silent ? "no vote" : protocols[this.protocol].roles[state.role] || (state.epoch ?? "");
+    const [role = "", ballot = ""] = isDown ? ["down"] : state.silent ? ["no vote"] : labelsOf(this.protocol, state);
     node.group.setAttribute("class", `node ${isDown ? "is-down" : `is-${state.role}`} ${trouble.locked ? "is-locked" : ""}`);
-    node.name.setAttribute("y", role ? -3 : 6);
+    node.name.setAttribute("y", ballot ? -9 : role || trouble.dead.length === tagPlaces.length ? -3 : 6);
+    node.role.setAttribute("y", ballot ? 4 : 13);
     node.role.textContent = role;
+    node.ballot.textContent = ballot;
+    this.showDeadRoles(node, trouble.dead);
     node.mark.setAttribute("d", trouble.mark);
     const entries = (!isDown && state.log ? state.log : []).slice(-entriesDrawnMax);
     this.showLog(node, entries);
@@ -113,6 +119,17 @@ class Stage {
     const value = values.find(([name]) => name === key) ?? values.at(-1);
     node.store.setAttribute("y", nodeRadius + (entries.length > 0 ? 27 : 16));
     node.store.textContent = value ? shortened(value.join(" = ")) : "";
+  }
+
+  /** A tag for each, and their names for a screen reader. */
+  showDeadRoles({ number, group, tags }, dead) {
+    group.setAttribute("aria-label", [`node ${number}`, ...dead.map((role) => `${role} down`)].join(", "));
+    tags.replaceChildren();
+    dead.forEach((role, i) => {
+      const width = 22 + 6 * role.length;
+      draw(tags, "rect", { x: -width / 2, y: tagPlaces[i] - 7, width, height: 14, rx: 7 });
+      draw(tags, "text", { y: tagPlaces[i] + 3.5 }, `✗ ${role}`);
+    });
   }
 
   /** The newest entries of a log: full once they are final. */
@@ -198,18 +215,29 @@ class Stage {
   }
 }
 
+/** Up to two lines under a node's number. In Paxos: the role that matters most now, and its ballot. */
+function labelsOf(protocol, { role, epoch, ballot, running = [] }) {
+  if (protocol !== "paxos") {
+    return [protocols[protocol].roles[role] || epoch];
+  }
+  if (role === "leader" || role === "preparing") {
+    return ["proposer", ballot];
+  }
+  return epoch ? ["acceptor", epoch.replace("ballot ", "")] : running.slice(-1);
+}
+
 const signs = {
   paused: "M-5 -6h3.5v12h-3.5zM1.5 -6h3.5v12h-3.5z",
   locked: "M-6 -1h12v9h-12zM-4 -1v-3a4 4 0 0 1 8 0v3h-2v-3a2 2 0 0 0-4 0v3z",
   slow: "M-6 -7h12l-5 7 5 7h-12l5-7z",
 };
 
-/** What is wrong with a node, and its sign: a pause, a lock, an hourglass. */
+/** What is wrong with a node: its dead roles, and its sign: a pause, a lock, an hourglass. */
 function troubleOf(session, protocol, number, state) {
   const locked = (state.locks ?? []).some(({ promised }) => promised);
   const has = (kind) => session.faultOn(protocol, number, kind);
   const sign = has("pause") ? "paused" : locked ? "locked" : has("disk") ? "slow" : "";
-  return { locked, mark: state.up === false ? "" : signs[sign] ?? "" };
+  return { locked, dead: session.deadRoles(protocol, number), mark: state.up === false ? "" : signs[sign] ?? "" };
 }
 
 function slowDisk(number) {

@@ -113,6 +113,14 @@ export class Browser {
     }
   }
 
+  /** Presses and releases Enter or Tab. */
+  async press(key) {
+    const fields = { key, code: key, ...{ Enter: { windowsVirtualKeyCode: 13, text: "\r" }, Tab: { windowsVirtualKeyCode: 9 } }[key] };
+    for (const type of ["keyDown", "keyUp"]) {
+      await this.send("Input.dispatchKeyEvent", { type, ...fields });
+    }
+  }
+
   async picture(file, whole = false) {
     const { data } = await this.send("Page.captureScreenshot", { captureBeyondViewport: whole });
     writeFileSync(file, data, "base64");

@@ -21,6 +21,43 @@ const protocols = ["2pc", "paxos", "raft"];
 /** Plays on up to `milliseconds`, and draws. */
 const goTo = (milliseconds) => `page.playing = false, page.session.goTo(${milliseconds * 1000}), page.show()`;
 
+const nodeOf = (protocol, number) => `#stage-${protocol} .node:nth-child(${number})`;
+const textsOf = (selector) => `[...document.querySelectorAll("${selector}")].map((found) => found.firstChild?.textContent ?? "")`;
+
+/** Clicks a node, and then the button of its menu with this title. */
+async function chooseInMenu(browser, protocol, number, title) {
+  await browser.click(nodeOf(protocol, number));
+  const titles = await browser.value(textsOf("#menu button"));
+  assert.ok(titles.includes(title), `${title}: ${titles}`);
+  await browser.click(`#menu button:nth-of-type(${titles.indexOf(title) + 1})`);
+}
+
+/** After 100 ms more: the tags of dead roles in all pictures, and what a screen reader says of this node. */
+function deadRoles(browser, protocol, number) {
+  return browser.value(`page.playing = false, page.session.goTo(page.session.shown + 100000), page.show(),
+    [${textsOf(".dead-roles text")}, document.querySelector("${nodeOf(protocol, number)}").getAttribute("aria-label")]`);
+}
+
+/** Fails unless the commands under “Share” play the run that the page shows. */
+async function assertSameInSimulators(browser) {
+  const folder = mkdtempSync(join(tmpdir(), "playground-"));
+  try {
+    await browser.click("#share summary");
+    await browser.until("document.getElementById('commands').textContent !== ''");
+    writeFileSync(join(folder, "run.scn"), await browser.value("document.getElementById('scenario').textContent"));
+    const prints = await browser.value("page.names.map((name) => page.session.runs[name].module.fingerprint())");
+    const commands = (await browser.value("document.getElementById('commands').textContent")).split("\n");
+    assert.equal(commands.length, 3);
+    commands.forEach((command, i) => {
+      const [program, ...flags] = command.split(" ");
+      const { stdout } = spawnSync(resolve(program), flags, { cwd: folder, encoding: "utf8" });
+      assert.match(stdout, new RegExp(`fingerprint=${prints[i]}`), command);
+    });
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+}
+
 const tests = {
   async "the page has less than 2 MB, and shows the nodes of all three protocols"(browser) {
     assert.ok(statSync(file).size < 2_000_000);
@@ -74,6 +111,71 @@ const tests = {
     assert.equal(await browser.value("document.getElementById('trouble').hidden"), true);
   },
 
+  async "the menu kills and restarts each role alone, and the link and the simulators play that run"(browser) {
+    for (const [protocol, role] of [["paxos", "proposer"], ["paxos", "acceptor"], ["paxos", "learner"], ["2pc", "coordinator"], ["2pc", "participant"], ["paxos", "acceptor"]]) {
+      await chooseInMenu(browser, protocol, 2, `Kill its ${role}`);
+      assert.deepEqual(await deadRoles(browser, protocol, 2), [[`✗ ${role}`], `node 2, ${role} down`]);
+      await chooseInMenu(browser, protocol, 2, `Restart its ${role}`);
+      assert.deepEqual(await deadRoles(browser, protocol, 2), [[], "node 2"]);
+    }
+    assert.equal(await browser.value("document.getElementById('trouble').hidden"), true);
+    const prints = "page.names.map((name) => page.session.runs[name].module.fingerprint())";
+    const before = await browser.value(prints);
+    await browser.go(await browser.value("page.link"));
+    assert.deepEqual(await browser.value(prints), before);
+    await assertSameInSimulators(browser);
+  },
+
+  async "a node that restarts has all its roles again, and the menu can kill them once more"(browser) {
+    for (const title of ["Kill its acceptor", "Kill it", "Start it again"]) {
+      await chooseInMenu(browser, "paxos", 2, title);
+    }
+    assert.deepEqual(await deadRoles(browser, "paxos", 2), [[], "node 2"]);
+    await chooseInMenu(browser, "paxos", 2, "Kill its acceptor");
+    assert.deepEqual(await deadRoles(browser, "paxos", 2), [["✗ acceptor"], "node 2, acceptor down"]);
+    await chooseInMenu(browser, "paxos", 2, "Restart its acceptor");
+    assert.deepEqual(await deadRoles(browser, "paxos", 2), [[], "node 2"]);
+  },
+
+  async "the keyboard kills a role, and the focus returns to the node that names it"(browser) {
+    await browser.value(`document.querySelector("${nodeOf("paxos", 3)}").focus()`);
+    for (const key of ["Enter", ...Array(5).fill("Tab"), "Enter"]) {
+      await browser.press(key);
+    }
+    await browser.until("document.activeElement.getAttribute('aria-label') === 'node 3, acceptor down'");
+  },
+
+  async "the details show which roles are down, also those that a link has killed"(browser) {
+    await browser.go(page("show=paxos&do=at+800ms+kill+all+of+1&do=at+800ms+kill+acceptor+of+2&look=900ms"));
+    const dead = `page.show(), [...document.querySelectorAll(".nodes tbody tr")].map((row) => [...row.querySelectorAll(".is-dead")].map((cell) => document.querySelectorAll(".nodes th")[cell.cellIndex].textContent))`;
+    assert.deepEqual(await browser.value(dead), [["Proposer", "Acceptor", "Learner’s store"], ["Acceptor"], [], [], []]);
+    await chooseInMenu(browser, "paxos", 1, "Restart its learner");
+    assert.deepEqual(await deadRoles(browser, "paxos", 1), [["✗ acceptor"], "node 1"]);
+  },
+
+  async "Paxos has its own words, and the ballots of its logs"(browser) {
+    await browser.go(page("story=duel"));
+    const { texts, logged } = await browser.value(`(() => {
+      const { recording } = page.session.runs.paxos;
+      const texts = [];
+      for (const { t } of recording.talk) {
+        page.session.goTo(t);
+        page.show();
+        texts.push([...document.querySelectorAll("#stage-paxos :is(text, .news, th, td, summary, pre)")].map((found) => found.textContent).join("\\n"));
+      }
+      return { texts, logged: recording.logged("event=prepare").map(({ ballot }) => ballot) };
+    })()`);
+    const shown = texts.join("\n").replace(/[\d.]+ ms/g, "");
+    assert.deepEqual(new Set(shown.match(/\d+(\.\d+)+/g)), new Set([...logged, "0.0.0"]));
+    assert.doesNotMatch(shown, /"round"/);
+    const legend = await browser.value("document.getElementById('legend').innerText");
+    assert.doesNotMatch(shown + legend, /follower|candidate|\bterm\b|commit|election|final/i);
+    assert.match(legend, /ROUND\.NODE\.BOOT/);
+    for (const words of [/^proposer$/m, /^acceptor$/m, /^Acceptor \d refuses proposer \d: it has promised \d+\.\d\.1\.$/m, /"promised": "1\.3\.1"/]) {
+      assert.match(shown, words);
+    }
+  },
+
   async "a click cuts a line, for all protocols, and another heals it"(browser) {
     const cut = () => browser.value(`${frame}.then(() => document.querySelectorAll('.link.is-cut').length)`);
     await browser.click("#stage-2pc .link");
@@ -114,24 +216,9 @@ const tests = {
   },
 
   async "the simulators play the same run: their fingerprints are the page's"(browser) {
-    const folder = mkdtempSync(join(tmpdir(), "playground-"));
-    try {
-      for (const setup of ["", "paxos=--leader+none&seed=7&nodes=4", "paxos=--acceptor+diskless&traffic=some"]) {
-        await browser.go(page(`${setup}&do=at+800ms+ask+2+put+colour+blue&do=at+850ms+for+100ms+crash+1&do=at+1s+cut+1+3&look=1.4s`));
-        await browser.click("#share summary");
-        await browser.until("document.getElementById('commands').textContent !== ''");
-        writeFileSync(join(folder, "run.scn"), await browser.value("document.getElementById('scenario').textContent"));
-        const prints = await browser.value("page.names.map((name) => page.session.runs[name].module.fingerprint())");
-        const commands = (await browser.value("document.getElementById('commands').textContent")).split("\n");
-        assert.equal(commands.length, 3);
-        commands.forEach((command, i) => {
-          const [program, ...flags] = command.split(" ");
-          const { stdout } = spawnSync(resolve(program), flags, { cwd: folder, encoding: "utf8" });
-          assert.match(stdout, new RegExp(`fingerprint=${prints[i]}`), command);
-        });
-      }
-    } finally {
-      rmSync(folder, { recursive: true });
+    for (const setup of ["", "paxos=--leader+none&seed=7&nodes=4", "paxos=--acceptor+diskless&traffic=some"]) {
+      await browser.go(page(`${setup}&do=at+800ms+ask+2+put+colour+blue&do=at+850ms+for+100ms+crash+1&do=at+1s+cut+1+3&look=1.4s`));
+      await assertSameInSimulators(browser);
     }
   },
 
@@ -163,7 +250,7 @@ const tests = {
       "An ordinary write": { "2pc": ["gave up", "It may have happened or not.", "done"], paxos: ["done", "done"], raft: ["done", "done"] },
       "Two-phase commit: the coordinator": { "2pc": ["nothing there", "done"] },
       "Paxos: a node dies": { paxos: ["“red”", "done", "done"] },
-      "Paxos: two nodes": { paxos: ["done", "done"] },
+      "Paxos: two proposers": { paxos: ["done", "done"] },
       "Raft: the leader": { raft: ["done", "aborted", "Nothing has changed."] },
       "Raft’s figure 8": { raft: [] },
       "Paxos without": { paxos: ["done"] },
@@ -249,7 +336,7 @@ const tests = {
 
   async "on a phone nothing is wider than the screen"(browser) {
     await browser.send("Emulation.setDeviceMetricsOverride", { width: 375, height: 740, deviceScaleFactor: 2, mobile: true });
-    for (const show of ["all", "raft"]) {
+    for (const show of ["all", "paxos", "raft"]) {
       await browser.go(page(`show=${show}&do=at+800ms+ask+2+put+colour+blue&look=1s`));
       assert.equal(await browser.value("document.documentElement.scrollWidth"), 375, show);
     }

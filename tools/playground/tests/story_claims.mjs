@@ -138,15 +138,17 @@ const coordinatorDies = {
 };
 
 const paxosReturns = {
-  "In Paxos, a leader asks the others to accept a value.": (p) => equal(p.receivers({ from: p.leader(p.from), name: "Accept", text: blue }).length, 4),
+  "In Paxos, each node has three roles: a proposer, an acceptor and a learner.": (p) =>
+    all.forEach((node) => deepEqual(p.state(node, p.from).running, ["proposer", "acceptor", "learner"])),
+  "The proposer that leads asks all acceptors to accept a value.": (p) => equal(p.receivers({ from: p.leader(p.from), name: "Accept", text: blue }).length, 4),
   "Once a majority has accepted it, the value is chosen, and nothing can change that any more."(p) {
     equal(p.sent({ name: "Accepted" }).filter(({ arrives }) => arrives <= p.first("event=chosen").t).length + 1, 3);
     deepEqual(p.final(blue, p.session.end), all);
   },
-  "Each node writes to its disk before it answers.": (p) =>
+  "Each acceptor writes to its disk before it answers.": (p) =>
     p.sent({ name: "Accepted" }).forEach(({ from, t }) => ok(p.recording.disk(from, t).synced > p.recording.disk(from, p.from).synced)),
   "Blue is chosen.": (p) => equal(p.result(0, p.from), "ok"),
-  "The last full square under each node is that entry of its log.": (p) => all.forEach((node) => equal(p.state(node, p.from).log.findLast(({ chosen }) => chosen).text, blue)),
+  "The last full square under each node is that slot, which its learner has applied.": (p) => all.forEach((node) => equal(p.state(node, p.from).log.findLast(({ chosen }) => chosen).text, blue)),
   "Now node 1 dies.": (p) => p.first("node=1 event=crash"),
   "The client writes colour = red.": (p) => p.asks("ask 2 put colour red"),
   "Node 1 hears nothing of it.": (p) => ok(!p.up(p.from).includes(1) && p.logged("node=1").length === 0),
@@ -156,16 +158,16 @@ const paxosReturns = {
     const { t } = p.first("node=1 event=start");
     deepEqual([p.holding(blue, t).includes(1), p.holding(red, t).includes(1)], [true, false]);
   },
-  "It notices that it missed something, and asks for it.": (p) => ok(p.sent({ from: 1, name: "Learn" }).length > 0),
+  "Its learner notices that it missed something, and asks for it.": (p) => ok(p.sent({ from: 1, name: "Learn" }).length > 0),
   "Node 1 has caught up.": (p) => deepEqual(p.storing("red", p.from), all),
   "The client asks it for the colour.": (p) => p.asks("ask 1 get colour"),
-  "Node 1 first asks the leader which entry is the newest, and answers once it has that entry."(p) {
-    deepEqual(p.receivers({ from: 1, name: "ReadAsk" }), [p.leader(p.from)]);
-    ok(p.sent({ to: 1, name: "ReadAt" })[0].arrives < p.answer(2).t);
+  "Node 1 first asks the leading proposer which slot is the newest, and answers once its learner has that slot."(p) {
+    deepEqual(p.receivers({ from: 1, name: "ReadQuery" }), [p.leader(p.from)]);
+    ok(p.sent({ to: 1, name: "ReadGrant" })[0].arrives < p.answer(2).t);
   },
   "The client never saw the old colour.": (p) => deepEqual(p.recording.logged("event=answered verb=get").map(({ value }) => value), ["red"]),
   "kill a node and erase its disk.": noClaim,
-  "When it returns it will not vote, because it may have forgotten a promise."(p) {
+  "When it returns its acceptor will not vote, because it may have forgotten a promise."(p) {
     const after = p.afterActing((session) => {
       session.act("crash 3 disk=wiped");
       session.stop("crash 3 disk=wiped");
@@ -177,25 +179,25 @@ const paxosReturns = {
 const ballotOf = ({ ballot }) => ballot.split(".").reduce((number, digits) => number * 100 + Number(digits), 0);
 
 const duel = {
-  "Usually one node leads in Paxos.": noClaim,
-  "Here none does, and each node proposes for its own clients.": (p) =>
+  "Usually one proposer leads in Paxos.": noClaim,
+  "Here none does, and each proposes for the clients of its own node.": (p) =>
     deepEqual([p.leader(p.from), p.senders({ name: "Prepare" }), p.sent({ name: "Forward" })], [undefined, [1, 3], []]),
   "The client asks node 1 for blue and node 3 for red, at almost the same time.": (p) =>
     ok(p.asks("ask 3 put colour red").at - p.asks("ask 1 put colour blue").at < 2000),
-  "Each must first win a ballot, a numbered round: the others promise to refuse all lower numbers.": (p) =>
+  "Each proposer must first win a ballot, a numbered round: the acceptors promise to refuse all lower numbers.": (p) =>
     deepEqual([p.receivers({ name: "Promise" }), p.sent({ name: "Accept" })], [[1, 3], []]),
-  "Node 3 has the higher ballot, so a node that has promised it refuses node 1."(p) {
+  "Proposer 3 has the higher ballot, 1.3.1, so an acceptor that has promised it refuses proposer 1."(p) {
     ok(ballotOf(p.recording.logged("node=3 event=prepare")[0]) > ballotOf(p.first("node=1 event=follow why=refused")));
-    equal(p.recording.sent({ name: "Refused", to: 1 })[0].text, "promised 1.3");
+    equal(p.recording.sent({ name: "Refused", to: 1 })[0].text, "promised 1.3.1");
   },
-  "But node 1 does not give up.": (p) => p.first("node=1 event=prepare"),
+  "But proposer 1 does not give up.": (p) => p.first("node=1 event=prepare"),
   "It starts an even higher ballot …": (p) => ok(ballotOf(p.first("node=1 event=prepare")) > ballotOf(p.recording.logged("node=3 event=prepare")[0])),
-  "… and now node 3 is refused.": (p) => p.first("node=3 event=follow why=refused"),
+  "… and now proposer 3 is refused.": (p) => p.first("node=3 event=follow why=refused"),
   "This could go on for ever, as each takes the other’s majority away."(p) {
     p.first("node=1 event=follow why=refused");
     deepEqual([p.result(0, p.until), p.result(1, p.until)], [undefined, undefined]);
   },
-  "Nothing is lost, though: the winner must first finish what others have already accepted.": (p) => equal(p.sent({ from: 1, name: "Accept" })[0].text, red),
+  "Nothing is lost, though: the winner must first finish what acceptors have already accepted.": (p) => equal(p.sent({ from: 1, name: "Accept" })[0].text, red),
   "Chance ends the duel.": (p) => deepEqual(p.recording.logged("event=prepare").filter(({ t }) => t > p.until), []),
   "Each loser waits a little before its next ballot, and longer each time."(p) {
     for (const node of [1, 3]) {
@@ -204,8 +206,8 @@ const duel = {
       ok(waits.length >= 3 && waits.every((wait, i) => wait > (waits[i - 1] ?? 0)), String(waits));
     }
   },
-  "At last a majority accepts one node’s values before the other’s ballot arrives.": (p) => p.first("event=chosen"),
-  "Both writes are done, in the same order at every node."(p) {
+  "At last a majority accepts one proposer’s values before the other’s ballot arrives.": (p) => p.first("event=chosen"),
+  "Both writes are done, in the same order at every learner."(p) {
     deepEqual([p.result(0, p.from), p.result(1, p.from)], ["ok", "ok"]);
     deepEqual([p.final(blue, p.from), p.final(red, p.from)], [all, all]);
     equal(new Set(all.map((node) => JSON.stringify(p.state(node, p.from).log.filter(({ chosen }) => chosen)))).size, 1);
@@ -308,37 +310,37 @@ const figure8 = {
 
 const noDisk = {
   "Disks are slow.": noClaim,
-  "Could a node keep its promises in memory, and after a crash ask a majority what it has forgotten?": noClaim,
+  "Could an acceptor keep its promises in memory, and after a crash ask a majority what it has forgotten?": noClaim,
   "It sounds right, but this run breaks it.": (p) => ok(p.recording.broken),
-  "Node 3 wants red, and asks all for a promise."(p) {
+  "Proposer 3 wants red, and asks all acceptors for a promise."(p) {
     p.asks("ask 3 put colour red");
     deepEqual(p.receivers({ from: 3, name: "Prepare" }), [1, 2, 4, 5]);
   },
-  "Only node 2 gets the request, and promises.": (p) =>
+  "Only acceptor 2 gets the request, and promises.": (p) =>
     deepEqual([p.sent({ name: "Prepare" }).filter(({ arrives }) => arrives).map(({ to }) => to), p.senders({ name: "Promise" })], [[2], [2]]),
-  "Node 2 forgets its promises in a crash, and asks the others."(p) {
+  "Acceptor 2 forgets its promises in a crash, and asks the others."(p) {
     p.first("node=2 event=role_died role=acceptor");
     deepEqual(p.receivers({ from: 2, name: "RecoverAsk" }), [1, 3, 4, 5]);
   },
-  "Nodes 1, 4 and 5 have heard nothing of node 3, and say so.": (p) => deepEqual(p.senders({ name: "RecoverTell", text: "promised 0.0" }), [1, 4, 5]),
-  "So node 2 believes that it has promised nothing.": (p) => deepEqual([p.state(2, p.from).epoch, p.state(2, p.until).epoch], ["ballot 1.3", "ballot 0.0"]),
-  "Node 1 wants blue.": (p) => p.asks("ask 1 put colour blue"),
-  "Nodes 2 and 5 promise, and accept it.": (p) => deepEqual([p.senders({ name: "Promise" }), p.senders({ name: "Accepted" })], [[2, 5], [2, 5]]),
-  "With node 1 they are a majority: blue is chosen, and the client is told “done”.": (p) =>
+  "Acceptors 1, 4 and 5 have heard nothing of proposer 3, and say so.": (p) => deepEqual(p.senders({ name: "RecoverTell", text: "promised 0.0.0" }), [1, 4, 5]),
+  "So acceptor 2 believes that it has promised nothing.": (p) => deepEqual([p.state(2, p.from).epoch, p.state(2, p.until).epoch], ["ballot 1.3.1", "ballot 0.0.0"]),
+  "Proposer 1 wants blue.": (p) => p.asks("ask 1 put colour blue"),
+  "Acceptors 2 and 5 promise, and accept it.": (p) => deepEqual([p.senders({ name: "Promise" }), p.senders({ name: "Accepted" })], [[2, 5], [2, 5]]),
+  "With acceptor 1 they are a majority: blue is chosen, and the client is told “done”.": (p) =>
     deepEqual([p.holding(blue, p.until), p.entry(1, blue, p.until).chosen, p.result(1, p.until)], [[1, 2, 5], true, "ok"]),
-  "But node 3 still has the promise that node 2 has forgotten."(p) {
+  "But proposer 3 still has the promise that acceptor 2 has forgotten."(p) {
     p.first("node=3 event=leader promises=3");
     deepEqual(p.sent({ from: 2, name: "Promise" }), []);
   },
-  "It asks the others again, and this time node 4 hears it and promises.": (p) =>
-    deepEqual([p.receivers({ from: 3, name: "Prepare", text: "ballot 1.3" }), p.senders({ to: 3, name: "Promise" })], [[1, 4, 5], [4]]),
-  "Nodes 2, 3 and 4 are a majority too, so node 3 asks them to accept red.": (p) => deepEqual(p.holding(red, p.until), [2, 3, 4]),
+  "It asks the others again, and this time acceptor 4 hears it and promises.": (p) =>
+    deepEqual([p.receivers({ from: 3, name: "Prepare", text: "ballot 1.3.1" }), p.senders({ to: 3, name: "Promise" })], [[1, 4, 5], [4]]),
+  "Acceptors 2, 3 and 4 are a majority too, so proposer 3 asks them to accept red.": (p) => deepEqual(p.holding(red, p.until), [2, 3, 4]),
   "Broken: blue was chosen, and now red is chosen in its place."(p) {
     ok(p.recording.broken.t <= p.from);
     deepEqual([p.entry(1, blue, p.from), p.entry(3, red, p.from)].map(({ place, chosen }) => [place, chosen]), [[1, true], [1, true]]);
   },
   "A promise must survive a crash.": noClaim,
-  "It can be on a disk; or “crash vectors” tell the others that a node has forgotten something."(p) {
+  "It can be on a disk; or “crash vectors” tell the others that an acceptor has forgotten something."(p) {
     for (const paxos of ["--leader none", "--leader none --acceptor diskless"]) {
       equal(p.withSetup({ paxos }).runs.paxos.recording.broken, undefined, paxos);
     }

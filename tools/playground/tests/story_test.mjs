@@ -10,7 +10,7 @@ import { module, scripts } from "./page_scripts.mjs";
 import { claims } from "./story_claims.mjs";
 import { StoryPart } from "./story_part.mjs";
 
-const { Session, stories, runOf, stopsOf, linkText, readLink, readAction, operationText, operationsAt, scenarioText, setupAtFirst } = scripts;
+const { Session, stories, runOf, stopsOf, linkText, readLink, readAction, operationText, operationsAt, scenarioText, setupAtFirst, setupOfLinks, whyBlocked } = scripts;
 
 const sentencesOf = (text) => text.split(/(?<=[.?!])\s+/);
 
@@ -122,6 +122,40 @@ const tests = {
     ];
     const times = ["800ms", "800ms for 100ms", "800ms for 0s", "0s when event=start +800ms for 1ms", "800ms until event=crash then node=1 event=start +1ms", "1000s"];
     faults.forEach((fault, i) => assertSameNatively(throughLink(five, [readAction(`at ${times[i % times.length]} ${fault}`)], 1_200_000)));
+  },
+
+  "an operation that waits for a dead role names it"() {
+    const kills = (role, nodes) => nodes.map((node) => `kill ${role} of ${node}`);
+    const cases = [
+      ["2pc", "", kills("coordinator", [2]), "Coordinator 2 is down, so node 2 takes no writes."],
+      ["2pc", "", kills("coordinator", [4]), "Coordinator 4 is down, and decides about this key."],
+      ["2pc", "", kills("coordinator", [3]), "ok"],
+      ["2pc", "", kills("participant", [2]), "Participant 2 is down, and has the node’s store."],
+      ["2pc", "", kills("participant", [3]), "All must promise, and participant 3 cannot."],
+      ["paxos", "", kills("learner", [2]), "Learner 2 is down, so node 2 cannot answer."],
+      ["paxos", "", kills("learner", [1, 3, 4]), "ok"],
+      ["paxos", "--acceptor diskless", kills("learner", [1, 3, 4]), "Node 2 reaches 2 of 5 acceptors. 3 are needed."],
+      ["paxos", "", kills("acceptor", [1, 2]), "ok"],
+      ["paxos", "", [...kills("acceptor", [1, 2]), "kill all of 3"], "Node 2 reaches 2 of 5 acceptors. 3 are needed."],
+      ["paxos", "", kills("proposer", [2, 3, 4, 5]), "ok"],
+      ["paxos", "", kills("proposer", [1, 2, 3, 4, 5]), "Node 2 reaches no proposer."],
+      ["paxos", "--leader none", kills("proposer", [2]), "Proposer 2 is down, and no other takes its clients."],
+      ["raft", "", kills("raft", [2]), "Node 2 does not answer."],
+    ];
+    for (const [show, paxos, faults, expected] of cases) {
+      const lines = [...faults.map((fault) => `at 800ms ${fault}`), "at 810ms ask 2 put colour blue"];
+      const session = throughLink({ ...setupOfLinks, show, paxos }, lines.map(readAction), 1_700_000);
+      const [operation] = operationsAt(session, session.runs[show].recording, session.end);
+      assert.equal(operation.answer?.result === "ok" ? "ok" : whyBlocked(session, show, operation, session.end), expected, String(faults));
+    }
+  },
+
+  "side by side, acting later keeps the death and the restart of a role that only one protocol has"() {
+    const session = throughLink(setupOfLinks, [readAction("at 0s when event=start +800ms for 50ms kill acceptor of 2")], 1_000_000);
+    session.act("pause 3");
+    const dead = (t) => session.names.map((name) => session.deadRoles(name, 2, t));
+    assert.deepEqual([dead(830_000), dead(900_000)], [[[], ["acceptor"], []], [[], [], []]]);
+    assert.equal(session.has("kill acceptor of 2"), false);
   },
 
   "a line means the same to the page as to the simulator"() {
