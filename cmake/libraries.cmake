@@ -84,7 +84,7 @@ quintet_library(backup HAS tools/backup/ USES remote replica_server two_phase pa
 quintet_library(copy HAS tools/copy/ USES process commands)
 quintet_library(watch HAS tools/watch/ USES remote)
 quintet_library(histogram HAS tools/load/load_histogram USES core)
-quintet_library(load HAS tools/load/ USES histogram console rpc checker interrupts)
+quintet_library(load HAS tools/load/ USES histogram rpc_console checker interrupts)
 quintet_library(logs HAS tools/logs/ USES steps histogram checker)
 quintet_library(maelstrom HAS tools/maelstrom/ USES kv)
 quintet_library(judge HAS tools/judge/ USES cluster logs maelstrom interrupts)

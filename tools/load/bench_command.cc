@@ -68,8 +68,8 @@ std::string record_error(Settings& settings) {
                : "";
   }
   settings.no_fill = true;
-  if (plan.mix.dialect != Dialect::line || plan.mix.transport == Transport::rpc) {
-    return "--history: only over the line protocol";
+  if (plan.mix.dialect != Dialect::line) {
+    return "--history: only for the targets line, udp and rpc";
   }
   if (plan.depth != 1) {
     return "--history: a client has one operation under way, --depth 1";
@@ -161,7 +161,7 @@ void declare_record(host::Flags& flags, Settings& settings) {
   Plan& plan = settings.plan;
   flags.add("--history", plan.history,
             "record every operation for `quintet check`: unique values, separate keys; "
-            "continues with the next target when a server dies (line, udp)",
+            "continues with the next target when a server dies (line, udp, rpc)",
             "FILE");
   flags.add("--deletes", plan.mix.deletes_percent, {0, 100}, "recorded: percent of DELETEs");
   flags.add("--swaps", plan.mix.swaps_percent, {0, 100}, "recorded: percent of CAS");

@@ -98,6 +98,9 @@ RecordLoad::RecordLoad(const Plan& plan, Descriptor epoll,
     clients_.emplace_back(i < plan.readers ? reading : mix_, i, framing);
     clients_.back().target = i % addresses_.size();
   }
+  if (plan.target.transport == Transport::rpc) {
+    rpc_.emplace(plan_);
+  }
 }
 
 Result<> RecordLoad::connect_all() {
@@ -120,6 +123,7 @@ Outcome RecordLoad::run() {
   if (plan_.read_back && !interrupted_) {
     read_back();
   }
+  outcome_.reconnects += rpc_ ? rpc_->take_reconnects() : 0;
   outcome_.history_lost = !history_.close();
   interrupts_.reset();
   return std::exchange(outcome_, Outcome{});
@@ -152,7 +156,7 @@ void RecordLoad::read_back() {
         }
         const std::size_t target = next % addresses_.size();
         if (client.target != target) {
-          client.driver.close();
+          hang_up(client);
         }
         client.target = target;
         client.stays = true;
@@ -180,18 +184,28 @@ void RecordLoad::loop(const std::function<bool(Client&, Moment)>& begin,
     if (busy_ == 0 && (!wanted || interrupted_)) {
       return;
     }
-    const Nanoseconds timeout = plan_.rate > 0 ? std::chrono::microseconds{200} : record_tick;
-    const int count = wait_for_events(epoll_, events, timeout);
-    for (int i = 0; i < count; ++i) {
-      const epoll_event& event = events[static_cast<std::size_t>(i)];
-      on_ready(clients_[event.data.u32], event.events);
-    }
+    wait(plan_.rate > 0 ? std::chrono::microseconds{200} : record_tick, events);
     now = Clock::now();
     if (now >= tick_at) {
       interrupted_ |= interrupts_->came();
       on_tick(now);
       tick_at = now + record_tick;
     }
+  }
+}
+
+void RecordLoad::wait(Nanoseconds timeout, std::vector<epoll_event>& events) {
+  if (rpc_) {
+    rpc_->wait(timeout);
+    for (Client& client : clients_) {
+      take_call(client);
+    }
+    return;
+  }
+  const int count = wait_for_events(epoll_, events, timeout);
+  for (int i = 0; i < count; ++i) {
+    const epoll_event& event = events[static_cast<std::size_t>(i)];
+    on_ready(clients_[event.data.u32], event.events);
   }
 }
 
@@ -207,6 +221,10 @@ void RecordLoad::attempt(Client& client, Moment now) {
   ++client.attempts;
   outcome_.retransmissions += client.attempts > 1 ? 1 : 0;
   client.deadline = std::min(now + plan_.attempt_patience, client.give_up_at);
+  if (rpc_) {
+    client.step = Step::asked;
+    return rpc_->start(index_of(client), client.target, client.trial.command());
+  }
   client.driver.drop_input();
   if (const Result<> started = client.driver.start(client.trial.command()); !started) {
     return fail_attempt(client, "cannot send: " + started.error().code.message(), now);
@@ -308,6 +326,27 @@ bool RecordLoad::take_line(Client& client, ByteView line, Moment now) {
     }
     return !tcp();
   }
+  take_answer(client, answer, now);
+  return true;
+}
+
+void RecordLoad::take_call(Client& client) {
+  auto result = client.step == Step::asked ? rpc_->take(index_of(client)) : std::nullopt;
+  if (!result) {
+    return;
+  }
+  const Moment now = Clock::now();  // after the answer, as in receive()
+  if (result->outcome != client::Outcome::answered) {
+    return fail_attempt(client, result->why, now);
+  }
+  const Command& command = client.trial.command();
+  const bool has_value = command.verb == Verb::get && result->reply.status == Status::ok;
+  take_answer(client,
+              {.origin = command.origin, .reply = std::move(result->reply), .has_value = has_value},
+              now);
+}
+
+void RecordLoad::take_answer(Client& client, const wire::LineAnswer& answer, Moment now) {
   if (!was_executed(answer.reply.status) && outcome_.first_error.empty()) {
     outcome_.first_error = std::string{name_of(answer.reply.status)} + " " + answer.reply.why;
   }
@@ -316,15 +355,24 @@ bool RecordLoad::take_line(Client& client, ByteView line, Moment now) {
   } else {
     pause(client, now);
   }
-  return true;
+}
+
+/// Closes the client's connection. True if an attempt is under way and may have reached the server.
+/// Half a line counts too. A server must not execute it, but a history relies on no server.
+bool RecordLoad::hang_up(Client& client) {
+  if (rpc_) {
+    return rpc_->close(index_of(client)) && client.step == Step::asked;
+  }
+  const bool was_sent = client.driver.sent() != sockets::ClientDriver::Sent::nothing;
+  client.driver.close();
+  return was_sent && client.step == Step::asked;
 }
 
 void RecordLoad::fail_attempt(Client& client, const std::string& why, Moment now) {
   if (outcome_.first_error.empty()) {
     outcome_.first_error = why;
   }
-  client.driver.close();
-  if (client.trial.attempt_failed(client.may_have_arrived()) == Trial::Next::over) {
+  if (client.trial.attempt_failed(hang_up(client)) == Trial::Next::over) {
     return finish(client, now);
   }
   pause(client, now);
@@ -341,7 +389,7 @@ void RecordLoad::pause(Client& client, Moment now) {
 
 void RecordLoad::move_to_next_target(Client& client) {
   client.target = (client.target + 1) % addresses_.size();
-  client.driver.close();
+  hang_up(client);
 }
 
 void RecordLoad::finish(Client& client, Moment now) {
@@ -378,9 +426,9 @@ void RecordLoad::on_tick(Moment now) {
       continue;
     }
     if (interrupted_ || now >= client.give_up_at) {
-      static_cast<void>(client.trial.attempt_failed(client.may_have_arrived()));
+      // It hangs up, because its answer may still come.
+      static_cast<void>(client.trial.attempt_failed(hang_up(client)));
       client.trial.give_up();
-      client.driver.close();  // because its answer may still come
       finish(client, now);
     } else if (client.step == Step::pausing) {
       attempt(client, now);

@@ -6,8 +6,11 @@
 // answers in advance, but only this one survives the crash of a server.
 //
 // Its clients use the console's driver, but not its transports. A transport blocks its thread, and
-// it drops an answer that does not fit the verb. Here the checker must see that answer.
+// it drops an answer that does not fit the verb. Here the checker must see that answer. Over RPC
+// they use RpcAttempts instead of the driver.
 #pragma once
+
+#include <sys/epoll.h>
 
 #include <cstdio>
 #include <functional>
@@ -19,6 +22,7 @@
 #include "common/core/result.h"
 #include "common/sim/interrupts.h"
 #include "phase1_sockets/client/client_driver.h"
+#include "tools/load/clients/load_attempts.h"
 #include "tools/load/clients/load_socket.h"
 #include "tools/load/load_pacer.h"
 #include "tools/load/load_plan.h"
@@ -65,11 +69,6 @@ class RecordLoad final : public Load {
     Client(const TrialMix& mix, std::uint64_t index, client::Framing framing)
         : trial(mix, index), driver(framing) {}
 
-    /// Half a line counts too. A server must not execute it, but a history relies on no server.
-    bool may_have_arrived() const {
-      return step == Step::asked && driver.sent() != sockets::ClientDriver::Sent::nothing;
-    }
-
     Trial trial;
     sockets::ClientDriver driver;
     Step step = Step::idle;
@@ -86,6 +85,7 @@ class RecordLoad final : public Load {
   void play(const Pacer::Plan& pace);
   void read_back();
   void loop(const std::function<bool(Client&, Moment)>& begin, const std::function<bool()>& more);
+  void wait(Nanoseconds timeout, std::vector<epoll_event>& events);
   void begin_common(Client& client, Moment due, Moment now);
   void attempt(Client& client, Moment now);
   Result<> open_socket(Client& client);
@@ -93,6 +93,9 @@ class RecordLoad final : public Load {
   void on_ready(Client& client, std::uint32_t events);
   void receive(Client& client);
   bool take_line(Client& client, ByteView line, Moment now);
+  void take_call(Client& client);
+  void take_answer(Client& client, const wire::LineAnswer& answer, Moment now);
+  bool hang_up(Client& client);
   void fail_attempt(Client& client, const std::string& why, Moment now);
   void pause(Client& client, Moment now);
   void move_to_next_target(Client& client);
@@ -109,6 +112,7 @@ class RecordLoad final : public Load {
   std::vector<host::SocketAddress> addresses_;
   TrialMix mix_;
   std::vector<Client> clients_;
+  std::optional<RpcAttempts> rpc_;  // set if the targets speak RPC
   HistoryFile history_;
   Outcome outcome_;
   std::uint32_t busy_ = 0;

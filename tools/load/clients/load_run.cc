@@ -43,7 +43,7 @@ Result<std::unique_ptr<Load>> connect_load(const Plan& plan) {
   if (const Result<> allowed = may_send_password(plan); !allowed) {
     return allowed.error();
   }
-  if (plan.target.transport == Transport::rpc) {
+  if (plan.target.transport == Transport::rpc && plan.history.empty()) {
     return make_connected<RpcLoad>(plan);
   }
   auto addresses = resolve_all(plan.target);
