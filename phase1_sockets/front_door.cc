@@ -382,8 +382,8 @@ void FrontDoor::start() {
   access_.report_open_ports();
   workers_.front()->watch_certificate(access_);
   for (const auto& worker : workers_) {
-    threads_.emplace_back([&context = worker->context] {
-      host::name_this_thread("door");
+    threads_.emplace_back([&context = worker->context, number = threads_.size() + 1] {
+      host::name_this_thread(("loop-" + std::to_string(number)).c_str());
       context.loop->run();
     });
   }

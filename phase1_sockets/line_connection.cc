@@ -1,5 +1,7 @@
 #include "phase1_sockets/line_connection.h"
 
+#include "common/host/process/this_thread.h"
+
 namespace kv::sockets {
 
 // So an idle one takes under 1 KiB, with libevent's data for its descriptor and the peer's text.
@@ -64,6 +66,7 @@ void LineConnection::submit(std::uint64_t number, Command& command) {
   ++requests_done_;
   context_.name(command);
   context_.counters.count(command.verb);
+  const host::OperationScope scope;
   if (context_.logs_requests) {
     context_.log.request(speaker(), number, command);
   }

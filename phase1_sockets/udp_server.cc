@@ -9,6 +9,7 @@
 
 #include "common/core/check.h"
 #include "common/core/number_text.h"
+#include "common/host/process/this_thread.h"
 #include "common/wire/dialects/legacy.h"
 #include "common/wire/logfmt.h"
 
@@ -158,6 +159,7 @@ void UdpServer::submit(const Address& from, bool legacy) {
   const Command& command = context_.lines.request.command;
   context_.counters.count(command.verb);
   ++last_number_;
+  const host::OperationScope scope;
   if (context_.logs_requests) {
     context_.log.request(speaker(from), last_number_, command);
   }

@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <vector>
 
+#include "common/host/process/this_thread.h"
 #include "common/wire/fields.h"
 #include "phase2_rpc/kv_methods.h"
+#include "phase2_rpc/server/access_log.h"
 
 namespace kv::rpc {
 namespace {
@@ -102,9 +104,13 @@ bool keys_are_good(const Command& command) {
 
 template <typename Ask>
 void serve_one(Dispatcher& dispatcher, const Method<Ask, Reply>& method, Verb verb,
-               Service& service, Where where) {
-  const auto handler = [&service, verb](const CallContext& context, ByteView bytes,
-                                        Dispatcher::Asked& asked) {
+               Service& service, Where where, AccessLog* steps) {
+  const auto handler = [&service, verb, where, steps](const CallContext& context, ByteView bytes,
+                                                      Dispatcher::Asked& asked) {
+    const host::OperationScope scope;
+    if (steps != nullptr) [[unlikely]] {
+      steps->begin_handler(context, where);
+    }
     static thread_local Command command;
     const CommandInHand in_hand{command, bytes};
     const auto at_once = [&asked](const CallResult& result) { asked.answer(result); };
@@ -142,19 +148,23 @@ void serve_one(Dispatcher& dispatcher, const Method<Ask, Reply>& method, Verb ve
 
 }  // namespace
 
-void serve_service(Dispatcher& dispatcher, Service& service, Where where) {
-  serve_one(dispatcher, kv_get, Verb::get, service, where);
-  serve_one(dispatcher, kv_put, Verb::put, service, where);
-  serve_one(dispatcher, kv_delete, Verb::erase, service, where);
-  serve_one(dispatcher, kv_cas, Verb::compare_and_set, service, where);
-  serve_one(dispatcher, kv_batch, Verb::batch, service, where);
-  dispatcher.serve_late(kv_scan, {.where = where},
-                        [&service](const CallContext&, const ScanRequest& scan, auto done) {
-                          service.submit(key_page_command(scan.from),
-                                         [prefix = scan.prefix, done](const Reply& reply) {
-                                           done(key_page_of(reply, prefix));
-                                         });
-                        });
+void serve_service(Dispatcher& dispatcher, Service& service, Where where, AccessLog* steps) {
+  serve_one(dispatcher, kv_get, Verb::get, service, where, steps);
+  serve_one(dispatcher, kv_put, Verb::put, service, where, steps);
+  serve_one(dispatcher, kv_delete, Verb::erase, service, where, steps);
+  serve_one(dispatcher, kv_cas, Verb::compare_and_set, service, where, steps);
+  serve_one(dispatcher, kv_batch, Verb::batch, service, where, steps);
+  dispatcher.serve_late(
+      kv_scan, {.where = where},
+      [&service, where, steps](const CallContext& context, const ScanRequest& scan, auto done) {
+        const host::OperationScope scope;
+        if (steps != nullptr) {
+          steps->begin_handler(context, where);
+        }
+        service.submit(
+            key_page_command(scan.from),
+            [prefix = scan.prefix, done](const Reply& reply) { done(key_page_of(reply, prefix)); });
+      });
 }
 
 void serve_watches(Dispatcher& dispatcher, OpenWatches& watches) {

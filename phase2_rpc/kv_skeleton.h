@@ -7,12 +7,15 @@
 
 namespace kv::rpc {
 
+class AccessLog;
+
 /// Adds kv.get, kv.put, kv.delete, kv.cas and kv.batch. The service gets each call's origin and
 /// makes sure that it is executed once. A key has 1 to key_bytes_max
 /// bytes. `where` is the thread for submit(); the service
 /// answers on any thread. It must outlive the dispatcher, and answer every command before the
-/// dispatcher ends.
-void serve_service(Dispatcher& dispatcher, Service& service, Where where = Where::reading_thread);
+/// dispatcher ends. `steps`, a log of level debug or null, is told when a handler begins.
+void serve_service(Dispatcher& dispatcher, Service& service, Where where = Where::reading_thread,
+                   AccessLog* steps = nullptr);
 
 /// Adds kv.watch. `watches` must outlive the calls.
 void serve_watches(Dispatcher& dispatcher, OpenWatches& watches);

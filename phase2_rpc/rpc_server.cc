@@ -245,10 +245,11 @@ void RpcServer::Impl::open_loops(std::vector<host::Descriptor> sockets) {
 }
 
 void RpcServer::Impl::start_threads() {
+  std::size_t started = 0;
   for (auto& context : contexts) {
     tick(*context);
-    context->thread = std::thread{[&context = *context] {
-      host::name_this_thread("rpc");
+    context->thread = std::thread{[&context = *context, number = ++started] {
+      host::name_this_thread(("rpc-" + std::to_string(number)).c_str());
       context.world.gate->i_am_the_loop();
       context.turns.run();
     }};

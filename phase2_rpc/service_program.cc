@@ -43,7 +43,8 @@ struct RpcSide {
                [this](Level level, std::string_view fields) { access.write(level, fields); }),
         watches(service) {
     serve_service(dispatcher, service,
-                  settings.handlers == "pool" ? Where::pool : Where::reading_thread);
+                  settings.handlers == "pool" ? Where::pool : Where::reading_thread,
+                  log.wants(Level::debug) ? &access : nullptr);
     serve_watches(dispatcher, watches);
     serve_server_methods(dispatcher, [&service] { return service.healthy(); });
     access.attach(dispatcher);

@@ -1,10 +1,12 @@
 #include "phase2_rpc/work_pool.h"
 
 #include <algorithm>
+#include <string>
 #include <system_error>
 #include <utility>
 
 #include "common/core/check.h"
+#include "common/host/process/thread_name.h"
 
 namespace kv::rpc {
 WorkPool::WorkPool(std::size_t threads, std::size_t queue_max) : queue_max_(queue_max) {
@@ -14,7 +16,10 @@ WorkPool::WorkPool(std::size_t threads, std::size_t queue_max) : queue_max_(queu
   }
   try {
     for (const auto& share : shares_) {
-      threads_.emplace_back([this, &mine = *share] { serve(mine); });
+      threads_.emplace_back([this, &mine = *share, number = threads_.size() + 1] {
+        host::name_this_thread(("worker-" + std::to_string(number)).c_str());
+        serve(mine);
+      });
     }
   } catch (const std::system_error& error) {
     join();  // no destructor runs, and a thread that is not joined ends the process

@@ -64,6 +64,7 @@ fresh() {
 start_cluster() {
   local fifo=$scratch/cluster line which=(--phase "$1")
   [ "$1" -ne "$etcd" ] || which=(--engine etcd)
+  [ "$1" -ne 2 ] || which+=(--handlers pool --threads "$(($(nproc) < 2 ? 2 : $(nproc)))")
   rm -f "$fifo"
   mkfifo "$fifo"
   own_data=$2/data
@@ -150,14 +151,16 @@ show_errors() {
 
 # The load, half of it reads, and the faults. It skips a fault that a phase can't have, and says so.
 run_load() {
-  local faults load load_s=$seconds
+  local faults load load_s=$seconds target
+  target=line://$(places tcp)
+  [ "$1" -ne 2 ] || target=rpc://$(places rpc)
   ! is_brief "$1" || load_s=$brief_s
   scenario_for "$1" >"$scratch/faults.scn"
   "$bin/quintet" ctl --dir "$folder" play "$scratch/faults.scn" |
     sed -n 's/^[0-9]/  fault at &/p' &
   faults=$!
   children+=("$faults")
-  "$bin/quintet" bench --target "line://$(places tcp)" --clients 8 --seconds "$load_s" --ids \
+  "$bin/quintet" bench --target "$target" --clients 8 --seconds "$load_s" --ids \
     --readers 4 --keys 50 --gets 0 --deletes 5 --swaps 5 --history "$folder/history.jsonl" --read-back \
     >"$scratch/bench.json" 2>"$scratch/bench.err" &
   load=$!

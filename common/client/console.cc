@@ -322,6 +322,9 @@ void Console::log_request(const Command& command) {
   if (command.verb == Verb::put || command.verb == Verb::compare_and_set) {
     add_value(fields, "value", command.value);
   }
+  if (options_.method_of != nullptr) {
+    fields.add("method", options_.method_of(command.verb));
+  }
   events_.event(Level::info, fields.text());
 }
 

@@ -43,6 +43,8 @@ class Console {
     std::string run;                             // the same characters, 1 to run_bytes_max
     Duration timeout = std::chrono::seconds{2};  // for each operation
     bool demo = true;                            // whether run() begins with the demo operations
+    /// RPC: the method that the stub calls for a verb. The log's request lines name it.
+    std::string_view (*method_of)(Verb) = nullptr;
   };
 
   /// Calls `now` before and after each operation.

@@ -185,7 +185,7 @@ void ShardedStore::set_clock(const Store::Clock& clock) {
 void ShardedStore::apply(const Command& command, Reply& reply) {
   if ((command.verb < Verb::batch || command.verb == Verb::ping) && !is_marked(command.key))
       [[likely]] {
-    return apply_in(*shards_[number_of(command.key)], command, reply);
+    return apply_in(number_of(command.key), command, reply);
   }
   if (const char* why = refusal_of(command); why != nullptr) {
     reply = {.status = Status::bad_request, .why = why};
@@ -199,9 +199,14 @@ void ShardedStore::apply(const Command& command, Reply& reply) {
   if (keys.empty() || keys.front().empty() || asks_for_totals(command)) {
     wanted.set();
   } else if (wanted.count() == 1) {
-    return apply_in(*shards_[number_of(keys.front())], command, reply);
+    return apply_in(number_of(keys.front()), command, reply);
   }
   Locked locked{*this, wanted};
+  for (std::size_t number = 0; lock_observer_ && number < shards_.size(); ++number) {
+    if (wanted.test(number)) {
+      report_lock(number);
+    }
+  }
   InOrder order{*this, locked.stores()};
   Plan plan = execute(command, locked, locked.basis(command.stamp));
   if (!plan.changes.empty()) {
@@ -210,8 +215,16 @@ void ShardedStore::apply(const Command& command, Reply& reply) {
   reply = std::move(plan.reply);
 }
 
-void ShardedStore::apply_in(Shard& shard, const Command& command, Reply& reply) {
+void ShardedStore::report_lock(std::size_t number) const {
+  lock_observer_({.shard = number, .shards = shards_.size(), .is_ordered = feed_ != nullptr});
+}
+
+void ShardedStore::apply_in(std::size_t number, const Command& command, Reply& reply) {
+  Shard& shard = *shards_[number];
   const MutexLock lock{shard.mutex};
+  if (lock_observer_) [[unlikely]] {
+    report_lock(number);
+  }
   Store* const store = &shard.store;
   const InOrder order{*this, {&store, 1}};
   if (memory_max_ == 0) [[likely]] {

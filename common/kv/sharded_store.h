@@ -8,7 +8,9 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <utility>
 #include <vector>
 
 #include "common/core/mutex.h"
@@ -29,6 +31,16 @@ class ShardedStore {
   // As in Store. Call them before the first command.
   void set_clock(const Store::Clock& clock);
   void set_memory_max(std::uint64_t bytes) { memory_max_ = bytes; }
+
+  struct LockTaken {
+    std::size_t shard = 0;  // from 0
+    std::size_t shards = 0;
+    bool is_ordered = false;  // the command also takes the one lock that orders all changes
+  };
+  using LockObserver = std::function<void(const LockTaken&)>;
+  /// `observer` is called under each shard's lock that a command takes, on the command's thread.
+  /// Call this before the first command.
+  void observe_locks(LockObserver observer) { lock_observer_ = std::move(observer); }
 
   /// As Store::apply. A command locks all shards that it needs, so it is atomic too.
   void apply(const Command& command, Reply& reply);
@@ -56,13 +68,15 @@ class ShardedStore {
   class InOrder;
 
   std::size_t number_of(ByteView key) const;
-  void apply_in(Shard& shard, const Command& command, Reply& reply);
+  void report_lock(std::size_t number) const;
+  void apply_in(std::size_t number, const Command& command, Reply& reply);
   std::size_t own_bytes() const;
 
   std::uint64_t hash_seed_;
   std::uint64_t memory_max_ = 0;
   std::atomic<std::uint64_t> used_bytes_{0};
   std::vector<std::unique_ptr<Shard>> shards_;
+  LockObserver lock_observer_;
 
   ChangeFeed* feed_ = nullptr;  // set under the locks of all shards
   Mutex order_;                 // taken after those; it guards the rest

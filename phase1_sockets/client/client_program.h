@@ -45,6 +45,9 @@ struct ClientProgram {
 
   /// Called once, after the flags were parsed. Fails if there is no such server.
   std::function<TransportResult(client::EventSink&, const SetupLimit&)> open_transport = {};
+
+  /// See Console::Options.
+  std::string_view (*method_of)(Verb) = nullptr;
 };
 
 /// Runs the program and returns its exit status: 0 if every operation was answered, 1 if one was

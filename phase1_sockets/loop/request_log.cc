@@ -5,6 +5,7 @@
 #include <string>
 
 #include "common/host/clock.h"
+#include "common/host/process/this_thread.h"
 #include "common/wire/dialects/line.h"
 #include "common/wire/logfmt.h"
 
@@ -82,7 +83,11 @@ Instant RequestLog::look_at_clock() {
 
 void RequestLog::request(const Speaker& who, std::uint64_t number, const Command& command) {
   Pen pen = begin(Level::info, who.address.size() + room_for(command.key));
-  pen.text("event=request op=").id(who, number, command.origin);
+  const char* const op = pen.text("event=request op=").at();
+  pen.id(who, number, command.origin);
+  if (writer_.wants(Level::debug)) [[unlikely]] {
+    host::OperationScope::name({op, pen.at()});
+  }
   pen.text(" from=").text(who.address);
   pen.text(" transport=").text(who.transport);
   pen.text(" verb=").text(name_of(command.verb));

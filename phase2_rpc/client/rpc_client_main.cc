@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/core/check.h"
 #include "common/host/disk/secret_file.h"
 #include "common/host/process/server_process.h"
 #include "common/host/process/standard_output.h"
@@ -17,6 +18,7 @@
 #include "phase1_sockets/client/client_arguments.h"
 #include "phase1_sockets/client/client_program.h"
 #include "phase2_rpc/client/rpc_transport.h"
+#include "phase2_rpc/kv_methods.h"
 #include "phase2_rpc/rpc_client.h"
 #include "phase2_rpc/standard_methods.h"
 
@@ -194,6 +196,23 @@ sockets::TransportResult connect(const Settings& settings, client::EventSink& ev
                                    /*waits_for_start=*/true, events, limit.stop);
 }
 
+/// For the verbs of the prompt.
+std::string_view method_of(Verb verb) {
+  switch (verb) {
+    case Verb::get:
+      return kv_get.name;
+    case Verb::put:
+      return kv_put.name;
+    case Verb::erase:
+      return kv_delete.name;
+    case Verb::compare_and_set:
+      return kv_cas.name;
+    default:
+      check(verb == Verb::ping);
+      return server_health.name;
+  }
+}
+
 int run(int argc, char** argv) {
   Settings settings;
   const bool list = std::any_of(argv, argv + argc,
@@ -215,7 +234,8 @@ int run(int argc, char** argv) {
        .open_transport =
            [&](client::EventSink& events, const sockets::SetupLimit& limit) {
              return connect(settings, events, limit);
-           }},
+           },
+       .method_of = method_of},
       argc, argv);
 }
 

@@ -3,6 +3,8 @@
 #include <functional>
 
 #include "common/core/number_text.h"
+#include "common/host/clock.h"
+#include "common/host/process/this_thread.h"
 #include "common/kv/command.h"
 #include "common/wire/dialects/line.h"
 #include "common/wire/fields.h"
@@ -29,9 +31,15 @@ void add_number(std::string& line, std::string_view name, std::uint64_t value) {
   wire::append_integer(line.append(name), value);
 }
 
-void begin(std::string& line, std::string_view event, std::string_view to_or_from,
-           const CallContext& context) {
-  line.assign(event).append(" op=");
+void add_microseconds(std::string& line, std::string_view name, Duration time) {
+  add_number(line, name, static_cast<std::uint64_t>(std::max<Duration::rep>(time.count(), 0)));
+}
+
+void add_thread(std::string& line) {
+  line.append(" thread=").append(host::logged_thread_name());
+}
+
+void add_op(std::string& line, const CallContext& context) {
   if (!context.metadata.op.empty()) {
     wire::append_logfmt_value(line, ByteView{context.metadata.op}.substr(0, op_bytes_max));
   } else if (!context.metadata.origin.client.empty()) {
@@ -42,6 +50,11 @@ void begin(std::string& line, std::string_view event, std::string_view to_or_fro
     add_number(line, "rpc", context.caller.connection);
     add_number(line, ".", context.id);
   }
+}
+
+void begin(std::string& line, std::string_view event, std::string_view to_or_from,
+           const CallContext& context) {
+  add_op(line.assign(event).append(" op="), context);
   line.append(to_or_from).append(context.caller.address);
   line.append(" transport=rpc method=").append(context.method);
   if (context.method.starts_with(store_prefix)) {
@@ -123,7 +136,23 @@ void AccessLog::request(const CallContext& context) {
     }
   }
   add_number(pen.line, " bytes=", context.request.size());
+  add_thread(pen.line);
   end_line(pen, Level::info);
+}
+
+void AccessLog::begin_handler(const CallContext& context, Where where) {
+  if (!is_clients(context)) {
+    return;
+  }
+  std::string op;
+  add_op(op, context);
+  host::OperationScope::name(op);
+  if (where == Where::pool) {
+    std::string line = "event=work op=" + op;
+    add_thread(line);
+    add_microseconds(line, " queued_us=", host::run_now() - context.arrived);
+    write(Level::debug, line);
+  }
 }
 
 void AccessLog::answer(const CallContext& context, const CallResult& result, Duration took) {
@@ -134,8 +163,8 @@ void AccessLog::answer(const CallContext& context, const CallResult& result, Dur
   const MutexLock lock{pen.mutex};
   begin(pen.line, "event=answer", " to=", context);
   pen.line.append(" result=").append(result_of(context, result));
-  add_number(pen.line,
-             " us=", static_cast<std::uint64_t>(std::max<Duration::rep>(took.count(), 0)));
+  add_microseconds(pen.line, " us=", took);
+  add_thread(pen.line);
   end_line(pen, Level::info);
 }
 

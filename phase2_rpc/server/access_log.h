@@ -1,7 +1,10 @@
 // The log lines for RPC requests and answers, in the format of the front door.
 //
 //   event=request op=c7.12 from=127.0.0.1:4711 transport=rpc method=kv.put verb=put key=a bytes=67
-//   event=answer op=c7.12 to=127.0.0.1:4711 transport=rpc method=kv.put verb=put result=ok us=3
+//     thread=rpc-1
+//   event=work op=c7.12 thread=worker-2 queued_us=12
+//   event=answer op=c7.12 to=127.0.0.1:4711 transport=rpc method=kv.put verb=put result=ok us=31
+//     thread=worker-2
 //
 // `op` is the client's ID; a call without one gets its connection and number. Calls between
 // replicas are not logged here, since replicas log their own messages.
@@ -32,6 +35,10 @@ class AccessLog {
 
   /// Logs the dispatcher's calls from now on, if the log wants them.
   void attach(Dispatcher& dispatcher);
+
+  /// At level debug, for a handler that begins to run, within a host::OperationScope: it names the
+  /// scope. In the pool it logs the line `work`.
+  void begin_handler(const CallContext& context, Where where);
 
   /// Any other line.
   void write(Level level, std::string_view fields);

@@ -29,6 +29,9 @@ def test_the_demo_runs_clients_load_and_faults_and_compares_the_phases(box):
     assert all(float(row[LONGEST_PAUSE]) >= 0.3 for row in table), table
     assert '"name":"phase2_rpc"' in (box / "logs/report.html").read_text()
 
+    answers = Log(box / "logs/phase2_rpc/logs/server-1.log")
+    assert answers.count("event=answer .* transport=rpc .* thread=worker-") > answers.count("event=answer .*=tcp ")
+
     folder = box / "logs/phase1_sockets"
     assert all((folder / name).stat().st_size for name in ("logs/server-1.log", "tcp_client.log", "history.jsonl"))
     assert Log(folder / "logs/server-1.log").count("event=stopped") == 1

@@ -6,6 +6,7 @@ import subprocess
 import pytest
 
 from harness.clients import Endpoints
+from harness.logs import Log
 from harness.programs import BIN
 from harness.sandbox import Sandbox
 
@@ -88,6 +89,14 @@ def test_a_run_moves_the_demos_files_and_keeps_its_data_until_a_fresh_start(box)
     box.quintet("run", *PAXOS, "--base-port", 0, "--fresh", "--log-levl", "debug", status=2)
     assert "verb=put key=colour" in (folder / "logs/server-1.log").read_text(), "a mistyped flag moves nothing"
     suggested_server(start(box, *PAXOS, "--fresh")).comes_to_answer("GET colour", "NOT_FOUND$")
+
+
+@pytest.mark.parametrize("flags, started", [
+    ((), "threads=([2-9]|[0-9]{2,}) handlers=pool"),
+    (("--handlers=reading-thread", "--threads", 1), "threads=1 handlers=reading-thread")])
+def test_phase_2_suggests_rpc_first_and_uses_the_pool_unless_flags_say_otherwise(box, flags, started):
+    assert re.search(r"\w+_client", start(box, "--phase", 2, *flags).out.text)[0] == "rpc_client"
+    Log(box / "logs/phase2_rpc/logs/server-1.log").shows(f"event=started .*{started}")
 
 
 def test_phase_1_moves_an_earlier_servers_log_and_leaves_the_clients(box):

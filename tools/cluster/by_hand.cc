@@ -156,11 +156,17 @@ std::string what_to_type_next(const Plan& plan, const FolderState& folder) {
   const std::string ctl = as_typed("quintet") + " ctl ";
   const std::string victim = has_peers(plan.phase) && plan.replicas > 1 ? "2" : "1";
   std::string text = what_runs(plan, folder) + "In another terminal, type:\n\n";
-  text += command_line(client("tcp_client", Door::tcp), "a few operations, then a prompt");
+  constexpr std::string_view first_purpose = "a few operations, then a prompt";
+  const bool teaches_rpc = plan.phase == host::Phase::rpc;
+  if (teaches_rpc) {
+    text += command_line(client("rpc_client", Door::rpc), first_purpose);
+  }
+  text += command_line(client("tcp_client", Door::tcp),
+                       teaches_rpc ? "the same over TCP" : first_purpose);
   if (password.empty()) {
     text += command_line(client("udp_client", Door::udp), "the same over UDP");
   }
-  if (plan.phase >= host::Phase::rpc) {
+  if (plan.phase > host::Phase::rpc) {
     text += command_line(client("rpc_client", Door::rpc), "the same by RPC");
   }
   text += command_line(ctl + "kill " + victim, "a crash; also: pause, resume, status");

@@ -6,6 +6,7 @@
 #include <array>
 #include <csignal>
 #include <filesystem>
+#include <thread>
 
 #include "common/host/flags.h"
 #include "common/host/log.h"
@@ -70,6 +71,17 @@ struct Settings {
   std::string command() const { return by_hand ? "quintet run" : "quintet cluster"; }
 };
 
+/// Phase 2's lesson needs the pool, and more than one thread even on one core.
+void use_thread_pool(cluster::Plan& plan) {
+  if (cluster::server_flag_of(plan, "--handlers").empty()) {
+    plan.server_flags.insert(plan.server_flags.begin(), {"--handlers", "pool"});
+  }
+  if (cluster::server_flag_of(plan, "--threads").empty() &&
+      std::thread::hardware_concurrency() < 2) {
+    plan.server_flags.insert(plan.server_flags.begin(), {"--threads", "2"});
+  }
+}
+
 void complete_by_hand(cluster::Plan& plan) {
   plan.dir = cluster::by_hand_folder(plan.phase);
   const bool has_failures = std::ranges::any_of(plan.server_flags, [](const std::string& word) {
@@ -78,6 +90,9 @@ void complete_by_hand(cluster::Plan& plan) {
   if (plan.phase == host::Phase::paxos && !has_failures) {
     plan.server_flags.emplace_back("--fail");
     plan.server_flags.emplace_back(cluster::acceptor_failures);
+  }
+  if (plan.phase == host::Phase::rpc) {
+    use_thread_pool(plan);
   }
 }
 
@@ -425,7 +440,8 @@ int run_command(int argc, const char* const* argv) {
       {.options = {.plan = {.base_port = 0, .usual_ports = true}}, .by_hand = true},
       "Runs a phase for a person: node 1 on TCP 1111, UDP 5555 and RPC 7111, the logs in "
       "logs/PHASE. It says what to type next, and shows what happens. In phase 4 acceptors fail "
-      "at random, unless you give --fail yourself.",
+      "at random, unless you give --fail yourself. Phase 2 uses its thread pool, unless you give "
+      "--handlers.",
       argc, argv);
 }
 

@@ -68,6 +68,7 @@ EventRows events_of_all_servers() {
     {.name = "read_grant", .kind = message, .sender = OtherEnd::from}});
   // clang-format on
   declare(rows, local, "role_died role_born", Duty::fault);
+  declare(rows, local, "work lock");
   declare(rows, message, "send receive malformed");
   declare(rows, timer, "totals drain_deadline snapshot_late");
   declare(rows, sync, "sync slow_disk snapshot");
