@@ -36,6 +36,8 @@ void declare(host::Flags& flags, Settings& settings) {
   host::add_server_flags(flags, host::Phase::sockets, settings.server);
   flags.add_switch("--legacy", door.udp_legacy,
                    "UDP requests without an @ID are the original course's bare text");
+  flags.show_first({"--legacy"});
+  flags.topic("Limits and timeouts");
   flags.add("--connections-max", settings.connections_max, {.least = 1},
             "TCP connections at once; more are refused");
   flags.add("--output-max", settings.output_bytes_max,

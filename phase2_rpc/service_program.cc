@@ -107,6 +107,8 @@ void add_service_flags(host::Flags& flags, ServiceSettings& settings) {
   host::add_server_flags(flags, host::Phase::rpc, settings.server);
   flags.add_choice("--handlers", settings.handlers, {"reading-thread", "pool"},
                    "where the store's methods run: at once, or on --threads threads of a pool");
+  flags.show_first({"--handlers"});
+  flags.topic("Limits and timeouts");
   flags.add("--spin", settings.spin,
             "how long, at most, an RPC thread looks for its next call before it sleeps, where that "
             "pays: quicker, at the price of processor time; 0s: not at all");
@@ -116,6 +118,7 @@ void add_service_flags(host::Flags& flags, ServiceSettings& settings) {
             "connections at once, of TCP and of RPC; more are refused");
   flags.add("--drain-timeout", settings.drain_patience,
             "after SIGTERM: to answer what has arrived and send it");
+  flags.topic({});
 }
 
 int run_service(const ServiceProgram& program, const ServiceSettings& settings) {

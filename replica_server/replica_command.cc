@@ -42,9 +42,11 @@ int run_replica_server(const ReplicaProgram& program, int argc, char** argv) {
   ReplayFlags again;
   host::Flags flags{program.name, program.purpose};
   declare(flags, program, settings);
+  flags.topic("Cluster and disk");
   flags.add_switch("--found", settings.founds,
                    "once for each founder of a new cluster: prepares its --data and ends. Then "
                    "start it with --join");
+  flags.topic("Debugging");
   flags.add("--replay", again.file, "for quintet replay: replays this recording instead of serving",
             "FILE");
   flags.add("--until", again.until, "with --replay: the last request to replay", "OP");

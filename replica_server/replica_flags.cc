@@ -37,30 +37,39 @@ std::string why_unsafe_with_peers(const ReplicaFlags& flags) {
 }
 
 void declare(host::Flags& flags, const ReplicaProgram& program, ReplicaFlags& target) {
+  flags.topic("Protocol");  // so it is the first topic
   host::add_server_flags(flags, program.phase, target.server, program.roles);
+  flags.topic("Cluster and disk");
   flags.add("--cluster", target.cluster, "its name: replicas of another one are refused", "NAME");
+  flags.topic("Passwords and TLS");
   flags.add("--cluster-secret", target.secret_file,
             "a file with the secret that all replicas must know", "FILE");
   flags.finally([&] {
     return names_others(target.server) || target.server.joins ? why_unsafe_with_peers(target) : "";
   });
+  flags.topic("Limits and timeouts");
   flags.add("--connections-max", target.connections_max, {.least = 1},
             "connections at once, of TCP and of RPC; more are refused");
+  flags.topic("Cluster and disk");
   flags.add("--snapshot-every", target.snapshot_every, "bytes of journal between two snapshots");
   flags.finally([&]() -> std::string {
     return target.snapshot_every.value == 0
                ? "--snapshot-every: 0 would be a snapshot after each record; say 1MiB, 256MiB …"
                : "";
   });
+  flags.topic("Limits and timeouts");
   flags.add("--answer-timeout", target.answer_patience,
             "until a request that is not answered gets UNKNOWN or UNAVAILABLE");
   flags.add("--drain-timeout", target.drain_patience,
             "after SIGTERM: to answer what has arrived and send it");
+  flags.topic("Debugging");
   flags.add("--record", target.record, "write every input of the replica there, for quintet replay",
             "DIR");
   flags.add("--feature-level-max", target.feature_level_max, {.least = 1, .most = 1000},
             "the feature level that it claims to support; only to rehearse an upgrade");
+  flags.topic("Protocol");
   program.add_flags(flags);
+  flags.topic({});
   flags.finally([&] { return why_no_role(program, target); });
   flags.finally([&] { return why_another_node(target.server); });
   flags.finally([&]() -> std::string {

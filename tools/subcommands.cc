@@ -16,35 +16,51 @@ namespace kv::tools {
 namespace {
 
 struct Subcommand {
+  std::string_view topic;
   std::string_view name;
   std::string_view purpose;
   int exit_failed = 1;
   bool serves = false;  // then it may run without standard output
 };
 
+constexpr std::string_view for_course = "For the course";
+constexpr std::string_view for_trials = "Clusters, load and debugging";
+constexpr std::string_view for_data = "Data of a cluster";
+
+/// In the order of --help.
 constexpr std::array subcommands = {
-    Subcommand{"run", "runs a phase on the usual ports, and says what to type next", 1, true},
-    Subcommand{"cluster", "runs the replicas of a phase as processes", 1, true},
-    Subcommand{"ctl", "shows and changes a running cluster; injects faults into a local one"},
-    Subcommand{"watch", "prints the changes of a key or a prefix"},
-    Subcommand{"lock", "runs a command while it holds a lock"},
-    Subcommand{"backup", "copies the store of a cluster or of a stopped replica into a file"},
-    Subcommand{"restore", "founds a new cluster from a backup, or checks one"},
-    Subcommand{"copy", "copies keys between Quintet and Redis or Valkey"},
-    Subcommand{"bench", "puts load on a server and prints the results"},
-    Subcommand{"compare", "compares the logs of several runs"},
-    Subcommand{"replay", "repeats the recorded input of a replica"},
-    Subcommand{"trace", "shows one operation's way through all nodes"},
-    Subcommand{"check", "checks whether recorded histories are linearizable", 2},
-    Subcommand{"judge", "plays load and faults on your own program, and judges its answers", 2},
-    Subcommand{"gateway", "serves our clients from an etcd cluster", 1, true},
+    Subcommand{for_course, "run", "runs a phase on the usual ports, and says what to type next", 1,
+               true},
+    Subcommand{for_course, "ctl",
+               "shows and changes a running cluster; injects faults into a local one"},
+    Subcommand{for_course, "compare", "compares the logs of several runs"},
+    Subcommand{for_course, "trace", "shows one operation's way through all nodes"},
+    Subcommand{for_course, "check", "checks whether recorded histories are linearizable", 2},
+    Subcommand{for_course, "judge",
+               "plays load and faults on your own program, and judges its answers", 2},
+    Subcommand{for_trials, "cluster", "runs the replicas of a phase as processes", 1, true},
+    Subcommand{for_trials, "bench", "puts load on a server and prints the results"},
+    Subcommand{for_trials, "replay", "repeats the recorded input of a replica"},
+    Subcommand{for_trials, "gateway", "serves our clients from an etcd cluster", 1, true},
+    Subcommand{for_data, "watch", "prints the changes of a key or a prefix"},
+    Subcommand{for_data, "lock", "runs a command while it holds a lock"},
+    Subcommand{for_data, "backup",
+               "copies the store of a cluster or of a stopped replica into a file"},
+    Subcommand{for_data, "restore", "founds a new cluster from a backup, or checks one"},
+    Subcommand{for_data, "copy", "copies keys between Quintet and Redis or Valkey"},
 };
 
 constexpr int exit_wrong_use = 2;
 
 void print_help() {
-  std::printf("usage: quintet SUBCOMMAND [FLAG...]\n\n");
+  std::printf("Runs clusters and load, and reads their logs.\n");
+  std::printf("Usage: quintet SUBCOMMAND [FLAG...]\n");
+  std::string_view topic;
   for (const Subcommand& subcommand : subcommands) {
+    if (subcommand.topic != topic) {
+      topic = subcommand.topic;
+      std::printf("\n%.*s:\n", static_cast<int>(topic.size()), topic.data());
+    }
     std::printf("  %-10.*s %.*s\n", static_cast<int>(subcommand.name.size()),
                 subcommand.name.data(), static_cast<int>(subcommand.purpose.size()),
                 subcommand.purpose.data());

@@ -11,6 +11,7 @@
 
 #include "common/core/check.h"
 #include "common/core/joined.h"
+#include "common/host/process/help_page.h"
 #include "common/host/process/standard_output.h"
 #include "common/host/process/version.h"
 
@@ -201,21 +202,26 @@ std::string read_endpoints(std::string_view text, std::vector<Endpoint>& endpoin
 
 struct Flags::Parser {
   Parser(std::string name, std::string purpose)
-      : program{std::move(name)}, app{std::move(purpose), program} {
+      : program{std::move(name)}, app{"", program}, page{program, std::move(purpose)} {
     app.allow_extras();  // CLI11 would only stop; our message names the problem
-    app.get_formatter()->column_width(32);
-    app.set_help_flag("-h,--help", "print this and exit");
-    app.set_version_flag("--version", version_line(program), "print the version and exit");
+    app.formatter_fn(
+        [this](const CLI::App*, const std::string&, CLI::AppFormatMode) { return page.text(); });
+    app.set_help_flag("-h,--help");
+    app.set_version_flag("--version", version_line(program));
   }
 
-  CLI::Option* add(const std::string& name, const std::string& shape, const Reader& reader,
-                   const std::string& help) {
+  CLI::Option* add(const std::string& name, const std::string& shape, const Reader& reader) {
     const auto take = [name, shape, reader](const std::string& text) {
       if (const std::string why = reader(text); !why.empty()) {
         throw CLI::ValidationError(name.starts_with('-') ? name : shape, why);
       }
     };
-    return app.add_option_function<std::string>(name, take, help)->type_name(shape);
+    return app.add_option_function<std::string>(name, take)->type_name(shape);
+  }
+
+  void add_required(const std::string& shape, const Reader& reader, const std::string& help) {
+    add(shape, shape, reader)->required();
+    page.add_argument(shape, shape, help);
   }
 
   /// A declared flag, and whether it needs a value.
@@ -261,6 +267,7 @@ struct Flags::Parser {
 
   std::string program;
   CLI::App app;
+  HelpPage page;
   std::vector<std::function<std::string()>> steps;
 };
 
@@ -271,10 +278,17 @@ Flags::~Flags() = default;
 
 void Flags::add_value(const std::string& name, const std::string& shape, const std::string& initial,
                       const Reader& reader, const std::string& help) {
-  CLI::Option* option = parser_->add(name, shape, reader, help);
-  option->multi_option_policy(CLI::MultiOptionPolicy::TakeLast);
-  if (!initial.empty()) {
-    option->default_str(initial);
+  parser_->add(name, shape, reader)->multi_option_policy(CLI::MultiOptionPolicy::TakeLast);
+  parser_->page.add_flag(name, initial.empty() ? shape : shape + "=" + initial, help);
+}
+
+void Flags::topic(const std::string& heading) {
+  parser_->page.set_topic(heading);
+}
+
+void Flags::show_first(const std::vector<std::string>& names) {
+  for (const std::string& name : names) {
+    parser_->page.show_first(name);
   }
 }
 
@@ -368,8 +382,8 @@ void Flags::add(const std::string& name, std::vector<Peer>& target, const std::s
 }
 
 void Flags::add_switch(const std::string& name, bool& target, const std::string& help) {
-  parser_->app.add_flag_callback(
-      name, [&target] { target = true; }, help);
+  parser_->app.add_flag_callback(name, [&target] { target = true; });
+  parser_->page.add_flag(name, {}, help);
 }
 
 void Flags::add_choice(const std::string& name, std::string& target, std::vector<std::string> words,
@@ -391,18 +405,18 @@ void Flags::add_positional(const std::string& shape, std::string& target, const 
     target = text;
     return std::string{text.empty() ? "is empty" : ""};
   };
-  parser_->add(shape, shape, reader, help)->required();
+  parser_->add_required(shape, reader, help);
 }
 
 void Flags::add_positional(const std::string& shape, Endpoint& target, const std::string& help) {
   const auto reader = [&target](std::string_view text) { return read_reachable(text, target); };
-  parser_->add(shape, shape, reader, help)->required();
+  parser_->add_required(shape, reader, help);
 }
 
 void Flags::add_positional(const std::string& shape, std::vector<Endpoint>& target,
                            const std::string& help) {
   const auto reader = [&target](std::string_view text) { return read_endpoints(text, target); };
-  parser_->add(shape, shape, reader, help)->required();
+  parser_->add_required(shape, reader, help);
 }
 
 void Flags::add_port(const std::string& shape, std::uint16_t& target, const std::string& help) {
@@ -412,16 +426,18 @@ void Flags::add_port(const std::string& shape, std::uint16_t& target, const std:
     target = static_cast<std::uint16_t>(port);
     return why;
   };
-  parser_->add(shape, shape, reader, help)->required();
+  parser_->add_required(shape, reader, help);
 }
 
 void Flags::add_rest(const std::string& shape, std::vector<std::string>& target,
                      const std::string& help) {
-  parser_->app.add_option(shape, target, help)->type_name(shape);
+  parser_->app.add_option(shape, target)->type_name(shape);
+  parser_->page.add_argument(shape, "[" + shape + "...]", help);
 }
 
 void Flags::refuse(const std::string& name, const std::string& why) {
-  parser_->app.get_option(name)->group("")->check([why](const std::string&) { return why; });
+  parser_->app.get_option(name)->check([why](const std::string&) { return why; });
+  parser_->page.hide(name);
 }
 
 void Flags::finally(std::function<std::string()> step) {

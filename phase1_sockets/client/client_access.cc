@@ -7,9 +7,11 @@
 namespace kv::sockets {
 
 void add_client_access_flags(host::Flags& flags, ClientAccessFlags& target) {
+  flags.topic("Passwords and TLS");
   flags.add("--password-file", target.password_file, "the password, for a server that asks for one",
             "FILE");
   host::add_security_flags(flags, target.security);
+  flags.topic({});
 }
 
 Result<ClientAccess> ClientAccess::read(const ClientAccessFlags& flags) {

@@ -83,6 +83,7 @@ void add_client_flags(host::Flags& flags, ClientFlags& target) {
   flags.add("--log", target.log, "where its log goes; - is standard error", "FILE");
   flags.add_switch("--no-demo", target.no_demo, "begins with the prompt");
   flags.add_switch("--ping", target.ping, "sends one PING and ends: 0 if it was answered OK");
+  flags.show_first({"--no-demo", "--log", "--timeout"});
   flags.finally([&target] {
     return target.console.timeout > Duration::zero() ? std::string{}
                                                      : std::string{"--timeout: must be above 0"};

@@ -35,13 +35,17 @@ int main(int argc, char** argv) {
   kv::sim::RunnerOptions options{.program = argv[0]};
   kv::two_phase::Choices choices;
   kv::host::Flags flags{"phase3_sim", "Simulates two-phase commit under faults."};
+  flags.topic("Runs");
   kv::sim::add_runner_flags(flags, options);
+  flags.topic("Protocol");
   kv::two_phase::add_choices(flags, choices);
   bool operated = false;
+  flags.topic("Further load");
   flags.add_switch("--operated", operated,
                    "an operator adds, removes and replaces members all the time");
   bool commands = false;
   flags.add_switch("--commands", commands, kv::commands_sim::flag_help);
+  flags.show_first({"--seed", "--seeds", "--scenario", "--log"});
   if (const auto exit_code = flags.parse(argc, argv)) {
     return *exit_code;
   }

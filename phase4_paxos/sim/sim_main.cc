@@ -50,8 +50,10 @@ int main(int argc, char** argv) {
   kv::sim::end_program_at_signals();
   host::Flags flags{"phase4_sim", "Runs replicas under Multi-Paxos in the simulator."};
   sim::RunnerOptions options{.program = argv[0]};
+  flags.topic("Runs");
   sim::add_runner_flags(flags, options);
   std::string memory = "durable";
+  flags.topic("Protocol");
   flags.add_choice("--acceptor", memory, {"durable", "diskless", "amnesia", "ask-majority"},
                    "what an acceptor knows after a crash; amnesia and ask-majority are UNSAFE, and "
                    "only here to show the failure");
@@ -63,16 +65,20 @@ int main(int argc, char** argv) {
       "--apart", apart,
       "roles of a replica receive each other's messages late, as with separate threads");
   bool operated = false;
+  flags.topic("Further load");
   flags.add_switch("--operated", operated,
                    "an operator adds and removes members, and replaces lost disks, all the time");
   std::string leader = "one";
+  flags.topic("Protocol");
   flags.add_choice("--leader", leader, {"one", "none"},
                    "none: each replica proposes for its own clients");
   std::string reads = "majority";
   flags.add_choice("--reads", reads, {"majority", "lease"},
                    "lease: without asking a majority, while clocks are off by 5 % at most");
   bool commands = false;
+  flags.topic("Further load");
   flags.add_switch("--commands", commands, commands_sim::flag_help);
+  flags.show_first({"--seed", "--seeds", "--scenario", "--log"});
   if (const auto exit_code = flags.parse(argc, argv)) {
     return *exit_code;
   }

@@ -119,8 +119,8 @@ class Loop {
 int run(const std::vector<std::string>& arguments) {
   if (arguments.size() == 1 && (arguments[0] == "--help" || arguments[0] == "-h")) {
     std::printf(
-        "cs3700_replica UDP_PORT ID OTHER_ID...\n"
         "A replica of a key-value store, by Raft, in the CS3700 simulator's world.\n"
+        "Usage: cs3700_replica UDP_PORT ID OTHER_ID...\n"
         "  --help, --version\n");
     return host::exit_when_printed("cs3700_replica", 0);
   }

@@ -34,13 +34,16 @@ int main(int argc, char** argv) {
   kv::sim::end_program_at_signals();
   kv::sim::RunnerOptions options{.program = argv[0]};
   kv::host::Flags flags{"phase5_sim", "Simulates the store on Raft, with faults."};
+  flags.topic("Runs");
   kv::sim::add_runner_flags(flags, options);
   bool operated = false;
+  flags.topic("Further load");
   flags.add_switch("--operated", operated,
                    "an operator changes who votes and who leads, and replaces lost disks, all the "
                    "while");
   bool commands = false;
   flags.add_switch("--commands", commands, kv::commands_sim::flag_help);
+  flags.show_first({"--seed", "--seeds", "--scenario", "--log"});
   if (const auto exit_code = flags.parse(argc, argv)) {
     return *exit_code;
   }

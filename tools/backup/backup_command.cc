@@ -85,6 +85,7 @@ int backup_command(int argc, const char* const* argv) {
   flags.add("--data", settings.data, "instead of --servers: the directory of a stopped replica",
             "DIR");
   flags.finally([&] { return why_wrong(settings, {argv + 1, argv + argc}); });
+  flags.show_first({"--data"});
   if (const auto exit_code = flags.parse(argc, argv)) {
     return *exit_code;
   }

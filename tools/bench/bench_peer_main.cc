@@ -257,6 +257,7 @@ int main(int argc, char** argv) {
   kv::host::Flags flags{"bench_peer", "Puts load on what `make bench` compares replicas with."};
   flags.add_positional("ADDRESSES", plan.target.endpoints, "the members' client addresses");
   flags.add_choice("--dialect", plan.dialect, {"etcd", "zookeeper", "resp"}, "what they speak");
+  flags.topic("Load");
   flags.add("--wait", plan.wait_for, {0, 1000}, "resp: a WAIT for so many replicas after each SET");
   flags.add("--clients", plan.clients, {1, clients_most}, "each with one call under way");
   flags.add("--connections", plan.connections, {0, clients_most},
@@ -270,6 +271,7 @@ int main(int argc, char** argv) {
   flags.finally([&plan] {
     return std::string{plan.wait_for > 0 && plan.dialect != "resp" ? "--wait: only with resp" : ""};
   });
+  flags.show_first({"--dialect", "--clients", "--seconds"});
   if (const auto exit_code = flags.parse(argc, argv)) {
     return *exit_code;
   }

@@ -149,6 +149,7 @@ void declare(host::Flags& flags, Settings& settings) {
       "the phase whose server runs");
   flags.add("--replicas", plan.replicas, {.least = 1, .most = cluster::replicas_max},
             "how many; phases 1 and 2 are one process");
+  flags.topic("Starting");
   if (settings.by_hand) {
     flags.add_switch("--fresh", settings.fresh,
                      "the replicas start empty, and not with the data of the last run");
@@ -169,10 +170,13 @@ void declare(host::Flags& flags, Settings& settings) {
       },
       "node i has tcp PORT+i, udp PORT+100+i, rpc PORT+200+i, resp PORT+300+i, memcache "
       "PORT+400+i, http PORT+500+i; 0 finds free ones");
+  flags.topic("Faults");
   flags.add("--seed", settings.seed, "for the links' random faults; node i gets the seed SEED+i");
+  flags.topic("Starting");
   flags.add("--server", plan.program, "the server to run, if not the phase's own", "PROGRAM");
   flags.add("--ready-within", settings.options.serve_patience,
             "after this time it prints the ready line, even if some replicas can't serve yet");
+  flags.topic("Faults");
   bool* const through_proxy = &settings.options.through_proxy;
   flags.add_value(
       "--links", "proxy|direct", "proxy",
@@ -184,6 +188,8 @@ void declare(host::Flags& flags, Settings& settings) {
         return {};
       },
       "direct: replicas connect without the fault proxy, and links can't be cut");
+  flags.show_first(
+      {"--phase", "--replicas", settings.by_hand ? "--fresh" : "--dir", "--base-port"});
   flags.finally([&settings] { return combination_error(settings); });
 }
 
@@ -416,7 +422,7 @@ int parse_and_run(Settings settings, const std::string& purpose, int argc,
   Arguments arguments = divide(argc, argv);
   settings.options.plan.server_flags = std::move(arguments.server);
   host::Flags flags{settings.command(),
-                    purpose + " Flags that are not its own are handed on to each server."};
+                    purpose + "\nFlags that are not its own are handed on to each server."};
   declare(flags, settings);
   std::vector<const char*> own{argv[0]};
   for (const std::string& word : arguments.own) {

@@ -124,8 +124,12 @@ void add_copy_flags(host::Flags& flags, CopyFlags& given) {
             "how many keys to list for each reason why keys were not copied");
   flags.add("--timeout", given.timeout,
             "how long to wait for each answer, and for a server that is busy or has no leader");
+  flags.show_first({"--replace", "--in-parts"});
+  flags.topic("Passwords and TLS of the source");
   add_access_flags(flags, "--from-", "the source", given.from.access);
+  flags.topic("Passwords and TLS of the target");
   add_access_flags(flags, "--to-", "the target", given.to.access);
+  flags.topic("Passwords and TLS of both sides");
   add_access_flags(flags, "--", "both sides", given.both);
   flags.finally([&given] { return complete_side(given.from, given.both); });
   flags.finally([&given] { return complete_side(given.to, given.both); });

@@ -6,8 +6,9 @@ namespace {
 constexpr std::size_t prefix_bytes_max = 256;
 
 void declare(host::Flags& flags, GatewaySettings& settings) {
+  flags.topic("Connection to etcd");
   flags.add_value(
-      "--etcd", "HOST:PORT,…", "",
+      "--etcd", "HOST:PORT,...", "",
       [&settings](std::string_view text) { return host::read_endpoints(text, settings.members); },
       "the client addresses of etcd's members; one is enough, but then it must run");
   flags.add("--etcd-ca", settings.tls.authority, "TLS to etcd: who has signed its certificates",
@@ -24,6 +25,7 @@ void declare(host::Flags& flags, GatewaySettings& settings) {
     log = log.empty() ? "logs/etcd/server-" + std::to_string(settings.node) + ".log" : log;
     return std::string{};
   });
+  flags.show_first({"--etcd", "--node"});
   rpc::add_service_flags(flags, settings.service);
   flags.refuse("--memory-max", "the limit of a gateway is etcd's --quota-backend-bytes");
   flags.refuse("--history-max", "a gateway has no watches");

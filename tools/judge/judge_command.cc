@@ -232,6 +232,7 @@ int judge_command(int argc, const char* const* argv) {
   flags.add("--nodes", options.programs.nodes, {.least = 1, .most = sim::nodes_max}, "how many");
   flags.add("--seconds", settings.seconds, {.least = 1, .most = 600},
             "from the start until the faults end; a round with a wrong answer ends the run");
+  flags.topic("Load and faults");
   flags.add("--rate", options.rate, {.least = 10, .most = 2000}, "requests a second, at most");
   flags.add_switch("--kills", options.kills,
                    "also kill and restart nodes; the folder in QUINTET_DATA survives that");
@@ -239,6 +240,7 @@ int judge_command(int argc, const char* const* argv) {
   flags.add("--seed", settings.seed, "for load and faults; the program's timing still differs");
   flags.add("--dir", options.programs.dir, "gets the history, the messages and the report", "DIR");
   flags.finally([&settings] { return complete(settings); });
+  flags.show_first({"--nodes", "--seconds", "--dir"});
   if (const auto exit_code = flags.parse(static_cast<int>(dashes - words.begin()), argv)) {
     return *exit_code;
   }

@@ -129,6 +129,7 @@ std::string combination_error(Settings& settings) {
 
 void declare_load(host::Flags& flags, Settings& settings) {
   Plan& plan = settings.plan;
+  flags.topic("Load");
   flags.add_value(
       "--target", "SCHEME://HOST:PORT[,...]", "",
       [&plan](std::string_view text) { return load::read_target(text, plan.target); },
@@ -159,6 +160,7 @@ void declare_load(host::Flags& flags, Settings& settings) {
 
 void declare_record(host::Flags& flags, Settings& settings) {
   Plan& plan = settings.plan;
+  flags.topic("Recorded runs");
   flags.add("--history", plan.history,
             "record every operation for `quintet check`: unique values, separate keys; "
             "continues with the next target when a server dies (line, udp, rpc)",
@@ -171,23 +173,29 @@ void declare_record(host::Flags& flags, Settings& settings) {
             "recorded: after this time the operation is sent to the next target, until --timeout");
   flags.add_switch("--read-back", plan.read_back,
                    "recorded: at the end read every key from every target");
+  flags.topic({});
   flags.add_choice("--progress", settings.progress, {"auto", "always", "never"},
                    "a line with the progress; auto: on a terminal");
 }
 
 void declare_rest(host::Flags& flags, Settings& settings) {
+  flags.topic("Timeouts");
   flags.add("--timeout", settings.plan.patience,
             "how long to wait for answers after the end; UDP: for each");
   flags.add("--retransmit-after", settings.plan.retransmit_after,
             "UDP: when to repeat a request without an answer");
+  flags.topic("Load");
   flags.add_switch("--no-fill", settings.no_fill, "don't write every key once at the beginning");
   flags.add_switch("--fill-only", settings.fill_only, "only write every key once");
+  flags.topic("Connections instead of load");
   flags.add("--idle", settings.idle, {0, connections_max},
             "instead: keep that many idle connections for --seconds");
   flags.add("--accepts", settings.accepts, {0, connections_max},
             "instead: open and close that many, --clients at a time, evenly over --seconds");
+  flags.topic({});
   flags.add("--watch", settings.watched_pid, {0, INT32_MAX},
             "the server's process: report its memory and processor time");
+  flags.show_first({"--target", "--clients", "--seconds", "--gets", "--keys", "--history"});
   sockets::add_client_access_flags(flags, settings.access);
   flags.finally([&settings] { return combination_error(settings); });
   flags.finally([&settings] { return access_error(settings); });

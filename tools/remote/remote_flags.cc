@@ -29,10 +29,13 @@ void add_remote_flags(host::Flags& flags, RemoteFlags& target) {
       "--servers", "HOST:PORT,...", "",
       [&target](std::string_view text) { return host::read_endpoints(text, target.servers); },
       "the RPC address of one or more replicas");
+  flags.show_first({"--servers"});
+  flags.topic("Passwords and TLS");
   flags.add("--password-file", target.password_file, "the password, if the servers ask for one",
             "FILE");
   flags.add("--cluster-secret", target.secret_file, "the cluster's secret, if it has one", "FILE");
   host::add_security_flags(flags, target.security);
+  flags.topic({});
 }
 
 Result<rpc::RpcClient::Options> client_options(const RemoteFlags& remote) {

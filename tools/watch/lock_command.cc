@@ -136,6 +136,7 @@ int lock_command(int argc, const char* const* argv) {
         return host::read_duration(text, settings.wait.emplace());
       },
       "for the lock; without it, for ever");
+  flags.show_first({"--ttl", "--wait"});
   add_store_flags(flags, settings.remote);
   flags.finally([&settings] { return why_wrong(settings); });
   if (const auto exit_code = flags.parse(static_cast<int>(dashes - words.begin()), argv)) {

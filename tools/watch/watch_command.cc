@@ -116,6 +116,7 @@ int watch_command(int argc, const char* const* argv) {
       "begin after this position or revision, instead of now");
   flags.add("--count", settings.count, {}, "end after so many lines; 0: never");
   flags.add("--timeout", settings.timeout, "give up if no server answers for so long");
+  flags.show_first({"--prefix", "--load"});
   add_store_flags(flags, settings.remote);
   flags.finally([&settings] { return why_wrong(settings); });
   if (const auto exit_code = flags.parse(argc, argv)) {

@@ -115,6 +115,7 @@ void add_announce_flag(Flags& flags, ServerFlags& target) {
 
 void add_replica_flags(Flags& flags, Phase phase, const std::vector<std::string>& roles,
                        ServerFlags& target) {
+  flags.topic("Cluster and disk");
   flags.add("--node", target.node.value, {.least = 1}, "this replica's number");
   flags.add("--peers", target.peers, "the RPC addresses of all replicas, this one among them");
   if (phase >= Phase::two_phase) {
@@ -149,6 +150,20 @@ void add_replica_flags(Flags& flags, Phase phase, const std::vector<std::string>
     }
     return std::string{};
   });
+}
+
+void show_common_server_flags(Flags& flags, Phase phase) {
+  flags.show_first({"--tcp", "--udp"});
+  if (phase >= Phase::rpc) {
+    flags.show_first({"--rpc"});
+  }
+  if (phase >= Phase::two_phase) {
+    flags.show_first({"--node", "--peers", "--data", "--fail"});
+  }
+  flags.show_first({"--log", "--log-level", "--log-steps"});
+  if (phase <= Phase::rpc) {
+    flags.show_first({"--threads"});
+  }
 }
 
 }  // namespace
@@ -188,9 +203,11 @@ void add_server_flags(Flags& flags, Phase phase, ServerFlags& target,
   } else {
     target.rpc = endpoint_off;
   }
+  flags.topic("Other ports");
   flags.add("--resp", target.resp, "Redis's protocol over TCP; 0 takes a free port");
   add_announce_flag(flags, target);
   flags.add("--memcache", target.memcache, "memcached's text protocol; 0 takes a free port");
+  flags.topic("Passwords and TLS");
   add_access_flags(flags, given, target);
   flags.finally([&target, phase]() -> std::string {
     const bool all_off = target.tcp.off && target.udp.off && target.rpc.off && target.resp.off &&
@@ -199,10 +216,12 @@ void add_server_flags(Flags& flags, Phase phase, ServerFlags& target,
                     : std::string{"--tcp, --udp"} + (phase >= Phase::rpc ? ", --rpc" : "") +
                           ": all are off, so no client could connect";
   });
+  flags.topic("Limits and timeouts");
   flags.add("--memory-max", target.memory_max,
             "of the store: beyond it writes are refused, and deletes go on; 0: no limit");
   flags.add("--history-max", target.history_max,
             "of the latest changes, for watchers and subscribers that are behind");
+  flags.topic("Other ports");
   flags.add_value(
       "--notify-keyspace-events", "LETTERS", "",
       [&target](std::string_view text) {
@@ -217,11 +236,14 @@ void add_server_flags(Flags& flags, Phase phase, ServerFlags& target,
               phase == Phase::sockets ? "event loops"
                                       : "threads for RPC, for the other ports, and in the pool");
   }
+  flags.topic("Debugging");
   add_log_flags(flags, phase, target);
   flags.add("--seed", target.seed, "every random choice; by default drawn, and logged");
   if (phase >= Phase::two_phase) {
     add_replica_flags(flags, phase, roles, target);
   }
+  flags.topic({});
+  show_common_server_flags(flags, phase);
 }
 
 CredentialFiles credential_files_of(const ServerFlags& flags) {

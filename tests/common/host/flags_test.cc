@@ -2,6 +2,7 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include "common/core/joined.h"
 #include "common/host/process/server_flags.h"
 #include "common/host/process/version.h"
 
@@ -206,6 +207,44 @@ BOOST_AUTO_TEST_CASE(help_lists_each_flag_with_its_default_and_exits_0) {
                            "always|never", "--legacy", "--version"}) {
     BOOST_TEST(outcome.output.find(text) != std::string::npos, text);
   }
+}
+
+BOOST_AUTO_TEST_CASE(help_has_the_common_flags_first_then_topics_and_wraps_without_losing_a_word) {
+  Flags flags{"tool", "Does it.\n  " + std::string(90, 'a') + ", add NODE"};
+  bool given = false;
+  std::string text = "x";
+  flags.add_positional("FILE", text, "what to read");
+  flags.topic("Disk");
+  flags.add_switch("--sync", given, std::string(60, 'b') + " 1234567 next");
+  flags.topic("Ports");
+  flags.add("--tcp", text, "where");
+  flags.add_switch("--gone", given, "refused");
+  flags.topic({});
+  flags.add_switch("--plain", given, "no topic");
+  flags.topic("Disk");
+  flags.add("--a-flag-with-a-long-name", text, "below");
+  flags.show_first({"--gone", "--tcp", "--tcp"});
+  flags.refuse("--gone", "not here");
+  const std::string indent(32, ' ');
+  const std::vector<std::string> lines{
+      "Does it.",
+      "  " + std::string(90, 'a') + ",",
+      "  add NODE",
+      "Usage: tool [OPTIONS] FILE",
+      "\nArguments:",
+      "  FILE                          what to read",
+      "\nCommon flags:",
+      "  --tcp TEXT=x                  where",
+      "\nDisk:",
+      "  --sync                        " + std::string(60, 'b') + " 1234567",
+      indent + "next",
+      "  --a-flag-with-a-long-name TEXT=x",
+      indent + "below",
+      "\nOther flags:",
+      "  --plain                       no topic",
+      "  -h,--help                     print this and exit",
+      "  --version                     print the version and exit"};
+  BOOST_TEST(parse(flags, {"--help"}).output == joined(lines, "\n") + "\n");
 }
 
 BOOST_AUTO_TEST_CASE(version_says_so_and_exits_0) {

@@ -167,6 +167,7 @@ void add_ctl_flags(host::Flags& flags, CtlFlags& ctl) {
                    "add, remove or replace in phase 3 without a majority: the silent members are "
                    "dead");
   flags.add_switch("--json", ctl.remote.json, "status as one line of JSON");
+  flags.show_first({"--dir"});
   remote::add_remote_flags(flags, ctl.remote.access);
   flags.add_value(
       "--timeout", "TIME", "",
@@ -213,14 +214,14 @@ int run_local_ctl(const CtlFlags& ctl) {
 
 int ctl_command(int argc, const char* const* argv) {
   CtlFlags ctl;
-  host::Flags flags{
-      "quintet ctl",
-      "Shows and changes a running cluster. With --servers, any cluster: " +
-          list_of_remote_verbs() +
-          ". Without, the one of `quintet cluster` or `quintet run`: " + list_of_verbs() +
-          ". NODE is a number; to kill, pause or remove also a role such as leader; "
-          "to kill or pause also any; to restart or resume also all. A fault may "
-          "begin with `for TIME`, and then ends by itself."};
+  host::Flags flags{"quintet ctl",
+                    "Shows and changes a running cluster.\nWith --servers, any cluster:\n  " +
+                        list_of_remote_verbs() +
+                        ".\nWithout, the one of `quintet cluster` or `quintet run`:\n  " +
+                        list_of_verbs() +
+                        ".\nNODE is a number; to kill, pause or remove also a role such as leader; "
+                        "to kill or pause also any; to restart or resume also all. A fault may "
+                        "begin with `for TIME`, and then ends by itself."};
   add_ctl_flags(flags, ctl);
   if (const auto exit_code = flags.parse(argc, argv)) {
     return *exit_code;
