@@ -83,6 +83,7 @@ void add_client_flags(host::Flags& flags, ClientFlags& target) {
   flags.add("--log", target.log, "where its log goes; - is standard error", "FILE");
   flags.add_switch("--no-demo", target.no_demo, "begins with the prompt");
   flags.add_switch("--ping", target.ping, "sends one PING and ends: 0 if it was answered OK");
+  flags.show_first({"--no-demo", "--log", "--timeout"});
   flags.finally([&target] {
     return target.console.timeout > Duration::zero() ? std::string{}
                                                      : std::string{"--timeout: must be above 0"};
@@ -186,6 +187,7 @@ int run_client(const ClientProgram& program, int argc, char** argv) {
   flags.log = program.log;
   flags.console.name = program.name_prefix + "-" + std::to_string(getpid());
   flags.console.run = draw_run();
+  flags.console.method_of = program.method_of;
   host::Flags parser{program.name, program.purpose};
   program.add_arguments(parser);
   add_client_flags(parser, flags);

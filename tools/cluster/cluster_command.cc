@@ -6,6 +6,7 @@
 #include <array>
 #include <csignal>
 #include <filesystem>
+#include <thread>
 
 #include "common/host/flags.h"
 #include "common/host/log.h"
@@ -70,6 +71,17 @@ struct Settings {
   std::string command() const { return by_hand ? "quintet run" : "quintet cluster"; }
 };
 
+/// Phase 2's lesson needs the pool, and more than one thread even on one core.
+void use_thread_pool(cluster::Plan& plan) {
+  if (cluster::server_flag_of(plan, "--handlers").empty()) {
+    plan.server_flags.insert(plan.server_flags.begin(), {"--handlers", "pool"});
+  }
+  if (cluster::server_flag_of(plan, "--threads").empty() &&
+      std::thread::hardware_concurrency() < 2) {
+    plan.server_flags.insert(plan.server_flags.begin(), {"--threads", "2"});
+  }
+}
+
 /// Another server than ours may not know --log-steps.
 void complete_by_hand(cluster::Plan& plan, bool is_our_server) {
   plan.dir = cluster::by_hand_folder(plan.phase);
@@ -82,6 +94,9 @@ void complete_by_hand(cluster::Plan& plan, bool is_our_server) {
   if (plan.phase == host::Phase::paxos && !has_failures) {
     plan.server_flags.emplace_back("--fail");
     plan.server_flags.emplace_back(cluster::acceptor_failures);
+  }
+  if (plan.phase == host::Phase::rpc) {
+    use_thread_pool(plan);
   }
 }
 
@@ -139,6 +154,7 @@ void declare(host::Flags& flags, Settings& settings) {
       "the phase whose server runs");
   flags.add("--replicas", plan.replicas, {.least = 1, .most = cluster::replicas_max},
             "how many; phases 1 and 2 are one process");
+  flags.topic("Starting");
   if (settings.by_hand) {
     flags.add_switch("--fresh", settings.fresh,
                      "the replicas start empty, and not with the data of the last run");
@@ -159,10 +175,13 @@ void declare(host::Flags& flags, Settings& settings) {
       },
       "node i has tcp PORT+i, udp PORT+100+i, rpc PORT+200+i, resp PORT+300+i, memcache "
       "PORT+400+i, http PORT+500+i; 0 finds free ones");
+  flags.topic("Faults");
   flags.add("--seed", settings.seed, "for the links' random faults; node i gets the seed SEED+i");
+  flags.topic("Starting");
   flags.add("--server", plan.program, "the server to run, if not the phase's own", "PROGRAM");
   flags.add("--ready-within", settings.options.serve_patience,
             "after this time it prints the ready line, even if some replicas can't serve yet");
+  flags.topic("Faults");
   bool* const through_proxy = &settings.options.through_proxy;
   flags.add_value(
       "--links", "proxy|direct", "proxy",
@@ -174,6 +193,8 @@ void declare(host::Flags& flags, Settings& settings) {
         return {};
       },
       "direct: replicas connect without the fault proxy, and links can't be cut");
+  flags.show_first(
+      {"--phase", "--replicas", settings.by_hand ? "--fresh" : "--dir", "--base-port"});
   flags.finally([&settings] { return combination_error(settings); });
 }
 
@@ -404,7 +425,7 @@ int parse_and_run(Settings settings, const std::string& purpose, int argc,
   Arguments arguments = divide(argc, argv);
   settings.options.plan.server_flags = std::move(arguments.server);
   host::Flags flags{settings.command(),
-                    purpose + " Flags that are not its own are handed on to each server."};
+                    purpose + "\nFlags that are not its own are handed on to each server."};
   declare(flags, settings);
   std::vector<const char*> own{argv[0]};
   for (const std::string& word : arguments.own) {
@@ -428,7 +449,8 @@ int run_command(int argc, const char* const* argv) {
       {.options = {.plan = {.base_port = 0, .usual_ports = true}}, .by_hand = true},
       "Runs a phase for a person: node 1 on TCP 1111, UDP 5555 and RPC 7111, the logs in "
       "logs/PHASE. It says what to type next, and shows what happens. In phase 4 acceptors fail "
-      "at random, unless you give --fail yourself.",
+      "at random, unless you give --fail yourself. Phase 2 uses its thread pool, unless you give "
+      "--handlers.",
       argc, argv);
 }
 
