@@ -7,6 +7,7 @@ import signal
 import subprocess
 import tempfile
 import threading
+import time
 
 from pages import ROOT, tree_files
 
@@ -57,8 +58,15 @@ class Terminal:
                     return True
         return False
 
-    def shows(self, text):
-        return text in self.shown or self.wait_for(lambda line: text in line, 60)
+    def shows(self, text, since=0):
+        """Within a minute, whether the command stays silent or prints other lines."""
+        deadline = time.monotonic() + 60
+        try:
+            if text not in self.shown[since:]:
+                self.wait_for(lambda line: text in line or time.monotonic() > deadline, 60)
+        except queue.Empty:
+            return False
+        return text in self.shown[since:]
 
     def press_ctrl_c(self):
         if self.status is None:

@@ -2,7 +2,8 @@
 
 A block that begins with ```sh has commands, one a line. pages_test.py types them in order, unless the line
 `<!-- not run: why -->` stands before the block. A comment that begins with `prints` says what the output has, up to a
-semicolon; one that begins with `fails` says that the exit status is not 0.
+semicolon; one that begins with `fails` says that the exit status is not 0. `the first terminal shows`, at the
+beginning of a comment or after a semicolon, says what the block's server prints because of the command.
 """
 import dataclasses
 import pathlib
@@ -57,6 +58,12 @@ def claims_of(line):
     command, comment = re.fullmatch(r"(.*?)(?:\s+# (.*))?", line, re.S).groups("")
     printed = re.match(r"prints ([^;]*)", comment)
     return command, comment.startswith("fails"), printed[1].split(", then ") if printed else []
+
+
+def first_terminal_claims_of(line):
+    """The texts that the block's server must print."""
+    shown = re.search(r"\s# (?:.*; )?the first terminal shows ([^;]*)", line)
+    return shown[1].split(", then ") if shown else []
 
 
 def sentence(name, holds, details=""):

@@ -6,7 +6,7 @@ import re
 import sys
 
 from desk import Desk
-from pages import FIVE_MACHINES, all_pages, blocks_of, claims_of, finish, sentence
+from pages import FIVE_MACHINES, all_pages, blocks_of, claims_of, finish, first_terminal_claims_of, sentence
 
 
 def type_line(desk, page, line):
@@ -20,6 +20,18 @@ def type_line(desk, page, line):
     sentence(f"{page}: {command}", holds, f"{terminal.shown}exit status {terminal.status}")
 
 
+def watch_first_terminal(desk, page, line):
+    if not (texts := first_terminal_claims_of(line)):
+        return
+    name = f"{page}: the first terminal shows {', then '.join(texts)}"
+    server = next((terminal for terminal in desk.terminals if terminal.status is None), None)
+    if server is None:
+        sentence(name, False, "no server runs")
+        return
+    since = len(server.shown)  # all of that was read before the command was typed
+    sentence(name, all(server.shows(text, since) for text in texts), server.shown[since:])
+
+
 def type_page(page):
     blocks = [block for block in blocks_of(page) if block.is_run]
     if not blocks or page == FIVE_MACHINES:
@@ -28,6 +40,7 @@ def type_page(page):
         for block in blocks:
             for line in block.lines:
                 type_line(desk, page, line)
+                watch_first_terminal(desk, page, line)
             desk.stop_servers()
 
 
