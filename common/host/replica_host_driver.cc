@@ -32,7 +32,7 @@ void ReplicaHost::Driver::run() {
   }
   core_->refuse_rest();
   if (counts_.activity() > 0) {
-    note(Level::info, totals_line(counts_, journal_->syncs()));
+    note_totals();
   }
   note(Level::info,
        wire::LogFields{}.add("event", "stopped").add("records", journal_->next_record()).text());
@@ -212,6 +212,7 @@ void ReplicaHost::Driver::see_request(const WaitingRequest& request) {
   }
   if (changes_something(request.command.verb)) {
     write_awaits_records_ = true;
+    ++write_requests_;
   } else if (writer_.wants(Level::debug) && request.command.key != health_probe_key) {
     traffic_.begin_read(request.id);
   }
@@ -323,8 +324,14 @@ void ReplicaHost::Driver::tell_totals(Instant now) {
   } else if (now >= totals_due_) {
     activity_told_ = counts_.activity();
     totals_due_ = never;
-    note(Level::info, totals_line(counts_, journal_->syncs()));
+    note_totals();
   }
+}
+
+/// `write_requests` tells readers of the log whether they know all writes behind these costs.
+void ReplicaHost::Driver::note_totals() {
+  note(Level::info, totals_line(counts_, journal_->syncs()) + " " +
+                        wire::LogFields{}.add("write_requests", write_requests_).text());
 }
 
 void ReplicaHost::Driver::flush_log(Instant now) {

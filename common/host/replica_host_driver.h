@@ -90,6 +90,7 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   void publish_state(Instant now);
   void publish_members(MemberList members);
   void tell_totals(Instant now);
+  void note_totals();
   void flush_log(Instant now);
   /// For the thread that works. It needs no lock, because only it changes the list.
   const MemberList& known_members() const QUINTET_LOCKS_UNCHECKED { return member_list_; }
@@ -124,6 +125,7 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   Instant totals_due_ = never;
   Instant gauges_due_{};
   std::uint64_t activity_told_ = 0;
+  std::uint64_t write_requests_ = 0;
   std::uint64_t next_msg_ = 0;
   Traffic traffic_;
   bool outgoing_has_clients_read_ = false;
