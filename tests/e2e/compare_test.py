@@ -74,7 +74,7 @@ def test_phases_that_were_run_by_hand_each_have_their_own_operations_and_verdict
         server.stop(signal.SIGINT)
 
     table = rows(box.quintet("compare", "logs"), "phase[0-9]_")
-    assert [(row[0], row[1], row[-1]) for row in table if len(row) == 20] == [
+    assert [(row[0], row[1], row[-1]) for row in table if len(row) == 13] == [
         ("phase1_sockets", "3", "yes"), ("phase2_rpc", "6", "yes"), ("phase5_raft", "3", "yes")]
     trace = box.quintet("trace", "logs/phase5_raft", "--slowest", 9)
     assert rows(trace, "phase5_raft: 3 operations"), "trace finds the clients of a phase too"

@@ -3,7 +3,7 @@ import re
 
 import pytest
 
-from harness.demo import start_demo, table_of
+from harness.demo import last_screen_of, start_demo, table_of
 
 pytestmark = [pytest.mark.deep, pytest.mark.busy]
 
@@ -14,7 +14,8 @@ def test_the_demo_shows_failing_acceptors_in_a_run_of_their_own(box):
     assert printed.count(r"fault at 300ms crash follower \(node [1-5]\)$")
     assert printed.count("^  the acceptor of node [1-5] fails$")
     assert printed.count("Acceptor threads failed .* Every answer was right")
-    assert [len(row) for row in table_of(demo)] == [20], "their run has no row"
+    assert [len(row) for row in table_of(demo)] == [13], "their run has no row"
+    assert max(map(len, last_screen_of(demo)[:-1])) <= 100, "the last line has the path of the report"
 
     logs = list(box.folder.glob("logs/phase4_paxos/logs/*.log"))
     assert logs and not [log for log in logs if b"event=role_died" in log.read_bytes()], \

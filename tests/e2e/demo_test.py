@@ -12,7 +12,7 @@ nodes 5
 at 300ms for 400ms pause leader
 at 400ms for 100ms partition 1,2|3,4,5
 """
-LONGEST_PAUSE = 15  # its column
+WITHOUT_WRITES = 10  # its column
 
 
 def test_the_demo_runs_clients_load_and_faults_and_compares_the_phases(box):
@@ -26,7 +26,7 @@ def test_the_demo_runs_clients_load_and_faults_and_compares_the_phases(box):
 
     table = table_of(demo)
     assert [(row[0], row[-1]) for row in table] == [("phase1_sockets", "yes"), ("phase2_rpc", "yes")]
-    assert all(float(row[LONGEST_PAUSE]) >= 0.3 for row in table), table
+    assert all(float(row[WITHOUT_WRITES]) >= 0.3 for row in table), table
     assert '"name":"phase2_rpc"' in (box / "logs/report.html").read_text()
 
     folder = box / "logs/phase1_sockets"

@@ -88,6 +88,7 @@ def test_the_example_is_wrong_under_a_partition_and_the_report_shows_why(box):
     assert re.search(r"^cut off n", labels, re.MULTILINE) and "(lost)" in labels and "WRONG answer" in labels, labels
     assert {arrow["unseen"] for arrow in run["proof"]["arrows"]} == {True, False}
     assert run["verdict"] == 1 and run["messages"] > 0 and run["syncs"] is None and run["elections"] is None
+    assert run["costs_are_bounds"] and [bar["wrong"] for bar in run["proof_bars"]["operations"]].count(True) == 1
     line = re.search(r"The wrong answer is in line (\d+) ", said)[1]
     assert f"in line {line} " in check(box, "logs/judge/history.jsonl", status=1).out
 

@@ -16,4 +16,9 @@ def start_demo(box, phases, seconds, scenario):
 def table_of(demo):
     """The words of each row in the comparison that a finished demo has printed."""
     rows = (line.split() for line in demo.lines if re.match("phase[0-9]_|etcd ", line))
-    return [row for row in rows if len(row) > 15]
+    return [row for row in rows if row[1].isdigit()]
+
+
+def last_screen_of(demo):
+    """The lines from the last title on."""
+    return demo.lines[max(i for i, line in enumerate(demo.lines) if line.startswith("=== ")):]

@@ -3,7 +3,10 @@
 #include <algorithm>
 #include <bit>
 #include <cmath>
+#include <iterator>
 #include <utility>
+
+#include "tools/logs/intervals.h"
 
 namespace kv::logs {
 namespace {
@@ -21,6 +24,19 @@ std::size_t step_of(std::uint64_t nanoseconds) {
 
 bool is_good(Status status) {
   return status <= Status::conflict;
+}
+
+/// A wait that is no more than so many usual latencies is no outage in the chart.
+constexpr std::int64_t usual_latencies_max = 10;
+
+Micros least_outage_drawn(const load::Histogram& latency) {
+  return std::clamp<Micros>(usual_latencies_max * latency.quantile(0.5).count() / 1000,
+                            OperationStats::drawn_outage_least, Standstills::outage_least);
+}
+
+std::vector<Interval> union_of(std::vector<Interval> some, const std::vector<Interval>& more) {
+  std::ranges::copy(more, std::back_inserter(some));
+  return united(std::move(some));
 }
 
 }  // namespace
@@ -108,44 +124,87 @@ void Standstills::add(const Finished& operation, bool good) {
   }
 }
 
-Standstills::Sum Standstills::within(const std::vector<Interval>& spans) const {
-  Sum sum;
+/// Passes on each standstill, except some that are shorter than `least`. `take` may raise `least`.
+template <typename Take>
+void Standstills::visit(const std::vector<Interval>& spans, const Micros& least, Take take) const {
   for (const Interval& span : spans) {
     for (Micros from = span.begin; from < span.end;) {
       const Micros next = std::min(good_.first_from(from + good_.precision()), span.end);
-      if (next - from > std::min(sum.longest, outage_least - 1)) {
-        add_gap({from, next}, sum);
+      if (next - from >= least) {
+        visit_gap({from, next}, take);
       }
       from = next;
     }
   }
-  return sum;
 }
 
 /// `gap` lies between two successes. The first one's request was open at its begin, so only a
 /// request that is open right after that counts from there.
-void Standstills::add_gap(const Interval& gap, Sum& sum) const {
+template <typename Take>
+void Standstills::visit_gap(const Interval& gap, Take take) const {
   const Micros step = open_.precision();
   const Micros lost = std::clamp(never_ended_.first_from(gap.begin), gap.begin, gap.end);
   const Micros first = std::min(open_.first_from(gap.begin + step), lost);
   Micros begin = first <= gap.begin + step ? gap.begin : first;
-  const auto count_until = [&](Micros end) {
-    sum.longest = std::max(sum.longest, end - begin);
-    sum.all += end - begin >= outage_least ? end - begin : 0;
-  };
   for (Micros at = first; at < lost;) {
     const Micros next = std::min(open_.first_from(at + step), lost);
     const bool nobody_came = next == gap.end && open_.first_from(next) > next;
     if (nobody_came) {
-      return count_until(at);
+      return take(Interval{begin, at});
     }
     if (next - at >= outage_least) {
-      count_until(at);
+      take(Interval{begin, at});
       begin = next;
     }
     at = next;
   }
-  count_until(gap.end);
+  take(Interval{begin, gap.end});
+}
+
+Standstills::Sum Standstills::within(const std::vector<Interval>& spans) const {
+  Sum sum;
+  Micros least = 1;
+  visit(spans, least, [&](const Interval& time) {
+    const Micros length = time.end - time.begin;
+    sum.longest = std::max(sum.longest, length);
+    sum.all += length >= outage_least ? length : 0;
+    least = std::min(sum.longest + 1, outage_least);
+  });
+  return sum;
+}
+
+std::vector<Interval> Standstills::each_within(const std::vector<Interval>& spans,
+                                               Micros least) const {
+  std::vector<Interval> times;
+  visit(spans, least, [&](const Interval& time) {
+    if (time.end - time.begin >= least) {
+      times.push_back(time);
+    }
+  });
+  return times;
+}
+
+std::vector<Interval> Standstills::failures_within(const std::vector<Interval>& spans,
+                                                   Micros least) const {
+  std::vector<Interval> failures;
+  for (const Interval& span : spans) {
+    std::vector<Interval> times = each_within({span}, least);
+    for (const Interval& asked : asked_within(span)) {
+      if (good_.first_from(asked.begin) > asked.end) {
+        times.push_back({asked.begin, asked.end + open_.precision()});
+      }
+    }
+    const std::size_t of_earlier_spans = failures.size();
+    for (const Interval& time : united(std::move(times))) {
+      if (failures.size() > of_earlier_spans &&
+          good_.first_from(failures.back().end) > time.begin) {
+        failures.back().end = time.end;
+      } else {
+        failures.push_back(time);
+      }
+    }
+  }
+  return united(std::move(failures));
 }
 
 std::vector<Interval> Standstills::asked_within(const Interval& span) const {
@@ -201,6 +260,15 @@ void Series::widen() {
   last_ = nullptr;
 }
 
+Series Series::fitted(Micros length, std::int64_t most) const {
+  Series copy = *this;
+  copy.last_ = nullptr;
+  while (length / copy.width_ > most) {
+    copy.widen();
+  }
+  return copy;
+}
+
 double Series::quantile_us(const Bucket& bucket, double share) {
   const auto all = static_cast<double>(bucket.reads + bucket.writes);
   double seen = 0;
@@ -237,6 +305,9 @@ void OperationStats::add(const Finished& operation, std::size_t source) {
   if (good) {
     (write ? write_latency_ : read_latency_)
         .record(load::Histogram::Nanoseconds{operation.latency_ns});
+  }
+  if (write && (!good || operation.status == Status::ok)) {
+    changes_.add(operation, good);
   }
   if (write) {
     sample_write(operation);
@@ -287,6 +358,13 @@ std::vector<WritesMeanwhile> OperationStats::writes_during(
   return found;
 }
 
+std::uint64_t OperationStats::sampled_acknowledgements(const Interval& time) const {
+  return static_cast<std::uint64_t>(
+      std::ranges::count_if(sampled_writes_, [&time](const SampledWrite& write) {
+        return write.acknowledged && write.when.end > time.begin && write.when.end <= time.end;
+      }));
+}
+
 load::Histogram OperationStats::latency() const {
   load::Histogram all = read_latency_;
   all.merge(write_latency_);
@@ -311,24 +389,11 @@ std::vector<Interval> OperationStats::spans() const {
 }
 
 std::vector<Interval> OperationStats::served_spans() const {
-  std::vector<Interval> served;
-  for (Interval rest : spans()) {
-    for (const Interval& off : switched_off_) {
-      if (off.begin < rest.end && off.end > rest.begin) {
-        off.begin > rest.begin ? served.push_back({rest.begin, off.begin}) : void();
-        rest.begin = off.end;
-      }
-    }
-    rest.begin <= rest.end ? served.push_back(rest) : void();
-  }
-  return served;
+  return without(spans(), switched_off_);
 }
 
 double OperationStats::per_second(std::uint64_t count) const {
-  Micros length = 0;
-  for (const Interval& span : spans()) {
-    length += span.end - span.begin;
-  }
+  const Micros length = total_length(spans());
   return length > 0 ? static_cast<double>(count) / (static_cast<double>(length) * 1e-6) : 0;
 }
 
@@ -337,11 +402,25 @@ Micros OperationStats::longest_stall() const {
 }
 
 std::optional<Micros> OperationStats::without_writes() const {
-  return writes_asked_ > 0 ? std::optional{writes_.within(served_spans()).all} : std::nullopt;
+  if (writes_asked_ == 0) {
+    return std::nullopt;
+  }
+  const std::vector<Interval> served = served_spans();
+  return total_length(union_of(writes_.each_within(served, outage_least),
+                               changes_.each_within(served, outage_least)));
 }
 
 std::optional<Micros> OperationStats::without_reads() const {
   return asked_ > writes_asked_ ? std::optional{reads_.within(served_spans()).all} : std::nullopt;
+}
+
+std::vector<Interval> OperationStats::write_outages() const {
+  const Micros least = least_outage_drawn(write_latency_);
+  return union_of(writes_.failures_within(spans(), least), changes_.each_within(spans(), least));
+}
+
+std::vector<Interval> OperationStats::read_outages() const {
+  return reads_.failures_within(spans(), least_outage_drawn(read_latency_));
 }
 
 }  // namespace kv::logs

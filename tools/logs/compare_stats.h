@@ -66,6 +66,9 @@ class Series {
   /// `latency_ns` only counts for successful operations.
   void add(Micros at, bool write, bool good, std::uint64_t latency_ns);
 
+  /// A copy with wider buckets, if a time of `length` would have more than `most`, empty ones too.
+  Series fitted(Micros length, std::int64_t most) const;
+
   Micros width() const { return width_; }
   const std::map<std::int64_t, Bucket>& buckets() const { return buckets_; }  // index: at / width()
 
@@ -108,11 +111,20 @@ class Standstills {
   void add(const Finished& operation, bool good);
   /// Within these spans, which are sorted.
   Sum within(const std::vector<Interval>& spans) const;
+  /// The single standstills of at least `least` within these spans. Two that touch have one success
+  /// between them.
+  std::vector<Interval> each_within(const std::vector<Interval>& spans, Micros least) const;
+  /// The same, and also the requests that failed alone, however quickly. A pause between two
+  /// failures belongs to them.
+  std::vector<Interval> failures_within(const std::vector<Interval>& spans, Micros least) const;
   /// When clients were waiting in that span, or paused for less than outage_least.
   std::vector<Interval> asked_within(const Interval& span) const;
 
  private:
-  void add_gap(const Interval& gap, Sum& sum) const;
+  template <typename Take>
+  void visit(const std::vector<Interval>& spans, const Micros& least, Take take) const;
+  template <typename Take>
+  void visit_gap(const Interval& gap, Take take) const;
 
   Moments good_;
   Moments open_;
@@ -125,6 +137,8 @@ enum class WritesMeanwhile : std::uint8_t { none_tried, failed, acknowledged };
 class OperationStats {
  public:
   static constexpr Micros outage_least = Standstills::outage_least;
+  /// The chart shows no shorter outage.
+  static constexpr Micros drawn_outage_least = Series::width_least;
   /// If there are more writes, every second one is dropped from the sample, repeatedly.
   static constexpr std::size_t sampled_writes_max = 100'000;
 
@@ -145,6 +159,7 @@ class OperationStats {
   void switch_off(std::vector<Interval> times) { switched_off_ = std::move(times); }
 
   std::uint64_t asked() const { return asked_; }
+  std::uint64_t writes_asked() const { return writes_asked_; }
   std::uint64_t of(Status status) const { return by_status_[static_cast<std::size_t>(status)]; }
   std::uint64_t answered() const {  // successful, or not found
     return of(Status::ok) + of(Status::not_found) + of(Status::conflict);
@@ -171,6 +186,13 @@ class OperationStats {
   /// The sum of all such times of at least 0.25 s. Nothing if there were no such requests.
   std::optional<Micros> without_writes() const;
   std::optional<Micros> without_reads() const;
+  /// For the chart: when clients waited in vain. Sorted. It has all outages that the sums count,
+  /// and shorter ones that are far above the usual latency.
+  std::vector<Interval> write_outages() const;
+  std::vector<Interval> read_outages() const;
+  /// How many writes were acknowledged after `time.begin`, until `time.end`. Above
+  /// sampled_writes_max it counts a sample, so only the ratio of two counts has a meaning.
+  std::uint64_t sampled_acknowledgements(const Interval& time) const;
   /// For each of these times.
   std::vector<WritesMeanwhile> writes_during(const std::vector<Interval>& times) const;
 
@@ -190,6 +212,9 @@ class OperationStats {
   Series series_;
   Standstills all_;
   Standstills writes_;
+  /// Without the answers `not_found` and `conflict`. A replica of 2PC gives these alone, so they
+  /// don't end an outage.
+  Standstills changes_;
   Standstills reads_;
   std::vector<SampledWrite> sampled_writes_;
   std::uint64_t one_write_in_ = 1;

@@ -43,7 +43,7 @@ bool SlowOperations::wants(const Finished& finished, std::string_view op) const 
   if (!has_good_end(finished)) {
     return failed_.size() < failed_max;
   }
-  return slowest_.size() < slowest_max || finished.latency_ns > slowest_.front().latency_ns;
+  return slowest_.size() < kept_max_ || finished.latency_ns > slowest_.front().latency_ns;
 }
 
 void SlowOperations::show(const Finished& finished, std::string what, std::string op,
@@ -59,7 +59,7 @@ void SlowOperations::show(const Finished& finished, std::string what, std::strin
     failed_.push_back(std::move(notable));
     return;
   }
-  if (slowest_.size() == slowest_max) {
+  if (slowest_.size() == kept_max_) {
     std::ranges::pop_heap(slowest_, faster);
     slowest_.pop_back();
   }
@@ -137,6 +137,26 @@ std::vector<Trouble> troubles_of(const std::vector<Mark>& marks, Micros end) {
     }
   }
   return troubles;
+}
+
+std::vector<Trouble> dead_roles_of(const std::vector<Mark>& marks, Micros end) {
+  std::vector<Trouble> dead;
+  std::vector<std::size_t> open;  // their indexes
+  for (const Mark& mark : marks) {
+    if (mark.kind == Mark::Kind::role_died) {
+      open.push_back(dead.size());
+      dead.push_back({.when = {mark.at, end}, .node = mark.node, .what = mark.what});
+    } else if (mark.kind == Mark::Kind::role_born || mark.kind == Mark::Kind::up) {
+      std::erase_if(open, [&](std::size_t place) {
+        Trouble& role = dead[place];
+        const bool is_back =
+            role.node == mark.node && (mark.kind == Mark::Kind::up || role.what == mark.what);
+        role.when.end = is_back ? mark.at : role.when.end;
+        return is_back;
+      });
+    }
+  }
+  return dead;
 }
 
 }  // namespace kv::logs

@@ -82,6 +82,9 @@ class SlowOperations {
     op_ = std::move(op);
   }
 
+  /// Before the first operation: keeps so many instead of slowest_max.
+  void keep_up_to(std::size_t most) { kept_max_ = most; }
+
   /// Whether show() would keep such an operation. It is cheap, and mostly false.
   bool wants(const Finished& finished, std::string_view op) const;
   void show(const Finished& finished, std::string what, std::string op, std::uint64_t client);
@@ -94,6 +97,7 @@ class SlowOperations {
  private:
   Interval within_{INT64_MIN, INT64_MAX};
   std::string op_;
+  std::size_t kept_max_ = slowest_max;
   std::vector<Notable> slowest_;  // a heap with the fastest on top
   std::vector<Notable> failed_;
 };
@@ -109,5 +113,7 @@ struct Trouble {
 };
 /// Nothing lasts beyond `end`.
 std::vector<Trouble> troubles_of(const std::vector<Mark>& marks, Micros end);
+/// When a role of a running replica was dead. `what` is the role's name.
+std::vector<Trouble> dead_roles_of(const std::vector<Mark>& marks, Micros end);
 
 }  // namespace kv::logs

@@ -134,9 +134,9 @@ BOOST_AUTO_TEST_CASE(totals_are_added_over_replicas_and_over_their_boots) {
                                          operation("get", 3, 4, "ok", "b"));
   const auto totals = [&](int node, int ms, int messages, int bytes, int syncs) {
     logs.log("phase4_paxos/logs/server-" + std::to_string(node) + ".log", ms,
-             "phase=4 node=" + std::to_string(node) + " event=totals requests=1 messages_sent=" +
-                 std::to_string(messages) + " bytes_sent=" + std::to_string(bytes) +
-                 " records=9 syncs=" + std::to_string(syncs));
+             fmt::format("phase=4 node={} event=totals requests=1 messages_sent={} bytes_sent=9999 "
+                         "records=9 syncs=99 write_messages={} write_bytes={} write_syncs={}",
+                         node, messages + 500, messages, bytes, syncs));
   };
   totals(1, 1000, 10, 1000, 3);
   totals(1, 2000, 20, 2000, 5);
@@ -279,11 +279,8 @@ BOOST_AUTO_TEST_CASE(trouble_is_the_time_in_which_somebody_asked_and_something_w
 BOOST_AUTO_TEST_CASE(the_table_says_what_the_rows_say) {
   Row row{.name = "phase3_2pc", .operations = 1234};
   row.writes = {.answered = 9, .per_second = 456.7, .p50_us = 1500, .p99_us = 123'456};
-  row.retried = 11;
   row.messages_per_write = 16.04;
-  row.aborted = 7;
-  row.elections = 3;
-  row.longest_stall_s = 2.345;
+  row.without_writes_s = 2.345;
   row.linearizable.verdict = Verdict::yes;
   const std::string text = to_text({row});
   const std::size_t begin = text.find("phase3_2pc");
@@ -291,7 +288,7 @@ BOOST_AUTO_TEST_CASE(the_table_says_what_the_rows_say) {
   while (line.find("  ") != std::string::npos) {
     line.erase(line.find("  "), 1);
   }
-  BOOST_TEST(line == "phase3_2pc 1234 457 1.50 123 0 - - 16.0 - - 11 7 0 0 2.35 - - 3 yes");
+  BOOST_TEST(line == "phase3_2pc 1234 457 1.50 123 0 - - 16.0 - 2.35 - yes");
 }
 
 BOOST_AUTO_TEST_CASE(nothing_to_compare_is_said) {

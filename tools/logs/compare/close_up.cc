@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <iterator>
 #include <string_view>
 #include <utility>
 
 #include "common/kv/names.h"
+#include "tools/logs/intervals.h"
 #include "tools/logs/log_files.h"
 #include "tools/logs/trace/causes.h"
 
@@ -15,10 +17,8 @@ namespace {
 constexpr std::size_t slowest_shown = 4;
 constexpr std::size_t failed_shown = 2;
 
-/// The slowest first, then the fastest put and get that were kept. In a short run these are near
-/// the median.
-std::vector<Notable> choose(const Group& group) {
-  std::vector<Notable> all = group.slow().all();
+/// The slowest first, then some that failed.
+std::vector<Notable> unusual_among(std::vector<Notable> all) {
   std::vector<Notable> failed;
   std::erase_if(all, [&failed](const Notable& each) {
     const bool good = each.status <= Status::conflict;
@@ -31,15 +31,38 @@ std::vector<Notable> choose(const Group& group) {
   std::vector<Notable> chosen(
       all.begin(), all.begin() + static_cast<std::ptrdiff_t>(std::min(slowest_shown, all.size())));
   chosen.insert(chosen.end(), failed.begin(), failed.end());
+  return chosen;
+}
+
+/// When something had a fault, or a server left out the steps that a close-up shows.
+std::vector<Interval> unusual_times(const Group& group) {
+  std::vector<Interval> times = group.skipped_lines().without_steps();
+  std::ranges::copy(group.skipped_lines().without_requests(), std::back_inserter(times));
+  for (const auto find : {troubles_of, dead_roles_of}) {
+    std::ranges::transform(find(group.marks(), INT64_MAX), std::back_inserter(times),
+                           &Trouble::when);
+  }
+  return united(std::move(times));
+}
+
+std::vector<Notable> usual_among(const std::vector<Notable>& all,
+                                 const std::vector<Interval>& unusual) {
+  std::vector<Notable> usual;
   for (const std::string_view verb : {"put ", "get "}) {
-    const auto usual = std::find_if(all.rbegin(), all.rend(), [verb](const Notable& each) {
-      return each.what.starts_with(verb);
-    });
-    if (usual != all.rend()) {
-      chosen.push_back(*usual);
+    std::vector<const Notable*> calm;
+    for (const Notable& each : all) {
+      const auto next = std::ranges::lower_bound(unusual, each.call, {}, &Interval::end);
+      if (each.what.starts_with(verb) && each.status <= Status::conflict && !each.op.empty() &&
+          (next == unusual.end() || next->begin > each.end)) {
+        calm.push_back(&each);
+      }
+    }
+    std::ranges::stable_sort(calm, {}, &Notable::latency_ns);
+    if (!calm.empty()) {
+      usual.push_back(*calm[(calm.size() - 1) / 2]);
     }
   }
-  return chosen;
+  return usual;
 }
 
 /// More than a request, its answer, and what happened meanwhile.
@@ -107,14 +130,22 @@ Result<std::vector<CloseUp>> look_closely(const Group& run,
 
 Result<std::vector<CloseUp>> read_close_ups(const std::string& folder) {
   Group group{folder, folder};
+  group.keep_all_operations();
   for (const std::string& file : files_in(folder).readable) {
     if (const Result<> read = group.read(file); !read) {
       return read.error();
     }
   }
   group.end_reading();
-  auto close_ups = look_closely(group, choose(group));
+  const std::vector<Notable> all = group.slow().all();
+  std::vector<Notable> chosen = unusual_among(all);
+  const std::size_t first_usual = chosen.size();
+  std::ranges::move(usual_among(all, unusual_times(group)), std::back_inserter(chosen));
+  auto close_ups = look_closely(group, chosen);
   if (close_ups) {
+    for (std::size_t i = first_usual; i < close_ups->size(); ++i) {
+      (*close_ups)[i].is_usual = true;
+    }
     std::erase_if(*close_ups, [](const CloseUp& each) { return !is_deep(each); });
   }
   return close_ups;

@@ -20,6 +20,7 @@ struct CloseUp {
   std::string command;  // shows it in a terminal; empty: the operation has no ID
   std::uint32_t nodes = 1;
   std::vector<Step> steps;
+  bool is_usual = false;  // see read_close_ups()
 };
 
 /// Looks for `operations` in the logs of their run. If only the ID of an operation is given, the
@@ -27,8 +28,9 @@ struct CloseUp {
 Result<std::vector<CloseUp>> look_closely(const Group& run, const std::vector<Notable>& operations);
 
 /// The slowest operations of the run in `folder`, one or two that were refused or ended unknown,
-/// and an ordinary put and get. Empty if there is no such folder, or its servers did not log at
-/// debug. Fails if a file can't be read.
+/// and last the usual put and get. Usual is the one with the median latency among those during
+/// which no replica, role or link had a fault. Empty if there is no such folder, or its servers did
+/// not log at debug. Fails if a file can't be read.
 Result<std::vector<CloseUp>> read_close_ups(const std::string& folder);
 
 /// In the folder of a run: the messages around a wrong answer, as lines of a log. `quintet judge`

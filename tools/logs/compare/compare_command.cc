@@ -133,6 +133,15 @@ Error no_operations_in(const std::vector<std::string>& folders,
   return {message};
 }
 
+void print_lesson(const logs::Row& row, logs::Details details) {
+  const std::string words =
+      details == logs::Details::here ? lesson_of(row) : short_lesson_of(row) + ".";
+  std::printf("in a run of its own, close_up/%s:\n  %s\n", row.name.c_str(), words.c_str());
+  if (row.linearizable.verdict == logs::Verdict::no) {
+    std::printf("%s", row.linearizable.why.c_str());
+  }
+}
+
 int fail(const std::string& why) {
   std::fprintf(stderr, "quintet compare: %s\n", why.c_str());
   return exit_nothing;
@@ -201,7 +210,8 @@ int compare_command(int argc, const char* const* argv) {
   for (const logs::Group& group : groups) {
     rows.push_back(row_of(group));
   }
-  std::printf("%s", to_text(rows).c_str());
+  const auto details = html.empty() ? logs::Details::here : logs::Details::in_report;
+  std::printf("%s", to_text(rows, details).c_str());
   for (const std::string& note : extras.notes) {
     std::printf("note: %s\n", note.c_str());
   }
@@ -209,8 +219,7 @@ int compare_command(int argc, const char* const* argv) {
   for (const logs::Group& lesson : lessons) {
     extras.lessons.push_back(
         {.group = &lesson, .row = row_of(lesson), .slow = {}, .close_ups = {}});
-    std::printf("in a run of its own, %s:\n  %s\n", lesson.folder().c_str(),
-                lesson_of(extras.lessons.back().row).c_str());
+    print_lesson(extras.lessons.back().row, details);
   }
   if (!html.empty()) {
     if (const Result<> written = write_page(html, groups, rows, std::move(extras)); !written) {

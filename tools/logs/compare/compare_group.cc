@@ -146,7 +146,9 @@ void Group::finish(const sim::CheckLimits& limits) {
     histories_.doubt({.why = why, .hides = is_history});
     logged_.doubt({.why = why, .hides = !is_history && logged_.held() > 0});
   }
-  judgement_ = worse_of(histories_.judge(limits), logged_.judge(limits));
+  Judgement of_histories = histories_.judge(limits);
+  of_histories.clock_offset = wall_ns_ / 1000;
+  judgement_ = worse_of(std::move(of_histories), excused_by_skipped_lines(logged_.judge(limits)));
   for (const JudgedHistory* const judged : {&histories_, &logged_}) {
     std::ranges::remove_copy_if(
         judged->doubts(), std::back_inserter(notes_),
@@ -181,9 +183,10 @@ void Group::end_reading() {
     logged_.doubt({.why = "some operations of " + run + " are in no file: name its other logs too",
                    .hides = true});
   }
-  // Requests without an answer in any server's log: the server died, or could not log.
+  // Requests without an answer in any server's log: the server died, unless it skipped lines.
   const std::vector<Interval> spans = servers_.spans();
-  for (std::uint64_t i = servers_.asked(); i < server_requests_ && !spans.empty(); ++i) {
+  const bool are_whole = !spans.empty() && skipped_.without_requests().empty();
+  for (std::uint64_t i = servers_.asked(); i < server_requests_ && are_whole; ++i) {
     servers_.add({.call = spans.back().end});
   }
 }
@@ -200,13 +203,8 @@ void Group::end_doubts() {
 }
 
 Interval Group::load_span() const {
-  Interval longest;
-  for (const Interval& span : operations().spans()) {
-    if (span.end - span.begin > longest.end - longest.begin) {
-      longest = span;
-    }
-  }
-  return longest;
+  const std::vector<Interval> spans = operations().spans();
+  return spans.empty() ? Interval{} : Interval{spans.front().begin, spans.back().end};
 }
 
 std::string Group::place() const {
@@ -386,6 +384,7 @@ void Group::server_line(Micros at, std::uint32_t node, std::string_view event,
   if (event == "answer") {
     return server_answer(at, fields);
   }
+  skipped_.line(at, node, event, fields);
   if (event == "request") {
     server_requests_ += is_at_door(fields) ? 1 : 0;
   } else if (event == "totals") {

@@ -25,6 +25,7 @@
 #include "tools/logs/log_lines.h"
 #include "tools/logs/run_share.h"
 #include "tools/logs/seen_lines.h"
+#include "tools/logs/skipped_lines.h"
 #include "tools/logs/slow_operations.h"
 
 namespace kv::logs {
@@ -67,6 +68,12 @@ class Group {
   /// The clients' operations; or, if there are none, the servers'.
   const OperationStats& operations() const { return seen_by_clients() ? clients_ : servers_; }
   bool seen_by_clients() const { return clients_.asked() > 0; }
+  /// The operations that the servers logged.
+  const OperationStats& operations_at_servers() const { return servers_; }
+  const SkippedLines& skipped_lines() const { return skipped_; }
+  /// When operations() lacks some, because only the servers' logs have them. Sorted.
+  std::vector<Interval> unseen_times() const;
+  const ServerTotals& server_totals() const { return totals_; }
   bool has_totals() const { return totals_.any(); }
   Totals totals() const { return totals_.sum(); }
   /// Aborts that no client's log or history shows, because the write was tried again.
@@ -83,7 +90,9 @@ class Group {
   const SlowOperations& slow() const { return slow_; }
   /// Before the first file: see SlowOperations.
   void look_for(const Interval& within, std::string op) { slow_.look_for(within, std::move(op)); }
-  /// The longest time with requests, which is the time of the load. Times for people count from its
+  /// Before the first file: slow() keeps all good operations, up to judged_max.
+  void keep_all_operations() { slow_.keep_up_to(judged_max); }
+  /// From the first request to the last answer, with all pauses. Times for people count from its
   /// start.
   Interval load_span() const;
   std::uint64_t lines_not_understood() const { return not_understood_; }
@@ -136,6 +145,7 @@ class Group {
   std::uint32_t store_at(Micros at) const;
   static std::string key_in_store(std::string key, std::uint32_t store);
   void apply_share();
+  Judgement excused_by_skipped_lines(Judgement judgement) const;
 
   std::string name_;
   std::string folder_;
@@ -147,6 +157,7 @@ class Group {
   OperationStats servers_;
   std::uint64_t server_requests_ = 0;
   ServerTotals totals_;
+  SkippedLines skipped_;
   std::uint64_t retries_ = 0;  // by coordinators of 2PC
   std::uint64_t elections_ = 0;
   std::uint32_t nodes_ = 0;

@@ -1,15 +1,30 @@
-// What a Group does with its share of the logs: see RunShare.
+// What a Group does with its share of the logs (see RunShare), and with logs that are only a
+// sample.
 #include <algorithm>
 #include <iterator>
 
 #include "common/core/hash.h"
 #include "tools/logs/compare/compare_group.h"
+#include "tools/logs/intervals.h"
 
 namespace kv::logs {
 namespace {
 
 /// The replicas of a cluster that is being stopped all end within this time.
 constexpr Micros shutdown_max_us = 2'000'000;
+
+/// When a write that the proof lacks could explain its wrong answer. A put that was acknowledged
+/// before the other operations began hides all earlier writes.
+Interval time_of_explanations(const Judgement& judgement) {
+  const auto log_time = [](sim::HistoryTime time) {
+    return std::chrono::floor<std::chrono::microseconds>(time.time_since_epoch()).count();
+  };
+  const std::vector<sim::Operation>& proof = judgement.result.piece;
+  const bool begins_anew = proof.size() > 1 && sim::overwrites(proof[0]) &&
+                           proof[0].result == Status::ok && proof[0].returned < proof[1].call;
+  return {begins_anew ? log_time(proof[0].call) : INT64_MIN,
+          log_time(proof[judgement.wrong].returned)};
+}
 
 }  // namespace
 
@@ -58,6 +73,24 @@ void Group::apply_share() {
     logged_.doubt({.why = "a client whose log is not here wrote \"" + key + "\"",
                    .key = key_in_store(key, store)});
   }
+}
+
+std::vector<Interval> Group::unseen_times() const {
+  return seen_by_clients() ? std::vector<Interval>{} : skipped_.without_requests();
+}
+
+/// Only the servers' logs tell of writes by clients without a log.
+Judgement Group::excused_by_skipped_lines(Judgement judgement) const {
+  if (judgement.verdict == Verdict::no &&
+      std::ranges::any_of(skipped_.without_requests(), [&judgement](const Interval& skipped) {
+        return overlap(skipped, time_of_explanations(judgement));
+      })) {
+    judgement.verdict = Verdict::cannot_tell;
+    judgement.why =
+        "the servers logged only a sample, and a client without a log may have written \"" +
+        judgement.result.piece.front().key + "\" meanwhile";
+  }
+  return judgement;
 }
 
 }  // namespace kv::logs

@@ -6,9 +6,15 @@
 #include <utility>
 
 #include "common/core/quorum.h"
+#include "tools/logs/intervals.h"
 
 namespace kv::logs {
 namespace {
+
+/// With fewer writes for each second in which servers ran, heartbeats are much of their traffic.
+constexpr double busy_writes_per_second = 100;
+/// Writes that no log shows may raise the cost of a write by one part in so many.
+constexpr std::uint64_t unlogged_one_in = 10;
 
 /// How much of the time with requests had at least one problem.
 double troubled_seconds(const Group& group) {
@@ -59,32 +65,18 @@ std::vector<Interval> times_without_majority(const std::vector<Trouble>& trouble
   return times;
 }
 
-/// Adds the parts of `whole` that lie outside `holes`, which are sorted.
-void add_without(Interval whole, const std::vector<Interval>& holes, std::vector<Interval>& parts) {
-  for (const Interval& hole : holes) {
-    if (hole.begin < whole.end && hole.end > whole.begin) {
-      if (hole.begin > whole.begin) {
-        parts.push_back({whole.begin, hole.begin});
-      }
-      whole.begin = hole.end;
-    }
-  }
-  if (whole.begin < whole.end) {
-    parts.push_back(whole);
-  }
-}
-
 /// A slow link stops no write of any phase, and a lost majority stops those of all. So neither
 /// tests anything.
 void count_outages(const Group& group, Row& row) {
   const std::vector<Trouble> troubles = troubles_of(group.marks(), INT64_MAX);
   const std::vector<Interval> hopeless = times_without_majority(troubles, group.nodes());
-  std::vector<Interval> outages;
+  std::vector<Interval> faults;
   for (const Trouble& trouble : troubles) {
     if (!trouble.what.starts_with("slow") && !trouble.what.starts_with("storm")) {
-      add_without(trouble.when, hopeless, outages);
+      faults.push_back(trouble.when);
     }
   }
+  const std::vector<Interval> outages = without(faults, hopeless);
   for (const WritesMeanwhile writes : group.operations().writes_during(hopeless)) {
     row.lacked_majority |= writes == WritesMeanwhile::failed;
   }
@@ -107,6 +99,73 @@ Speed speed_of(const OperationStats& operations, const load::Histogram& latency)
           .per_second = operations.per_second(latency.count()),
           .p50_us = quantile_in_us(latency, 0.5),
           .p99_us = quantile_in_us(latency, 0.99)};
+}
+
+/// The servers count the writes of all clients, also of those without a log. Nothing if they have
+/// taken many writes that no log has, as those of Redis's clients.
+std::optional<double> writes_behind_totals(const Group& group) {
+  const OperationStats& known = group.operations();
+  const OperationStats& logged = group.operations_at_servers();
+  const std::uint64_t writes = std::max(known.writes_answered(), logged.writes_answered());
+  const std::uint64_t explained = std::max(known.writes_asked(), logged.writes_asked());
+  if (group.totals().write_requests > explained + writes / unlogged_one_in) {
+    return std::nullopt;
+  }
+  return static_cast<double>(writes);
+}
+
+void count_costs(const Group& group, Row& row) {
+  const ServerTotals& counts = group.server_totals();
+  const Totals totals = counts.sum();
+  const double counted_s = static_cast<double>(counts.counted_time()) * 1e-6;
+  if (counts.counts_writes_apart() && counted_s > 0) {
+    row.other_messages_per_second =
+        (static_cast<double>(totals.messages) - static_cast<double>(totals.write_messages)) /
+        counted_s;
+  }
+  if (group.operations().writes_answered() == 0) {
+    return;
+  }
+  const std::optional<double> writes = writes_behind_totals(group);
+  if (!writes || row.is_sample) {
+    row.notes.emplace_back("no cost of a write: the servers had writes that no log shows");
+    return;
+  }
+  std::optional<WriteCosts> costs;
+  if (counts.counts_writes_apart()) {
+    costs = counts.write_costs(group.operations(), troubles_of(group.marks(), INT64_MAX));
+  } else if (group.is_foreign() ||  // the judge keeps its nodes busy
+             (counted_s > 0 && *writes >= busy_writes_per_second * counted_s)) {
+    row.costs_are_bounds = true;
+    costs = WriteCosts{static_cast<double>(totals.messages), static_cast<double>(totals.bytes),
+                       static_cast<double>(totals.syncs)};
+  }
+  if (!costs) {
+    row.notes.emplace_back(
+        counts.counts_writes_apart()
+            ? "no cost of a write: a killed or running replica has not logged its last counts"
+            : "no cost of a write: these logs don't count idle traffic apart");
+    return;
+  }
+  row.messages_per_write = costs->messages / *writes;
+  row.bytes_per_write = costs->bytes / *writes;
+  row.syncs_per_write = group.is_foreign() ? std::nullopt : std::optional{costs->syncs / *writes};
+}
+
+void weigh_skipped_lines(const Group& group, Row& row) {
+  if (group.skipped_lines().without_requests().empty()) {
+    return;
+  }
+  row.is_sample = !group.seen_by_clients();
+  if (!row.is_sample) {
+    row.notes.emplace_back(
+        "its servers logged only a sample of the requests; the clients logged all");
+    return;
+  }
+  row.notes.emplace_back(
+      "its servers logged only a sample, so counts, rates and outages are unknown");
+  row.per_second = row.writes.per_second = row.reads.per_second = row.longest_stall_s = 0;
+  row.without_writes_s = row.without_reads_s = std::nullopt;
 }
 
 }  // namespace
@@ -137,17 +196,12 @@ Row row_of(const Group& group) {
           .troubled_s = troubled_seconds(group),
           .linearizable = group.judgement(),
           .not_understood = group.lines_not_understood(),
-          .notes = group.notes()};
+          .notes = group.notes(),
+          .phase = group.phase()};
   count_outages(group, row);
-  if (group.has_totals() && operations.writes_answered() > 0) {
-    const Totals totals = group.totals();
-    const auto per_write = [&operations](std::uint64_t count) {
-      return static_cast<double>(count) / static_cast<double>(operations.writes_answered());
-    };
-    row.messages_per_write = per_write(totals.messages);
-    row.bytes_per_write = per_write(totals.bytes);
-    row.syncs_per_write =
-        group.is_foreign() ? std::nullopt : std::optional{per_write(totals.syncs)};
+  weigh_skipped_lines(group, row);
+  if (group.has_totals()) {
+    count_costs(group, row);
   }
   row.has_replicas = group.has_replicas();
   if (group.has_replicas() && !group.is_foreign()) {

@@ -51,6 +51,13 @@ struct Row {
   Judgement linearizable;
   std::uint64_t not_understood = 0;  // lines
   std::vector<std::string> notes;    // what these lines, and unread files, mean for the verdict
+  std::uint32_t phase = 0;           // 0: no server's line says it
+  /// Only the servers' logs have the operations, and they lack some. Then counts are too low, and
+  /// rates and outages are not known.
+  bool is_sample = false;
+  /// The costs of a write include reads and idle traffic, since the logs don't count those apart.
+  bool costs_are_bounds = false;
+  std::optional<double> other_messages_per_second;  // those that no write caused
 };
 
 Row row_of(const Group& group);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <span>
 
 #include "tools/logs/compare/run_words.h"
 
@@ -18,16 +19,19 @@ struct Column {
   std::size_t width;
 };
 
-constexpr std::array columns{Column{"", "phase", 0},         Column{"", "operations", 11},
-                             Column{"writes", "per s", 8},   Column{"", "p50 ms", 7},
-                             Column{"", "p99 ms", 7},        Column{"reads", "per s", 8},
-                             Column{"", "p50 ms", 7},        Column{"", "p99 ms", 7},
-                             Column{"per write", "msgs", 7}, Column{"", "bytes", 7},
-                             Column{"", "syncs", 6},         Column{"no result", "retry", 7},
-                             Column{"", "abort", 6},         Column{"", "unav", 6},
-                             Column{"", "unkn", 6},          Column{"stood still, s", "longest", 9},
-                             Column{"", "writes", 7},        Column{"", "reads", 7},
-                             Column{"", "elect", 6},         Column{"", "linear", 8}};
+constexpr std::array columns{Column{"", "phase", 0},
+                             Column{"", "operations", 8},
+                             Column{"writes", "per s", 7},
+                             Column{"", "p50 ms", 7},
+                             Column{"", "p99 ms", 7},
+                             Column{"reads", "per s", 7},
+                             Column{"", "p50 ms", 7},
+                             Column{"", "p99 ms", 7},
+                             Column{"per write", "msgs", 6},
+                             Column{"", "syncs", 6},
+                             Column{"stood still, s", "writes", 7},
+                             Column{"", "reads", 6},
+                             Column{"", "linear", 8}};
 
 std::string optional_number(const std::optional<double>& number, int decimals) {
   return number ? fmt::format("{:.{}f}", *number, decimals) : std::string{nothing};
@@ -53,62 +57,106 @@ std::string word_of(const Judgement& judgement) {
 }
 
 std::array<std::string, columns.size()> cells_of(const Row& row) {
+  const auto rate = [&row](const Speed& speed) {
+    return row.is_sample ? std::string{nothing} : rate_text(speed);
+  };
+  const auto cost = [&row](const std::optional<double>& number, int decimals) {
+    return (number && row.costs_are_bounds ? "<" : "") + optional_number(number, decimals);
+  };
   return {row.name + (row.seen_by_clients ? "" : " *"),
-          std::to_string(row.operations),
-          rate_text(row.writes),
+          (row.is_sample ? ">" : "") + std::to_string(row.operations),
+          rate(row.writes),
           milliseconds(row.writes, row.writes.p50_us),
           milliseconds(row.writes, row.writes.p99_us),
-          rate_text(row.reads),
+          rate(row.reads),
           milliseconds(row.reads, row.reads.p50_us),
           milliseconds(row.reads, row.reads.p99_us),
-          optional_number(row.messages_per_write, 1),
-          optional_number(row.bytes_per_write, 0),
-          optional_number(row.syncs_per_write, 2),
-          std::to_string(row.retried),
-          std::to_string(row.aborted),
-          std::to_string(row.unavailable),
-          std::to_string(row.unknown),
-          fmt::format("{:.2f}", row.longest_stall_s),
+          cost(row.messages_per_write, 1),
+          cost(row.syncs_per_write, 2),
           optional_number(row.without_writes_s, 2),
           optional_number(row.without_reads_s, 2),
-          row.elections ? std::to_string(*row.elections) : std::string{nothing},
           word_of(row.linearizable)};
 }
 
-void append_heads(std::string& text, std::size_t first_width) {
+/// A title that is wider than its column begins above the column before.
+std::string heads_text(std::size_t first_width) {
   std::string groups;
-  std::string titles = fmt::format("{:<{}}", columns[0].title, first_width);
-  for (std::size_t i = 1; i < columns.size(); ++i) {
-    if (!columns[i].group.empty()) {
-      groups.resize(titles.size() + columns[i].width - columns[i].title.size(), ' ');
-      groups += columns[i].group;
+  std::string titles{columns[0].title};
+  std::size_t end = first_width;
+  for (const Column& column : std::span{columns}.subspan(1)) {
+    end += column.width;
+    titles.resize(end - column.title.size(), ' ');
+    if (!column.group.empty()) {
+      groups.resize(titles.size(), ' ');
+      groups += column.group;
     }
-    titles += fmt::format("{:>{}}", columns[i].title, columns[i].width);
+    titles += column.title;
   }
-  text += groups + "\n" + titles + "\n";
+  return groups + "\n" + titles + "\n";
 }
 
-std::string_view legend() {
-  return "per write: what the replicas sent each other and forced to disk, for each acknowledged "
-         "write, idle traffic included\n"
-         "no result: retry counts aborts that a retry hid from the client; aborted and unavailable "
-         "are certainly not done; unknown may or may not be\n"
-         "stood still: while clients waited, the longest time without any answer, and the sum of "
-         "all gaps of 0.25 s or "
-         "more without a write, without a read\n";
+std::string legend_text(const std::vector<Row>& rows) {
+  std::string text =
+      "per write: the messages and syncs of all replicas that writes caused. linear: linearizable\n"
+      "stood still: the sum of all times of 0.25 s or more in which clients waited in vain\n";
+  if (std::ranges::any_of(rows, &Row::costs_are_bounds)) {
+    text += "<: with reads and idle traffic, which these logs don't count apart\n";
+  }
+  if (!std::ranges::all_of(rows, &Row::seen_by_clients)) {
+    text += "*: without logs of clients; these are the servers' own counts\n";
+  }
+  return text;
+}
+
+std::string advice_text(const std::vector<Row>& rows, std::size_t first_width, Details details) {
+  std::string text = "what to trust it with, from this run alone:\n";
+  for (const Row& row : rows) {
+    const Advice advice = advice_of(row);
+    text += fmt::format("{:<{}}{}", row.name, first_width, advice.trust);
+    if (details == Details::here) {
+      text += fmt::format("\n{:<{}}  {}", "", first_width, advice.because);
+    } else if (!advice.briefly.empty()) {
+      text += ": " + advice.briefly;
+    }
+    text += "\n";
+  }
+  if (std::ranges::any_of(rows, forgot_as_expected)) {
+    text += "Phases 1 and 2 have no disk, so they are expected to forget in a crash.";
+    text += details == Details::in_report ? " The report has the proofs.\n" : "\n";
+  }
+  return text;
+}
+
+std::string notes_text(const Row& row, Details details) {
+  std::string text;
+  if (row.not_understood > 0) {
+    text += fmt::format("{}: {} lines were not understood\n", row.name, row.not_understood);
+  }
+  for (const std::string& note : row.notes) {
+    text += row.name + ": " + note + "\n";
+  }
+  if (row.linearizable.one_key_in > 1) {
+    text += fmt::format(
+        "{}: too many operations to hold; one key in {} was judged, with all of its own\n",
+        row.name, row.linearizable.one_key_in);
+  }
+  if (row.linearizable.verdict == Verdict::no &&
+      (details == Details::here || !forgot_as_expected(row))) {
+    text += row.name + " is not linearizable; nothing explains these:\n" + row.linearizable.why;
+  } else if (row.linearizable.verdict == Verdict::cannot_tell) {
+    text += row.name + ": can't decide whether it is linearizable: " + row.linearizable.why + "\n";
+  }
+  return text;
 }
 
 }  // namespace
 
-std::string to_text(const std::vector<Row>& rows) {
+std::string to_text(const std::vector<Row>& rows, Details details) {
   std::size_t first_width = 16;
-  bool starred = false;
   for (const Row& row : rows) {
     first_width = std::max(first_width, row.name.size() + 2);
-    starred |= !row.seen_by_clients;
   }
-  std::string text;
-  append_heads(text, first_width);
+  std::string text = heads_text(first_width);
   for (const Row& row : rows) {
     const auto cells = cells_of(row);
     text += fmt::format("{:<{}}", cells[0], first_width);
@@ -117,32 +165,9 @@ std::string to_text(const std::vector<Row>& rows) {
     }
     text += "\n";
   }
-  text += legend();
-  text += starred ? "*: without logs of clients; these are the servers' own counts\n" : "";
-  text += "what to trust it with, from this run alone:\n";
+  text += legend_text(rows) + advice_text(rows, first_width, details);
   for (const Row& row : rows) {
-    const Advice advice = advice_of(row);
-    text += fmt::format("{:<{}}{}\n{:<{}}  {}\n", row.name, first_width, advice.trust, "",
-                        first_width, advice.because);
-  }
-  for (const Row& row : rows) {
-    if (row.not_understood > 0) {
-      text += fmt::format("{}: {} lines were not understood\n", row.name, row.not_understood);
-    }
-    for (const std::string& note : row.notes) {
-      text += row.name + ": " + note + "\n";
-    }
-    if (row.linearizable.one_key_in > 1) {
-      text += fmt::format(
-          "{}: too many operations to hold; one key in {} was judged, with all of its own\n",
-          row.name, row.linearizable.one_key_in);
-    }
-    if (row.linearizable.verdict == Verdict::no) {
-      text += row.name + " is not linearizable; nothing explains these:\n" + row.linearizable.why;
-    } else if (row.linearizable.verdict == Verdict::cannot_tell) {
-      text +=
-          row.name + ": can't decide whether it is linearizable: " + row.linearizable.why + "\n";
-    }
+    text += notes_text(row, details);
   }
   return text;
 }

@@ -200,6 +200,7 @@ Judgement JudgedHistory::judge(const sim::CheckLimits& limits) {
         before_ == Before::unknown ? sim::ProofTimes::from_first_call
                                    : sim::ProofTimes::as_written);
     judgement.why = std::move(proof.text);
+    judgement.wrong = proof.wrong;
     judgement.result.piece = std::move(proof.operations);
   } else if (result.verdict == sim::Verdict::cannot_tell) {
     judgement.why = result.why;

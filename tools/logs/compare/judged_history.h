@@ -17,6 +17,7 @@
 #include "common/sim/checker/history.h"
 #include "common/sim/checker/linearizability.h"
 #include "common/sim/checker/proof.h"
+#include "tools/logs/log_time.h"
 
 namespace kv::logs {
 
@@ -28,6 +29,8 @@ struct Judgement {
   /// Above 1: there were too many operations, so only one in so many keys was judged.
   std::uint64_t one_key_in = 1;
   sim::CheckResult result;  // for the judged keys; its piece has the operations of the proof
+  std::size_t wrong = 0;    // no: the index of the wrong answer in that piece
+  Micros clock_offset = 0;  // add it to the piece's times to get those of the logs
 };
 
 /// Something that was not understood, or is missing.

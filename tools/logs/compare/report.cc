@@ -1,18 +1,27 @@
 #include "tools/logs/compare/report.h"
 
 #include <algorithm>
-#include <map>
+#include <chrono>
+#include <iterator>
 
 #include <boost/json.hpp>
 
+#include "common/wire/logfmt.h"
 #include "tools/logs/compare/report_page.h"
 #include "tools/logs/compare/run_words.h"
+#include "tools/logs/intervals.h"
 #include "tools/logs/trace/space_time.h"
 
 namespace kv::logs {
 namespace {
 
 namespace json = boost::json;
+
+/// The page has so many buckets for a run, with those of its pauses.
+constexpr std::int64_t page_buckets_max = 6000;
+// For the picture of a proof:
+constexpr std::size_t bar_value_bytes_max = 24;
+constexpr std::size_t bar_faults_max = 4;
 
 double milliseconds_from(Micros at, Micros zero) {
   return static_cast<double>(at - zero) * 1e-3;
@@ -60,6 +69,17 @@ json::object json_of(const Row& row) {
   object["trust"] = advice.trust;
   object["because"] = advice.because;
   object["figures"] = figures_of(row);
+  object["forgot"] = forgot_as_expected(row);
+  object["costs_are_bounds"] = row.costs_are_bounds;
+  object["other_messages_per_second"] = optional_number(row.other_messages_per_second);
+  object["notes"] = json::array(row.notes.begin(), row.notes.end());
+  object["sample"] = row.is_sample;
+  if (row.is_sample) {
+    for (const char* const unknown :
+         {"per_second", "writes_per_second", "reads_per_second", "stall_s"}) {
+      object[unknown] = nullptr;
+    }
+  }
   return object;
 }
 
@@ -90,26 +110,47 @@ json::array json_of(const std::vector<Trouble>& troubles, const Interval& span) 
   return list;
 }
 
-json::array json_of(const Standstills& requests, const Interval& span) {
-  json::array asked;
-  for (const Interval& time : requests.asked_within(span)) {
-    asked.push_back(json::array{milliseconds_from(time.begin, span.begin),
-                                milliseconds_from(time.end, span.begin)});
+json::array json_of(const std::vector<Interval>& times, const Interval& span) {
+  json::array list;
+  for (const Interval& time : times) {
+    list.push_back(json::array{milliseconds_from(time.begin, span.begin),
+                               milliseconds_from(time.end, span.begin)});
   }
-  return asked;
+  return list;
+}
+
+/// When clients asked, and when in vain. Nothing is claimed for a time of which the logs have only
+/// a sample.
+void add_availability(json::object& object, const Group& group) {
+  const OperationStats& operations = group.operations();
+  const Interval span = group.load_span();
+  const std::vector<Interval> unseen = group.unseen_times();
+  const auto asked = [&](const Standstills& requests) {
+    std::vector<Interval> times;
+    for (const Interval& busy : operations.spans()) {
+      std::ranges::copy(requests.asked_within(busy), std::back_inserter(times));
+    }
+    return json_of(without(united(std::move(times)), unseen), span);
+  };
+  object["reads_asked"] = asked(operations.reads());
+  object["writes_asked"] = asked(operations.writes());
+  object["read_outages"] = json_of(without(operations.read_outages(), unseen), span);
+  object["write_outages"] = json_of(without(operations.write_outages(), unseen), span);
+  object["unseen"] =
+      json_of(without(unseen, {{INT64_MIN, span.begin}, {span.end, INT64_MAX}}), span);
 }
 
 json::object json_of(const ReportedRun& run) {
   const Group& group = *run.group;
   const Interval span = group.load_span();
+  const Series series = group.operations().series().fitted(span.end - span.begin, page_buckets_max);
   json::object object = json_of(run.row);
-  object["width_ms"] = static_cast<double>(group.operations().series().width()) * 1e-3;
+  object["width_ms"] = static_cast<double>(series.width()) * 1e-3;
   object["length_ms"] = milliseconds_from(span.end, span.begin);
   object["nodes"] = group.nodes();
-  object["series"] = json_of(group.operations().series(), span);
+  object["series"] = json_of(series, span);
   object["troubles"] = json_of(troubles_of(group.marks(), span.end), span);
-  object["reads_asked"] = json_of(group.operations().reads(), span);
-  object["writes_asked"] = json_of(group.operations().writes(), span);
+  add_availability(object, group);
   json::array leaders;
   for (const Mark& mark : group.marks()) {
     if (mark.kind == Mark::Kind::leader && mark.at >= span.begin && mark.at <= span.end) {
@@ -130,31 +171,70 @@ json::object json_of(const ReportedRun& run) {
   return object;
 }
 
-/// When each node's acceptor was dead.
-std::vector<Trouble> dead_acceptors_of(const std::vector<Mark>& marks, Micros end) {
-  std::vector<Trouble> dead;
-  std::map<std::uint32_t, std::size_t> open;  // by node
-  for (const Mark& mark : marks) {
-    const bool is_acceptor = mark.what == "acceptor";
-    if (mark.kind == Mark::Kind::role_died && is_acceptor) {
-      open[mark.node] = dead.size();
-      dead.push_back({.when = {mark.at, end}, .node = mark.node, .what = mark.what});
-    } else if ((mark.kind == Mark::Kind::role_born && is_acceptor) || mark.kind == Mark::Kind::up) {
-      if (const auto found = open.extract(mark.node)) {
-        dead[found.mapped()].when.end = mark.at;
-      }
-    }
-  }
-  return dead;
-}
-
 json::object lesson_json(const ReportedRun& run) {
   const Interval span = run.group->load_span();
   json::object object = json_of(run);
   object["folder"] = run.group->folder();
   object["words"] = lesson_of(run.row);
-  object["dead"] = json_of(dead_acceptors_of(run.group->marks(), span.end), span);
+  std::vector<Trouble> dead = dead_roles_of(run.group->marks(), span.end);
+  std::erase_if(dead, [](const Trouble& role) { return role.what != "acceptor"; });
+  object["dead"] = json_of(dead, span);
   return object;
+}
+
+/// "cas k a b → conflict"
+std::string bar_label(const sim::Operation& operation) {
+  std::string label{sim::op_name(operation)};
+  const auto add = [&label](std::string_view value) {
+    label += ' ';
+    wire::append_logfmt_value(label, value.substr(0, bar_value_bytes_max));
+    label += value.size() > bar_value_bytes_max ? "…" : "";
+  };
+  add(operation.key);
+  if (operation.verb == Verb::compare_and_set) {
+    add(operation.expected);
+  }
+  if (operation.verb == Verb::put || operation.verb == Verb::compare_and_set) {
+    add(operation.value);
+  }
+  label.append(" → ").append(sim::is_unknown(operation) ? "unknown" : name_of(operation.result));
+  if (operation.verb == Verb::get && operation.result == Status::ok) {
+    add(operation.value);
+  }
+  return label;
+}
+
+/// The operations of the proof, and the last faults between its begin and the wrong answer. Null
+/// without a proof.
+json::value proof_bars_json(const ReportedRun& run) {
+  const Judgement& judgement = run.row.linearizable;
+  const std::vector<sim::Operation>& proof = judgement.result.piece;
+  if (judgement.verdict != Verdict::no || proof.empty()) {
+    return nullptr;
+  }
+  const Interval span = run.group->load_span();
+  const auto since_start = [&](sim::HistoryTime time) {
+    return time.time_since_epoch() + std::chrono::microseconds{judgement.clock_offset - span.begin};
+  };
+  const auto in_ms = [&](sim::HistoryTime time) {
+    return std::chrono::duration<double, std::milli>{since_start(time)}.count();
+  };
+  json::array operations;
+  for (const sim::Operation& each : proof) {
+    operations.push_back(json::object{
+        {"call_ms", in_ms(each.call)},
+        {"return_ms", sim::is_unknown(each) ? json::value() : json::value(in_ms(each.returned))},
+        {"label", bar_label(each)},
+        {"wrong", &each == &proof[judgement.wrong]}});
+  }
+  std::vector<Trouble> faults = troubles_of(run.group->marks(), span.end);
+  std::erase_if(faults, [&](const Trouble& fault) {
+    return milliseconds_from(fault.when.end, span.begin) < in_ms(proof.front().call) ||
+           milliseconds_from(fault.when.begin, span.begin) > in_ms(proof[judgement.wrong].returned);
+  });
+  faults.erase(faults.begin(),
+               faults.end() - static_cast<std::ptrdiff_t>(std::min(faults.size(), bar_faults_max)));
+  return json::object{{"operations", std::move(operations)}, {"faults", json_of(faults, span)}};
 }
 
 /// The columns have the names that the judged program knows.
@@ -184,9 +264,11 @@ std::string report_json(const std::vector<ReportedRun>& runs, const ReportExtras
     for (const CloseUp& each : run.close_ups) {
       near.push_back(space_time_data(each.operation.op, each.words, each.steps, each.nodes));
       near.back().as_object()["command"] = each.command;
+      near.back().as_object()["usual"] = each.is_usual;
     }
     object["near"] = std::move(near);
     object["proof"] = run.around_proof.empty() ? json::value() : proof_json(run);
+    object["proof_bars"] = proof_bars_json(run);
     list.push_back(std::move(object));
   }
   json::array lessons;

@@ -120,8 +120,16 @@ void RunFinder::add_folder(const fs::path& path) {
            ((name.starts_with("judge") || name == "etcd") && has_file(each, "history.jsonl"));
   };
   if (std::ranges::none_of(inside, is_run)) {
-    return folders_.push_back({.path = path, .files = files_of(path)});
+    Files files = files_of(path);
+    const std::string examples = path / examples_folder / "";
+    const auto is_example = [&examples](const std::string& file) {
+      return file.starts_with(examples);
+    };
+    std::erase_if(files.readable, is_example);
+    std::erase_if(files.missed, is_example);
+    return folders_.push_back({.path = path, .files = std::move(files)});
   }
+  std::erase(inside, path / examples_folder);
   std::stable_partition(inside.begin(), inside.end(), is_run);
   std::stable_partition(inside.begin(), inside.end(), [](const fs::path& each) {
     return last_name_of(each).starts_with("phase");

@@ -3,7 +3,7 @@
 // A run is a sub-folder called phase…, judge… or etcd, or else the folder itself. Its servers' logs
 // lie in it. Its clients' logs can lie anywhere in the given folders: see ClientJoin. Servers in a
 // sub-folder with another name are a run if a client's log outside that sub-folder talked to them.
-// `before` and `close_up` never are.
+// `before` and `close_up` never are. `examples` is not even read.
 #pragma once
 
 #include <string>
@@ -15,6 +15,9 @@ namespace kv::logs {
 
 /// It marks the folder of a run of `quintet judge`.
 inline constexpr const char* judge_lock_file = "judge.lock";
+
+/// The sub-folder with the committed logs of each phase.
+inline constexpr const char* examples_folder = "examples";
 
 struct FoundRun {
   std::string name;

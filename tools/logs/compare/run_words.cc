@@ -19,7 +19,8 @@ Advice advice_of_right_answers(const Row& row) {
   if (row.lacked_majority && row.outages_with_writes == 0) {
     return {"nothing yet",
             "Every answer was right. Writes were tried only while no majority of the replicas ran, "
-            "and then every protocol must refuse them. Stop a minority, and write again."};
+            "and then every protocol must refuse them. Stop a minority, and write again.",
+            "writes were tried only while no majority ran"};
   }
   if (row.troubled_s == 0 && row.outages_with_writes == 0) {
     return {"nothing yet",
@@ -28,7 +29,8 @@ Advice advice_of_right_answers(const Row& row) {
                   "pause by Ctrl-Z is not noticed."
                 : fmt::format("Every answer was right, and acceptors failed {}. But no whole "
                               "replica and no link failed while clients asked.",
-                              times_text(row.acceptors_failed))};
+                              times_text(row.acceptors_failed)),
+            "no replica and no link failed while clients asked"};
   }
   if (is_one_process(row)) {
     return {
@@ -38,7 +40,8 @@ Advice advice_of_right_answers(const Row& row) {
   }
   const std::string seen = "Every answer was right. A replica or a link was down";
   if (row.outages_with_writes == 0) {
-    return {"nothing yet", seen + ", but no other replica was asked to write meanwhile."};
+    return {"nothing yet", seen + ", but no other replica was asked to write meanwhile.",
+            "no write was tried during a fault"};
   }
   const std::string how_long =
       row.troubled_s >= 0.05 ? fmt::format(" for {:.1f} s: ", row.troubled_s) : ": ";
@@ -57,6 +60,12 @@ Advice advice_of_right_answers(const Row& row) {
           (fatal > 0 ? fmt::format("writes went on in {} of {} outages.", row.outages_survived,
                                    row.outages_with_writes)
                      : fmt::format("writes went on, and waited for {:.1f} s in all.", stopped))};
+}
+
+constexpr std::uint32_t last_phase_in_memory = 2;
+
+bool keeps_data_in_memory(const Row& row) {
+  return is_one_process(row) && row.phase <= last_phase_in_memory;
 }
 
 std::string speed_text(const Speed& speed, std::string_view what) {
@@ -78,18 +87,24 @@ Advice advice_of(const Row& row) {
       return advice;
     }
     case Verdict::no:
-      if (row.went_down && is_one_process(row)) {
+      if (row.went_down && keeps_data_in_memory(row)) {
         return {"caches, and data that can be rebuilt",
                 "When its process was killed, it forgot what it had acknowledged."};
       }
       return {"nothing",
-              "Its answers contradict each other, which no fault excuses: quintet compare prints "
-              "those that prove it."};
+              "Its answers contradict each other, which no fault excuses. The proof shows them.",
+              "its answers contradict each other"};
     case Verdict::cannot_tell:
     case Verdict::nothing_to_judge:
       break;
   }
-  return {"nothing yet", "These logs don't show whether its answers were right."};
+  return {"nothing yet", "These logs don't show whether its answers were right.",
+          "these logs don't show whether its answers were right"};
+}
+
+bool forgot_as_expected(const Row& row) {
+  return row.linearizable.verdict == Verdict::no && row.went_down && row.phase != 0 &&
+         keeps_data_in_memory(row);
 }
 
 std::string rate_text(const Speed& speed) {
@@ -97,25 +112,36 @@ std::string rate_text(const Speed& speed) {
                      speed.answered > 0 && speed.per_second < 10 ? 1 : 0);
 }
 
-std::string lesson_of(const Row& row) {
+std::string short_lesson_of(const Row& row) {
   const std::string answers = row.linearizable.verdict == Verdict::yes ? "Every answer was right"
                               : row.linearizable.verdict == Verdict::no
                                   ? "The answers contradict each other"
                                   : "The logs don't show whether the answers were right";
+  return fmt::format("Acceptor threads failed {} at random, and restarted. {}",
+                     times_text(row.acceptors_failed), answers);
+}
+
+std::string lesson_of(const Row& row) {
+  if (row.is_sample) {
+    return short_lesson_of(row) + ".";
+  }
   return fmt::format(
-      "Acceptor threads failed {} at random, and restarted. {}: {} writes and {} reads succeeded. "
-      "Writes stood still for {:.1f} s in all.",
-      times_text(row.acceptors_failed), answers, row.writes.answered, row.reads.answered,
+      "{}: {} writes and {} reads succeeded. Writes stood still for {:.1f} s in all.",
+      short_lesson_of(row), row.writes.answered, row.reads.answered,
       row.without_writes_s.value_or(0));
 }
 
 std::string figures_of(const Row& row) {
+  if (row.is_sample) {
+    return fmt::format("a sample of {} operations", row.operations);
+  }
   std::string text = speed_text(row.writes, "writes") + " · " + speed_text(row.reads, "reads");
+  const std::string_view bound = row.costs_are_bounds ? "at most " : "";
   if (row.messages_per_write && row.syncs_per_write) {
-    text += fmt::format(" · {:.1f} messages and {:.1f} forced writes a write",
+    text += fmt::format(" · {}{:.1f} messages and {:.1f} forced writes a write", bound,
                         *row.messages_per_write, *row.syncs_per_write);
   } else if (row.messages_per_write) {
-    text += fmt::format(" · {:.1f} messages a write", *row.messages_per_write);
+    text += fmt::format(" · {}{:.1f} messages a write", bound, *row.messages_per_write);
   }
   text += fmt::format(" · stood still: writes {:.1f} s, reads {:.1f} s",
                       row.without_writes_s.value_or(0), row.without_reads_s.value_or(0));

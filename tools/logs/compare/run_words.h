@@ -11,13 +11,18 @@ namespace kv::logs {
 struct Advice {
   std::string trust;    // "data that must not be lost, if writing may wait": after "trust it with"
   std::string because;  // a sentence about what this run showed
+  std::string briefly{};  // a few words of it, where `trust` alone would puzzle
 };
 
 /// From this run only: whether the answers were correct, and whether writes were acknowledged in
 /// at least half of the outages in which they were tried.
 Advice advice_of(const Row& row);
 
-/// What a run with failing acceptors showed.
+/// Phase 1 or 2 has given a wrong answer, and its process was killed.
+bool forgot_as_expected(const Row& row);
+
+/// What a run with failing acceptors showed: in two sentences, and with its figures.
+std::string short_lesson_of(const Row& row);
 std::string lesson_of(const Row& row);
 
 /// Operations a second, rounded for people.

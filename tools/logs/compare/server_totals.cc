@@ -3,16 +3,42 @@
 #include <algorithm>
 #include <utility>
 
+#include "tools/logs/intervals.h"
 #include "tools/logs/log_lines.h"
 
 namespace kv::logs {
 namespace {
+
+/// A replica with peers logs its totals once a second. After this time without them it has ended.
+constexpr Micros totals_silence_max = 2'000'000;
+/// A process's counted writes stand for at most so many times as many uncounted ones.
+constexpr std::uint64_t extrapolation_max = 4;
+/// So few uncounted writes, as one in this number, change no figure much.
+constexpr std::uint64_t negligible_one_in = 20;
 
 void add_totals(Totals& sum, const Totals& more) {
   sum.messages += more.messages;
   sum.bytes += more.bytes;
   sum.records += more.records;
   sum.syncs += more.syncs;
+  sum.write_messages += more.write_messages;
+  sum.write_bytes += more.write_bytes;
+  sum.write_syncs += more.write_syncs;
+  sum.write_requests += more.write_requests;
+}
+
+Totals totals_in(std::string_view fields) {
+  const auto count = [fields](std::string_view name) {
+    return number_of(find_field(fields, name).value_or("")).value_or(0);
+  };
+  return {.messages = count("messages_sent"),
+          .bytes = count("bytes_sent"),
+          .records = count("records"),
+          .syncs = count("syncs"),
+          .write_messages = count("write_messages"),
+          .write_bytes = count("write_bytes"),
+          .write_syncs = count("write_syncs"),
+          .write_requests = count("write_requests")};
 }
 
 }  // namespace
@@ -20,7 +46,7 @@ void add_totals(Totals& sum, const Totals& more) {
 void ServerTotals::started(Micros at, std::uint32_t node) {
   Node& counted = nodes_[node];
   if (counted.starts.insert(at).second) {
-    add_totals(counted.before, std::exchange(counted.now, {}));
+    counted.processes.push_back({.totals = {}, .counted = {at, at}, .start_logged = true});
     counted.told_at = at;
   } else {
     counted.told_at = std::max(counted.told_at, counted.last_told_at);
@@ -35,28 +61,81 @@ void ServerTotals::line(Micros at, std::uint32_t node, std::string_view fields) 
   }
   counted.told_at = at;
   counted.last_told_at = std::max(counted.last_told_at, at);
-  const auto count = [fields](std::string_view name) {
-    return number_of(find_field(fields, name).value_or("")).value_or(0);
+  counts_writes_apart_ &= find_field(fields, "write_syncs").has_value();
+  const Totals now = totals_in(fields);
+  const auto is_less_than = [&now](const Totals& before) {
+    return now.messages < before.messages || now.records < before.records ||
+           now.syncs < before.syncs;
   };
-  const Totals now{.messages = count("messages_sent"),
-                   .bytes = count("bytes_sent"),
-                   .records = count("records"),
-                   .syncs = count("syncs")};
-  const bool restarted = now.messages < counted.now.messages || now.records < counted.now.records ||
-                         now.syncs < counted.now.syncs;
-  if (restarted) {
-    add_totals(counted.before, counted.now);
+  if (counted.processes.empty() || is_less_than(counted.processes.back().totals)) {
+    counted.processes.push_back({.totals = {}, .counted = {at, at}});
   }
-  counted.now = now;
+  counted.processes.back().totals = now;
+  counted.processes.back().counted.end = at;
 }
 
 Totals ServerTotals::sum() const {
   Totals sum;
   for (const auto& [node, counted] : nodes_) {
-    add_totals(sum, counted.before);
-    add_totals(sum, counted.now);
+    for (const Process& process : counted.processes) {
+      add_totals(sum, process.totals);
+    }
   }
   return sum;
+}
+
+Micros ServerTotals::counted_time() const {
+  std::vector<Interval> times;
+  for (const auto& [node, counted] : nodes_) {
+    for (const Process& process : counted.processes) {
+      times.push_back(process.counted);
+    }
+  }
+  return total_length(united(std::move(times)));
+}
+
+/// From the last totals of a process to its end. A replica without peers is silent while it is
+/// idle.
+Interval ServerTotals::uncounted_time(std::uint32_t node, std::size_t process,
+                                      const std::vector<Trouble>& troubles) const {
+  const std::vector<Process>& processes = nodes_.at(node).processes;
+  const Interval counted = processes[process].counted;
+  Micros end = nodes_.size() > 1 ? counted.end + totals_silence_max : INT64_MAX;
+  if (process + 1 < processes.size()) {
+    end = std::min(end, processes[process + 1].counted.begin);
+  }
+  for (const Trouble& trouble : troubles) {
+    if (trouble.node == node && trouble.what == "down" && trouble.when.begin >= counted.begin) {
+      end = std::min(end, trouble.when.begin);
+    }
+  }
+  return {counted.end, end};
+}
+
+std::optional<WriteCosts> ServerTotals::write_costs(const OperationStats& operations,
+                                                    const std::vector<Trouble>& troubles) const {
+  const std::uint64_t all = operations.sampled_acknowledgements({INT64_MIN, INT64_MAX});
+  WriteCosts costs;
+  for (const auto& [node, counted] : nodes_) {
+    for (std::size_t i = 0; i < counted.processes.size(); ++i) {
+      const Process& process = counted.processes[i];
+      const Micros before = i > 0 ? counted.processes[i - 1].counted.end : INT64_MIN;
+      const std::uint64_t seen = operations.sampled_acknowledgements(
+          {process.start_logged ? process.counted.begin : before, process.counted.end});
+      const std::uint64_t missed =
+          operations.sampled_acknowledgements(uncounted_time(node, i, troubles));
+      double factor = 1;
+      if (missed > 0 && missed <= seen * extrapolation_max) {
+        factor += static_cast<double>(missed) / static_cast<double>(seen);
+      } else if (missed * negligible_one_in > all) {
+        return std::nullopt;
+      }
+      costs.messages += factor * static_cast<double>(process.totals.write_messages);
+      costs.bytes += factor * static_cast<double>(process.totals.write_bytes);
+      costs.syncs += factor * static_cast<double>(process.totals.write_syncs);
+    }
+  }
+  return costs;
 }
 
 }  // namespace kv::logs

@@ -1,12 +1,16 @@
-// Adds up the `totals` lines of servers. Each counts from the start of its process.
+// Adds up the `totals` lines of servers, and finds what one write costs. Each line counts from the
+// start of its process.
 #pragma once
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string_view>
+#include <vector>
 
 #include "tools/logs/compare_stats.h"
+#include "tools/logs/slow_operations.h"
 
 namespace kv::logs {
 
@@ -16,6 +20,18 @@ struct Totals {
   std::uint64_t bytes = 0;
   std::uint64_t records = 0;
   std::uint64_t syncs = 0;
+  // The part that clients' writes caused.
+  std::uint64_t write_messages = 0;
+  std::uint64_t write_bytes = 0;
+  std::uint64_t write_syncs = 0;
+  std::uint64_t write_requests = 0;  // also those of clients that no log shows
+};
+
+/// What all writes of a run caused.
+struct WriteCosts {
+  double messages = 0;
+  double bytes = 0;
+  double syncs = 0;
 };
 
 /// Lines of a log's copy count once.
@@ -26,18 +42,35 @@ class ServerTotals {
 
   bool any() const { return any_; }
   Totals sum() const;
+  /// Whether all lines count the traffic of writes apart. Those of release 0.3.0 don't.
+  bool counts_writes_apart() const { return counts_writes_apart_; }
+  /// How long at least one process was counting.
+  Micros counted_time() const;
+
+  /// A process that was killed, or still runs, has not logged the counts of its last second. The
+  /// writes of that time are charged like its earlier ones. Nothing if those are too few.
+  std::optional<WriteCosts> write_costs(const OperationStats& operations,
+                                        const std::vector<Trouble>& troubles) const;
 
  private:
-  struct Node {  // a server's counts: before its last restart, and since
-    Totals before;
-    Totals now;
+  struct Process {
+    Totals totals;
+    Interval counted;  // from its start, or else its first line, to its last line
+    bool start_logged = false;
+  };
+  struct Node {
+    std::vector<Process> processes;
     Micros told_at = INT64_MIN;       // the last line of the current process
     Micros last_told_at = INT64_MIN;  // of any process
     std::set<Micros> starts;
   };
 
+  Interval uncounted_time(std::uint32_t node, std::size_t process,
+                          const std::vector<Trouble>& troubles) const;
+
   std::map<std::uint32_t, Node> nodes_;
   bool any_ = false;
+  bool counts_writes_apart_ = true;
 };
 
 }  // namespace kv::logs

@@ -32,8 +32,11 @@ bool lasts_at(const Interval& when, Micros at) {
   return when.begin <= at && at < when.end;
 }
 
+/// A fault, or the request of a client without a log, can precede the start of the run.
 std::string at_text(Micros at) {
-  return fmt::format("{:.2f} s", static_cast<double>(at) * 1e-6);
+  constexpr Micros rounded_away = 5'000;
+  return fmt::format("{:.2f} s{}", static_cast<double>(at < 0 ? -at : at) * 1e-6,
+                     at <= -rounded_away ? " before the start" : "");
 }
 
 std::string length_text(Micros micros) {

@@ -6,6 +6,7 @@
 #include <array>
 #include <cstdio>
 #include <ctime>
+#include <filesystem>
 #include <fstream>
 #include <iterator>
 #include <optional>
@@ -17,6 +18,7 @@
 #include "common/host/flags.h"
 #include "tools/logs/compare/close_up.h"
 #include "tools/logs/compare/compare_command.h"
+#include "tools/logs/compare/run_finder.h"
 #include "tools/logs/log_files.h"
 #include "tools/logs/slow_operations.h"
 #include "tools/logs/trace/trace.h"
@@ -105,7 +107,10 @@ Result<> look_in(logs::Group& run, const std::string& op, std::vector<Found>& al
 Result<Found> look_everywhere(const std::vector<std::string>& folders, const std::string& op) {
   std::vector<std::string> files;
   for (const std::string& folder : folders) {
-    std::ranges::move(logs::logs_in(folder), std::back_inserter(files));
+    const std::string examples = std::filesystem::path{folder} / logs::examples_folder / "";
+    std::ranges::copy_if(
+        logs::logs_in(folder), std::back_inserter(files),
+        [&examples](const std::string& file) { return !file.starts_with(examples); });
   }
   logs::Traces traces{{op}};
   if (const Result<> read = traces.read(files); !read) {
@@ -263,7 +268,7 @@ int trace_command(int argc, const char* const* argv) {
   flags.add_value(
       "--between", "FROM TO", "",
       [&search](std::string_view text) { return read_interval(text, search.within); },
-      "only operations that were unfinished between these times after the load's start: 2s 3s");
+      "only operations that were unfinished between these times after the first request: 2s 3s");
   flags.add("--html", html, "draw it as a space-time diagram, to be opened in a browser", "FILE");
   flags.add_rest("DIR", folders, "folders of logs");
   flags.finally([&] {

@@ -1,0 +1,280 @@
+"""`quintet compare` on logs whose truth is known: what the table and the report's data claim."""
+import datetime
+import json
+import re
+import signal
+import socket
+
+import pytest
+
+from harness.server import start_server
+from harness.waiting import TIMEOUT_S
+
+START = datetime.datetime(2026, 1, 1, tzinfo=datetime.timezone.utc)
+
+
+class Run:
+    """Writes the logs of one run. Times are in milliseconds."""
+
+    def __init__(self, box, folder, phase):
+        self.box, self.folder, self.phase = box, f"logs/{folder}", phase
+        self.files = {}
+        self.operations = 0
+
+    def log(self, name, ms, fields):
+        time = (START + datetime.timedelta(milliseconds=ms)).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
+        self.files.setdefault(name, []).append(f"{time} info phase={self.phase} {fields}\n")
+
+    def server(self, ms, event, node=1):
+        self.log(f"server-{node}.log", ms, f"node={node} event={event}")
+
+    def cluster(self, ms, event):
+        self.log("cluster.log", ms, f"process=cluster event={event}")
+
+    def served(self, ms, verb="put", key="k", result="ok", took=1, op="nc.1"):
+        self.server(ms, f"request op={op} transport=tcp verb={verb} key={key}")
+        self.server(ms + took, f"answer op={op} transport=tcp verb={verb} result={result} us={round(took * 1000)}")
+
+    def ask(self, ms, verb="put", key="k", result="ok", took=1):
+        self.operations += 1
+        op = f"c.{self.operations}"
+        written, found = (" value=v", "") if verb == "put" else ("", " value=v" * (result == "ok"))
+        self.log("client.log", ms, f"client=c event=request op={op} verb={verb} key={key}{written}")
+        self.log("client.log", ms + took,
+                 f"client=c event=answer op={op} result={result} us={round(took * 1000)}{found}")
+        self.served(ms, verb, key, result, took, op)
+        return op
+
+    def start(self, ms, nodes=1):
+        for node in range(1, nodes + 1):
+            self.server(ms, "started", node)
+            self.server(ms + 1, f"listening tcp=127.0.0.1:{node}", node)
+
+    def totals(self, ms, node, writes, idle=0, more=""):
+        """A write costs each node 2 messages, 20 bytes and 1 sync."""
+        self.server(ms, f"totals messages_sent={2 * writes + idle} bytes_sent={20 * writes + idle} syncs={writes + 3} "
+                        f"write_messages={2 * writes} write_bytes={20 * writes} write_syncs={writes} {more}", node)
+
+    def save(self):
+        for name, lines in self.files.items():
+            self.box.write(f"{self.folder}/{name}", "".join(sorted(lines, key=lambda line: line.split()[0])))
+        return self
+
+
+def report_of(box, *runs):
+    """The terminal's text, and the data of the first run."""
+    for run in runs:
+        run.save()
+    text = box.quintet("compare", "logs", "--html", "report.html").out
+    data = re.search(r'id="data">(.*?)</script>', (box / "report.html").read_text(), re.S)[1]
+    return text, json.loads(data)["runs"][0]
+
+
+@pytest.fixture
+def paxos(box):
+    run = Run(box, "phase4_paxos", 4)
+    run.start(0, nodes=3)
+    return run
+
+
+# --- costs -----------------------------------------------------------------------------------------
+
+def test_idle_traffic_stands_apart_from_the_cost_of_a_write(box, paxos):
+    for i in range(5):
+        paxos.ask(100 + 10 * i)
+    for node in 1, 2, 3:
+        paxos.totals(10_000, node, writes=5, idle=1000)
+    text, run = report_of(box, paxos)
+    assert (run["messages"], run["bytes"], run["syncs"], run["other_messages_per_second"]) == (6, 60, 3, 300)
+    assert re.search(r"^phase4_paxos +5 .* 6\.0 +3\.00 ", text, re.M), text
+
+
+@pytest.mark.parametrize("counted, messages", [(3, 6), (0, None)])
+def test_a_killed_replica_does_not_make_writes_look_cheap(box, paxos, counted, messages):
+    for i in range(5):
+        paxos.ask(100 + 10 * i if i < counted else 1100 + 10 * i)
+    paxos.totals(1000, 3, writes=counted)
+    paxos.cluster(1500, 'replica_ended on=3 how="signal 9"')
+    for node in 1, 2:
+        paxos.totals(2000, node, writes=5)
+    text, run = report_of(box, paxos)
+    assert run["messages"] == (messages and pytest.approx(messages))
+    assert ("has not logged its last counts" in text) == (messages is None)
+
+
+def test_the_writes_of_a_client_without_a_log_share_the_cost(box, paxos):
+    paxos.ask(100)
+    for i in range(9):
+        paxos.served(200 + 10 * i, key="other", op=f"nc.{i}")
+    for node in 1, 2, 3:
+        paxos.totals(1000, node, writes=10, more="write_requests=10" if node == 1 else "")
+    assert report_of(box, paxos)[1]["messages"] == 6
+
+
+def test_writes_that_no_log_shows_leave_the_cost_unknown(box, paxos):
+    paxos.ask(100)
+    for node in 1, 2, 3:
+        paxos.totals(1000, node, writes=100, more="write_requests=100" if node == 1 else "")
+    text, run = report_of(box, paxos)
+    assert run["messages"] is None and "writes that no log shows" in text
+
+
+@pytest.mark.parametrize("writes, messages", [(5, None), (200, 6)])
+def test_totals_that_mix_all_traffic_give_a_bound_and_only_under_load(box, paxos, writes, messages):
+    for i in range(writes):
+        paxos.ask(100 + 4 * i)
+    for node in 1, 2, 3:
+        paxos.server(1000, "totals messages_sent=400 bytes_sent=4000 syncs=200", node)
+    text, run = report_of(box, paxos)
+    assert (run["messages"], run["costs_are_bounds"], " <6.0 " in text) == (messages, bool(messages), bool(messages))
+
+
+def test_the_writes_of_a_real_server_are_counted_and_those_of_redis_leave_the_cost_unknown(box):
+    for by_redis, messages in (0, 0), (3, None):
+        server = start_server(box, 5, "--resp", "0", log=None, data=None)
+        box.run(box.program("tcp_client"), server.host("tcp"), server.ports["tcp"], "--no-demo",
+                "--timeout", f"{TIMEOUT_S}s", input="PUT a 1\nGET a\nPUT a 2\n")
+        with socket.create_connection((server.host("resp"), server.ports["resp"]), TIMEOUT_S) as redis:
+            for _ in range(by_redis):
+                redis.sendall(b"SET b 1\r\n")
+                assert redis.recv(5, socket.MSG_WAITALL) == b"+OK\r\n"
+        server.stop(signal.SIGINT)
+        assert report_of(box)[1]["messages"] == messages
+
+
+# --- the chart -------------------------------------------------------------------------------------
+
+def test_the_chart_has_the_work_before_a_long_pause_and_no_time_is_negative(box, paxos):
+    paxos.cluster(50, 'replica_ended on=2 how="signal 9"')
+    paxos.served(500, op="early.1")
+    first = paxos.ask(1000, took=600)
+    for i in range(20):
+        paxos.ask(30 * 86_400_000 + 100 * i)
+    run = report_of(box, paxos)[1]
+    assert sum(bucket[2] for bucket in run["series"]) == run["writes"] == 21
+    assert run["length_ms"] / run["width_ms"] <= 6000 and run["write_outages"] == [[0, 600]]
+    assert "sent at 0.00 s," in box.quintet("trace", "logs", "--op", first).out
+    assert "sent at 0.50 s before the start," in box.quintet("trace", "logs", "--op", "early.1").out
+
+
+def test_a_typed_write_that_is_refused_at_once_is_an_outage_until_the_next_one(box, paxos):
+    for ms, result in (1000, "ok"), (2000, "unavailable"), (3000, "unavailable"), (4000, "ok"):
+        paxos.ask(ms, result=result)
+    assert report_of(box, paxos)[1]["write_outages"] == [[1000, 2002]]
+
+
+def test_a_delete_that_changes_nothing_ends_no_outage_of_writes(box, paxos):
+    paxos.ask(1000)
+    for ms in range(1010, 3000, 20):
+        paxos.ask(ms, result="unavailable")
+        paxos.ask(ms + 10, "delete", "absent", "not_found")
+    paxos.ask(3009)
+    run = report_of(box, paxos)[1]
+    assert (run["write_outages"], run["no_writes_s"]) == ([[10, 2010]], 2)
+
+
+# --- the usual write -------------------------------------------------------------------------------
+
+@pytest.mark.parametrize("begins, ends", [
+    ("cluster replica_ended on=2", "cluster replica_ready on=2"),
+    ('cluster fault_begins on=2 what="pause 2"', 'cluster fault_ends on=2 what="pause 2"'),
+    ('cluster fault_begins on=0 what="cut 1 2"', "cluster healed"),
+    ("server role_died role=learner", "server role_born role=learner"),
+    ("server skips_lines of=debug", "server skipped_lines of=debug count=9"),
+])
+def test_the_usual_write_and_read_are_the_medians_of_the_calm_ones(box, paxos, begins, ends):
+    paxos.ask(100)
+    near = Run(box, "close_up/phase4_paxos", 4)
+    for ms, line in (1000, begins), (9000, ends):
+        getattr(near, line.split()[0])(ms, line.split(maxsplit=1)[1])
+    for verb, shift in ("put", 0), ("get", 10):
+        slow = [(1100 + 20 * i, "troubled", 9) for i in range(200)]
+        calm = [(10_000 + 20 * i, f"calm{took}", took) for i, took in enumerate([5, 1, 3, 2, 4])]
+        for ms, key, took in slow + calm:
+            op = near.ask(ms + shift, verb, key, took=took)
+            near.server(ms + shift + 0.5, f"forwarded op={op} to=2")
+    usual = [each["words"].split()[:2] for each in report_of(box, paxos, near)[1]["near"] if each["usual"]]
+    assert usual == [["put", "calm3"], ["get", "calm3"]]
+
+
+# --- proofs and the last screen --------------------------------------------------------------------
+
+def forgets(box, folder, phase):
+    run = Run(box, folder, phase)
+    run.start(0)
+    run.ask(1000)
+    run.cluster(1500, 'replica_ended on=1 how="signal 9"')
+    run.cluster(2500, "replica_ready on=1")
+    run.ask(3000, "get", result="not_found")
+    return run
+
+
+def test_the_proof_of_phase_1_moves_to_the_report_if_there_is_one(box):
+    text, run = report_of(box, forgets(box, "phase1_sockets", 1))
+    assert "expected to forget" in text and "<- wrong" not in text and "<- wrong" in run["why"]
+    bars = [(round(bar["call_ms"]), round(bar["return_ms"]), bar["label"], bar["wrong"])
+            for bar in run["proof_bars"]["operations"]]
+    assert bars == [(0, 1, "put k v → ok", False), (2000, 2001, "get k → not_found", True)]
+    assert run["proof_bars"]["faults"] == [[500, 1500, 1, "down"]]
+    assert "<- wrong" in box.quintet("compare", "logs").out
+
+
+def test_a_phase_with_a_disk_that_forgets_is_an_alarm_with_its_proof(box):
+    text, run = report_of(box, forgets(box, "phase5_raft", 5))
+    assert "<- wrong" in text and "expected" not in text and run["trust"] == "nothing"
+
+
+def test_six_runs_leave_room_on_a_screen_of_100_columns(box):
+    runs = [forgets(box, "phase1_sockets", 1), forgets(box, "phase2_rpc", 2)]
+    for folder, phase in ("phase3_2pc", 3), ("phase4_paxos", 4), ("phase5_raft", 5), ("phase5_other", 5), \
+            ("close_up/phase4_paxos_acceptors", 4):
+        runs.append(Run(box, folder, phase))
+        runs[-1].start(0, nodes=3)
+        runs[-1].ask(1000)
+    lines = report_of(box, *runs)[0].splitlines()
+    assert max(map(len, lines)) <= 100 and len(lines) <= 24 and "Acceptor threads" in lines[-2], "\n".join(lines)
+
+
+# --- examples --------------------------------------------------------------------------------------
+
+def test_the_examples_are_no_run_and_no_part_of_one(box):
+    example = Run(box, "examples/phase5_raft", 5)
+    op = example.ask(1000)
+    example.save()
+    assert "no operations" in box.quintet("compare", "logs", status=1).err
+    box.quintet("trace", "logs", "--op", op, status=1)
+    run = Run(box, "phase5_raft", 5)
+    run.served(5000, op=op)
+    text, data = report_of(box, run)
+    assert (data["operations"], data["clients"], "examples" in text) == (1, False, False)
+    assert "phase5_raft" in box.quintet("compare", "logs/examples").out, "they are read if they are named"
+
+
+# --- samples ---------------------------------------------------------------------------------------
+
+@pytest.mark.parametrize("notices", [
+    [(1100, "skips_lines of=info"), (4000, "skipped_lines of=info count=9999")],
+    [(1100, "skips_lines of=info")],
+    [(4000, "dropped_lines count=9999")],
+])
+def test_a_sample_has_no_rates_and_no_outages(box, paxos, notices):
+    paxos.served(1000, op="nc.1")
+    paxos.server(1050, "request op=nc.2 transport=tcp verb=put key=k")
+    paxos.served(1060, op="nc.3", took=2900)
+    for ms, notice in notices:
+        paxos.server(ms, notice)
+    text, run = report_of(box, paxos)
+    assert "only a sample" in text and re.search(r"^phase4_paxos \* +>2 +- ", text, re.M), text
+    assert [run[key] for key in ("writes_per_second", "stall_s", "no_writes_s", "unknown")] == [None, None, None, 0]
+    assert all(end <= 100 for _, end in run["write_outages"]) and run["unseen"][0][1] == run["length_ms"]
+
+
+@pytest.mark.parametrize("of, ms, verdict", [
+    ("info", 1500, 2), ("info", 100, 1), ("info", 4000, 1), ("debug", 1500, 1)])
+def test_a_write_that_the_sample_may_lack_excuses_a_wrong_answer(box, paxos, of, ms, verdict):
+    paxos.ask(1000)
+    paxos.server(ms, f"skips_lines of={of}")
+    paxos.server(ms + 500, f"skipped_lines of={of} count=9")
+    paxos.ask(3000, "get", result="not_found")
+    text, run = report_of(box, paxos)
+    assert (run["verdict"], "only a sample" in text, run["sample"]) == (verdict, of == "info", False)

@@ -1,0 +1,48 @@
+#include "tools/logs/intervals.h"
+
+#include <algorithm>
+
+namespace kv::logs {
+
+std::vector<Interval> united(std::vector<Interval> intervals) {
+  std::ranges::sort(intervals, {}, &Interval::begin);
+  std::vector<Interval> all;
+  for (const Interval& next : intervals) {
+    if (!all.empty() && next.begin < all.back().end) {
+      all.back().end = std::max(all.back().end, next.end);
+    } else {
+      all.push_back(next);
+    }
+  }
+  return all;
+}
+
+std::vector<Interval> without(const std::vector<Interval>& wholes,
+                              const std::vector<Interval>& holes) {
+  std::vector<Interval> parts;
+  for (const Interval& whole : wholes) {
+    Interval rest = whole;
+    for (const Interval& hole : holes) {
+      if (hole.begin < rest.end && hole.end > rest.begin) {
+        if (hole.begin > rest.begin) {
+          parts.push_back({rest.begin, hole.begin});
+        }
+        rest.begin = hole.end;
+      }
+    }
+    if (rest.begin < rest.end || rest == whole) {
+      parts.push_back(rest);
+    }
+  }
+  return parts;
+}
+
+Micros total_length(const std::vector<Interval>& intervals) {
+  Micros sum = 0;
+  for (const Interval& each : intervals) {
+    sum += each.end - each.begin;
+  }
+  return sum;
+}
+
+}  // namespace kv::logs

@@ -1,0 +1,24 @@
+// Sets of times, as lists of intervals.
+#pragma once
+
+#include <vector>
+
+#include "tools/logs/log_time.h"
+
+namespace kv::logs {
+
+/// Sorts them, and joins those that overlap. Intervals that only touch stay apart.
+std::vector<Interval> united(std::vector<Interval> intervals);
+
+/// The parts of `wholes` that lie outside `holes`, which are sorted by their begins. An interval
+/// without a length stays unless it lies inside a hole.
+std::vector<Interval> without(const std::vector<Interval>& wholes,
+                              const std::vector<Interval>& holes);
+
+Micros total_length(const std::vector<Interval>& intervals);
+
+inline bool overlap(const Interval& one, const Interval& other) {
+  return one.begin <= other.end && other.begin <= one.end;
+}
+
+}  // namespace kv::logs
