@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 
 import { Browser } from "../tools/playground/tests/browser.mjs";
+import { makeKnownReport } from "./known_report.mjs";
 import { makeLargeReport } from "./large_report.mjs";
 
 const pictures = "build/test-logs";
@@ -18,7 +19,53 @@ async function press(browser, key) {
   await browser.send("Input.dispatchKeyEvent", { type: "keyUp", ...fields });
 }
 
+/** For how many milliseconds the first chart paints that run in that colour, by its pixels. */
+const paintedMs = (browser, run, state) => browser.value(`(() => {
+  const bars = document.getElementById("bars"), [color, top, height] = shades.${state};
+  const { data } = bars.getContext("2d").getImageData(0, ${run} * 52 + 6 + top + (height > 9 ? 15 : 1), bars.width, 1);
+  const wanted = [1, 3, 5].map((at) => parseInt(color.slice(at, at + 2), 16));
+  let pixels = 0;
+  for (let x = 150; x < bars.width; x++) pixels += wanted.every((part, i) => data[4 * x + i] === part);
+  return pixels * page.view()[1] / (bars.width - 150 - 16);
+})()`);
+
 const tests = {
+  async "the chart paints each outage at its length, and no pause"(browser) {
+    await browser.go(known);
+    for (const [run, state, ms] of [[3, "none", 400], [3, "both", 9600], [4, "none", 120], [2, "reads", 2000],
+      [2, "both", 8000], [1, "both", 4000], [1, "none", 0], [0, "none", 0]]) {
+      const painted = await paintedMs(browser, run, state);
+      assert.ok(Math.abs(painted - ms) <= 30, `run ${run} is ${state} for ${painted} ms, not ${ms}`);
+    }
+    const zeros = await browser.value("ratesOf(page.runs[3], 2).filter((step) => step.rate === 0).map((step) => step.begin)");
+    assert.deepEqual(zeros, [5000, 5050, 5100, 5150, 5200, 5250, 5300, 5350]);
+  },
+
+  async "a proof is bars in the order of time, with the wrong answer marked"(browser) {
+    await browser.go(known);
+    const bars = await browser.value(`[...document.querySelectorAll("#proof0 .timeline > div")].map((line) => {
+      const { left, right } = line.querySelector(".bar").getBoundingClientRect();
+      return { left, right, text: line.textContent, wrong: line.className === "wrong" }; })`);
+    const [write, read] = bars.slice(-2);
+    assert.match(write.text, /^put a \d+ → ok/);
+    assert.match(read.text, /wrong: get a → not_foundat 5\.000000 s, for 2\.0 ms/);
+    assert.ok(write.left < write.right && write.right < read.left && read.left < read.right);
+    assert.deepEqual(bars.filter((bar) => bar.wrong), [read]);
+    assert.equal(await browser.value("document.querySelectorAll('.proof').length"), 1);
+  },
+
+  async "on a phone the whole chart is on the first screen, and five numbers for each run follow"(browser) {
+    for (const [width, height] of [[360, 640], [390, 844]]) {
+      await browser.send("Emulation.setDeviceMetricsOverride", { width, height, deviceScaleFactor: 2, mobile: true });
+      await browser.go(known);
+      const box = (id) => browser.value(`document.getElementById("${id}").getBoundingClientRect().toJSON()`);
+      assert.ok((await box("bars")).bottom <= height && (await box("bars")).bottom < (await box("cards")).top);
+      assert.equal(await browser.value("document.documentElement.scrollWidth"), width);
+    }
+    const numbers = await browser.value("[...document.querySelectorAll('.card')[3].querySelectorAll('.numbers b')].map((each) => each.textContent)");
+    assert.deepEqual(numbers, ["0.4 s", "96.2", "2 ms", "–", "–"]);
+  },
+
   async "the slowest operation is explained at once, and text in logs stays text"(browser) {
     assert.match(await browser.value(text("words")), /^put <img\/src=x>.*took 900 ms.*quintet trace .*--op=c\.100$/s);
     assert.equal(await browser.value("document.images.length"), 0);
@@ -97,6 +144,8 @@ const tests = {
 
 const folder = mkdtempSync(join(tmpdir(), "report-"));
 const address = makeLargeReport(folder);
+const knownFolder = mkdtempSync(join(tmpdir(), "report-"));
+const known = makeKnownReport(knownFolder);
 mkdirSync(pictures, { recursive: true });
 let passed = 0;
 let failed = 0;
@@ -115,5 +164,6 @@ for (const [name, test] of Object.entries(tests)) {
   }
 }
 rmSync(folder, { recursive: true });
+rmSync(knownFolder, { recursive: true });
 console.log(`${passed} passed, ${failed} failed`);
 process.exitCode = failed > 0 ? 1 : 0;

@@ -241,11 +241,11 @@ for phase in ${phases/etcd/$etcd}; do
 done
 [ "$played" -gt 0 ] || fail "no server is built"
 title "$played runs, the same load, the same faults"
-for phase in $phases; do
-  ! is_brief "$phase" || echo "Phase $phase ran for only $brief_s s, so its crash lowers its rate more."
-done
+if is_brief 1 && [[ $phases == *[12]* ]]; then
+  echo "Phases 1 and 2 run for only $brief_s s, so their crash lowers their rates more."
+fi
 "$bin/quintet" compare "$logs" --html "$logs/report.html"
 if [ -e build/playground.html ]; then
   link="<p><a href=\"$PWD/build/playground.html\">Break phases 3 to 5 yourself</a></p>"
-  sed -i "s|^<h1>.*</h1>\$|&$link|" "$logs/report.html"
+  sed -i "s|^<div class=\"cards\".*|&$link|" "$logs/report.html"
 fi

@@ -43,12 +43,14 @@ const msOf = (x, width) => view[0] + (x - left) / (width - left - right) * (view
  * Clears a canvas, and sizes it for the screen's pixels.
  * @param {string} id
  * @param {number} height
+ * @param {number} narrowLeft the margin for labels on a phone
  * @returns {Chart}
  */
-function newChart(id, height) {
+function newChart(id, height, narrowLeft = 66) {
   const canvas = byId(id, HTMLCanvasElement), ratio = window.devicePixelRatio || 1;
   const width = canvas.clientWidth || 1100;
-  left = isNarrow(width) ? 66 : 150;
+  left = isNarrow(width) ? narrowLeft : 150;
+  canvas.dataset.left = String(left);
   canvas.style.height = height + "px";
   canvas.width = width * ratio;
   canvas.height = height * ratio;
@@ -67,8 +69,8 @@ function newChart(id, height) {
 function drawTimeAxis({ draw, width }, top, bottom) {
   const steps = [1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000, 5000, 10000, 20000, 60000, 300000,
                  3600000];
-  const most = Math.min(14, (width - left - right) / 48);
   const span = view[1] - view[0];
+  const most = Math.min(14, (width - left - right) / (span > 1e6 ? 90 : 48));
   const step = steps.find(each => span / each <= most) || span / most;
   draw.fillStyle = style("--soft");
   draw.strokeStyle = style("--line");
@@ -135,6 +137,7 @@ function drawBands({ draw, width }, troubles, top, bottom) {
 function addTooltip({ canvas }, textAt) {
   const box = byId("tip", HTMLElement);
   canvas.onmousemove = event => {
+    left = Number(canvas.dataset.left);
     const text = textAt(event);
     box.style.display = text ? "block" : "none";
     if (text) {

@@ -2,58 +2,122 @@
 
 /**
  * A key of `shades`, or nothing while no client asked. What nobody asked for is not missing.
- * @param {Run} run
- * @param {Bucket[]} buckets
+ * @param {Timeline} run
+ * @param {number[][]} buckets each begins with its time, and lasts until the next
  * @param {number} i
  */
 function barState(run, buckets, i) {
-  const width = run.width_ms, at = buckets[i][0];
-  /** @param {Interval[]} times */
-  const asked = times => times.some(([from, to]) => from < at + width && to >= at);
-  if (!asked(run.reads_asked) && !asked(run.writes_asked)) return undefined;
-  // A quarter of a second may pass between two answers of a slow but healthy service.
-  const reach = Math.max(0, Math.floor(125 / width));
-  let reads = 0, writes = 0;
-  for (let j = i - reach; j <= i + reach; ++j) {
-    if (buckets[j]) { reads += buckets[j][1]; writes += buckets[j][2]; }
-  }
-  if (!reads && !writes) return "none";
-  return !writes && asked(run.writes_asked) ? "reads" :
-      !reads && asked(run.reads_asked) ? "writes" : "both";
+  const begin = buckets[i][0], end = buckets[i + 1]?.[0] ?? begin + run.width_ms;
+  /** @type {(times: Interval[], extraMs: number) => number} how much of the bucket they cover */
+  const covered = (times, extraMs) => {
+    let first = 0, sum = 0;
+    for (let behind = times.length; first < behind;) {
+      const middle = (first + behind) >> 1;
+      if (times[middle][1] + extraMs <= begin) first = middle + 1; else behind = middle;
+    }
+    for (let j = first; j < times.length && times[j][0] < end; ++j) {
+      sum += Math.min(end, times[j][1] + extraMs) - Math.max(begin, times[j][0]);
+    }
+    return sum;
+  };
+  /** @type {(asked: Interval[], outages: Interval[]) => string} */
+  const stateOf = (asked, outages) => {
+    const askedMs = covered(asked, 1); // its last millisecond belongs to it
+    return 2 * covered(outages, 0) > (askedMs || end - begin) ? "down" : askedMs ? "up" : "idle";
+  };
+  if (!covered(run.reads_asked, 1) && !covered(run.writes_asked, 1)) return undefined;
+  const reads = stateOf(run.reads_asked, run.read_outages);
+  const writes = stateOf(run.writes_asked, run.write_outages);
+  if (reads !== "up" && writes !== "up") return "none";
+  return writes === "down" ? "reads" : reads === "down" ? "writes" : "both";
 }
 
-/** A row for each run: when writes and reads were possible, and its faults. */
+/**
+ * The run as times of one state each, to the millisecond.
+ * @param {Timeline} run
+ * @returns {[beginMs: number, endMs: number, state: string][]}
+ */
+function statesOf(run) {
+  const asked = [...run.reads_asked, ...run.writes_asked].flatMap(([from, to]) => [from, to + 1]);
+  const edges = [...new Set([...asked, ...run.read_outages.flat(), ...run.write_outages.flat()])];
+  const slices = edges.sort((one, other) => one - other).map(ms => [ms]);
+  /** @type {[number, number, string][]} */
+  const states = [];
+  for (let i = 0; i + 1 < slices.length; ++i) {
+    const state = barState(run, slices, i), last = states[states.length - 1];
+    if (last && last[1] === edges[i] && last[2] === state) last[1] = edges[i + 1];
+    else if (state) states.push([edges[i], edges[i + 1], state]);
+  }
+  return states;
+}
+
+/**
+ * Outages are drawn last, so that a short one stays visible, and a short success does not grow.
+ * @param {Chart} chart
+ * @param {Run} run
+ * @param {number} top
+ */
+function drawStates({ draw, width }, run, top) {
+  const states = statesOf(run).filter(([begin, end]) => end >= view[0] && begin <= view[1]);
+  const [, , whole] = shades.both, paper = style("--paper");
+  for (const shown of ["both", "writes", "reads", "none"]) {
+    const [color, from, high] = shades[shown];
+    for (const [begin, end] of states.filter(([, , state]) => state === shown)) {
+      const x = Math.round(xOf(begin, width)), wide = Math.max(2, Math.round(xOf(end, width)) - x);
+      if (shown !== "both") {
+        for (const ground of [paper, color + "30"]) {
+          draw.fillStyle = ground;
+          draw.fillRect(x, top, wide, whole);
+        }
+      }
+      draw.fillStyle = color;
+      draw.fillRect(x, top + from, wide, high);
+    }
+  }
+  draw.fillStyle = style("--soft");
+  for (const outages of [run.read_outages, run.write_outages]) {
+    outages.forEach(([begin], i) => {
+      if (outages[i - 1]?.[1] !== begin || !inView(begin)) return;
+      draw.fillRect(Math.round(xOf(begin, width)), top + 5, 1, whole - 10);
+    });
+  }
+}
+
+/**
+ * Below a run's row: its faults, and the times of which the logs have only a sample.
+ * @param {Chart} chart
+ * @param {Run} run
+ * @param {number} top of the row
+ */
+function drawFaults(chart, run, top) {
+  const { draw, width } = chart, tell = rowOfLabels(chart, top + 36), soft = style("--soft");
+  const unseen = run.unseen.map(([begin, end]) =>
+    /** @type {Trouble} */ ([begin, end, 0, "only a sample is logged"]));
+  for (const trouble of [...run.troubles, ...unseen].sort((one, other) => one[0] - other[0])) {
+    const [begin, end] = trouble, x = xOf(begin, width);
+    if (end < view[0] || begin > view[1]) continue;
+    draw.fillStyle = soft;
+    draw.fillRect(x, top + 25, Math.max(3, xOf(Math.min(run.length_ms, end), width) - x), 3);
+    tell(isNarrow(width) ? troubleText(trouble).replace(/^node /, "") : troubleText(trouble), x,
+         soft);
+  }
+}
+
+/** A row for each run: when writes and reads were possible, its verdict, and its faults. */
 function drawBars() {
-  const name = isNarrow(byId("bars", HTMLElement).clientWidth) ? 18 : 0, row = 52 + name;
-  const chart = newChart("bars", runs.length * row + 30), { draw, width } = chart;
+  const name = isNarrow(byId("bars", HTMLElement).clientWidth) ? 16 : 0, row = 52 + name / 2;
+  const chart = newChart("bars", runs.length * row + 24, 12), { draw, width } = chart;
   drawTimeAxis(chart, 0, runs.length * row);
   runs.forEach((run, r) => {
-    const top = r * row + 6 + name, buckets = bucketsOf(run);
-    if (name) drawLabel(draw, run.name, 0, top - 9, "left", hue(r));
-    else drawLabel(draw, run.name, left - 10, top + 11, "right", hue(r));
+    const top = r * row + (name || 6);
+    draw.font = "bold 13px system-ui, sans-serif";
+    if (name) drawLabel(draw, run.name, left, top - 8, "left", hue(r));
+    else drawLabel(draw, run.name, left - 10, top + 6, "right", hue(r));
     draw.font = "11px system-ui, sans-serif";
-    const tell = rowOfLabels(chart, top + 37), soft = style("--soft");
-    buckets.forEach(([at], i) => {
-      const x = xOf(Math.max(0, at), width);
-      const wide = xOf(Math.min(run.length_ms, at + run.width_ms), width) - x;
-      const state = barState(run, buckets, i);
-      if (state && wide > 0) {
-        const [color, from, high] = shades[state];
-        draw.fillStyle = color;
-        draw.fillRect(x, top + from, wide + 0.6, high);
-      }
-    });
-    for (const [begin, end, node, what] of run.troubles) {
-      if (end < view[0] || begin > view[1]) continue;
-      const x = xOf(begin, width);
-      const wide = Math.max(3, xOf(Math.min(run.length_ms, end), width) - x);
-      draw.fillStyle = soft;
-      draw.fillRect(x, top + 26, wide, 4);
-      const state = what.startsWith("pause") ? "paused" :
-          what.startsWith("partition halves of") ? "in a minority" : what;
-      tell(node ? "node " + node + " " + state : what, x, soft);
-    }
-    draw.font = "13px system-ui, sans-serif";
+    drawLabel(draw, verdictText(run), name ? width - right : left - 10, top + (name ? -8 : 21),
+              "right", style(run.verdict === 1 ? "--bad" : "--soft"));
+    drawStates(chart, run, top);
+    drawFaults(chart, run, top);
   });
   addTooltip(chart, event => {
     const run = runs[Math.floor(event.offsetY / row)], ms = msOf(event.offsetX, width);
@@ -66,36 +130,64 @@ function drawBars() {
 }
 
 /**
- * @param {string} id
+ * The mean rate of each quarter of a second. An outage is never part of a mean, so it keeps its
+ * length. No step covers a time in which no client asked, or of which the logs have only a sample.
+ * @param {Run} run
  * @param {1 | 2} column of a bucket: 1 has the reads, 2 the writes
+ */
+function ratesOf(run, column) {
+  const alone = column === 1 ? { ...run, writes_asked: [], write_outages: [] } :
+      { ...run, reads_asked: [], read_outages: [] };
+  /** @type {{ begin: number, end: number, count: number, up: boolean, joined: boolean }[]} */
+  const steps = [];
+  let joined = false;
+  bucketsOf(run).forEach((bucket, i, buckets) => {
+    const begin = bucket[0], end = begin + run.width_ms, count = bucket[column];
+    const state = barState(alone, buckets, i), up = state === "both";
+    const known = state !== undefined && !run.unseen.some(([from, to]) => from < end && to > begin);
+    const last = steps[steps.length - 1];
+    if (known && joined && up && last.up && end - last.begin < 251) {
+      last.end = end;
+      last.count += count;
+    } else if (known) {
+      steps.push({ begin, end, count, up, joined });
+    }
+    joined = known;
+  });
+  return steps.map(step => ({ ...step, rate: step.count * 1000 / (step.end - step.begin) }));
+}
+
+/**
+ * The axis is logarithmic, and its foot stands for 0.
+ * @param {string} id
+ * @param {1 | 2} column of a bucket
  */
 function drawRate(id, column) {
   const chart = newChart(id, 220), { draw, width } = chart, bottom = 190;
-  const points = runs.map(run => {
-    const buckets = bucketsOf(run), span = Math.max(1, Math.round(250 / run.width_ms)), list = [];
-    for (let i = 0; i + span <= buckets.length; i += span) {
-      const part = buckets.slice(i, i + span);
-      const sum = part.reduce((all, bucket) => all + bucket[column], 0);
-      list.push([part[0][0] + span * run.width_ms / 2, sum * 1000 / (span * run.width_ms)]);
-    }
-    return list;
-  });
-  const values = points.flat().map(point => point[1]).filter(value => value > 0);
-  const most = Math.max(10, ...values) * 1.15, least = 10;
+  const points = runs.map(run => ratesOf(run, column));
+  const values = points.flat().map(step => step.rate).filter(value => value > 0);
+  const most = values.reduce((one, other) => Math.max(one, other), 10) * 1.15;
+  const lowest = values.reduce((one, other) => Math.min(one, other), 20);
+  const least = 10 ** Math.floor(Math.log10(lowest / 2));
   /** @param {number} value */
   const y = value => bottom - (bottom - 8) * Math.log(Math.max(value, least) / least) /
       Math.log(most / least);
   drawTimeAxis(chart, 8, bottom);
   for (let tick = least; tick <= most; tick *= 10) {
-    drawLabel(draw, tick === least ? "≤ 10" : tick.toLocaleString("en"), left - 10, y(tick),
-              "right", style("--soft"));
+    drawLabel(draw, tick === least ? "0" : tick.toLocaleString("en"), left - 10, y(tick), "right",
+              style("--soft"));
   }
   points.forEach((list, r) => {
     draw.strokeStyle = hue(r);
-    draw.lineWidth = 2;
+    draw.lineWidth = 1.5;
     draw.setLineDash(dashes[r % dashes.length]);
     draw.beginPath();
-    list.forEach(([ms, value]) => inView(ms) && draw.lineTo(xOf(ms, width), y(value)));
+    for (const { begin, end, rate, joined } of list) {
+      if (end < view[0] || begin > view[1]) continue;
+      const x = xOf(begin, width);
+      draw[joined ? "lineTo" : "moveTo"](x, y(rate));
+      draw.lineTo(Math.max(xOf(end, width), joined ? x : x + 2), y(rate));
+    }
     draw.stroke();
     draw.setLineDash([]);
     draw.lineWidth = 1;
@@ -103,8 +195,8 @@ function drawRate(id, column) {
   addTooltip(chart, event => {
     const ms = msOf(event.offsetX, width);
     const lines = points.map((list, r) => {
-      const near = list.find(([at]) => Math.abs(at - ms) <= 130);
-      return near && runs[r].name + ": " + Math.round(near[1]).toLocaleString("en") + "/s";
+      const near = list.find(({ begin, end }) => begin <= ms && ms < end);
+      return near && runs[r].name + ": " + Math.round(near.rate).toLocaleString("en") + "/s";
     }).filter(Boolean);
     return lines.length ? (ms / 1000).toFixed(1) + " s\n" + lines.join("\n") : "";
   });

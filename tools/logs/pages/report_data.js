@@ -1,5 +1,5 @@
-// The data of the report. report_json() in report.cc writes it. Times count from the start of a
-// run's load.
+// The data of the report. report_json() in report.cc writes it. Times count from a run's first
+// request.
 
 /**
  * @typedef {[atMs: number, reads: number, writes: number, refused: number, p50Ms: number,
@@ -8,7 +8,9 @@
  * @typedef {[beginMs: number, endMs: number, node: number, what: string]} Trouble
  * @typedef {[atMs: number, tookMs: number, status: string, words: string,
  *            command: string]} SlowOperation
- * @typedef {SpaceTime & { command: string }} CloseUp
+ * @typedef {SpaceTime & { command: string, usual: boolean }} CloseUp
+ * @typedef {{ call_ms: number, return_ms: number | null, label: string, wrong: boolean }} ProofBar
+ * @typedef {{ operations: ProofBar[], faults: Trouble[] }} ProofBars
  */
 
 /**
@@ -21,6 +23,9 @@
  * @property {Trouble[]} troubles
  * @property {Interval[]} reads_asked
  * @property {Interval[]} writes_asked
+ * @property {Interval[]} read_outages sorted, like the times in which clients asked
+ * @property {Interval[]} write_outages
+ * @property {Interval[]} unseen the logs have only a sample of these times
  * @property {[atMs: number, node: number][]} leaders
  * @property {SlowOperation[]} slow
  */
@@ -34,11 +39,16 @@
  * @property {string} trust
  * @property {string} because
  * @property {string} figures
+ * @property {string[]} notes
+ * @property {boolean} forgot it has no disk, and was killed
+ * @property {boolean} sample the logs lack operations
+ * @property {boolean} costs_are_bounds they include other traffic than that of writes
  */
 
 /**
  * @typedef {Record<Exclude<keyof typeof columns, "name">, number | null>} Figures
- * @typedef {Timeline & Advice & Figures & { near: CloseUp[], proof: SpaceTime | null }} Run
+ * @typedef {Timeline & Advice & Figures &
+ *           { near: CloseUp[], proof: SpaceTime | null, proof_bars: ProofBars | null }} Run
  * @typedef {Timeline & { folder: string, words: string, dead: Trouble[] }} Lesson
  */
 
@@ -47,7 +57,8 @@ const columns = {
   name: "phase", operations: "operations", writes_per_second: "writes per s",
   write_p50_ms: "write p50 ms", write_p99_ms: "write p99 ms", reads_per_second: "reads per s",
   read_p50_ms: "read p50 ms", read_p99_ms: "read p99 ms", messages: "messages", bytes: "bytes",
-  syncs: "syncs", retried: "retried", aborted: "aborted", unavailable: "unavailable",
+  syncs: "syncs", other_messages_per_second: "other messages per s",
+  retried: "retried", aborted: "aborted", unavailable: "unavailable",
   unknown: "unknown", stall_s: "longest stall s", no_writes_s: "no writes s",
   no_reads_s: "no reads s", elections: "elections" };
 
@@ -61,14 +72,26 @@ const longestRunMs = Math.max(1, ...runs.map(run => run.length_ms));
  * @param {Run} run
  */
 function bucketsOf(run) {
-  const filled = new Map(run.series.map(point => [Math.round(point[0] / run.width_ms), point]));
-  const least = Math.min(0, ...filled.keys());
-  const first = run.series.length ? run.series[0][0] : 0;
-  const shift = first - Math.round(first / run.width_ms) * run.width_ms;
+  const width = run.width_ms, first = run.series.length ? run.series[0][0] : 0;
+  const start = first - Math.max(0, Math.ceil(first / width)) * width;
+  const filled = new Map(run.series.map(point => [Math.round((point[0] - start) / width), point]));
   /** @type {Bucket[]} */
   const buckets = [];
-  for (let i = least; i * run.width_ms < run.length_ms; ++i) {
-    buckets.push(filled.get(i) || [i * run.width_ms + shift, 0, 0, 0, 0, 0, 0]);
+  for (let i = 0; start + i * width <= run.length_ms; ++i) {
+    buckets.push(filled.get(i) || [start + i * width, 0, 0, 0, 0, 0, 0]);
   }
   return buckets;
+}
+
+/** @param {Trouble} trouble */
+function troubleText([, , node, what]) {
+  const state = what.startsWith("pause") ? "paused" :
+      what.startsWith("partition halves of") ? "in a minority" : what;
+  return node ? "node " + node + " " + state : what;
+}
+
+/** @param {Run} run */
+function verdictText(run) {
+  return run.forgot ? "forgot, as expected" :
+      ["linearizable", "NOT linearizable", "cannot tell", "not judged"][run.verdict];
 }

@@ -28,6 +28,7 @@ function makeZoomable(canvas) {
   canvas.onpointerdown = event => { from = event.offsetX; };
   canvas.onpointerup = event => {
     const begin = Math.min(from, event.offsetX), end = Math.max(from, event.offsetX);
+    left = Number(canvas.dataset.left);
     if (end - begin > 10) zoomTo(msOf(begin, canvas.clientWidth), msOf(end, canvas.clientWidth));
   };
 }

@@ -41,13 +41,14 @@ function untilAnswered(data) {
   return { ...data, steps: data.steps.filter(step => step.at <= end) };
 }
 
-/** One write of each phase, side by side: the fastest or the slowest of its close-ups. */
+/** One write of each phase, side by side: the usual one, or the slowest of its close-ups. */
 function drawWrites() {
-  const crash = byId("way", HTMLSelectElement).value === "crash";
+  const usual = byId("way", HTMLSelectElement).value === "usual";
   byId("ways", HTMLElement).replaceChildren(...runs.flatMap(run => {
     const writes = run.near.filter(data => !data.words.startsWith("get"));
     if (!writes.length) return [];
-    const data = writes[crash ? 0 : writes.length - 1];
+    const data = writes.find(each => each.usual || !usual);
+    if (!data) return [make("p", run.name + " logged no write while all replicas ran.", "soft")];
     const box = make("div"), words = make("p", undefined, "soft"), diagram = newSvg();
     words.id = "way-" + run.name;
     box.append(make("b", run.name), words, diagram);
@@ -57,23 +58,9 @@ function drawWrites() {
   }));
 }
 
-/** The wrong answers of judged programs. */
-function addProofs() {
-  for (const { name, why, proof } of runs) {
-    if (!proof) continue;
-    const section = byId("proofs", HTMLElement), words = make("p", "", "words chosen");
-    const scroll = make("div", undefined, "scroll"), diagram = newSvg();
-    section.hidden = false;
-    scroll.append(diagram);
-    section.append(make("h2", "Why " + name + " is not linearizable"), make("pre", why), scroll,
-                   words);
-    drawSpaceTime(diagram, proof, text => { words.textContent = text; });
-  }
-}
-
 function addOperations() {
   const choice = byId("op", HTMLSelectElement);
-  byId("near", HTMLElement).hidden = closeUps.length === 0;
+  byId("near", HTMLElement).hidden = byId("detail", HTMLElement).hidden = closeUps.length === 0;
   closeUps.forEach(({ run, data }, i) =>
     choice.append(new Option(run.name + ": " + data.words.split(/[.] /)[0], String(i))));
   choice.onchange = drawChosenOperation;

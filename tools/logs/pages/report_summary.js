@@ -1,20 +1,53 @@
 // The parts of the report that never change: a card for each run, the legends and the table.
 
+/**
+ * @param {number | null} value
+ * @param {number} decimals for a value below 10
+ * @param {string} unit
+ */
+function numberText(value, decimals, unit = "") {
+  if (value === null) return "–";
+  const maximumFractionDigits = value < 10 ? decimals : value < 100 ? Math.min(1, decimals) : 0;
+  return value.toLocaleString("en", { maximumFractionDigits }) + unit;
+}
+
+/** @param {Run} run */
+function fiveNumbers(run) {
+  const list = make("div", undefined, "numbers");
+  /** @param {number | null} value */
+  const cost = value =>
+    (run.costs_are_bounds && value !== null ? "≤ " : "") + numberText(value, 1);
+  for (const [number, meaning] of [
+    [numberText(run.no_writes_s, 1, " s"), "without writes"],
+    [numberText(run.writes_per_second, 1), "writes a second"],
+    [numberText(run.write_p50_ms, 2, " ms"), "median write"],
+    [cost(run.messages), "messages a write"],
+    [cost(run.syncs), "syncs a write"]]) {
+    const item = make("div");
+    item.append(make("b", number), make("span", meaning));
+    list.append(item);
+  }
+  return list;
+}
+
 function addCards() {
-  const words = ["linearizable", "NOT linearizable", "cannot tell", "not judged"];
   const kinds = ["yes", "no", "open", "open"];
   runs.forEach((run, i) => {
-    const card = make("div", undefined, "card");
+    const card = make("div", undefined, "card"), name = make("div", undefined, "name");
     card.style.borderColor = `var(${hueName(i)})`;
-    const name = make("div"), text = make("div"), trust = make("div");
-    name.append(make("b", run.name), make("br"),
-                make("span", words[run.verdict], "tag " + kinds[run.verdict]));
-    trust.append("Trust it with ", make("b", run.trust, "trust"), ". " + run.because);
-    text.append(trust, make("div", run.figures, "soft"));
-    card.append(name, text);
+    const tag = make("a", run.verdict === 1 ? "NOT linearizable" : verdictText(run),
+                     "tag " + kinds[run.verdict]);
+    if (run.proof_bars) tag.href = "#proof" + i;
+    name.append(make("b", run.name), tag);
+    const advice = make("details"), trust = make("summary");
+    trust.append("Trust it with ", make("b", run.trust, "trust"), ".");
+    advice.append(trust, make("p", run.because), make("p", run.figures, "soft"));
+    card.append(name, fiveNumbers(run), advice);
     byId("cards", HTMLElement).append(card);
   });
-  byId("notes", HTMLElement).append(...notes.map(note => make("p", note)));
+  const ofRuns = runs.flatMap(({ name, verdict, why, notes }) =>
+    [...new Set(verdict === 2 ? [why, ...notes] : notes)].map(note => name + ": " + note));
+  byId("notes", HTMLElement).append(...[...notes, ...ofRuns].map(note => make("p", note)));
 }
 
 /**
@@ -53,14 +86,24 @@ function cellText(value) {
   return whole ? Math.round(value).toLocaleString("en") : value.toFixed(2);
 }
 
+/**
+ * What stands before a figure that is only a bound.
+ * @param {Run} run
+ * @param {keyof typeof columns} key
+ */
+function markOf(run, key) {
+  if (run[key] === null) return "";
+  if (run.costs_are_bounds && ["messages", "bytes", "syncs"].includes(key)) return "≤ ";
+  const counts = ["operations", "retried", "aborted", "unavailable", "unknown"];
+  return run.sample && counts.includes(key) ? "≥ " : "";
+}
+
+/** A column for each run. */
 function addTable() {
-  const table = byId("ledger", HTMLElement), head = make("tr");
-  const keys = /** @type {(keyof typeof columns)[]} */ (Object.keys(columns));
-  head.append(...keys.map(key => make("th", columns[key])));
-  table.append(head);
-  for (const run of runs) {
-    const line = make("tr");
-    line.append(...keys.map(key => make("td", cellText(run[key]))));
-    table.append(line);
+  for (const key of /** @type {(keyof typeof columns)[]} */ (Object.keys(columns))) {
+    const line = make("tr"), tag = key === "name" ? "th" : "td";
+    line.append(make(tag, columns[key]),
+                ...runs.map(run => make(tag, markOf(run, key) + cellText(run[key]))));
+    byId("ledger", HTMLElement).append(line);
   }
 }

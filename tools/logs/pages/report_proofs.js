@@ -1,0 +1,78 @@
+// Why a run is not linearizable: the operations of its proof as bars in time.
+
+/**
+ * One line of the picture.
+ * @typedef {{ begin: number, end: number, label: string, look: string }} Span
+ */
+
+/** @param {Span} span */
+function spanTimeText({ begin, end }) {
+  const took = end - begin;
+  const length = took < 1000 ? took.toPrecision(took < 100 ? 2 : 3) + " ms" :
+      (took / 1000).toFixed(2) + " s";
+  return (begin < 0 ? "from the start" : "at " + (begin / 1000).toFixed(6) + " s") +
+      (end === Infinity ? ", no known end" : begin < 0 ? "" : ", for " + length);
+}
+
+/**
+ * An operation takes microseconds, and a crash seconds. So each begin and end gets the same room.
+ * @param {ProofBars} proof
+ */
+function proofTimeline({ operations, faults }) {
+  /** @type {Span[]} */
+  const spans = [
+    ...operations.map(({ call_ms, return_ms, label, wrong }) => ({
+      begin: call_ms, end: return_ms ?? Infinity, label: wrong ? "✗ wrong: " + label : label,
+      look: wrong ? "wrong" : return_ms === null ? "unknown" : "" })),
+    ...faults.map(fault =>
+      ({ begin: fault[0], end: fault[1], label: troubleText(fault), look: "fault" }))];
+  // Equal times overlap: neither operation came first.
+  const times = [...new Set(spans.flatMap(({ begin, end }) => [begin, end]))];
+  times.sort((one, other) => one - other);
+  const room = 100 / times.length, timeline = make("div", undefined, "timeline");
+  for (const span of spans.sort((one, other) => one.begin - other.begin)) {
+    const line = make("div", undefined, span.look), words = make("div", span.label);
+    const track = make("div"), bar = make("div", undefined, "bar");
+    const first = times.indexOf(span.begin), last = times.indexOf(span.end);
+    bar.style.marginLeft = (first + 0.25) * room + "%";
+    bar.style.width = (last - first + 0.5) * room + "%";
+    words.append(make("small", spanTimeText(span)));
+    track.append(bar);
+    line.append(words, track);
+    timeline.append(line);
+  }
+  return timeline;
+}
+
+/**
+ * @param {HTMLElement} box
+ * @param {SpaceTime} messages of a judged program
+ */
+function addMessagesAroundProof(box, messages) {
+  const words = make("p", "", "words chosen"), scroll = make("div", undefined, "scroll");
+  const diagram = newSvg();
+  scroll.append(diagram);
+  const legend = "These are the messages around the proof. Each column is a node, and time runs " +
+      "down. A dashed arrow is a lost message. Click a line to read its message. In the charts " +
+      "and bars, node 1 is n0, node 2 is n1, and so on.";
+  box.append(make("p", legend, "soft"), scroll, words);
+  drawSpaceTime(diagram, messages, text => { words.textContent = text; });
+}
+
+function addProofs() {
+  const section = byId("proofs", HTMLElement);
+  runs.forEach(({ name, why, forgot, proof, proof_bars }, i) => {
+    if (!proof_bars) return;
+    const box = make("div", undefined, "proof"), lines = make("details");
+    const reason = why.trimEnd().split("\n").pop();
+    box.id = "proof" + i;
+    lines.append(make("summary", "The proof, with its lines in the logs", "soft"),
+                 make("pre", why));
+    box.append(make("h3", "Why " + name + " is not linearizable"), proofTimeline(proof_bars),
+               make("p", (forgot ? "It has no disk, so it is expected to forget. " : "") + reason),
+               lines);
+    section.append(box);
+    section.hidden = false;
+    if (proof) addMessagesAroundProof(box, proof);
+  });
+}
