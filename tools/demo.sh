@@ -204,6 +204,16 @@ run_failing_acceptors() {
     sed -n '1,6p; 7s/.*/  and so on/p'
 }
 
+# One fixed script with every step logged. It gives the phase's steps.txt.
+run_steps() {
+  local script=$logs/close_up/${names[$1]}_steps
+  rm -rf "$script"
+  QUINTET_BIN=$bin tools/logs/steps.sh "$1" "$script" >"$logs/${names[$1]}/steps.txt" &
+  children+=("$!")
+  wait "$!" || fail "the script for steps.txt failed"
+  echo "PUT, GET, DELETE, a crash, PUT: $logs/${names[$1]}/steps.txt"
+}
+
 stop_cluster() {
   "$bin/quintet" ctl --dir "$folder" stop
   wait "$cluster" || fail "the cluster ended with exit status $?"
@@ -219,6 +229,7 @@ demo() {
   run_clients "$phase"
   run_load "$phase"
   stop_cluster
+  [ "$phase" -eq "$etcd" ] || run_steps "$phase"
   if [ "$phase" -ge 3 ] && [ "$phase" -ne "$etcd" ]; then
     echo 'a short run with every step logged'
     run_close_up "$phase"
@@ -244,11 +255,11 @@ for phase in ${phases/etcd/$etcd}; do
 done
 [ "$played" -gt 0 ] || fail "no server is built"
 title "$played runs, the same load, the same faults"
-for phase in $phases; do
-  ! is_brief "$phase" || echo "Phase $phase ran for only $brief_s s, so its crash lowers its rate more."
-done
+if is_brief 1 && [[ $phases == *[12]* ]]; then
+  echo "Phases 1 and 2 run for only $brief_s s, so their crash lowers their rates more."
+fi
 "$bin/quintet" compare "$logs" --html "$logs/report.html"
 if [ -e build/playground.html ]; then
   link="<p><a href=\"$PWD/build/playground.html\">Break phases 3 to 5 yourself</a></p>"
-  sed -i "s|^<h1>.*</h1>\$|&$link|" "$logs/report.html"
+  sed -i "s|^<div class=\"cards\".*|&$link|" "$logs/report.html"
 fi

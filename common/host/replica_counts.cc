@@ -44,6 +44,7 @@ std::string totals_line(const ReplicaCounts& counts, std::uint64_t syncs) {
   line.add("syncs", syncs).add("snapshots", counts.snapshots.read());
   line.add("write_messages", counts.write_messages.read());
   line.add("write_bytes", counts.write_bytes.read()).add("write_syncs", counts.write_syncs.read());
+  line.add("write_requests", counts.write_requests.read());
   return line.text();
 }
 

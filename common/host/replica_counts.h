@@ -34,7 +34,8 @@ struct ReplicaCounts {
   Counter messages_dropped;  // messages of peers that found no room
   std::array<Peer, nodes_max> peers;
 
-  // The part of the sent messages, their bytes, and the syncs that clients' writes have caused.
+  // Clients' writes, and the part of the sent messages, bytes and syncs that writes have caused.
+  Counter write_requests;
   Counter write_messages;
   Counter write_bytes;
   Counter write_syncs;

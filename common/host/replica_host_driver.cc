@@ -213,6 +213,7 @@ void ReplicaHost::Driver::see_request(const WaitingRequest& request) {
   }
   if (changes_something(request.command.verb)) {
     write_awaits_records_ = true;
+    counts_.write_requests.add();
   } else if (writer_.wants(Level::debug) && wire::is_clients_read(request.command)) {
     traffic_.begin_read(request.id);
   }

@@ -228,7 +228,7 @@ def test_compare_begins_with_one_write_and_one_read_of_each_phase(box):
     assert re.search(r"^one read.*\n(.*\n)* +phase 3 +read +0 +0$", printed, re.M), printed
     runs = json.loads(re.search(r'id="data">(.*?)</script>', (box / "report.html").read_text(), re.S)[1])["runs"]
     assert [run["one_write"]["messages"] for run in runs] == [0, 16, 8]
-    assert "leader → followers B C D E: append_entries" in runs[2]["one_write"]["steps"]
+    assert runs[2]["one_write"]["steps"][0][:2] == ["leader → followers B C D E", "append_entries"]
 
 
 def kinds_in(text, pattern):

@@ -15,6 +15,7 @@
 #include "tools/logs/compare/run_finder.h"
 #include "tools/logs/compare/run_words.h"
 #include "tools/logs/log_files.h"
+#include "tools/logs/steps/usual_operations.h"
 
 namespace kv::tools {
 namespace {
@@ -86,6 +87,28 @@ std::vector<logs::Group> read_lessons(const std::vector<logs::Group>& groups) {
   return lessons;
 }
 
+/// The demo's load has a history and no steps, so the demo plays a script in a run of its own.
+/// Files that can't be read become notes.
+std::vector<logs::UsualOperations> read_usual(const std::vector<logs::Group>& groups,
+                                              std::vector<std::string>& notes) {
+  std::vector<logs::UsualOperations> all;
+  for (const logs::Group& group : groups) {
+    const std::vector<std::string> files = group.files().readable;
+    const std::vector<std::string> own = logs::logs_among(files);
+    const std::vector<std::string> script = logs::logs_in(close_up_of(group, "_steps"));
+    const bool is_demo = own.size() < files.size() && !script.empty();
+    Result<logs::UsualOperations> usual =
+        group.phase() == 0 || group.is_foreign()
+            ? logs::UsualOperations{}
+            : logs::usual_operations_in(is_demo ? script : own, group.phase());
+    if (!usual) {
+      notes.push_back(usual.error().message);
+    }
+    all.push_back(usual ? std::move(*usual) : logs::UsualOperations{});
+  }
+  return all;
+}
+
 Result<> write_page(const std::string& path, const std::vector<logs::Group>& groups,
                     const std::vector<logs::Row>& rows, logs::ReportExtras extras) {
   std::vector<logs::ReportedRun> runs;
@@ -131,6 +154,15 @@ Error no_operations_in(const std::vector<std::string>& folders,
     message += "\n" + note;
   }
   return {message};
+}
+
+void print_lesson(const logs::Row& row, logs::Details details) {
+  const std::string words =
+      details == logs::Details::here ? lesson_of(row) : short_lesson_of(row) + ".";
+  std::printf("in a run of its own, close_up/%s:\n  %s\n", row.name.c_str(), words.c_str());
+  if (row.linearizable.verdict == logs::Verdict::no) {
+    std::printf("%s", row.linearizable.why.c_str());
+  }
 }
 
 int fail(const std::string& why) {
@@ -196,12 +228,15 @@ int compare_command(int argc, const char* const* argv) {
   const std::vector<logs::Group>& groups = judged->groups;
   logs::ReportExtras extras;
   extras.notes = judged->notes;
+  extras.usual = read_usual(groups, extras.notes);
+  std::printf("%s", usual_operations_text(extras.usual).c_str());
   std::vector<logs::Row> rows;
   rows.reserve(groups.size());
   for (const logs::Group& group : groups) {
     rows.push_back(row_of(group));
   }
-  std::printf("%s", to_text(rows).c_str());
+  const auto details = html.empty() ? logs::Details::here : logs::Details::in_report;
+  std::printf("%s", to_text(rows, details).c_str());
   for (const std::string& note : extras.notes) {
     std::printf("note: %s\n", note.c_str());
   }
@@ -209,8 +244,7 @@ int compare_command(int argc, const char* const* argv) {
   for (const logs::Group& lesson : lessons) {
     extras.lessons.push_back(
         {.group = &lesson, .row = row_of(lesson), .slow = {}, .close_ups = {}});
-    std::printf("in a run of its own, %s:\n  %s\n", lesson.folder().c_str(),
-                lesson_of(extras.lessons.back().row).c_str());
+    print_lesson(extras.lessons.back().row, details);
   }
   if (!html.empty()) {
     if (const Result<> written = write_page(html, groups, rows, std::move(extras)); !written) {

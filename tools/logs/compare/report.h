@@ -7,6 +7,7 @@
 #include "tools/logs/compare/close_up.h"
 #include "tools/logs/compare/compare_group.h"
 #include "tools/logs/compare/compare_table.h"
+#include "tools/logs/steps/usual_operations.h"
 
 namespace kv::logs {
 
@@ -22,7 +23,8 @@ struct ReportedRun {
 /// What the page shows beside the comparison.
 struct ReportExtras {
   std::vector<std::string> notes;
-  std::vector<ReportedRun> lessons;  // runs in which acceptors failed at random
+  std::vector<ReportedRun> lessons;      // runs in which acceptors failed at random
+  std::vector<UsualOperations> usual{};  // of each run, or of none
 };
 
 std::string report_html(const std::vector<ReportedRun>& runs, const ReportExtras& extras = {});
