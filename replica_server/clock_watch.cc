@@ -1,5 +1,8 @@
 #include "replica_server/clock_watch.h"
 
+#include <algorithm>
+
+#include "common/core/quorum.h"
 #include "common/host/clock.h"
 #include "common/wire/logfmt.h"
 
@@ -34,8 +37,16 @@ void ClockWatch::hear(NodeId node, const ClockReport& report) {
               .text());
 }
 
+void ClockWatch::hear_answer(NodeId node, const ClockReport& report, Instant asked_at) {
+  const MutexLock lock{mutex_};
+  if (report.utc > Duration{}) {
+    answers_[node] = {.utc = report.utc, .asked_at = asked_at};
+  }
+}
+
 void ClockWatch::set_members(std::vector<NodeId> members) {
   const MutexLock lock{mutex_};
+  members_ = members;
   clock_.set_members(std::move(members));
 }
 
@@ -53,21 +64,43 @@ void ClockWatch::set_members(const MemberList& list) {
 
 Stamp ClockWatch::stamp() {
   const MutexLock lock{mutex_};
-  return clock_.stamp(read_own());
-}
-
-Duration ClockWatch::skew() {
-  const MutexLock lock{mutex_};
-  const std::optional<Duration> cluster = clock_.utc(read_own());
-  return cluster ? report().utc - *cluster : Duration{};
-}
-
-Instant ClockWatch::read_own() {
   const ClockReport own = report();
   const Instant now = host::run_now();
   clock_.forget(self_);
   clock_.hear(self_, own, now);
-  return now;
+  return clock_.stamp(now);
+}
+
+/// The cluster's time is no later than this. A member without a fresh answer may have any time.
+std::optional<Duration> ClockWatch::latest_utc(Instant now) const {
+  std::vector<Duration> times;
+  for (const NodeId member : members_) {
+    const auto found = answers_.find(member);
+    if (found != answers_.end() && now - found->second.asked_at <= ClusterClock::fresh_for) {
+      times.push_back(found->second.utc + (now - found->second.asked_at));
+    }
+  }
+  if (times.size() < majority(members_.size())) {
+    return std::nullopt;
+  }
+  std::ranges::sort(times);
+  return times[members_.size() - majority(members_.size())];
+}
+
+/// The process may be paused between any two readings of its clocks.
+Duration ClockWatch::skew() {
+  const MutexLock lock{mutex_};
+  const Instant before = host::run_now();
+  const ClockReport own = report();
+  const Instant after = host::run_now();
+  clock_.forget(self_);
+  clock_.hear(self_, own, after);
+  answers_[self_] = {.utc = own.utc, .asked_at = before};
+  if (const auto earliest = clock_.utc(before); earliest && own.utc < *earliest) {
+    return own.utc - *earliest;
+  }
+  const std::optional<Duration> latest = latest_utc(after);
+  return latest && own.utc > *latest ? own.utc - *latest : Duration{};
 }
 
 }  // namespace kv::rpc

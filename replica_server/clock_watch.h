@@ -1,9 +1,15 @@
 // A replica's ClusterClock with the machine's own clocks. It warns when this machine's time of day
 // differs from the cluster's.
+//
+// A report that a pause or a slow link has delayed shows too early a time. So it can only prove
+// that this clock is behind. That it is ahead takes an answer, whose time was read after the
+// question left.
 #pragma once
 
 #include <chrono>
 #include <cstdint>
+#include <map>
+#include <optional>
 #include <vector>
 
 #include "common/core/mutex.h"
@@ -24,22 +30,32 @@ class ClockWatch {
 
   ClockReport report() const;
   void hear(NodeId node, const ClockReport& report);
+  /// The report is the answer to a question that left at `asked_at`, or later.
+  void hear_answer(NodeId node, const ClockReport& report, Instant asked_at);
   void set_members(std::vector<NodeId> members);
   /// An empty list changes nothing.
   void set_members(const MemberList& list);
 
   Stamp stamp();
-  /// How far this machine's clock is ahead of the cluster's; 0 if that is not known.
+  /// How far this machine's clock is at least ahead of the cluster's, or behind it (below 0). 0 if
+  /// the reports prove neither.
   Duration skew();
 
  private:
-  Instant read_own() QUINTET_REQUIRES(mutex_);
+  struct Answer {
+    Duration utc{};
+    Instant asked_at{};
+  };
+
+  std::optional<Duration> latest_utc(Instant now) const QUINTET_REQUIRES(mutex_);
 
   const NodeId self_;
   const std::uint64_t memory_max_;
   const PeerNotice notice_;
   Mutex mutex_;
-  ClusterClock clock_ QUINTET_GUARDED_BY(mutex_);
+  ClusterClock clock_ QUINTET_GUARDED_BY(mutex_);  // the cluster's time is no earlier than this
+  std::vector<NodeId> members_ QUINTET_GUARDED_BY(mutex_);
+  std::map<NodeId, Answer> answers_ QUINTET_GUARDED_BY(mutex_);  // the last of each node
   Instant warn_at_ QUINTET_GUARDED_BY(mutex_){};
 };
 

@@ -462,12 +462,13 @@ void PeerLink::poll_locked() {
   CallResult refusal;
   std::ignore = core_->start(
       now, {.method = peer_poll.id, .metadata = {}, .body = poll},
-      [this](CallResult&& result) QUINTET_REQUIRES(mutex_) { hear_poll_answer_locked(result); },
+      [this, now](CallResult&& result)
+          QUINTET_REQUIRES(mutex_) { hear_poll_answer_locked(result, now); },
       refusal);
 }
 
 /// Called by feed(), so the lock is held. After a refusal, the next hello tells both sides more.
-void PeerLink::hear_poll_answer_locked(const CallResult& result) {
+void PeerLink::hear_poll_answer_locked(const CallResult& result, Instant asked_at) {
   if (result.code != Code::ok) {
     failed_ = result.code == Code::failed_precondition ? result.why : failed_;
     return;
@@ -482,6 +483,7 @@ void PeerLink::hear_poll_answer_locked(const CallResult& result) {
                            : nullptr;
   is_return_path_ = !answer->frames.empty();
   if (refusal == nullptr && answer->clock) {
+    options_.on_clock_answer(peer_.node, *answer->clock, asked_at);
     options_.on_clock(peer_.node, *answer->clock);
   }
   if (refusal != nullptr) {

@@ -74,7 +74,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   void say_hello_locked() QUINTET_REQUIRES(mutex_);
   void hear_welcome_locked(const CallResult& result) QUINTET_REQUIRES(mutex_);
   void poll_locked() QUINTET_REQUIRES(mutex_);
-  void hear_poll_answer_locked(const CallResult& result) QUINTET_REQUIRES(mutex_);
+  void hear_poll_answer_locked(const CallResult& result, Instant asked_at) QUINTET_REQUIRES(mutex_);
   void hear_locked(ByteView arrived) QUINTET_REQUIRES(mutex_);
   std::optional<wire::LinkEvent> transfer_locked() QUINTET_REQUIRES(mutex_);
   void write_locked() QUINTET_REQUIRES(mutex_);

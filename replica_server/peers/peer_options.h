@@ -87,6 +87,9 @@ struct PeerOptions {
   /// For HealthWatch. Called from several threads.
   std::function<PeerTrouble()> own_trouble = [] { return PeerTrouble::none; };
   std::string restored_from{};  // the backup, if this replica's directory was restored from one
+  /// As on_clock, and before it, for a report that answers a poll sent at that time.
+  std::function<void(NodeId, const ClockReport&, Instant)> on_clock_answer =
+      [](NodeId, const ClockReport&, Instant) {};
 };
 
 /// Writes a line to the log.
