@@ -4,6 +4,8 @@
 #include <string>
 #include <utility>
 
+#include "replica_server/admin/operator_methods.h"
+
 namespace kv::rpc {
 namespace {
 
@@ -63,6 +65,16 @@ void add_peers(const ReplicaCounts& counts, const std::vector<NodeId>& peers,
   }
 }
 
+void add_roles(const host::ReplicaHost& host, std::vector<Metric>& page) {
+  for (const host::ReplicaHost::RoleState& role : host.roles()) {
+    const RoleDown down = role.is_killed      ? RoleDown::by_operator
+                          : role.failures > 0 ? RoleDown::by_failure
+                                              : RoleDown::no;
+    add(page, Kind::gauge, "role_down", "1 if --fail has ended this role, 2 if an operator has",
+        static_cast<std::uint64_t>(down), "role=\"" + role.name + "\"");
+  }
+}
+
 }  // namespace
 
 void append_replica_metrics(const host::ReplicaHost& host,
@@ -70,6 +82,7 @@ void append_replica_metrics(const host::ReplicaHost& host,
                             const host::PeerTransport& transport, const std::vector<NodeId>& peers,
                             std::vector<host::Metric>& metrics) {
   add_work(host, metrics);
+  add_roles(host, metrics);
   add_peers(host.counts(), peers, metrics);
   for (const NodeId peer : peers) {
     add(metrics, Kind::gauge, "peer_connected", "Whether messages to a peer are likely to arrive",

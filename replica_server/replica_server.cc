@@ -22,6 +22,7 @@
 #include "phase2_rpc/server/access_log.h"
 #include "phase2_rpc/server/rpc_metrics.h"
 #include "phase2_rpc/server/server_methods.h"
+#include "replica_server/admin/role_method.h"
 #include "replica_server/admin/server_status.h"
 #include "replica_server/backup/backup_method.h"
 #include "replica_server/backup/restored_directory.h"
@@ -307,7 +308,8 @@ RpcPeerTransport::Options ReplicaServer::Parts::transport_options(std::uint64_t 
           .on_clock = std::bind_front(&ClockWatch::hear, &clock),
           .reloaded_secret = std::bind_front(&host::Credentials::peer_secret, credentials),
           .own_trouble = [this] { return trouble.load(); },
-          .restored_from = backup};
+          .restored_from = backup,
+          .on_clock_answer = std::bind_front(&ClockWatch::hear_answer, &clock)};
 }
 
 void ReplicaServer::Parts::on_listed(const Introduction& own, const DisksOfCluster& list) {
@@ -335,7 +337,8 @@ Result<> ReplicaServer::Parts::open_replica() {
            .add("tls", server.security.tls.kind())
            .add("sync", server.sync)
            .add("data", server.data)
-           .add("seed", seed));
+           .add("seed", seed)
+           .add("choices", program.choices()));
   transport =
       std::make_unique<RpcPeerTransport>(transport_options(chance.next()), dispatcher, notice());
   transport->know(server.peers);
@@ -464,6 +467,7 @@ Result<> ReplicaServer::Parts::open_doors() {
   open_watches = std::make_unique<OpenWatches>(*replica);
   serve_watches(dispatcher, *open_watches);
   serve_members(dispatcher, *replica, operators());
+  serve_roles(dispatcher, *replica, operators());
   serve_backups(dispatcher, *replica, operators(),
                 {.phase = static_cast<std::uint32_t>(program.phase),
                  .cluster = flags.cluster,

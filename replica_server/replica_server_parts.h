@@ -73,7 +73,7 @@ struct ReplicaServer::Parts final : ReplicaServer {
   sockets::FrontDoorOptions door_options();
   std::vector<NodeId> peers_now() const;
   RpcServer::Options rpc_options() const;
-  /// Who may change members and take backups.
+  /// Who may change members, kill roles and take backups.
   Callers operators() const { return flags.secret_file.empty() ? Callers::all : Callers::trusted; }
   PeerNotice notice() {
     return [this](Level level, std::string_view fields) { access->write(level, fields); };

@@ -48,7 +48,11 @@ ReplicaHost::Driver::Driver(std::unique_ptr<Replica> replica, PeerTransport& tra
       snapshot_thread_({.on_progress = [this] { inbox_.poke(); },
                         .fatal = std::bind_front(&Driver::fail, this)}),
       gauges_(options_.gauges.size()),
-      writer_(log) {}
+      writer_(log) {
+  for (const std::string& role : options_.roles) {
+    role_states_.push_back({.name = role});
+  }
+}
 
 Result<> ReplicaHost::Driver::prepare_failures() {
   if (options_.failures.empty()) {

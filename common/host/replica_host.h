@@ -124,6 +124,21 @@ class ReplicaHost : public Service {
   /// As Members::feature_level(). It copies the list, so ask only for commands that need a level.
   FeatureLevel feature_level() const { return members().feature_level; }
 
+  /// Ends one of Options::roles, or `all` that are left. It stays down until restart_role(),
+  /// whatever Options::failures do. Answered when the role has ended; with bad_request if the
+  /// Replica has no such role, or if it was killed already.
+  virtual void kill_role(const std::string& role, Done done) = 0;
+  /// Undoes kill_role(), and is answered in the same way. The role starts when its records are
+  /// durable and no failure keeps it down.
+  virtual void restart_role(const std::string& role, Done done) = 0;
+  struct RoleState {
+    std::string name;
+    bool is_killed = false;      // by kill_role()
+    std::uint32_t failures = 0;  // of Options::failures, that last now
+  };
+  /// One for each of Options::roles.
+  virtual std::vector<RoleState> roles() const = 0;
+
   /// Accepts nothing more, answers what was accepted, and waits until all records are durable.
   /// After drain_patience the rest is answered as if its own time were over.
   virtual void stop() = 0;

@@ -31,6 +31,7 @@ void ReplicaHost::Driver::run() {
     turn(HostCore::Pace::any);
   }
   core_->refuse_rest();
+  serve_role_requests();
   if (counts_.activity() > 0) {
     note(Level::info, totals_line(counts_, journal_->syncs()));
   }
@@ -72,6 +73,9 @@ void ReplicaHost::Driver::turn(HostCore::Pace pace) {
   // Not on a lent thread, which may belong to the role that is being stopped.
   if (pace == HostCore::Pace::any && !input_.stopping) {
     carry_out_failures();
+  }
+  if (pace == HostCore::Pace::any && has_role_requests_) {
+    serve_role_requests();
   }
   if (holds_writes_until_) {
     hold_early_writes();
@@ -128,8 +132,9 @@ Instant ReplicaHost::Driver::early_writes_due() const {
 
 Instant ReplicaHost::Driver::due() const {
   const Instant failure = next_failure_ && !core_->stopping() ? next_failure_->at : never;
-  return is_done() ? Instant{}
-                   : std::min({core_->due(), failure, early_writes_due(), log_due_, totals_due_});
+  return is_done() || has_role_requests_
+             ? Instant{}
+             : std::min({core_->due(), failure, early_writes_due(), log_due_, totals_due_});
 }
 
 /// After a failure of the disk there is nothing to wait for.
@@ -138,25 +143,6 @@ bool ReplicaHost::Driver::is_done() const {
     return core_->requests_open() <= probes_open_ && core_->batches_withheld() == 0;
   };
   return core_->drained() || (core_->stopping() && (has_failed_ || only_probes_wait()));
-}
-
-/// --fail.
-void ReplicaHost::Driver::carry_out_failures() {
-  if (!failures_) {
-    return;
-  }
-  for (const Instant now = run_now(); next_failure_ && next_failure_->at <= now;) {
-    const RoleFailures::Event event = *next_failure_;
-    next_failure_ = failures_->next();
-    const bool all = event.role == RoleFailures::all_roles;
-    for (const std::string& role : all ? options_.roles : std::vector{event.role}) {
-      if (event.dies) {
-        core_->kill_role(role);
-      } else {
-        core_->revive_role(role);
-      }
-    }
-  }
 }
 
 // --- what the core asks for ----------------------------------------------------------------------

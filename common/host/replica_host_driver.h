@@ -1,5 +1,5 @@
 // The inside of a ReplicaHost: the real driver of a HostCore. replica_host.cc starts and stops it,
-// and replica_host_driver.cc takes its turns.
+// replica_host_driver.cc takes its turns, and replica_host_roles.cc ends and restarts roles.
 #pragma once
 
 #include <atomic>
@@ -44,6 +44,13 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   void probe(Done done) override;
   void change_members(const MemberChange& change, Done done) override;
   MemberList members() const override;
+  void kill_role(const std::string& role, Done done) override {
+    add({.role = role, .kills = true, .done = std::move(done)});
+  }
+  void restart_role(const std::string& role, Done done) override {
+    add({.role = role, .kills = false, .done = std::move(done)});
+  }
+  std::vector<RoleState> roles() const override;
   ChangeFeed* feed() override { return &feed_; }
   bool healthy() const override;
   const ReplicaCounts& counts() const override { return counts_; }
@@ -53,6 +60,14 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   double gauge(std::size_t number) const override { return gauges_[number].load(); }
 
  private:
+  static constexpr std::size_t role_requests_max = 64;
+
+  struct RoleRequest {
+    std::string role;
+    bool kills = false;  // false: it restarts the role
+    Done done;
+  };
+
   // HostDriver
   Instant now() const override { return run_now(); }
   Stamp stamp() override { return options_.stamp ? options_.stamp() : Stamp{.now_ms = wall_ms()}; }
@@ -73,6 +88,7 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   Result<> open_directory(Disk& disk);
   HostCore::Options core_options() const;
   void add(WaitingRequest request, ReplicaInbox::Wake wake);
+  void add(RoleRequest request);
 
   void run();
   void bring(std::vector<PeerMessage>& messages);
@@ -87,6 +103,10 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   Instant due() const;
   bool is_done() const;
   void carry_out_failures();
+  void count_failure(const std::string& role, bool begins);
+  void serve_role_requests();
+  std::vector<RoleRequest> take_role_requests();
+  Result<std::vector<std::string>> mark_roles(const RoleRequest& request);
   void publish_state(Instant now);
   void publish_members(MemberList members);
   void tell_totals(Instant now);
@@ -112,6 +132,10 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   std::atomic<std::size_t> probes_open_{0};
   mutable Mutex member_list_mutex_;
   MemberList member_list_ QUINTET_GUARDED_BY(member_list_mutex_);  // updated now and then
+  mutable Mutex roles_mutex_;
+  std::vector<RoleState> role_states_ QUINTET_GUARDED_BY(roles_mutex_);
+  std::vector<RoleRequest> role_requests_ QUINTET_GUARDED_BY(roles_mutex_);
+  std::atomic<bool> has_role_requests_{false};
 
   // Only for the thread that works (see ReplicaInbox).
   std::unique_ptr<HostCore> core_;

@@ -26,6 +26,9 @@ std::vector<host::Metric> with_common_metrics(std::vector<host::Metric> metrics)
   if (lacks("peer_connected")) {
     metrics.push_back({Kind::gauge, "peer_connected", help, "peer=\"none\"", 1});
   }
+  if (lacks("role_down")) {
+    metrics.push_back({Kind::gauge, "role_down", help, "role=\"none\"", 0});
+  }
   if (lacks("sync_seconds_count")) {
     host::SyncTimes{}.append_to(metrics);
   }

@@ -1,4 +1,5 @@
-// The RPC methods that `quintet ctl` calls: a replica's status, and the cluster's members.
+// The RPC methods that `quintet ctl` calls: a replica's status and roles, and the cluster's
+// members.
 #pragma once
 
 #include <cstdint>
@@ -67,6 +68,24 @@ struct ServerStatus {
 
 inline constexpr Method<Nothing, ServerStatus> server_status{
     .id = 3, .name = "server.status", .safety = Safety::idempotent};
+
+/// Ends one role of the replica, or restarts it.
+struct RoleChange {
+  std::string role;  // as for --fail
+  bool kills = false;
+
+  static void fields(auto& self, auto& visit) {
+    visit("role", self.role);
+    visit("kills", self.kills);
+  }
+};
+
+/// For the Reply see host::ReplicaHost::kill_role().
+inline constexpr Method<RoleChange, Reply> roles_change{
+    .id = 14, .name = "roles.change", .safety = Safety::never};
+
+/// The values of the metric `role_down`.
+enum class RoleDown : std::uint8_t { no, by_failure, by_operator };
 
 /// For the Reply see kv::Members: programs may retry after `unavailable` and `unknown`; only an
 /// operator retries after `aborted`.

@@ -1,0 +1,22 @@
+#include "replica_server/admin/role_method.h"
+
+#include <functional>
+#include <utility>
+
+#include "replica_server/admin/operator_methods.h"
+
+namespace kv::rpc {
+
+void serve_roles(Dispatcher& dispatcher, host::ReplicaHost& host, Callers callers) {
+  dispatcher.serve_late(roles_change, {.callers = callers},
+                        [&host](const CallContext&, const RoleChange& change,
+                                std::function<void(const Reply&)> answer) {
+                          if (change.kills) {
+                            host.kill_role(change.role, std::move(answer));
+                          } else {
+                            host.restart_role(change.role, std::move(answer));
+                          }
+                        });
+}
+
+}  // namespace kv::rpc

@@ -1,0 +1,13 @@
+// Serves the RPC method roles.change.
+#pragma once
+
+#include "common/host/replica_host.h"
+#include "phase2_rpc/dispatcher.h"
+
+namespace kv::rpc {
+
+/// `host` must outlive the calls. The method can stop a cluster, so `callers` are those of
+/// members.change.
+void serve_roles(Dispatcher& dispatcher, host::ReplicaHost& host, Callers callers);
+
+}  // namespace kv::rpc
