@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <iterator>
+#include <system_error>
 
 #include "common/core/quorum.h"
 
@@ -43,7 +45,16 @@ struct Absences {
   std::vector<NodeId> missing;  // they do not answer
   std::vector<NodeId> astray;   // they answer, but have never called this replica
   bool flags_suspected = false;
+  bool network_suspected = false;  // a missing one may run behind a cut or slow link
 };
+
+/// Only a closed port, or a refusal by the replica, proves that the network works.
+bool may_be_cut_off(const PeerContact& link) {
+  if (link.fault == LinkFault::unreachable) {
+    return !link.why.empty() && link.why != std::generic_category().message(ECONNREFUSED);
+  }
+  return link.fault != LinkFault::refused;
+}
 
 Absences absences_of(const ReplicaSetup& setup, const MemberList& members,
                      const PeerContacts& contacts, Instant now) {
@@ -60,6 +71,7 @@ Absences absences_of(const ReplicaSetup& setup, const MemberList& members,
     if (now - std::max(link->heard, link->polled) >= setup.silence_max) {
       found.missing.push_back(member.node);
       found.flags_suspected = found.flags_suspected || link->fault == LinkFault::refused;
+      found.network_suspected = found.network_suspected || may_be_cut_off(*link);
     } else if (link->connected_since <= now - setup.silence_max &&
                !contacts.calls.contains(member.node)) {
       found.astray.push_back(member.node);
@@ -90,8 +102,10 @@ std::size_t replicas_needed(Quorum quorum, std::size_t voters, bool founding) {
 }
 
 std::string why_too_few(Quorum quorum, const Absences& absent, std::size_t needed) {
-  const std::string remedy =
-      absent.flags_suspected ? ". One refuses this replica: its standard error says why" : "";
+  const std::string remedy = absent.flags_suspected
+                                 ? ". One refuses this replica: its standard error says why"
+                             : absent.network_suspected ? ", unless the network is cut or slow"
+                                                        : "";
   if (quorum == Quorum::all) {
     return fmt::format("two-phase commit needs all {} replicas: start or resume {}{}", needed,
                        replicas_text(absent.missing), remedy);
@@ -124,7 +138,8 @@ Advice advice_for_missing(const PeerContact& link, const std::string& subject) {
       return {subject, "silent",
               fmt::format("{} does not answer, although its port is open. It may be starting; if "
                           "it is paused, resume "
-                          "it (fg, or kill -CONT). Otherwise check that {} has its --rpc port, and "
+                          "it (fg, or kill -CONT). Otherwise check the network, and that {} has "
+                          "its --rpc port, and "
                           "not its --tcp port",
                           who, flag)};
     case LinkFault::foreign:

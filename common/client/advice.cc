@@ -42,9 +42,9 @@ std::string where_the_port_is(Protocol protocol) {
 
 std::string advice_no_listener(Protocol protocol, std::string_view server) {
   return fmt::format(
-      "Nothing listens there for {}: start a server (make run PHASE={}), or check {}{}",
-      words_of(protocol).name, protocol == Protocol::rpc ? 2 : 1, where_the_port_is(protocol),
-      mixed_up_port(protocol, server));
+      "Nothing listens there for {}: check {}{}. If it is right, restart that replica (quintet ctl "
+      "restart), or start a server (make run)",
+      words_of(protocol).name, where_the_port_is(protocol), mixed_up_port(protocol, server));
 }
 
 std::string advice_no_route() {
@@ -53,10 +53,17 @@ std::string advice_no_route() {
 
 std::string advice_silent(Protocol protocol, std::string_view server) {
   return fmt::format(
-      "{} is {}silent, perhaps paused (Ctrl-Z) or waiting for a peer: resume it (fg, or quintet "
-      "ctl resume), or check "
-      "{}{}",
+      "{} is {}silent, perhaps paused (Ctrl-Z; fg or quintet ctl resume wakes it), or waiting for "
+      "peers that are down or cut off. Otherwise check {}{}",
       server, protocol == Protocol::udp ? "" : "connected but ", where_the_port_is(protocol),
+      mixed_up_port(protocol, server));
+}
+
+std::string advice_no_greeting(Protocol protocol, std::string_view server) {
+  return fmt::format(
+      "{} has not spoken {} yet: check {}{}. If it is right, the server is silent, perhaps paused "
+      "(Ctrl-Z; fg or quintet ctl resume wakes it)",
+      server, words_of(protocol).name, where_the_port_is(protocol),
       mixed_up_port(protocol, server));
 }
 

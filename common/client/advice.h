@@ -24,6 +24,10 @@ std::string advice_no_route();
 /// The request or the connection was accepted, and nothing came back.
 std::string advice_silent(Protocol protocol, std::string_view server);
 
+/// The connection was accepted, and the server's first words have never come. A port of another
+/// protocol and a paused server look the same.
+std::string advice_no_greeting(Protocol protocol, std::string_view server);
+
 /// Something else than an answer came back.
 std::string advice_wrong_port(Protocol protocol);
 

@@ -179,7 +179,9 @@ std::string RpcTransport::advice() const {
   // A full server closes the connection, or sends the client away. Both look like other faults.
   constexpr const char* or_full = ". Or the server has too many connections (--connections-max)";
   if (failure.empty() || failure == why_no_hello) {
-    return client::advice_silent(Protocol::rpc, servers_) + (failure.empty() ? or_full : "");
+    const auto advise =
+        client_.counts().connected > 0 ? client::advice_silent : client::advice_no_greeting;
+    return advise(Protocol::rpc, servers_) + (failure.empty() ? or_full : "");
   }
   if (client_.counts().connected > 0) {
     return "The server worked before: see its log";

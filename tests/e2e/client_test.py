@@ -124,6 +124,7 @@ def test_a_ping_is_exit_0_with_a_server_and_1_without(box, client, lonely_client
 def test_without_a_server_the_demo_stops_at_its_first_write(box, lonely_client):
     [result] = [line for line in box.run(*lonely_client, "--timeout", "20ms", status=1).lines if " -> " in line]
     assert re.search("-> not done: .*Nothing listens there.*start a server", result)
+    assert "PHASE=" not in result, "a client can't know which phase runs"
 
 
 def test_a_wrong_flag_or_a_missing_argument_is_exit_2(box, lonely_client):

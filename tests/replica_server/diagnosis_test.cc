@@ -55,6 +55,16 @@ BOOST_FIXTURE_TEST_CASE(only_a_majority_that_is_missing_for_long_is_an_outage, F
              "resume 1 of them");
 }
 
+BOOST_FIXTURE_TEST_CASE(silence_may_be_the_network_and_a_closed_port_is_not, FirstOfFive) {
+  silence({3, 4, 5}, setup.silence_max);
+  for (PeerContact& link : contacts.links) {
+    link.why = "Connection refused";
+  }
+  BOOST_TEST(outage().why.ends_with("1 of them"));
+  contacts.links.back().fault = LinkFault::silent;
+  BOOST_TEST(outage().why.ends_with("1 of them, unless the network is cut or slow"));
+}
+
 BOOST_FIXTURE_TEST_CASE(a_learner_counts_neither_for_nor_against_a_majority, FirstOfFive) {
   members.members[3].standing = members.members[4].standing = MemberStanding::learner;
   silence({3, 4, 5}, setup.silence_max);

@@ -47,11 +47,12 @@ class ByHand {
   }
   void wait(int ms) { now_ms_ += ms; }
 
-  void new_client(const std::string& file = "phase1_sockets/tcp_client.log") {
+  void new_client(const std::string& file = "phase1_sockets/tcp_client.log",
+                  const std::string& door = "tcp") {
     client_log_ = file;
     client_ = fmt::format("c{}", now_ms_);
     operations_ = 0;
-    client_says(R"(start server="tcp 127.0.0.1:1111")");
+    client_says(fmt::format(R"(start server="{} 127.0.0.1:1111")", door));
   }
   void put(const std::string& value, const std::string& result = "ok") {
     ask("put", "value=" + value, "answer", "result=" + result);
@@ -125,6 +126,20 @@ class ByHand {
 }  // namespace
 
 BOOST_FIXTURE_TEST_SUITE(tools_run_finder, ByHand)
+
+BOOST_AUTO_TEST_CASE(a_client_at_the_port_of_another_protocol_counts_for_no_run) {
+  start(2, "phase2_rpc");
+  new_client();
+  put("1");
+  new_client("phase1_sockets/udp_client.log", "udp");
+  put_in_vain("not_sent", 500);
+  new_client("phase2_rpc/rpc_client.log", "rpc");
+  put_in_vain("not_sent", 500);
+  new_client();
+  put_in_vain("timeout", 500);  // at the right port
+  stop();
+  BOOST_TEST(table() == "phase2_rpc 2 yes; ");
+}
 
 BOOST_AUTO_TEST_CASE(a_client_that_outlives_a_phase_counts_for_each_server_that_logged_it) {
   start(2, "phase2_rpc");

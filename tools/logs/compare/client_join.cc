@@ -105,10 +105,16 @@ bool arrives_at(std::string_view called, std::string_view listened) {
           is_here(host_of(called)) && is_here(host_of(listened)));
 }
 
-bool listens_to(const ServerLife& life, const std::vector<std::string>& called) {
-  return std::ranges::any_of(life.addresses, [&called](const std::string& listened) {
-    return std::ranges::any_of(called, [&](const auto& one) { return arrives_at(one, listened); });
-  });
+/// A client at the port of another protocol waits for no server.
+bool listens_to(const ServerLife& life, const auto& client) {
+  for (std::size_t i = 0; i < life.addresses.size(); ++i) {
+    const auto arrives = [&](const auto& called) { return arrives_at(called, life.addresses[i]); };
+    if ((client.door.empty() || client.door == life.doors[i]) &&
+        std::ranges::any_of(client.addresses, arrives)) {
+      return true;
+    }
+  }
+  return false;
 }
 
 /// A process that did not stop in order may have lost its last lines, or may still run.
@@ -160,6 +166,10 @@ void ClientJoin::client_line(Micros at, std::string_view name, std::string_view 
   const auto text = [fields](std::string_view field) {
     return unquoted(find_field(fields, field).value_or(""));
   };
+  if (const std::string door = event == "start" ? text("server").substr(0, 4) : "";
+      door == "tcp " || door == "udp " || door == "rpc ") {
+    clients_[named->second].door = door.substr(0, 3);
+  }
   if (event == "start" || event == "connected") {
     add_addresses(clients_[named->second].addresses, text(event == "start" ? "server" : "to"));
   } else if (event == "request" || ends_an_operation(event)) {
@@ -310,7 +320,7 @@ std::uint32_t ClientJoin::store_of(const Operation& logged) const {
     if (life.writer.first != logged.node || life.when.begin > logged.logged_at) {
       continue;
     }
-    if (logged.logged_at <= life.when.end && listens_to(life, clients_[logged.client].addresses)) {
+    if (logged.logged_at <= life.when.end && listens_to(life, clients_[logged.client])) {
       return life.store;
     }
     if (!store && may_run_at(life, logged.logged_at)) {
@@ -348,7 +358,7 @@ std::optional<ClientJoin::Place> ClientJoin::by_address(const Operation& operati
         return each.store == life.store && !each.addresses.empty();
       };
       if (!life.start_logged || !may_run_at(life, operation.at) ||
-          (!listens_to(life, clients_[operation.client].addresses) &&
+          (!listens_to(life, clients_[operation.client]) &&
            (life.writer.first != 0 || std::ranges::any_of(lives, tells_address)))) {
         continue;
       }

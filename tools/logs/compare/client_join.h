@@ -74,6 +74,7 @@ class ClientJoin {
  private:
   struct Client {
     std::vector<std::string> addresses;
+    std::string door;  // tcp, udp or rpc; empty: not known
     std::vector<std::uint32_t> operations;
   };
   struct Place {

@@ -40,6 +40,7 @@ void take_addresses(ServerLife& life, std::string_view fields) {
     }
     if (value.find(':') != std::string::npos) {
       life.addresses.push_back(value.substr(0, value.find(' ')));
+      life.doors.emplace_back(field.name == "at" ? "rpc" : field.name);
     }
   }
 }

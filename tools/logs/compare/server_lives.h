@@ -27,6 +27,7 @@ struct ServerLife {
   bool start_logged = false;           // false: the log begins later, or its level is above info
   bool stopped = false;                // in order, as by Ctrl-C
   std::vector<std::string> addresses;  // HOST:PORT
+  std::vector<std::string> doors;      // for each address: tcp, udp, rpc …
   std::string data;                    // its data directory; empty: none, or not logged
   bool began_empty = false;            // that directory had no records
   std::uint32_t store = 0;             // counts from 0, in the order of time
