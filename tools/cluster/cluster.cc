@@ -144,6 +144,8 @@ Result<> Cluster::launch(NodeId node) {
   if (plan().is_etcd) {
     return seat_of(node).process->start(etcd_launch_of(plan(), node));
   }
+  seat_of(node).has_lost_disk = founded_ && has_peers(plan().phase) && !seat_of(node).is_new &&
+                                !host::holds_data(data_folder(plan(), node));
   const ReplicaProcess::Launch launch{
       .program = plan().program,
       .arguments = arguments_of(plan(), node, company_of(node),
@@ -179,11 +181,7 @@ void Cluster::on_ready(NodeId node) {
       proxy_->set_target(node, found->front());
     }
   }
-  note(Level::info, wire::LogFields{}
-                        .add("event", "replica_ready")
-                        .add("on", node.value)
-                        .add("pid", here.process->pid())
-                        .text());
+  note_ready(node);
   here.up_once = true;
   if (events_.up) {
     events_.up(node);
@@ -200,6 +198,38 @@ void Cluster::on_ready(NodeId node) {
   }
 }
 
+void Cluster::note_ready(NodeId node) {
+  Seat& here = seat_of(node);
+  wire::LogFields fields;
+  fields.add("event", "replica_ready").add("on", node.value).add("pid", here.process->pid());
+  if (std::exchange(here.is_new, false)) {
+    fields.add("disk", "new");
+  } else if (here.has_lost_disk) {
+    fields.add("disk", "lost");
+  }
+  note(Level::info, fields.text());
+}
+
+void Cluster::note_end(NodeId node, const ReplicaProcess::End& end) {
+  const Seat& here = seat_of(node);
+  wire::LogFields fields;
+  fields.add("event", "replica_ended")
+      .add("on", node.value)
+      .add("how", end.how)
+      .add("asked", end.was_asked ? "yes" : "no");
+  if (stopping_ || here.when_left || here.start_when_down) {
+    fields.add("for", stopping_ ? "stop" : here.when_left ? "removal" : "restart");
+  }
+  note(end.was_asked ? Level::info : Level::error, fields.text());
+}
+
+/// The members of etcd use Unix sockets, and keep their targets.
+void Cluster::close_ports_to(NodeId node) {
+  if (proxy_ && !plan().is_etcd) {
+    proxy_->clear_target(node);
+  }
+}
+
 void Cluster::on_roll_called(const std::vector<NodeId>& silent) {
   std::vector<std::uint32_t> numbers(silent.size());
   std::ranges::transform(silent, numbers.begin(), &NodeId::value);
@@ -210,12 +240,8 @@ void Cluster::on_roll_called(const std::vector<NodeId>& silent) {
 
 void Cluster::on_end(NodeId node, const ReplicaProcess::End& end) {
   Seat& here = seat_of(node);
-  note(end.was_asked ? Level::info : Level::error, wire::LogFields{}
-                                                       .add("event", "replica_ended")
-                                                       .add("on", node.value)
-                                                       .add("how", end.how)
-                                                       .add("asked", end.was_asked ? "yes" : "no")
-                                                       .text());
+  close_ports_to(node);
+  note_end(node, end);
   if (stopping_) {
     settle(here, Error{"the cluster stops"});
     return check_stopped();
@@ -314,6 +340,7 @@ Result<> Cluster::kill(NodeId node) {
   if (!here.process->kill()) {
     return Error{text_of(node) + " is down already"};
   }
+  close_ports_to(node);  // before its peers see their connections end
   return {};
 }
 
@@ -419,6 +446,7 @@ void Cluster::seat(NodeId node, Done done) {
   Seat& here = seat_of(node);
   here.member = true;
   here.joins = true;
+  here.is_new = true;
   note_members();
   std::error_code failure;
   fs::remove_all(data_folder(plan(), node), failure);  // of a node that never became a member

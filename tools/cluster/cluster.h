@@ -92,9 +92,11 @@ class Cluster final : public FaultTarget {
     bool start_when_down = false;
     std::vector<Done> waiting;  // called when it is ready
     bool up_once = false;
-    bool member = false;  // it is a member, or becomes one
-    bool joins = false;   // it is not a founder
-    Done when_left;       // set: forget it when it is down
+    bool member = false;         // it is a member, or becomes one
+    bool joins = false;          // it is not a founder
+    bool is_new = false;         // seat() has emptied its disk, and it has not been ready since
+    bool has_lost_disk = false;  // its last start found no data
+    Done when_left;              // set: forget it when it is down
   };
 
   Cluster(sockets::EventLoop& loop, ProcessGuard& guard, host::Log& log, ClusterOptions options,
@@ -104,6 +106,9 @@ class Cluster final : public FaultTarget {
   Result<> launch(NodeId node);
   void on_ready(NodeId node);
   void on_end(NodeId node, const ReplicaProcess::End& end);
+  void note_ready(NodeId node);
+  void note_end(NodeId node, const ReplicaProcess::End& end);
+  void close_ports_to(NodeId node);
   void on_start_too_long();
   void on_roll_called(const std::vector<NodeId>& silent);
   void settle(Seat& seat, const Result<>& result);

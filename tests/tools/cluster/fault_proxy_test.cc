@@ -54,13 +54,23 @@ class World {
   Descriptor connect() {
     Descriptor client{::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)};
     ::setsockopt(client.number(), SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
-    sockaddr_in address{};
-    address.sin_family = AF_INET;
-    address.sin_port = htons(proxy_->port(there));
-    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    BOOST_TEST_REQUIRE(::connect(client.number(), reinterpret_cast<const sockaddr*>(&address),
-                                 sizeof address) == 0);
+    BOOST_TEST_REQUIRE(dial(client) == 0);
     return client;
+  }
+
+  bool refuses() {
+    return dial(Descriptor{::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)}) == ECONNREFUSED;
+  }
+
+  /// Whether another server could listen at the link's port.
+  bool port_is_free() {
+    return sockets::listen_tcp({.host = "127.0.0.1", .port = proxy_->port(there)}).has_value();
+  }
+
+  void node_2_is(bool up) {
+    const host::SocketAddress address = host::address_of(server_.number());
+    with_proxy(
+        [&](FaultProxy& proxy) { up ? proxy.set_target({2}, address) : proxy.clear_target({2}); });
   }
 
   Descriptor accept() {
@@ -80,6 +90,16 @@ class World {
   }
 
  private:
+  /// Returns errno, or 0.
+  int dial(const Descriptor& client) {
+    sockaddr_in address{};
+    address.sin_family = AF_INET;
+    address.sin_port = htons(proxy_->port(there));
+    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    const auto* const to = reinterpret_cast<const sockaddr*>(&address);
+    return ::connect(client.number(), to, sizeof address) == 0 ? 0 : errno;
+  }
+
   std::unique_ptr<sockets::EventLoop> loop_;
   std::unique_ptr<FaultProxy> proxy_;
   Descriptor server_;
@@ -246,6 +266,38 @@ BOOST_AUTO_TEST_CASE(where_nobody_listens_a_connection_is_reset) {
   world.close_server();
   const Descriptor client = world.connect();
   BOOST_TEST(ends_by_reset(client));
+}
+
+BOOST_AUTO_TEST_CASE(the_port_of_a_node_that_is_down_refuses_and_stays_taken) {
+  World world;
+  for (int life = 0; life < 3; ++life) {
+    world.node_2_is(/*up=*/false);
+    BOOST_TEST(world.refuses());
+    BOOST_TEST(!world.port_is_free());
+    world.node_2_is(/*up=*/true);
+    const Descriptor client = world.connect();
+    const Descriptor peer = world.accept();
+    say(client, "again");
+    BOOST_TEST(hear(peer, 5) == "again");
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_silent_cut_of_either_direction_hides_that_a_node_is_down) {
+  for (const Link link : {there, back}) {
+    World world;
+    world.with_proxy([link](FaultProxy& proxy) { proxy.cut(link, Cut::silent); });
+    world.node_2_is(/*up=*/false);
+    const Descriptor client = world.connect();
+    world.settle();
+    BOOST_TEST(is_silent(client));
+    world.with_proxy([](FaultProxy& proxy) { proxy.heal_all(); });
+    BOOST_TEST(ends_by_reset(client));
+    BOOST_TEST(world.refuses());
+    world.with_proxy([link](FaultProxy& proxy) { proxy.cut(link, Cut::silent); });
+    BOOST_TEST(!world.refuses());
+    world.with_proxy([link](FaultProxy& proxy) { proxy.heal(link, Cut::silent); });
+    BOOST_TEST(world.refuses());
+  }
 }
 
 BOOST_AUTO_TEST_CASE(a_slow_link_delays_and_keeps_the_order) {

@@ -1,6 +1,8 @@
 #include "tools/cluster/faults/fault_proxy.h"
 
 #include <fcntl.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 
@@ -9,10 +11,33 @@
 #include <cstring>
 
 #include "common/core/check.h"
-#include "phase1_sockets/listen.h"
 #include "tools/cluster/faults/fault_proxy_pipe.h"
 
 namespace kv::cluster {
+namespace {
+
+/// A socket that has the port and does not listen, so the kernel refuses connections. Closed on
+/// failure. SO_REUSEPORT lets the next such socket take the port over without a gap. A program that
+/// asks for any free port never gets it.
+host::Descriptor hold_port(std::uint16_t port) {
+  host::Descriptor socket{::socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)};
+  const int on = 1;
+  sockaddr_in address{};
+  address.sin_family = AF_INET;
+  address.sin_port = htons(port);
+  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  const auto enable = [&](int level, int option) {
+    return ::setsockopt(socket.number(), level, option, &on, sizeof on) == 0;
+  };
+  // The search for a free port must not share one, so the first socket gets the option last.
+  const bool is_held =
+      (port == 0 || enable(SOL_SOCKET, SO_REUSEPORT)) &&
+      ::bind(socket.number(), reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0 &&
+      enable(SOL_SOCKET, SO_REUSEPORT) && enable(IPPROTO_TCP, TCP_NODELAY);
+  return is_held ? std::move(socket) : host::Descriptor{};
+}
+
+}  // namespace
 
 Result<std::unique_ptr<FaultProxy>> FaultProxy::open(sockets::EventLoop& loop, std::uint32_t nodes,
                                                      std::uint64_t seed) {
@@ -22,11 +47,12 @@ Result<std::unique_ptr<FaultProxy>> FaultProxy::open(sockets::EventLoop& loop, s
       if (from == to) {
         continue;
       }
-      auto socket = sockets::listen_tcp({.host = "127.0.0.1", .port = 0});
-      if (!socket) {
-        return socket.error();
+      host::Descriptor socket = hold_port(0);
+      if (!socket.open()) {
+        return Error{std::string{"no port for the links' proxy: "} + std::strerror(errno)};
       }
-      proxy->add_listener({{from}, {to}}, std::move(*socket));
+      const std::uint16_t port = host::address_of(socket.number()).port();
+      proxy->add_listener({{from}, {to}}, std::move(socket), port);
     }
   }
   return proxy;
@@ -40,7 +66,7 @@ std::uint16_t FaultProxy::port(Link link) const {
   const auto found =
       std::ranges::find(listeners_, link, [](const auto& each) { return each->link; });
   check(found != listeners_.end());
-  return host::address_of((*found)->socket.number()).port();
+  return (*found)->port;
 }
 
 /// A socket's path must be short, so it names the folder by a descriptor.
@@ -55,19 +81,47 @@ Result<> FaultProxy::listen_in(const std::string& folder, const std::string& nam
       ::listen(socket.number(), SOMAXCONN) != 0) {
     return Error{folder + "/" + name + ": " + std::strerror(errno)};
   }
-  add_listener(link, std::move(socket));
+  Listener& listener = add_listener(link, std::move(socket), 0);
+  listener.event = loop_.watch<&Listener::take>(listener.socket, listener);
   return {};
 }
 
-void FaultProxy::add_listener(Link link, host::Descriptor socket) {
-  auto listener = std::make_unique<Listener>(Listener{this, link, std::move(socket), nullptr});
-  listener->event = loop_.watch<&Listener::take>(listener->socket, *listener);
+FaultProxy::Listener& FaultProxy::add_listener(Link link, host::Descriptor socket,
+                                               std::uint16_t port) {
   lines_[link];
-  listeners_.push_back(std::move(listener));
+  return *listeners_.emplace_back(
+      std::make_unique<Listener>(Listener{this, link, std::move(socket), nullptr, port}));
+}
+
+/// Replicas give a leader up at once when its port refuses. A port that can't change now, for lack
+/// of descriptors, is tried again at the next call. Until then it resets what it accepts.
+void FaultProxy::adjust_ports() {
+  for (const auto& listener : listeners_) {
+    const Link link = listener->link;
+    if (listener->port == 0) {
+      continue;
+    }
+    const bool listens = targets_.contains(link.to) || lines_.at(link).silent > 0 ||
+                         lines_.at({link.to, link.from}).silent > 0;
+    if (listens && !listener->event && ::listen(listener->socket.number(), SOMAXCONN) == 0) {
+      listener->event = loop_.watch<&Listener::take>(listener->socket, *listener);
+    } else if (!listens && listener->event) {
+      if (host::Descriptor refusing = hold_port(listener->port); refusing.open()) {
+        listener->event.reset();
+        listener->socket = std::move(refusing);
+      }
+    }
+  }
 }
 
 void FaultProxy::set_target(NodeId node, const host::SocketAddress& address) {
   targets_[node] = address;
+  adjust_ports();
+}
+
+void FaultProxy::clear_target(NodeId node) {
+  targets_.erase(node);
+  adjust_ports();
 }
 
 void FaultProxy::accept(const Listener& listener) {
@@ -110,6 +164,7 @@ void FaultProxy::heal_all() {
   for (auto& [link, line] : lines_) {
     line = Line{};
   }
+  adjust_ports();
   for (const auto& pipe : pipes_) {
     pipe->advance();
   }
@@ -127,6 +182,7 @@ std::size_t FaultProxy::cut_links() const {
 }
 
 void FaultProxy::refresh(Link link) {
+  adjust_ports();
   for (const auto& pipe : pipes_) {
     if (pipe->uses(link)) {
       pipe->advance();

@@ -9,6 +9,9 @@
 // retransmitting, and arrives when the link is healed. A cut with reset closes the connections and
 // refuses new ones. Lost data arrives late, after the time that TCP needs to send it again, and
 // delays everything after it.
+//
+// The port of a node that is down refuses connections, unless a silent cut hides that. The proxy
+// keeps the port meanwhile.
 #pragma once
 
 #include <cstdint>
@@ -46,8 +49,10 @@ class FaultProxy final : public FaultyLinks {
   /// name.
   Result<> listen_in(const std::string& folder, const std::string& name, Link link);
 
-  /// The real address of `node`. Before this call it can't be reached.
+  /// The real address of `node`. Before this call it is down.
   void set_target(NodeId node, const host::SocketAddress& address);
+  /// `node` is down, until the next set_target().
+  void clear_target(NodeId node);
 
   void cut(Link link, Cut how) override;
   void heal(Link link, Cut how) override;
@@ -76,13 +81,15 @@ class FaultProxy final : public FaultyLinks {
     FaultProxy* proxy;
     Link link;
     host::Descriptor socket;
-    sockets::EventPointer event;
+    sockets::EventPointer event;  // null while the port refuses
+    std::uint16_t port = 0;       // 0: a Unix socket, which always listens
 
     void take() { proxy->accept(*this); }
   };
 
   FaultProxy(sockets::EventLoop& loop, std::uint64_t seed);
-  void add_listener(Link link, host::Descriptor socket);
+  Listener& add_listener(Link link, host::Descriptor socket, std::uint16_t port);
+  void adjust_ports();
   void accept(const Listener& listener);
   void refresh(Link link);
   void sweep();
