@@ -202,7 +202,7 @@ run_failing_acceptors() {
 }
 
 stop_cluster() {
-  "$bin/quintet" ctl --dir "$folder" stop
+  "$bin/quintet" ctl --dir "$folder" stop >/dev/null
   wait "$cluster" || fail "the cluster ended with exit status $?"
   remove_own_data
 }

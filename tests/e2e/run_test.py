@@ -66,6 +66,30 @@ def test_ctl_finds_the_cluster_and_the_terminal_shows_what_it_does(box):
     assert "--routes" not in run.out.text, "it relays no advice about the proxy's ports"
 
 
+def test_the_terminal_names_each_fault_and_its_end(box):
+    terminal = start(box, "--phase", 5, "--replicas", 3).out
+    box.quintet("ctl", "partition", "1", "2,3")
+    terminal.shows("the links between node 1 and nodes 2, 3 are cut: .*ctl heal")
+    terminal.shows("node 1: no majority")
+    assert "start or resume" not in terminal.text
+    for command, line in [("heal", "all links are healed"), ("for 50ms pause 2", "node 2 is resumed"),
+                          ("for 50ms slow 1 2 delay=1ms", "node 1 and node 2 is fast again"),
+                          ("for 1s kill 3 disk=wiped", "node 3 has lost its disk"),
+                          ("for 1s kill 2 disk=wiped", "cannot recover: 2 of 3 disks are lost")]:
+        box.quintet("ctl", *command.split())
+        terminal.shows(line)
+
+
+def test_the_terminal_says_when_diskless_acceptors_have_forgotten_too_much(box):
+    terminal = start(box, *PAXOS, "--acceptor", "diskless", "--fail", "proposer=24h:1s").out
+    terminal.shows("ctl kill 2 acceptor +#")
+    box.quintet("ctl", "kill", 2, "acceptor")
+    terminal.shows("node 2: its acceptor stays down: `quintet ctl restart 2 acceptor` starts it")
+    assert "cannot recover" not in terminal.text
+    box.quintet("ctl", "kill", 3)
+    terminal.shows("the cluster cannot recover: 2 of 3 diskless acceptors forgot all: .*--fresh")
+
+
 def test_a_run_moves_the_demos_files_and_keeps_its_data_until_a_fresh_start(box):
     folder, moved = box / "logs/phase4_paxos", box / "logs/before/phase4_paxos/history.jsonl"
     (folder / "data").mkdir(parents=True)

@@ -165,6 +165,11 @@ std::string what_to_type_next(const Plan& plan, const FolderState& folder) {
   }
   text += command_line(ctl + "kill " + victim, "a crash; also: pause, resume, status");
   text += command_line(ctl + "restart " + victim, "start it again");
+  if (plan.phase == host::Phase::paxos) {
+    text += command_line(ctl + "kill " + victim + " acceptor",
+                         "one role alone; also: proposer, learner");
+    text += command_line(ctl + "restart " + victim + " acceptor", "start that role again");
+  }
   std::error_code unreadable;
   text += command_line(std::filesystem::exists("Makefile", unreadable)
                            ? "make compare"

@@ -6,6 +6,7 @@
 #include <array>
 #include <csignal>
 #include <filesystem>
+#include <functional>
 
 #include "common/host/flags.h"
 #include "common/host/log.h"
@@ -17,6 +18,7 @@
 #include "tools/cluster/control/control_commands.h"
 #include "tools/cluster/control/control_server.h"
 #include "tools/cluster/control/member_commands.h"
+#include "tools/cluster/control/role_calls.h"
 #include "tools/cluster/faults/fault_player.h"
 #include "tools/cluster/narrator.h"
 #include "tools/cluster/own_folder.h"
@@ -205,6 +207,7 @@ class Run {
   cluster::ProcessGuard& guard_;
   host::Log& log_;
   std::unique_ptr<Cluster> cluster_;
+  std::unique_ptr<cluster::RoleCalls> roles_;
   std::unique_ptr<cluster::FaultPlayer> player_;
   std::unique_ptr<cluster::MemberCommands> members_;
   std::unique_ptr<cluster::ControlCommands> commands_;
@@ -246,7 +249,10 @@ Result<> Run::open(const ClusterOptions& options) {
   const auto find = [this](const std::string& role, std::function<void(NodeId)> found) {
     find_role(loop_, *cluster_, role, role_timeout, std::move(found));
   };
-  player_ = std::make_unique<cluster::FaultPlayer>(loop_, *cluster_, find, options.seed);
+  roles_ = std::make_unique<cluster::RoleCalls>(*cluster_);
+  player_ = std::make_unique<cluster::FaultPlayer>(
+      loop_, *cluster_, find, options.seed,
+      std::bind_front(&cluster::RoleCalls::change, roles_.get()));
   members_ = std::make_unique<cluster::MemberCommands>(
       *cluster_, [this](const std::string& role, std::function<void(NodeId)> found) {
         player_->await_role(role, std::move(found));

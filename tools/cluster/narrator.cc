@@ -4,10 +4,13 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <climits>
 #include <ctime>
 #include <filesystem>
 #include <fstream>
+
+#include "tools/logs/log_lines.h"
 
 namespace kv::cluster {
 namespace {
@@ -49,18 +52,6 @@ std::string new_lines_of(const std::string& path, std::uintmax_t& seen_bytes) {
   return text;
 }
 
-/// A replica's advice about a single peer names flags and ports that the person did not choose, and
-/// the cluster knows better what happened to that peer.
-std::string sentence_for_warning(NodeId node, std::string_view line) {
-  const std::size_t name_ends = line.find(": ");
-  const std::string_view text =
-      name_ends == std::string_view::npos ? line : line.substr(name_ends + 2);
-  const bool of_one_peer =
-      text.starts_with("replica ") &&
-      (text.find(" at 127.0.0.1:") != std::string_view::npos || text.ends_with("answers now"));
-  return of_one_peer ? std::string{} : fmt::format("{}: {}", text_of(node), text);
-}
-
 /// The links between the replicas run on this thread, so a pipe that nobody reads must not stop it.
 /// A pipe that polls as writable takes PIPE_BUF bytes at once.
 void tell_if_there_is_room(const std::string& sentence) {
@@ -80,32 +71,17 @@ void tell_if_there_is_room(const std::string& sentence) {
 std::string sentence_for(std::string_view log_line) {
   const auto field = [log_line](std::string_view key) { return bare_field(log_line, key); };
   const std::string_view event = field(" event=");
-  if (event == "role_died") {
-    return fmt::format("node {}: its {} failed", field(" node="), field(" role="));
-  }
-  if (event == "role_born") {
-    return fmt::format("node {}: its {} restarted", field(" node="), field(" role="));
-  }
   if (event == "leader") {
     const std::string_view ballot = field(" ballot=");
     return fmt::format("node {} is the leader, in {} {}", field(" node="),
                        ballot.empty() ? "term" : "ballot",
                        ballot.empty() ? field(" term=") : ballot);
   }
-  if (event == "replica_ended") {
-    return fmt::format("node {0} is down: `quintet ctl restart {0}` starts it", field(" on="));
-  }
-  if (event == "fault_begins" && field(" fault=") == "pause") {
-    return fmt::format("node {0} is paused: `quintet ctl resume {0}` wakes it", field(" on="));
-  }
-  if (event == "replica_ready") {
-    return fmt::format("node {} is up", field(" on="));
-  }
   return {};
 }
 
-Narrator::Narrator(sockets::EventLoop& loop, const Plan& plan)
-    : cluster_log_(cluster_log_file(plan)), poll_(loop, [this] { poll(); }) {
+Narrator::Narrator(sockets::EventLoop& loop, const Plan& plan) : poll_(loop, [this] { poll(); }) {
+  follow(cluster_log_file(plan));
   for (std::uint32_t node = 1; node <= replicas_max; ++node) {
     follow(log_file(plan, {node}));
     follow(error_file(plan, {node}), {node});
@@ -113,7 +89,6 @@ Narrator::Narrator(sockets::EventLoop& loop, const Plan& plan)
 }
 
 void Narrator::start() {
-  follow(cluster_log_);  // only now: `ready` says that all are up
   poll_.arm(poll_interval);
 }
 
@@ -122,17 +97,33 @@ void Narrator::follow(const std::string& path, NodeId error_output_of) {
 }
 
 void Narrator::poll() {
+  std::vector<logs::Step> steps;
+  std::vector<std::pair<NodeId, std::string>> warnings;
+  logs::TimeReader time;
   for (auto& [path, file] : files_) {
     const std::string text = new_lines_of(path, file.seen_bytes);
     for (std::string_view rest = text; !rest.empty();) {
       const std::string_view line = rest.substr(0, rest.find('\n'));
       rest.remove_prefix(line.size() + 1);
-      const std::string sentence = file.error_output_of == NodeId{}
-                                       ? sentence_for(line)
-                                       : sentence_for_warning(file.error_output_of, line);
-      if (!sentence.empty()) {
-        tell_if_there_is_room(sentence);
+      if (file.error_output_of != NodeId{}) {
+        warnings.emplace_back(file.error_output_of, line);
+      } else if (const auto at = time.read(line); at && bare_field(line, " op=").empty()) {
+        steps.push_back(logs::step_of(*at, logs::fields_of(line)));
+        if (const std::string sentence = sentence_for(line); !sentence.empty()) {
+          tell_if_there_is_room(sentence);
+        }
       }
+    }
+  }
+  std::ranges::stable_sort(steps, {}, &logs::Step::at);
+  for (const logs::Step& step : steps) {
+    for (const auto& [fact, advice] : faults_.tell(step)) {
+      tell_if_there_is_room(advice.empty() ? fact : fmt::format("{}: {}", fact, advice));
+    }
+  }
+  for (const auto& [node, line] : warnings) {
+    if (const std::string sentence = faults_.tell_warning(node.value, line); !sentence.empty()) {
+      tell_if_there_is_room(sentence);
     }
   }
   poll_.arm(poll_interval);

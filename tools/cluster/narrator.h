@@ -9,10 +9,11 @@
 
 #include "common/net/event_loop.h"
 #include "tools/cluster/cluster_plan.h"
+#include "tools/logs/steps/fault_words.h"
 
 namespace kv::cluster {
 
-/// A sentence for a line of a server's or the cluster's log. Empty for what is not worth telling.
+/// A sentence for a line of a server's log about an election. Empty for any other line.
 std::string sentence_for(std::string_view log_line);
 
 /// Use it from its loop's thread. It never waits for the terminal: it drops what finds no room.
@@ -38,7 +39,7 @@ class Narrator {
   void follow(const std::string& path, NodeId error_output_of = {});
   void poll();
 
-  std::string cluster_log_;
+  logs::FaultWords faults_;
   std::map<std::string, File> files_;  // by path
   sockets::Alarm poll_;
 };

@@ -29,6 +29,7 @@ struct SingleCall {
   bool is_given = false;
   std::optional<CallResult> result;
   std::uint64_t ended_wall_ms = 0;
+  Duration took{};
   std::optional<Probe> probe;         // made of `result`
   std::unique_ptr<RpcClient> client;  // last: its destructor ends the call
 
@@ -54,6 +55,7 @@ class RpcClusterClient final : public ClusterClient {
   Probe probe(const std::string& address) override;
   Reply change(const std::string& address, const MemberChange& change,
                const std::function<void()>& meanwhile) override;
+  Reply change_role(const std::string& address, const rpc::RoleChange& change) override;
   Instant now() const override { return host::run_now(); }
   bool pause(Duration duration) override;
 
@@ -65,6 +67,7 @@ class RpcClusterClient final : public ClusterClient {
   void start_status(SingleCall& call) const;
   Probe probe_from(const SingleCall& call, const CallResult& result) const;
   std::string explain(const SingleCall& call, const CallResult& result) const;
+  Reply reply_from(const SingleCall& call, const CallResult& result) const;
   bool run_once(Duration longest = stop_check_interval) const;
 
   const Options options_;
@@ -115,10 +118,11 @@ void RpcClusterClient::start(SingleCall& call, rpc::Request request, Duration ti
   }
   call.client = std::move(*client);
   request.safety = rpc::Safety::never;  // the caller decides where to ask next
-  call.client->call(std::move(request), timeout, [&call](CallResult&& result) {
+  call.client->call(std::move(request), timeout, [&call, began = now()](CallResult&& result) {
     if (!call.result) {
       call.result = std::move(result);
       call.ended_wall_ms = host::wall_ms();
+      call.took = host::run_now() - began;
     }
   });
 }
@@ -164,6 +168,7 @@ Probe RpcClusterClient::probe_from(const SingleCall& call, const CallResult& res
   }
   probe.clock_ahead_ms =
       static_cast<std::int64_t>(status.wall_ms) - static_cast<std::int64_t>(call.ended_wall_ms);
+  probe.took_ms = std::chrono::duration_cast<std::chrono::milliseconds>(call.took).count();
   probe.status = std::make_shared<const ServerStatus>(printable(std::move(status)));
   return probe;
 }
@@ -263,7 +268,25 @@ Reply RpcClusterClient::change(const std::string& address, const MemberChange& c
       due = now() + meanwhile_interval;
     }
   }
-  auto answered = RpcClient::read<Reply>(*call.result);
+  return reply_from(call, *call.result);
+}
+
+Reply RpcClusterClient::change_role(const std::string& address, const rpc::RoleChange& change) {
+  SingleCall call{.address = address};
+  start(call, RpcClient::request_of(rpc::roles_change, change, {}), change_call_timeout);
+  while (!call.has_ended()) {
+    if (!run_once()) {
+      return {.status = Status::unknown, .why = "the command was stopped"};
+    }
+  }
+  if (call.result->code == Code::unimplemented) {
+    return {.status = Status::bad_request, .why = "its version ends roles only by --fail"};
+  }
+  return reply_from(call, *call.result);
+}
+
+Reply RpcClusterClient::reply_from(const SingleCall& call, const CallResult& result) const {
+  auto answered = RpcClient::read<Reply>(result);
   if (answered.answer) {
     return {.status = answered.answer->status, .why = printable(answered.answer->why)};
   }
@@ -273,7 +296,7 @@ Reply RpcClusterClient::change(const std::string& address, const MemberChange& c
                         failed.code == Code::invalid_argument;
   const Status otherwise = failed.executed == Executed::no ? Status::unavailable : Status::unknown;
   return {.status = is_final ? Status::bad_request : otherwise,
-          .why = address + ": " + explain(call, failed)};
+          .why = call.address + ": " + explain(call, failed)};
 }
 
 }  // namespace

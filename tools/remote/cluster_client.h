@@ -48,6 +48,8 @@ class ClusterClient {
   /// `meanwhile` each meanwhile_interval; that may call probe().
   virtual Reply change(const std::string& address, const MemberChange& change,
                        const std::function<void()>& meanwhile) = 0;
+  /// Calls roles.change once. A failed call becomes a Reply too.
+  virtual Reply change_role(const std::string& address, const rpc::RoleChange& change) = 0;
 
   virtual Instant now() const = 0;
   /// False if the caller must stop.

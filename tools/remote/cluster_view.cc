@@ -155,20 +155,29 @@ NodeId leader_among(const ClusterView& view, const ServerStatus& source) {
   return leader == NodeId{} && is_out_of_reach ? named->node : leader;
 }
 
-/// With an even number of clocks, the caller's own decides which half is right.
+/// With an even number of clocks, the caller's own decides which half is right. An answer that a
+/// pause or a slow link has delayed shows too early a time, so each clock is known within a range.
 void compare_clocks(ClusterView& view) {
-  std::vector<std::int64_t> clocks;
+  std::vector<std::int64_t> earliest;
+  std::vector<std::int64_t> latest;
   for (const MemberView& member : view.members) {
     if (member.probe.status) {
-      clocks.push_back(member.probe.clock_ahead_ms);
+      earliest.push_back(member.probe.clock_ahead_ms);
+      latest.push_back(member.probe.clock_ahead_ms + member.probe.took_ms);
     }
   }
-  if (clocks.size() % 2 == 0) {
-    clocks.push_back(0);
+  if (earliest.size() % 2 == 0) {
+    earliest.push_back(0);
+    latest.push_back(0);
   }
-  std::ranges::sort(clocks);
+  std::ranges::sort(earliest);
+  std::ranges::sort(latest);
+  const std::size_t middle = earliest.size() / 2;
   for (MemberView& member : view.members) {
-    member.clock_skew_ms = member.probe.clock_ahead_ms - clocks[clocks.size() / 2];
+    const Probe& probe = member.probe;
+    member.clock_skew_ms =
+        std::clamp<std::int64_t>(0, probe.clock_ahead_ms - latest[middle],
+                                 probe.clock_ahead_ms + probe.took_ms - earliest[middle]);
   }
 }
 
@@ -309,6 +318,22 @@ std::vector<std::string> addresses_to_ask(const std::vector<Probe>& probes) {
 std::optional<double> metric_of(const ServerStatus& status, std::string_view name) {
   const auto found = std::ranges::find(status.metrics, name, &ServerStatus::Metric::name);
   return found == status.metrics.end() ? std::nullopt : finite_number_in(found->value);
+}
+
+std::vector<DeadRole> dead_roles_of(const ServerStatus& status) {
+  constexpr std::string_view before = "role_down{role=\"";
+  constexpr std::string_view after = "\"}";
+  std::vector<DeadRole> roles;
+  for (const ServerStatus::Metric& metric : status.metrics) {
+    std::string_view name = metric.name;
+    const double down = finite_number_in(metric.value).value_or(0);
+    if (down != 0 && name.starts_with(before) && name.substr(before.size()).ends_with(after)) {
+      name = name.substr(before.size(), name.size() - before.size() - after.size());
+      roles.push_back({.name = printable(name),
+                       .is_killed = down == static_cast<double>(rpc::RoleDown::by_operator)});
+    }
+  }
+  return roles;
 }
 
 double metric_sum_of(const ServerStatus& status, std::string_view name) {

@@ -26,7 +26,8 @@ struct Probe {
   std::shared_ptr<const ServerStatus> status;  // null: no answer
   std::string why_silent;
   bool is_mute = false;  // its port is open, but no answer came in time: it starts, or is frozen
-  std::int64_t clock_ahead_ms = 0;  // of the caller's clock
+  std::int64_t clock_ahead_ms = 0;  // of the caller's clock, at least
+  std::int64_t took_ms = 0;         // the call; so the clock may be further ahead by this time
 };
 
 struct MemberView {
@@ -36,7 +37,7 @@ struct MemberView {
   bool is_member = false;         // false: it is only invited, or has left
   std::uint64_t listed_disk = 0;  // 0: not known
   Probe probe;
-  std::int64_t clock_skew_ms = 0;  // ahead of the median of those that answer
+  std::int64_t clock_skew_ms = 0;  // at least so far from the median of those that answer
   bool is_connected = false;       // the replica that gave the list has a connection to it
 
   bool votes() const { return is_member && standing != MemberStanding::learner; }
@@ -87,6 +88,12 @@ std::vector<std::string> addresses_to_ask(const std::vector<Probe>& probes);
 std::optional<double> metric_of(const ServerStatus& status, std::string_view name);
 /// The sum over all labels of `name`.
 double metric_sum_of(const ServerStatus& status, std::string_view name);
+
+struct DeadRole {
+  std::string name;
+  bool is_killed = false;  // by an operator; otherwise by --fail
+};
+std::vector<DeadRole> dead_roles_of(const ServerStatus& status);
 
 /// The longest text that is taken from a server.
 inline constexpr std::size_t server_text_bytes_max = 600;

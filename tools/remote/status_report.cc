@@ -121,6 +121,9 @@ std::string remarks_on(const MemberView& member) {
   } else if (const std::string trouble = trouble_of(member); !trouble.empty()) {
     text = fmt::format("{} is unhealthy: {}\n", node, trouble);
   }
+  for (const DeadRole& role : dead_roles_of(*member.probe.status)) {
+    text += fmt::format("the {} of {} is down\n", role.name, node);
+  }
   if (std::abs(member.clock_skew_ms) >= skew_remarked_ms) {
     text += fmt::format("the clock of {} is {:.1f} s {} the others\n", node,
                         static_cast<double>(std::abs(member.clock_skew_ms)) / 1000,

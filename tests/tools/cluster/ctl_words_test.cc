@@ -20,6 +20,9 @@ BOOST_AUTO_TEST_SUITE(tools_ctl_words)
 BOOST_AUTO_TEST_CASE(what_the_help_shows_is_accepted) {
   for (const char* const line : {"kill 3",
                                  "kill leader",
+                                 "kill 2 acceptor",
+                                 "for 1s kill leader proposer",
+                                 "restart 2 acceptor",
                                  "pause any",
                                  "resume all",
                                  "restart 2",
@@ -46,7 +49,9 @@ BOOST_AUTO_TEST_CASE(what_the_help_shows_is_accepted) {
 
 BOOST_AUTO_TEST_CASE(a_word_too_many_or_too_few_is_refused) {
   BOOST_TEST(wrong("heal 7") == "heal: say heal");
-  BOOST_TEST(wrong("kill") == "kill: say kill NODE");
+  BOOST_TEST(wrong("kill") == "kill: say kill NODE [ROLE]");
+  BOOST_TEST(wrong("kill acceptor 2") == "kill: say kill NODE [ROLE]");
+  BOOST_TEST(wrong("restart 2 3") == "restart: say restart NODE [ROLE]");
   BOOST_TEST(wrong("add 4 5") == "add: say add NODE");
   BOOST_TEST(wrong("play") == "play: say play FILE");
   BOOST_TEST(wrong("cut 1") == "cut: say cut 1 to 2");

@@ -27,6 +27,10 @@ class FakeCluster final : public ClusterClient {
   ServerStatus& at(std::uint32_t node) { return running.at(address_of(node)); }
   void kill(std::uint32_t node) { running.erase(address_of(node)); }
 
+  Reply change_role(const std::string&, const rpc::RoleChange&) override {
+    return {.status = Status::bad_request, .why = "it has no roles that end alone"};
+  }
+
   void start_empty(std::uint32_t node) {
     running[address_of(node)] = {.version = "0.3.0",
                                  .node = {node},

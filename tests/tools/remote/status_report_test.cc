@@ -85,6 +85,28 @@ BOOST_AUTO_TEST_CASE(the_wrong_clock_is_named_even_if_the_callers_is_wrong_too) 
   BOOST_TEST(!report_has(text, "the clock of node 1"));
 }
 
+BOOST_AUTO_TEST_CASE(an_answer_that_took_long_is_no_wrong_clock) {
+  FakeCluster cluster{5, 3};
+  std::vector<Probe> probes;
+  for (std::uint32_t node = 1; node <= 3; ++node) {
+    probes.push_back(cluster.probe(FakeCluster::address_of(node)));
+    probes.back().clock_ahead_ms = node == 1 ? 0 : -3000;
+    probes.back().took_ms = node == 1 ? 0 : 3000;
+  }
+  BOOST_TEST(!report_has(status_text(view_of(probes)), "the clock of"));
+  probes[0].clock_ahead_ms = 2000;
+  BOOST_TEST(report_has(status_text(view_of(probes)), "the clock of node 1 is 2.0 s ahead"));
+}
+
+BOOST_AUTO_TEST_CASE(a_dead_role_is_named) {
+  FakeCluster cluster{4, 3};
+  cluster.set(2, R"(role_down{role="acceptor"})", "2");
+  cluster.set(2, R"(role_down{role="learner"})", "0");
+  const std::string text = status_text(cluster.survey());
+  BOOST_TEST(report_has(text, "the acceptor of node 2 is down"));
+  BOOST_TEST(!report_has(text, "the learner of"));
+}
+
 BOOST_AUTO_TEST_CASE(text_from_servers_stays_one_line_of_text) {
   FakeCluster cluster{5, 1};
   const std::string garbage = "\x1b[2J\nok\n\"\xff\xc2\x9b" + std::string(100'000, 'x');

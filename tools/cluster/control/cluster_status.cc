@@ -37,6 +37,7 @@ struct StatusSurvey {
   std::size_t open = 1;
 
   std::string_view role_of(const StatusRow& row) const;
+  void remark_on_dead_roles(NodeId node, std::vector<std::string>& remarks) const;
   std::string level_line() const;
   void one_over();
 };
@@ -53,6 +54,19 @@ std::string_view StatusSurvey::role_of(const StatusRow& row) const {
     return "refused";
   }
   return row.runs && !row.has_page ? "silent" : row.etcd_role;
+}
+
+void StatusSurvey::remark_on_dead_roles(NodeId node, std::vector<std::string>& remarks) const {
+  const remote::MemberView* const member = view.find(node);
+  if (member == nullptr || !member->probe.status) {
+    return;
+  }
+  for (const remote::DeadRole& role : remote::dead_roles_of(*member->probe.status)) {
+    remarks.push_back(fmt::format(
+        "dead: the {} of node {}. {}", role.name, node.value,
+        role.is_killed ? fmt::format("`quintet ctl restart {} {}` starts it", node.value, role.name)
+                       : "--fail has ended it, and restarts it"));
+  }
 }
 
 /// Empty if no replica has answered.
@@ -77,6 +91,7 @@ void StatusSurvey::one_over() {
     const std::string_view role = role_of(row);
     lines.push_back(row.columns + std::string{role});
     has_leader = has_leader || role == "leader";
+    remark_on_dead_roles(row.node, remarks);
     if (role == "refused") {
       remarks.push_back(fmt::format(
           "refused: the disk of node {0} is no member's, so it serves nobody. Replace it: "

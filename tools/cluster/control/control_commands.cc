@@ -1,14 +1,19 @@
 #include "tools/cluster/control/control_commands.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <array>
+#include <optional>
 #include <span>
+#include <utility>
 #include <variant>
 
 #include "common/core/joined.h"
 #include "common/sim/scenario_text.h"
 #include "common/wire/text_encoding.h"
 #include "tools/cluster/control/cluster_status.h"
+#include "tools/logs/steps/link_words.h"
 
 namespace kv::cluster {
 namespace {
@@ -36,6 +41,57 @@ Cluster::Done answer_to(const std::shared_ptr<ControlCall>& call) {
   return [call](const Result<>& result) { call->end(result); };
 }
 
+/// Where ROLE stands in `[for TIME] kill NODE ROLE`. Nothing for another command.
+std::optional<std::size_t> place_of_role(const std::vector<std::string>& words) {
+  const std::size_t verb = !words.empty() && words.front() == "for" ? 2 : 0;
+  const bool has_role = verb + 2 < words.size() && words[verb] == "kill" &&
+                        words[verb + 2].find('=') == std::string::npos;
+  return has_role ? std::optional{verb + 2} : std::nullopt;
+}
+
+void confirm(ControlCall& call, const std::string& what) {
+  call.say("done " + what);
+}
+
+Cluster::Done answer_to(const std::shared_ptr<ControlCall>& call, std::string what) {
+  return [call, what = std::move(what)](const Result<>& result) {
+    if (result) {
+      confirm(*call, what);
+    }
+    call->end(result);
+  };
+}
+
+/// Calls `done` after `count` calls, with the last failure if there was one.
+Cluster::Done after_all(std::size_t count, Cluster::Done done) {
+  struct Rest {
+    std::size_t left;
+    Result<> result;
+  };
+  const auto rest = std::make_shared<Rest>(Rest{.left = count, .result = {}});
+  return [rest, done = std::move(done)](const Result<>& result) {
+    if (!result) {
+      rest->result = result;
+    }
+    if (--rest->left == 0) {
+      done(rest->result);
+    }
+  };
+}
+
+std::string nodes_named(const std::vector<NodeId>& nodes) {
+  logs::NodeSet numbers;
+  for (const NodeId node : nodes) {
+    numbers.insert(node.value);
+  }
+  return logs::nodes_text(numbers);
+}
+
+/// "node 2 is paused", "nodes 2 and 3 are paused".
+std::string nodes_are(const std::vector<NodeId>& nodes, std::string_view state) {
+  return fmt::format("{} {} {}", nodes_named(nodes), nodes.size() == 1 ? "is" : "are", state);
+}
+
 }  // namespace
 
 std::string fault_line(const std::vector<std::string>& words) {
@@ -46,6 +102,10 @@ std::string fault_line(const std::vector<std::string>& words) {
     next = 2;
   }
   const std::string& kind = words[next];
+  if (const auto role = place_of_role(words)) {
+    return fmt::format("{}kill {} of {} {}", line, words[*role], words[*role - 1],
+                       words_from(words, *role + 1, " "));
+  }
   if (kind == "kill") {
     return line + "crash " + words_from(words, next + 1, " ");
   }
@@ -75,29 +135,32 @@ void ControlCommands::handle(const std::shared_ptr<ControlCall>& call,
     call->end(Error{"the members of etcd are changed by etcdctl"});
   } else if (word == "status") {
     status(call, who == "json");
+  } else if (word == "restart" && request.words.size() > 2) {
+    restart_role(call, who, request.words[2]);
   } else if (word == "restart") {
     restart(call, who);
   } else if (word == "resume") {
     resume(call, who);
   } else if (word == "heal") {
-    player_.heal();
-    call->end({});
+    answer_to(call, player_.heal() ? "all links are healed"
+                                   : "nothing to do: no link is cut or slow")({});
   } else if (word == "play") {
     play(call, request.text);
   } else if (word == "add") {
-    members_.add(who, force, answer_to(call));
+    members_.add(who, force, answer_to(call, "node " + who + " is added, and votes"));
   } else if (word == "remove") {
-    members_.remove(who, force, tell, answer_to(call));
+    members_.remove(who, force, tell,
+                    answer_to(call, (node_of(who) ? "node " : "the ") + who + " is removed"));
   } else if (word == "replace") {
     members_.replace(who, force, tell, answer_to(call));
   } else if (word == "upgrade") {
     members_.upgrade(who, tell, answer_to(call));
   } else if (word == "transfer") {
-    members_.transfer(who, answer_to(call));
+    members_.transfer(who, answer_to(call, "node " + who + " is the leader"));
   } else if (word == "raise") {
-    members_.raise(who, answer_to(call));
+    members_.raise(who, answer_to(call, "the feature level is at least " + who));
   } else if (word == "stop") {
-    stop_([call] { call->end({}); });
+    stop_([call] { answer_to(call, "the cluster is stopped")({}); });
   } else if (word.empty()) {
     call->end(Error{"say what to do"});
   } else {
@@ -111,6 +174,9 @@ void ControlCommands::fault(const Call& call, const ControlRequest& request) {
   if (reset) {
     words.erase(words.begin());
   }
+  // The parser knows the roles of all phases. Only the replica knows which of them it has.
+  const auto place = place_of_role(words);
+  const std::string role = place ? std::exchange(words[*place], "all") : "";
   const std::string text = "nodes " + std::to_string(cluster_.size()) + "\n" +
                            (words.empty() ? "" : fault_line(words)) + "\n";
   const auto parsed = sim::parse_scenario(text, {});
@@ -121,9 +187,12 @@ void ControlCommands::fault(const Call& call, const ControlRequest& request) {
   if (faults.size() != 1) {
     return call->end(Error{"say what to do"});
   }
+  sim::Fault wanted = faults.front();
+  wanted.role = role;
   player_.begin(
-      faults.front(), reset ? Cut::reset : Cut::silent,
-      [call](const std::string& line) { call->say(line); }, answer_to(call));
+      wanted, reset ? Cut::reset : Cut::silent,
+      [call](const std::string& line) { call->say(line); }, answer_to(call),
+      [call](const std::string& what) { confirm(*call, what); });
 }
 
 void ControlCommands::restart(const Call& call, const std::string& who) {
@@ -132,38 +201,50 @@ void ControlCommands::restart(const Call& call, const std::string& who) {
     return call->end(nodes.error());
   }
   if (nodes->empty()) {
-    return call->end({});
+    return answer_to(call, "nothing to do: there are no members")({});
   }
-  struct Rest {
-    std::size_t left;
-    Result<> result;  // the last failure, if there was one
-  };
-  const auto rest = std::make_shared<Rest>(Rest{.left = nodes->size(), .result = {}});
+  const Cluster::Done one_done =
+      after_all(nodes->size(), answer_to(call, nodes_are(*nodes, "restarted")));
   for (const NodeId node : *nodes) {
     player_.restarted(node);
-    cluster_.restart(node, [call, rest](const Result<>& restarted) {
-      if (!restarted) {
-        rest->result = restarted;
-      }
-      if (--rest->left == 0) {
-        call->end(rest->result);
-      }
+    cluster_.restart(node, one_done);
+  }
+}
+
+void ControlCommands::restart_role(const Call& call, const std::string& who,
+                                   const std::string& role) {
+  auto nodes = nodes_of(cluster_, who);
+  if (!nodes) {
+    return call->end(nodes.error());
+  }
+  if (who == "all") {
+    std::erase_if(*nodes, [&](NodeId node) {
+      return cluster_.is_down(node) || !player_.has_killed(node, role);
     });
+  }
+  if (nodes->empty()) {
+    return answer_to(call, "nothing to do: no running node has such a killed role")({});
+  }
+  const std::string what = fmt::format(
+      "{}: {} {} restarted", nodes_named(*nodes), nodes->size() == 1 ? "its" : "each",
+      role == "all" ? (nodes->size() == 1 ? "killed roles are" : "killed role is") : role + " is");
+  const Cluster::Done one_done = after_all(nodes->size(), answer_to(call, what));
+  for (const NodeId node : *nodes) {
+    player_.restart_role(node, role, one_done);
   }
 }
 
 void ControlCommands::resume(const Call& call, const std::string& who) {
-  const auto nodes = nodes_of(cluster_, who);
+  auto nodes = nodes_of(cluster_, who);
   if (!nodes) {
     return call->end(nodes.error());
   }
   if (who != "all") {
-    return call->end(player_.resume(nodes->front()));
+    return answer_to(call, nodes_are(*nodes, "resumed"))(player_.resume(nodes->front()));
   }
-  for (const NodeId node : *nodes) {
-    static_cast<void>(player_.resume(node));  // some may not be paused
-  }
-  call->end({});
+  std::erase_if(*nodes, [this](NodeId node) { return !player_.resume(node); });
+  answer_to(call,
+            nodes->empty() ? "nothing to do: no node is paused" : nodes_are(*nodes, "resumed"))({});
 }
 
 void ControlCommands::play(const Call& call, const std::string& text) {

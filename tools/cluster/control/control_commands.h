@@ -31,6 +31,7 @@ class ControlCommands {
 
   void fault(const Call& call, const ControlRequest& request);
   void restart(const Call& call, const std::string& who);
+  void restart_role(const Call& call, const std::string& who, const std::string& role);
   void resume(const Call& call, const std::string& who);
   void play(const Call& call, const std::string& text);
   void status(const Call& call, bool json);
@@ -42,8 +43,9 @@ class ControlCommands {
   LocalCalls calls_;
 };
 
-/// The scenario line for a fault command. `kill 3` becomes `crash 3`, `partition 1,2 3,4,5` becomes
-/// `partition 1,2|3,4,5`. The fault has no end, unless the command begins with `for TIME`.
+/// The scenario line for a fault command. `kill 3` becomes `crash 3`, `kill 3 acceptor` becomes
+/// `kill acceptor of 3`, and `partition 1,2 3,4,5` becomes `partition 1,2|3,4,5`. The fault has no
+/// end, unless the command begins with `for TIME`.
 std::string fault_line(const std::vector<std::string>& words);
 
 /// One line: "node 1 tcp=127.0.0.1:17001 udp=… pid=…".

@@ -1,7 +1,8 @@
 // Receives the commands of `quintet ctl`, through a Unix socket in the cluster's folder.
 //
 // A caller sends a line of words and perhaps a text, and closes its side. The answer consists of
-// lines. The last one is `ok` or `error WHY`. If that is missing, the cluster has died.
+// lines. The last one is `ok` or `error WHY`. If that is missing, the cluster has died. A line
+// `done WHAT` before `ok` confirms a change.
 #pragma once
 
 #include <event2/bufferevent.h>

@@ -41,8 +41,18 @@ bool send_all(int socket, std::string_view text) {
   return ::shutdown(socket, SHUT_WR) == 0;
 }
 
+/// Scripts read an answer such as `leader is node 3`, so beside one the confirmation goes to
+/// standard error. The change is made, so lost output is no failure.
+void print_confirmation(const std::string& what, bool has_printed) {
+  if (has_printed || !host::print_now(what + "\n")) {
+    std::fprintf(stderr, "%s\n", what.c_str());
+  }
+}
+
 /// Prints the lines of the answer as they arrive. The last one has the result.
 int print_answer(int socket) {
+  bool has_printed = false;
+  std::string confirmation;
   std::string pending;
   char buffer[4096];
   while (true) {
@@ -58,7 +68,14 @@ int print_answer(int socket) {
       const std::string line = pending.substr(0, end);
       pending.erase(0, end + 1);
       if (line == "ok") {
+        if (!confirmation.empty()) {
+          print_confirmation(confirmation, has_printed);
+        }
         return 0;
+      }
+      if (line.starts_with("done ")) {
+        confirmation = line.substr(std::string_view{"done "}.size());
+        continue;
       }
       if (line.starts_with("error ")) {
         return fail(line.substr(std::string_view{"error "}.size()));
@@ -66,6 +83,7 @@ int print_answer(int socket) {
       if (const Result<> printed = host::print_now(line + "\n"); !printed) {
         return fail(printed.error().message);
       }
+      has_printed = true;
     }
   }
 }
@@ -219,7 +237,9 @@ int ctl_command(int argc, const char* const* argv) {
           list_of_remote_verbs() +
           ". Without, the one of `quintet cluster` or `quintet run`: " + list_of_verbs() +
           ". NODE is a number; to kill, pause or remove also a role such as leader; "
-          "to kill or pause also any; to restart or resume also all. A fault may "
+          "to kill or pause also any; to restart or resume also all. ROLE is one part of a "
+          "replica, as for --fail: coordinator or participant; proposer, acceptor or learner; "
+          "raft; or all. A fault may "
           "begin with `for TIME`, and then ends by itself."};
   add_ctl_flags(flags, ctl);
   if (const auto exit_code = flags.parse(argc, argv)) {

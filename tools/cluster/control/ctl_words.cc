@@ -27,11 +27,11 @@ constexpr CtlVerb verbs[] = {
     {"transfer", " NODE", 1, 1},
     {"upgrade", " [LEVEL]", 0, 1},
     {"raise", " LEVEL", 1, 1},
-    {"kill", " NODE", 1, 1, true},
+    {"kill", " NODE [ROLE]", 1, 2, true},
     {"crash", " NODE", 1, 1, true},
     {"pause", " NODE", 1, 1, true},
     {"resume", " NODE", 1, 1},
-    {"restart", " NODE", 1, 1},
+    {"restart", " NODE [ROLE]", 1, 2},
     {"partition", " 1,2 3,4,5", 1, any_number, true},
     {"cut", " 1 to 2", 2, 3, true},
     {"slow", " 1 2 delay=20ms", 2, 2, true},
@@ -87,7 +87,9 @@ std::string wrong_with(const std::vector<std::string>& words) {
   const auto settings = static_cast<std::size_t>(std::ranges::count_if(rest, is_setting));
   const std::size_t named = rest.size() - settings;
   const bool setting_unknown = settings > 0 && !verb->is_fault;
-  if (named < verb->least || named > verb->most || setting_unknown) {
+  const bool role_is_number = verb->shape.ends_with("[ROLE]") && named == 2 &&
+                              rest[1].find_first_not_of("0123456789") == std::string::npos;
+  if (named < verb->least || named > verb->most || setting_unknown || role_is_number) {
     return std::string{verb->name} + ": say " + shape;
   }
   const bool lacks_delay =

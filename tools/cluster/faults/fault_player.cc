@@ -7,6 +7,8 @@
 #include "common/sim/machine/network.h"
 #include "common/sim/scenario_text.h"
 #include "common/wire/logfmt.h"
+#include "tools/cluster/faults/fault_limits.h"
+#include "tools/logs/steps/link_words.h"
 
 namespace kv::cluster {
 namespace {
@@ -23,57 +25,19 @@ bool is_of_links(FaultKind kind) {
          kind == FaultKind::storm;
 }
 
-/// Fails if this fault is impossible for real processes.
-Result<> possible_for_processes(const Fault& fault, bool can_repeat) {
-  const sim::NetworkConfig& weather = fault.weather;
-  const bool only_spoils = weather.loss.ppm + weather.late.ppm == 0 &&
-                           weather.delay == sim::NetworkConfig{}.delay &&
-                           weather.repeat.ppm + weather.flip.ppm > 0;
-  if (fault.kind == FaultKind::storm && only_spoils && !(can_repeat && weather.repeat.ppm > 0)) {
-    return Error{can_repeat ? "no bit of a message is changed"
-                            : "TCP neither repeats nor changes data"};
-  }
-  if (fault.kind == FaultKind::clock) {
-    return Error{"the clock of a real process is the machine's"};
-  }
-  if (fault.kind == FaultKind::disk) {
-    return Error{"the disk of a real process is the machine's"};
-  }
-  if (fault.kind == FaultKind::kill) {
-    return Error{"a role inside a process cannot be killed from outside; start it with --fail"};
-  }
-  if (fault.kind == FaultKind::crash && fault.damage == sim::DiskDamage::rot) {
-    return Error{"the bits of a real disk are not changed"};
-  }
-  if (fault.kind == FaultKind::crash && fault.damage == sim::DiskDamage::older) {
-    return Error{"there is no old copy of a real disk"};
-  }
-  if (fault.kind == FaultKind::slow && fault.per_kib > Duration{}) {
-    return Error{"the speed of real links can't be changed"};
-  }
-  return {};
+/// The role of a fault `kill` that stands for each role.
+constexpr std::string_view every_role = "all";
+
+bool roles_overlap(const std::string& one, const std::string& other) {
+  return one == other || one == every_role || other == every_role;
 }
 
-/// Settings that have no effect here, with the reason; empty: there are none.
-std::string left_out(const sim::NetworkConfig& weather, bool can_repeat) {
-  const bool repeats = weather.repeat.ppm > 0;
-  const bool flips = weather.flip.ppm > 0;
-  if (can_repeat) {
-    return flips ? "flip ignored: no bit of a message is changed" : "";
+logs::NodeLinks numbers_of(const std::vector<Link>& links) {
+  logs::NodeLinks numbers;
+  for (const Link& link : links) {
+    numbers.emplace(link.from.value, link.to.value);
   }
-  return !repeats && !flips
-             ? ""
-             : std::string{repeats ? "repeat" : ""} + (repeats && flips ? " and " : "") +
-                   (flips ? "flip" : "") + " ignored: not possible over TCP";
-}
-
-std::string left_out(const Fault& fault, bool can_repeat) {
-  if (fault.kind == FaultKind::storm) {
-    return left_out(fault.weather, can_repeat);
-  }
-  return fault.kind == FaultKind::crash && fault.point != sim::CrashPoint::now
-             ? "point ignored: a real process dies at once"
-             : "";
+  return numbers;
 }
 
 }  // namespace
@@ -103,6 +67,7 @@ struct FaultPlayer::Active {
   std::vector<Link> links;
   Instant until{};  // when there must be a leader
   Tell tell;        // receives the node behind a role
+  Tell confirm;
   FaultTarget::Done begun;
   std::function<void()> over;  // called when it has ended or will never begin
 };
@@ -121,17 +86,23 @@ struct FaultPlayer::Play {
 };
 
 FaultPlayer::FaultPlayer(sockets::EventLoop& loop, FaultTarget& cluster, FindRole find_role,
-                         std::uint64_t seed)
-    : loop_(loop), cluster_(cluster), find_role_(std::move(find_role)), random_(seed) {}
+                         std::uint64_t seed, ChangeRole change_role)
+    : loop_(loop),
+      cluster_(cluster),
+      find_role_(std::move(find_role)),
+      change_role_(std::move(change_role)),
+      random_(seed) {}
 
 FaultPlayer::~FaultPlayer() = default;
 
-void FaultPlayer::begin(const Fault& fault, Cut how, Tell tell, FaultTarget::Done done) {
+void FaultPlayer::begin(const Fault& fault, Cut how, Tell tell, FaultTarget::Done done,
+                        Tell confirm) {
   const auto active = std::make_shared<Active>();
   active->fault = fault;
   active->how = how;
   active->until = host::run_now() + leader_timeout;
   active->tell = std::move(tell);
+  active->confirm = std::move(confirm);
   active->begun = std::move(done);
   find_and_strike(active);
 }
@@ -188,9 +159,28 @@ void FaultPlayer::find_until(const std::string& role, Instant until,
 void FaultPlayer::strike(const std::shared_ptr<Active>& active, NodeId who, NodeId to) {
   const Fault& fault = active->fault;
   active->node = who;
-  const Result<> struck = try_strike(active, to);
+  if (const Result<> possible = check_target(*active, to); !possible) {
+    return on_struck(active, possible);
+  }
+  if (fault.kind != FaultKind::kill) {
+    return on_struck(active,
+                     is_of_links(fault.kind) ? strike_links(active, to) : strike_node(*active));
+  }
+  change_role_(who, fault.role, /*kills=*/true, [this, active](const Result<>& killed) {
+    const bool overlaps =
+        active->fault.lasts && has_company(*active) && !cluster_.is_down(active->node);
+    on_struck(active, overlaps ? Result<>{} : killed);
+  });
+}
+
+void FaultPlayer::on_struck(const std::shared_ptr<Active>& active, const Result<>& struck) {
+  const Fault& fault = active->fault;
   if (struck) {
     note("fault_begins", *active, {});
+    if (active->confirm) {
+      active->confirm(confirmation_of(*active) +
+                      (fault.lasts ? " for " + sim::format_duration(*fault.lasts) : ""));
+    }
     in_force_.push_back(active);
     if (const std::string left = left_out(fault, can_repeat()); !left.empty() && active->tell) {
       active->tell(left);
@@ -209,9 +199,42 @@ void FaultPlayer::strike(const std::shared_ptr<Active>& active, NodeId who, Node
   }
 }
 
-Result<> FaultPlayer::try_strike(const std::shared_ptr<Active>& active, NodeId to) {
-  const Fault& fault = active->fault;
-  const NodeId who = active->node;
+/// Call it before the fault is in `in_force_`.
+std::string FaultPlayer::confirmation_of(const Active& active) const {
+  const Fault& fault = active.fault;
+  const std::string node = text_of(active.node);
+  switch (fault.kind) {
+    case FaultKind::crash:
+      return node + " is killed";
+    case FaultKind::pause:
+      return node + " is paused";
+    case FaultKind::kill:
+      return node + (fault.role == every_role ? ": all its roles are killed"
+                                              : ": its " + fault.role + " is killed");
+    case FaultKind::storm:
+      return "a storm is on all links";
+    case FaultKind::slow:
+      return logs::links_fact(numbers_of(active.links),
+                              "slower by " + sim::format_duration(fault.delay));
+    default:
+      break;
+  }
+  const auto is_cut = [this, &active](const Link& link) {
+    return std::ranges::any_of(in_force_, [&](const auto& each) {
+      return each->fault.kind != FaultKind::slow && !each->fault.lasts && each->how == active.how &&
+             std::ranges::count(each->links, link) > 0;
+    });
+  };
+  const bool is_news = fault.lasts || !std::ranges::all_of(active.links, is_cut);
+  return logs::links_fact(numbers_of(active.links), is_news ? "cut" : "cut already");
+}
+
+Result<> FaultPlayer::check_target(const Active& active, NodeId to) const {
+  const Fault& fault = active.fault;
+  const NodeId who = active.node;
+  if (fault.kind == FaultKind::kill && !change_role_) {
+    return Error{"a role inside this program cannot be killed from outside"};
+  }
   if (Result<> possible = possible_for_processes(fault, can_repeat()); !possible) {
     return possible;
   }
@@ -222,14 +245,14 @@ Result<> FaultPlayer::try_strike(const std::shared_ptr<Active>& active, NodeId t
   if (const std::uint32_t highest = std::max(who.value, to.value); highest > cluster_.size()) {
     return Error{"there is no node " + std::to_string(highest)};
   }
-  return is_of_links(fault.kind) ? strike_links(active, to) : strike_node(*active);
+  return {};
 }
 
-/// Whether another fault of this kind affects the same node.
+/// Whether another fault of this kind affects the same node, or the same role of it.
 bool FaultPlayer::has_company(const Active& active) const {
   return std::ranges::any_of(in_force_, [&active](const auto& each) {
     return each.get() != &active && each->fault.kind == active.fault.kind &&
-           each->node == active.node;
+           each->node == active.node && each->fault.role == active.fault.role;
   });
 }
 
@@ -281,6 +304,8 @@ void FaultPlayer::end(const std::shared_ptr<Active>& active) {
     switch (active->fault.kind) {
       case FaultKind::crash:
         return end_crash(*active);
+      case FaultKind::kill:
+        return end_role_kill(active);
       case FaultKind::pause:
         if (!has_company(*active)) {
           static_cast<void>(cluster_.resume(active->node));  // it may have died meanwhile
@@ -308,11 +333,59 @@ void FaultPlayer::end_crash(Active& active) {
       note("fault_skipped", active, wiped.error().message);
     }
   }
+  forget_role_kills(active.node, std::string{every_role});
   cluster_.restart(active.node, [over = active.over](const Result<>&) {
     if (over) {
       over();
     }
   });
+}
+
+void FaultPlayer::end_role_kill(const std::shared_ptr<Active>& active) {
+  const auto finish = [this, active](const Result<>& restarted) {
+    if (!restarted) {
+      note("fault_skipped", *active, "its end: " + restarted.error().message);
+    }
+    if (active->over) {
+      active->over();
+    }
+  };
+  if (has_company(*active) || cluster_.is_down(active->node)) {
+    return finish({});
+  }
+  change_role_(active->node, active->fault.role, /*kills=*/false, finish);
+}
+
+/// The role runs again, or starts with its process.
+void FaultPlayer::forget_role_kills(NodeId node, const std::string& role) {
+  std::erase_if(in_force_, [&](const auto& each) {
+    const bool ends = each->fault.kind == FaultKind::kill && each->node == node &&
+                      (role == every_role || each->fault.role == role);
+    if (ends) {
+      note("fault_ends", *each, {});
+    }
+    return ends;
+  });
+}
+
+bool FaultPlayer::has_killed(NodeId node, const std::string& role) const {
+  return std::ranges::any_of(in_force_, [&](const auto& each) {
+    return each->fault.kind == FaultKind::kill && each->node == node &&
+           roles_overlap(each->fault.role, role);
+  });
+}
+
+void FaultPlayer::restart_role(NodeId node, const std::string& role, FaultTarget::Done done) {
+  if (!change_role_) {
+    return done(Error{"a role inside this program cannot be restarted from outside"});
+  }
+  change_role_(node, role, /*kills=*/false,
+               [this, node, role, done = std::move(done)](const Result<>& restarted) {
+                 if (restarted) {
+                   forget_role_kills(node, role);
+                 }
+                 done(restarted);
+               });
 }
 
 void FaultPlayer::end_links(const std::shared_ptr<Active>& active) {
@@ -333,10 +406,12 @@ void FaultPlayer::end_links(const std::shared_ptr<Active>& active) {
 }
 
 void FaultPlayer::heal_one_by_one(const Active& active) {
+  links_healing_ += active.links.size();
   for (const Link& link : active.links) {
     after(random_.between(Duration{}, active.fault.healing),
           [this, link, how = active.how, heals = heals_] {
             if (heals == heals_) {  // otherwise the link was healed since, and perhaps cut again
+              --links_healing_;
               cluster_.links()->heal(link, how);
             }
           });
@@ -373,25 +448,6 @@ std::shared_ptr<FaultPlayer::Active> FaultPlayer::begin_network(const sim::Netwo
   begin_weather(active);
   return active;
 }
-
-namespace {
-
-/// Parts of a scenario that only the simulator supports.
-std::string not_played(const sim::Scenario& scenario) {
-  std::string lines;
-  const auto add = [&lines](bool there, std::string_view line) {
-    lines.append(there && !lines.empty() ? ", " : "").append(there ? line : "");
-  };
-  add(scenario.load != sim::Load{}, "load");
-  add(scenario.disk != sim::DiskSpec{}, "disk");
-  add(scenario.host != sim::HostSpec{}, "host");
-  add(!scenario.asked.empty(), "ask");
-  add(scenario.ends.has_value(), "end");
-  add(scenario.expect.linearizable || scenario.expect.answers_within, "expect");
-  return lines.empty() ? "" : "not played here: " + lines + " (see quintet bench and check)";
-}
-
-}  // namespace
 
 void FaultPlayer::play(const sim::Scenario& scenario, Tell tell, std::function<void()> done) {
   if (const std::string lines = not_played(scenario); !lines.empty()) {
@@ -438,6 +494,7 @@ void FaultPlayer::play(const sim::Scenario& scenario, Tell tell, std::function<v
 }
 
 void FaultPlayer::restarted(NodeId node) {
+  forget_role_kills(node, std::string{every_role});
   std::erase_if(in_force_, [node](const auto& each) {
     return each->node == node && !is_of_links(each->fault.kind);
   });
@@ -458,14 +515,19 @@ Result<> FaultPlayer::resume(NodeId node) {
   return resumed;
 }
 
-void FaultPlayer::heal() {
-  if (cluster_.links() != nullptr) {
-    std::erase_if(in_force_, [](const auto& each) { return is_of_links(each->fault.kind); });
-    weathers_.clear();
-    ++heals_;
-    cluster_.links()->heal_all();
-    cluster_.note(Level::warn, "event=healed");
+bool FaultPlayer::heal() {
+  if (cluster_.links() == nullptr) {
+    return false;
   }
+  const std::size_t ended =
+      std::erase_if(in_force_, [](const auto& each) { return is_of_links(each->fault.kind); });
+  const bool had_faults = ended > 0 || !weathers_.empty() || links_healing_ > 0;
+  weathers_.clear();
+  links_healing_ = 0;
+  ++heals_;
+  cluster_.links()->heal_all();
+  cluster_.note(Level::warn, "event=healed");
+  return had_faults;
 }
 
 void FaultPlayer::end_all() {
@@ -487,6 +549,12 @@ void FaultPlayer::note(const char* event, const Active& active, const std::strin
   fields.add("what", describe(active.fault));
   if (active.fault.kind == FaultKind::crash && active.fault.point != sim::CrashPoint::now) {
     fields.add("point_ignored", name_of(active.fault.point));
+  }
+  if (!active.links.empty()) {
+    fields.add("links", logs::links_field(numbers_of(active.links)));
+  }
+  if (active.fault.kind == FaultKind::kill) {
+    fields.add("role", active.fault.role);
   }
   if (!why.empty()) {
     fields.add("why", why);

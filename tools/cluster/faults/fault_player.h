@@ -29,17 +29,22 @@ class FaultPlayer {
   using Tell = std::function<void(const std::string& line)>;
   /// Finds the node with this role and calls with it; 0 if there is none.
   using FindRole = std::function<void(const std::string& role, std::function<void(NodeId)>)>;
+  /// Ends one role of a node, or restarts it. Empty: the nodes have no roles.
+  using ChangeRole =
+      std::function<void(NodeId, const std::string& role, bool kills, const FaultTarget::Done&)>;
 
   FaultPlayer(sockets::EventLoop& loop, FaultTarget& cluster, FindRole find_role,
-              std::uint64_t seed);
+              std::uint64_t seed, ChangeRole change_role = {});
   FaultPlayer(const FaultPlayer&) = delete;
   FaultPlayer& operator=(const FaultPlayer&) = delete;
   ~FaultPlayer();
 
   /// Starts `fault` now, and ends it after its time, if it has one. Calls `done` when it has
   /// started, or with the reason why it was skipped. If the target is a role, `tell` first gets
-  /// the node. If there is no leader at the moment, it waits for one.
-  void begin(const sim::Fault& fault, Cut how, Tell tell, FaultTarget::Done done);
+  /// the node. If there is no leader at the moment, it waits for one. Before a success, `confirm`
+  /// gets a line that says what has changed.
+  void begin(const sim::Fault& fault, Cut how, Tell tell, FaultTarget::Done done,
+             Tell confirm = {});
 
   /// Finds the node with this role as begin() does.
   void await_role(const std::string& role, std::function<void(NodeId)> found);
@@ -52,11 +57,16 @@ class FaultPlayer {
   /// `node` is being restarted by a command. No fault keeps it down any more.
   void restarted(NodeId node);
 
+  /// Restarts a killed role, or `all` of them. Fails if there is none.
+  void restart_role(NodeId node, const std::string& role, FaultTarget::Done done);
+  /// Whether restart_role() has something to undo.
+  bool has_killed(NodeId node, const std::string& role) const;
+
   /// Ends a pause. Fails if the replica is not paused.
   Result<> resume(NodeId node);
 
-  /// Restores all links at once, and ends all faults of links.
-  void heal();
+  /// Restores all links at once, and ends all faults of links. False if there were none.
+  bool heal();
 
   /// Ends all faults, as if their time were over.
   void end_all();
@@ -67,7 +77,11 @@ class FaultPlayer {
 
   void find_and_strike(const std::shared_ptr<Active>& active);
   void strike(const std::shared_ptr<Active>& active, NodeId who, NodeId to);
-  Result<> try_strike(const std::shared_ptr<Active>& active, NodeId to);
+  void on_struck(const std::shared_ptr<Active>& active, const Result<>& struck);
+  Result<> check_target(const Active& active, NodeId to) const;
+  std::string confirmation_of(const Active& active) const;
+  void end_role_kill(const std::shared_ptr<Active>& active);
+  void forget_role_kills(NodeId node, const std::string& role);
   bool has_company(const Active& active) const;
   Result<> strike_node(const Active& active);
   Result<> strike_links(const std::shared_ptr<Active>& active, NodeId to);
@@ -87,10 +101,12 @@ class FaultPlayer {
   sockets::EventLoop& loop_;
   FaultTarget& cluster_;
   FindRole find_role_;
+  ChangeRole change_role_;
   Random random_;
   std::vector<std::shared_ptr<Active>> in_force_;
   std::vector<std::shared_ptr<Active>> weathers_;  // for all links, the latest last
   std::uint64_t heals_ = 0;                        // how many times heal() was called
+  std::size_t links_healing_ = 0;  // their fault has ended, and they return one by one
   std::list<std::shared_ptr<sockets::Alarm>> alarms_;
 };
 

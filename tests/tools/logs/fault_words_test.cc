@@ -1,0 +1,141 @@
+#include "tools/logs/steps/fault_words.h"
+
+#include <fmt/format.h>
+
+#include <boost/test/unit_test.hpp>
+
+namespace kv::logs {
+namespace {
+
+/// A cluster that is ready. Each call logs a line, and returns its facts, each with "; ".
+class ToldCluster {
+ public:
+  ToldCluster(int phase, int size, std::string_view choices = "") : phase_(phase) {
+    std::string told = cluster("cluster_started");
+    for (int node = 1; node <= size; ++node) {
+      told += server(node, fmt::format("started choices=\"{}\"", choices));
+      told += cluster(fmt::format("replica_ready on={} pid=7", node));
+    }
+    told += cluster("cluster_ready");
+    BOOST_TEST(told == "");
+  }
+
+  std::string cluster(const std::string& event) { return log("process=cluster event=" + event); }
+  std::string server(int node, const std::string& event) {
+    return log(fmt::format("node={} event={}", node, event));
+  }
+  std::string kill(int node) { return cluster(fmt::format("replica_ended on={} asked=yes", node)); }
+
+  FaultWords words;
+
+ private:
+  std::string log(const std::string& fields) {
+    std::string facts;
+    for (const auto& [fact, advice] :
+         words.tell(step_of(++now_, fmt::format("phase={} {}", phase_, fields)))) {
+      BOOST_TEST(fact.size() + 2 + advice.size() <= FaultWords::columns_max, fact);
+      facts += fact + "; ";
+    }
+    return facts;
+  }
+
+  int phase_;
+  Micros now_ = 0;
+};
+
+constexpr const char* one_from_two_and_three = "fault=partition links=1>2,1>3,2>1,3>1";
+
+}  // namespace
+
+BOOST_AUTO_TEST_SUITE(tools_fault_words)
+
+BOOST_AUTO_TEST_CASE(links_are_named_by_their_shape) {
+  const auto cut = [](std::string_view field) { return links_fact(links_in_field(field), "cut"); };
+  BOOST_TEST(cut("1>2") == "the link from node 1 to node 2 is cut");
+  BOOST_TEST(cut("1>2,2>1") == "the link between node 1 and node 2 is cut");
+  BOOST_TEST(cut("2>1,3>1") == "the links from nodes 2, 3 to node 1 are cut");
+  BOOST_TEST(cut("1>3,2>3,3>1,3>2") == "the links between nodes 1, 2 and node 3 are cut");
+  BOOST_TEST(cut("1>2,2>1,3>4,4>3") == "2 links among nodes 1, 2, 3 and 4 are cut");
+  BOOST_TEST(cut("x,>,1>") == "some links are cut");
+}
+
+BOOST_AUTO_TEST_CASE(two_phase_commit_stops_at_each_fault_and_continues_at_its_end) {
+  ToldCluster told{3, 3};
+  const std::string stop = "writes stop: two-phase commit needs all 3 ";
+  BOOST_TEST(told.kill(2) == "node 2 is down; " + stop + "replicas, and has 2; ");
+  BOOST_TEST(told.cluster("replica_ready on=2") == "node 2 is up; writes can continue; ");
+  BOOST_TEST(told.server(2, "role_died role=participant") ==
+             "node 2: its participant failed; " + stop + "participants, and has 2; ");
+  BOOST_TEST(told.server(2, "role_born role=participant") ==
+             "node 2: its participant restarted; writes can continue; ");
+  BOOST_TEST(told.cluster(fmt::format("fault_begins {}", one_from_two_and_three))
+                 .ends_with("; writes stop: a coordinator must reach all 3 replicas; "));
+  BOOST_TEST(told.cluster("healed") == "all links are healed; writes can continue; ");
+  BOOST_TEST(told.cluster("healed") == "");
+}
+
+BOOST_AUTO_TEST_CASE(a_majority_writes_until_crashes_pauses_and_cuts_add_up) {
+  ToldCluster told{5, 3};
+  BOOST_TEST(told.cluster(fmt::format("fault_begins {}", one_from_two_and_three)) ==
+             "the links between node 1 and nodes 2, 3 are cut; ");
+  BOOST_TEST(told.cluster("fault_begins fault=pause on=2") ==
+             "node 2 is paused; writes stop: no replica reaches a majority of 2; ");
+  BOOST_TEST(told.cluster(fmt::format("fault_ends {}", one_from_two_and_three)) ==
+             "the links between node 1 and nodes 2, 3 are healed; writes can continue; ");
+  BOOST_TEST(told.kill(3) == "node 3 is down; writes stop: no majority, with 1 of 3 replicas; ");
+  BOOST_TEST(told.cluster("fault_ends fault=pause on=2") ==
+             "node 2 is resumed; writes can continue; ");
+}
+
+BOOST_AUTO_TEST_CASE(acceptors_with_disks_come_back_and_too_many_without_do_not) {
+  ToldCluster durable{4, 3, "--acceptor durable"};
+  durable.server(1, "role_died role=acceptor");
+  BOOST_TEST(durable.server(2, "role_died role=acceptor") ==
+             "node 2: its acceptor failed; writes stop: no majority, with 1 of 3 acceptors; ");
+
+  ToldCluster diskless{4, 3, "--acceptor diskless"};
+  diskless.server(1, "role_died role=acceptor");
+  diskless.server(1, "role_born role=acceptor");
+  BOOST_TEST(diskless.kill(2) == "node 2 is down; ");
+  BOOST_TEST(diskless.server(1, "remembers_nothing") ==
+             "the cluster cannot recover: 2 of 3 diskless acceptors forgot all; ");
+  BOOST_TEST(diskless.cluster("replica_ready on=2") == "node 2 is up; ");
+}
+
+BOOST_AUTO_TEST_CASE(a_cluster_survives_lost_disks_while_they_are_replaced_in_time) {
+  ToldCluster told{5, 3};
+  BOOST_TEST(told.cluster("replica_ready on=1 disk=lost") ==
+             "node 1 is up; node 1 has lost its disk; ");
+  told.kill(1);
+  BOOST_TEST(told.server(1, "refused by=2 why=unknown") == "");
+  BOOST_TEST(told.cluster("replica_ready on=1 disk=new") == "node 1 is up; ");
+  told.cluster("member_change verb=replace on=1");
+  BOOST_TEST(told.server(2, "refused from=127.0.0.1:9") == "");
+  BOOST_TEST(told.server(2, "refused by=1 why=old") == "node 2 has lost its disk; ");
+  BOOST_TEST(told.cluster("replica_ready on=3 disk=lost")
+                 .ends_with("; the cluster cannot recover: 2 of 3 disks are lost; "));
+}
+
+BOOST_AUTO_TEST_CASE(phase_1_loses_its_data_and_an_orderly_stop_is_no_fault) {
+  ToldCluster told{1, 1};
+  BOOST_TEST(told.kill(1) ==
+             "node 1 is down; node 1 has lost all data, which was only in its memory; ");
+  told.cluster("replica_ready on=1");
+  BOOST_TEST(told.cluster("replica_ended on=1 asked=yes for=stop") == "");
+}
+
+BOOST_AUTO_TEST_CASE(during_a_cut_nobody_is_told_to_start_a_replica) {
+  ToldCluster told{5, 3};
+  const std::string warning = "phase5_server: no majority: start or resume 1 of them";
+  BOOST_TEST(told.words.tell_warning(1, warning) ==
+             "node 1: no majority: start or resume 1 of them");
+  told.cluster(fmt::format("fault_begins {}", one_from_two_and_three));
+  BOOST_TEST(told.words.tell_warning(1, warning) == "node 1: no majority");
+  BOOST_TEST(told.words.tell_warning(
+                 1, "s: 2PC needs all: start or resume replica 3, unless the network is cut") ==
+             "node 1: 2PC needs all, and misses replica 3");
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+
+}  // namespace kv::logs

@@ -1,0 +1,107 @@
+#include "tools/logs/steps/link_words.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <vector>
+
+#include "common/core/joined.h"
+#include "tools/logs/log_lines.h"
+
+namespace kv::logs {
+namespace {
+
+/// More don't fit into a line.
+constexpr std::size_t sides_named_max = 3;
+
+/// Without "and", which joins the sides.
+std::string side_text(const NodeSet& nodes) {
+  return (nodes.size() == 1 ? "node " : "nodes ") + joined(nodes, ", ");
+}
+
+/// The groups, if `links` are exactly those between all of them, in both directions. Else empty.
+std::vector<NodeSet> sides_of(const NodeLinks& links, const NodeSet& nodes) {
+  std::map<NodeSet, NodeSet> by_targets;
+  for (const std::uint32_t from : nodes) {
+    NodeSet targets;
+    for (const std::uint32_t to : nodes) {
+      if (links.contains({from, to})) {
+        targets.insert(to);
+      }
+    }
+    by_targets[targets].insert(from);
+  }
+  std::vector<NodeSet> sides;
+  for (const auto& [targets, side] : by_targets) {
+    if (targets.size() + side.size() != nodes.size()) {
+      return {};
+    }
+    sides.push_back(side);
+  }
+  std::ranges::sort(sides, {}, [](const NodeSet& side) { return *side.begin(); });
+  return sides;
+}
+
+}  // namespace
+
+std::string links_field(const NodeLinks& links) {
+  std::string field;
+  for (const auto& [from, to] : links) {
+    field += fmt::format("{}{}>{}", field.empty() ? "" : ",", from, to);
+  }
+  return field;
+}
+
+NodeLinks links_in_field(std::string_view field) {
+  NodeLinks links;
+  while (!field.empty()) {
+    const std::string_view link = field.substr(0, field.find(','));
+    field.remove_prefix(std::min(field.size(), link.size() + 1));
+    const std::size_t arrow = link.find('>');
+    const auto from = number_of(link.substr(0, arrow));
+    const auto to = arrow == link.npos ? std::nullopt : number_of(link.substr(arrow + 1));
+    if (from && to && *from != *to) {
+      links.emplace(static_cast<std::uint32_t>(*from), static_cast<std::uint32_t>(*to));
+    }
+  }
+  return links;
+}
+
+std::string nodes_text(const NodeSet& nodes) {
+  std::string text = side_text(nodes);
+  const std::size_t last_comma = text.rfind(',');
+  return last_comma == text.npos ? text : text.replace(last_comma, 1, " and");
+}
+
+std::string links_fact(const NodeLinks& links, std::string_view state) {
+  if (links.empty()) {
+    return fmt::format("some links are {}", state);
+  }
+  NodeSet senders;
+  NodeSet receivers;
+  NodeLinks pairs;
+  for (const auto& [from, to] : links) {
+    senders.insert(from);
+    receivers.insert(to);
+    pairs.emplace(std::min(from, to), std::max(from, to));
+  }
+  const auto fact = [&pairs, state](const std::string& where) {
+    return pairs.size() == 1 ? fmt::format("the link {} is {}", where, state)
+                             : fmt::format("the links {} are {}", where, state);
+  };
+  if (links.size() == senders.size() * receivers.size()) {
+    return fact("from " + side_text(senders) + " to " + side_text(receivers));
+  }
+  NodeSet nodes = senders;
+  nodes.insert(receivers.begin(), receivers.end());
+  const std::vector<NodeSet> sides = sides_of(links, nodes);
+  if (sides.empty() || sides.size() > sides_named_max) {
+    return fmt::format("{} links among {} are {}", pairs.size(), nodes_text(nodes), state);
+  }
+  std::vector<std::string> named(sides.size());
+  std::ranges::transform(sides, named.begin(), side_text);
+  return fact("between " + joined(named, " and "));
+}
+
+}  // namespace kv::logs
