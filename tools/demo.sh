@@ -215,7 +215,7 @@ run_steps() {
 }
 
 stop_cluster() {
-  "$bin/quintet" ctl --dir "$folder" stop
+  "$bin/quintet" ctl --dir "$folder" stop >/dev/null
   wait "$cluster" || fail "the cluster ended with exit status $?"
   remove_own_data
 }
