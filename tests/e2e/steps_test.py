@@ -108,7 +108,7 @@ def test_a_write_and_a_read_show_their_messages_and_cost_what_the_readme_says(bo
     run.process.stop()
     assert run.steps.text == box.quintet("trace", "--steps", "logs").out, "the same code reads the same logs"
     assert not re.search(r"\d\d:\d\d|\d\.\d|node \d|127\.|slot \d|index \d", run.steps.text), run.steps.text
-    assert "PUT colour deep blue (over TCP, at the " in run.steps.text
+    assert "\nPUT colour deep blue (over TCP)\n" in run.steps.text
     assert all(len(line) <= 61 for line in run.steps.lines), "diff -y shows that much"
 
 

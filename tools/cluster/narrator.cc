@@ -1,8 +1,11 @@
 #include "tools/cluster/narrator.h"
 
+#include <fcntl.h>
 #include <poll.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <climits>
 #include <filesystem>
 #include <utility>
@@ -45,11 +48,12 @@ NewLines new_lines_of(const std::string& path, std::uintmax_t& seen_bytes) {
   const bool skips = size - seen_bytes > Narrator::read_bytes_max;
   seen_bytes = skips ? size - Narrator::read_bytes_max : seen_bytes;
   std::string text(size - seen_bytes, '\0');
-  std::ifstream file{path, std::ios::binary};
-  file.seekg(static_cast<std::streamoff>(seen_bytes));
-  file.read(text.data(), static_cast<std::streamsize>(text.size()));
-  text.resize(static_cast<std::size_t>(file.gcount()));
-  text.resize(text.rfind('\n') + 1);  // 0 if there is no line end
+  // Not a stream: a replica that starts meanwhile would inherit its descriptor.
+  const host::Descriptor file{::open(path.c_str(), O_RDONLY | O_CLOEXEC)};
+  const ssize_t bytes =
+      ::pread(file.number(), text.data(), text.size(), static_cast<off_t>(seen_bytes));
+  text.resize(static_cast<std::size_t>(std::max<ssize_t>(bytes, 0)));  // the next poll tries again
+  text.resize(text.rfind('\n') + 1);                                   // 0 if there is no line end
   seen_bytes += text.size();
   return {skips ? text.substr(text.find('\n') + 1) : std::move(text), skips};
 }
@@ -102,8 +106,10 @@ void Narrator::follow(const std::string& path, NodeId error_output_of) {
 }
 
 void Narrator::run() {
-  steps_.open(steps_path_, std::ios::app);
-  steps_ << (size_or_zero(steps_path_) > 0 ? "\n" : "");  // a run that continues
+  // As for the clients' logs: it has values, so only its owner may read it.
+  steps_ = host::Descriptor{
+      ::open(steps_path_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, S_IRUSR | S_IWUSR)};
+  keep(size_or_zero(steps_path_) > 0 ? "\n" : "");  // a run that continues
   for (bool is_last = false; !is_last;) {
     {
       MutexLock lock{mutex_};
@@ -113,7 +119,7 @@ void Narrator::run() {
     read_files();
     for (const logs::Scene& scene : is_last ? reader_.finish() : reader_.take(read_at_)) {
       tell(scene);
-      keep(scene);
+      keep(steps_text_.of(scene));
     }
     if (!is_last) {
       tell_warnings(read_at_ - logs::SceneReader::delay);
@@ -157,12 +163,13 @@ void Narrator::tell(const logs::Scene& scene) {
   print_if_there_is_room((needs_gap ? "\n" : "") + terminal_text(scene));
 }
 
-void Narrator::keep(const logs::Scene& scene) {
-  if (steps_path_.empty() || steps_ << steps_text_.of(scene) << std::flush) {
+void Narrator::keep(const std::string& text) {
+  if (steps_path_.empty() || text.empty() ||
+      ::write(steps_.number(), text.data(), text.size()) == std::ssize(text)) {
     return;
   }
   tell({.kind = logs::Scene::Kind::notice,
-        .at = scene.at,
+        .at = wall_micros(),
         .title = std::exchange(steps_path_, {}) + " cannot be written, so it ends here"});
 }
 

@@ -6,7 +6,6 @@
 #include <condition_variable>
 #include <cstdint>
 #include <deque>
-#include <fstream>
 #include <map>
 #include <string>
 #include <thread>
@@ -14,6 +13,7 @@
 
 #include "common/core/mutex.h"
 #include "common/core/time.h"
+#include "common/host/process/descriptor.h"
 #include "tools/cluster/cluster_plan.h"
 #include "tools/logs/steps/scene_reader.h"
 #include "tools/logs/steps/scene_text.h"
@@ -54,7 +54,7 @@ class Narrator {
   void read_files();
   void tell_warnings(logs::Micros until);
   void tell(const logs::Scene& scene);
-  void keep(const logs::Scene& scene);
+  void keep(const std::string& text);
 
   std::string steps_path_;  // empty after a failure
   std::thread thread_;
@@ -68,7 +68,7 @@ class Narrator {
   logs::Micros read_at_ = 0;
   std::deque<Warning> warnings_;  // they wait as long as scenes do
   logs::StepsText steps_text_;
-  std::ofstream steps_;
+  host::Descriptor steps_;
   bool last_had_rows_ = false;
 };
 

@@ -88,10 +88,11 @@ std::string HelpPage::section(const std::string& heading, const std::vector<Entr
   for (const Entry& entry : entries) {
     std::string head = "  " + entry.name + (entry.value.empty() ? "" : " " + entry.value);
     if (head.size() >= help_column) {
-      text += std::exchange(head, {}) + "\n";
+      text.append(head).append("\n");
+      head.clear();
     }
-    head.resize(help_column, ' ');
-    text += wrapped(std::move(head), entry.help, help_column);
+    head.append(help_column - head.size(), ' ');
+    text += wrapped(head, entry.help, help_column);
   }
   return text;
 }

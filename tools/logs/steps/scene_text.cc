@@ -103,11 +103,11 @@ std::string local_time_of(Micros at) {
   return fmt::format("{:02}:{:02}:{:02} ", local.tm_hour, local.tm_min, local.tm_sec);
 }
 
-std::string place_of(const Scene& scene, const std::string& node) {
+std::string place_of(const Scene& scene) {
   const std::string transport = scene.transport.empty() ? "" : "over " + scene.transport;
   return scene.phase <= 2 || scene.asked == 0
              ? transport
-             : transport + (transport.empty() ? "" : ", ") + "at " + node;
+             : transport + (transport.empty() ? "" : ", ") + fmt::format("at node {}", scene.asked);
 }
 
 bool is_digit_at(std::string_view text, std::size_t at) {
@@ -144,8 +144,7 @@ std::string terminal_text(const Scene& scene) {
   }
   std::string title = scene.title;
   pad_to(source_column, title);
-  std::string text = wrapped(title, place_of(scene, fmt::format("node {}", scene.asked)),
-                             source_column, terminal_columns);
+  std::string text = wrapped(title, place_of(scene), source_column, terminal_columns);
   for (const SceneRow& row : scene.rows) {
     text += terminal_row(row, scene.phase);
   }
@@ -237,6 +236,9 @@ std::string StepsText::rows_of(const Scene& scene) const {
   }
   Scene without_copies{.title = {}, .syncs = scene.syncs};
   for (const SceneRow& row : scene.rows) {
+    if (row.to.empty() && row.messages > 0) {
+      return text;  // how many ask each other, and how often, is left to chance
+    }
     without_copies.messages += row.messages - row.resent;
   }
   return scene.has_cost ? text + "  cost: " + cost_text(without_copies) + "\n" : text;
@@ -262,9 +264,13 @@ std::string StepsText::of(const Scene& scene) {
     lead_ = scene.kind == Scene::Kind::leader ? scene.lead : lead_;
     return text;
   }
-  const std::string place = place_of(scene, with_roles(fmt::format("node {}", scene.asked)));
-  const std::string title = place.empty() ? scene.title : scene.title + " (" + place + ")";
-  return text + "\n" + wrapped("", title, 4, columns_max) + rows_of(scene);
+  // The title is the same in all phases, so that diff keeps the operations side by side.
+  const std::string transport = scene.transport.empty() ? "" : " (over " + scene.transport + ")";
+  text += "\n" + wrapped("", scene.title + transport, 4, columns_max);
+  if (phase_ > 2 && scene.asked != 0) {
+    text += "  client → " + names_of({scene.asked}, {}) + ": request\n";
+  }
+  return text + rows_of(scene);
 }
 
 }  // namespace kv::logs

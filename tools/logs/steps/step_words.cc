@@ -121,7 +121,7 @@ constexpr std::array<PhaseWords, 6> all_phase_words{{
     {"Phase 1: sockets. One server.", "server", "server"},
     {"Phase 2: RPC. One server with a pool of threads.", "server", "server"},
     {"Phase 3: two-phase commit. Each key has a coordinator.", "coordinator", "participant"},
-    {"Phase 4: Paxos. The elected proposer is the leader.", "leader", "replica"},
+    {"Phase 4: Paxos. The elected proposer is the leader.", "leader", "follower"},
     {"Phase 5: Raft. The replicas elect a leader.", "leader", "follower"},
 }};
 
