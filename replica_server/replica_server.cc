@@ -338,7 +338,7 @@ Result<> ReplicaServer::Parts::open_replica() {
            .add("sync", server.sync)
            .add("data", server.data)
            .add("seed", seed)
-           .add("choices", program.choices()));
+           .add("choices", alike(program)));
   transport =
       std::make_unique<RpcPeerTransport>(transport_options(chance.next()), dispatcher, notice());
   transport->know(server.peers);

@@ -21,16 +21,15 @@ LogSample::Choice LogSample::choose(WallTime now, Level level, std::string_view 
   Choice choice;
   debug_.see_pause(now, choice);
   info_.see_pause(now, choice);
-  if (level == Level::debug || !is_rare(now, fields)) {
+  const bool is_step = level == Level::debug ||
+                       (level == Level::info && fields.find(" op=") != std::string_view::npos);
+  if (is_step || !is_rare(now, fields)) {
     (level == Level::debug ? debug_ : info_).spend(now, std::ssize(fields), choice);
   }
   return choice;
 }
 
 bool LogSample::is_rare(WallTime now, std::string_view fields) {
-  if (fields.find(" op=") != std::string_view::npos) {
-    return false;
-  }
   if (std::exchange(second_, second_of(now)) != second_of(now)) {
     lines_by_event_.clear();
   }

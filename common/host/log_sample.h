@@ -34,7 +34,7 @@ class LogSample {
   static constexpr std::int64_t sample_bytes = std::int64_t{128} * 1024;
   /// Without a line for so long, the load has paused.
   static constexpr Duration pause_least = std::chrono::milliseconds{200};
-  /// An event of no operation is rare up to so many lines a second.
+  /// A warning, or an event of no operation, is rare up to so many lines a second.
   static constexpr std::uint32_t rare_lines_max = 5;
 
   struct Choice {

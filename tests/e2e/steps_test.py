@@ -169,6 +169,29 @@ def test_a_request_without_an_id_or_a_clients_log_has_its_steps_too(box, phase):
     assert has_in_order(run.block("PUT colour …"), "forward", *WRITES[phase])
 
 
+def test_without_a_leader_a_write_has_both_phases_of_paxos(box):
+    run = Run(box, 4, "--leader", "none")
+    writes = iter(run.type(node, "PUT colour blue") for _ in range(100) for node in run.nodes)
+    write = eventually(lambda: "promise" in (block := next(writes)) and block, what="a write with a new ballot")
+    assert has_in_order(write, "prepare", "promise", "accept", "accepted", "chosen", "OK"), write
+    assert "is the leader" not in run.terminal.text
+
+
+@pytest.mark.parametrize("flags", [("--replicas", 1), ("--reads", "lease")], ids=["alone", "lease"])
+def test_a_read_without_messages_has_a_cost_too(box, flags):
+    run = Run(box, 4, *flags)
+    eventually(lambda: cost_in(run.type(run.lead(), "GET colour")) == (0, 0), what="a read without messages")
+
+
+def test_a_reply_that_is_lost_is_not_told_as_a_vote(box):
+    run = Run(box, 3)
+    run.ctl("cut", 5, "to", 4)
+    box.run(box.program("tcp_client"), run.nodes[4].addresses["tcp"], "--no-demo", input="PUT colour blue\n",
+            status=None)
+    write = run.terminal.shows("(?s)^PUT colour blue.*?→ client")[0]
+    assert "UNAVAILABLE" in run.terminal.text or re.search(r"5 → 4 +vote yes .*not arrived(.|\n)* 5 +no vote", write)
+
+
 def test_two_phase_commit_shows_the_vote_that_is_missing(box):
     run = Run(box, 3)
     run.ctl("pause", 5)
@@ -180,10 +203,10 @@ def test_two_phase_commit_shows_the_vote_that_is_missing(box):
 
 
 @pytest.mark.parametrize("phase, asks, answers", [(4, "prepare", "promise"), (5, "request_vote", "vote yes")])
-def test_an_election_shows_its_messages_and_a_dead_replica_gives_no_answer(box, phase, asks, answers):
+def test_an_election_shows_its_messages(box, phase, asks, answers):
     run = Run(box, phase)
     first = run.lead()
-    run.terminal.take("is the leader")
+    run.type(first, "PUT colour blue")
     run.ctl("kill", first)
     election = run.terminal.take("is the leader")
     assert f"node {first} is down" in election
@@ -211,6 +234,13 @@ def test_under_load_it_shows_a_sample_says_so_and_bounds_its_logs(box, phase):
     run.terminal.shows(r"this is a sample: \d+ more")
     assert sum(path.stat().st_size for path in run.folder.glob("logs/*")) < len(run.nodes) * 12 * 2**20
     assert run.terminal.count("^(PUT|GET) ") < 200
+
+    def has_paused():
+        """The next line after a pause in the load ends each gap."""
+        run.nodes[1].ask("PING")
+        return sum(("=skips_lines" in line) - ("=skipped_lines" in line) for line in run.server_lines()) == 0
+
+    eventually(has_paused, what="the servers have seen a pause")
     assert run.type(1, "PUT colour blue"), "after the load every operation is shown again"
 
 

@@ -23,7 +23,7 @@ mkdir -p "$(dirname "$folder")"
 mkdir "$folder"
 exec 9< <(exec "$bin/quintet" cluster --phase "$phase" --dir "$folder" --base-port 0 "${flags[@]}" </dev/null)
 cluster=$!
-trap 'kill -TERM "$cluster" 2>/dev/null && wait "$cluster"; rm -rf "$folder/data"' EXIT
+trap 'kill -TERM "$cluster" 2>/dev/null || true; wait "$cluster" || true; rm -rf "$folder/data"' EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
 addresses=

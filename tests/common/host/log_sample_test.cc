@@ -99,6 +99,7 @@ BOOST_AUTO_TEST_CASE(under_load_rare_events_stay_and_steps_leave_room_for_reques
   BOOST_TEST(log.offer(Level::info, "event=request op=c.2"));
   log.load(Level::info, seconds{20});
   BOOST_TEST(log.offer(Level::info, "role=proposer event=leader ballot=2.1.1"));
+  BOOST_TEST(log.offer(Level::error, "event=divergence op=c.3"));
   for (std::uint32_t line = 1; line <= LogSample::rare_lines_max + 1; ++line) {
     BOOST_TEST(log.offer(Level::warn, "event=malformed") == (line <= LogSample::rare_lines_max));
   }

@@ -37,6 +37,11 @@ std::string as_typed(std::string_view field) {
   return std::string{field.substr(0, end)} + "…";
 }
 
+/// Whether the store has executed the operation.
+bool has_found(std::string_view result) {
+  return result == "ok" || result == "not_found" || result == "conflict";
+}
+
 bool is_step_of(const Step& step, Author author, Duty duty) {
   return step.author == author && type_of(step).duty == duty;
 }
@@ -56,7 +61,7 @@ bool lacks_id(const TimedLine& line) {
 
 std::vector<Step> traced(const LoggedOperation& operation,
                          const std::vector<std::string_view>& lines) {
-  Traces traces{{operation.id}, operation.phase};
+  Traces traces{{operation.id}, operation.run.phase};
   traces.take(lines);
   std::vector<Step> steps = traces.steps_of(operation.id);
   std::erase_if(steps, [&operation](const Step& step) {  // of an earlier request with this ID
@@ -100,9 +105,9 @@ class OperationScene {
       : lines_{.steps = steps_in(operation, window),
                .host = host_lines_in(window),
                .at_server = operation.when,
-               .nodes = operation.nodes},
+               .run = operation.run},
         scene_{.at = operation.when.end,
-               .phase = operation.phase,
+               .phase = operation.run.phase,
                .title = {},
                .asked = operation.target} {}
 
@@ -137,7 +142,7 @@ void OperationScene::read_request() {
     return;
   }
   verb_ = field_of(*request, field_of(*request, "verb").empty() ? "method" : "verb");
-  scene_.writes = verb_ == "put" || verb_ == "delete" || verb_ == "cas" || verb_ == "batch";
+  scene_.writes = is_write_verb(verb_);
   scene_.title = in_capitals(verb_);
   for (const std::string_view name : {"key", "old", "value"}) {
     if (const std::string_view text = field_of(*request, name); !text.empty()) {
@@ -196,15 +201,13 @@ void OperationScene::add_connection(const Step& request) {
 
 void OperationScene::add_answer(const Step& answer, const Step* at_client) {
   const std::string_view result = field_of(answer, "result");
-  const bool has_found = result == "ok" || result == "not_found" || result == "conflict";
   const bool has_changed = scene_.writes && result == "ok";
-  if (has_found && (scene_.writes ? scene_.phase <= 2 : verb_ == "get")) {
-    add(has_changed ? "store" : "read", answer, {answer.node});
+  if (has_found(result) && (scene_.writes ? scene_.phase <= 2 : verb_ == "get")) {
+    add(!has_changed ? "read" : verb_ == "delete" ? "erase" : "store", answer, {answer.node});
   }
   const std::string key = std::string{field_of(answer, "transport")} + "_answer";
   SceneRow& row = add(scene_.phase <= 2 ? key : "answer", answer, {answer.node}, {0});
   row.name = verb_ == "get" && result == "ok" ? "VALUE" : in_capitals(result);
-  scene_.is_usual = scene_.is_usual && has_found;
   if (at_client == nullptr || field_of(*at_client, "result") != result) {
     return;
   }
@@ -222,7 +225,7 @@ void OperationScene::add_step(const Step& step) {
     add_request(step);
   } else if (is_step_of(step, Author::server, Duty::answer)) {
     add_answer(step, at_client);
-  } else if (&step == at_client && step.event != "answer") {
+  } else if (&step == at_client && type_of(step).kind != EventKind::message) {
     scene_.is_usual = false;
     SceneRow& row = add(step.event, step, {0});
     row.name = step.event == "not_sent" ? "not done" : row.name;
@@ -238,12 +241,13 @@ void OperationScene::add_step(const Step& step) {
 Scene OperationScene::make() && {
   read_request();
   const Step* const answer = last_step(Author::server, Duty::answer);
-  scene_.is_usual = answer != nullptr;
+  scene_.is_usual = answer != nullptr && has_found(field_of(*answer, "result"));
   scene_.has_cost = scene_.phase <= 2 && answer != nullptr;
-  if (scene_.phase > 2 && !scene_.transport.empty() && (scene_.writes || verb_ == "get")) {
-    const auto request = std::ranges::find_if(lines_.steps, [](const Step& step) {
-      return is_step_of(step, Author::server, Duty::request);
-    });
+  const auto request = std::ranges::find_if(lines_.steps, [](const Step& step) {
+    return is_step_of(step, Author::server, Duty::request);
+  });
+  scene_.first_asked = request == lines_.steps.end() ? 0 : request->node;
+  if (scene_.phase > 2 && scene_.first_asked != 0 && (scene_.writes || verb_ == "get")) {
     lines_.at_server = {request->at, answer == nullptr ? lines_.at_server.end : answer->at};
     add_protocol_rows(lines_, scene_);
   }
@@ -261,6 +265,10 @@ Scene OperationScene::make() && {
 }
 
 }  // namespace
+
+bool is_write_verb(std::string_view verb) {
+  return verb == "put" || verb == "delete" || verb == "cas" || verb == "batch" || verb == "update";
+}
 
 Scene scene_of(const LoggedOperation& operation, LogWindow lines) {
   return OperationScene{operation, lines}.make();

@@ -28,6 +28,8 @@ class ProtocolRows {
 
   void add_write();
   void add_read();
+  void add_ballots();
+  void count_syncs() { scene_.syncs = static_cast<std::uint32_t>(syncs_.size()); }
 
  private:
   template <typename Fits>
@@ -46,9 +48,11 @@ class ProtocolRows {
   bool has_synced(std::uint32_t node, const Interval& when) const;
 
   void add_transaction(const Step& begin);
+  void add_outcome(const Step& decision, const NodeSet& asked);
   void add_inquiries(const Step& begin);
   void add_round(const Step& begin, std::uint64_t place);
   SceneRow row_of_reply(const LoggedMessage& reply, const Step* decision) const;
+  void add_own_copy(const Step& begin);
   void add_decision(const Step& decision);
   void add_learners(std::uint64_t place);
   void add_confirmation(const Interval& when);
@@ -155,6 +159,15 @@ void say_on_disk(SceneRow& row) {
   row.remark = "on disk; " + row.remark;
 }
 
+/// A reply that its receiver has not logged. Returns whether it has.
+bool say_if_lost(const LoggedMessage& reply, SceneRow& row) {
+  if (!reply.arrived_at) {
+    row.remark = "it has not arrived";
+    row.source = {};
+  }
+  return reply.arrived_at.has_value();
+}
+
 // --- two-phase commit ----------------------------------------------------------------------------
 
 void ProtocolRows::add_transaction(const Step& begin) {
@@ -171,8 +184,12 @@ void ProtocolRows::add_transaction(const Step& begin) {
     if (message.name == "prepare") {
       asked.insert(message.to);
       prepared_at = std::min(prepared_at, row.at);
-    } else if (message.name == "vote") {
+    } else if (message.name == "vote" && say_if_lost(message, row) &&
+               *message.arrived_at <= decided_at) {
       voters.insert(message.from);
+    } else if (message.name == "vote" && message.arrived_at) {
+      row.facts = late_facts;
+      row.at = *message.arrived_at;
     }
     if (message.name == "ack" && !has_synced(message.from, {decided_at, row.at})) {
       add_sync(message.from, {decided_at, row.at});  // of an abort that must be certain
@@ -186,12 +203,36 @@ void ProtocolRows::add_transaction(const Step& begin) {
     add_sync(begin.node, {begin.at, prepared_at});
   }
   add_inquiries(begin);
-  add_silent(asked, voters, decided_at, false);
+  const bool has_no = std::ranges::any_of(scene_.rows, [&begin](const SceneRow& row) {
+    return row.round == begin.round && row.name == "vote no";
+  });
+  if (!has_no) {  // the coordinator waits for no vote after that
+    add_silent(asked, voters, decided_at, false);
+  }
   if (decision != nullptr) {
-    add_local("decision " + std::string{field_of(*decision, "decision")}, decided_at, {begin.node});
-    if (has_synced(begin.node, {decided_at, INT64_MAX})) {
-      say_on_disk(scene_.rows.back());
+    add_outcome(*decision, asked);
+  }
+}
+
+/// An abort needs no record at the coordinator. It is certain once all others have one.
+void ProtocolRows::add_outcome(const Step& decision, const NodeSet& asked) {
+  const std::string outcome{field_of(decision, "decision")};
+  add_local("decision " + outcome, decision.at, {decision.node});
+  scene_.rows.back().round = decision.round;
+  if (outcome == "commit" && has_synced(decision.node, {decision.at, INT64_MAX})) {
+    say_on_disk(scene_.rows.back());
+  }
+  const bool is_unknown = std::ranges::any_of(lines_.steps, [](const Step& step) {
+    return step.event == "answer" && field_of(step, "result") == "unknown";
+  });
+  NodeSet unsure = asked;
+  for (const LoggedMessage& message : lines_.host.messages) {
+    if (message.name == "ack" && message.arrived_at && is_about(message, decision.round)) {
+      unsure.erase(message.from);
     }
+  }
+  if (outcome == "abort" && is_unknown && !unsure.empty()) {
+    add_local("no ack", std::max(decision.at, lines_.at_server.end), std::move(unsure));
   }
 }
 
@@ -228,9 +269,43 @@ void ProtocolRows::add_round(const Step& begin, std::uint64_t place) {
       scene_.rows.push_back(row_of_reply(message, decision));
     }
   }
-  add_silent(asked, answered, until, decision != nullptr);
+  add_own_copy(begin);
+  add_silent(asked, answered, until,
+             decision != nullptr || 2 * (answered.size() + 1) > lines_.run.nodes);
   if (decision != nullptr) {
     add_decision(*decision);
+  }
+}
+
+/// It stands after the messages that leave with it.
+void ProtocolRows::add_own_copy(const Step& begin) {
+  if (type_of(begin).duty != Duty::begins || !has_synced(begin.node, {begin.at, INT64_MAX})) {
+    return;
+  }
+  Micros at = begin.at;
+  for (const SceneRow& row : scene_.rows) {
+    if (row.round == begin.round && row.from == NodeSet{begin.node} && at == begin.at) {
+      at = std::max(at, row.at);
+    }
+  }
+  add_local("own copy", at, {begin.node});
+}
+
+/// Without a leader, a proposer asks for promises when its own clients need them.
+void ProtocolRows::add_ballots() {
+  std::set<std::string> ballots;
+  for (const LoggedMessage& message : lines_.host.messages) {
+    const bool asks = message.name == "prepare" && message.from == scene_.asked &&
+                      is_in(lines_.at_server, message.sent_at());
+    const bool replies = message.name == "promise" || message.name == "refused";
+    if (asks && ballots.insert(message.line.round).second) {
+      add_sync(message.from, {message.sent_at(), lines_.at_server.end});
+    } else if (replies && ballots.contains(message.line.round)) {
+      add_sync(message.from, {lines_.at_server.begin, message.sent_at()});
+    } else if (!asks) {
+      continue;
+    }
+    scene_.rows.push_back(row_for(message));
   }
 }
 
@@ -240,7 +315,7 @@ SceneRow ProtocolRows::row_of_reply(const LoggedMessage& reply, const Step* deci
   if (has_synced(reply.from, {INT64_MIN, row.at})) {
     say_on_disk(row);
   }
-  if (decision == nullptr) {
+  if (!say_if_lost(reply, row) || decision == nullptr) {
     return row;
   }
   const auto heard = std::ranges::find_if(lines_.steps, [&reply](const Step& step) {
@@ -265,8 +340,8 @@ void ProtocolRows::add_decision(const Step& decision) {
     }
   }
   SceneRow& row = scene_.rows.back();
-  if (!agreed.empty() && agreed.size() <= lines_.nodes) {
-    row.facts = std::to_string(agreed.size()) + " of " + std::to_string(lines_.nodes) +
+  if (!agreed.empty() && agreed.size() <= lines_.run.nodes) {
+    row.facts = std::to_string(agreed.size()) + " of " + std::to_string(lines_.run.nodes) +
                 (agreed.contains(decision.node) ? ", with itself" : "");
   }
 }
@@ -323,7 +398,6 @@ void ProtocolRows::add_write() {
   }
   scene_.is_usual = scene_.is_usual && rounds.size() == 1;
   scene_.has_cost = !rounds.empty();
-  scene_.syncs = static_cast<std::uint32_t>(syncs_.size());
 }
 
 // --- reads ---------------------------------------------------------------------------------------
@@ -332,7 +406,8 @@ void ProtocolRows::add_write() {
 void ProtocolRows::add_confirmation(const Interval& when) {
   const auto round_of = [](const LoggedMessage& each) { return number_in(each.line, "round"); };
   const LoggedMessage* const first = first_message([&](const LoggedMessage& each) {
-    return each.name == "heartbeat" && each.from == scene_.lead && round_of(each) != 0 &&
+    const bool can_ask = each.name == "heartbeat" || each.name == "append_entries";
+    return can_ask && each.from == scene_.lead && round_of(each) != 0 &&
            is_in(when, each.sent_at());
   });
   if (first == nullptr) {
@@ -345,19 +420,23 @@ void ProtocolRows::add_confirmation(const Interval& when) {
     if (round_of(message) != round_of(*first) || message.line.round != first->line.round) {
       continue;
     }
-    if (message.name == "heartbeat" && asked.insert(message.to).second) {
-      scene_.rows.push_back(row_for(message));
+    const bool is_own = first->name == "heartbeat";  // or else a write has caused them
+    if (message.from == scene_.lead && asked.insert(message.to).second) {
+      add_local("heartbeat", message.sent_at(), {message.from});
+      scene_.rows.back().facts = is_own ? "" : "in an append_entries";
     } else if (message.to == scene_.lead && answered.insert(message.from).second) {
       const bool is_late = message.arrived_at.value_or(INT64_MAX) > when.end;
       add_local("confirmed", is_late ? lines_.at_server.end + 1 : message.sent_at(),
                 {message.from});
-      scene_.rows.back().to = {message.to};
       scene_.rows.back().facts = is_late ? late_facts : "";
-      scene_.rows.back().messages = 1;
       in_time += is_late ? 0 : 1;
+    } else {
+      continue;
     }
+    scene_.rows.back().to = {message.to};
+    scene_.rows.back().messages = is_own ? 1 : 0;
   }
-  const bool is_confirmed = 2 * in_time > lines_.nodes;
+  const bool is_confirmed = 2 * in_time > lines_.run.nodes;
   add_silent(asked, answered, when.end, is_confirmed);
   if (is_confirmed) {
     add_local("confirmation", when.end, {scene_.lead});
@@ -371,9 +450,15 @@ void ProtocolRows::add_read() {
   }
   const LoggedMessage* const query = add_hops("read_query", "read_query");
   if (query == nullptr) {
-    const bool leads = first_message([&](const LoggedMessage& each) {
-                         return each.name == "heartbeat" && each.from == scene_.asked;
-                       }) != nullptr;
+    const auto has_sent = [this](std::string_view name) {
+      return first_message([&](const LoggedMessage& each) {
+               return each.name == name && each.from == scene_.asked &&
+                      is_in(lines_.at_server, each.sent_at());
+             }) != nullptr;
+    };
+    // Only a leader answers a read without a query.
+    const bool leads = has_sent("heartbeat") ||
+                       (scene_.is_usual && lines_.run.logs_steps && !has_sent("read_query"));
     scene_.lead = leads ? scene_.asked : 0;
     add_confirmation(lines_.at_server);
   } else {
@@ -390,6 +475,10 @@ void ProtocolRows::add_read() {
 void add_protocol_rows(const OperationLines& lines, Scene& scene) {
   ProtocolRows rows{lines, scene};
   scene.writes ? rows.add_write() : rows.add_read();
+  if (lines.run.is_leaderless) {
+    rows.add_ballots();
+  }
+  rows.count_syncs();
 }
 
 }  // namespace kv::logs

@@ -2,10 +2,10 @@
 // syncs it has caused, and who did not answer.
 #pragma once
 
-#include <cstdint>
 #include <vector>
 
 #include "tools/logs/steps/log_window.h"
+#include "tools/logs/steps/run_facts.h"
 #include "tools/logs/steps/scene.h"
 
 namespace kv::logs {
@@ -15,11 +15,12 @@ struct OperationLines {
   std::vector<Step> steps;  // from Traces
   HostLines host;
   Interval at_server;  // from its first request to its last answer
-  std::uint32_t nodes = 1;
+  RunFacts run;
 };
 
-/// Needs the scene's `phase`, `asked` and `writes`. It adds rows in no order, and sets `lead`,
-/// `syncs` and `has_cost`. It clears `is_usual` if a replica was silent.
+/// Needs the scene's `phase`, `asked` and `writes`, and `is_usual` if it has succeeded. It adds
+/// rows in no order, and sets `lead`, `syncs` and `has_cost`. It clears `is_usual` if a replica was
+/// silent.
 void add_protocol_rows(const OperationLines& lines, Scene& scene);
 
 }  // namespace kv::logs

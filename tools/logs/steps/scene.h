@@ -28,6 +28,7 @@ struct SceneRow {
   std::string remark{};        // what the step means
   std::string_view source{};   // the rule's place in its paper
   std::string_view role{};     // of its nodes that don't lead; empty: the phase's usual one
+  std::string round{};         // its ballot, term or transaction
   std::uint32_t messages = 0;  // between replicas
   std::uint32_t resent = 0;    // of those
 };
@@ -44,8 +45,9 @@ struct Scene {
   std::vector<SceneRow> rows{};
 
   // Of an operation:
-  std::string transport{};  // "TCP"
-  std::uint32_t asked = 0;  // the node that its client asked last
+  std::string transport{};        // "TCP"
+  std::uint32_t first_asked = 0;  // the first node that got its request; 0: none did
+  std::uint32_t asked = 0;        // the node that its client asked last
   bool writes = false;
   bool is_usual = false;       // it succeeded, all replicas answered, and nothing was sent twice
   bool has_cost = false;       // the logs have its steps

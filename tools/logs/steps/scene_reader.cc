@@ -47,7 +47,8 @@ std::vector<Scene> SceneReader::take(Micros now) {
     add_scene(std::move(*side));
   }
   if (hidden_ > 0 && until - noticed_at_ >= notice_interval) {
-    add_scene(sentence_at(Scene::Kind::notice, noticed_at_ = until,
+    noticed_at_ = until;
+    add_scene(sentence_at(Scene::Kind::notice, std::min(until, operations_ran_until_),
                           fmt::format("this is a sample: {} more logged operations are not shown",
                                       std::exchange(hidden_, 0))));
   }
@@ -87,6 +88,9 @@ void SceneReader::read(const TimedLine& line) {
   const std::string_view fields = fields_of(line.text);
   const std::string_view id = find_field(fields, "op").value_or("");
   const LineHead head = head_of(fields);
+  if (head.author != Author::client) {
+    run_.see(head, fields);
+  }
   if (head.event == "receive" || head.event == "sync") {
     return;
   }
@@ -97,12 +101,14 @@ void SceneReader::read(const TimedLine& line) {
   if (step.author == Author::client) {
     return read_client(step, id);
   }
-  phase_ = step.phase == 0 ? phase_ : step.phase;
   if (step.event == "cluster_stopping" || step.event == "cluster_started") {
     is_stopping_ = step.event == "cluster_stopping";
   }
   if (step.author == Author::server) {
     read_server(step, id);
+  } else if (step.event == "replica_ended" || field_of(step, "fault") == "pause") {
+    // That node logs no end of its gaps.
+    end_gaps(static_cast<std::uint32_t>(number_in(step, "on")), {}, step.at);
   }
   if (id.empty() && step.event != "send") {
     tell_news(step);
@@ -154,7 +160,10 @@ void SceneReader::read_server(const Step& step, std::string_view id) {
     const std::optional<LoggedMessage> message = message_of(step);
     const bool operation_runs = !open_.empty() || step.at <= operations_ran_until_ + delay ||
                                 has_gap(0, {step.at - delay, step.at});
-    if (message && !is_stopping_) {
+    // Without a leader, ballots are idle traffic unless an operation waits for them.
+    if (message && !is_stopping_ &&
+        !(run_.is_leaderless &&
+          words_for(step.phase, message->name).topic == StepTopic::election)) {
       side_.add(*message, operation_runs);
     }
   } else {
@@ -164,11 +173,7 @@ void SceneReader::read_server(const Step& step, std::string_view id) {
 }
 
 void SceneReader::read_addresses(const Step& step) {
-  if (step.event == "started") {
-    nodes_ = std::max(1U, static_cast<std::uint32_t>(number_in(step, "nodes")));
-  } else if (const std::string_view members = field_of(step, "members"); !members.empty()) {
-    nodes_ = static_cast<std::uint32_t>(std::ranges::count(members, ',')) + 1;
-  } else if (step.event == "stopped") {
+  if (step.event == "stopped") {
     std::erase_if(nodes_by_port_, [&step](const auto& each) { return each.second == step.node; });
   } else if (step.event == "listening" || step.event == "ready") {
     const std::string addresses =
@@ -188,13 +193,16 @@ void SceneReader::read_gap(const Step& step) {
     gaps_.push_back({{step.at, INT64_MAX}, step.node, level});
     announce_sample(step.at);
   }
-  if (step.event != "skipped_lines" && step.event != "started") {
-    return;
+  if (step.event == "skipped_lines" || step.event == "started") {
+    end_gaps(step.node, level, step.at - static_cast<Micros>(number_in(step, "quiet_us")));
   }
+}
+
+/// An empty `level`: of all levels.
+void SceneReader::end_gaps(std::uint32_t node, const std::string& level, Micros at) {
   for (Gap& gap : gaps_) {
-    if (gap.node == step.node && gap.when.end == INT64_MAX &&
-        (level.empty() || gap.level == level)) {
-      gap.when.end = step.at - static_cast<Micros>(number_in(step, "quiet_us"));
+    if (gap.node == node && gap.when.end == INT64_MAX && (level.empty() || gap.level == level)) {
+      gap.when.end = at;
     }
   }
 }
@@ -208,7 +216,7 @@ void SceneReader::tell_news(const Step& step) {
       side_.forget();
     }
   }
-  if (type_of(step).duty == Duty::leads && !is_stopping_) {
+  if (type_of(step).duty == Duty::leads && !is_stopping_ && !run_.is_leaderless) {
     Scene scene =
         sentence_at(Scene::Kind::leader, step.at, fmt::format("node {} is the leader", step.node));
     scene.postscript = fmt::format(", in {} {}", step.phase == 4 ? "ballot" : "term", step.round);
@@ -236,8 +244,7 @@ void SceneReader::close(const std::string& id, Micros at) {
   }
   LoggedOperation& operation = closed.mapped().operation;
   operation.when.end = at;
-  operation.phase = phase_;
-  operation.nodes = nodes_;
+  operation.run = run_;
   operations_ran_until_ = std::max(operations_ran_until_, at);
   if (!show(closed.mapped())) {
     count_hidden(at);
@@ -278,7 +285,8 @@ bool SceneReader::show(const Open& closed) {
   shown_until_ += operation_interval;
   Scene scene =
       scene_of(closed.operation, part_of(lines_, {when.begin - operation_lead, when.end + delay}));
-  if (phase_ > 2 && (scene.writes || phase_ > 3) && has_gap(scene.lead, with_late)) {
+  const bool needs_others = run_.phase > 2 && (scene.lead != 0 || !scene.has_cost);
+  if (needs_others && has_gap(scene.lead, with_late)) {
     return false;
   }
   add_scene(std::move(scene));
@@ -292,13 +300,14 @@ void SceneReader::count_hidden(Micros at) {
 
 void SceneReader::announce_sample(Micros at) {
   if (hidden_ == 0 && at - noticed_at_ >= 2 * notice_interval) {
-    add_scene(sentence_at(Scene::Kind::notice, noticed_at_ = at,
+    noticed_at_ = at;
+    add_scene(sentence_at(Scene::Kind::notice, at,
                           "many operations: from here on you see a sample of them"));
   }
 }
 
 void SceneReader::add_scene(Scene scene) {
-  scene.phase = phase_;
+  scene.phase = run_.phase;
   scenes_.push_back(std::move(scene));
 }
 
@@ -326,7 +335,8 @@ Result<> read_scenes(const std::vector<std::string>& files,
   Micros taken_at = 0;
   for (const TimedLine& line : lines) {
     if (line.at - taken_at >= reading_step) {
-      std::ranges::for_each(reader.take(taken_at = line.at), take);
+      std::ranges::for_each(reader.take(line.at), take);
+      taken_at = line.at;
     }
     reader.add(line.text);
   }

@@ -64,6 +64,7 @@ class SceneReader {
   void read_server(const Step& step, std::string_view id);
   void read_addresses(const Step& step);
   void read_gap(const Step& step);
+  void end_gaps(std::uint32_t node, const std::string& level, Micros at);
   void tell_news(const Step& step);
   Open* open(std::string_view id, Micros at);
   void close(const std::string& id, Micros at);
@@ -81,8 +82,7 @@ class SceneReader {
   SideScenes side_;
   std::vector<Scene> scenes_;  // not taken yet
 
-  std::uint32_t phase_ = 0;
-  std::uint32_t nodes_ = 1;
+  RunFacts run_;
   bool is_stopping_ = false;
   std::map<std::string, std::uint32_t, std::less<>> nodes_by_port_;
   std::map<std::string, std::uint32_t, std::less<>> targets_;  // by client

@@ -16,7 +16,7 @@ namespace {
 
 // The terminal's columns.
 constexpr std::size_t name_column = 18;
-constexpr std::size_t remark_column = 33;
+constexpr std::size_t remark_column = 34;
 constexpr std::size_t source_column = 78;
 constexpr std::size_t terminal_columns = 100;
 
@@ -267,8 +267,8 @@ std::string StepsText::of(const Scene& scene) {
   // The title is the same in all phases, so that diff keeps the operations side by side.
   const std::string transport = scene.transport.empty() ? "" : " (over " + scene.transport + ")";
   text += "\n" + wrapped("", scene.title + transport, 4, columns_max);
-  if (phase_ > 2 && scene.asked != 0) {
-    text += "  client → " + names_of({scene.asked}, {}) + ": request\n";
+  if (phase_ > 2 && scene.first_asked != 0) {
+    text += "  client → " + names_of({scene.first_asked}, {}) + ": request\n";
   }
   return text + rows_of(scene);
 }

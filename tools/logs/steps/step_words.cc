@@ -18,15 +18,17 @@ constexpr StepWords all_words[] = {
     {0, "tcp_answer", Topic::operation, "", "a line on the same connection"},
     {0, "udp_answer", Topic::operation, "", "a datagram to the sender's address"},
     {0, "store", Topic::operation, "", "in memory only: a crash loses it"},
+    {0, "erase", Topic::operation, "", "in memory only"},
+    {0, "own copy", Topic::operation, "", "on disk, while the others write theirs"},
     {0, "read", Topic::operation, "", "from its own memory"},
-    {0, "resend", Topic::operation, "", "no answer yet: the same ID again"},
+    {0, "resend", Topic::operation, "", "with the same ID, so that it is done once"},
     {0, "silent", Topic::operation, "no answer", "a majority is enough"},
     {0, "silent majority", Topic::operation, "no answer", "the others are too few"},
 
     {0, "stub", Topic::operation, "", "a function call becomes a message"},
-    {0, "rpc_request", Topic::operation, "call", "the skeleton decodes it"},
+    {0, "rpc_request", Topic::operation, "call", "the skeleton turns it into a call again"},
     {0, "work", Topic::operation, "worker", "a thread of the pool runs it"},
-    {0, "lock", Topic::operation, "", "one thread at a time uses this shard"},
+    {0, "lock", Topic::operation, "", "one thread at a time uses this part of the store"},
     {0, "rpc_answer", Topic::operation, "", "the stub returns it to its caller"},
 
     {3, "forward", Topic::operation, "", "to the key's coordinator"},
@@ -39,17 +41,20 @@ constexpr StepWords all_words[] = {
     {3, "vote withdrawn", Topic::operation, "vote no", "the client has stopped waiting"},
     {3, "vote no_room", Topic::operation, "vote no", "its disk is full"},
     {3, "silent", Topic::operation, "no vote", "a commit needs the vote of every replica"},
-    {3, "inquire", Topic::operation, "", "blocked, with the key locked: who knows the decision?"},
-    {3, "decision commit", Topic::operation, "decide", "commit: every replica has voted yes",
+    {3, "inquire", Topic::operation, "", "blocked with the key locked, they ask for the decision"},
+    {3, "decision commit", Topic::operation, "decide", "commit: all have voted yes",
      "2PC, the commit point"},
     {3, "decision abort", Topic::operation, "decide", "abort: not every replica has voted yes"},
     {3, "decide commit", Topic::operation, "commit", "apply it, and unlock the key",
      "2PC, phase 2"},
-    {3, "decide abort", Topic::operation, "abort", "forget it, and unlock the key", "2PC, phase 2"},
+    {3, "decide abort", Topic::operation, "abort", "drop the write, and unlock the key",
+     "2PC, phase 2"},
     {3, "decide", Topic::operation},
     {3, "vote", Topic::operation},
     {3, "ack", Topic::operation, "", "the coordinator may forget the transaction"},
-    {3, "read", Topic::operation, "", "from its own memory: every replica has every write"},
+    {3, "no ack", Topic::operation, "",
+     "it may have voted yes, and knows of no abort: so the outcome is not certain"},
+    {3, "read", Topic::operation, "", "from its own memory: it has voted on every write"},
     {3, "heartbeat", Topic::idle},
     {3, "lease_request", Topic::idle},
     {3, "lease_grant", Topic::idle},
@@ -68,14 +73,14 @@ constexpr StepWords all_words[] = {
     {0, "link_signal", Topic::idle},
     {0, "introduction", Topic::idle},
 
-    {4, "accept", Topic::operation, "", "a majority has promised this ballot before",
+    {4, "accept", Topic::operation, "", "a majority promised this ballot earlier, in a prepare",
      "Paxos 2.2, phase 2 (a)", "acceptor"},
     {4, "accepted", Topic::operation, "", "they know of no higher ballot", "Paxos 2.2, phase 2 (b)",
      "acceptor"},
     {4, "silent", Topic::operation, "no answer", "a majority is enough", "", "acceptor"},
     {4, "decision", Topic::operation, "chosen", "a majority has accepted the value", "Paxos 2.2"},
     {4, "news", Topic::operation, "chosen", "in a heartbeat", "Paxos 2.3", "learner"},
-    {4, "apply", Topic::operation, "", "the leader's next message says that it is chosen",
+    {4, "apply", Topic::operation, "", "the proposer's next message says that it is chosen",
      "Paxos 2.3", "learner"},
     {4, "read_query", Topic::idle, "", "up to which slot must I have applied?"},
     {4, "prepare", Topic::election, "", "ignore lower ballots from now", "Paxos 2.2, phase 1 (a)",
@@ -94,7 +99,8 @@ constexpr StepWords all_words[] = {
      "acceptor"},
 
     {5, "forward_reply", Topic::operation, "reply", "how the write has ended"},
-    {5, "append_entries", Topic::operation, "", "take it if your log matches mine", "Raft 5.3"},
+    {5, "append_entries", Topic::operation, "", "append it if the entry before it matches",
+     "Raft 5.3"},
     {5, "appended", Topic::operation, "", "their logs match the leader's", "Raft 5.3"},
     {5, "mismatch", Topic::operation, "", "the leader must go back in its log", "Raft 5.3"},
     {5, "decision", Topic::operation, "commit", "a majority has the entry in its log", "Raft 5.3"},
@@ -121,7 +127,7 @@ constexpr std::array<PhaseWords, 6> all_phase_words{{
     {"Phase 1: sockets. One server.", "server", "server"},
     {"Phase 2: RPC. One server with a pool of threads.", "server", "server"},
     {"Phase 3: two-phase commit. Each key has a coordinator.", "coordinator", "participant"},
-    {"Phase 4: Paxos. The elected proposer is the leader.", "leader", "follower"},
+    {"Phase 4: Paxos. All accept and learn; the leader proposes.", "leader", "follower"},
     {"Phase 5: Raft. The replicas elect a leader.", "leader", "follower"},
 }};
 
@@ -213,6 +219,7 @@ SceneRow row_for(const LoggedMessage& message, std::string_view transaction) {
   row.from = {message.from};
   row.to = {message.to};
   row.facts = facts_of(message, transaction);
+  row.round = transaction.empty() ? message.line.round : transaction;
   row.messages = 1;
   return row;
 }

@@ -48,19 +48,17 @@ class CandidateFinder {
     if (!at || head.author != Author::server || (phase_ != 0 && head.phase != phase_)) {
       return;
     }
-    if (head.event == "started") {
-      nodes_ = static_cast<std::uint32_t>(number_of(field("nodes")).value_or(1));
-    } else if (head.event == "request" && open_.size() < requests_open_max) {
+    run_.see(head, fields);
+    if (head.event == "request" && open_.size() < requests_open_max) {
       open_.try_emplace(std::string{field("op")}, *at);
     } else if (const auto request = open_.find(field("op"));
                head.event == "answer" && request != open_.end()) {
-      const bool writes = field("verb") != "get";
-      const bool counts = field("verb") != "ping" &&
+      const bool writes = is_write_verb(field("verb"));
+      const bool counts = (writes || field("verb") == "get") &&
                           (field("result") == "ok" || (!writes && field("result") == "not_found"));
       if (counts && counts_[writes ? 1 : 0] < UsualOperations::candidates_max) {
-        found_.push_back({{request->first, {request->second, *at}, head.phase, nodes_},
-                          writes,
-                          counts_[writes ? 1 : 0]++});
+        found_.push_back(
+            {{request->first, {request->second, *at}, run_}, writes, counts_[writes ? 1 : 0]++});
       }
       open_.erase(request);
     }
@@ -70,14 +68,14 @@ class CandidateFinder {
   const std::uint32_t phase_;
   std::vector<Candidate>& found_;
   TimeReader time_;
-  std::uint32_t nodes_ = 1;
+  RunFacts run_;
   std::map<std::string, Micros, std::less<>> open_;
   std::array<std::size_t, 2> counts_{};  // reads, writes
 };
 
 Interval around(const LoggedOperation& operation) {
   return {operation.when.begin - usual_lead,
-          operation.when.end + (operation.phase > 2 ? usual_trail : usual_trail_least)};
+          operation.when.end + (operation.run.phase > 2 ? usual_trail : usual_trail_least)};
 }
 
 struct Surroundings {
