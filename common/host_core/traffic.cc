@@ -10,7 +10,10 @@ namespace kv::host {
 namespace {
 
 std::string message_line(wire::LogFields fields, const Replica* replica, ByteView message) {
-  fields.add("bytes", message.size()).add("name", label_of(replica, message).name);
+  fields.add("bytes", message.size());
+  if (const std::string_view name = label_of(replica, message).name; name != MessageLabel{}.name) {
+    fields.add("name", name);  // a protocol of your own may have none
+  }
   const std::string more = replica == nullptr ? "" : replica->log_fields_of(message);
   return more.empty() ? std::move(fields).text() : fields.text() + " " + more;
 }

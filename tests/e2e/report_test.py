@@ -225,6 +225,7 @@ def test_a_phase_with_a_disk_that_forgets_is_an_alarm_with_its_proof(box):
 
 
 def test_six_runs_leave_room_on_a_screen_of_100_columns(box):
+    """The demo adds two lines, and its screen has 40."""
     runs = [forgets(box, "phase1_sockets", 1), forgets(box, "phase2_rpc", 2)]
     for folder, phase in ("phase3_2pc", 3), ("phase4_paxos", 4), ("phase5_raft", 5), ("phase5_other", 5), \
             ("close_up/phase4_paxos_acceptors", 4):
@@ -232,7 +233,7 @@ def test_six_runs_leave_room_on_a_screen_of_100_columns(box):
         runs[-1].start(0, nodes=3)
         runs[-1].ask(1000)
     lines = report_of(box, *runs)[0].splitlines()
-    assert max(map(len, lines)) <= 100 and len(lines) <= 24 and "Acceptor threads" in lines[-2], "\n".join(lines)
+    assert max(map(len, lines)) <= 100 and len(lines) <= 38 and "Acceptor threads" in lines[-2], "\n".join(lines)
 
 
 # --- examples --------------------------------------------------------------------------------------

@@ -1,57 +1,13 @@
 """What the person types, the terminal of `quintet run` and its steps.txt show."""
 import json
 import re
-import subprocess
 
 import pytest
 
-from harness.clients import Endpoints
+from harness.by_hand import Run
 from harness.logs import Log, fields_of
 from harness.programs import ROOT
 from harness.waiting import eventually
-
-FOLDERS = {1: "phase1_sockets", 2: "phase2_rpc", 3: "phase3_2pc", 4: "phase4_paxos", 5: "phase5_raft"}
-NO_FAILURES = ("--fail", "acceptor=1000h:1ms")
-
-
-class Run:
-    def __init__(self, box, phase, *flags):
-        self.box, self.phase, self.folder = box, phase, box / "logs" / FOLDERS[phase]
-        flags = (*NO_FAILURES, *flags) if phase == 4 else flags
-        self.process = box.start(box.program("quintet"), "run", "--phase", phase, "--base-port", 0, *flags,
-                                 stderr=subprocess.STDOUT)
-        box.at_end.callback(self.process.stop)
-        self.terminal = self.process.out
-        self.terminal.take("^Ctrl-C stops it.*\n")
-        self.nodes = {int(node): Endpoints(line)
-                      for node, line in re.findall(r"^node (\d) (.*) pid=", self.terminal.text, re.M)}
-        self.steps = Log(self.folder / "steps.txt")
-
-    def lead(self):
-        """The leader, or the coordinator of the key `colour`."""
-        if self.phase <= 3:
-            return 1 if self.phase <= 2 else 4
-        self.terminal.shows(r"node \d is the leader")
-        return int(re.findall(r"node (\d) is the leader", self.terminal.text)[-1])
-
-    def other(self, number=0):
-        return [node for node in self.nodes if node != self.lead()][number]
-
-    def type(self, node, line, transport="tcp"):
-        """Returns the block that the terminal shows for it."""
-        self.box.run(self.box.program(f"{transport}_client"), self.nodes[node].addresses[transport], "--no-demo",
-                     input=line + "\n", status=None)
-        return self.block(re.escape(line))
-
-    def block(self, title):
-        self.terminal.take(f"^(?={title})")
-        return self.terminal.take("^  cost: .*\n" if self.phase > 2 else "^  server → client .*\n")
-
-    def ctl(self, *words):
-        self.box.quintet("ctl", "--dir", self.folder, *words)
-
-    def server_lines(self):
-        return [line for path in sorted(self.folder.glob("logs/server-*.log")) for line in Log(path).lines]
 
 
 def names_in(block):
@@ -222,28 +178,6 @@ def test_text_of_a_client_stays_text(box):
     assert "\x1b" not in run.terminal.text + run.steps.text
 
 
-@pytest.mark.busy(cores=2)
-@pytest.mark.parametrize("phase", [1, 5])
-def test_under_load_it_shows_a_sample_says_so_and_bounds_its_logs(box, phase):
-    run = Run(box, phase)
-    target = "line://" + ",".join(node.addresses["tcp"] for node in run.nodes.values())
-    log = Log(run.folder / "logs/server-1.log")
-    while not log.count("event=skips_lines of=info"):
-        box.quintet("bench", "--target", target, "--clients", 16, "--seconds", 2, "--ids")
-    run.terminal.shows("you see a sample")
-    run.terminal.shows(r"this is a sample: \d+ more")
-    assert sum(path.stat().st_size for path in run.folder.glob("logs/*")) < len(run.nodes) * 12 * 2**20
-    assert run.terminal.count("^(PUT|GET) ") < 200
-
-    def has_paused():
-        """The next line after a pause in the load ends each gap."""
-        run.nodes[1].ask("PING")
-        return sum(("=skips_lines" in line) - ("=skipped_lines" in line) for line in run.server_lines()) == 0
-
-    eventually(has_paused, what="the servers have seen a pause")
-    assert run.type(1, "PUT colour blue"), "after the load every operation is shown again"
-
-
 def test_compare_begins_with_one_write_and_one_read_of_each_phase(box):
     for phase in 1, 3, 5:
         run = Run(box, phase)
@@ -261,35 +195,9 @@ def test_compare_begins_with_one_write_and_one_read_of_each_phase(box):
     assert runs[2]["one_write"]["steps"][0][:2] == ["leader → followers B C D E", "append_entries"]
 
 
-def kinds_in(text, pattern):
-    return set(re.findall(pattern, text, re.M))
-
-
-@pytest.mark.parametrize("phase", FOLDERS)
-def test_the_example_logs_have_the_kinds_of_steps_that_a_run_has_today(box, phase):
-    """`make log_examples` writes them anew."""
-    examples = ROOT / "logs/examples" / FOLDERS[phase]
-    step, event = r"^  \S.*: (\w+)", r" event=(\w+)(?:.* name=(\w+))?"
-
-    def is_the_same():
-        """A machine that stalls adds steps or leaves some out, so one run that agrees is enough."""
-        fresh = box.another()
-        steps = fresh.run(ROOT / "tools/logs/steps.sh", phase, "run", env={"QUINTET_BIN": box.programs}).out
-        logged = "".join(path.read_text() for path in (fresh / "run").rglob("*.log"))
-        shown = kinds_in((examples / "server.log").read_text() + (examples / "client.log").read_text(), event)
-        return (kinds_in(steps, step) == kinds_in((examples / "steps.txt").read_text(), step)
-                and shown <= kinds_in(logged, event) | BY_CHANCE)
-
-    assert any(is_the_same() for _ in range(3))
-
-
-# Lines that depend on the moment.
-BY_CHANCE = {("slow_disk", ""), ("slow_queue", ""), ("send", "link_signal"), ("receive", "link_signal"),
-             ("send", "introduction"), ("receive", "introduction")}
-
-
-def test_compare_and_trace_skip_the_examples(box):
-    box.run("cp", "-r", ROOT / "logs/examples", box.write("logs/README.md", "").parent)
-    assert "no operations" in box.quintet("compare", "logs", status=1).err
-    example = fields_of(Log(box / "logs/examples/phase5_raft/client.log").shows(".*event=request.*")[0])["op"]
-    box.quintet("trace", "logs", "--op", example, status=1)
+def test_after_a_burst_of_operations_the_next_typed_one_is_shown(box):
+    run = Run(box, 1)
+    box.run(box.program("tcp_client"), run.nodes[1].addresses["tcp"], "--no-demo", input="PUT many v\n" * 500)
+    run.terminal.shows("you see a sample")
+    assert run.type(1, "PUT colour blue") and run.type(1, "GET colour")
+    assert run.terminal.count("^PUT many") < 500

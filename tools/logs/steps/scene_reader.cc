@@ -245,6 +245,10 @@ void SceneReader::close(const std::string& id, Micros at) {
   LoggedOperation& operation = closed.mapped().operation;
   operation.when.end = at;
   operation.run = run_;
+  const Interval before{operation.when.begin - pause_least, operation.when.begin};
+  if (operations_ran_until_ < before.begin && !has_gap(0, before)) {
+    shown_until_ = 0;
+  }
   operations_ran_until_ = std::max(operations_ran_until_, at);
   if (!show(closed.mapped())) {
     count_hidden(at);

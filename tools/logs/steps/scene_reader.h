@@ -26,9 +26,10 @@ class SceneReader {
   static constexpr Micros delay = 250'000;
   /// An operation without an answer is shown after this time.
   static constexpr Micros answer_timeout = 6'000'000;
-  /// So many operations are shown at once, and then one in each interval.
+  /// So many operations are shown at once, and then one in each interval until they pause.
   static constexpr std::int64_t burst_operations_max = 50;
   static constexpr Micros operation_interval = 1'000'000;
+  static constexpr Micros pause_least = 150'000;
   /// How often it says that it shows a sample.
   static constexpr Micros notice_interval = 10'000'000;
   static constexpr std::size_t lines_max = 200'000;
