@@ -2,6 +2,7 @@
 #include <array>
 #include <string>
 
+#include "common/wire/dialects/line.h"
 #include "common/wire/logfmt.h"
 #include "phase3_2pc/messages.h"
 #include "phase3_2pc/replica/two_phase_replica.h"
@@ -88,6 +89,13 @@ std::string TwoPhaseReplica::log_fields_of(ByteView message) const {
       fields.add("txns", transactions_in<Decision>(body));
       fields.add("decision", words_of<Decision>(body, [](const Decision& decision) {
                    return decision.commit ? "commit" : "abort";
+                 }));
+      break;
+    case MessageKind::forward:
+      fields.add("ops", words_of<Forward>(body, [](const Forward& forward) {
+                   Bytes op;
+                   wire::append_origin(op, forward.command.origin);
+                   return op;
                  }));
       break;
     case MessageKind::ack:

@@ -21,10 +21,7 @@ def has_in_order(block, *names):
 
 
 def cost_in(block):
-    """Without the copies that a slow machine causes."""
-    messages, syncs = re.search(r"cost: (\d+) messages? between replicas, (\d+) syncs?", block).groups()
-    unasked = sum(map(int, re.findall(r"(\d+) sent again", block)))
-    return int(messages) - unasked, int(syncs)
+    return tuple(map(int, re.search(r"cost: (\d+) messages? between replicas, (\d+) syncs?", block).groups()))
 
 
 def readme_cost(phase):
@@ -32,6 +29,8 @@ def readme_cost(phase):
     return int(row[1]), int(row[2])
 
 
+# A machine that stalls makes a step late, or repeats it. Another try shows the usual way.
+DISTURBED = "sent again|inquire|no answer|no vote|not arrived"
 WRITES = {3: ("prepare", "vote yes", "decide", "commit", "OK"), 4: ("accept", "accepted", "chosen", "OK"),
           5: ("append_entries", "appended", "commit", "OK")}
 
@@ -41,9 +40,8 @@ def test_a_write_and_a_read_show_their_messages_and_cost_what_the_readme_says(bo
     run = Run(box, phase)
 
     def undisturbed(node, line):
-        """A machine that stalls makes a step late, or repeats it. Another try shows the usual way."""
         block = run.type(node, line)
-        return block if not re.search("sent again|inquire|no answer|no vote", block) else None
+        return block if not re.search(DISTURBED, block) else None
 
     write = eventually(lambda: undisturbed(run.lead(), "PUT colour deep blue"), what="a usual write")
     assert f"over TCP, at node {run.lead()}" in write
@@ -70,8 +68,12 @@ def test_a_write_and_a_read_show_their_messages_and_cost_what_the_readme_says(bo
 
 @pytest.mark.parametrize("phase", WRITES)
 def test_the_hosts_own_counts_agree_with_the_steps_and_idle_replicas_log_no_message(box, phase):
-    run = Run(box, phase)
-    shown = [run.type(run.other(number), f"PUT colour {number}") for number in range(3)]
+    def undisturbed():
+        run = Run(box.another(), phase)
+        blocks = [run.type(run.other(number), f"PUT colour {number}") for number in range(3)]
+        return None if re.search(DISTURBED, "".join(blocks)) else (run, blocks)
+
+    run, shown = eventually(undisturbed, what="three usual writes")
     run.type(run.lead(), "GET colour")
 
     def last_totals():
@@ -80,7 +82,7 @@ def test_the_hosts_own_counts_agree_with_the_steps_and_idle_replicas_log_no_mess
     def total(name):
         return sum(int(fields[name]) for fields in last_totals().values())
 
-    messages = sum(int(re.search(r"cost: (\d+)", block)[1]) for block in shown)
+    messages = sum(cost_in(block)[0] for block in shown)
     eventually(lambda: total("write_messages") == messages, what=f"the totals count {messages} messages")
     assert total("write_syncs") >= sum(cost_in(block)[1] for block in shown)
 
@@ -127,8 +129,12 @@ def test_a_request_without_an_id_or_a_clients_log_has_its_steps_too(box, phase):
 
 def test_without_a_leader_a_write_has_both_phases_of_paxos(box):
     run = Run(box, 4, "--leader", "none")
-    writes = iter(run.type(node, "PUT colour blue") for _ in range(100) for node in run.nodes)
-    write = eventually(lambda: "promise" in (block := next(writes)) and block, what="a write with a new ballot")
+
+    def has_one_new_ballot(block):
+        return "promise" in names_in(block) and len(set(re.findall(r"ballot ([\d.]+)", block))) == 1
+
+    writes = (run.type(node, "PUT colour blue") for _ in range(20) for node in run.nodes)
+    write = next(filter(has_one_new_ballot, writes))
     assert has_in_order(write, "prepare", "promise", "accept", "accepted", "chosen", "OK"), write
     assert "is the leader" not in run.terminal.text
 
@@ -137,6 +143,12 @@ def test_without_a_leader_a_write_has_both_phases_of_paxos(box):
 def test_a_read_without_messages_has_a_cost_too(box, flags):
     run = Run(box, 4, *flags)
     eventually(lambda: cost_in(run.type(run.lead(), "GET colour")) == (0, 0), what="a read without messages")
+
+
+def test_the_copies_of_a_forwarded_write_count(box):
+    run = Run(box, 3)
+    run.ctl("slow", 1, 4, "delay=150ms")
+    assert re.search(r"1 → 4 +forward .*sent again", run.type(1, "PUT colour blue"))
 
 
 def test_a_reply_that_is_lost_is_not_told_as_a_vote(box):

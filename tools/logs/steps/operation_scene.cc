@@ -102,7 +102,8 @@ std::vector<Step> steps_in(const LoggedOperation& operation, LogWindow window) {
 class OperationScene {
  public:
   OperationScene(const LoggedOperation& operation, LogWindow window)
-      : lines_{.steps = steps_in(operation, window),
+      : lines_{.id = operation.id,
+               .steps = steps_in(operation, window),
                .host = host_lines_in(window),
                .at_server = operation.when,
                .run = operation.run},

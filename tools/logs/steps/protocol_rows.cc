@@ -257,23 +257,34 @@ void ProtocolRows::add_round(const Step& begin, std::uint64_t place) {
   const Micros until = decision == nullptr ? lines_.at_server.end : decision->at;
   NodeSet asked;
   NodeSet answered;
+  Micros last_at = begin.at;
+  bool is_refused = false;
   for (const LoggedMessage& message : lines_.host.messages) {
-    if (message.line.round != begin.round || !covers_place(message, place)) {
+    if (message.line.round != begin.round ||
+        (message.name == "refused" && message.sent_at() < begin.at)) {
       continue;
     }
-    const bool asks = message.name == "accept" || message.name == "append_entries";
-    const bool replies = message.name == "accepted" || message.name == "appended";
+    is_refused = is_refused || message.name == "refused";
+    const bool covers = covers_place(message, place);
+    const bool asks = covers && (message.name == "accept" || message.name == "append_entries");
+    const bool replies = covers && (message.name == "accepted" || message.name == "appended");
     if (asks && (asked.insert(message.to).second || message.sent_at() <= until)) {
       scene_.rows.push_back(row_for(message));
     } else if (replies && answered.insert(message.from).second) {
       scene_.rows.push_back(row_of_reply(message, decision));
+    } else {
+      continue;
     }
+    last_at = std::min(message.sent_at(), until);
   }
   add_own_copy(begin);
-  add_silent(asked, answered, until,
-             decision != nullptr || 2 * (answered.size() + 1) > lines_.run.nodes);
   if (decision != nullptr) {
+    add_silent(asked, answered, decision->at, true);
     add_decision(*decision);
+  } else if (is_refused) {
+    add_local("overtaken", last_at, {begin.node});
+  } else {
+    add_silent(asked, answered, last_at, 2 * (answered.size() + 1) > lines_.run.nodes);
   }
 }
 
@@ -376,7 +387,14 @@ void ProtocolRows::add_learners(std::uint64_t place) {
 
 void ProtocolRows::add_write() {
   find_syncs();
-  add_hops("forwarded", "forward");
+  for (const LoggedMessage& message : lines_.host.messages) {  // 2PC logs no step for a copy
+    if (forwards_operation(message, lines_.id) && message.sent_at() >= lines_.at_server.begin) {
+      scene_.rows.push_back(row_for(message));
+    }
+  }
+  if (scene_.rows.empty()) {
+    add_hops("forwarded", "forward");
+  }
   std::uint64_t place = 0;
   std::set<std::pair<std::string, std::uint64_t>> rounds;
   for (const Step& step : lines_.steps) {

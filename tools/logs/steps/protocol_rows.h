@@ -2,6 +2,7 @@
 // syncs it has caused, and who did not answer.
 #pragma once
 
+#include <string>
 #include <vector>
 
 #include "tools/logs/steps/log_window.h"
@@ -12,6 +13,7 @@ namespace kv::logs {
 
 /// What the logs have about one operation.
 struct OperationLines {
+  std::string id;
   std::vector<Step> steps;  // from Traces
   HostLines host;
   Interval at_server;  // from its first request to its last answer

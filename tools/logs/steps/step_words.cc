@@ -78,6 +78,7 @@ constexpr StepWords all_words[] = {
     {4, "accepted", Topic::operation, "", "they know of no higher ballot", "Paxos 2.2, phase 2 (b)",
      "acceptor"},
     {4, "silent", Topic::operation, "no answer", "a majority is enough", "", "acceptor"},
+    {4, "overtaken", Topic::operation, "not chosen", "acceptors have promised a higher ballot"},
     {4, "decision", Topic::operation, "chosen", "a majority has accepted the value", "Paxos 2.2"},
     {4, "news", Topic::operation, "chosen", "in a heartbeat", "Paxos 2.3", "learner"},
     {4, "apply", Topic::operation, "", "the proposer's next message says that it is chosen",
@@ -226,6 +227,10 @@ SceneRow row_for(const LoggedMessage& message, std::string_view transaction) {
 
 bool is_about(const LoggedMessage& message, std::string_view transaction) {
   return place_in_list(field_of(message.line, "txns"), transaction).has_value();
+}
+
+bool forwards_operation(const LoggedMessage& message, std::string_view id) {
+  return place_in_list(field_of(message.line, "ops"), id).has_value();
 }
 
 const PhaseWords& phase_words(std::uint32_t phase) {

@@ -36,8 +36,9 @@ SceneRow row_for(std::uint32_t phase, std::string_view key);
 /// `transaction` picks an item of a message of 2PC; empty: its first.
 SceneRow row_for(const LoggedMessage& message, std::string_view transaction = {});
 
-/// Whether a message of 2PC has an item about this transaction.
+/// Whether a message of 2PC has an item about this transaction, or forwards this operation.
 bool is_about(const LoggedMessage& message, std::string_view transaction);
+bool forwards_operation(const LoggedMessage& message, std::string_view id);
 
 struct PhaseWords {
   std::string_view title;
