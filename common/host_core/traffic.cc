@@ -1,5 +1,6 @@
 #include "common/host_core/traffic.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "common/wire/introduction.h"
@@ -50,10 +51,15 @@ std::string receive_line(const Replica* replica, std::uint64_t msg, NodeId from,
 Traffic::Message Traffic::send(NodeId to, const MessageLabel& label) {
   Peer& receiver = peer(to);
   const MessagePurpose purpose = purpose_of(label, receiver.out, receiver.in);
+  const bool owed_reply = receiver.owes_reply;
+  receiver.owes_reply = owed_reply || purpose == MessagePurpose::idle;
   if (!may_be_idle(purpose) || !serves_read()) {
     return {.purpose = purpose, .is_idle = may_be_idle(purpose)};
   }
-  receiver.owes_reply |= purpose == MessagePurpose::idle;
+  if (purpose == MessagePurpose::idle) {  // the reply to an earlier heartbeat may come first
+    const std::uint32_t earlier = std::max(receiver.replies_wanted, owed_reply ? 1U : 0U);
+    receiver.replies_wanted = std::min(earlier + 1, replies_wanted_max);
+  }
   if (purpose == MessagePurpose::read_grant && std::exchange(receiver.awaits_grant, false)) {
     --grants_owed_;
   }
@@ -68,7 +74,9 @@ Traffic::Message Traffic::receive(NodeId from, const MessageLabel& label, bool a
     grants_owed_ += std::exchange(sender.awaits_grant, true) ? 0 : 1;
     grants_due_ = never;
   }
-  const bool is_reply = purpose == MessagePurpose::idle && std::exchange(sender.owes_reply, false);
+  const bool is_reply = purpose == MessagePurpose::idle && sender.replies_wanted > 0;
+  sender.replies_wanted -= is_reply ? 1 : 0;
+  sender.owes_reply = sender.owes_reply && purpose != MessagePurpose::idle;
   return {.purpose = purpose, .is_idle = may_be_idle(purpose) && !serves_read() && !is_reply};
 }
 

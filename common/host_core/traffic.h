@@ -48,6 +48,9 @@ class Traffic {
   void end_turn(Instant now);
 
  private:
+  /// A peer may answer several heartbeats at once, or none.
+  static constexpr std::uint32_t replies_wanted_max = 3;
+
   struct Direction {
     MessagePurpose asked = MessagePurpose::control;  // by its last message that needs an answer
     std::uint64_t confirmed = 0;                     // by its last answer
@@ -55,8 +58,9 @@ class Traffic {
   struct Peer {
     Direction out;
     Direction in;
-    bool awaits_grant = false;  // for a client's read
-    bool owes_reply = false;    // to a heartbeat that a client's read waited for
+    bool awaits_grant = false;         // for a client's read
+    bool owes_reply = false;           // to the last heartbeat
+    std::uint32_t replies_wanted = 0;  // a client's read waited for the last of them
   };
 
   static MessagePurpose purpose_of(const MessageLabel& label, Direction& own,

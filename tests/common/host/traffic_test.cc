@@ -57,6 +57,7 @@ BOOST_AUTO_TEST_CASE(a_leader_shows_the_round_of_a_clients_read_with_its_late_re
   BOOST_TEST(!traffic.send(far_peer, a_heartbeat).is_idle);
   BOOST_TEST(!traffic.send(near_peer, a_grant).is_idle);
   BOOST_TEST(traffic.send(far_peer, a_heartbeat).is_idle);
+  BOOST_TEST(!traffic.receive(far_peer, a_heartbeat, false).is_idle, "to the heartbeat before");
   BOOST_TEST(!traffic.receive(far_peer, a_heartbeat, false).is_idle);
   BOOST_TEST(traffic.receive(far_peer, a_heartbeat, false).is_idle);
 }

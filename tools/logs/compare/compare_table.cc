@@ -97,7 +97,8 @@ std::string heads_text(std::size_t first_width) {
 
 std::string legend_text(const std::vector<Row>& rows) {
   std::string text =
-      "per write: the messages and syncs of all replicas that writes caused. linear: linearizable\n"
+      "per write: what writes caused at all replicas; under load they share it. linear: "
+      "linearizable\n"
       "stood still: the sum of all times of 0.25 s or more in which clients waited in vain\n";
   if (std::ranges::any_of(rows, &Row::costs_are_bounds)) {
     text += "<: with reads and idle traffic, which these logs don't count apart\n";

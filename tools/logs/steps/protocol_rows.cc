@@ -420,7 +420,8 @@ void ProtocolRows::add_write() {
 
 // --- reads ---------------------------------------------------------------------------------------
 
-/// The leader's first round of heartbeats in that time. With a lease it needs none.
+/// The leader's first round of heartbeats in that time. With a lease it needs none. The reply to a
+/// later round confirms this one too.
 void ProtocolRows::add_confirmation(const Interval& when) {
   const auto round_of = [](const LoggedMessage& each) { return number_in(each.line, "round"); };
   const LoggedMessage* const first = first_message([&](const LoggedMessage& each) {
@@ -435,11 +436,12 @@ void ProtocolRows::add_confirmation(const Interval& when) {
   NodeSet answered;
   std::size_t in_time = 1;  // the leader counts too
   for (const LoggedMessage& message : lines_.host.messages) {
-    if (round_of(message) != round_of(*first) || message.line.round != first->line.round) {
+    if (round_of(message) < round_of(*first) || message.line.round != first->line.round) {
       continue;
     }
     const bool is_own = first->name == "heartbeat";  // or else a write has caused them
-    if (message.from == scene_.lead && asked.insert(message.to).second) {
+    if (message.from == scene_.lead && round_of(message) == round_of(*first) &&
+        asked.insert(message.to).second) {
       add_local("heartbeat", message.sent_at(), {message.from});
       scene_.rows.back().facts = is_own ? "" : "in an append_entries";
     } else if (message.to == scene_.lead && answered.insert(message.from).second) {

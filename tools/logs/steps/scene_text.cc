@@ -224,7 +224,8 @@ std::vector<StepsText::Line> StepsText::joined_lines_of(const Scene& scene) cons
 std::vector<StepsText::Line> StepsText::lines_of(const Scene& scene) {
   StepsText text;
   text.phase_ = scene.phase;
-  text.first_lead_ = text.lead_ = scene.lead;
+  text.lead_ = scene.lead;
+  text.first_lead_ = scene.lead == 0 ? scene.asked : scene.lead;
   return text.joined_lines_of(scene);
 }
 
