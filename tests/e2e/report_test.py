@@ -142,6 +142,83 @@ def test_the_writes_of_a_real_server_are_counted_and_those_of_redis_leave_the_co
         assert report_of(box)[1]["messages"] == messages
 
 
+@pytest.mark.parametrize("writes, messages", [(3, None), (1000, 6)])
+@pytest.mark.parametrize("trouble", ["a failed write", "a slow link", "a dead role"])
+def test_a_few_writes_do_not_bear_the_cost_of_faults(box, paxos, trouble, writes, messages):
+    for i in range(writes):
+        paxos.ask(100 + 2 * i)
+    if trouble == "a failed write":
+        paxos.ask(2500, result="unknown")
+    elif trouble == "a slow link":
+        paxos.cluster(50, 'fault_begins fault=slow on=1 what="slow 1 2" links=1>2,2>1')
+    else:
+        paxos.server(50, "role_died role=acceptor", 2)
+    for node in 1, 2, 3:
+        paxos.totals(3000, node, writes=1000)
+    text, run = report_of(box, paxos)
+    assert (run["messages"], "too few writes" in text) == (messages, messages is None)
+
+
+@pytest.mark.parametrize("others", [0, 100])
+def test_a_note_counts_the_operations_of_clients_without_a_log(box, paxos, others):
+    paxos.ask(100)
+    for i in range(others):
+        paxos.served(200 + 2 * i, key="other", op=f"bench.{i}")
+    text, run = report_of(box, paxos)
+    assert run["operations"] == 1
+    assert re.findall(r"clients without a log.* made (\d+) more", text) == ["100"] * bool(others)
+
+
+# --- whose operations ------------------------------------------------------------------------------
+
+@pytest.mark.parametrize("watched", [True, False])
+def test_a_killed_replica_takes_no_operations_after_its_run_has_stopped(box, paxos, watched):
+    paxos.ask(100)
+    if watched:
+        paxos.cluster(-10, "cluster_started replicas=3")
+        paxos.cluster(500, 'replica_ended on=1 how="signal 9"')
+        paxos.cluster(3000, "cluster_stopped")
+    else:
+        paxos.start(2000)
+        paxos.server(3000, "stopped")
+    for name, ms, end in ("during", 1000, "not_sent result=unavailable"), ("after", 9000, "answer result=ok"):
+        for event in 'start server="tcp 127.0.0.1:1"', "request verb=put key=k value=v", f"{end} us=1":
+            paxos.log(f"../phase1_sockets/{name}.log", ms, f"client={name} event={event} op={name}.1")
+    paxos.save()
+    assert re.search(r"^phase4_paxos +2 ", box.quintet("compare", "logs").out, re.M)
+
+
+def test_one_note_tells_what_is_left_out_of_all_logs(box, paxos):
+    paxos.ask(100)
+    for name in "old", "older":
+        paxos.log(f"{name}.log", -5000, f"client={name} event=request op={name}.1 verb=get key=k")
+    notes = [line for line in report_of(box, paxos)[0].splitlines() if "left out" in line]
+    assert len(notes) == 1 and "2 client logs: 2 operations" in notes[0] and len(notes[0]) <= 100, notes
+
+
+# --- the advice ------------------------------------------------------------------------------------
+
+@pytest.mark.parametrize("faults, counts", [
+    (['on=1 what="kill raft of 1"'], False),
+    (['on=1 what="pause 1"'], False),
+    (['what="partition 1|2,3" links=1>2,1>3,2>1,3>1'], False),
+    (['on=2 what="kill acceptor of 2"', 'on=3 what="kill acceptor of 3"'], False),
+    (['on=2 what="pause 2"', 'what="cut 1 3" links=1>3,3>1'], False),
+    (['on=2 what="pause 2"', 'what="storm delay=400ms"'], False),
+    (['on=2 what="kill participant of 2"'], True),
+    (['what="partition 1,2|3" links=1>3,2>3,3>1,3>2'], True),
+])
+def test_a_failed_write_counts_against_a_protocol_only_if_its_node_reached_a_majority(box, paxos, faults, counts):
+    paxos.ask(100)
+    for i, fault in enumerate(faults):
+        paxos.cluster(1000 + i, f"fault_begins {fault}")
+        paxos.cluster(4000 + i, f"fault_ends {fault}")
+    paxos.ask(2000, result="unavailable")
+    paxos.ask(5000)
+    trust = report_of(box, paxos)[1]["trust"]
+    assert trust == ("data that must not be lost, if writing may wait" if counts else "nothing yet")
+
+
 # --- the chart -------------------------------------------------------------------------------------
 
 def test_the_chart_has_the_work_before_a_long_pause_and_no_time_is_negative(box, paxos):

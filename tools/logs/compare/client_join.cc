@@ -117,10 +117,9 @@ bool listens_to(const ServerLife& life, const auto& client) {
   return false;
 }
 
-/// A process that did not stop in order may have lost its last lines, or may still run.
 bool may_run_at(const ServerLife& life, Micros at) {
   return (!life.start_logged || at + life_slack_us >= life.when.begin) &&
-         (!life.stopped || at - life_slack_us <= life.when.end);
+         at - life_slack_us <= life.gone_at;
 }
 
 }  // namespace

@@ -387,6 +387,7 @@ void Group::server_line(Micros at, std::uint32_t node, std::string_view event,
   skipped_.line(at, node, event, fields);
   if (event == "request") {
     server_requests_ += is_at_door(fields) ? 1 : 0;
+    keep_asked_node(node, fields);
   } else if (event == "totals") {
     totals_.line(at, node, fields);
   } else if (event == "started") {
@@ -456,10 +457,13 @@ void Group::server_answer(Micros at, std::string_view fields) {
   std::optional<Verb> verb;
   bool at_door = false;
   std::uint64_t us = 0;
+  std::string_view op;
   Field field;
   while (next_field(fields, field)) {
     if (field.name == "transport") {
       at_door = true;
+    } else if (field.name == "op") {
+      op = field.value;
     } else if (field.name == "verb") {
       verb = named<Verb>(field.value);
     } else if (field.name == "result") {
@@ -471,11 +475,11 @@ void Group::server_answer(Micros at, std::string_view fields) {
   if (!at_door || !verb || !status) {  // from the replica itself, or no operation of the store
     return;
   }
-  servers_.add({.verb = *verb,
-                .status = *status,
-                .call = at - static_cast<Micros>(us),
-                .end = at,
-                .latency_ns = us * 1000});
+  const Micros call = at - static_cast<Micros>(us);
+  const Finished finished{
+      .verb = *verb, .status = *status, .call = call, .end = at, .latency_ns = us * 1000};
+  servers_.add(finished);
+  keep_if_hindered(finished, op);
 }
 
 std::uint64_t Group::hidden_aborts() const {
@@ -495,6 +499,9 @@ void Group::cluster_line(Micros at, std::string_view event, std::string_view fie
           .kind = event == "fault_ends" ? Mark::Kind::fault_ends : Mark::Kind::fault_begins,
           .node = node,
           .what = text_in(fields, "what")});
+    if (marks_.size() < marks_max) {
+      fault_links_[at] += text_in(fields, "links") + ",";
+    }
   } else if (event == "replica_ended" || event == "replica_ready") {
     mark({.at = at,
           .kind = event == "replica_ready" ? Mark::Kind::up : Mark::Kind::down,
@@ -581,6 +588,7 @@ void Group::add_history(const sim::Operation& operation, std::string_view id) {
 void Group::add_clients(const Finished& finished, std::size_t source,
                         const sim::Operation& operation, std::string_view id) {
   clients_.add(finished, source);
+  keep_if_hindered(finished, id);
   if (slow_.wants(finished, id)) {
     slow_.show(finished, std::string{name_of(operation.verb)} + " " + operation.key,
                std::string{id}, operation.client);

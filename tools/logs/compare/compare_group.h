@@ -30,6 +30,12 @@
 
 namespace kv::logs {
 
+/// A write that failed or waited.
+struct HinderedWrite {
+  Interval when;
+  std::uint64_t op = 0;  // its hash
+};
+
 class Group {
  public:
   /// How many operations are kept: see JudgedHistory.
@@ -37,6 +43,8 @@ class Group {
   static constexpr std::size_t marks_max = 20'000;
   static constexpr std::size_t doubts_max = 20'000;
   static constexpr std::size_t waits_max = 100'000;
+  static constexpr std::size_t hindered_max = 20'000;
+  static constexpr std::size_t asked_nodes_max = 100'000;
 
   explicit Group(std::string name, std::string folder = {}, std::size_t held_max = judged_max)
       : name_(std::move(name)),
@@ -87,6 +95,11 @@ class Group {
   const std::vector<Mark>& marks() const { return marks_; }
   const std::vector<KeyInDoubt>& doubts() const { return doubts_; }
   const std::vector<Wait>& waits() const { return waits_; }
+  const std::vector<HinderedWrite>& hindered_writes() const { return hindered_; }
+  /// The node that the client asked; 0: not known.
+  std::uint32_t node_asked_for(const HinderedWrite& write) const;
+  /// The links of the fault that began then, as in "1>2,2>1".
+  std::string_view links_of_fault_at(Micros at) const;
   const SlowOperations& slow() const { return slow_; }
   /// Before the first file: see SlowOperations.
   void look_for(const Interval& within, std::string op) { slow_.look_for(within, std::move(op)); }
@@ -145,6 +158,8 @@ class Group {
   std::uint32_t store_at(Micros at) const;
   static std::string key_in_store(std::string key, std::uint32_t store);
   void apply_share();
+  void keep_asked_node(std::uint32_t node, std::string_view fields);
+  void keep_if_hindered(const Finished& operation, std::string_view op);
   Judgement excused_by_skipped_lines(Judgement judgement) const;
 
   std::string name_;
@@ -167,6 +182,9 @@ class Group {
   std::vector<KeyInDoubt> doubts_;
   std::vector<Wait> waits_;
   std::map<std::string, std::size_t> open_doubts_;  // by node and transaction
+  std::vector<HinderedWrite> hindered_;
+  std::map<std::uint64_t, std::uint32_t> asked_nodes_;  // by the hash of the operation
+  std::map<Micros, std::string> fault_links_;           // by the fault's begin
   SlowOperations slow_;
   File file_;
   SeenLines seen_;

@@ -1,5 +1,5 @@
-// What a Group does with its share of the logs (see RunShare), and with logs that are only a
-// sample.
+// What a Group does with its share of the logs (see RunShare), with logs that are only a sample,
+// and with writes that a fault hindered.
 #include <algorithm>
 #include <iterator>
 
@@ -73,6 +73,33 @@ void Group::apply_share() {
     logged_.doubt({.why = "a client whose log is not here wrote \"" + key + "\"",
                    .key = key_in_store(key, store)});
   }
+}
+
+void Group::keep_asked_node(std::uint32_t node, std::string_view fields) {
+  if (asked_nodes_.size() < asked_nodes_max && find_field(fields, "transport")) {
+    asked_nodes_.try_emplace(hash_of(find_field(fields, "op").value_or("")), node);
+  }
+}
+
+void Group::keep_if_hindered(const Finished& operation, std::string_view op) {
+  const Interval when{operation.call, operation.end.value_or(operation.call)};
+  const bool failed =
+      operation.status > Status::conflict && operation.status != Status::bad_request;
+  if (changes_something(operation.verb) && operation.reached_a_server &&
+      (failed || when.end - when.begin >= OperationStats::drawn_outage_least) &&
+      hindered_.size() < hindered_max) {
+    hindered_.push_back({.when = when, .op = hash_of(op)});
+  }
+}
+
+std::uint32_t Group::node_asked_for(const HinderedWrite& write) const {
+  const auto found = asked_nodes_.find(write.op);
+  return found == asked_nodes_.end() ? 0 : found->second;
+}
+
+std::string_view Group::links_of_fault_at(Micros at) const {
+  const auto found = fault_links_.find(at);
+  return found == fault_links_.end() ? std::string_view{} : found->second;
 }
 
 std::vector<Interval> Group::unseen_times() const {

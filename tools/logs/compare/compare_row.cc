@@ -1,8 +1,9 @@
 #include "tools/logs/compare/compare_row.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
-#include <map>
-#include <tuple>
+#include <set>
 #include <utility>
 
 #include "common/core/quorum.h"
@@ -15,6 +16,14 @@ namespace {
 constexpr double busy_writes_per_second = 100;
 /// Writes that no log shows may raise the cost of a write by one part in so many.
 constexpr std::uint64_t unlogged_one_in = 10;
+/// With fewer writes, the resends of one fault or of some failed writes outweigh their own cost.
+constexpr double writes_that_outweigh_faults = 300;
+/// Among so few writes, one in so many may fail without a large effect on their cost.
+constexpr std::uint64_t failed_one_in = 20;
+/// The row may lack one in so many operations without a note.
+constexpr std::uint64_t unnoted_one_in = 5;
+/// The links of further nodes are not looked at.
+constexpr std::uint32_t reach_nodes_max = 64;
 
 /// How much of the time with requests had at least one problem.
 double troubled_seconds(const Group& group) {
@@ -37,52 +46,146 @@ double troubled_seconds(const Group& group) {
   return static_cast<double>(sum) * 1e-6;
 }
 
-/// When so many of `nodes` replicas were down or paused that the others were no majority. Sorted.
-std::vector<Interval> times_without_majority(const std::vector<Trouble>& troubles,
-                                             std::size_t nodes) {
-  std::vector<std::tuple<Micros, int, std::uint32_t>> changes;
-  for (const Trouble& trouble : troubles) {
-    if (trouble.what == "down" || trouble.what.starts_with("pause")) {
-      changes.emplace_back(trouble.when.begin, 1, trouble.node);
-      changes.emplace_back(trouble.when.end, -1, trouble.node);
+/// The troubles, and each dead role as "kill ROLE".
+std::vector<Trouble> troubles_and_dead_roles(const Group& group) {
+  std::vector<Trouble> all = troubles_of(group.marks(), INT64_MAX);
+  for (Trouble& role : dead_roles_of(group.marks(), INT64_MAX)) {
+    role.what.insert(0, "kill ");
+    all.push_back(std::move(role));
+  }
+  return all;
+}
+
+bool only_delays(const Trouble& trouble) {
+  return trouble.what.starts_with("slow") || trouble.what.starts_with("storm");
+}
+
+bool stops_the_process(const Trouble& trouble) {
+  return trouble.what == "down" || trouble.what.starts_with("pause");
+}
+
+bool stops_the_votes(const Trouble& trouble) {
+  return stops_the_process(trouble) || trouble.what.starts_with("kill acceptor") ||
+         trouble.what.starts_with("kill raft") || trouble.what.starts_with("kill participant");
+}
+
+/// Whether this node reaches a majority that can vote, during these troubles.
+bool reaches_majority(const Group& group, std::uint32_t node,
+                      const std::vector<const Trouble*>& troubles) {
+  std::set<std::uint64_t> lost;
+  for (const Trouble* const trouble : troubles) {
+    if (stops_the_votes(*trouble)) {
+      lost.insert(trouble->node);
+    } else if (!only_delays(*trouble)) {
+      for (std::string_view links = group.links_of_fault_at(trouble->when.begin); !links.empty();) {
+        const std::string_view link = links.substr(0, links.find(','));
+        links.remove_prefix(std::min(links.size(), link.size() + 1));
+        const auto from = number_of(link.substr(0, link.find('>')));
+        const auto to = number_of(link.substr(link.find('>') + 1));
+        if (from && to && (*from == node || *to == node)) {
+          lost.insert(*from == node ? *to : *from);
+        }
+      }
     }
   }
-  std::ranges::sort(changes);
-  std::vector<Interval> times;
-  std::map<std::uint32_t, int> troubles_by_node;
-  bool lacks = false;
-  for (const auto& [at, change, node] : changes) {
-    troubles_by_node[node] += change;
-    const auto missing = static_cast<std::size_t>(
-        std::ranges::count_if(troubles_by_node, [](const auto& each) { return each.second > 0; }));
-    const bool lacked = std::exchange(lacks, nodes > 1 && missing + majority(nodes) > nodes);
-    if (lacks && !lacked) {
-      times.push_back({at, INT64_MAX});
-    } else if (lacked && !lacks) {
-      times.back().end = at;
+  return lost.size() + majority(group.nodes()) <= group.nodes();
+}
+
+/// When no protocol could have written. All lists are sorted.
+struct HopelessTimes {
+  std::vector<Interval> everywhere;  // no replica reached a majority
+  /// By node: it had failed, or reached no majority, or a storm raged. Node 0 has none.
+  std::vector<std::vector<Interval>> at_node;
+};
+
+void extend(std::vector<Interval>& times, const Interval& more) {
+  if (!times.empty() && times.back().end == more.begin) {
+    times.back().end = more.end;
+  } else {
+    times.push_back(more);
+  }
+}
+
+HopelessTimes hopeless_times_of(const Group& group) {
+  std::vector<Trouble> troubles = troubles_and_dead_roles(group);
+  std::ranges::sort(troubles, {}, [](const Trouble& trouble) { return trouble.when.begin; });
+  std::set<Micros> changes;
+  for (const Trouble& trouble : troubles) {
+    changes.insert({trouble.when.begin, trouble.when.end});
+  }
+  HopelessTimes times;
+  times.at_node.resize(std::min(group.nodes(), reach_nodes_max) + 1);
+  std::vector<const Trouble*> open;
+  auto next = troubles.cbegin();
+  Micros from = INT64_MIN;
+  for (const Micros until : changes) {
+    for (; next != troubles.cend() && next->when.begin <= from; ++next) {
+      open.push_back(&*next);
     }
+    std::erase_if(open, [from](const Trouble* each) { return each->when.end <= from; });
+    bool anywhere = !group.has_replicas();
+    for (std::uint32_t node = 1; group.has_replicas() && node < times.at_node.size(); ++node) {
+      const bool reaches = reaches_majority(group, node, open);
+      const auto stops = [node](const Trouble* each) {
+        return each->node == node && stops_the_process(*each);
+      };
+      const auto hinders = [node](const Trouble* each) {
+        return each->what.starts_with("storm") ||
+               (each->node == node && each->what.starts_with("kill"));
+      };
+      const bool can_write = reaches && std::ranges::none_of(open, stops);
+      anywhere |= can_write;
+      if (!can_write || std::ranges::any_of(open, hinders)) {
+        extend(times.at_node[node], {from, until});
+      }
+    }
+    if (!anywhere) {
+      extend(times.everywhere, {from, until});
+    }
+    from = until;
   }
   return times;
+}
+
+/// Whether each write that this outage hindered was sent to a replica that could not have written.
+bool is_excused(const Group& group, const Interval& outage, const HopelessTimes& hopeless) {
+  bool any = false;
+  for (const HinderedWrite& write : group.hindered_writes()) {
+    if (write.when.begin < outage.begin || write.when.begin >= outage.end) {
+      continue;
+    }
+    const std::uint32_t node = group.node_asked_for(write);
+    const auto meanwhile = [&write](const Interval& time) { return overlap(time, write.when); };
+    if (node >= hopeless.at_node.size() ||
+        std::ranges::none_of(hopeless.at_node[node], meanwhile)) {
+      return false;
+    }
+    any = true;
+  }
+  return any;
 }
 
 /// A slow link stops no write of any phase, and a lost majority stops those of all. So neither
 /// tests anything.
 void count_outages(const Group& group, Row& row) {
-  const std::vector<Trouble> troubles = troubles_of(group.marks(), INT64_MAX);
-  const std::vector<Interval> hopeless = times_without_majority(troubles, group.nodes());
+  const HopelessTimes hopeless = hopeless_times_of(group);
   std::vector<Interval> faults;
-  for (const Trouble& trouble : troubles) {
-    if (!trouble.what.starts_with("slow") && !trouble.what.starts_with("storm")) {
+  for (const Trouble& trouble : troubles_of(group.marks(), INT64_MAX)) {
+    if (!only_delays(trouble)) {
       faults.push_back(trouble.when);
     }
   }
-  const std::vector<Interval> outages = without(faults, hopeless);
-  for (const WritesMeanwhile writes : group.operations().writes_during(hopeless)) {
+  const std::vector<Interval> outages = without(faults, hopeless.everywhere);
+  for (const WritesMeanwhile writes : group.operations().writes_during(hopeless.everywhere)) {
     row.lacked_majority |= writes == WritesMeanwhile::failed;
   }
-  for (const WritesMeanwhile writes : group.operations().writes_during(outages)) {
-    row.outages_with_writes += writes != WritesMeanwhile::none_tried ? 1 : 0;
-    row.outages_survived += writes == WritesMeanwhile::acknowledged ? 1 : 0;
+  const std::vector<WritesMeanwhile> writes = group.operations().writes_during(outages);
+  for (std::size_t i = 0; i < outages.size(); ++i) {
+    const bool survived = writes[i] == WritesMeanwhile::acknowledged;
+    const bool failed =
+        writes[i] == WritesMeanwhile::failed && !is_excused(group, outages[i], hopeless);
+    row.outages_with_writes += survived || failed ? 1 : 0;
+    row.outages_survived += survived ? 1 : 0;
   }
   for (const Mark& mark : group.marks()) {
     row.went_down |= mark.kind == Mark::Kind::down;
@@ -114,6 +217,20 @@ std::optional<double> writes_behind_totals(const Group& group) {
   return static_cast<double>(writes);
 }
 
+/// The totals don't tell a write's own messages from those of failed writes, resends and repairs.
+bool faults_outweigh(const Group& group, double writes) {
+  if (!group.has_replicas() || writes >= writes_that_outweigh_faults) {
+    return false;
+  }
+  const OperationStats& logged = group.operations_at_servers();
+  const std::uint64_t harmless = logged.writes_answered() + logged.of(Status::bad_request);
+  const Interval load = group.load_span();
+  return logged.writes_asked() > harmless + logged.writes_answered() / failed_one_in ||
+         std::ranges::any_of(troubles_and_dead_roles(group), [&load](const Trouble& trouble) {
+           return overlap(trouble.when, load);
+         });
+}
+
 void count_costs(const Group& group, Row& row) {
   const ServerTotals& counts = group.server_totals();
   const Totals totals = counts.sum();
@@ -129,6 +246,11 @@ void count_costs(const Group& group, Row& row) {
   const std::optional<double> writes = writes_behind_totals(group);
   if (!writes || row.is_sample) {
     row.notes.emplace_back("no cost of a write: the servers had writes that no log shows");
+    return;
+  }
+  if (counts.counts_writes_apart() && faults_outweigh(group, *writes)) {
+    row.notes.emplace_back(
+        "no cost of a write: too few writes to tell it from what faults and failures cost");
     return;
   }
   std::optional<WriteCosts> costs;
@@ -152,6 +274,22 @@ void count_costs(const Group& group, Row& row) {
   row.syncs_per_write = group.is_foreign() ? std::nullopt : std::optional{costs->syncs / *writes};
 }
 
+/// The operations that only the servers logged, if the row lacks them and they are many.
+std::uint64_t operations_of_others(const Group& group) {
+  const std::uint64_t all = group.operations_at_servers().answered();
+  const std::uint64_t others = all - std::min(all, group.operations().answered());
+  return others * unnoted_one_in > all ? others : 0;
+}
+
+void tell_of_other_clients(const Group& group, Row& row) {
+  if (const std::uint64_t others = operations_of_others(group); others > 0) {
+    row.notes.push_back(fmt::format(
+        "clients without a log, such as bench, made {}{} more operation{}{}",
+        group.skipped_lines().without_requests().empty() ? "" : ">", others, others == 1 ? "" : "s",
+        row.messages_per_write ? "; only costs count them" : ""));
+  }
+}
+
 void weigh_skipped_lines(const Group& group, Row& row) {
   if (group.skipped_lines().without_requests().empty()) {
     return;
@@ -159,7 +297,9 @@ void weigh_skipped_lines(const Group& group, Row& row) {
   row.is_sample = !group.seen_by_clients();
   if (!row.is_sample) {
     row.notes.emplace_back(
-        "its servers logged only a sample of the requests; the clients logged all");
+        operations_of_others(group) > 0
+            ? "its servers logged only a sample of the requests"
+            : "its servers logged only a sample of the requests; the clients logged all");
     return;
   }
   row.notes.emplace_back(
@@ -203,6 +343,7 @@ Row row_of(const Group& group) {
   if (group.has_totals()) {
     count_costs(group, row);
   }
+  tell_of_other_clients(group, row);
   row.has_replicas = group.has_replicas();
   if (group.has_replicas() && !group.is_foreign()) {
     row.elections = group.elections();

@@ -363,13 +363,19 @@ void RunFinder::borrow(std::uint32_t run, std::uint32_t file) {
 
 /// Also drops each folder without servers whose clients all talked to other runs.
 void RunFinder::tell_what_is_left_out() {
+  std::size_t count = 0;
+  std::vector<std::string> paths;
   for (std::size_t file = 0; file < uses_.size(); ++file) {
-    if (const std::size_t count = uses_[file].left_out; count > 0) {
-      found_.notes.push_back(
-          fmt::format("{}: {} left out: of an earlier run, or of no server whose log is here",
-                      join_.files()[file].path,
-                      count == 1 ? "1 operation is" : std::to_string(count) + " operations are"));
+    if (uses_[file].left_out > 0) {
+      count += uses_[file].left_out;
+      paths.push_back(join_.files()[file].path);
     }
+  }
+  if (count > 0) {
+    found_.notes.push_back(
+        fmt::format("{}: {} left out: of earlier runs, or no server's log is here",
+                    paths.size() == 1 ? paths[0] : fmt::format("{} client logs", paths.size()),
+                    count == 1 ? "1 operation is" : std::to_string(count) + " operations are"));
   }
   for (std::uint32_t number = 0; number < folders_.size(); ++number) {
     const Folder& folder = folders_[number];

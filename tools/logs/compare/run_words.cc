@@ -19,7 +19,8 @@ Advice advice_of_right_answers(const Row& row) {
   if (row.lacked_majority && row.outages_with_writes == 0) {
     return {"nothing yet",
             "Every answer was right. Writes were tried only while no majority of the replicas ran, "
-            "and then every protocol must refuse them. Stop a minority, and write again.",
+            "or at a replica that had failed or was cut off. Then every protocol must refuse them. "
+            "Stop a minority, and write at another replica.",
             "writes were tried only while no majority ran"};
   }
   if (row.troubled_s == 0 && row.outages_with_writes == 0) {

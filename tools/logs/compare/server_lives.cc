@@ -87,6 +87,23 @@ void ServerLives::finish(bool durable) {
   }
   std::ranges::stable_sort(lives_, {}, [](const ServerLife& life) { return life.when.begin; });
   number_stores(durable);
+  for (ServerLife& life : lives_) {
+    life.gone_at = latest_end_of(life);
+  }
+}
+
+/// A process that did not stop in order may have lost its last lines, or may still run. But it does
+/// not outlive its cluster, or a later process with its addresses.
+Micros ServerLives::latest_end_of(const ServerLife& life) const {
+  if (life.stopped) {
+    return life.when.end;
+  }
+  const auto last = std::ranges::find_if(lives_, [&](const ServerLife& each) {
+    return each.stopped && each.when.end >= life.when.end &&
+           (is_cluster(each) ? serve_together(each, life)
+                             : !life.addresses.empty() && each.addresses == life.addresses);
+  });
+  return last == lives_.end() ? INT64_MAX : last->when.end;
 }
 
 void ServerLives::add_lives(const LogWriterName& writer, Lines& lines, bool durable) {

@@ -31,6 +31,7 @@ struct ServerLife {
   std::string data;                    // its data directory; empty: none, or not logged
   bool began_empty = false;            // that directory had no records
   std::uint32_t store = 0;             // counts from 0, in the order of time
+  Micros gone_at = INT64_MAX;          // from then on, it surely does not run
 };
 
 class ServerLives {
@@ -69,6 +70,7 @@ class ServerLives {
   };
 
   void add_lives(const LogWriterName& writer, Lines& lines, bool durable);
+  Micros latest_end_of(const ServerLife& life) const;
   void number_stores(bool durable);
   bool serve_together(const ServerLife& one, const ServerLife& other) const;
   std::optional<std::size_t> predecessor_of(std::size_t life, bool durable) const;
