@@ -21,30 +21,34 @@ const ProtocolWords& words_of(Protocol protocol) {
   return protocol_words.at(static_cast<std::size_t>(protocol));
 }
 
-/// Empty unless the port is the default of another protocol.
-std::string mixed_up_port(Protocol protocol, std::string_view server) {
+std::string where_the_port_is(Protocol protocol) {
+  return fmt::format("the port ({}= in the server's ready line)", words_of(protocol).flag);
+}
+
+/// Names the right port if this one is the default of another protocol.
+std::string port_to_check(Protocol protocol, std::string_view server) {
   const ProtocolWords& own = words_of(protocol);
   const std::string_view port = server.substr(server.rfind(':') + 1);
   for (const ProtocolWords& other : protocol_words) {
     if (other.default_port == port && other.name != own.name) {
-      return fmt::format(". {} is the default port for {}_client: try {}", port, other.flag,
+      return fmt::format("the port ({} is for {}_client: try {})", port, other.flag,
                          own.default_port);
     }
   }
-  return {};
+  return where_the_port_is(protocol);
 }
 
-std::string where_the_port_is(Protocol protocol) {
-  return fmt::format("the port ({}= in the server's ready line)", words_of(protocol).flag);
+/// A client can't tell which phase runs.
+std::string_view phase_without(Protocol protocol) {
+  return protocol == Protocol::rpc ? ". Phase 1 has no RPC; in later phases," : ":";
 }
 
 }  // namespace
 
 std::string advice_no_listener(Protocol protocol, std::string_view server) {
   return fmt::format(
-      "Nothing listens there for {}: check {}{}. If it is right, restart that replica (quintet ctl "
-      "restart), or start a server (make run)",
-      words_of(protocol).name, where_the_port_is(protocol), mixed_up_port(protocol, server));
+      "Nothing listens there for {}{} check {}, or start a server (make run, quintet ctl restart)",
+      words_of(protocol).name, phase_without(protocol), port_to_check(protocol, server));
 }
 
 std::string advice_no_route() {
@@ -52,19 +56,18 @@ std::string advice_no_route() {
 }
 
 std::string advice_silent(Protocol protocol, std::string_view server) {
+  // A port that has accepted a connection is rarely the wrong one.
   return fmt::format(
-      "{} is {}silent, perhaps paused (Ctrl-Z; fg or quintet ctl resume wakes it), or waiting for "
-      "peers that are down or cut off. Otherwise check {}{}",
-      server, protocol == Protocol::udp ? "" : "connected but ", where_the_port_is(protocol),
-      mixed_up_port(protocol, server));
+      "{} waits for other replicas (quintet ctl status shows which), or is silent, perhaps paused "
+      "(fg, quintet ctl resume){}",
+      server, protocol == Protocol::udp ? ". Or check " + port_to_check(protocol, server) : "");
 }
 
 std::string advice_no_greeting(Protocol protocol, std::string_view server) {
   return fmt::format(
-      "{} has not spoken {} yet: check {}{}. If it is right, the server is silent, perhaps paused "
-      "(Ctrl-Z; fg or quintet ctl resume wakes it)",
-      server, words_of(protocol).name, where_the_port_is(protocol),
-      mixed_up_port(protocol, server));
+      "{} has not spoken {} yet{} check {}. Or it is silent, perhaps paused (fg, quintet ctl "
+      "resume)",
+      server, words_of(protocol).name, phase_without(protocol), port_to_check(protocol, server));
 }
 
 std::string advice_wrong_port(Protocol protocol) {

@@ -470,7 +470,8 @@ void Parser::check_whole() {
   for (const auto& [node, line] : named_) {
     if (node.value > scenario_.nodes) {
       line_ = line;
-      return fail("node " + std::to_string(node.value) + " is named, but there are " +
+      return fail("node " + std::to_string(node.value) + " is named, but there " +
+                  (scenario_.nodes == 1 ? "is only node " : "are ") +
                   std::to_string(scenario_.nodes));
     }
   }

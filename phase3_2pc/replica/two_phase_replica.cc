@@ -7,6 +7,7 @@
 #include "common/core/random.h"
 #include "common/kv/command_bytes.h"
 #include "common/kv/members/fresh_id.h"
+#include "common/kv/members/member_rules.h"
 #include "common/kv/program.h"
 #include "common/kv/store.h"
 #include "common/wire/introduction.h"
@@ -177,7 +178,8 @@ void TwoPhaseReplica::update(Instant now, RequestId id, const Command& command, 
   } else if (const char* const why = refusal_to_forward(command); why != nullptr) {
     out.answers.push_back({id, {Status::bad_request, {}, why}});
   } else if (peer_health_.silent().contains(home)) {
-    out.answers.push_back({id, {Status::unavailable, {}, "the key's home does not answer"}});
+    const std::string silent = node_text(home) + ", the key's coordinator, does not answer";
+    out.answers.push_back({id, {Status::unavailable, {}, silent}});
   } else {
     forwards_.forward(now, id, command, home, out);
   }

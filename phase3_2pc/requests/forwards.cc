@@ -5,6 +5,7 @@
 
 #include "common/core/check.h"
 #include "common/kv/command_bytes.h"
+#include "common/kv/members/member_rules.h"
 #include "common/kv/session_expiry.h"
 #include "common/wire/hop_fields.h"
 
@@ -175,7 +176,8 @@ void Forwards::drop_homes(const std::vector<NodeId>& left, Effects& out) {
   std::vector<Answer> dropped;
   for (const auto& [id, waiting] : waiting_) {
     if (std::ranges::find(left, waiting.to) != left.end()) {
-      dropped.push_back({id, {status_now(waiting), {}, "the key's home is no member any more"}});
+      const std::string why = node_text(waiting.to) + ", the key's coordinator, was removed";
+      dropped.push_back({id, {status_now(waiting), {}, why}});
     }
   }
   std::ranges::sort(dropped, {}, &Answer::request);
@@ -202,7 +204,8 @@ void Forwards::tick(Instant now, Effects& out) {
       waiting.deadline = std::max(waiting.deadline, now + rest);
     }
     if (now >= waiting.deadline) {
-      end(id, {status_now(waiting), {}, "the key's home does not answer"}, out);
+      const std::string why = node_text(waiting.to) + ", the key's coordinator, does not answer";
+      end(id, {status_now(waiting), {}, why}, out);
       continue;
     }
     const bool may_be_lost = !waiting.command.origin.client.empty() && ready_.contains(waiting.to);

@@ -81,6 +81,26 @@ def test_the_terminal_names_each_fault_and_its_end(box):
         terminal.shows(line)
 
 
+def test_the_opening_text_and_the_advice_fit_what_was_typed(box):
+    (box / "Makefile").touch()
+    start(box, "--phase", 3, "--replicas", 3).stop()
+    terminal = start(box, "--phase", 3, "--replicas", 3).out
+    for words in "make run PHASE=3 FLAGS=--fresh", "logs/phase3_2pc/steps.txt", "`partition`", "`heal`":
+        assert words in terminal.text
+    box.quintet("ctl", "for", "50ms", "pause", 2)
+    terminal.shows("node 2 is paused: it wakes by itself")
+    assert "restarts the healthy nodes too" in " ".join(box.quintet("ctl", "--help").out.split())
+
+
+def test_a_dead_coordinator_is_named_to_the_client_and_in_the_terminal(box):
+    run = start(box, "--phase", 3)
+    server = suggested_server(run)
+    server.comes_to_answer("PUT colour blue", "OK$")
+    box.quintet("ctl", "kill", 4, "coordinator")
+    run.out.shows("some writes stop: those that need the coordinator of node 4")
+    server.comes_to_answer("PUT colour red", "UNKNOWN node 4, the key's coordinator, does not answer")
+
+
 def test_the_terminal_says_when_diskless_acceptors_have_forgotten_too_much(box):
     terminal = start(box, *PAXOS, "--acceptor", "diskless", "--fail", "proposer=24h:1s").out
     terminal.shows("ctl kill 2 acceptor +#")

@@ -81,6 +81,11 @@ std::string as_typed(std::string_view program) {
   return Path{program_invocation_name}.replace_filename(program);
 }
 
+bool has_makefile() {
+  std::error_code unreadable;
+  return std::filesystem::exists("Makefile", unreadable);
+}
+
 std::string command_line(const std::string& command, std::string_view purpose) {
   return fmt::format("  {:<40} # {}\n", command, purpose);
 }
@@ -89,7 +94,10 @@ std::string what_runs(const Plan& plan, const FolderState& folder) {
   std::string text =
       fmt::format("\nPhase {} runs. Its logs are in {}.\n", static_cast<int>(plan.phase), plan.dir);
   if (folder.continues) {
-    text += "The replicas have the data of the last run. --fresh starts them empty.\n";
+    text += fmt::format(
+        "The replicas have the data of the last run. {}--fresh starts them empty.\n",
+        has_makefile() ? fmt::format("make run PHASE={} FLAGS=", static_cast<int>(plan.phase))
+                       : "");
   }
   if (!folder.moved_to.empty()) {
     text += "The run before it is in " + folder.moved_to + " now.\n";
@@ -176,12 +184,14 @@ std::string what_to_type_next(const Plan& plan, const FolderState& folder) {
                          "one role alone; also: proposer, learner");
     text += command_line(ctl + "restart " + victim + " acceptor", "start that role again");
   }
-  std::error_code unreadable;
-  text += command_line(std::filesystem::exists("Makefile", unreadable)
-                           ? "make compare"
-                           : as_typed("quintet") + " compare logs",
+  text += command_line(has_makefile() ? "make compare" : as_typed("quintet") + " compare logs",
                        "a row for each phase that you ran");
-  return text + "\nCtrl-C stops it. Until then, you see here what happens to it.\n";
+  text += "\n";
+  if (has_peers(plan.phase) && plan.replicas > 1) {
+    text += "ctl also cuts the network with `partition`, and mends it with `heal`.\n";
+  }
+  text += "The steps of your operations are kept in " + plan.dir + "/steps.txt.\n";
+  return text + "Ctrl-C stops it. Until then, you see here what happens to it.\n";
 }
 
 }  // namespace kv::cluster

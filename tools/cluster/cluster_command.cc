@@ -370,11 +370,11 @@ Result<> may_start(const Settings& settings) {
     return {};
   }
   const std::vector<std::string> running = cluster::running_by_hand();
-  return Error{fmt::format("port {} is in use. {}, or take other ports with --base-port 0", *port,
-                           running.empty()
-                               ? "Stop the server that has it"
-                               : "The cluster in " + running.front() +
-                                     " still runs: stop it with Ctrl-C in its terminal")};
+  return Error{fmt::format("port {} is in use. {}, or take other ports with --base-port 0{}", *port,
+                           running.empty() ? "Stop the server that has it"
+                                           : "The cluster in " + running.front() +
+                                                 " still runs: stop it with Ctrl-C in its terminal",
+                           settings.by_hand ? " (for make run: FLAGS='--base-port 0')" : "")};
 }
 
 Result<cluster::FolderState> claim_folder(const Settings& settings) {

@@ -144,6 +144,7 @@ BOOST_AUTO_TEST_CASE(what_is_no_operation_is_told_so) {
   BOOST_TEST(bad("at 1s ask 2 get " + std::string(wire::line_key_bytes_max + 1, 'k')).why ==
              "a key has up to 250 bytes");
   BOOST_TEST(bad("nodes 3\nat 1s ask 4 get colour").why == "node 4 is named, but there are 3");
+  BOOST_TEST(bad("nodes 1\nat 1s crash 2").why == "node 2 is named, but there is only node 1");
   BOOST_TEST(bad("end soon").why == "'soon' is no time; say 250us, 20ms or 1.5s");
 }
 

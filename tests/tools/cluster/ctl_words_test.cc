@@ -60,6 +60,14 @@ BOOST_AUTO_TEST_CASE(a_word_too_many_or_too_few_is_refused) {
   BOOST_TEST(wrong("for ever kill 3").starts_with("for: "));
 }
 
+BOOST_AUTO_TEST_CASE(a_fault_strikes_one_node_at_a_time) {
+  const std::string why = ": name one node at a time; only restart and resume take all";
+  BOOST_TEST(wrong("kill all") == "kill" + why);
+  BOOST_TEST(wrong("kill all acceptor") == "kill" + why);
+  BOOST_TEST(wrong("for 1s pause all") == "pause" + why);
+  BOOST_TEST(wrong("kill 2 all") == "");
+}
+
 BOOST_AUTO_TEST_CASE(to_slow_a_link_one_says_by_how_much) {
   BOOST_TEST(wrong("slow 1 2") == "slow: say by how much: slow 1 2 delay=20ms");
 }

@@ -56,6 +56,8 @@ BOOST_AUTO_TEST_CASE(links_are_named_by_their_shape) {
   BOOST_TEST(cut("2>1,3>1") == "the links from nodes 2, 3 to node 1 are cut");
   BOOST_TEST(cut("1>3,2>3,3>1,3>2") == "the links between nodes 1, 2 and node 3 are cut");
   BOOST_TEST(cut("1>2,2>1,3>4,4>3") == "2 links among nodes 1, 2, 3 and 4 are cut");
+  BOOST_TEST(cut("1>3,1>4,1>5,2>3,2>4,2>5,3>1,3>2,3>4,3>5,4>1,4>2,4>3,4>5,5>1,5>2,5>3,5>4") ==
+             "all links of nodes 3, 4 and 5 are cut");
   BOOST_TEST(cut("x,>,1>") == "some links are cut");
 }
 
@@ -72,6 +74,31 @@ BOOST_AUTO_TEST_CASE(two_phase_commit_stops_at_each_fault_and_continues_at_its_e
                  .ends_with("; writes stop: a coordinator must reach all 3 replicas; "));
   BOOST_TEST(told.cluster("healed") == "all links are healed; writes can continue; ");
   BOOST_TEST(told.cluster("healed") == "");
+}
+
+BOOST_AUTO_TEST_CASE(a_dead_coordinator_stops_some_writes) {
+  ToldCluster told{3, 3};
+  BOOST_TEST(told.server(2, "role_died role=coordinator") ==
+             "node 2: its coordinator failed; "
+             "some writes stop: those that need the coordinator of node 2; ");
+  BOOST_TEST(told.server(2, "role_born role=coordinator") ==
+             "node 2: its coordinator restarted; writes can continue; ");
+}
+
+BOOST_AUTO_TEST_CASE(replicas_do_not_repeat_why_two_phase_commit_stops) {
+  ToldCluster told{3, 3};
+  const std::string why = "two-phase commit needs all 3 replicas: start or resume replica 2";
+  BOOST_TEST(told.words.tell_warning(1, "phase3_server: " + why) == "node 1: " + why);
+  told.kill(2);
+  BOOST_TEST(told.words.tell_warning(1, "phase3_server: " + why) == "");
+  told.cluster("replica_ready on=2");
+  BOOST_TEST(told.words.tell_warning(1, "s: enough replicas answer now") != "");
+  BOOST_TEST(told.words.tell_warning(3, "s: enough replicas answer now") == "");
+}
+
+BOOST_AUTO_TEST_CASE(the_role_of_phase_5_is_called_a_role) {
+  ToldCluster told{5, 3};
+  BOOST_TEST(told.server(2, "role_died role=raft") == "node 2: its raft role failed; ");
 }
 
 BOOST_AUTO_TEST_CASE(a_majority_writes_until_crashes_pauses_and_cuts_add_up) {

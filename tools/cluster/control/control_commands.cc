@@ -225,9 +225,10 @@ void ControlCommands::restart_role(const Call& call, const std::string& who,
   if (nodes->empty()) {
     return answer_to(call, "nothing to do: no running node has such a killed role")({});
   }
-  const std::string what = fmt::format(
-      "{}: {} {} restarted", nodes_named(*nodes), nodes->size() == 1 ? "its" : "each",
-      role == "all" ? (nodes->size() == 1 ? "killed roles are" : "killed role is") : role + " is");
+  const std::string what =
+      fmt::format("{}: {} {} restarted", nodes_named(*nodes), nodes->size() == 1 ? "its" : "each",
+                  role == "all" ? (nodes->size() == 1 ? "killed roles are" : "killed role is")
+                                : role + (role == "raft" ? " role is" : " is"));
   const Cluster::Done one_done = after_all(nodes->size(), answer_to(call, what));
   for (const NodeId node : *nodes) {
     player_.restart_role(node, role, one_done);

@@ -238,7 +238,8 @@ int ctl_command(int argc, const char* const* argv) {
                         ".\nWithout, the one of `quintet cluster` or `quintet run`:\n  " +
                         list_of_verbs() +
                         ".\nNODE is a number; to kill, pause or remove also a role such as leader; "
-                        "to kill or pause also any; to restart or resume also all. ROLE is one "
+                        "to kill or pause also any; to restart or resume also all. `restart all` "
+                        "restarts the healthy nodes too. ROLE is one "
                         "part of a replica, as for --fail: coordinator or participant; proposer, "
                         "acceptor or learner; raft; or all. A fault may "
                         "begin with `for TIME`, and then ends by itself."};

@@ -92,6 +92,9 @@ std::string wrong_with(const std::vector<std::string>& words) {
   if (named < verb->least || named > verb->most || setting_unknown || role_is_number) {
     return std::string{verb->name} + ": say " + shape;
   }
+  if (verb->is_fault && verb->shape.starts_with(" NODE") && rest.front() == "all") {
+    return std::string{verb->name} + ": name one node at a time; only restart and resume take all";
+  }
   const bool lacks_delay =
       verb->name == "slow" && std::ranges::none_of(rest, [](const std::string& word) {
         return word.starts_with("delay=");

@@ -209,8 +209,10 @@ std::string FaultPlayer::confirmation_of(const Active& active) const {
     case FaultKind::pause:
       return node + " is paused";
     case FaultKind::kill:
-      return node + (fault.role == every_role ? ": all its roles are killed"
-                                              : ": its " + fault.role + " is killed");
+      return node +
+             (fault.role == every_role
+                  ? ": all its roles are killed"
+                  : ": its " + fault.role + (fault.role == "raft" ? " role" : "") + " is killed");
     case FaultKind::storm:
       return "a storm is on all links";
     case FaultKind::slow:
@@ -555,6 +557,9 @@ void FaultPlayer::note(const char* event, const Active& active, const std::strin
   }
   if (active.fault.kind == FaultKind::kill) {
     fields.add("role", active.fault.role);
+  }
+  if (active.fault.lasts) {
+    fields.add("lasts", sim::format_duration(*active.fault.lasts));
   }
   if (!why.empty()) {
     fields.add("why", why);

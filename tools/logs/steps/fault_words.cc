@@ -18,7 +18,7 @@ constexpr Micros still_forgetful = std::numeric_limits<Micros>::max();
 
 constexpr std::string_view remedy_words = ": start or resume";
 constexpr const char* advice_to_heal = "`quintet ctl heal` ends it";
-constexpr const char* advice_to_start_anew = "run it with --fresh";
+constexpr const char* advice_to_start_anew = "run with FLAGS=--fresh";
 
 std::string fault_field(const Step& step, std::string_view name) {
   return unquoted(find_field(step.rest, name).value_or(""));
@@ -27,6 +27,16 @@ std::string fault_field(const Step& step, std::string_view name) {
 /// The node that a line of the cluster is about.
 std::uint32_t node_struck_by(const Step& step) {
   return static_cast<std::uint32_t>(number_of(fault_field(step, "on")).value_or(0));
+}
+
+/// Whether the fault that begins in this line ends by itself.
+bool is_timed_fault(const Step& step) {
+  return !fault_field(step, "lasts").empty();
+}
+
+/// The other roles' names are nouns.
+std::string role_as_noun(const std::string& role) {
+  return role == "raft" ? "raft role" : role;
 }
 
 bool warning_has(std::string_view text, std::string_view part) {
@@ -69,7 +79,14 @@ std::string FaultWords::tell_warning(std::uint32_t node, std::string_view line) 
   const auto known = nodes_.find(node);
   const bool is_voter =
       known != nodes_.end() && known->second.is_member && !known->second.lacks_disk;
-  if (text.empty() || is_stopping_ || is_of_one_peer ||
+  // Each replica would repeat what the cluster has said.
+  const bool is_told = text.starts_with("two-phase commit needs all") &&
+                       (why_writes_stop_.starts_with("writes stop") ||
+                        (!why_writes_stop_.empty() && !cuts_.empty()));
+  const NodeSet running = running_with("");
+  const bool is_echo = phase_ == phase_of_two_phase_commit && text.starts_with("enough replicas") &&
+                       !running.empty() && node != *running.begin();
+  if (text.empty() || is_stopping_ || is_of_one_peer || is_told || is_echo ||
       (links_are_faulty && warning_has(text, "reach this one")) ||
       (!is_voter && warning_has(text, "serves nobody"))) {
     return {};
@@ -182,7 +199,9 @@ void FaultWords::on_fault(const Step& step, bool begins, Sentences& out) {
     std::uint32_t& pauses = nodes_[number].pauses;
     if (begins && pauses++ == 0) {
       out.push_back({fmt::format("node {} is paused", number),
-                     fmt::format("`quintet ctl resume {}` wakes it", number)});
+                     is_timed_fault(step)
+                         ? "it wakes by itself"
+                         : fmt::format("`quintet ctl resume {}` wakes it", number)});
     } else if (!begins && pauses > 0 && --pauses == 0) {
       out.push_back({.fact = fmt::format("node {} is resumed", number)});
     }
@@ -190,7 +209,8 @@ void FaultWords::on_fault(const Step& step, bool begins, Sentences& out) {
     const std::string role = fault_field(step, "role");
     const bool all = role == "all";
     out.push_back(
-        {fmt::format("node {}: its {} down", number, all ? "roles stay" : role + " stays"),
+        {fmt::format("node {}: its {} down", number,
+                     all ? "roles stay" : role_as_noun(role) + " stays"),
          fmt::format("`quintet ctl restart {} {}` starts {}", number, role, all ? "them" : "it")});
   } else if (kind == "cut" || kind == "partition") {
     on_cut(links, begins, out);
@@ -266,8 +286,8 @@ void FaultWords::on_role(const Step& step, bool dies, Sentences& out) {
     node.dead_roles.erase("acceptor");
     node.forgetful_until = step.at;
   }
-  out.push_back(
-      {.fact = fmt::format("node {}: its {} {}", step.node, role, dies ? "failed" : "restarted")});
+  out.push_back({.fact = fmt::format("node {}: its {} {}", step.node, role_as_noun(role),
+                                     dies ? "failed" : "restarted")});
 }
 
 // --- what follows from the faults ----------------------------------------------------------------
@@ -308,7 +328,7 @@ FaultSentence FaultWords::why_lost() const {
   if (const std::size_t lost = count([](const Node& node) { return node.lacks_disk; });
       all - lost < needed) {
     return {fmt::format("the cluster cannot recover: {} of {} disks are lost", lost, all),
-            "use a backup, or --fresh"};
+            "use a backup, or FLAGS=--fresh"};
   }
   // An acceptor gets its memory back only from a majority that has theirs.
   for (const auto& [number, one] : nodes_) {
@@ -344,10 +364,16 @@ FaultSentence FaultWords::why_two_phase_stops() const {
   const bool is_cut = std::ranges::any_of(cuts_, [&](const auto& cut) {
     return is_member(cut.first.first) && is_member(cut.first.second);
   });
-  if (!is_cut) {
-    return {};
-  }
   const NodeSet running = running_with("");
+  if (!is_cut) {
+    NodeSet without = running;
+    for (const std::uint32_t number : running_with("coordinator")) {
+      without.erase(number);
+    }
+    return {.fact = without.empty() ? ""
+                                    : "some writes stop: those that need the coordinator of " +
+                                          nodes_text(without)};
+  }
   const bool one_reaches_all = std::ranges::any_of(running, [this](std::uint32_t number) {
     return std::ranges::none_of(cuts_, [number](const auto& cut) {
       return cut.first.first == number || cut.first.second == number;

@@ -96,6 +96,15 @@ std::string links_fact(const NodeLinks& links, std::string_view state) {
   NodeSet nodes = senders;
   nodes.insert(receivers.begin(), receivers.end());
   const std::vector<NodeSet> sides = sides_of(links, nodes);
+  NodeSet alone;
+  for (const NodeSet& side : sides) {
+    if (side.size() == 1) {
+      alone.insert(*side.begin());
+    }
+  }
+  if (sides.size() > sides_named_max && alone.size() + 1 >= sides.size()) {
+    return fmt::format("all links of {} are {}", nodes_text(alone), state);
+  }
   if (sides.empty() || sides.size() > sides_named_max) {
     return fmt::format("{} links among {} are {}", pairs.size(), nodes_text(nodes), state);
   }

@@ -1,0 +1,34 @@
+#include "common/client/advice.h"
+
+#include <boost/test/unit_test.hpp>
+
+namespace kv::client {
+
+BOOST_AUTO_TEST_SUITE(client_advice)
+
+BOOST_AUTO_TEST_CASE(only_the_rpc_client_says_that_phase_1_has_no_rpc) {
+  for (const auto advice : {advice_no_listener, advice_no_greeting}) {
+    for (const char* const server : {"127.0.0.1:7111", "127.0.0.1:1111"}) {
+      BOOST_TEST(advice(Protocol::rpc, server).find("Phase 1 has no RPC") != std::string::npos);
+      BOOST_TEST(advice(Protocol::tcp, server).find("Phase 1") == std::string::npos);
+    }
+  }
+}
+
+BOOST_AUTO_TEST_CASE(the_default_port_of_another_client_is_named) {
+  BOOST_TEST(advice_no_listener(Protocol::udp, "127.0.0.1:1111") ==
+             "Nothing listens there for UDP: check the port (1111 is for tcp_client: try 5555), "
+             "or start a server (make run, quintet ctl restart)");
+}
+
+BOOST_AUTO_TEST_CASE(a_silent_replica_most_likely_waits_for_the_others) {
+  for (const Protocol protocol : {Protocol::tcp, Protocol::udp, Protocol::rpc}) {
+    BOOST_TEST(advice_silent(protocol, "host:9")
+                   .starts_with("host:9 waits for other replicas (quintet ctl status"));
+  }
+  BOOST_TEST(advice_silent(Protocol::tcp, "127.0.0.1:1111").size() <= 130U);
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+
+}  // namespace kv::client
