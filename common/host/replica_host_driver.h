@@ -88,7 +88,7 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   Result<> open_directory(Disk& disk);
   HostCore::Options core_options() const;
   void add(WaitingRequest request, ReplicaInbox::Wake wake);
-  void add(RoleRequest request);
+  void add(const RoleRequest& request);
 
   void run();
   void bring(std::vector<PeerMessage>& messages);

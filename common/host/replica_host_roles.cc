@@ -49,7 +49,7 @@ void ReplicaHost::Driver::count_failure(const std::string& role, bool begins) {
 // --- an operator's requests ----------------------------------------------------------------------
 
 /// On any thread. The protocol's thread serves the requests once more after the inbox has stopped.
-void ReplicaHost::Driver::add(RoleRequest request) {
+void ReplicaHost::Driver::add(const RoleRequest& request) {
   const char* why = nullptr;
   {
     const MutexLock lock{roles_mutex_};

@@ -12,8 +12,6 @@
 namespace kv::sockets {
 namespace {
 
-using Kind = Metric::Kind;
-
 void append_number(std::string& text, double value) {
   char digits[32];
   text.append(digits, std::to_chars(digits, digits + sizeof digits, value).ptr);
@@ -34,16 +32,16 @@ std::string label_value(std::string_view label) {
 /// The name without the suffix of a histogram's part.
 std::string_view family_of(const Metric& metric) {
   const std::string_view name = metric.name;
-  return metric.kind == Kind::histogram ? name.substr(0, name.rfind('_')) : name;
+  return metric.kind == Metric::Kind::histogram ? name.substr(0, name.rfind('_')) : name;
 }
 
-std::string_view name_of(Kind kind) {
+std::string_view name_of(Metric::Kind kind) {
   switch (kind) {
-    case Kind::counter:
+    case Metric::Kind::counter:
       return "counter";
-    case Kind::gauge:
+    case Metric::Kind::gauge:
       return "gauge";
-    case Kind::histogram:
+    case Metric::Kind::histogram:
       return "histogram";
   }
   return "untyped";
@@ -54,7 +52,7 @@ std::string_view name_of(Kind kind) {
 std::vector<Metric> sum_up(const std::vector<const LoopCounters*>& contexts) {
   std::vector<Metric> metrics;
   // `of`: a member, or a function.
-  const auto add = [&](Kind kind, const char* name, const char* help, const auto& of,
+  const auto add = [&](Metric::Kind kind, const char* name, const char* help, const auto& of,
                        std::string label = {}) {
     double sum = 0;
     for (const LoopCounters* context : contexts) {
@@ -62,40 +60,40 @@ std::vector<Metric> sum_up(const std::vector<const LoopCounters*>& contexts) {
     }
     metrics.push_back({kind, name, help, std::move(label), sum});
   };
-  add(Kind::gauge, "connections", "TCP connections now", &LoopCounters::connections);
+  add(Metric::Kind::gauge, "connections", "TCP connections now", &LoopCounters::connections);
   // OpenMetrics removes _total from a counter's name. So the gauge has another name than the next
   // counter.
-  add(Kind::gauge, "connections_open", "TCP connections now", &LoopCounters::connections);
-  add(Kind::counter, "connections_total", "TCP connections taken up",
+  add(Metric::Kind::gauge, "connections_open", "TCP connections now", &LoopCounters::connections);
+  add(Metric::Kind::counter, "connections_total", "TCP connections taken up",
       &LoopCounters::connections_total);
-  add(Kind::counter, "connections_refused_total",
+  add(Metric::Kind::counter, "connections_refused_total",
       "TCP connections refused: the limit, or no descriptor", &LoopCounters::connections_refused);
   for (std::size_t i = 0; i < LoopCounters::verb_count; ++i) {
     add(
-        Kind::counter, "requests_total", "Requests submitted",
+        Metric::Kind::counter, "requests_total", "Requests submitted",
         [i](const LoopCounters& of) -> const Counter& { return of.requests[i]; },
         fmt::format("verb=\"{}\"", name_of(static_cast<Verb>(i))));
   }
-  add(Kind::counter, "commands_total", "Commands of Redis's and memcached's clients",
+  add(Metric::Kind::counter, "commands_total", "Commands of Redis's and memcached's clients",
       &LoopCounters::commands);
-  add(Kind::counter, "malformed_total", "Invalid requests", &LoopCounters::malformed);
-  add(Kind::counter, "received_bytes_total", "Bytes from clients", &LoopCounters::bytes_in);
-  add(Kind::counter, "sent_bytes_total", "Bytes to clients", &LoopCounters::bytes_out);
-  add(Kind::counter, "datagrams_received_total", "UDP datagrams from clients",
+  add(Metric::Kind::counter, "malformed_total", "Invalid requests", &LoopCounters::malformed);
+  add(Metric::Kind::counter, "received_bytes_total", "Bytes from clients", &LoopCounters::bytes_in);
+  add(Metric::Kind::counter, "sent_bytes_total", "Bytes to clients", &LoopCounters::bytes_out);
+  add(Metric::Kind::counter, "datagrams_received_total", "UDP datagrams from clients",
       &LoopCounters::datagrams_in);
-  add(Kind::counter, "datagrams_sent_total", "UDP datagrams to clients",
+  add(Metric::Kind::counter, "datagrams_sent_total", "UDP datagrams to clients",
       &LoopCounters::datagrams_out);
-  add(Kind::counter, "answers_unsendable_total", "UDP answers the kernel did not take",
+  add(Metric::Kind::counter, "answers_unsendable_total", "UDP answers the kernel did not take",
       &LoopCounters::answers_unsendable);
-  add(Kind::gauge, "answer_bytes_held",
+  add(Metric::Kind::gauge, "answer_bytes_held",
       "Bytes of answers that wait for their turn or for their TCP client",
       &LoopCounters::answer_bytes_held);
-  add(Kind::counter, "reads_put_off_total",
+  add(Metric::Kind::counter, "reads_put_off_total",
       "Late answers to gets that were dropped for lack of room, and requested again",
       &LoopCounters::reads_put_off);
   for (std::size_t i = 0; i < static_cast<std::size_t>(Wait::dialect); ++i) {
     add(
-        Kind::counter, "timeouts_total", "Connections ended by a deadline",
+        Metric::Kind::counter, "timeouts_total", "Connections ended by a deadline",
         [i](const LoopCounters& of) -> const Counter& { return of.timeouts[i]; },
         fmt::format("wait=\"{}\"", name_of(static_cast<Wait>(i))));
   }
@@ -127,7 +125,7 @@ std::string to_prometheus(const std::vector<Metric>& metrics) {
 std::string to_json(const std::vector<Metric>& all) {
   std::vector<Metric> metrics;
   std::ranges::copy_if(all, std::back_inserter(metrics),
-                       [](const Metric& metric) { return metric.kind != Kind::histogram; });
+                       [](const Metric& metric) { return metric.kind != Metric::Kind::histogram; });
   host::JsonObject page;
   for (auto next = metrics.begin(); next != metrics.end();) {
     const std::string& name = next->name;

@@ -64,19 +64,17 @@ int main(int argc, char** argv) {
   flags.add_switch(
       "--apart", apart,
       "roles of a replica receive each other's messages late, as with separate threads");
-  bool operated = false;
-  flags.topic("Further load");
-  flags.add_switch("--operated", operated,
-                   "an operator adds and removes members, and replaces lost disks, all the time");
   std::string leader = "one";
-  flags.topic("Protocol");
   flags.add_choice("--leader", leader, {"one", "none"},
                    "none: each replica proposes for its own clients");
   std::string reads = "majority";
   flags.add_choice("--reads", reads, {"majority", "lease"},
                    "lease: without asking a majority, while clocks are off by 5 % at most");
-  bool commands = false;
+  bool operated = false;
   flags.topic("Further load");
+  flags.add_switch("--operated", operated,
+                   "an operator adds and removes members, and replaces lost disks, all the time");
+  bool commands = false;
   flags.add_switch("--commands", commands, commands_sim::flag_help);
   flags.show_first({"--seed", "--seeds", "--scenario", "--log"});
   if (const auto exit_code = flags.parse(argc, argv)) {

@@ -145,6 +145,14 @@ def test_a_read_without_messages_has_a_cost_too(box, flags):
     eventually(lambda: cost_in(run.type(run.lead(), "GET colour")) == (0, 0), what="a read without messages")
 
 
+def test_a_write_that_is_done_after_its_client_gave_up_is_named(box):
+    run = Run(box, 3)
+    run.ctl("slow", 1, 4, "delay=200ms")
+    box.run(box.program("tcp_client"), run.nodes[1].addresses["tcp"], "--no-demo", "--timeout", "100ms",
+            input="PUT colour blue\n", status=None)
+    run.terminal.shows("PUT colour blue takes effect now")
+
+
 def test_the_copies_of_a_forwarded_write_count(box):
     run = Run(box, 3)
     run.ctl("slow", 1, 4, "delay=150ms")
@@ -179,7 +187,7 @@ def test_an_election_shows_its_messages(box, phase, asks, answers):
     election = run.terminal.take("is the leader")
     assert f"node {first} is down" in election
     assert has_in_order(election, asks, answers), election
-    run.steps.shows(rf"(?s)the leader is down.*: {asks}\n.* [B-E] is the leader")
+    run.steps.shows(rf"(?s)leader A is down.*(proposer|candidate) [B-E] → .*: {asks}\n.* [B-E] becomes the leader")
 
 
 def test_text_of_a_client_stays_text(box):

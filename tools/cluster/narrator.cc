@@ -125,6 +125,9 @@ void Narrator::run() {
       tell_warnings(read_at_ - logs::SceneReader::delay);
     }
   }
+  if (size_or_zero(steps_path_) > 0) {
+    print_if_there_is_room("\nThe run has ended. Its steps are in " + steps_path_ + ".\n");
+  }
 }
 
 void Narrator::read_files() {

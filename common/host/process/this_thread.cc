@@ -29,11 +29,11 @@ std::string_view logged_thread_name() {
 
 void OperationScope::name(std::string_view op) {
   op_of_scope = op;
-  is_named_ = true;
+  is_named = true;
 }
 
 std::string_view OperationScope::op() {
-  return is_named_ ? std::string_view{op_of_scope} : std::string_view{};
+  return is_named ? std::string_view{op_of_scope} : std::string_view{};
 }
 
 }  // namespace kv::host

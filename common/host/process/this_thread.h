@@ -15,7 +15,7 @@ class OperationScope {
   OperationScope() = default;
   OperationScope(const OperationScope&) = delete;
   OperationScope& operator=(const OperationScope&) = delete;
-  ~OperationScope() { is_named_ = false; }
+  ~OperationScope() { is_named = false; }
 
   /// Gives the calling thread's scope the `op` of the request's log line, as a logfmt value.
   static void name(std::string_view op);
@@ -23,7 +23,7 @@ class OperationScope {
   static std::string_view op();
 
  private:
-  static inline thread_local constinit bool is_named_ = false;
+  static inline thread_local constinit bool is_named = false;
 };
 
 }  // namespace kv::host

@@ -21,6 +21,8 @@
 #include "phase4_paxos/sim/sim_protocol.h"
 #include "phase5_raft/sim/sim_protocol.h"
 #include "tools/logs/log_files.h"
+#include "tools/logs/steps/scene_reader.h"
+#include "tools/logs/steps/scene_text.h"
 #include "tools/logs/trace/trace.h"
 #include "tools/logs/trace/trace_arrows.h"
 
@@ -76,7 +78,8 @@ std::unique_ptr<sim::Protocol> talkative(std::uint32_t phase) {
 /// A run with faults whose lines lie in a temporary folder.
 class LoggedRun final : public sim::NoteSink {
  public:
-  explicit LoggedRun(std::uint32_t phase) : phase_(phase) {
+  explicit LoggedRun(std::uint32_t phase, bool has_messages = false, std::uint64_t seed = 1)
+      : phase_(phase), has_messages_(has_messages) {
     BOOST_REQUIRE(::mkdtemp(folder_.data()) != nullptr);
     files_ = std::make_unique<sim::NoteFiles>(folder_, "phase=" + std::to_string(phase), 3);
     const std::string scenario =
@@ -84,8 +87,8 @@ class LoggedRun final : public sim::NoteSink {
         std::string{phase == 3 ? "at 900ms for 300ms crash 2\n"
                                : "at 900ms for 900ms crash leader\nat 2s for 900ms pause leader\n"};
     const auto protocol = talkative(phase);
-    sim::Simulator simulator{*protocol, std::get<sim::Scenario>(sim::parse_scenario(scenario)), 1,
-                             this};
+    sim::Simulator simulator{*protocol, std::get<sim::Scenario>(sim::parse_scenario(scenario)),
+                             seed, this};
     BOOST_TEST_REQUIRE(!simulator.run().violation.has_value());
   }
   LoggedRun(const LoggedRun&) = delete;
@@ -106,6 +109,11 @@ class LoggedRun final : public sim::NoteSink {
     }
     if (event != "send" && event != "receive") {
       files_->line(at, node, level, fields);
+    } else {
+      names.emplace(find_field(fields, "name").value_or("none"));
+      if (has_messages_) {
+        files_->line(at, node, level, fields);
+      }
     }
   }
 
@@ -121,11 +129,21 @@ class LoggedRun final : public sim::NoteSink {
     return traces;
   }
 
+  std::vector<Scene> scenes() const {
+    std::vector<Scene> all;
+    const Result<> read =
+        read_scenes(logs_in(folder_), [&all](const Scene& scene) { all.push_back(scene); });
+    BOOST_TEST_REQUIRE(read.has_value(), read.error().message);
+    return all;
+  }
+
   std::set<std::string> undeclared;
+  std::set<std::string> names;               // of its messages
   std::map<std::string, std::string> verbs;  // of the successful operations, by their IDs
 
  private:
   std::uint32_t phase_;
+  bool has_messages_;
   std::string folder_ = (std::filesystem::temp_directory_path() / "quintet-events-XXXXXX").string();
   std::unique_ptr<sim::NoteFiles> files_;
 };
@@ -160,7 +178,39 @@ bool check_plain_write(const std::vector<Step>& steps) {
   return asked != leads;
 }
 
+/// A write that succeeded shows a decision before its answer, and only nodes that exist.
+void check_scene(const Scene& scene) {
+  const std::string text = terminal_text(scene);
+  for (const SceneRow& row : scene.rows) {
+    BOOST_TEST((*row.from.rbegin() <= 3 && (row.to.empty() || *row.to.rbegin() <= 3)), text);
+  }
+  if (scene.writes && scene.has_succeeded && scene.lead != 0) {
+    const auto decision = std::ranges::find_if(scene.rows, [](const SceneRow& row) {
+      return row.to.empty() &&
+             (row.name == "decide" || row.name == "chosen" || row.name == "commit");
+    });
+    const auto answer = std::find_if(scene.rows.rbegin(), scene.rows.rend(),
+                                     [](const SceneRow& row) { return row.to.contains(0); });
+    BOOST_TEST((decision < answer.base()), text);
+  }
+  BOOST_TEST((!scene.writes || !scene.has_cost), "the simulator logs no syncs: " << text);
+}
+
 }  // namespace
+
+BOOST_AUTO_TEST_CASE(in_simulated_runs_each_message_has_a_name_and_each_write_a_decision) {
+  for (const std::uint32_t phase : {3U, 4U, 5U}) {
+    for (std::uint64_t seed = 1; seed <= 3; ++seed) {
+      const LoggedRun run{phase, true, seed};
+      BOOST_TEST((!run.names.contains("none") && !run.names.contains("malformed")));
+      const std::vector<Scene> scenes = run.scenes();
+      BOOST_TEST(std::ranges::any_of(
+                     scenes, [](const Scene& each) { return each.writes && each.lead != 0; }),
+                 "phase " << phase);
+      std::ranges::for_each(scenes, check_scene);
+    }
+  }
+}
 
 BOOST_AUTO_TEST_CASE(every_event_in_the_sources_of_a_replica_is_declared) {
   const std::map<std::string, std::uint32_t> folders{{"phase3_2pc", 3},  {"phase4_paxos", 4},

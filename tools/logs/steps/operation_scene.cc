@@ -65,7 +65,8 @@ std::vector<Step> traced(const LoggedOperation& operation,
   traces.take(lines);
   std::vector<Step> steps = traces.steps_of(operation.id);
   std::erase_if(steps, [&operation](const Step& step) {  // of an earlier request with this ID
-    return step.node != 0 && step.at < operation.when.begin;
+    const bool can_precede = step.node == 0 && type_of(step).duty != Duty::answer;
+    return !can_precede && step.at < operation.when.begin;
   });
   return steps;
 }
@@ -210,6 +211,7 @@ void OperationScene::add_answer(const Step& answer, const Step* at_client) {
   SceneRow& row = add(scene_.phase <= 2 ? key : "answer", answer, {answer.node}, {0});
   row.name = verb_ == "get" && result == "ok" ? "VALUE" : in_capitals(result);
   if (at_client == nullptr || field_of(*at_client, "result") != result) {
+    row.name += row.name == "VALUE" ? " …" : "";
     return;
   }
   if (const std::string_view value = field_of(*at_client, "value"); !value.empty()) {
@@ -243,6 +245,8 @@ Scene OperationScene::make() && {
   read_request();
   const Step* const answer = last_step(Author::server, Duty::answer);
   scene_.is_usual = answer != nullptr && has_found(field_of(*answer, "result"));
+  scene_.has_succeeded = scene_.is_usual;
+  scene_.is_leaderless = lines_.run.is_leaderless;
   scene_.has_cost = scene_.phase <= 2 && answer != nullptr;
   const auto request = std::ranges::find_if(lines_.steps, [](const Step& step) {
     return is_step_of(step, Author::server, Duty::request);

@@ -60,6 +60,7 @@ class ProtocolRows {
   const OperationLines& lines_;
   Scene& scene_;
   std::set<const Step*> syncs_;
+  std::string round_;  // of the rows that are added now
 };
 
 /// By the same node, in the same ballot, term or transaction.
@@ -114,6 +115,7 @@ void ProtocolRows::add_local(std::string_view key, Micros at, NodeSet nodes) {
   SceneRow& row = scene_.rows.emplace_back(row_for(scene_.phase, key));
   row.at = at;
   row.from = std::move(nodes);
+  row.round = round_;
 }
 
 void ProtocolRows::add_silent(NodeSet asked, const NodeSet& answered, Micros at, bool was_enough) {
@@ -123,7 +125,7 @@ void ProtocolRows::add_silent(NodeSet asked, const NodeSet& answered, Micros at,
   }
   scene_.is_usual = false;
   add_local(scene_.phase == 3 || was_enough ? "silent" : "silent majority", at, std::move(asked));
-  scene_.rows.back().role = scene_.writes ? scene_.rows.back().role : "";
+  scene_.rows.back().sender = scene_.writes ? scene_.rows.back().sender : "";
 }
 
 // --- syncs ---------------------------------------------------------------------------------------
@@ -218,7 +220,6 @@ void ProtocolRows::add_transaction(const Step& begin) {
 void ProtocolRows::add_outcome(const Step& decision, const NodeSet& asked) {
   const std::string outcome{field_of(decision, "decision")};
   add_local("decision " + outcome, decision.at, {decision.node});
-  scene_.rows.back().round = decision.round;
   if (outcome == "commit" && has_synced(decision.node, {decision.at, INT64_MAX})) {
     say_on_disk(scene_.rows.back());
   }
@@ -284,7 +285,9 @@ void ProtocolRows::add_round(const Step& begin, std::uint64_t place) {
   } else if (is_refused) {
     add_local("overtaken", last_at, {begin.node});
   } else {
-    add_silent(asked, answered, last_at, 2 * (answered.size() + 1) > lines_.run.nodes);
+    const bool has_own = scene_.phase == 5 || first_step(Duty::stores, begin) != nullptr;
+    add_silent(asked, answered, last_at,
+               2 * (answered.size() + (has_own ? 1 : 0)) > lines_.run.nodes);
   }
 }
 
@@ -346,7 +349,8 @@ void ProtocolRows::add_decision(const Step& decision) {
   add_local("decision", decision.at, {decision.node});
   NodeSet agreed;
   for (const Step* step = lines_.steps.data(); step != &decision; ++step) {
-    if (type_of(*step).duty == Duty::agrees && step->node == decision.node) {
+    if (type_of(*step).duty == Duty::agrees && step->node == decision.node &&
+        (step->round.empty() || step->round == decision.round)) {
       agreed.insert(step->from);
     }
   }
@@ -404,9 +408,11 @@ void ProtocolRows::add_write() {
     } else if (type.duty != Duty::decides || place == 0) {  // a new leader of Raft only decides
       continue;
     }
-    if (!rounds.emplace(step.round, place).second) {
-      continue;
+    if ((type.duty == Duty::begins && step.at > lines_.at_server.end) ||
+        !rounds.emplace(step.round, place).second) {
+      continue;  // an attempt after the answer is none of its steps
     }
+    round_ = step.round;
     scene_.lead = step.node;
     scene_.phase == 3 ? add_transaction(step) : add_round(step, place);
   }
@@ -415,7 +421,7 @@ void ProtocolRows::add_write() {
     add_learners(place);
   }
   scene_.is_usual = scene_.is_usual && rounds.size() == 1;
-  scene_.has_cost = !rounds.empty();
+  scene_.has_cost = lines_.run.logs_steps && !rounds.empty();
 }
 
 // --- reads ---------------------------------------------------------------------------------------
@@ -442,7 +448,8 @@ void ProtocolRows::add_confirmation(const Interval& when) {
     const bool is_own = first->name == "heartbeat";  // or else a write has caused them
     if (message.from == scene_.lead && round_of(message) == round_of(*first) &&
         asked.insert(message.to).second) {
-      add_local("heartbeat", message.sent_at(), {message.from});
+      add_local(lines_.run.is_leaderless ? "heartbeat alone" : "heartbeat", message.sent_at(),
+                {message.from});
       scene_.rows.back().facts = is_own ? "" : "in an append_entries";
     } else if (message.to == scene_.lead && answered.insert(message.from).second) {
       const bool is_late = message.arrived_at.value_or(INT64_MAX) > when.end;
@@ -459,7 +466,8 @@ void ProtocolRows::add_confirmation(const Interval& when) {
   const bool is_confirmed = 2 * in_time > lines_.run.nodes;
   add_silent(asked, answered, when.end, is_confirmed);
   if (is_confirmed) {
-    add_local("confirmation", when.end, {scene_.lead});
+    add_local(lines_.run.is_leaderless ? "confirmation alone" : "confirmation", when.end,
+              {scene_.lead});
   }
 }
 
@@ -487,7 +495,7 @@ void ProtocolRows::add_read() {
     add_confirmation({query->arrived_at.value_or(INT64_MAX),
                       grant == nullptr ? lines_.at_server.end : grant->sent_at()});
   }
-  scene_.has_cost = scene_.lead != 0;
+  scene_.has_cost = lines_.run.logs_steps && scene_.lead != 0;
 }
 
 }  // namespace

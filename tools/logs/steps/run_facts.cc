@@ -12,11 +12,12 @@ void RunFacts::see(const LineHead& head, std::string_view fields) {
     return unquoted(find_field(fields, name).value_or(""));
   };
   phase = head.phase == 0 ? phase : head.phase;
-  if (head.event == "send" || head.event == "sync") {
+  if (head.event == "sync" || (never_syncs && head.event == "send" && !field("name").empty())) {
     logs_steps = true;
   } else if (head.event == "started") {
     nodes =
         knows_members ? nodes : static_cast<std::uint32_t>(number_of(field("nodes")).value_or(1));
+    never_syncs = field("sync") == "never";
     is_leaderless = field("choices").find("--leader none") != std::string::npos;
   } else if (head.event == "leader" || head.event == "members" || head.event == "membership") {
     const std::string members = field("members");  // "1,2,3 learners 4"

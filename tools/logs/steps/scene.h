@@ -24,17 +24,19 @@ struct SceneRow {
   NodeSet from;
   NodeSet to{};  // empty: it is no message
   std::string name;
-  std::string facts{};         // what differs from run to run: "slot 2, ballot 2.5.1"
-  std::string remark{};        // what the step means
-  std::string_view source{};   // the rule's place in its paper
-  std::string_view role{};     // of its nodes that don't lead; empty: the phase's usual one
+  std::string facts{};        // what differs from run to run: "slot 2, ballot 2.5.1"
+  std::string remark{};       // what the step means
+  std::string_view source{};  // the rule's place in its paper
+  // The roles of the nodes that don't lead. Empty: the phase's usual one.
+  std::string_view sender{};
+  std::string_view receiver{};
   std::string round{};         // its ballot, term or transaction
   std::uint32_t messages = 0;  // between replicas
   std::uint32_t resent = 0;    // of those
 };
 
 struct Scene {
-  enum class Kind : std::uint8_t { operation, messages, fault, leader, notice };
+  enum class Kind : std::uint8_t { operation, messages, fault, role, leader, notice };
 
   Kind kind = Kind::operation;
   Micros at = 0;
@@ -49,6 +51,8 @@ struct Scene {
   std::uint32_t first_asked = 0;  // the first node that got its request; 0: none did
   std::uint32_t asked = 0;        // the node that its client asked last
   bool writes = false;
+  bool is_leaderless = false;  // Paxos with --leader none
+  bool has_succeeded = false;  // its client has the store's answer
   bool is_usual = false;       // it succeeded, all replicas answered, and nothing was sent twice
   bool has_cost = false;       // the logs have its steps
   std::uint32_t messages = 0;  // between replicas, and caused by it

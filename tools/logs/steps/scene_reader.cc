@@ -37,6 +37,10 @@ void SceneReader::add(std::string_view line) {
 std::vector<Scene> SceneReader::take(Micros now) {
   const Micros until = now - delay;
   std::ranges::stable_sort(lines_, {}, &TimedLine::at);
+  is_under_load_ =
+      std::ranges::count_if(lines_, [](const TimedLine& line) {
+        return !line.is_taken && line.text.find(" event=request ") != std::string::npos;
+      }) > waiting_requests_max;
   for (TimedLine& line : lines_) {
     if (line.at <= until && !std::exchange(line.is_taken, true)) {
       read(line);
@@ -156,6 +160,11 @@ void SceneReader::read_server(const Step& step, std::string_view id) {
     if (!found->second.has_client) {
       close(std::string{id}, step.at);
     }
+  } else if (const auto failed = uncertain_.find(id);
+             duty == Duty::applies && failed != uncertain_.end()) {
+    add_scene(sentence_at(Scene::Kind::notice, step.at,
+                          failed->second + " takes effect now, although its client has no OK"));
+    uncertain_.erase(failed);
   } else if (step.event == "send") {
     const std::optional<LoggedMessage> message = message_of(step);
     const bool operation_runs = !open_.empty() || step.at <= operations_ran_until_ + delay ||
@@ -209,10 +218,15 @@ void SceneReader::end_gaps(std::uint32_t node, const std::string& level, Micros 
 
 void SceneReader::tell_news(const Step& step) {
   for (FaultSentence& sentence : faults_.tell(step)) {
-    Scene scene = sentence_at(Scene::Kind::fault, step.at, std::move(sentence.fact));
+    const bool is_of_role = step.event == "role_died" || step.event == "role_born";
+    if (std::optional<Scene> side = is_of_role ? std::nullopt : side_.take(INT64_MAX)) {
+      add_scene(std::move(*side));  // what follows the fault is another scene
+    }
+    Scene scene = sentence_at(is_of_role ? Scene::Kind::role : Scene::Kind::fault, step.at,
+                              std::move(sentence.fact));
     scene.postscript = sentence.advice.empty() ? "" : ": " + sentence.advice;
     add_scene(std::move(scene));
-    if (step.author == Author::cluster) {  // roles fail all the time
+    if (!is_of_role) {  // roles fail all the time
       side_.forget();
     }
   }
@@ -280,7 +294,8 @@ bool SceneReader::has_gap(std::uint32_t node, const Interval& when) const {
 /// False if too many were shown, or if lines of it may be missing.
 bool SceneReader::show(const Open& closed) {
   const Interval& when = closed.operation.when;
-  shown_until_ = std::max(shown_until_, when.end - burst_operations_max * operation_interval);
+  const std::int64_t burst = is_under_load_ ? load_operations_max : burst_operations_max;
+  shown_until_ = std::max(shown_until_, when.end - burst * operation_interval);
   const Interval with_late{when.begin, when.end + late_answer_time};
   if (shown_until_ + operation_interval > when.end ||
       (closed.asked != 0 && has_gap(closed.asked, with_late))) {
@@ -292,6 +307,9 @@ bool SceneReader::show(const Open& closed) {
   const bool needs_others = run_.phase > 2 && (scene.lead != 0 || !scene.has_cost);
   if (needs_others && has_gap(scene.lead, with_late)) {
     return false;
+  }
+  if (scene.writes && !scene.has_succeeded && uncertain_.size() < open_max) {
+    uncertain_[closed.operation.id] = scene.title;
   }
   add_scene(std::move(scene));
   return true;

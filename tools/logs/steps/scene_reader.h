@@ -30,6 +30,9 @@ class SceneReader {
   static constexpr std::int64_t burst_operations_max = 50;
   static constexpr Micros operation_interval = 1'000'000;
   static constexpr Micros pause_least = 150'000;
+  /// With more requests than this waiting to be read, there is a load: then only a few are shown.
+  static constexpr std::int64_t waiting_requests_max = 200;
+  static constexpr std::int64_t load_operations_max = 3;
   /// How often it says that it shows a sample.
   static constexpr Micros notice_interval = 10'000'000;
   static constexpr std::size_t lines_max = 200'000;
@@ -88,7 +91,9 @@ class SceneReader {
   std::map<std::string, std::uint32_t, std::less<>> nodes_by_port_;
   std::map<std::string, std::uint32_t, std::less<>> targets_;  // by client
   std::map<std::string, Open, std::less<>> open_;
+  std::map<std::string, std::string, std::less<>> uncertain_;  // titles of failed writes, by ID
   Micros operations_ran_until_ = 0;
+  bool is_under_load_ = false;
   std::vector<Gap> gaps_;
 
   Micros shown_until_ = 0;    // each operation that is shown moves it on by operation_interval

@@ -170,7 +170,7 @@ std::string StepsText::names_of(const NodeSet& nodes, std::string_view role) con
       letters.insert(letter_of(node));
     }
   }
-  std::string text{nodes.contains(lead_) ? words.lead : ""};
+  std::string text{!nodes.contains(lead_) ? "" : is_leaderless_ ? "proposer" : words.lead};
   if (!letters.empty()) {
     text.append(text.empty() ? "" : " and ").append(role.empty() ? words.others : role);
     text += letters.size() > 1 ? "s" : "";
@@ -193,7 +193,11 @@ std::string StepsText::with_roles(std::string_view sentence) const {
     if (counts && is_digit_at(sentence, 1)) {
       sentence.remove_prefix(1);
       const NodeSet nodes = take_numbers(sentence);
-      text += (nodes.contains(lead_) || phase_ <= 2 ? "the " : "") + names_of(nodes, {});
+      std::string names = names_of(nodes, {});
+      if (phase_ > 2 && nodes.contains(lead_)) {  // it may have another role later
+        names.insert(std::min(names.find(' '), names.size()), " " + letter_of(lead_));
+      }
+      text += (phase_ <= 2 ? "the " : "") + names;
     } else if (port_end != std::string_view::npos && word.rfind(':', port_end) < port_end) {
       text.append("its address").append(word.substr(port_end + 1));
     } else {
@@ -215,8 +219,8 @@ std::vector<StepsText::Line> StepsText::joined_lines_of(const Scene& scene) cons
   }
   std::vector<Line> lines;
   for (const SceneRow& row : rows) {
-    const std::string to = row.to.empty() ? "" : " → " + names_of(row.to, row.role);
-    lines.push_back({names_of(row.from, row.role) + to, row.name, with_roles(row.remark)});
+    const std::string to = row.to.empty() ? "" : " → " + names_of(row.to, row.receiver);
+    lines.push_back({names_of(row.from, row.sender) + to, row.name, with_roles(row.remark)});
   }
   return lines;
 }
@@ -224,6 +228,7 @@ std::vector<StepsText::Line> StepsText::joined_lines_of(const Scene& scene) cons
 std::vector<StepsText::Line> StepsText::lines_of(const Scene& scene) {
   StepsText text;
   text.phase_ = scene.phase;
+  text.is_leaderless_ = scene.is_leaderless;
   text.lead_ = scene.lead;
   text.first_lead_ = scene.lead == 0 ? scene.asked : scene.lead;
   return text.joined_lines_of(scene);
@@ -254,16 +259,23 @@ std::string StepsText::of(const Scene& scene) {
   std::string text;
   if (scene.kind == Scene::Kind::operation && scene.lead != 0) {
     lead_ = scene.lead;
+    is_leaderless_ = scene.is_leaderless;
   }
   if (!std::exchange(has_begun_, true)) {
     phase_ = scene.phase;
     first_lead_ = lead_;
     text = std::string{phase_words(phase_).title} + "\n";
   }
+  if (scene.kind == Scene::Kind::leader) {
+    const std::string name = with_roles(fmt::format("node {}", scene.lead));
+    const bool stays = std::exchange(lead_, scene.lead) == scene.lead;
+    return "\n" + name + (stays ? " is elected again\n" : " becomes the leader\n");
+  }
   if (scene.kind != Scene::Kind::operation) {
-    text += "\n" + wrapped("", with_roles(scene.title), 2, columns_max) + rows_of(scene);
-    lead_ = scene.kind == Scene::Kind::leader ? scene.lead : lead_;
-    return text;
+    const bool has_nodes = scene.kind != Scene::Kind::notice;  // it may have a client's text
+    return text + "\n" +
+           wrapped("", has_nodes ? with_roles(scene.title) : scene.title, 2, columns_max) +
+           rows_of(scene);
   }
   // The title is the same in all phases, so that diff keeps the operations side by side.
   const std::string transport = scene.transport.empty() ? "" : " (over " + scene.transport + ")";

@@ -50,6 +50,7 @@ class StepsText {
   std::uint32_t phase_ = 0;
   std::uint32_t first_lead_ = 0;  // 0: there was none when the text began
   std::uint32_t lead_ = 0;
+  bool is_leaderless_ = false;
   bool has_begun_ = false;
 };
 

@@ -54,6 +54,7 @@ void SideScenes::add(const LoggedMessage& message, bool operation_runs) {
   last_at_ = message.sent_at();
   topic_ = topic == StepTopic::operation ? topic_ : std::min(topic_, topic);
   SceneRow row = row_for(message);
+  row.round.clear();
   row.messages = 0;  // it has no cost, and no copies
   if (message.name == "accepted") {
     row.facts = "slot " + std::string{field_of(message.line, "last")};

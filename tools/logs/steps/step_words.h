@@ -25,7 +25,8 @@ struct StepWords {
   std::string_view name{};  // empty: the key
   std::string_view remark{};
   std::string_view source{};
-  std::string_view role{};  // see SceneRow
+  std::string_view sender{};  // see SceneRow
+  std::string_view receiver{};
 };
 
 /// An unknown key has the topic `other`, and no words.

@@ -120,8 +120,11 @@ Result<Surroundings> lines_around(const std::vector<Candidate>& candidates,
   return found;
 }
 
-/// 2 is the best.
+/// 2 is the best. Phase 2's lesson is RPC.
 int merit_of(const Scene& scene) {
+  if (scene.phase == 2 && scene.transport != "RPC") {
+    return 1;
+  }
   return !scene.is_usual ? 0 : scene.lead == 0 || scene.lead == scene.asked ? 2 : 1;
 }
 
@@ -146,8 +149,8 @@ std::string outline_of(const Scene& scene) {
 
 std::string usual_line(std::uint32_t phase, const std::optional<Scene>& scene) {
   if (!scene) {
-    return fmt::format("  phase {}  none in these logs{}\n", phase,
-                       phase > 2 ? " has its steps: `make run` and --log-steps log them" : "");
+    return fmt::format("  phase {}  none was made{}\n", phase,
+                       phase > 2 ? ", or its steps are not logged (--log-steps)" : "");
   }
   return fmt::format("  phase {}  {:<{}} {:>8} {:>5}\n", phase, outline_of(*scene), outline_columns,
                      scene->messages, scene->syncs);
@@ -206,7 +209,13 @@ std::string usual_operations_text(const std::vector<UsualOperations>& runs) {
   const auto head = [](std::string_view title) {
     return fmt::format("{:<{}} messages syncs\n", title, outline_columns + 11);
   };
-  return writes.empty() ? "" : head("one write") + writes + head("one read") + reads + "\n";
+  const bool differ = (writes + reads).find("forward") != std::string::npos ||
+                      reads.find("read_query") != std::string::npos;
+  return writes.empty() ? ""
+                        : head("one write") + writes + head("one read") + reads +
+                              (differ ? "forward, read_query: it was sent to another node than the "
+                                        "leader, which costs more\n\n"
+                                      : "\n");
 }
 
 }  // namespace kv::logs
