@@ -55,6 +55,16 @@ std::string alike(const ReplicaProgram& program) {
   return choices + (choices.empty() || manners.empty() ? "" : " ") + manners;
 }
 
+/// For the log: "--acceptor durable --leader one" becomes "acceptor durable, leader one".
+std::string without_dashes(std::string_view words) {
+  std::string text;
+  for (std::size_t at = words.find("--"); at != words.npos; at = words.find("--")) {
+    words.remove_prefix(at + 2);
+    text.append(text.empty() ? "" : ", ").append(words.substr(0, words.find(" --")));
+  }
+  return text;
+}
+
 /// As in the data directory.
 std::string founders_text(const host::ServerFlags& server) {
   return server.joins ? std::string{joiners_line} : founders_line(founders_of(server));
@@ -338,7 +348,7 @@ Result<> ReplicaServer::Parts::open_replica() {
            .add("sync", server.sync)
            .add("data", server.data)
            .add("seed", seed)
-           .add("choices", alike(program)));
+           .add("choices", without_dashes(alike(program))));
   transport =
       std::make_unique<RpcPeerTransport>(transport_options(chance.next()), dispatcher, notice());
   transport->know(server.peers);

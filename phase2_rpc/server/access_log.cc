@@ -126,7 +126,8 @@ void AccessLog::request(const CallContext& context) {
   if (!is_clients(context)) {
     return;
   }
-  Pen& pen = my_pen();
+  // By its connection, so that the answer follows the request, whichever thread runs the call.
+  Pen& pen = *pens_[context.caller.connection % pen_count];
   const MutexLock lock{pen.mutex};
   begin(pen.line, "event=request", " from=", context);
   if (context.method.starts_with(store_prefix) && context.method != "kv.batch") {
@@ -159,7 +160,7 @@ void AccessLog::answer(const CallContext& context, const CallResult& result, Dur
   if (!is_clients(context)) {
     return;
   }
-  Pen& pen = my_pen();
+  Pen& pen = *pens_[context.caller.connection % pen_count];
   const MutexLock lock{pen.mutex};
   begin(pen.line, "event=answer", " to=", context);
   pen.line.append(" result=").append(result_of(context, result));

@@ -44,6 +44,20 @@ void make_hasty(paxos::PaxosOptions& paxos) {
   paxos.resend_after = std::chrono::milliseconds{10};
 }
 
+sim::ProtocolTraits traits_of(const paxos::PaxosOptions& paxos, bool operated, bool commands) {
+  return {.name = "paxos",
+          .context = "phase=4",
+          .cluster_sizes = operated ? std::vector<std::uint32_t>{1, 2, 3, 4, 5, 6, 7}
+                                    : std::vector<std::uint32_t>{3, 3, 5, 5, 4},
+          .roles = {"proposer", "acceptor", "learner", "all"},
+          .survives_wiped_disk = true,
+          .clock_off_max = paxos.reads == paxos::ReadsBy::lease ? sim::percent(5) : sim::Share{},
+          .members_change = operated,
+          .survives_narrow_links = true,
+          .branches = commands_sim::with_resp_branches(
+              operated ? rare_branches() : std::vector<sim::RareBranch>{}, commands)};
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -98,20 +112,8 @@ int main(int argc, char** argv) {
   paxos.window_slots = operated ? 16 : paxos.window_slots;
   paxos.note_level = operated ? Level::info : paxos.note_level;  // for rare_branches()
   paxos.note_level = options.log.empty() ? paxos.note_level : Level::debug;
-  const sim::ProtocolTraits traits{
-      .name = "paxos",
-      .context = "phase=4",
-      .cluster_sizes = operated ? std::vector<std::uint32_t>{1, 2, 3, 4, 5, 6, 7}
-                                : std::vector<std::uint32_t>{3, 3, 5, 5, 4},
-      .roles = {"proposer", "acceptor", "learner", "all"},
-      .survives_wiped_disk = true,
-      .clock_off_max = paxos.reads == paxos::ReadsBy::lease ? sim::percent(5) : sim::Share{},
-      .members_change = operated,
-      .survives_narrow_links = true,
-      .branches = commands_sim::with_resp_branches(
-          operated ? rare_branches() : std::vector<sim::RareBranch>{}, commands)};
   const int exit_code = sim::run_simulations(
-      traits,
+      traits_of(paxos, operated, commands),
       [&] {
         return commands_sim::with_resp_clients(paxos::make_simulated_paxos(paxos, apart, operated),
                                                commands);

@@ -146,9 +146,9 @@ def test_a_read_without_messages_has_a_cost_too(box, flags):
 
 
 def test_a_write_that_is_done_after_its_client_gave_up_is_named(box):
-    run = Run(box, 3)
-    run.ctl("slow", 1, 4, "delay=200ms")
-    box.run(box.program("tcp_client"), run.nodes[1].addresses["tcp"], "--no-demo", "--timeout", "100ms",
+    run = Run(box, 5)
+    run.ctl("slow", run.other(), run.lead(), "delay=200ms")
+    box.run(box.program("tcp_client"), run.nodes[run.other()].addresses["tcp"], "--no-demo", "--timeout", "100ms",
             input="PUT colour blue\n", status=None)
     run.terminal.shows("PUT colour blue takes effect now")
 

@@ -115,12 +115,12 @@ BOOST_AUTO_TEST_CASE(a_majority_writes_until_crashes_pauses_and_cuts_add_up) {
 }
 
 BOOST_AUTO_TEST_CASE(acceptors_with_disks_come_back_and_too_many_without_do_not) {
-  ToldCluster durable{4, 3, "--acceptor durable"};
+  ToldCluster durable{4, 3, "acceptor durable"};
   durable.server(1, "role_died role=acceptor");
   BOOST_TEST(durable.server(2, "role_died role=acceptor") ==
              "node 2: its acceptor failed; writes stop: no majority, with 1 of 3 acceptors; ");
 
-  ToldCluster diskless{4, 3, "--acceptor diskless"};
+  ToldCluster diskless{4, 3, "acceptor diskless"};
   diskless.server(1, "role_died role=acceptor");
   diskless.server(1, "role_born role=acceptor");
   BOOST_TEST(diskless.kill(2) == "node 2 is down; ");

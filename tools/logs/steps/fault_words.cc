@@ -249,7 +249,7 @@ void FaultWords::on_server_step(const Step& step, Sentences& out) {
   if (step.event == "role_died" || step.event == "role_born") {
     on_role(step, step.event == "role_died", out);
   } else if (step.event == "started") {
-    is_diskless_ = fault_field(step, "choices").starts_with("--acceptor diskless");
+    is_diskless_ = fault_field(step, "choices").starts_with("acceptor diskless");
     nodes_[step.node].forgot_at = step.at;
     nodes_[step.node].forgetful_until = step.at - 1;  // a first start has nothing to remember
   } else if (step.event == "remembers_nothing") {

@@ -18,7 +18,7 @@ void RunFacts::see(const LineHead& head, std::string_view fields) {
     nodes =
         knows_members ? nodes : static_cast<std::uint32_t>(number_of(field("nodes")).value_or(1));
     never_syncs = field("sync") == "never";
-    is_leaderless = field("choices").find("--leader none") != std::string::npos;
+    is_leaderless = field("choices").find("leader none") != std::string::npos;
   } else if (head.event == "leader" || head.event == "members" || head.event == "membership") {
     const std::string members = field("members");  // "1,2,3 learners 4"
     if (const std::string voters = members.substr(0, members.find(' ')); !voters.empty()) {
