@@ -16,7 +16,7 @@ build = flock $(BUILD)/build.lock cmake --build $(root)/$(BUILD) --parallel $$(n
 
 .PHONY: all programs tests quick_tests help setup clean test test_deep unit_test e2e_test demo run bench compare fuzz fuzz_short fuzzers lint \
         format peers phase1_sockets phase2_rpc phase3_2pc phase4_paxos phase5_raft soak bench_journal \
-        bench_sim bench_pages sim_soak mutants chaos lives no_election install package playground playground_test gateway \
+        bench_sim bench_pages sim_soak mutants chaos upgrade lives no_election install package playground playground_test gateway \
         judge judge_trials log_examples FORCE
 
 all: $(BUILD)/build.ninja compile_commands.json ## builds everything into build/
@@ -125,6 +125,14 @@ chaos: $(BUILD)/build.ninja ## real processes killed, paused, parted, their powe
 	@$(build) $(cluster_programs) quintet
 	@QUINTET_BIN=$(BUILD)/bin QUINTET_CHAOS_SECONDS=$(or $(SECONDS),60) QUINTET_CHAOS_SEED=$(or $(SEED),1) \
 	  tests/pytest -v tests/e2e/chaos_test.py tests/e2e/network_chaos.py
+
+LAST_RELEASE := 49409c47
+upgrade: $(BUILD)/build.ninja ## the last release, built from git, is upgraded under load; OLD_BIN=FOLDER has its servers ready
+	@tools/setup.sh pytest
+	@$(if $(OLD_BIN),,tests/data/build_release.sh $(LAST_RELEASE) build/release_$(LAST_RELEASE))
+	@$(build) phase3_server phase4_server phase5_server quintet
+	@QUINTET_BIN=$(BUILD)/bin QUINTET_OLD_BIN='$(or $(OLD_BIN),build/release_$(LAST_RELEASE))' \
+	  tests/pytest -v tests/e2e/real_upgrade.py
 
 lives: $(BUILD)/build.ninja ## rude clients against the servers, and rude servers against the clients; SEED=1 SEEDS=200
 	@$(build) $(CLIENTS) phase1_server phase2_server phase5_server

@@ -1,0 +1,238 @@
+"""The last release's programs are replaced one at a time under load, then back, then again, and the level is raised.
+
+Only `make upgrade` runs it. QUINTET_OLD_BIN names the folder of the old servers.
+
+A restart computes the state anew from the journal, which would hide that two programs execute an entry differently.
+So the replicas are compared after each single replacement.
+"""
+import concurrent.futures
+import contextlib
+import os
+import random
+import threading
+
+import pytest
+
+from harness.load import Load
+from harness.members import ADD, Ctl, change
+from harness.resp import Error, plain
+from harness.waiting import eventually
+
+OLD_BIN = os.environ["QUINTET_OLD_BIN"]
+OLD, NEW = 1, 2  # the feature levels of the two programs
+NODES = (1, 2, 3)
+DATABASES = (0, 1, 2)
+ROUNDS = 12  # of each client, between two steps of the upgrade
+PAUSE_S = 0.01  # after a refusal
+
+COUNT = "local n = (redis.call('get', KEYS[1]) or 0) + 1 redis.call('set', KEYS[1], n) return n"
+SURVEY = """local keys, page = redis.call('keys', '*'), redis.call('scan', 0, 'count', 5)
+redis.call('hset', KEYS[1], 'keys', #keys, 'page', #page[2], 'size', redis.call('dbsize'))"""
+MOVE = """for _, member in ipairs(redis.call('zrange', KEYS[1], 0, 2)) do
+redis.call('zrem', KEYS[1], member) redis.call('sadd', KEYS[2], member) end"""
+READS = {"string": ["GET"], "hash": ["HGETALL"], "set": ["SMEMBERS"], "zset": ["ZRANGE", 0, -1, "WITHSCORES"]}
+
+
+class NotDone(Exception):
+    """The replica has refused the request."""
+
+
+class OutcomeUnknown(Exception):
+    """The request may have taken effect."""
+
+
+def writes(chance):
+    """The requests of one round, in a database other than 0. A list is a MULTI."""
+    def key(kind):
+        return f"{kind}{chance.randrange(6)}"
+
+    members = [f"member{chance.randrange(400)}" for _ in range(chance.choice([3, 150]))]
+    yield "SELECT", chance.choice(DATABASES[1:])
+    yield "MSET", key("text"), chance.random(), key("text"), chance.random()
+    yield [("SET", key("brief"), "soon gone", "PX", chance.randint(1, 30)) for _ in range(3)]
+    yield "SET", key("lasting"), "for an hour", "EX", 3600
+    yield "SADD", key("set"), *members
+    yield [("SADD", "brief_set", *members), ("PEXPIRE", "brief_set", chance.randint(1, 30))]
+    yield "SPOP", key("set"), 2
+    yield chance.choice(["SUNIONSTORE", "SINTERSTORE", "SDIFFSTORE"]), key("set"), key("set"), key("set")
+    yield "ZADD", key("sorted"), *(word for member in members for word in (chance.randrange(50), member))
+    yield "HINCRBY", key("hash"), chance.choice(members), 1
+    yield "EVAL", MOVE, 2, key("sorted"), key("set")
+    yield [chance.choice([("KEYS", "*"), ("SCAN", 0), ("DBSIZE",), ("RANDOMKEY",)]), ("APPEND", key("log"), ".")]
+    yield "EVAL", SURVEY, 1, "survey"
+    yield ("FLUSHDB",) if chance.random() < 0.05 else ("DEL", key(chance.choice(["text", "set", "sorted"])))
+
+
+def execute(client, request):
+    """Returns the answer. Any error but a refusal fails the test."""
+    requests = [("MULTI",), *request, ("EXEC",)] if isinstance(request, list) else [request]
+    try:
+        answer = plain(client.pipeline(requests)[-1])
+    except OSError as error:
+        raise OutcomeUnknown from error
+    for each in answer if isinstance(answer, list) else [answer]:
+        if isinstance(each, Error):
+            assert each.startswith(("CLUSTERDOWN", "TRYAGAIN", "UNKNOWN")), f"{request!s:.200}: {each}"
+            raise NotDone(each) if "not done" in each else OutcomeUnknown(each)
+    return answer
+
+
+class RedisLoad:
+    """One client for each replica. All increment the same counters, by a script and by a MULTI."""
+
+    def __init__(self, replicas):
+        self.replicas = replicas
+        self.counted = {"scripted": [], "left": []}  # the acknowledged values of each counter
+        self.unknown = []  # a counter's name for each increment that may have happened
+        self.rounds = dict.fromkeys(NODES, 0)
+        self.chances = {node: random.Random(node) for node in NODES}
+        self.stops = threading.Event()
+        self.clients = []
+
+    @contextlib.contextmanager
+    def running(self):
+        self.stops.clear()
+        with concurrent.futures.ThreadPoolExecutor(len(NODES)) as threads:
+            self.clients = [threads.submit(self.work, node) for node in NODES]
+            try:
+                yield
+            finally:
+                self.stops.set()
+        for client in self.clients:
+            client.result()
+
+    def continues(self, nodes):
+        wanted = {node: self.rounds[node] + ROUNDS for node in nodes}
+        eventually(lambda: any(client.done() for client in self.clients) or
+                   all(self.rounds[node] >= wanted[node] for node in nodes), what="Redis's clients make no progress")
+
+    def work(self, node):
+        while not self.stops.is_set():
+            try:
+                with contextlib.closing(self.replicas[node].resp()) as client:
+                    while not self.stops.is_set():
+                        self.play_round(client, node)
+            except (ConnectionError, NotDone, OutcomeUnknown):  # a replica restarts
+                self.stops.wait(PAUSE_S)
+
+    def play_round(self, client, node):
+        execute(client, ("SELECT", 0))
+        self.counted["scripted"].append(self.increment(client, "scripted", ("EVAL", COUNT, 1, "scripted")))
+        left, right = self.increment(client, "left", [("INCR", "left"), ("INCR", "right")])
+        assert left == right, "a MULTI was torn"
+        self.counted["left"].append(left)
+        for request in writes(self.chances[node]):
+            execute(client, request)
+        self.rounds[node] += 1
+
+    def increment(self, client, counter, request):
+        try:
+            return execute(client, request)
+        except OutcomeUnknown:
+            self.unknown.append(counter)
+            raise
+
+    def check_counters(self, items):
+        for counter, values in self.counted.items():
+            assert len(set(values)) == len(values), f"two increments of {counter} gave the same value"
+            least = max(len(values), *values)
+            assert least <= int(items[0, counter][0]) <= len(values) + self.unknown.count(counter), counter
+
+
+def items_of(replica):
+    """For each database and key: the value, the revision and the time of expiry."""
+    items = {}
+    with contextlib.closing(replica.resp()) as client:
+        for database in DATABASES:
+            execute(client, ("SELECT", database))
+            for key in execute(client, ("KEYS", "*")):
+                name, *words = READS.get(execute(client, ("TYPE", key)), ["GET"])
+                reads = (name, key, *words), ("REVISION", key), ("PEXPIRETIME", key)
+                items[database, key] = [execute(client, read) for read in reads]
+    return items
+
+
+class Upgrade:
+    """Three replicas that begin with the old program, under the load of `quintet bench` and Redis's clients."""
+
+    def __init__(self, box, replicas):
+        self.replicas = replicas
+        self.ports = {node: {"tcp": box.free_port(), "resp": box.free_port()} for node in NODES}
+        for node in NODES:
+            self.start(node, OLD)
+        replicas.works()
+        self.ctl = Ctl(replicas.servers)
+        self.redis = RedisLoad(replicas)
+        self.bench = Load(box, ",".join(replicas[node].addresses["tcp"] for node in NODES), clients=4, ids=True,
+                          seconds=3600, keys=20, deletes=10, swaps=10, attempt_timeout="500ms", timeout="60s")
+
+    def start(self, node, level, **how):
+        return self.replicas.start(node, programs=OLD_BIN if level == OLD else None, snapshot_every="1MiB",
+                                   **self.ports[node], **how)
+
+    @contextlib.contextmanager
+    def under_load(self):
+        with self.redis.running():
+            yield
+            self.redis.continues(NODES)
+        self.bench.process.pause()
+        self.compare_replicas()
+        self.bench.process.resume()
+
+    def compare_replicas(self):
+        """The last writes may still be under way, and keys expire."""
+        def look():
+            first, *others = (items_of(self.replicas[node]) for node in NODES)
+            return {key for other in others for key in first | other if first.get(key) != other.get(key)}, first
+
+        _, items = eventually(look, lambda seen: not seen[0], despite=(NotDone, OutcomeUnknown),
+                              what="the replicas differ in these keys")
+        self.redis.check_counters(items)
+
+    def install(self, level, nodes):
+        for node in nodes:
+            with self.under_load():
+                assert self.replicas[node].stop() == 0
+                if self.replicas.phase != 3:
+                    self.redis.continues(set(NODES) - {node})
+                self.start(node, level)
+                status = self.ctl.all_healthy(*NODES)
+                assert (status["members"][node]["feature_level_max"], status["feature_level"]) == (level, OLD)
+
+
+def check_that_old_programs_are_refused(box, upgrade):
+    replicas = upgrade.replicas
+    assert replicas[3].stop() == 0
+    old = upgrade.start(3, OLD, must_start=False)
+    old.err.shows(f"data3 is too new: the cluster is at feature level {NEW}")
+    assert old.wait() == 1
+    upgrade.start(3, NEW)
+
+    members, address = list(replicas.values()), box.free_address()
+    joiner = replicas.start(4, programs=OLD_BIN, rpc=address, peers=replicas.peers({4: address}), join=True)
+    change(members, ADD, 4, address, refusal=f"node 4 supports only feature level {OLD}")
+    joiner.err.shows(f"the cluster is at feature level {NEW}, and this program supports only {OLD}")
+    assert joiner.ask("GET from").startswith("UNAVAILABLE")
+
+
+@pytest.mark.timeout(900)
+@pytest.mark.parametrize("phase", [3, 4, 5])
+def test_the_last_release_is_upgraded_under_load(box, replicas):
+    upgrade = Upgrade(box, replicas)
+    upgrade.install(NEW, [1, 2])
+    upgrade.ctl.refuses(f"node 3 supports only feature level {OLD}", "upgrade")
+    upgrade.install(NEW, [3])
+    upgrade.install(OLD, [2, 3, 1])
+    upgrade.install(NEW, [3, 1, 2])
+    with upgrade.under_load():
+        upgrade.redis.continues(NODES)
+        assert f"the feature level is {NEW}" in upgrade.ctl.does("upgrade")
+    with upgrade.under_load():
+        check_that_old_programs_are_refused(box, upgrade)
+
+    results = upgrade.bench.stop()
+    print(f"{results['ops']} recorded operations, {sum(upgrade.redis.rounds.values())} rounds of Redis's commands")
+    assert results["ops"] > 0
+    upgrade.bench.check()
+    for node in NODES:
+        assert not replicas[node].log.events("divergence")
