@@ -9,7 +9,8 @@ quintet_library(core HAS common/core/ common/storage/disk.h)
 quintet_library(kv HAS common/kv/ common/kv/builtin/budget USES core FAST)
 quintet_library(store USES kv FAST
   HAS common/kv/store common/kv/sharded_store common/kv/execute common/kv/sessions common/kv/state_machine
-      common/kv/builtin/ common/kv/backup/ common/kv/items/subtable common/kv/changes/change_recorder)
+      common/kv/builtin/ common/kv/backup/ common/kv/views/ common/kv/items/subtable
+      common/kv/changes/change_recorder)
 quintet_library(wire HAS common/wire/ USES kv FAST)
 quintet_library(link_monitor HAS common/wire/link_monitor USES wire)
 quintet_library(storage USES wire store

@@ -419,7 +419,8 @@ host::ReplicaHost::Options ReplicaServer::Parts::host_options(Random& chance) {
       .stamp = std::bind_front(&ClockWatch::stamp, &clock),
       .on_members = [this](const MemberList& members) { clock.set_members(members); },
       .outage_known_after = watch->judges_after(),
-      .history_bytes = server.history_max.value};
+      .history_bytes = server.history_max.value,
+      .gives_views = true};
 }
 
 RpcServer::Options ReplicaServer::Parts::rpc_options() const {

@@ -3,13 +3,15 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
-#include <string>
+#include <set>
+#include <span>
 #include <vector>
 
 #include "common/core/time.h"
-#include "common/kv/execute.h"
+#include "common/core/varint.h"
 #include "common/kv/program.h"
 
 namespace kv::commands {
@@ -19,7 +21,10 @@ class Attempts {
   /// From the first failure on.
   static constexpr Duration time_max = std::chrono::seconds{5};
   /// A turn expires sooner, unless the store's time stands still because clocks were set back.
-  static constexpr Duration turn_time_max = std::chrono::seconds{2};
+  static constexpr Duration turn_time_max = std::chrono::milliseconds{long_turn_ms};
+  /// A program that fails so often during its own turn reads other keys each time. It asks for the
+  /// whole store.
+  static constexpr int losses_in_turn_max = 2;
   static constexpr const char* why_given_up = "others change the same keys all the time";
 
   const Attempt& next() const { return next_; }
@@ -32,28 +37,53 @@ class Attempts {
     return age(now) < time_max;
   }
 
-  /// A guard of `command` has failed, or it was another program's turn. One that fails twice asks
-  /// for its turn. `id` is a random number.
-  bool after_conflict(const Command& command, const ProgramReply& reply, std::uint64_t id,
-                      Instant now) {
+  /// A guard has failed, or it was another program's turn. From now on, only the turns of older
+  /// programs stop it. `id` is a random number.
+  bool after_conflict(const ProgramReply& reply, std::uint64_t id, Instant now) {
     if (next_.id == 0) {
       next_.since_ms = reply.now_ms;
       next_.id = id | 1;
-    } else if (next_.turn_keys.empty()) {
-      next_.turn_keys = owners_of(command);
-      std::erase_if(next_.turn_keys, [](const std::string& key) {
-        return key.empty() || parts_of(key).space != KeySpace::item ||
-               parts_of(key).name.size() > key_bytes_max;
-      });
-      next_.turn_keys.resize(std::min(next_.turn_keys.size(), turn_keys_max));
     }
     return age(now) < time_max;
+  }
+
+  /// After a conflict of a program with these guards: if the next attempt fails too, it gets its
+  /// turn for their keys. Beyond `keys_max` keys, those that have changed come first. An attempt
+  /// that `took` long needs a long turn.
+  void ask_for_turn(std::span<const Question> guards, const ProgramReply& reply,
+                    std::size_t keys_max, Duration took) {
+    std::vector<ByteView> changed;
+    std::vector<ByteView> others;
+    ByteView answers = reply.answers;
+    for (const Question& guard : guards) {
+      const bool has_changed = !read_string(answers).value_or("").empty();
+      if (guard.kind == Question::Kind::list) {
+        next_.wants_all_keys = true;
+      } else if (const ByteView owner = owner_of(guard.text); may_have_turn(owner)) {
+        (has_changed ? changed : others).push_back(owner);
+      }
+    }
+    losses_in_turn_ += answers.empty() ? 0 : 1;
+    changed.insert(changed.end(), others.begin(), others.end());
+    std::set<Bytes> keys{next_.turn_keys.begin(), next_.turn_keys.end()};
+    for (std::size_t i = 0; i < changed.size() && keys.size() < keys_max; ++i) {
+      keys.emplace(changed[i]);
+    }
+    next_.turn_keys.assign(keys.begin(), keys.end());
+    next_.wants_all_keys =
+        next_.wants_all_keys || keys.size() >= keys_max || losses_in_turn_ >= losses_in_turn_max;
+    next_.wants_long_turn = next_.wants_long_turn || 2 * took > std::chrono::milliseconds{turn_ms};
   }
 
   /// For a program that can't fail otherwise.
   void ignore_stale_turns(Instant now) { next_.ignores_turns = age(now) >= turn_time_max; }
 
  private:
+  static bool may_have_turn(ByteView owner) {
+    const KeyParts parts = parts_of(owner);
+    return parts.space == KeySpace::item && parts.name.size() <= key_bytes_max;
+  }
+
   Duration age(Instant now) {
     first_failure_ = first_failure_.value_or(now);
     return now - *first_failure_;
@@ -61,6 +91,7 @@ class Attempts {
 
   Attempt next_;
   std::optional<Instant> first_failure_;
+  int losses_in_turn_ = 0;
 };
 
 }  // namespace kv::commands

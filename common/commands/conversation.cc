@@ -266,7 +266,7 @@ void Conversation::send(Bytes& out, Owner& owner) {
 /// Of the first `count` requests.
 void Conversation::write_program(std::size_t count, Command& command) const {
   std::size_t bytes = 0;
-  bool writes = !attempts_.next().turn_keys.empty();
+  bool writes = false;
   for (const Queued& each : std::span{queued_}.first(count)) {
     bytes += each.bytes;
     writes = writes || each.writes;
@@ -291,10 +291,8 @@ void Conversation::hear(const ReplyView& reply, Bytes& out, Runner& runner) {
   const Instant now = runner.loop().now();
   const auto differs = [this](const Queued& each) { return each.writes != queued_.front().writes; };
   if (reply.status == Status::ok) {
-    Command first;
-    write_program(1, first);
     attempts_.ignore_stale_turns(now);
-    if (!attempts_.after_conflict(first, answer, runner.draw(), now)) {
+    if (!attempts_.after_conflict(answer, runner.draw(), now)) {
       refuse(1, {.status = Status::conflict, .why = Attempts::why_given_up}, out);
     }
   } else if (reply.status == Status::bad_request && sent > 1) {
@@ -338,10 +336,9 @@ void Conversation::drop(std::size_t count) {
 
 void Conversation::begin_job(Bytes& out, Owner& owner) {
   Runner& runner = owner.runner();
-  job_ = std::make_unique<Job>(
-      Job{.run = [this, &owner](Workspace& items,
-                                Bytes& answer) { run(unread_, items, answer, owner); },
-          .budget = Budget{[&runner] { return runner.loop().cpu_time(); }}});
+  job_ = std::make_unique<Job>(Job{.run = [this, &owner](Workspace& items, Bytes& answer) {
+    run(unread_, items, answer, owner);
+  }});
   Job& job = *job_;
   describe(unread_, job);
   if (runner.run(job)) {

@@ -32,7 +32,8 @@ ByteView FetchedItems::answer_to(Question::Kind kind, ByteView text) {
     append_program(command.value, program);
     ReplyView reply;
     if (service_.try_now(command, reply) && reply.status == Status::ok) {
-      misses_ = !learn(program.questions, program_reply_of(reply.value).value_or(ProgramReply{}));
+      learn(program.questions, program_reply_of(reply.value).value_or(ProgramReply{}), nullptr);
+      misses_ = bytes_ > Budget::read_bytes_max;
     }
   }
   misses_ = misses_ || known.answer.empty();
@@ -86,16 +87,16 @@ Basis FetchedItems::begin_run() {
   return {.now_ms = now_ms_};
 }
 
-std::vector<Question> FetchedItems::wanted() const {
-  std::vector<Question> questions;
+Program FetchedItems::wanted() const {
+  Program program{.is_guarded = true};
   for (const Table* table : {&keys_, &lists_}) {
     for (const auto& [text, known] : *table) {
       if (known.answer.empty()) {
-        questions.push_back({known.kind, text});
+        program.questions.push_back({known.kind, text});
       }
     }
   }
-  return questions;
+  return program;
 }
 
 void FetchedItems::each_guard(const std::function<void(const Bytes&, const Known&)>& visit) const {
@@ -131,7 +132,8 @@ bool FetchedItems::is_of_one_moment() const {
   return moments.size() <= 1;
 }
 
-bool FetchedItems::learn(const std::vector<Question>& asked, const ProgramReply& reply) {
+void FetchedItems::learn(const std::vector<Question>& asked, const ProgramReply& reply,
+                         const std::shared_ptr<StoreView>& /*view*/) {
   // Further fetches keep the time, because a script may name a key after it.
   const bool are_guards = !asked.empty() && asked.front().version != 0;
   now_ms_ = ++moment_ == 1 || are_guards ? reply.now_ms : now_ms_;
@@ -152,7 +154,6 @@ bool FetchedItems::learn(const std::vector<Question>& asked, const ProgramReply&
       each = is_stale ? table->erase(each) : std::next(each);
     }
   }
-  return bytes_ <= Budget::read_bytes_max;
 }
 
 }  // namespace kv::commands

@@ -1,4 +1,5 @@
-// What a front door has fetched from a store for the requests that it runs itself.
+// What a front door has fetched for the requests that it runs itself, from a service without a
+// store in this process, such as the gateway.
 //
 // A run that asks for something unknown gets a made-up answer, and does not count. The missing
 // things are fetched, and it runs again. Each thing that the last run has read becomes a guard of
@@ -9,16 +10,16 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <vector>
 
+#include "common/commands/items/door_items.h"
 #include "common/core/bytes.h"
-#include "common/kv/items/items.h"
-#include "common/kv/program.h"
 #include "common/kv/service.h"
 
 namespace kv::commands {
 
-class FetchedItems final : public Items {
+class FetchedItems final : public DoorItems {
  public:
   /// If `service` is local, most things are fetched during the run.
   explicit FetchedItems(Service& service) : service_(service) {}
@@ -30,16 +31,13 @@ class FetchedItems final : public Items {
   void foresee(ByteView key) override;
   bool misses() const override { return misses_; }
 
-  /// Returns the basis of the next run.
-  Basis begin_run();
-  /// What to fetch before the next run.
-  std::vector<Question> wanted() const;
-  std::vector<Question> guards() const;
-  /// Whether all that the run has read was true at one moment.
-  bool is_of_one_moment() const;
-  /// Takes the answers to wanted() or guards(). False if it would hold more than
-  /// Budget::read_bytes_max.
-  bool learn(const std::vector<Question>& asked, const ProgramReply& reply);
+  Basis begin_run() override;
+  Program wanted() const override;
+  std::vector<Question> guards() const override;
+  bool is_of_one_moment() const override;
+  void learn(const std::vector<Question>& asked, const ProgramReply& reply,
+             const std::shared_ptr<StoreView>& view) override;
+  std::size_t bytes() const override { return bytes_; }
 
  private:
   struct Known {

@@ -128,6 +128,7 @@ void RespConversation::describe(ByteView bytes, Job& job) {
     return;
   }
   job.is_eval = command->access == Access::script;
+  job.script = job.is_eval ? hash_of(words[1]) : 0;
   if (job.is_eval && words.size() > 3 && words[2] != "0") {
     job.key = item_key(client_.database, words[3]);
   } else if (command->access == Access::writes) {

@@ -42,7 +42,6 @@ class Doors::Door final : public Service {
       : runner(*this,
                {.post = [&home](std::function<void()> task) { home.after({}, std::move(task)); },
                 .now = [&home] { return home.world_.now(); },
-                .cpu_time = [] { return Duration{}; },
                 .seed = home.random_.next()}),
         home_(home),
         node_(node) {}

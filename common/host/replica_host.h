@@ -90,6 +90,9 @@ class ReplicaHost : public Service {
     /// for `serving`. So they can end as `unavailable`, since the Replica never had them.
     Duration outage_known_after{};
     std::uint64_t history_bytes = history_bytes_default;  // of feed(), which is never null
+    /// The Replica answers reads by Store::read(), and passes on Reply::view. Then scripts read its
+    /// store directly.
+    bool gives_views = false;
   };
 
   /// Loads the newest good snapshot and the journal after it, then starts. It fails if

@@ -52,6 +52,7 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   }
   std::vector<RoleState> roles() const override;
   ChangeFeed* feed() override { return &feed_; }
+  bool gives_views() const override { return options_.gives_views; }
   bool healthy() const override;
   const ReplicaCounts& counts() const override { return counts_; }
   std::uint64_t syncs() const override { return journal_->syncs(); }

@@ -67,6 +67,7 @@ Instant HostCore::due() const {
   const bool awaits_outage = !open_.empty() && driver_.may_be_in_outage();
   return std::min({stop_by_, open_.due(), snapshots_.due(now_, may_begin_snapshot()),
                    held_back() ? never : replica_.wake_at(),
+                   takes_requests() ? turn_waits_.due() : never,
                    awaits_outage ? now_ + options_.outage_ask_again : never});
 }
 
@@ -140,18 +141,35 @@ void HostCore::give_messages() {
   }
 }
 
+Stamp HostCore::stamp_now() {
+  Stamp stamp = driver_.stamp();
+  stamp.feature_level = members_ != nullptr ? members_->feature_level() : first_feature_level;
+  return stamp;
+}
+
 void HostCore::give_requests() {
-  if (requests_.empty() || (room_ != Room::none && (held_back() || room_ == Room::wait))) {
+  if ((requests_.empty() && turn_waits_.due() > now_) || !takes_requests()) {
     return;
   }
-  note_wait("slow_queue", requests_.front().submitted);  // the later ones waited less
-  const Stamp stamp = driver_.stamp();
+  if (!requests_.empty()) {
+    note_wait("slow_queue", requests_.front().submitted);  // the later ones waited less
+  }
+  const Stamp stamp = stamp_now();
   std::size_t bytes = 0;
-  for (std::size_t count = 0;
-       !requests_.empty() && count < options_.turn_requests_max && bytes < options_.turn_bytes_max;
+  for (std::size_t count = 0; count < options_.turn_requests_max && bytes < options_.turn_bytes_max;
        ++count) {
-    bytes += bytes_of(requests_.front().command);
-    give(requests_.front(), stamp);
+    if (std::optional<WaitingRequest> write = turn_waits_.release(now_)) {
+      bytes += bytes_of(write->command);
+      give(*write, stamp);
+      continue;
+    }
+    if (requests_.empty()) {
+      break;
+    }
+    if (!turn_waits_.hold(requests_.front(), now_)) {
+      bytes += bytes_of(requests_.front().command);
+      give(requests_.front(), stamp);
+    }
     requests_.pop_front();
   }
   used_.request_bytes += bytes;
@@ -163,7 +181,7 @@ void HostCore::give_returned() {
   if (!open_.has_returned() || held_back()) {
     return;
   }
-  const Stamp stamp = driver_.stamp();
+  const Stamp stamp = stamp_now();
   for (auto& [id, command] : open_.take_returned()) {
     if (stamp.now_ms == Stamp::time_unknown) {
       open_.answer(id, {.status = Status::unavailable, .why = why_time_is_needed});
@@ -221,6 +239,7 @@ void HostCore::settle() {
   for (const LogEvent& note : effects_.notes) {
     driver_.note(note.level, note.fields);
   }
+  turn_waits_.take_turns(effects_.changes, now_);
   driver_.see_effects(effects_);
   for (const Bytes& record : effects_.records) {
     snapshots_.count_record(record);

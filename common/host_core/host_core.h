@@ -28,6 +28,7 @@
 #include "common/host_core/input_queue.h"
 #include "common/host_core/open_requests.h"
 #include "common/host_core/snapshot_taker.h"
+#include "common/host_core/turn_waits.h"
 #include "common/kv/members/members.h"
 #include "common/kv/replica.h"
 #include "common/kv/roles.h"
@@ -111,6 +112,10 @@ class HostCore {
   void take_input(TurnInput& input);
   void look_at_room();
   void give_messages();
+  Stamp stamp_now();
+  bool takes_requests() const {
+    return room_ == Room::none || (!held_back() && room_ != Room::wait);
+  }
   void give_requests();
   void give(WaitingRequest& request, const Stamp& stamp);
   void give_returned();
@@ -149,6 +154,7 @@ class HostCore {
   std::deque<Bytes> own_messages_;  // from the Replica to itself, ready for it
   std::deque<PeerMessage> messages_;
   std::deque<WaitingRequest> requests_;
+  TurnWaits turn_waits_;
   InputUsed used_;
   Effects effects_;
   std::deque<Withheld> withheld_;

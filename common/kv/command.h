@@ -2,12 +2,17 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <type_traits>
 #include <vector>
 
+#include "common/kv/members/feature_level.h"
+
 namespace kv {
+
+class StoreView;
 
 /// Why a write is refused where a server has a limit to its store's memory.
 inline constexpr const char* why_store_is_full =
@@ -182,6 +187,7 @@ struct Stamp {
 
   std::uint64_t now_ms = 0;      // UTC since 1970; 0: there is no stamp
   std::uint64_t memory_max = 0;  // from this size of the store on, it must not grow; 0: no limit
+  FeatureLevel feature_level = first_feature_level;  // whose rules it is executed by
 
   bool operator==(const Stamp&) const = default;
 };
@@ -215,6 +221,9 @@ struct Command {
       visit("memory_max", self.stamp.memory_max);
       visit("lives_ms", self.lives_ms);
       visit("wants_revision", self.wants_revision);
+      if (!ends_here(self, self.stamp.feature_level == first_feature_level)) {
+        visit("feature_level", self.stamp.feature_level);
+      }
     }
   }
 };
@@ -263,6 +272,8 @@ struct Reply {
   std::string why;    // for bad_request and worse: the reason, in one line
   /// If the command wants it: the revision of its key afterwards, or of all that a batch wrote.
   Revision revision = 0;
+  /// If the program asks for one (program.h). It stays in this process.
+  std::shared_ptr<StoreView> view{};
 
   operator ReplyView() const { return {status, value, why, revision}; }
   bool operator==(const Reply&) const = default;

@@ -5,6 +5,7 @@
 
 #include "common/core/varint.h"
 #include "common/kv/builtin/request.h"
+#include "common/kv/builtin/turns.h"
 #include "common/kv/builtin/workspace.h"
 #include "common/kv/program.h"
 
@@ -117,7 +118,7 @@ Reply run_verb(Workspace& items, const Command& command) {
 }
 
 Reply run_plain(Workspace& items, const Command& command) {
-  Budget budget;
+  Budget budget{items.basis().feature_level};
   items.begin(budget);
   items.notify_as(Notice::none);  // the writes tell enough
   Reply reply = run_verb(items, command);
@@ -129,53 +130,16 @@ Reply run_plain(Workspace& items, const Command& command) {
   return items.end() ? reply : refusal_for(budget.refusal());
 }
 
-// --- turns ---------------------------------------------------------------------------------------
-
-/// An older program has the lower one.
-using Rank = std::pair<std::uint64_t, std::uint64_t>;
-
-Rank rank_of(const Attempt& attempt) {
-  return {attempt.id == 0 ? UINT64_MAX : attempt.since_ms, attempt.id};
-}
-
-std::optional<Rank> turn_at(Workspace& items, ByteView owner) {
-  const Found found = items.find(turn_key(owner));
-  ByteView value = item_of(found.stored.value_or("")).value;
-  const std::optional<std::uint64_t> since_ms = read_varint(value);
-  const std::optional<std::uint64_t> id = read_varint(value);
-  return since_ms && id ? std::optional{Rank{*since_ms, *id}} : std::nullopt;
-}
-
-/// Whether the current request has written a key whose turn belongs to an older program.
-bool is_out_of_turn(Workspace& items, const Attempt& attempt) {
-  return items.basis().has_turns && !attempt.ignores_turns &&
-         std::ranges::any_of(items.written_keys(), [&](const Bytes& key) {
-           const std::optional<Rank> holder = turn_at(items, key);
-           return holder && *holder < rank_of(attempt);
-         });
-}
-
-void settle_turns(Workspace& items, const Attempt& attempt, bool is_done) {
-  if (attempt.turn_keys.empty()) {
-    return;
-  }
-  Budget budget;
-  items.begin(budget);
-  Bytes rank;
-  write_varint(rank, attempt.since_ms);
-  write_varint(rank, attempt.id);
-  for (const Bytes& key : attempt.turn_keys) {
-    const std::optional<Rank> holder = turn_at(items, key);
-    if (is_done && holder == rank_of(attempt)) {
-      items.write(turn_key(key), std::nullopt);
-    } else if (!is_done && (!holder || rank_of(attempt) < *holder)) {
-      items.write(turn_key(key), stored({.value = rank, .ends_ms = items.now_ms() + turn_ms}));
-    }
-  }
-  items.end();
-}
-
 // --- programs ------------------------------------------------------------------------------------
+
+/// Without what the command's feature level does not have.
+std::optional<Program> program_in(const Command& command) {
+  std::optional<Program> program = program_of(command.value);
+  if (program && command.stamp.feature_level == first_feature_level) {
+    program->attempt.wants_all_keys = program->attempt.wants_long_turn = false;
+  }
+  return program;
+}
 
 /// Returns how many it has executed.
 std::uint64_t run_requests(Workspace& items, const Program& program, Bytes& answers) {
@@ -188,12 +152,12 @@ std::uint64_t run_requests(Workspace& items, const Program& program, Bytes& answ
     if (!bytes || !read_request(*bytes, request)) {
       break;
     }
-    Budget budget;
+    Budget budget{items.basis().feature_level};
     items.begin(budget, request.database, request.seed);
     answer.clear();
     commands::run_request(request, items, words, answer);
     if (items.has_listed_after_writes() ||
-        (!budget.is_refused() && is_out_of_turn(items, program.attempt))) {
+        (!budget.is_refused() && commands::is_out_of_turn(items, program.attempt))) {
       items.take_back();
       break;
     }
@@ -259,11 +223,15 @@ bool run_guarded(Workspace& items, const Program& program, Budget& budget, Bytes
   }
   items.begin(budget);
   items.flush(program.changes.flushed);
-  items.adopt_events(program.changes.events);
-  for (const Changes::Write& write : program.changes.writes) {
-    items.write(write.key, write.stored);
+  if (items.basis().feature_level > first_feature_level) {
+    items.adopt_steps(program.changes);
+  } else {
+    items.adopt_events(program.changes.events);
+    for (const Changes::Write& write : program.changes.writes) {
+      items.write(write.key, write.stored);
+    }
   }
-  if (is_out_of_turn(items, program.attempt)) {
+  if (commands::is_out_of_turn(items, program.attempt)) {
     items.take_back();
     return false;
   }
@@ -272,16 +240,20 @@ bool run_guarded(Workspace& items, const Program& program, Budget& budget, Bytes
 }
 
 Reply run_program(Workspace& items, const Command& command) {
-  const std::optional<Program> program = program_of(command.value);
+  const std::optional<Program> program = program_in(command);
   if (!program) {
     return refusal_for("a malformed program");
   }
-  Budget budget;
+  Budget budget{items.basis().feature_level};
   Bytes answers;
   const std::uint64_t done = !program->is_guarded ? run_requests(items, *program, answers)
                              : run_guarded(items, *program, budget, answers) ? 1
                                                                              : 0;
-  settle_turns(items, program->attempt, done > 0 || budget.is_refused());
+  if (done > 0 || budget.is_refused()) {
+    commands::end_turn(items, program->attempt);
+  } else if (commands::take_turn(items, program->attempt) && program->is_guarded) {
+    write_string(answers, "had its turn");
+  }
   if (budget.is_refused()) {
     return refusal_for(budget.refusal());
   }
@@ -294,7 +266,7 @@ Reply run_scan(const Command& command, Items& items, const Basis& basis) {
   Scan scan = scan_of(command).value_or(Scan{});
   scan.now_ms = scan.which == Scan::Which::due ? basis.now_ms : scan.now_ms;
   scan.keys_most = std::min<std::uint64_t>(scan.keys_most, scan_keys_max);
-  Budget budget;
+  Budget budget{basis.feature_level};
   Listing listing;
   items.list(scan, budget, listing);
   const Totals totals = items.totals();
@@ -319,7 +291,7 @@ void add_owners(const Program& program, std::vector<std::string>& keys) {
   for (const Changes::Write& write : program.changes.writes) {
     keys.emplace_back(owner_of(write.key));
   }
-  if (program.changes.flushed != 0) {
+  if (program.changes.flushed != 0 || program.attempt.wants_all_keys) {
     keys.emplace_back();
   }
   Request request;
@@ -356,7 +328,7 @@ Plan execute(const Command& command, Items& items, const Basis& basis) {
 std::vector<std::string> owners_of(const Command& command) {
   std::vector<std::string> keys;
   if (command.verb == Verb::view || command.verb == Verb::update) {
-    add_owners(program_of(command.value).value_or(Program{}), keys);
+    add_owners(program_in(command).value_or(Program{}), keys);
   } else if (command.verb == Verb::scan || command.verb == Verb::backup) {
     keys.emplace_back();
   } else if (command.verb != Verb::batch && !command.key.empty()) {

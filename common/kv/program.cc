@@ -1,7 +1,10 @@
 #include "common/kv/program.h"
 
+#include <algorithm>
+
 #include "common/core/hash.h"
 #include "common/core/varint.h"
+#include "common/kv/changes/change.h"
 
 namespace kv {
 namespace {
@@ -10,6 +13,13 @@ constexpr std::uint64_t guarded_bit = 1;
 constexpr std::uint64_t ignores_turns_bit = 2;
 constexpr std::uint64_t stays_bit = 4;
 constexpr std::uint64_t has_failed_bit = 8;
+constexpr std::uint64_t all_keys_bit = 16;
+constexpr std::uint64_t long_turn_bit = 32;
+constexpr std::uint64_t view_bit = 64;
+
+/// After the events: a byte for each write follows, with its step. No event begins like this, so
+/// release 0.3.0 stops reading here.
+constexpr char steps_mark = '\xff';
 
 constexpr std::uint64_t dialect_mask = 3;
 constexpr std::uint64_t multi_bit = 4;
@@ -44,11 +54,13 @@ class ProgramReader {
   bool is_good_ = true;
 };
 
-/// Returns whether the program is guarded.
-bool read_attempt(ProgramReader& reader, Attempt& attempt) {
+/// Returns the bits of the head.
+std::uint64_t read_attempt(ProgramReader& reader, Attempt& attempt) {
   const std::uint64_t bits = reader.number();
   attempt.ignores_turns = (bits & ignores_turns_bit) != 0;
   attempt.stays = (bits & stays_bit) != 0;
+  attempt.wants_all_keys = (bits & all_keys_bit) != 0;
+  attempt.wants_long_turn = (bits & long_turn_bit) != 0;
   if ((bits & has_failed_bit) != 0) {
     attempt.since_ms = reader.number();
     attempt.id = reader.number();
@@ -58,7 +70,29 @@ bool read_attempt(ProgramReader& reader, Attempt& attempt) {
       reader.expect(!key.empty() && is_valid_entry(turn_key(key), {}));
     }
   }
-  return (bits & guarded_bit) != 0;
+  return bits;
+}
+
+void append_steps(Bytes& out, const Changes& changes) {
+  if (changes.revision > oldest_revision + 1 && !changes.writes.empty()) {
+    out += steps_mark;
+    for (const Changes::Write& write : changes.writes) {
+      out += static_cast<char>(write.revision - oldest_revision);
+    }
+  }
+}
+
+/// Leaves the bytes in `changes.events`, as feature level 1 needs them.
+void read_steps(Changes& changes) {
+  ByteView rest = changes.events;
+  const std::size_t bytes = 1 + changes.writes.size();
+  for (ChangeView event; rest.size() > bytes && read_change(rest, event);) {
+  }
+  if (rest.size() == bytes && rest.front() == steps_mark) {
+    for (std::size_t i = 0; i < changes.writes.size(); ++i) {
+      changes.writes[i].revision = oldest_revision + static_cast<std::uint8_t>(rest[1 + i]);
+    }
+  }
 }
 
 void read_guarded(ProgramReader& reader, Program& program) {
@@ -80,6 +114,7 @@ void read_guarded(ProgramReader& reader, Program& program) {
     reader.expect(is_valid_entry(write.key, write.stored ? ByteView{*write.stored} : ""));
   }
   program.changes.events = reader.rest();
+  read_steps(program.changes);
 }
 
 }  // namespace
@@ -138,7 +173,10 @@ void append_program(Bytes& out, const Program& program) {
   const Attempt& attempt = program.attempt;
   write_varint(out, (program.is_guarded ? guarded_bit : 0) |
                         (attempt.ignores_turns ? ignores_turns_bit : 0) |
-                        (attempt.stays ? stays_bit : 0) | (attempt.id != 0 ? has_failed_bit : 0));
+                        (attempt.stays ? stays_bit : 0) | (attempt.id != 0 ? has_failed_bit : 0) |
+                        (attempt.wants_all_keys ? all_keys_bit : 0) |
+                        (attempt.wants_long_turn ? long_turn_bit : 0) |
+                        (program.wants_view ? view_bit : 0));
   if (attempt.id != 0) {
     write_varint(out, attempt.since_ms);
     write_varint(out, attempt.id);
@@ -167,12 +205,15 @@ void append_program(Bytes& out, const Program& program) {
     }
   }
   out += program.changes.events;
+  append_steps(out, program.changes);
 }
 
 std::optional<Program> program_of(ByteView bytes) {
   ProgramReader reader{bytes};
   Program program;
-  program.is_guarded = read_attempt(reader, program.attempt);
+  const std::uint64_t bits = read_attempt(reader, program.attempt);
+  program.is_guarded = (bits & guarded_bit) != 0;
+  program.wants_view = (bits & view_bit) != 0;
   if (program.is_guarded) {
     read_guarded(reader, program);
   } else {
@@ -186,6 +227,10 @@ std::optional<Attempt> attempt_of(ByteView bytes) {
   Attempt attempt;
   read_attempt(reader, attempt);
   return reader.is_good() ? std::optional{std::move(attempt)} : std::nullopt;
+}
+
+bool asks_for_view(const Command& command) {
+  return command.verb == Verb::view && (ProgramReader{command.value}.number() & view_bit) != 0;
 }
 
 void append_reply(Bytes& out, const ProgramReply& reply) {

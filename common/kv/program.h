@@ -2,11 +2,12 @@
 // two kinds:
 // - Requests of Redis's and memcached's clients, as their words. The store executes them in order
 //   (builtin/call.h), and formats their answers.
-// - Questions and writes, for what runs at a front door: scripts (common/commands/fetched_items.h).
+// - Questions and writes, for what runs at a front door: scripts (common/commands/runner.h).
 //   The writes happen only if the guarding questions still have the same answers.
 //
 // A guarded program can lose to faster writers again and again. So it may ask for its turn: when it
-// fails, it marks its keys for turn_ms. Younger programs that would write them fail meanwhile.
+// fails, it marks its keys for turn_ms. Younger programs that would write them fail meanwhile, and
+// hosts hold back other writes (common/host_core/turn_waits.h).
 //
 // docs/PROTOCOL.md has the bytes.
 #pragma once
@@ -27,7 +28,11 @@ namespace kv {
 /// Of one request, or of the questions and writes of one program.
 inline constexpr std::size_t program_bytes_max = batch_bytes_max;
 inline constexpr std::uint64_t turn_ms = 1000;
+inline constexpr std::uint64_t long_turn_ms = 2000;
+/// For a service without a store, whose transactions may be short.
 inline constexpr std::size_t turn_keys_max = 32;
+/// How many requests of a front door can share one guarded program.
+inline constexpr std::size_t program_steps_max = 64;
 
 /// Why a replica of phase 3 aborts a forwarded program. Send it again with Attempt::stays.
 inline constexpr const char* why_answer_is_long = "its answer is too long to be forwarded";
@@ -39,6 +44,9 @@ struct Attempt {
   std::vector<Bytes> turn_keys;  // stored keys: it marks them if it fails, else it frees them
   bool ignores_turns = false;
   bool stays = false;  // the replica that is asked executes it
+  // From feature level 2 on:
+  bool wants_all_keys = false;  // its turn is for the whole store
+  bool wants_long_turn = false;
 };
 
 /// As a request's first byte: how its words are read, and its answers written.
@@ -80,7 +88,11 @@ struct Program {
   bool is_guarded = false;
   ByteView requests;  // each with its length
   std::vector<Question> questions;
-  Changes changes;  // only `flushed`, `events`, and the keys and values of `writes`
+  /// Only `flushed`, `events` and `writes`. Their revisions are those of a workspace that began at
+  /// oldest_revision. From feature level 2 on, each becomes a revision of its own.
+  Changes changes;
+  /// It only asks for Reply::view. In phase 3, the keys of its questions are decided in that view.
+  bool wants_view = false;
 };
 
 /// The value of a program's reply.
@@ -90,7 +102,8 @@ struct ProgramReply {
   /// stops early after long values. For a guarded program: 1 if its writes happened.
   std::uint64_t done = 0;
   /// The answers of the requests. Or for each question a string, which is empty if it has no new
-  /// answer; none at all if the guards held and there were writes.
+  /// answer; none at all if the guards held and there were writes. From feature level 2 on, one
+  /// more string follows if it has failed although it had its turn.
   ByteView answers;
 };
 
@@ -108,6 +121,7 @@ void append_program(Bytes& out, const Program& program);
 std::optional<Program> program_of(ByteView bytes);
 /// Only the attempt.
 std::optional<Attempt> attempt_of(ByteView bytes);
+bool asks_for_view(const Command& command);
 
 void append_reply(Bytes& out, const ProgramReply& reply);
 std::optional<ProgramReply> program_reply_of(ByteView bytes);

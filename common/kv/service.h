@@ -2,6 +2,7 @@
 // replica.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <tuple>
 
@@ -10,7 +11,10 @@
 namespace kv {
 
 class ChangeFeed;
+class Items;
 class Store;
+struct Basis;
+struct Changes;
 
 class Service {
  public:
@@ -48,6 +52,15 @@ class Service {
   /// The store behind this service, if only the calling thread uses it and plain gets and puts may
   /// go there directly instead of through submit(). Null if there is no such store.
   virtual Store* near_store() { return nullptr; }
+
+  // Where scripts find their items. If a service offers neither way, they are fetched.
+
+  using Work = std::function<void(Items&, const Basis&, Changes&)>;
+  enum class Alone : std::uint8_t { not_offered, done, store_is_full };
+  /// For a local store: calls `work` while no other command runs, and commits its changes.
+  virtual Alone run_alone(const Work& /*work*/) { return Alone::not_offered; }
+  /// For a replica: whether a program that asks for a view of its store gets Reply::view.
+  virtual bool gives_views() const { return false; }
 
   /// The latest changes of the store; null if it has none. A server without replicas keeps them
   /// from the first call on.

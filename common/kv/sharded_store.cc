@@ -81,6 +81,8 @@ class ShardedStore::Locked final : public Items {
       all.now_ms = std::max(all.now_ms, one.now_ms);
       all.revision = std::max(all.revision, one.revision);
       all.has_turns = all.has_turns || one.has_turns;
+      all.has_turn_for_all = all.has_turn_for_all || one.has_turn_for_all;
+      all.feature_level = one.feature_level;
     }
     return all;
   }
@@ -111,6 +113,11 @@ class ShardedStore::Locked final : public Items {
                                [now_ms](Store* each) { return each->has_expired(now_ms); });
   }
 
+  bool has_expired_in(unsigned database, std::uint64_t now_ms) const override {
+    return std::ranges::any_of(stores_,
+                               [=](Store* each) { return each->has_expired_in(database, now_ms); });
+  }
+
   Totals totals() override {
     Totals sum;
     for (Store* store : stores_) {
@@ -132,17 +139,20 @@ class ShardedStore::Locked final : public Items {
     for (Changes::Write& write : changes.writes) {
       writes[&store_of(write.key)].push_back(std::move(write));
     }
+    changes.writes.clear();
     for (Store* store : stores_) {
-      changes.writes.swap(writes[store]);
-      store->commit(changes);
-      changes.writes.swap(writes[store]);
+      if (const auto own = writes.find(store); own == writes.end()) {
+        store->commit(changes);
+      } else {
+        changes.writes.swap(own->second);
+        store->commit(changes);
+        changes.writes.swap(own->second);
+      }
     }
     for (auto& [store, own] : writes) {
-      if (!own.empty()) {
-        changes.writes = std::move(own);
-        store->sweep_after(changes);
-        order.align();
-      }
+      changes.writes = std::move(own);
+      store->sweep_after(changes);
+      order.align();
     }
     home_.used_bytes_ += used_bytes() - before;
   }
@@ -213,6 +223,16 @@ void ShardedStore::apply(const Command& command, Reply& reply) {
     locked.commit(std::move(plan.changes), order);
   }
   reply = std::move(plan.reply);
+}
+
+void ShardedStore::run_alone(const std::function<void(Items&, const Basis&, Changes&)>& work) {
+  Locked locked{*this, std::bitset<shards_max>{}.set()};
+  InOrder order{*this, locked.stores()};
+  Changes changes;
+  work(locked, locked.basis({}), changes);
+  if (!changes.empty()) {
+    locked.commit(std::move(changes), order);
+  }
 }
 
 void ShardedStore::report_lock(std::size_t number) const {

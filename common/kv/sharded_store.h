@@ -44,6 +44,8 @@ class ShardedStore {
 
   /// As Store::apply. A command locks all shards that it needs, so it is atomic too.
   void apply(const Command& command, Reply& reply);
+  /// See Service::run_alone(). It locks all shards, so that `work` sees one moment.
+  void run_alone(const std::function<void(Items&, const Basis&, Changes&)>& work);
 
   /// From now on `feed` gets all changes. Their revisions are above `revision`. Call it once.
   void publish_to(ChangeFeed& feed, Revision revision);

@@ -52,8 +52,7 @@ void StateMachine::apply(const Entry& entry, Reply& reply) {
 }
 
 void StateMachine::read(const Command& command, Reply& reply) {
-  check(!changes_something(command.verb));
-  store_.apply(command, reply);
+  store_.read(command, reply);
 }
 
 // --- a snapshot out: head, sessions in parts, items, end -----------------------------------------

@@ -91,6 +91,7 @@ Store::Store(std::uint64_t hash_seed) : hash_seed_{hash_seed} {
 }
 
 Store::~Store() {
+  lose_views();
   free_subtables();
 }
 
@@ -180,13 +181,8 @@ ReplyView Store::apply_planned(const Command& command) {
     reply_ = backup_.serve(*this, command);
     return reply_;
   }
-  Basis now = basis(command.stamp);
-  if (writes && now.is_full() && has_expired(now.now_ms)) {
-    time_ms_ = std::max(time_ms_, now.now_ms);
-    sweep(swept_when_full_max);
-    now = basis(command.stamp);
-  }
-  Plan plan = execute(command, *this, now);
+  Plan plan =
+      execute(command, *this, writes ? basis_of_write(command.stamp) : basis(command.stamp));
   if (!plan.changes.empty() && !writes && !clock_) {
     return {.status = Status::aborted, .value = {}, .why = why_time_is_needed};
   }
@@ -195,6 +191,25 @@ ReplyView Store::apply_planned(const Command& command) {
   }
   std::swap(reply_, plan.reply);  // an assignment could keep the memory of a long one
   return reply_;
+}
+
+/// A full store first makes room, if it can.
+Basis Store::basis_of_write(const Stamp& stamp) {
+  const Basis now = basis(stamp);
+  if (!now.is_full() || !has_expired(now.now_ms)) {
+    return now;
+  }
+  time_ms_ = std::max(time_ms_, now.now_ms);
+  sweep(swept_when_full_max);
+  return basis(stamp);
+}
+
+void Store::run_alone(const std::function<void(Items&, const Basis&, Changes&)>& work) {
+  Changes changes;
+  work(*this, basis_of_write({}), changes);
+  if (!changes.empty()) {
+    carry_out(changes);
+  }
 }
 
 bool Store::enter_epoch(const Stamp& stamp) {
@@ -211,7 +226,9 @@ Basis Store::basis(const Stamp& stamp) const {
           .revision = revision_,
           .used_bytes = totals_.used_bytes + used_elsewhere_,
           .memory_max = clock_ ? memory_max_ : stamp.memory_max,
-          .has_turns = totals_.turns > 0};
+          .has_turns = totals_.turns > 0,
+          .has_turn_for_all = has_turn_for_all_,
+          .feature_level = clock_ ? newest_feature_level : stamp.feature_level};
 }
 
 void Store::carry_out(const Changes& changes) {
@@ -234,6 +251,7 @@ void Store::take_changes(std::vector<ChangeBatch>& out, ChangeOrder order) {
 }
 
 void Store::commit(const Changes& changes, const Observer& observer) {
+  const Changing changing{*this};
   observer_ = observer ? &observer : nullptr;
   time_ms_ = std::max(time_ms_, changes.now_ms);
   // In phase 3, the store that planned these changes has entered the epoch for all.
@@ -270,7 +288,7 @@ void Store::expect(std::span<HashedKey> keys) const {
     const std::span<HashedKey> some = keys.first(std::min(keys.size(), at_once));
     keys = keys.subspan(some.size());
     for (std::size_t i = 0; i < some.size(); ++i) {
-      subtables[i] = &subtable_of(some[i].hash);
+      subtables[i] = &subtable_of(address_of(some[i]));
       __builtin_prefetch(subtables[i]);
     }
     for (std::size_t i = 0; i < some.size(); ++i) {
@@ -286,7 +304,7 @@ void Store::expect(std::span<HashedKey> keys) const {
 }
 
 std::optional<ByteView> Store::get(const HashedKey& key) const {
-  const Subtable& subtable = subtable_of(key.hash);
+  const Subtable& subtable = subtable_of(address_of(key));
   const Subtable::Slot slot = subtable.find(tag_of(key.hash), key.key);
   if (slot == Subtable::nowhere) {
     return std::nullopt;
@@ -296,7 +314,7 @@ std::optional<ByteView> Store::get(const HashedKey& key) const {
 
 Found Store::find(ByteView key) {
   const std::uint64_t hash = hash_of_key(key);
-  const Subtable& subtable = subtable_of(hash);
+  const Subtable& subtable = subtable_of(address_of({key, hash}));
   const Subtable::Slot slot = subtable.find(tag_of(hash), key);
   if (slot == Subtable::nowhere) {
     return {.stored = std::nullopt, .revision = erasures_.latest(hash)};
@@ -343,7 +361,10 @@ void Store::write_alone(const HashedKey& key, ByteView value, Revision revision)
 }
 
 void Store::write(const HashedKey& key, ByteView value, Revision revision) {
-  Subtable& subtable = subtable_of(key.hash);
+  const Changing changing{*this};
+  changing.save(key.key);
+  const std::uint64_t address = address_of(key);
+  Subtable& subtable = subtable_of(address);
   before_change(subtable);
   const Subtable::Slot slot = subtable.find(tag_of(key.hash), key.key);
   std::uint32_t old_pages = 0;
@@ -362,7 +383,7 @@ void Store::write(const HashedKey& key, ByteView value, Revision revision) {
     subtable.overwrite(slot, value, revision);
   }
   if (subtable.overfull()) [[unlikely]] {
-    split_while_overfull(key.hash);
+    split_while_overfull(address);
   }
   if (old_pages > 0) [[unlikely]] {
     remove_pages(key.key, item_of(value).pages, old_pages, revision);
@@ -370,17 +391,20 @@ void Store::write(const HashedKey& key, ByteView value, Revision revision) {
 }
 
 bool Store::remove(const HashedKey& key, Revision revision) {
-  Subtable& subtable = subtable_of(key.hash);
+  const std::uint64_t address = address_of(key);
+  Subtable& subtable = subtable_of(address);
   const Subtable::Slot slot = subtable.find(tag_of(key.hash), key.key);
   if (slot == Subtable::nowhere) {
     return false;
   }
+  const Changing changing{*this};
+  changing.save(key.key);
   const std::uint32_t pages = item_of(subtable.value_at(slot)).pages;
   count(key, subtable.value_at(slot), false);
   erasures_.add(key.hash, revision);
   before_change(subtable);
   subtable.erase(slot);
-  join_if_sparse(key.hash);
+  join_if_sparse(address);
   remove_pages(key.key, 0, pages, revision);
   return true;
 }
@@ -397,7 +421,9 @@ void Store::count(const HashedKey& key, ByteView value, bool comes) {
   const std::uint64_t step = comes ? 1 : ~std::uint64_t{0};
   const std::uint64_t ends_ms = item_of(value).ends_ms;
   const KeyParts parts = parts_of(key.key);
+  const unsigned space = space_of(key.key);
   entries_ += static_cast<std::size_t>(step);
+  entries_of_space_[space] += static_cast<std::size_t>(step);
   totals_.used_bytes += step * (entry_overhead_bytes + key.key.size() + value.size() +
                                 (ends_ms != 0 ? expiry_bytes : 0));
   if (parts.space == KeySpace::item) {
@@ -405,22 +431,36 @@ void Store::count(const HashedKey& key, ByteView value, bool comes) {
     totals_.expiring[parts.database] += ends_ms != 0 ? step : 0;
   }
   totals_.scripts += parts.space == KeySpace::script ? step : 0;
-  totals_.turns += parts.space == KeySpace::turn ? step : 0;
+  if (parts.space == KeySpace::turn) [[unlikely]] {
+    totals_.turns += step;
+    count_turn(parts.name, value, comes);
+  }
   if (ends_ms != 0 && comes) {
-    expiry_.emplace_hint(expiry_.end(), ends_ms, key.hash);
+    expiry_.add({ends_ms, key.hash, space});
   } else if (ends_ms != 0) {
-    expiry_.erase(expiry_.find({ends_ms, key.hash}));
+    expiry_.remove({ends_ms, key.hash, space});
   }
   if (observer_ != nullptr) {
     (*observer_)(key.key, value, comes);
   }
 }
 
-ByteView Store::key_of(const std::pair<std::uint64_t, std::uint64_t>& expiry) const {
-  const Subtable& subtable = subtable_of(expiry.second);
-  const Subtable::Slot slot = subtable.find_if(tag_of(expiry.second), [&](Subtable::Slot each) {
-    return item_of(subtable.value_at(each)).ends_ms == expiry.first &&
-           hash_of_key(subtable.key_at(each)) == expiry.second;
+void Store::count_turn(ByteView owner, ByteView value, bool comes) {
+  has_turn_for_all_ = owner.empty() ? comes : has_turn_for_all_;
+  if (recorder_) {
+    const Item turn = item_of(value);
+    const bool lives = comes && turn.ends_ms > time_ms_;
+    recorder_->add_turn({.key = Bytes{owner},
+                         .holder = hash_of(turn.value),
+                         .lives_ms = lives ? turn.ends_ms - time_ms_ : 0});
+  }
+}
+
+ByteView Store::key_of(const ExpiryIndex::End& end) const {
+  const Subtable& subtable = subtable_of(address_of(end.space, end.hash));
+  const Subtable::Slot slot = subtable.find_if(tag_of(end.hash), [&](Subtable::Slot each) {
+    return item_of(subtable.value_at(each)).ends_ms == end.ms &&
+           hash_of_key(subtable.key_at(each)) == end.hash;
   });
   check(slot != Subtable::nowhere);
   return subtable.key_at(slot);
@@ -428,7 +468,7 @@ ByteView Store::key_of(const std::pair<std::uint64_t, std::uint64_t>& expiry) co
 
 void Store::sweep(std::size_t items_max) {
   for (; items_max > 0 && has_expired(time_ms_); --items_max) {
-    const Bytes key{key_of(*expiry_.begin())};
+    const Bytes key{key_of(expiry_.first())};
     remove(hashed(key), ++revision_);
     if (recorder_) {
       recorder_->add_expiry(key, revision_);
@@ -438,7 +478,7 @@ void Store::sweep(std::size_t items_max) {
 
 void Store::erase_expired(const Changes& changes) {
   while (has_expired(changes.now_ms)) {
-    const Bytes key{key_of(*expiry_.begin())};
+    const Bytes key{key_of(expiry_.first())};
     remove(hashed(key), changes.revision);
     // record() has told what became of the other keys.
     if (recorder_ && !is_flushed(key, changes.flushed) &&
@@ -448,7 +488,6 @@ void Store::erase_expired(const Changes& changes) {
   }
 }
 
-/// Each subtable is built again from the entries that stay.
 void Store::flush(std::uint32_t spaces, Revision revision) {
   std::uint64_t doomed = (spaces & all_scripts) != 0 ? totals_.scripts : 0;
   for (unsigned database = 0; database < databases; ++database) {
@@ -457,31 +496,40 @@ void Store::flush(std::uint32_t spaces, Revision revision) {
   if (doomed == 0) {
     return;
   }
-  for (std::size_t index = 0; index < directory_.size();) {
-    const std::unique_ptr<Subtable> old{directory_[index]};
-    before_change(*old);
-    auto kept = std::make_unique<Subtable>(old->depth(), subtable_bytes_);
-    kept->images = old->images;
-    for (Subtable::Slot slot = old->occupied_from(0); slot != Subtable::nowhere;
-         slot = old->occupied_from(slot + 1)) {
-      if (is_flushed(old->key_at(slot), spaces)) {
-        const HashedKey key = hashed(old->key_at(slot));
-        count(key, old->value_at(slot), false);
-        erasures_.add(key.hash, revision);
-      } else {
-        old->copy_entry(slot, *kept);
-      }
+  for (unsigned space = 0; space < key_spaces; ++space) {
+    // The last space has the scripts, and the turns of all databases.
+    if ((spaces >> space & 1) != 0 || (space == databases && totals_.turns > 0)) {
+      each_subtable(space,
+                    [&](std::uint64_t address) { flush_subtable(address, spaces, revision); });
+      each_subtable(space, [this](std::uint64_t address) { join_if_sparse(address); });
     }
-    place(index, span_of(old->depth()), kept.release());
-    index += span_of(old->depth());
-  }
-  const unsigned depth = depth_;
-  for (std::uint64_t index = 0; depth > 0 && index >> depth == 0; ++index) {
-    join_if_sparse(index << (64 - depth));
   }
 }
 
+/// It is built again from the entries that stay.
+void Store::flush_subtable(std::uint64_t address, std::uint32_t spaces, Revision revision) {
+  const Changing changing{*this};
+  const std::unique_ptr<Subtable> old{&subtable_of(address)};
+  before_change(*old);
+  auto kept = std::make_unique<Subtable>(old->depth(), subtable_bytes_);
+  kept->images = old->images;
+  for (Subtable::Slot slot = old->occupied_from(0); slot != Subtable::nowhere;
+       slot = old->occupied_from(slot + 1)) {
+    if (is_flushed(old->key_at(slot), spaces)) {
+      const HashedKey key = hashed(old->key_at(slot));
+      changing.save(key.key);
+      count(key, old->value_at(slot), false);
+      erasures_.add(key.hash, revision);
+    } else {
+      old->copy_entry(slot, *kept);
+    }
+  }
+  const std::size_t span = span_of(old->depth());
+  place(index_of(address) & ~(span - 1), span, kept.release());
+}
+
 void Store::clear() {
+  lose_views();
   for (std::size_t place = 0; place < images_.size(); ++place) {
     end_snapshot(place);
   }
@@ -497,7 +545,9 @@ void Store::clear() {
   awaits_epoch_ = false;
   backup_ = {};
   totals_ = {};
-  expiry_.clear();
+  entries_of_space_ = {};
+  has_turn_for_all_ = false;
+  expiry_ = {};
   erasures_ = {};
   recorder_.reset();
 }

@@ -1,17 +1,18 @@
 // The store: keys and values in memory. An item with a value of 64 bytes takes less than 110 bytes
-// in all. Only commands about all keys take time in proportion to the whole table.
+// in all. Only commands about all keys take time in proportion to their database.
 //
-// It uses extendible hashing. The first bits of a key's hash choose a subtable
+// It uses extendible hashing. A key's address is its space (stored_key.h), then its hash, so the
+// entries of a database lie together. The first bits of the address choose a subtable
 // (common/kv/items/subtable.h). A full subtable splits, and two sparse neighbours merge. So each
 // step touches one subtable (at most a thousand items or 128 KiB), except when the directory
-// doubles, which takes 8 bytes for each subtable. A snapshot shows the subtables as they were when
-// it began: before a subtable changes that the snapshot still needs, it is copied.
+// doubles, which takes 256 bytes for each subtable. A snapshot shows the subtables as they were
+// when it began: before a subtable changes that the snapshot still needs, it is copied.
 //
 // The store keeps what belongs to items: their revisions, an index of their expiry times, and the
 // counts of each database (stored_key.h). execute.h says what commands do with them.
 //
 // Deterministic: the same calls give the same replies, the same order and the same snapshot bytes.
-// Use it from one thread.
+// Use it from one thread. Other threads can read it through a view (views/store_view.h).
 #pragma once
 
 #include <algorithm>
@@ -32,12 +33,15 @@
 #include "common/kv/changes/change_recorder.h"
 #include "common/kv/command.h"
 #include "common/kv/items/erasures.h"
+#include "common/kv/items/expiry_index.h"
 #include "common/kv/items/item.h"
 #include "common/kv/items/items.h"
 #include "common/kv/items/subtable.h"
 #include "common/kv/scan.h"
 
 namespace kv {
+
+class UndoLog;
 
 /// The reason why the command is invalid for any store: something is too long, or the key is empty.
 /// Null if it is valid.
@@ -81,14 +85,30 @@ class Store : public Items {
   /// The same, with a reply of your own. Sets every field of `reply`; its strings keep their
   /// capacity.
   void apply(const Command& command, Reply& reply);
+  /// The same for a command that changes nothing. It may ask for a view.
+  void read(const Command& command, Reply& reply);
+  /// See Service::run_alone().
+  void run_alone(const std::function<void(Items&, const Basis&, Changes&)>& work);
 
   // The steps of apply(), for callers that execute() a command themselves.
 
   Basis basis(const Stamp& stamp = {}) const;
   Found find(ByteView key) override;
-  void list(const Scan& scan, commands::Budget& budget, Listing& listing) override;
+  void list(const Scan& scan, commands::Budget& budget, Listing& listing) override {
+    list_at(budget.feature_level(), scan, budget, listing);
+  }
+  /// At the first level a list passes the entries of all databases. That decides its cost, and
+  /// where its pages end.
+  void list_at(FeatureLevel level, const Scan& scan, commands::Budget& budget,
+               Listing& listing) const;
+  /// Whether the key belongs to the page with these Scan::from and ScanPage::next.
+  bool is_in_page(ByteView key, std::uint64_t from, std::uint64_t next) const;
   bool has_expired(std::uint64_t now_ms) const override {
-    return !expiry_.empty() && expiry_.begin()->first <= now_ms;
+    return !expiry_.empty() && expiry_.first().ms <= now_ms;
+  }
+  bool has_expired_in(unsigned database, std::uint64_t now_ms) const override {
+    const ExpiryIndex::Ends& ends = expiry_.of(database);
+    return !ends.empty() && ends.begin()->ms <= now_ms;
   }
   Totals totals() override;
   /// record(), commit() and sweep_after().
@@ -164,7 +184,8 @@ class Store : public Items {
   bool restore_piece(ByteView piece);
 
  private:
-  static constexpr unsigned depth_max = 24;
+  static constexpr unsigned space_bits = 5;  // of an address
+  static constexpr unsigned depth_max = space_bits + 24;
   static constexpr std::size_t subtables_passed_max = 4096;
   static constexpr std::size_t scan_entries_max = 8 * subtable_items_max;
 
@@ -176,16 +197,50 @@ class Store : public Items {
   struct Image {
     bool open = false;
     std::uint64_t number = 0;  // rises with each snapshot in this place
-    std::uint64_t cursor = 0;  // items with lower hashes are in `saved` or were written
+    std::uint64_t cursor = 0;  // items with lower addresses are in `saved` or were written
     bool cursor_at_end = false;
     std::deque<Saved> saved;
     Bytes state;  // what the store knows besides its entries, until it is written
   };
 
+  /// While it lives, the store may change: its views wait.
+  class Changing {
+   public:
+    explicit Changing(Store& store) : store_(store.undo_log_ ? &store : nullptr) {
+      if (store_ != nullptr) [[unlikely]] {
+        store_->begin_change();
+      }
+    }
+    Changing(const Changing&) = delete;
+    Changing& operator=(const Changing&) = delete;
+    ~Changing() {
+      if (store_ != nullptr) [[unlikely]] {
+        store_->end_change();
+      }
+    }
+    /// Call it before the entry changes.
+    void save(ByteView key) const {
+      if (store_ != nullptr) [[unlikely]] {
+        store_->save_for_views(key);
+      }
+    }
+
+   private:
+    Store* const store_;  // null: it has no views
+  };
+
   std::uint64_t hash_of_key(ByteView key) const;
   HashedKey hashed(ByteView key) const { return {.key = key, .hash = hash_of_key(key)}; }
-  std::size_t index_of(std::uint64_t hash) const { return hash >> 1 >> (63 - depth_); }
-  Subtable& subtable_of(std::uint64_t hash) const { return *directory_[index_of(hash)]; }
+  static std::uint64_t address_of(unsigned space, std::uint64_t hash) {
+    return std::uint64_t{space} << (64 - space_bits) | hash >> space_bits;
+  }
+  static std::uint64_t address_of(const HashedKey& key) {
+    return address_of(space_of(key.key), key.hash);
+  }
+  std::size_t index_of(std::uint64_t address) const { return address >> 1 >> (63 - depth_); }
+  Subtable& subtable_of(std::uint64_t address) const { return *directory_[index_of(address)]; }
+  /// Calls `visit` with an address of each subtable that has a part of the space.
+  void each_subtable(unsigned space, const std::function<void(std::uint64_t)>& visit) const;
   /// How many directory entries point to a subtable of this depth.
   std::size_t span_of(unsigned depth) const { return std::size_t{1} << (depth_ - depth); }
 
@@ -196,30 +251,42 @@ class Store : public Items {
   ReplyView apply_unstamped(const Command& command);
   bool apply_plain(const Command& command, ReplyView& reply);
   ReplyView apply_planned(const Command& command);
+  Basis basis_of_write(const Stamp& stamp);
   Revision next_revision() { return clock_ ? ++revision_ : oldest_revision; }
   void write_alone(const HashedKey& key, ByteView value, Revision revision);
   void write(const HashedKey& key, ByteView value, Revision revision);
   bool remove(const HashedKey& key, Revision revision);
   void count(const HashedKey& key, ByteView value, bool comes);
+  void count_turn(ByteView owner, ByteView value, bool comes);
   void remove_pages(ByteView key, std::uint32_t from, std::uint32_t to, Revision revision);
-  ByteView key_of(const std::pair<std::uint64_t, std::uint64_t>& expiry) const;
+  ByteView key_of(const ExpiryIndex::End& end) const;
   void sweep(std::size_t items_max);
   void erase_expired(const Changes& changes);
   void flush(std::uint32_t spaces, Revision revision);
+  void flush_subtable(std::uint64_t address, std::uint32_t spaces, Revision revision);
 
-  std::uint64_t scan(const Scan& scan, commands::Budget& budget, Bytes& page) const;
-  void list_all(const Scan& scan, commands::Budget& budget, Bytes& page) const;
+  using Spaces = std::vector<unsigned>;
+  Spaces spaces_for(FeatureLevel level, const Scan& scan) const;
+  std::uint64_t list_page(const Spaces& spaces, const Scan& scan, commands::Budget& budget,
+                          Bytes& page) const;
+  void list_all(const Spaces& spaces, const Scan& scan, commands::Budget& budget,
+                Bytes& page) const;
   void list_expired(const Scan& scan, Bytes& page) const;
-  std::uint64_t count_items(const Scan& scan, commands::Budget& budget) const;
+  std::uint64_t count_items(const Spaces& spaces, const Scan& scan, commands::Budget& budget) const;
   bool restore_state(ByteView state);
+
+  void begin_change();
+  void end_change();
+  void save_for_views(ByteView key);
+  void lose_views();
 
   void before_change(Subtable& subtable);
   void save(Subtable& subtable, std::size_t place);
   bool save_next(std::size_t place);
-  void split_while_overfull(std::uint64_t hash);
-  void split(std::uint64_t hash);
-  void join_if_sparse(std::uint64_t hash);
-  bool join(std::uint64_t hash);
+  void split_while_overfull(std::uint64_t address);
+  void split(std::uint64_t address);
+  void join_if_sparse(std::uint64_t address);
+  bool join(std::uint64_t address);
   void double_directory();
   void halve_directory();
   void free_subtables();
@@ -240,10 +307,14 @@ class Store : public Items {
   Revision revision_ = oldest_revision;
   bool awaits_epoch_ = false;
   Totals totals_;
-  std::multiset<std::pair<std::uint64_t, std::uint64_t>> expiry_;  // end, and the key's hash
+  std::array<std::size_t, key_spaces> entries_of_space_{};
+  bool has_turn_for_all_ = false;
+  ExpiryIndex expiry_;
   Erasures erasures_;
   const Observer* observer_ = nullptr;        // during commit()
   std::shared_ptr<ChangeRecorder> recorder_;  // null: nobody takes the changes
+  std::shared_ptr<UndoLog> undo_log_;         // null: no view is open
+  unsigned changes_open_ = 0;                 // how many Changing hold its lock
 
   bool any_snapshot_open_ = false;
   std::array<Image, snapshots_open_max> images_;

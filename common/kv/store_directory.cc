@@ -6,17 +6,28 @@
 
 namespace kv {
 
-void Store::split_while_overfull(std::uint64_t hash) {
-  while (subtable_of(hash).overfull() && subtable_of(hash).depth() < depth_max) {
-    split(hash);
+void Store::each_subtable(unsigned space, const std::function<void(std::uint64_t)>& visit) const {
+  const std::uint64_t last = address_of(space, UINT64_MAX);
+  for (std::uint64_t address = address_of(space, 0);; ++address) {
+    visit(address);
+    address |= UINT64_MAX >> subtable_of(address).depth();
+    if (address >= last) {
+      return;
+    }
   }
 }
 
-void Store::split(std::uint64_t hash) {
-  if (subtable_of(hash).depth() == depth_) {
+void Store::split_while_overfull(std::uint64_t address) {
+  while (subtable_of(address).overfull() && subtable_of(address).depth() < depth_max) {
+    split(address);
+  }
+}
+
+void Store::split(std::uint64_t address) {
+  if (subtable_of(address).depth() == depth_) {
     double_directory();
   }
-  const std::unique_ptr<Subtable> old{&subtable_of(hash)};
+  const std::unique_ptr<Subtable> old{&subtable_of(address)};
   const unsigned depth = old->depth() + 1;
   auto low = std::make_unique<Subtable>(depth, subtable_bytes_);
   auto high = std::make_unique<Subtable>(depth, subtable_bytes_);
@@ -26,31 +37,31 @@ void Store::split(std::uint64_t hash) {
   const std::uint64_t high_bit = std::uint64_t{1} << (64 - depth);
   for (Subtable::Slot slot = old->occupied_from(0); slot != Subtable::nowhere;
        slot = old->occupied_from(slot + 1)) {
-    const bool goes_high = (hash_of_key(old->key_at(slot)) & high_bit) != 0;
+    const bool goes_high = (address_of(hashed(old->key_at(slot))) & high_bit) != 0;
     old->copy_entry(slot, goes_high ? *high : *low);
   }
   const std::size_t span = span_of(depth);
-  const std::size_t first = index_of(hash) & ~(2 * span - 1);
+  const std::size_t first = index_of(address) & ~(2 * span - 1);
   --subtables_of_depth_[depth - 1];
   subtables_of_depth_[depth] += 2;
   place(first, span, low.release());
   place(first + span, span, high.release());
 }
 
-void Store::join_if_sparse(std::uint64_t hash) {
-  while (join(hash)) {
+void Store::join_if_sparse(std::uint64_t address) {
+  while (join(address)) {
   }
 }
 
 /// Merges the subtable with its neighbour if both together are far below the limits: a third, so
 /// that the result is not split again soon.
-bool Store::join(std::uint64_t hash) {
-  Subtable& one = subtable_of(hash);
+bool Store::join(std::uint64_t address) {
+  Subtable& one = subtable_of(address);
   if (one.depth() == 0 || one.items() > subtable_items_max / 3) {
     return false;
   }
   const std::size_t span = span_of(one.depth());
-  const std::size_t first = index_of(hash) & ~(2 * span - 1);
+  const std::size_t first = index_of(address) & ~(2 * span - 1);
   Subtable* low = directory_[first];
   Subtable* high = directory_[first + span];
   if (low->depth() != high->depth() || low->items() + high->items() > subtable_items_max / 3 ||

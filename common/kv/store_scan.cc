@@ -13,6 +13,8 @@ namespace {
 constexpr std::size_t work_of_an_entry = 4;
 /// To hash and sort one, or to find one by its hash.
 constexpr std::size_t work_of_a_place = 16;
+/// From a hash to its place in a scan.
+constexpr unsigned place_shift = 64 - scan_place_bits;
 
 /// The key that the scan shows for this entry; nothing if it shows none.
 std::optional<ByteView> shown_key(const Scan& scan, ByteView key, ByteView stored) {
@@ -27,78 +29,130 @@ std::optional<ByteView> shown_key(const Scan& scan, ByteView key, ByteView store
 
 }  // namespace
 
-void Store::list(const Scan& scan, commands::Budget& budget, Listing& listing) {
+/// The spaces that a list passes.
+Store::Spaces Store::spaces_for(FeatureLevel level, const Scan& scan) const {
+  const bool passes_all = level == first_feature_level || scan.database == Scan::every_database;
+  Spaces spaces;
+  for (unsigned space = 0; space < key_spaces; ++space) {
+    if (entries_of_space_[space] > 0 && (passes_all || space == scan.database)) {
+      spaces.push_back(space);
+    }
+  }
+  return spaces;
+}
+
+void Store::list_at(FeatureLevel level, const Scan& scan, commands::Budget& budget,
+                    Listing& listing) const {
+  const Spaces spaces = spaces_for(level, scan);
   if (scan.keys_most == 0) {
-    listing.items += count_items(scan, budget);
+    listing.items += count_items(spaces, scan, budget);
   }
   if (scan.which == Scan::Which::due) {
     list_expired(scan, listing.keys);
   } else if (scan.keys_most == Scan::every_key) {
-    list_all(scan, budget, listing.keys);
+    list_all(spaces, scan, budget, listing.keys);
   } else {
-    listing.next = this->scan(scan, budget, listing.keys);
+    listing.next = list_page(spaces, scan, budget, listing.keys);
   }
 }
 
-std::uint64_t Store::count_items(const Scan& scan, commands::Budget& budget) const {
+std::uint64_t Store::count_items(const Spaces& spaces, const Scan& scan,
+                                 commands::Budget& budget) const {
   const bool is_any = scan.database == Scan::every_database;
   std::uint64_t items = is_any ? totals_.items() : totals_.keys[scan.database];
-  for (auto next = expiry_.begin(); scan.which == Scan::Which::alive && next != expiry_.end() &&
-                                    next->first <= scan.now_ms && budget.spend(work_of_a_place);
-       ++next) {
-    const KeyParts parts = parts_of(key_of(*next));
-    items -= parts.space == KeySpace::item && (is_any || parts.database == scan.database) ? 1 : 0;
+  if (scan.which != Scan::Which::alive) {
+    return items;
+  }
+  for (const unsigned space : spaces) {
+    const bool counts = is_any ? space < databases : space == scan.database;
+    for (const ExpiryIndex::End& end : expiry_.of(space)) {
+      if (end.ms > scan.now_ms || !budget.spend(work_of_a_place)) {
+        break;
+      }
+      items -= counts ? 1 : 0;
+    }
   }
   return items;
 }
 
 void Store::list_expired(const Scan& scan, Bytes& page) const {
   const std::uint64_t until_ms = scan.now_ms - std::min(scan.now_ms, scan.overdue_ms);
-  std::uint64_t room = scan.keys_most;
-  for (auto next = expiry_.begin(); next != expiry_.end() && next->first <= until_ms; ++next) {
-    if (room-- == 0 || page.size() >= scan_page_bytes_max) {
-      return;
+  std::vector<ExpiryIndex::End> due;
+  for (unsigned space = 0; space < key_spaces; ++space) {
+    const std::size_t before = due.size();
+    for (const ExpiryIndex::End& end : expiry_.of(space)) {
+      if (end.ms > until_ms || due.size() - before == scan.keys_most) {
+        break;
+      }
+      due.push_back(end);
     }
-    write_string(page, key_of(*next));
+  }
+  std::ranges::sort(due);
+  for (std::size_t i = 0; i < due.size() && i < scan.keys_most && page.size() < scan_page_bytes_max;
+       ++i) {
+    write_string(page, key_of(due[i]));
   }
 }
 
-void Store::list_all(const Scan& scan, commands::Budget& budget, Bytes& page) const {
-  for (std::size_t index = 0; index < directory_.size();) {
-    const Subtable& subtable = *directory_[index];
-    index += span_of(subtable.depth());
-    for (Subtable::Slot slot = subtable.occupied_from(0);
-         slot != Subtable::nowhere && budget.spend(work_of_an_entry);
-         slot = subtable.occupied_from(slot + 1)) {
-      const auto key = shown_key(scan, subtable.key_at(slot), subtable.value_at(slot));
-      if (key && commands::matches_glob(scan.pattern, *key, budget) &&
-          budget.read(key->size() + 1)) {
-        write_string(page, *key);
+void Store::list_all(const Spaces& spaces, const Scan& scan, commands::Budget& budget,
+                     Bytes& page) const {
+  for (const unsigned space : spaces) {
+    each_subtable(space, [&](std::uint64_t address) {
+      const Subtable& subtable = subtable_of(address);
+      for (Subtable::Slot slot = subtable.occupied_from(0);
+           slot != Subtable::nowhere && !budget.is_refused();
+           slot = subtable.occupied_from(slot + 1)) {
+        const ByteView own = subtable.key_at(slot);
+        if (space_of(own) != space || !budget.spend(work_of_an_entry)) {
+          continue;
+        }
+        const auto key = shown_key(scan, own, subtable.value_at(slot));
+        if (key && commands::matches_glob(scan.pattern, *key, budget) &&
+            budget.read(key->size() + 1)) {
+          write_string(page, *key);
+        }
       }
-    }
+    });
   }
 }
 
 std::uint64_t Store::scan(const Scan& scan, Bytes& page) const {
   commands::Budget budget;
-  return this->scan(scan, budget, page);
+  return list_page(spaces_for(newest_feature_level, scan), scan, budget, page);
+}
+
+bool Store::is_in_page(ByteView key, std::uint64_t from, std::uint64_t next) const {
+  const std::uint64_t place = hash_of_key(key) >> place_shift;
+  return place >= (from & scan_place_mask) && (next == 0 || place < next);
 }
 
 /// Nothing here may depend on how the entries are divided into subtables, which differs between
 /// replicas. Entries with the same place are in the same page.
-std::uint64_t Store::scan(const Scan& scan, commands::Budget& budget, Bytes& page) const {
-  constexpr unsigned shift = 64 - scan_place_bits;
+std::uint64_t Store::list_page(const Spaces& spaces, const Scan& scan, commands::Budget& budget,
+                               Bytes& page) const {
   std::uint64_t room = std::min<std::uint64_t>(scan.keys_most, scan_keys_max);
   std::size_t seen = 0;
   std::vector<std::tuple<std::uint64_t, ByteView, ByteView>> found;
   for (std::uint64_t from = scan.from & scan_place_mask;
        from <= scan_place_mask && scan.keys_most > 0;) {
-    const Subtable& subtable = subtable_of(from << shift);
+    const auto subtable_in = [&](unsigned space) -> const Subtable& {
+      return subtable_of(address_of(space, from << place_shift));
+    };
+    unsigned depth = space_bits;  // one step goes to the end of the narrowest subtable
+    for (const unsigned space : spaces) {
+      depth = std::max(depth, subtable_in(space).depth());
+    }
+    const std::uint64_t end = (from | scan_place_mask >> (depth - space_bits)) + 1;
     found.clear();
-    for (Subtable::Slot slot = subtable.occupied_from(0); slot != Subtable::nowhere;
-         slot = subtable.occupied_from(slot + 1)) {
-      if (const std::uint64_t place = hash_of_key(subtable.key_at(slot)) >> shift; place >= from) {
-        found.emplace_back(place, subtable.key_at(slot), subtable.value_at(slot));
+    for (const unsigned space : spaces) {
+      const Subtable& subtable = subtable_in(space);
+      for (Subtable::Slot slot = subtable.occupied_from(0); slot != Subtable::nowhere;
+           slot = subtable.occupied_from(slot + 1)) {
+        const ByteView key = subtable.key_at(slot);
+        const std::uint64_t place = hash_of_key(key) >> place_shift;
+        if (place >= from && place < end && space_of(key) == space) {
+          found.emplace_back(place, key, subtable.value_at(slot));
+        }
       }
     }
     std::ranges::sort(found);
@@ -116,8 +170,7 @@ std::uint64_t Store::scan(const Scan& scan, commands::Budget& budget, Bytes& pag
         room -= room > 0 ? 1 : 0;
       }
     }
-    const std::uint64_t width = std::uint64_t{1} << (scan_place_bits - subtable.depth());
-    from = (from & ~(width - 1)) + width;
+    from = end;
   }
   budget.spend(work_of_a_place * (seen + subtable_items_max));
   return 0;

@@ -67,6 +67,7 @@ bool Store::next_snapshot_piece(Bytes& out, std::size_t bytes_max, std::size_t p
 
 bool Store::restore_piece(ByteView piece) {
   recorder_.reset();
+  lose_views();
   return read_snapshot_piece(
       piece,
       [this](ByteView key, ByteView value, Revision revision) {
@@ -119,7 +120,7 @@ bool Store::save_next(std::size_t place) {
   for (std::size_t passed = 0; passed < subtables_passed_max && !image.cursor_at_end; ++passed) {
     Subtable& subtable = subtable_of(image.cursor);
     const unsigned depth = subtable.depth();
-    // The next subtable begins where this one's hashes end. After the last one, this is 0 again.
+    // The next subtable begins where this one's addresses end. After the last one, this is 0 again.
     const std::uint64_t width = depth == 0 ? 0 : std::uint64_t{1} << (64 - depth);
     image.cursor = (image.cursor & ~(width - 1)) + width;
     image.cursor_at_end = image.cursor == 0;

@@ -19,6 +19,28 @@ constexpr std::uint64_t evicted_share = 16;
 /// It chooses among so many keys at least. A short page could have only keys that are in use.
 constexpr std::uint64_t keys_least = 16;
 
+/// Notes which keys are read.
+class TouchedItems final : public Items {
+ public:
+  TouchedItems(Items& items, KeyAges& ages) : items_(items), ages_(ages) {}
+
+  Found find(ByteView key) override {
+    if (parts_of(key).space == KeySpace::item) {
+      ages_.touch(key);
+    }
+    return items_.find(key);
+  }
+  void list(const Scan& scan, commands::Budget& budget, Listing& listing) override {
+    items_.list(scan, budget, listing);
+  }
+  bool has_expired(std::uint64_t now_ms) const override { return items_.has_expired(now_ms); }
+  Totals totals() override { return items_.totals(); }
+
+ private:
+  Items& items_;
+  KeyAges& ages_;
+};
+
 }  // namespace
 
 void Evictor::submit(const Command& command, Done done) {
@@ -36,13 +58,42 @@ bool Evictor::try_now(const Command& command, ReplyView& reply) {
     reply = {.status = Status::unavailable, .value = {}, .why = why_store_is_full};
     return true;
   }
-  if (may_grow && !has_room_for(bytes)) {
+  if (may_grow) {
+    make_room_for(bytes);
+  }
+  check(inner_.try_now(command, reply));
+  return true;
+}
+
+/// The size of the changes is not known before, so it makes room afterwards.
+Service::Alone Evictor::run_alone(const Work& work) {
+  std::uint64_t bytes = 0;
+  const Alone result = inner_.run_alone([&](Items& items, const Basis& basis, Changes& changes) {
+    TouchedItems touched{items, ages_};
+    work(touched, basis, changes);
+    for (const Changes::Write& write : changes.writes) {
+      ages_.touch(owner_of(write.key));
+      bytes += write.stored ? write.key.size() + write.stored->size() : 0;
+    }
+    if (bytes > bytes_max_ / 2) {
+      changes = {};
+    }
+  });
+  if (bytes > bytes_max_ / 2) {
+    return Alone::store_is_full;
+  }
+  if (bytes > 0) {
+    make_room_for(0);
+  }
+  return result;
+}
+
+void Evictor::make_room_for(std::uint64_t bytes) {
+  if (!has_room_for(bytes)) {
     const MutexLock lock{evicting_};
     while (!has_room_for(bytes) && evict_some()) {
     }
   }
-  check(inner_.try_now(command, reply));
-  return true;
 }
 
 void Evictor::touch(const Command& command) {

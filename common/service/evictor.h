@@ -25,6 +25,7 @@ class Evictor final : public Service {
 
   void submit(const Command& command, Done done) override;
   bool try_now(const Command& command, ReplyView& reply) override;
+  Alone run_alone(const Work& work) override;
   void begin() override { inner_.begin(); }
   ChangeFeed* feed() override { return inner_.feed(); }
   bool is_local() const override { return true; }
@@ -33,6 +34,7 @@ class Evictor final : public Service {
 
  private:
   void touch(const Command& command);
+  void make_room_for(std::uint64_t bytes);
   bool has_room_for(std::uint64_t bytes) const;
   bool evict_some() QUINTET_REQUIRES(evicting_);
 

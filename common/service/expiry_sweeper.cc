@@ -16,9 +16,9 @@ Command erasure_of(const ScanPage& due) {
   return command;
 }
 
-/// A program that lists keys erases all expired items.
+/// A program that lists the keys of all databases erases all expired items.
 Command erasure_of_all() {
-  const Bytes scan = command_of({.keys_most = 1}).value;
+  const Bytes scan = command_of({.keys_most = 1, .database = Scan::every_database}).value;
   Command command{.verb = Verb::update};
   append_program(command.value, {.is_guarded = true, .questions = {{Question::Kind::list, scan}}});
   return command;

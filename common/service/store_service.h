@@ -34,6 +34,10 @@ class StoreService final : public Service {
     return true;
   }
   bool is_local() const override { return true; }
+  Alone run_alone(const Work& work) override {
+    store_.run_alone(work);
+    return Alone::done;
+  }
   /// The feed gets the changes of a turn here.
   void begin() override;
   ChangeFeed* feed() override;
@@ -67,6 +71,10 @@ class ShardedStoreService final : public Service {
     return true;
   }
   bool is_local() const override { return true; }
+  Alone run_alone(const Work& work) override {
+    store_.run_alone(work);
+    return Alone::done;
+  }
   ChangeFeed* feed() override;
   bool healthy() const override { return memory_max_ == 0 || store_.used_bytes() < memory_max_; }
 

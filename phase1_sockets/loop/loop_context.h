@@ -21,7 +21,6 @@
 #include "phase1_sockets/line_conversation.h"
 #include "phase1_sockets/loop/counters.h"
 #include "phase1_sockets/loop/request_log.h"
-#include "phase1_sockets/loop/thread_time.h"
 
 namespace kv::sockets {
 
@@ -35,7 +34,6 @@ struct LoopContext {
         near_store(behind.near_store()),
         runner(behind, {.post = [this](std::function<void()> task) { loop->post(std::move(task)); },
                         .now = host::run_now,
-                        .cpu_time = thread_time,
                         .seed = host::seed_or_drawn({})}),
         log(*loop, to),
         logs_requests(log.wants_requests()),

@@ -42,8 +42,7 @@ std::size_t value_bytes_of(const Command& command) {
 }
 
 void CommittedState::read(const Command& command, Reply& reply) {
-  check(!changes_something(command.verb));
-  store_.apply(command, reply);
+  store_.read(command, reply);
 }
 
 CommittedState::Plan CommittedState::plan(const Command& command) {

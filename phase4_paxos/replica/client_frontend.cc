@@ -6,6 +6,7 @@
 #include "common/core/check.h"
 #include "common/core/hash.h"
 #include "common/core/varint.h"
+#include "common/kv/program.h"
 #include "common/kv/session_expiry.h"
 #include "common/kv/sessions.h"
 #include "common/wire/dialects/line.h"
@@ -390,6 +391,9 @@ void ClientFrontend::hand_reads(RoleOutput& output) {
     ReadNow now{.number = reads.number, .slot = reads.slot, .commands = {}};
     for (const Read& read : reads.reads) {
       now.commands.push_back(read.command);
+      if (asks_for_view(read.command)) {
+        now.viewers.push_back(read.request.value);
+      }
     }
     output.send(self_, pack(now), Leaves::at_once);
   }
@@ -401,7 +405,9 @@ void ClientFrontend::on_read_done(const ReadDone& done, RoleOutput& output) {
     return;  // answered in an earlier boot, or given up
   }
   for (std::size_t i = 0; i < done.replies.size(); ++i) {
-    output.answer(found->reads[i].request, done.replies[i]);
+    if (!asks_for_view(found->reads[i].command)) {
+      output.answer(found->reads[i].request, done.replies[i]);
+    }
   }
   answered_.erase(found);
 }

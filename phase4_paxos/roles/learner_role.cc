@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/core/check.h"
+#include "common/kv/program.h"
 #include "common/wire/logfmt.h"
 #include "phase4_paxos/learner.h"
 
@@ -65,8 +66,12 @@ void Learner::on_read_now(const ReadNow& reads, RoleOutput& output) {
     return;  // for an earlier boot; the frontend learns of this one and asks again
   }
   ReadDone done{.number = reads.number, .replies = {}};
+  auto viewer = reads.viewers.begin();
   for (const Command& command : reads.commands) {
     state_.machine->read(command, done.replies.emplace_back());
+    if (viewer != reads.viewers.end() && asks_for_view(command)) {
+      output.answer(RequestId{*viewer++}, std::exchange(done.replies.back(), {}));
+    }
   }
   output.send(self_, pack(done), Leaves::at_once);
 }

@@ -173,11 +173,17 @@ struct ReadNow {
   std::uint64_t number = 0;
   Slot slot;
   std::vector<Command> commands;
+  /// The requests of those that ask for a view of the store. A view fits in no message, so the
+  /// learner answers them itself.
+  std::vector<std::uint64_t> viewers{};
 
   static void fields(auto& self, auto& visit) {
     visit("number", self.number);
     visit("slot", self.slot.value);
     visit("commands", self.commands);
+    if (!ends_here(self, self.viewers.empty())) {
+      visit("viewers", self.viewers);
+    }
   }
 };
 

@@ -5,6 +5,7 @@
 #include "common/core/hash.h"
 #include "common/core/varint.h"
 #include "common/kv/builtin/glob.h"
+#include "common/kv/program.h"
 
 namespace kv::commands {
 namespace {
@@ -38,6 +39,7 @@ void Workspace::begin(Budget& budget, unsigned database, std::uint64_t seed) {
   budget_ = &budget;
   database_ = database;
   random_ = seed;
+  revision_before_ = revision_;
   flushed_before_ = flushed_;
   has_listed_ = false;
   events_before_ = events_.size();
@@ -94,6 +96,7 @@ void Workspace::take_back() {
     }
   }
   undo_.clear();
+  revision_ = revision_before_;
   flushed_ = flushed_before_;
   events_.resize(events_before_);
 }
@@ -104,7 +107,8 @@ Changes Workspace::take_changes() {
                   .erases_expired = erases_expired_,
                   .flushed = flushed_,
                   .writes = {},
-                  .events = std::move(events_)};
+                  .events = std::move(events_),
+                  .settles_time = settles_time_};
   changes.writes.reserve(entries_.size());
   while (!entries_.empty()) {
     auto node = entries_.extract(entries_.begin());
@@ -335,6 +339,27 @@ void Workspace::adopt_events(ByteView events) {
   }
 }
 
+void Workspace::adopt_steps(const Changes& changes) {
+  Revision before_last = revision_;
+  const auto enter_step = [&](Revision at_door) {
+    const Revision step =
+        std::clamp<Revision>(at_door, oldest_revision + 1, oldest_revision + program_steps_max) -
+        oldest_revision;
+    revision_ = revision_before_ + step - 1;
+    before_last = std::max(before_last, revision_);
+  };
+  ChangeView event;
+  for (ByteView rest = changes.events; read_change(rest, event);) {
+    enter_step(event.position.revision);
+    add_event(event);
+  }
+  for (const Changes::Write& each : changes.writes) {
+    enter_step(each.revision);
+    write(each.key, each.stored);
+  }
+  revision_ = before_last;
+}
+
 void Workspace::add_event(ChangeView event) {
   if (budget_->hold(sizeof event + event.key.size() + event.value.size())) {
     event.position = {revision(), 0};
@@ -353,12 +378,19 @@ void Workspace::keep_replaced() {
 
 // --- all keys ------------------------------------------------------------------------------------
 
-/// A list leaves out expired items without naming them. So all of those are erased.
+/// A list leaves out expired items without naming them, and no client may see them later. At the
+/// first feature level, or for all databases, they are all erased. Otherwise it is enough that the
+/// store's time passes their end.
 Listing Workspace::list_stored(Scan scan) {
-  const bool knows_time = basis_.now_ms != Stamp::time_unknown;
-  if (items_.has_expired(knows_time ? basis_.now_ms : UINT64_MAX)) {
+  const std::uint64_t latest_ms = basis_.now_ms != Stamp::time_unknown ? basis_.now_ms : UINT64_MAX;
+  const bool erases =
+      basis_.feature_level == first_feature_level || scan.database == Scan::every_database;
+  if (erases && items_.has_expired(latest_ms)) {
     now_ms();
     is_wide_ = is_wide_ || !std::exchange(erases_expired_, true);
+  } else if (!erases && items_.has_expired_in(scan.database, latest_ms)) {
+    now_ms();
+    settles_time_ = true;
   }
   scan.which = Scan::Which::alive;
   scan.now_ms = basis_.now_ms;

@@ -47,6 +47,10 @@ class Workspace {
   const Basis& basis() const { return basis_; }
   /// The stored keys of the items that this request has put or erased.
   std::vector<Bytes> written_keys() const;
+  /// Whether this request has an effect that subscribers can see.
+  bool has_events() const { return events_.size() > events_before_; }
+  /// Whether this request has flushed.
+  bool has_flushed() const { return flushed_ != flushed_before_; }
   /// How much all requests have read and written. It is the same at all replicas.
   std::uint64_t touched_bytes() const { return touched_bytes_; }
   /// This request has listed keys that an earlier one may have changed. Then their order and pages
@@ -107,6 +111,10 @@ class Workspace {
   void write(ByteView key, std::optional<Bytes> stored);
   /// Changes::events of a workspace at a front door become those of this request.
   void adopt_events(ByteView events);
+  /// The writes and events of such a workspace, with a revision for each of its requests.
+  void adopt_steps(const Changes& changes);
+  /// As the store has it, even if it has expired.
+  Found peek(ByteView key) { return items_.find(key); }
   /// As list(), but without the changes of this workspace.
   Listing list_stored(Scan scan);
 
@@ -140,6 +148,7 @@ class Workspace {
   Revision revision_;  // of the last request that wrote
   std::uint32_t flushed_ = 0;
   bool erases_expired_ = false;
+  bool settles_time_ = false;
   bool lacks_time_ = false;
   std::int64_t grown_bytes_ = 0;
   std::uint64_t touched_bytes_ = 0;
@@ -150,6 +159,7 @@ class Workspace {
   unsigned database_ = 0;
   std::uint64_t random_ = 0;
   std::vector<Undo> undo_;
+  Revision revision_before_ = 0;
   std::uint32_t flushed_before_ = 0;
   bool is_wide_ = false;  // it has changed keys without naming them
   bool has_listed_ = false;

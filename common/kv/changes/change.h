@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "common/core/bytes.h"
 #include "common/kv/changes/notice.h"
@@ -92,6 +93,13 @@ bool read_change(ByteView& bytes, ChangeView& change);
 /// In phase 3, revisions only order the changes of one key.
 enum class ChangeOrder : bool { of_all_keys, of_each_key };
 
+/// A program's turn (program.h) begins, is renewed or ends.
+struct TurnChange {
+  Bytes key;  // stored; empty: all keys
+  std::uint64_t holder = 0;
+  std::uint64_t lives_ms = 0;  // 0: it ends
+};
+
 /// What a store has done since its last batch. It never ends inside a revision.
 struct ChangeBatch {
   Bytes changes;  // see append_change()
@@ -99,6 +107,7 @@ struct ChangeBatch {
   /// Not 0: it does not continue the last batch. Changes up to this revision may be missing.
   Revision begins_after = 0;
   ChangeOrder order = ChangeOrder::of_all_keys;
+  std::vector<TurnChange> turns{};  // for the host, not for watchers
 };
 
 }  // namespace kv

@@ -131,11 +131,12 @@ void ChangeRecorder::append(ChangeView change) {
 }
 
 void ChangeRecorder::take(std::vector<ChangeBatch>& out) {
-  if (changes_.empty() && begins_after_ == 0) {
+  if (changes_.empty() && begins_after_ == 0 && turns_.empty()) {
     return;
   }
   // A copy has no spare capacity, and the feed keeps it for long.
-  out.push_back({changes_, highest_, std::exchange(begins_after_, 0), order_});
+  out.push_back(
+      {changes_, highest_, std::exchange(begins_after_, 0), order_, std::exchange(turns_, {})});
   changes_.clear();
   if (changes_.capacity() > kept_changes_bytes_max) {
     free_bytes(changes_);

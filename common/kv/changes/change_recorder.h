@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <utility>
 #include <vector>
 
 #include "common/kv/changes/change.h"
@@ -27,6 +28,7 @@ class ChangeRecorder {
   void add_put(ByteView key, ByteView stored, Revision revision);
   void add_erase(ByteView key, Revision revision);
   void add_expiry(ByteView key, Revision revision);
+  void add_turn(TurnChange turn) { turns_.push_back(std::move(turn)); }
 
   /// Appends a batch, if there is news.
   void take(std::vector<ChangeBatch>& out);
@@ -42,6 +44,7 @@ class ChangeRecorder {
 
   const ChangeOrder order_;
   Bytes changes_;
+  std::vector<TurnChange> turns_;
   Position next_{0, 0};
   Revision highest_;
   Revision begins_after_;

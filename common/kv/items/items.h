@@ -74,6 +74,9 @@ class Items {
   /// Adds to `listing`.
   virtual void list(const Scan& scan, commands::Budget& budget, Listing& listing) = 0;
   virtual bool has_expired(std::uint64_t now_ms) const = 0;
+  virtual bool has_expired_in(unsigned /*database*/, std::uint64_t now_ms) const {
+    return has_expired(now_ms);
+  }
   virtual Totals totals() = 0;
 
   // Only for items that are fetched from elsewhere.
@@ -91,6 +94,8 @@ struct Basis {
   std::uint64_t used_bytes = 0;
   std::uint64_t memory_max = 0;
   bool has_turns = false;
+  bool has_turn_for_all = false;  // see program.h
+  FeatureLevel feature_level = first_feature_level;
 
   bool is_full() const { return memory_max != 0 && used_bytes >= memory_max; }
 };
@@ -112,8 +117,13 @@ struct Changes {
   /// replaced, flushes, messages and notices. After a notice without a name, each write of its
   /// revision is a `set` or a `del`. The same holds if there are no events.
   Bytes events{};
+  /// The reply leaves out expired items. So the store must take `now_ms` as its time, even if
+  /// nothing else changes.
+  bool settles_time = false;
 
-  bool empty() const { return writes.empty() && flushed == 0 && !erases_expired && events.empty(); }
+  bool empty() const {
+    return writes.empty() && flushed == 0 && !erases_expired && events.empty() && !settles_time;
+  }
 };
 
 }  // namespace kv

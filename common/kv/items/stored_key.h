@@ -4,7 +4,9 @@
 // An item of database 0 is stored under its own key. Every other key is marked:
 //   head_mark (item.h), the database's number, the item's key   also for an empty or marked key
 //   head_mark, 'p', the item's stored key, 4 bytes of number    a page of that item
-//   head_mark, 't', the item's stored key                       whose turn it is (program.h)
+//   head_mark, 't', the item's stored key                       whose turn it is (program.h);
+//   without
+//                                                               a key: for all items
 //   head_mark, 's', a script's name                             its text
 //   head_mark, 'l', one byte                                    a list of scripts
 #pragma once
@@ -42,6 +44,13 @@ inline bool is_marked(ByteView key) {
 KeyParts parts_of_marked(ByteView key);
 inline KeyParts parts_of(ByteView key) {
   return is_marked(key) ? parts_of_marked(key) : KeyParts{.name = key};
+}
+
+/// The items and pages of each database are one space of a store. The last one has all the rest.
+inline constexpr unsigned key_spaces = databases + 1;
+inline unsigned space_of(ByteView key) {
+  const KeyParts parts = parts_of(key);
+  return parts.space <= KeySpace::page ? parts.database : databases;
 }
 
 /// The stored key of the item that an entry belongs to; else the key itself. Its lock covers the

@@ -16,7 +16,7 @@ using FeatureLevel = std::uint32_t;
 /// The level of a new cluster, and of data that names none.
 inline constexpr FeatureLevel first_feature_level = 1;
 /// The highest level that this program supports.
-inline constexpr FeatureLevel newest_feature_level = 1;
+inline constexpr FeatureLevel newest_feature_level = 2;
 
 /// Why a replica whose program supports only `supported` does not work at `needed`.
 inline std::string why_too_old(FeatureLevel needed, FeatureLevel supported) {

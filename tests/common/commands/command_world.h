@@ -31,24 +31,25 @@ class WorldStore final : public Service {
   }
   bool is_local() const override { return !late; }
   Store* near_store() override { return is_near ? &store : nullptr; }
+  bool gives_views() const override { return is_replica; }
   bool healthy() const override { return true; }
 
   /// Of one event loop.
   Runner::Loop loop() {
     return {.post = [this](std::function<void()> task) { tasks.push_back(std::move(task)); },
             .now = [this] { return Instant{std::chrono::milliseconds{now}}; },
-            .cpu_time = [this] { return used += time_of_a_look; },
             .seed = ++loops};
   }
 
   /// Then the loops do all that they can.
   void answer_next() {
-    const auto [command, done] = std::move(waiting.front());
+    auto [command, done] = std::move(waiting.front());
+    command.stamp.feature_level = newest_feature_level;
     waiting.pop_front();
     ++answered;
     Reply reply = refusal;
     if (refusal.status == Status::ok || (refuses_only_writes && command.verb == Verb::view)) {
-      store.apply(command, reply);
+      changes_something(command.verb) ? store.apply(command, reply) : store.read(command, reply);
     }
     done(reply);
     for (; !tasks.empty(); tasks.pop_front()) {
@@ -62,12 +63,11 @@ class WorldStore final : public Service {
   }
 
   const bool late;
-  bool is_near = false;  // requests go to the store directly
+  bool is_near = false;     // requests go to the store directly
+  bool is_replica = false;  // a late one that gives views
   Store store;
   std::uint64_t now = 1'000'000;
-  Duration used{};
-  Duration time_of_a_look{};  // the processor time that passes when it is read
-  Reply refusal;              // what is answered instead, unless it is ok
+  Reply refusal;  // what is answered instead, unless it is ok
   bool refuses_only_writes = false;
   std::deque<std::pair<Command, Done>> waiting;
   std::size_t answered = 0;

@@ -1,0 +1,130 @@
+#include "common/commands/items/viewed_items.h"
+
+#include <utility>
+
+namespace kv::commands {
+namespace {
+
+/// As a guard's version: the key is absent, whenever it was erased.
+constexpr std::uint64_t any_absence = UINT64_MAX - 1;
+
+}  // namespace
+
+// --- for a run -----------------------------------------------------------------------------------
+
+Found ViewedItems::find(ByteView key) {
+  const auto known = keys_.find(key);
+  const Read* const found = known != keys_.end() ? &known->second : read(key);
+  misses_ = misses_ || found == nullptr;
+  return found != nullptr ? Found{found->entry.stored, found->entry.revision} : Found{};
+}
+
+/// Null if the run can't go on.
+const ViewedItems::Read* ViewedItems::read(ByteView key) {
+  std::optional<StoreView::Entry> entry =
+      view_ && bytes_ <= Budget::read_bytes_max ? view_->find(key) : std::nullopt;
+  if (!entry) {
+    return nullptr;
+  }
+  // No answer depends on a list of scripts, and a script's name stands for its text.
+  const KeySpace space = parts_of(key).space;
+  if (space != KeySpace::script_list && (space != KeySpace::script || !entry->stored)) {
+    has_met_undecided_ = has_met_undecided_ || view_->is_undecided(owner_of(key));
+  }
+  std::uint64_t version = Found{entry->stored, entry->revision}.version();
+  if (sees_ == Sees::values) {
+    const Item item = item_of(entry->stored ? ByteView{*entry->stored} : ByteView{});
+    version = !entry->stored || item.is_over(view_->facts().basis.now_ms) ? any_absence : version;
+    if (item.is_over(view_->facts().settled_ms)) {
+      entry->stored.reset();  // so a script that only reads has nothing to erase
+    }
+  }
+  bytes_ += key.size() + (entry->stored ? entry->stored->size() : 0);
+  return &keys_.emplace(key, Read{std::move(*entry), version}).first->second;
+}
+
+void ViewedItems::list(const Scan& scan, Budget& budget, Listing& listing) {
+  if (!view_ || !view_->list(scan, budget, listing)) {
+    misses_ = true;
+    return;
+  }
+  has_met_undecided_ = has_met_undecided_ || view_->is_undecided({});
+  Scan timeless = scan;
+  timeless.now_ms = 0;  // the store has its own
+  Bytes page;
+  begin_page(page, listing.next, listing.items, 0);
+  page += listing.keys;
+  lists_[kv::command_of(timeless).value] = version_of(page_of(page).value_or(ScanPage{}));
+}
+
+bool ViewedItems::has_expired(std::uint64_t now_ms) const {
+  return view_ && view_->facts().first_unsettled_end_ms <= now_ms;
+}
+
+Totals ViewedItems::totals() {
+  misses_ = misses_ || !view_;
+  return view_ ? view_->facts().totals : Totals{};
+}
+
+// --- between runs --------------------------------------------------------------------------------
+
+Basis ViewedItems::begin_run() {
+  keys_.clear();
+  lists_.clear();
+  bytes_ = 0;
+  misses_ = has_met_undecided_ = false;
+  return {.now_ms = view_ ? view_->facts().basis.now_ms : Stamp::time_unknown};
+}
+
+/// A run goes on after an undecided key, so that one wait is enough for all its keys.
+void ViewedItems::end_run() {
+  if (!std::exchange(view_, nullptr)) {
+    return;
+  }
+  undecided_runs_ = has_met_undecided_ ? undecided_runs_ + 1 : 0;
+  if (!has_met_undecided_) {
+    return;
+  }
+  misses_ = true;
+  for (const auto& [key, each] : keys_) {
+    if (const KeySpace space = parts_of(key).space;
+        space == KeySpace::item || (space == KeySpace::script && !each.entry.stored)) {
+      awaited_.insert(key);
+    }
+  }
+  if (!lists_.empty() || undecided_runs_ >= undecided_runs_max ||
+      awaited_.size() > awaited_keys_max) {
+    awaited_ = {Bytes{}};
+  }
+}
+
+Program ViewedItems::wanted() const {
+  Program program{.is_guarded = true, .wants_view = true};
+  for (const Bytes& key : awaited_) {
+    program.questions.push_back({Question::Kind::key, key});
+  }
+  return program;
+}
+
+/// A change of a page changes its item too. The text of a script needs no guard either: in phase 3,
+/// it would make all runs of the script wait for one lock.
+std::vector<Question> ViewedItems::guards() const {
+  std::vector<Question> questions;
+  for (const auto& [key, each] : keys_) {
+    if (const KeySpace space = parts_of(key).space;
+        space != KeySpace::page && space != KeySpace::script) {
+      questions.push_back({Question::Kind::short_key, key, each.version});
+    }
+  }
+  for (const auto& [scan, version] : lists_) {
+    questions.push_back({Question::Kind::list, scan, version});
+  }
+  return questions;
+}
+
+void ViewedItems::learn(const std::vector<Question>& /*asked*/, const ProgramReply& /*reply*/,
+                        const std::shared_ptr<StoreView>& view) {
+  view_ = view;
+}
+
+}  // namespace kv::commands

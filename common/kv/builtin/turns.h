@@ -1,0 +1,21 @@
+// Turns (program.h) in the store. A turn is an entry that names its holder, and expires by itself.
+// The program that failed first is the oldest, and takes a turn from any younger one.
+#pragma once
+
+#include "common/kv/builtin/workspace.h"
+#include "common/kv/program.h"
+
+namespace kv::commands {
+
+/// Whether the current request has written a key whose turn belongs to an older program.
+bool is_out_of_turn(Workspace& items, const Attempt& attempt);
+
+// Each of these is a request of its own.
+
+/// The attempt has failed: marks the keys that it asks for. From feature level 2 on it also renews
+/// the marks that it has, and returns whether it had its turn already.
+bool take_turn(Workspace& items, const Attempt& attempt);
+/// The attempt has ended: frees its keys.
+void end_turn(Workspace& items, const Attempt& attempt);
+
+}  // namespace kv::commands

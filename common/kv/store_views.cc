@@ -1,0 +1,60 @@
+// The store's part in its views: views/store_view.h.
+#include "common/core/check.h"
+#include "common/kv/program.h"
+#include "common/kv/store.h"
+#include "common/kv/views/store_view.h"
+
+namespace kv {
+
+void Store::read(const Command& command, Reply& reply) {
+  check(!changes_something(command.verb));
+  if (!asks_for_view(command)) {
+    return apply(command, reply);
+  }
+  const Basis now = basis(command.stamp);
+  if (now.now_ms == Stamp::time_unknown) {
+    reply = {.status = Status::aborted, .why = why_time_is_needed};
+    return;
+  }
+  if (!undo_log_) {
+    undo_log_ = std::make_shared<UndoLog>(*this);
+  }
+  const StoreView::Facts facts{.basis = now,
+                               .totals = totals(),
+                               .settled_ms = time_ms_,
+                               .first_end_ms = expiry_.first().ms,
+                               .first_unsettled_end_ms = expiry_.first_after(time_ms_).ms};
+  reply = {.view = std::make_shared<StoreView>(undo_log_, facts)};
+}
+
+// Clang can't follow a lock that is taken in one function and released in another.
+
+void Store::begin_change() QUINTET_LOCKS_UNCHECKED {
+  if (changes_open_++ == 0) {
+    undo_log_->mutex.lock();
+  }
+}
+
+/// Without views, later changes need no lock.
+void Store::end_change() QUINTET_LOCKS_UNCHECKED {
+  if (--changes_open_ == 0) {
+    const bool has_views = undo_log_->has_views();
+    undo_log_->mutex.unlock();
+    if (!has_views) {
+      undo_log_.reset();
+    }
+  }
+}
+
+void Store::save_for_views(ByteView key) QUINTET_LOCKS_UNCHECKED {
+  undo_log_->save(key, find(key));
+}
+
+void Store::lose_views() {
+  if (const std::shared_ptr<UndoLog> log = std::move(undo_log_)) {
+    const MutexLock lock{log->mutex};
+    log->lose_all();
+  }
+}
+
+}  // namespace kv
