@@ -76,6 +76,8 @@ class Proposer final : public Role {
   // From its own replica and the learner beside it:
   void on_booted(std::uint64_t boot);
   void on_progress(Instant now, const Progress& progress);
+  /// The learner executes commands, so it is not waiting for a value.
+  void on_learner_busy(Instant now) { learner_.restart_timer(now); }
   void on_deciders(const Deciders& deciders) { learner_.on_deciders(deciders); }
 
   bool leading() const { return stage_ == Stage::leading; }
@@ -156,6 +158,7 @@ class Proposer final : public Role {
   bool holds_lease(Instant now) const;
 
   void on_link_signal(Instant now, NodeId from, const wire::LinkSignal& signal, RoleOutput& output);
+  void on_replica_busy(Instant now);
   Seats watched(Instant now) const;
   void on_port_refuses(Instant now, NodeId node, RoleOutput& output);
   void on_long_promise(Instant now, NodeId from, const LongPromise& coming, RoleOutput& output);

@@ -140,10 +140,13 @@ bool Raft::take_early(Effects& out) {
   return true;
 }
 
-// --- slow and lossy links ------------------------------------------------------------------------
+// --- slow and lossy links, and busy replicas -----------------------------------------------------
 
 void Raft::on(Instant now, NodeId from, const wire::LinkSignal& signal, Effects& out) {
   now_ = now;
+  if (from == self_) {
+    return leader_disk_.excuse(now);
+  }
   if (Follower* const follower = followers_.find(from);
       follower != nullptr && signal.shows_transfer()) {
     follower->moved = now;

@@ -49,6 +49,14 @@ class PeerTransport {
   /// Whether on_messages may run the Replica, and so send, on the thread that calls it.
   virtual bool lends_threads() const { return false; }
 
+  /// Whether the replicas at both ends understand wire::LinkSignal.
+  virtual bool carries_link_signals() const { return false; }
+
+  /// Tells all peers that this replica has worked on one turn for `length`: see
+  /// common/host_core/busy_time.h. Call it from one thread, also during send() or meet(), and only
+  /// if carries_link_signals().
+  virtual void send_busy(Duration /*length*/) {}
+
   /// After it returns, on_messages is not called any more.
   virtual void stop() = 0;
 };

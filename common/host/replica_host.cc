@@ -113,7 +113,8 @@ HostCore::Options ReplicaHost::Driver::core_options() const {
           .snapshots = {.is_due = is_due,
                         .retry = options_.snapshot_retry,
                         .ask_again = options_.snapshot_ask_again,
-                        .late = options_.snapshot_late}};
+                        .late = options_.snapshot_late},
+          .link_signals = transport_.carries_link_signals()};
 }
 
 Result<> ReplicaHost::Driver::recover(Disk& disk) {
@@ -151,6 +152,12 @@ void ReplicaHost::Driver::start() {
   next_msg_ = static_cast<std::uint64_t>(wall_now().time_since_epoch().count());
   holds_writes_until_ = run_now() + options_.outage_known_after;
   core_->start();  // before the first connection, which begins with the IDs of both clusters
+  if (transport_.carries_link_signals()) {
+    busy_thread_ = std::thread{[this] {
+      name_this_thread("busy");
+      watch_turns();
+    }};
+  }
   thread_ = std::thread{[this] {
     name_this_thread("protocol");
     run();
@@ -167,6 +174,14 @@ void ReplicaHost::Driver::stop() {
   if (thread_.joinable()) {
     thread_.join();
     transport_.stop();
+  }
+  if (busy_thread_.joinable()) {
+    {
+      const MutexLock lock{busy_mutex_};
+      busy_thread_ends_ = true;
+    }
+    busy_thread_wakes_.notify_one();
+    busy_thread_.join();
   }
   if (threaded_ != nullptr) {
     threaded_->stop_threads();

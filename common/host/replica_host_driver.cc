@@ -15,6 +15,10 @@ namespace {
 /// How many turns a lent thread takes at a time, since it has other work.
 constexpr int turns_lent_max = 4;
 
+/// After a long turn more may follow. For this time the host's own thread takes all turns, so the
+/// others read their sockets and write the journal.
+constexpr Duration own_turns_for = std::chrono::seconds{1};
+
 constexpr Duration totals_interval = std::chrono::seconds{1};
 
 /// A bit in the numbers of messages that leave with the question of a client's read, at level
@@ -41,8 +45,33 @@ void ReplicaHost::Driver::run() {
   writer_.flush();
 }
 
+/// The thread `busy`. It speaks for the replica during long turns, whichever thread takes them.
+void ReplicaHost::Driver::watch_turns() {
+  WorkMeter::Reading reading;
+  do {
+    reading = meter_.read(run_now());
+    if (reading.state == WorkMeter::State::busy) {
+      transport_.send_busy(reading.length);
+      if (threaded_ != nullptr) {
+        threaded_->see_busy_host(reading.length);
+      }
+    }
+  } while (pause_until(reading.next));
+}
+
+/// False if the thread `busy` must end.
+bool ReplicaHost::Driver::pause_until(Instant time) {
+  MutexLock lock{busy_mutex_};
+  return !busy_thread_wakes_.wait_until(
+      lock, steady_time_of(time),
+      [this]() QUINTET_REQUIRES(busy_mutex_) { return busy_thread_ends_; });
+}
+
 /// On the thread that brought `messages`. It does the work itself if no other thread is working.
 void ReplicaHost::Driver::bring(std::vector<PeerMessage>& messages) {
+  if (!borrows_threads_.load(std::memory_order_relaxed)) [[unlikely]] {
+    return messages.empty() ? inbox_.poke() : inbox_.add(messages);
+  }
   if (inbox_.add_and_work(messages, input_)) {
     work_a_while();
   }
@@ -56,6 +85,9 @@ void ReplicaHost::Driver::bring_news() {
 
 /// On the thread that collected requests.
 void ReplicaHost::Driver::begin() {
+  if (!borrows_threads_.load(std::memory_order_relaxed)) [[unlikely]] {
+    return inbox_.poke();
+  }
   if (inbox_.work_if_something(input_)) {
     work_a_while();
   }
@@ -64,13 +96,16 @@ void ReplicaHost::Driver::begin() {
 void ReplicaHost::Driver::work_a_while() {
   for (int turns = 1;; ++turns) {
     turn(HostCore::Pace::quick);
-    if (!inbox_.rest(due(), turns < turns_lent_max ? &input_ : nullptr)) {
+    const bool goes_on = turns < turns_lent_max && borrows_threads_.load(std::memory_order_relaxed);
+    if (!inbox_.rest(due(), goes_on ? &input_ : nullptr)) {
       return;
     }
   }
 }
 
 void ReplicaHost::Driver::turn(HostCore::Pace pace) {
+  const Instant began = run_now();
+  const WorkMeter::Turn metered{meter_, began};
   // Not on a lent thread, which may belong to the role that is being stopped.
   if (pace == HostCore::Pace::any && !input_.stopping) {
     carry_out_failures();
@@ -94,6 +129,11 @@ void ReplicaHost::Driver::turn(HostCore::Pace pace) {
   flush_sends();
   inbox_.took(used.answered, used.request_bytes, used.message_bytes);
   const Instant now = run_now();
+  borrows_from_ = now - began >= busy_after ? now + own_turns_for : borrows_from_;
+  if (const bool borrows = now >= borrows_from_;
+      borrows != borrows_threads_.load(std::memory_order_relaxed)) {
+    borrows_threads_.store(borrows, std::memory_order_relaxed);
+  }
   traffic_.end_turn(now);
   publish_state(now);
   tell_totals(now);

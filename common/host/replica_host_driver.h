@@ -3,6 +3,7 @@
 #pragma once
 
 #include <atomic>
+#include <condition_variable>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -19,6 +20,7 @@
 #include "common/host/replica_host_inbox.h"
 #include "common/host/role_failures.h"
 #include "common/host/threaded.h"
+#include "common/host_core/busy_time.h"
 #include "common/host_core/host_core.h"
 #include "common/host_core/traffic.h"
 
@@ -92,6 +94,8 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   void add(const RoleRequest& request);
 
   void run();
+  void watch_turns();
+  bool pause_until(Instant time);
   void bring(std::vector<PeerMessage>& messages);
   void bring_news();
   void work_a_while();
@@ -126,6 +130,12 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   std::unique_ptr<storage::SnapshotWriter> snapshot_writer_;
   Threaded* threaded_ = nullptr;  // the Replica, if it has threads
   std::thread thread_;
+  WorkMeter meter_;  // of turns
+  std::thread busy_thread_;
+  Mutex busy_mutex_;
+  std::condition_variable busy_thread_wakes_;
+  bool busy_thread_ends_ QUINTET_GUARDED_BY(busy_mutex_) = false;
+  std::atomic<bool> borrows_threads_{true};  // false: only the host's own thread takes turns
   ReplicaCounts counts_;
   std::vector<std::atomic<double>> gauges_;
   std::atomic<bool> serving_{false};
@@ -145,6 +155,7 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   std::vector<WaitingRequest> early_writes_;
   std::optional<Instant> holds_writes_until_;  // empty once the writes are released
   LogWriter writer_;
+  Instant borrows_from_{};
   Instant log_due_ = never;
   Instant totals_due_ = never;
   Instant gauges_due_{};

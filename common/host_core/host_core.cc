@@ -44,6 +44,7 @@ InputUsed HostCore::turn(TurnInput& input, Pace pace) {
   release_durable();
   look_at_room();
   go_on_with_roles(pace);
+  give_excuses();
   give_messages();
   open_.look_at_outage();
   give_returned();
@@ -53,6 +54,9 @@ InputUsed HostCore::turn(TurnInput& input, Pace pace) {
   settle();
   open_.expire(now_);
   snapshots_.go_on(now_, may_begin_snapshot());
+  if (options_.link_signals) {
+    excuses_.end_turn(driver_.now() - now_);
+  }
   used_.answered = open_.take_answered();
   return std::exchange(used_, {});
 }
@@ -60,7 +64,7 @@ InputUsed HostCore::turn(TurnInput& input, Pace pace) {
 /// A turn ends at its limits. The rest follows in the next one, without a pause.
 Instant HostCore::due() const {
   const bool input_waits = !own_messages_.empty() || !messages_.empty() || open_.has_returned() ||
-                           (!requests_.empty() && room_ != Room::wait);
+                           excuses_.are_due() || (!requests_.empty() && room_ != Room::wait);
   if ((input_waits && !held_back()) || may_restart_role() || drained()) {
     return now_;
   }
@@ -87,6 +91,9 @@ void HostCore::take_input(TurnInput& input) {
                                   .add("count", input.messages_dropped)
                                   .add("why", "this replica is behind")
                                   .text());
+  }
+  for (const PeerMessage& message : input.messages) {
+    excuses_.hear(message);
   }
   std::ranges::move(input.messages, std::back_inserter(messages_));
   for (WaitingRequest& request : input.requests) {
@@ -120,6 +127,18 @@ void HostCore::look_at_room() {
                    .add("event", has_space ? "disk_has_room" : "disk_full")
                    .add("why", why)
                    .text());
+}
+
+/// After a long turn, before the Replica can find that a timeout has passed.
+void HostCore::give_excuses() {
+  if (!excuses_.are_due() || held_back()) {
+    return;
+  }
+  const std::uint64_t durable = journal_.durable_records();
+  for (const PeerMessage& signal : excuses_.take(durable, durable < journal_.next_record())) {
+    replica_.receive(now_, signal.from, signal.bytes, effects_);
+    driver_.see_call();
+  }
 }
 
 void HostCore::give_messages() {
@@ -221,6 +240,7 @@ void HostCore::give(WaitingRequest& request, const Stamp& stamp) {
 
 void HostCore::tick_if_due() {
   now_ = driver_.now();
+  give_excuses();
   give_tick();
 }
 

@@ -24,6 +24,7 @@
 #include "common/core/ids.h"
 #include "common/core/result.h"
 #include "common/core/time.h"
+#include "common/host_core/busy_time.h"
 #include "common/host_core/host_driver.h"
 #include "common/host_core/input_queue.h"
 #include "common/host_core/open_requests.h"
@@ -50,6 +51,8 @@ class HostCore {
     /// The most input for one turn, so that answers, timers and snapshot pieces get their turn.
     std::size_t turn_requests_max = 512;
     std::size_t turn_bytes_max = std::size_t{1024} * 1024;
+    /// The Replica understands wire::LinkSignal, so it is told of its long turns: see busy_time.h.
+    bool link_signals = false;
   };
   struct Recovery {
     std::uint64_t snapshot_record = 0;  // the first record that the snapshot does not cover
@@ -111,6 +114,7 @@ class HostCore {
   // host_core.cc
   void take_input(TurnInput& input);
   void look_at_room();
+  void give_excuses();
   void give_messages();
   Stamp stamp_now();
   bool takes_requests() const {
@@ -147,6 +151,7 @@ class HostCore {
   Roles* roles_;
   OpenRequests open_;
   SnapshotTaker snapshots_;
+  BusyExcuses excuses_{options_.self};
 
   Instant now_{};  // of this turn
   Instant stop_by_ = never;

@@ -5,6 +5,7 @@
 #include "common/core/check.h"
 #include "common/core/digest.h"
 #include "common/core/hash.h"
+#include "common/core/progress_mark.h"
 #include "common/core/varint.h"
 #include "common/kv/replica.h"
 
@@ -34,6 +35,7 @@ StateMachine::StateMachine(SessionBounds bounds, std::uint64_t hash_seed)
     : store_{hash_seed}, sessions_{bounds} {}
 
 void StateMachine::apply(const Entry& entry, Reply& reply) {
+  mark_progress();
   encoded_.clear();
   DigestWriter digest{encoded_};
   Entry::fields(entry, digest);
@@ -52,6 +54,7 @@ void StateMachine::apply(const Entry& entry, Reply& reply) {
 }
 
 void StateMachine::read(const Command& command, Reply& reply) {
+  mark_progress();
   store_.read(command, reply);
 }
 

@@ -5,7 +5,7 @@
 namespace kv::wire {
 
 void answer_link_signal(NodeId from, const LinkSignal& signal, std::vector<Send>& sends) {
-  if (signal.event == LinkEvent::arriving) {
+  if (signal.event == LinkEvent::arriving && signal.busy_for() == Duration{}) {
     sends.push_back({from, encode_link_signal({.event = LinkEvent::receiving})});
   } else if (signal.event == LinkEvent::probe) {
     sends.push_back({from, encode_link_signal({LinkEvent::echo, signal.probed_at})});

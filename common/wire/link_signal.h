@@ -2,6 +2,7 @@
 // protocols, and no other message has the same first byte. They only influence timing.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <optional>
@@ -36,6 +37,14 @@ struct LinkSignal {
   LinkEvent event = LinkEvent::arriving;
   Instant probed_at{};  // probe and echo: by the clock of the replica that probes
 
+  /// A replica has worked on one turn for `length`, which is above 0, so its messages are late. It
+  /// is an `arriving` with the length in `probed_at`: release 0.3.0 takes it for a sign of life
+  /// too. From a replica to itself, it means that its own threads were busy.
+  static LinkSignal busy(Duration length) { return {LinkEvent::arriving, Instant{} + length}; }
+  /// The length of a busy() signal; 0 for all others.
+  Duration busy_for() const {
+    return event == LinkEvent::arriving ? std::max(probed_at - Instant{}, Duration{}) : Duration{};
+  }
   /// Whether it shows that bytes of a long message move, in either direction.
   bool shows_transfer() const {
     return event == LinkEvent::arriving || event == LinkEvent::receiving;

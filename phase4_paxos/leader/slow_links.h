@@ -20,7 +20,7 @@ class SlowLinks {
  public:
   void on_signal(Instant now, NodeId from, const wire::LinkSignal& signal) {
     monitor_.hear(now, from, signal);
-    are_slow_ = are_slow_ || signal.shows_transfer();
+    are_slow_ = are_slow_ || (signal.shows_transfer() && signal.busy_for() == Duration{});
   }
   wire::LinkMonitor& monitor() { return monitor_; }
   const wire::LinkMonitor& monitor() const { return monitor_; }

@@ -349,6 +349,9 @@ LeaderState Proposer::leader_state() const {
 void Proposer::on_link_signal(Instant now, NodeId from, const wire::LinkSignal& signal,
                               RoleOutput& output) {
   now_ = now;
+  if (from == self_) {
+    return on_replica_busy(now);
+  }
   links_.on_signal(now, from, signal);
   if (signal.event == wire::LinkEvent::watched) {
     watched_until_[from] = now + wire::watched_for;
@@ -363,6 +366,15 @@ void Proposer::on_link_signal(Instant now, NodeId from, const wire::LinkSignal& 
     election_.heard_leader(now);
   } else if (stage_ == Stage::preparing && links_.expects_promise(from)) {
     await_long_promise(now, output);
+  }
+}
+
+/// No message could reach this proposer, so the silence of the others counts from now. A lease ends
+/// when it would have ended.
+void Proposer::on_replica_busy(Instant now) {
+  on_learner_busy(now);
+  if (!election_.has_turn()) {
+    election_.heard_leader(now);
   }
 }
 

@@ -7,6 +7,8 @@
 #include "common/core/check.h"
 #include "common/host/clock.h"
 #include "common/host/process/thread_name.h"
+#include "common/host_core/busy_time.h"
+#include "common/wire/link_signal.h"
 
 namespace kv::paxos {
 namespace {
@@ -44,6 +46,7 @@ class RoleThreads::RoleThread {
 
   /// Locked during a step. The owner of the lock may look at the role.
   Mutex& steps() { return steps_; }
+  host::WorkMeter& meter() { return meter_; }
 
  private:
   void start_thread();
@@ -57,7 +60,8 @@ class RoleThreads::RoleThread {
   const Part part_;
   const Level note_level_;
 
-  Mutex steps_;  // locked before mutex_
+  host::WorkMeter meter_;  // of steps
+  Mutex steps_;            // locked before mutex_
   Role* role_ QUINTET_POINTEE_GUARDED_BY(steps_) = nullptr;
 
   mutable Mutex mutex_;
@@ -179,6 +183,12 @@ bool RoleThreads::RoleThread::wait_for_letters(std::vector<Letter>& letters, Ins
 bool RoleThreads::RoleThread::step(const std::vector<Letter>& letters, RoleOutput& output,
                                    Effects& saying, Instant& until) {
   const MutexLock lock{steps_};
+  const Instant began = host::run_now();
+  if (part_ == Part::proposer && !replica_.proposer_may_act(began, *role_)) {
+    until = began + host::busy_after;
+    return true;
+  }
+  const host::WorkMeter::Turn metered{meter_, began};
   // What another role records about this message must not reach the disk before this role's record.
   // Changes come before the answers that show them, and log lines before those of their effects.
   const auto tell_others = [&] {
@@ -204,6 +214,17 @@ bool RoleThreads::RoleThread::step(const std::vector<Letter>& letters, RoleOutpu
     replica_.leads_.store(replica_.proposer()->leading(), std::memory_order_relaxed);
   }
   return true;
+}
+
+/// On the proposer's thread. False: the learner hangs, so the proposer ignores messages and time.
+bool RoleThreads::proposer_may_act(Instant now, Role& role) {
+  const host::WorkMeter::State learner = of(Part::learner).meter().read(now).state;
+  if (learner == host::WorkMeter::State::busy) {
+    dynamic_cast<Proposer&>(role).on_learner_busy(now);
+  } else if (learner == host::WorkMeter::State::hung) {
+    leads_ = false;
+  }
+  return learner != host::WorkMeter::State::hung;
 }
 
 /// Moves `effects` to the outbox.
@@ -233,6 +254,12 @@ void RoleThreads::stop_threads() {
   for (const Part part : parts) {
     of(part).end();
   }
+}
+
+/// For example, a snapshot waits for the learner's step.
+void RoleThreads::see_busy_host(Duration length) {
+  const Bytes signal = wire::encode_link_signal(wire::LinkSignal::busy(length));
+  deliver(Part::proposer, {self(), std::make_shared<const Bytes>(signal)}, WakePolicy::now);
 }
 
 void RoleThreads::begin(Part part, Role& role) {

@@ -5,6 +5,9 @@
 // one gets a new thread. A role leaves its effects in the outbox and makes sure that someone
 // collects them. If no thread is working for the replica, the role's own thread does it. So the
 // acceptor's thread can pass its records to the journal.
+//
+// Only the learner executes commands, so heartbeats continue during a long one. If the learner's
+// thread hangs (host::hang_after), the proposer falls silent, and another replica takes the lead.
 #pragma once
 
 #include <array>
@@ -39,6 +42,7 @@ class RoleThreads final : public RolesApart, public host::Threaded {
   void check_invariants() const override {}
 
   void tell_news(std::function<void()> on_news) override { on_news_ = std::move(on_news); }
+  void see_busy_host(Duration length) override;
   void stop_threads() override;
 
  private:
@@ -56,6 +60,7 @@ class RoleThreads final : public RolesApart, public host::Threaded {
   bool leads() const override { return leads_.load(std::memory_order_relaxed); }
 
   void post(Effects& effects);
+  bool proposer_may_act(Instant now, Role& role);
   RoleThread& of(Part part) const { return *threads_[index_of(part)]; }
 
   std::function<void()> on_news_ = [] {};

@@ -54,6 +54,8 @@ class LeaderDisk {
     durable_ = std::max(durable_, index);
     progress_at_ = now;
   }
+  /// The replica was busy until now. Its records may have waited for that, and not for the disk.
+  void excuse(Instant now) { progress_at_ = now; }
   /// The commit index rises from `before` to `commit`.
   void on_commit(Instant now, Index before, Index commit, Index last) {
     if (commit >= recorded_) {

@@ -33,14 +33,23 @@ class HealthJudge {
     return health;
   }
 
-  bool disk_hangs() const { return signs_.history.disk_stall >= recent_max(setup_); }
+  /// The journal's thread may be the one that works on a long turn.
+  bool disk_hangs() const {
+    const Duration stall = signs_.history.disk_stall;
+    return std::min(stall, since_stall(signs_.contacts.own_stall_at)) >= recent_max(setup_);
+  }
 
  private:
-  /// The time without a round trip. Without probes it is unknown, and counts as 0.
+  Duration since_stall(Instant at) const {
+    return at == Instant{} ? Duration::max() : signs_.now - at;
+  }
+
+  /// The time without a round trip, while no replica was in a long turn. Without probes it is
+  /// unknown, and counts as 0.
   Duration silence() const {
     const HealthHistory::Summary& history = signs_.history;
-    return setup_.probes ? signs_.now - history.round_trip_at.value_or(history.awake_since)
-                         : Duration{};
+    const Duration all = signs_.now - history.round_trip_at.value_or(history.awake_since);
+    return setup_.probes ? std::min(all, since_stall(signs_.contacts.any_stall_at)) : Duration{};
   }
 
   bool has_round_trip() const {

@@ -1,6 +1,7 @@
 // What a replica's transport knows about the other replicas: who answers, who calls, and why not.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -10,6 +11,9 @@
 #include "common/core/time.h"
 
 namespace kv::rpc {
+
+/// A turn of this length may delay pings, polls and probes so much that a replica seems missing.
+inline constexpr Duration stalled_after = std::chrono::milliseconds{400};
 
 /// Why a peer does not answer, if it doesn't.
 enum class LinkFault : std::uint8_t {
@@ -52,6 +56,9 @@ struct PeerCall {
 struct PeerContacts {
   std::vector<PeerContact> links;
   std::map<NodeId, PeerCall> calls;  // also of nodes that are no peers
+  /// When this replica, and when any replica, was last in a turn of stalled_after or more.
+  Instant own_stall_at{};
+  Instant any_stall_at{};
 };
 
 }  // namespace kv::rpc

@@ -160,27 +160,36 @@ bool PeerIntake::divert(const Send& send, std::uint64_t msg) {
   return true;
 }
 
+void PeerIntake::see_own_turn(Duration length) {
+  if (length >= stalled_after) {
+    own_stall_at_ = host::run_now();
+  }
+}
+
 void PeerIntake::add_to(PeerCounts& counts) const {
   counts.batches_refused += refused_;
   counts.messages_dropped += dropped_;
 }
 
 /// A hello shows that a peer is back, a moment before the link to it connects. Its messages count
-/// only while it can be answered.
+/// only while it can be answered. While this replica stalls, they may be unread.
 void PeerIntake::add_to(PeerContacts& contacts) const {
   const ReadLock lock{table_mutex_};
+  contacts.any_stall_at = contacts.own_stall_at = own_stall_at_;
   for (const auto& [node, caller] : calls_) {
     contacts.calls[node] = caller.call;
     const auto link = std::ranges::find(contacts.links, node, &PeerContact::node);
     if (link == contacts.links.end()) {
       continue;
     }
+    contacts.any_stall_at = std::max(contacts.any_stall_at, caller.stall_at.load());
     link->polled = table_.polled_at(node);
     if (caller.call.refusal.empty() && link->fault != LinkFault::refused) {
       link->heard = std::max(link->heard, caller.call.at);
     }
     if (link->connected_since != never) {
-      link->heard = std::max(link->heard, caller.sent_at.load(std::memory_order_relaxed));
+      link->heard = std::max(
+          {link->heard, caller.sent_at.load(std::memory_order_relaxed), contacts.own_stall_at});
     }
   }
 }
@@ -213,6 +222,14 @@ void PeerIntake::on_link_lost(NodeId node) {
   const WriteLock lock{table_mutex_};
   table_.on_link_lost(node);
   after_change();
+}
+
+bool PeerIntake::is_stalled(Instant now, NodeId node) const {
+  const ReadLock lock{table_mutex_};
+  const auto call = calls_.find(node);
+  const Instant peers = call == calls_.end() ? Instant{} : call->second.stall_at.load();
+  const Instant last = std::max(own_stall_at_.load(), peers);
+  return last != Instant{} && now - last < stalled_after;
 }
 
 void PeerIntake::hear(NodeId from, const Introduction& introduction) {
@@ -434,6 +451,7 @@ CallResult PeerIntake::on_batch(const CallContext& context, ByteView body) {
   if (!hear_caller(context.arrived, context.caller.connection, messages.front().from)) {
     return refuse(Code::data_loss, frames_refused);
   }
+  hear_if_stalled(context.arrived, messages.front());  // such a signal travels alone
   deliver(messages);
   return {};
 }
@@ -460,6 +478,17 @@ bool PeerIntake::hear_caller(Instant now, PeerTable::Connection connection, Node
     call->second.sent_at.store(now, std::memory_order_relaxed);
   }
   return true;
+}
+
+void PeerIntake::hear_if_stalled(Instant now, const host::PeerMessage& message) {
+  const auto signal = wire::link_signal_in(message.bytes);
+  if (!signal || signal->busy_for() < stalled_after) {
+    return;
+  }
+  const ReadLock lock{table_mutex_};
+  if (const auto call = calls_.find(message.from); call != calls_.end()) {
+    call->second.stall_at = now;
+  }
 }
 
 void PeerIntake::deliver_signal(NodeId from, wire::LinkEvent event) {

@@ -45,6 +45,9 @@ class PeerIntake {
   bool divert(const Send& send, std::uint64_t msg);
   void flush() { returns_.flush(); }
 
+  /// This replica has worked on one turn for `length`.
+  void see_own_turn(Duration length);
+
   void add_to(PeerCounts& counts) const;
   void add_to(PeerContacts& contacts) const;
 
@@ -55,6 +58,9 @@ class PeerIntake {
   PeerTable::Verdict on_welcome(NodeId node, const host::Endpoint& place,
                                 const Introduction& introduction);
   void on_link_lost(NodeId node);
+  /// Whether this replica or `node` is in a long turn. The thread that reads connections, and
+  /// answers pings, may be the one that works.
+  bool is_stalled(Instant now, NodeId node) const;
 
   // … but not here, because the replica may answer at once.
 
@@ -70,7 +76,8 @@ class PeerIntake {
  private:
   struct LastCall {
     PeerCall call;
-    std::atomic<Instant> sent_at{Instant{}};  // its last messages
+    std::atomic<Instant> sent_at{Instant{}};   // its last messages
+    std::atomic<Instant> stall_at{Instant{}};  // its last signal of a turn of stalled_after or more
   };
 
   static constexpr Duration notice_interval = std::chrono::seconds{1};
@@ -81,6 +88,7 @@ class PeerIntake {
   void on_arriving(const Caller& caller, ByteView body);
   bool uses_link(NodeId node) const;
   bool hear_caller(Instant now, PeerTable::Connection connection, NodeId from);
+  void hear_if_stalled(Instant now, const host::PeerMessage& message);
   void deliver_signal(NodeId from, wire::LinkEvent event);
   bool take_frames(ByteView body, std::vector<host::PeerMessage>& messages) const;
   void deliver(std::vector<host::PeerMessage>& messages);
@@ -106,6 +114,7 @@ class PeerIntake {
   std::atomic<bool> stopped_{false};
   std::atomic<std::uint64_t> refused_{0};
   std::atomic<std::uint64_t> dropped_{0};
+  std::atomic<Instant> own_stall_at_{Instant{}};
   std::atomic<Instant> next_notice_{Instant{}};
 };
 

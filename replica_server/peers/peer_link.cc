@@ -236,15 +236,16 @@ void PeerLink::on_timer() {
 /// Checks a connection that is up: does data move, and is the peer alive?
 void PeerLink::look_after(Instant now) {
   progress_.look(socket_.native_handle(), now);
-  if (progress_.unacknowledged() >= options_.unacknowledged_max) {
+  const bool is_stalled = intake_.is_stalled(now, peer_.node);
+  if (!is_stalled && progress_.unacknowledged() >= options_.unacknowledged_max) {
     fail("nothing that was sent is acknowledged");
     return;
   }
   Instant next = never;
   {
     const MutexLock lock{mutex_};
-    if (progress_.gets_on()) {
-      core_->alive(now);  // a ping and its answer would wait behind that data
+    if (progress_.gets_on() || is_stalled) {
+      core_->alive(now);  // a ping and its answer would wait behind that data, or that turn
       contact_.heard = now;
     }
     if (now >= poll_at_) {

@@ -28,8 +28,8 @@
 
 namespace kv::rpc {
 
-/// Call gather() and flush() from the sending thread, ready(), contact() and add_to() from any
-/// thread, and everything else from the loop's thread.
+/// Call gather() and flush() from the sending thread, send_alone(), ready(), contact() and add_to()
+/// from any thread, and everything else from the loop's thread.
 class PeerLink : public std::enable_shared_from_this<PeerLink> {
  public:
   PeerLink(boost::asio::io_context& loop, const PeerOptions& options, PeerPlaces peer,
@@ -46,6 +46,8 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   /// Adds a message for the next flush().
   void gather(ByteView message, std::uint64_t msg);
   void flush();
+  /// Sends a short message at once, without those that were gathered.
+  void send_alone(ByteView message);
 
   void connect();
   /// Polls now, if the link is up.
@@ -56,6 +58,8 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
 
  private:
   enum class State : std::uint8_t { idle, connecting, greeting, up };
+
+  bool send_frames(ByteView frames);
 
   // On the loop's thread, without the lock:
   void on_dialed(Result<Dialer::Connected> dialed);

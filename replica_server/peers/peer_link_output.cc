@@ -43,24 +43,39 @@ void PeerLink::flush() {
   if (batch_messages_ == 0) {
     return;
   }
-  bool sent = false;
-  if (ready_) {
-    const MutexLock lock{mutex_};
-    CallResult refusal;
-    sent = ready_ &&
-           core_->notify(host::run_now(),
-                         {.method = peer_messages_method, .metadata = {}, .body = batch_}, refusal);
-    if (sent) {
-      write_locked();
-    }
+  if (!send_frames(batch_)) {
+    dropped_ += batch_messages_;
   }
-  ++(sent ? calls_ : dropped_);
-  dropped_ += sent ? 0 : batch_messages_ - 1;
   if (batch_.capacity() > std::max(batch_bytes_kept, batch_shrink_factor * batch_.size())) {
     free_bytes(batch_);
   }
   batch_.clear();
   batch_messages_ = 0;
+}
+
+void PeerLink::send_alone(ByteView message) {
+  Bytes frame;
+  wire::append_frame(frame, {.from = options_.self, .to = peer_.node, .msg = 0, .body = message});
+  if (!send_frames(frame)) {
+    ++dropped_;
+  }
+}
+
+/// False: there is no connection, or its queue is full.
+bool PeerLink::send_frames(ByteView frames) {
+  if (!ready_) {
+    return false;
+  }
+  const MutexLock lock{mutex_};
+  CallResult refusal;
+  if (!ready_ ||
+      !core_->notify(host::run_now(),
+                     {.method = peer_messages_method, .metadata = {}, .body = frames}, refusal)) {
+    return false;
+  }
+  write_locked();
+  ++calls_;
+  return true;
 }
 
 /// Writes as much as the socket accepts now. The loop writes the rest and handles errors.

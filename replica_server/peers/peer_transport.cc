@@ -107,6 +107,17 @@ class RpcPeerTransport::Links {
     }
   }
 
+  /// On any thread.
+  void send_to_all(const Bytes& message) {
+    const MutexLock lock{mutex_};
+    for (const auto& link : links_) {
+      if (intake_.uses_only_links() || !intake_.divert({link->peer(), message}, 0)) {
+        link->send_alone(message);
+      }
+    }
+    intake_.flush();
+  }
+
   /// There are few, so a search is faster than a map.
   PeerLink* link_to(NodeId peer) const QUINTET_REQUIRES(mutex_) {
     const auto found =
@@ -186,7 +197,8 @@ RpcPeerTransport::~RpcPeerTransport() {
 }
 
 RpcPeerTransport::RpcPeerTransport(Options options, Dispatcher& dispatcher, Notice notice)
-    : intake_(std::make_unique<PeerIntake>(options, dispatcher, notice)),
+    : knows_phase_(options.phase != 0),
+      intake_(std::make_unique<PeerIntake>(options, dispatcher, notice)),
       links_(std::make_unique<Links>(std::move(options), *intake_, std::move(notice))) {}
 
 void RpcPeerTransport::know(const std::vector<host::Peer>& peers) {
@@ -216,6 +228,11 @@ void RpcPeerTransport::send(std::vector<Send>& sends, std::uint64_t first_msg) {
     links_->reach(intake_->places());  // a peer has another address now
   }
   links_->send(sends, first_msg);
+}
+
+void RpcPeerTransport::send_busy(Duration length) {
+  intake_->see_own_turn(length);
+  links_->send_to_all(wire::encode_link_signal(wire::LinkSignal::busy(length)));
 }
 
 bool RpcPeerTransport::connected(NodeId peer) const {

@@ -41,6 +41,8 @@ class RpcPeerTransport final : public host::PeerTransport {
   /// Only this replica's own connection counts.
   bool connected(NodeId peer) const override;
   bool lends_threads() const override { return true; }
+  bool carries_link_signals() const override { return knows_phase_; }
+  void send_busy(Duration length) override;
   void stop() override;
 
   PeerCounts counts() const;
@@ -50,6 +52,7 @@ class RpcPeerTransport final : public host::PeerTransport {
  private:
   class Links;
 
+  const bool knows_phase_;
   std::unique_ptr<PeerIntake> intake_;
   std::unique_ptr<Links> links_;
 };

@@ -59,6 +59,19 @@ const Reply probe_timeout{.status = Status::unavailable, .why = "too late"};
 
 }  // namespace
 
+BOOST_FIXTURE_TEST_CASE(a_long_turn_of_any_replica_is_no_silence, WatchedNode) {
+  probe_reply = probe_timeout;
+  run(5s);
+  report(2, PeerTrouble::none);
+  BOOST_TEST(health().is_out);
+  signs.contacts.any_stall_at = signs.now;
+  BOOST_TEST(!health().is_out);
+  BOOST_TEST(health().why.empty());
+  run(5s);
+  report(2, PeerTrouble::none);
+  BOOST_TEST(health().is_out);
+}
+
 BOOST_FIXTURE_TEST_CASE(a_known_leader_is_not_enough_without_round_trips, WatchedNode) {
   BOOST_TEST(health().why.empty());
   BOOST_TEST(health().other_voters == 2U);
