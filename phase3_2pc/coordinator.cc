@@ -222,6 +222,10 @@ std::optional<Aborted> Coordinator::tick(Instant now, Effects& out) {
       }
       resender_.repeat_prepare(now, entry->transaction, entry->votes, entry->attempts,
                                participant_.locks().own_bytes());
+      if (now >= next_heartbeat_at_) {
+        next_heartbeat_at_ = now + options_.resend_after;
+        owes_heartbeat_ = true;
+      }
     } else if (entry != nullptr && entry->state == State::announcing) {
       resender_.repeat_decision(now, {entry->transaction.id, entry->commit}, entry->acks,
                                 entry->attempts);
@@ -234,8 +238,9 @@ std::optional<Aborted> Coordinator::tick(Instant now, Effects& out) {
 std::optional<Aborted> Coordinator::abort_if_late(Instant now, Entry& entry, Effects& out) {
   // Rule C7: if a vote does not come in time, abort. Until it has recorded a commit, the
   // coordinator is free to do so.
-  const bool timed_out = now - entry.begun >= options_.vote_patience;
-  if (!timed_out && now < entry.deadline) {
+  const Instant passed = outbox_.slack().passed(now);
+  const bool timed_out = passed - entry.begun >= options_.vote_patience;
+  if (!timed_out && passed < entry.deadline) {
     return std::nullopt;
   }
   const auto late = resender_.late_voter(now, entry.votes, entry.begun);

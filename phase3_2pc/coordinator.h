@@ -26,6 +26,7 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "common/core/ids.h"
@@ -89,6 +90,9 @@ class Coordinator {
   /// nothing.
   [[nodiscard]] std::optional<Aborted> tick(Instant now, Effects& out);
   Instant wake_at() const;
+  /// True about every resend_after while votes are late. Then the replica sends a heartbeat, so
+  /// that participants wait for the decision and don't ask each other (rule P6).
+  bool take_heartbeat() { return std::exchange(owes_heartbeat_, false); }
   /// A participant asks for the decision.
   void on_inquiry(NodeId from, const TxnId& txn);
   /// Aborts all transactions that have no commit record.
@@ -204,6 +208,8 @@ class Coordinator {
   std::vector<std::uint64_t> voted_;   // the sequences of the entries in that state
   std::deque<Persisting> persisting_;  // oldest first
   std::uint64_t last_flush_ = 0;
+  bool owes_heartbeat_ = false;
+  Instant next_heartbeat_at_{};       // the earliest
   std::map<TxnId, Tally> recovered_;  // decisions of earlier boots, with their acknowledgements
 };
 

@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "common/core/check.h"
+#include "common/kv/execute.h"
+#include "common/kv/views/store_view.h"
 #include "phase3_2pc/replica/notes.h"
 
 namespace kv::two_phase {
@@ -186,6 +188,12 @@ bool Participant::ask(Instant now, Held& held, Effects& out) {
     decide(now, held, presumes_commit(), out);
     return false;
   }
+  // A coordinator that is heard may wait for a vote over a slow link. If that participant were
+  // asked before its Prepare has arrived, it would refuse the transaction (rule P7).
+  if (held.asked == asks_before_doubt && !is_silent(now, txn.coordinator)) {
+    outbox_.inquire(txn.coordinator, txn);
+    return true;
+  }
   const unsigned asked = held.asked++;
   held.asked_last = now;
   if (asked > 8 && asked % 8 != asks_before_doubt) {
@@ -208,6 +216,11 @@ bool Participant::ask(Instant now, Held& held, Effects& out) {
                   now - held.since);
   }
   return true;
+}
+
+bool Participant::is_silent(Instant now, NodeId coordinator) const {
+  const auto alive = alive_at_.find(coordinator);
+  return alive == alive_at_.end() || now - alive->second >= 2 * options_.inquire_after;
 }
 
 /// A participant promised this transaction and does not know the decision.
@@ -379,7 +392,7 @@ void Participant::apply_own(Ticket ticket, const Transaction& transaction) {
 // --- reads ---------------------------------------------------------------------------------------
 
 bool Participant::must_lock(const Command& view) const {
-  return prepared_ > 0 && std::ranges::any_of(keys_of(view), [this](const std::string& key) {
+  return prepared_ > 0 && std::ranges::any_of(owners_of(view), [this](const std::string& key) {
            return key.empty() || locks_.prepared(key);
          });
 }
@@ -392,10 +405,31 @@ void Participant::read(Instant now, RequestId id, const Command& command, Effect
     has_place = reads_.add_scan(now, id, command, prepared_, last_promised_);
   } else {
     state_->read(command, out.answers.emplace_back(Answer{id, {}}).reply);
+    mark_undecided(out.answers.back().reply);
   }
   if (!has_place) {
     out.answers.push_back({id, {Status::unavailable, {}, "too many reads wait"}});
   }
+}
+
+CommittedState::Plan Participant::plan(const Command& command) {
+  CommittedState::Plan plan = state_->plan(command);
+  mark_undecided(plan.reply);
+  return plan;
+}
+
+/// A script chooses its keys while it runs. So its view must know which keys no GET could read now.
+void Participant::mark_undecided(const Reply& reply) const {
+  if (!reply.view) {
+    return;
+  }
+  std::vector<std::string> keys;
+  for (const auto& [txn, held] : held_) {
+    if (held->claim.prepared) {
+      keys.insert(keys.end(), held->claim.keys.begin(), held->claim.keys.end());
+    }
+  }
+  reply.view->set_undecided(std::move(keys));
 }
 
 // --- time ----------------------------------------------------------------------------------------
@@ -408,7 +442,7 @@ void Participant::catch_up(Instant now, Effects& out) {
 
 void Participant::tick(Instant now, Effects& out) {
   ask_who_is_due(now, out);
-  reads_.give_up(now, out);
+  reads_.give_up(outbox_.slack().passed(now), out);
 }
 
 Instant Participant::wake_at() const {
@@ -416,7 +450,7 @@ Instant Participant::wake_at() const {
     return Instant{};
   }
   const Instant ask = ask_dues_.empty() ? never : ask_dues_.front().at;
-  return std::min(ask, reads_.wake_at());
+  return std::min(ask, outbox_.slack().extended(reads_.wake_at()));
 }
 
 void Participant::check_invariants() const {

@@ -8,9 +8,9 @@
 //
 // It promises (votes yes) when its PREPARED record is on disk. After that it never decides alone.
 // Until it learns the decision, the key stays locked and no GET can read it. It asks for the
-// decision: first the coordinator, then all others (cooperative termination). A replica that has
-// not voted refuses the transaction durably and answers abort. A replica that has promised too does
-// not know either.
+// decision: first the coordinator, and all others if that is silent (cooperative termination). A
+// replica that has not voted refuses the transaction durably and answers abort. A replica that has
+// promised too does not know either.
 //
 // The participant does not vote for its own node's coordinator: the commit record covers both
 // roles. It only locks the keys: see OwnClaims. KnownCoordinators recognises late and repeated
@@ -19,6 +19,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -49,6 +50,8 @@ class Participant {
 
   // Messages of other coordinators, and of participants in doubt:
   void on_header(NodeId from, const Header& header);
+  /// That node's coordinator runs, so it will decide its transactions.
+  void on_coordinator_alive(Instant now, NodeId node) { alive_at_[node] = now; }
   void on_prepare(Instant now, Transaction&& transaction, Effects& out);
   void on_decision(Instant now, const Decision& decision, Effects& out);
   void on_inquiry(Instant now, NodeId from, const TxnId& txn, Effects& out);
@@ -74,7 +77,7 @@ class Participant {
   /// Whether this view must lock its keys, because some of them are promised. Its keys may never
   /// all be free at once otherwise.
   bool must_lock(const Command& view) const;
-  CommittedState::Plan plan(const Command& command) { return state_->plan(command); }
+  CommittedState::Plan plan(const Command& command);
 
   /// A GET, a scan, or any other view. Answered at once, or when its keys are no longer in doubt,
   /// or with unavailable after the timeout.
@@ -157,6 +160,8 @@ class Participant {
   void ask_who_is_due(Instant now, Effects& out);
   void plan_ask(Instant now, Held& held);
   bool ask(Instant now, Held& held, Effects& out);
+  bool is_silent(Instant now, NodeId coordinator) const;
+  void mark_undecided(const Reply& reply) const;
   void recover_prepared(Transaction&& transaction);
   std::vector<TxnId> held_of(const std::vector<NodeId>& coordinators) const;
   void recover_left(const std::vector<NodeId>& left);
@@ -175,6 +180,7 @@ class Participant {
   OwnClaims own_;
   LockTable::Turned turned_;  // of releases without a time; for catch_up()
   KnownCoordinators coordinators_;
+  std::map<NodeId, Instant> alive_at_;  // the last sign of each coordinator
   WaitingReads reads_;
   Bytes key_buffer_;
   std::deque<AskDue> ask_dues_;

@@ -4,6 +4,7 @@
 
 #include "common/core/check.h"
 #include "common/core/hash.h"
+#include "common/core/progress_mark.h"
 #include "common/kv/execute.h"
 #include "common/kv/items/item.h"
 #include "common/kv/sessions.h"
@@ -42,10 +43,12 @@ std::size_t value_bytes_of(const Command& command) {
 }
 
 void CommittedState::read(const Command& command, Reply& reply) {
+  mark_progress();
   store_.read(command, reply);
 }
 
 CommittedState::Plan CommittedState::plan(const Command& command) {
+  mark_progress();
   Plan plan;
   if (const char* why = refusal_of(command); why != nullptr) {
     plan.reply = {.status = Status::bad_request, .value = {}, .why = why};
@@ -151,6 +154,7 @@ Part CommittedState::part_of(const std::string& key) const {
 }
 
 void CommittedState::apply(const Transaction& transaction) {
+  mark_progress();
   const Stamped& stamped = transaction.stamped;
   Changes changes{stamped.now_ms,
                   std::max(stamped.revision, oldest_revision),

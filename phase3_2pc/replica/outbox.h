@@ -16,6 +16,7 @@
 #include "common/kv/replica.h"
 #include "common/wire/link_monitor.h"
 #include "phase3_2pc/messages.h"
+#include "phase3_2pc/replica/timeout_slack.h"
 
 namespace kv::two_phase {
 
@@ -84,6 +85,8 @@ class Outbox {
   // Whether messages that have left are still on their way: see wire::LinkMonitor.
   void on_link_signal(Instant now, NodeId from, const wire::LinkSignal& signal);
   const wire::LinkMonitor& links() const { return links_; }
+  TimeoutSlack& slack() { return slack_; }
+  const TimeoutSlack& slack() const { return slack_; }
   /// Whether to repeat a message whose timeout is over.
   bool may_repeat(Instant now, NodeId to, Instant sent_at, std::size_t unanswered_bytes);
   /// Whether a message, or its answer, may be among bytes that moved in the last `window`, or
@@ -153,6 +156,7 @@ class Outbox {
   Box nowhere_;
   std::vector<Send> told_;
   wire::LinkMonitor links_;
+  TimeoutSlack slack_;
   std::vector<Record> records_;
   Lists prepares_;
   Lists aborts_;

@@ -152,8 +152,8 @@ void TwoPhaseReplica::refuse_early(RequestId id, Effects& out) const {
 
 /// Requests that waited: this replica can take them now, it never will, or they have timed out.
 void TwoPhaseReplica::see_to_early(Instant now, Effects& out) {
-  while (!early_.empty() &&
-         (!must_wait(early_.front().command) || early_.front().deadline <= now)) {
+  while (!early_.empty() && (!must_wait(early_.front().command) ||
+                             early_.front().deadline <= outbox_.slack().passed(now))) {
     const Early early = std::move(early_.front());
     early_.pop_front();
     if (can_take(early.command)) {
@@ -218,8 +218,15 @@ void TwoPhaseReplica::receive(Instant now, NodeId from, ByteView message, Effect
 }
 
 void TwoPhaseReplica::on_link_signal(Instant now, NodeId from, const wire::LinkSignal& signal) {
+  if (signal.busy_for() > Duration{}) {
+    outbox_.slack().on_busy(now, signal.busy_for());
+  }
+  if (from == self_) {
+    return;
+  }
   outbox_.on_link_signal(now, from, signal);
   if (signal.shows_transfer()) {
+    participant_.on_coordinator_alive(now, from);
     peer_health_.on_transfer(now, from);
     if (snapshot_sender_.is_delayed(now, from)) {
       changes_.on_snapshot_progress(now, false);
@@ -356,6 +363,9 @@ void TwoPhaseReplica::on_heartbeat(Instant now, NodeId from, const Heartbeat& he
   on_header(now, from, heartbeat.header);
   compare_processes(now, from, heartbeat, out);
   peer_health_.see_room(from, !heartbeat.full);
+  if (heartbeat.tells) {
+    participant_.on_coordinator_alive(now, from);
+  }
   if (heartbeat.answers == 0 ||
       heartbeat.header.list != 0) {  // a founder answers before it takes part
     forwards_.see_ready(now, from, !heartbeat.asks);
@@ -430,6 +440,7 @@ void TwoPhaseReplica::tick(Instant now, Effects& out) {
   }
   participant_.catch_up(now, out);
   peer_health_.tick(now);
+  outbox_.slack().tick(now);
   tick_disk(now);
   go_on_with_changes(now, out);
   lease_.see_time(now);
@@ -443,6 +454,7 @@ void TwoPhaseReplica::tick(Instant now, Effects& out) {
     while (const auto aborted = coordinator_.tick(now, out)) {
       scheduler_.on_abort(now, *aborted, out);
     }
+    heartbeat_at_ = coordinator_.take_heartbeat() ? now : heartbeat_at_;
   }
   flush(now, out);
 }
@@ -507,7 +519,7 @@ Instant TwoPhaseReplica::wake_at() const {
   if (!outbox_.empty() || undated || !notes_.empty() || early_goes_on) {
     return Instant{};
   }
-  const Instant early = early_.empty() ? never : early_.front().deadline;
+  const Instant early = early_.empty() ? never : outbox_.slack().extended(early_.front().deadline);
   const Instant renews = identity_.speaks() ? lease_.renew_at() : never;
   const Instant at = std::min({early, renews, heartbeat_at_, later_at_, participant_.wake_at(),
                                forwards_.wake_at(), identity_.wake_at(), changes_.wake_at(),

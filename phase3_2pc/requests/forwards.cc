@@ -203,7 +203,7 @@ void Forwards::tick(Instant now, Effects& out) {
       const Duration rest = options_.forward_patience - options_.silence;
       waiting.deadline = std::max(waiting.deadline, now + rest);
     }
-    if (now >= waiting.deadline) {
+    if (outbox_.slack().passed(now) >= waiting.deadline) {
       const std::string why = node_text(waiting.to) + ", the key's coordinator, does not answer";
       end(id, {status_now(waiting), {}, why}, out);
       continue;

@@ -28,6 +28,7 @@ void ReadLease::on_grant(Instant now, NodeId from, const LeaseMessage& grant) {
   if (grant.process != process_ || grant.asked > now) {
     return;
   }
+  outbox_.slack().on_round_trip(now, from, now - grant.asked);
   const Instant until = grant.asked + options_.lease / 10 * 9;
   if (Grant& known = snapshot_receiver_[from]; until > known.until) {
     known = {.disk = grant.disk, .until = until};

@@ -153,7 +153,7 @@ std::optional<Reply> UpdateScheduler::reply_without_transaction(Instant now,
   }
   // An update that begins right before its deadline aborts if one message is lost, and so does the
   // next one, which waited as long. So only updates with enough time may begin.
-  if (update.request.deadline - now < options_.turn_min) {
+  if (outbox_.slack().extended(update.request.deadline) - now < options_.turn_min) {
     return Reply{Status::aborted, {}, why_key_is_busy};
   }
   return std::nullopt;
@@ -243,7 +243,7 @@ void UpdateScheduler::retry_later(Instant now, PendingUpdate& update, const Abor
 
 void UpdateScheduler::tick(Instant now, Effects& out) {
   retry_due(now, out);
-  while (PendingUpdate* late = pending_.next_expired(now, out)) {
+  while (PendingUpdate* late = pending_.next_expired(outbox_.slack().passed(now), out)) {
     participant_.release(now, late->ticket, out);
     pending_.answer(now, *late, {Status::aborted, {}, why_key_is_busy}, out);
   }
@@ -271,7 +271,8 @@ Instant UpdateScheduler::wake_at() const {
   if (abandons_) {
     return Instant{};
   }
-  return std::min({may_begin() ? next_round_at() : never, pending_.wake_at(),
+  return std::min({may_begin() ? next_round_at() : never,
+                   outbox_.slack().extended(pending_.wake_at()),
                    retries_.empty() ? never : retries_.begin()->first});
 }
 

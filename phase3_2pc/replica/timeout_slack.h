@@ -1,0 +1,85 @@
+// How much longer than their timeouts requests and transactions may wait.
+//
+// A write needs every replica. So one slow link, or one busy replica, delays all writes, and an
+// abort would only repeat the delay. The slack is 0 while all links are fast and no replica is
+// busy. A replica that is dead, paused or cut off adds none. Use it from one thread.
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+#include <map>
+
+#include "common/core/ids.h"
+#include "common/core/time.h"
+
+namespace kv::two_phase {
+
+class TimeoutSlack {
+ public:
+  /// With it, the longest timeout still ends before the host's.
+  static constexpr Duration slack_max = std::chrono::seconds{3};
+  /// The timeouts have room for shorter round trips.
+  static constexpr Duration slow_round_trip = std::chrono::milliseconds{100};
+  /// So many transactions on its key may be ahead of an update.
+  static constexpr int round_trips_allowed = 8;
+  /// A measurement counts for so long.
+  static constexpr Duration valid_for = std::chrono::milliseconds{1500};
+
+  /// This replica has measured its link to `peer`.
+  void on_round_trip(Instant now, NodeId peer, Duration length) {
+    measured_[peer] = {now, length};
+    tick(now);
+  }
+  /// `peer` has reported its own_round_trip().
+  void on_report(Instant now, NodeId peer, Duration length) {
+    reported_[peer] = {now, std::min(length, slack_max)};
+    tick(now);
+  }
+  /// A replica has worked on one turn for `length`. Turns that follow each other add up.
+  void on_busy(Instant now, Duration length) {
+    length = std::min(length, slack_max);
+    const Duration before = is_valid(now, busy_) ? busy_.length : Duration{};
+    busy_ = {now, std::max(length, before + std::min(length, now - busy_.at))};
+    tick(now);
+  }
+  void tick(Instant now) {
+    own_round_trip_ = slowest(now, measured_);
+    const Duration round_trip = std::max(own_round_trip_, slowest(now, reported_));
+    const Duration busy = is_valid(now, busy_) ? busy_.length : Duration{};
+    slack_ = std::min(round_trips_allowed * round_trip + busy, slack_max);
+  }
+
+  /// The slowest round trip of this replica's own links; 0 if none is slow.
+  Duration own_round_trip() const { return own_round_trip_; }
+  /// Deadlines up to this time have passed, with their slack.
+  Instant passed(Instant now) const { return now - slack_; }
+  /// When `deadline` passes, with the current slack. "At once" and `never` stay.
+  Instant extended(Instant deadline) const {
+    return deadline == never || deadline == Instant{} ? deadline : deadline + slack_;
+  }
+
+ private:
+  struct Sample {
+    Instant at{};
+    Duration length{};
+  };
+
+  static bool is_valid(Instant now, const Sample& sample) { return now - sample.at < valid_for; }
+  static Duration slowest(Instant now, const std::map<NodeId, Sample>& samples) {
+    Duration longest{};
+    for (const auto& [peer, sample] : samples) {
+      if (is_valid(now, sample) && sample.length >= slow_round_trip) {
+        longest = std::max(longest, sample.length);
+      }
+    }
+    return longest;
+  }
+
+  std::map<NodeId, Sample> measured_;
+  std::map<NodeId, Sample> reported_;
+  Sample busy_;
+  Duration own_round_trip_{};
+  Duration slack_{};
+};
+
+}  // namespace kv::two_phase
