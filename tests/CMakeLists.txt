@@ -4,7 +4,7 @@ find_files(sources GLOB_RECURSE *_test.cc test_*.cc)
 if(mode STREQUAL tsan)
   # Only tests with threads. The others can't have races, and would be many times slower.
   list(FILTER sources INCLUDE REGEX "^common/(client|host|service)/|^phase[12]_|^replica_server|sharded_store_test|role_threads_test|\
-bench_command_test|node_callbacks_test|fault_proxy_test|load_[a-z_]*_test|(^|/)test_")
+store_view_test|bench_command_test|node_callbacks_test|fault_proxy_test|load_[a-z_]*_test|(^|/)test_")
   list(FILTER sources EXCLUDE REGEX "^(phase5_raft|tools/gateway|transcripts)/")
   library_targets(tested node service_program rpc_console cluster load sim)
 else()
@@ -119,7 +119,13 @@ foreach(phase 4 5)
   scenario(${phase} images_during_a_snapshot 3)
   scenario(${phase} laggard 6)
   scenario(${phase} narrow_link 3)
+  scenario(${phase} long_commands 4)
+  scenario(${phase} hung_leader 3)
+  scenario(${phase} one_slow_link 5)
 endforeach()
+scenario(3 busy_participants 5)
+scenario(3 one_slow_link 5)
+scenario(4 busy_leader_cut_off 10 --reads lease)
 
 add_subdirectory(e2e)
 

@@ -310,6 +310,10 @@ void Clients::on_answer(std::uint32_t number, const Told& told) {
   if (status == Status::bad_request && !client.maybe_done) {
     return world_.fail("a_good_request_is_not_called_bad", told.reply.why);
   }
+  if (const auto after = scenario_.expect.successes_after;
+      after && client.called >= Instant{} + *after) {
+    return world_.fail("every_request_succeeds", told.reply.why);
+  }
   client.maybe_done = client.maybe_done || !certainly_not_done(status);
   if (request + 1 != client.requests || !client.attempt_open) {
     return;  // for an earlier attempt: the current one may still succeed

@@ -33,6 +33,7 @@ enum class EventKind : std::uint8_t {
   segment,       // node `target` creates or frees a segment of its journal
   connect,       // the replicas look after their connections
   operate,       // the operator looks at the cluster
+  busy,          // node `target` looks whether its turn is long, as a server's thread does
 };
 
 /// Planned events have places below this.

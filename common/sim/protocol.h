@@ -74,6 +74,10 @@ struct ProtocolTraits {
   bool survives_narrow_links = false;
   bool one_disk_is_enough = false;  // for the operator to repair the cluster; or else a majority
   std::vector<RareBranch> branches{};
+  /// It serves with long turns, and with one slow link. So some runs have these, and no other
+  /// fault.
+  bool survives_delays = false;
+  bool elects_leader = false;  // one replica keeps the role `leader` while all is well
 };
 
 }  // namespace kv::sim

@@ -260,7 +260,7 @@ void Parser::parse_fault(Fault fault) {
   if (!failed() && !read(kind, fault.kind)) {
     return fail("'" + std::string{kind} +
                 "' is no fault; there are crash, pause, clock, cut, partition, slow, storm, disk, "
-                "kill");
+                "kill, busy");
   }
   parse_fault_words(fault);
   parse_settings<FaultSettings>(fault);
@@ -273,6 +273,7 @@ void Parser::parse_fault_words(Fault& fault) {
     case FaultKind::crash:
     case FaultKind::pause:
     case FaultKind::clock:
+    case FaultKind::busy:
       fault.who = take("a node");
       return;
     case FaultKind::cut:
@@ -327,7 +328,7 @@ void Parser::parse_partition(Fault& fault) {
 }
 
 void Parser::parse_expect() {
-  const std::string word{take("linearizable or answers")};
+  const std::string word{take("linearizable, answers, same_leader or successes")};
   if (word == "linearizable") {
     scenario_.expect.linearizable = true;
   } else if (word == "answers") {
@@ -337,8 +338,15 @@ void Parser::parse_expect() {
       fail("say within which time: expect answers within=5s");
     }
     remember(scenario_.expect.answers_from);
+  } else if (word == "same_leader" || word == "successes") {
+    if (!accept("after")) {
+      return fail("say from which time on: expect " + word + " after 2s");
+    }
+    Expectations& expect = scenario_.expect;
+    (word == "successes" ? expect.successes_after : expect.same_leader_after) =
+        read_time(take("a time"));
   } else if (!failed()) {
-    fail("one can expect linearizable or answers, not '" + word + "'");
+    fail("one can expect linearizable, answers, same_leader or successes, not '" + word + "'");
   }
 }
 

@@ -101,6 +101,12 @@ std::string format_scenario(const Scenario& scenario) {
     const std::string from = format(scenario.expect.answers_from);
     out += from.empty() ? "\n" : " from=" + from + "\n";
   }
+  if (const auto after = scenario.expect.same_leader_after) {
+    out += "expect same_leader after " + format(*after) + '\n';
+  }
+  if (const auto after = scenario.expect.successes_after) {
+    out += "expect successes after " + format(*after) + '\n';
+  }
   return out;
 }
 

@@ -193,8 +193,8 @@ bool Simulator::run_until(Instant end) {
     if (progress_ != nullptr) {
       *progress_ = {.now = now(), .steps = world_.counts.steps};
     }
-    ended_ =
-        clients_.done() || world_.violation().has_value() || (operated_ && operated_->is_void());
+    ended_ = (clients_.done() && (!protocol_.guests || protocol_.guests->wind_down())) ||
+             world_.violation().has_value() || (operated_ && operated_->is_void());
   }
   return false;
 }
@@ -212,6 +212,7 @@ void Simulator::step(const Event& event) {
     case EventKind::snapshot:
     case EventKind::segment:
     case EventKind::start:
+    case EventKind::busy:
       return step_node(event);
     case EventKind::connect:
     case EventKind::operate:
@@ -274,6 +275,24 @@ void Simulator::check_cluster(NodeId stepped) {
   if (auto violation = protocol_.check(replicas_, stepped)) {
     world_.fail(violation->invariant, std::move(violation->detail));
   }
+  check_leader();
+}
+
+void Simulator::check_leader() {
+  const std::optional<Duration>& after = scenario_.expect.same_leader_after;
+  if (!after || now() < Instant{} + *after) {
+    return;
+  }
+  if (lasting_leader_ == NodeId{}) {
+    lasting_leader_ = resolve("leader");
+    return;
+  }
+  for (const auto& each : nodes_) {
+    if (each->plays("leader") != (each->id() == lasting_leader_)) {
+      world_.fail("the_leader_stays", "node " + std::to_string(each->id().value) +
+                                          (each->plays("leader") ? " leads" : " steps down"));
+    }
+  }
 }
 
 bool Simulator::has_connections() const {
@@ -319,6 +338,7 @@ void Simulator::begin_fault(std::uint32_t index) {
     case FaultKind::clock:
     case FaultKind::disk:
     case FaultKind::kill:
+    case FaultKind::busy:
       begin_node_fault(index, active);
       return check_cluster(active.node);
     case FaultKind::cut:
@@ -341,6 +361,8 @@ void Simulator::begin_node_fault(std::uint32_t index, Active& active) {
       return victim.arm(index, fault.point, damage_of(fault, active.node));
     case FaultKind::pause:
       return victim.pause();
+    case FaultKind::busy:
+      return victim.begin_busy(fault.command);
     case FaultKind::clock:
       victim.jump_clock(fault.jump);
       return victim.set_clock_rate(fault.rate);
@@ -404,6 +426,7 @@ void Simulator::end_fault(std::uint32_t index) {
     case FaultKind::clock:
     case FaultKind::disk:
     case FaultKind::kill:
+    case FaultKind::busy:
       end_node_fault(index, active);
       return check_cluster(active.node);
     case FaultKind::cut:
@@ -434,6 +457,8 @@ void Simulator::end_node_fault(std::uint32_t index, const Active& active) {
       return victim.lift(index);
     case FaultKind::pause:
       return victim.resume();
+    case FaultKind::busy:
+      return victim.end_busy();
     case FaultKind::clock:
       return victim.set_clock_rate(percent(100));
     case FaultKind::disk:
@@ -491,7 +516,7 @@ void Simulator::heal_link(const Healing& healing) {
 
 std::uint32_t Simulator::nodes_up() const {
   return static_cast<std::uint32_t>(std::ranges::count_if(
-      nodes_, [](const auto& each) { return each->up() && !each->held_down(); }));
+      nodes_, [](const auto& each) { return each->up() && !each->held_down() && !each->busy(); }));
 }
 
 /// Clients can demand answers: after the operator's repair, or now if enough nodes remain.

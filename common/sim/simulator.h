@@ -114,6 +114,7 @@ class Simulator {
   void demand_answers(bool serves);
   std::uint32_t nodes_up() const;
   void check_cluster(NodeId stepped);
+  void check_leader();
   void judge_history();
 
   NodeId resolve(const std::string& who);
@@ -132,6 +133,7 @@ class Simulator {
   std::vector<const Replica*> replicas_;
   std::vector<Active> active_;
   std::vector<Healing> healing_;
+  NodeId lasting_leader_;  // see Expectations::same_leader_after
   bool ended_ = false;
 };
 

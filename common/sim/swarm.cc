@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <string>
 
+#include "common/core/check.h"
 #include "common/core/quorum.h"
 #include "common/core/random.h"
+#include "common/sim/drawn_delays.h"
 #include "common/sim/operator/operator_habits.h"
 #include "common/wire/checksum.h"
 
@@ -59,6 +61,7 @@ class Swarm {
     draw_member_faults();
     draw_narrow_links();
     draw_refusals();
+    draw_delays(protocol_, seed_, scenario_);
     std::ranges::stable_sort(scenario_.faults, {}, &Fault::at);
     return scenario_;
   }
@@ -251,6 +254,8 @@ Fault Swarm::draw_fault() {
       fault.who = any_node();
       fault.role = protocol_.roles[random_.below(protocol_.roles.size())];
       break;
+    case FaultKind::busy:
+      check(false);  // draw_delays() draws these
   }
   return fault;
 }

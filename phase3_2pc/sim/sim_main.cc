@@ -69,7 +69,8 @@ int main(int argc, char** argv) {
       .survives_narrow_links = true,
       .one_disk_is_enough = true,
       .branches = kv::commands_sim::with_resp_branches(
-          operated ? rare_branches() : std::vector<kv::sim::RareBranch>{}, commands)};
+          operated ? rare_branches() : std::vector<kv::sim::RareBranch>{}, commands),
+      .survives_delays = !operated};
   const int exit_code = kv::sim::run_simulations(
       traits,
       [&] {

@@ -45,6 +45,8 @@ void make_hasty(paxos::PaxosOptions& paxos) {
 }
 
 sim::ProtocolTraits traits_of(const paxos::PaxosOptions& paxos, bool operated, bool commands) {
+  const bool elects = paxos.leadership == paxos::Leadership::one;
+  const bool is_hasty = paxos.election_min < paxos::PaxosOptions{}.election_min;
   return {.name = "paxos",
           .context = "phase=4",
           .cluster_sizes = operated ? std::vector<std::uint32_t>{1, 2, 3, 4, 5, 6, 7}
@@ -55,7 +57,9 @@ sim::ProtocolTraits traits_of(const paxos::PaxosOptions& paxos, bool operated, b
           .members_change = operated,
           .survives_narrow_links = true,
           .branches = commands_sim::with_resp_branches(
-              operated ? rare_branches() : std::vector<sim::RareBranch>{}, commands)};
+              operated ? rare_branches() : std::vector<sim::RareBranch>{}, commands),
+          .survives_delays = !operated && elects && !is_hasty,
+          .elects_leader = elects};
 }
 
 }  // namespace

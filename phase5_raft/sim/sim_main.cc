@@ -57,7 +57,9 @@ int main(int argc, char** argv) {
                                  .roles = {"raft"},
                                  .survives_wiped_disk = true,
                                  .members_change = operated,
-                                 .survives_narrow_links = true};
+                                 .survives_narrow_links = true,
+                                 .survives_delays = !operated,
+                                 .elects_leader = true};
   if (operated) {
     traits.cluster_sizes = {1, 2, 3, 4, 5, 6, 7};
     traits.branches = rare_branches();

@@ -8,6 +8,7 @@
 #include "common/wire/dialects/line.h"
 #include "common/wire/frame.h"
 #include "common/wire/introduction.h"
+#include "common/wire/link_signal.h"
 #include "common/wire/logfmt.h"
 
 namespace kv::sim {
@@ -50,6 +51,8 @@ void Node::handle(const Event& event) {
     case EventKind::run:
       process_->run_planned = false;
       break;
+    case EventKind::busy:
+      return look_at_turn();
     case EventKind::sync_done:
       return take_step(storage::DiskJob::records);
     case EventKind::segment:
@@ -127,9 +130,12 @@ void Node::plan_run() {
 
 void Node::take_turn() {
   Process& process = *process_;
-  process.queue.take(process.input);
-  for (host::WaitingRequest& request : process.input.requests) {
-    request.submitted = now();  // a paused process has not read its sockets
+  if (process.long_turn_at) {
+    return busy() ? void() : end_long_turn();
+  }
+  take_input();
+  if (busy()) {
+    return begin_long_turn();
   }
   if (random_.chance(0.5)) {
     process.core->tick_if_due();  // a protocol must be right in any order
@@ -137,6 +143,81 @@ void Node::take_turn() {
   process.queue.make_room(process.core->turn(process.input, host::HostCore::Pace::any));
   finish_event();
 }
+
+void Node::take_input() {
+  process_->queue.take(process_->input);
+  for (host::WaitingRequest& request : process_->input.requests) {
+    request.submitted = now();  // a paused process has not read its sockets
+  }
+}
+
+// --- long turns ----------------------------------------------------------------------------------
+
+void Node::begin_busy(Duration command) {
+  ++busy_faults_;
+  command_length_ = command;
+}
+
+void Node::end_busy() {
+  check(busy());
+  if (--busy_faults_ == 0 && up()) {
+    plan_run();
+  }
+}
+
+/// The disk waits meanwhile, as if the journal's thread had taken the turn.
+void Node::begin_long_turn() {
+  Process& process = *process_;
+  process.long_turn_at = process.command_began_at = now();
+  process.meter.begin(now());
+  if (!process.look_planned) {
+    look_at_turn();
+  }
+}
+
+/// What a server's thread `busy` does.
+void Node::look_at_turn() {
+  Process& process = *process_;
+  process.look_planned = process.long_turn_at.has_value();
+  if (!process.look_planned) {
+    return;
+  }
+  if (command_length_ > Duration{} && now() - process.command_began_at >= command_length_) {
+    process.command_began_at = now();
+    process.meter.begin_command();
+  }
+  const host::WorkMeter::Reading reading = process.meter.read(now());
+  const bool knows_signals = dynamic_cast<const Members*>(process.replica.get()) != nullptr;
+  if (reading.state == host::WorkMeter::State::busy && knows_signals && !paused()) {
+    const Bytes signal = wire::encode_link_signal(wire::LinkSignal::busy(reading.length));
+    std::vector<Send> sends;
+    for (std::uint32_t peer = 1; peer <= scenario_.nodes; ++peer) {
+      if (peer != self_.value) {
+        sends.push_back({{peer}, signal, false});
+      }
+    }
+    send(sends);
+  }
+  schedule(EventKind::busy, until(reading.next));
+}
+
+/// Often the next turn begins before the sockets are read, as if their thread had taken this one.
+void Node::end_long_turn() {
+  Process& process = *process_;
+  process.runs_long_turn = true;
+  process.queue.make_room(process.core->turn(process.input, host::HostCore::Pace::any));
+  process.long_turn_at.reset();
+  process.meter.end();
+  if (random_.chance(0.5)) {
+    host::TurnInput nothing;
+    process.queue.make_room(process.core->turn(nothing, host::HostCore::Pace::any));
+  }
+  plan_run();
+  continue_held_jobs();
+  finish_event();
+}
+
+// --- after an event ------------------------------------------------------------------------------
 
 /// The production code has returned. Only now can its process end.
 void Node::finish_event() {
@@ -157,6 +238,9 @@ void Node::plan_wake() {
   const Instant due = up() ? process_->core->due() : never;
   if (due == never || due - now() > wake_ahead_max) {
     return;
+  }
+  if (process_->long_turn_at) {
+    return;  // its end plans the next turn
   }
   const Duration delay = until(due);
   if (delay == Duration{}) {
@@ -296,6 +380,7 @@ void Node::see_call() {
 }
 
 void Node::see_effects(const Effects& effects) {
+  process_->runs_long_turn = false;
   if (!effects.records.empty()) {
     dies_at(CrashPoint::before_write);
   }

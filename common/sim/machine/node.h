@@ -15,6 +15,7 @@
 
 #include <boost/unordered/unordered_flat_set.hpp>
 
+#include "common/host_core/busy_time.h"
 #include "common/host_core/host_core.h"
 #include "common/kv/replica.h"
 #include "common/kv/roles.h"
@@ -55,6 +56,9 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   void lift(std::uint32_t fault);
   void pause() { ++pauses_; }
   void resume();
+  /// The node's next turn lasts until end_busy(). It begins a new command each `command`; 0: never.
+  void begin_busy(Duration command);
+  void end_busy();
   void set_clock_rate(Share rate);
   void jump_clock(Duration forward);
   void set_disk(DiskState state, std::uint32_t factor);
@@ -63,6 +67,7 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
 
   bool up() const { return process_ != nullptr; }
   bool paused() const { return pauses_ > 0; }
+  bool busy() const { return busy_faults_ > 0; }
   bool held_down() const { return !held_down_by_.empty(); }
   /// Its disk is damaged and the node reported it: it does not serve.
   bool refused() const { return refused_; }
@@ -93,7 +98,15 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
     host::InputQueue queue;
     host::TurnInput input;
 
+    /// A long turn has taken `input` at this time, by the node's clock. It runs when its fault
+    /// ends, and sees that time until it has its effects.
+    std::optional<Instant> long_turn_at;
+    Instant command_began_at{};
+    bool runs_long_turn = false;
+    host::WorkMeter meter;
+
     bool run_planned = false;
+    bool look_planned = false;  // at `meter`
     Instant wake_planned = never;
     std::array<JobState, storage::disk_jobs> jobs{};
     bool records_wait = false;  // the journal may have a batch to write
@@ -112,6 +125,10 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   void accept(Ask& ask);
   void plan_run();
   void take_turn();
+  void take_input();
+  void begin_long_turn();
+  void look_at_turn();
+  void end_long_turn();
   void finish_event();
   void plan_wake();
   bool dies_releasing();
@@ -176,6 +193,8 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   std::vector<std::uint32_t> held_down_by_;  // faults
   std::uint64_t boot_ = 0;
   std::uint32_t pauses_ = 0;
+  std::uint32_t busy_faults_ = 0;
+  Duration command_length_{};  // of the last of them
   DiskState disk_state_ = DiskState::healthy;
   std::uint32_t disk_factor_ = 1;
   Share clock_rate_ = percent(100);

@@ -74,7 +74,7 @@ void Node::continue_held_jobs() {
 }
 
 void Node::take_step(DiskJob job) {
-  const bool held = pauses_ > 0 || disk_state_ == DiskState::hung;
+  const bool held = pauses_ > 0 || process_->long_turn_at || disk_state_ == DiskState::hung;
   state_of(job) = held ? JobState::held : JobState::idle;
   if (held) {
     return;

@@ -124,7 +124,8 @@ host::HostCore::Options Node::core_options() {
                         .ask_again = random_.between(milliseconds{1}, milliseconds{20}),
                         .late = snapshot_late},
           .turn_requests_max = scenario_.host.turn_requests,
-          .turn_bytes_max = scenario_.host.turn_bytes};
+          .turn_bytes_max = scenario_.host.turn_bytes,
+          .link_signals = dynamic_cast<const Members*>(process_->replica.get()) != nullptr};
 }
 
 void Node::refuse(const Error& error) {
@@ -246,6 +247,9 @@ void Node::jump_clock(Duration forward) {
 }
 
 Instant Node::now() const {
+  if (up() && process_->runs_long_turn) {
+    return process_->long_turn_at.value_or(Instant{});
+  }
   const std::int64_t passed = (world_.now() - clock_anchor_).count();
   return local_anchor_ + Duration{passed * clock_rate_.ppm / million};
 }

@@ -36,8 +36,8 @@ bool has_triggers(const Scenario& scenario) {
 }
 
 std::string_view name_of(FaultKind kind) {
-  static constexpr std::array<std::string_view, 9> names{
-      "crash", "pause", "clock", "cut", "partition", "slow", "storm", "disk", "kill"};
+  static constexpr std::array<std::string_view, 10> names{
+      "crash", "pause", "clock", "cut", "partition", "slow", "storm", "disk", "kill", "busy"};
   return pick(names, kind);
 }
 

@@ -150,9 +150,10 @@ enum class FaultKind : std::uint8_t {
   storm,      // other faults on all links
   disk,       // slow, hung, full or read-only
   kill,       // one role of a node ends; it restarts after the fault
+  busy,       // the node's next turn lasts until the fault ends: long commands, or a hung thread
 };
 constexpr FaultKind last_of(FaultKind) {
-  return FaultKind::kill;
+  return FaultKind::busy;
 }
 
 /// Where in its work a process dies. Except for `now`, it continues until the node reaches that
@@ -238,6 +239,7 @@ struct Fault {
   /// crash, cut, partition: of the nodes that lose a link, so many find that the port at its other
   /// end refuses connections. The others only hear nothing.
   Share refusals{};
+  Duration command{};  // busy: how long each command of the turn takes; 0: there is only one
 
   bool operator==(const Fault&) const = default;
 };
@@ -263,6 +265,10 @@ struct Expectations {
   /// time. Nothing: not required.
   std::optional<Duration> answers_within = std::chrono::seconds{10};
   std::vector<NodeId> answers_from;  // from these; empty: from every node
+  /// The node that leads at this time, or the next one that does, leads until the end.
+  std::optional<Duration> same_leader_after{};
+  /// No request that a client sends from this time on is refused, aborted or left unknown.
+  std::optional<Duration> successes_after{};
 
   bool operator==(const Expectations&) const = default;
 };

@@ -93,6 +93,9 @@ struct FaultSettings {
       case FaultKind::disk:
         visit("factor", fault.factor);
         return;
+      case FaultKind::busy:
+        visit("command", fault.command);
+        return;
       case FaultKind::pause:
       case FaultKind::kill:
         return;

@@ -1,0 +1,53 @@
+"""Long commands and one slow link delay requests. They cause no election, and abort no transaction."""
+import contextlib
+
+import pytest
+
+from harness.cluster import Cluster
+from harness.resp import Error, encode, plain
+
+MEMBERS = 20_000
+COMMANDS = 100  # they arrive together, so one turn executes them: far longer than an election timeout
+TROUBLES = "event=(pre_candidate|step_down|prepare|peer_lost|clients_dismissed) |does not answer"
+
+
+def troubles_of(cluster):
+    return [node.log.count(TROUBLES) for node in cluster.values()]
+
+
+@pytest.mark.deep
+@pytest.mark.busy(cores=2)
+@pytest.mark.parametrize("phase, words", [(3, ()), (4, ()), (4, ("--", "--colocate")), (5, ())])
+def test_a_row_of_long_commands_causes_no_election_and_loses_no_peer(box, phase, words):
+    cluster = Cluster(box, phase, *words, replicas=3)
+    for node in cluster.values():
+        node.comes_to_answer("PUT up 1", "OK")
+    assert cluster[1].call("SADD", "all", *range(MEMBERS)) == MEMBERS
+    before = troubles_of(cluster)
+
+    with contextlib.ExitStack() as stack:
+        clients = [stack.enter_context(contextlib.closing(cluster[1].resp())) for _ in range(COMMANDS)]
+        for number, client in enumerate(clients):
+            client.link.sendall(encode("SDIFFSTORE", f"none{number}", "all", "all"))
+        answers = [plain(client.read()) for client in clients]
+
+    assert 0 in answers
+    assert not [answer for answer in answers if isinstance(answer, Error) and "replica" in answer]
+    for node in cluster.values():
+        node.comes_to_answer("PUT up 2", "OK")
+    assert troubles_of(cluster) == before
+
+
+@pytest.mark.parametrize("size, delay", [(3, "200ms"), pytest.param(5, "600ms", marks=pytest.mark.deep)])
+@pytest.mark.parametrize("phase", [3])
+def test_writes_succeed_across_one_slow_link(cluster, size, delay):
+    for node in cluster.values():
+        node.comes_to_answer("PUT up 1", "OK")
+    cluster.ctl("slow", 1, 2, f"delay={delay}")
+    with contextlib.ExitStack() as stack:
+        clients = [stack.enter_context(contextlib.closing(node.resp())) for node in cluster.values() for _ in range(4)]
+        for number, client in enumerate(clients):  # the keys have all replicas as their homes
+            client.send("SET", f"key{number}", number)
+        assert [plain(client.read()) for client in clients] == ["OK"] * len(clients)
+    assert cluster[2].call("GET", "key0") == "0"
+    assert not any(node.log.count("event=retry ") for node in cluster.values())
