@@ -1,18 +1,37 @@
 #include "common/kv/builtin/budget.h"
 
 namespace kv::commands {
+namespace {
 
-bool Budget::look() {
-  if (!cpu_time_) {
-    return work_ > work_max ? refuse(why_too_much_work) : !is_refused();
+constexpr const char* why_too_much_at_level_1 =
+    "the request takes too long: ask for less at once, and use SCAN instead of KEYS";
+constexpr const char* why_too_much_in_a_store =
+    "the request takes too long: it may do about 0.2 s of work. Ask for less at once, or use SCAN, "
+    "HSCAN, SSCAN or ZSCAN";
+constexpr const char* why_too_much_at_a_front_door =
+    "the request takes too long: a script may do about 1 s of work. Do less at once, or use SCAN, "
+    "HSCAN, SSCAN or ZSCAN";
+
+}  // namespace
+
+Budget Budget::of_front_door() {
+  Budget budget{newest_feature_level};
+  budget.work_max_ = front_door_work_max;
+  return budget;
+}
+
+bool Budget::refuse_work() {
+  if (work_max_ == front_door_work_max) {
+    return refuse(why_too_much_at_a_front_door);
   }
-  const Duration now = cpu_time_();
-  const Duration passed = now - looked_at_.value_or(now);
-  used_ += passed;
-  total_used_ += passed;
-  looked_at_ = now;
-  work_ = 0;
-  return used_ > time_max || total_used_ > total_time_max ? refuse(why_too_long) : !is_refused();
+  return refuse(counts_all_work() ? why_too_much_in_a_store : why_too_much_at_level_1);
+}
+
+bool Budget::foresee(std::uint64_t count, std::size_t work) {
+  if (is_refused()) {
+    return false;
+  }
+  return !counts_all_work() || work == 0 || count <= (work_max_ - work_) / work || refuse_work();
 }
 
 bool Budget::read(std::size_t bytes) {

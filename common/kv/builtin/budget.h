@@ -1,24 +1,24 @@
-// The time and the memory that one request may take. A request that exceeds them is refused: the
+// The work and the memory that one request may take. A request that exceeds them is refused: the
 // client gets the reason as an error, and nothing is written.
+//
+// Work is counted in units and never by a clock, so all replicas refuse the same requests. For the
+// same reason the counts of a feature level never change:
+//
+//   spend(work)               counts at every level. Don't add, remove or change such a call in
+//                             code that a store executes.
+//   spend_from_level_2(work)  counts the work that level 1 leaves out. At level 1 it does nothing.
+//   foresee(work)             from level 2 on, refuses work of a known size before it begins.
 #pragma once
 
-#include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
-#include <optional>
-#include <utility>
 
-#include "common/core/time.h"
+#include "common/kv/members/feature_level.h"
 
 namespace kv::commands {
 
 class Budget {
  public:
-  /// The processor time of one run. The thread's other clients wait meanwhile.
-  static constexpr Duration time_max = std::chrono::seconds{1};
-  /// The same for all runs. In a cluster, a script runs again for each key that it reads.
-  static constexpr Duration total_time_max = std::chrono::seconds{10};
   /// Of the values and keys that it has read.
   static constexpr std::size_t read_bytes_max = 16 * 1024 * 1024;
   /// Of the keys that it names, and the values that it wants to write.
@@ -26,31 +26,33 @@ class Budget {
   static constexpr std::size_t answer_bytes_max = 32 * 1024 * 1024;
   /// So many are copied for one unit of work.
   static constexpr std::size_t bytes_in_work = 16;
-  /// spend() reads the clock after this much work, which takes some milliseconds at most.
-  static constexpr std::size_t work_between_looks = 1 << 20;
+  /// The pages of a larger collection are mostly not in the processor's cache, and cost more.
+  static constexpr std::size_t cached_bytes_max = 4 * 1024 * 1024;
 
-  /// Of a request that a store executes: about 0.2 s.
+  /// Of a request that a store executes: about 0.2 s, so a unit is about 3 ns.
   static constexpr std::size_t work_max = 1 << 26;
+  /// Of one run of a script, or of another job at a front door: about 1 s.
+  static constexpr std::size_t front_door_work_max = 6 * work_max;
 
-  static constexpr const char* why_too_much_work =
-      "the request takes too long: ask for less at once, and use SCAN instead of KEYS";
-  static constexpr const char* why_too_long =
-      "the request takes too long: it has 1 s at a time and 10 s in all, and a script 20 million "
-      "steps";
-
-  /// For a store. It counts work instead of time, so that all replicas refuse the same requests.
+  /// For a store that executes an entry of the first level.
   Budget() = default;
-  /// For a front door. `cpu_time` is what the calling thread has used so far.
-  explicit Budget(std::function<Duration()> cpu_time) : cpu_time_(std::move(cpu_time)) {}
+  /// For a store that executes an entry of this level.
+  explicit Budget(FeatureLevel level) : level_(level) {}
+  /// For one run of a job. It counts as the newest level does.
+  static Budget of_front_door();
 
   // Each of these returns false if the request is refused, now or earlier.
 
-  /// Call it in every loop that is not linear in the request. A unit of `work` is a few
-  /// nanoseconds, for example one byte of a pattern.
+  /// Call it before the work. A unit is a few nanoseconds, for example one byte of a pattern.
   bool spend(std::size_t work) {
     work_ += work;
-    return work_ < work_between_looks ? !is_refused() : look();
+    return work_ <= work_max_ ? !is_refused() : refuse_work();
   }
+  bool spend_from_level_2(std::size_t work) {
+    return counts_all_work() ? spend(work) : !is_refused();
+  }
+  /// The request will spend at least `count` times `work`. This call itself spends nothing.
+  bool foresee(std::uint64_t count, std::size_t work);
   bool read(std::size_t bytes);
   /// Something that had `old_bytes` now has `bytes`.
   bool hold(std::size_t bytes, std::size_t old_bytes = 0);
@@ -61,23 +63,18 @@ class Budget {
 
   bool is_refused() const { return refusal_ != nullptr; }
   const char* refusal() const { return refusal_; }
-
-  /// The thread has served other requests since the last call.
-  void resume() {
-    looked_at_.reset();
-    used_ = {};
-  }
-  /// The request has dropped all that it read and held.
-  void free_bytes() { read_bytes_ = held_bytes_ = 0; }
+  /// The units spent so far.
+  std::uint64_t work() const { return work_; }
+  FeatureLevel feature_level() const { return level_; }
+  /// From level 2 on. Only then may a command choose a cheaper way that spends other units.
+  bool counts_all_work() const { return level_ > first_feature_level; }
 
  private:
-  bool look();
+  bool refuse_work();
 
-  std::function<Duration()> cpu_time_;
-  std::uint64_t work_ = 0;  // since the last look
-  std::optional<Duration> looked_at_;
-  Duration used_{};  // since resume()
-  Duration total_used_{};
+  FeatureLevel level_ = first_feature_level;
+  std::uint64_t work_max_ = work_max;
+  std::uint64_t work_ = 0;
   std::size_t read_bytes_ = 0;
   std::size_t held_bytes_ = 0;
   const char* refusal_ = nullptr;

@@ -87,10 +87,21 @@ bool Call::is(std::size_t number, std::string_view name) const {
 }
 
 void Call::answer(std::optional<ByteView> value) {
+  items.budget().spend_from_level_2(work_of_an_answer);
   if (value && items.budget().answer(out.out().size() + value->size())) {
     out.bulk(*value);
   } else {
     out.null();
+  }
+}
+
+void Call::foresee_answers(std::uint64_t work, std::uint64_t count, std::uint64_t bytes) {
+  constexpr std::uint64_t frame_bytes = 4;  // at least, beyond those of a stored string
+  Budget& budget = items.budget();
+  const std::uint64_t all_bytes = bytes + count * frame_bytes;
+  if (budget.foresee(work + count * work_of_an_answer + all_bytes * work_of_an_answer_byte, 1) &&
+      budget.counts_all_work()) {
+    budget.answer(out.out().size() + static_cast<std::size_t>(all_bytes));
   }
 }
 
@@ -144,6 +155,9 @@ bool takes(const CommandInfo& command, std::size_t words) {
 }
 
 void run(const CommandInfo& command, Call& call) {
+  constexpr std::size_t work_of_a_command = 32;
+  constexpr std::size_t work_of_a_word = 8;
+  call.items.budget().spend_from_level_2(work_of_a_command + work_of_a_word * call.size());
   if (!takes(command, call.size())) {
     return call.out.error(wrong_count_error(command.name));
   }

@@ -63,7 +63,16 @@ struct Call {
   std::optional<std::int64_t> integer(std::size_t number) const;
   /// Answers with the value or with null, within the request's budget.
   void answer(std::optional<ByteView> value);
+  /// From level 2 on, refuses the request if it can't afford `work` and then so many answers with
+  /// so many bytes in all.
+  void foresee_answers(std::uint64_t work, std::uint64_t count, std::uint64_t bytes);
 };
+
+// From level 2 on; see Budget::spend().
+inline constexpr std::size_t work_of_an_answer = 4;
+inline constexpr std::size_t work_of_a_score = 32;
+/// A store's answer is copied several times on its way to the client.
+inline constexpr std::size_t work_of_an_answer_byte = 1;
 
 inline constexpr const char* syntax_error = "ERR syntax error";
 inline constexpr const char* wrong_type_error =

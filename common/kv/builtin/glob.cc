@@ -77,7 +77,9 @@ bool matches_glob(ByteView pattern, ByteView text, Budget& budget) {
       text.remove_prefix(1);
       continue;
     }
-    if (!has_star || again_text.empty() || !budget.spend(again_pattern.size() - pattern.size())) {
+    const std::size_t read_bytes = again_pattern.size() - pattern.size();
+    if (!has_star || again_text.empty() || !budget.spend(read_bytes) ||
+        !budget.spend_from_level_2(1)) {
       return false;
     }
     again_text.remove_prefix(1);  // the star takes one byte more

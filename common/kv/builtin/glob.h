@@ -11,10 +11,10 @@ namespace kv::commands {
 /// the budget ends first.
 bool matches_glob(ByteView pattern, ByteView text, Budget& budget);
 
-/// Without a limit.
+/// With a budget of its own, that of a front door.
 inline bool matches_glob(ByteView pattern, ByteView text) {
-  Budget endless{[] { return Duration{}; }};
-  return matches_glob(pattern, text, endless);
+  Budget budget = Budget::of_front_door();
+  return matches_glob(pattern, text, budget);
 }
 
 }  // namespace kv::commands

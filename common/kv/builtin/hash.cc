@@ -2,6 +2,9 @@
 
 #include <algorithm>
 #include <bit>
+#include <span>
+
+#include <boost/sort/pdqsort/pdqsort.hpp>
 
 #include "common/core/hash.h"
 #include "common/core/varint.h"
@@ -13,6 +16,15 @@ using Field = Hash::Fields::value_type;
 
 /// To find a page, or to sort a field; see Budget::spend().
 constexpr std::size_t work_of_a_step = 32;
+
+// From level 2 on.
+/// To find a page among those that are loaded, and to get it into the cache.
+constexpr std::size_t work_of_a_page = 32;
+constexpr std::size_t work_of_a_cold_page = 160;
+/// To pass a field on the way to another one.
+constexpr std::size_t work_of_passing = 2;
+/// To hash a field's name, and to copy the field.
+constexpr std::size_t work_of_moving = 12;
 
 /// A script can see totals that are older than a page. Such a run does not count, but it must end.
 void reduce(std::uint64_t& total, std::uint64_t amount) {
@@ -38,10 +50,12 @@ void add_fields(ByteView page, Hash::Fields& fields) {
   }
 }
 
-Hash::Fields fields_of(ByteView page) {
-  Hash::Fields fields;
-  add_fields(page, fields);
-  return fields;
+std::size_t count_fields(ByteView page) {
+  std::size_t count = 0;
+  for (; read_string(page); ++count) {
+    read_string(page);
+  }
+  return count;
 }
 
 void write_field(Bytes& page, const Field& field) {
@@ -56,16 +70,87 @@ struct Place {
   ByteView value;
 };
 
-Place place_of(ByteView page, ByteView name) {
-  for (ByteView rest = page; !rest.empty();) {
+Place place_of(ByteView page, ByteView name, Budget& budget) {
+  Place place{.offset = page.size(), .value = {}};
+  std::size_t passed = 0;
+  for (ByteView rest = page; !rest.empty(); ++passed) {
     const std::size_t offset = page.size() - rest.size();
     const int order = read_string(rest).value_or(name).compare(name);
     const ByteView value = read_string(rest).value_or("");
     if (order >= 0) {
-      return {offset, order == 0 ? page.size() - rest.size() - offset : 0, value};
+      place = {offset, order == 0 ? page.size() - rest.size() - offset : 0, value};
+      break;
     }
   }
-  return {.offset = page.size(), .value = {}};
+  budget.spend_from_level_2(work_of_passing * passed);
+  return place;
+}
+
+// --- sorting -------------------------------------------------------------------------------------
+// A comparison of two names in different pages misses the cache twice. So each round sorts numbers
+// that hold the next few bytes of the names, and only names that agree in these need another one.
+
+constexpr std::size_t piece_bytes = 7;
+
+struct SortKey {
+  std::uint64_t piece = 0;  // its lowest byte: how many bytes the name has left, up to 8
+  std::size_t field = 0;
+};
+
+std::uint64_t piece_of(ByteView name, std::size_t offset) {
+  const ByteView rest = name.substr(offset);
+  std::uint64_t piece = 0;
+  for (std::size_t i = 0; i < piece_bytes; ++i) {
+    piece = piece << 8 | (i < rest.size() ? static_cast<std::uint8_t>(rest[i]) : 0U);
+  }
+  return piece << 8 | std::min(rest.size(), piece_bytes + 1);
+}
+
+/// How many first bytes all names have in common. There is at least one name.
+std::size_t common_bytes(const Hash::Fields& fields) {
+  ByteView common = fields.front().first;
+  for (const auto& [name, value] : fields) {
+    if (!name.starts_with(common)) {
+      common = {common.begin(), std::ranges::mismatch(common, name).in1};
+    }
+  }
+  return common.size();
+}
+
+/// The keys of names that agree in their first `offset` bytes.
+struct SortRound {
+  std::span<SortKey> keys;
+  std::size_t offset = 0;
+};
+
+/// Adds the rounds that are left to `open`. What they cost does not depend on the order of the
+/// keys, which can differ between releases of Boost.
+void sort_round(const Hash::Fields& fields, const SortRound& round, std::vector<SortRound>& open,
+                Budget& budget) {
+  constexpr std::size_t few_keys = 16;
+  constexpr std::size_t work_of_a_piece = 8;
+  for (SortKey& key : round.keys) {
+    key.piece = piece_of(fields[key.field].first, round.offset);
+  }
+  boost::sort::pdqsort_branchless(
+      round.keys.begin(), round.keys.end(),
+      [](const SortKey& one, const SortKey& other) { return one.piece < other.piece; });
+  for (std::span<SortKey> rest = round.keys; !rest.empty();) {
+    const std::uint64_t piece = rest.front().piece;
+    const std::span<SortKey> same{
+        rest.begin(),
+        std::ranges::find_if(rest, [piece](const SortKey& key) { return key.piece != piece; })};
+    rest = rest.subspan(same.size());
+    if (same.size() == 1 || (piece & 0xff) <= piece_bytes) {
+      continue;
+    }
+    budget.spend_from_level_2(same.size() * (work_of_a_piece + std::bit_width(same.size()) / 2));
+    if (same.size() <= few_keys) {
+      std::ranges::sort(same, {}, [&](const SortKey& key) { return fields[key.field].first; });
+    } else {
+      open.push_back({same, round.offset + piece_bytes});
+    }
+  }
 }
 
 }  // namespace
@@ -74,7 +159,8 @@ Hash::Hash(Workspace& items, ByteView key, ItemKind kind)
     : items_(items), key_(key), item_(items.get(key).value_or(Item{.value = {}, .kind = kind})) {
   if (item_.pages == 0) {
     bytes_ = item_.value.size();
-    size_ = fields_of(item_.value).size();
+    size_ = count_fields(item_.value);
+    items_.budget().spend_from_level_2(static_cast<std::size_t>(size_));
     loaded_[0].stored = item_.value;
     return;
   }
@@ -95,6 +181,8 @@ Hash::Page& Hash::page_at(std::uint32_t number) {
     place->second.stored = items_.page(key_, number);
   }
   items_.budget().spend(work_of_a_step + place->second.content().size() / Budget::bytes_in_work);
+  items_.budget().spend_from_level_2(bytes_ > Budget::cached_bytes_max ? work_of_a_cold_page
+                                                                       : work_of_a_page);
   return place->second;
 }
 
@@ -103,24 +191,72 @@ Hash::Page& Hash::page_of(ByteView name) {
   return page_at(number_of(hash_of_name(name)));
 }
 
+/// For a caller that hashes or copies each of them.
+Hash::Fields Hash::fields_at(std::uint32_t number) {
+  Fields fields;
+  add_fields(page_at(number).content(), fields);
+  items_.budget().spend_from_level_2(work_of_moving * fields.size());
+  return fields;
+}
+
+std::uint64_t Hash::work_of_fields() const {
+  return work_of_a_step * size_ + (work_of_a_step + work_of_a_page) * pages_ +
+         bytes_ / Budget::bytes_in_work;
+}
+
+std::size_t Hash::work_of_a_search() {
+  return work_of_a_step + work_of_a_page;
+}
+
 // --- reading -------------------------------------------------------------------------------------
 
 std::optional<ByteView> Hash::find(ByteView name) {
   if (items_.has_failed()) {
     return std::nullopt;
   }
-  const Place place = place_of(page_of(name).content(), name);
+  const Place place = place_of(page_of(name).content(), name, items_.budget());
   return place.bytes != 0 ? std::optional{place.value} : std::nullopt;
 }
 
 Hash::Fields Hash::fields() {
   Fields all;
-  items_.budget().spend(work_of_a_step * size_);
-  for (std::uint32_t number = 0; number < pages_ && !items_.has_failed(); ++number) {
-    add_fields(page_at(number).content(), all);
-  }
-  std::ranges::sort(all, {}, &Field::first);
+  add_fields_to(all);
+  sort(all, items_.budget());
   return all;
+}
+
+void Hash::add_fields_to(Fields& fields) {
+  items_.budget().foresee(work_of_fields(), 1);
+  if (items_.budget().spend(work_of_a_step * size_) && fields.empty()) {
+    fields.reserve(static_cast<std::size_t>(size_));
+  }
+  for (std::uint32_t number = 0; number < pages_ && !items_.has_failed(); ++number) {
+    add_fields(page_at(number).content(), fields);
+  }
+}
+
+void Hash::sort(Fields& fields, Budget& budget) {
+  if (budget.is_refused() || std::ranges::is_sorted(fields, {}, &Field::first)) {
+    return;
+  }
+  std::vector<SortKey> keys(fields.size());
+  for (std::size_t field = 0; field < keys.size(); ++field) {
+    keys[field].field = field;
+  }
+  for (std::vector<SortRound> open{{keys, common_bytes(fields)}}; !open.empty();) {
+    const SortRound round = open.back();
+    open.pop_back();
+    sort_round(fields, round, open, budget);
+    if (budget.is_refused()) {
+      return;
+    }
+  }
+  Fields sorted;
+  sorted.reserve(fields.size());
+  for (const SortKey& key : keys) {
+    sorted.push_back(fields[key.field]);
+  }
+  fields = std::move(sorted);
 }
 
 std::uint64_t Hash::scan(std::uint64_t cursor, std::uint64_t count, Fields& found) {
@@ -128,7 +264,7 @@ std::uint64_t Hash::scan(std::uint64_t cursor, std::uint64_t count, Fields& foun
   constexpr int pages_max = 64;
   for (int i = 0; i < pages_max && cursor < end && found.size() < count; ++i) {
     const std::uint32_t number = number_of(reversed(static_cast<std::uint32_t>(cursor)));
-    for (const Field& field : fields_of(page_at(number).content())) {
+    for (const Field& field : fields_at(number)) {
       if (reversed(hash_of_name(field.first)) >= cursor) {
         found.push_back(field);
       }
@@ -147,10 +283,15 @@ std::optional<ByteView> Hash::draw_name() {
   const std::uint64_t field = items_.random();
   for (std::uint32_t step = 0; step < pages_ && !items_.has_failed(); ++step) {
     const auto number = static_cast<std::uint32_t>((first_page + step) % pages_);
-    const Fields fields = fields_of(page_at(number).content());
-    items_.budget().spend(fields.size());
-    if (!fields.empty()) {
-      return fields[static_cast<std::size_t>(field % fields.size())].first;
+    ByteView page = page_at(number).content();
+    const std::size_t count = count_fields(page);
+    items_.budget().spend(count);
+    items_.budget().spend_from_level_2(work_of_passing * count);
+    if (count > 0) {
+      for (std::uint64_t passed = 0; passed < field % count * 2; ++passed) {
+        read_string(page);
+      }
+      return read_string(page);
     }
     if (items_.misses()) {
       break;
@@ -169,10 +310,11 @@ bool Hash::set(ByteView name, ByteView value) {
   if (items_.has_failed()) {
     return false;
   }
+  items_.budget().spend_from_level_2(work_of_moving + value.size() / Budget::bytes_in_work);
   Bytes field;
   write_field(field, {name, value});
   Bytes& page = page_of(name).edit();
-  const Place place = place_of(page, name);
+  const Place place = place_of(page, name, items_.budget());
   page.replace(place.offset, place.bytes, field);
   reduce(bytes_, place.bytes);
   bytes_ += field.size();
@@ -189,7 +331,7 @@ bool Hash::erase(ByteView name) {
     return false;
   }
   Page& page = page_of(name);
-  const Place place = place_of(page.content(), name);
+  const Place place = place_of(page.content(), name, items_.budget());
   if (place.bytes == 0) {
     return false;
   }
@@ -199,11 +341,37 @@ bool Hash::erase(ByteView name) {
   return true;
 }
 
+void Hash::fill(const Fields& fields) {
+  Bytes field;
+  for (const Field& each : fields) {
+    field.clear();
+    write_field(field, each);
+    bytes_ += field.size();
+  }
+  size_ = fields.size();
+  pages_ = static_cast<std::uint32_t>((std::max(bytes_, page_bytes) - 1) / page_bytes + 1);
+  // Before the pages take the memory.
+  if (!items_.budget().spend(static_cast<std::size_t>(2 * work_of_moving * size_ + bytes_ / 4)) ||
+      !items_.budget().hold(static_cast<std::size_t>(bytes_))) {
+    return;
+  }
+  items_.budget().hold(0, static_cast<std::size_t>(bytes_));
+  std::vector<Bytes> pages(pages_);
+  for (const Field& each : fields) {
+    write_field(pages[number_of(hash_of_name(each.first))], each);
+  }
+  for (std::uint32_t number = 0; number < pages_; ++number) {
+    loaded_[number].changed = std::move(pages[number]);
+  }
+}
+
 void Hash::split() {
-  Page& from = page_at(pages_ - std::bit_floor(pages_));
+  const std::uint32_t number = pages_ - std::bit_floor(pages_);
+  const Fields fields = fields_at(number);
+  Page& from = loaded_[number];
   Bytes& moved = loaded_[pages_++].changed.emplace();
   Bytes kept;
-  for (const Field& field : fields_of(from.content())) {
+  for (const Field& field : fields) {
     write_field(number_of(hash_of_name(field.first)) == pages_ - 1 ? moved : kept, field);
   }
   if (!moved.empty()) {
@@ -212,10 +380,11 @@ void Hash::split() {
 }
 
 void Hash::merge() {
-  Fields fields = fields_of(page_at(--pages_).content());
+  Fields fields = fields_at(--pages_);
   if (!fields.empty()) {
     Page& to = page_at(pages_ - std::bit_floor(pages_));
     add_fields(to.content(), fields);
+    items_.budget().spend_from_level_2(work_of_a_step * fields.size());
     std::ranges::sort(fields, {}, &Field::first);
     Bytes both;
     for (const Field& field : fields) {
@@ -232,7 +401,7 @@ void Hash::balance() {
   while (bytes_ > pages_ * page_bytes && !items_.has_failed()) {
     split();
   }
-  while (bytes_ < (pages_ - 1) * page_bytes / 4) {
+  while (bytes_ < (pages_ - 1) * page_bytes / 4 && !items_.has_failed()) {
     merge();
   }
 }
@@ -252,7 +421,7 @@ void Hash::write() {
   item_.pages = pages_ == 1 ? 0 : pages_;
   items_.put(key_, item_);
   for (const auto& [number, page] : loaded_) {
-    if (page.changed && pages_ > 1) {
+    if (page.changed && pages_ > 1 && !items_.has_failed()) {
       items_.put_page(key_, number, *page.changed);
     }
   }

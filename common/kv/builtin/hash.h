@@ -32,9 +32,18 @@ class Hash {
   Hash(Workspace& items, ByteView key, ItemKind kind = ItemKind::hash);
 
   std::uint64_t size() const { return size_; }
+  /// Of all names and values, with their lengths.
+  std::uint64_t bytes() const { return bytes_; }
   std::optional<ByteView> find(ByteView name);
   /// All of them, sorted by name.
   Fields fields();
+  /// Adds all of them in no order, and pays for the first round of sort().
+  void add_fields_to(Fields& fields);
+  /// By name. Once the request is refused, it leaves them as they are.
+  static void sort(Fields& fields, Budget& budget);
+  /// What fields() spends at least, and what one find(), set() or erase() does.
+  std::uint64_t work_of_fields() const;
+  static std::size_t work_of_a_search();
   /// Adds about `count` fields from `cursor` on. Returns the next cursor; 0 at the end. A field
   /// that exists all the time comes once, however the hash grows or shrinks in between.
   std::uint64_t scan(std::uint64_t cursor, std::uint64_t count, Fields& found);
@@ -44,6 +53,8 @@ class Hash {
   /// Whether the field is new.
   bool set(ByteView name, ByteView value);
   bool erase(ByteView name);
+  /// As set() for each of these, but faster. The hash is empty, and the names rise.
+  void fill(const Fields& fields);
   /// Puts the changes into the transaction, or erases the key if no field is left. Call it last.
   void write();
 
@@ -59,6 +70,7 @@ class Hash {
   std::uint32_t number_of(std::uint32_t hash) const;
   Page& page_at(std::uint32_t number);
   Page& page_of(ByteView name);
+  Fields fields_at(std::uint32_t number);
   void split();
   void merge();
   void balance();

@@ -11,6 +11,13 @@ Hash hash_at(const Call& call) {
   return {call.items, call[1]};
 }
 
+/// For a command that names so many fields.
+Hash hash_at(const Call& call, std::size_t names) {
+  Hash hash = hash_at(call);
+  call.items.budget().foresee(names, Hash::work_of_a_search());
+  return hash;
+}
+
 // --- reading -------------------------------------------------------------------------------------
 
 void hget(Call& call) {
@@ -18,7 +25,7 @@ void hget(Call& call) {
 }
 
 void hmget(Call& call) {
-  Hash hash = hash_at(call);
+  Hash hash = hash_at(call, call.size() - 2);
   call.out.array(call.size() - 2);
   for (std::size_t i = 2; i < call.size(); ++i) {
     call.answer(hash.find(call[i]));
@@ -38,7 +45,9 @@ void hlen(Call& call) {
 }
 
 void hgetall(Call& call) {
-  const Hash::Fields fields = hash_at(call).fields();
+  Hash hash = hash_at(call);
+  call.foresee_answers(hash.work_of_fields(), 2 * hash.size(), hash.bytes());
+  const Hash::Fields fields = hash.fields();
   call.out.map(fields.size());
   for (const auto& [name, value] : fields) {
     call.answer(name);
@@ -46,8 +55,15 @@ void hgetall(Call& call) {
   }
 }
 
+/// For a command that answers with one half of each field.
+Hash::Fields fields_for_halves(Call& call) {
+  Hash hash = hash_at(call);
+  call.foresee_answers(hash.work_of_fields(), hash.size(), 0);
+  return hash.fields();
+}
+
 void hkeys(Call& call) {
-  const Hash::Fields fields = hash_at(call).fields();
+  const Hash::Fields fields = fields_for_halves(call);
   call.out.array(fields.size());
   for (const auto& [name, value] : fields) {
     call.answer(name);
@@ -55,7 +71,7 @@ void hkeys(Call& call) {
 }
 
 void hvals(Call& call) {
-  const Hash::Fields fields = hash_at(call).fields();
+  const Hash::Fields fields = fields_for_halves(call);
   call.out.array(fields.size());
   for (const auto& [name, value] : fields) {
     call.answer(value);
@@ -87,7 +103,7 @@ std::optional<std::int64_t> set_fields(Call& call) {
     call.out.error(wrong_count_error(call[0]));
     return std::nullopt;
   }
-  Hash hash = hash_at(call);
+  Hash hash = hash_at(call, call.size() / 2 - 1);
   std::int64_t added = 0;
   for (std::size_t i = 2; i < call.size(); i += 2) {
     added += hash.set(call[i], call[i + 1]) ? 1 : 0;
@@ -119,7 +135,7 @@ void hsetnx(Call& call) {
 }
 
 void hdel(Call& call) {
-  Hash hash = hash_at(call);
+  Hash hash = hash_at(call, call.size() - 2);
   std::int64_t erased = 0;
   for (std::size_t i = 2; i < call.size(); ++i) {
     erased += hash.erase(call[i]) ? 1 : 0;

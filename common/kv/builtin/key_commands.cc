@@ -19,9 +19,14 @@ void exists(Call& call) {
 }
 
 void del(Call& call) {
+  constexpr std::size_t work_of_erasing_a_page = 384;
+  constexpr std::size_t pages_paid_max = Budget::work_max / work_of_erasing_a_page * 3 / 4;
   std::int64_t count = 0;
   for (std::size_t i = 1; i < call.size(); ++i) {
-    if (call.items.get(call[i])) {
+    if (const std::optional<Item> item = call.items.get(call[i])) {
+      // The store erases the pages. One key must never be too large for that.
+      call.items.budget().spend_from_level_2(std::min<std::size_t>(item->pages, pages_paid_max) *
+                                             work_of_erasing_a_page);
       call.items.erase(call[i]);
       ++count;
     }
@@ -53,6 +58,8 @@ void rename(Call& call, bool if_absent) {
     return call.out.integer(0);
   }
   if (call[1] != call[2]) {
+    constexpr std::size_t work_of_moving_a_page = 256;  // at least
+    call.items.budget().foresee(item->pages, work_of_moving_a_page);
     call.items.put(call[2], *item);
     for (std::uint32_t page = 0; page < item->pages && !call.items.has_failed(); ++page) {
       call.items.put_page(call[2], page, call.items.page(call[1], page));

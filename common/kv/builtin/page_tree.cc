@@ -16,6 +16,14 @@ constexpr std::size_t slots_least = 2;
 constexpr std::uint64_t tree_levels_max = 64;
 /// See Budget::spend().
 constexpr std::size_t work_of_a_node = 16;
+/// From level 2 on: to decode or encode a node, and each of its slots.
+constexpr std::size_t work_of_coding_a_node = 128;
+constexpr std::size_t work_of_coding_a_slot = 4;
+constexpr std::size_t work_of_a_cold_node = 512;
+
+void pay_for_coding(Workspace& items, std::size_t slots) {
+  items.budget().spend_from_level_2(work_of_coding_a_node + work_of_coding_a_slot * slots);
+}
 
 }  // namespace
 
@@ -83,6 +91,7 @@ PageTree::PageTree(Workspace& items, ByteView key)
   bytes_ = read_varint(value).value_or(0);
   first_free_ = read_varint(value).value_or(0);
   root_ = Node::of(value);
+  pay_for_coding(items_, root_.slots.size());
 }
 
 void PageTree::visit(const Node& node) {
@@ -93,6 +102,10 @@ PageTree::Node& PageTree::child_of(Node& branch, std::size_t slot) {
   std::unique_ptr<Node>& child = branch.slots[slot].child;
   if (child == nullptr) {
     Node stored = Node::of(items_.page(key_, branch.slots[slot].page));
+    pay_for_coding(items_, stored.slots.size());
+    if (stored.level == 0 && bytes_ > Budget::cached_bytes_max) {
+      items_.budget().spend_from_level_2(work_of_a_cold_node);
+    }
     child = std::make_unique<Node>(stored.level + 1 == branch.level ? std::move(stored) : Node{});
   }
   return *child;
@@ -101,6 +114,7 @@ PageTree::Node& PageTree::child_of(Node& branch, std::size_t slot) {
 std::uint64_t PageTree::rank_of(ByteView entry) {
   std::uint64_t rank = 0;
   Node* node = &root_;
+  items_.budget().spend_from_level_2(work_of_a_node);
   for (; node->level > 0; visit(*node)) {
     const std::size_t slot = node->slot_for(entry);
     for (std::size_t before = 0; before < slot; ++before) {
@@ -252,6 +266,7 @@ std::vector<std::pair<std::uint32_t, Bytes>> PageTree::changed_pages() {
     open.pop_back();
     for (const Slot& slot : node.slots) {
       if (slot.child != nullptr && slot.child->is_changed) {
+        pay_for_coding(items_, slot.child->slots.size());
         slot.child->append_to(pages.emplace_back(slot.page, Bytes{}).second);
         open.push_back(slot.child.get());
       }
@@ -262,6 +277,9 @@ std::vector<std::pair<std::uint32_t, Bytes>> PageTree::changed_pages() {
 
 /// The entries point into the old pages. So it encodes all nodes before it puts the first.
 void PageTree::write(ItemKind kind) {
+  if (items_.has_failed()) {
+    return;
+  }
   if (root_.slots.empty()) {
     return items_.erase(key_);
   }
@@ -273,6 +291,7 @@ void PageTree::write(ItemKind kind) {
   Bytes value;
   write_varint(value, bytes_);
   write_varint(value, first_free_);
+  pay_for_coding(items_, root_.slots.size());
   root_.append_to(value);
   item_.value = value;
   item_.kind = kind;

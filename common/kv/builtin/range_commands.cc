@@ -92,6 +92,7 @@ std::optional<Ranks> ranks_of(Call& call, SortedSet& members, By by, Order order
   if (by == By::rank) {
     return ranks_by_rank(call, members.size(), order);
   }
+  call.items.budget().spend_from_level_2(2 * work_of_a_score + call[2].size() + call[3].size());
   const ByteView low = call[order == Order::rising ? 2 : 3];
   const ByteView high = call[order == Order::rising ? 3 : 2];
   return (by == By::score ? ranks_by_score : ranks_by_name)(call, members, low, high);
@@ -112,6 +113,16 @@ enum class Scores : std::uint8_t {
   flat,    // after each name
   paired,  // RESP3 has an array for each member
 };
+
+/// It pays for their scores before it reads the members.
+SortedSet::Members members_to_answer(Call& call, SortedSet& members, Ranks ranks, Scores scores) {
+  if (scores != Scores::none) {
+    call.items.budget().spend_from_level_2(
+        static_cast<std::size_t>(work_of_a_score * ranks.size()));
+  }
+  call.foresee_answers(SortedSet::work_of_a_member * ranks.size(), ranks.size(), 0);
+  return members.members(ranks);
+}
 
 void answer_members(Call& call, SortedSet::Members members, Order order, Scores scores) {
   if (order == Order::falling) {
@@ -185,7 +196,8 @@ void zrange(Call& call) {
     ranks = part_of(*ranks, request.order, static_cast<std::uint64_t>(request.skipped),
                     static_cast<std::uint64_t>(request.count));
   }
-  answer_members(call, members.members(*ranks), request.order, request.scores);
+  answer_members(call, members_to_answer(call, members, *ranks, request.scores), request.order,
+                 request.scores);
 }
 
 template <By by>
@@ -197,6 +209,10 @@ void zcount(Call& call) {
 }
 
 // --- erasing -------------------------------------------------------------------------------------
+
+void foresee_erasing(const Call& call, Ranks ranks) {
+  call.items.budget().foresee(ranks.size(), SortedSet::work_of_a_change);
+}
 
 /// It invalidates the names of `erased`.
 void erase_members(const Call& call, SortedSet& members, const SortedSet::Members& erased) {
@@ -215,6 +231,7 @@ void zremrange(Call& call) {
   SortedSet members{call.items, call[1]};
   if (const std::optional<Ranks> ranks = ranks_of(call, members, by)) {
     call.out.integer(static_cast<std::int64_t>(ranks->size()));
+    foresee_erasing(call, *ranks);
     erase_members(call, members, members.members(*ranks));
   }
 }
@@ -226,8 +243,11 @@ void zpop(Call& call) {
     return;
   }
   SortedSet members{call.items, call[1]};
-  const SortedSet::Members popped = members.members(part_of({0, members.size()}, order, 0, *count));
-  answer_members(call, popped, order, call.size() > 2 ? Scores::paired : Scores::flat);
+  const Ranks ranks = part_of({0, members.size()}, order, 0, *count);
+  const Scores scores = call.size() > 2 ? Scores::paired : Scores::flat;
+  foresee_erasing(call, ranks);
+  const SortedSet::Members popped = members_to_answer(call, members, ranks, scores);
+  answer_members(call, popped, order, scores);
   erase_members(call, members, popped);
 }
 

@@ -32,6 +32,7 @@ void run_memcache(const Request& request, Workspace& items, std::vector<ByteView
   if (has_noreply) {
     answer.clear();
   }
+  items.budget().spend_from_level_2(answer.size() * work_of_an_answer_byte);
 }
 
 void run_resp(const Request& request, Workspace& items, std::vector<ByteView>& words,
@@ -51,12 +52,14 @@ void run_resp(const Request& request, Workspace& items, std::vector<ByteView>& w
   }
   for (ByteView rest = request.commands;
        items.budget().answer(answer.size()) && !rest.empty() && read_words(rest, words);) {
+    const std::size_t bytes_before = answer.size();
     if (const CommandInfo* const command = builtin_commands().find(words[0])) {
       Call call{words, items, out};
       run(*command, call);
     } else {
       out.error("ERR unknown command");
     }
+    items.budget().spend_from_level_2((answer.size() - bytes_before) * work_of_an_answer_byte);
   }
 }
 

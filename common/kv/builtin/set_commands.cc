@@ -1,7 +1,7 @@
 // Redis's commands for sets. A set is stored as a hash (hash.h) whose values are empty.
 #include <algorithm>
 #include <deque>
-#include <set>
+#include <unordered_set>
 
 #include "common/kv/builtin/call.h"
 #include "common/kv/builtin/glob.h"
@@ -15,6 +15,13 @@ using Names = std::vector<ByteView>;
 
 Hash set_at(const Call& call, std::size_t word = 1) {
   return {call.items, call[word], ItemKind::set};
+}
+
+/// For a command whose further words are members.
+Hash set_of_named_members(const Call& call) {
+  Hash members = set_at(call);
+  call.items.budget().foresee(call.size() - 2, Hash::work_of_a_search());
+  return members;
 }
 
 Names names_of(const Hash::Fields& fields) {
@@ -32,6 +39,13 @@ void answer_each(Call& call, const Names& names) {
 void answer_set(Call& call, const Names& names) {
   call.out.set(names.size());
   answer_each(call, names);
+}
+
+void answer_set(Call& call, const Hash::Fields& members) {
+  call.out.set(members.size());
+  for (const auto& [name, value] : members) {
+    call.answer(name);
+  }
 }
 
 /// Whether these words name sets, or nothing. If not, it has answered with an error.
@@ -56,7 +70,7 @@ void sismember(Call& call) {
 }
 
 void smismember(Call& call) {
-  Hash members = set_at(call);
+  Hash members = set_of_named_members(call);
   call.out.array(call.size() - 2);
   for (std::size_t i = 2; i < call.size(); ++i) {
     call.out.integer(members.find(call[i]) ? 1 : 0);
@@ -64,7 +78,10 @@ void smismember(Call& call) {
 }
 
 void smembers(Call& call) {
-  answer_set(call, names_of(set_at(call).fields()));
+  Hash members = set_at(call);
+  // Each member has one byte for its empty value.
+  call.foresee_answers(members.work_of_fields(), members.size(), members.bytes() - members.size());
+  answer_set(call, members.fields());
 }
 
 void sscan(Call& call) {
@@ -83,7 +100,7 @@ void sscan(Call& call) {
 }
 
 void sadd(Call& call) {
-  Hash members = set_at(call);
+  Hash members = set_of_named_members(call);
   std::int64_t added = 0;
   for (std::size_t i = 2; i < call.size(); ++i) {
     added += !members.find(call[i]) && members.set(call[i], {}) ? 1 : 0;
@@ -105,16 +122,19 @@ std::int64_t erase_names(Hash& members, std::span<const ByteView> names) {
 }
 
 void srem(Call& call) {
-  Hash members = set_at(call);
+  Hash members = set_of_named_members(call);
   call.out.integer(erase_names(members, std::span{call.words}.subspan(2)));
 }
 
 // --- by chance -----------------------------------------------------------------------------------
 
+constexpr std::size_t work_of_a_draw = 12;
+
 /// So many different members, or all. It reads the whole set.
 Names draw_from_all(Workspace& items, Hash& members, std::uint64_t count) {
   Names names = names_of(members.fields());
   const auto drawn = static_cast<std::size_t>(std::min<std::uint64_t>(count, names.size()));
+  items.budget().spend_from_level_2(work_of_a_draw * drawn);
   for (std::size_t i = 0; i < drawn; ++i) {
     std::swap(names[i], names[i + static_cast<std::size_t>(items.random() % (names.size() - i))]);
   }
@@ -122,21 +142,32 @@ Names draw_from_all(Workspace& items, Hash& members, std::uint64_t count) {
   return names;
 }
 
-/// The same by single draws, unless these would often repeat.
+/// The same by single draws, unless these would often repeat, or would cost more.
 Names draw_different(Workspace& items, Hash& members, std::uint64_t count) {
   constexpr std::uint64_t draws_a_name_max = 4;
-  if (count > members.size() / draws_a_name_max) {
+  constexpr std::uint64_t work_of_a_usual_draw = 800;
+  constexpr std::size_t work_of_keeping_a_name = 96;
+  Budget& budget = items.budget();
+  if (count > members.size() / draws_a_name_max ||
+      (budget.counts_all_work() && count > members.work_of_fields() / work_of_a_usual_draw)) {
     return draw_from_all(items, members, count);
   }
-  std::set<ByteView> names;
+  budget.foresee(count, Hash::work_of_a_search() + work_of_keeping_a_name);
+  std::unordered_set<const char*> seen;  // each member has one place in its page
+  Hash::Fields drawn;
   for (std::uint64_t draws = 0;
-       names.size() < count && draws < draws_a_name_max * count && !items.has_failed(); ++draws) {
-    if (const std::optional<ByteView> name = members.draw_name()) {
-      names.insert(*name);
+       drawn.size() < count && draws < draws_a_name_max * count && !items.has_failed(); ++draws) {
+    budget.spend_from_level_2(work_of_keeping_a_name);
+    if (const std::optional<ByteView> name = members.draw_name();
+        name && seen.insert(name->data()).second) {
+      drawn.emplace_back(*name, ByteView{});
     }
   }
-  const bool is_done = names.size() == count || items.misses();
-  return is_done ? Names(names.begin(), names.end()) : draw_from_all(items, members, count);
+  if (drawn.size() < count && !items.misses()) {
+    return draw_from_all(items, members, count);
+  }
+  Hash::sort(drawn, budget);
+  return names_of(drawn);
 }
 
 void answer_one(Call& call, const Names& names) {
@@ -150,11 +181,17 @@ void spop(Call& call) {
   }
   Hash members = set_at(call);
   const Names names = draw_different(call.items, members, *count);
-  (call.size() == 2 ? answer_one : answer_set)(call, names);
+  call.items.budget().foresee(names.size(), Hash::work_of_a_search());
+  if (call.size() == 2) {
+    answer_one(call, names);
+  } else {
+    answer_set(call, names);
+  }
   erase_names(members, names);
 }
 
 void answer_draws(Call& call, Hash& members, std::uint64_t count) {
+  call.items.budget().foresee(count, Hash::work_of_a_search() + work_of_an_answer);
   call.out.array(static_cast<std::size_t>(count));
   for (; count > 0 && !call.items.has_failed(); --count) {
     call.answer(members.draw_name().value_or(""));
@@ -209,43 +246,114 @@ void smove(Call& call) {
 }
 
 using Sets = std::deque<Hash>;
-using Combine = Names (*)(Sets&, Budget&);
+using Members = Hash::Fields;
+using Member = Members::value_type;
+/// The members are sorted.
+using Combine = Members (*)(Sets&, Budget&);
 
-/// It reads all of the smallest set only.
-Names intersection_of(Sets& sets, Budget&) {
-  Names names = names_of(std::ranges::min_element(sets, {}, &Hash::size)->fields());
-  for (Hash& other : sets) {
-    std::erase_if(names, [&other](ByteView name) { return !other.find(name); });
+/// To compare a member with the next one of another list.
+constexpr std::size_t work_of_a_merge = 8;
+
+/// Whether to read all of `other` costs less than to search in it for so many members.
+bool is_worth_reading(const Hash& other, std::size_t members, const Budget& budget) {
+  constexpr std::uint64_t work_of_a_usual_search = 240;
+  return budget.counts_all_work() && other.work_of_fields() <= work_of_a_usual_search * members;
+}
+
+void keep_by_search(Members& members, Hash& other, bool keeps_found, Budget& budget) {
+  if (budget.foresee(members.size(), Hash::work_of_a_search())) {
+    std::erase_if(members, [&](const Member& member) {
+      return other.find(member.first).has_value() != keeps_found;
+    });
   }
-  return names;
+}
+
+/// Both are sorted.
+void keep_by_merge(Members& members, const Members& others, bool keeps_found, Budget& budget) {
+  if (!budget.spend(work_of_a_merge * (members.size() + others.size()))) {
+    return;
+  }
+  auto other = others.begin();
+  auto kept = members.begin();
+  for (const Member& member : members) {
+    while (other != others.end() && other->first < member.first) {
+      ++other;
+    }
+    if ((other != others.end() && other->first == member.first) == keeps_found) {
+      *kept++ = member;
+    }
+  }
+  members.erase(kept, members.end());
+}
+
+/// Its work follows the smallest set.
+Members intersection_of(Sets& sets, Budget& budget) {
+  Hash& smallest = *std::ranges::min_element(sets, {}, &Hash::size);
+  Members members = smallest.fields();
+  for (Hash& other : sets) {
+    if (&other == &smallest && budget.counts_all_work()) {
+      continue;
+    }
+    if (is_worth_reading(other, members.size(), budget)) {
+      keep_by_merge(members, other.fields(), true, budget);
+    } else {
+      keep_by_search(members, other, true, budget);
+    }
+  }
+  return members;
 }
 
 /// The first without the others.
-Names difference_of(Sets& sets, Budget& budget) {
-  Names names = names_of(sets.front().fields());
+Members difference_of(Sets& sets, Budget& budget) {
+  Members members = sets.front().fields();
+  Members unwanted;
   for (auto other = sets.begin() + 1; other != sets.end() && !budget.is_refused(); ++other) {
-    std::erase_if(names, [&other](ByteView name) { return other->find(name).has_value(); });
-  }
-  return names;
-}
-
-Names union_of(Sets& sets, Budget& budget) {
-  constexpr std::size_t work_of_an_insert = 64;
-  std::set<ByteView> names;
-  for (Hash& members : sets) {
-    for (const auto& [name, value] : members.fields()) {
-      if (budget.spend(work_of_an_insert + name.size() / Budget::bytes_in_work)) {
-        names.insert(name);
-      }
+    if (is_worth_reading(*other, members.size(), budget)) {
+      other->add_fields_to(unwanted);
+    } else {
+      keep_by_search(members, *other, false, budget);
     }
   }
-  return {names.begin(), names.end()};
+  if (!unwanted.empty()) {
+    Hash::sort(unwanted, budget);
+    keep_by_merge(members, unwanted, false, budget);
+  }
+  return members;
+}
+
+Members union_of(Sets& sets, Budget& budget) {
+  const std::size_t work_of_a_member = budget.counts_all_work() ? work_of_a_merge : 64;
+  std::uint64_t work = 0;
+  std::uint64_t count = 0;
+  for (const Hash& set : sets) {
+    work += set.work_of_fields() + work_of_a_member * set.size();
+    count += set.size();
+  }
+  Members members;
+  if (budget.foresee(work, 1) && budget.counts_all_work()) {
+    members.reserve(static_cast<std::size_t>(count));
+  }
+  for (Hash& set : sets) {
+    const std::size_t before = members.size();
+    set.add_fields_to(members);
+    for (const auto& [name, value] : std::span{members}.subspan(before)) {
+      budget.spend(work_of_a_member + name.size() / Budget::bytes_in_work);
+    }
+  }
+  Hash::sort(members, budget);
+  members.erase(std::ranges::unique(members, {}, &Member::first).begin(), members.end());
+  return members;
 }
 
 /// Of the sets from the word `first` on. Nothing: it has answered with an error.
-std::optional<Names> combined(Call& call, std::size_t first, Combine combine) {
+std::optional<Members> combined(Call& call, std::size_t first, Combine combine) {
   if (!are_sets(call, first, call.size())) {
     return std::nullopt;
+  }
+  constexpr std::size_t work_of_a_set = 64;
+  call.items.budget().spend_from_level_2(work_of_a_set * (call.size() - first));
+  if (call.items.has_failed()) {
+    return Members{};
   }
   Sets sets;
   for (std::size_t word = first; word < call.size(); ++word) {
@@ -254,38 +362,61 @@ std::optional<Names> combined(Call& call, std::size_t first, Combine combine) {
   return combine(sets, call.items.budget());
 }
 
+std::size_t bytes_of_names(const Members& members) {
+  std::size_t bytes = 0;
+  for (const auto& [name, value] : members) {
+    bytes += name.size();
+  }
+  return bytes;
+}
+
 template <Combine combine>
 void answer_combined(Call& call) {
-  if (const std::optional<Names> names = combined(call, 1, combine)) {
-    answer_set(call, *names);
+  if (const std::optional<Members> members = combined(call, 1, combine)) {
+    call.foresee_answers(0, members->size(), bytes_of_names(*members));
+    answer_set(call, *members);
+  }
+}
+
+/// Lets the members point into `copies`.
+void copy_names(Members& members, Bytes& copies, Budget& budget) {
+  const std::size_t bytes = bytes_of_names(members);
+  if (!budget.spend(budget.counts_all_work() ? bytes / 4 + work_of_a_merge * members.size()
+                                             : bytes)) {
+    return members.clear();
+  }
+  copies.reserve(bytes);
+  for (Member& member : members) {
+    copies += member.first;
+    member = {ByteView{copies}.substr(copies.size() - member.first.size()), {}};
   }
 }
 
 template <Combine combine>
 void store_combined(Call& call) {
-  const std::optional<Names> names = combined(call, 2, combine);
-  if (!names) {
+  std::optional<Members> members = combined(call, 2, combine);
+  if (!members) {
     return;
   }
-  std::vector<Bytes> copies;  // the key may be one of the sets
-  for (const ByteView name : *names) {
-    if (call.items.budget().spend(name.size())) {
-      copies.emplace_back(name);
-    }
-  }
+  Bytes copies;  // the key may be one of the sets
+  copy_names(*members, copies, call.items.budget());
   if (call.items.get(call[1])) {
-    call.items.notify_as(copies.empty() ? Notice::del : Notice::none);
+    call.items.notify_as(members->empty() ? Notice::del : Notice::none);
     call.items.erase(call[1]);
   }
-  if (!copies.empty()) {
+  if (!members->empty()) {
     call.items.notify_as(notice_of_command(in_small_letters(call[0])));
-    Hash members = set_at(call);
-    for (const Bytes& name : copies) {
-      members.set(name, {});
+    Hash stored = set_at(call);
+    if (call.items.budget().counts_all_work()) {
+      stored.fill(*members);
+    } else {
+      for (const auto& [name, value] : *members) {
+        stored.set(name, {});
+      }
     }
-    members.write();
+    stored.write();
   }
-  call.out.integer(static_cast<std::int64_t>(copies.size()));
+  call.out.integer(static_cast<std::int64_t>(members->size()));
 }
 
 }  // namespace

@@ -19,6 +19,9 @@ namespace {
 constexpr char score_half = 0;
 constexpr char name_half = 1;
 
+/// A name is hashed, copied, and compared at each level of the tree.
+constexpr std::size_t name_bytes_in_work = 4;
+
 constexpr std::size_t score_bytes = 8;
 constexpr std::size_t name_hash_bytes = 4;
 constexpr std::uint64_t name_hash_max = UINT32_MAX;
@@ -106,6 +109,9 @@ std::optional<double> read_score(ByteView text) {
 // --- reading -------------------------------------------------------------------------------------
 
 std::optional<double> SortedSet::find(ByteView name) {
+  if (!budget_.spend_from_level_2(work_of_a_search + name.size() / name_bytes_in_work)) {
+    return std::nullopt;
+  }
   const Bytes beginning = entry_by_name(name);
   const std::uint64_t rank = tree_.rank_of(beginning);
   const std::vector<ByteView> next = tree_.entries(rank, rank + 1);
@@ -117,6 +123,7 @@ std::optional<double> SortedSet::find(ByteView name) {
 }
 
 std::uint64_t SortedSet::rank_of(const Member& member) {
+  budget_.spend_from_level_2(member.name.size() / name_bytes_in_work);
   return tree_.rank_of(entry_by_score(order_of(member.score), member.name));
 }
 
@@ -125,10 +132,12 @@ std::uint64_t SortedSet::rank_after(double score) {
 }
 
 SortedSet::Members SortedSet::members(Ranks ranks) {
-  constexpr std::uint64_t work_of_a_member = 64;
+  const std::uint64_t work_of_each = budget_.counts_all_work() ? work_of_a_member : 64;
   Members found;
   ranks.to = std::min(ranks.to, size());
-  budget_.spend(static_cast<std::size_t>(work_of_a_member * ranks.size()));
+  if (budget_.spend(static_cast<std::size_t>(work_of_each * ranks.size()))) {
+    found.reserve(static_cast<std::size_t>(ranks.size()));
+  }
   for (ByteView entry : tree_.entries(ranks.from, ranks.to)) {
     take_in_order(entry, 1);
     const double score = take_score(entry);
@@ -149,6 +158,7 @@ std::uint64_t SortedSet::scan(std::uint64_t cursor, std::uint64_t count, Members
   }
   const std::uint64_t to = next == 0 ? tree_.size() : tree_.rank_of(entry_by_hash(next));
   for (ByteView entry : tree_.entries(from, to)) {
+    budget_.spend_from_level_2(work_of_a_member);
     take_name_hash(entry);
     const ByteView name = read_string(entry).value_or("");
     found.push_back({name, take_score(entry)});
@@ -163,6 +173,7 @@ void SortedSet::insert(const Member& member) {
     budget_.refuse("a member of a sorted set: up to 65536 bytes");
     return;
   }
+  budget_.spend_from_level_2(work_of_a_change + member.name.size() / name_bytes_in_work);
   tree_.insert(entry_by_score(order_of(member.score), member.name));
   tree_.insert(entry_by_name(member));
   if (tree_.bytes() > bytes_max) {
@@ -171,6 +182,7 @@ void SortedSet::insert(const Member& member) {
 }
 
 void SortedSet::erase(const Member& member) {
+  budget_.spend_from_level_2(work_of_a_change + member.name.size() / name_bytes_in_work);
   tree_.erase(entry_by_score(order_of(member.score), member.name));
   tree_.erase(entry_by_name(member));
 }

@@ -41,6 +41,12 @@ class SortedSet {
   /// Of both halves.
   static constexpr std::uint64_t bytes_max = 512 * 1024 * 1024;
 
+  /// What one find() spends at least from level 2 on, and what one insert() or erase() does.
+  static constexpr std::size_t work_of_a_search = 64;
+  static constexpr std::size_t work_of_a_change = 96;
+  /// The same for each of members().
+  static constexpr std::size_t work_of_a_member = 16;
+
   /// `key` holds a sorted set, or nothing.
   SortedSet(Workspace& items, ByteView key) : budget_(items.budget()), tree_(items, key) {}
 

@@ -14,6 +14,7 @@ namespace {
 
 void answer_score(Call& call, std::optional<double> score) {
   if (score) {
+    call.items.budget().spend_from_level_2(work_of_a_score);
     call.out.number_in_full(*score);
   } else {
     call.out.null();
@@ -30,6 +31,7 @@ void zscore(Call& call) {
 
 void zmscore(Call& call) {
   SortedSet members{call.items, call[1]};
+  call.items.budget().foresee(call.size() - 2, SortedSet::work_of_a_search);
   call.out.array(call.size() - 2);
   for (std::size_t i = 2; i < call.size(); ++i) {
     answer_score(call, members.find(call[i]));
@@ -62,6 +64,7 @@ void zscan(Call& call) {
     return !matches_glob(request->pattern, member.name, call.items.budget());
   });
   begin_scan_answer(call, next, 2 * found.size());
+  call.items.budget().spend_from_level_2(work_of_a_score * found.size());
   wire::RespWriter as_text{call.out.out()};
   for (const auto& [name, score] : found) {
     call.answer(name);
@@ -107,6 +110,7 @@ std::optional<Additions> read_additions(Call& call) {
     return std::nullopt;
   }
   for (std::size_t i = first; i < call.size(); i += 2) {
+    call.items.budget().spend_from_level_2(work_of_a_score + call[i].size());
     const std::optional<double> score = read_score(call[i]);
     if (!score) {
       call.out.error("ERR value is not a valid float");
@@ -132,6 +136,7 @@ void zadd(Call& call) {
     return;
   }
   SortedSet members{call.items, call[1]};
+  call.items.budget().foresee(additions->members.size(), SortedSet::work_of_a_search);
   std::int64_t added = 0;
   std::int64_t changed = 0;
   std::optional<double> last_score;
@@ -168,6 +173,7 @@ void zadd(Call& call) {
 
 void zrem(Call& call) {
   SortedSet members{call.items, call[1]};
+  call.items.budget().foresee(call.size() - 2, SortedSet::work_of_a_search);
   std::int64_t erased = 0;
   for (std::size_t i = 2; i < call.size(); ++i) {
     if (const std::optional<double> score = members.find(call[i])) {

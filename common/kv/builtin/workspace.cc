@@ -1,6 +1,7 @@
 #include "common/kv/builtin/workspace.h"
 
 #include <algorithm>
+#include <bit>
 
 #include "common/core/hash.h"
 #include "common/core/varint.h"
@@ -12,6 +13,20 @@ namespace {
 
 // See Budget::spend().
 constexpr std::size_t work_of_a_key = 32;
+// From level 2 on.
+/// To search the changes so far, for each level of their tree.
+constexpr std::size_t work_of_a_level = 4;
+/// To find an entry of the store that is not in the cache.
+constexpr std::size_t work_of_a_miss = 32;
+/// To commit a change, and to record it for watchers.
+constexpr std::size_t work_of_a_commit = 320;
+constexpr std::size_t committed_bytes_in_work = 2;
+/// A value is not copied when it is found.
+constexpr std::size_t found_bytes_in_work = 64;
+
+std::size_t work_of_searching(std::size_t changes) {
+  return work_of_a_level * static_cast<std::size_t>(std::bit_width(changes));
+}
 
 constexpr const char* why_key_is_long = "key: up to 4096 bytes";
 constexpr const char* why_value_is_long = "value: up to 1048576 bytes";
@@ -167,13 +182,17 @@ Found Workspace::find(ByteView key) {
   }
   const std::size_t bytes = found.stored.value_or("").size();
   touched_bytes_ += bytes;
-  budget_->spend(work_of_a_key + (key.size() + bytes) / Budget::bytes_in_work);
+  budget_->spend(budget_->counts_all_work()
+                     ? work_of_a_key + work_of_a_miss + work_of_searching(entries_.size()) +
+                           key.size() / Budget::bytes_in_work + bytes / found_bytes_in_work
+                     : work_of_a_key + (key.size() + bytes) / Budget::bytes_in_work);
   return found;
 }
 
 void Workspace::write(ByteView key, std::optional<Bytes> stored) {
   const std::size_t bytes = key.size() + (stored ? stored->size() : 0);
   touched_bytes_ += bytes;
+  budget_->spend_from_level_2(work_of_searching(entries_.size()));
   if (budget_->spend(work_of_a_key + bytes / Budget::bytes_in_work)) {
     set(key, {.stored = std::move(stored), .revision = revision()});
   }
@@ -186,6 +205,7 @@ Workspace::Entries::iterator Workspace::set(ByteView key, Entry entry) {
   auto place = entries_.lower_bound(key);
   if (place == entries_.end() || place->first != key) {
     budget_->hold(held(entry));
+    budget_->spend_from_level_2(work_of_a_commit + held(entry) / committed_bytes_in_work);
     place = entries_.emplace_hint(place, key, std::move(entry));
     undo_.push_back({place, std::nullopt});
     return place;
@@ -194,6 +214,9 @@ Workspace::Entries::iterator Workspace::set(ByteView key, Entry entry) {
   const std::uint32_t pages = item_of(view_of(entry.stored).value_or("")).pages;
   const bool is_own = place->second.revision == revision();
   budget_->hold(held(entry), is_own ? held(place->second) : 0);
+  budget_->spend_from_level_2(
+      (held(entry) - std::min(held(entry), held(place->second))) / committed_bytes_in_work +
+      (old_pages - std::min(old_pages, pages)) * work_of_a_key);
   std::swap(place->second, entry);
   if (!is_own) {
     undo_.push_back({place, std::move(entry)});
