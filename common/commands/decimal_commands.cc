@@ -1,5 +1,6 @@
 // INCRBYFLOAT and HINCRBYFLOAT. They run at the front door, like scripts, because `long double`
 // differs between processors, and all replicas must store the same digits.
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cmath>
@@ -47,7 +48,10 @@ Bytes text_of(long double number) {
 /// `old` + `amount`. Nothing: it has answered with an error, which is `why` if `old` is no number.
 std::optional<Bytes> sum_of_decimals(Call& call, ByteView old, ByteView amount,
                                      std::string_view why) {
-  constexpr std::size_t work_of_a_digit = 32;
+  constexpr std::size_t work_of_a_sum = 128;
+  constexpr std::size_t work_of_a_digit = 8;
+  call.items.budget().spend(work_of_a_sum + work_of_a_digit * std::min(old.size() + amount.size(),
+                                                                       2 * decimal_bytes_max));
   const std::optional<long double> more = decimal_of(amount);
   const std::optional<long double> number = decimal_of(old);
   if (!number || !more) {

@@ -12,6 +12,7 @@
 #include <lua.hpp>
 
 #include "common/commands/command_table.h"
+#include "common/commands/lua/lua_work.h"
 #include "common/core/bytes.h"
 
 namespace kv::commands {
@@ -30,12 +31,12 @@ struct LuaContext {
   int version = 2;                      // of the answers that the script gets: redis.setresp()
   std::optional<std::uint64_t> random;  // the state of math.random(), from its first call on
   int steps = 0;
+  std::uint32_t hook_random = 0;  // decides after how many steps the hook runs next
   std::size_t collect_at_bytes = 0;
 
   Budget& budget() const { return call->items.budget(); }
-  /// A step can touch all of the script's memory: it compares two strings, walks a table or
-  /// collects the garbage. So the more memory a script has, the more often the clock is read.
-  std::size_t work_of_a_step() const { return bytes / 16; }
+  /// To collect all garbage.
+  std::size_t work_of_collecting() const { return bytes / 8; }
   /// The run does not count: it needs a key that is not known yet, or the request is refused.
   /// From then on every call raises an error, so pcall() can't keep the script running.
   bool is_stopped() const { return call->items.misses() || call->items.has_failed(); }
@@ -77,8 +78,12 @@ inline void need_room(lua_State* lua, std::size_t bytes) {
   }
 }
 
+/// During a run it pays for the string, but the script stops only at the next spend() or hook.
 inline void push_string(lua_State* lua, ByteView bytes) {
   lua_pushlstring(lua, bytes.data(), bytes.size());
+  if (const LuaContext& context = context_of(lua); context.call != nullptr) {
+    context.budget().spend(work_of_making(lua, -1));
+  }
 }
 
 /// The string or number at `place`; empty for other values.
@@ -98,6 +103,11 @@ inline ByteView string_argument(lua_State* lua, int place) {
 /// call_guarded() to run the old one with the arguments on the stack.
 void guard_function(lua_State* lua, const char* name, lua_CFunction guard);
 int call_guarded(lua_State* lua);
+
+/// Guards those functions of Lua's own libraries that only lack a count of their work.
+void count_library_work(lua_State* lua);
+/// In a call hook: what the arguments cost, whichever function gets them.
+std::size_t work_of_arguments(lua_State* lua, lua_Debug* event);
 
 /// Compiles source text, and pushes the function or the error. Returns Lua's status.
 int compile(lua_State* lua, ByteView text, const char* name);

@@ -36,6 +36,7 @@ void count_json(lua_State* lua, int depth, std::size_t& bytes) {
   constexpr int depth_max = 1000;               // as in cjson
   constexpr std::size_t number_bytes_max = 24;  // also for the holes of an array before it
   constexpr std::size_t escape_bytes_more = 5;  // \u0000
+  constexpr std::size_t work_of_a_value = 16;
   if (depth > depth_max + 1 || lua_checkstack(lua, 3) == 0) {
     luaL_error(lua, "Cannot serialise, excessive nesting (%d)", depth_max + 1);
   }
@@ -45,8 +46,10 @@ void count_json(lua_State* lua, int depth, std::size_t& bytes) {
   });
   bytes += number_bytes_max + text.size() + escape_bytes_more * static_cast<std::size_t>(escapes);
   need_room(lua, bytes);
+  spend(lua, work_of_a_value + text.size() +
+                 (lua_type(lua, -1) == LUA_TNUMBER ? work_of_a_conversion : 0));
   if (lua_istable(lua, -1)) {
-    spend(lua, context_of(lua).work_of_a_step());
+    spend(lua, work_of_walking(lua, -1));
     for (lua_pushnil(lua); lua_next(lua, -2) != 0;) {
       count_json(lua, depth + 1, bytes);
       lua_pop(lua, 1);
@@ -59,14 +62,15 @@ int encode_json(lua_State* lua) {
   luaL_argcheck(lua, lua_gettop(lua) == 1, 1, "expected 1 argument");
   std::size_t bytes = 0;
   count_json(lua, 1, bytes);
-  spend(lua, bytes);
   return call_without_limit(lua);
 }
 
 int decode_json(lua_State* lua) {
   constexpr std::size_t element_bytes = 64;  // of a table, or of a string and its place in one
+  constexpr std::size_t work_of_an_element = 16;
   luaL_argcheck(lua, lua_gettop(lua) == 1, 1, "expected 1 argument");
   const ByteView text = string_argument(lua, 1);
+  spend(lua, text.size());
   std::size_t elements = 0;
   bool is_quoted = false;
   for (std::size_t at = 0; at < text.size(); at += text[at] == '\\' ? 2 : 1) {
@@ -74,6 +78,7 @@ int decode_json(lua_State* lua) {
     elements += !is_quoted && ByteView{"[{,:"}.find(text[at]) != ByteView::npos ? 1 : 0;
   }
   need_room(lua, text.size() + element_bytes * elements);
+  spend(lua, work_of_an_element * elements);
   return call_without_limit(lua);
 }
 

@@ -7,11 +7,23 @@
 
 #include "common/commands/lua/lua_values.h"
 #include "common/commands/script.h"
+#include "common/core/check.h"
 
 namespace kv::commands {
 namespace {
 
-constexpr int steps_between_hooks = 8;  // one step can take 0.2 s: it compares strings of zeros
+constexpr int steps_between_hooks = 8;  // on average
+
+// See Budget::spend().
+constexpr std::size_t work_of_a_lua_step = 2;
+constexpr std::size_t work_of_a_lua_call = 8;
+/// Also to collect and free it.
+constexpr std::size_t work_of_an_allocation = 24;
+
+constexpr const char* why_too_many_steps =
+    "the request takes too long: a script has at most 20 million steps";
+static_assert(script_steps_max == 20'000'000);
+
 constexpr const char* chunk_name = "@user_script";
 
 // Fields of Lua's registry.
@@ -30,31 +42,55 @@ void* allocate(void* its_context, void* old, std::size_t old_bytes, std::size_t 
   void* const fresh = fits ? std::realloc(old, bytes) : nullptr;
   if (fresh != nullptr) {
     context.bytes += bytes - old_bytes;
-  } else if (context.call != nullptr) {
+  }
+  if (context.call != nullptr && fresh == nullptr) {
     context.budget().refuse(why_script_is_too_large);
+  } else if (context.call != nullptr) {
+    context.budget().spend(work_of_an_allocation + bytes / string_bytes_in_work);
   }
   return fresh;
+}
+
+void watch_script(lua_State* lua, lua_Debug* event);
+
+/// The distance varies, so that the hook meets each step of a loop. It is the same in each run.
+void set_hook(lua_State* lua) {
+  std::uint32_t& random = context_of(lua).hook_random;
+  random = random * 1664525 + 1013904223;
+  const auto steps = static_cast<int>(1 + (random >> 16) % (2 * steps_between_hooks - 1));
+  lua_sethook(lua, watch_script, LUA_MASKCOUNT | LUA_MASKCALL, steps);
+}
+
+/// A hook at every step would make scripts three times as slow. So the step at hand stands for all
+/// since the last hook.
+void count_steps(lua_State* lua) {
+  LuaContext& context = context_of(lua);
+  context.steps += lua_gethookcount(lua);
+  context.budget().spend(steps_between_hooks * (work_of_a_lua_step + work_of_this_step(lua)));
+  if (context.steps > script_steps_max && !context.is_stopped()) {
+    context.budget().refuse(why_too_many_steps);
+  }
+  set_hook(lua);
 }
 
 /// Runs before each call of a function, and after some steps.
 void watch_script(lua_State* lua, lua_Debug* event) {
   LuaContext& context = context_of(lua);
-  if (context.bytes > context.collect_at_bytes) {
+  if (event->event == LUA_HOOKCOUNT) {
+    count_steps(lua);
+  } else {
+    context.budget().spend(work_of_a_lua_call + work_of_arguments(lua, event));
+  }
+  if (context.bytes > context.collect_at_bytes &&
+      context.budget().spend(context.work_of_collecting())) {
     lua_gc(lua, LUA_GCCOLLECT, 0);  // Lua would let garbage use up the limit
     context.collect_at_bytes = std::midpoint(context.bytes, context.bytes_max);
   }
-  const bool has_counted = event->event == LUA_HOOKCOUNT;
-  context.budget().spend(context.work_of_a_step() * (has_counted ? steps_between_hooks : 1));
-  if (has_counted && !context.is_stopped() &&
-      (context.steps += steps_between_hooks) > script_steps_max) {
-    context.budget().refuse(Budget::why_too_long);
-  }
-  if (context.is_stopped()) {
-    raise_if_stopped(lua);
-  }
+  raise_if_stopped(lua);
 }
 
 int open_state(lua_State* lua) {
+  check(has_known_layout(lua));
   open_sandbox(lua);
   lua_setfield(lua, LUA_REGISTRYINDEX, view_field);
   lua_setfield(lua, LUA_REGISTRYINDEX, globals_field);
@@ -104,6 +140,7 @@ void set_words(lua_State* lua, const char* name, std::size_t first, std::size_t 
   lua_createtable(lua, static_cast<int>(end - first), 0);
   for (std::size_t i = first; i < end; ++i) {
     push_string(lua, call[i]);
+    raise_if_stopped(lua);
     lua_rawseti(lua, -2, static_cast<int>(i - first + 1));
   }
   lua_setfield(lua, -2, name);
@@ -190,10 +227,10 @@ bool LuaMachine::enter(DoorCall& call, const Script& script, lua_CFunction funct
   context_.version = 2;
   context_.random.reset();
   context_.steps = 0;
+  context_.hook_random = 0;
   context_.bytes_max = context_.bytes + script_bytes_max;
   context_.collect_at_bytes = std::midpoint(context_.bytes, context_.bytes_max);
-  context_.budget().spend(Budget::work_between_looks);  // starts its clock
-  lua_sethook(lua_.get(), watch_script, LUA_MASKCOUNT | LUA_MASKCALL, steps_between_hooks);
+  set_hook(lua_.get());
   Entrance entrance{script};
   if (lua_cpcall(lua_.get(), function, &entrance) != 0 && !context_.is_stopped()) {
     context_.budget().refuse("the script's result is nested too deeply");

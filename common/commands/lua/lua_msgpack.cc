@@ -83,7 +83,7 @@ void pack_top(lua_State* lua, int depth);
 void pack_table(lua_State* lua, int depth) {
   constexpr unsigned short_max = 15;
   luaL_checkstack(lua, 4, "in cmsgpack.pack");
-  spend(lua, context_of(lua).work_of_a_step());
+  spend(lua, work_of_walking(lua, -1));
   unsigned count = 0;
   lua_Number highest = 0;
   for (lua_pushnil(lua); lua_next(lua, -2) != 0; lua_pop(lua, 1), ++count) {
@@ -105,6 +105,7 @@ void pack_table(lua_State* lua, int depth) {
     return;
   }
   for (lua_pushnil(lua); lua_next(lua, -2) != 0;) {
+    spend(lua, work_of_finding(lua, -3, -2));
     lua_pushvalue(lua, -2);
     pack_top(lua, depth + 1);
     pack_top(lua, depth + 1);
@@ -113,7 +114,7 @@ void pack_table(lua_State* lua, int depth) {
 
 /// Appends the value at the top to the context's buffer, and pops it.
 void pack_top(lua_State* lua, int depth) {
-  constexpr std::size_t work_of_a_value = 32;
+  constexpr std::size_t work_of_a_value = 20;
   constexpr unsigned short_max = 31;
   Bytes& out = context_of(lua).buffer;
   spend(lua, work_of_a_value);
@@ -127,7 +128,7 @@ void pack_top(lua_State* lua, int depth) {
       add_sized(out, string8, 1, text.size(), bits_of(text.size()));
     }
     out += text;
-    spend(lua, text.size());
+    spend(lua, text.size() / string_bytes_in_work);
   } else if (type == LUA_TNUMBER) {
     add_number(out, lua_tonumber(lua, -1));
   } else if (type == LUA_TBOOLEAN) {
@@ -178,6 +179,7 @@ void unpack_table(lua_State* lua, ByteView& rest, std::uint64_t count, bool is_m
   for (std::uint64_t i = 1; i <= count; ++i) {
     is_map ? unpack_next(lua, rest) : lua_pushnumber(lua, static_cast<lua_Number>(i));
     unpack_next(lua, rest);
+    spend(lua, work_of_finding(lua, -3, -2));
     lua_rawset(lua, -3);
   }
 }
@@ -200,7 +202,7 @@ lua_Number number_after(lua_State* lua, unsigned tag, ByteView& rest) {
 
 /// Pushes the next value. Lua's limit on its stack bounds the depth.
 void unpack_next(lua_State* lua, ByteView& rest) {
-  constexpr std::size_t work_of_a_value = 32;
+  constexpr std::size_t work_of_a_value = 20;
   spend(lua, work_of_a_value);
   luaL_checkstack(lua, 3, "too many values or too deep; use unpack_one or unpack_limit");
   const auto tag = static_cast<unsigned>(take_number(lua, rest, 1));

@@ -74,11 +74,13 @@ class Matcher {
   /// Where a match of `pattern` that begins at `at` ends, or no_match.
   std::size_t match_at(std::size_t at, ByteView pattern) {
     count_ = 0;
+    pay(1);
     return match(at, pattern, 0);
   }
 
   /// Without captures, the first one is the whole match.
   void push_capture(std::size_t number, ByteView whole) const {
+    pay(work_of_a_capture);
     if (number >= count_) {
       number == 0 ? push_string(lua_, whole) : raise("invalid capture index");
     } else if (const Capture& capture = captures_[number]; capture.bytes == unfinished) {
@@ -101,6 +103,8 @@ class Matcher {
   }
 
  private:
+  static constexpr std::size_t work_of_an_item = 3;
+  static constexpr std::size_t work_of_a_capture = 8;
   static constexpr std::size_t unfinished = ByteView::npos;
   static constexpr std::size_t position = ByteView::npos - 1;
   struct Capture {
@@ -121,7 +125,7 @@ class Matcher {
       stop_script(lua_, "a pattern has at most 1000 captures and repeated items");
     }
     while (!pattern.empty() && at != no_match) {
-      pay(1);
+      pay(work_of_an_item);
       const char second = pattern.size() > 1 ? pattern[1] : '\0';
       if (pattern[0] == '(') {
         return open_capture(at, pattern.substr(1), depth + 1);
@@ -271,7 +275,7 @@ class Matcher {
     if (capture.bytes == position) {
       return no_match;
     }
-    pay(capture.bytes);
+    pay(capture.bytes / string_bytes_in_work);
     const bool is_same = text_.substr(at).starts_with(text_.substr(capture.begin, capture.bytes));
     return is_same ? at + capture.bytes : no_match;
   }
@@ -288,6 +292,7 @@ class Matcher {
 /// A pattern ends at its first zero byte.
 ByteView pattern_at(lua_State* lua, int place) {
   const ByteView pattern = string_argument(lua, place);
+  spend(lua, pattern.size());
   return pattern.substr(0, pattern.find('\0'));
 }
 
@@ -345,10 +350,14 @@ int string_find(lua_State* lua) {
   const ByteView rest = text.substr(first_place(lua, text));
   // In linear time, unlike ByteView::find().
   const void* const found = ::memmem(rest.data(), rest.size(), wanted.data(), wanted.size());
+  const char* const end =
+      found == nullptr ? text.data() + text.size() : static_cast<const char*>(found);
+  spend(lua, static_cast<std::size_t>(end - rest.data()) /
+                 (wanted.size() == 1 ? string_bytes_in_work : 4));
   if (found == nullptr) {
     return push_nothing(lua);
   }
-  const auto begin = static_cast<std::size_t>(static_cast<const char*>(found) - text.data());
+  const auto begin = static_cast<std::size_t>(end - text.data());
   return push_places(lua, begin, begin + wanted.size());
 }
 
@@ -411,6 +420,7 @@ void add_computed_text(lua_State* lua, const Matcher& matcher, ByteView whole,
   } else if (lua_isstring(lua, -1) == 0) {
     luaL_error(lua, "invalid replacement value (a %s)", luaL_typename(lua, -1));
   }
+  spend(lua, lua_type(lua, -1) == LUA_TNUMBER ? work_of_a_conversion : lua_objlen(lua, -1) / 16);
   luaL_addvalue(&result);
 }
 
@@ -438,8 +448,10 @@ int string_gsub(lua_State* lua) {
     }
     begin = std::max(copied, begin + 1);
   }
+  spend(lua, text.size() / 2);
   luaL_addlstring(&result, text.data() + copied, text.size() - copied);
   luaL_pushresult(&result);
+  spend(lua, work_of_making(lua, -1));
   lua_pushinteger(lua, count);
   return 2;
 }

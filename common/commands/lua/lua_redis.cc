@@ -31,6 +31,7 @@ void turn_number_into_text(lua_State* lua, int place) {
   const auto written = std::to_chars(text.data(), text.data() + text.size(),
                                      lua_tonumber(lua, place), std::chars_format::general, digits);
   push_string(lua, {text.data(), written.ptr});
+  spend(lua, work_of_a_conversion / 2);
   lua_replace(lua, place);
 }
 
@@ -44,17 +45,18 @@ const char* read_arguments(lua_State* lua, std::vector<ByteView>& words) {
       return "ERR Lua redis lib command arguments must be strings or integers";
     }
     words.push_back(string_at(lua, i));
-    spend(lua, words.back().size());
+    spend(lua, words.back().size() / string_bytes_in_work);
   }
   return words.empty() ? "ERR Please specify at least one argument for this redis lib call"
                        : nullptr;
 }
 
-/// Why a script can't call this; null if it can.
-const char* refusal_in_script(const LuaContext& context) {
+/// Why a script can't call this; null if it can. The text may be in the buffer of `context`.
+const char* refusal_in_script(LuaContext& context) {
   const CommandInfo* const command = command_of(context.words);
   if (command == nullptr) {
-    return "ERR Unknown Redis command called from script";
+    context.buffer = unknown_in_script_error(context.words);
+    return context.buffer.c_str();
   }
   if (!takes(*command, context.words.size())) {
     return "ERR Wrong number of args calling Redis command from script";
@@ -71,6 +73,8 @@ const char* refusal_in_script(const LuaContext& context) {
 
 /// Pushes the command's answer. Returns whether it is an error.
 bool call_command(lua_State* lua) {
+  constexpr std::size_t work_of_finding_a_command = 32;
+  spend(lua, work_of_finding_a_command);
   LuaContext& context = context_of(lua);
   const char* refusal = read_arguments(lua, context.words);
   refusal = refusal != nullptr ? refusal : refusal_in_script(context);
@@ -85,7 +89,7 @@ bool call_command(lua_State* lua) {
   static_assert(std::is_trivially_destructible_v<wire::RespWriter> &&
                 std::is_trivially_destructible_v<DoorCall>);
   commands::call(inner);
-  context.budget().spend(context.buffer.size());
+  context.budget().spend(context.buffer.size() / string_bytes_in_work);
   raise_if_stopped(lua);
   ByteView answer = context.buffer;
   return push_answer(lua, answer);
@@ -126,6 +130,7 @@ int redis_error_reply(lua_State* lua) {
     return push_error(lua, argument_error);
   }
   ByteView text = string_at(lua, 1);
+  spend(lua, text.size());
   text.remove_prefix(text.starts_with('-') ? 1 : 0);
   push_string(lua, text.find(' ') == ByteView::npos ? "ERR " : "");
   push_string(lua, text.substr(0, text.find_last_not_of("\r\n") + 1));
@@ -146,6 +151,8 @@ int redis_sha1hex(lua_State* lua) {
     return raise_error(lua, "ERR wrong number of arguments");
   }
   const ByteView text = string_at(lua, 1);
+  constexpr std::size_t work_of_a_digest = 64;
+  spend(lua, work_of_a_digest + text.size() / 8);
   Bytes& name = context_of(lua).buffer;
   name = sha1_of(text);
   push_string(lua, name);

@@ -4,6 +4,7 @@
 // Lua 5.1 has no read-only tables. A script gets an empty view instead, whose metatable reads from
 // the real table. The functions that pass metatables by know these views.
 #include <algorithm>
+#include <cctype>
 
 #include "common/commands/lua/lua_context.h"
 #include "common/commands/lua/lua_values.h"
@@ -66,6 +67,14 @@ bool look_behind_view(lua_State* lua) {
 
 int read_raw(lua_State* lua) {
   look_behind_view(lua);
+  spend(lua, work_of_finding(lua, 1, 2));
+  return call_guarded(lua);
+}
+
+int next_raw(lua_State* lua) {
+  look_behind_view(lua);
+  constexpr std::size_t work_of_a_view = 4;
+  spend(lua, work_of_a_view + work_of_next(lua, 1, 2));
   return call_guarded(lua);
 }
 
@@ -75,6 +84,11 @@ int change_raw(lua_State* lua) {
     return lua_error(lua);
   }
   return call_guarded(lua);
+}
+
+int set_raw(lua_State* lua) {
+  spend(lua, 2 * work_of_finding(lua, 1, 2));
+  return change_raw(lua);
 }
 
 /// Its upvalue is our `next`.
@@ -88,9 +102,19 @@ int pairs_with_views(lua_State* lua) {
 
 // --- errors and code -----------------------------------------------------------------------------
 
+/// Of pcall() and xpcall(). Lua has put the text of the error together, and has unwound the stack.
+int call_and_pay_for_error(lua_State* lua) {
+  constexpr std::size_t work_of_an_error = 128;
+  const int results = call_guarded(lua);
+  if (lua_toboolean(lua, -results) == 0) {
+    spend(lua, work_of_an_error + work_of_making(lua, -1));
+  }
+  return results;
+}
+
 /// As in Redis, pcall() gives the text of a command's error, not the table {err=…}.
 int pcall_with_texts(lua_State* lua) {
-  const int results = call_guarded(lua);
+  const int results = call_and_pay_for_error(lua);
   if (results == 2 && lua_toboolean(lua, -2) == 0 && lua_istable(lua, -1) &&
       push_text_field(lua, "err")) {
     lua_replace(lua, -2);
@@ -113,7 +137,7 @@ int xpcall_within_budget(lua_State* lua) {
   luaL_checkany(lua, 2);
   lua_settop(lua, 2);
   lua_pushcclosure(lua, handle_unless_stopped, 1);
-  return call_guarded(lua);
+  return call_and_pay_for_error(lua);
 }
 
 int load_text(lua_State* lua) {
@@ -126,22 +150,33 @@ int load_text(lua_State* lua) {
   return 2;
 }
 
-/// It can stop or tune the collector.
+/// It can stop the collector. It can't make it more eager: allocations pay only for the usual pace.
 int collect_garbage(lua_State* lua) {
-  context_of(lua).is_reusable = false;
-  return call_guarded(lua);
+  LuaContext& context = context_of(lua);
+  context.is_reusable = false;
+  const ByteView what = luaL_optstring(lua, 1, "collect");
+  if (what == "collect" || what == "step" || what == "restart") {
+    spend(lua, context.work_of_collecting());
+  }
+  const int results = call_guarded(lua);
+  lua_gc(lua, LUA_GCSETPAUSE, LUAI_GCPAUSE);
+  lua_gc(lua, LUA_GCSETSTEPMUL, LUAI_GCMUL);
+  return results;
 }
 
-/// The parser can take quadratic time, so it gets the text in pieces.
-const char* read_source(lua_State* lua, void* rest_of_text, std::size_t* bytes) {
-  constexpr std::size_t piece_bytes = 1024;
-  constexpr std::size_t work_of_a_byte = 256;
-  ByteView& rest = *static_cast<ByteView*>(rest_of_text);
-  const ByteView piece = rest.substr(0, piece_bytes);
-  spend(lua, piece.size() * work_of_a_byte);
-  rest.remove_prefix(piece.size());
-  *bytes = piece.size();
-  return piece.data();
+/// At each of some words, the parser can walk a list with a jump for each earlier one.
+std::size_t work_of_compiling(ByteView text) {
+  constexpr std::size_t work_of_a_byte = 16;
+  constexpr std::size_t jumps_max = 60'000;  // far beyond any budget
+  std::size_t jumps = 0;
+  for (const ByteView word : {"and", "or", "elseif", "break"}) {
+    for (std::size_t at = text.find(word); at != ByteView::npos; at = text.find(word, at + 1)) {
+      const ByteView rest = text.substr(at + word.size());
+      jumps += rest.empty() || std::isalnum(static_cast<unsigned char>(rest[0])) == 0 ? 1 : 0;
+    }
+  }
+  jumps = std::min(jumps, jumps_max);
+  return work_of_a_byte * text.size() + jumps * jumps / 2;
 }
 
 // --- loops in C that no hook sees ----------------------------------------------------------------
@@ -151,7 +186,7 @@ int repeat_within_budget(lua_State* lua) {
   const std::size_t bytes =
       text.size() * static_cast<std::size_t>(std::max(luaL_checkint(lua, 2), 0));
   need_room(lua, bytes);
-  spend(lua, bytes);
+  spend(lua, bytes / string_bytes_in_work);
   Bytes& all = context_of(lua).buffer;
   all.reserve(bytes);
   for (all = text.substr(0, bytes); all.size() < bytes;) {
@@ -163,11 +198,14 @@ int repeat_within_budget(lua_State* lua) {
 
 /// table.insert() and table.remove() move all elements after the position, even absent ones.
 int shift_within_budget(lua_State* lua, int arguments_with_position) {
-  constexpr auto elements_max = static_cast<lua_Integer>(script_bytes_max / sizeof(lua_Number));
+  constexpr std::size_t work_of_a_shift = 3;
   luaL_checktype(lua, 1, LUA_TTABLE);
-  if (lua_gettop(lua) >= arguments_with_position && lua_isnumber(lua, 2) != 0 &&
-      static_cast<lua_Integer>(lua_objlen(lua, 1)) - luaL_checkint(lua, 2) > elements_max) {
-    stop_script(lua, Budget::why_too_long);
+  if (lua_gettop(lua) >= arguments_with_position && lua_isnumber(lua, 2) != 0) {
+    const std::int64_t size = static_cast<int>(lua_objlen(lua, 1));
+    const std::int64_t position = luaL_checkint(lua, 2);
+    const bool is_ignored = arguments_with_position == 2 && position < 1;
+    const auto shifts = static_cast<std::size_t>(is_ignored ? 0 : size - std::min(size, position));
+    spend(lua, work_of_a_shift * shifts);
   }
   return change_raw(lua);
 }
@@ -181,6 +219,8 @@ int remove_within_budget(lua_State* lua) {
 }
 
 int is_less(lua_State* lua) {
+  constexpr std::size_t work_of_a_comparison = 8;
+  spend(lua, work_of_a_comparison + work_of_comparing(lua, 1, 2));
   lua_pushboolean(lua, lua_lessthan(lua, 1, 2));
   return 1;
 }
@@ -202,6 +242,7 @@ int unpack_without_overflow(lua_State* lua) {
   if (last - first >= LUAI_MAXCSTACK) {
     return luaL_error(lua, "too many results to unpack");
   }
+  spend(lua, static_cast<std::size_t>(std::max<lua_Integer>(last - first, 0)));
   return call_guarded(lua);
 }
 
@@ -224,10 +265,10 @@ void open_base(lua_State* lua) {
   guard_function(lua, "xpcall", xpcall_within_budget);
   guard_function(lua, "collectgarbage", collect_garbage);
   guard_function(lua, "unpack", unpack_without_overflow);
-  guard_function(lua, "rawset", change_raw);
+  guard_function(lua, "rawset", set_raw);
   guard_function(lua, "setmetatable", change_raw);
   guard_function(lua, "rawget", read_raw);
-  guard_function(lua, "next", read_raw);
+  guard_function(lua, "next", next_raw);
   lua_getfield(lua, -1, "next");
   lua_pushcclosure(lua, pairs_with_views, 1);
   lua_setfield(lua, -2, "pairs");
@@ -290,8 +331,9 @@ int compile(lua_State* lua, ByteView text, const char* name) {
     lua_pushliteral(lua, "it is no text");
     return LUA_ERRSYNTAX;
   }
+  spend(lua, work_of_compiling(text));
   lua_pushstring(lua, name);  // the parser of Lua 5.1.5 does not keep it from the collector
-  const int status = lua_load(lua, read_source, &text, name);
+  const int status = luaL_loadbuffer(lua, text.data(), text.size(), name);
   lua_remove(lua, -2);
   raise_if_stopped(lua);
   return status;
@@ -303,6 +345,7 @@ void open_sandbox(lua_State* lua) {
   open_base(lua);
   const int globals = lua_gettop(lua);
   open_other_libraries(lua);
+  count_library_work(lua);
   for (lua_pushnil(lua); lua_next(lua, globals) != 0; lua_pop(lua, 1)) {
     if (lua_istable(lua, -1)) {  // also _G
       lua_pushvalue(lua, -2);

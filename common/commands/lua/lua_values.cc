@@ -66,9 +66,10 @@ void write_value_in(lua_State* lua, wire::RespWriter& out, int depth);
 
 /// The table at the top as a map, or its keys as a set.
 void write_pairs(lua_State* lua, wire::RespWriter& out, int depth, bool is_map) {
-  spend(lua, context_of(lua).work_of_a_step());
+  spend(lua, work_of_walking(lua, -1));
   std::size_t count = 0;
   for (lua_pushnil(lua); lua_next(lua, -2) != 0; lua_pop(lua, 1)) {
+    spend(lua, 2 * work_of_finding(lua, -3, -2));
     ++count;
   }
   if (is_map) {
@@ -163,6 +164,7 @@ void push_pairs(lua_State* lua, ByteView& answer, std::int64_t pairs, bool is_ma
     } else {
       lua_pushboolean(lua, 1);
     }
+    spend(lua, work_of_finding(lua, -3, -2));
     lua_rawset(lua, -3);
   }
   lua_setfield(lua, -2, is_map ? "map" : "set");
@@ -181,6 +183,8 @@ bool push_text_field(lua_State* lua, const char* name) {
 }
 
 bool push_answer(lua_State* lua, ByteView& answer) {
+  constexpr std::size_t work_of_a_value = 16;
+  spend(lua, work_of_a_value);
   luaL_checkstack(lua, 4, "too deep an answer");
   const std::size_t end = answer.find('\r');
   check(end != ByteView::npos && end > 0);

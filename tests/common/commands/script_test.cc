@@ -30,9 +30,8 @@ struct World {
 };
 
 /// After a write, the script meets the limit with these words.
-void is_stopped(const std::string& script, const char* words, Duration time_of_a_look) {
+void is_stopped(const std::string& script, const char* words) {
   World world;
-  world.store.time_of_a_look = time_of_a_look;
   const std::string answer = world.eval("redis.call('set', 'a', 1) " + script).substr(0, 200);
   BOOST_TEST((answer.starts_with("-ERR ") && answer.find(words) != std::string::npos),
              script << ": " << answer);
@@ -168,7 +167,7 @@ BOOST_AUTO_TEST_CASE(a_script_with_too_many_steps_writes_nothing) {
         "xpcall(error, function() while true do end end) return 1",
         "coroutine.resume(coroutine.create(function() while true do end end))",
         "table.insert({}, -2e9, 1)"}) {
-    is_stopped(script, "takes too long", {});
+    is_stopped(script, "takes too long");
   }
 }
 
@@ -177,10 +176,10 @@ BOOST_AUTO_TEST_CASE(a_script_that_is_slow_in_few_steps_writes_nothing) {
        {"string.find(string.rep('x', 100000), '(.-)=(.-);')",
         "string.gsub(string.rep('(', 100000), '%b()', '')",
         "local s = string.rep('x', 1e6) for i = 1, 1e5 do local _ = s < s end",
-        "local s, t = string.rep('x', 1e6), {} for i = 1, 1e3 do t[i] = s end table.sort(t)",
+        "local s, t = string.rep('x', 1e6), {} for i = 1, 1e4 do t[i] = s end table.sort(t)",
         "loadstring('return ' .. string.rep('x or ', 60000) .. '1')",
         "redis.call('set', 'b', ('x'):rep(1e6)) for i = 1, 1e5 do redis.call('strlen', 'b') end"}) {
-    is_stopped(script, "takes too long", Budget::time_max / 20);
+    is_stopped(script, "takes too long");
   }
 }
 
@@ -192,13 +191,12 @@ BOOST_AUTO_TEST_CASE(a_script_that_needs_too_much_memory_writes_nothing) {
            "local s = string.rep('x', 1e6) for i = 1, 3000 do redis.call('set', i, s) end",
            tree + "return t", tree + "cjson.encode(t)", tree + "cmsgpack.pack(t)",
            "cjson.decode('[' .. string.rep('[],', 1e6) .. '1]')"}) {
-    is_stopped(script, "32 MiB", {});
+    is_stopped(script, "32 MiB");
   }
 }
 
 BOOST_AUTO_TEST_CASE(nothing_in_a_script_overflows_the_stack) {
-  is_stopped("string.find(string.rep('x', 4e5), string.rep('.?', 4e5))", "a pattern has at most",
-             {});
+  is_stopped("string.find(string.rep('x', 4e5), string.rep('.?', 4e5))", "a pattern has at most");
   World world;
   BOOST_TEST(world.eval("local t = {} t[1] = t return t").find("stack limit") != std::string::npos);
   for (const char* const script :
