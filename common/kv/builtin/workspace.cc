@@ -214,9 +214,9 @@ Workspace::Entries::iterator Workspace::set(ByteView key, Entry entry) {
   const std::uint32_t pages = item_of(view_of(entry.stored).value_or("")).pages;
   const bool is_own = place->second.revision == revision();
   budget_->hold(held(entry), is_own ? held(place->second) : 0);
-  budget_->spend_from_level_2(
-      (held(entry) - std::min(held(entry), held(place->second))) / committed_bytes_in_work +
-      (old_pages - std::min(old_pages, pages)) * work_of_a_key);
+  budget_->spend_from_level_2((held(entry) - std::min(held(entry), held(place->second))) /
+                                  committed_bytes_in_work +
+                              (old_pages - std::min(old_pages, pages)) * work_of_a_key);
   std::swap(place->second, entry);
   if (!is_own) {
     undo_.push_back({place, std::move(entry)});
