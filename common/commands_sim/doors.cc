@@ -4,6 +4,7 @@
 
 #include "common/core/number_text.h"
 #include "common/kv/changes/change_feed.h"
+#include "common/kv/views/store_view.h"
 
 namespace kv::commands_sim {
 namespace {
@@ -38,17 +39,25 @@ Answer read_answer(ByteView& bytes) {
 
 class Doors::Door final : public Service {
  public:
-  Door(Doors& home, NodeId node)
+  Door(Doors& home, NodeId node, Observer observer = {})
       : runner(*this,
                {.post = [&home](std::function<void()> task) { home.after({}, std::move(task)); },
                 .now = [&home] { return home.world_.now(); },
                 .seed = home.random_.next()}),
         home_(home),
-        node_(node) {}
+        node_(node),
+        observer_(std::move(observer)) {}
 
   void submit(const Command& command, Done done) override {
+    if (observer_) {
+      done = [this, command, then = std::move(done)](const Reply& reply) {
+        observer_(command, reply);
+        then(reply);
+      };
+    }
     home_.submit(node_, command, std::move(done));
   }
+  bool gives_views() const override { return true; }
   bool healthy() const override { return true; }
   ChangeFeed* feed() override { return &feeds_.back(); }
 
@@ -65,6 +74,7 @@ class Doors::Door final : public Service {
  private:
   Doors& home_;
   const NodeId node_;
+  const Observer observer_;
   std::deque<ChangeFeed> feeds_;
 };
 
@@ -143,7 +153,7 @@ Doors::Doors(sim::World& world, std::uint32_t nodes)
   world.stamp = [this] { return stamp(); };
   // Nodes that an operator adds have no door.
   world.publish = [this](NodeId node, bool is_first, std::vector<ChangeBatch>& changes) {
-    if (node.value <= doors_.size()) {
+    if (node.value <= skews_.size()) {
       Door& door = *doors_[node.value - 1];
       if (is_first) {
         door.restart();
@@ -152,7 +162,7 @@ Doors::Doors(sim::World& world, std::uint32_t nodes)
     }
   };
   world.is_watched = [this](NodeId node) {
-    return node.value <= doors_.size() && doors_[node.value - 1]->feed()->take_interest();
+    return node.value <= skews_.size() && doors_[node.value - 1]->feed()->take_interest();
   };
 }
 
@@ -163,8 +173,36 @@ Doors::Connection& Doors::connect(NodeId node) {
       std::make_unique<Connection>(*this, *doors_.at(node.value - 1)));
 }
 
+Doors::Connection& Doors::connect_alone(NodeId node, Observer observer) {
+  doors_.push_back(std::make_unique<Door>(*this, node, std::move(observer)));
+  doors_.back()->restart();
+  return *connections_.emplace_back(std::make_unique<Connection>(*this, *doors_.back()));
+}
+
 void Doors::ask(Connection& connection, const std::vector<Words>& commands, Then then) {
-  after({}, [&connection, commands, then = std::move(then)] { connection.ask(commands, then); });
+  if (winds_down_) {
+    return;
+  }
+  ++asks_open_;
+  const auto has_ended = std::make_shared<bool>(false);
+  after({}, [=, this, &connection, then = std::move(then)] {
+    connection.ask(commands, [=, this](const std::vector<Answer>& answers) {
+      --asks_open_;
+      *has_ended = true;
+      then(answers);
+    });
+  });
+  const Duration limit = commands::Runner::job_time_max + 2 * timeout;
+  after(static_cast<int>(commands.size()) * limit, [=, this, name = commands.back().front()] {
+    if (!*has_ended) {
+      world_.fail("every_request_ends", name + " has no answer");
+    }
+  });
+}
+
+bool Doors::wind_down() {
+  winds_down_ = true;
+  return asks_open_ == 0;
 }
 
 void Doors::after(Duration delay, std::function<void()> task) {
@@ -177,7 +215,7 @@ void Doors::handle(const sim::Event& event) {
   if (event.kind == sim::EventKind::issue) {
     return tasks_.extract(event.item).mapped()();
   }
-  const sim::Told told = world_.tells[event.item];
+  const sim::Told told = std::move(world_.tells[event.item]);
   world_.tells.give(event.item);
   finish(told.id.value, told.reply);
 }
@@ -204,13 +242,19 @@ void Doors::submit(NodeId node, const Command& command, Service::Done done) {
   open_.emplace(id.value, std::move(done));
   world_.ask(node, id, command);
   after(timeout, [this, id] { finish(id.value, {.status = Status::unknown, .why = "no reply"}); });
-  const Attempt attempt = attempt_of(command.value).value_or(Attempt{});
-  if (attempt.id != 0) {
-    world_.marks.emplace(attempt.turn_keys.empty() ? "a conflict;" : "a turn;");
+  const std::optional<Attempt> attempt =
+      command.verb == Verb::update ? attempt_of(command.value) : std::nullopt;
+  if (attempt && attempt->id != 0) {
+    world_.marks.emplace(attempt->wants_all_keys      ? "a turn for all keys;"
+                         : attempt->turn_keys.empty() ? "a conflict;"
+                                                      : "a turn;");
   }
 }
 
 void Doors::finish(std::uint64_t request, const Reply& reply) {
+  if (reply.view && reply.view->facts().basis.feature_level == first_feature_level) {
+    has_met_first_level_ = true;
+  }
   if (const auto done = open_.extract(request)) {
     done.mapped()(reply);
   }

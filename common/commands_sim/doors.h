@@ -33,6 +33,7 @@ class Doors {
 
   class Connection;
   using Then = std::function<void(const std::vector<Answer>&)>;
+  using Observer = std::function<void(const Command&, const Reply&)>;
 
   Doors(sim::World& world, std::uint32_t nodes);
   Doors(const Doors&) = delete;
@@ -40,31 +41,41 @@ class Doors {
   ~Doors();
 
   Connection& connect(NodeId node);
-  /// Sends the commands at once. One call at a time for each connection.
+  /// To a door of its own. `observer` sees each command that this door sends, with its reply.
+  Connection& connect_alone(NodeId node, Observer observer);
+  /// Sends the commands at once. One call at a time for each connection. The run fails if they
+  /// take longer than the manual says.
   void ask(Connection& connection, const std::vector<Words>& commands, Then then);
+  /// As the line protocol and RPC do.
+  void submit(NodeId node, const Command& command, Service::Done done);
   void after(Duration delay, std::function<void()> task);
   /// See sim::Guests.
   void handle(const sim::Event& event);
+  bool wind_down();
+  /// Whether a script has run at the first feature level.
+  bool has_met_first_level() const { return has_met_first_level_; }
 
  private:
   class Door;
 
   Stamp stamp();
-  void submit(NodeId node, const Command& command, Service::Done done);
   void finish(std::uint64_t request, const Reply& reply);
 
   sim::World& world_;
   Random random_;
   commands::Server server_;
   ClusterClock clock_;
-  std::vector<Duration> skews_;  // of each node
-  std::size_t wrong_clocks_;     // the first so many jump now and then
-  std::vector<std::unique_ptr<Door>> doors_;
+  std::vector<Duration> skews_;               // of each node
+  std::size_t wrong_clocks_;                  // the first so many jump now and then
+  std::vector<std::unique_ptr<Door>> doors_;  // one for each node, then those of connect_alone()
   std::vector<std::unique_ptr<Connection>> connections_;
   std::map<std::uint32_t, std::function<void()>> tasks_;
   std::map<std::uint64_t, Service::Done> open_;
   std::uint32_t last_task_ = 0;
   std::uint64_t last_request_ = 0;
+  std::size_t asks_open_ = 0;
+  bool winds_down_ = false;
+  bool has_met_first_level_ = false;
 };
 
 }  // namespace kv::commands_sim

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/commands_sim/doors.h"
+#include "common/commands_sim/script_trials.h"
 #include "common/commands_sim/serializability.h"
 #include "common/commands_sim/watchers.h"
 #include "common/core/number_text.h"
@@ -21,7 +22,7 @@ constexpr int clients = 5;
 constexpr int rounds = 24;  // of each client
 constexpr milliseconds lock_life{150};
 constexpr Duration lock_slack = Doors::skew_max + milliseconds{2};
-constexpr std::size_t field_bytes = 300;  // so that the hash gets pages
+constexpr std::size_t field_bytes = 300;  // so that collections get pages
 
 /// Reads its key and one that it has not declared, and appends by SET.
 constexpr const char* append_script =
@@ -34,6 +35,15 @@ constexpr const char* seat_script =
 constexpr const char* hash_script =
     "local all = redis.call('hkeys', KEYS[1]) redis.call('hset', KEYS[1], ARGV[1], ARGV[2]) "
     "return all";
+/// What it has read names the list that it reads next.
+constexpr const char* pointer_script =
+    "local old = redis.call('get', ARGV[1]) or '' local name = 'list' .. #old % 3 "
+    "local other = redis.call('get', name) "
+    "if ARGV[2] then redis.call('append', ARGV[1], ARGV[2]) end return {old, other, name}";
+/// Reads the set and the sorted set, and adds to one of them.
+constexpr const char* members_script =
+    "local all = {redis.call('smembers', 'set'), redis.call('zrange', 'zset', 0, -1)} "
+    "redis.call(unpack(ARGV)) return all";
 
 /// A transaction's number, as it writes it.
 std::string token_of(std::size_t number) {
@@ -65,6 +75,7 @@ class RespClients final : public sim::Guests {
  public:
   void start(sim::World& world, const sim::Scenario& scenario) override;
   void handle(const sim::Event& event) override { doors_->handle(event); }
+  bool wind_down() override { return doors_->wind_down(); }
   std::optional<sim::Violation> judge() override;
 
  private:
@@ -96,6 +107,8 @@ class RespClients final : public sim::Guests {
   Step script_step();
   Step seat_step();
   Step hash_step();
+  Step pointer_step();
+  Step members_step();
   Step flag_step();
   Step lock_step();
   void watch(Client& client);
@@ -105,6 +118,7 @@ class RespClients final : public sim::Guests {
   std::optional<Random> random_;
   std::unique_ptr<Doors> doors_;
   std::unique_ptr<Watchers> watchers_;
+  std::unique_ptr<ScriptTrials> trials_;
   Duration pause_max_{};
   std::array<Client, clients> clients_;
   std::vector<Observed> history_;
@@ -118,6 +132,7 @@ void RespClients::start(sim::World& world, const sim::Scenario& scenario) {
   doors_ = std::make_unique<Doors>(world, scenario.nodes);
   pause_max_ = 8 * std::max<Duration>(calm_after(scenario), std::chrono::seconds{1}) / rounds;
   watchers_ = std::make_unique<Watchers>(world, *doors_, scenario.nodes, pause_max_ * rounds / 6);
+  trials_ = std::make_unique<ScriptTrials>(world, *doors_, scenario.nodes, pause_max_ * rounds / 8);
   for (Client& client : clients_) {
     client.connection =
         &doors_->connect({static_cast<std::uint32_t>(random_->between(1, scenario.nodes))});
@@ -138,10 +153,11 @@ void RespClients::begin_round(Client& client) {
     if (random_->chance(0.15)) {
       return watch(client);
     }
-    constexpr std::array kinds{&RespClients::list_step,   &RespClients::list_step,
-                               &RespClients::script_step, &RespClients::script_step,
-                               &RespClients::seat_step,   &RespClients::hash_step,
-                               &RespClients::flag_step,   &RespClients::lock_step};
+    constexpr std::array kinds{&RespClients::list_step,    &RespClients::list_step,
+                               &RespClients::script_step,  &RespClients::script_step,
+                               &RespClients::seat_step,    &RespClients::hash_step,
+                               &RespClients::flag_step,    &RespClients::lock_step,
+                               &RespClients::pointer_step, &RespClients::members_step};
     const auto burst = static_cast<std::uint32_t>(world_->now().time_since_epoch() / grid);
     const std::uint64_t first = is_first ? world_->random_for("burst", burst).below(kinds.size())
                                          : random_->below(kinds.size());
@@ -281,6 +297,41 @@ RespClients::Step RespClients::hash_step() {
   return {number, {{"EVAL", hash_script, "1", "hash", field, value}}, reads_set(number, "hash")};
 }
 
+RespClients::Step RespClients::pointer_step() {
+  const std::string one = any_list();
+  const bool writes = random_->chance(0.5);
+  const std::size_t number = writes ? open({one}) : open({});
+  Words words{"EVAL", pointer_script, "0", one};
+  if (writes) {
+    words.push_back(token_of(number));
+  }
+  return {number, {words}, [this, number, one](const Answer& answer) {
+            reads(number, {one, answer.elements.at(2).text})(answer);
+          }};
+}
+
+RespClients::Step RespClients::members_step() {
+  const bool is_sorted = random_->chance(0.5);
+  const std::string key = is_sorted ? "zset" : "set";
+  const std::uint64_t kind = random_->below(3);
+  const std::size_t number = kind == 0 ? open({}) : open({key});
+  if (kind == 0) {
+    const Words read = is_sorted ? Words{"ZRANGE", key, "0", "-1"} : Words{"SMEMBERS", key};
+    return {number, {read}, reads_set(number, key)};
+  }
+  const std::string member = std::string(field_bytes, 'm') + ":" + token_of(number);
+  Words words = is_sorted ? Words{"ZADD", key, std::to_string(random_->below(100)), member}
+                          : Words{"SADD", key, member};
+  if (kind == 1) {
+    return {number, {words}};
+  }
+  words.insert(words.begin(), {"EVAL", members_script, "0"});
+  return {number, {words}, [this, number](const Answer& answer) {
+            reads_set(number, "set")(answer.elements.at(0));
+            reads_set(number, "zset")(answer.elements.at(1));
+          }};
+}
+
 /// Each transaction that appends to `changes` sets the flag. Some erase it again.
 RespClients::Step RespClients::flag_step() {
   if (random_->chance(0.3)) {
@@ -408,6 +459,8 @@ std::vector<sim::RareBranch> with_resp_branches(std::vector<sim::RareBranch> bra
     branches.insert(branches.end(), {{"most_done", "most transactions were done"},
                                      {"conflict", "a conflict"},
                                      {"turn", "a turn"},
+                                     {"turn_for_all", "a turn for all keys"},
+                                     {"script_passed_puts", "a script has passed plain puts"},
                                      {"watch_failed", "a watched key has changed"},
                                      {"lock_expired", "a lock has expired"},
                                      {"watched_write", "a watcher saw a write"},

@@ -167,6 +167,12 @@ std::optional<std::string> Watchers::find_broken_chain(const Span& span) const {
         before != last.end() && !can_follow(before->second, change)) {
       return "got " + described(change) + " right after " + described(before->second);
     }
+    // Each transaction appends to a list once.
+    if (const auto before = last.find(change.key);
+        before != last.end() && is_list(change.key) && !doors_.has_met_first_level() &&
+        before->second.position.revision == change.position.revision) {
+      return "got two transactions in one revision: " + described(change);
+    }
     last[change.key] = change;
   }
   return std::nullopt;

@@ -24,6 +24,9 @@ class Guests {
   virtual void start(World& world, const Scenario& scenario) = 0;
   /// EventKind::answer, or an EventKind::issue that they have planned.
   virtual void handle(const Event& event) = 0;
+  /// The scenario's own clients are done, so they begin nothing more. The run goes on until this
+  /// returns true.
+  virtual bool wind_down() { return true; }
   /// At the end of the run.
   virtual std::optional<Violation> judge() = 0;
 };

@@ -98,6 +98,32 @@ BOOST_AUTO_TEST_CASE(a_script_that_only_reads_sees_one_moment) {
   BOOST_TEST(world.talk.ask("") == "*2\r\n$1\r\n5\r\n$1\r\n5\r\n");
 }
 
+BOOST_AUTO_TEST_CASE(a_script_that_only_reads_and_is_always_overtaken_gets_its_turn) {
+  World world;
+  int version = 0;
+  const auto publish = [&] {
+    const std::string number = std::to_string(++version);
+    world.other.send("MSET data:" + number + " x current " + number + "\n");
+  };
+  const std::string read =
+      "EVAL \"return redis.call('get', 'data:' .. redis.call('get', KEYS[1]))\" 1 current\n";
+  publish();
+  world.talk.ask(read);
+  int rounds = 0;
+  for (world.talk.send(read); world.talk.answered.empty() && rounds < 40; ++rounds) {
+    const auto slow = std::move(world.store.waiting.back());
+    world.store.waiting.pop_back();
+    if (world.store.waiting.empty()) {
+      publish();
+    }
+    world.store.answer_next();
+    world.store.waiting.push_front(slow);
+    world.store.answer_next();
+  }
+  BOOST_TEST(world.talk.answered == "$1\r\nx\r\n");
+  world.store.answer_all();
+}
+
 BOOST_AUTO_TEST_CASE(a_limit_that_a_script_meets_on_several_moments_does_not_count) {
   World world;
   const std::string script =
