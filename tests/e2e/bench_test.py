@@ -34,7 +34,7 @@ GROUPS = {
     "wait": (6, ["256 clients N N N", "256 clients 0 0 0", "phase 5 / redis, writes/s, 64 clients N"]),
     "sentinel": (2, ["freeze of the leader its own client N N the other clients N N",
                      "phase 5: the longest of all, ms N"]),
-    "commands": (18, ["a one-line script, to Redis N", "phase 5: pipelined SET EX, to SET N"]),
+    "commands": (24, ["a one-line script, to Redis N", "phase 5: pipelined SET EX, to SET N"]),
     "failover": (0, ["phase 4 N ms", "phase 5 N ms", "skipped etcd:"]),
     "watch": (6, ["the same at a follower, us N N", "hand-overs of a lock a second N N", "skipped etcd:"]),
     "gateway": (0, ["skipped etcd:"]),

@@ -3,20 +3,28 @@
 redis-benchmark makes the load, and each server's INFO counts it.
 """
 import re
+import socket
 import statistics
 import time
 
 from .bench import HOST, Bench
 from .processes import Command, Cores, Failure, Process
-from .report import at_least
+from .report import at_least, at_most
 from .rounds import median, paired_ratio, quotient
 from .servers import REDIS_TOOLS, log_of, ready_line, start_redis, start_server
 
 WARM_UP_S = 0.3
+ANSWER_TIMEOUT_S = 30
 EXPIRY_LOAD_S = 10  # five lives of a key
 EXPIRY_CLIENTS = 50
 FIELDS = 10_000
 SCRIPT = "return #ARGV"  # it calls no command, because Redis would count that too
+JOBS = 50_000
+JOBS_MOVED = 1000
+MOVE_SCRIPT = ("local due = redis.call('zrangebyscore', 'later', '-inf', '+inf', 'limit', 0, ARGV[1]) "
+               "for _, job in ipairs(due) do redis.call('zrem', 'later', job) redis.call('zadd', 'ready', 0, job) end "
+               "return #due")
+GETS_SCRIPT = "for i = 1, 500 do redis.call('get', 'k' .. i) end return 1"
 
 
 def commands(bench: Bench) -> None:
@@ -29,6 +37,7 @@ def commands(bench: Bench) -> None:
     for phase in (3, 4, 5):
         with bench.scope():
             ports = _start_cluster(bench, phase)
+            _scripts(bench, phase, ports[0])
             _hot_key(bench, phase, ports)
             _pipelines(bench, phase, ports[0])
             _expiry(bench, phase, ports[0])
@@ -37,9 +46,7 @@ def commands(bench: Bench) -> None:
 # --- what is measured ------------------------------------------------------------------------------------------------
 
 def _one_server(bench: Bench) -> None:
-    command: Command = [bench.program("phase1_server"), "--tcp", "off", "--udp", "off", "--resp", 0, "--threads", 1,
-                        "--log", log_of(bench, "ours"), "--log-level", "warn"]
-    ours = start_server(bench, "ours", command, "resp").port("resp")
+    ours = _start_phase_1(bench)
     if redis := start_redis(bench):
         _beside_redis(bench, ours, redis.port("resp"))
     _expiry(bench, 1, ours)
@@ -53,6 +60,24 @@ def _beside_redis(bench: Bench, ours: int, redis: int) -> None:
             ("a one-line script, to Redis", ["eval", SCRIPT, "0"], 0.8)):
         ratio = _ratio_in_turns(bench, (ours, load), (redis, load), bench.load_cores)
         bench.report.judge(words, ratio, at_least(bar))
+
+
+def _scripts(bench: Bench, phase: int, port: int) -> None:
+    """A script that declares no key may take twice phase 1's time, and two round trips."""
+    jobs, moved = bench.settings.scaled_count(JOBS), bench.settings.scaled_count(JOBS_MOVED)
+    with bench.scope():
+        alone = _start_phase_1(bench)
+        for each in (alone, port):
+            for first in range(0, jobs, moved):
+                _seconds(each, "zadd", "later", *(f"{i:07}" for i in range(first, first + moved) for _ in range(2)))
+        for words, script in ((f"moves {JOBS_MOVED:,} of {JOBS:,} members", MOVE_SCRIPT),
+                              ("has 500 GETs", GETS_SCRIPT)):
+            ratios = []
+            for _ in range(bench.settings.rounds):
+                own, phase_1 = (_seconds(each, "eval", script, "0", str(moved)) for each in (port, alone))
+                ratios.append(quotient(own, 2 * phase_1 + 2 * _seconds(port, "set", "k", "v")))
+            bench.report.judge(f"phase {phase}: a script that {words}, to its time limit", median(ratios), at_most(1))
+    _ask(bench, port, "flushall")
 
 
 def _hot_key(bench: Bench, phase: int, ports: list[int]) -> None:
@@ -82,13 +107,19 @@ def _expiry(bench: Bench, phase: int, port: int) -> None:
                                          "-r", 10**9, "set", "__rand_int__", "v", "px", 2000])
         load.wait_until(lambda: "db1:keys=" in _ask(bench, port, "info"), "wrote no key")
         time.sleep(bench.settings.scaled_seconds(EXPIRY_LOAD_S))
-        held = _info(bench, port, "db1:keys=")  # first, because DBSIZE erases the expired ones
+        held = _info(bench, port, "db1:keys=")
         living = int(_ask(bench, port, "-n", "1", "dbsize"))
     bench.report.judge(f"phase {phase}: living keys, to all that it holds under load", quotient(living, held),
                        at_least(0.5))
 
 
 # --- servers and load ------------------------------------------------------------------------------------------------
+
+def _start_phase_1(bench: Bench) -> int:
+    command: Command = [bench.program("phase1_server"), "--tcp", "off", "--udp", "off", "--resp", 0, "--threads", 1,
+                        "--log", log_of(bench, "ours"), "--log-level", "warn"]
+    return start_server(bench, "ours", command, "resp").port("resp")
+
 
 def _start_cluster(bench: Bench, phase: int) -> list[int]:
     """Returns each replica's port for Redis's protocol."""
@@ -132,6 +163,21 @@ def _start_load(bench: Bench, port: int, load: Command, cores: Cores = ()) -> Pr
 
 def _ask(bench: Bench, port: int, *words: str) -> str:
     return bench.processes.run(["redis-cli", "-e", "-h", HOST, "-p", port, *words])
+
+
+def _seconds(port: int, *words: str) -> float:
+    """How long one command takes. Its answer must be one line."""
+    request = f"*{len(words)}\r\n" + "".join(f"${len(word)}\r\n{word}\r\n" for word in words)
+    with socket.create_connection((HOST, port), ANSWER_TIMEOUT_S) as link, link.makefile("rb") as answers:
+        link.sendall(b"PING\r\n")
+        answers.readline()
+        began = time.monotonic()
+        link.sendall(request.encode())
+        answer = answers.readline()
+        took = time.monotonic() - began
+    if not answer.startswith((b":", b"+")):
+        raise Failure(f"the server at port {port} answers {words[0]} with {answer!r}")
+    return took
 
 
 def _info(bench: Bench, port: int, before: str) -> int:
