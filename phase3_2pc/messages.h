@@ -283,7 +283,8 @@ struct KnownDisk {
             .speaks = note.speaks,
             .waited = note.waited,
             .since = note.since,
-            .whole = true};
+            .whole = true,
+            .founding_level = note.founding_level};
   }
 
   NodeId node;
@@ -292,6 +293,7 @@ struct KnownDisk {
   bool waited = false;
   std::uint64_t since = 0;
   bool whole = false;  // the three fields before were written
+  FeatureLevel founding_level = first_feature_level;
 
   static void fields(auto& self, auto& visit) {
     visit("node", self.node.value);
@@ -300,6 +302,7 @@ struct KnownDisk {
     visit("waited", self.waited);
     visit("since", self.since);
     visit("whole", self.whole);
+    visit("founding_level", self.founding_level);
   }
 };
 

@@ -430,6 +430,7 @@ struct Met {
   bool voted = false;  // its acceptor has spoken, and forgot nothing
   DiskStart start;
   StartHistory history;
+  FeatureLevel founding_level = first_feature_level;
 
   static void fields(auto& self, auto& visit) {
     visit("node", self.node);
@@ -441,6 +442,7 @@ struct Met {
     visit("voted", self.voted);
     visit("start", self.start);
     visit("history", self.history);
+    visit("founding_level", self.founding_level);
   }
 };
 

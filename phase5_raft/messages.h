@@ -286,6 +286,7 @@ struct Met {
     visit("since", self.disk.since);
     visit("start", self.disk.start);
     visit("history", self.disk.history);
+    visit("founding_level", self.disk.founding_level);
   }
 };
 

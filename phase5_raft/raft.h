@@ -228,6 +228,8 @@ class Raft {
   bool know_disks(std::uint64_t cluster, std::vector<MemberFacts> disks) {
     return disks_.set_members(cluster, std::move(disks));
   }
+  /// See DiskIdentity::founding_level(), for the members of membership().
+  void know_founding_level(FeatureLevel level) { disks_.set_founding_level(level); }
   /// The member list with everything that is known.
   Membership completed_membership() const { return disks_.complete(membership()); }
   /// A leader has shown that this disk lost entries that it had acknowledged. So it is an old copy.

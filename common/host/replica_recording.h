@@ -91,6 +91,8 @@ class RecordingReplica final : public Replica, public Roles, public Members {
   bool may_change() const override { return members_ != nullptr && members_->may_change(); }
   MemberList members() const override { return members_->members(); }
   std::uint64_t members_version() const override { return members_->members_version(); }
+  FeatureLevel feature_level() const override { return members_->feature_level(); }
+  bool awaits_feature_level() const override { return members_->awaits_feature_level(); }
   void change_members(Instant now, RequestId id, const MemberChange& change, Effects& out) override;
 
  private:

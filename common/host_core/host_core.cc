@@ -13,6 +13,14 @@
 #include "common/wire/logfmt.h"
 
 namespace kv::host {
+namespace {
+
+/// During an outage the commands go on, and are refused.
+bool holds_early(const Members* members, const OpenRequests& open) {
+  return members != nullptr && members->awaits_feature_level() && !open.refuses();
+}
+
+}  // namespace
 
 HostCore::HostCore(Replica& replica, storage::Journal& journal, storage::SnapshotWriter& snapshots,
                    HostDriver& driver, const Options& options)
@@ -64,7 +72,8 @@ InputUsed HostCore::turn(TurnInput& input, Pace pace) {
 /// A turn ends at its limits. The rest follows in the next one, without a pause.
 Instant HostCore::due() const {
   const bool input_waits = !own_messages_.empty() || !messages_.empty() || open_.has_returned() ||
-                           excuses_.are_due() || (!requests_.empty() && room_ != Room::wait);
+                           excuses_.are_due() || (!requests_.empty() && room_ != Room::wait) ||
+                           (open_.has_early() && !holds_early(members_, open_));
   if ((input_waits && !held_back()) || may_restart_role() || drained()) {
     return now_;
   }
@@ -167,6 +176,10 @@ Stamp HostCore::stamp_now() {
 }
 
 void HostCore::give_requests() {
+  used_.request_bytes += open_.expire_early(now_);
+  if (open_.has_early() && !holds_early(members_, open_)) {
+    open_.release_early(requests_);
+  }
   if ((requests_.empty() && turn_waits_.due() > now_) || !takes_requests()) {
     return;
   }
@@ -174,6 +187,7 @@ void HostCore::give_requests() {
     note_wait("slow_queue", requests_.front().submitted);  // the later ones waited less
   }
   const Stamp stamp = stamp_now();
+  const bool holds = stamp.now_ms != 0 && holds_early(members_, open_);  // a stamp has the level
   std::size_t bytes = 0;
   for (std::size_t count = 0; count < options_.turn_requests_max && bytes < options_.turn_bytes_max;
        ++count) {
@@ -185,9 +199,12 @@ void HostCore::give_requests() {
     if (requests_.empty()) {
       break;
     }
-    if (!turn_waits_.hold(requests_.front(), now_)) {
-      bytes += bytes_of(requests_.front().command);
-      give(requests_.front(), stamp);
+    WaitingRequest& request = requests_.front();
+    if (holds && !request.change && request.command.verb != Verb::ping) {
+      open_.hold_early(std::move(request));
+    } else if (!turn_waits_.hold(request, now_)) {
+      bytes += bytes_of(request.command);
+      give(request, stamp);
     }
     requests_.pop_front();
   }
@@ -289,18 +306,24 @@ void HostCore::look_at_members() {
   }
 }
 
-/// A follower learns of a commit with the leader's next message. If it has watchers, it asks for
-/// that message at once.
+/// A follower learns of a commit with the leader's next message. If it has watchers, or commands
+/// that wait for the first member list, it asks for that message at once.
 void HostCore::announce_watchers() {
+  const auto announce = [this](NodeId to) {
+    if (to != options_.self && to != NodeId{}) {
+      effects_.sends.push_back(
+          {to, wire::encode_link_signal({.event = wire::LinkEvent::watched}), false});
+    }
+  };
+  if (open_.has_early()) {
+    announce(members_->members().leader);
+  }
   if (members_ == nullptr || now_ < announces_watchers_at_ || !driver_.is_watched()) {
     return;
   }
   announces_watchers_at_ = now_ + wire::watched_for / 4;
   for (const Member& member : members_->members().members) {
-    if (member.node != options_.self) {
-      effects_.sends.push_back(
-          {member.node, wire::encode_link_signal({.event = wire::LinkEvent::watched}), false});
-    }
+    announce(member.node);
   }
 }
 

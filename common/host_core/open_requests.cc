@@ -1,6 +1,10 @@
 #include "common/host_core/open_requests.h"
 
+#include <algorithm>
+#include <iterator>
+
 #include "common/core/check.h"
+#include "common/kv/command_bytes.h"
 
 namespace kv::host {
 
@@ -89,6 +93,21 @@ std::optional<Reply> OpenRequests::explained(const Open& request, const Reply& r
   const bool in_vain = request.began_in_outage && reply.status == Status::aborted;
   return Reply{.status = in_vain ? Status::unavailable : reply.status,
                .why = reply.why + "; " + outage.why};
+}
+
+void OpenRequests::release_early(std::deque<WaitingRequest>& waiting) {
+  std::ranges::move(waiting, std::back_inserter(early_));
+  waiting = std::exchange(early_, {});
+}
+
+std::size_t OpenRequests::expire_early(Instant now) {
+  std::size_t bytes = 0;
+  for (; !early_.empty() && early_.front().submitted + timeout_ <= now; early_.pop_front()) {
+    bytes += bytes_of(early_.front().command);
+    answer(early_.front().id,
+           {.status = Status::unavailable, .why = "the founders have not agreed yet"});
+  }
+  return bytes;
 }
 
 void OpenRequests::look_at_outage() {

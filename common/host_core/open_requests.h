@@ -41,9 +41,19 @@ class OpenRequests {
   /// Further answers to the same request are ignored.
   void answer(RequestId id, const Reply& reply);
 
+  /// Holds a command that came before the first member list: see Members::awaits_feature_level().
+  void hold_early(WaitingRequest&& request) { early_.push_back(std::move(request)); }
+  bool has_early() const { return !early_.empty(); }
+  /// Puts all of them before the requests in `waiting`.
+  void release_early(std::deque<WaitingRequest>& waiting);
+  /// Answers those whose time is over, and returns their bytes. Call it before expire().
+  std::size_t expire_early(Instant now);
+
   /// Call it once a turn, before admit(). During an outage, the protocol would keep requests for
   /// seconds, and clients would give up before they learn the reason. So they end at once.
   void look_at_outage();
+  /// Whether admit() refuses all reads and writes in this turn.
+  bool refuses() const { return outage_.refuses; }
   /// Answers the requests whose time is over at `now`.
   void expire(Instant now);
   /// When expire() is due.
@@ -75,6 +85,7 @@ class OpenRequests {
   Table open_;
   std::deque<std::pair<Instant, RequestId>> deadlines_;
   std::vector<std::pair<RequestId, Command>> returned_;
+  std::deque<WaitingRequest> early_;
   GivenWrites given_writes_;
   Outage outage_;  // in this turn
   std::size_t answered_ = 0;

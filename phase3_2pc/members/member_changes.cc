@@ -255,14 +255,18 @@ void MemberChanges::complete_list(Instant now) {
   const auto lacks_address = [this](const DiskOfMember& member) {
     return member.address.empty() && !identity_.address_of(member.node, member.disk).empty();
   };
-  if (this->now().cluster != 0 && std::ranges::none_of(members, lacks_address)) {
+  const FeatureLevel level = std::max(this->now().feature_level, identity_.founding_level(members));
+  if (this->now().cluster != 0 && level == this->now().feature_level &&
+      std::ranges::none_of(members, lacks_address)) {
     return;
   }
   const bool all_there = std::ranges::none_of(members, [this](const DiskOfMember& member) {
     return is_silent(member.node) || disk_of(member) == 0;
   });
   if (all_there) {
-    begin(now, this->now(), std::nullopt);
+    DisksOfCluster next = this->now();
+    next.feature_level = level;
+    begin(now, std::move(next), std::nullopt);
   }
 }
 

@@ -45,7 +45,8 @@ void TwoPhaseReplica::recover_disk(const KnownDisk& known) {
                      .disk = known.disk,
                      .speaks = known.speaks,
                      .waited = known.waited,
-                     .since = known.since});
+                     .since = known.since,
+                     .founding_level = known.founding_level});
   if (known.node == self_) {
     old_disk_ = known.whole ? 0 : known.disk;
   }

@@ -14,6 +14,7 @@ constexpr std::size_t chunk_body_bytes_max = snapshot_piece_bytes_max - 16;
 }  // namespace
 
 void TwoPhaseReplica::recover(ByteView record) {
+  identity_.see_data();
   recover_record(record, std::nullopt);
 }
 
@@ -144,6 +145,7 @@ Bytes TwoPhaseReplica::next_chunk() {
 }
 
 void TwoPhaseReplica::restore(ByteView chunk) {
+  identity_.see_data();
   restore_chunk(chunk, std::nullopt, head_in_);
 }
 

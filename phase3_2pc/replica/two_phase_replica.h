@@ -74,6 +74,7 @@ class TwoPhaseReplica : public Replica, public Roles, public Members {
   std::uint64_t members_version() const override { return members_version_ + changes_.version(); }
   void change_members(Instant now, RequestId id, const MemberChange& change, Effects& out) override;
   FeatureLevel feature_level() const override { return identity_.feature_level(); }
+  bool awaits_feature_level() const override { return identity_.awaits_feature_level(); }
   /// Before start(). See DiskIdentity.
   void set_address(const std::string& address) { identity_.set_address(address); }
 

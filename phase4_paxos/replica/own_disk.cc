@@ -17,7 +17,8 @@ void OwnDisk::recover(const Met& met) {
                      .speaks = met.speaks,
                      .waited = met.waited || disowned,
                      .since = met.since,
-                     .history = met.history});
+                     .history = met.history,
+                     .founding_level = met.founding_level});
   if (own) {
     voted_ = met.speaks || met.voted ? met.disk : voted_;
     incarnation_ = met.incarnation;
@@ -85,7 +86,8 @@ Met OwnDisk::as_met(const DiskNote& note) const {
           .since = note.since,
           .voted = own && note.disk == voted_,
           .start = note.start,
-          .history = note.history};
+          .history = note.history,
+          .founding_level = note.founding_level};
 }
 
 void OwnDisk::record(const DiskNote& note) {

@@ -62,6 +62,7 @@ class PaxosReplica : public Replica, public Roles, public Members {
   std::uint64_t members_version() const override;
   void change_members(Instant now, RequestId id, const MemberChange& change, Effects& out) override;
   FeatureLevel feature_level() const override { return disk_.identity().feature_level(); }
+  bool awaits_feature_level() const override;
   /// Before start(). See DiskIdentity.
   void set_address(const std::string& address) { disk_.identity().set_address(address); }
 

@@ -138,6 +138,12 @@ MemberList PaxosReplica::members() const {
   return list;
 }
 
+/// With Leadership::none, only a command starts the ballot that brings the first list.
+bool PaxosReplica::awaits_feature_level() const {
+  return disk_.identity().awaits_feature_level() && options_.leadership == Leadership::one &&
+         !diverged_;
+}
+
 std::uint64_t PaxosReplica::members_version() const {
   const std::uint64_t number = (configurations_.known() ? configurations_.latest().number + 1 : 0) +
                                disk_.identity().newest_list().version + feature_level();
@@ -165,7 +171,8 @@ bool PaxosReplica::lacks_in_list() const {
     return false;
   }
   const Configuration& last = configurations_.latest();
-  return last.cluster == 0 || disk_.knows_more_about(last.voters);
+  return last.cluster == 0 || disk_.knows_more_about(last.voters) ||
+         disk_.identity().founding_level(last.voters) > last.feature_level;
 }
 
 /// So a new cluster soon has an ID, and an older one has it soon after its next start.
@@ -175,13 +182,13 @@ void PaxosReplica::complete_list(Instant now) {
   }
   complete_at_ = now + options_.knock_every;
   const Configuration& last = configurations_.latest();
-  output_.send(
-      self_,
-      pack(Complete{{.base = last.number,
-                     .before = last.voters,
-                     .voters = disk_.with_disks(last.voters),
-                     .cluster = last.cluster == 0 ? fresh_id(random_, now_) : last.cluster}}),
-      Leaves::at_once);
+  output_.send(self_,
+               pack(Complete{{.base = last.number,
+                              .before = last.voters,
+                              .voters = disk_.with_disks(last.voters),
+                              .cluster = last.cluster == 0 ? fresh_id(random_, now_) : last.cluster,
+                              .feature_level = disk_.identity().founding_level(last.voters)}}),
+               Leaves::at_once);
 }
 
 void PaxosReplica::serve_operator(Instant now) {

@@ -27,10 +27,14 @@ std::shared_ptr<Learner> PaxosReplica::new_learner() {
 // --- from what is durable ------------------------------------------------------------------------
 
 void PaxosReplica::restore(ByteView snapshot_chunk) {
+  disk_.identity().see_data();
   restore_into(recovering_, snapshot_chunk);
 }
 
 void PaxosReplica::recover(ByteView record) {
+  if (kind_of(record) != Kind::booted) {  // a first start writes that one before the disk's ID
+    disk_.identity().see_data();
+  }
   recover_into(recovering_, record);
 }
 

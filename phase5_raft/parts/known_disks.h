@@ -42,9 +42,11 @@ class KnownDisks {
     members_ = std::move(disks);
     return is_news;
   }
-  /// `list` with the cluster's ID and the disks that it lacks.
+  void set_founding_level(FeatureLevel level) { founding_level_ = level; }
+  /// `list` with the cluster's ID, the disks that it lacks, and at least the founders' level.
   Membership complete(Membership list) const {
     list.cluster = list.cluster == 0 ? cluster_ : list.cluster;
+    list.feature_level = std::max(list.feature_level, founding_level_);
     for (const MemberFacts& known : members_) {
       const auto there = std::ranges::find(list.facts, known.node, &MemberFacts::node);
       if (there == list.facts.end() && list.includes(known.node)) {
@@ -61,6 +63,7 @@ class KnownDisks {
   bool speaks_ = true;
   bool lost_entries_ = false;
   std::uint64_t cluster_ = 0;
+  FeatureLevel founding_level_ = first_feature_level;
   std::vector<MemberFacts> members_;
 };
 

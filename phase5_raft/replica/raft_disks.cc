@@ -43,10 +43,10 @@ MemberStanding standing_in(const Membership& membership, NodeId node) {
 
 /// True: this program does not support that level, so the replica does nothing from now on.
 bool RaftNode::halts_at(const Membership& membership) {
-  if (identity_.supports(membership.feature_level)) {
+  if (!identity_.see_feature_level(membership.feature_level)) {
     return false;
   }
-  diverged_ = identity_.see_feature_level(membership.feature_level);
+  diverged_ = true;
   ++members_version_;
   return true;
 }
@@ -97,6 +97,7 @@ void RaftNode::look_at_disk(Instant now, Effects& out) {
     }
   }
   may_complete_ = raft_.know_disks(new_cluster_id_, std::move(disks)) || may_complete_;
+  raft_.know_founding_level(identity_.founding_level(raft_.membership().as_list(0).members));
   const std::uint64_t newest = identity_.newest_list().version;
   if (Introduction now_told = identity_.introduction(); now_told != told_ || newest != newest_) {
     told_ = std::move(now_told);

@@ -51,6 +51,7 @@ void RaftNode::restore(ByteView chunk) {
   if (diverged_) {
     return;
   }
+  identity_.see_data();
   check(!chunk.empty());
   const char tag = chunk.front();
   chunk.remove_prefix(1);
@@ -76,6 +77,7 @@ void RaftNode::recover(ByteView record) {
   if (diverged_) {
     return;
   }
+  identity_.see_data();
   const std::optional<Record> decoded = decode_record(record);
   check(decoded.has_value());
   if (const auto* const met = std::get_if<Met>(&*decoded)) {

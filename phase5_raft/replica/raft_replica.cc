@@ -109,6 +109,10 @@ FeatureLevel RaftReplica::feature_level() const {
   return node_ ? node_->identity().feature_level() : last_members_.feature_level;
 }
 
+bool RaftReplica::awaits_feature_level() const {
+  return node_ && node_->identity().awaits_feature_level();
+}
+
 /// Versions of two RaftNodes are never the same.
 std::uint64_t RaftReplica::members_version() const {
   return (restarts_ << 32) + (node_ ? node_->members_version() : 0);

@@ -42,6 +42,7 @@ class RaftReplica : public Replica, public Roles, public Members {
   std::uint64_t members_version() const override;
   void change_members(Instant now, RequestId id, const MemberChange& change, Effects& out) override;
   FeatureLevel feature_level() const override;
+  bool awaits_feature_level() const override;
   /// Before start(). See DiskIdentity.
   void set_address(const std::string& address);
 

@@ -11,6 +11,7 @@ import shutil
 import pytest
 
 from harness.cluster import Cluster
+from harness.members import Ctl
 from harness.programs import ROOT
 from harness.resp import plain
 from harness.server import start_server
@@ -28,6 +29,10 @@ def served(server, *lines):
     return eventually(lambda: server.tell(*lines), lambda answers: "UNAVAILABLE" not in str(answers))
 
 
+def level_of(server):
+    return Ctl(server.addresses["rpc"]).comes_to_show(lambda status: status["cluster_id"])["feature_level"]
+
+
 @pytest.mark.parametrize("phase", [3, 4, 5])
 def test_a_replica_opens_the_data_of_0_1_0(box, phase):
     reads = ["GET colour", "GET key1", "GET key2", "GET last"]
@@ -39,6 +44,7 @@ def test_a_replica_opens_the_data_of_0_1_0(box, phase):
     replica = start_server(box, phase, sync=None)
     assert served(replica, *reads) == old
     assert served(replica, "PUT new 1") == ["OK"]
+    assert level_of(replica) == 1
     replica.kill()
     assert served(start_server(box, phase, sync=None), *reads, "GET new") == [*old, "VALUE 1"]
 
@@ -148,6 +154,7 @@ def test_a_cluster_with_changed_members_opens_the_data_of_0_2_0(box, phase):
         check_items(cluster[node], reads_of_0_2_0)
     write_and_restart_node_4(cluster)
     check_items(cluster[4], reads_of_0_2_0)
+    assert level_of(cluster[4]) == 1
 
 
 @pytest.mark.parametrize("phase", [3, 4, 5])
@@ -162,6 +169,7 @@ def test_a_cluster_with_changed_members_opens_the_data_of_0_3_0(box, phase):
         check_all(cluster[node])
     write_and_restart_node_4(cluster)
     check_all(cluster[4])
+    assert level_of(cluster[4]) == 1
     highest = max(revision for keys in revisions.values() for revision in keys.values())
     assert cluster[4].call("REVISION", "new") > highest
 

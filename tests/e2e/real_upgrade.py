@@ -81,7 +81,7 @@ class RedisLoad:
     """One client for each replica. All increment the same counters, by a script and by a MULTI."""
 
     def __init__(self, replicas):
-        self.replicas = replicas
+        self.replicas = dict(replicas)  # a node keeps its ports through all restarts
         self.counted = {"scripted": [], "left": []}  # the acknowledged values of each counter
         self.unknown = []  # a counter's name for each increment that may have happened
         self.rounds = dict.fromkeys(NODES, 0)

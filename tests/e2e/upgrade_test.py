@@ -6,6 +6,7 @@ import threading
 
 import pytest
 
+from harness.backups import back_up, restore_all
 from harness.cluster import Cluster
 from harness.members import ADD, LIST, RAISE, Ctl, call, change
 from harness.waiting import becomes, eventually
@@ -40,21 +41,43 @@ class Writer(threading.Thread):
         self.join()
 
 
+def level_after_a_write(replicas):
+    replicas.works()
+    return Ctl(replicas.servers).all_healthy(*replicas.rpc)["feature_level"]
+
+
+@pytest.mark.parametrize("size", [1, 3])
+@pytest.mark.parametrize("phase", PHASES)
+def test_a_new_cluster_starts_at_the_newest_level(replicas):
+    replicas.start_all()
+    assert level_after_a_write(replicas) == NEW
+
+
+@pytest.mark.parametrize("level", [OLD, pytest.param(NEW, marks=pytest.mark.deep)])
+@pytest.mark.parametrize("phase", PHASES)
+def test_a_restored_cluster_keeps_the_level_of_its_backup(replicas, level):
+    replicas.start_all(feature_level_max=level)
+    replicas.works()
+    back_up(replicas)
+    restore_all(replicas)
+    assert level_after_a_write(replicas) == level
+
+
 def test_ctl_shows_and_raises_the_level_of_a_local_cluster(box):
-    cluster = Cluster(box, 3, replicas=3, feature_level_max=3)
+    cluster = Cluster(box, 3, replicas=3, feature_level_max=4)
 
     def status_shows(pattern):
         eventually(lambda: cluster.ctl("status", status=None).out, re.compile(pattern, re.M).search)
 
-    status_shows(r"^feature level: 1\. All replicas support 3")
+    status_shows(r"^feature level: 2\. All replicas support 4")
     assert "is no feature level" in cluster.ctl("raise", "two", status=1).err
-    assert "node 1 supports only feature level 3" in cluster.ctl("raise", 4, status=1).err
-    cluster.ctl("raise", 2)
-    status_shows(r"^feature level: 2\. ")
+    assert "node 1 supports only feature level 4" in cluster.ctl("raise", 5, status=1).err
+    cluster.ctl("raise", 3)
+    status_shows(r"^feature level: 3\. ")
     eventually(lambda: cluster.ctl("raise", 1, status=None),
                lambda done: done.status == 1 and "never falls" in done.err)
-    assert "the feature level is 3" in cluster.ctl("upgrade").out
-    status_shows("^feature level: 3$")
+    assert "the feature level is 4" in cluster.ctl("upgrade").out
+    status_shows("^feature level: 4$")
 
 
 @pytest.mark.deep
@@ -95,19 +118,19 @@ def test_a_cluster_under_load_goes_to_a_new_program_and_back_and_loses_no_write(
 @pytest.mark.parametrize("phase", PHASES)
 def test_the_old_program_returns_until_the_raise_and_is_refused_after_it(box, replicas):
     replicas.start_all(but=3, feature_level_max=NEW)
-    replicas.start(3)
+    replicas.start(3, feature_level_max=OLD)
     replicas.works()
     change(replicas.values(), RAISE, 0, level=NEW, refusal="node 3 supports only feature level 1")
-    replicas.start(2)
+    replicas.start(2, feature_level_max=OLD)
     replicas.works()
     members = [replicas[1], *replicas.start_all(but=1, feature_level_max=NEW)]
     change(members, RAISE, 0, level=NEW)
     address = box.free_address()
-    joiner = replicas.start(4, rpc=address, peers=replicas.peers({4: address}), join=True)
+    joiner = replicas.start(4, rpc=address, peers=replicas.peers({4: address}), join=True, feature_level_max=OLD)
     change(members, ADD, 4, address, refusal="node 4 supports only feature level 1")
     joiner.err.shows("the cluster is at feature level 2, and this program supports only 1")
     replicas.works()
-    old = replicas.start(3, must_start=False)
+    old = replicas.start(3, must_start=False, feature_level_max=OLD)
     old.err.shows("data3 is too new: the cluster is at feature level 2")
     assert old.wait() == 1
     replicas.start(3, feature_level_max=NEW)

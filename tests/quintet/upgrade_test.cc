@@ -65,7 +65,7 @@ class AtDesk final : public Kind {
   Instant look_at_{};
 };
 
-/// Nodes 1 to 3 are founders. Node 4 knows only node 1.
+/// Nodes 1 to `founders` are founders. Another node knows only node 1.
 class Programs final : public sim::Protocol {
  public:
   explicit Programs(int phase) : phase_(phase) {}
@@ -83,6 +83,7 @@ class Programs final : public sim::Protocol {
   bool serves_with(std::uint32_t, std::uint32_t) const override { return false; }
 
   std::map<std::uint32_t, FeatureLevel> installed{{1, 1}, {2, 1}, {3, 1}, {4, 1}};
+  std::uint32_t founders = 3;
   bool know_their_addresses = true;
   Desk desk;
 
@@ -92,8 +93,10 @@ class Programs final : public sim::Protocol {
     Options options;
     options.seed = seed;
     options.feature_level_max = installed.at(self.value);
-    const auto nodes =
-        self.value <= 3 ? std::vector<NodeId>{{1}, {2}, {3}} : std::vector{NodeId{1}};
+    std::vector<NodeId> nodes;
+    for (std::uint32_t node = 1; node <= (self.value <= founders ? founders : 1); ++node) {
+      nodes.push_back({node});
+    }
     auto replica = std::make_unique<AtDesk<Kind>>(self, nodes, options, desk);
     replica->set_address(know_their_addresses ? "at" + std::to_string(self.value) : "");
     return replica;
@@ -126,6 +129,14 @@ class UpgradedCluster {
       crash(node, program);
       pass(seconds{2});
     }
+  }
+
+  /// The cluster is at level 1, and all its programs support level 2.
+  void found_and_install() {
+    programs.installed = {{1, 1}, {2, 2}, {3, 2}, {4, 2}};
+    pass(seconds{3});
+    install({1}, 2);
+    BOOST_TEST(levels() == "111");
   }
 
   MemberList list(std::uint32_t node) const {
@@ -223,6 +234,64 @@ std::string addresses_in(const MemberList& list) {
 
 }  // namespace
 
+BOOST_AUTO_TEST_CASE(a_new_cluster_has_the_level_of_its_founders_in_its_first_list) {
+  in_each_phase(2, [](UpgradedCluster& cluster, std::uint64_t seed) {
+    cluster.programs.installed = {{1, 2}, {2, 2}, {3, 2}, {4, 1}};
+    cluster.programs.founders = seed == 1 ? 1 : 3;
+    for (int i = 0; i < 30'000 && cluster.list(1).introduction.list.cluster == 0; ++i) {
+      cluster.pass(microseconds{100});
+    }
+    BOOST_TEST(cluster.list(1).feature_level == 2U);
+  });
+}
+
+BOOST_AUTO_TEST_CASE(one_old_founder_keeps_the_level_at_1_also_when_it_is_upgraded_or_removed) {
+  in_each_phase(2, [](UpgradedCluster& cluster, std::uint64_t seed) {
+    cluster.programs.installed = {{1, 2}, {2, 2}, {3, 1}, {4, 2}};
+    cluster.pass(seconds{3});
+    BOOST_TEST(cluster.all_take_writes());
+    if (seed == 1) {
+      cluster.install({3}, 2);
+    } else {
+      cluster.crash(3, 1, seconds{60});
+      cluster.pass(seconds{3});
+      BOOST_TEST(cluster.ask({.verb = MemberVerb::remove, .node = {3}}) == "ok ");
+    }
+    cluster.install({1, 2}, 2);
+    BOOST_TEST(cluster.takes_a_write(1));
+    BOOST_TEST(cluster.levels() == "111");
+  });
+}
+
+BOOST_AUTO_TEST_CASE(a_crash_at_any_time_of_the_founding_leaves_the_level_of_the_founders) {
+  in_each_phase(12, [](UpgradedCluster& cluster, std::uint64_t seed) {
+    Random random{seed};
+    cluster.programs.installed = {{1, 2}, {2, 2}, {3, 2}, {4, 2}};
+    cluster.pass(random.between(Duration{}, milliseconds{seed % 3 == 0 ? 10 : 1000}));
+    for (const std::uint32_t node : {1U, 2U, 3U}) {
+      if (seed % 4 == 0 || seed % 4 == node) {
+        cluster.crash(node, 2);
+      }
+    }
+    cluster.pass(seconds{4});
+    BOOST_TEST(cluster.levels() == "222");
+  });
+}
+
+BOOST_AUTO_TEST_CASE(a_founder_that_comes_late_decides_the_level) {
+  in_each_phase(2, [](UpgradedCluster& cluster, std::uint64_t seed) {
+    const auto program = static_cast<FeatureLevel>(seed);
+    cluster.programs.installed = {{1, 2}, {2, 2}, {3, 2}, {4, program}};
+    cluster.programs.founders = 4;
+    cluster.crash(4, program, seconds{4});
+    cluster.pass(seconds{3});
+    BOOST_TEST(cluster.levels() == "111");
+    cluster.pass(seconds{4});
+    BOOST_TEST(cluster.levels() == (program == 2 ? "222" : "111"));
+    BOOST_TEST(cluster.takes_a_write(4));
+  });
+}
+
 BOOST_AUTO_TEST_CASE(old_and_new_programs_work_together_until_all_can_raise) {
   in_each_phase(2, [](UpgradedCluster& cluster, std::uint64_t) {
     cluster.pass(seconds{3});
@@ -245,8 +314,7 @@ BOOST_AUTO_TEST_CASE(old_and_new_programs_work_together_until_all_can_raise) {
 
 BOOST_AUTO_TEST_CASE(the_earlier_word_of_a_member_that_is_down_allows_no_raise) {
   in_each_phase(2, [](UpgradedCluster& cluster, std::uint64_t) {
-    cluster.programs.installed = {{1, 2}, {2, 2}, {3, 2}, {4, 2}};
-    cluster.pass(seconds{3});
+    cluster.found_and_install();
     const std::uint32_t down = cluster.list(1).leader.value == 3 ? 2 : 3;
     cluster.crash(down, 1, seconds{12});
     cluster.pass(milliseconds{1});
@@ -261,8 +329,7 @@ BOOST_AUTO_TEST_CASE(the_earlier_word_of_a_member_that_is_down_allows_no_raise) 
 
 BOOST_AUTO_TEST_CASE(after_the_raise_an_old_program_neither_starts_nor_joins) {
   in_each_phase(2, [](UpgradedCluster& cluster, std::uint64_t) {
-    cluster.programs.installed = {{1, 2}, {2, 2}, {3, 2}, {4, 1}};
-    cluster.pass(seconds{3});
+    cluster.found_and_install();
     BOOST_TEST(cluster.raise(2) == "ok ");
     cluster.pass(seconds{3});
     cluster.install({3}, 1);
@@ -288,8 +355,7 @@ BOOST_AUTO_TEST_CASE(a_crash_during_the_raise_leaves_one_level_and_no_old_progra
   std::map<bool, int> outcomes;
   in_each_phase(8, [&](UpgradedCluster& cluster, std::uint64_t seed) {
     Random random{seed};
-    cluster.programs.installed = {{1, 2}, {2, 2}, {3, 2}, {4, 2}};
-    cluster.pass(seconds{3});
+    cluster.found_and_install();
     const NodeId asked = cluster.send({.verb = MemberVerb::raise, .feature_level = 2});
     cluster.pass(random.between(Duration{}, milliseconds{seed % 4 == 0 ? 150 : 5}));
     const std::uint32_t victim = seed % 3 == 0 ? asked.value : asked.value % 3 + 1;
@@ -313,8 +379,7 @@ BOOST_AUTO_TEST_CASE(a_crash_during_the_raise_leaves_one_level_and_no_old_progra
 
 BOOST_AUTO_TEST_CASE(the_level_stays_when_the_replica_that_raised_it_loses_its_disk_at_once) {
   in_each_phase(4, [](UpgradedCluster& cluster, std::uint64_t) {
-    cluster.programs.installed = {{1, 2}, {2, 2}, {3, 2}, {4, 2}};
-    cluster.pass(seconds{3});
+    cluster.found_and_install();
     const NodeId asked = cluster.send({.verb = MemberVerb::raise, .feature_level = 2});
     for (int i = 0; i < 100'000 && cluster.list(asked.value).feature_level == 1; ++i) {
       cluster.pass(microseconds{20});

@@ -42,8 +42,13 @@ const Announcement* Announcements::of(Instant now, NodeId node) const {
 }
 
 const Announcement* Announcements::last_of(NodeId node, std::uint64_t disk) const {
+  const Announcement* const said = last_of(node);
+  return said != nullptr && said->disk == disk ? said : nullptr;
+}
+
+const Announcement* Announcements::last_of(NodeId node) const {
   const auto found = entries_.find(node);
-  return found != entries_.end() && found->second.said.disk == disk ? &found->second.said : nullptr;
+  return found != entries_.end() ? &found->second.said : nullptr;
 }
 
 }  // namespace kv

@@ -21,7 +21,8 @@ struct Announcement {
   FeatureLevel feature_level_max = first_feature_level;  // of its program
   std::string address;                                   // of its RPC; empty: it does not know
   Instant heard{};
-  bool caught_up = false;  // see Announcements::see_progress()
+  bool caught_up = false;                             // see Announcements::see_progress()
+  FeatureLevel founding_level = first_feature_level;  // as in an Introduction
 
   static void fields(auto& self, auto& visit) {
     visit("node", self.node.value);
@@ -30,6 +31,7 @@ struct Announcement {
     visit("address", self.address);
     visit("heard", self.heard);
     visit("caught_up", self.caught_up);
+    visit("founding_level", self.founding_level);
   }
 };
 
@@ -51,6 +53,8 @@ class Announcements {
   const Announcement* of(Instant now, NodeId node) const;
   /// However long ago. Null if that node has said nothing, or last spoke on another disk.
   const Announcement* last_of(NodeId node, std::uint64_t disk) const;
+  /// The same, on any disk.
+  const Announcement* last_of(NodeId node) const;
 
  private:
   struct Entry {

@@ -81,6 +81,7 @@ void DiskIdentity::recover(const DiskNote& note) {
     waited_ = note.waited;
     since_ = note.since;
     history_ = note.history;
+    own_.founding_level = note.founding_level;
   }
 }
 
@@ -93,12 +94,16 @@ void DiskIdentity::start(Instant now, std::uint64_t fresh, const DisksOfCluster&
     standing_ = DiskStanding::waiting;
     waited_ = true;
   }
+  const FeatureLevel offered = own_.founding_level;
+  const bool is_empty_founder = is_new && !has_data_ && !waited_;
+  own_.founding_level =
+      std::min(is_empty_founder ? newest_feature_level : offered, options_.feature_level_max);
   DiskStart& own = starts_[self_];
   if (compares_starts()) {
     history_.add(own);
   }
   own = {.disk = disk(), .number = own.disk == disk() ? own.number + 1 : 1, .id = fresh};
-  if (is_new || compares_starts()) {
+  if (is_new || compares_starts() || own_.founding_level != offered) {
     record_own(output);
   }
   learn(list, output);
@@ -172,7 +177,8 @@ void DiskIdentity::hear_announcement(Instant now, NodeId from, const Introductio
              .disk = introduction.disk,
              .feature_level_max = introduction.feature_level_max,
              .address = introduction.address,
-             .heard = now});
+             .heard = now,
+             .founding_level = introduction.founding_level});
 }
 
 void DiskIdentity::hear_list(NodeId from, const Introduction& introduction,
@@ -337,6 +343,14 @@ bool DiskIdentity::may_vouch() const {
   return is_founder(self_) && !waited_;
 }
 
+/// `disk` is 0 if the list does not name it yet. A founder that has not been heard may be of any
+/// version.
+FeatureLevel DiskIdentity::offer_of(NodeId node, std::uint64_t disk) const {
+  const Announcement* const said = node == self_ ? &own_ : announced_.last_of(node);
+  const bool counts = is_founder(node) && said != nullptr && (disk == 0 || disk == said->disk);
+  return counts ? said->founding_level : first_feature_level;
+}
+
 bool DiskIdentity::is_founder(NodeId node) const {
   return std::ranges::find(founders_, node) != founders_.end();
 }
@@ -369,6 +383,7 @@ void DiskIdentity::wait(std::string_view why, NodeId by, IdentityOutput& output)
   const bool left = is_member() && why == removed;
   standing_ = DiskStanding::waiting;
   waited_ = true;
+  own_.founding_level = first_feature_level;
   vouchers_.clear();  // so that it applies to them too
   silent_until_ = {};
   expected_ = false;
@@ -468,7 +483,8 @@ Introduction DiskIdentity::introduction() const {
           .standing = standing_,
           .list = list_,
           .feature_level_max = own_.feature_level_max,
-          .address = own_.address};
+          .address = own_.address,
+          .founding_level = own_.founding_level};
 }
 
 const Announcement* DiskIdentity::announcement_of(NodeId node, std::uint64_t disk) const {
@@ -497,6 +513,11 @@ FeatureLevel DiskIdentity::feature_level() const {
   return supports(needed) ? list_.feature_level : needed;
 }
 
+bool DiskIdentity::awaits_feature_level() const {
+  return list_.cluster == 0 && standing_ != DiskStanding::waiting && !has_too_new_data() &&
+         std::max(own_.founding_level, data_level_) > first_feature_level;
+}
+
 DiskNote DiskIdentity::note_of(NodeId node) const {
   const auto disk = disks_.find(node);
   const bool own = node == self_;
@@ -506,7 +527,8 @@ DiskNote DiskIdentity::note_of(NodeId node) const {
           .speaks = own && is_member(),
           .waited = own && waited_,
           .since = own ? since_ : 0,
-          .history = own ? history_ : StartHistory{}};
+          .history = own ? history_ : StartHistory{},
+          .founding_level = own ? own_.founding_level : first_feature_level};
 }
 
 std::vector<DiskNote> DiskIdentity::notes() const {

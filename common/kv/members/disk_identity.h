@@ -20,12 +20,18 @@
 //    members may be down. If they know a start or a mark that the disk lacks, it waits. (Phase 3
 //    needs all answers, and compares processes itself. In phase 4, acceptors answer at once.)
 //
+// 6. A founder's disk that begins empty offers its program's feature level, and keeps that offer.
+//    All other disks offer level 1. While the members are exactly the founders, the list gets the
+//    lowest of their offers. So a new cluster starts at the highest level that all founders
+//    support, and neither a newer program nor a restore raises the level of existing data.
+//
 // In addition, each protocol counts a vote or an acknowledgement only for the disk in its own
 // member list. A promise of one disk never counts for another disk of the same node.
 //
 // The class does no I/O. It is told everything and answers through IdentityOutput.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <set>
@@ -100,6 +106,7 @@ struct Introduction {
   StartHistory history;  // before `start`
   FeatureLevel feature_level_max = first_feature_level;  // of the sender's program
   std::string address;  // of the sender's RPC; empty: it does not know
+  FeatureLevel founding_level = first_feature_level;  // what the sender's disk offers (rule 6)
 
   bool operator==(const Introduction&) const = default;
   static void fields(auto& self, auto& visit) {
@@ -114,6 +121,7 @@ struct Introduction {
     visit("history", self.history);
     visit("feature_level_max", self.feature_level_max);
     visit("address", self.address);
+    visit("founding_level", self.founding_level);
   }
 };
 
@@ -128,6 +136,7 @@ struct DiskNote {
   bool waited = false;      // it can't be a founder's first disk any more
   std::uint64_t since = 0;  // the version of the list that accepted it; 0: it is a founder's
   StartHistory history;     // before `start`
+  FeatureLevel founding_level = first_feature_level;  // what it offers (rule 6)
 
   bool operator==(const DiskNote&) const = default;
 };
@@ -176,6 +185,8 @@ class DiskIdentity {
   // After a start: first recover() from records and snapshots, then start().
 
   void recover(const DiskNote& note);
+  /// The disk is not empty, even if it has no ID: it was restored, or an old version wrote it.
+  void see_data() { has_data_ = true; }
   /// If the disk has no ID yet, it gets `fresh` (not 0). `list` comes from the replica's durable
   /// state.
   void start(Instant now, std::uint64_t fresh, const DisksOfCluster& list, IdentityOutput& output);
@@ -236,6 +247,20 @@ class DiskIdentity {
   std::string_view address_of(NodeId node, std::uint64_t disk) const;
   /// As Members::feature_level().
   FeatureLevel feature_level() const;
+  /// As Members::awaits_feature_level().
+  bool awaits_feature_level() const;
+  /// The level that a list with these members must have at least (rule 6). Each has a `node` and a
+  /// `disk`.
+  template <typename Listed>
+  FeatureLevel founding_level(const std::vector<Listed>& members) const {
+    FeatureLevel level =
+        members.size() == founders_.size() ? own_.founding_level : first_feature_level;
+    for (auto each = members.begin(); each != members.end() && level > first_feature_level;
+         ++each) {
+      level = std::min(level, offer_of(each->node, each->disk));
+    }
+    return level;
+  }
   bool supports(FeatureLevel level) const { return level <= options_.feature_level_max; }
   /// see_feature_level() has returned true.
   bool has_too_new_data() const { return !supports(data_level_); }
@@ -246,6 +271,7 @@ class DiskIdentity {
   bool is_member() const { return standing_ == DiskStanding::member; }
   bool is_founder(NodeId node) const;
   bool may_vouch() const;
+  FeatureLevel offer_of(NodeId node, std::uint64_t disk) const;
   std::size_t vouchers_needed() const;
   void answer(NodeId from, const Introduction& asked, IdentityOutput& output);
   void hear_list(NodeId from, const Introduction& introduction, IdentityOutput& output);
@@ -275,6 +301,7 @@ class DiskIdentity {
   std::uint64_t since_ = 0;
   bool expected_ = false;
   bool complained_ = false;
+  bool has_data_ = false;
   std::map<NodeId, DiskStart> starts_;  // the last ones as members, and this disk's own
   StartHistory history_;                // of this disk
   std::set<NodeId> compared_;           // who answered a member that has just started

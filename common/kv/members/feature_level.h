@@ -4,6 +4,9 @@
 // support the next one, and it never falls. Until then, a new program writes nothing that the old
 // one can't read. Ask Members::feature_level() or ReplicaHost::feature_level() before you propose
 // something new. The raise is then before it in every replica's history.
+//
+// A new cluster starts at the highest level that all its founders support (disk_identity.h).
+// docs/operations/upgrade.md says what each level brings.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +16,7 @@ namespace kv {
 
 using FeatureLevel = std::uint32_t;
 
-/// The level of a new cluster, and of data that names none.
+/// The level of data that names none.
 inline constexpr FeatureLevel first_feature_level = 1;
 /// The highest level that this program supports.
 inline constexpr FeatureLevel newest_feature_level = 2;

@@ -140,6 +140,9 @@ class Members {
   /// The feature level in force, as far as this replica has committed it. If the cluster is beyond
   /// what this program supports, it is that higher level.
   virtual FeatureLevel feature_level() const { return members().feature_level; }
+  /// Whether the replica still waits for its first member list, which may bring a higher level. The
+  /// host holds commands until then, so that the first ones have that level too.
+  virtual bool awaits_feature_level() const { return false; }
 
   /// Answered by `id`, once: in a later step, and at the latest when the host's timeout ends.
   /// `aborted` means that it failed, or that it needs an operator. Programs don't retry it.

@@ -1,4 +1,4 @@
-// What a host answers while too many replicas are missing.
+// What a host answers while too many replicas are missing, and before the first member list.
 #include <atomic>
 #include <semaphore>
 
@@ -46,6 +46,26 @@ Reply missing_three(Status status) {
   return {.status = status, .why = "3 is missing"};
 }
 
+/// A ping ends the founding. It answers with the level of the stamp.
+class FoundingReplica : public ScriptedReplica, public Members {
+ public:
+  void request(Instant, RequestId id, const Command& command, Effects& out) override {
+    is_founded_ = is_founded_ || command.verb == Verb::ping;
+    keys_ += command.key;
+    out.answers.push_back({id, {.value = keys_ + std::to_string(command.stamp.feature_level)}});
+  }
+  MemberList members() const override {
+    return {.members = {}, .feature_level = is_founded_ ? 2U : 1U};
+  }
+  std::uint64_t members_version() const override { return is_founded_ ? 2 : 1; }
+  bool awaits_feature_level() const override { return !is_founded_; }
+  void change_members(Instant, RequestId, const MemberChange&, Effects&) override {}
+
+ private:
+  bool is_founded_ = false;
+  std::string keys_;  // of all requests so far
+};
+
 }  // namespace
 
 BOOST_AUTO_TEST_SUITE(host_replica_host_outage)
@@ -88,6 +108,48 @@ BOOST_AUTO_TEST_CASE(a_replica_that_answers_itself_has_the_reason_added_to_its_r
   const Reply reply = world.running.ask({.verb = Verb::erase, .key = "k"});
   BOOST_TEST(reply.why == "the key is busy; 3 is missing");
   BOOST_TEST((reply.status == Status::unavailable));
+}
+
+BOOST_AUTO_TEST_CASE(early_commands_keep_their_order_and_get_the_level_of_the_first_list) {
+  MemoryDisk disk;
+  Running running{disk};
+  auto options = running.options();
+  options.patience = std::chrono::hours{1};
+  BOOST_REQUIRE(running.start(std::make_unique<FoundingReplica>(), std::move(options)));
+  auto write = running.submit(put("a", "v"));
+  auto read = running.submit(get("b"));
+  BOOST_TEST(running.ask({.verb = Verb::ping}).value == "1");
+  BOOST_TEST(running.ask(get("c")).value == "abc2");
+  BOOST_TEST(write.get().value == "a2");
+  BOOST_TEST(read.get().value == "ab2");
+}
+
+BOOST_AUTO_TEST_CASE(an_early_command_is_certainly_not_done_when_its_time_is_over) {
+  MemoryDisk disk;
+  Running running{disk};
+  auto options = running.options();
+  options.patience = std::chrono::milliseconds{1};
+  BOOST_REQUIRE(running.start(std::make_unique<FoundingReplica>(), std::move(options)));
+  const Reply reply = running.ask(put("a", "v"));
+  BOOST_TEST((reply.status == Status::unavailable));
+  BOOST_TEST(reply.why == "the founders have not agreed yet");
+}
+
+BOOST_AUTO_TEST_CASE(an_outage_refuses_early_commands_at_once) {
+  MemoryDisk disk;
+  Running running{disk};
+  auto options = running.options();
+  options.patience = std::chrono::hours{1};
+  options.outage_ask_again = std::chrono::milliseconds{1};
+  options.serving = [](const Replica&) { return false; };
+  const auto is_missing = std::make_shared<std::atomic<bool>>(false);
+  options.outage = [is_missing](const MemberList&) {
+    return *is_missing ? host::Outage{.why = "3 is missing", .refuses = true} : host::Outage{};
+  };
+  BOOST_REQUIRE(running.start(std::make_unique<FoundingReplica>(), std::move(options)));
+  auto write = running.submit(put("a", "v"));
+  *is_missing = true;
+  BOOST_TEST((write.get() == Reply{.status = Status::unavailable, .why = "3 is missing"}));
 }
 
 BOOST_AUTO_TEST_SUITE_END()
