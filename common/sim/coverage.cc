@@ -15,6 +15,7 @@ std::vector<RareBranch> with_common_branches(std::vector<RareBranch> own) {
                          {"no_snapshot", "event=no_snapshot;"},
                          {"snapshot_damaged", "event=snapshot_damaged;"},
                          {"removed", "event=removed;"},
+                         {"raised", "raise is done;"},
                          {"stranger", "event=stranger;"},
                          {"id_reused", "the ID was another operation's"}});
   return own;

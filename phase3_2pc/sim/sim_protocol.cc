@@ -46,6 +46,7 @@ class TwoPhaseSimulation final : public sim::OperatedProtocol, public Witness {
   std::unique_ptr<Replica> make(NodeId self, std::uint32_t nodes, std::uint64_t seed) override {
     const Flags flags = flags_of(self, nodes, seed);
     options_.seed = flags.seed;
+    options_.feature_level_max = flags.feature_level_max;
     restarted_.insert(self);
     copies_.restart(self);
     return std::make_unique<TwoPhaseReplica>(self, flags.nodes,

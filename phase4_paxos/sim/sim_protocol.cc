@@ -38,6 +38,7 @@ class PaxosSimulation final : public sim::OperatedProtocol {
   std::unique_ptr<Replica> make(NodeId self, std::uint32_t nodes, std::uint64_t seed) override {
     const Flags flags = flags_of(self, nodes, seed);
     options_.seed = flags.seed;
+    options_.feature_level_max = flags.feature_level_max;
     const PaxosOptions options = operated() ? with_drawn_limits(options_) : options_;
     invariants_.on_restart(self);
     copies_.restart(self);

@@ -117,7 +117,8 @@ class RaftSimulation final : public sim::OperatedProtocol {
     silent_.resize(nodes);
     copies_.restart(self);
     const Flags flags = flags_of(self, nodes, seed);
-    const RaftReplicaOptions options = options_for(flags.seed, note_level_);
+    RaftReplicaOptions options = options_for(flags.seed, note_level_);
+    options.feature_level_max = flags.feature_level_max;
     if (operated()) {
       return std::make_unique<RuledReplica>(self, flags.nodes, with_drawn_limits(options));
     }

@@ -163,6 +163,12 @@ void OperatedCluster::check_done(const Change& change) {
   if (replica == nullptr || moves_leadership(change.what.verb)) {
     return;
   }
+  if (change.what.verb == MemberVerb::raise) {
+    if (replica->feature_level() < change.what.feature_level) {
+      world_.fail("a_change_that_is_ok_is_done", "raise");
+    }
+    return;
+  }
   const NodeId changed = change.what.node;
   const MemberList list = replica->members();
   const auto member = std::ranges::find(list.members, changed, &Member::node);
@@ -217,8 +223,11 @@ OperatedProtocol::Flags OperatedCluster::flags_of(NodeId self, std::uint64_t see
   if (connections_) {
     connections_->write_flags(self, named);
   }
+  const bool is_old = habits_.upgrades && self.value == 1 && starting.first_seed == 0;
   starting.first_seed = starting.first_seed == 0 ? seed : starting.first_seed;
-  return {.nodes = std::move(named), .seed = habits_.keeps_seed ? starting.first_seed : seed};
+  return {.nodes = std::move(named),
+          .seed = habits_.keeps_seed ? starting.first_seed : seed,
+          .feature_level_max = is_old ? first_feature_level : newest_feature_level};
 }
 
 // --- the console ---------------------------------------------------------------------------------

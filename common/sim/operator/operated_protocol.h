@@ -16,6 +16,7 @@ class OperatedProtocol : public Protocol {
   struct Flags {
     std::vector<NodeId> nodes;  // the founders, or the nodes to ask if it joins
     std::uint64_t seed = 0;
+    FeatureLevel feature_level_max = newest_feature_level;
   };
   using FlagsOf = std::function<Flags(NodeId self, std::uint64_t seed)>;
 

@@ -174,6 +174,9 @@ void Operator::change_at_will() {
   if (std::exchange(moves_leader_, false)) {
     return move_leader();
   }
+  if (habits_.upgrades && !has_raised_ && random_.chance(0.4)) {
+    return upgrade();
+  }
   const bool may_remove = voters() > habits_.members_least;
   std::vector<NodeId> choice = nodes_;
   std::erase_if(choice, [&](NodeId node) { return !may_remove && standing_of(node); });
@@ -190,6 +193,17 @@ void Operator::change_at_will() {
     add(node);
   } else {
     ask(MemberVerb::remove, node);
+  }
+}
+
+/// Every start of node 1 but its first has the new program.
+void Operator::upgrade() {
+  if (std::exchange(has_installed_, true)) {
+    return ask(MemberVerb::raise, nodes_.front());
+  }
+  if (!has_no_process(known(nodes_.front()).status)) {
+    console_.stop(nodes_.front());
+    console_.start(nodes_.front());
   }
 }
 
@@ -245,8 +259,9 @@ void Operator::ask(MemberVerb verb, NodeId node) {
   const MemberChange change{.verb = verb,
                             .node = node,
                             .address = verb == MemberVerb::add ? name + ":7111" : "",
-                            .dead = dead_for(node)};
-  if (!moves_leadership(verb)) {
+                            .dead = dead_for(node),
+                            .feature_level = verb == MemberVerb::raise ? newest_feature_level : 0};
+  if (verb == MemberVerb::add || verb == MemberVerb::remove) {
     known(node).unfinished = verb;
     ++known(node).failures;
   }
@@ -323,6 +338,10 @@ void Operator::on_answer(std::uint64_t number, const Reply& reply) {
   const Open ended = *open_;
   open_.reset();
   see_blame(reply.why);
+  if (ended.verb == MemberVerb::raise) {
+    has_raised_ = is_ok;
+    return;
+  }
   Known& seen = known(ended.node);
   const bool removes = ended.verb == MemberVerb::remove;
   seen.is_refused_removal = removes && reply.status == Status::bad_request;

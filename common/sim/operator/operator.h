@@ -19,8 +19,8 @@ namespace kv::sim {
 
 /// The operator's commands, as `quintet ctl` calls them.
 constexpr std::string_view command_of(MemberVerb verb) {
-  if (verb == MemberVerb::resign) {
-    return "resign";
+  if (verb == MemberVerb::resign || verb == MemberVerb::raise) {
+    return verb == MemberVerb::resign ? "resign" : "raise";
   }
   return verb == MemberVerb::add ? "add" : verb == MemberVerb::remove ? "remove" : "transfer";
 }
@@ -99,6 +99,7 @@ class Operator {
   bool needs_repair(NodeId node) const;
   void repair(NodeId node);
   void change_at_will();
+  void upgrade();
   void move_leader();
   void restart_resigned();
   void add(NodeId node);
@@ -120,7 +121,9 @@ class Operator {
   bool moves_leader_ = false;     // once more, as in a rolling restart
   std::vector<NodeId> stopping_;  // they were asked to resign
   std::uint64_t commands_ = 0;
-  std::size_t turn_ = 0;  // the nodes in trouble take turns
+  std::size_t turn_ = 0;        // the nodes in trouble take turns
+  bool has_installed_ = false;  // the new program, if it upgrades
+  bool has_raised_ = false;
   bool repairs_ = false;
   bool is_done_ = false;
   std::string waits_for_;

@@ -18,6 +18,9 @@ struct OperatorHabits {
   bool keeps_seed = false;          // it gives a node the same --seed at every start
   bool forces = false;              // it repeats a refused removal with --force
   bool has_addresses = false;       // its replicas have addresses, and Connections
+  /// Node 1 begins with a program of feature level 1. The operator replaces it, and raises the
+  /// level.
+  bool upgrades = false;
 };
 
 inline OperatorHabits draw_habits(std::uint32_t nodes, std::uint64_t seed) {
@@ -34,6 +37,7 @@ inline OperatorHabits draw_habits(std::uint32_t nodes, std::uint64_t seed) {
   habits.forces = random.chance(0.05);
   habits.keeps_seed = random.chance(0.2);
   habits.has_addresses = random.chance(0.5);
+  habits.upgrades = random.chance(0.25);
   return habits;
 }
 
