@@ -49,12 +49,17 @@ void ReplicaHost::Driver::run() {
 void ReplicaHost::Driver::watch_turns() {
   WorkMeter::Reading reading;
   do {
-    reading = meter_.read(run_now());
+    const Instant now = run_now();
+    reading = meter_.read(now);
+    Duration length = threaded_ != nullptr ? threaded_->look_at_threads(now) : Duration{};
     if (reading.state == WorkMeter::State::busy) {
-      transport_.send_busy(reading.length);
+      length = std::max(length, reading.length);
       if (threaded_ != nullptr) {
         threaded_->see_busy_host(reading.length);
       }
+    }
+    if (length > Duration{}) {
+      transport_.send_busy(length);
     }
   } while (pause_until(reading.next));
 }

@@ -4,6 +4,7 @@
 #include <functional>
 
 #include "common/core/time.h"
+#include "common/host_core/busy_time.h"
 
 namespace kv::host {
 
@@ -15,9 +16,14 @@ class Threaded {
   /// Call it before start(). The Replica's threads call `on_news` when tick() has new effects. They
   /// hold no lock then, and `on_news` may call the Replica on that thread.
   virtual void tell_news(std::function<void()> on_news) = 0;
-  /// The host has worked on one turn for `length`, so the Replica's threads get no messages. Unlike
-  /// the other calls, it comes from another thread, during that turn.
+  // Only the host's thread `busy` calls the next two, also during other calls.
+
+  /// The host has worked on one turn for `length`, so the Replica's threads get no messages.
   virtual void see_busy_host(Duration /*length*/) {}
+  /// How long one of its threads has been executing commands. 0 if none is busy, or if it hangs:
+  /// see WorkMeter.
+  virtual Duration look_at_threads(Instant /*now*/) { return {}; }
+
   /// After it returns, none of its threads runs.
   virtual void stop_threads() = 0;
 };

@@ -48,6 +48,17 @@ const char* refusal_to_forward(const Command& update) {
   return why == nullptr && bytes_of(update) > command_bytes_max ? "the update is too long" : why;
 }
 
+/// Tells the peers the round trip of this replica's slowest link, since their requests wait for it
+/// too. Release 0.3.0 takes it for moving bytes, and also waits longer.
+Bytes slow_link_report(Duration round_trip) {
+  return wire::encode_link_signal({wire::LinkEvent::receiving, Instant{} + round_trip});
+}
+
+/// 0 if `signal` is no slow_link_report().
+Duration round_trip_in(const wire::LinkSignal& signal) {
+  return signal.event == wire::LinkEvent::receiving ? signal.probed_at - Instant{} : Duration{};
+}
+
 }  // namespace
 
 TwoPhaseReplica::TwoPhaseReplica(NodeId self, const std::vector<NodeId>& members,
@@ -223,6 +234,9 @@ void TwoPhaseReplica::on_link_signal(Instant now, NodeId from, const wire::LinkS
   }
   if (from == self_) {
     return;
+  }
+  if (const Duration round_trip = round_trip_in(signal); round_trip > Duration{}) {
+    return outbox_.slack().on_report(now, from, round_trip);
   }
   outbox_.on_link_signal(now, from, signal);
   if (signal.shows_transfer()) {
@@ -475,6 +489,11 @@ void TwoPhaseReplica::flush(Instant now, Effects& out) {
     heartbeat_at_ =
         now + (takes_part() && !asks ? options_.pulse_every : options_.join_pulse_every);
     outbox_.heartbeat(heartbeat());
+    if (const Duration round_trip = outbox_.slack().own_round_trip(); round_trip > Duration{}) {
+      for (const NodeId peer : outbox_.peers()) {
+        outbox_.tell_at_once(peer, slow_link_report(round_trip));
+      }
+    }
   }
   if (identity_.speaks()) {
     lease_.renew(now, identity_.disk());

@@ -7,7 +7,6 @@
 #include "common/core/check.h"
 #include "common/host/clock.h"
 #include "common/host/process/thread_name.h"
-#include "common/host_core/busy_time.h"
 #include "common/wire/link_signal.h"
 
 namespace kv::paxos {
@@ -218,7 +217,7 @@ bool RoleThreads::RoleThread::step(const std::vector<Letter>& letters, RoleOutpu
 
 /// On the proposer's thread. False: the learner hangs, so the proposer ignores messages and time.
 bool RoleThreads::proposer_may_act(Instant now, Role& role) {
-  const host::WorkMeter::State learner = of(Part::learner).meter().read(now).state;
+  const host::WorkMeter::State learner = learner_state_.load(std::memory_order_relaxed);
   if (learner == host::WorkMeter::State::busy) {
     dynamic_cast<Proposer&>(role).on_learner_busy(now);
   } else if (learner == host::WorkMeter::State::hung) {
@@ -260,6 +259,12 @@ void RoleThreads::stop_threads() {
 void RoleThreads::see_busy_host(Duration length) {
   const Bytes signal = wire::encode_link_signal(wire::LinkSignal::busy(length));
   deliver(Part::proposer, {self(), std::make_shared<const Bytes>(signal)}, WakePolicy::now);
+}
+
+Duration RoleThreads::look_at_threads(Instant now) {
+  const host::WorkMeter::Reading learner = of(Part::learner).meter().read(now);
+  learner_state_.store(learner.state, std::memory_order_relaxed);
+  return learner.state == host::WorkMeter::State::busy ? learner.length : Duration{};
 }
 
 void RoleThreads::begin(Part part, Role& role) {

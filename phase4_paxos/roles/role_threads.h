@@ -43,6 +43,7 @@ class RoleThreads final : public RolesApart, public host::Threaded {
 
   void tell_news(std::function<void()> on_news) override { on_news_ = std::move(on_news); }
   void see_busy_host(Duration length) override;
+  Duration look_at_threads(Instant now) override;
   void stop_threads() override;
 
  private:
@@ -66,7 +67,8 @@ class RoleThreads final : public RolesApart, public host::Threaded {
   std::function<void()> on_news_ = [] {};
   std::atomic<bool> news_{false};  // there may be effects to collect
   std::atomic<bool> leads_{false};
-  Mutex outbox_mutex_;  // locked before that of a mailbox
+  std::atomic<host::WorkMeter::State> learner_state_{};  // at the last look_at_threads()
+  Mutex outbox_mutex_;                                   // locked before that of a mailbox
   Effects outbox_ QUINTET_GUARDED_BY(outbox_mutex_);
   std::atomic<std::size_t> outbox_bytes_{0};  // posted since the last collect()
   Mutex home_mutex_;

@@ -17,7 +17,7 @@ def troubles_of(cluster):
 
 @pytest.mark.deep
 @pytest.mark.busy(cores=2)
-@pytest.mark.parametrize("phase, words", [(3, ()), (4, ()), (4, ("--", "--colocate")), (5, ())])
+@pytest.mark.parametrize("phase, words", [(3, ()), (4, ()), (4, ("--colocate",)), (5, ())])
 def test_a_row_of_long_commands_causes_no_election_and_loses_no_peer(box, phase, words):
     cluster = Cluster(box, phase, *words, replicas=3)
     for node in cluster.values():
