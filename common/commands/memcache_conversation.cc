@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <functional>
+#include <span>
 
 #include "common/kv/builtin/request.h"
 #include "common/wire/dialects/http_request_line.h"
@@ -14,6 +15,70 @@ using Read = wire::MemcacheReader::Found;
 
 /// The version whose commands and answers these are. Libraries choose their requests by it.
 constexpr std::string_view memcached_version = "1.6.18";
+
+/// So much of a long line's list of words stays allocated for the next request.
+constexpr std::size_t idle_words_max = 256;
+
+/// Whether a command that takes `noreply` has too few or too many words for any of its forms.
+/// memcached then answers ERROR before it looks for `noreply`.
+bool has_wrong_word_count(const std::vector<ByteView>& words) {
+  struct Form {
+    ByteView verb;
+    std::size_t words_min;
+    std::size_t words_max;
+  };
+  static constexpr std::array<Form, 12> forms{{{"set", 5, 6},
+                                               {"add", 5, 6},
+                                               {"replace", 5, 6},
+                                               {"append", 5, 6},
+                                               {"prepend", 5, 6},
+                                               {"cas", 6, 7},
+                                               {"incr", 3, 4},
+                                               {"decr", 3, 4},
+                                               {"touch", 3, 4},
+                                               {"delete", 2, 4},
+                                               {"flush_all", 1, 3},
+                                               {"verbosity", 2, 3}}};
+  const auto form = std::ranges::find(forms, words[0], &Form::verb);
+  return form != forms.end() && (words.size() < form->words_min || words.size() > form->words_max);
+}
+
+bool is_flag_of_meta_set(ByteView flag) {
+  const ByteView token = flag.substr(1);
+  switch (flag.front()) {
+    case 'C':
+      return wire::memcache_number_of<std::uint64_t>(token).has_value();
+    case 'F':
+      return wire::memcache_number_of<std::uint32_t>(token).has_value();
+    case 'T':
+      return wire::memcache_number_of(token).has_value();
+    case 'M':
+      return token.find_first_of("SEARPsearp") == 0;
+    default:
+      return flag.find_first_of("bcIkOqs") == 0;
+  }
+}
+
+/// The key of a valid `set`, or of a valid `ms` in any mode. Nothing for other commands with data.
+std::optional<Bytes> key_of_set(const std::vector<ByteView>& words) {
+  if (!is_memcache_key(words[1])) {
+    return std::nullopt;
+  }
+  if (words[0] != "ms") {
+    const bool is_set = words[0] == "set" && words.size() > 3 &&
+                        wire::memcache_number_of<std::uint32_t>(words[2]) &&
+                        wire::memcache_number_of(words[3]);
+    return is_set ? std::optional{Bytes{words[1]}} : std::nullopt;
+  }
+  std::string letters;
+  for (const ByteView flag : std::span{words}.subspan(3)) {
+    if (!is_flag_of_meta_set(flag) || letters.find(flag.front()) != std::string::npos) {
+      return std::nullopt;
+    }
+    letters += flag.front();
+  }
+  return meta_key_of(words);
+}
 
 /// stats cachedump SLAB LIMIT: all keys are in slab 1. A limit of 0 is none.
 void list_keys(MemcacheCall& call) {
@@ -79,7 +144,10 @@ Conversation::Found MemcacheConversation::look(ByteView bytes, Bytes& out) {
 
 void MemcacheConversation::next_request() {
   reader_.next();
-  is_first_ = false;
+  is_first_ = is_silent_ = false;
+  if (words_.capacity() > idle_words_max) [[unlikely]] {
+    words_ = std::vector<ByteView>{};
+  }
 }
 
 bool MemcacheConversation::is_builtin(ByteView bytes) {
@@ -87,7 +155,7 @@ bool MemcacheConversation::is_builtin(ByteView bytes) {
     return false;
   }
   const std::vector<ByteView>& words = reader_.words(bytes);
-  return !words.empty() && is_memcache_builtin(words[0]);
+  return !words.empty() && is_memcache_builtin(words[0]) && !has_wrong_word_count(words);
 }
 
 bool MemcacheConversation::append_builtin(ByteView bytes, Bytes& out) {
@@ -115,24 +183,42 @@ void MemcacheConversation::run(ByteView bytes, Workspace& items, Bytes& out, Own
   if (found_ == Read::passed) {
     return;
   }
+  if (found_ == Read::too_many_keys) {
+    out += "CLIENT_ERROR line too long: a get takes up to " +
+           std::to_string(wire::memcache_get_line_bytes_max) + " bytes\r\n";
+    return;
+  }
   words_ = reader_.words(bytes);
-  const bool has_noreply = found_ == Read::whole && is_silent(words_);
-  words_.resize(words_.size() - (has_noreply ? 1 : 0));
+  if (words_.empty() || (trusted_ && has_wrong_word_count(words_))) {
+    out += "ERROR\r\n";
+    return;
+  }
+  is_silent_ = is_silent(words_);
+  words_.resize(words_.size() - (is_silent_ ? 1 : 0));
   if (found_ == Read::too_long) {
-    out += "SERVER_ERROR object too large for cache\r\n";
+    refuse_value(items, out);
+  } else if (found_ == Read::bad_length) {
+    out.append(bad_format).append("\r\n");
   } else if (found_ == Read::bad_data) {
     out += "CLIENT_ERROR bad data chunk\r\n";
-  } else if (words_.empty()) {
-    out += "ERROR\r\n";
   } else if (!trusted_) {
     let_in(words_, reader_.data(bytes), out);
   } else {
     MemcacheCall call{words_, {}, items, out};
     run_own(call);
   }
-  if (has_noreply) {
+  if (is_silent_) {
     out.clear();
   }
+}
+
+/// The client wanted to replace the old value, so readers must not get that any more.
+void MemcacheConversation::refuse_value(Workspace& items, Bytes& out) {
+  const std::optional<Bytes> key = trusted_ ? key_of_set(words_) : std::nullopt;
+  if (key && items.get(*key)) {
+    items.erase(*key);
+  }
+  out += "SERVER_ERROR object too large for cache\r\n";
 }
 
 /// The commands about the server and the connection.
@@ -167,7 +253,9 @@ void MemcacheConversation::done() {
 }
 
 void MemcacheConversation::fail(const ReplyView& reply, Bytes& out) {
-  append_memcache_error(reply, out);
+  if (!is_silent_) {
+    append_memcache_error(reply, out);
+  }
 }
 
 }  // namespace kv::commands

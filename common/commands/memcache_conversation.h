@@ -35,6 +35,7 @@ class MemcacheConversation final : public Conversation {
   bool shows_flags() const override { return true; }
 
   void run_own(MemcacheCall& call);
+  void refuse_value(Workspace& items, Bytes& out);
   void let_in(const std::vector<ByteView>& words, ByteView data, Bytes& out);
 
   const Server& server_;
@@ -42,6 +43,7 @@ class MemcacheConversation final : public Conversation {
   wire::MemcacheReader::Found found_ = wire::MemcacheReader::Found::partial;
   std::vector<ByteView> words_;  // kept for its capacity
   bool trusted_;
+  bool is_silent_ = false;  // the request of this job has `noreply`
   bool leaves_ = false;
   bool is_first_ = true;
 };

@@ -45,6 +45,14 @@ def test_the_tools_ping_load_and_flush_a_store(ports, tool):
     tool("memcflush")
 
 
+def test_pymemcache_gets_6000_keys_and_no_value_that_a_large_set_has_outdated(box, ports):
+    first, last = (box.keep(pymemcache.Client(("127.0.0.1", port), timeout=10)) for port in (ports[0], ports[-1]))
+    assert first.set_many({"page": "old", "other": "kept"}, noreply=False) == []
+    first.set("page", "x" * 1_100_000, noreply=True)
+    keys = [f"{number:039}" for number in range(6000)] + ["page", "other"]
+    assert first.get_many(keys) == last.get_many(keys) == {"other": b"kept"}
+
+
 def test_pymemcache_sees_one_store_at_two_replicas(box, ports):
     first, last = (box.keep(pymemcache.Client(("127.0.0.1", port), serde=serde.pickle_serde, timeout=10))
                    for port in (ports[0], ports[-1]))

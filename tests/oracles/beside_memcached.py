@@ -19,16 +19,20 @@ CLOCK_SLACK_S = 400  # the ends of items are 1,000 s apart
 KEYS = ["a", "b", "c", "k" * 250]
 VALUES = ["", "v", "two words", "v\r\nv", "0", "7", "10", "007", "-1", "+1", " 5", "5 ", "5 x", "18446744073709551615",
           "18446744073709551616", "\xff\0"]
+SILENCES = ["", " noreply"]
 NO_NUMBERS = ["x", "-1", "1.5", "18446744073709551616"]
+TOO_LARGE = "x" * 1_100_000
 UNIQUE = "<unique>"  # stands for the number that each server has given last
 
-# Each row of the manual, with requests whose answers show it. None: it needs several clients, or a hash.
+# Each row of the manual, with requests whose answers show it. None: it needs a server with other flags.
 DIFFERENCES = {
     "other meta flags": "mg a h R30\r\nme u\r\n",
     "`mg` with `k`": "ms eA== 1 b\r\nv\r\nmg x k\r\n",
     "`incr` `decr` `ma`": "set n 0 0 2\r\n10\r\ndecr n 1\r\nget n\r\n",
     "`flush_all`": "flush_all 100\r\n",
     "`stats` `verbosity`": "stats settings\r\n",
+    "a long `get`": "get " + f"{'k' * 250} " * 16_000 + "\r\n",
+    "a full store": None,
     "errors": "set e x 0 1\r\nv\r\n",
 }
 
@@ -78,7 +82,7 @@ class Comparison:
 
     def compare(self, request):
         self.run.story[1:] = self.run.story[1:][-8:]
-        self.run.tell(repr(request.replace("k" * 250, "k…")))
+        self.run.tell(repr(request.replace("k" * 250, "k…"))[:400])
         theirs, ours = self.memcached.ask(request), self.quintet.ask(request)
         require(agree(theirs, ours), SAME, f"\n  memcached: {theirs}\n    Quintet: {ours}")
 
@@ -105,8 +109,9 @@ class Comparison:
     def store(self):
         verb = self.random.choice(["set", "set", "set", "add", "replace", "append", "prepend"])
         value = self.random.choice(VALUES)
-        if self.run.chance(0.03):  # no data follows a length that is no number
-            return self.compare(f"{verb} {self.key()} 0 0 {self.random.choice(NO_NUMBERS)}\r\n")
+        if self.run.chance(0.03):  # no data follows a length that is no number, or 2 GiB
+            length = self.random.choice([*NO_NUMBERS, 2**31 - 2, 2**32 - 1])
+            return self.compare(f"{verb} {self.key()} 0 0 {length}\r\n")
         silence = " noreply" * self.run.chance(0.1)
         words = (self.random.choice(KEYS), 0, 0) if silence else (self.key(), self.client_flags(), self.seconds())
         self.compare(f"{verb} {' '.join(map(str, words))} {len(value)}{silence}\r\n{value}\r\n")
@@ -172,6 +177,23 @@ class Comparison:
                                          "GET a\r\n", "nonsense\r\n", "get\r\n", "mg\r\n", "flush_all x\r\n",
                                          "stats nonsense\r\n"]))
 
+    def large(self):
+        """Some of these erase the old value."""
+        key, length, half = self.random.choice(KEYS), len(TOO_LARGE), len(TOO_LARGE) // 2
+        verb, silence = self.random.choice(["set", "add", "replace", "append", "prepend"]), self.random.choice(SILENCES)
+        flags = self.random.sample(["q", "k", "T1000", "C1", "Fx", "!", "M" + self.random.choice("EAPRSX")], 2)
+        line = self.random.choice([f"set {key} 0 0 {length}{silence}", f"{verb} {key} 0 0 {length}{silence}",
+                                   f"cas {key} 0 0 {length} 1{silence}", f"ms {key} {length} {' '.join(flags)}"])
+        self.compare(f"set {key} 0 0 {half}\r\n{TOO_LARGE[:half]}\r\n")
+        self.compare(self.random.choice([f"append {key} 0 0 {half}", f"ms {key} {half} MP q k"])
+                     + f"\r\n{TOO_LARGE[:half]}\r\n")
+        self.compare(f"{line}\r\n{TOO_LARGE}\r\n")
+        self.compare(f"mg {key} s\r\ndelete {key}\r\n")
+
+    def many_keys(self):
+        keys = [f"{number:039}" for number in range(6000)] + KEYS
+        self.compare(self.line(self.random.choice(["get", "gets"]), *keys, may_be_silent=False))
+
     def contents(self):
         self.compare("".join(f"mg {key} f t v\r\n" for key in KEYS))
 
@@ -188,6 +210,9 @@ def play(run):
     comparison = Comparison(run)
     for _ in range(STEPS):
         getattr(comparison, run.pick(store=25, read=10, change=15, conditional=8, meta=35, other=2, contents=5))()
+    for _ in range(3):
+        comparison.large()
+    comparison.many_keys()
     comparison.compare("flush_all\r\n" * run.chance(0.5))
     comparison.contents()
     comparison.differences()

@@ -93,7 +93,8 @@ void store(MemcacheCall& call) {
     joined = verb == "append" ? Bytes{old->value}.append(call.data)
                               : Bytes{call.data}.append(old->value);
     if (joined.size() > value_bytes_max) {
-      return call.line("SERVER_ERROR object too large for cache");
+      const bool is_level_1 = call.items.basis().feature_level == first_feature_level;
+      return call.line(is_level_1 ? "SERVER_ERROR object too large for cache" : "NOT_STORED");
     }
     item = {.value = joined, .ends_ms = old->ends_ms, .flags = old->flags};
   } else if ((verb == "add" && old) || (verb == "replace" && !old)) {

@@ -229,7 +229,9 @@ void meta_set(MemcacheCall& call) {
     item = {.value = joined, .ends_ms = old->ends_ms, .flags = old->flags};
   }
   if (item.value.size() > value_bytes_max) {
-    return call.line("SERVER_ERROR object too large for cache");
+    return call.items.basis().feature_level == first_feature_level
+               ? call.line("SERVER_ERROR object too large for cache")
+               : answer_without(call, meta, "NS");
   }
   call.items.put(meta.key, item);
   answer_usual(call, meta, item);

@@ -173,6 +173,70 @@ BOOST_AUTO_TEST_CASE(a_set_whose_length_is_no_number_stores_nothing) {
   BOOST_TEST(!world.store.store.get("k"));
 }
 
+BOOST_AUTO_TEST_CASE(a_set_that_is_too_large_erases_the_old_value) {
+  const std::string data = "\r\n" + std::string(1'100'000, 'x');
+  const std::string too_large = "SERVER_ERROR object too large for cache,";
+  std::vector<Step> steps;
+  const auto add = [&](const std::string& line, const std::string& answer, const char* after) {
+    steps.insert(steps.end(),
+                 {{"set k 0 0 1\r\nv", "STORED,"}, {line + data, answer}, {"mg k", after}});
+  };
+  add("set k 0 0 1100000", too_large, "EN,");
+  add("set k 0 0 1100000 noreply", "", "EN,");
+  add("ms aw== 1100000 b q T10", too_large, "EN,");
+  add("replace k 0 0 1100000 noreply", "", "HD,");
+  add("set k x 0 1100000", too_large, "HD,");
+  add("ms k 1100000 Fx", too_large, "HD,");
+  goes(steps);
+}
+
+BOOST_AUTO_TEST_CASE(a_client_without_the_password_erases_nothing_by_a_large_set) {
+  World world;
+  world.server.password = "secret";
+  world.store.store.put("k", "v");
+  Talk<MemcacheConversation> talk{world.store, world.server};
+  BOOST_TEST(talk.ask("set k 0 0 1100000\r\n").starts_with("SERVER_ERROR object too large"));
+  BOOST_TEST((world.store.store.get("k") == "v"));
+}
+
+BOOST_AUTO_TEST_CASE(noreply_also_holds_if_the_old_value_can_not_be_erased) {
+  World world{true};
+  world.store.refusal = {.status = Status::unavailable, .why = "no leader"};
+  const std::string data = "\r\n" + std::string(1'100'000, 'x') + "\r\n";
+  BOOST_TEST(world.talk.ask("set k 0 0 1100000 noreply" + data).empty());
+  BOOST_TEST(world.talk.ask("set k 0 0 1100000" + data) == "SERVER_ERROR not done: no leader\r\n");
+}
+
+BOOST_AUTO_TEST_CASE(noreply_silences_all_errors_but_a_wrong_number_of_words) {
+  goes({{"set a 0 0 1 noreply\r\nxyz", ""},
+        {"set a 0 0 4294967295 noreply", ""},
+        {"set a 0 0 2147483646", "CLIENT_ERROR bad command line format,"},
+        {"ms a 2147483646 q", "CLIENT_ERROR bad command line format,"},
+        {"set a 0 noreply", "ERROR,"},
+        {"incr a 1 2 noreply", "ERROR,"},
+        {"get a", "END,"}});
+}
+
+BOOST_AUTO_TEST_CASE(a_get_has_a_long_line_and_a_longer_one_keeps_the_connection) {
+  const auto line_of = [](std::string line, std::size_t bytes) {
+    const std::string key = std::string(200, 'k') + " ";
+    while (line.size() + key.size() + 3 < bytes) {
+      line += key;
+    }
+    line.resize(bytes - 3, ' ');
+    return line + "a\r\n";
+  };
+  constexpr std::size_t most = wire::memcache_get_line_bytes_max;
+  const std::string requests = "set a 0 0 1\r\nv\r\n" + line_of("get ", most) +
+                               line_of(" gat 0 ", 300'000) + line_of("gets ", most + 1) +
+                               line_of("gats 0 ", most + 300'000) + "get a\r\n";
+  const std::string found = "VALUE a 0 1\r\nv\r\nEND\r\n";
+  const std::string refused = "CLIENT_ERROR line too long: a get takes up to 4000000 bytes\r\n";
+  const std::string expected = "STORED\r\n" + found + found + refused + refused + found;
+  BOOST_TEST(answers_to<World>(requests, 65'536, true) == expected);
+  BOOST_TEST(World{true}.talk.ask(requests) == expected);
+}
+
 BOOST_AUTO_TEST_CASE(stats_tell_of_the_store) {
   World world;
   const std::string stats = world.talk.ask("set a 0 0 1\r\nx\r\nstats \r\n");
