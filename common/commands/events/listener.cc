@@ -45,6 +45,9 @@ void Listener::run(DoorCall& call, Owner& owner) {
     return begin_watch(call, owner);
   }
   const bool subscribes = call.is(0, "subscribe") || call.is(0, "psubscribe");
+  // The first call of feed() locks a sharded store. So it comes before the read: the run after that
+  // one holds those locks.
+  ChangeFeed* const feed = owner.runner().service().feed();
   // Only a read makes sure that this replica has all earlier messages, which it must not deliver.
   if (subscribes && call.items.now_ms() == Stamp::time_unknown) {
     return;  // it runs again after the read
@@ -52,7 +55,6 @@ void Listener::run(DoorCall& call, Owner& owner) {
   if (subscriber_) {
     subscriber_->push(call.out, [&call] { return call.out.out().size() < value_bytes_max; });
   } else {
-    ChangeFeed* const feed = owner.runner().service().feed();
     if (feed == nullptr) {
       return call.out.error("ERR this kind of server has no subscriptions");
     }
