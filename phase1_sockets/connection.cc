@@ -453,6 +453,7 @@ void Connection::publish_held() {
   const std::size_t now = unsent_.size() + (tls_ ? tls_->answers.size() : 0) + parked_bytes();
   if (now != before) [[unlikely]] {
     held_ = now;
+    on_held(now);
     context_.counters.answer_bytes_held.add(now);
     context_.counters.answer_bytes_held.subtract(before);
   }

@@ -148,6 +148,8 @@ class Connection : private Again,
   virtual void decide() {}
   /// The turn is over, and there is room for so many bytes of answers.
   virtual void on_room(std::size_t) {}
+  /// held() has changed.
+  virtual void on_held(std::size_t) {}
   /// How it ended by itself: `exit`, `oversized`; empty if it did not.
   virtual std::string_view why_over() const = 0;
 

@@ -9,6 +9,7 @@
 #include "common/wire/logfmt.h"
 #include "phase1_sockets/admin/common_metrics.h"
 #include "phase1_sockets/admin/http_server.h"
+#include "phase1_sockets/admin/redis_info.h"
 #include "phase1_sockets/admin/status_pages.h"
 #include "phase1_sockets/dialects/memcache_udp.h"
 #include "phase1_sockets/listen.h"
@@ -22,25 +23,6 @@ constexpr std::size_t udp_answer_bytes_max_elsewhere = 1400;
 
 std::string text_of(const host::SocketAddress& address) {
   return address.length == 0 ? "off" : host::to_text(address);
-}
-
-struct InfoTotals {
-  double commands = 0;
-  double connections = 0;
-  double connections_ever = 0;
-  double evicted = 0;
-};
-
-InfoTotals totals_of(const std::vector<Metric>& metrics) {
-  InfoTotals totals;
-  for (const Metric& metric : metrics) {
-    const bool is_command = metric.name == "requests_total" || metric.name == "commands_total";
-    totals.commands += is_command ? metric.value : 0;
-    totals.connections += metric.name == "connections" ? metric.value : 0;
-    totals.connections_ever += metric.name == "connections_total" ? metric.value : 0;
-    totals.evicted += metric.name == "evicted_total" ? metric.value : 0;
-  }
-  return totals;
 }
 
 Deadlines::Timeouts timeout_of(const FrontDoorOptions& options) {
@@ -61,6 +43,9 @@ void FrontDoorOptions::take(const host::ServerFlags& flags) {
   security = flags.security;
   tls_ports = flags.tls_ports;
   open_port_warnings = host::open_port_warnings(flags);
+  memory_max = flags.memory_max.value;
+  has_journal = !flags.data.empty();
+  syncs_journal = flags.sync == "always";
 }
 
 /// For the loop's thread only, from start() to the thread's end.
@@ -133,6 +118,7 @@ Result<std::unique_ptr<FrontDoor>> FrontDoor::open(Service& items, host::Log& lo
   if (const Result<> ports = door->open_ports(); !ports) {
     return ports.error();
   }
+  door->open_info();
   return door;
 }
 
@@ -140,12 +126,7 @@ FrontDoor::FrontDoor(Service& items, host::Log& log, FrontDoorOptions options)
     : items_(items), log_(log), options_(std::move(options)), occupancy_(options_.connections_max) {
   check(options_.threads > 0);
   server_.version = host::version();
-  server_.info = [this] { return info(); };
-  server_.reset_info = [this] {
-    const InfoTotals totals = totals_of(metrics());
-    commands_at_reset_ = totals.commands;
-    connections_at_reset_ = totals.connections_ever;
-  };
+  server_.now = host::run_now;
   server_.health = [this] { return health(); };
   server_.channels.set_notices(options_.notices);
   server_.has_feed = options_.has_feed;
@@ -303,12 +284,34 @@ Result<> FrontDoor::open_http() {
   return {};
 }
 
-std::vector<Metric> FrontDoor::metrics() const {
-  std::vector<const LoopCounters*> contexts;
+void FrontDoor::open_info() {
+  info_ = std::make_unique<RedisInfo>(
+      RedisInfo::Options{.host = options_.resp.host,
+                         .port = resp_.length == 0 ? std::uint16_t{0} : resp_.port(),
+                         .connections_max = options_.connections_max,
+                         .idle_timeout = options_.idle_patience,
+                         .memory_max = options_.memory_max,
+                         .has_journal = options_.has_journal,
+                         .syncs_journal = options_.syncs_journal,
+                         .evicted = options_.evicted},
+      loop_counters());
+  server_.info = [this] { return info_->lines(); };
+  server_.reset_info = [this] { info_->reset(); };
+  server_.settings = info_->settings();
+  server_.started_s = info_->started_s();
+}
+
+std::vector<const LoopCounters*> FrontDoor::loop_counters() const {
+  std::vector<const LoopCounters*> counters;
+  counters.reserve(workers_.size());
   for (const auto& worker : workers_) {
-    contexts.push_back(&worker->context.counters);
+    counters.push_back(&worker->context.counters);
   }
-  std::vector<Metric> metrics = sum_up(contexts);
+  return counters;
+}
+
+std::vector<Metric> FrontDoor::metrics() const {
+  std::vector<Metric> metrics = sum_up(loop_counters());
   metrics.push_back({.kind = Metric::Kind::counter,
                      .name = "log_lines_dropped_total",
                      .help = "Log lines the disk was too slow for",
@@ -349,20 +352,6 @@ void FrontDoor::dismiss_up_to(std::uint64_t connection) {
   for (const auto& worker : workers_) {
     worker->context.loop->post([&worker, connection] { worker->connections.dismiss(connection); });
   }
-}
-
-/// The metrics that Redis's tools show, by the names that they know.
-std::string FrontDoor::info() const {
-  const double commands_before = commands_at_reset_;  // first, so that no difference is negative
-  const double connections_before = connections_at_reset_;
-  const InfoTotals totals = totals_of(metrics());
-  const auto line = [](std::string_view name, double value) {
-    return std::string{name} + std::to_string(static_cast<std::uint64_t>(value)) + "\r\n";
-  };
-  return "\r\n# Clients\r\n" + line("connected_clients:", totals.connections) +
-         "blocked_clients:0\r\n\r\n# Stats\r\n" + line("evicted_keys:", totals.evicted) +
-         line("total_connections_received:", totals.connections_ever - connections_before) +
-         line("total_commands_processed:", totals.commands - commands_before);
 }
 
 std::string FrontDoor::ready_line() const {

@@ -36,6 +36,7 @@
 namespace kv::sockets {
 
 class HttpServer;
+class RedisInfo;
 
 struct FrontDoorOptions {
   host::Endpoint tcp = host::endpoint_off;
@@ -79,7 +80,15 @@ struct FrontDoorOptions {
   host::Endpoint announce = host::endpoint_off;
   NoticeChoice notices{};
 
-  /// The ports, and how they are protected.
+  // What INFO and CONFIG GET say about the service. These fields have no other effect.
+  std::uint64_t memory_max = 0;  // 0: no limit
+  bool has_journal = false;
+  bool syncs_journal = true;
+  /// How many items it has evicted; empty if it never evicts. Called from any thread, also while
+  /// the store is locked.
+  std::function<std::uint64_t()> evicted{};
+
+  /// The ports, how they are protected, and what the flags say about the service.
   void take(const host::ServerFlags& flags);
 };
 
@@ -154,7 +163,8 @@ class FrontDoor {
   Result<> open_http();
   /// Leaves where it is in `address`. A port that is off is no error.
   Result<> listen(const host::Endpoint& where, Protocol protocol, host::SocketAddress& address);
-  std::string info() const;
+  void open_info();
+  std::vector<const LoopCounters*> loop_counters() const;
   ServerHealth health() const;
   void dismiss_up_to(std::uint64_t connection);
 
@@ -163,8 +173,7 @@ class FrontDoor {
   const FrontDoorOptions options_;
   Occupancy occupancy_;
   commands::Server server_;
-  std::atomic<double> commands_at_reset_{0};  // CONFIG RESETSTAT
-  std::atomic<double> connections_at_reset_{0};
+  std::unique_ptr<RedisInfo> info_;
   AccessPolicy access_{{.password = options_.password,
                         .security = options_.security,
                         .tls_ports = options_.tls_ports,

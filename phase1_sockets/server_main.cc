@@ -118,6 +118,9 @@ int run(Settings& settings) {
          .label = {},
          .value = static_cast<double>(backend.evictor ? backend.evictor->evicted() : 0)});
   };
+  if (backend.evictor) {
+    settings.door.evicted = [&backend] { return backend.evictor->evicted(); };
+  }
   const auto door = FrontDoor::open(*backend.once, log, settings.door);
   if (!door) {
     return fail(door.error());

@@ -204,17 +204,19 @@ std::unique_ptr<Connection> TcpShare::make_connection(Accepted& accepted) {
   if (accepted.protocol == Protocol::line) {
     return std::make_unique<LineConnection>(home_, std::move(client));
   }
-  std::unique_ptr<commands::Conversation> conversation;
-  if (accepted.protocol == Protocol::resp) {
-    conversation = std::make_unique<commands::RespConversation>(
-        server_,
-        commands::Client{.id = client.id,
-                         .address = client.peer,
-                         .reached = host::to_text(host::address_of(client.socket.number()))});
-  } else {
-    conversation = std::make_unique<commands::MemcacheConversation>(server_);
+  if (accepted.protocol == Protocol::memcache) {
+    return std::make_unique<CommandConnection>(
+        home_, std::move(client), std::make_unique<commands::MemcacheConversation>(server_));
   }
-  return std::make_unique<CommandConnection>(home_, std::move(client), std::move(conversation));
+  auto activity = std::make_shared<commands::ClientActivity>(host::run_now());
+  auto conversation = std::make_unique<commands::RespConversation>(
+      server_, commands::Client{.id = client.id,
+                                .address = client.peer,
+                                .reached = host::to_text(host::address_of(client.socket.number())),
+                                .descriptor = client.socket.number(),
+                                .activity = activity});
+  return std::make_unique<CommandConnection>(home_, std::move(client), std::move(conversation),
+                                             std::move(activity));
 }
 
 void TcpShare::remove(Connection& connection) {

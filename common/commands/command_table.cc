@@ -6,9 +6,10 @@ namespace kv::commands {
 namespace {
 
 const CommandTable& table() {
-  static const CommandTable table{{builtin_commands().all(), decimal_commands(), event_commands(),
-                                   server_commands(), sentinel_commands(), table_commands(),
-                                   script_commands()}};
+  static const CommandTable table{{builtin_commands().all(), client_commands(), config_commands(),
+                                   decimal_commands(), event_commands(), info_commands(),
+                                   object_commands(), server_commands(), sentinel_commands(),
+                                   table_commands(), script_commands()}};
   return table;
 }
 
@@ -73,6 +74,17 @@ std::vector<const CommandInfo*> subcommands_of(std::string_view name) {
     }
   }
   return found;
+}
+
+std::string unknown_in_script_error(const std::vector<ByteView>& words) {
+  std::string name{words[0].substr(0, shown_bytes_max)};
+  if (const CommandInfo* const command = command_named(words[0]);
+      command != nullptr && has_subcommands(*command) && words.size() > 1) {
+    name.append(" ").append(words[1].substr(0, shown_bytes_max));
+  }
+  std::ranges::replace_if(
+      name, [](char byte) { return static_cast<unsigned char>(byte) < ' '; }, ' ');
+  return "ERR Unknown Redis command called from script: '" + name + "'";
 }
 
 void call(DoorCall& call) {

@@ -8,6 +8,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -27,10 +28,12 @@ inline constexpr int redis_version_number = 0x07'00'0f;
 
 /// What all conversations of a server share. Outlives them.
 struct Server {
-  std::string password;                                              // empty: no client needs one
-  std::string version;                                               // of Quintet
-  std::function<std::string()> info = [] { return std::string{}; };  // lines of INFO
-  std::function<void()> reset_info = [] {};                          // its totals begin at 0
+  std::string password;  // empty: no client needs one
+  std::string version;   // of Quintet
+  /// More lines for INFO, each section after a line `# Name`. This function and the next one may
+  /// run while the store is locked, so they must not use it.
+  std::function<std::string()> info = [] { return std::string{}; };
+  std::function<void()> reset_info = [] {};  // its totals begin at 0
   mutable ClientList clients;
   /// If set, the password can change: `password` was the first one. Called from any thread.
   std::function<std::string()> current_password = {};
@@ -47,25 +50,11 @@ struct Server {
   std::uint16_t announced_port = 0;  // 0: the same
   mutable Channels channels{};
   bool has_feed = true;  // Service::feed() would tell, but it begins the history
-};
-
-/// The client of a conversation.
-struct Client {
-  std::uint64_t id = 0;
-  std::string address;
-  int version = 2;  // of the protocol
-  std::string name;
-  bool trusted = false;       // it gave the password, or there is none
-  bool leaves = false;        // it said QUIT
-  std::uint64_t request = 0;  // rises with each
-  std::string library;        // of CLIENT SETINFO
-  std::string library_version;
-  unsigned database = 0;
-  bool is_listed = false;  // Server::clients has its current line()
-  std::string reached{};   // the server's end of its connection, as HOST:PORT
-
-  /// As in CLIENT INFO and CLIENT LIST.
-  std::string line() const;
+  /// For CONFIG GET: how the server was started, by Redis's names.
+  std::map<std::string, std::string> settings{};
+  std::uint64_t started_s = 0;  // UTC since 1970
+  /// The clock of ClientActivity. Called from any thread.
+  std::function<Instant()> now = [] { return Instant{}; };
 };
 
 struct DoorCall : Call {
@@ -89,12 +78,19 @@ std::vector<const CommandInfo*> subcommands_of(std::string_view name);
 /// Finds the command and runs it, or answers with the error.
 void call(DoorCall& call);
 
+/// For a script that calls what command_of() does not find.
+std::string unknown_in_script_error(const std::vector<ByteView>& words);
+
 /// Whether a browser sent this: a web page can make it connect to this port.
 bool is_http(const std::vector<ByteView>& words);
 
 // By topic.
+std::vector<CommandInfo> client_commands();
+std::vector<CommandInfo> config_commands();
 std::vector<CommandInfo> decimal_commands();
 std::vector<CommandInfo> event_commands();
+std::vector<CommandInfo> info_commands();
+std::vector<CommandInfo> object_commands();
 std::vector<CommandInfo> server_commands();
 std::vector<CommandInfo> sentinel_commands();
 std::vector<CommandInfo> table_commands();
@@ -102,5 +98,11 @@ std::vector<CommandInfo> script_commands();
 
 /// HELP of a command that has subcommands: lists them.
 void help(Call& call);
+/// COMMAND DOCS. redis-cli makes its help and its hints from the answer.
+void command_docs(Call& call);
+/// Whether a client may have this name. If not, it has got the error.
+bool accepts_client_name(Call& call, ByteView name);
+/// A size as INFO shows it to people, such as `1.50M`.
+std::string human_bytes(std::uint64_t bytes);
 
 }  // namespace kv::commands

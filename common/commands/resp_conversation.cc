@@ -10,6 +10,11 @@
 namespace kv::commands {
 namespace {
 
+// For ClientActivity::command, where no CommandInfo is at hand.
+constexpr std::string_view name_of_get = "get";
+constexpr std::string_view name_of_set = "set";
+constexpr std::string_view name_of_exec = "exec";
+
 /// In any letter case.
 bool is_name(ByteView word, std::string_view name) {
   return std::ranges::equal(word, name, [](char one, char other) { return (one | 0x20) == other; });
@@ -29,8 +34,19 @@ RespConversation::~RespConversation() {
 
 void RespConversation::list_client() {
   if (!std::exchange(client_.is_listed, true)) {
-    server_.clients.set(this, client_.line());
+    server_.clients.set(this, client_);
   }
+}
+
+void RespConversation::publish_activity() const {
+  const auto subscriptions = [this](Subscription kind) {
+    return static_cast<std::uint32_t>(listener_ ? listener_->subscriptions(kind) : 0);
+  };
+  ClientActivity& activity = *client_.activity;
+  activity.queued.set(queue_ ? static_cast<std::int32_t>(queue_->count) : -1);
+  activity.queued_bytes.set(queue_ ? static_cast<std::uint32_t>(queue_->bytes) : 0);
+  activity.channels.set(subscriptions(Subscription::channel));
+  activity.patterns.set(subscriptions(Subscription::pattern));
 }
 
 // --- requests ------------------------------------------------------------------------------------
@@ -82,6 +98,7 @@ bool RespConversation::append_builtin(ByteView bytes, Bytes& out) {
   if (!queue_) {
     const std::vector<ByteView>& words = reader_.words(bytes);
     const CommandInfo& command = *builtin_commands().find(words[0]);
+    client_.activity->command.set(&command.name);
     const bool may_draw = command.keys == Keys::every || command.keys == Keys::a_set;
     request.seed = may_draw ? seed() : 0;
     begin_request(out, request);
@@ -89,6 +106,7 @@ bool RespConversation::append_builtin(ByteView bytes, Bytes& out) {
     return command.access == Access::writes;
   }
   request.seed = seed();
+  client_.activity->command.set(&name_of_exec);
   request.is_multi = true;
   for (const auto& [key, version] : watched_) {
     request.watched.push_back({key, version});
@@ -108,6 +126,7 @@ bool RespConversation::read_short(ByteView bytes, wire::ShortRequest& request) c
 void RespConversation::answer_short(const wire::ShortRequest& request,
                                     std::optional<ByteView> found, Bytes& out) {
   wire::RespWriter writer{out, client_.version};
+  client_.activity->command.set(request.gets ? &name_of_get : &name_of_set);
   if (!request.gets) {
     writer.ok();
   } else if (found) {
@@ -142,6 +161,8 @@ void RespConversation::run(ByteView bytes, Workspace& items, Bytes& out, Owner& 
   if (words.empty()) {
     return;  // an empty line
   }
+  const CommandInfo* const command = command_of(words);
+  client_.activity->command.set(command == nullptr ? nullptr : &command->name);
   wire::RespWriter writer{out, client_.version};
   DoorCall call{{words, items, writer}, client_, server_};
   const bool may = client_.trusted || call.is(0, "auth") || call.is(0, "hello") ||
@@ -180,6 +201,7 @@ void RespConversation::done() {
       break;
   }
   list_client();
+  publish_activity();
   if (client_.leaves) {
     finish("exit");
   }
@@ -313,6 +335,7 @@ void RespConversation::end_queue() {
   queue_.reset();
   watched_.clear();
   watched_bytes_ = 0;
+  publish_activity();
 }
 
 /// Takes back what an earlier run of the queue has changed about the client.

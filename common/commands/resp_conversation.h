@@ -63,6 +63,7 @@ class RespConversation final : public Conversation {
 
   std::uint64_t seed() const;
   void list_client();
+  void publish_activity() const;
   bool is_confined() const;
   bool run_listener(DoorCall& call, Owner& owner);
   bool run_own(DoorCall& call);

@@ -3,6 +3,8 @@
 #include <cctype>
 
 #include "common/commands/command_table.h"
+#include "common/core/number_text.h"
+#include "common/kv/builtin/glob.h"
 
 namespace kv::commands {
 namespace {
@@ -32,6 +34,13 @@ std::vector<std::string_view> flags_of(const CommandInfo& command) {
   return {};
 }
 
+/// The keys of a subcommand come after its name.
+std::array<int, 3> key_places_of(const CommandInfo& command) {
+  const auto [first, last, step] = key_places(command.keys);
+  const int shift = is_subcommand(command) && step != 0 ? 1 : 0;
+  return {first + shift, last + shift, step};
+}
+
 void describe(wire::RespWriter& out, const CommandInfo& command) {
   out.array(10);
   out.bulk(command.name);
@@ -41,7 +50,7 @@ void describe(wire::RespWriter& out, const CommandInfo& command) {
   for (const std::string_view flag : flags) {
     out.simple(flag);
   }
-  for (const int place : key_places(command.keys)) {
+  for (const int place : key_places_of(command)) {
     out.integer(place);
   }
   out.array(0);  // categories of access control
@@ -82,19 +91,63 @@ void command_count(Call& call) {
   call.out.integer(static_cast<std::int64_t>(main_command_count()));
 }
 
+/// COMMAND LIST [FILTERBY PATTERN pattern | FILTERBY MODULE name]
 void command_list(Call& call) {
-  if (call.size() > 2) {
-    return call.out.error("ERR COMMAND LIST takes no filter");
+  const bool has_filter = call.size() == 5 && call.is(2, "filterby");
+  if (has_filter && call.is(3, "aclcat")) {
+    return call.out.error("ERR commands have no categories: there are no access control lists");
   }
-  call.out.array(all_commands().size());
-  for (const CommandInfo& command : all_commands()) {
-    call.out.bulk(command.name);
+  if (call.size() > 2 && !(has_filter && (call.is(3, "pattern") || call.is(3, "module")))) {
+    return call.out.error(syntax_error);
+  }
+  const std::string pattern = has_filter ? in_small_letters(call[4]) : "*";
+  std::vector<std::string_view> names;
+  if (!has_filter || !call.is(3, "module")) {
+    for (const CommandInfo& command : all_commands()) {
+      if (matches_glob(pattern, command.name, call.items.budget())) {
+        names.push_back(command.name);
+      }
+    }
+  }
+  call.out.array(names.size());
+  for (const std::string_view name : names) {
+    call.out.bulk(name);
   }
 }
 
-/// No command has documentation here. redis-cli asks when it starts.
-void command_docs(Call& call) {
-  call.out.map(0);
+/// The command has keys, and takes so many words.
+std::vector<ByteView> keys_among(const std::vector<ByteView>& words, const CommandInfo& command) {
+  if (command.keys == Keys::counted) {
+    const std::size_t count = wire::integer_of<std::size_t>(words[2]).value_or(0);
+    const auto first = words.begin() + 3;
+    return {first, first + static_cast<std::ptrdiff_t>(count <= words.size() - 3 ? count : 0)};
+  }
+  const auto [first, last, step] = key_places_of(command);
+  const std::size_t end = last < 0 ? words.size() : static_cast<std::size_t>(last) + 1;
+  std::vector<ByteView> keys;
+  for (auto i = static_cast<std::size_t>(first); i < end; i += static_cast<std::size_t>(step)) {
+    keys.push_back(words[i]);
+  }
+  return keys;
+}
+
+void command_getkeys(Call& call) {
+  const std::vector<ByteView> words{call.words.begin() + 2, call.words.end()};
+  const CommandInfo* const command = command_of(words);
+  if (command == nullptr) {
+    return call.out.error("ERR Invalid command specified");
+  }
+  if (command->keys == Keys::none || command->keys == Keys::every) {
+    return call.out.error("ERR The command has no key arguments");
+  }
+  if (!takes(*command, words.size())) {
+    return call.out.error("ERR Invalid number of arguments specified for command");
+  }
+  const std::vector<ByteView> keys = keys_among(words, *command);
+  call.out.array(keys.size());
+  for (const ByteView key : keys) {
+    call.answer(key);
+  }
 }
 
 }  // namespace
@@ -114,9 +167,13 @@ void help(Call& call) {
 std::vector<CommandInfo> table_commands() {
   using enum Access;
   return {
-      {"command", -1, describe_all, server},      {"command|count", 2, command_count, server},
-      {"command|docs", -2, command_docs, server}, {"command|help", 2, help, server},
-      {"command|info", -2, command_info, server}, {"command|list", -2, command_list, server},
+      {"command", -1, describe_all, server},
+      {"command|count", 2, command_count, server},
+      {"command|docs", -2, command_docs, server},
+      {"command|help", 2, help, server},
+      {"command|info", -2, command_info, server},
+      {"command|list", -2, command_list, server},
+      {"command|getkeys", -4, command_getkeys, server},
   };
 }
 

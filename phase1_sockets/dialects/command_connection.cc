@@ -5,15 +5,24 @@
 namespace kv::sockets {
 
 CommandConnection::CommandConnection(ConnectionHome& home, ClientSocket client,
-                                     std::unique_ptr<commands::Conversation> conversation)
-    : Connection(home, std::move(client)), conversation_(std::move(conversation)) {
+                                     std::unique_ptr<commands::Conversation> conversation,
+                                     std::shared_ptr<commands::ClientActivity> activity)
+    : Connection(home, std::move(client)),
+      conversation_(std::move(conversation)),
+      activity_(std::move(activity)) {
   is_stranger_ = conversation_->is_stranger();
 }
 
 Connection::State CommandConnection::feed(ByteView bytes, Bytes& out) {
+  if (activity_ && !bytes.empty()) {
+    activity_->input_at.set(host::run_now());
+  }
   output_ = &out;
   const commands::Conversation::State state = conversation_->feed(bytes, out, *this);
   output_ = nullptr;
+  if (activity_) {
+    activity_->input_bytes.set(held_bytes());
+  }
   is_stranger_ = is_stranger_ && conversation_->is_stranger();
   switch (state) {
     case commands::Conversation::State::need_input:
@@ -26,6 +35,12 @@ Connection::State CommandConnection::feed(ByteView bytes, Bytes& out) {
       break;
   }
   return State::finished;
+}
+
+void CommandConnection::on_held(std::size_t bytes) {
+  if (activity_) {
+    activity_->output_bytes.set(bytes);
+  }
 }
 
 bool CommandConnection::may_go_on() {

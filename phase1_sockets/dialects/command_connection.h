@@ -4,6 +4,7 @@
 #include <memory>
 #include <string>
 
+#include "common/commands/client_list.h"
 #include "common/commands/conversation.h"
 #include "phase1_sockets/connection.h"
 
@@ -11,8 +12,10 @@ namespace kv::sockets {
 
 class CommandConnection final : public Connection, private commands::Owner {
  public:
+  /// It keeps the times and the sizes of buffers in `activity` current, unless that is null.
   CommandConnection(ConnectionHome& home, ClientSocket client,
-                    std::unique_ptr<commands::Conversation> conversation);
+                    std::unique_ptr<commands::Conversation> conversation,
+                    std::shared_ptr<commands::ClientActivity> activity = nullptr);
 
   void deliver(std::uint64_t number, const Reply& reply, Room room) override;
   std::size_t unanswered() const override { return conversation_->unanswered(); }
@@ -27,6 +30,7 @@ class CommandConnection final : public Connection, private commands::Owner {
   bool is_listening() const override { return conversation_->is_listening(); }
   std::size_t parked_bytes() const override { return 0; }
   std::size_t held_bytes() const override { return conversation_->held_bytes(); }
+  void on_held(std::size_t bytes) override;
   std::string_view why_over() const override { return conversation_->ending(); }
 
   commands::Runner& runner() override { return context_.runner; }
@@ -38,6 +42,7 @@ class CommandConnection final : public Connection, private commands::Owner {
   void wake_at(Instant at) override;
 
   const std::unique_ptr<commands::Conversation> conversation_;
+  const std::shared_ptr<commands::ClientActivity> activity_;
   std::shared_ptr<Alarm> alarm_;  // since its first wait for changes; wakers have weak pointers
   Instant alarm_at_ = never;
   const Bytes* output_ = nullptr;  // while the conversation is fed

@@ -38,14 +38,27 @@ DIFFERENCES = {
     "two faults": [["set", "text", 1], ["hincrby", "text", "f", "x"]],
     "words of errors": [["script", "flush", "x"]],
     "`CLIENT` `CONFIG` `COMMAND` `INFO`": [["config", "get", "port"]],
+    "`OBJECT` `MEMORY`": [["set", "number", 1], ["object", "encoding", "number"]],
+    "`CLUSTER` `ACL` `MODULE` `LASTSAVE`": [["acl", "users"]],
     "scripts": [["eval", "return type(struct)", 0]],
 }
+
+ASKED_BY_TOOLS = [line.split() for line in """
+    config get databases | config get SAVE | config get maxmemory-policy | config get replica-read-only
+    | config get timeout | cluster nodes | module list | acl whoami | client getredir | client trackinginfo
+    | client list type x | client list type replica | client list id x | client list id 0 | client list id
+    | object encoding absent | object freq absent | memory usage absent samples 0 | memory usage a samples x
+    | memory usage a samples -1 | memory usage a samples | command getkeys eval x 2 a b c | command getkeys eval x 2 a
+    | command getkeys memory usage a | command getkeys publish a b | command getkeys nonsense a
+    | command list filterby pattern HGETA* | command list filterby module x | command list filterby x y
+    | command docs nonsense""".split("|")]
 
 # Errors for the same fault that begin with these words, in Redis and in Quintet.
 OTHER_WORDS = [
     (b"ERR string exceeds maximum allowed size", b"ERR string exceeds maximum allowed size"),
     (b"ERR SCRIPT FLUSH only support", b"ERR syntax error"),
     (b"ERR syntax error", b"ERR only CLIENT TRACKING OFF"),
+    (b"ERR Unknown Redis command called from script", b"ERR Unknown Redis command called from script: '"),
     (b"ERR Error compiling script", b"ERR Error compiling script (new function): it is no text"),
 ]
 # Quintet checks a request's options and the type of its key first.
@@ -234,8 +247,14 @@ class Comparison:
         unknown = {name.split("|")[0] for name in names} - {name for name, _ in COMMANDS} - set("""
             auth client command config dbsize discard eval eval_ro evalsha evalsha_ro exec flushall flushdb hello info
             multi quit randomkey reset revision scan script select spop srandmember time unwatch watch
+            acl cluster lastsave memory module object
             changes psubscribe publish pubsub punsubscribe subscribe unsubscribe""".split())
         require(not unknown, "every command is compared", f"no request has {unknown}")
+        [(theirs, ours)] = self.other.answers([["client", "info"]])
+        fields = [[field.split(b"=")[0] for field in line.content.split()] for line in (theirs, ours)]
+        require(fields[0] + [b"lib-name", b"lib-ver"] == fields[1], SAME, f"CLIENT INFO is {ours}")
+        self.other.pipeline(ASKED_BY_TOOLS)
+        self.other.pipeline([["command", "getkeys", *self.requests.about_keys()] for _ in range(30)])
         [(theirs, ours)] = self.other.answers([["time"]])
         apart_s = abs(int(theirs.content[0].content) - int(ours.content[0].content))
         require(apart_s < CLOCK_SLACK_S, SAME, f"TIME is {ours}")

@@ -1,13 +1,10 @@
-// PUBLISH, PUBSUB, and the one setting that CONFIG knows. listener.h has the commands that wait.
+// PUBLISH and PUBSUB. listener.h has the commands that wait.
 #include <algorithm>
 
 #include "common/commands/command_table.h"
-#include "common/kv/builtin/glob.h"
 
 namespace kv::commands {
 namespace {
-
-constexpr std::string_view notices_setting = "notify-keyspace-events";
 
 /// As in Redis Cluster, it counts only the receivers at this server.
 void publish(DoorCall& call) {
@@ -44,32 +41,6 @@ void pubsub_numpat(DoorCall& call) {
       static_cast<std::int64_t>(call.server.channels.names(Subscription::pattern).size()));
 }
 
-void config_get(DoorCall& call) {
-  const bool is_asked = std::any_of(call.words.begin() + 2, call.words.end(), [&](ByteView word) {
-    return matches_glob(in_small_letters(word), notices_setting, call.items.budget());
-  });
-  call.out.map(is_asked ? 1 : 0);
-  if (is_asked) {
-    call.out.bulk(notices_setting);
-    call.out.bulk(call.server.channels.notices().text());
-  }
-}
-
-void config_set(DoorCall& call) {
-  if (call.size() != 4 || !call.is(2, notices_setting)) {
-    return call.out.error("ERR the command line of the server sets it up; see --help there");
-  }
-  const std::optional<NoticeChoice> choice = NoticeChoice::of(call[3]);
-  if (!choice) {
-    return call.out.error("ERR " + std::string{notices_setting} + " " + NoticeChoice::rule);
-  }
-  if (!call.server.has_feed && !call[3].empty()) {
-    return call.out.error("ERR a gateway to etcd has no keyspace notifications");
-  }
-  call.server.channels.set_notices(*choice);
-  call.out.ok();
-}
-
 /// The conversation gives these commands to its Listener, unless they are queued.
 void not_in_multi(Call& call) {
   call.out.error("ERR " + in_small_letters(call[0]) + " is not allowed in a MULTI");
@@ -86,8 +57,6 @@ std::vector<CommandInfo> event_commands() {
       {"pubsub|help", 2, help, server},
       {"pubsub|numpat", 2, at_door<pubsub_numpat>, server},
       {"pubsub|numsub", -2, at_door<pubsub_numsub>, server},
-      {"config|get", -3, at_door<config_get>, connection},
-      {"config|set", -4, at_door<config_set>, connection},
       {"changes", -2, not_in_multi, connection, Keys::one},
       {"subscribe", -2, not_in_multi, connection},
       {"psubscribe", -2, not_in_multi, connection},

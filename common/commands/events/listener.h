@@ -25,6 +25,9 @@ class Listener {
                                  Conversation::Urgency urgency);
 
   bool is_subscribed() const { return subscriber_ != nullptr; }
+  std::size_t subscriptions(Subscription kind) const {
+    return subscriber_ ? subscriber_->size(kind) : 0;
+  }
   bool is_idle() const { return !subscriber_ && !watch_; }
   /// In RESP2, a subscriber could not tell most answers from messages. So only a few commands are
   /// allowed. Returns whether it has answered this one.

@@ -34,6 +34,9 @@ class Subscriber {
   void subscribe(Subscription kind, Call& call);
   void unsubscribe(Subscription kind, Call& call);
   std::size_t size() const { return names_.size() + patterns_.size(); }
+  std::size_t size(Subscription kind) const {
+    return (kind == Subscription::channel ? names_ : patterns_).size();
+  }
 
   /// Writes messages while `has_room`. After `gap` or `suspended` the client would miss some. The
   /// same holds if its patterns take too long.

@@ -1,0 +1,61 @@
+// What Redis's INFO and CONFIG GET tell about the process and its front door, by Redis's names.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "common/core/mutex.h"
+#include "common/core/time.h"
+#include "phase1_sockets/loop/counters.h"
+
+namespace kv::sockets {
+
+/// Thread-safe. It never uses the store, which may be locked while it runs.
+class RedisInfo {
+ public:
+  /// Where Redis's clients connect, and the fields of FrontDoorOptions with these meanings.
+  struct Options {
+    std::string host;
+    std::uint16_t port = 0;
+    std::size_t connections_max = 0;
+    Duration idle_timeout{};
+    std::uint64_t memory_max = 0;
+    bool has_journal = false;
+    bool syncs_journal = false;
+    std::function<std::uint64_t()> evicted;
+  };
+
+  /// The counters in `loops` outlive it.
+  RedisInfo(Options options, std::vector<const LoopCounters*> loops);
+
+  /// For commands::Server::info.
+  std::string lines() const;
+  /// The totals begin at 0 again.
+  void reset();
+  std::map<std::string, std::string> settings() const;
+  /// UTC since 1970.
+  std::uint64_t started_s() const { return started_s_; }
+
+ private:
+  /// In the order of their names in the source.
+  using Stats = std::array<std::uint64_t, 6>;
+
+  std::uint64_t sum(Counter LoopCounters::*counter) const;
+  Stats stats() const;
+  std::string stats_section() const;
+
+  const Options options_;
+  const std::vector<const LoopCounters*> loops_;
+  const Instant started_;
+  const std::uint64_t started_s_;
+  const std::string run_id_;
+  mutable Mutex mutex_;
+  Stats at_reset_ QUINTET_GUARDED_BY(mutex_){};
+};
+
+}  // namespace kv::sockets
