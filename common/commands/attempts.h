@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <set>
 #include <span>
@@ -18,13 +19,10 @@ namespace kv::commands {
 
 class Attempts {
  public:
-  /// From the first failure on.
+  /// From the first failure on. A program that needs a long turn is limited by its Runner instead.
   static constexpr Duration time_max = std::chrono::seconds{5};
   /// A turn expires sooner, unless the store's time stands still because clocks were set back.
   static constexpr Duration turn_time_max = std::chrono::milliseconds{long_turn_ms};
-  /// A program that fails so often during its own turn reads other keys each time. It asks for the
-  /// whole store.
-  static constexpr int losses_in_turn_max = 2;
   static constexpr const char* why_given_up = "others change the same keys all the time";
 
   const Attempt& next() const { return next_; }
@@ -44,7 +42,7 @@ class Attempts {
       next_.since_ms = reply.now_ms;
       next_.id = id | 1;
     }
-    return age(now) < time_max;
+    return age(now) < time_max || next_.wants_long_turn;
   }
 
   /// After a conflict of a program with these guards: if the next attempt fails too, it gets its
@@ -63,15 +61,17 @@ class Attempts {
         (has_changed ? changed : others).push_back(owner);
       }
     }
-    losses_in_turn_ += answers.empty() ? 0 : 1;
+    std::set<Bytes, std::less<>> keys{next_.turn_keys.begin(), next_.turn_keys.end()};
+    // It had its turn and nobody broke it. So it reads other keys in each run.
+    const bool wanders =
+        !answers.empty() && !changed.empty() &&
+        std::ranges::none_of(changed, [&](ByteView key) { return keys.contains(key); });
     changed.insert(changed.end(), others.begin(), others.end());
-    std::set<Bytes> keys{next_.turn_keys.begin(), next_.turn_keys.end()};
     for (std::size_t i = 0; i < changed.size() && keys.size() < keys_max; ++i) {
       keys.emplace(changed[i]);
     }
     next_.turn_keys.assign(keys.begin(), keys.end());
-    next_.wants_all_keys =
-        next_.wants_all_keys || keys.size() >= keys_max || losses_in_turn_ >= losses_in_turn_max;
+    next_.wants_all_keys = next_.wants_all_keys || keys.size() >= keys_max || wanders;
     next_.wants_long_turn = next_.wants_long_turn || 2 * took > std::chrono::milliseconds{turn_ms};
   }
 
@@ -91,7 +91,6 @@ class Attempts {
 
   Attempt next_;
   std::optional<Instant> first_failure_;
-  int losses_in_turn_ = 0;
 };
 
 }  // namespace kv::commands

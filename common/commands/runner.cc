@@ -54,8 +54,9 @@ Service::Work work_of(Job& job) {
 
 bool only_keeps_scripts(const Changes& changes) {
   return changes.flushed == 0 && changes.events.empty() && !changes.erases_expired &&
-         std::ranges::all_of(changes.writes,
-                             [](const auto& write) { return space_of(write.key) == databases; });
+         !changes.settles_time && std::ranges::all_of(changes.writes, [](const auto& write) {
+           return space_of(write.key) == databases;
+         });
 }
 
 }  // namespace

@@ -20,8 +20,8 @@ constexpr std::size_t cache_line_bytes = 64;
 constexpr std::uint64_t entry_overhead_bytes = 32;
 constexpr std::uint64_t expiry_bytes = 64;
 
-/// A write that finds the store full first erases so many expired items.
-constexpr std::size_t swept_when_full_max = 1024;
+/// So many expired items are erased by a write that finds the store full, and after a list.
+constexpr std::size_t swept_at_once_max = 1024;
 
 bool fits(ByteView value) {
   return value.size() <= value_bytes_max ||
@@ -200,7 +200,7 @@ Basis Store::basis_of_write(const Stamp& stamp) {
     return now;
   }
   time_ms_ = std::max(time_ms_, now.now_ms);
-  sweep(swept_when_full_max);
+  sweep(swept_at_once_max);
   return basis(stamp);
 }
 
@@ -235,6 +235,9 @@ void Store::carry_out(const Changes& changes) {
   record(changes);
   commit(changes);
   sweep_after(changes);
+  if (changes.settles_time) {  // so the next list is usually a read
+    sweep(swept_at_once_max);
+  }
 }
 
 void Store::record(const Changes& changes) {
@@ -362,7 +365,7 @@ void Store::write_alone(const HashedKey& key, ByteView value, Revision revision)
 
 void Store::write(const HashedKey& key, ByteView value, Revision revision) {
   const Changing changing{*this};
-  changing.save(key.key);
+  changing.save(key);
   const std::uint64_t address = address_of(key);
   Subtable& subtable = subtable_of(address);
   before_change(subtable);
@@ -398,7 +401,7 @@ bool Store::remove(const HashedKey& key, Revision revision) {
     return false;
   }
   const Changing changing{*this};
-  changing.save(key.key);
+  changing.save(key);
   const std::uint32_t pages = item_of(subtable.value_at(slot)).pages;
   count(key, subtable.value_at(slot), false);
   erasures_.add(key.hash, revision);
@@ -436,9 +439,9 @@ void Store::count(const HashedKey& key, ByteView value, bool comes) {
     count_turn(parts.name, value, comes);
   }
   if (ends_ms != 0 && comes) {
-    expiry_.add({ends_ms, key.hash, space});
+    expiry_.add({ends_ms, key.hash, space, parts.space == KeySpace::item});
   } else if (ends_ms != 0) {
-    expiry_.remove({ends_ms, key.hash, space});
+    expiry_.remove({ends_ms, key.hash, space, parts.space == KeySpace::item});
   }
   if (observer_ != nullptr) {
     (*observer_)(key.key, value, comes);
@@ -517,7 +520,7 @@ void Store::flush_subtable(std::uint64_t address, std::uint32_t spaces, Revision
        slot = old->occupied_from(slot + 1)) {
     if (is_flushed(old->key_at(slot), spaces)) {
       const HashedKey key = hashed(old->key_at(slot));
-      changing.save(key.key);
+      changing.save(key);
       count(key, old->value_at(slot), false);
       erasures_.add(key.hash, revision);
     } else {

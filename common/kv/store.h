@@ -101,8 +101,6 @@ class Store : public Items {
   /// where its pages end.
   void list_at(FeatureLevel level, const Scan& scan, commands::Budget& budget,
                Listing& listing) const;
-  /// Whether the key belongs to the page with these Scan::from and ScanPage::next.
-  bool is_in_page(ByteView key, std::uint64_t from, std::uint64_t next) const;
   bool has_expired(std::uint64_t now_ms) const override {
     return !expiry_.empty() && expiry_.first().ms <= now_ms;
   }
@@ -132,6 +130,11 @@ class Store : public Items {
   void record_in(std::shared_ptr<ChangeRecorder> recorder) { recorder_ = std::move(recorder); }
   /// The highest so far.
   Revision revision() const { return revision_; }
+
+  /// Where an entry lies, and the first and last address of what a scan of one database has passed
+  /// if its next page begins at `next`.
+  std::uint64_t address_of_key(ByteView key) const { return address_of(hashed(key)); }
+  static std::pair<std::uint64_t, std::uint64_t> addresses_of(const Scan& scan, std::uint64_t next);
 
   /// Hashes keys that will be used soon, and loads their entries into the CPU caches in parallel.
   void expect(std::span<HashedKey> keys) const;
@@ -219,7 +222,7 @@ class Store : public Items {
       }
     }
     /// Call it before the entry changes.
-    void save(ByteView key) const {
+    void save(const HashedKey& key) const {
       if (store_ != nullptr) [[unlikely]] {
         store_->save_for_views(key);
       }
@@ -277,7 +280,7 @@ class Store : public Items {
 
   void begin_change();
   void end_change();
-  void save_for_views(ByteView key);
+  void save_for_views(const HashedKey& key);
   void lose_views();
 
   void before_change(Subtable& subtable);

@@ -64,12 +64,11 @@ std::uint64_t Store::count_items(const Spaces& spaces, const Scan& scan,
     return items;
   }
   for (const unsigned space : spaces) {
-    const bool counts = is_any ? space < databases : space == scan.database;
     for (const ExpiryIndex::End& end : expiry_.of(space)) {
       if (end.ms > scan.now_ms || !budget.spend(work_of_a_place)) {
         break;
       }
-      items -= counts ? 1 : 0;
+      items -= end.is_item && (is_any || space == scan.database) ? 1 : 0;
     }
   }
   return items;
@@ -121,9 +120,10 @@ std::uint64_t Store::scan(const Scan& scan, Bytes& page) const {
   return list_page(spaces_for(newest_feature_level, scan), scan, budget, page);
 }
 
-bool Store::is_in_page(ByteView key, std::uint64_t from, std::uint64_t next) const {
-  const std::uint64_t place = hash_of_key(key) >> place_shift;
-  return place >= (from & scan_place_mask) && (next == 0 || place < next);
+std::pair<std::uint64_t, std::uint64_t> Store::addresses_of(const Scan& scan, std::uint64_t next) {
+  const bool is_paged = scan.keys_most != 0 && scan.keys_most != Scan::every_key;
+  return {address_of(scan.database, is_paged ? scan.from << place_shift : 0),
+          address_of(scan.database, (next << place_shift) - 1)};
 }
 
 /// Nothing here may depend on how the entries are divided into subtables, which differs between

@@ -19,11 +19,11 @@ void Store::read(const Command& command, Reply& reply) {
   if (!undo_log_) {
     undo_log_ = std::make_shared<UndoLog>(*this);
   }
-  const StoreView::Facts facts{.basis = now,
-                               .totals = totals(),
-                               .settled_ms = time_ms_,
-                               .first_end_ms = expiry_.first().ms,
-                               .first_unsettled_end_ms = expiry_.first_after(time_ms_).ms};
+  StoreView::Facts facts{.basis = now, .totals = totals(), .settled_ms = time_ms_};
+  for (unsigned database = 0; database < databases; ++database) {
+    facts.first_end_ms[database] = expiry_.first_after(database, 0);
+    facts.first_unsettled_end_ms[database] = expiry_.first_after(database, time_ms_);
+  }
   reply = {.view = std::make_shared<StoreView>(undo_log_, facts)};
 }
 
@@ -46,8 +46,8 @@ void Store::end_change() QUINTET_LOCKS_UNCHECKED {
   }
 }
 
-void Store::save_for_views(ByteView key) QUINTET_LOCKS_UNCHECKED {
-  undo_log_->save(key, find(key));
+void Store::save_for_views(const HashedKey& key) QUINTET_LOCKS_UNCHECKED {
+  undo_log_->save({address_of(key), key.key}, find(key.key));
 }
 
 void Store::lose_views() {

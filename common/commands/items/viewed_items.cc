@@ -1,5 +1,6 @@
 #include "common/commands/items/viewed_items.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace kv::commands {
@@ -34,7 +35,7 @@ const ViewedItems::Read* ViewedItems::read(ByteView key) {
   std::uint64_t version = Found{entry->stored, entry->revision}.version();
   if (sees_ == Sees::values) {
     const Item item = item_of(entry->stored ? ByteView{*entry->stored} : ByteView{});
-    version = !entry->stored || item.is_over(view_->facts().basis.now_ms) ? any_absence : version;
+    version = !entry->stored || item.is_over(now_ms_) ? any_absence : version;
     if (item.is_over(view_->facts().settled_ms)) {
       entry->stored.reset();  // so a script that only reads has nothing to erase
     }
@@ -44,21 +45,33 @@ const ViewedItems::Read* ViewedItems::read(ByteView key) {
 }
 
 void ViewedItems::list(const Scan& scan, Budget& budget, Listing& listing) {
+  Scan timeless = scan;
+  timeless.now_ms = 0;  // the store has its own
+  const Bytes text = kv::command_of(timeless).value;
+  // A count gets more expensive with every write of others, so it is made once.
+  if (const auto known = lists_.find(text); known != lists_.end() && scan.keys_most == 0) {
+    listing.items = known->second.items;
+    return;
+  }
   if (!view_ || !view_->list(scan, budget, listing)) {
     misses_ = true;
     return;
   }
   has_met_undecided_ = has_met_undecided_ || view_->is_undecided({});
-  Scan timeless = scan;
-  timeless.now_ms = 0;  // the store has its own
   Bytes page;
   begin_page(page, listing.next, listing.items, 0);
   page += listing.keys;
-  lists_[kv::command_of(timeless).value] = version_of(page_of(page).value_or(ScanPage{}));
+  if (!budget.is_refused()) {
+    lists_[text] = {version_of(page_of(page).value_or(ScanPage{})), listing.items};
+  }
 }
 
 bool ViewedItems::has_expired(std::uint64_t now_ms) const {
-  return view_ && view_->facts().first_unsettled_end_ms <= now_ms;
+  return view_ && std::ranges::min(view_->facts().first_unsettled_end_ms) <= now_ms;
+}
+
+bool ViewedItems::has_expired_in(unsigned database, std::uint64_t now_ms) const {
+  return view_ && view_->facts().first_unsettled_end_ms[database] <= now_ms;
 }
 
 Totals ViewedItems::totals() {
@@ -73,7 +86,17 @@ Basis ViewedItems::begin_run() {
   lists_.clear();
   bytes_ = 0;
   misses_ = has_met_undecided_ = false;
-  return {.now_ms = view_ ? view_->facts().basis.now_ms : Stamp::time_unknown};
+  if (!view_) {
+    return {.now_ms = Stamp::time_unknown, .feature_level = newest_feature_level};
+  }
+  // An unsettled expiry makes a run write, and then others can overtake it. At the store's own time
+  // there is none. That time will do if it is no earlier than the last run's.
+  const StoreView::Facts& facts = view_->facts();
+  const bool takes_settled =
+      sees_ == Sees::values && may_have_met_expired_ && facts.settled_ms >= now_ms_;
+  now_ms_ = takes_settled ? facts.settled_ms : facts.basis.now_ms;
+  may_have_met_expired_ = has_expired(now_ms_);
+  return {.now_ms = now_ms_, .feature_level = newest_feature_level};
 }
 
 /// A run goes on after an undecided key, so that one wait is enough for all its keys.
@@ -116,8 +139,8 @@ std::vector<Question> ViewedItems::guards() const {
       questions.push_back({Question::Kind::short_key, key, each.version});
     }
   }
-  for (const auto& [scan, version] : lists_) {
-    questions.push_back({Question::Kind::list, scan, version});
+  for (const auto& [scan, each] : lists_) {
+    questions.push_back({Question::Kind::list, scan, each.version});
   }
   return questions;
 }

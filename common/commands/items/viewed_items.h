@@ -33,6 +33,7 @@ class ViewedItems final : public DoorItems {
   Found find(ByteView key) override;
   void list(const Scan& scan, Budget& budget, Listing& listing) override;
   bool has_expired(std::uint64_t now_ms) const override;
+  bool has_expired_in(unsigned database, std::uint64_t now_ms) const override;
   Totals totals() override;
   bool misses() const override { return misses_; }
 
@@ -51,6 +52,11 @@ class ViewedItems final : public DoorItems {
     std::uint64_t version = 0;  // for its guard
   };
 
+  struct Listed {
+    std::uint64_t version = 0;
+    std::uint64_t items = 0;
+  };
+
   const Read* read(ByteView key);
 
   const Sees sees_;
@@ -58,11 +64,13 @@ class ViewedItems final : public DoorItems {
 
   // Of the current run.
   std::map<Bytes, Read, std::less<>> keys_;
-  std::map<Bytes, std::uint64_t> lists_;  // the versions of their pages
+  std::uint64_t now_ms_ = Stamp::time_unknown;
+  std::map<Bytes, Listed> lists_;
   std::size_t bytes_ = 0;
   bool misses_ = false;
   bool has_met_undecided_ = false;
 
+  bool may_have_met_expired_ = false;  // in the last run
   int undecided_runs_ = 0;
   std::set<Bytes, std::less<>> awaited_;  // the empty key stands for all
 };

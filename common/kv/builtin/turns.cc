@@ -58,8 +58,8 @@ bool is_out_of_turn(Workspace& items, const Attempt& attempt) {
     return false;
   }
   const std::vector<Bytes> keys = items.written_keys();
-  if (items.basis().has_turn_for_all && (!keys.empty() || items.has_flushed()) &&
-      is_older_holder_of_all(items, attempt)) {
+  if (items.basis().has_turn_for_all && items.basis().feature_level > first_feature_level &&
+      (!keys.empty() || items.has_flushed()) && is_older_holder_of_all(items, attempt)) {
     return true;
   }
   return std::ranges::any_of(keys, [&](const Bytes& key) {

@@ -2,12 +2,12 @@
 // that a question about one database does not pass the entries of the others.
 #pragma once
 
-#include <array>
+#include <algorithm>
 #include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <set>
-#include <utility>
+#include <vector>
 
 #include "common/kv/items/stored_key.h"
 
@@ -19,12 +19,14 @@ class ExpiryIndex {
     std::uint64_t ms = UINT64_MAX;
     std::uint64_t hash = 0;  // of the key
     unsigned space = 0;
+    bool is_item = true;
 
     auto operator<=>(const End&) const = default;
   };
   using Ends = std::multiset<End>;
 
   void add(const End& end) {
+    spaces_.resize(key_spaces);
     Ends& ends = spaces_[end.space];
     ends.emplace_hint(ends.end(), end);
     used_ |= 1U << end.space;
@@ -39,31 +41,29 @@ class ExpiryIndex {
 
   bool empty() const { return used_ == 0; }
   std::size_t size() const { return size_; }
-  const Ends& of(unsigned space) const { return spaces_[space]; }
+  const Ends& of(unsigned space) const {
+    static const Ends none;
+    return spaces_.empty() ? none : spaces_[space];
+  }
 
   /// The earliest end. Without any, its time is UINT64_MAX.
   End first() const {
-    return earliest([](const Ends& ends) { return ends.begin(); });
-  }
-  /// The same among those that are later than `ms`.
-  End first_after(std::uint64_t ms) const {
-    return earliest([ms](const Ends& ends) { return ends.lower_bound({.ms = ms + 1}); });
-  }
-
- private:
-  End earliest(auto candidate_of) const {
     End found;
     for (std::uint32_t rest = used_; rest != 0; rest &= rest - 1) {
-      const Ends& ends = spaces_[static_cast<std::size_t>(std::countr_zero(rest))];
-      if (const auto each = candidate_of(ends); each != ends.end() && *each < found) {
-        found = *each;
-      }
+      found = std::min(found, *spaces_[static_cast<std::size_t>(std::countr_zero(rest))].begin());
     }
     return found;
   }
+  /// The earliest time in the space that is later than `ms`; UINT64_MAX if there is none.
+  std::uint64_t first_after(unsigned space, std::uint64_t ms) const {
+    const Ends& ends = of(space);
+    const auto found = ends.upper_bound({.ms = ms, .hash = UINT64_MAX, .space = key_spaces});
+    return found == ends.end() ? UINT64_MAX : found->ms;
+  }
 
-  std::array<Ends, key_spaces> spaces_;
-  std::uint32_t used_ = 0;  // bit N: space N has entries
+ private:
+  std::vector<Ends> spaces_;  // empty until an entry has an end
+  std::uint32_t used_ = 0;    // bit N: space N has entries
   std::size_t size_ = 0;
 };
 

@@ -12,7 +12,7 @@ namespace kv {
 namespace {
 
 /// To compare an entry that has changed with its old content; see Budget::spend().
-constexpr std::size_t work_of_a_changed_entry = 64;
+constexpr std::size_t work_of_a_changed_entry = 32;
 
 void remove_keys(Bytes& keys, const std::set<ByteView>& unwanted) {
   const Bytes all = std::exchange(keys, {});
@@ -42,7 +42,7 @@ std::optional<StoreView::Entry> StoreView::find(ByteView key) const {
   if (store == nullptr) {
     return std::nullopt;
   }
-  const std::optional<Found> old = log_->find(key, moment_);
+  const std::optional<Found> old = log_->find({store->address_of_key(key), key}, moment_);
   const Found found = old ? *old : store->find(key);
   return Entry{std::optional<Bytes>{found.stored}, found.revision};
 }
@@ -56,27 +56,23 @@ bool StoreView::list(const Scan& scan, commands::Budget& budget, Listing& listin
   }
   store->list_at(facts_.basis.feature_level, scan, budget, listing);
   std::set<ByteView> new_keys;
-  log_->each_changed(moment_, [&](ByteView key, const Found& old) {
+  const auto take_back = [&](ByteView key, const Found& old) {
     const KeyParts parts = parts_of(key);
-    if (!budget.spend(work_of_a_changed_entry) || parts.space != KeySpace::item ||
-        parts.database != scan.database) {
-      return;
-    }
     const std::optional<ByteView> stored = store->get(key);
     const bool was_shown = old.stored && scan.wants(*old.stored);
-    if (was_shown == (stored && scan.wants(*stored))) {
-      return;
+    if (parts.space == KeySpace::item && was_shown != (stored && scan.wants(*stored))) {
+      if (scan.keys_most == 0) {
+        listing.items = was_shown ? listing.items + 1 : listing.items - 1;
+      } else if (!was_shown) {
+        new_keys.insert(parts.name);
+      } else if (scan.keys_most != Scan::every_key ||
+                 commands::matches_glob(scan.pattern, parts.name, budget)) {
+        write_string(listing.keys, parts.name);
+      }
     }
-    if (scan.keys_most == 0) {
-      listing.items = was_shown ? listing.items + 1 : listing.items - 1;
-    } else if (!was_shown) {
-      new_keys.insert(parts.name);
-    } else if (scan.keys_most == Scan::every_key
-                   ? commands::matches_glob(scan.pattern, parts.name, budget)
-                   : store->is_in_page(key, scan.from, listing.next)) {
-      write_string(listing.keys, parts.name);
-    }
-  });
+    return budget.spend(work_of_a_changed_entry);
+  };
+  log_->each_changed(Store::addresses_of(scan, listing.next), moment_, take_back);
   if (!new_keys.empty()) {
     remove_keys(listing.keys, new_keys);
   }

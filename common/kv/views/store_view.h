@@ -5,6 +5,7 @@
 // meanwhile. Use a view from one thread at a time, and destroy it soon.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -26,8 +27,9 @@ class StoreView {
     /// The store's own time. No later command has an earlier one, so an item that had expired by
     /// then is gone for good, even if it is not erased yet.
     std::uint64_t settled_ms = 0;
-    std::uint64_t first_end_ms = UINT64_MAX;            // of all items
-    std::uint64_t first_unsettled_end_ms = UINT64_MAX;  // of those that end after settled_ms
+    /// For each database: the earliest end of an item, and the earliest one after settled_ms.
+    std::array<std::uint64_t, databases> first_end_ms{};
+    std::array<std::uint64_t, databases> first_unsettled_end_ms{};
   };
   struct Entry {
     std::optional<Bytes> stored;
@@ -43,7 +45,7 @@ class StoreView {
   const Facts& facts() const { return facts_; }
   /// Nothing if the view is lost.
   std::optional<Entry> find(ByteView key) const;
-  /// As Items::list(). False if the view is lost.
+  /// As Items::list(), for one database. False if the view is lost.
   bool list(const Scan& scan, commands::Budget& budget, Listing& listing) const;
 
   /// For phase 3: other replicas may have committed changes of these keys (see owners_of()), and

@@ -2,13 +2,13 @@
 
 namespace kv {
 
-void UndoLog::save(ByteView key, const Found& old) {
+void UndoLog::save(const Key& key, const Found& old) {
   // If the newest view has an old content of this entry, so have all others.
   if (open_.empty() || find(key, *open_.rbegin())) {
     return;
   }
   order_.push_back(entries_
-                       .emplace(std::pair{Bytes{key}, next_++},
+                       .emplace(std::tuple{key.address, Bytes{key.key}, next_++},
                                 Old{std::optional<Bytes>{old.stored}, old.revision})
                        .first);
   bytes_ += bytes_of(*order_.back());
@@ -36,21 +36,26 @@ void UndoLog::close(Moment moment) {
   }
 }
 
-std::optional<Found> UndoLog::find(ByteView key, Moment moment) const {
-  const auto first = entries_.lower_bound(std::pair{key, moment});
-  if (first == entries_.end() || first->first.first != key) {
+std::optional<Found> UndoLog::find(const Key& key, Moment moment) const {
+  const auto first = entries_.lower_bound(std::tuple{key.address, key.key, moment});
+  if (first == entries_.end() || std::get<Bytes>(first->first) != key.key) {
     return std::nullopt;
   }
   return Found{first->second.stored, first->second.revision};
 }
 
-void UndoLog::each_changed(Moment moment,
-                           const std::function<void(ByteView, const Found&)>& visit) const {
+void UndoLog::each_changed(std::pair<std::uint64_t, std::uint64_t> addresses, Moment moment,
+                           const Visit& visit) const {
   std::optional<ByteView> visited;
-  for (const auto& [place, old] : entries_) {
-    if (place.second >= moment && visited != place.first) {
-      visited = place.first;
-      visit(place.first, {old.stored, old.revision});
+  for (auto each = entries_.lower_bound(std::tuple{addresses.first, ByteView{}, Moment{}});
+       each != entries_.end(); ++each) {
+    const auto& [address, key, changed_at] = each->first;
+    if (address > addresses.second) {
+      return;
+    }
+    if (changed_at >= moment && std::exchange(visited, key) != key &&
+        !visit(key, {each->second.stored, each->second.revision})) {
+      return;
     }
   }
 }
@@ -58,12 +63,13 @@ void UndoLog::each_changed(Moment moment,
 std::size_t UndoLog::bytes_of(const Entries::value_type& entry) {
   constexpr std::size_t node_bytes = 48;
   const std::optional<Bytes>& stored = entry.second.stored;
-  return node_bytes + sizeof entry + entry.first.first.size() + (stored ? stored->size() : 0);
+  return node_bytes + sizeof entry + std::get<Bytes>(entry.first).size() +
+         (stored ? stored->size() : 0);
 }
 
 void UndoLog::drop_unused() {
   const Moment oldest = open_.empty() ? next_ : *open_.begin();
-  for (; !order_.empty() && order_.front()->first.second < oldest; order_.pop_front()) {
+  for (; !order_.empty() && std::get<2>(order_.front()->first) < oldest; order_.pop_front()) {
     bytes_ -= bytes_of(*order_.front());
     entries_.erase(order_.front());
   }

@@ -11,6 +11,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <tuple>
 #include <utility>
 
 #include "common/core/bytes.h"
@@ -28,6 +29,13 @@ class UndoLog {
   /// The number of the first change that a view does not show.
   using Moment = std::uint64_t;
 
+  struct Key {
+    std::uint64_t address = 0;  // in the store, so that a scan finds the entries of its page
+    ByteView key;
+  };
+  /// Returns whether to go on.
+  using Visit = std::function<bool(ByteView key, const Found& old)>;
+
   explicit UndoLog(Store& store) : store_(&store) {}
 
   Mutex mutex;
@@ -36,7 +44,7 @@ class UndoLog {
 
   bool has_views() const QUINTET_REQUIRES(mutex) { return !open_.empty(); }
   /// The entry is about to change.
-  void save(ByteView key, const Found& old) QUINTET_REQUIRES(mutex);
+  void save(const Key& key, const Found& old) QUINTET_REQUIRES(mutex);
   /// The store is replaced or destroyed.
   void lose_all() QUINTET_REQUIRES(mutex);
 
@@ -49,23 +57,18 @@ class UndoLog {
     return moment >= first_kept_ ? store_ : nullptr;
   }
   /// What the entry was at that moment. Nothing if it has not changed since.
-  std::optional<Found> find(ByteView key, Moment moment) const QUINTET_REQUIRES(mutex);
-  /// Visits each entry that has changed since that moment, with what it was then.
-  void each_changed(Moment moment, const std::function<void(ByteView, const Found&)>& visit) const
-      QUINTET_REQUIRES(mutex);
+  std::optional<Found> find(const Key& key, Moment moment) const QUINTET_REQUIRES(mutex);
+  /// Visits each entry from the first to the last address that has changed since that moment, with
+  /// what it was then.
+  void each_changed(std::pair<std::uint64_t, std::uint64_t> addresses, Moment moment,
+                    const Visit& visit) const QUINTET_REQUIRES(mutex);
 
  private:
   struct Old {
     std::optional<Bytes> stored;
     Revision revision = oldest_revision;
   };
-  struct ByKeyAndMoment {
-    using is_transparent = void;
-    bool operator()(std::pair<ByteView, Moment> one, std::pair<ByteView, Moment> other) const {
-      return one < other;
-    }
-  };
-  using Entries = std::map<std::pair<Bytes, Moment>, Old, ByKeyAndMoment>;
+  using Entries = std::map<std::tuple<std::uint64_t, Bytes, Moment>, Old, std::less<>>;
 
   static std::size_t bytes_of(const Entries::value_type& entry);
   void drop_unused() QUINTET_REQUIRES(mutex);

@@ -47,6 +47,7 @@ class WorldStore final : public Service {
     command.stamp.feature_level = newest_feature_level;
     waiting.pop_front();
     ++answered;
+    now += tick_ms;
     Reply reply = refusal;
     if (refusal.status == Status::ok || (refuses_only_writes && command.verb == Verb::view)) {
       changes_something(command.verb) ? store.apply(command, reply) : store.read(command, reply);
@@ -67,7 +68,8 @@ class WorldStore final : public Service {
   bool is_replica = false;  // a late one that gives views
   Store store;
   std::uint64_t now = 1'000'000;
-  Reply refusal;  // what is answered instead, unless it is ok
+  std::uint64_t tick_ms = 0;  // passes before each late answer
+  Reply refusal;              // what is answered instead, unless it is ok
   bool refuses_only_writes = false;
   std::deque<std::pair<Command, Done>> waiting;
   std::size_t answered = 0;

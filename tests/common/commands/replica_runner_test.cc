@@ -159,6 +159,25 @@ BOOST_AUTO_TEST_CASE(an_item_that_a_script_finds_expired_stays_gone) {
   BOOST_TEST(world.other.ask("EXISTS lock\n") == ":0\r\n");
 }
 
+BOOST_AUTO_TEST_CASE(a_script_that_only_reads_takes_no_turn_while_items_expire) {
+  for (const std::string database : {"0", "1"}) {
+    World world;
+    const std::string count = world.eval("redis.call('dbsize') return 1");
+    world.other.ask("SELECT " + database + "\n");
+    int number = 0;
+    const auto overtake = [&] {
+      BOOST_TEST(world.store.store.totals().turns == 0U);
+      return "MSET k" + std::to_string(++number) + " 1\n";
+    };
+    for (int i = 1; i <= 100; ++i) {
+      world.other.ask("SET e" + std::to_string(i) + " 1 PX " + std::to_string(i) + "\n");
+    }
+    world.store.tick_ms = 1;
+    BOOST_TEST(world.race(count, overtake) <= (database == "0" ? 4 : 1));
+    BOOST_TEST(world.talk.answered == ":1\r\n");
+  }
+}
+
 BOOST_AUTO_TEST_CASE(a_job_that_waits_too_long_ends_and_those_behind_it_go_on) {
   World world;
   const std::string write = world.eval("return redis.call('incr', KEYS[1])", {"1", "n"});

@@ -61,16 +61,16 @@ BOOST_AUTO_TEST_CASE(from_level_2_on_a_list_passes_only_its_own_database) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_list_after_a_mass_expiry_erases_nothing_and_nothing_returns) {
+BOOST_AUTO_TEST_CASE(a_list_after_a_mass_expiry_erases_only_a_few_and_nothing_returns) {
   Store store;
   fill(store, 1, 0);
   const Stamp late{.now_ms = end_ms, .feature_level = 2};
   BOOST_TEST(ask(store, Verb::view, 1, {"DBSIZE"}, late).value == ":3\r\n");
   BOOST_TEST((ask(store, Verb::view, 0, {"DBSIZE"}, late).status == Status::aborted));
   BOOST_TEST(ask(store, Verb::update, 0, {"DBSIZE"}, late).value == ":0\r\n");
-  BOOST_TEST(store.size() == many + 3);
+  BOOST_TEST(store.size() > many - 2'000);
   const Stamp early{.now_ms = end_ms - 500, .feature_level = 2};
-  BOOST_TEST(ask(store, Verb::update, 0, {"PERSIST", "1"}, early).value == ":0\r\n");
+  BOOST_TEST(ask(store, Verb::update, 0, {"EXISTS", "1", "2", "3"}, early).value == ":0\r\n");
 
   BOOST_TEST(ask(store, Verb::update, 1, {"DBSIZE"}, {.now_ms = end_ms}).value == ":3\r\n");
   BOOST_TEST(store.size() == 3U);  // the first level erases them all
