@@ -18,6 +18,8 @@ using commands::Workspace;
 /// A program's further requests wait for the next one after so many bytes were read or written. So
 /// one entry takes little time, and a slow reader holds back its long answers.
 constexpr std::size_t touched_bytes_enough = 256 * 1024;
+/// From level 2 on, also after so much work: a request can work long on a few bytes.
+constexpr std::uint64_t work_enough = Budget::work_max / 16;
 
 Reply refusal_for(std::string_view why) {
   return {.status = why == why_store_is_full ? Status::unavailable : Status::bad_request,
@@ -147,7 +149,9 @@ std::uint64_t run_requests(Workspace& items, const Program& program, Bytes& answ
   Request request;
   std::vector<ByteView> words;
   Bytes answer;
-  for (ByteView rest = program.requests; items.touched_bytes() < touched_bytes_enough; ++done) {
+  std::uint64_t work = 0;
+  for (ByteView rest = program.requests;
+       items.touched_bytes() < touched_bytes_enough && work < work_enough; ++done) {
     const std::optional<ByteView> bytes = read_string(rest);
     if (!bytes || !read_request(*bytes, request)) {
       break;
@@ -156,6 +160,7 @@ std::uint64_t run_requests(Workspace& items, const Program& program, Bytes& answ
     items.begin(budget, request.database, request.seed);
     answer.clear();
     commands::run_request(request, items, words, answer);
+    work += budget.counts_all_work() ? budget.work() : 0;
     if (items.has_listed_after_writes() ||
         (!budget.is_refused() && commands::is_out_of_turn(items, program.attempt))) {
       items.take_back();
