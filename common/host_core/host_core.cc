@@ -60,6 +60,7 @@ InputUsed HostCore::turn(TurnInput& input, Pace pace) {
   give_tick();
   announce_watchers();
   settle();
+  used_.request_bytes += open_.expire_early(now_);
   open_.expire(now_);
   snapshots_.go_on(now_, may_begin_snapshot());
   if (options_.link_signals) {
@@ -176,7 +177,6 @@ Stamp HostCore::stamp_now() {
 }
 
 void HostCore::give_requests() {
-  used_.request_bytes += open_.expire_early(now_);
   if (open_.has_early() && !holds_early(members_, open_)) {
     open_.release_early(requests_);
   }
