@@ -85,13 +85,16 @@ class DelayDraws {
     clear(is_alone ? 1 : 3);
     const std::uint64_t one = random_.below(scenario_.nodes);
     const std::uint64_t other = (one + random_.between(1, scenario_.nodes - 1)) % scenario_.nodes;
+    const Duration delay = random_.between(milliseconds{100}, milliseconds{600});
     scenario_.faults.push_back({.kind = FaultKind::slow,
                                 .at = settled_at,
                                 .who = std::to_string(one + 1),
                                 .to = std::to_string(other + 1),
-                                .delay = random_.between(milliseconds{100}, milliseconds{600})});
+                                .delay = delay});
     if (is_alone) {
-      scenario_.expect.successes_after = settled_at;
+      // A round trip near a timeout of one second must be measured before it is allowed for.
+      const bool is_long = 2 * delay > milliseconds{900};
+      scenario_.expect.successes_after = settled_at + (is_long ? 3 * delay : Duration{});
     } else {
       scenario_.expect.answers_within = seconds{30};
     }

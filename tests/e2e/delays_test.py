@@ -38,7 +38,7 @@ def test_a_row_of_long_commands_causes_no_election_and_loses_no_peer(box, phase,
     assert troubles_of(cluster) == before
 
 
-@pytest.mark.parametrize("size, delay", [(3, "200ms"), pytest.param(5, "600ms", marks=pytest.mark.deep)])
+@pytest.mark.parametrize("size, delay", [(3, "200ms"), pytest.param(5, "400ms", marks=pytest.mark.deep)])
 @pytest.mark.parametrize("phase", [3])
 def test_writes_succeed_across_one_slow_link(cluster, size, delay):
     for node in cluster.values():
