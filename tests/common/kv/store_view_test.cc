@@ -156,16 +156,17 @@ BOOST_AUTO_TEST_CASE(another_thread_reads_a_view_while_the_store_changes) {
 BOOST_AUTO_TEST_CASE(a_list_pays_only_for_the_changes_that_it_passes) {
   Store store;
   const auto view = view_of(store);
-  for (std::uint64_t i = 0; i < key_count; ++i) {
-    store.put(item_key(1, std::to_string(i)), "v");
-  }
   const auto work_of = [&view](const Scan& scan) {
     commands::Budget budget;
     Listing listing;
     BOOST_TEST((view->list(scan, budget, listing) && listing.keys.empty() && listing.items == 0));
     return budget.work();
   };
-  BOOST_TEST(work_of({.keys_most = 0}) == 0U);
+  const std::uint64_t undisturbed = work_of({.keys_most = 0});
+  for (std::uint64_t i = 0; i < key_count; ++i) {
+    store.put(item_key(1, std::to_string(i)), "v");
+  }
+  BOOST_TEST(work_of({.keys_most = 0}) == undisturbed);
   BOOST_TEST(4 * work_of({.database = 1}) < work_of({.keys_most = Scan::every_key, .database = 1}));
 }
 

@@ -254,8 +254,8 @@ BOOST_AUTO_TEST_CASE(long_requests_of_a_pipeline_do_not_share_an_entry) {
   RespTalk talk{store, server};
   talk.ask("SADD s a\n");
   const std::size_t entries_before = store.answered;
-  const std::string answer = "*50000\r\n" + repeated("$1\r\na\r\n", 50'000);
-  BOOST_TEST((talk.ask(repeated("SRANDMEMBER s -50000\n", 4)) == repeated(answer, 4)));
+  const std::string answer = "*200000\r\n" + repeated("$1\r\na\r\n", 200'000);
+  BOOST_TEST((talk.ask(repeated("SRANDMEMBER s -200000\n", 4)) == repeated(answer, 4)));
   BOOST_TEST(store.answered - entries_before == 4U);
 }
 
