@@ -18,7 +18,7 @@ quintet_library(storage USES wire store
 quintet_library(process HAS common/host/ USES wire)
 quintet_library(replica_host USES process storage
   HAS common/host/replica_ common/host/role_failures common/host/peer_transport common/host/memory_transport
-      common/host/disk/journal common/host/disk/disk_threads)
+      common/host/disk/journal common/host/disk/disk_threads common/host/threaded)
 quintet_library(net HAS common/net/ phase1_sockets/listen USES process FAST)
 quintet_library(commands USES wire store FAST
   HAS common/commands/ common/wire/dialects/resp common/wire/dialects/memcache common/wire/dialects/short_request)
