@@ -1,5 +1,7 @@
 """Long commands and one slow link delay requests. They cause no election, and abort no transaction."""
 import contextlib
+import datetime
+import re
 
 import pytest
 
@@ -11,8 +13,8 @@ COMMANDS = 100  # they arrive together, so one turn executes them: far longer th
 TROUBLES = "event=(pre_candidate|step_down|prepare|peer_lost|clients_dismissed) |does not answer"
 
 
-def troubles_of(cluster):
-    return [node.log.count(TROUBLES) for node in cluster.values()]
+def log_time():
+    return datetime.datetime.now(datetime.timezone.utc).strftime("%Y-%m-%dT%H:%M:%S.%f")
 
 
 @pytest.mark.deep
@@ -23,7 +25,8 @@ def test_a_row_of_long_commands_causes_no_election_and_loses_no_peer(box, phase,
     for node in cluster.values():
         node.comes_to_answer("PUT up 1", "OK")
     assert cluster[1].call("SADD", "all", *range(MEMBERS)) == MEMBERS
-    before = troubles_of(cluster)
+    assert cluster[1].call("SADD", "none0", "x") == 1
+    began = log_time()
 
     with contextlib.ExitStack() as stack:
         clients = [stack.enter_context(contextlib.closing(cluster[1].resp())) for _ in range(COMMANDS)]
@@ -31,11 +34,14 @@ def test_a_row_of_long_commands_causes_no_election_and_loses_no_peer(box, phase,
             client.link.sendall(encode("SDIFFSTORE", f"none{number}", "all", "all"))
         answers = [plain(client.read()) for client in clients]
 
-    assert 0 in answers
-    assert not [answer for answer in answers if isinstance(answer, Error) and "replica" in answer]
+    assert not [answer for answer in answers if isinstance(answer, Error) and "did not answer" in answer]
     for node in cluster.values():
         node.comes_to_answer("PUT up 2", "OK")
-    assert troubles_of(cluster) == before
+    assert cluster[1].call("EXISTS", "none0") == 0
+    ended = log_time()
+    cluster.stop()
+    lines = [line for node in cluster.values() for line in node.log.lines if began < line < ended]
+    assert lines and not [line for line in lines if re.search(TROUBLES, line)]
 
 
 @pytest.mark.parametrize("size, delay", [(3, "200ms"), pytest.param(5, "400ms", marks=pytest.mark.deep)])
