@@ -148,8 +148,12 @@ void Proposer::propose_adopted(Instant now, RoleOutput& output) {
 /// It picks the commands that wait.
 void Proposer::propose_queued(Instant now, RoleOutput& output) {
   while (now >= propose_at()) {
-    const BatchQueue::NextValue next =
+    // Every replica holds its clients' commands until it has learned the first member list.
+    const bool founds =
+        reconfiguration_.has_change() && learner_.configurations().latest().cluster == 0;
+    BatchQueue::NextValue next =
         queue_.take(now, learner_.log_time(), reconfiguration_.take_change(), quorums_);
+    next.waiters.seats |= founds ? quorums_.everyone() : 0;
     propose(now, next.value, next.waiters, output);
   }
   while (must_fill()) {

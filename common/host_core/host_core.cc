@@ -306,24 +306,18 @@ void HostCore::look_at_members() {
   }
 }
 
-/// A follower learns of a commit with the leader's next message. If it has watchers, or commands
-/// that wait for the first member list, it asks for that message at once.
+/// A follower learns of a commit with the leader's next message. If it has watchers, it asks for
+/// that message at once.
 void HostCore::announce_watchers() {
-  const auto announce = [this](NodeId to) {
-    if (to != options_.self && to != NodeId{}) {
-      effects_.sends.push_back(
-          {to, wire::encode_link_signal({.event = wire::LinkEvent::watched}), false});
-    }
-  };
-  if (open_.has_early()) {
-    announce(members_->members().leader);
-  }
   if (members_ == nullptr || now_ < announces_watchers_at_ || !driver_.is_watched()) {
     return;
   }
   announces_watchers_at_ = now_ + wire::watched_for / 4;
   for (const Member& member : members_->members().members) {
-    announce(member.node);
+    if (member.node != options_.self) {
+      effects_.sends.push_back(
+          {member.node, wire::encode_link_signal({.event = wire::LinkEvent::watched}), false});
+    }
   }
 }
 

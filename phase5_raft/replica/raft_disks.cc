@@ -148,12 +148,18 @@ void RaftNode::look_at_members(Instant now, Effects& out) {
 /// A configuration was added, removed or committed.
 void RaftNode::learn_members(Instant now, Effects& out) {
   EffectsOutput output{out};
+  const bool awaited_level = identity_.awaits_feature_level();
   identity_.learn(disks_of(raft_.committed_membership()), output);
   look_at_disk(now, out);
   ++members_version_;
   may_complete_ = true;
   if (!raft_.leads()) {
     return;
+  }
+  if (options_.tells_first_commit && awaited_level && !identity_.awaits_feature_level()) {
+    for (const NodeId follower : raft_.membership().others(self_)) {
+      raft_.beat(now, follower);
+    }
   }
   // A new node accepts entries after it learns that a list has its disk.
   for (const NodeId learner : raft_.membership().learners) {

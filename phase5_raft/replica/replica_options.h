@@ -37,6 +37,9 @@ struct RaftReplicaOptions : RaftOptions {
   DiskIdentity::Options disks{.silent_at_start = std::chrono::milliseconds{400}};
   SessionBounds sessions;
   FeatureLevel feature_level_max = newest_feature_level;  // the highest that it supports
+  /// The leader tells at once that the first member list is committed, not with its next heartbeat.
+  /// Servers need that: they hold their clients' commands until then.
+  bool tells_first_commit = false;
 };
 
 }  // namespace kv::raft

@@ -37,6 +37,7 @@ std::unique_ptr<Replica> make(const rpc::ReplicaSettings& settings, RaftReplicaO
   options.note_level = settings.note_level;
   options.disks.mark_after = settings.syncs ? servers_mark_after : Duration{};
   options.feature_level_max = settings.feature_level_max;
+  options.tells_first_commit = true;
   auto replica = std::make_unique<RaftReplica>(settings.self, settings.nodes, options);
   replica->set_address(settings.address);
   return replica;
