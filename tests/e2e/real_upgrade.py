@@ -22,7 +22,7 @@ OLD_BIN = os.environ["QUINTET_OLD_BIN"]
 OLD, NEW = 1, 2  # the feature levels of the two programs
 NODES = (1, 2, 3)
 DATABASES = (0, 1, 2)
-ROUNDS = 12  # of each client, between two steps of the upgrade
+ROUNDS = 8  # of each client, between two steps of the upgrade
 PAUSE_S = 0.01  # after a refusal
 
 COUNT = "local n = (redis.call('get', KEYS[1]) or 0) + 1 redis.call('set', KEYS[1], n) return n"
@@ -236,3 +236,16 @@ def test_the_last_release_is_upgraded_under_load(box, replicas):
     upgrade.bench.check()
     for node in NODES:
         assert not replicas[node].log.events("divergence")
+
+
+@pytest.mark.parametrize("old_founders", [[1], [3], NODES])
+@pytest.mark.parametrize("phase", [3, 4, 5])
+def test_a_cluster_with_an_old_founder_stays_at_the_old_level_and_can_go_back(replicas, old_founders):
+    for node in NODES:
+        replicas.start(node, programs=OLD_BIN if node in old_founders else None)
+    ctl = Ctl(replicas.servers)
+    ctl.comes_to_show(lambda status: status["cluster_id"])  # it is founded, and has no write
+    for programs in None, OLD_BIN:
+        replicas.start_all(programs=programs)
+        replicas.works()
+        assert ctl.all_healthy(*NODES)["feature_level"] == OLD

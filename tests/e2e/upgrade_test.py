@@ -53,6 +53,20 @@ def test_a_new_cluster_starts_at_the_newest_level(replicas):
     assert level_after_a_write(replicas) == NEW
 
 
+@pytest.mark.parametrize("size", [4])
+@pytest.mark.parametrize("level", [pytest.param(OLD, marks=pytest.mark.deep), NEW])
+@pytest.mark.parametrize("phase", PHASES[1:])
+def test_a_founder_that_comes_late_decides_the_level(replicas, level):
+    replicas.start_all(but=4)
+    replicas[1].comes_to_answer("PUT early 1", "OK$")
+    ctl = Ctl(replicas.servers)
+    assert ctl.status()["feature_level"] == OLD
+    replicas.start(4, feature_level_max=level)
+    ctl.all_healthy(*replicas.rpc)
+    replicas.works()
+    becomes(lambda: ctl.status()["feature_level"], level)
+
+
 @pytest.mark.parametrize("level", [OLD, pytest.param(NEW, marks=pytest.mark.deep)])
 @pytest.mark.parametrize("phase", PHASES)
 def test_a_restored_cluster_keeps_the_level_of_its_backup(replicas, level):

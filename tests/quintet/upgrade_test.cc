@@ -278,20 +278,6 @@ BOOST_AUTO_TEST_CASE(a_crash_at_any_time_of_the_founding_leaves_the_level_of_the
   });
 }
 
-BOOST_AUTO_TEST_CASE(a_founder_that_comes_late_decides_the_level) {
-  in_each_phase(2, [](UpgradedCluster& cluster, std::uint64_t seed) {
-    const auto program = static_cast<FeatureLevel>(seed);
-    cluster.programs.installed = {{1, 2}, {2, 2}, {3, 2}, {4, program}};
-    cluster.programs.founders = 4;
-    cluster.crash(4, program, seconds{4});
-    cluster.pass(seconds{3});
-    BOOST_TEST(cluster.levels() == "111");
-    cluster.pass(seconds{4});
-    BOOST_TEST(cluster.levels() == (program == 2 ? "222" : "111"));
-    BOOST_TEST(cluster.takes_a_write(4));
-  });
-}
-
 BOOST_AUTO_TEST_CASE(old_and_new_programs_work_together_until_all_can_raise) {
   in_each_phase(2, [](UpgradedCluster& cluster, std::uint64_t) {
     cluster.pass(seconds{3});
