@@ -349,7 +349,7 @@ LeaderState Proposer::leader_state() const {
 void Proposer::on_link_signal(Instant now, NodeId from, const wire::LinkSignal& signal,
                               RoleOutput& output) {
   now_ = now;
-  if (from == self_) {
+  if (from == self_ && signal.busy_for() > Duration{}) {
     return on_replica_busy(now);
   }
   links_.on_signal(now, from, signal);
