@@ -109,6 +109,8 @@ function(scenario phase name count)
   seeds(phase${phase}_${name} "" 1 ${count} phase${phase}_sim --scenario tests/scenarios/${name}.scn ${ARGN})
 endfunction()
 scenario(3 long_batches 5)
+scenario(4 leaders_acceptor_returns 3)
+scenario(5 snapshot_frees_many_segments 1)
 seeds(phase3_founder_hears_a_foreign_list "" 1798328377 1 phase3_sim --operated)
 seeds(phase3_removed_disk_restarts "" 931595 1 phase3_sim --operated
       --scenario tests/scenarios/removed_disk_restarts.scn)

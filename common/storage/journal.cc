@@ -267,6 +267,7 @@ void Journal::publish_position_locked() {
 
 DiskStep Journal::prepare_segments() {
   SegmentFile* old = nullptr;
+  bool records_wait = false;
   {
     const DiskDriver::Guard guard{driver_};
     if (dead_ || segments_end_) {
@@ -277,6 +278,12 @@ DiskStep Journal::prepare_segments() {
     }
     // Others only append to the deque, which leaves its first element in place.
     old = freed_.empty() ? nullptr : &freed_.front();
+    records_wait = writer_starves_ && !spare_ && !no_spare_;
+  }
+  // A snapshot can free many segments. Records don't wait for all of them, unless they need the
+  // disk space.
+  if (old != nullptr && records_wait && make_spare()) {
+    return DiskStep::done;
   }
   const Result<> done = old != nullptr ? free_segment(*old) : make_spare();
   if (done) {
