@@ -1,6 +1,6 @@
 // A conversation with Redis's or memcached's client, by the first byte: however its bytes are cut,
-// and whether the store answers at once, late, or is at hand, the answers are the same.
-#include <chrono>
+// and whether the store answers at once, late, gives views, or is at hand, the answers are the
+// same.
 #include <cstddef>
 #include <cstdint>
 #include <set>
@@ -15,13 +15,13 @@
 namespace kv::commands {
 namespace {
 
-enum class Way : std::uint8_t { at_once, late, near };
+enum class Way : std::uint8_t { at_once, late, viewed, near };
 
 class Fuzzed {
  public:
-  Fuzzed(bool redis, Way way) : redis_(redis), store_(way == Way::late) {
+  Fuzzed(bool redis, Way way) : redis_(redis), store_(way == Way::late || way == Way::viewed) {
     store_.is_near = way == Way::near;
-    store_.time_of_a_look = std::chrono::milliseconds{1};
+    store_.is_replica = way == Way::viewed;
     store_.store.put("h", stored({.value = "\1a\1b", .kind = ItemKind::hash}));
   }
 
@@ -57,14 +57,16 @@ void converse(ByteView input) {
   Fuzzed whole{redis, Way::at_once};
   whole.feed(input);
   Fuzzed late{redis, Way::late};
+  Fuzzed viewed{redis, Way::viewed};
   Fuzzed near{redis, Way::near};
   while (!input.empty()) {
     const ByteView piece = input.substr(0, 1 + random.below(40));
     late.feed(piece);
+    viewed.feed(piece);
     near.feed(piece);
     input.remove_prefix(piece.size());
   }
-  for (const Bytes* const other : {&late.out, &near.out}) {
+  for (const Bytes* const other : {&late.out, &viewed.out, &near.out}) {
     check(lists ? lines_of(whole.out) == lines_of(*other) : whole.out == *other);
   }
 }
