@@ -35,11 +35,14 @@ class TimeoutSlack {
     reported_[peer] = {now, std::min(length, slack_max)};
     tick(now);
   }
-  /// A replica has worked on one turn for `length`. Turns that follow each other add up.
+  /// A replica has worked on one turn for `length`. Turns that follow each other add up, less the
+  /// time between them.
   void on_busy(Instant now, Duration length) {
     length = std::min(length, slack_max);
     const Duration before = is_valid(now, busy_) ? busy_.length : Duration{};
-    busy_ = {now, std::max(length, before + std::min(length, now - busy_.at))};
+    const Duration worked = std::min(length, now - busy_.at);
+    const Duration rested = now - busy_.at - worked;
+    busy_ = {now, std::clamp(before + worked - rested, length, slack_max)};
     tick(now);
   }
   void tick(Instant now) {
@@ -56,6 +59,10 @@ class TimeoutSlack {
   /// When `deadline` passes, with the current slack. "At once" and `never` stay.
   Instant extended(Instant deadline) const {
     return deadline == never || deadline == Instant{} ? deadline : deadline + slack_;
+  }
+  /// The same for a wait of one round trip, which may follow a deadline with all its slack.
+  Instant extended_once(Instant deadline) const {
+    return deadline == Instant{} ? deadline : deadline + slack_ / round_trips_allowed;
   }
 
  private:

@@ -39,7 +39,8 @@ std::vector<Denials::Denial> Denials::tick(Instant now) {
     return late;
   }
   look_at_ = now + options_.resend_after;
-  while (!waiting_.empty() && outbox_.slack().extended(waiting_.begin()->second.until) <= now) {
+  while (!waiting_.empty() &&
+         outbox_.slack().extended_once(waiting_.begin()->second.until) <= now) {
     late.push_back(std::move(waiting_.begin()->second.denial));
     waiting_.erase(waiting_.begin());
   }

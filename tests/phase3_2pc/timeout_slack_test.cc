@@ -41,8 +41,16 @@ BOOST_AUTO_TEST_CASE(long_turns_add_up_and_repeated_signals_of_one_turn_do_not) 
   slack.on_busy(measured_at + 40ms, 80ms);
   slack.on_busy(measured_at + 40ms, 80ms);
   BOOST_TEST(slack_ms(slack) == 80);
-  slack.on_busy(measured_at + 600ms, 500ms);
+  slack.on_busy(measured_at + 540ms, 500ms);
   BOOST_TEST(slack_ms(slack) == 580);
+}
+
+BOOST_AUTO_TEST_CASE(long_turns_with_pauses_between_them_do_not_add_up) {
+  TimeoutSlack slack;
+  for (int turn = 0; turn < 100; ++turn) {
+    slack.on_busy(measured_at + turn * 600ms, 80ms);
+  }
+  BOOST_TEST(slack_ms(slack) == 80);
 }
 
 BOOST_AUTO_TEST_SUITE_END()
