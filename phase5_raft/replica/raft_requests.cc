@@ -4,6 +4,7 @@
 
 #include "common/core/check.h"
 #include "common/core/hash.h"
+#include "common/kv/execute.h"
 #include "common/kv/session_expiry.h"
 #include "phase5_raft/replica/log_command.h"
 #include "phase5_raft/replica/raft_node.h"
@@ -15,6 +16,15 @@ constexpr const char* unseen_reply = "its reply was not seen here";
 
 /// The forwarder takes a longer answer from its own log.
 constexpr std::size_t forwarded_value_bytes_max = 4096;
+
+/// Whether it is a plain write of a key for which a script has its turn.
+bool overtakes_a_turn(const Command& command, const StateMachine& machine) {
+  const auto has_turn = [&machine](ByteView key) {
+    return machine.value_of(turn_key(key)).has_value();
+  };
+  return command.verb != Verb::update && command.verb != Verb::expire &&
+         (has_turn({}) || std::ranges::any_of(owners_of(command), has_turn));
+}
 
 std::uint64_t hash_of_origin(const Origin& origin) {
   return kv::hash_of(origin.client, origin.sequence);
@@ -245,6 +255,12 @@ void RaftNode::apply_one(const EntryView& entry, Effects& out) {
     const Waiting waiting = waiting_.front();
     waiting_.pop_front();
     check(waiting.term == entry.term);  // truncated requests are no longer in waiting_
+    // A follower that is far behind can't know of a turn, and would overtake it again and again. So
+    // it takes this answer from its own log, or asks again.
+    if (waiting.from.value != 0 && !raft_.entries_behind(waiting.from, now_) &&
+        overtakes_a_turn(entry_.command, *machine_)) {
+      continue;
+    }
     const bool last = waiting_.empty() || waiting_.front().index != applied_;
     tell(waiting, last ? std::move(reply_) : Reply{reply_}, out);
   }
