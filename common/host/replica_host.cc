@@ -152,12 +152,6 @@ void ReplicaHost::Driver::start() {
   next_msg_ = static_cast<std::uint64_t>(wall_now().time_since_epoch().count());
   holds_writes_until_ = run_now() + options_.outage_known_after;
   core_->start();  // before the first connection, which begins with the IDs of both clusters
-  if (transport_.carries_link_signals()) {
-    busy_thread_ = std::thread{[this] {
-      name_this_thread("busy");
-      watch_turns();
-    }};
-  }
   thread_ = std::thread{[this] {
     name_this_thread("protocol");
     run();
@@ -167,13 +161,19 @@ void ReplicaHost::Driver::start() {
   } else {
     transport_.start([this](std::vector<PeerMessage>& messages) { inbox_.add(messages); });
   }
+  if (transport_.carries_link_signals()) {
+    busy_thread_ = std::thread{[this] {
+      name_this_thread("busy");
+      watch_turns();
+    }};
+  }
 }
 
 void ReplicaHost::Driver::stop() {
   inbox_.stop();
-  if (thread_.joinable()) {
+  const bool was_running = thread_.joinable();
+  if (was_running) {
     thread_.join();
-    transport_.stop();
   }
   if (busy_thread_.joinable()) {
     {
@@ -182,6 +182,9 @@ void ReplicaHost::Driver::stop() {
     }
     busy_thread_wakes_.notify_one();
     busy_thread_.join();
+  }
+  if (was_running) {
+    transport_.stop();
   }
   if (threaded_ != nullptr) {
     threaded_->stop_threads();

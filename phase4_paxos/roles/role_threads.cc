@@ -183,7 +183,14 @@ bool RoleThreads::RoleThread::step(const std::vector<Letter>& letters, RoleOutpu
                                    Effects& saying, Instant& until) {
   const MutexLock lock{steps_};
   const Instant began = host::run_now();
-  if (part_ == Part::proposer && !replica_.proposer_may_act(began, *role_)) {
+  // The learner sends these once, and they show that it no longer hangs.
+  const auto is_report = [this](const Letter& letter) {
+    const auto kind = kind_of(*letter.message);
+    return letter.from == replica_.self() &&
+           (kind == Kind::deciders || kind == Kind::booted || kind == Kind::progress);
+  };
+  if (part_ == Part::proposer && !replica_.proposer_may_act(began, *role_) &&
+      std::ranges::none_of(letters, is_report)) {
     until = began + host::busy_after;
     return true;
   }
