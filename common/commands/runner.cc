@@ -286,7 +286,7 @@ bool Runner::hear(Group& group, const ReplyView& reply, const std::shared_ptr<St
                                 now - std::exchange(group.attempt_began, now));
   }
   group.items->learn(group.asked, answer, view);
-  group.has_news = view != nullptr;
+  group.has_news = true;
   return false;
 }
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/core/varint.h"
+
 namespace kv::commands {
 namespace {
 
@@ -38,6 +40,8 @@ const ViewedItems::Read* ViewedItems::read(ByteView key) {
     version = !entry->stored || item.is_over(now_ms_) ? any_absence : version;
     if (item.is_over(view_->facts().settled_ms)) {
       entry->stored.reset();  // so a script that only reads has nothing to erase
+    } else if (item.is_over(now_ms_)) {
+      has_read_expired_ = true;
     }
   }
   bytes_ += key.size() + (entry->stored ? entry->stored->size() : 0);
@@ -82,10 +86,13 @@ Totals ViewedItems::totals() {
 // --- between runs --------------------------------------------------------------------------------
 
 Basis ViewedItems::begin_run() {
+  misses_ = has_met_undecided_ = has_read_expired_ = false;
+  if (reuses_keys_) {
+    return {.now_ms = now_ms_, .feature_level = newest_feature_level};
+  }
   keys_.clear();
   lists_.clear();
   bytes_ = 0;
-  misses_ = has_met_undecided_ = false;
   if (!view_) {
     return {.now_ms = Stamp::time_unknown, .feature_level = newest_feature_level};
   }
@@ -145,9 +152,33 @@ std::vector<Question> ViewedItems::guards() const {
   return questions;
 }
 
-void ViewedItems::learn(const std::vector<Question>& /*asked*/, const ProgramReply& /*reply*/,
+void ViewedItems::learn(const std::vector<Question>& asked, const ProgramReply& reply,
                         const std::shared_ptr<StoreView>& view) {
   view_ = view;
+  // A run that has read an expired item may write only for that reason. A view serves it better.
+  reuses_keys_ = !view && lists_.empty() && !has_read_expired_ && update_keys(asked, reply.answers);
+  now_ms_ = reuses_keys_ ? reply.now_ms : now_ms_;
+}
+
+/// False unless some keys have changed, and nothing but their answers is needed to read them.
+bool ViewedItems::update_keys(const std::vector<Question>& guards, ByteView answers) {
+  bool has_changed = false;
+  for (const Question& guard : guards) {
+    ByteView answer = read_string(answers).value_or("");
+    const auto known = keys_.find(guard.text);
+    const std::optional<std::uint64_t> version = read_varint(answer);
+    if (!version || known == keys_.end()) {
+      continue;
+    }
+    if (item_of(answer).pages > 0) {
+      return false;
+    }
+    const bool exists = *version % 2 == 1;
+    known->second = {.entry = {exists ? std::optional{Bytes{answer}} : std::nullopt, *version / 2},
+                     .version = exists || sees_ == Sees::revisions ? *version : any_absence};
+    has_changed = true;
+  }
+  return has_changed;
 }
 
 }  // namespace kv::commands

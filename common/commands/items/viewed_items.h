@@ -3,6 +3,9 @@
 //
 // A run does not count if the view is lost, or if it has read a key that is undecided in phase 3.
 // In that case the next view waits until all keys of the run are decided.
+//
+// A failed commit brings the new values of short keys. The next run tries them without a view,
+// which saves a hot key the barrier. Its guards show whether that was right.
 #pragma once
 
 #include <cstddef>
@@ -41,7 +44,7 @@ class ViewedItems final : public DoorItems {
   void end_run() override;
   Program wanted() const override;
   std::vector<Question> guards() const override;
-  bool is_of_one_moment() const override { return true; }
+  bool is_of_one_moment() const override { return !reuses_keys_; }
   void learn(const std::vector<Question>& asked, const ProgramReply& reply,
              const std::shared_ptr<StoreView>& view) override;
   std::size_t bytes() const override { return bytes_; }
@@ -58,6 +61,7 @@ class ViewedItems final : public DoorItems {
   };
 
   const Read* read(ByteView key);
+  bool update_keys(const std::vector<Question>& guards, ByteView answers);
 
   const Sees sees_;
   std::shared_ptr<StoreView> view_;  // from learn() to end_run()
@@ -69,6 +73,8 @@ class ViewedItems final : public DoorItems {
   std::size_t bytes_ = 0;
   bool misses_ = false;
   bool has_met_undecided_ = false;
+  bool has_read_expired_ = false;
+  bool reuses_keys_ = false;  // of the run before
 
   bool may_have_met_expired_ = false;  // in the last run
   int undecided_runs_ = 0;

@@ -117,6 +117,24 @@ BOOST_AUTO_TEST_CASE(a_writing_script_gets_its_turn_for_any_keys) {
   }
 }
 
+BOOST_AUTO_TEST_CASE(a_conflict_needs_a_new_view_only_if_the_key_is_long_or_has_pages) {
+  const std::string long_value(20'000, 'v');
+  for (const auto& [write, commands] :
+       std::vector<std::pair<std::vector<std::string>, std::size_t>>{
+           {{"SET", "k", "short"}, 3},
+           {{"SET", "k", long_value}, 4},
+           {{"HSET", "k", "a", long_value, "b", "v"}, 4}}) {
+    World world;
+    world.talk.send(world.eval("redis.call('incr', 'runs') return redis.call('exists', 'k')"));
+    world.store.answer_next();
+    world.other.send(resp_request(write));
+    std::ranges::reverse(world.store.waiting);
+    world.store.answer_all();
+    BOOST_TEST(world.talk.answered == ":1\r\n");
+    BOOST_TEST(world.store.answered == 1 + commands);
+  }
+}
+
 BOOST_AUTO_TEST_CASE(scripts_that_share_a_commit_have_revisions_in_the_order_of_their_runs) {
   World world;
   const std::string script =
