@@ -23,6 +23,9 @@ class Attempts {
   static constexpr Duration time_max = std::chrono::seconds{5};
   /// A turn expires sooner, unless the store's time stands still because clocks were set back.
   static constexpr Duration turn_time_max = std::chrono::milliseconds{long_turn_ms};
+  /// A turn for some keys does not keep them from expiring. After so many failures in such a turn,
+  /// a program asks for the whole store, whose time then stands still.
+  static constexpr int losses_in_turn_max = 3;
   static constexpr const char* why_given_up = "others change the same keys all the time";
 
   const Attempt& next() const { return next_; }
@@ -62,6 +65,7 @@ class Attempts {
       }
     }
     std::set<Bytes, std::less<>> keys{next_.turn_keys.begin(), next_.turn_keys.end()};
+    losses_in_turn_ += answers.empty() ? 0 : 1;
     // It had its turn and nobody broke it. So it reads other keys in each run.
     const bool wanders =
         !answers.empty() && !changed.empty() &&
@@ -71,7 +75,8 @@ class Attempts {
       keys.emplace(changed[i]);
     }
     next_.turn_keys.assign(keys.begin(), keys.end());
-    next_.wants_all_keys = next_.wants_all_keys || keys.size() >= keys_max || wanders;
+    next_.wants_all_keys = next_.wants_all_keys || keys.size() >= keys_max || wanders ||
+                           losses_in_turn_ >= losses_in_turn_max;
     next_.wants_long_turn = next_.wants_long_turn || 2 * took > std::chrono::milliseconds{turn_ms};
   }
 
@@ -91,6 +96,7 @@ class Attempts {
 
   Attempt next_;
   std::optional<Instant> first_failure_;
+  int losses_in_turn_ = 0;
 };
 
 }  // namespace kv::commands

@@ -254,7 +254,8 @@ bool Runner::plan(Group& group) {
   plan_command(group, {.attempt = attempt,
                        .is_guarded = true,
                        .questions = std::move(guards),
-                       .changes = std::move(*changes)});
+                       .changes = std::move(*changes),
+                       .run_ms = group.items->run_ms()});
   return true;
 }
 

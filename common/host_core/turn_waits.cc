@@ -11,7 +11,7 @@ namespace {
 
 bool is_plain_write(const WaitingRequest& request) {
   const Verb verb = request.command.verb;
-  return !request.change && changes_something(verb) && verb != Verb::update && verb != Verb::expire;
+  return !request.change && changes_something(verb) && verb != Verb::update;
 }
 
 }  // namespace
@@ -63,6 +63,9 @@ Instant TurnWaits::free_at(const WaitingRequest& write) const {
     }
   };
   wait_for({});
+  if (write.command.verb == Verb::expire) {  // it advances the store's time
+    return std::min(until, write.submitted + wait_max);
+  }
   if (write.command.verb != Verb::batch) {
     wait_for(item_key(0, write.command.key));
   }

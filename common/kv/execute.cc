@@ -254,16 +254,21 @@ Reply run_program(Workspace& items, const Command& command) {
   const std::uint64_t done = !program->is_guarded ? run_requests(items, *program, answers)
                              : run_guarded(items, *program, budget, answers) ? 1
                                                                              : 0;
+  // The workspace may have the earlier time of the program's run.
+  const bool has_run_time =
+      program->run_ms != 0 && command.stamp.feature_level > first_feature_level;
+  const std::uint64_t now_ms =
+      std::max(items.basis().now_ms, has_run_time ? command.stamp.now_ms : 0);
   if (done > 0 || budget.is_refused()) {
     commands::end_turn(items, program->attempt);
-  } else if (commands::take_turn(items, program->attempt) && program->is_guarded) {
+  } else if (commands::take_turn(items, program->attempt, now_ms) && program->is_guarded) {
     write_string(answers, "had its turn");
   }
   if (budget.is_refused()) {
     return refusal_for(budget.refusal());
   }
   Reply reply;
-  append_reply(reply.value, {.now_ms = items.basis().now_ms, .done = done, .answers = answers});
+  append_reply(reply.value, {.now_ms = now_ms, .done = done, .answers = answers});
   return reply;
 }
 

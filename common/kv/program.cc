@@ -95,7 +95,9 @@ void read_steps(Changes& changes) {
   }
 }
 
-void read_guarded(ProgramReader& reader, Program& program) {
+/// The time of the run travels as a last question, about totals. Release 0.3.0 finds no guard in
+/// it.
+void read_questions(ProgramReader& reader, Program& program) {
   program.questions.resize(reader.count());
   for (Question& question : program.questions) {
     const std::uint64_t kind = reader.number();
@@ -104,6 +106,15 @@ void read_guarded(ProgramReader& reader, Program& program) {
     question.text = reader.text();
     question.version = reader.number();
   }
+  if (!program.questions.empty() && program.questions.back().kind == Question::Kind::totals &&
+      program.questions.back().version != 0) {
+    program.run_ms = program.questions.back().version;
+    program.questions.pop_back();
+  }
+}
+
+void read_guarded(ProgramReader& reader, Program& program) {
+  read_questions(reader, program);
   program.changes.flushed = static_cast<std::uint32_t>(reader.number());
   program.changes.writes.resize(reader.count());
   for (Changes::Write& write : program.changes.writes) {
@@ -189,11 +200,15 @@ void append_program(Bytes& out, const Program& program) {
     out += program.requests;
     return;
   }
-  write_varint(out, program.questions.size());
-  for (const Question& question : program.questions) {
+  const auto append_question = [&out](const Question& question) {
     write_varint(out, static_cast<std::uint64_t>(question.kind));
     write_string(out, question.text);
     write_varint(out, question.version);
+  };
+  write_varint(out, program.questions.size() + (program.run_ms != 0 ? 1 : 0));
+  std::ranges::for_each(program.questions, append_question);
+  if (program.run_ms != 0) {
+    append_question({Question::Kind::totals, {}, program.run_ms});
   }
   write_varint(out, program.changes.flushed);
   write_varint(out, program.changes.writes.size());
@@ -231,6 +246,22 @@ std::optional<Attempt> attempt_of(ByteView bytes) {
 
 bool asks_for_view(const Command& command) {
   return command.verb == Verb::view && (ProgramReader{command.value}.number() & view_bit) != 0;
+}
+
+Stamp stamp_for_execution(const Command& command) {
+  Stamp stamp = command.stamp;
+  if (command.verb != Verb::update || stamp.feature_level == first_feature_level) {
+    return stamp;
+  }
+  ProgramReader reader{command.value};
+  Program program;
+  if ((read_attempt(reader, program.attempt) & guarded_bit) != 0) {
+    read_questions(reader, program);
+  }
+  if (program.run_ms > Stamp::time_unknown) {
+    stamp.now_ms = std::min(stamp.now_ms, program.run_ms);
+  }
+  return stamp;
 }
 
 void append_reply(Bytes& out, const ProgramReply& reply) {

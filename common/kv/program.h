@@ -93,6 +93,8 @@ struct Program {
   Changes changes;
   /// It only asks for Reply::view. In phase 3, the keys of its questions are decided in that view.
   bool wants_view = false;
+  /// The time that its run has seen; 0: none. See stamp_for_execution().
+  std::uint64_t run_ms = 0;
 };
 
 /// The value of a program's reply.
@@ -122,6 +124,10 @@ std::optional<Program> program_of(ByteView bytes);
 /// Only the attempt.
 std::optional<Attempt> attempt_of(ByteView bytes);
 bool asks_for_view(const Command& command);
+/// From feature level 2 on, a guarded program is executed at the time of its run, unless the
+/// store's own time is later. So an item that has expired meanwhile, and that nobody has seen
+/// expired, does not make it fail.
+Stamp stamp_for_execution(const Command& command);
 
 void append_reply(Bytes& out, const ProgramReply& reply);
 std::optional<ProgramReply> program_reply_of(ByteView bytes);

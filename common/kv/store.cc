@@ -7,6 +7,7 @@
 #include "common/kv/backup/restored_state.h"
 #include "common/kv/command_bytes.h"
 #include "common/kv/execute.h"
+#include "common/kv/program.h"
 
 namespace kv {
 namespace {
@@ -181,8 +182,8 @@ ReplyView Store::apply_planned(const Command& command) {
     reply_ = backup_.serve(*this, command);
     return reply_;
   }
-  Plan plan =
-      execute(command, *this, writes ? basis_of_write(command.stamp) : basis(command.stamp));
+  Plan plan = execute(command, *this,
+                      writes ? basis_of_write(stamp_for_execution(command)) : basis(command.stamp));
   if (!plan.changes.empty() && !writes && !clock_) {
     return {.status = Status::aborted, .value = {}, .why = why_time_is_needed};
   }

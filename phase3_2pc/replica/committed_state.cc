@@ -7,6 +7,7 @@
 #include "common/core/progress_mark.h"
 #include "common/kv/execute.h"
 #include "common/kv/items/item.h"
+#include "common/kv/program.h"
 #include "common/kv/sessions.h"
 
 namespace kv::two_phase {
@@ -65,7 +66,7 @@ CommittedState::Plan CommittedState::plan(const Command& command) {
     plan.reply = {.status = Status::aborted, .value = {}, .why = why_time_is_needed};
     return plan;
   }
-  auto [reply, changes] = execute(command, store_, store_.basis(command.stamp));
+  auto [reply, changes] = execute(command, store_, store_.basis(stamp_for_execution(command)));
   plan.reply = std::move(reply);
   plan.outcome = plan.reply.status;
   // Even if nothing changes, a retry could come late, when its comparison holds. So if there can be

@@ -66,6 +66,18 @@ def test_scripts_end_beside_writes_of_other_ports_over_slow_links(box, cluster):
     assert client.get("calls") == "3"
 
 
+@pytest.mark.deep
+@pytest.mark.parametrize("phase", [3, 4, 5])
+def test_a_script_ends_while_the_keys_that_it_reads_expire_one_after_another(box, cluster):
+    client, other = (box.keep(redis_of(cluster[node])) for node in (2, 3))
+    client.eval("for i = 1, 1000 do redis.call('set', 't' .. i, 1, 'px', 10 * i) end", 0)
+    for one, another in ((1, 2), (1, 3), (2, 3)):
+        cluster.ctl("slow", one, another, "delay=10ms")
+    script = "for i = 1, 1000 do redis.call('exists', 't' .. i) end return redis.call('incr', 'calls')"
+    with writing([lambda number: other.set("unrelated", number)]):
+        assert [client.eval(script, 0) for _ in range(2)] == [1, 2]
+
+
 @pytest.mark.parametrize("phase", PHASES)
 def test_a_script_moves_members_of_a_large_sorted_set(box, cluster):
     first, last = (box.keep(redis_of(cluster[node])) for node in (1, 3))

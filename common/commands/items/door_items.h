@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <vector>
 
@@ -24,6 +25,8 @@ class DoorItems : public Items {
   virtual Program wanted() const = 0;
   /// They hold while all that the run has read is unchanged.
   virtual std::vector<Question> guards() const = 0;
+  /// See Program::run_ms.
+  virtual std::uint64_t run_ms() const { return 0; }
   /// Whether all that the run has read was true at one moment.
   virtual bool is_of_one_moment() const = 0;
   /// Takes the answers to wanted() or guards().

@@ -155,8 +155,14 @@ std::vector<Question> ViewedItems::guards() const {
 void ViewedItems::learn(const std::vector<Question>& asked, const ProgramReply& reply,
                         const std::shared_ptr<StoreView>& view) {
   view_ = view;
-  // A run that has read an expired item may write only for that reason. A view serves it better.
-  reuses_keys_ = !view && lists_.empty() && !has_read_expired_ && update_keys(asked, reply.answers);
+  // A view serves expired items better: a run may write only because it has met one.
+  const auto has_expired_since = [&reply](const auto& each) {
+    const std::optional<Bytes>& stored = each.second.entry.stored;
+    return stored && item_of(*stored).is_over(reply.now_ms);
+  };
+  reuses_keys_ = !view && lists_.empty() && !has_read_expired_ &&
+                 update_keys(asked, reply.answers) &&
+                 std::ranges::none_of(keys_, has_expired_since);
   now_ms_ = reuses_keys_ ? reply.now_ms : now_ms_;
 }
 

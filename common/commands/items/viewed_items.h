@@ -44,6 +44,7 @@ class ViewedItems final : public DoorItems {
   void end_run() override;
   Program wanted() const override;
   std::vector<Question> guards() const override;
+  std::uint64_t run_ms() const override { return now_ms_ > Stamp::time_unknown ? now_ms_ : 0; }
   bool is_of_one_moment() const override { return !reuses_keys_; }
   void learn(const std::vector<Question>& asked, const ProgramReply& reply,
              const std::shared_ptr<StoreView>& view) override;

@@ -67,7 +67,7 @@ bool is_out_of_turn(Workspace& items, const Attempt& attempt) {
   });
 }
 
-bool take_turn(Workspace& items, const Attempt& attempt) {
+bool take_turn(Workspace& items, const Attempt& attempt, std::uint64_t now_ms) {
   const bool renews = items.basis().feature_level > first_feature_level;
   const std::uint64_t lives_ms = attempt.wants_long_turn ? long_turn_ms : turn_ms;
   Bytes rank;
@@ -80,7 +80,8 @@ bool take_turn(Workspace& items, const Attempt& attempt) {
     had_some = had_some || is_own;
     must_wait = must_wait || is_older(holder, attempt);
     if (is_own ? renews : !is_older(holder, attempt)) {
-      items.write(key, stored({.value = rank, .ends_ms = items.now_ms() + lives_ms}));
+      items.write(key,
+                  stored({.value = rank, .ends_ms = std::max(items.now_ms(), now_ms) + lives_ms}));
     }
   });
   return renews && had_some && !must_wait;

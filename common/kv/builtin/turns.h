@@ -2,6 +2,8 @@
 // The program that failed first is the oldest, and takes a turn from any younger one.
 #pragma once
 
+#include <cstdint>
+
 #include "common/kv/builtin/workspace.h"
 #include "common/kv/program.h"
 
@@ -13,8 +15,9 @@ bool is_out_of_turn(Workspace& items, const Attempt& attempt);
 // Each of these is a request of its own.
 
 /// The attempt has failed: marks the keys that it asks for. From feature level 2 on it also renews
-/// the marks that it has, and returns whether it had its turn already.
-bool take_turn(Workspace& items, const Attempt& attempt);
+/// the marks that it has, and returns whether it had its turn already. Their lives count from
+/// `now_ms`, if that is later than the workspace's time.
+bool take_turn(Workspace& items, const Attempt& attempt, std::uint64_t now_ms);
 /// The attempt has ended: frees its keys.
 void end_turn(Workspace& items, const Attempt& attempt);
 

@@ -59,6 +59,11 @@ BOOST_AUTO_TEST_CASE(a_turn_holds_batches_of_its_keys_and_one_for_all_keys_holds
   World wide;
   wide.turn("", 1, 1000);
   BOOST_TEST(wide.holds({.verb = Verb::erase, .key = "z"}));
+  World sweeping;
+  sweeping.turn("a", 1, 1000);
+  BOOST_TEST(!sweeping.holds({.verb = Verb::expire, .writes = {{.key = "a"}}}));
+  sweeping.turn("", 1, 1000);
+  BOOST_TEST(sweeping.holds({.verb = Verb::expire, .writes = {{.key = "b"}}}));
 }
 
 BOOST_AUTO_TEST_CASE(a_write_waits_only_for_the_turn_that_it_found_and_not_for_ever) {

@@ -76,6 +76,27 @@ BOOST_AUTO_TEST_CASE(a_list_after_a_mass_expiry_erases_only_a_few_and_nothing_re
   BOOST_TEST(store.size() == 3U);  // the first level erases them all
 }
 
+BOOST_AUTO_TEST_CASE(from_level_2_on_an_expiry_that_nobody_has_seen_breaks_no_guard) {
+  const auto commits = [](FeatureLevel level, bool is_seen) {
+    Store store;
+    store.put("k", stored({.value = "v", .ends_ms = end_ms}));
+    Command command{.verb = Verb::update, .stamp = {.now_ms = end_ms, .feature_level = level}};
+    append_program(command.value,
+                   {.is_guarded = true,
+                    .questions = {{Question::Kind::key, "k", store.find("k").version()}},
+                    .changes = {.writes = {{"other", "1"}}},
+                    .run_ms = end_ms - 1});
+    if (is_seen) {
+      ask(store, Verb::update, 0, {"DBSIZE"}, command.stamp);
+    }
+    store.apply(command);
+    return store.get("other").has_value();
+  };
+  BOOST_TEST(commits(2, false));
+  BOOST_TEST(!commits(2, true));
+  BOOST_TEST(!commits(1, false));
+}
+
 BOOST_AUTO_TEST_CASE(a_flush_leaves_the_subtables_of_other_databases_alone) {
   Store store;
   fill(store, 1, 0);
