@@ -184,6 +184,9 @@ bool push_text_field(lua_State* lua, const char* name) {
 
 bool push_answer(lua_State* lua, ByteView& answer) {
   constexpr std::size_t work_of_a_value = 16;
+  // To make and collect one of so many values that they don't fit the processor's cache.
+  constexpr std::size_t work_of_a_cold_value = 128;
+  constexpr std::int64_t cached_values_max = 16 * 1024;
   spend(lua, work_of_a_value);
   luaL_checkstack(lua, 4, "too deep an answer");
   const std::size_t end = answer.find('\r');
@@ -196,6 +199,9 @@ bool push_answer(lua_State* lua, ByteView& answer) {
     return kind == '-';
   }
   const std::int64_t number = wire::integer_of(head).value_or(0);
+  if ((kind == '*' || kind == '%' || kind == '~') && number > cached_values_max) {
+    spend(lua, work_of_a_cold_value * static_cast<std::size_t>(number));
+  }
   if (kind == ':') {
     lua_pushnumber(lua, static_cast<lua_Number>(number));
   } else if (kind == ',') {
