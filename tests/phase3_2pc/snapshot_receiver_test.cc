@@ -25,7 +25,7 @@ BOOST_AUTO_TEST_SUITE(phase3_snapshot_receiver)
 
 BOOST_AUTO_TEST_CASE(chunks_that_overtake_others_need_not_be_sent_again) {
   Transfer transfer;
-  for (const std::uint64_t place : {0, 2, 3, 1, 5, 3}) {
+  for (const std::uint64_t place : {0U, 2U, 3U, 1U, 5U, 3U}) {
     BOOST_TEST(transfer.chunk(place, std::to_string(place)));
   }
   BOOST_TEST(transfer.taken == "0123");

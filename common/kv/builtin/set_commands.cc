@@ -341,7 +341,10 @@ Members union_of(Sets& sets, Budget& budget) {
     }
   }
   Hash::sort(members, budget);
-  members.erase(std::ranges::unique(members, {}, &Member::first).begin(), members.end());
+  const auto is_same = [](const Member& one, const Member& other) {
+    return one.first == other.first;
+  };
+  members.erase(std::unique(members.begin(), members.end(), is_same), members.end());
   return members;
 }
 

@@ -55,7 +55,7 @@ void gives_each_key_once(AnyStore& store) {
     Reply reply;
     store.apply({.verb = Verb::put, .key = key(i), .value = "v"}, reply);
   }
-  for (const std::uint64_t most : {1, 10, 1'000, 1'000'000}) {
+  for (const std::uint64_t most : {1U, 10U, 1'000U, 1'000'000U}) {
     const auto seen = walk(store, {.keys_most = most});
     BOOST_TEST(seen.size() == keys);
     BOOST_TEST(std::ranges::all_of(seen, [](const auto& each) { return each.second == 1; }));
