@@ -15,7 +15,8 @@ name_of = $(subst /,_,$1)
 objects := $(foreach folder,$(folders),$(out)/$(call name_of,$(folder)).o)
 
 compile := $(if $(shell command -v ccache),ccache) clang++-19 --target=wasm32-wasi -std=c++20 -Os -fno-exceptions -DFMT_HEADER_ONLY -DFMT_EXCEPTIONS=0 \
-  -DBOOST_NO_EXCEPTIONS -DBOOST_SYSTEM_DISABLE_THREADS -Wall -Wextra -Wno-missing-field-initializers -I. -isystem $(out)/include
+  -DBOOST_NO_EXCEPTIONS -DBOOST_SYSTEM_DISABLE_THREADS -Wall -Wextra -Wno-missing-field-initializers \
+  -Itools/playground/one_thread -I. -isystem $(out)/include
 
 parts := $(addprefix tools/playground/page/,page.html page.css)
 scripts := $(patsubst %,tools/playground/page/%.js,elements module protocols scenario recording session pace operations reasons stage details stories main)
