@@ -102,7 +102,6 @@ bool is_wiring(std::string_view path) {
 /// Files of pure folders that are not pure themselves.
 constexpr std::string_view impure_files[] = {
     "common/core/mutex.",              // only for impure code
-    "tools/playground/one_thread/",    // stands in for it where there are no threads
     "common/core/progress_mark.",      // one thread counts its commands, and another reads that
     "common/host_core/busy_time.",     // the same
     "common/kv/sharded_store.",        // has a lock for each shard

@@ -16,7 +16,7 @@ objects := $(foreach folder,$(folders),$(out)/$(call name_of,$(folder)).o)
 
 compile := $(if $(shell command -v ccache),ccache) clang++-19 --target=wasm32-wasi -std=c++20 -Os -fno-exceptions -DFMT_HEADER_ONLY -DFMT_EXCEPTIONS=0 \
   -DBOOST_NO_EXCEPTIONS -DBOOST_SYSTEM_DISABLE_THREADS -Wall -Wextra -Wno-missing-field-initializers \
-  -Itools/playground/one_thread -I. -isystem $(out)/include
+  -I$(out)/one_thread -I. -isystem $(out)/include
 
 parts := $(addprefix tools/playground/page/,page.html page.css)
 scripts := $(patsubst %,tools/playground/page/%.js,elements module protocols scenario recording session pace operations reasons stage details stories main)
@@ -35,8 +35,13 @@ $(out)/include:
 	@mkdir -p $@
 	@ln -s $(headers)/boost $(headers)/fmt $(headers)/xxhash.h $@
 
+mutex := $(out)/one_thread/common/core/mutex.h
+$(mutex): tools/playground/one_thread_mutex.inc
+	@mkdir -p $(@D)
+	@cp $< $@
+
 define unit
-$(out)/Unity/unity_$(call name_of,$1).cc: $(call sources_of,$1) tools/playground/build.mk | $(out)/include
+$(out)/Unity/unity_$(call name_of,$1).cc: $(call sources_of,$1) tools/playground/build.mk $(mutex) | $(out)/include
 	@mkdir -p $$(@D)
 	@printf '#include "%s"\n' $(call sources_of,$1) > $$@
 $(out)/$(call name_of,$1).o: $(out)/Unity/unity_$(call name_of,$1).cc
