@@ -56,7 +56,7 @@ struct TwoPhaseOptions {
   Duration farewell = std::chrono::seconds{2};  // how long removed nodes are still told about it
 
   // All below the two seconds that our clients wait, so that they get a definite answer. A slow
-  // link or a busy replica extends them, and vote_patience: see TimeoutSlack.
+  // link or a busy replica extends these timeouts and the one for votes: see TimeoutSlack.
   /// For an update with all its retries.
   Duration request_patience = std::chrono::milliseconds{1500};
   Duration turn_min = std::chrono::milliseconds{150};  // how much of it must be left to begin
