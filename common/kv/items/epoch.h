@@ -1,0 +1,40 @@
+// Each history of a store has revisions of its own, so that a position or a fencing token of one
+// cluster means nothing to another.
+//
+// A history counts from its *epoch*: the time of its first write, with 2^epoch_bits revisions for
+// each millisecond since 1970. No store writes that fast, so a later epoch is above all revisions of
+// earlier histories. They stay below 2^53, which doubles hold exactly, until the year 2109.
+//
+// A new cluster enters its epoch at feature level 2; before that it counts from 1. A restored one
+// does so at any level. See Store::enter_epoch().
+#pragma once
+
+#include <cstdint>
+
+#include "common/kv/command.h"
+
+namespace kv {
+
+inline constexpr unsigned epoch_bits = 11;
+/// The year 1987. No store that counts from 1 gets here.
+inline constexpr Revision epoch_least = Revision{1} << 50;
+
+constexpr Revision epoch_at(std::uint64_t time_ms) {
+  return time_ms << epoch_bits;
+}
+
+/// A store has jumped to its epoch. The revisions in between, without both ends, are other stores'.
+struct SkippedRevisions {
+  Revision from = 0;
+  Revision to = 0;
+
+  bool contains(Revision revision) const { return from < revision && revision < to; }
+  /// The revision is this store's after all. In phase 3, coordinators jump at different times.
+  void leave_out(Revision revision) {
+    if (contains(revision)) {
+      (revision - from < to - revision ? from : to) = revision;
+    }
+  }
+};
+
+}  // namespace kv
