@@ -187,5 +187,7 @@ def test_the_commands_say_which_server_is_missing_and_a_watch_ends_with_its_read
 @pytest.mark.parametrize("phase", [2])
 def test_quintet_lock_passes_a_signal_on_and_frees_the_lock(replicas, quintet):
     db = serve(replicas)[0]
-    locker, _ = holder_of_a_lock(quintet, "1h")
-    assert locker.stop(signal.SIGTERM) == 128 + signal.SIGTERM and db.get("job") is None
+    locker = quintet("lock", "job", "--ttl", "1h", "--", "sh", "-c", "exec 3<&0; cat <&3 & echo $!; wait",
+                     stdin=subprocess.PIPE)
+    child = int(locker.out.take())
+    assert locker.stop(signal.SIGTERM) == 128 + signal.SIGTERM and db.get("job") is None and has_ended(child)
