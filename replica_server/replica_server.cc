@@ -455,7 +455,10 @@ sockets::FrontDoorOptions ReplicaServer::Parts::door_options() {
   options.on_warning = flags.on_advice;
   options.connections_max = flags.connections_max;
   options.drain_patience = flags.drain_patience;
-  options.sweeps.overdue = std::chrono::seconds{2 * ((flags.server.node.value - 1) % 8)};
+  options.sweeps.overdue_now = [this] {
+    return sockets::ExpirySweeper::overdue_at(flags.server.node, replica->members(),
+                                              program.phase != host::Phase::two_phase);
+  };
   if (flags.server.memory_max.value != 0) {
     options.sweeps.pause /= 4;  // /healthz follows it
   }

@@ -8,6 +8,9 @@
 namespace kv::sockets {
 namespace {
 
+/// Longer than a pause and an erasure of the replica before.
+constexpr std::chrono::milliseconds overdue_step{2000};
+
 Command erasure_of(const ScanPage& due) {
   Command command{.verb = Verb::expire};
   for (const ByteView key : due.keys) {
@@ -28,7 +31,7 @@ Command erasure_of_all() {
 
 ExpirySweeper::ExpirySweeper(EventLoop& loop, Service& items, Pace pace)
     : items_(items),
-      pace_(pace),
+      pace_(std::move(pace)),
       pages_(loop, [this](const Reply& page) { erase(page); }),
       erasures_(loop,
                 [this](Status status) {
@@ -38,15 +41,31 @@ ExpirySweeper::ExpirySweeper(EventLoop& loop, Service& items, Pace pace)
                 }),
       alarm_(loop, [this] { ask_for_page(); }) {}
 
+std::chrono::milliseconds ExpirySweeper::overdue_at(NodeId self, const MemberList& list,
+                                                    bool has_leaders) {
+  if (has_leaders && list.leader == self) {
+    return {};
+  }
+  int replicas_before = has_leaders ? 1 : 0;
+  for (const Member& member : list.members) {
+    const bool is_leader = has_leaders && member.node == list.leader;
+    if (member.node < self && member.standing == MemberStanding::voter && !is_leader) {
+      ++replicas_before;
+    }
+  }
+  return replicas_before * overdue_step;
+}
+
 void ExpirySweeper::stop() {
   stopped_ = true;
   alarm_.disarm();
 }
 
 void ExpirySweeper::ask_for_page() {
+  const auto overdue = pace_.overdue_now ? pace_.overdue_now() : pace_.overdue;
   items_.submit(command_of({.keys_most = scan_keys_max,
                             .which = Scan::Which::due,
-                            .overdue_ms = static_cast<std::uint64_t>(pace_.overdue.count())}),
+                            .overdue_ms = static_cast<std::uint64_t>(overdue.count())}),
                 [this](const Reply& reply) { pages_.put(reply); });
 }
 

@@ -10,8 +10,10 @@
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <functional>
 
 #include "common/core/time.h"
+#include "common/kv/members/members.h"
 #include "common/kv/service.h"
 #include "common/net/event_loop.h"
 
@@ -26,7 +28,14 @@ class ExpirySweeper {
     /// It leaves an item alone for so long after its end. Replicas differ in this, so that they
     /// don't all erase the same items at once.
     std::chrono::milliseconds overdue{};
+    /// If set, it takes the place of `overdue`. Called on the loop's thread for each page.
+    std::function<std::chrono::milliseconds()> overdue_now{};
   };
+
+  /// Pace::overdue for a replica. One replica erases at once: the leader, or the first voter in a
+  /// protocol without leaders. The others step in one after another, if that one falls behind.
+  static std::chrono::milliseconds overdue_at(NodeId self, const MemberList& list,
+                                              bool has_leaders);
 
   ExpirySweeper(EventLoop& loop, Service& items, Pace pace);
 

@@ -73,5 +73,25 @@ BOOST_AUTO_TEST_CASE(it_keeps_up_with_writers_that_are_ten_times_as_fast_as_its_
   BOOST_TEST(busy.store.size() <= 30'000U);
 }
 
+BOOST_AUTO_TEST_CASE(one_replica_erases_at_once_whatever_the_numbers_are) {
+  MemberList list;
+  for (const std::uint32_t node : {4U, 9U, 17U}) {
+    list.members.push_back({.node = NodeId{node}, .address = {}});
+  }
+  const auto seconds = [&list](bool has_leaders) {
+    std::string all;
+    for (const Member& member : list.members) {
+      const auto overdue = ExpirySweeper::overdue_at(member.node, list, has_leaders);
+      all += std::to_string(overdue.count() / 1000);
+    }
+    return all;
+  };
+  list.leader = NodeId{9};
+  BOOST_TEST(seconds(true) == "204");
+  BOOST_TEST(seconds(false) == "024");
+  list.members.front().standing = MemberStanding::joining;
+  BOOST_TEST(seconds(false).substr(1) == "02");
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 }  // namespace kv::sockets
