@@ -1,7 +1,11 @@
-// The command that `quintet lock` runs. It dies when this process dies.
+// The command that `quintet lock` runs, with the processes that it starts in its process group.
 //
-// Without a terminal it gets a process group of its own, so that signals reach its children too.
-// With one it stays in this group: otherwise it could not read from the terminal.
+// Without a terminal it gets a group of its own, so that one signal reaches all of them. With a
+// terminal it stays in this group, as under flock: it reads from the terminal, shares that with the
+// rest of a pipeline, and stops with it. Then /proc tells which members descend from the command.
+//
+// The command gets the descriptors, ignored signals and signal mask that this program got. It dies
+// when this process dies.
 #pragma once
 
 #include <sys/types.h>
@@ -16,23 +20,42 @@
 
 namespace kv::tools {
 
-/// Only for a process with one thread. That blocks SIGINT, SIGTERM and SIGHUP from start() on, and
-/// wait() passes them on.
+/// Only for a process with one thread. Create it before the process opens a descriptor. It blocks
+/// the signals that wait() passes on: SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1 and SIGUSR2, except
+/// those that are ignored.
 class ChildCommand {
  public:
+  ChildCommand();
+
+  /// Before start(): whether one of those signals has come.
+  bool has_signal() const;
+  /// Lets that signal end this process. So does a Ctrl-C that has ended the command: a shell stops
+  /// its script only then. Otherwise it returns.
+  void end_by_signal() const;
+
   /// If the program can't be executed, the child says so and ends with 127 or 126, as in a shell.
   Result<> start(std::vector<std::string> words);
-  /// Its exit status, or 128 + the signal that ended it. Nothing if it still runs at `until`.
+  /// The command's exit status, or 128 + the signal that ended it. Nothing if it or one of its
+  /// processes still runs at `until`.
   std::optional<int> wait(Instant until);
-  /// Also after its end, for the rest of its group.
+  /// To the command and its processes, also after its end.
   void send(int signal) const;
 
  private:
   [[noreturn]] void become(std::vector<std::string>& words, pid_t parent) const;
+  bool reap();
+  bool has_ended();
+  std::vector<pid_t> members() const;
 
   sigset_t signals_{};
+  std::vector<int> descriptors_;  // inherited; sorted
+  std::vector<pid_t> strangers_;  // children from before this program's exec
   pid_t pid_ = 0;
+  pid_t group_ = 0;
+  pid_t survivor_ = 0;  // a member that has outlived the command
   bool has_group_ = false;
+  bool has_seen_ctrl_c_ = false;
+  bool has_ended_ = false;
   std::optional<int> status_;
 };
 

@@ -57,8 +57,9 @@ void complain(const Settings& settings, std::string_view what, const std::string
 Reply renew_in_time(StoreLock& lock, ChildCommand& child, Duration life) {
   const Instant until = lock.written_at() + life * 2 / 3;
   Reply reply{.status = Status::unavailable, .why = "this process was paused"};
+  const auto has_ended = [&child] { return child.wait(host::run_now()).has_value(); };
   while (reply.status == Status::unavailable && host::run_now() < until) {
-    reply = lock.renew(std::min({StoreCalls::answer_timeout, life / 9, until - host::run_now()}));
+    reply = lock.renew(until - host::run_now(), has_ended);
     const Instant again = std::min(until, host::run_now() + StoreCalls::retry_pause);
     if (reply.status == Status::unavailable && child.wait(again)) {
       return {};  // it has ended while the lock was valid
@@ -86,15 +87,16 @@ int hold(const Settings& settings, StoreLock& lock, ChildCommand& child) {
       child.send(SIGTERM);
       const Instant soon = host::run_now() + settings.life / 4;
       child.wait(std::min(soon, lock.written_at() + settings.life * 11 / 12));
-      child.send(SIGKILL);
-      child.wait(never);
+      do {  // again, for a process that was started meanwhile
+        child.send(SIGKILL);
+      } while (!child.wait(host::run_now() + StoreCalls::retry_pause));
       complain(settings, "the lock is lost, so the command was ended", renewed.why);
       return exit_no_lock;
     }
   }
 }
 
-int run_locked(const Settings& settings) {
+int run_locked(const Settings& settings, ChildCommand& child) {
   auto store = StoreCalls::open(settings.remote);
   if (!store) {
     host::print_error({program, ": ", store.error().message});
@@ -103,13 +105,19 @@ int run_locked(const Settings& settings) {
   StoreLock lock{*store, settings.names.front(), own_name(), settings.life};
   const Reply taken = lock.take(
       settings.wait ? host::run_now() + *settings.wait : never,
-      [&settings](const std::string& why) { complain(settings, "it keeps trying", why); });
+      [&settings](const std::string& why) { complain(settings, "it keeps trying", why); },
+      [&child] { return child.has_signal(); });
+  if (child.has_signal()) {
+    if (taken.status == Status::ok) {
+      lock.release();
+    }
+    return EXIT_FAILURE;
+  }
   if (taken.status != Status::ok) {
     complain(settings, "not locked", taken.why);
     return taken.status == Status::conflict ? exit_no_lock : EXIT_FAILURE;
   }
   ::setenv("QUINTET_FENCING_TOKEN", std::to_string(taken.revision).c_str(), 1);
-  ChildCommand child;
   if (const Result<> started = child.start(settings.command); !started) {
     host::print_error({program, ": ", started.error().message});
     lock.release();
@@ -126,10 +134,12 @@ int lock_command(int argc, const char* const* argv) {
   Settings settings;
   settings.command.assign(dashes == words.end() ? dashes : dashes + 1, words.end());
   host::Flags flags{program,
-                    "Runs the command after `--` while it holds a lock. The command gets "
+                    "Waits in line for a lock, and runs the command after `--`. It holds the lock "
+                    "until the command's process group has ended. The command gets "
                     "QUINTET_FENCING_TOKEN."};
   flags.add_rest("NAME", settings.names, "the lock's key");
-  flags.add("--ttl", settings.life, "how long the lock outlives its last renewal");
+  flags.add("--ttl", settings.life,
+            "how long the lock, or a place in its queue, outlives its last renewal");
   flags.add_value(
       "--wait", "DURATION", "",
       [&settings](std::string_view text) {
@@ -142,7 +152,10 @@ int lock_command(int argc, const char* const* argv) {
   if (const auto exit_code = flags.parse(static_cast<int>(dashes - words.begin()), argv)) {
     return *exit_code;
   }
-  return run_locked(settings);
+  ChildCommand child;
+  const int status = run_locked(settings, child);
+  child.end_by_signal();
+  return status;
 }
 
 }  // namespace kv::tools

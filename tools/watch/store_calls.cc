@@ -1,8 +1,11 @@
 #include "tools/watch/store_calls.h"
 
 #include <algorithm>
+#include <utility>
 
+#include "common/host/clock.h"
 #include "common/host/process/server_flags.h"
+#include "common/host/process/server_process.h"
 
 namespace kv::tools {
 
@@ -16,18 +19,171 @@ void add_store_flags(host::Flags& flags, remote::RemoteFlags& target) {
   });
 }
 
+/// The attempts of one call. Their `turn` counts the servers, from the preferred one on.
+class StoreCalls::Attempts {
+ public:
+  struct Ended {
+    std::size_t turn = 0;
+    Instant sent;
+    rpc::CallResult result;
+  };
+
+  Attempts(StoreCalls& store, const Plan& plan, Instant now)
+      : store_(store),
+        plan_(plan),
+        first_(store.preferred_),
+        until_(now + plan.wait + plan.timeout),
+        due_(store.clients_.size(), now) {
+    // Twice the usual latency is suspicious. But the last server needs its share of the timeout.
+    constexpr Duration delay_least = std::chrono::milliseconds{100};
+    const Duration delay =
+        std::min(std::max(delay_least, 2 * store.latency_), plan.timeout / (std::ssize(due_) + 1));
+    for (std::size_t turn = 1; turn < due_.size(); ++turn) {
+      due_[turn] = now + plan.wait + delay * static_cast<int>(turn);
+    }
+  }
+  Attempts(const Attempts&) = delete;
+  Attempts& operator=(const Attempts&) = delete;
+  ~Attempts() {
+    if (open_ > 0) {
+      for (const auto& [turn, number] : numbers_) {
+        client(turn).cancel(number);
+      }
+      store_.loop_->run_some({});
+    }
+  }
+
+  std::size_t server(std::size_t turn) const { return (first_ + turn) % due_.size(); }
+  bool is_over() const {
+    return host::run_now() >= until_ || (open_ == 0 && servers_asked_ == due_.size());
+  }
+
+  /// Starts the attempts that are due, and waits for an event. Returns those that have ended.
+  std::vector<Ended> run() {
+    const Instant now = host::run_now();
+    for (std::size_t turn = 0; turn < due_.size(); ++turn) {
+      const bool follows_failure = turn > 0 && turn == servers_asked_ &&
+                                   (has_failure_ || !client(turn - 1).last_failure().empty());
+      if (now >= due_[turn] || follows_failure) {
+        start(turn, now);
+      }
+    }
+    const Instant wake = std::min({std::ranges::min(due_), until_, now + retry_pause});
+    store_.loop_->run_some(std::max(wake - now, Duration{}));
+    for (const Ended& each : *ended_) {
+      due_[each.turn] = host::run_now() + retry_pause;
+      has_failure_ = true;  // otherwise the call ends
+      --open_;
+    }
+    return std::exchange(*ended_, {});
+  }
+
+ private:
+  rpc::RpcClient& client(std::size_t turn) { return *store_.clients_[server(turn)]; }
+
+  void start(std::size_t turn, Instant now) {
+    const bool is_first = numbers_.empty();
+    const auto note = [ended = ended_, turn, now](rpc::CallResult&& result) {
+      ended->push_back({turn, now, std::move(result)});
+    };
+    numbers_.emplace_back(
+        turn, client(turn).call(is_first ? plan_.first : plan_.later, until_ - now, note));
+    // A silent server is asked again: it may have passed the request to a leader that has died.
+    due_[turn] = now + (is_first ? plan_.wait : Duration{}) + plan_.timeout / 2;
+    servers_asked_ = std::max(servers_asked_, turn + 1);
+    has_failure_ = false;
+    ++open_;
+  }
+
+  StoreCalls& store_;
+  const Plan& plan_;
+  const std::size_t first_;
+  const Instant until_;
+  std::vector<Instant> due_;  // of each turn's next attempt
+  std::vector<std::pair<std::size_t, rpc::CallNumber>> numbers_;
+  /// Shared, because a cancelled attempt can end after the call.
+  const std::shared_ptr<std::vector<Ended>> ended_ = std::make_shared<std::vector<Ended>>();
+  std::size_t servers_asked_ = 0;
+  std::size_t open_ = 0;
+  bool has_failure_ = false;  // since the last start
+};
+
 Result<StoreCalls> StoreCalls::open(const remote::RemoteFlags& remote) {
   auto options = remote::client_options(remote);
   if (!options) {
     return options.error();
   }
-  options->drive = rpc::RpcClient::Drive::caller;
-  options->spin = {};
   return StoreCalls{std::move(*options)};
 }
 
-WatchReply StoreCalls::watch(const WatchRequest& request) {
-  return call(rpc::kv_watch, request, std::chrono::milliseconds{request.wait_ms} + answer_timeout);
+StoreCalls::StoreCalls(rpc::RpcClient::Options options)
+    : servers_(options.servers),
+      loop_(std::make_shared<rpc::RpcLoop>(rpc::RpcLoop::Drive::caller, Duration{})),
+      name_(std::to_string(host::seed_or_drawn({}))) {
+  options.loop = loop_;
+  options.drive = loop_->drive();
+  options.back_off.longest = 2 * retry_pause;
+  for (const host::Endpoint& server : servers_) {
+    options.servers = {server};
+    clients_.push_back(std::make_unique<rpc::RpcClient>(options, [](Level, std::string_view) {}));
+  }
+}
+
+WatchReply StoreCalls::watch(const WatchRequest& request, const Interrupted& interrupted) {
+  WatchRequest at_once = request;
+  at_once.wait_ms = 0;
+  return answer_to<WatchReply>({rpc::RpcClient::request_of(rpc::kv_watch, request, {}),
+                                rpc::RpcClient::request_of(rpc::kv_watch, at_once, {}),
+                                std::chrono::milliseconds{request.wait_ms}, answer_timeout,
+                                interrupted});
+}
+
+std::vector<Reply> StoreCalls::get_all(std::span<const std::string> keys) {
+  std::vector<Reply> replies(keys.size());
+  std::size_t open = keys.size();
+  bool has_all = true;
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    clients_[preferred_]->call(rpc::RpcClient::request_of(rpc::kv_get, {keys[i], true}, {}),
+                               answer_timeout, [&, i](const rpc::CallResult& result) {
+                                 has_all = read_answer(result, replies[i]) && has_all;
+                                 --open;
+                               });
+  }
+  loop_->run_until([&open] { return open == 0; });
+  preferred_ = (preferred_ + (has_all ? 0 : 1)) % clients_.size();
+  return replies;
+}
+
+void StoreCalls::ask_servers(const Plan& plan, const Accept& accept) {
+  Attempts attempts{*this, plan, host::run_now()};
+  while (!attempts.is_over() && !(plan.interrupted && plan.interrupted())) {
+    for (const Attempts::Ended& ended : attempts.run()) {
+      if (accept(ended.result)) {
+        preferred_ = attempts.server(ended.turn);
+        latency_ = plan.wait == Duration{} ? host::run_now() - ended.sent : latency_;
+        return;
+      }
+    }
+  }
+  accept(rpc::failure(rpc::Code::deadline_exceeded, rpc::Executed::maybe,
+                      "no server answered in time"));
+}
+
+/// Each write has an ID without a sequence, so no session can expire between two writes.
+rpc::Metadata StoreCalls::metadata_for(rpc::Safety safety) {
+  rpc::Metadata metadata;
+  if (safety == rpc::Safety::once) {
+    metadata.origin.client = name_ + "-" + std::to_string(++writes_);
+  }
+  return metadata;
+}
+
+std::uint64_t StoreCalls::connections() const {
+  std::uint64_t count = 0;
+  for (const auto& client : clients_) {
+    count += client->counts().connected;
+  }
+  return count;
 }
 
 Status StoreCalls::status_of(rpc::Code code) {
@@ -38,27 +194,15 @@ Status StoreCalls::status_of(rpc::Code code) {
 }
 
 std::string StoreCalls::why_of(const rpc::CallResult& result) const {
-  const std::string& failure = client_->last_failure();
+  const std::string& failure = clients_[preferred_]->last_failure();
   if (failure.empty() || status_of(result.code) == Status::bad_request) {
     return result.why;
   }
   std::string servers;
-  for (const host::Endpoint& server : options_.servers) {
+  for (const host::Endpoint& server : servers_) {
     servers += (servers.empty() ? "" : ",") + host::to_text(server);
   }
   return "no answer from " + servers + ": " + failure + "; --servers takes the ports of --rpc";
-}
-
-rpc::RpcClient& StoreCalls::client() {
-  if (!client_) {
-    client_ = std::make_unique<rpc::RpcClient>(options_, [](Level, std::string_view) {});
-  }
-  return *client_;
-}
-
-void StoreCalls::choose_next_server() {
-  client_.reset();
-  std::rotate(options_.servers.begin(), options_.servers.begin() + 1, options_.servers.end());
 }
 
 }  // namespace kv::tools

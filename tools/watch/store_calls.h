@@ -1,8 +1,17 @@
-// Calls of `quintet watch` and `quintet lock`. After a failure the next one goes to another server.
+// Calls of `quintet watch` and `quintet lock`.
+//
+// A call goes to the server that gave the last answer. If that one fails or is slow, the call also
+// goes to the next ones. All these attempts stay open, and the first answer counts. The attempts
+// of a write have one ID, so the store executes it once.
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
+#include <functional>
 #include <memory>
+#include <span>
 #include <string>
+#include <vector>
 
 #include "common/core/result.h"
 #include "phase2_rpc/kv_methods.h"
@@ -23,38 +32,78 @@ class StoreCalls {
   /// After a call that has failed.
   static constexpr Duration retry_pause = std::chrono::milliseconds{50};
 
+  /// A call asks it after each retry_pause at the latest. True ends the call as `unavailable`.
+  using Interrupted = std::function<bool()>;
+
   /// Fails as remote::client_options().
   static Result<StoreCalls> open(const remote::RemoteFlags& remote);
 
   /// A failed call becomes an answer: `bad_request` if no retry can help, else `unavailable`. A
-  /// write may have been executed even then.
+  /// write may have been executed even then. Within `timeout` it tries every server.
   template <typename Ask, typename Answer>
   Answer call(const rpc::Method<Ask, Answer>& method, const Ask& ask,
-              Duration timeout = answer_timeout) {
-    rpc::Answered<Answer> answered = client().call_and_wait(method, ask, {}, timeout);
-    Answer answer = std::move(answered.answer).value_or(Answer{});
-    if (answered.result.code != rpc::Code::ok) {
-      answer.status = status_of(answered.result.code);
-      answer.why = why_of(answered.result);
-    }
-    if (answer.status >= Status::aborted) {
-      answer.status = Status::unavailable;
-      choose_next_server();
-    }
-    return answer;
+              Duration timeout = answer_timeout, const Interrupted& interrupted = {}) {
+    const rpc::Request request =
+        rpc::RpcClient::request_of(method, ask, metadata_for(method.safety));
+    return answer_to<Answer>({request, request, Duration{}, timeout, interrupted});
   }
-  WatchReply watch(const WatchRequest& request);
+  /// Only the first server may wait for a change.
+  WatchReply watch(const WatchRequest& request, const Interrupted& interrupted = {});
+  /// Reads the keys with their revisions in one round trip, at one server. If a read fails, the
+  /// next call begins at another server.
+  std::vector<Reply> get_all(std::span<const std::string> keys);
+
+  /// How many connections it has made. While this stays the same, no server has restarted.
+  std::uint64_t connections() const;
 
  private:
-  explicit StoreCalls(rpc::RpcClient::Options options) : options_(std::move(options)) {}
+  struct Plan {
+    const rpc::Request& first;
+    const rpc::Request& later;
+    Duration wait;  // of the first attempt, before `timeout` begins
+    Duration timeout;
+    const Interrupted& interrupted;
+  };
+  class Attempts;
+  /// Takes the result of an attempt. Returns whether that ends the call.
+  using Accept = std::function<bool(const rpc::CallResult&)>;
 
+  explicit StoreCalls(rpc::RpcClient::Options options);
+
+  template <typename Answer>
+  Answer answer_to(const Plan& plan) {
+    Answer answer;
+    ask_servers(plan, [this, &answer](const rpc::CallResult& result) {
+      return read_answer(result, answer);
+    });
+    return answer;
+  }
+  /// False: `answer` is `unavailable`. It keeps an earlier reason if this server gave none.
+  template <typename Answer>
+  bool read_answer(const rpc::CallResult& result, Answer& answer) const {
+    rpc::Answered<Answer> answered = rpc::RpcClient::read<Answer>(result);
+    if (answered.answer) {
+      answer = std::move(*answered.answer);
+    } else if (const Status status = status_of(answered.result.code);
+               status == Status::bad_request || answer.why.empty()) {
+      answer.status = status;
+      answer.why = why_of(answered.result);
+    }
+    answer.status = answer.status >= Status::aborted ? Status::unavailable : answer.status;
+    return answer.status != Status::unavailable;
+  }
+  void ask_servers(const Plan& plan, const Accept& accept);
+  rpc::Metadata metadata_for(rpc::Safety safety);
   static Status status_of(rpc::Code code);
   std::string why_of(const rpc::CallResult& result) const;
-  rpc::RpcClient& client();
-  void choose_next_server();
 
-  rpc::RpcClient::Options options_;
-  std::unique_ptr<rpc::RpcClient> client_;
+  std::vector<host::Endpoint> servers_;
+  std::shared_ptr<rpc::RpcLoop> loop_;
+  std::vector<std::unique_ptr<rpc::RpcClient>> clients_;  // one for each server
+  std::size_t preferred_ = 0;
+  Duration latency_{};  // of the last answer
+  std::string name_;    // in the IDs of writes
+  std::uint64_t writes_ = 0;
 };
 
 }  // namespace kv::tools

@@ -1,11 +1,16 @@
 // A lock in the store: a key that expires, with a value that only its holder has.
 //
-// It is the same as Redis's SET NX PX, so both kinds of holders exclude each other.
+// It is the same as Redis's SET NX PX, so both kinds of holders exclude each other. Those that wait
+// here take it in the order of their arrival: see lock_queue.h.
 #pragma once
 
+#include <cstdint>
 #include <functional>
+#include <memory>
+#include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "common/core/result.h"
 #include "common/core/time.h"
@@ -13,17 +18,25 @@
 
 namespace kv::tools {
 
+class LockQueue;
+
 class StoreLock {
  public:
-  /// `store` must outlive it. `holder` is unique. A write keeps the lock for `life`.
-  StoreLock(StoreCalls& store, std::string name, std::string holder, Duration life)
-      : store_(store), name_(std::move(name)), holder_(std::move(holder)), life_(life) {}
+  using Interrupted = StoreCalls::Interrupted;
 
-  /// Waits for the lock with a watch. Replies ok, bad_request, or why it has none by `until`.
-  /// It tells `on_trouble` when the servers begin to fail.
-  Reply take(Instant until, const std::function<void(const std::string& why)>& on_trouble = {});
+  /// `store` must outlive it. `holder` is unique. A write keeps the lock for `life`, and so the
+  /// place in the queue.
+  StoreLock(StoreCalls& store, std::string name, std::string holder, Duration life);
+  StoreLock(StoreLock&&) noexcept;
+  ~StoreLock();
+
+  /// Waits for its turn and for the lock. Replies ok, with the fencing token as its revision. Else
+  /// it leaves the queue, and replies bad_request, or why it has no lock by `until` or at the
+  /// interruption. It tells `on_trouble` when the servers begin to fail.
+  Reply take(Instant until, const std::function<void(const std::string& why)>& on_trouble = {},
+             const Interrupted& interrupted = {});
   /// `conflict`: the lock is lost. `unavailable`: try again.
-  Reply renew(Duration timeout) { return write({.key = name_, .value = holder_}, timeout); }
+  Reply renew(Duration timeout, const Interrupted& interrupted = {});
   /// Tries for a moment. `conflict`: the lock was lost before. After other failures it expires.
   Reply release();
 
@@ -31,17 +44,25 @@ class StoreLock {
   Instant written_at() const { return written_at_; }
 
  private:
-  Reply try_to_take(Instant until);
-  Reply write(Guard guard, Duration timeout);
-  Reply await_release(Revision after, Instant until);
+  Reply try_to_take(Instant until, const Interrupted& interrupted);
+  Reply watch_once_a_connection(const Interrupted& interrupted);
+  std::optional<Reply> take_or_join(Instant until);
+  std::optional<Reply> advance(Instant until, const Interrupted& interrupted);
+  Reply await_erasure(const std::string& key, Revision after, Instant until,
+                      const Interrupted& interrupted);
+  std::optional<Reply> claim(std::vector<Guard> guards);
+  Reply confirm(Reply taken);
+  Reply write(rpc::Batch batch, Duration timeout, const Interrupted& interrupted);
+  Reply erase();
 
   StoreCalls& store_;
   const std::string name_;
   const std::string holder_;
   const Duration life_;
+  std::unique_ptr<LockQueue> queue_;
   Instant written_at_{};
-  /// Phase 2's revisions, and so the tokens, rise across its restarts only after a watch.
-  bool has_watched_ = false;
+  std::uint64_t connections_at_watch_ = 0;
+  bool may_hold_ = false;  // the answer to a claim was lost
 };
 
 }  // namespace kv::tools

@@ -1,0 +1,247 @@
+#include "tools/watch/lock_queue.h"
+
+#include <openssl/sha.h>
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <sstream>
+#include <string_view>
+#include <unordered_set>
+
+#include "common/host/clock.h"
+#include "common/host/process/server_process.h"
+
+namespace kv::tools {
+namespace {
+
+constexpr const char* first_waiter = "first";
+/// A try fails only if another waiter writes the list meanwhile.
+constexpr int repair_tries = 8;
+
+std::string queue_key_of(const std::string& lock_name) {
+  std::array<unsigned char, SHA256_DIGEST_LENGTH> hash{};
+  ::SHA256(reinterpret_cast<const unsigned char*>(lock_name.data()), lock_name.size(), hash.data());
+  constexpr std::string_view digits = "0123456789abcdef";
+  std::string key = "quintet-lock:";
+  for (std::size_t i = 0; i < hash.size() / 2; ++i) {
+    key += {digits[hash.at(i) / 16U], digits[hash.at(i) % 16U]};
+  }
+  return key;
+}
+
+/// A client that has repeated its APPEND is in the list twice. Its first entry counts.
+std::vector<std::string> waiters_in(const std::string& list) {
+  std::vector<std::string> waiters;
+  std::unordered_set<std::string> seen;
+  std::istringstream words{list};
+  for (std::string word; words >> word;) {
+    if (seen.insert(word).second) {
+      waiters.push_back(word);
+    }
+  }
+  return waiters;
+}
+
+/// Adds the waiters that only `others` has, each before the one that follows it there.
+void merge_waiters(std::vector<std::string>& waiters, const std::vector<std::string>& others) {
+  const std::unordered_set<std::string> known{waiters.begin(), waiters.end()};
+  for (std::size_t i = others.size(); i-- > 0;) {
+    if (!known.contains(others[i])) {
+      const bool is_last = i + 1 == others.size();
+      waiters.insert(is_last ? waiters.end() : std::ranges::find(waiters, others[i + 1]),
+                     others[i]);
+    }
+  }
+}
+
+std::uint64_t life_ms_of(const std::string& waiter) {
+  std::uint64_t life_ms = 0;
+  std::from_chars(waiter.data() + (waiter.find('-') + 1), waiter.data() + waiter.size(), life_ms);
+  return life_ms;
+}
+
+/// The list lives as long as the longest place, so that a brief waiter can't shorten its life.
+rpc::Batch write_of_list(const std::string& key, const std::vector<std::string>& waiters) {
+  rpc::Batch batch{.guards = {}, .writes = {{key, ""}}, .wants_revision = true, .lives_ms = 1};
+  for (const std::string& waiter : waiters) {
+    batch.lives_ms = std::max(batch.lives_ms, life_ms_of(waiter));
+    batch.writes.front().value += waiter + " ";
+  }
+  return batch;
+}
+
+Write erasure_of_key(std::string key) {
+  return {.key = std::move(key), .value = {}, .erase = true};
+}
+
+}  // namespace
+
+std::uint64_t whole_ms(Duration span) {
+  return static_cast<std::uint64_t>(
+      std::chrono::ceil<std::chrono::milliseconds>(std::max(span, Duration{})).count());
+}
+
+LockQueue::LockQueue(StoreCalls& store, const std::string& lock_name, Duration life)
+    : store_(store), key_(queue_key_of(lock_name)), life_(life) {}
+
+Reply LockQueue::read() {
+  Reply list = store_.call(rpc::kv_get, {key_, true});
+  ahead_ = waiters_in(list.value);
+  list_revision_ = list.revision;
+  gone_ = {self_};
+  std::erase(ahead_, self_);
+  if (ahead_.size() > 1) {
+    Reply first = store_.call(rpc::kv_get, {key_of(first_waiter)});
+    if (has_failed(first)) {
+      return first;
+    }
+    if (const auto at = std::ranges::find(ahead_, first.value); at != ahead_.end()) {
+      drop_ahead(ahead_.begin(), at);
+    }
+  }
+  return list;
+}
+
+/// RPC can't append, and a distant client would lose each compare-and-set. So the write has no
+/// guard, and the list's history tells whom it has overwritten.
+Reply LockQueue::join() {
+  // A new name, because others may wait for the old one. They would wait for each other.
+  const std::string old = std::exchange(
+      self_, std::to_string(host::seed_or_drawn({})) + "-" + std::to_string(whole_ms(life_)));
+  Waiters all = ahead_;
+  all.push_back(self_);
+  rpc::Batch batch = write_of_list(key_, all);
+  batch.writes.push_back({key_of(self_), ""});
+  if (std::exchange(has_key_, true)) {
+    batch.writes.push_back(erasure_of_key(key_of(old)));
+  }
+  // The batch has one life for both keys. So the place gets its own by a renewal at once.
+  renewed_at_ = batch.lives_ms > whole_ms(life_) ? host::run_now() - life_ : host::run_now();
+  Reply joined = store_.call(rpc::kv_batch, batch);
+  if (joined.status != Status::ok) {
+    return joined;
+  }
+  has_place_ = true;
+  if (Reply renewed = renew_if_due(); has_failed(renewed)) {
+    return renewed;
+  }
+  add_concurrent_waiters(joined.revision);
+  list_revision_ = joined.revision;
+  Reply repaired{.status = ahead_.size() < all.size() ? Status::ok : Status::conflict};
+  for (int tries = 0; has_place_ && repaired.status == Status::conflict && tries < repair_tries;
+       ++tries) {
+    repaired = update_list(true);
+  }
+  return repaired;
+}
+
+/// If the history is gone, an overwritten waiter returns to the list with its next renewal.
+void LockQueue::add_concurrent_waiters(Revision joined) {
+  for (Position position{list_revision_};;) {
+    const WatchReply reply =
+        store_.watch({.key = key_, .after = position, .wait_ms = whole_ms(life_ / 3)});
+    for (const Change& change : reply.changes) {
+      if (change.position.revision >= joined) {
+        return;
+      }
+      merge_waiters(ahead_, waiters_in(change.value));
+    }
+    if (reply.changes.empty()) {
+      return;
+    }
+    position = reply.position;
+  }
+}
+
+std::optional<std::string> LockQueue::predecessor() const {
+  return ahead_.empty() ? std::nullopt : std::optional{key_of(ahead_.back())};
+}
+
+Reply LockQueue::drop_predecessor() {
+  Reply first = ahead_.size() > 1 ? store_.call(rpc::kv_get, {key_of(first_waiter)}) : Reply{};
+  if (has_failed(first)) {
+    return first;
+  }
+  drop_ahead(first.value == ahead_.back() ? ahead_.begin() : ahead_.end() - 1, ahead_.end());
+  return {};
+}
+
+void LockQueue::drop_ahead(Waiters::iterator from, Waiters::iterator to) {
+  gone_.insert(from, to);
+  ahead_.erase(from, to);
+}
+
+Reply LockQueue::keep_place() {
+  if (host::run_now() < renewal_due()) {
+    return {};
+  }
+  const Reply renewed = renew_if_due();
+  return renewed.status == Status::ok ? update_list(true) : renewed;
+}
+
+Reply LockQueue::renew_if_due() {
+  const Instant now = host::run_now();
+  if (now < renewal_due()) {
+    return {};
+  }
+  Reply reply = store_.call(rpc::kv_batch, {.guards = {{.key = key_of(self_), .value = ""}},
+                                            .writes = {{key_of(self_), ""}},
+                                            .lives_ms = whole_ms(life_)});
+  renewed_at_ = reply.status == Status::ok ? now : renewed_at_;
+  has_place_ = reply.status != Status::conflict;
+  return reply;
+}
+
+/// Drops the waiters that it has seen leave, and adds those that were overwritten. It renews the
+/// list if nobody has since the last time. `conflict`: another waiter has written it meanwhile.
+Reply LockQueue::update_list(bool stays) {
+  Reply list = store_.call(rpc::kv_get, {key_, true});
+  if (Reply before = has_failed(list) ? list : renew_if_due(); before.status != Status::ok) {
+    return before;
+  }
+  const Waiters listed = waiters_in(list.value);
+  Waiters kept = ahead_;
+  kept.push_back(self_);
+  merge_waiters(kept, listed);
+  std::erase_if(kept, [this, stays](const std::string& each) {
+    return each == self_ ? !stays : gone_.contains(each);
+  });
+  // A recipe's write gives the list only the life of its own place.
+  const auto is_brief = [this](const std::string& each) {
+    return life_ms_of(each) < whole_ms(life_);
+  };
+  const bool is_renewed = std::exchange(list_revision_, list.revision) != list.revision &&
+                          std::ranges::none_of(listed, is_brief);
+  // Behind a holder, the key `first` already tells who has left.
+  if (stays ? kept == listed && is_renewed : listed.empty() || (!has_key_ && !kept.empty())) {
+    return {};
+  }
+  rpc::Batch batch = write_of_list(key_, kept);
+  batch.guards = {{.key = key_, .value = list.value, .absent = list.status != Status::ok}};
+  if (kept.empty()) {
+    batch.writes = {erasure_of_key(key_), erasure_of_key(key_of(first_waiter))};
+  }
+  Reply written = store_.call(rpc::kv_batch, batch);
+  list_revision_ = written.status == Status::ok ? written.revision : list_revision_;
+  const Reply renewed = has_failed(written) ? written : renew_if_due();
+  return has_failed(renewed) ? renewed : written;
+}
+
+std::vector<Write> LockQueue::writes_of_taking() const {
+  if (!has_key_) {
+    return {};
+  }
+  return {erasure_of_key(key_of(self_)), {key_of(first_waiter), self_}};
+}
+
+void LockQueue::leave() {
+  has_place_ = false;
+  if (!self_.empty() && !(has_key_ && has_failed(store_.call(rpc::kv_delete, {key_of(self_)})))) {
+    update_list(false);
+  }
+  has_key_ = false;
+  self_.clear();
+}
+
+}  // namespace kv::tools
