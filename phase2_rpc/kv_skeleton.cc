@@ -162,7 +162,7 @@ void serve_service(Dispatcher& dispatcher, Service& service, Where where, Access
           steps->begin_handler(context, where);
         }
         service.submit(
-            key_page_command(scan.from),
+            prefix_page_command(scan.prefix, scan.from),
             [prefix = scan.prefix, done](const Reply& reply) { done(key_page_of(reply, prefix)); });
       });
 }

@@ -93,10 +93,29 @@ void EmbeddedServer::stop_server() {
 
 kv::Reply EmbeddedServer::wait_for(const Request& request) {
   const auto self = shared_from_this();
+  return with_failure(submit(request).get());
+}
+
+std::vector<kv::Reply> EmbeddedServer::wait_for_all(const std::vector<kv::Command>& commands) {
+  const auto self = shared_from_this();
+  std::vector<std::future<kv::Reply>> coming;
+  coming.reserve(commands.size());
+  for (const kv::Command& command : commands) {
+    coming.push_back(submit(command));
+  }
+  std::vector<kv::Reply> replies;
+  replies.reserve(coming.size());
+  for (std::future<kv::Reply>& reply : coming) {
+    replies.push_back(with_failure(reply.get()));
+  }
+  return replies;
+}
+
+std::future<kv::Reply> EmbeddedServer::submit(const Request& request) {
   // Shared, because set_value() still uses it after get() has returned.
   const auto reply = std::make_shared<std::promise<kv::Reply>>();
   submit(request, [reply](const kv::Reply& came) { reply->set_value(came); });
-  return with_failure(reply->get_future().get());
+  return reply->get_future();
 }
 
 void EmbeddedServer::start(const Request& request, Done done) {

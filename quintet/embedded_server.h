@@ -7,11 +7,13 @@
 
 #include <atomic>
 #include <functional>
+#include <future>
 #include <memory>
 #include <mutex>
 #include <optional>
 #include <string>
 #include <variant>
+#include <vector>
 
 #include "common/core/mutex.h"
 #include "common/core/result.h"
@@ -42,6 +44,8 @@ class EmbeddedServer : public std::enable_shared_from_this<EmbeddedServer> {
   bool is_inside_close() const { return callbacks_.is_inside_finish(); }
 
   kv::Reply wait_for(const Request& request);
+  /// It submits all of them before it waits.
+  std::vector<kv::Reply> wait_for_all(const std::vector<kv::Command>& commands);
   void start(const Request& request, Done done);
   kv::WatchReply watch(const kv::WatchRequest& request);
 
@@ -56,6 +60,7 @@ class EmbeddedServer : public std::enable_shared_from_this<EmbeddedServer> {
   kv::Result<> start_server();
   void stop_server();
   void submit(const Request& request, Done done);
+  std::future<kv::Reply> submit(const Request& request);
   kv::Reply refusal() const;
   kv::Reply with_failure(kv::Reply reply) const;
 

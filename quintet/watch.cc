@@ -6,18 +6,29 @@
 
 namespace quintet {
 
+namespace {
+
+kv::ResumingWatch::Calls calls_to(const std::shared_ptr<EmbeddedServer>& server) {
+  const auto scan = [server](const std::string& prefix, std::uint64_t from) {
+    return kv::key_page_of(server->wait_for(kv::prefix_page_command(prefix, from)), prefix);
+  };
+  const auto read_many = [server](std::span<const std::string> keys) {
+    std::vector<kv::Command> gets;
+    for (const std::string& key : keys) {
+      gets.push_back({.verb = kv::Verb::get, .key = key, .wants_revision = true});
+    }
+    return server->wait_for_all(gets);
+  };
+  return {.watch = [server](const kv::WatchRequest& request) { return server->watch(request); },
+          .scan = scan,
+          .read = {},
+          .read_many = read_many};
+}
+
+}  // namespace
+
 Watch::Watch(const std::shared_ptr<EmbeddedServer>& server, const WatchOptions& options)
-    : watch_({.watch = [server](const kv::WatchRequest& request) { return server->watch(request); },
-              .scan =
-                  [server](const std::string& prefix, std::uint64_t from) {
-                    return kv::key_page_of(server->wait_for(kv::key_page_command(from)), prefix);
-                  },
-              .read =
-                  [server](const std::string& key) {
-                    return server->wait_for(
-                        kv::Command{.verb = kv::Verb::get, .key = key, .wants_revision = true});
-                  }},
-             options.key, options.is_prefix,
+    : watch_(calls_to(server), options.key, options.is_prefix,
              options.loads ? kv::ResumingWatch::beginning : options.after) {}
 
 WatchReply Watch::next(std::chrono::milliseconds timeout) {

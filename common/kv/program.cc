@@ -276,13 +276,29 @@ std::optional<ProgramReply> program_reply_of(ByteView bytes) {
   return reader.is_good() ? std::optional{reply} : std::nullopt;
 }
 
-Command key_page_command(std::uint64_t from, std::size_t keys_max) {
-  const Command question = command_of(Scan{.from = from, .keys_most = keys_max});
+namespace {
+
+Command view_of_page(const Scan& scan) {
+  const Command question = command_of(scan);
   Command view{.verb = Verb::view};
   append_program(view.value, {.attempt = {.stays = true},
                               .is_guarded = true,
                               .questions = {{Question::Kind::list, question.value}}});
   return view;
+}
+
+}  // namespace
+
+Command key_page_command(std::uint64_t from, std::size_t keys_max) {
+  return view_of_page({.from = from, .keys_most = keys_max});
+}
+
+Command prefix_page_command(ByteView prefix, std::uint64_t from) {
+  std::string pattern;
+  for (const char byte : prefix.substr(0, key_bytes_max)) {
+    pattern.append({'\\', byte});
+  }
+  return view_of_page({.from = from, .keys_most = Scan::matching_keys, .pattern = pattern + "*"});
 }
 
 KeyPage key_page_of(const Reply& reply, ByteView prefix) {

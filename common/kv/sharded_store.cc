@@ -96,7 +96,9 @@ class ShardedStore::Locked final : public Items {
     Scan part = scan;
     for (std::uint64_t number = is_paged ? scan.from >> scan_place_bits : 0;
          number < stores_.size(); ++number, part.from = 0) {
-      if (is_paged && !listing.keys.empty()) {
+      const bool has_page = !listing.keys.empty() || (scan.keys_most == Scan::matching_keys &&
+                                                      number != scan.from >> scan_place_bits);
+      if (is_paged && has_page) {
         listing.next = number << scan_place_bits;
         return;
       }
@@ -131,7 +133,7 @@ class ShardedStore::Locked final : public Items {
   std::span<Store* const> stores() const { return stores_; }
 
   void commit(Changes changes, InOrder& order) {
-    if (home_.recorder_) {
+    if (home_.feed_ != nullptr) {
       home_.recorder_->add(changes, *this);
     }
     const std::uint64_t before = used_bytes();
@@ -192,7 +194,15 @@ void ShardedStore::set_clock(const Store::Clock& clock) {
   }
 }
 
+/// Call it without a lock.
+inline void ShardedStore::follow_demand() {
+  if (ChangeFeed* const feed = demand_; feed != nullptr && feed->wants_switch()) [[unlikely]] {
+    switch_publishing(*feed);
+  }
+}
+
 void ShardedStore::apply(const Command& command, Reply& reply) {
+  follow_demand();
   if ((command.verb < Verb::batch || command.verb == Verb::ping) && !is_marked(command.key))
       [[likely]] {
     return apply_in(number_of(command.key), command, reply);
@@ -226,6 +236,7 @@ void ShardedStore::apply(const Command& command, Reply& reply) {
 }
 
 void ShardedStore::run_alone(const std::function<void(Items&, const Basis&, Changes&)>& work) {
+  follow_demand();
   Locked locked{*this, std::bitset<shards_max>{}.set()};
   InOrder order{*this, locked.stores()};
   Changes changes;
@@ -257,12 +268,45 @@ void ShardedStore::apply_in(std::size_t number, const Command& command, Reply& r
 }
 
 void ShardedStore::publish_to(ChangeFeed& feed, Revision revision) {
+  first_revision_ = [revision] { return revision; };
+  begin_publishing(feed, Locked{*this, std::bitset<shards_max>{}.set()});
+}
+
+void ShardedStore::publish_on_demand(ChangeFeed& feed, std::function<std::uint64_t()> monotonic_ms,
+                                     std::function<Revision()> first_revision) {
+  first_revision_ = std::move(first_revision);
+  feed.run_on_demand({std::move(monotonic_ms), [this, &feed] { switch_publishing(feed); }});
+  demand_ = &feed;
+}
+
+/// Another thread may have been first.
+void ShardedStore::switch_publishing(ChangeFeed& feed) {
   const Locked locked{*this, std::bitset<shards_max>{}.set()};
+  if (feed_ == nullptr && feed.wants_switch()) {
+    begin_publishing(feed, locked);
+  } else if (feed_ != nullptr && feed.try_pause()) {
+    feed_ = nullptr;
+    for (Store* store : locked.stores()) {
+      store->see_revision(revision_);  // so each later change is after all positions so far
+      store->record_in(nullptr);
+    }
+  }
+}
+
+void ShardedStore::begin_publishing(ChangeFeed& feed, const Locked& locked) {
+  const Revision published = revision_;
   feed_ = &feed;
   const InOrder order{*this, locked.stores()};
-  feed.skip(revision_, revision);
-  revision_ = std::max(revision_, revision);
-  recorder_ = std::make_shared<ChangeRecorder>(ChangeOrder::of_all_keys, revision_);
+  const bool has_gap = !recorder_ || revision_ != published;
+  if (!recorder_) {
+    const Revision first = first_revision_();
+    feed.skip(revision_, first);
+    revision_ = std::max(revision_, first);
+    recorder_ = std::make_shared<ChangeRecorder>(ChangeOrder::of_all_keys, revision_);
+  } else if (has_gap) {
+    ++revision_;  // each shard has counted alone, so none of their revisions is a position
+  }
+  feed.resume(has_gap ? revision_ : 0);
   for (Store* store : locked.stores()) {
     store->record_in(recorder_);
   }

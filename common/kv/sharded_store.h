@@ -2,7 +2,7 @@
 // lock.
 //
 // Callable from any thread. Each command takes effect at one instant between call and return.
-// Watchers need one order of all changes. So after publish_to(), commands run one at a time.
+// Watchers need one order of all changes. So while a feed gets them, commands run one at a time.
 #pragma once
 
 #include <atomic>
@@ -49,6 +49,10 @@ class ShardedStore {
 
   /// From now on `feed` gets all changes. Their revisions are above `revision`. Call it once.
   void publish_to(ChangeFeed& feed, Revision revision);
+  /// Instead of that, `feed` gets the changes while it needs them (ChangeFeed::run_on_demand()).
+  /// The revisions jump to `first_revision()` when it first does. This call locks no shard.
+  void publish_on_demand(ChangeFeed& feed, std::function<std::uint64_t()> monotonic_ms,
+                         std::function<Revision()> first_revision);
 
   // Totals over all shards. The shards are read one after another.
   std::size_t size() const;
@@ -73,12 +77,18 @@ class ShardedStore {
   void report_lock(std::size_t number) const;
   void apply_in(std::size_t number, const Command& command, Reply& reply);
   std::size_t own_bytes() const;
+  void follow_demand();
+  void switch_publishing(ChangeFeed& feed);
+  void begin_publishing(ChangeFeed& feed, const Locked& locked);
 
   std::uint64_t hash_seed_;
   std::uint64_t memory_max_ = 0;
   std::atomic<std::uint64_t> used_bytes_{0};
   std::vector<std::unique_ptr<Shard>> shards_;
   LockObserver lock_observer_;
+
+  std::atomic<ChangeFeed*> demand_{nullptr};
+  std::function<Revision()> first_revision_;
 
   ChangeFeed* feed_ = nullptr;  // set under the locks of all shards
   Mutex order_;                 // taken after those; it guards the rest

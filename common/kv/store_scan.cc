@@ -16,6 +16,10 @@ constexpr std::size_t work_of_a_place = 16;
 /// From a hash to its place in a scan.
 constexpr unsigned place_shift = 64 - scan_place_bits;
 
+/// A page of Scan::matching_keys passes so many places, unless they have too many entries.
+constexpr std::uint64_t matching_places_min = (scan_place_mask + 1) / 256;
+constexpr std::size_t matching_entries_max = 1 << 20;
+
 /// The key that the scan shows for this entry; nothing if it shows none.
 std::optional<ByteView> shown_key(const Scan& scan, ByteView key, ByteView stored) {
   const KeyParts parts = parts_of(key);
@@ -131,6 +135,8 @@ std::pair<std::uint64_t, std::uint64_t> Store::addresses_of(const Scan& scan, st
 std::uint64_t Store::list_page(const Spaces& spaces, const Scan& scan, commands::Budget& budget,
                                Bytes& page) const {
   std::uint64_t room = std::min<std::uint64_t>(scan.keys_most, scan_keys_max);
+  const bool is_matching = scan.keys_most == Scan::matching_keys;
+  const std::uint64_t far = is_matching ? (scan.from & scan_place_mask) + matching_places_min : 0;
   std::size_t seen = 0;
   std::vector<std::tuple<std::uint64_t, ByteView, ByteView>> found;
   for (std::uint64_t from = scan.from & scan_place_mask;
@@ -158,14 +164,15 @@ std::uint64_t Store::list_page(const Spaces& spaces, const Scan& scan, commands:
     std::ranges::sort(found);
     std::uint64_t before = UINT64_MAX;
     for (const auto& [place, key, stored] : found) {
-      const bool is_over =
-          room == 0 || seen >= scan_entries_max || page.size() >= scan_page_bytes_max;
+      const bool is_over = room == 0 || page.size() >= scan_page_bytes_max ||
+                           seen >= (place < far ? matching_entries_max : scan_entries_max);
       if (std::exchange(before, place) != place && is_over) {
         budget.spend(work_of_a_place * (seen + subtable_items_max));
         return place;
       }
       ++seen;
-      if (const std::optional<ByteView> shown = shown_key(scan, key, stored)) {
+      if (const std::optional<ByteView> shown = shown_key(scan, key, stored);
+          shown && (!is_matching || commands::matches_glob(scan.pattern, *shown))) {
         write_string(page, *shown);
         room -= room > 0 ? 1 : 0;
       }

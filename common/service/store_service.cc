@@ -25,7 +25,13 @@ void StoreService::begin() {
 }
 
 ChangeFeed* ShardedStoreService::feed() {
-  std::call_once(has_feed_, [this] { store_.publish_to(feed_, epoch_at(host::wall_ms())); });
+  std::call_once(has_feed_, [this] {
+    const auto monotonic_ms = [] {
+      return static_cast<std::uint64_t>((host::run_now() - Instant{}) /
+                                        std::chrono::milliseconds{1});
+    };
+    store_.publish_on_demand(feed_, monotonic_ms, [] { return epoch_at(host::wall_ms()); });
+  });
   return &feed_;
 }
 

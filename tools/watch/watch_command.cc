@@ -62,10 +62,8 @@ ResumingWatch::Calls calls_by(StoreCalls& store) {
               [&store](const std::string& prefix, std::uint64_t from) {
                 return store.call(rpc::kv_scan, {prefix, from});
               },
-          .read =
-              [&store](const std::string& key) {
-                return store.call(rpc::kv_get, {key, true});
-              }};
+          .read = {},
+          .read_many = [&store](std::span<const std::string> keys) { return store.get_all(keys); }};
 }
 
 Result<> print_changes(const Settings& settings) {

@@ -20,7 +20,8 @@ void ChangeRecorder::add(const Changes& changes, Items& items) {
     next_ = {0, 0};  // a commit of other keys may have had the same revision
   }
   collect(changes);
-  exists_.assign(changes.writes.size(), Exists::as_before);
+  exists_.assign(changes.writes.size(), {});
+  flushes_ = {};
   if (!steps_.empty() && items.has_expired(changes.now_ms)) {
     add_expired(changes, items);
   }
@@ -38,7 +39,7 @@ void ChangeRecorder::add(const Changes& changes, Items& items) {
   }
   if (steps_.size() + exists_.size() > kept_steps_max) {
     steps_ = std::vector<ChangeView>{};
-    exists_ = std::vector<Exists>{};
+    exists_ = std::vector<Existence>{};
   }
 }
 
@@ -66,7 +67,7 @@ void ChangeRecorder::add_expired(const Changes& changes, Items& items) {
     if (is_item(write) &&
         item_of(items.find(write.key).stored.value_or("")).is_over(changes.now_ms)) {
       add_expiry(write.key, steps_.front().position.revision);
-      exists_[i] = Exists::no;
+      exists_[i].exists = Exists::no;
     }
   }
 }
@@ -75,9 +76,7 @@ void ChangeRecorder::add_expired(const Changes& changes, Items& items) {
 bool ChangeRecorder::follow(const ChangeView& change, const Changes& changes, Items& items) {
   const std::vector<Changes::Write>& writes = changes.writes;
   if (change.kind == ChangeKind::flush) {
-    for (std::size_t i = 0; i < writes.size(); ++i) {
-      exists_[i] = is_flushed(writes[i].key, 1U << change.database) ? Exists::no : exists_[i];
-    }
+    ++flushes_[change.database];
   }
   if (change.kind > ChangeKind::erase) {
     return true;
@@ -89,8 +88,10 @@ bool ChangeRecorder::follow(const ChangeView& change, const Changes& changes, It
     return false;  // only in a damaged program
   }
   const bool erases = change.kind == ChangeKind::erase;
-  const Exists before = std::exchange(exists_[static_cast<std::size_t>(write - writes.begin())],
-                                      erases ? Exists::no : Exists::yes);
+  const std::uint32_t flushes = flushes_[change.database];
+  const Existence last = std::exchange(exists_[static_cast<std::size_t>(write - writes.begin())],
+                                       {erases ? Exists::no : Exists::yes, flushes});
+  const Exists before = last.flushes == flushes ? last.exists : Exists::no;
   return !erases || before == Exists::yes ||
          (before == Exists::as_before && items.find(key).stored);
 }
@@ -123,8 +124,26 @@ void ChangeRecorder::append(ChangeView change) {
   change.position = next_;
   next_.index += changes_keys(change.kind) ? 1 : 0;
   highest_ = std::max(highest_, next_.revision);
+  if (lacks_values_ && change.kind == ChangeKind::put) [[unlikely]] {
+    change.value = {};
+  }
   append_change(changes_, change);
   if (changes_.size() > bytes_max) [[unlikely]] {
+    shed();
+  }
+}
+
+/// Without the values, subscribers and the watchers of other keys still have all that they need.
+void ChangeRecorder::shed() {
+  if (!std::exchange(lacks_values_, true)) {
+    const Bytes whole = std::exchange(changes_, {});
+    ChangeView change;
+    for (ByteView rest = whole; read_change(rest, change);) {
+      change.value = change.kind == ChangeKind::put ? ByteView{} : change.value;
+      append_change(changes_, change);
+    }
+  }
+  if (changes_.size() > bytes_max) {
     changes_.clear();
     begins_after_ = highest_;
   }
@@ -135,8 +154,12 @@ void ChangeRecorder::take(std::vector<ChangeBatch>& out) {
     return;
   }
   // A copy has no spare capacity, and the feed keeps it for long.
-  out.push_back(
-      {changes_, highest_, std::exchange(begins_after_, 0), order_, std::exchange(turns_, {})});
+  out.push_back({.changes = changes_,
+                 .highest = highest_,
+                 .begins_after = std::exchange(begins_after_, 0),
+                 .order = order_,
+                 .turns = std::exchange(turns_, {}),
+                 .lacks_values = std::exchange(lacks_values_, false)});
   changes_.clear();
   if (changes_.capacity() > kept_changes_bytes_max) {
     free_bytes(changes_);

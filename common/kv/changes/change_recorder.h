@@ -3,6 +3,7 @@
 // Deterministic: all replicas give a change the same position. Use it from one thread.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <utility>
@@ -15,7 +16,8 @@ namespace kv {
 
 class ChangeRecorder {
  public:
-  /// Beyond it, the changes so far are dropped, and the next batch says so.
+  /// Beyond it, the values of keys are dropped. If that is not enough, the changes so far are
+  /// dropped. The next batch says so.
   static constexpr std::size_t bytes_max = 32 * 1024 * 1024;
 
   /// The store is at `revision`.
@@ -36,11 +38,16 @@ class ChangeRecorder {
  private:
   /// Whether a key exists at some point within one commit.
   enum class Exists : std::uint8_t { as_before, yes, no };
+  struct Existence {
+    Exists exists = Exists::as_before;
+    std::uint32_t flushes = 0;  // of its database until then
+  };
 
   void collect(const Changes& changes);
   void add_expired(const Changes& changes, Items& items);
   bool follow(const ChangeView& change, const Changes& changes, Items& items);
   void append(ChangeView change);
+  void shed();
 
   const ChangeOrder order_;
   Bytes changes_;
@@ -48,10 +55,12 @@ class ChangeRecorder {
   Position next_{0, 0};
   Revision highest_;
   Revision begins_after_;
+  bool lacks_values_ = false;
 
   // Of the current commit; kept for their capacity.
   std::vector<ChangeView> steps_;
-  std::vector<Exists> exists_;  // for each of its writes
+  std::vector<Existence> exists_;  // for each of its writes
+  std::array<std::uint32_t, databases> flushes_{};
   Bytes key_;
 };
 

@@ -49,16 +49,13 @@ struct Watch::Reading {
 Watch::Watch(Service& service, WatchRequest request, std::function<void()> wake)
     : service_(service), request_(std::move(request)), wake_(std::move(wake)) {
   if (ChangeFeed* const feed = refusal() == nullptr ? service.feed() : nullptr) {
-    reader_.emplace(*feed, [this] { wake_(); }).add_topic(topic());
+    reader_.emplace(*feed, topic(), [this] { wake_(); });
   }
 }
 
 Watch::~Watch() {
   if (reading_) {
     reading_->set_wake({});
-  }
-  if (reader_) {
-    reader_->remove_topic(topic());
   }
 }
 
@@ -98,20 +95,22 @@ std::optional<WatchReply> Watch::poll(bool may_wait) {
 std::optional<WatchReply> Watch::seek() {
   const auto [found, newest, order, why] = reader_->seek(request_.after.value_or(Position{}));
   is_ordered_ = order == ChangeOrder::of_all_keys;
-  is_behind_ = request_.after && found == Found::gap;
+  is_behind_ = request_.after && (found == Found::gap || found == Found::skipped);
   if (found == Found::suspended || newest == 0) {
     return failed_watch(Status::unavailable, newest == 0 ? "this replica is starting" : why);
   }
   if (request_.is_prefix && !is_ordered_) {
     return failed_watch(Status::bad_request, why_no_prefixes);
   }
-  if (found == Found::skipped) {
+  if (found == Found::skipped && is_ordered_) {  // otherwise the store may know better
     return failed_watch(Status::not_found, why_position_is_unknown);
   }
   if (request_.is_prefix && is_behind_) {
     return failed_watch(Status::not_found, why_history_is_gone);
   }
   is_placed_ = found == Found::more;
+  newest_at_seek_ = newest;
+  open_revision_ = 0;
   if (!is_placed_) {
     const Bytes key = item_key(request_.database, request_.key);
     Command view{.verb = Verb::view};
@@ -133,8 +132,9 @@ std::optional<WatchReply> Watch::judge(const Reply& reply) {
   ByteView answer = read_string(answers).value_or("");
   const Position of_store{read_varint(answer).value_or(0)};
   const Position of_key{read_varint(answer).value_or(0)};
+  const SkippedRevisions skipped{read_varint(answer).value_or(0), read_varint(answer).value_or(0)};
   const Position after = request_.after.value_or(of_key);
-  if (after > of_store) {
+  if (after > of_store || skipped.contains(after.revision)) {
     return failed_watch(Status::not_found, why_position_is_unknown);
   }
   if (is_behind_ && of_key > after) {
@@ -146,35 +146,62 @@ std::optional<WatchReply> Watch::judge(const Reply& reply) {
   return std::nullopt;
 }
 
+/// It replies when it knows whether the last change's revision has more for this watch. Only a
+/// whole revision can be judged from the store, once the history is gone.
 std::optional<WatchReply> Watch::collect(bool may_wait) {
-  WatchReply reply{.position = request_.after.value_or(Position{})};
-  std::size_t bytes = 0;
-  const auto outcome = reader_->read([&](const ChangeView& change) {
-    if (!changes_keys(change.kind) || change.position <= reply.position) {
-      return true;
-    }
-    const bool is_wanted = wants(change);
-    if (is_wanted) {
-      reply.changes.push_back(
-          {change.position, change.kind, Bytes{change.key}, Bytes{change.value}});
-      bytes += change.key.size() + change.value.size();
-    }
-    reply.position = is_wanted || is_ordered_ ? change.position : reply.position;
-    return reply.changes.size() < request_.changes_max && bytes < watch_bytes_enough;
-  });
-  if (outcome.found == Found::end && (is_ordered_ || !reply.changes.empty())) {
-    reply.position =
-        std::max(reply.position, {is_ordered_ ? outcome.newest : reply.position.revision});
+  const auto outcome = reader_->read([this](const ChangeView& change) { return take(change); });
+  const bool is_at_end = outcome.found == Found::end;
+  if (is_at_end) {
+    open_revision_ = is_ordered_ ? outcome.newest : open_revision_;
+    end_revision();
   }
-  request_.after = reply.position;
-  if (!reply.changes.empty() || (outcome.found == Found::end && !may_wait)) {
-    return reply;
+  const Position position = request_.after.value_or(Position{});
+  const bool has_more = outcome.found == Found::more;
+  const bool is_current =
+      is_at_end || (has_more && is_ordered_ && position >= Position{newest_at_seek_});
+  const bool is_open = has_more && position.index != Position::whole;
+  if (has_enough_ || (changes_.empty() ? is_current && !may_wait : !is_open)) {
+    if (is_at_end && !is_ordered_) {
+      reader_->leave_bookmark(position);
+    }
+    return WatchReply{.position = position, .changes = std::move(changes_)};
   }
-  if (outcome.found != Found::end) {
-    is_placed_ = outcome.found == Found::more;
+  if (!is_at_end) {
+    is_placed_ = has_more;
     wake_();
   }
   return std::nullopt;
+}
+
+/// False when the reply is complete.
+bool Watch::take(const ChangeView& change) {
+  if (!changes_keys(change.kind)) {
+    return true;
+  }
+  const bool is_new = change.position > request_.after;
+  const bool is_wanted = is_new && wants(change);
+  const bool is_in_revision = change.position.revision == open_revision_;
+  if (!is_in_revision) {
+    end_revision();
+  }
+  const bool is_full = changes_.size() == request_.changes_max || bytes_ >= watch_bytes_enough;
+  has_enough_ = is_full && (is_wanted || !is_in_revision);
+  if (has_enough_) {
+    return false;
+  }
+  if (is_wanted) {
+    changes_.push_back({change.position, change.kind, Bytes{change.key}, Bytes{change.value}});
+    bytes_ += change.key.size() + change.value.size();
+    request_.after = change.position;
+  }
+  // Without an order of all keys, the revisions of other keys say nothing about this one.
+  open_revision_ = is_wanted || is_ordered_ ? change.position.revision : open_revision_;
+  return true;
+}
+
+void Watch::end_revision() {
+  request_.after =
+      std::max(request_.after.value_or(Position{}), {std::exchange(open_revision_, 0)});
 }
 
 bool Watch::wants(const ChangeView& change) const {

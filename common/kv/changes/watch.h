@@ -1,6 +1,6 @@
 // Asks a server for the changes of a key or a prefix after some position: each once, in order.
 //
-// A server keeps nothing between two requests. The reply has the position for the next one, which
+// A request needs nothing from the one before. The reply has the position for the next one, which
 // any replica can answer. Changes come from the server's own ChangeFeed. Only to learn what "now"
 // is, or to judge a position outside of that history, it reads the store.
 #pragma once
@@ -44,7 +44,8 @@ struct WatchReply {
   /// `not_found`: the history does not reach that position. `unavailable`: ask another replica.
   Status status = Status::ok;
   std::string why{};
-  Position position{};  // ok: the next request's `after`
+  /// ok: the next request's `after`. It is a whole revision unless that has more for this watch.
+  Position position{};
   std::vector<Change> changes{};
 
   static void fields(auto& self, auto& visit) {
@@ -78,6 +79,8 @@ class Watch {
   std::optional<WatchReply> seek();
   std::optional<WatchReply> judge(const Reply& reply);
   std::optional<WatchReply> collect(bool may_wait);
+  bool take(const ChangeView& change);
+  void end_revision();
   bool wants(const ChangeView& change) const;
 
   Service& service_;
@@ -88,6 +91,11 @@ class Watch {
   bool is_placed_ = false;            // the reader shows all changes after request_.after
   bool is_behind_ = false;            // request_.after is before the history
   bool is_ordered_ = true;            // see ChangeOrder
+  Revision newest_at_seek_ = 0;
+  Revision open_revision_ = 0;   // it is reading this one; 0: none that can become its position
+  std::vector<Change> changes_;  // for the reply
+  std::size_t bytes_ = 0;
+  bool has_enough_ = false;
 };
 
 }  // namespace kv
