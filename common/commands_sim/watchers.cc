@@ -58,6 +58,7 @@ Watchers::Watchers(sim::World& world, Doors& doors, std::uint32_t nodes, Duratio
     }
     doors.after(step_, [this, &watcher] { go_on(watcher); });
   }
+  begin_polling({static_cast<std::uint32_t>(random_.between(1, nodes))});
 }
 
 std::string Watchers::any_key() {
@@ -66,6 +67,42 @@ std::string Watchers::any_key() {
 }
 
 // --- what they do --------------------------------------------------------------------------------
+
+void Watchers::begin_polling(NodeId node) {
+  poller_ = {node, &doors_.connect(node)};
+  world_.publish = [this, pass_on = world_.publish](NodeId at, bool is_first,
+                                                    std::vector<ChangeBatch>& changes) {
+    const auto begins = [](const ChangeBatch& batch) { return batch.begins_after != 0; };
+    if (at == poller_.node && (is_first || std::ranges::any_of(changes, begins))) {
+      ++poller_.histories;
+    }
+    pass_on(at, is_first, changes);
+  };
+  doors_.after(step_, [this] { poll(); });
+}
+
+void Watchers::poll() {
+  Words words{"CHANGES", "quiet/", "PREFIX"};
+  if (!poller_.position.empty()) {
+    words.insert(words.end(), {"AFTER", poller_.position});
+  }
+  const auto see = [this, asked_in = poller_.histories](const std::vector<Answer>& answers) {
+    const Answer& answer = answers.front();
+    if (answer.kind != '-') {
+      poller_.position = answer.elements.at(0).text;
+      poller_.asked_in = asked_in;
+    } else if (answer.text.starts_with("GONE")) {
+      if (poller_.asked_in == poller_.histories) {
+        world_.fail("other_keys_end_no_watch", "after " + poller_.position + ": " + answer.text);
+      }
+      poller_.position.clear();
+    }
+    if (world_.now() < until_ && !answer.text.starts_with("ERR two-phase")) {
+      doors_.after(random_.between(Duration{}, 12 * step_), [this] { poll(); });
+    }
+  };
+  doors_.ask(*poller_.connection, {words}, see);
+}
 
 void Watchers::go_on(Watcher& watcher) {
   if (world_.now() >= until_) {

@@ -4,9 +4,13 @@
 // Their judge needs no history of the servers. A list only grows, by one token a write, so its
 // values show each gap, repeat and reordering. A lock is set only while it is absent, so a missing
 // expiry shows too. Reads of a value with its revision pin the ends of what a watcher saw.
+//
+// One more client polls a prefix that nobody writes, always at one replica. It may only fall behind
+// when that replica begins a new history.
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <deque>
 #include <optional>
 #include <string>
@@ -40,6 +44,16 @@ class Watchers {
     Span* span = nullptr;
   };
 
+  struct Poller {
+    NodeId node;
+    Doors::Connection* connection = nullptr;
+    std::string position{};       // empty: none
+    std::uint64_t histories = 0;  // that its replica has begun
+    std::uint64_t asked_in = 0;   // the same when it asked for its position
+  };
+
+  void begin_polling(NodeId node);
+  void poll();
   void go_on(Watcher& watcher);
   void read(Watcher& watcher);
   void ask(Watcher& watcher);
@@ -54,6 +68,7 @@ class Watchers {
   const Duration step_;
   const Instant until_;
   std::deque<Watcher> watchers_;
+  Poller poller_;
   std::deque<Span> spans_;
   std::vector<Change> reads_;  // the positions have only revisions
 };

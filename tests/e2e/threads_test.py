@@ -7,6 +7,7 @@ import pytest
 from harness.load import Load, check
 from harness.logs import Log, fields_of
 from harness.server import start_server
+from harness.stores import redis_of
 from harness.waiting import eventually
 
 POOL = ("--threads", 2, "--handlers", "pool")
@@ -54,6 +55,17 @@ def test_the_steps_of_a_call_without_an_id_have_the_servers_name_for_it(box, fla
     steps = steps_of(server, "method=kv.put")
     assert events(steps) == expected
     assert steps[-1]["thread"].startswith("worker-" if "pool" in flags else "rpc-")
+
+
+def test_one_lock_orders_all_commands_only_while_there_is_a_subscriber(box):
+    server = start_server(box, 2, *POOL, log_level="debug", resp=0)
+    client = box.keep(redis_of(server, single_connection_client=True))
+    ordered = []
+    for number, command in enumerate(["UNSUBSCRIBE", "SUBSCRIBE news", "UNSUBSCRIBE"]):
+        client.execute_command(command)
+        assert server.ask(f"PUT key{number} v") == "OK"
+        ordered.append(any("ordered" in step for step in steps_of(server, f"key=key{number}")))
+    assert ordered == [False, True, False]
 
 
 def test_a_key_has_one_lock_over_every_transport(box):

@@ -15,6 +15,15 @@
 namespace kv {
 namespace {
 
+WatchReply watch_once(Service& service, const WatchRequest& request) {
+  Watch open{service, request, [] {}};
+  for (;;) {
+    if (std::optional<WatchReply> reply = open.poll(false)) {
+      return *reply;
+    }
+  }
+}
+
 class WatchedStore final : public Service {
  public:
   explicit WatchedStore(std::uint64_t history_bytes = history_bytes_default)
@@ -51,14 +60,7 @@ class WatchedStore final : public Service {
     append_program(update.value, {.requests = all});
     apply(update);
   }
-  WatchReply watch(const WatchRequest& request) {
-    Watch open{*this, request, [] {}};
-    for (;;) {
-      if (std::optional<WatchReply> reply = open.poll(false)) {
-        return *reply;
-      }
-    }
-  }
+  WatchReply watch(const WatchRequest& request) { return watch_once(*this, request); }
   /// All changes since the last call, with their revisions counted from that call.
   std::string news() {
     const WatchReply reply = watch({.is_prefix = true, .after = seen_});
@@ -85,6 +87,50 @@ class WatchedStore final : public Service {
   ChangeFeed feed_;
   Position seen_{oldest_revision};
 };
+
+/// A sharded store that publishes while its feed is needed.
+class WatchedShards final : public Service {
+ public:
+  static constexpr Revision epoch = 1'000'000;
+
+  WatchedShards() {
+    store_.set_clock([this] { return now_ms; });
+    store_.observe_locks([this](const auto& taken) { was_ordered_ = taken.is_ordered; });
+    store_.publish_on_demand(
+        feed_, [this] { return now_ms; }, [] { return epoch; });
+  }
+
+  void submit(const Command& command, Done done) override { done(apply(command)); }
+  bool healthy() const override { return true; }
+  ChangeFeed* feed() override { return &feed_; }
+
+  Reply apply(const Command& command) {
+    Reply reply;
+    store_.apply(command, reply);
+    return reply;
+  }
+  Revision put(const std::string& key) {
+    return apply({.verb = Verb::put, .key = key, .value = "v", .wants_revision = true}).revision;
+  }
+  bool orders_commands() {
+    apply({.key = "any"});
+    return was_ordered_;
+  }
+
+  std::uint64_t now_ms = 1000;
+
+ private:
+  ShardedStore store_{8};
+  ChangeFeed feed_;
+  bool was_ordered_ = false;
+};
+
+/// Other keys overrun a history of `bytes` several times.
+void overrun(WatchedStore& world, std::size_t bytes) {
+  for (int i = 0; i < 4; ++i) {
+    world.put("other", std::string(bytes, 'o'));
+  }
+}
 
 }  // namespace
 
@@ -159,6 +205,88 @@ BOOST_AUTO_TEST_CASE(a_watch_continues_inside_a_revision) {
   BOOST_TEST(to_text(first.position) == "2.0");
   BOOST_TEST_REQUIRE(rest.changes.size() == 1);
   BOOST_TEST(to_text(rest.changes[0].position) + " " + to_text(rest.position) == "2.1 2");
+}
+
+BOOST_AUTO_TEST_CASE(a_position_is_a_whole_revision_unless_that_has_more_for_the_watch) {
+  for (const ChangeOrder order : {ChangeOrder::of_all_keys, ChangeOrder::of_each_key}) {
+    WatchedStore world;
+    world.order = order;
+    world.store.clear();
+    world.publish();
+    std::vector<std::string> keys;
+    for (std::size_t i = 0; i < 2 * ChangeFeed::Reader::changes_max; ++i) {
+      keys.push_back("m" + std::to_string(i));
+    }
+    std::vector<ByteView> mset{"mset", "a", "1"};
+    for (const std::string& key : keys) {
+      mset.insert(mset.end(), {key, "v"});
+    }
+    world.run({{mset}, {{"flushdb"}, {"set", "a", "2"}, {"set", "b", "3"}}, {{"set", "a", "4"}}});
+    std::string positions;
+    Position after{1};
+    for (int i = 0; i < 4; ++i) {
+      after = world.watch({.key = "a", .after = after, .changes_max = 1}).position;
+      positions += to_text(after) + " ";
+    }
+    BOOST_TEST(positions == "2 3.0 3 4 ");
+  }
+}
+
+BOOST_AUTO_TEST_CASE(other_keys_that_overrun_the_history_leave_a_recent_watch_its_changes) {
+  for (const bool is_prefix : {false, true}) {
+    WatchedStore world{4000};
+    Position after = world.watch({.key = "k", .is_prefix = is_prefix}).position;
+    world.put("k", "1");
+    overrun(world, 4000);
+    world.run({{{"flushdb"}}, {{"set", "k", "2"}}});
+    std::string got;
+    for (int i = 0; i < 5; ++i) {
+      overrun(world, 4000);
+      const WatchReply reply = world.watch({"k", is_prefix, after, 1});
+      BOOST_TEST_REQUIRE(reply.why == "");
+      got += reply.changes.empty() ? "-" : "=" + reply.changes[0].value;
+      after = reply.position;
+    }
+    BOOST_TEST(got == "=1==2--");
+  }
+}
+
+BOOST_AUTO_TEST_CASE(without_an_order_of_all_keys_an_old_position_continues_at_its_bookmark) {
+  WatchedStore world{4000};
+  world.order = ChangeOrder::of_each_key;
+  world.store.clear();
+  world.put("k", "1");
+  overrun(world, 4000);
+  const Position after = world.watch({.key = "k"}).position;
+  overrun(world, 4000);
+  world.put("k", "2");
+  overrun(world, 4000);
+  const WatchReply reply = world.watch({.key = "k", .after = after});
+  BOOST_TEST_REQUIRE(reply.changes.size() == 1U);
+  BOOST_TEST(reply.changes[0].value == "2");
+}
+
+BOOST_AUTO_TEST_CASE(a_batch_beyond_the_recorders_limit_ends_only_the_watches_of_its_strings) {
+  WatchedStore world;
+  const Position before = world.watch({.key = "quiet", .is_prefix = true}).position;
+  world.watch({.key = "big", .is_prefix = true});
+  world.put("quiet", "kept");
+  ChangeFeed::Reader subscriber{*world.feed(), [] {}, [](const ChangeView&) { return true; }};
+  subscriber.add_topic(Topic::of_all_notices());
+  const std::string value(value_bytes_max, 'v');
+  const std::size_t count = ChangeRecorder::bytes_max / value_bytes_max + 2;
+  for (std::size_t i = 0; i < count; ++i) {
+    world.store.put("big", value);
+  }
+  world.publish();
+  std::size_t notices = 0;
+  subscriber.read([&](const ChangeView&) { return ++notices > 0; });
+  subscriber.remove_topic(Topic::of_all_notices());
+  BOOST_TEST(notices == count);
+  const WatchReply quiet = world.watch({"quiet", true, before});
+  BOOST_TEST_REQUIRE(quiet.changes.size() == 1U);
+  BOOST_TEST(quiet.changes[0].value == "kept");
+  BOOST_TEST(name_of(world.watch({"big", true, before}).status) == "not_found");
 }
 
 BOOST_AUTO_TEST_CASE(only_its_own_keys_wake_a_watch_and_others_leave_it_its_place) {
@@ -258,11 +386,113 @@ BOOST_AUTO_TEST_CASE(shards_give_their_changes_one_order) {
   BOOST_TEST(keys < 150);
 }
 
+BOOST_AUTO_TEST_CASE(shards_have_one_order_only_while_the_feed_is_needed) {
+  WatchedShards world;
+  BOOST_TEST(!world.orders_commands());
+  {
+    const ChangeFeed::Reader subscriber{*world.feed(), [] {}};
+    world.now_ms += ChangeFeed::linger_ms_max;
+    BOOST_TEST(world.orders_commands());
+  }
+  BOOST_TEST(!world.orders_commands());
+  Position after = watch_once(world, {.is_prefix = true}).position;
+  for (int i = 0; i < 3; ++i) {
+    world.now_ms += ChangeFeed::linger_ms_min - 1;
+    world.put("k");
+    const WatchReply reply = watch_once(world, {.is_prefix = true, .after = after});
+    BOOST_TEST(reply.changes.size() == 1U);
+    after = reply.position;
+  }
+  world.now_ms += ChangeFeed::linger_ms_min;
+  BOOST_TEST(!world.orders_commands());
+  BOOST_TEST(watch_once(world, {.is_prefix = true, .after = after}).why == "");  // nothing is new
+}
+
+BOOST_AUTO_TEST_CASE(a_watch_that_returns_after_a_pause_misses_nothing_silently) {
+  WatchedShards world;
+  world.put("quiet");
+  const Position before = watch_once(world, {.is_prefix = true}).position;
+  BOOST_TEST(before.revision == WatchedShards::epoch);
+  world.now_ms += ChangeFeed::linger_ms_min;
+  Revision highest = 0;
+  for (int i = 0; i < 20; ++i) {
+    highest = world.put("busy");
+  }
+  for (int i = 0; i < 20; ++i) {
+    const std::string key = std::to_string(i);
+    BOOST_TEST(world.put(key) > before.revision);
+    highest = std::max(highest, world.put(key));
+  }
+  const auto status = [&](const char* key, bool is_prefix, Position after) {
+    return name_of(watch_once(world, {key, is_prefix, after}).status);
+  };
+  BOOST_TEST(status("quiet", false, before) == "ok");
+  BOOST_TEST(status("7", false, before) == "not_found");
+  BOOST_TEST(status("1", true, {highest}) == "not_found");
+  BOOST_TEST(status("quiet", false, {WatchedShards::epoch - 1}) ==
+             "not_found");  // of an earlier run
+  BOOST_TEST(world.put("quiet") > highest);
+}
+
+BOOST_AUTO_TEST_CASE(a_prefix_with_long_pauses_falls_behind_once) {
+  WatchedShards world;
+  std::string statuses;
+  Position after = watch_once(world, {.is_prefix = true}).position;
+  for (int i = 0; i < 3; ++i) {
+    world.now_ms += 10 * ChangeFeed::linger_ms_min;
+    world.put("k");
+    statuses += name_of(watch_once(world, {.is_prefix = true, .after = after}).status);
+    after = watch_once(world, {.is_prefix = true}).position;
+  }
+  BOOST_TEST(statuses == "not_foundokok");
+}
+
+/// Before each call, other keys overrun the history. They also come faster than pages of 1,000.
+BOOST_AUTO_TEST_CASE(a_load_ends_at_any_rate_of_other_writes_and_reads_many_keys_at_once) {
+  WatchedStore world{4000};
+  for (int i = 0; i < 400; ++i) {
+    world.put("in*/" + std::to_string(i), "v");
+  }
+  int calls = 0;
+  const auto busy = [&]() -> WatchedStore& {
+    BOOST_TEST_REQUIRE(++calls < 40);
+    for (int i = 0; i < 4000; ++i) {
+      world.store.put("in/" + std::to_string(calls * 4000 + i), "v");
+    }
+    overrun(world, 4000);
+    return world;
+  };
+  const auto read_many = [&](std::span<const std::string> keys) {
+    std::vector<Reply> replies;
+    busy();
+    for (const std::string& key : keys) {
+      replies.push_back(world.apply({.key = key, .wants_revision = true}));
+    }
+    return replies;
+  };
+  const auto scan = [&](const std::string& prefix, std::uint64_t from) {
+    return key_page_of(busy().apply(prefix_page_command(prefix, from)), prefix);
+  };
+  ResumingWatch watch{{[&](const WatchRequest& request) { return busy().watch(request); }, scan,
+                       nullptr, read_many},
+                      "in*/",
+                      true,
+                      ResumingWatch::beginning};
+  std::map<ChangeKind, int> kinds;
+  for (int waits = 0; waits < 3; waits += kinds[ChangeKind::loaded]) {
+    for (const Change& change : watch.next(0).changes) {
+      ++kinds[change.kind];
+    }
+  }
+  BOOST_TEST(kinds[ChangeKind::reload] == 1);
+  BOOST_TEST(kinds[ChangeKind::put] == 400);
+}
+
 /// Writers go on between all its calls, and some calls fail.
 BOOST_AUTO_TEST_CASE(a_copy_by_a_resuming_watch_equals_the_store_and_never_goes_back) {
   int reloads = 0;
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
-    WatchedStore world{8000};
+    WatchedStore world{2500};
     Random random{seed};
     int writes_left = 400;
     const auto fails_after_writes = [&] {
