@@ -285,6 +285,10 @@ bool Runner::hear(Group& group, const ReplyView& reply, const std::shared_ptr<St
     group.attempts.ask_for_turn(group.asked, answer,
                                 service_.gives_views() ? replica_turn_keys_max : turn_keys_max,
                                 now - std::exchange(group.attempt_began, now));
+    // A run without a new view would need guards for all that the script has read.
+    if (group.is_optional && service_.gives_views()) {
+      return false;
+    }
   }
   group.items->learn(group.asked, answer, view);
   group.has_news = true;

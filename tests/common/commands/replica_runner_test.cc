@@ -81,6 +81,20 @@ BOOST_AUTO_TEST_CASE(a_script_that_only_reads_takes_one_read_whatever_others_wri
              "$1\r\n2\r\n*1\r\n:1\r\n");
 }
 
+BOOST_AUTO_TEST_CASE(a_script_that_only_reads_needs_no_guards_when_its_text_is_not_kept) {
+  World world;
+  const std::string read = "return redis.call('get', 'k')";
+  world.talk.send(resp_request({"EVAL", read, "0"}));
+  world.store.answer_next();
+  auto keeps_text = std::move(world.store.waiting.front());
+  world.store.waiting.clear();
+  world.other.ask(resp_request({"SCRIPT", "LOAD", read}));
+  world.store.waiting.push_back(std::move(keeps_text));
+  world.store.answer_next();
+  BOOST_TEST(asks_for_view(world.store.waiting.at(0).first));
+  BOOST_TEST(world.talk.ask({}) == "$-1\r\n");
+}
+
 BOOST_AUTO_TEST_CASE(a_script_that_only_reads_does_not_wait_for_those_that_write_its_key) {
   World world;
   const std::string write = world.eval("return redis.call('incr', KEYS[1])", {"1", "n"});
