@@ -128,6 +128,7 @@ FrontDoor::FrontDoor(Service& items, host::Log& log, FrontDoorOptions options)
   server_.version = host::version();
   server_.now = host::run_now;
   server_.health = [this] { return health(); };
+  server_.channels.share(items.subscribers());
   server_.channels.set_notices(options_.notices);
   server_.has_feed = options_.has_feed;
   server_.service_name = options_.service_name;

@@ -123,5 +123,8 @@ case " $* " in
   *" test "*) install_for_node redis@6 ioredis@6 redlock@4 redis-semaphore@5 ;;  # for tests/e2e/redis_clients.js
 esac
 case " $* " in
+  *" test_deep "*) install_for_node socket.io@4 socket.io-client@4 @socket.io/redis-adapter@8 ;;
+esac
+case " $* " in
   *" lint "*) install_for_node eslint@9 @eslint/js@9 globals@16 typescript@5 @types/node@20 ;;
 esac

@@ -116,7 +116,7 @@ std::optional<Conversation::State> Conversation::serve_listener(Bytes& out, Owne
   if (listening != Listening::blocks) {
     return std::nullopt;
   }
-  return has_much_input ? State::full : State::need_input;
+  return has_much_input || input_ended_ ? State::full : State::need_input;
 }
 
 /// Queues requests for the store, or begins a job. Returns the state if no further request can

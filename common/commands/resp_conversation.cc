@@ -172,12 +172,18 @@ void RespConversation::run(ByteView bytes, Workspace& items, Bytes& out, Owner& 
   } else if (!run_listener(call, owner) && !run_own(call)) {
     commands::call(call);
   }
+  if (listener_ && (after_ == After::reset || (client_.leaves && call.is(0, "quit")))) {
+    listener_->leave(std::exchange(out, {}), client_.version, server_.channels, owner);
+    after_ = client_.leaves ? After::quit : after_;
+  }
 }
 
 void RespConversation::done() {
   switch (std::exchange(after_, After::nothing)) {
     case After::nothing:
       break;
+    case After::quit:
+      return;  // listen() finishes it
     case After::begin_queue:
       queue_ = std::make_unique<Queue>(Queue{.client = client_});
       break;
@@ -188,7 +194,6 @@ void RespConversation::done() {
       watched_.merge(to_watch_);
       break;
     case After::reset:
-      listener_.reset();
       client_.version = 2;
       client_.database = 0;
       client_.name.clear();
@@ -245,6 +250,10 @@ Conversation::Listening RespConversation::listen(Bytes& out, Owner& owner, Urgen
   const Listening listening = listener_->listen(writer, owner, urgency);
   if (listener_->is_idle() || listening == Listening::is_lost) {
     listener_.reset();
+  }
+  publish_activity();
+  if (client_.leaves && !listener_) {
+    finish("exit");
   }
   return listening;
 }

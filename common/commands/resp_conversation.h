@@ -44,7 +44,7 @@ class RespConversation final : public Conversation {
   };
   /// For each stored key: its version (see Found) when it was watched.
   using Watched = std::map<std::string, std::uint64_t, std::less<>>;
-  enum class After : std::uint8_t { nothing, begin_queue, end_queue, watch, unwatch, reset };
+  enum class After : std::uint8_t { nothing, begin_queue, end_queue, watch, unwatch, reset, quit };
 
   Found look(ByteView bytes, Bytes& out) override;
   std::size_t request_bytes() const override { return reader_.bytes(); }

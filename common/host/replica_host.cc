@@ -102,7 +102,7 @@ Result<> ReplicaHost::Driver::open_directory(Disk& disk) {
   return {};
 }
 
-HostCore::Options ReplicaHost::Driver::core_options() const {
+HostCore::Options ReplicaHost::Driver::core_options() {
   const auto is_due = [this](const JournalGrowth& growth) {
     return growth.disk_bytes >= options_.snapshot_every_bytes;
   };
@@ -114,7 +114,9 @@ HostCore::Options ReplicaHost::Driver::core_options() const {
                         .retry = options_.snapshot_retry,
                         .ask_again = options_.snapshot_ask_again,
                         .late = options_.snapshot_late},
-          .link_signals = transport_.carries_link_signals()};
+          .link_signals = transport_.carries_link_signals(),
+          .subscribers = &subscribers_,
+          .first_stream = static_cast<std::uint64_t>(wall_now().time_since_epoch().count())};
 }
 
 Result<> ReplicaHost::Driver::recover(Disk& disk) {

@@ -54,6 +54,7 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   }
   std::vector<RoleState> roles() const override;
   ChangeFeed* feed() override { return &feed_; }
+  SubscriberCounts* subscribers() override { return &subscribers_; }
   bool gives_views() const override { return options_.gives_views; }
   bool healthy() const override;
   const ReplicaCounts& counts() const override { return counts_; }
@@ -89,7 +90,7 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   void see_snapshot(SnapshotEvent event) override;
 
   Result<> open_directory(Disk& disk);
-  HostCore::Options core_options() const;
+  HostCore::Options core_options();
   void add(WaitingRequest request, ReplicaInbox::Wake wake);
   void add(const RoleRequest& request);
 
@@ -124,6 +125,7 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   const Options options_;
   ChangeFeed feed_{options_.history_bytes};
   ReplicaInbox inbox_;
+  SubscriberCounts subscribers_{[this] { inbox_.poke(); }};
   std::unique_ptr<Journal> journal_;
   DiskThreads snapshot_thread_;
   std::unique_ptr<storage::SnapshotFiles> snapshot_files_;

@@ -3,7 +3,6 @@
 #include "common/host_core/host_core.h"
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 #include "common/core/check.h"
@@ -37,6 +36,9 @@ HostCore::HostCore(Replica& replica, storage::Journal& journal, storage::Snapsho
   if (members_ != nullptr && !members_->may_change()) {
     members_ = nullptr;
   }
+  if (options.subscribers != nullptr) {
+    subscribers_.emplace(*options.subscribers, options.self, options.first_stream);
+  }
 }
 
 void HostCore::start() {
@@ -60,6 +62,7 @@ InputUsed HostCore::turn(TurnInput& input, Pace pace) {
   give_tick();
   announce_watchers();
   settle();
+  exchange_subscribers();
   used_.request_bytes += open_.expire_early(now_);
   open_.expire(now_);
   snapshots_.go_on(now_, may_begin_snapshot());
@@ -82,6 +85,7 @@ Instant HostCore::due() const {
   return std::min({stop_by_, open_.due(), snapshots_.due(now_, may_begin_snapshot()),
                    held_back() ? never : replica_.wake_at(),
                    takes_requests() ? turn_waits_.due() : never,
+                   subscribers_ ? subscribers_->due() : never,
                    awaits_outage ? now_ + options_.outage_ask_again : never});
 }
 
@@ -102,10 +106,17 @@ void HostCore::take_input(TurnInput& input) {
                                   .add("why", "this replica is behind")
                                   .text());
   }
-  for (const PeerMessage& message : input.messages) {
+  for (PeerMessage& message : input.messages) {
     excuses_.hear(message);
+    // Also while the Replica is held back: counting subscribers needs no disk.
+    if (members_ != nullptr && subscribers_ &&
+        subscribers_->receive(now_, message.from, message.bytes, subscriber_sends_)) {
+      driver_.see_message(message);
+      used_.message_bytes += message.bytes.size();
+    } else {
+      messages_.push_back(std::move(message));
+    }
   }
-  std::ranges::move(input.messages, std::back_inserter(messages_));
   for (WaitingRequest& request : input.requests) {
     open_.add(request);
     if (request.change && request.change->verb == MemberVerb::resign) {
@@ -302,7 +313,11 @@ void HostCore::settle() {
 void HostCore::look_at_members() {
   if (members_ != nullptr && members_met_ != members_->members_version()) {
     members_met_ = members_->members_version();
-    driver_.meet(members_->members());
+    const MemberList list = members_->members();
+    driver_.meet(list);
+    if (subscribers_) {
+      subscribers_->meet(list);
+    }
   }
 }
 
@@ -318,6 +333,16 @@ void HostCore::announce_watchers() {
       effects_.sends.push_back(
           {member.node, wire::encode_link_signal({.event = wire::LinkEvent::watched}), false});
     }
+  }
+}
+
+void HostCore::exchange_subscribers() {
+  if (subscribers_) {
+    subscribers_->tick(now_, subscriber_sends_);
+  }
+  if (!subscriber_sends_.empty()) {
+    driver_.send(subscriber_sends_);
+    subscriber_sends_.clear();
   }
 }
 

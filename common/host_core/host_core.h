@@ -29,6 +29,7 @@
 #include "common/host_core/input_queue.h"
 #include "common/host_core/open_requests.h"
 #include "common/host_core/snapshot_taker.h"
+#include "common/host_core/subscriber_exchange.h"
 #include "common/host_core/turn_waits.h"
 #include "common/kv/members/members.h"
 #include "common/kv/replica.h"
@@ -53,6 +54,10 @@ class HostCore {
     std::size_t turn_bytes_max = std::size_t{1024} * 1024;
     /// The Replica understands wire::LinkSignal, so it is told of its long turns: see busy_time.h.
     bool link_signals = false;
+    /// Of this process's front door; they must outlive the core. Null: it has none. Call turn()
+    /// when they have changed.
+    SubscriberCounts* subscribers = nullptr;
+    std::uint64_t first_stream = 0;  // see SubscriberExchange
   };
   struct Recovery {
     std::uint64_t snapshot_record = 0;  // the first record that the snapshot does not cover
@@ -126,6 +131,7 @@ class HostCore {
   void give_tick();
   void look_at_members();
   void announce_watchers();
+  void exchange_subscribers();
   void settle();
   void dispatch(std::vector<Send>& sends);
   void note_wait(std::string_view event, Instant since);
@@ -152,6 +158,8 @@ class HostCore {
   OpenRequests open_;
   SnapshotTaker snapshots_;
   BusyExcuses excuses_{options_.self};
+  std::optional<SubscriberExchange> subscribers_;
+  std::vector<Send> subscriber_sends_;
 
   Instant now_{};  // of this turn
   Instant stop_by_ = never;

@@ -13,6 +13,7 @@ namespace kv {
 class ChangeFeed;
 class Items;
 class Store;
+class SubscriberCounts;
 struct Basis;
 struct Changes;
 
@@ -65,6 +66,8 @@ class Service {
   /// The latest changes of the store; null if it has none. A server without replicas keeps them
   /// from the first call on.
   virtual ChangeFeed* feed() { return nullptr; }
+  /// For a replica: where a front door counts its subscribers, so that the peers learn of them.
+  virtual SubscriberCounts* subscribers() { return nullptr; }
 
   /// Whether a write would succeed now. /healthz reports it.
   virtual bool healthy() const = 0;

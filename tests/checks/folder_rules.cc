@@ -108,6 +108,7 @@ constexpr std::string_view impure_files[] = {
     "common/kv/views/",                // a script reads them on another thread
     "common/kv/changes/change_feed.",  // where the store's thread meets those of the watchers
     "common/kv/changes/watch.",
+    "common/kv/changes/subscriber_counts.",
     "common/sim/runner.",      // runs worlds in processes
     "common/sim/interrupts.",  // takes their signals
     "common/sim/note_files.",  // writes notes

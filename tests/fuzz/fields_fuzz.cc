@@ -6,6 +6,7 @@
 #include "common/core/check.h"
 #include "common/kv/command.h"
 #include "common/wire/fields.h"
+#include "common/wire/subscriber_message.h"
 
 namespace kv::wire {
 namespace {
@@ -44,6 +45,7 @@ void check_round_trip(ByteView bytes) {
 void run(ByteView bytes) {
   check_round_trip<Command>(bytes);
   check_round_trip<Reply>(bytes);
+  check_round_trip<SubscriberMessage>(bytes);
   check_round_trip<EveryKind>(bytes);
 }
 

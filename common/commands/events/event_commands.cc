@@ -6,7 +6,6 @@
 namespace kv::commands {
 namespace {
 
-/// As in Redis Cluster, it counts only the receivers at this server.
 void publish(DoorCall& call) {
   call.items.publish(call[1], call[2]);
   call.out.integer(

@@ -3,14 +3,22 @@
 #include <algorithm>
 #include <array>
 #include <utility>
+#include <vector>
 
+#include "common/core/mutex.h"
 #include "common/core/number_text.h"
+#include "common/kv/builtin/request.h"
+#include "common/kv/replica.h"
 
 namespace kv::commands {
 namespace {
 
 constexpr std::array<std::string_view, 5> listener_commands{"changes", "subscribe", "psubscribe",
                                                             "unsubscribe", "punsubscribe"};
+
+constexpr std::string_view no_subscriptions_error = "ERR this kind of server has no subscriptions";
+/// In phase 3 the first read can time out while a message is not yet known to be in doubt.
+constexpr int subscribe_reads_max = 2;
 
 constexpr std::array<Option, 4> changes_options{
     {{"prefix"}, {"after", true}, {"count", true}, {"block", true}}};
@@ -36,40 +44,106 @@ void answer_watch(const WatchReply& reply, wire::RespWriter& out) {
 
 }  // namespace
 
+/// The service may answer on any thread, and after the listener has ended.
+struct Listener::Barrier {
+  Mutex mutex;
+  std::function<void()> wake QUINTET_GUARDED_BY(mutex);
+  std::optional<Reply> reply QUINTET_GUARDED_BY(mutex);
+
+  void answer(const Reply& came) {
+    const MutexLock lock{mutex};
+    reply = {.status = came.status, .why = came.why};
+    if (wake) {
+      wake();
+    }
+  }
+  std::optional<Reply> take() {
+    const MutexLock lock{mutex};
+    return std::exchange(reply, std::nullopt);
+  }
+  void set_wake(std::function<void()> function) {
+    const MutexLock lock{mutex};
+    wake = std::move(function);
+  }
+};
+
+struct Listener::Request {
+  enum class Verb : std::uint8_t { subscribe, unsubscribe, leave };
+  enum class Step : std::uint8_t { read, deliver, answer, give_up };
+
+  Verb verb;
+  Channels& channels;
+  int version;
+  Instant gives_up_at;
+  Subscription kind = Subscription::channel;
+  std::vector<Bytes> names{};
+  Bytes answer{};
+
+  Step step = Step::read;
+  std::shared_ptr<Barrier> barrier{};
+  int reads = 0;
+  Instant reads_at{};  // never: one is under way
+  std::unique_ptr<SubscriberCounts::Wait> peers{};
+};
+
+Listener::Listener() = default;
+
+Listener::~Listener() {
+  if (change_ && change_->barrier) {
+    change_->barrier->set_wake({});
+  }
+}
+
 bool Listener::has_command(std::string_view name) {
   return std::ranges::find(listener_commands, name) != listener_commands.end();
 }
 
+/// It may run while a store is locked, so it leaves the feed to listen().
 void Listener::run(DoorCall& call, Owner& owner) {
   if (call.is(0, "changes")) {
     return begin_watch(call, owner);
   }
+  if (!call.server.has_feed) {
+    return call.out.error(no_subscriptions_error);
+  }
   const bool subscribes = call.is(0, "subscribe") || call.is(0, "psubscribe");
-  // The first call of feed() locks a sharded store. So it comes before the read: the run after that
-  // one holds those locks.
-  ChangeFeed* const feed = owner.runner().service().feed();
-  // Only a read makes sure that this replica has all earlier messages, which it must not deliver.
-  if (subscribes && call.items.now_ms() == Stamp::time_unknown) {
-    return;  // it runs again after the read
-  }
-  if (subscriber_) {
-    subscriber_->push(call.out, [&call] { return call.out.out().size() < value_bytes_max; });
-  } else {
-    if (feed == nullptr) {
-      return call.out.error("ERR this kind of server has no subscriptions");
-    }
-    subscriber_ = std::make_unique<Subscriber>(*feed, call.server.channels, owner.waker());
-  }
   const bool is_pattern = call.is(0, "psubscribe") || call.is(0, "punsubscribe");
   const Subscription kind = is_pattern ? Subscription::pattern : Subscription::channel;
-  if (subscribes) {
+  const Subscriber::NameList names = Subscriber::NameList{call.words}.subspan(1);
+  if (!changes_nothing(subscribes, kind, names)) {
+    change_ = std::make_unique<Request>(
+        Request{.verb = subscribes ? Request::Verb::subscribe : Request::Verb::unsubscribe,
+                .channels = call.server.channels,
+                .version = call.client.version,
+                .gives_up_at = owner.runner().loop().now() + step_time_max,
+                .kind = kind,
+                .names = std::vector<Bytes>(names.begin(), names.end())});
+  } else if (!subscriber_) {
+    Subscriber::confirm_none(kind, names, call.out);
+  } else if (subscribes) {
     subscriber_->subscribe(kind, call);
   } else {
     subscriber_->unsubscribe(kind, call);
   }
-  if (subscriber_->size() == 0) {
-    subscriber_.reset();
+}
+
+bool Listener::changes_nothing(bool subscribes, Subscription kind,
+                               Subscriber::NameList names) const {
+  if (names.empty()) {
+    return subscriptions(kind) == 0;
   }
+  return std::ranges::all_of(names, [&](ByteView name) {
+    return (subscriber_ && subscriber_->has(kind, name)) == subscribes;
+  });
+}
+
+void Listener::leave(Bytes answer, int version, Channels& channels, Owner& owner) {
+  change_ =
+      std::make_unique<Request>(Request{.verb = Request::Verb::leave,
+                                        .channels = channels,
+                                        .version = version,
+                                        .gives_up_at = owner.runner().loop().now() + step_time_max,
+                                        .answer = std::move(answer)});
 }
 
 void Listener::begin_watch(Call& call, Owner& owner) {
@@ -100,18 +174,14 @@ void Listener::begin_watch(Call& call, Owner& owner) {
 Conversation::Listening Listener::listen(wire::RespWriter& out, Owner& owner,
                                          Conversation::Urgency urgency) {
   using enum Conversation::Listening;
-  using Found = ChangeFeed::Reader::Found;
-  // Otherwise a steady publisher would leave no room for the answer of an UNSUBSCRIBE.
-  const bool yields = std::exchange(is_behind_, false) && urgency.has_input;
-  const Found found = !subscriber_ ? Found::end
-                      : yields     ? Found::more
-                                   : subscriber_->push(out, [&owner] { return owner.has_room(); });
-  if (found == Found::gap || found == Found::suspended) {
-    return is_lost;
+  if (change_) {
+    return go_on(out, owner);
   }
-  if (found == Found::more) {
-    is_behind_ = !yields;
+  // Otherwise a steady publisher would leave no room for the next command.
+  if (std::exchange(is_behind_, false) && urgency.has_input) {
     owner.waker()();
+  } else if (!push(out, owner)) {
+    return is_lost;
   }
   if (!watch_) {
     return lets_go_on;
@@ -125,6 +195,121 @@ Conversation::Listening Listener::listen(wire::RespWriter& out, Owner& owner,
   watch_.reset();
   answer_watch(*reply, out);
   return lets_go_on;
+}
+
+/// False if the client would miss a message.
+bool Listener::push(wire::RespWriter& out, Owner& owner) {
+  using Found = ChangeFeed::Reader::Found;
+  const Found found =
+      subscriber_ ? subscriber_->push(out, [&owner] { return owner.has_room(); }) : Found::end;
+  is_behind_ = found == Found::more;
+  if (is_behind_) {
+    owner.waker()();
+  }
+  return found == Found::end || found == Found::more;
+}
+
+// --- a change of the subscriptions ---------------------------------------------------------------
+
+Conversation::Listening Listener::go_on(wire::RespWriter& out, Owner& owner) {
+  using enum Conversation::Listening;
+  using Step = Request::Step;
+  Request& request = *change_;
+  out.set_version(request.version);
+  if (request.step == Step::read && read(owner)) {
+    request.step = Step::deliver;
+    if (subscriber_) {
+      owner.runner().service().feed();  // a local store passes its latest changes on
+      subscriber_->set_mark();
+    }
+  }
+  // Messages for a new channel must follow the answer.
+  if (request.step == Step::give_up || (request.step != Step::answer && !push(out, owner))) {
+    return is_lost;
+  }
+  if (request.step == Step::deliver && (!subscriber_ || subscriber_->has_passed_mark())) {
+    change_subscriptions(owner);
+  }
+  if (request.step != Step::answer) {
+    return blocks;
+  }
+  if (request.peers) {
+    const bool waits =
+        !request.peers->is_over() && owner.runner().loop().now() < request.gives_up_at;
+    owner.wake_at(waits ? request.gives_up_at : never);
+    if (waits) {
+      return blocks;
+    }
+  }
+  out.out() += request.answer;
+  change_.reset();
+  return push(out, owner) ? lets_go_on : is_lost;
+}
+
+/// Returns whether the barrier is passed. If it fails for good, it sets the next step.
+bool Listener::read(Owner& owner) {
+  Request& request = *change_;
+  Service& service = owner.runner().service();
+  if (service.is_local()) {
+    return true;
+  }
+  if (!request.barrier) {
+    request.barrier = std::make_shared<Barrier>();
+    request.barrier->set_wake(owner.waker());
+  }
+  const Instant now = owner.runner().loop().now();
+  if (now >= request.reads_at) {
+    request.reads_at = never;
+    ++request.reads;
+    Command get;
+    get.key = message_barrier_key;
+    service.gather(get,
+                   [barrier = request.barrier](const Reply& reply) { barrier->answer(reply); });
+  }
+  const std::optional<Reply> reply = request.barrier->take();
+  if (!reply) {
+    return false;
+  }
+  // A new subscriber is not owed a message in doubt. bad_request: a client has put a hash there.
+  const bool subscribes = request.verb == Request::Verb::subscribe;
+  if (reply->status == Status::conflict ? subscribes : reply->status <= Status::bad_request) {
+    return true;
+  }
+  if (subscribes && request.reads >= subscribe_reads_max) {
+    append_resp_error(*reply, request.answer);
+    request.step = Request::Step::answer;
+  } else if (!subscribes && now >= request.gives_up_at) {
+    request.step = Request::Step::give_up;
+  } else {
+    request.reads_at = now + read_retry_interval;
+    owner.wake_at(request.reads_at);
+  }
+  return false;
+}
+
+void Listener::change_subscriptions(Owner& owner) {
+  Request& request = *change_;
+  request.step = Request::Step::answer;
+  wire::RespWriter out{request.answer, request.version};
+  if (!subscriber_) {
+    ChangeFeed* const feed = owner.runner().service().feed();
+    if (feed == nullptr) {
+      return out.error(no_subscriptions_error);
+    }
+    subscriber_ = std::make_unique<Subscriber>(*feed, request.channels, owner.waker());
+  }
+  const std::vector<ByteView> names(request.names.begin(), request.names.end());
+  if (request.verb == Request::Verb::subscribe) {
+    subscriber_->subscribe(request.kind, names, out);
+  } else if (request.verb == Request::Verb::unsubscribe) {
+    subscriber_->unsubscribe(request.kind, names, out);
+  }
+  if (request.verb == Request::Verb::leave || subscriber_->size() == 0) {
+    subscriber_.reset();
+  }
+  request.peers =
+      std::make_unique<SubscriberCounts::Wait>(request.channels.counts(), owner.waker());
+  request.gives_up_at = owner.runner().loop().now() + step_time_max;
 }
 
 bool Listener::answers_as_subscriber(std::string_view name, Call& call) {

@@ -72,6 +72,7 @@ constexpr StepWords all_words[] = {
     {0, "read_grant", Topic::idle, "", "this far"},
     {0, "link_signal", Topic::idle},
     {0, "introduction", Topic::idle},
+    {0, "subscribers", Topic::idle},
 
     {4, "accept", Topic::operation, "", "a majority promised this ballot earlier, in a prepare",
      "Paxos 2.2, phase 2 (a)", "proposer", "acceptor"},
