@@ -13,7 +13,8 @@ constexpr Duration utc_at_start = std::chrono::hours{24 * 365 * 50};
 constexpr Duration wrong_max = std::chrono::hours{48};
 constexpr std::uint64_t short_history_bytes = 4096;
 
-/// Takes one from the front. The conversation writes only whole answers.
+}  // namespace
+
 Answer read_answer(ByteView& bytes) {
   const ByteView line = bytes.substr(1, bytes.find("\r\n") - 1);
   Answer answer{.kind = bytes.front(), .text = std::string{line}, .elements = {}};
@@ -35,7 +36,17 @@ Answer read_answer(ByteView& bytes) {
   return answer;
 }
 
-}  // namespace
+Bytes requests_of(const std::vector<Words>& commands) {
+  Bytes requests;
+  wire::RespWriter writer{requests};
+  for (const Words& words : commands) {
+    writer.array(words.size());
+    for (const std::string& word : words) {
+      writer.bulk(word);
+    }
+  }
+  return requests;
+}
 
 class Doors::Door final : public Service {
  public:
@@ -84,17 +95,9 @@ class Doors::Connection final : private commands::Owner {
       : home_(home), door_(door), conversation_(home.server_, {.id = home.connections_.size()}) {}
 
   void ask(const std::vector<Words>& commands, Then then) {
-    Bytes requests;
-    wire::RespWriter writer{requests};
-    for (const Words& words : commands) {
-      writer.array(words.size());
-      for (const std::string& word : words) {
-        writer.bulk(word);
-      }
-    }
     wanted_ = commands.size();
     then_ = std::move(then);
-    feed(requests);
+    feed(requests_of(commands));
   }
 
  private:
@@ -179,6 +182,10 @@ Doors::Connection& Doors::connect_alone(NodeId node, Observer observer) {
   return *connections_.emplace_back(std::make_unique<Connection>(*this, *doors_.back()));
 }
 
+commands::Runner& Doors::runner_of(NodeId node) {
+  return doors_.at(node.value - 1)->runner;
+}
+
 void Doors::ask(Connection& connection, const std::vector<Words>& commands, Then then) {
   if (winds_down_) {
     return;
@@ -252,6 +259,7 @@ void Doors::submit(NodeId node, const Command& command, Service::Done done) {
 }
 
 void Doors::finish(std::uint64_t request, const Reply& reply) {
+  has_run_script_ = has_run_script_ || reply.view != nullptr;
   if (reply.view && reply.view->facts().basis.feature_level == first_feature_level) {
     has_met_first_level_ = true;
   }

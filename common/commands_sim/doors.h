@@ -24,6 +24,10 @@ struct Answer {
 };
 using Words = std::vector<std::string>;
 
+/// Takes one from the front. A conversation writes only whole answers.
+Answer read_answer(ByteView& bytes);
+Bytes requests_of(const std::vector<Words>& commands);
+
 class Doors {
  public:
   /// The right clocks differ by so much at most. Those of a minority are wrong by up to two days.
@@ -46,6 +50,8 @@ class Doors {
   /// Sends the commands at once. One call at a time for each connection. The run fails if they
   /// take longer than the manual says.
   void ask(Connection& connection, const std::vector<Words>& commands, Then then);
+  /// For a connection that another class owns.
+  commands::Runner& runner_of(NodeId node);
   /// As the line protocol and RPC do.
   void submit(NodeId node, const Command& command, Service::Done done);
   void after(Duration delay, std::function<void()> task);
@@ -54,6 +60,7 @@ class Doors {
   bool wind_down();
   /// Whether a script has run at the first feature level.
   bool has_met_first_level() const { return has_met_first_level_; }
+  bool has_run_script() const { return has_run_script_; }
 
  private:
   class Door;
@@ -76,6 +83,7 @@ class Doors {
   std::size_t asks_open_ = 0;
   bool winds_down_ = false;
   bool has_met_first_level_ = false;
+  bool has_run_script_ = false;
 };
 
 }  // namespace kv::commands_sim

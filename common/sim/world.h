@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -15,6 +16,7 @@
 #include "common/core/check.h"
 #include "common/core/level.h"
 #include "common/core/random.h"
+#include "common/kv/changes/subscriber_counts.h"
 #include "common/kv/command.h"
 #include "common/kv/members/members.h"
 #include "common/kv/replica.h"
@@ -224,6 +226,9 @@ class World {
   /// As in HostDriver. `is_first`: the node's process has published nothing before.
   std::function<void(NodeId, bool is_first, std::vector<ChangeBatch>&)> publish = [](auto&&...) {};
   std::function<bool(NodeId)> is_watched = [](NodeId) { return false; };
+  /// A process of the node begins, with the counts for its front door. Null: it has ended.
+  std::function<void(NodeId, std::shared_ptr<SubscriberCounts>)> see_process = [](auto&&...) {};
+  bool has_operator = false;  // it changes members and stops nodes, beside the scenario's faults
 
  private:
   void mark_event(std::string_view fields);
