@@ -6,6 +6,7 @@
 #include "common/wire/introduction.h"
 #include "common/wire/link_signal.h"
 #include "common/wire/logfmt.h"
+#include "common/wire/subscriber_message.h"
 
 namespace kv::host {
 namespace {
@@ -27,6 +28,9 @@ bool may_be_idle(MessagePurpose purpose) {
 }  // namespace
 
 MessageLabel label_of(const Replica* replica, ByteView message) {
+  if (message.starts_with(wire::subscriber_message_tag)) {
+    return {.name = "subscribers", .purpose = MessagePurpose::idle};
+  }
   if (message.starts_with(wire::link_signal_tag)) {
     return {.name = "link_signal", .purpose = MessagePurpose::idle};
   }
@@ -60,7 +64,8 @@ Traffic::Message Traffic::send(NodeId to, const MessageLabel& label) {
     const std::uint32_t earlier = std::max(receiver.replies_wanted, owed_reply ? 1U : 0U);
     receiver.replies_wanted = std::min(earlier + 1, replies_wanted_max);
   }
-  if (purpose == MessagePurpose::read_grant && std::exchange(receiver.awaits_grant, false)) {
+  if (purpose == MessagePurpose::read_grant && label.confirms >= receiver.awaited_read &&
+      std::exchange(receiver.awaits_grant, false)) {
     --grants_owed_;
   }
   return {.purpose = purpose,
@@ -72,6 +77,7 @@ Traffic::Message Traffic::receive(NodeId from, const MessageLabel& label, bool a
   const MessagePurpose purpose = purpose_of(label, sender.in, sender.out);
   if (purpose == MessagePurpose::read_query && asks_for_client) {
     grants_owed_ += std::exchange(sender.awaits_grant, true) ? 0 : 1;
+    sender.awaited_read = label.confirms;
     grants_due_ = never;
   }
   const bool is_reply = purpose == MessagePurpose::idle && sender.replies_wanted > 0;

@@ -59,6 +59,7 @@ class Traffic {
     Direction out;
     Direction in;
     bool awaits_grant = false;         // for a client's read
+    std::uint64_t awaited_read = 0;    // the grant of an earlier probe may come first
     bool owes_reply = false;           // to the last heartbeat
     std::uint32_t replies_wanted = 0;  // a client's read waited for the last of them
   };

@@ -55,12 +55,16 @@ struct MessageLabel {
   std::string_view name = "message";  // a constant, for logs
   MessagePurpose purpose = MessagePurpose::write;
   /// The log position that an answer confirms. An answer that repeats the last one is idle. 0: the
-  /// answer is always news.
+  /// answer is always news. A read's query and grant have the read's number here, or 0.
   std::uint64_t confirms = 0;
 };
 
 /// The key that a replica reads to check its own health. Such reads leave no log lines.
 inline constexpr std::string_view health_probe_key = "quintet health probe";
+/// The key that a replica reads before a client's subscriptions change. Before the answer, its
+/// changes have every message whose PUBLISH was answered earlier. Status::conflict: the replica
+/// serves, but such a message may be undecided.
+inline constexpr std::string_view message_barrier_key = "quintet message barrier";
 
 /// What a Replica wants done after one or more steps. The host makes all records durable, in this
 /// order, before it sends any answer, any change, or any message that is `after_records`.

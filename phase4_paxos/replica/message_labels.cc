@@ -65,9 +65,11 @@ MessageLabel PaxosReplica::label_of(ByteView message) const {
     case Kind::confirmed:
       return {"confirmed", MessagePurpose::idle};
     case Kind::read_ask:
-      return {"read_query", MessagePurpose::read_query};
+      return {"read_query", MessagePurpose::read_query,
+              unpack<ReadAsk>(message).value_or(ReadAsk{}).number};
     case Kind::read_at:
-      return {"read_grant", MessagePurpose::read_grant};
+      return {"read_grant", MessagePurpose::read_grant,
+              unpack<ReadAt>(message).value_or(ReadAt{}).number};
     default:
       break;
   }

@@ -74,6 +74,12 @@ MessageLabel label_of_appended(ByteView body) {
           appended.match.value};
 }
 
+template <typename Read>
+MessageLabel label_of_read(MessageLabel label, ByteView body) {
+  label.confirms = wire::decode<Read>(body).value_or(Read{}).number;
+  return label;
+}
+
 const char* yes_or_no(bool is_so) {
   return is_so ? "yes" : "no";
 }
@@ -117,9 +123,16 @@ MessageLabel RaftReplica::label_of(ByteView message) const {
     return {"malformed", MessagePurpose::control};
   }
   const std::size_t kind = static_cast<std::uint8_t>(message.front());
+  const MessageLabel& label = message_labels[kind];
+  if (label.purpose == MessagePurpose::read_query) {
+    return label_of_read<ReadQuery>(label, message.substr(1));
+  }
+  if (label.purpose == MessagePurpose::read_grant) {
+    return label_of_read<ReadGrant>(label, message.substr(1));
+  }
   return kind == append_entries_kind ? label_of_append(message.substr(1))
          : kind == appended_kind     ? label_of_appended(message.substr(1))
-                                     : message_labels[kind];
+                                     : label;
 }
 
 std::string RaftReplica::log_fields_of(ByteView message) const {

@@ -38,6 +38,20 @@ BOOST_AUTO_TEST_CASE(an_answer_is_for_what_it_answers_and_its_repetition_is_idle
   BOOST_TEST((purpose_of_answer(traffic, 2) == MessagePurpose::idle));
 }
 
+BOOST_AUTO_TEST_CASE(the_grant_for_a_probe_does_not_end_a_later_read_of_a_client) {
+  const auto numbered = [](MessageLabel label, std::uint64_t read) {
+    label.confirms = read;
+    return label;
+  };
+  Traffic traffic;
+  traffic.receive(near_peer, numbered(a_query, 7), false);
+  traffic.receive(near_peer, numbered(a_query, 8), true);
+  traffic.send(near_peer, numbered(a_grant, 7));
+  BOOST_TEST(!traffic.send(far_peer, a_heartbeat).is_idle);
+  BOOST_TEST(!traffic.send(near_peer, numbered(a_grant, 8)).is_idle);
+  BOOST_TEST(traffic.send(far_peer, a_heartbeat).is_idle);
+}
+
 BOOST_AUTO_TEST_CASE(a_follower_marks_its_query_only_while_a_client_waits) {
   Traffic traffic;
   BOOST_TEST(traffic.send(near_peer, a_query).is_idle);
