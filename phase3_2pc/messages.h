@@ -157,7 +157,7 @@ std::vector<std::string> keys_of(const Transaction& transaction);
 
 enum class VoteValue : std::uint8_t {
   yes,        // a durable promise
-  busy,       // another transaction has a key: abort, and retry with the same age
+  busy,       // another transaction has a key, or has overtaken it: retry with the same age
   refused,    // a participant in doubt was told that this will never be committed
   diverged,   // the key has another value here
   withdrawn,  // it was forwarded from here, and its client no longer waits

@@ -13,6 +13,18 @@ namespace kv::two_phase {
 namespace {
 
 constexpr unsigned asks_before_doubt = 1;
+/// An overtaken transaction comes again within this time, or not at all.
+constexpr Duration thaw_interval = std::chrono::seconds{2};
+
+bool has_message(const Transaction& transaction) {
+  ChangeView event;
+  for (ByteView rest = transaction.stamped.events; read_change(rest, event);) {
+    if (event.kind == ChangeKind::message) {
+      return true;
+    }
+  }
+  return false;
+}
 
 }  // namespace
 
@@ -80,6 +92,11 @@ void Participant::promise(Instant now, Held& held, Effects& out) {
     vote(txn, members_changing_ ? VoteValue::busy : VoteValue::no_room);
     return drop(now, txn, out);
   }
+  if (is_overtaken(held.transaction)) {
+    thaws_at_ = now + thaw_interval;
+    vote(txn, VoteValue::busy);
+    return drop(now, txn, out);
+  }
   if (!forwards_.promise(held.transaction.asker)) {
     vote(txn, VoteValue::withdrawn);
     return drop(now, txn, out);
@@ -100,6 +117,21 @@ bool Participant::has_diverged(const Transaction& transaction) const {
   return std::ranges::any_of(transaction.parts, [this](const Part& part) {
     return state_->print_of(part.key) != part.before;
   });
+}
+
+/// Whether a client may have read an absent key here with a revision that this change would not
+/// raise. A crash can lose the commit of an erasure, so then its promise counts.
+bool Participant::is_overtaken(const Transaction& transaction) {
+  const auto is_old = [this](const Part& part) {
+    return part.revision <= recovered_revision_ && changes_absent_key(part);
+  };
+  const auto is_recovered = [](const auto& each) {
+    return each.second->claim.prepared && each.second->number == 0;
+  };
+  if (std::ranges::any_of(transaction.parts, is_old) && std::ranges::any_of(held_, is_recovered)) {
+    return true;
+  }
+  return !state_->freeze_absent_keys(transaction.parts, locks_);
 }
 
 // --- decisions -----------------------------------------------------------------------------------
@@ -399,9 +431,22 @@ bool Participant::must_lock(const Command& view) const {
 
 void Participant::read(Instant now, RequestId id, const Command& command, Effects& out) {
   bool has_place = true;
-  if (command.verb == Verb::get && locks_.prepared(item_key(0, command.key, key_buffer_))) {
+  bool awaits_message = false;
+  if (command.verb == Verb::get && command.key == message_barrier_key) {
+    take_changes(out);
+    // A promised message may be committed and answered elsewhere. Other transactions don't matter.
+    for (const auto& [txn, held] : held_) {
+      const bool is_promised = held->claim.prepared && has_message(held->transaction);
+      if (is_promised && held->asked > asks_before_doubt) {
+        return out.answers.push_back({id, {Status::conflict, {}, "a message is in doubt"}});
+      }
+      awaits_message = awaits_message || is_promised;
+    }
+  }
+  if (!awaits_message && command.verb == Verb::get &&
+      locks_.prepared(item_key(0, command.key, key_buffer_))) {
     has_place = reads_.add_get(now, id, command);
-  } else if (command.verb == Verb::scan && prepared_ > 0) {
+  } else if (awaits_message || (command.verb == Verb::scan && prepared_ > 0)) {
     has_place = reads_.add_scan(now, id, command, prepared_, last_promised_);
   } else {
     state_->read(command, out.answers.emplace_back(Answer{id, {}}).reply);
@@ -414,6 +459,7 @@ void Participant::read(Instant now, RequestId id, const Command& command, Effect
 
 CommittedState::Plan Participant::plan(const Command& command) {
   CommittedState::Plan plan = state_->plan(command);
+  check(state_->freeze_absent_keys(plan.parts, locks_));  // a plan is above all that it has seen
   mark_undecided(plan.reply);
   return plan;
 }
@@ -443,6 +489,10 @@ void Participant::catch_up(Instant now, Effects& out) {
 void Participant::tick(Instant now, Effects& out) {
   ask_who_is_due(now, out);
   reads_.give_up(outbox_.slack().passed(now), out);
+  if (now >= thaws_at_) {
+    thaws_at_ = now + thaw_interval;
+    state_->thaw_absent_keys(locks_);
+  }
 }
 
 Instant Participant::wake_at() const {

@@ -153,6 +153,7 @@ class Participant {
   void promise(Instant now, Held& held, Effects& out);
   void vote(const TxnId& txn, VoteValue value) { outbox_.vote(txn.coordinator, {txn, value}); }
   bool has_diverged(const Transaction& transaction) const;
+  bool is_overtaken(const Transaction& transaction);
   void decide(Instant now, Held& held, bool commit, Effects& out);
   void decide_unheld(const Decision& decision);
   void drop(Instant now, const TxnId& txn, Effects& out);
@@ -187,6 +188,8 @@ class Participant {
   std::size_t prepared_ = 0;
   std::uint64_t last_promised_ = 0;  // its number
   std::size_t in_doubt_ = 0;
+  Revision recovered_revision_ = 0;  // the highest of the promises that a restart has found open
+  Instant thaws_at_{};               // see CommittedState::freeze_absent_keys()
   bool has_room_ = true;
   bool members_changing_ = false;
 };

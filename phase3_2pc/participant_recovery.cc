@@ -83,6 +83,7 @@ void Participant::recover_left(const std::vector<NodeId>& left) {
 
 void Participant::start(Instant now) {
   for (const auto& [txn, held] : held_) {
+    recovered_revision_ = std::max(recovered_revision_, held->transaction.stamped.revision);
     held->since = now;
     held->ask_at = now;
     ask_dues_.push_back({now, txn});

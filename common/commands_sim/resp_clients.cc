@@ -6,8 +6,10 @@
 #include <utility>
 
 #include "common/commands_sim/doors.h"
+#include "common/commands_sim/position_trials.h"
 #include "common/commands_sim/script_trials.h"
 #include "common/commands_sim/serializability.h"
+#include "common/commands_sim/subscribers.h"
 #include "common/commands_sim/watchers.h"
 #include "common/core/number_text.h"
 
@@ -74,8 +76,12 @@ ObjectRead set_read(const std::string& object, const Answer& names) {
 class RespClients final : public sim::Guests {
  public:
   void start(sim::World& world, const sim::Scenario& scenario) override;
+  const RestoredState* backup() const override { return positions_->backup(); }
   void handle(const sim::Event& event) override { doors_->handle(event); }
-  bool wind_down() override { return doors_->wind_down(); }
+  bool wind_down() override {
+    const bool are_subscribers_done = subscribers_->wind_down();
+    return doors_->wind_down() && are_subscribers_done;
+  }
   std::optional<sim::Violation> judge() override;
 
  private:
@@ -119,6 +125,8 @@ class RespClients final : public sim::Guests {
   std::unique_ptr<Doors> doors_;
   std::unique_ptr<Watchers> watchers_;
   std::unique_ptr<ScriptTrials> trials_;
+  std::unique_ptr<PositionTrials> positions_;
+  std::unique_ptr<Subscribers> subscribers_;
   Duration pause_max_{};
   std::array<Client, clients> clients_;
   std::vector<Observed> history_;
@@ -133,6 +141,9 @@ void RespClients::start(sim::World& world, const sim::Scenario& scenario) {
   pause_max_ = 8 * std::max<Duration>(calm_after(scenario), std::chrono::seconds{1}) / rounds;
   watchers_ = std::make_unique<Watchers>(world, *doors_, scenario.nodes, pause_max_ * rounds / 6);
   trials_ = std::make_unique<ScriptTrials>(world, *doors_, scenario.nodes, pause_max_ * rounds / 8);
+  positions_ =
+      std::make_unique<PositionTrials>(world, *doors_, scenario.nodes, pause_max_ * rounds / 8);
+  subscribers_ = std::make_unique<Subscribers>(world, *doors_, scenario, pause_max_ * rounds / 6);
   for (Client& client : clients_) {
     client.connection =
         &doors_->connect({static_cast<std::uint32_t>(random_->between(1, scenario.nodes))});
@@ -437,6 +448,9 @@ std::optional<sim::Violation> RespClients::judge() {
   if (std::optional<std::string> wrong = watchers_->judge()) {
     return sim::Violation{"watchers_see_the_committed_history", std::move(*wrong)};
   }
+  if (std::optional<std::string> wrong = subscribers_->judge()) {
+    return sim::Violation{"subscribers_get_their_messages", std::move(*wrong)};
+  }
   if (std::ranges::count(history_, Result::done, &Observed::result) >= clients * rounds) {
     world_->marks.emplace("most transactions were done;");
   }
@@ -465,6 +479,9 @@ std::vector<sim::RareBranch> with_resp_branches(std::vector<sim::RareBranch> bra
                                      {"lock_expired", "a lock has expired"},
                                      {"watched_write", "a watcher saw a write"},
                                      {"watched_expiry", "a watcher saw an expiry"},
+                                     {"past_gone", "a position of the past is gone"},
+                                     {"counted_elsewhere", "a count had to include another"},
+                                     {"message_on_leaving", "a message came before an UNSUBSCRIBE"},
                                      {"watcher_behind", "a watcher fell behind"}});
   }
   return branches;

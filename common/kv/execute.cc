@@ -198,6 +198,8 @@ bool answer_question(Workspace& items, const Question& question, Bytes& out) {
   if (question.kind == Question::Kind::revisions) {
     write_varint(out, std::max(items.basis().revision, found.revision));
     write_varint(out, found.revision);
+    write_varint(out, items.basis().skipped.from);
+    write_varint(out, items.basis().skipped.to);
     return true;
   }
   const ByteView value = found.stored.value_or("");

@@ -73,7 +73,7 @@ struct Question {
     short_key,  // the same, but a long value gives no answer
     list,       // `text` is a Scan. Its answer: a page
     totals,     // its answer: the numbers of Totals
-    revisions,  // `text` is a stored key. Its answer: the store's revision and the key's
+    revisions,  // of a stored key. Its answer: the store's, the key's, and the SkippedRevisions
   };
   static constexpr std::size_t short_bytes_max = 16 * 1024;
 
@@ -148,6 +148,8 @@ struct KeyPage {
 };
 /// Asks for that page. It is a program, because Verb::scan does not know the cluster's clock.
 Command key_page_command(std::uint64_t from, std::size_t keys_max = scan_keys_max);
+/// The same for a page that leaves out other keys: see Scan::matching_keys.
+Command prefix_page_command(ByteView prefix, std::uint64_t from);
 /// The keys in its reply that begin with `prefix`.
 KeyPage key_page_of(const Reply& reply, ByteView prefix);
 

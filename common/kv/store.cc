@@ -122,7 +122,7 @@ ReplyView Store::apply(const Command& command) {
   if (command.stamp.now_ms == 0 && !clock_) {
     return apply_unstamped(command);
   }
-  if (awaits_epoch_ && changes_something(command.verb) && !enter_epoch(command.stamp))
+  if (lacks_epoch(command.stamp) && changes_something(command.verb) && !enter_epoch(command.stamp))
       [[unlikely]] {
     return {.status = Status::aborted, .value = {}, .why = why_time_is_needed};
   }
@@ -213,14 +213,6 @@ void Store::run_alone(const std::function<void(Items&, const Basis&, Changes&)>&
   }
 }
 
-bool Store::enter_epoch(const Stamp& stamp) {
-  if (awaits_epoch_ && stamp.now_ms > Stamp::time_unknown) {
-    see_revision(epoch_at(stamp.now_ms));
-    awaits_epoch_ = false;
-  }
-  return !awaits_epoch_;
-}
-
 Basis Store::basis(const Stamp& stamp) const {
   const std::uint64_t now_ms = clock_ ? clock_() : stamp.now_ms;
   return {.now_ms = now_ms == Stamp::time_unknown ? now_ms : std::max(now_ms, time_ms_),
@@ -229,7 +221,8 @@ Basis Store::basis(const Stamp& stamp) const {
           .memory_max = clock_ ? memory_max_ : stamp.memory_max,
           .has_turns = totals_.turns > 0,
           .has_turn_for_all = has_turn_for_all_,
-          .feature_level = clock_ ? newest_feature_level : stamp.feature_level};
+          .feature_level = clock_ ? newest_feature_level : stamp.feature_level,
+          .skipped = skipped_};
 }
 
 void Store::carry_out(const Changes& changes) {
@@ -251,7 +244,11 @@ void Store::take_changes(std::vector<ChangeBatch>& out, ChangeOrder order) {
   if (!recorder_) {
     recorder_ = std::make_shared<ChangeRecorder>(order, revision_);
   }
+  const std::size_t batches = out.size();
   recorder_->take(out);
+  if (out.size() > batches) {
+    out.back().skipped = skipped_;
+  }
 }
 
 void Store::commit(const Changes& changes, const Observer& observer) {
@@ -375,6 +372,7 @@ void Store::write(const HashedKey& key, ByteView value, Revision revision) {
   if (slot == Subtable::nowhere) {
     subtable.insert(tag_of(key.hash), key.key, value, revision);
     count(key, value, true);
+    erasures_.thaw(key.hash);
   } else {
     const ByteView old = subtable.value_at(slot);
     if (has_head(old) || has_head(value) || observer_ != nullptr) [[unlikely]] {
@@ -547,6 +545,7 @@ void Store::clear() {
   time_ms_ = 0;
   revision_ = oldest_revision;
   awaits_epoch_ = false;
+  skipped_ = {};
   backup_ = {};
   totals_ = {};
   entries_of_space_ = {};

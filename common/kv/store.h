@@ -119,9 +119,19 @@ class Store : public Items {
   void sweep_after(const Changes& changes) { sweep(2 * changes.writes.size()); }
   /// Later revisions will be higher than this one.
   void see_revision(Revision revision) { revision_ = std::max(revision_, revision); }
-  /// Call it before a write is executed. The first write of a restored store raises its revision to
-  /// the stamp's time (backup/restored_state.h). False if the stamp lacks the time for that.
+  /// Call it before a write is executed. The first write of a history raises the revision to the
+  /// stamp's time (items/epoch.h). False if the stamp lacks the time for that.
   bool enter_epoch(const Stamp& stamp);
+
+  // For phase 3, where each replica plans changes, and others overtake them.
+
+  /// Some replica has planned a change with this revision. It may have entered the epoch for all.
+  void see_planned(Revision revision);
+  /// Returns an absent key's revision. Erasures of other keys don't raise it until it is thawed.
+  /// The key's next change does that too.
+  Revision freeze_revision(ByteView key);
+  void thaw_revisions(const std::function<bool(ByteView key)>& is_due);
+  std::size_t frozen_revisions() const { return erasures_.frozen(); }
 
   /// Appends what has changed since the last call. It records changes from the first call on, and
   /// again from the first one after clear() or restore_piece().
@@ -255,6 +265,12 @@ class Store : public Items {
   bool apply_plain(const Command& command, ReplyView& reply);
   ReplyView apply_planned(const Command& command);
   Basis basis_of_write(const Stamp& stamp);
+  /// A local store's revisions jump with its first watch instead.
+  bool lacks_epoch(const Stamp& stamp) const {
+    return awaits_epoch_ ||
+           (revision_ < epoch_least && stamp.feature_level > first_feature_level && !clock_);
+  }
+  void jump_to(Revision epoch);
   Revision next_revision() { return clock_ ? ++revision_ : oldest_revision; }
   void write_alone(const HashedKey& key, ByteView value, Revision revision);
   void write(const HashedKey& key, ByteView value, Revision revision);
@@ -308,7 +324,8 @@ class Store : public Items {
   std::uint64_t used_elsewhere_ = 0;
   std::uint64_t time_ms_ = 0;  // of the latest change
   Revision revision_ = oldest_revision;
-  bool awaits_epoch_ = false;
+  bool awaits_epoch_ = false;  // it was restored
+  SkippedRevisions skipped_;
   Totals totals_;
   std::array<std::size_t, key_spaces> entries_of_space_{};
   bool has_turn_for_all_ = false;

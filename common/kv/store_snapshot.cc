@@ -7,11 +7,34 @@
 #include "common/kv/store.h"
 
 namespace kv {
+namespace {
+
+Bytes state_of(const SkippedRevisions& skipped) {
+  Bytes state(3, '\0');  // time, revision, and the place of the first erasure
+  write_varint(state, skipped.from);
+  write_varint(state, 1);
+  write_varint(state, skipped.to);
+  return state;
+}
+
+/// From what follows time and revision.
+std::optional<SkippedRevisions> skipped_in(ByteView rest) {
+  read_varint(rest);
+  const std::optional<Revision> from = read_varint(rest);
+  read_varint(rest);
+  const std::optional<Revision> to = read_varint(rest);
+  return from && to && rest.empty() ? std::optional{SkippedRevisions{*from, *to}} : std::nullopt;
+}
+
+}  // namespace
 
 void Store::begin_snapshot(std::size_t place) {
   Image& image = images_[place];
   image = {.open = true, .number = image.number + 1, .saved = {}, .state = {}};
   any_snapshot_open_ = true;
+  if (skipped_.from < skipped_.to) {
+    append_store_state(image.state, state_of(skipped_));
+  }
   if (revision_ > oldest_revision) {
     Bytes state;
     write_varint(state, time_ms_);
@@ -85,6 +108,11 @@ bool Store::restore_state(ByteView state) {
   const std::optional<Revision> revision = time_ms ? read_varint(state) : std::nullopt;
   if (!revision) {
     return false;
+  }
+  if (*revision == 0) {
+    const std::optional<SkippedRevisions> skipped = skipped_in(state);
+    skipped_ = skipped.value_or(SkippedRevisions{});
+    return skipped.has_value();
   }
   time_ms_ = *time_ms;
   see_revision(*revision);

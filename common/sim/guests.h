@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "common/kv/backup/restored_state.h"
 #include "common/sim/scenario/scenario.h"
 #include "common/sim/world.h"
 
@@ -22,6 +23,8 @@ class Guests {
 
   /// Before the first event. Both live until judge() has returned.
   virtual void start(World& world, const Scenario& scenario) = 0;
+  /// After start(). Not null: the cluster is restored from it, unless it may lose disks.
+  virtual const RestoredState* backup() const { return nullptr; }
   /// EventKind::answer, or an EventKind::issue that they have planned.
   virtual void handle(const Event& event) = 0;
   /// The scenario's own clients are done, so they begin nothing more. The run goes on until this

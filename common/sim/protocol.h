@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "common/core/ids.h"
+#include "common/kv/backup/restored_state.h"
 #include "common/kv/replica.h"
 #include "common/sim/guests.h"
 #include "common/sim/world.h"
@@ -46,6 +47,9 @@ class Protocol {
   /// The scenario waits for lines of the log. Replicas that are made from now on must note at least
   /// this level.
   virtual void note_at_least(Level) {}
+
+  /// Passes on the pieces of a restored founder's first snapshot. Without any, the cluster is new.
+  virtual void write_first_snapshot(const RestoredState&, const OnPiece&) {}
 
   std::unique_ptr<Guests> guests;  // null: none
 };

@@ -68,6 +68,7 @@ Simulator::Simulator(Protocol& protocol, Scenario scenario, std::uint64_t seed, 
   call_operator(seed);
   if (protocol.guests) {
     protocol.guests->start(world_, scenario_);
+    restore(protocol.guests->backup());
   }
 }
 
@@ -76,6 +77,7 @@ Simulator::~Simulator() = default;
 void Simulator::call_operator(std::uint64_t seed) {
   auto* const protocol = dynamic_cast<OperatedProtocol*>(&protocol_);
   if (protocol != nullptr && protocol->operated()) {
+    world_.has_operator = true;
     OperatorHabits habits = draw_habits(scenario_.nodes, seed);
     habits.missing_max *= protocol->needs_majority() ? 3 : 1;  // writes continue meanwhile
     operated_ = std::make_unique<OperatedCluster>(
@@ -83,6 +85,19 @@ void Simulator::call_operator(std::uint64_t seed) {
         OperatedCluster::Callbacks{.after_step = [this](NodeId node) { check_cluster(node); },
                                    .after_repair = [this](bool serves) { demand_answers(serves); },
                                    .add_fault = [this](const Fault& fault) { add(fault); }});
+  }
+}
+
+/// A restored cluster needs the disks of all its founders to begin.
+void Simulator::restore(const RestoredState* backup) {
+  const auto harms_disk = [](const Fault& fault) { return fault.damage != DiskDamage::none; };
+  if (backup == nullptr || operated_ || std::ranges::any_of(scenario_.faults, harms_disk)) {
+    return;
+  }
+  std::vector<Bytes> pieces;
+  protocol_.write_first_snapshot(*backup, [&pieces](ByteView each) { pieces.emplace_back(each); });
+  for (std::size_t i = 0; i < nodes_.size() && !pieces.empty(); ++i) {
+    nodes_[i]->restore(pieces);
   }
 }
 

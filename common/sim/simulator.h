@@ -91,6 +91,7 @@ class Simulator {
   };
 
   void call_operator(std::uint64_t seed);
+  void restore(const RestoredState* backup);
   void plan_fault(std::uint32_t index);
   void plan_end(std::uint32_t index);
   void plan_ask(std::uint32_t index);

@@ -43,6 +43,10 @@ std::size_t value_bytes_of(const Command& command) {
   return bytes;
 }
 
+bool changes_absent_key(const Part& part) {
+  return part.before == 0 && part.revision != 0 && parts_of(part.key).space == KeySpace::item;
+}
+
 void CommittedState::read(const Command& command, Reply& reply) {
   mark_progress();
   store_.read(command, reply);
@@ -154,8 +158,38 @@ Part CommittedState::part_of(const std::string& key) const {
   return {.key = key, .before = print_of(key), .change = Change::none, .value = {}};
 }
 
+void CommittedState::see(const Transaction& transaction) {
+  store_.see_planned(transaction.stamped.revision);
+  for (const Part& part : transaction.parts) {
+    store_.see_planned(part.revision);
+  }
+  ChangeView event;
+  for (ByteView rest = transaction.stamped.events; read_change(rest, event);) {
+    store_.see_planned(event.position.revision);
+  }
+}
+
+bool CommittedState::freeze_absent_keys(const std::vector<Part>& parts, const LockTable& locks) {
+  if (store_.frozen_revisions() + parts.size() > frozen_keys_max_) {
+    thaw_absent_keys(locks);
+    frozen_keys_max_ = std::max(frozen_keys_usual, 2 * (store_.frozen_revisions() + parts.size()));
+  }
+  bool is_ahead = true;
+  for (const Part& part : parts) {
+    if (changes_absent_key(part) && store_.freeze_revision(part.key) >= part.revision) {
+      is_ahead = false;
+    }
+  }
+  return is_ahead;
+}
+
+void CommittedState::thaw_absent_keys(const LockTable& locks) {
+  store_.thaw_revisions([&locks](ByteView key) { return locks.holder_of(key) == nullptr; });
+}
+
 void CommittedState::apply(const Transaction& transaction) {
   mark_progress();
+  see(transaction);
   const Stamped& stamped = transaction.stamped;
   Changes changes{stamped.now_ms,
                   std::max(stamped.revision, oldest_revision),

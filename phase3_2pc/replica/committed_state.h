@@ -14,6 +14,7 @@
 #include "common/core/bytes.h"
 #include "common/kv/command.h"
 #include "common/kv/store.h"
+#include "phase3_2pc/lock_table.h"
 #include "phase3_2pc/messages.h"
 #include "phase3_2pc/requests/outcomes.h"
 
@@ -23,6 +24,8 @@ namespace kv::two_phase {
 std::vector<std::string> keys_of(const Command& command);
 /// The size of the values that it writes.
 std::size_t value_bytes_of(const Command& command);
+/// Whether the part gives an absent key a revision that clients can see.
+bool changes_absent_key(const Part& part);
 
 class CommittedState {
  public:
@@ -46,9 +49,17 @@ class CommittedState {
   };
   Plan plan(const Command& command);
 
-  /// This replica promises the transaction. Later plans get higher revisions, so a key's revision
-  /// rises above that of every erasure that any replica can have seen.
-  void see(const Transaction& transaction) { store_.see_revision(transaction.stamped.revision); }
+  /// This replica promises the transaction. Later plans get higher revisions.
+  void see(const Transaction& transaction);
+  /// The parts have their locks. Erasures of other keys raise an absent key's revision, and can
+  /// overtake the transaction that creates it: a client reads revision 20 of the absent key, and
+  /// then it is created with 17. A watch after 20 would miss that.
+  ///
+  /// So this freezes the revisions of their absent keys. False if one has reached its part's. Then
+  /// they stay frozen for the retry, which has a higher one.
+  bool freeze_absent_keys(const std::vector<Part>& parts, const LockTable& locks);
+  /// Thaws those without a lock: their transactions were aborted.
+  void thaw_absent_keys(const LockTable& locks);
   void apply(const Transaction& transaction);
   void take_changes(std::vector<ChangeBatch>& out) {
     store_.take_changes(out, ChangeOrder::of_each_key);
@@ -77,6 +88,9 @@ class CommittedState {
   void clear();
 
  private:
+  /// From so many frozen keys on, those without a lock are thawed.
+  static constexpr std::size_t frozen_keys_usual = 4096;
+
   struct Totals;
 
   std::vector<Part> parts_of(const Command& command, std::vector<Changes::Write>& writes) const;
@@ -89,6 +103,7 @@ class CommittedState {
   Outcomes outcomes_;
   std::uint64_t applied_ = 0;
   std::uint64_t checksum_ = 0;
+  std::size_t frozen_keys_max_ = frozen_keys_usual;
 };
 
 }  // namespace kv::two_phase

@@ -6,6 +6,7 @@
 #include <unordered_map>
 
 #include "common/core/hash.h"
+#include "common/kv/backup/snapshot_piece.h"
 #include "common/sim/machine/older_copies.h"
 #include "common/sim/operator/operated_protocol.h"
 #include "phase3_2pc/replica/two_phase_replica.h"
@@ -51,6 +52,16 @@ class TwoPhaseSimulation final : public sim::OperatedProtocol, public Witness {
     copies_.restart(self);
     return std::make_unique<TwoPhaseReplica>(self, flags.nodes,
                                              operated() ? with_drawn_limits(options_) : options_);
+  }
+
+  void write_first_snapshot(const RestoredState& state, const OnPiece& on_piece) override {
+    TwoPhaseReplica::write_first_snapshot(state, on_piece);
+    const auto note = [this](ByteView key, ByteView value, Revision) {
+      prints_[Bytes{key}] = hash_of(value) | 1;
+    };
+    state.read_backup([&note](ByteView piece) {
+      kv::check(read_snapshot_piece(piece, note, [](ByteView) { return true; }));
+    });
   }
 
   bool serves_with(std::uint32_t up, std::uint32_t nodes) const override { return up == nodes; }

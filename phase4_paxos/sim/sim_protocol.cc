@@ -49,6 +49,10 @@ class PaxosSimulation final : public sim::OperatedProtocol {
     return std::make_unique<PaxosReplica>(self, flags.nodes, options);
   }
 
+  void write_first_snapshot(const RestoredState& state, const OnPiece& on_piece) override {
+    PaxosReplica::write_first_snapshot(state, on_piece);
+  }
+
   void note_at_least(Level level) override {
     options_.note_level = std::min(options_.note_level, level);
   }

@@ -125,6 +125,10 @@ class RaftSimulation final : public sim::OperatedProtocol {
     return std::make_unique<RaftReplica>(self, flags.nodes, options);
   }
 
+  void write_first_snapshot(const RestoredState& state, const OnPiece& on_piece) override {
+    RaftNode::write_first_snapshot(state, on_piece);
+  }
+
   std::optional<sim::Violation> check(std::span<const Replica* const> replicas,
                                       NodeId stepped) override {
     const auto* replica = static_cast<const RaftReplica*>(replicas[stepped.value - 1]);

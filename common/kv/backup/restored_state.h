@@ -2,10 +2,7 @@
 // first snapshot.
 //
 // Its revisions must be above all that the lost cluster gave out, and nobody knows how many those
-// were. So they come from the clock. A cluster that was never restored counts from 1. A restored
-// one counts from the time of its first write, with 2^epoch_bits revisions for each millisecond
-// since 1970 (Store::enter_epoch()). No cluster writes that fast, so a later time is above all
-// earlier revisions. They stay below 2^53, which doubles hold exactly, until the year 2109.
+// were. So they come from the clock: see items/epoch.h.
 #pragma once
 
 #include <cstdint>
@@ -17,15 +14,10 @@
 #include "common/core/ids.h"
 #include "common/kv/backup/backup_source.h"
 #include "common/kv/command.h"
+#include "common/kv/items/epoch.h"
 #include "common/kv/members/feature_level.h"
 
 namespace kv {
-
-inline constexpr unsigned epoch_bits = 11;
-
-constexpr Revision epoch_at(std::uint64_t time_ms) {
-  return time_ms << epoch_bits;
-}
 
 /// The revision of every key until its first change, also of absent keys. It is above `above`.
 Revision restored_revision(const BackupMoment& moment, Revision above);

@@ -3,7 +3,9 @@
 // A piece is a sequence of keys and values, each with its length. A 0 in the place of a key is
 // followed by the revision of the next entries, which is oldest_revision before that. After 0 0
 // comes the store's own state, with its length: time, revision, erasures. An empty state says that
-// the store awaits its epoch (Store::enter_epoch()).
+// the store awaits its epoch (Store::enter_epoch()). A state with time and revision 0 has both ends
+// of the skipped revisions in the form of two erasures. The real state follows it, so that release
+// 0.3.0 reads past it.
 #pragma once
 
 #include <algorithm>

@@ -13,6 +13,7 @@
 #include "common/core/bytes.h"
 #include "common/kv/changes/notice.h"
 #include "common/kv/command.h"
+#include "common/kv/items/epoch.h"
 
 namespace kv {
 
@@ -108,6 +109,8 @@ struct ChangeBatch {
   Revision begins_after = 0;
   ChangeOrder order = ChangeOrder::of_all_keys;
   std::vector<TurnChange> turns{};  // for the host, not for watchers
+  SkippedRevisions skipped{};       // so far
+  bool lacks_values = false;        // it was too large, so its puts have none
 };
 
 }  // namespace kv

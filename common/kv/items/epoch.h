@@ -2,8 +2,8 @@
 // cluster means nothing to another.
 //
 // A history counts from its *epoch*: the time of its first write, with 2^epoch_bits revisions for
-// each millisecond since 1970. No store writes that fast, so a later epoch is above all revisions of
-// earlier histories. They stay below 2^53, which doubles hold exactly, until the year 2109.
+// each millisecond since 1970. No store writes that fast, so a later epoch is above all revisions
+// of earlier histories. They stay below 2^53, which doubles hold exactly, until the year 2109.
 //
 // A new cluster enters its epoch at feature level 2; before that it counts from 1. A restored one
 // does so at any level. See Store::enter_epoch().

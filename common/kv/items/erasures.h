@@ -3,13 +3,15 @@
 // It has a fixed size. Each erasure raises three cells that the key's hash chooses, and a key's
 // revision is the lowest of its cells. So it rises with every erasure of the key, and rarely with
 // others: with a probability of 0.005 % after 100 of them, and 3 % after 1,000. The order of the
-// erasures makes no difference.
+// erasures makes no difference. A frozen key's revision does not rise with others.
 #pragma once
 
 #include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <unordered_map>
 #include <vector>
 
 #include "common/core/bytes.h"
@@ -31,6 +33,7 @@ class Erasures {
     if (revision <= oldest_revision) {
       return;
     }
+    thaw(hash);
     cells_.resize(cell_count, oldest_revision);
     for (const std::size_t cell : cells_of(hash)) {
       cells_[cell] = std::max(cells_[cell], revision);
@@ -38,9 +41,27 @@ class Erasures {
   }
 
   Revision latest(std::uint64_t hash) const {
+    if (!frozen_.empty() && frozen_.contains(hash)) [[unlikely]] {
+      return frozen_.at(hash).revision;
+    }
     const auto [one, two, three] = cells_of(hash);
     return cells_.empty() ? oldest_revision : std::min({cells_[one], cells_[two], cells_[three]});
   }
+
+  /// Returns the key's revision, which stays until the key is thawed or erased. Nothing of that is
+  /// encoded.
+  Revision freeze(std::uint64_t hash, ByteView key) {
+    return frozen_.try_emplace(hash, Frozen{Bytes{key}, latest(hash)}).first->second.revision;
+  }
+  void thaw(std::uint64_t hash) {
+    if (!frozen_.empty()) [[unlikely]] {
+      frozen_.erase(hash);
+    }
+  }
+  void thaw_if(const std::function<bool(ByteView key)>& is_due) {
+    std::erase_if(frozen_, [&is_due](const auto& each) { return is_due(each.second.key); });
+  }
+  std::size_t frozen() const { return frozen_.size(); }
 
   std::size_t memory_bytes() const { return cells_.size() * sizeof(Revision); }
 
@@ -72,6 +93,11 @@ class Erasures {
  private:
   static constexpr std::size_t cell_count = 8192;
 
+  struct Frozen {
+    Bytes key;
+    Revision revision;
+  };
+
   static std::array<std::size_t, 3> cells_of(std::uint64_t hash) {
     const auto cell = [hash](unsigned shift) {
       return static_cast<std::size_t>((hash >> shift) % cell_count);
@@ -80,6 +106,7 @@ class Erasures {
   }
 
   std::vector<Revision> cells_;  // empty until the first erasure
+  std::unordered_map<std::uint64_t, Frozen> frozen_;
 };
 
 }  // namespace kv

@@ -11,6 +11,7 @@
 #include "common/core/bytes.h"
 #include "common/kv/builtin/budget.h"
 #include "common/kv/command.h"
+#include "common/kv/items/epoch.h"
 #include "common/kv/items/stored_key.h"
 #include "common/kv/scan.h"
 
@@ -96,6 +97,7 @@ struct Basis {
   bool has_turns = false;
   bool has_turn_for_all = false;  // see program.h
   FeatureLevel feature_level = first_feature_level;
+  SkippedRevisions skipped{};
 
   bool is_full() const { return memory_max != 0 && used_bytes >= memory_max; }
 };

@@ -46,6 +46,9 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   /// A connection has begun, and brings the introduction of its other end.
   void hear(NodeId from, const Introduction& introduction);
 
+  /// Before the first start: writes a first snapshot, as `quintet restore` does.
+  void restore(const std::vector<Bytes>& pieces);
+
   // Faults:
   void start();
   /// Fault number `fault`: the node crashes now, or when it reaches `point`, and stays down until
@@ -94,6 +97,8 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
     std::unique_ptr<storage::Journal> journal;
     std::unique_ptr<storage::SnapshotFiles> snapshot_files;
     std::unique_ptr<storage::SnapshotWriter> snapshot_writer;
+    std::shared_ptr<SubscriberCounts> subscribers;  // guests keep them after the process
+    std::shared_ptr<Node*> wakes;                   // when those change
     std::unique_ptr<host::HostCore> core;
     host::InputQueue queue;
     host::TurnInput input;
@@ -169,6 +174,7 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   void note_writes() const;
 
   // node_restart.cc: starts and crashes.
+  Result<storage::JournalFiles> open_journal(std::uint64_t first_record);
   Result<host::HostCore::Recovery> recover();
   host::HostCore::Options core_options();
   void refuse(const Error& error);

@@ -24,6 +24,10 @@ bool is_snapshot_file(const std::string& file) {
                           std::string{storage::SnapshotFiles::prefix});
 }
 
+std::uint64_t in_whole_units(std::uint64_t bytes) {
+  return bytes / wire::journal_unit_bytes * wire::journal_unit_bytes;
+}
+
 bool may_be_rolled_back(const Scenario& scenario, NodeId node) {
   return std::ranges::any_of(scenario.faults, [node](const Fault& fault) {
     NodeId named;
@@ -35,6 +39,20 @@ bool may_be_rolled_back(const Scenario& scenario, NodeId node) {
 }  // namespace
 
 // --- the start -----------------------------------------------------------------------------------
+
+void Node::restore(const std::vector<Bytes>& pieces) {
+  constexpr std::uint64_t first_record = 1;
+  const auto journal = open_journal(first_record);
+  check(journal.has_value());
+  storage::SnapshotFiles files{mounted_, data_directory, journal->id()};
+  check(!files.begin(first_record));
+  for (const Bytes& piece : pieces) {
+    check(!files.add(piece));
+  }
+  check(!files.finish());
+  ledger_.forget();
+  note_event(Level::info, "restored");
+}
 
 void Node::start() {
   check(!up());
@@ -48,6 +66,13 @@ void Node::start() {
   process_ = std::make_unique<Process>(
       host::InputQueue::Limits{spec.requests, spec.input_bytes, spec.input_bytes});
   process_->replica = protocol_.make(self_, scenario_.nodes, random_.next());
+  process_->wakes = std::make_shared<Node*>(this);
+  process_->subscribers =
+      std::make_shared<SubscriberCounts>([wakes = std::weak_ptr{process_->wakes}] {
+        if (const std::shared_ptr<Node*> node = wakes.lock()) {
+          (*node)->plan_run();
+        }
+      });
   plan_power_loss(CrashPoint::during_recovery, 0, 12);
   const auto recovery = recover();
   if (!recovery && !(recovery.error().code && mounted_.lost_power())) {
@@ -66,23 +91,26 @@ void Node::start() {
   if (connections_ != nullptr) {
     connections_->open(self_);
   }
+  world_.see_process(self_, process_->subscribers);
   process_->core->start();
   take_turn();
 }
 
-Result<host::HostCore::Recovery> Node::recover() {
-  const auto in_whole_units = [](std::uint64_t bytes) {
-    return bytes / wire::journal_unit_bytes * wire::journal_unit_bytes;
-  };
+Result<storage::JournalFiles> Node::open_journal(std::uint64_t first_record) {
   const DiskSpec& spec = scenario_.disk;
   const std::uint64_t segment_bytes = in_whole_units(spec.segment_bytes);
   const std::uint64_t first_bytes =
       spec.first_segment_bytes == 0 ? segment_bytes : in_whole_units(spec.first_segment_bytes);
-  auto files =
-      storage::JournalFiles::open({mounted_, data_directory, storage::Sync::always},
-                                  {.segment_bytes = segment_bytes,
-                                   .companions = {std::string{storage::SnapshotFiles::prefix}},
-                                   .first_segment_bytes = first_bytes});
+  return storage::JournalFiles::open({mounted_, data_directory, storage::Sync::always},
+                                     {.segment_bytes = segment_bytes,
+                                      .companions = {std::string{storage::SnapshotFiles::prefix}},
+                                      .first_record = first_record,
+                                      .first_segment_bytes = first_bytes});
+}
+
+Result<host::HostCore::Recovery> Node::recover() {
+  const std::uint64_t segment_bytes = in_whole_units(scenario_.disk.segment_bytes);
+  auto files = open_journal(0);
   if (!files) {
     return files.error();
   }
@@ -125,7 +153,9 @@ host::HostCore::Options Node::core_options() {
                         .late = snapshot_late},
           .turn_requests_max = scenario_.host.turn_requests,
           .turn_bytes_max = scenario_.host.turn_bytes,
-          .link_signals = dynamic_cast<const Members*>(process_->replica.get()) != nullptr};
+          .link_signals = dynamic_cast<const Members*>(process_->replica.get()) != nullptr,
+          .subscribers = process_->subscribers.get(),
+          .first_stream = boot_ << 32};
 }
 
 void Node::refuse(const Error& error) {
@@ -218,6 +248,7 @@ void Node::end_process() {
   process_.reset();
   mounted_.restore_power();
   ++boot_;
+  world_.see_process(self_, nullptr);
   if (connections_ != nullptr) {
     connections_->close(self_);
   }
