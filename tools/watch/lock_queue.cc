@@ -18,6 +18,8 @@ namespace {
 constexpr const char* first_waiter = "first";
 /// A try fails only if another waiter writes the list meanwhile.
 constexpr int repair_tries = 8;
+/// A list that is longer is worth a read that tells which of its waiters have left.
+constexpr std::size_t waiters_unchecked_max = 16;
 
 std::string queue_key_of(const std::string& lock_name) {
   std::array<unsigned char, SHA256_DIGEST_LENGTH> hash{};
@@ -91,7 +93,7 @@ Reply LockQueue::read() {
   list_revision_ = list.revision;
   gone_ = {self_};
   std::erase(ahead_, self_);
-  if (ahead_.size() > 1) {
+  if (ahead_.size() > waiters_unchecked_max) {
     Reply first = store_.call(rpc::kv_get, {key_of(first_waiter)});
     if (has_failed(first)) {
       return first;
@@ -159,12 +161,14 @@ std::optional<std::string> LockQueue::predecessor() const {
 }
 
 Reply LockQueue::drop_predecessor() {
-  Reply first = ahead_.size() > 1 ? store_.call(rpc::kv_get, {key_of(first_waiter)}) : Reply{};
+  Reply first =
+      ahead_.size() > 1 ? store_.call(rpc::kv_get, {key_of(first_waiter), true}) : Reply{};
   if (has_failed(first)) {
     return first;
   }
-  drop_ahead(first.value == ahead_.back() ? ahead_.begin() : ahead_.end() - 1, ahead_.end());
-  return {};
+  const bool was_first = first.value == ahead_.back();
+  drop_ahead(was_first ? ahead_.begin() : ahead_.end() - 1, ahead_.end());
+  return {.revision = was_first ? first.revision : 0};
 }
 
 void LockQueue::drop_ahead(Waiters::iterator from, Waiters::iterator to) {

@@ -39,7 +39,8 @@ class LockQueue {
 
   /// The place of the nearest waiter ahead. Nothing: this one is the first.
   std::optional<std::string> predecessor() const;
-  /// Call it when that key is gone.
+  /// Call it when that key is gone. If the reply has a revision, this waiter is the first now, and
+  /// the lock was held at that revision.
   Reply drop_predecessor();
 
   Instant renewal_due() const { return has_place_ ? renewed_at_ + life_ / 3 : never; }

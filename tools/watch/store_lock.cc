@@ -118,11 +118,15 @@ std::optional<Reply> StoreLock::advance(Instant until, const Interrupted& interr
   if (found.status == Status::ok) {
     found = await_erasure(key, found.revision, std::min(until, queue_->renewal_due()), interrupted);
   }
-  if (found.status == Status::not_found && !predecessor) {
-    return claim({{.key = name_, .value = {}, .absent = true}});
+  if (found.status == Status::not_found && predecessor) {
+    found = queue_->drop_predecessor();
+    if (found.revision != 0) {  // this saves the hand-over a read
+      found =
+          await_erasure(name_, found.revision, std::min(until, queue_->renewal_due()), interrupted);
+    }
   }
   if (found.status == Status::not_found) {
-    found = queue_->drop_predecessor();
+    return claim({{.key = name_, .value = {}, .absent = true}});
   }
   return has_failed(found) ? std::optional{found} : std::nullopt;
 }
