@@ -3,12 +3,13 @@
 #include <poll.h>
 #include <sys/socket.h>
 
+#include <algorithm>
 #include <array>
-#include <condition_variable>
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
 #include <mutex>
+#include <numeric>
 #include <string>
 #include <thread>
 #include <vector>
@@ -29,6 +30,7 @@ using namespace kv::load;
 using kv::Bytes;
 using kv::ByteView;
 using kv::host::Endpoint;
+using kv::host::JsonObject;
 
 constexpr std::chrono::milliseconds pause_between_writes{2};  // so the watcher is waiting again
 constexpr std::chrono::seconds lock_life{600};
@@ -212,23 +214,23 @@ class RpcLock {
   kv::tools::StoreLock lock_;
 };
 
-/// One client at each server. After a release it lets another client take the lock first.
+/// One client at each server. It asks for the lock again as soon as it has released it.
 template <typename Lock>
-Outcome count_hand_overs(const std::vector<Endpoint>& servers, Moment end) {
+Outcome count_hand_overs(const std::vector<Endpoint>& servers, Moment end, JsonObject& json) {
   std::mutex mutex;
-  std::condition_variable taken;
+  std::vector<std::uint64_t> turns(servers.size());
+  std::uint64_t last_id = 0;
   Outcome outcome;
   const auto contend = [&](const Endpoint& server, std::uint64_t id) {
     Lock lock{server, id};
     while (Clock::now() < end) {
       lock.take();
-      std::unique_lock guard{mutex};
-      const std::uint64_t own = ++outcome.ops;
-      guard.unlock();
-      taken.notify_all();
+      {
+        const std::lock_guard guard{mutex};
+        ++turns[id - 1];
+        outcome.ops += std::exchange(last_id, id) == id ? 0U : 1U;
+      }
       lock.release();
-      guard.lock();
-      taken.wait_until(guard, end, [&] { return outcome.ops > own; });
     }
   };
   std::vector<std::jthread> clients;
@@ -237,6 +239,8 @@ Outcome count_hand_overs(const std::vector<Endpoint>& servers, Moment end) {
     clients.emplace_back(contend, server, clients.size() + 1);
   }
   clients.clear();
+  const auto all_turns = static_cast<double>(std::reduce(turns.begin(), turns.end()));
+  json.add("least_share", static_cast<double>(std::ranges::min(turns) * turns.size()) / all_turns);
   return outcome;
 }
 
@@ -258,12 +262,12 @@ int main(int argc, char** argv) {
   }
   std::signal(SIGPIPE, SIG_IGN);
   const bool is_etcd = dialect == "etcd";
-  const auto play = locks ? (is_etcd ? count_hand_overs<EtcdLock> : count_hand_overs<RpcLock>)
-                          : (is_etcd ? time_events<EtcdEvents> : time_events<RespEvents>);
+  const auto count = is_etcd ? count_hand_overs<EtcdLock> : count_hand_overs<RpcLock>;
+  const auto measure = is_etcd ? time_events<EtcdEvents> : time_events<RespEvents>;
+  JsonObject json;
   const Moment begun = Clock::now();
-  Outcome outcome = play(servers, begun + time);
+  Outcome outcome = locks ? count(servers, begun + time, json) : measure(servers, begun + time);
   outcome.seconds = seconds_between(begun, Clock::now());
-  kv::host::JsonObject json;
   outcome.add_to(json);
   std::printf("%s\n", json.text().c_str());
   return EXIT_SUCCESS;

@@ -1,17 +1,21 @@
 """The group `watch`: waiting for changes beside etcd, and what watchers cost the writers."""
 import contextlib
+import itertools
+import re
 import resource
 import socket
 from collections.abc import Iterator
 
 from .bench import HOST, Bench
-from .clusters import Cluster, Member, QuintetByResp, etcd_cluster, phase_name
+from .clusters import REPLICAS, Cluster, Member, QuintetByResp, etcd_cluster, phase_name
 from .processes import WAIT_TIMEOUT_S, Failure
 from .report import at_least, at_most
 from .rounds import Rounds
+from .servers import ready_line
 
 IDLE_WATCHERS = 10_000
 WRITERS = 64
+LINK_DELAY = "5ms"
 ROWS = {"leader_us": "write to event at the leader, us", "follower_us": "the same at a follower, us",
         "hand_overs": "hand-overs of a lock a second"}
 
@@ -32,6 +36,9 @@ def watch(bench: Bench) -> None:
         report.judge(f"{name} / etcd, event at the leader", rounds.ratio(name, "etcd", "leader_us"), at_most(0.5))
         report.judge(f"{name} / etcd, event at a follower", rounds.ratio(name, "etcd", "follower_us"), at_most(0.5))
         report.judge(f"{name} / etcd, hand-overs", rounds.ratio(name, "etcd", "hand_overs"), at_least(3))
+    report.heading("A lock's client at each replica, links of 5 ms")
+    for phase in 4, 5:
+        report.judge(f"{phase_name(phase)}, least turns to an equal share", _least_share(bench, phase), at_least(0.8))
     report.heading(f"{idle:,} idle watchers, or one subscriber that never reads")
     for name in map(phase_name, (4, 5)):
         report.judge(f"{name}, bytes an idle watcher", rounds.median(name, "idle_bytes"), at_most(2048), digits=0)
@@ -52,6 +59,22 @@ def _waits(cluster: Cluster) -> dict[str, float]:
     lockers = clients if is_etcd else [member.ports.peer for member in cluster.members]
     return {"leader_us": measure(clients[:1])["p50_us"], "follower_us": measure(clients[:2])["p50_us"],
             "hand_overs": measure(lockers, "--lock")["ops_per_s"]}
+
+
+def _least_share(bench: Bench, phase: int) -> float:
+    """The leader's client is nearest to the lock. It is one long run, so that a single turn weighs little."""
+    with bench.scope():
+        quintet, folder = bench.program("quintet"), bench.folder / "cluster"
+        cluster = bench.start(phase_name(phase), [quintet, "cluster", "--phase", phase, "--replicas", REPLICAS,
+                                                  "--dir", folder, "--base-port", 0, "--log-level", "warn",
+                                                  "--drain-timeout", "100ms"])
+        ready_line(cluster)
+        for one, other in itertools.combinations(range(1, REPLICAS + 1), 2):
+            bench.processes.run([quintet, "ctl", "--dir", folder, "slow", one, other, f"delay={LINK_DELAY}"])
+        servers = ",".join(re.findall(r"\brpc=(\S+)", cluster.output()))
+        time_ms = 2000 * bench.settings.seconds * bench.settings.rounds
+        figures = bench.measure([bench.program("bench_watch"), servers, "--lock", "--time", f"{time_ms:.0f}ms"])
+        return figures["least_share"]
 
 
 def _costs(cluster: Cluster, idle: int) -> dict[str, float]:
