@@ -5,9 +5,9 @@
 #include <utility>
 #include <vector>
 
-#include "common/core/mutex.h"
 #include "common/core/number_text.h"
 #include "common/kv/builtin/request.h"
+#include "common/kv/changes/awaited_reply.h"
 #include "common/kv/replica.h"
 
 namespace kv::commands {
@@ -44,29 +44,6 @@ void answer_watch(const WatchReply& reply, wire::RespWriter& out) {
 
 }  // namespace
 
-/// The service may answer on any thread, and after the listener has ended.
-struct Listener::Barrier {
-  Mutex mutex;
-  std::function<void()> wake QUINTET_GUARDED_BY(mutex);
-  std::optional<Reply> reply QUINTET_GUARDED_BY(mutex);
-
-  void answer(const Reply& came) {
-    const MutexLock lock{mutex};
-    reply = {.status = came.status, .why = came.why};
-    if (wake) {
-      wake();
-    }
-  }
-  std::optional<Reply> take() {
-    const MutexLock lock{mutex};
-    return std::exchange(reply, std::nullopt);
-  }
-  void set_wake(std::function<void()> function) {
-    const MutexLock lock{mutex};
-    wake = std::move(function);
-  }
-};
-
 struct Listener::Request {
   enum class Verb : std::uint8_t { subscribe, unsubscribe, leave };
   enum class Step : std::uint8_t { read, deliver, answer, give_up };
@@ -80,7 +57,7 @@ struct Listener::Request {
   Bytes answer{};
 
   Step step = Step::read;
-  std::shared_ptr<Barrier> barrier{};
+  std::shared_ptr<AwaitedReply> barrier{};
   int reads = 0;
   Instant reads_at{};  // never: one is under way
   std::unique_ptr<SubscriberCounts::Wait> peers{};
@@ -90,7 +67,7 @@ Listener::Listener() = default;
 
 Listener::~Listener() {
   if (change_ && change_->barrier) {
-    change_->barrier->set_wake({});
+    change_->barrier->abandon();
   }
 }
 
@@ -254,8 +231,7 @@ bool Listener::read(Owner& owner) {
     return true;
   }
   if (!request.barrier) {
-    request.barrier = std::make_shared<Barrier>();
-    request.barrier->set_wake(owner.waker());
+    request.barrier = std::make_shared<AwaitedReply>(owner.waker());
   }
   const Instant now = owner.runner().loop().now();
   if (now >= request.reads_at) {

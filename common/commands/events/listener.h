@@ -57,7 +57,6 @@ class Listener {
   static bool answers_as_subscriber(std::string_view name, Call& call);
 
  private:
-  struct Barrier;
   struct Request;
 
   void begin_watch(Call& call, Owner& owner);

@@ -146,6 +146,13 @@ void ChangeFeed::drop_oldest(bool lacks_values) {
     }
     reader_backlogs_.keep_picked(oldest);
     topic_backlogs_.keep_picked(oldest);
+    for (const RememberedList::iterator idle : picked_idle_) {
+      idle->is_picked = false;
+      if (idle->backlog.complete_from > idle->left_batch) {  // its watchers have fallen behind
+        forget(idle);
+      }
+    }
+    picked_idle_.clear();
   }
   bytes_ -= changes.size() + batch_overhead_bytes;
   floor_ = std::max(floor_, oldest.highest);
@@ -170,11 +177,17 @@ void ChangeFeed::pick_for_readers(const Readers& readers, const ChangeView& chan
 void ChangeFeed::pick_for_watches(const ChangeView& change, std::size_t offset, bool lacks_values) {
   const KeptRun& oldest = batches_.front();
   for (const Entry* const entry : entries_) {
-    Backlog* const backlog = entry->remembered ? &(*entry->remembered)->backlog : nullptr;
-    if (backlog != nullptr && lacks_values && change.kind == ChangeKind::put) {
-      topic_backlogs_.restart(*backlog, oldest.batch + 1, oldest.highest);
-    } else if (backlog != nullptr) {
-      topic_backlogs_.pick(*backlog, oldest, offset);
+    if (!entry->remembered) {
+      continue;
+    }
+    Remembered& topic = **entry->remembered;
+    if (lacks_values && change.kind == ChangeKind::put) {
+      topic_backlogs_.restart(topic.backlog, oldest.batch + 1, oldest.highest);
+    } else {
+      topic_backlogs_.pick(topic.backlog, oldest, offset);
+    }
+    if (topic.readers == 0 && !std::exchange(topic.is_picked, true)) {
+      picked_idle_.push_back(*entry->remembered);
     }
   }
   if (change.kind != ChangeKind::flush) {
@@ -262,14 +275,6 @@ void ChangeFeed::resume(Revision floor) {
   is_paused_ = false;
 }
 
-/// Its client must load all keys again. If that takes as long again, the feed shall wait for it.
-void ChangeFeed::linger_for(const Remembered& remembered) {
-  if (remembered.topic.is_prefix && remembered.left_ms != 0) {
-    const std::uint64_t wanted_ms = 2 * (on_demand_.now_ms() - remembered.left_ms);
-    linger_ms_ = wanted_ms <= linger_ms_max ? std::max(linger_ms_, wanted_ms) : linger_ms_;
-  }
-}
-
 // --- topics --------------------------------------------------------------------------------------
 
 /// Sets entries_. A flush fits none.
@@ -324,17 +329,22 @@ void ChangeFeed::release(RememberedList::iterator remembered) {
     remembered->left_ms = on_demand_.now_ms();
     lingers_until_ms_ = remembered->left_ms + linger_ms_;
   }
+  remembered->left_batch = end();
   RememberedList& idle = idle_list(remembered->topic);
   if (--remembered->readers == 0) {
     idle.splice(idle.end(), remembered_.front(), remembered);
   }
   if (idle.size() > idle_topics_max) {
-    Remembered& oldest = idle.front();
-    topic_backlogs_.free_before(oldest.backlog, UINT64_MAX);
-    entry_of(oldest.topic).remembered.reset();
-    erase_if_unused(oldest.topic);
-    idle.pop_front();
+    forget(idle.begin());
   }
+}
+
+/// It must be idle.
+void ChangeFeed::forget(RememberedList::iterator remembered) {
+  topic_backlogs_.free_before(remembered->backlog, UINT64_MAX);
+  entry_of(remembered->topic).remembered.reset();
+  erase_if_unused(remembered->topic);
+  idle_list(remembered->topic).erase(remembered);
 }
 
 // --- readers -------------------------------------------------------------------------------------
@@ -407,9 +417,6 @@ ChangeFeed::Reader::Outcome ChangeFeed::Reader::seek(const Position& position) {
                       : place_after(position)             ? Found::more
                                                           : Found::gap;
   sleeps_ = found != Found::more;
-  if (found == Found::gap && remembered_ && position.revision != 0) {
-    feed_.linger_for(**remembered_);
-  }
   return {found, feed_.newest_, feed_.order_, feed_.why_suspended_};
 }
 
@@ -438,6 +445,14 @@ void ChangeFeed::Reader::leave_bookmark(const Position& position) {
   if (remembered_) {
     (*remembered_)->bookmark = position;
     (*remembered_)->bookmark_batch = sleeps_ ? feed_.end() : batch_;
+  }
+}
+
+void ChangeFeed::Reader::ask_to_linger() {
+  const MutexLock lock{feed_.mutex_};
+  if (remembered_ && (*remembered_)->left_ms != 0) {
+    const std::uint64_t wanted_ms = 2 * (feed_.on_demand_.now_ms() - (*remembered_)->left_ms);
+    feed_.linger_ms_ = std::max(feed_.linger_ms_, wanted_ms <= linger_ms_max ? wanted_ms : 0);
   }
 }
 

@@ -55,8 +55,8 @@ class ChangeFeed {
   static constexpr std::uint64_t full_backlogs_max = 8;
   /// So many keys are remembered after their last watch, and as many prefixes.
   static constexpr std::size_t idle_topics_max = 1024;
-  /// How long the feed is needed after a watch. A watch of a prefix that returns too late makes it
-  /// twice its absence, until the next pause.
+  /// How long the feed is needed after a watch. A watch that returns too late makes it twice its
+  /// absence, until the next pause.
   static constexpr std::uint64_t linger_ms_min = 5000;
   static constexpr std::uint64_t linger_ms_max = 600'000;
 
@@ -107,7 +107,9 @@ class ChangeFeed {
     Topic topic;
     Backlog backlog{};
     std::size_t readers = 0;
-    std::uint64_t left_ms = 0;  // when its last reader ended
+    std::uint64_t left_ms = 0;     // when its last reader ended
+    std::uint64_t left_batch = 0;  // the next batch at that time
+    bool is_picked = false;        // see picked_idle_
     /// See Reader::leave_bookmark().
     std::optional<Position> bookmark{};
     std::uint64_t bookmark_batch = 0;
@@ -141,7 +143,7 @@ class ChangeFeed {
     return remembered_[topic.is_prefix ? 2 : 1];
   }
   void release(RememberedList::iterator remembered) QUINTET_REQUIRES(mutex_);
-  void linger_for(const Remembered& remembered) QUINTET_REQUIRES(mutex_);
+  void forget(RememberedList::iterator remembered) QUINTET_REQUIRES(mutex_);
 
   const std::uint64_t bytes_max_;
   std::atomic<bool> has_interest_{false};
@@ -169,6 +171,8 @@ class ChangeFeed {
   Backlogs topic_backlogs_ QUINTET_GUARDED_BY(mutex_);
   /// Those with readers; idle keys; idle prefixes. The longest idle is first.
   std::array<RememberedList, 3> remembered_ QUINTET_GUARDED_BY(mutex_);
+  /// Idle topics that have changes in the batch that is being dropped.
+  std::vector<RememberedList::iterator> picked_idle_ QUINTET_GUARDED_BY(mutex_);
 
   OnDemand on_demand_;
   // These two change under the lock.
@@ -222,6 +226,8 @@ class ChangeFeed::Reader {
   /// For a watch that has found the end: its topic has had no change after `position`. So a later
   /// seek() of that position can begin here, however old its revision is.
   void leave_bookmark(const Position& position);
+  /// For a watch that has fallen behind: see linger_ms_min.
+  void ask_to_linger();
 
  private:
   friend class ChangeFeed;

@@ -8,7 +8,6 @@ namespace {
 
 constexpr std::size_t first_keys_at_once = 16;
 constexpr std::size_t bytes_at_once = 4 * watch_bytes_enough;
-constexpr std::size_t steps_between_reminders = 16;
 
 WatchReply failure_of(Status status, const std::string& why) {
   return {.status = status == Status::bad_request ? status : Status::unavailable, .why = why};
@@ -46,7 +45,6 @@ WatchReply ResumingWatch::begin_loading() {
   request_.after = now.position;
   is_loading_ = true;
   page_ = 0;
-  steps_ = 0;
   keys_at_once_ = first_keys_at_once;
   read_.clear();
   return {.position = beginning, .changes = {{beginning, ChangeKind::reload}}};
@@ -54,10 +52,12 @@ WatchReply ResumingWatch::begin_loading() {
 
 /// After a failure it continues with the same page or keys.
 WatchReply ResumingWatch::load_some() {
-  if (++steps_ % steps_between_reminders == 0) {  // a server forgets a watch that stays away
-    const WatchReply now = calls_.watch({.key = request_.key, .is_prefix = request_.is_prefix});
-    if (now.status != Status::ok) {
-      return failure_of(now.status, now.why);
+  // A server stops its history for a watch that stays away. If it has, it learns how long to wait.
+  if (request_.is_prefix) {
+    const WatchReply reminded = calls_.watch(
+        {.key = request_.key, .is_prefix = true, .after = request_.after, .changes_max = 1});
+    if (reminded.status > Status::not_found) {
+      return failure_of(reminded.status, reminded.why);
     }
   }
   if (unread_.empty()) {

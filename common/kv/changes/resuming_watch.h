@@ -55,7 +55,6 @@ class ResumingWatch {
   std::optional<std::uint64_t> page_;  // the next one
   std::vector<std::string> unread_;    // of the last page
   std::size_t keys_at_once_ = 0;
-  std::size_t steps_ = 0;
   std::map<std::string, Revision> read_;  // until the watch has passed them all
   Revision read_highest_ = 0;
 };

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/core/varint.h"
+#include "common/kv/changes/awaited_reply.h"
 #include "common/kv/program.h"
 
 namespace kv {
@@ -23,29 +24,6 @@ WatchReply failed_watch(Status status, std::string why) {
 
 }  // namespace
 
-/// The service may answer after the watch has ended.
-struct Watch::Reading {
-  Mutex mutex;
-  std::function<void()> wake QUINTET_GUARDED_BY(mutex);
-  std::optional<Reply> reply QUINTET_GUARDED_BY(mutex);
-
-  void answer(const Reply& came) {
-    const MutexLock lock{mutex};
-    reply = came;
-    if (wake) {
-      wake();
-    }
-  }
-  std::optional<Reply> take() {
-    const MutexLock lock{mutex};
-    return std::exchange(reply, std::nullopt);
-  }
-  void set_wake(std::function<void()> function) {
-    const MutexLock lock{mutex};
-    wake = std::move(function);
-  }
-};
-
 Watch::Watch(Service& service, WatchRequest request, std::function<void()> wake)
     : service_(service), request_(std::move(request)), wake_(std::move(wake)) {
   if (ChangeFeed* const feed = refusal() == nullptr ? service.feed() : nullptr) {
@@ -55,7 +33,7 @@ Watch::Watch(Service& service, WatchRequest request, std::function<void()> wake)
 
 Watch::~Watch() {
   if (reading_) {
-    reading_->set_wake({});
+    reading_->abandon();
   }
 }
 
@@ -106,7 +84,7 @@ std::optional<WatchReply> Watch::seek() {
     return failed_watch(Status::not_found, why_position_is_unknown);
   }
   if (request_.is_prefix && is_behind_) {
-    return failed_watch(Status::not_found, why_history_is_gone);
+    return fall_behind();
   }
   is_placed_ = found == Found::more;
   newest_at_seek_ = newest;
@@ -117,8 +95,7 @@ std::optional<WatchReply> Watch::seek() {
     append_program(view.value, {.attempt = {.stays = true},
                                 .is_guarded = true,
                                 .questions = {{Question::Kind::revisions, key}}});
-    reading_ = std::make_shared<Reading>();
-    reading_->set_wake(wake_);
+    reading_ = std::make_shared<AwaitedReply>(wake_);
     service_.submit(view, [reading = reading_](const Reply& reply) { reading->answer(reply); });
   }
   return std::nullopt;
@@ -138,12 +115,19 @@ std::optional<WatchReply> Watch::judge(const Reply& reply) {
     return failed_watch(Status::not_found, why_position_is_unknown);
   }
   if (is_behind_ && of_key > after) {
-    return failed_watch(Status::not_found, why_history_is_gone);
+    return fall_behind();
   }
   // Without an order of all keys, the key's next change can have a lower revision than the store.
   request_.after = is_ordered_ && (is_behind_ || !request_.after) ? of_store : after;
   is_placed_ = true;
   return std::nullopt;
+}
+
+WatchReply Watch::fall_behind() {
+  if (request_.after > Position{}) {
+    reader_->ask_to_linger();
+  }
+  return failed_watch(Status::not_found, why_history_is_gone);
 }
 
 /// It replies when it knows whether the last change's revision has more for this watch. Only a

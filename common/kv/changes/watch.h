@@ -18,6 +18,8 @@
 
 namespace kv {
 
+class AwaitedReply;
+
 inline constexpr std::uint32_t watch_changes_max = 1000;
 /// A reply gets no further change when it has so many bytes.
 inline constexpr std::size_t watch_bytes_enough = 256 * 1024;
@@ -72,12 +74,12 @@ class Watch {
 
  private:
   using Found = ChangeFeed::Reader::Found;
-  struct Reading;
 
   const char* refusal() const;
   Topic topic() const { return Topic::of_key(request_.database, request_.key, request_.is_prefix); }
   std::optional<WatchReply> seek();
   std::optional<WatchReply> judge(const Reply& reply);
+  WatchReply fall_behind();
   std::optional<WatchReply> collect(bool may_wait);
   bool take(const ChangeView& change);
   void end_revision();
@@ -87,10 +89,10 @@ class Watch {
   WatchRequest request_;  // `after` advances
   const std::function<void()> wake_;
   std::optional<ChangeFeed::Reader> reader_;
-  std::shared_ptr<Reading> reading_;  // of the store's revisions
-  bool is_placed_ = false;            // the reader shows all changes after request_.after
-  bool is_behind_ = false;            // request_.after is before the history
-  bool is_ordered_ = true;            // see ChangeOrder
+  std::shared_ptr<AwaitedReply> reading_;  // of the store's revisions
+  bool is_placed_ = false;                 // the reader shows all changes after request_.after
+  bool is_behind_ = false;                 // request_.after is before the history
+  bool is_ordered_ = true;                 // see ChangeOrder
   Revision newest_at_seek_ = 0;
   Revision open_revision_ = 0;   // it is reading this one; 0: none that can become its position
   std::vector<Change> changes_;  // for the reply

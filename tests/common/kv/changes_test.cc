@@ -434,17 +434,31 @@ BOOST_AUTO_TEST_CASE(a_watch_that_returns_after_a_pause_misses_nothing_silently)
   BOOST_TEST(world.put("quiet") > highest);
 }
 
-BOOST_AUTO_TEST_CASE(a_prefix_with_long_pauses_falls_behind_once) {
-  WatchedShards world;
-  std::string statuses;
-  Position after = watch_once(world, {.is_prefix = true}).position;
-  for (int i = 0; i < 3; ++i) {
-    world.now_ms += 10 * ChangeFeed::linger_ms_min;
-    world.put("k");
-    statuses += name_of(watch_once(world, {.is_prefix = true, .after = after}).status);
-    after = watch_once(world, {.is_prefix = true}).position;
+BOOST_AUTO_TEST_CASE(a_watch_with_long_pauses_falls_behind_once) {
+  for (const bool is_prefix : {false, true}) {
+    WatchedShards world;
+    std::string statuses;
+    Position after = watch_once(world, {"k", is_prefix}).position;
+    for (int i = 0; i < 3; ++i) {
+      world.now_ms += 10 * ChangeFeed::linger_ms_min;
+      world.put("k");
+      statuses += name_of(watch_once(world, {"k", is_prefix, after}).status);
+      after = watch_once(world, {"k", is_prefix}).position;
+    }
+    BOOST_TEST(statuses == "not_foundokok");
   }
-  BOOST_TEST(statuses == "not_foundokok");
+}
+
+BOOST_AUTO_TEST_CASE(a_topic_is_forgotten_when_its_last_watch_has_fallen_behind) {
+  WatchedStore world{4000};
+  world.watch({.is_prefix = true});
+  std::uint64_t most = 0;
+  for (int i = 0; i < 200; ++i) {
+    world.put("k", "v");
+    most = std::max(most, world.feed()->backlog_bytes());
+  }
+  BOOST_TEST(most > 0U);
+  BOOST_TEST(world.feed()->backlog_bytes() == 0U);
 }
 
 /// Before each call, other keys overrun the history. They also come faster than pages of 1,000.
