@@ -91,5 +91,12 @@ BOOST_AUTO_TEST_CASE(what_other_coordinators_have_planned_is_never_skipped) {
   BOOST_TEST(put_in(store, founded_ms + 9000).revision == epoch_at(founded_ms + 3) + 2);
 }
 
+BOOST_AUTO_TEST_CASE(an_epoch_soon_after_a_backup_leaves_what_is_before_it_skipped) {
+  SkippedRevisions skipped{epoch_at(founded_ms), epoch_at(founded_ms + 9000)};
+  skipped.leave_out(epoch_at(founded_ms + 100));
+  BOOST_TEST(skipped.contains(epoch_at(founded_ms + 50)));
+  BOOST_TEST(!skipped.contains(epoch_at(founded_ms + 101)));
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 }  // namespace kv
