@@ -106,6 +106,7 @@ constexpr std::string_view impure_files[] = {
     "common/host_core/busy_time.",     // the same
     "common/kv/sharded_store.",        // has a lock for each shard
     "common/kv/views/",                // a script reads them on another thread
+    "common/kv/changes/awaited_reply.",
     "common/kv/changes/change_feed.",  // where the store's thread meets those of the watchers
     "common/kv/changes/watch.",
     "common/kv/changes/subscriber_counts.",
