@@ -212,6 +212,7 @@ class SlowAnswers:
         self.flows = threading.Event()
         self.flows.set()
         self.holds_after = b"no request has this"
+        self.has_held = threading.Event()
         self.delay_s = 0
         self.closed = threading.Event()
         box.keep(self)
@@ -228,12 +229,20 @@ class SlowAnswers:
         with source, contextlib.suppress(OSError):
             while chunk := source.recv(65536):
                 if is_answer:
+                    if not self.flows.is_set():
+                        self.has_held.set()
                     self.flows.wait(TIMEOUT_S)
                     self.closed.wait(self.delay_s)
                 elif self.holds_after in chunk:
                     self.holds_after = b"no request has this"
                     self.flows.clear()
                 sink.sendall(chunk)
+
+    def hold_next(self, word):
+        """Passes answers until one comes to a request with this word."""
+        self.has_held.clear()
+        self.holds_after = word
+        self.flows.set()
 
     def close(self):
         self.closed.set()
@@ -280,6 +289,76 @@ def test_a_waiter_whose_answer_is_lost_has_one_place(box, replicas):
     second = line.join("tool", "b")
     assert len(line.places()) == 2 and not proxy.flows.is_set()
     assert line.open(first, second) == "ab"
+
+
+def join_beside_recipes(box, line, stack):
+    """A recipe joins after each step of a tool but the first, its watch, until the tool has a place.
+
+    Returns the tool, the proxy that holds back the answer to this write, and all places in the order of arrival.
+    """
+    proxy = SlowAnswers(box, line.replicas[1].ports["rpc"])
+    proxy.hold_next(QUEUE.encode())
+    places = line.places()
+    tool = locker(box, proxy.address, "--ttl", "1h")
+    assert proxy.has_held.wait(TIMEOUT_S)
+    proxy.hold_next(QUEUE.encode())
+    while True:
+        assert proxy.has_held.wait(TIMEOUT_S)
+        if own := set(line.places()) - set(places):
+            return tool, proxy, [*places, *own]
+        places.append(f"{QUEUE}:{stack.enter_context(page.place_in(line.db, QUEUE, HOUR_MS))[0]}")
+        proxy.hold_next(QUEUE.encode())
+
+
+@pytest.mark.parametrize("phase", [2, 3, deep(5)])
+@pytest.mark.parametrize("has_list", [False, True])
+def test_a_tool_drops_no_waiter_from_a_list_that_is_older_than_the_history(box, replicas, has_list):
+    line = Line(box, replicas, history_max="64KiB")
+    with contextlib.ExitStack() as stack:
+        if has_list:
+            stack.enter_context(page.place_in(line.db, QUEUE, HOUR_MS))
+        for _ in range(8):
+            line.db.set("other", "x" * 32768)
+        _, proxy, places = join_beside_recipes(box, line, stack)
+        proxy.flows.set()
+        becomes(line.places, places)
+
+
+@pytest.mark.deep
+@pytest.mark.parametrize("phase", [2])
+def test_a_tool_drops_no_waiter_if_the_answer_to_its_join_is_lost(box, replicas):
+    line = Line(box, replicas)
+    with contextlib.ExitStack() as stack:
+        stack.enter_context(page.place_in(line.db, QUEUE, HOUR_MS))
+        line.db.execute_command("CHANGES", QUEUE)
+        line.db.pexpire(QUEUE, HOUR_MS)  # the history has this revision
+        tool, proxy, [*others, lost] = join_beside_recipes(box, line, stack)
+        tool.err.shows("it keeps trying")
+        proxy.flows.set()
+        becomes(lambda: line.db.exists(lost), 0)
+        becomes(lambda: line.places()[:-1], others)
+
+
+@pytest.mark.deep
+@pytest.mark.parametrize("phase", [2])
+def test_a_signal_ends_a_tool_whose_server_freezes_after_the_join(box, replicas):
+    line = Line(box, replicas)
+    with contextlib.ExitStack() as stack:
+        tool, proxy, _ = join_beside_recipes(box, line, stack)
+        replicas[1].pause()
+        stack.callback(replicas[1].resume)
+        proxy.hold_next(QUEUE.encode())
+        eventually(lambda: not proxy.flows.is_set(), what="the tool does not watch the list")
+        assert tool.stop(signal.SIGTERM) == -signal.SIGTERM
+
+
+@pytest.mark.parametrize("phase", [2])
+def test_a_recipe_that_is_missing_in_the_list_joins_again(box, replicas):
+    line = Line(box, replicas)
+    first, overwritten = line.join("tool", "a"), line.join("recipe", "b", 1500)
+    line.db.set(QUEUE, line.db.get(QUEUE).split()[0] + " ", keepttl=True)
+    becomes(lambda: len(line.places()), 2)
+    assert line.open(first, overwritten, line.join("tool", "c")) == "abc"
 
 
 @pytest.mark.parametrize("phase", [3, deep(4), 5])

@@ -20,6 +20,8 @@ constexpr const char* first_waiter = "first";
 constexpr int repair_tries = 8;
 /// A list that is longer is worth a read that tells which of its waiters have left.
 constexpr std::size_t waiters_unchecked_max = 16;
+/// So long it expects a server's history to keep a revision.
+constexpr Duration history_span = std::chrono::seconds{2};
 
 std::string queue_key_of(const std::string& lock_name) {
   std::array<unsigned char, SHA256_DIGEST_LENGTH> hash{};
@@ -73,6 +75,10 @@ rpc::Batch write_of_list(const std::string& key, const std::vector<std::string>&
   return batch;
 }
 
+Guard guard_of_list(const std::string& key, const Reply& list) {
+  return {.key = key, .value = list.value, .absent = list.status != Status::ok};
+}
+
 Write erasure_of_key(std::string key) {
   return {.key = std::move(key), .value = {}, .erase = true};
 }
@@ -87,10 +93,16 @@ std::uint64_t whole_ms(Duration span) {
 LockQueue::LockQueue(StoreCalls& store, const std::string& lock_name, Duration life)
     : store_(store), key_(queue_key_of(lock_name)), life_(life) {}
 
+void LockQueue::note_position(Revision revision) {
+  recent_ = revision;
+  recent_until_ = host::run_now() + history_span;
+}
+
 Reply LockQueue::read() {
   Reply list = store_.call(rpc::kv_get, {key_, true});
   ahead_ = waiters_in(list.value);
   list_revision_ = list.revision;
+  list_as_read_ = guard_of_list(key_, list);
   gone_ = {self_};
   std::erase(ahead_, self_);
   if (ahead_.size() > waiters_unchecked_max) {
@@ -106,54 +118,95 @@ Reply LockQueue::read() {
 }
 
 /// RPC can't append, and a distant client would lose each compare-and-set. So the write has no
-/// guard, and the list's history tells whom it has overwritten.
+/// guard, and the list's history tells whom it has overwritten. But the history may not reach back
+/// to the revision of a quiet or absent list. Then a write with a guard comes first: if that fails,
+/// the list has a recent revision.
 Reply LockQueue::join() {
+  // In phase 3 a watch begins at the revision of its key, however old that is.
+  const bool has_history = host::run_now() < recent_until_ && recent_ != list_revision_;
+  if (!has_history) {
+    Reply reply = write_place({list_as_read_});
+    if (reply.status != Status::conflict) {
+      return reply;
+    }
+    if (reply = read(); has_failed(reply)) {
+      return reply;
+    }
+  }
+  if (!overwritten_) {  // else an earlier write may have been executed, without an answer
+    const Position position{std::max(list_revision_, has_history ? recent_ : 0)};
+    overwritten_ = Overwritten{.waiters = ahead_, .position = position};
+  }
+  return write_place({});
+}
+
+Reply LockQueue::write_place(std::vector<Guard> guards) {
   // A new name, because others may wait for the old one. They would wait for each other.
-  const std::string old = std::exchange(
-      self_, std::to_string(host::seed_or_drawn({})) + "-" + std::to_string(whole_ms(life_)));
   Waiters all = ahead_;
-  all.push_back(self_);
+  all.push_back(std::to_string(host::seed_or_drawn({})) + "-" + std::to_string(whole_ms(life_)));
   rpc::Batch batch = write_of_list(key_, all);
-  batch.writes.push_back({key_of(self_), ""});
-  if (std::exchange(has_key_, true)) {
-    batch.writes.push_back(erasure_of_key(key_of(old)));
+  batch.guards = std::move(guards);
+  batch.writes.push_back({key_of(all.back()), ""});
+  if (has_key_) {
+    batch.writes.push_back(erasure_of_key(key_of(self_)));
   }
   // The batch has one life for both keys. So the place gets its own by a renewal at once.
   renewed_at_ = batch.lives_ms > whole_ms(life_) ? host::run_now() - life_ : host::run_now();
   Reply joined = store_.call(rpc::kv_batch, batch);
+  if (joined.status != Status::conflict) {
+    self_ = all.back();
+    has_key_ = true;
+  }
   if (joined.status != Status::ok) {
     return joined;
   }
   has_place_ = true;
-  if (Reply renewed = renew_if_due(); has_failed(renewed)) {
-    return renewed;
-  }
-  add_concurrent_waiters(joined.revision);
-  list_revision_ = joined.revision;
-  Reply repaired{.status = ahead_.size() < all.size() ? Status::ok : Status::conflict};
-  for (int tries = 0; has_place_ && repaired.status == Status::conflict && tries < repair_tries;
-       ++tries) {
-    repaired = update_list(true);
-  }
-  return repaired;
+  ahead_at_join_ = ahead_;
+  list_revision_ = joined_at_ = joined.revision;
+  note_position(joined.revision);
+  return renew_if_due();
 }
 
-/// If the history is gone, an overwritten waiter returns to the list with its next renewal.
-void LockQueue::add_concurrent_waiters(Revision joined) {
-  for (Position position{list_revision_};;) {
-    const WatchReply reply =
-        store_.watch({.key = key_, .after = position, .wait_ms = whole_ms(life_ / 3)});
-    for (const Change& change : reply.changes) {
-      if (change.position.revision >= joined) {
-        return;
-      }
-      merge_waiters(ahead_, waiters_in(change.value));
-    }
-    if (reply.changes.empty()) {
-      return;
-    }
-    position = reply.position;
+/// Adds them to those ahead. If the history is gone, each of them returns to the list with its next
+/// renewal.
+Reply LockQueue::add_overwritten(const StoreCalls::Interrupted& interrupted) {
+  if (!overwritten_) {
+    return {};
   }
+  auto& [waiters, position] = *overwritten_;
+  const std::uint64_t wait_ms = std::min(whole_ms(life_ / 3), StoreCalls::watch_wait_ms);
+  for (bool has_more = true; has_more;) {
+    const WatchReply reply =
+        store_.watch({.key = key_, .after = position, .wait_ms = wait_ms}, interrupted);
+    if (reply.status > Status::not_found) {
+      return {.status = reply.status, .why = reply.why};
+    }
+    has_more = !reply.changes.empty() && reply.changes.back().position.revision < joined_at_;
+    for (const Change& change : reply.changes) {
+      if (change.position.revision < joined_at_) {
+        merge_waiters(waiters, waiters_in(change.value));
+        position = change.position;
+      }
+    }
+  }
+  merge_waiters(waiters, ahead_);
+  ahead_ = waiters;
+  std::erase_if(ahead_, [this](const std::string& each) { return gone_.contains(each); });
+  return {};
+}
+
+Reply LockQueue::restore_overwritten(const StoreCalls::Interrupted& interrupted) {
+  Reply reply = add_overwritten(interrupted);
+  if (reply.status == Status::ok && ahead_ != ahead_at_join_) {
+    int tries = 0;
+    do {
+      reply = update_list(true);
+    } while (has_place_ && reply.status == Status::conflict && ++tries < repair_tries);
+  }
+  if (!has_failed(reply)) {
+    overwritten_.reset();
+  }
+  return reply;
 }
 
 std::optional<std::string> LockQueue::predecessor() const {
@@ -176,7 +229,12 @@ void LockQueue::drop_ahead(Waiters::iterator from, Waiters::iterator to) {
   ahead_.erase(from, to);
 }
 
-Reply LockQueue::keep_place() {
+Reply LockQueue::keep_place(const StoreCalls::Interrupted& interrupted) {
+  if (overwritten_ && has_place_) {
+    if (Reply restored = restore_overwritten(interrupted); has_failed(restored)) {
+      return restored;
+    }
+  }
   if (host::run_now() < renewal_due()) {
     return {};
   }
@@ -222,7 +280,7 @@ Reply LockQueue::update_list(bool stays) {
     return {};
   }
   rpc::Batch batch = write_of_list(key_, kept);
-  batch.guards = {{.key = key_, .value = list.value, .absent = list.status != Status::ok}};
+  batch.guards = {guard_of_list(key_, list)};
   if (kept.empty()) {
     batch.writes = {erasure_of_key(key_), erasure_of_key(key_of(first_waiter))};
   }
@@ -239,11 +297,18 @@ std::vector<Write> LockQueue::writes_of_taking() const {
   return {erasure_of_key(key_of(self_)), {key_of(first_waiter), self_}};
 }
 
+void LockQueue::on_taken() {
+  has_place_ = has_key_ = false;
+  overwritten_.reset();
+}
+
 void LockQueue::leave() {
-  has_place_ = false;
-  if (!self_.empty() && !(has_key_ && has_failed(store_.call(rpc::kv_delete, {key_of(self_)})))) {
+  const bool had_place = std::exchange(has_place_, false);
+  if (!self_.empty() && !(has_key_ && has_failed(store_.call(rpc::kv_delete, {key_of(self_)}))) &&
+      !(had_place && has_failed(add_overwritten({})))) {
     update_list(false);
   }
+  overwritten_.reset();
   has_key_ = false;
   self_.clear();
 }

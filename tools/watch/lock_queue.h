@@ -31,10 +31,12 @@ class LockQueue {
   const std::string& key() const { return key_; }
   bool has_place() const { return has_place_; }
 
+  /// Tells it the position of a watch of key() that has just begun. That saves join() a try.
+  void note_position(Revision revision);
   /// Reads the list. All its waiters are ahead then. `not_found`: there is no list.
   Reply read();
-  /// Takes a place behind them, and behind all who have joined since. After a failure, read() and
-  /// join again: that replaces the place, if there is one.
+  /// Takes a place behind them, and behind all who have joined since. Call keep_place() next. After
+  /// a failure without a place, read() and join again: that replaces a place that it can't know of.
   Reply join();
 
   /// The place of the nearest waiter ahead. Nothing: this one is the first.
@@ -44,24 +46,32 @@ class LockQueue {
   Reply drop_predecessor();
 
   Instant renewal_due() const { return has_place_ ? renewed_at_ + life_ / 3 : never; }
-  /// Renews the place and the list, if that is due. has_place() tells if the place had expired.
-  Reply keep_place();
+  /// Puts back the waiters that join() has overwritten. Renews the place and the list, if that is
+  /// due. has_place() tells if the place had expired.
+  Reply keep_place(const StoreCalls::Interrupted& interrupted);
 
   /// The writes that give up the place, for the batch that takes the lock.
   std::vector<Write> writes_of_taking() const;
   /// Call it when that batch has succeeded.
-  void on_taken() { has_place_ = has_key_ = false; }
+  void on_taken();
   /// After a wait in vain, or after the lock's release. The last waiter erases the list. What it
   /// fails to erase expires.
   void leave();
 
  private:
   using Waiters = std::vector<std::string>;
+  /// What the list held before a write without a guard.
+  struct Overwritten {
+    Waiters waiters;  // all that were in it up to `position`
+    Position position;
+  };
 
   std::string key_of(const std::string& waiter) const { return key_ + ":" + waiter; }
   void drop_ahead(Waiters::iterator from, Waiters::iterator to);
   Reply renew_if_due();
-  void add_concurrent_waiters(Revision joined);
+  Reply write_place(std::vector<Guard> guards);
+  Reply add_overwritten(const StoreCalls::Interrupted& interrupted);
+  Reply restore_overwritten(const StoreCalls::Interrupted& interrupted);
   Reply update_list(bool stays);
 
   StoreCalls& store_;
@@ -71,6 +81,12 @@ class LockQueue {
   Waiters ahead_;
   std::unordered_set<std::string> gone_;  // were ahead, or its own earlier name
   Revision list_revision_ = 0;            // when it last read or wrote the list
+  Guard list_as_read_;
+  std::optional<Overwritten> overwritten_;  // until these are in the list again
+  Waiters ahead_at_join_;
+  Revision joined_at_ = 0;
+  Revision recent_ = 0;  // the list's history reaches back to it
+  Instant recent_until_{};
   Instant renewed_at_{};
   bool has_place_ = false;
   bool has_key_ = false;  // the key of its place may exist

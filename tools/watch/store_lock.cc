@@ -75,7 +75,10 @@ Reply StoreLock::watch_once_a_connection(const Interrupted& interrupted) {
   if (connections_at_watch_ != 0 && connections_at_watch_ == store_.connections()) {
     return {};
   }
-  const WatchReply now = store_.watch({.key = name_}, interrupted);
+  const WatchReply now = store_.watch({.key = queue_->key()}, interrupted);
+  if (now.status == Status::ok) {
+    queue_->note_position(now.position.revision);
+  }
   connections_at_watch_ = now.status == Status::ok ? store_.connections() : 0;
   return {.status = now.status, .why = now.why};
 }
@@ -100,7 +103,7 @@ std::optional<Reply> StoreLock::take_or_join(Instant until) {
 /// soon as it has expired, so the last look is a read.
 std::optional<Reply> StoreLock::advance(Instant until, const Interrupted& interrupted) {
   const bool is_last_look = host::run_now() >= until;
-  if (Reply kept = queue_->keep_place(); has_failed(kept)) {
+  if (Reply kept = queue_->keep_place(interrupted); has_failed(kept)) {
     return kept;
   }
   if (!queue_->has_place() && !is_last_look) {
