@@ -67,6 +67,30 @@ def test_a_lost_lock_ends_a_worker_that_has_outlived_the_command(box, db, lock, 
     assert locker.wait() == 75 and has_ended(worker)
 
 
+@pytest.mark.parametrize("has_terminal", [False, True])
+@pytest.mark.parametrize("wrapper", [["timeout", "1h"], ["setsid"]], ids=" ".join)
+def test_a_group_that_the_command_makes_is_covered_too(box, db, lock, has_terminal, wrapper):
+    needs(wrapper[0])
+    words = [*lock, "--ttl", "1500ms", "--", *wrapper, "sh", "-c", "trap '' TERM; sleep 1h & echo ids $$ $!"]
+    locker = at_terminal(box, *words) if has_terminal else box.start(*words)
+    shell, worker = ids_in(locker.out)
+    try:
+        eventually(lambda: has_ended(shell))
+        db.set("job", "a thief")
+        assert locker.wait() == 75 and has_ended(worker)
+    finally:
+        if not has_ended(worker):
+            os.kill(worker, signal.SIGKILL)
+
+
+def test_ctrl_c_reaches_a_group_that_the_command_makes(box, db, lock):
+    needs("timeout")
+    locker = at_terminal(box, *lock, "--", "timeout", "1h", "sh", "-c", "echo started; exec sleep 1h")
+    locker.out.take("started")
+    locker.type(b"\x03")
+    assert locker.wait() == 128 + signal.SIGINT and db.get("job") is None
+
+
 def test_a_daemon_and_its_zombie_do_not_hold_the_lock(box, db, lock):
     daemon = "import os, sys\nif os.fork() and not os.setsid(): print('ids 0', os.getpid(), flush=True), input()"
     locker = box.start(*lock, "--", "sh", "-c", 'exec 3<&0; "$0" -c "$1" <&3 &', sys.executable, daemon,

@@ -104,6 +104,20 @@ bool has_child(idtype_t kind, pid_t group = 0) {
   return ::waitid(kind, static_cast<id_t>(group), &info, WEXITED | WNOHANG | WNOWAIT) == 0;
 }
 
+/// The ID of a child that has made a group and ended. Others can join that until it is reaped.
+/// Negative after a failure.
+pid_t found_group() {
+  const pid_t founder = ::fork();
+  if (founder == 0) {
+    ::setpgid(0, 0);
+    ::_exit(0);
+  }
+  siginfo_t info{};
+  return founder < 0 || ::waitid(P_PID, static_cast<id_t>(founder), &info, WEXITED | WNOWAIT) < 0
+             ? -1
+             : founder;
+}
+
 }  // namespace
 
 ChildCommand::ChildCommand() : descriptors_(numbers_in_folder("/proc/self/fd")) {
@@ -152,17 +166,18 @@ Result<> ChildCommand::start(std::vector<std::string> words) {
   }
   ::prctl(PR_SET_CHILD_SUBREAPER, 1);  // the command's orphans stay descendants, and get reaped
   has_group_ = !host::Descriptor{::open("/dev/tty", O_RDONLY | O_CLOEXEC)}.open();
-  pid_ = ::fork();
+  // The command must not lead the group: setsid would fork, and its parent would end at once.
+  group_ = has_group_ ? found_group() : ::getpgrp();
+  pid_ = group_ < 0 ? -1 : ::fork();
   if (pid_ < 0) {
     return Error{std::string{"can't start a process: "} + std::strerror(errno)};
   }
   if (has_group_) {
-    ::setpgid(pid_, pid_);  // by both, so that it holds whichever runs first
+    ::setpgid(pid_, group_);  // by both, so that it holds whichever runs first
   }
   if (pid_ == 0) {
     become(words, parent);
   }
-  group_ = has_group_ ? pid_ : ::getpgrp();
   return {};
 }
 
@@ -202,9 +217,12 @@ std::optional<int> ChildCommand::wait(Instant until) {
     const timespec span = host::timespec_of(left);
     siginfo_t info{};
     const int signal = ::sigtimedwait(&signals_, &info, &span);
-    // The terminal's Ctrl-C and Ctrl-\ reach the whole group by themselves.
+    // The terminal's Ctrl-C and Ctrl-\ reach this group by themselves, but no other.
     if (!has_group_ && (signal == SIGINT || signal == SIGQUIT) && info.si_code == SI_KERNEL) {
       has_seen_ctrl_c_ = has_seen_ctrl_c_ || signal == SIGINT;
+      if (targets().contains(-pid_)) {
+        ::kill(-pid_, signal);
+      }
     } else if (signal > 0 && signal != SIGCHLD) {
       send(signal);
     } else if (signal < 0 && left == Duration{}) {
@@ -231,20 +249,20 @@ bool ChildCommand::has_ended() {
   // A process that ends while /proc is read may leave a child that the list lacks.
   do {
     if (!status_ || ((has_group_ || strangers_.empty()) && has_child(P_PGID, group_)) ||
-        (survivor_ != 0 && kinship_of(survivor_).group == group_)) {
+        has_child(P_PGID, pid_) || (survivor_ != 0 && is_its_group(kinship_of(survivor_).group))) {
       return false;
     }
-    const std::vector<pid_t> living = has_child(P_ALL) ? members() : std::vector<pid_t>{};
-    survivor_ = living.empty() ? 0 : living.front();
+    const auto living = has_child(P_ALL) ? members() : std::map<pid_t, pid_t>{};
+    survivor_ = living.empty() ? 0 : living.begin()->first;
   } while (survivor_ != 0 || reap());
   return true;
 }
 
-/// The living descendants of the command in its group.
-std::vector<pid_t> ChildCommand::members() const {
+/// The living descendants of the command in its groups, each with its group.
+std::map<pid_t, pid_t> ChildCommand::members() const {
   const std::map<pid_t, Kinship> all = living_processes();
   const pid_t self = ::getpid();
-  std::vector<pid_t> found;
+  std::map<pid_t, pid_t> found;
   for (const auto& [pid, kinship] : all) {
     auto ancestor = all.find(pid);
     // The limit ends a circle, which reused IDs can make.
@@ -252,24 +270,37 @@ std::vector<pid_t> ChildCommand::members() const {
          ancestor != all.end() && ancestor->second.parent != self && steps < all.size(); ++steps) {
       ancestor = all.find(ancestor->second.parent);
     }
-    if (kinship.group == group_ && ancestor != all.end() && ancestor->second.parent == self &&
+    if (is_its_group(kinship.group) && ancestor != all.end() && ancestor->second.parent == self &&
         std::ranges::find(strangers_, ancestor->first) == strangers_.end()) {
-      found.push_back(pid);
+      found.emplace(pid, kinship.group);
     }
   }
   return found;
 }
 
-void ChildCommand::send(int signal) const {
+/// As kill() takes them. A group needs a known member: the ID of an empty one can be reused.
+std::set<pid_t> ChildCommand::targets() const {
+  std::set<pid_t> found;
   if (has_ended_) {
-    return;  // its ID may belong to another process now
+    return found;
   }
-  std::vector<pid_t> targets = has_group_ ? std::vector{-group_} : members();
-  if (!status_ && (has_group_ ? ::getpgid(pid_) != group_
-                              : std::ranges::find(targets, pid_) == targets.end())) {
-    targets.push_back(pid_);  // it has left the group
+  const auto is_shared = [this](pid_t group) { return !has_group_ && group == group_; };
+  for (const auto& [pid, group] : members()) {
+    found.insert(is_shared(group) ? pid : -group);
   }
-  for (const pid_t target : targets) {
+  for (const pid_t group : {group_, pid_}) {  // these need no /proc
+    if (!is_shared(group) && has_child(P_PGID, group)) {
+      found.insert(-group);
+    }
+  }
+  if (!status_ && !found.contains(-::getpgid(pid_))) {
+    found.insert(pid_);
+  }
+  return found;
+}
+
+void ChildCommand::send(int signal) const {
+  for (const pid_t target : targets()) {
     ::kill(target, signal);
   }
 }

@@ -1,8 +1,9 @@
 // The command that `quintet lock` runs, with the processes that it starts in its process group.
 //
-// Without a terminal it gets a group of its own, so that one signal reaches all of them. With a
-// terminal it stays in this group, as under flock: it reads from the terminal, shares that with the
-// rest of a pipeline, and stops with it. Then /proc tells which members descend from the command.
+// Without a terminal it gets a new group, so that one signal reaches all of them. With a terminal
+// it stays in this group, as under flock: it reads from the terminal, shares that with the rest of
+// a pipeline, and stops with it. Then /proc tells which members descend from the command. If the
+// command makes a group of its own, as timeout and setsid do, that one counts too.
 //
 // The command gets the descriptors, ignored signals and signal mask that this program got. It dies
 // when this process dies.
@@ -11,7 +12,9 @@
 #include <sys/types.h>
 
 #include <csignal>
+#include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -45,7 +48,9 @@ class ChildCommand {
   [[noreturn]] void become(std::vector<std::string>& words, pid_t parent) const;
   bool reap();
   bool has_ended();
-  std::vector<pid_t> members() const;
+  bool is_its_group(pid_t group) const { return group == group_ || group == pid_; }
+  std::map<pid_t, pid_t> members() const;
+  std::set<pid_t> targets() const;
 
   sigset_t signals_{};
   std::vector<int> descriptors_;  // inherited; sorted
