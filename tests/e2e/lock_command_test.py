@@ -68,7 +68,8 @@ def test_a_lost_lock_ends_a_worker_that_has_outlived_the_command(box, db, lock, 
 
 
 @pytest.mark.parametrize("has_terminal", [False, True])
-@pytest.mark.parametrize("wrapper", [["timeout", "1h"], ["setsid"]], ids=" ".join)
+@pytest.mark.parametrize("wrapper", [["timeout", "1h"], ["setsid"], ["sh", "-c", 'timeout 1h "$@"; true', "script"]],
+                         ids=["timeout", "setsid", "script"])
 def test_a_group_that_the_command_makes_is_covered_too(box, db, lock, has_terminal, wrapper):
     needs(wrapper[0])
     words = [*lock, "--ttl", "1500ms", "--", *wrapper, "sh", "-c", "trap '' TERM; sleep 1h & echo ids $$ $!"]

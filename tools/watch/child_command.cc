@@ -66,6 +66,12 @@ std::vector<int> numbers_in_folder(const char* folder) {
 struct Kinship {
   pid_t parent = 0;
   pid_t group = 0;
+  pid_t session = 0;
+
+  /// For a descendant. The command itself may begin a session.
+  bool belongs_to(pid_t command) const {
+    return parent != 0 && (session == ::getsid(0) || session == command);
+  }
 };
 
 /// All 0 if the process has ended, also if nobody has reaped it.
@@ -76,7 +82,7 @@ Kinship kinship_of(pid_t pid) {
   std::istringstream fields{stat.substr(stat.rfind(')') + 1)};
   char state = 'Z';
   Kinship kinship;
-  fields >> state >> kinship.parent >> kinship.group;
+  fields >> state >> kinship.parent >> kinship.group >> kinship.session;
   // A process whose first thread has ended looks like a zombie too.
   const bool has_ended =
       state == 'Z' &&
@@ -249,7 +255,7 @@ bool ChildCommand::has_ended() {
   // A process that ends while /proc is read may leave a child that the list lacks.
   do {
     if (!status_ || ((has_group_ || strangers_.empty()) && has_child(P_PGID, group_)) ||
-        has_child(P_PGID, pid_) || (survivor_ != 0 && is_its_group(kinship_of(survivor_).group))) {
+        has_child(P_PGID, pid_) || (survivor_ != 0 && kinship_of(survivor_).belongs_to(pid_))) {
       return false;
     }
     const auto living = has_child(P_ALL) ? members() : std::map<pid_t, pid_t>{};
@@ -258,7 +264,7 @@ bool ChildCommand::has_ended() {
   return true;
 }
 
-/// The living descendants of the command in its groups, each with its group.
+/// The living descendants of the command, without daemons, each with its group.
 std::map<pid_t, pid_t> ChildCommand::members() const {
   const std::map<pid_t, Kinship> all = living_processes();
   const pid_t self = ::getpid();
@@ -270,7 +276,7 @@ std::map<pid_t, pid_t> ChildCommand::members() const {
          ancestor != all.end() && ancestor->second.parent != self && steps < all.size(); ++steps) {
       ancestor = all.find(ancestor->second.parent);
     }
-    if (is_its_group(kinship.group) && ancestor != all.end() && ancestor->second.parent == self &&
+    if (kinship.belongs_to(pid_) && ancestor != all.end() && ancestor->second.parent == self &&
         std::ranges::find(strangers_, ancestor->first) == strangers_.end()) {
       found.emplace(pid, kinship.group);
     }
@@ -284,7 +290,7 @@ std::set<pid_t> ChildCommand::targets() const {
   if (has_ended_) {
     return found;
   }
-  const auto is_shared = [this](pid_t group) { return !has_group_ && group == group_; };
+  const auto is_shared = [](pid_t group) { return group == ::getpgrp(); };
   for (const auto& [pid, group] : members()) {
     found.insert(is_shared(group) ? pid : -group);
   }

@@ -2,8 +2,8 @@
 //
 // Without a terminal it gets a new group, so that one signal reaches all of them. With a terminal
 // it stays in this group, as under flock: it reads from the terminal, shares that with the rest of
-// a pipeline, and stops with it. Then /proc tells which members descend from the command. If the
-// command makes a group of its own, as timeout and setsid do, that one counts too.
+// a pipeline, and stops with it. Then /proc tells which members descend from the command. Further
+// groups count too, such as those of timeout. Only a daemon, which begins a session, does not.
 //
 // The command gets the descriptors, ignored signals and signal mask that this program got. It dies
 // when this process dies.
@@ -48,7 +48,6 @@ class ChildCommand {
   [[noreturn]] void become(std::vector<std::string>& words, pid_t parent) const;
   bool reap();
   bool has_ended();
-  bool is_its_group(pid_t group) const { return group == group_ || group == pid_; }
   std::map<pid_t, pid_t> members() const;
   std::set<pid_t> targets() const;
 

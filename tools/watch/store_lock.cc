@@ -12,7 +12,7 @@ namespace {
 constexpr int release_tries = 3;
 
 Reply held_by_another() {
-  return {.status = Status::conflict, .why = "another client holds it"};
+  return {.status = Status::conflict, .why = "another client holds it, or is ahead in the queue"};
 }
 
 }  // namespace

@@ -11,8 +11,8 @@ namespace kv {
 namespace {
 
 constexpr const char* why_history_is_gone =
-    "this server's history (--history-max) does not reach back to that position: read the keys "
-    "again";
+    "that position is from before a restore, or older than this server's history (--history-max): "
+    "read the keys again";
 constexpr const char* why_position_is_unknown =
     "this store has never been at that position: read the keys again";
 constexpr const char* why_no_prefixes =

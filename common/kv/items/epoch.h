@@ -29,8 +29,8 @@ struct SkippedRevisions {
   Revision to = 0;
 
   bool contains(Revision revision) const { return from < revision && revision < to; }
-  /// The revision is this store's after all. In phase 3, each coordinator jumps at its own time, and
-  /// one may still count from 1.
+  /// The revision is this store's after all. In phase 3, each coordinator jumps at its own time,
+  /// and one may still count from 1.
   void leave_out(Revision revision) {
     if (contains(revision)) {
       (revision < epoch_least ? from : to) = revision;
