@@ -217,7 +217,10 @@ void TwoPhaseReplica::receive(Instant now, NodeId from, ByteView message, Effect
   message.remove_prefix(1);
   if (from != self_) {
     route(now, from, kind, message, out);
-    return participant_.take_changes(out);
+    if (alive_.participant) {
+      participant_.take_changes(out);
+    }
+    return;
   }
   const auto durable = wire::decode<Durable>(message);
   check(kind == MessageKind::durable && durable.has_value());
@@ -479,7 +482,9 @@ void TwoPhaseReplica::flush(Instant now, Effects& out) {
     scheduler_.flush(now, out);
     coordinator_.record_commits(out);
   }
-  participant_.take_changes(out);
+  if (alive_.participant) {  // or its recovery would be recorded, and published again
+    participant_.take_changes(out);
+  }
   if (is_out()) {
     heartbeat_at_ = never;  // so that no coordinator waits for its vote
   } else if (now >= heartbeat_at_) {

@@ -126,6 +126,22 @@ BOOST_AUTO_TEST_CASE(the_copies_of_a_waiting_write_share_its_place_and_its_reply
   BOOST_TEST(cluster.at(3).participant().state().applied() == 3U);
 }
 
+BOOST_AUTO_TEST_CASE(a_participant_that_recovers_publishes_no_change_again) {
+  Cluster cluster{3};
+  BOOST_REQUIRE((cluster.told(1, put(cluster.key_of_home(1), "v")).status == Status::ok));
+  std::size_t bytes = 0;
+  cluster.on_effects = [&bytes](NodeId, const Effects& out) {
+    for (const ChangeBatch& batch : out.changes) {
+      bytes += batch.changes.size();
+    }
+  };
+  cluster.kill_role(1, "participant");
+  cluster.pass(std::chrono::seconds{1});
+  cluster.start_role(1, "participant");
+  cluster.pass(std::chrono::seconds{1});
+  BOOST_TEST(bytes == 0U);
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 }  // namespace kv::two_phase
