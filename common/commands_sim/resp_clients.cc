@@ -76,10 +76,12 @@ ObjectRead set_read(const std::string& object, const Answer& names) {
 class RespClients final : public sim::Guests {
  public:
   void start(sim::World& world, const sim::Scenario& scenario) override;
-  const RestoredState* backup() const override { return positions_->backup(); }
+  const RestoredState* backup() const override {
+    return positions_ ? positions_->backup() : nullptr;
+  }
   void handle(const sim::Event& event) override { doors_->handle(event); }
   bool wind_down() override {
-    const bool are_subscribers_done = subscribers_->wind_down();
+    const bool are_subscribers_done = !subscribers_ || subscribers_->wind_down();
     return doors_->wind_down() && are_subscribers_done;
   }
   std::optional<sim::Violation> judge() override;
@@ -141,9 +143,13 @@ void RespClients::start(sim::World& world, const sim::Scenario& scenario) {
   pause_max_ = 8 * std::max<Duration>(calm_after(scenario), std::chrono::seconds{1}) / rounds;
   watchers_ = std::make_unique<Watchers>(world, *doors_, scenario.nodes, pause_max_ * rounds / 6);
   trials_ = std::make_unique<ScriptTrials>(world, *doors_, scenario.nodes, pause_max_ * rounds / 8);
-  positions_ =
-      std::make_unique<PositionTrials>(world, *doors_, scenario.nodes, pause_max_ * rounds / 8);
-  subscribers_ = std::make_unique<Subscribers>(world, *doors_, scenario, pause_max_ * rounds / 6);
+  // Where every request must succeed, the load stays light. Otherwise it overruns the few KiB of
+  // log that a simulated leader keeps, and a follower behind a slow link needs a snapshot.
+  if (!scenario.expect.successes_after) {
+    positions_ =
+        std::make_unique<PositionTrials>(world, *doors_, scenario.nodes, pause_max_ * rounds / 8);
+    subscribers_ = std::make_unique<Subscribers>(world, *doors_, scenario, pause_max_ * rounds / 6);
+  }
   for (Client& client : clients_) {
     client.connection =
         &doors_->connect({static_cast<std::uint32_t>(random_->between(1, scenario.nodes))});
@@ -448,7 +454,7 @@ std::optional<sim::Violation> RespClients::judge() {
   if (std::optional<std::string> wrong = watchers_->judge()) {
     return sim::Violation{"watchers_see_the_committed_history", std::move(*wrong)};
   }
-  if (std::optional<std::string> wrong = subscribers_->judge()) {
+  if (std::optional<std::string> wrong = subscribers_ ? subscribers_->judge() : std::nullopt) {
     return sim::Violation{"subscribers_get_their_messages", std::move(*wrong)};
   }
   if (std::ranges::count(history_, Result::done, &Observed::result) >= clients * rounds) {

@@ -316,9 +316,8 @@ void Subscribers::publish() {
       Published{channel_names[random_.below(channel_names.size())], random_.chance(0.7), tick()});
   std::vector<Words> commands{{"PUBLISH", message.channel, std::to_string(number)}};
   if (!message.is_ordered) {
-    // Where every request must succeed, the load is light: a slow follower needs no snapshot.
-    const std::size_t bytes = scenario_.expect.successes_after ? 1 : long_value_bytes;
-    const Words write{"SET", "filler" + std::to_string(number % 2), std::string(bytes, 'v')};
+    const Words write{"SET", "filler" + std::to_string(number % 2),
+                      std::string(long_value_bytes, 'v')};
     commands = {{"SELECT", "9"}, {"MULTI"}, write, commands.front(), {"EXEC"}};
   }
   const auto on_answer = [=, this, left = commands.size(), since = world_.now(),
