@@ -12,6 +12,7 @@
 #include "common/wire/journal_format.h"
 #include "tests/common/host/memory_disk.h"
 #include "tests/common/host/opened_journal.h"
+#include "tests/eventually.h"
 
 namespace kv::opened_journal {
 namespace {
@@ -289,8 +290,9 @@ BOOST_AUTO_TEST_CASE(space_is_used_again_so_that_a_truncated_journal_stays_small
     opened.append_durably(numbered(i, i + 1, 900));
     opened.journal->truncate_before(i);
   }
+  // Records that wait for a spare go first, so old segments may be freed after the last append.
+  BOOST_TEST(eventually([&disk] { return disk.bytes_used() <= 5U * 16 * 1024; }));
   opened.journal->close();
-  BOOST_TEST(disk.bytes_used() <= 5U * 16 * 1024);
   opened.journal.reset();
   Opened again;
   BOOST_REQUIRE_MESSAGE(again.open(disk, 399), again.why);
