@@ -101,11 +101,11 @@ bool is_wiring(std::string_view path) {
 
 /// Files of pure folders that are not pure themselves.
 constexpr std::string_view impure_files[] = {
-    "common/core/mutex.",              // only for impure code
-    "common/core/progress_mark.",      // one thread counts its commands, and another reads that
-    "common/host_core/busy_time.",     // the same
-    "common/kv/sharded_store.",        // has a lock for each shard
-    "common/kv/views/",                // a script reads them on another thread
+    "common/core/mutex.",           // only for impure code
+    "common/core/progress_mark.",   // one thread counts its commands, and another reads that
+    "common/host_core/busy_time.",  // the same
+    "common/kv/sharded_store.",     // has a lock for each shard
+    "common/kv/views/",             // a script reads them on another thread
     "common/kv/changes/awaited_reply.",
     "common/kv/changes/change_feed.",  // where the store's thread meets those of the watchers
     "common/kv/changes/watch.",
