@@ -18,7 +18,7 @@ BOOST_AUTO_TEST_CASE(a_first_request_of_either_dialect_may_be_split_at_every_byt
   check_every_split("\r\n\r\nGET a\n", std::string{"ERROR no verb: PUT, GET, DELETE, CAS, MULTI, "
                                                    "PING or EXIT\nERROR no verb: PUT, GET, DELETE, "
                                                    "CAS, MULTI, PING or EXIT\nVALUE a\n"});
-  for (const std::size_t bytes : {0x0a05, 0x0d0a, 0x2050, 0x5055}) {
+  for (const std::size_t bytes : {0x0a05U, 0x0d0aU, 0x2050U, 0x5055U}) {
     const std::string value(bytes - std::string_view{"PUT k "}.size(), 'v');
     Conversation talk;
     const Bytes first = frame_of("PUT k " + value);
