@@ -39,6 +39,7 @@ class Rehearsal:
         self.load = None
         self.history = []  # up to the loss of the majority
         self.backup_run = None  # its start and its end
+        self.losing_command = ""
 
     def sentence(self, name, holds, details=""):
         return pages.sentence(f"phase {self.phase}: {name}", holds, details)
@@ -127,13 +128,17 @@ class Rehearsal:
         self.sentence("five new processes run", len(set(self.machines.replica_pids()) - set(pids)) == len(NODES))
 
     def back_up(self, block):
-        [command] = commands_in(block.lines)
+        *_, command = commands_in(block.lines)
+        self.type_block(block)
+        self.type_command(f"(cd / && env -i PATH=$PATH sh {Path.cwd()}/back-up.sh)")  # as cron does
         self.spread_clients()
         with self.load.at_full_speed():
             self.load.all_write_again()
             began = now()
             self.type_command(command)
             self.backup_run = began, now()
+        files = sorted(Path().glob("*.backup"))
+        self.sentence("three backups have left three files", len(files) == 3, files)
         self.require("then every client writes again", self.load.all_write_again())
         self.require("a token and a pair of keys come after the backup", comes_true(lambda: (
             any(call > self.backup_run[1] for call, _, _ in self.load.all_of("tokens"))
@@ -142,8 +147,8 @@ class Rehearsal:
 
     def lose_majority(self, block):
         reads = read_back(self.connect(3), self.load.all_of("history"))
-        lose, *rest = commands_in(block.lines)
-        self.type_command(lose)
+        self.losing_command, *rest = commands_in(block.lines)
+        self.type_command(self.losing_command)
         lost = now()
         for command in rest:
             self.type_command(command)
@@ -168,6 +173,11 @@ class Rehearsal:
         for what, false in falsified(self.history, contents, self.backup_run).items():
             self.sentence(f"that check notices {what}", self.judge.why_no_moment(self.history, false, self.backup_run))
         self.check_clients_return()
+        for _ in range(2):  # a plain `mv` to one name fails only at the third time
+            self.type_command(self.losing_command)
+            self.type_block(block)
+        kept = sorted(self.machines.folder_of(5).glob("var/lib/quintet/lost*/owner"))
+        self.sentence("each of three restores has kept the survivor's data", len(kept) == 3, kept)
 
     def check_clients_return(self):
         old_tokens = len(self.load.all_of("tokens"))
