@@ -10,6 +10,7 @@
 #include "common/host/process/server_process.h"
 #include "common/kv/command.h"
 #include "tools/copy/page_copier.h"
+#include "tools/copy/safe_text.h"
 
 namespace kv::copy {
 namespace {
@@ -23,6 +24,10 @@ Copier::Copier(const Route& route, CopyReport& report, std::function<void()> on_
     : route_(route), report_(report), on_key_(std::move(on_key)) {}
 
 Result<> Copier::run(std::optional<std::uint32_t> from, std::optional<std::uint32_t> to) {
+  const ServerInfo& source = route_.source.info();
+  if (auto current = check_source(source); !current) {
+    return current;
+  }
   if (auto selected = select_named(from.value_or(0), to.value_or(from.value_or(0))); !selected) {
     return selected;
   }
@@ -31,6 +36,43 @@ Result<> Copier::run(std::optional<std::uint32_t> from, std::optional<std::uint3
   }
   compare_clocks();
   name_what_is_no_key();
+  if (source.is_replica()) {
+    report_.note(fmt::format(
+        "the source is a replica, which last heard its master {} s before the copy began; it may "
+        "lack the latest writes",
+        source.number("master_last_io_seconds_ago")));
+  }
+  const Result<> copied = copy_databases(from, to);
+  return copied ? recheck_source() : copied;
+}
+
+/// A Redis replica without its master answers from old keys, or from none before its first sync.
+Result<> Copier::check_source(const ServerInfo& now) const {
+  if (now.is_replica() && now.text("master_link_status") != "up") {
+    return route_.source.failure(fmt::format(
+        "is a replica that {} its master {}:{}, so it may lack keys. Copy from the master, or wait "
+        "for master_link_status:up. If the master is lost for good, first send REPLICAOF NO ONE",
+        now.number("master_sync_in_progress") != 0 ? "still syncs with" : "does not reach",
+        safe_text(now.text("master_host")), now.number("master_port")));
+  }
+  const ServerInfo& first = route_.source.info();
+  if ((first.is_replica() || now.is_replica()) &&
+      first.text("master_replid") != now.text("master_replid")) {
+    return route_.source.failure("has changed its master or its role during the copy");
+  }
+  return {};
+}
+
+Result<> Copier::recheck_source() {
+  if (route_.source.info().is_quintet()) {
+    return {};
+  }
+  const auto now = route_.source.ask_info();
+  return now ? check_source(*now) : now.error();
+}
+
+Result<> Copier::copy_databases(std::optional<std::uint32_t> from,
+                                std::optional<std::uint32_t> to) {
   if (from) {
     return copy_database(*from, to.value_or(*from));
   }
@@ -153,8 +195,11 @@ Result<> Copier::copy_scanned(std::uint32_t database, RespAnswers& keys, bool ha
   if (names.empty()) {
     return {};
   }
-  const Result<> copied = copy_page(route_, std::move(names), tell);
-  return copied ? check_evictions() : copied;
+  if (auto copied = copy_page(route_, std::move(names), tell); !copied) {
+    return copied;
+  }
+  const Result<> current = recheck_source();
+  return current ? check_evictions() : current;
 }
 
 /// A full cache accepts every write, and erases other keys for it.

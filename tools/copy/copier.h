@@ -25,6 +25,9 @@ class Copier {
 
  private:
   Result<> select_named(std::uint32_t from, std::uint32_t to);
+  Result<> check_source(const ServerInfo& now) const;
+  Result<> recheck_source();
+  Result<> copy_databases(std::optional<std::uint32_t> from, std::optional<std::uint32_t> to);
   void compare_clocks();
   Result<> probe_target();
   void name_what_is_no_key();

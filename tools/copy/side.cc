@@ -89,7 +89,17 @@ Result<> Side::open() {
   if (info_.text("redis_mode") == "sentinel" || info_.text("server_mode") == "sentinel") {
     return failure("is a Sentinel, which has no keys: give the address of its master");
   }
-  return learn_commands_and_clock();
+  if (auto learned = learn_commands_and_clock(); !learned) {
+    return learned;
+  }
+  // That has waited for a server that was loading. Only now does INFO list all its databases.
+  if (info_.number("loading") != 0) {
+    if (info = ask_info(); !info) {
+      return info.error();
+    }
+    info_ = std::move(*info);
+  }
+  return {};
 }
 
 Result<> Side::log_in() {

@@ -26,6 +26,8 @@ class ServerInfo {
   /// Those with keys.
   std::vector<std::uint32_t> databases() const;
   bool is_quintet() const { return !text("quintet_version").empty(); }
+  /// Of a Redis or Valkey master. Any replica of Quintet reads the latest writes, or refuses.
+  bool is_replica() const { return !is_quintet() && !text("master_link_status").empty(); }
 
  private:
   std::map<std::string, std::string, std::less<>> fields_;
