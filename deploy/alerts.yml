@@ -78,6 +78,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The certificate of {{ $labels.instance }} ends within 14 days, or has ended."
+      - alert: QuintetReloadFailed
+        expr: quintet_reload_failed == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has refused its new certificate, password or secret: its log says why."
       - alert: QuintetRefusesConnections
         expr: increase(quintet_connections_refused_total[5m]) > 0
         labels: {severity: warning}

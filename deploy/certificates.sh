@@ -9,6 +9,7 @@ usage: ${0##*/} [--days N] DIR NAME=HOST[,HOST...]...
 Makes DIR/ca.pem and DIR/ca.key if they are missing. For each NAME it makes a new DIR/NAME.pem and
 DIR/NAME.key, for use as a server and as a client. A HOST is a host name or an IP address.
 Certificates last --days (default 365), and a new authority lasts 10 years.
+All are valid since one day ago, so that a machine with a slow clock accepts them.
 END
 }
 
@@ -46,17 +47,19 @@ request() {
     -subj "/CN=$2" -keyout "$work/$1.key" -out "$work/$1.csr"
 }
 
-# sign NAME DAYS OPTION...: with the extensions on standard input
+# sign NAME DAYS OPTION...: with the extensions on standard input. Only `openssl ca` can set the start.
 sign() {
   cat >"$work/extensions"
-  quietly x509 -req -sha256 -in "$work/$1.csr" -days "$2" -set_serial "0x$(openssl rand -hex 16)" \
+  : >"$work/index"
+  WORK=$work quietly ca -config "$work/signing" -batch -notext -rand_serial -md sha256 -outdir "$work" \
+    -in "$work/$1.csr" -startdate "$(date -u -d '1 day ago' +%Y%m%d%H%M%SZ)" -days "$2" \
     -extfile "$work/extensions" -out "$work/$1.pem" "${@:3}"
   chmod 644 "$work/$1.pem"
 }
 
 make_authority() {
   request ca "Quintet authority $(openssl rand -hex 4)"
-  sign ca 3653 -signkey "$work/ca.key" <<END
+  sign ca 3653 -selfsign -keyfile "$work/ca.key" <<END
 basicConstraints=critical,CA:TRUE,pathlen:0
 keyUsage=critical,keyCertSign,cRLSign
 subjectKeyIdentifier=hash
@@ -66,7 +69,7 @@ END
 # make_certificate NAME ALTERNATIVE_NAMES
 make_certificate() {
   request "$1" "$1"
-  sign "$1" "$days" -CA "$authority/ca.pem" -CAkey "$authority/ca.key" <<END
+  sign "$1" "$days" -cert "$authority/ca.pem" -keyfile "$authority/ca.key" <<END
 basicConstraints=critical,CA:FALSE
 keyUsage=critical,digitalSignature
 extendedKeyUsage=serverAuth,clientAuth
@@ -130,6 +133,16 @@ umask 077
 work=$(mktemp -d "$dir/.new-XXXXXX")
 trap 'rm -rf "$work"' EXIT
 printf '[req]\ndistinguished_name=names\n[names]\n' >"$work/config"
+cat >"$work/signing" <<'END'
+[ca]
+default_ca=signing
+[signing]
+database=$ENV::WORK/index
+serial=$ENV::WORK/serial
+policy=names
+[names]
+commonName=supplied
+END
 
 made=()
 authority=$dir

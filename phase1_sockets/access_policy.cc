@@ -70,6 +70,7 @@ void AccessPolicy::report_open_ports() const {
 
 bool AccessPolicy::check_certificate() {
   using Stage = host::CertificateEnd::Stage;
+  report_certificate_trouble();
   MutexLock lock{mutex_};
   const auto end = credentials_->certificate_end();
   if (!end) {
@@ -87,12 +88,30 @@ bool AccessPolicy::check_certificate() {
   return true;
 }
 
+void AccessPolicy::report_certificate_trouble() {
+  MutexLock lock{mutex_};
+  const std::string unusable = credentials_->why_unusable();
+  const std::string doubt = credentials_->doubt();
+  const bool has_changed = std::exchange(reported_unusable_, unusable) != unusable;
+  const bool is_new_doubt = std::exchange(reported_doubt_, doubt) != doubt && !doubt.empty();
+  lock.unlock();
+  if (has_changed && unusable.empty()) {
+    report(Level::info, "certificate_usable", "the certificate is usable now");
+  } else if (has_changed) {
+    report(Level::error, "certificate_unusable", "new TLS connections fail: " + unusable);
+  }
+  if (is_new_doubt) {
+    report(Level::warn, "certificate_doubt", doubt);
+  }
+}
+
 Result<> AccessPolicy::reload() {
   const host::CredentialFiles& files = credentials_->files();
   if (!files.tls.wanted() && files.password.empty() && files.secret.empty()) {
     return {};
   }
   Result<> reloaded = credentials_->reload();
+  reload_failed_ = !reloaded;
   if (reloaded) {
     host::LogWriter{log_}.write(Level::info, "event=reloaded");
   } else {
@@ -102,6 +121,9 @@ Result<> AccessPolicy::reload() {
   {
     const MutexLock lock{mutex_};
     remind_at_ = {};
+    if (reloaded) {
+      reported_doubt_.clear();
+    }
   }
   check_certificate();
   return reloaded;
@@ -114,6 +136,14 @@ host::Metric AccessPolicy::certificate_metric() const {
           .help = "When the certificate or its authority expires, in Unix time; 0 without TLS",
           .label = {},
           .value = std::chrono::duration<double>{end.time_since_epoch()}.count()};
+}
+
+host::Metric AccessPolicy::reload_metric() const {
+  return {.kind = host::Metric::Kind::gauge,
+          .name = "reload_failed",
+          .help = "Whether the last reload of certificates, password and secret was refused",
+          .label = {},
+          .value = reload_failed_ ? 1.0 : 0.0};
 }
 
 void AccessPolicy::report(Level level, std::string_view event, const std::string& why) const {

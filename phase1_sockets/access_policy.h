@@ -1,7 +1,8 @@
 // Who may use the front door's ports: which of them speak TLS, ask for the password, or stay
-// closed. It also tells the operator of open ports, of reloads and of a certificate's end.
+// closed. It also tells the operator of open ports, of reloads and of bad certificates.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <functional>
 #include <memory>
@@ -54,23 +55,32 @@ class AccessPolicy {
 
   /// Warns of each port that stays open.
   void report_open_ports() const;
-  /// Warns if the certificate ends soon or has ended: when that is new, and then once a day. Call
-  /// it every certificate_check_interval. False without TLS: then there is no need.
+  /// Warns if the certificate ends soon or has ended: when that is new, and then once a day. Also
+  /// warns when it becomes unusable. Call it every certificate_check_interval. False without TLS:
+  /// then there is no need.
   bool check_certificate();
   /// As Credentials::reload(), and reports the outcome.
   Result<> reload();
   /// certificate_end_seconds.
   host::Metric certificate_metric() const;
+  /// reload_failed.
+  host::Metric reload_metric() const;
+  /// Why new TLS connections fail now. Empty if they need not.
+  std::string why_unusable() const { return credentials_->why_unusable(); }
 
  private:
+  void report_certificate_trouble();
   void report(Level level, std::string_view event, const std::string& why) const;
 
   const Options options_;
   host::Log& log_;
   std::shared_ptr<host::Credentials> credentials_;
   PasswordCheck line_password_;
+  std::atomic<bool> reload_failed_{false};
 
   Mutex mutex_;
+  std::string reported_unusable_ QUINTET_GUARDED_BY(mutex_);
+  std::string reported_doubt_ QUINTET_GUARDED_BY(mutex_);
   host::CertificateEnd::Stage reported_ QUINTET_GUARDED_BY(mutex_){};
   Instant remind_at_ QUINTET_GUARDED_BY(mutex_){};
 };

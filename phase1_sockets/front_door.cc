@@ -319,6 +319,7 @@ std::vector<Metric> FrontDoor::metrics() const {
                      .label = {},
                      .value = static_cast<double>(log_.lines_dropped())});
   metrics.push_back(access_.certificate_metric());
+  metrics.push_back(access_.reload_metric());
   if (options_.more_figures) {
     options_.more_figures(metrics);
   }
@@ -336,6 +337,10 @@ ServerHealth FrontDoor::health() const {
   }
   if (health.why.empty() && (items_.is_local() ? !items_.healthy() : is_store_full())) {
     health.why = "the store is full (--memory-max)";
+  }
+  // Open connections go on, so it offers what it did. But this may be why it misses its peers.
+  if (const std::string why = access_.why_unusable(); !why.empty()) {
+    health.why = "new TLS connections fail: " + why + (health.why.empty() ? "" : "; ") + health.why;
   }
   return health;
 }

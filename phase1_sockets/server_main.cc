@@ -1,12 +1,12 @@
 // phase1_server: one store behind the front door.
 #include <string>
-#include <tuple>
 #include <utility>
 #include <vector>
 
 #include "common/core/result.h"
 #include "common/host/log.h"
 #include "common/host/process/before_main.h"
+#include "common/host/process/reload_requests.h"
 #include "common/host/process/server_flags.h"
 #include "common/host/process/server_process.h"
 #include "common/host/process/signal_watch.h"
@@ -80,6 +80,7 @@ Result<> start(FrontDoor& door) {
 
 int run(Settings& settings) {
   host::SignalWatch signals{"phase1_server", settings.door.drain_patience};
+  const host::ReloadRequests reloads;
   const auto opened_log = host::Log::open({.path = settings.server.log,
                                            .context = "phase=1",
                                            .level = settings.server.log_level,
@@ -128,9 +129,9 @@ int run(Settings& settings) {
   if (const Result<> started = start(**door); !started) {
     return fail(started.error());
   }
-  signals.wait([&log, &door] {
+  signals.wait([&log, &door, &reloads] {
     log.reopen();
-    std::ignore = (*door)->reload();  // it reports its outcome
+    reloads.serve([&door] { return (*door)->reload(); });
   });
   return 0;
 }
@@ -146,6 +147,9 @@ int main(int argc, char** argv) {
   sockets::declare(flags, settings);
   if (const auto exit_code = flags.parse(argc, argv)) {
     return *exit_code;
+  }
+  if (settings.server.reload_pid != 0) {
+    return host::request_reload("phase1_server", settings.server.reload_pid);
   }
   settings.door.take(settings.server);
   settings.door.threads = settings.server.threads;

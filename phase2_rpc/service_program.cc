@@ -2,11 +2,11 @@
 
 #include <memory>
 #include <string>
-#include <tuple>
 #include <utility>
 #include <vector>
 
 #include "common/host/clock.h"
+#include "common/host/process/reload_requests.h"
 #include "common/host/process/server_process.h"
 #include "common/host/process/signal_watch.h"
 #include "common/host/process/standard_output.h"
@@ -126,7 +126,11 @@ int run_service(const ServiceProgram& program, const ServiceSettings& settings) 
     host::print_error({program.name, ": ", error.message});
     return 1;
   };
+  if (settings.server.reload_pid != 0) {
+    return host::request_reload(program.name, settings.server.reload_pid);
+  }
   host::SignalWatch signals{program.name, settings.drain_patience};
+  const host::ReloadRequests reloads;
   const auto opened_log = host::Log::open({.path = settings.server.log,
                                            .context = program.log_context,
                                            .level = settings.server.log_level,
@@ -170,9 +174,9 @@ int run_service(const ServiceProgram& program, const ServiceSettings& settings) 
                                     .text());
   const Result<> ready = print_ready_line(door.ready_line() + " rpc=" + address);
   if (ready) {
-    signals.wait([&log, &door] {
+    signals.wait([&log, &door, &reloads] {
       log.reopen();
-      std::ignore = door.reload();  // it reports its outcome
+      reloads.serve([&door] { return door.reload(); });
     });
   }
   const Instant deadline = host::run_now() + settings.drain_patience;  // for all together

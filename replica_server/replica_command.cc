@@ -2,8 +2,8 @@
 #include <fmt/format.h>
 
 #include <string>
-#include <tuple>
 
+#include "common/host/process/reload_requests.h"
 #include "common/host/process/server_process.h"
 #include "common/host/process/signal_watch.h"
 #include "common/host/process/standard_output.h"
@@ -54,6 +54,9 @@ int run_replica_server(const ReplicaProgram& program, int argc, char** argv) {
   if (const auto exit_code = flags.parse(argc, argv)) {
     return *exit_code;
   }
+  if (settings.server.reload_pid != 0) {
+    return host::request_reload(program.name, settings.server.reload_pid);
+  }
   if (!again.file.empty()) {
     again.syncs = settings.server.sync != "never";
     return replay_recording(program, again);
@@ -71,6 +74,7 @@ int run_replica_server(const ReplicaProgram& program, int argc, char** argv) {
   host::prepare_server_process(program.name);
   // The front door drains first, then the host.
   host::SignalWatch signals{program.name, 2 * settings.drain_patience};
+  const host::ReloadRequests reloads;
   const HeapTrimmer heap_trimmer;
   const auto started = ReplicaServer::start(
       settings.record.empty()
@@ -84,9 +88,9 @@ int run_replica_server(const ReplicaProgram& program, int argc, char** argv) {
   if (const Result<> printed = host::print_now(server.ready_line() + "\n"); !printed) {
     return exit_with(program, printed.error());
   }
-  signals.wait([&server] {
+  signals.wait([&server, &reloads] {
     server.reopen_log();
-    std::ignore = server.reload();  // it reports its outcome
+    reloads.serve([&server] { return server.reload(); });
   });
   return 0;
 }

@@ -176,6 +176,17 @@ Result<> ReplicaServer::Parts::open_log() {
   host::CredentialFiles files = host::credential_files_of(flags.server);
   files.secret = flags.secret_file;
   files.has_peers = true;
+  files.has_other_members = [this] { return !peers_now().empty(); };
+  files.connected_peers = [this] {
+    std::vector<host::Endpoint> peers;
+    for (const PeerContact& link : transport->contacts().links) {
+      host::Endpoint peer;
+      if (link.connected_since != never && host::read_endpoint(link.address, peer).empty()) {
+        peers.push_back(std::move(peer));
+      }
+    }
+    return peers;
+  };
   auto read = host::Credentials::read(std::move(files));
   if (!read) {
     return read.error();

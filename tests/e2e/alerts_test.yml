@@ -38,6 +38,8 @@ tests:
       - {series: 'quintet_clock_skew_seconds{job="quintet",instance="good"}', values: '0.5x20'}
       - {series: 'quintet_certificate_end_seconds{job="quintet",instance="bad"}', values: '1000000x20'}
       - {series: 'quintet_certificate_end_seconds{job="quintet",instance="good"}', values: '0x20'}
+      - {series: 'quintet_reload_failed{job="quintet",instance="bad"}', values: '0x9 1x10'}
+      - {series: 'quintet_reload_failed{job="quintet",instance="good"}', values: '1x9 0x10'}
       - {series: 'quintet_connections_refused_total{job="quintet",instance="bad"}', values: '0+1x20'}
       - {series: 'quintet_connections_refused_total{job="quintet",instance="good"}', values: '7x20'}
       - {series: 'quintet_log_lines_dropped_total{job="quintet",instance="bad"}', values: '0+1x20'}
@@ -61,6 +63,7 @@ tests:
           - {labels: '{alertname="QuintetStoreFull",instance="bad"}', value: 1}
           - {labels: '{alertname="QuintetClockSkew",instance="bad"}', value: 1}
           - {labels: '{alertname="QuintetCertificateEndsSoon",instance="bad"}', value: 1}
+          - {labels: '{alertname="QuintetReloadFailed",instance="bad"}', value: 1}
           - {labels: '{alertname="QuintetRefusesConnections",instance="bad"}', value: 1}
           - {labels: '{alertname="QuintetDropsLogLines",instance="bad"}', value: 1}
 

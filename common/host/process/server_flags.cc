@@ -216,6 +216,15 @@ void add_server_flags(Flags& flags, Phase phase, ServerFlags& target,
                     : std::string{"--tcp, --udp"} + (phase >= Phase::rpc ? ", --rpc" : "") +
                           ": all are off, so no client could connect";
   });
+  flags.add_value(
+      "--reload", "PID", "",
+      [&target](std::string_view text) {
+        std::uint64_t pid = 0;
+        std::string why = read_number(text, {.least = 1, .most = INT32_MAX}, pid);
+        target.reload_pid = static_cast<std::uint32_t>(pid);
+        return why;
+      },
+      "instead of serving: sends SIGHUP to that server, waits, and fails if it refuses its files");
   flags.topic("Limits and timeouts");
   flags.add("--memory-max", target.memory_max,
             "of the store: beyond it writes are refused, and deletes go on; 0: no limit");
@@ -247,9 +256,13 @@ void add_server_flags(Flags& flags, Phase phase, ServerFlags& target,
 }
 
 CredentialFiles credential_files_of(const ServerFlags& flags) {
+  const TlsPorts& tls = flags.tls_ports;
   return {.tls = flags.security.tls,
           .password = flags.password_file,
-          .password_guards_all = flags.password_guards_all};
+          .password_guards_all = flags.password_guards_all,
+          .has_tls_port = !flags.rpc.off || (tls.tcp && !flags.tcp.off) ||
+                          (tls.http && !flags.http.off) || (tls.resp && !flags.resp.off) ||
+                          (tls.memcache && !flags.memcache.off)};
 }
 
 std::vector<std::string> open_port_warnings(const ServerFlags& flags) {

@@ -54,6 +54,8 @@ struct ServerFlags {
   NoticeChoice notices{};
 
   bool log_steps = false;  // see Log::Options::steps; then `log_level` is debug
+
+  std::uint32_t reload_pid = 0;  // not 0: call request_reload() instead of serving
 };
 
 /// Declares the flags of `phase`. After parse(), `log` and `data` are set, and --peers includes

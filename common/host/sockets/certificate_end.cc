@@ -17,11 +17,13 @@
 namespace kv::host {
 namespace {
 
-/// 1970 if the date can't be read: no handshake accepts such a certificate either.
-WallTime not_after(const X509* certificate) {
+WallTime wall_time_of(const ASN1_TIME* time) {
   std::tm date{};
-  const bool is_read = ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &date) == 1;
-  return WallTime{std::chrono::seconds{is_read ? ::timegm(&date) : 0}};
+  return WallTime{std::chrono::seconds{ASN1_TIME_to_tm(time, &date) == 1 ? ::timegm(&date) : 0}};
+}
+
+WallTime not_after(const X509* certificate) {
+  return period_of(certificate).second;
 }
 
 WallTime end_of_authority(X509_STORE* authorities, X509* signed_one) {
@@ -37,11 +39,20 @@ WallTime end_of_authority(X509_STORE* authorities, X509* signed_one) {
 
 }  // namespace
 
-std::string CertificateEnd::text(WallTime now) const {
+std::pair<WallTime, WallTime> period_of(const x509_st* certificate) {
+  return {wall_time_of(X509_get0_notBefore(certificate)),
+          wall_time_of(X509_get0_notAfter(certificate))};
+}
+
+std::string date_text(WallTime time) {
   constexpr std::size_t up_to_seconds = 19;
   TimeStamp stamp;
+  return std::string{stamp.of(time).substr(0, up_to_seconds)} + "Z";
+}
+
+std::string CertificateEnd::text(WallTime now) const {
   return "the certificate in " + file + (at <= now ? " has expired at " : " expires at ") +
-         std::string{stamp.of(at).substr(0, up_to_seconds)} + "Z";
+         date_text(at);
 }
 
 CertificateEnd certificate_end_of(boost::asio::ssl::context& context, const TlsFiles& files) {

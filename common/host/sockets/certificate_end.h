@@ -4,11 +4,20 @@
 #include <chrono>
 #include <cstdint>
 #include <string>
+#include <utility>
 
 #include "common/core/time.h"
 #include "common/host/sockets/tls.h"
 
+struct x509_st;  // from OpenSSL
+
 namespace kv::host {
+
+/// From when on a certificate is valid, and from when on it is expired. 1970 for a date that can't
+/// be read.
+std::pair<WallTime, WallTime> period_of(const x509_st* certificate);
+/// As "2027-01-31T12:00:00Z".
+std::string date_text(WallTime time);
 
 struct CertificateEnd {
   enum class Stage : std::uint8_t { far, soon, passed };

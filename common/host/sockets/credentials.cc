@@ -53,14 +53,11 @@ Result<> Credentials::reload() {
   if (!loaded) {
     return loaded.error();
   }
-  const WallTime now = wall_now();
-  if (const auto& end = loaded->values.end;
-      end && before.end && end->at <= now && before.end->at > now) {
-    return Error{"TLS: " + end->text(now)};
+  if (const std::string why = why_worse(before, loaded->values); !why.empty()) {
+    return Error{"TLS: " + why};
   }
-  if (files_.has_peers && before.trusts_own_certificate && !loaded->values.trusts_own_certificate) {
-    return Error{"TLS: no authority in " + files_.tls.authority + " has signed " +
-                 files_.tls.certificate + ": add the new authority there first, at all replicas"};
+  if (Result<> tried = try_peers(before, *loaded); !tried) {
+    return tried;
   }
   lock.lock();
   if (loaded->server_tls) {
@@ -70,6 +67,71 @@ Result<> Credentials::reload() {
     renew_tls(*client_tls_, std::move(loaded->client_tls));
   }
   values_ = std::move(loaded->values);
+  return {};
+}
+
+bool Credentials::calls_peers() const {
+  return files_.has_peers && (!files_.has_other_members || files_.has_other_members());
+}
+
+/// What the other side trusts is unknown here. So where it matters, only a change for the worse
+/// counts.
+std::string Credentials::why_worse(const Values& before, const Values& fresh) const {
+  const CertificateCheck& old = before.check;
+  const CertificateCheck& check = fresh.check;
+  if (old.has_same_chain(check) && old.has_same_authorities(check) &&
+      (fresh.password != before.password || fresh.secret != before.secret)) {
+    return {};  // a bad certificate must not keep a leaked password in use
+  }
+  const WallTime now = wall_now();
+  const bool has_peers = calls_peers();
+  if (std::string why = check.why_unusable(now, has_peers); !why.empty()) {
+    return why;
+  }
+  if (old.has_intermediate() && check.lacks_issuer()) {
+    return files_.tls.certificate + " lacks its chain: append the authority that has signed it";
+  }
+  if (!check.why_untrusted().empty()) {
+    // A public authority's certificate always comes with a chain.
+    if (old.why_untrusted().empty() && (has_peers || (files_.has_peers && check.lacks_issuer()))) {
+      return check.why_untrusted() +
+             ": append its intermediate authority to it, or add the new authority there first, at "
+             "all replicas";
+    }
+    if (fresh.end && before.end && fresh.end->at <= now && before.end->at > now) {
+      return fresh.end->text(now);
+    }
+  }
+  return has_peers && old.why_misnamed().empty() ? check.why_misnamed() : "";
+}
+
+/// Open connections show the certificates of their beginning, so only a new handshake tells what
+/// the peers have now.
+Result<> Credentials::try_peers(const Values& before, Loaded& loaded) const {
+  const bool keeps_chain = before.check.has_same_chain(loaded.values.check);
+  const bool keeps_authorities = before.check.has_same_authorities(loaded.values.check);
+  loaded.values.peer_refusal.clear();
+  if (!files_.connected_peers || (keeps_chain && keeps_authorities)) {
+    return {};
+  }
+  for (const Endpoint& peer : files_.connected_peers()) {
+    const std::string why = why_handshake_fails(*loaded.client_tls, peer);
+    if (why.empty() || !why_handshake_fails(*client_tls_, peer).empty()) {
+      continue;
+    }
+    const std::string fails =
+        "a new connection to the replica at " + to_text(peer) + " fails (" + why + ")";
+    if (keeps_chain) {
+      return Error{"with " + files_.tls.authority + ", " + fails +
+                   ": keep its authority until it has a new certificate"};
+    }
+    if (keeps_authorities) {
+      return Error{"with " + files_.tls.certificate + ", " + fails +
+                   ": add the new authority to its --tls-ca first"};
+    }
+    // If all replicas change both files at once, one must be the first.
+    loaded.values.peer_refusal = fails + ": reload it with the new files too";
+  }
   return {};
 }
 
@@ -121,7 +183,7 @@ Result<> Credentials::load_tls(Loaded& loaded) const {
   }
   loaded.server_tls = std::move(*server);
   loaded.values.end = certificate_end_of(*loaded.server_tls, files_.tls);
-  loaded.values.trusts_own_certificate = trusts_own_certificate(*loaded.server_tls);
+  loaded.values.check = CertificateCheck{*loaded.server_tls, files_.tls};
   if (files_.has_peers) {
     auto client = open_tls(files_.tls, TlsSide::client);
     if (!client) {
@@ -135,6 +197,30 @@ Result<> Credentials::load_tls(Loaded& loaded) const {
 std::optional<CertificateEnd> Credentials::certificate_end() const {
   const MutexLock lock{mutex_};
   return values_.end;
+}
+
+std::string Credentials::why_unusable() const {
+  if (!files_.tls.wanted() || !files_.has_tls_port) {
+    return {};
+  }
+  const WallTime now = wall_now();
+  MutexLock lock{mutex_};
+  const std::string alone = values_.check.why_unusable(now, false);
+  const std::string with_peers = values_.check.why_unusable(now, true);
+  lock.unlock();
+  return alone != with_peers && calls_peers() ? with_peers : alone;
+}
+
+std::string Credentials::doubt() const {
+  MutexLock lock{mutex_};
+  if (!values_.peer_refusal.empty()) {
+    return values_.peer_refusal;
+  }
+  const CertificateCheck& check = values_.check;
+  const std::string why =
+      check.why_untrusted().empty() ? check.why_misnamed() : check.why_untrusted();
+  lock.unlock();
+  return why.empty() || !calls_peers() ? "" : why + ": peers with the same flags refuse it";
 }
 
 std::string Credentials::password() const {

@@ -2,13 +2,16 @@
 // again at each reload. All its ports and its connections to peers share them.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "common/core/mutex.h"
 #include "common/core/result.h"
+#include "common/host/sockets/certificate_check.h"
 #include "common/host/sockets/certificate_end.h"
 #include "common/host/sockets/tls.h"
 
@@ -22,7 +25,12 @@ struct CredentialFiles {
   /// ask.
   bool password_guards_all = false;
   std::string secret{};
-  bool has_peers = false;  // a replica, which also is a client of others
+  bool has_peers = false;    // a replica, which also is a client of others
+  bool has_tls_port = true;  // false: nobody sees the certificate
+  /// For a replica, from any thread: whether it has other members now, and where it is connected to
+  /// them. Empty: it has some, at unknown addresses.
+  std::function<bool()> has_other_members{};
+  std::function<std::vector<Endpoint>()> connected_peers{};
 };
 
 /// Thread-safe. A reload changes values, but never whether there is one. Passwords and secrets may
@@ -35,9 +43,15 @@ class Credentials {
   static Result<std::shared_ptr<Credentials>> read(CredentialFiles files);
 
   /// Reads the files again, all or nothing: after a failure every value is as before. A pipe gives
-  /// its text only once, so its value stays. An expired certificate never replaces a valid one.
-  /// Nor, in a replica, does one that its own authority did not sign: its peers would refuse it.
+  /// its text only once, so its value stays. It refuses TLS files with which clients or peers
+  /// would fail (docs/operations/security.md). For that, a replica may try handshakes with its
+  /// peers, and wait handshake_trial_timeout for each.
   Result<> reload();
+
+  /// Why new TLS connections fail now. Empty if they need not.
+  std::string why_unusable() const;
+  /// Why a replica's peers may refuse it. Empty if no reason is known.
+  std::string doubt() const;
 
   const CredentialFiles& files() const { return files_; }
   /// Null without TLS. New connections of these contexts use the latest files.
@@ -56,7 +70,8 @@ class Credentials {
     std::string password;
     std::string secret;
     std::optional<CertificateEnd> end;
-    bool trusts_own_certificate = false;
+    CertificateCheck check;
+    std::string peer_refusal;  // in a trial, when these files were new
   };
   struct Loaded {
     Values values;
@@ -68,6 +83,9 @@ class Credentials {
   /// `before` is null at the start.
   Result<Loaded> load(const Values* before) const;
   Result<> load_tls(Loaded& loaded) const;
+  bool calls_peers() const;
+  std::string why_worse(const Values& before, const Values& fresh) const;
+  Result<> try_peers(const Values& before, Loaded& loaded) const;
 
   const CredentialFiles files_;
   TlsContext server_tls_;

@@ -82,7 +82,8 @@ EventRows events_of_all_servers() {
           "second_cluster clock_skew advice start crash resume disk_rot disk_wiped disk_older "
           "no_successor clients_dismissed");
   declare(rows, local,
-          "port_open reloaded reload_failed certificate_end skips_lines skipped_lines");
+          "port_open reloaded reload_failed certificate_end certificate_unusable "
+          "certificate_usable certificate_doubt skips_lines skipped_lines");
   return rows;
 }
 
