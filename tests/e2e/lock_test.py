@@ -10,6 +10,7 @@ import pytest
 from harness.cluster import Cluster
 from harness.load import check
 from harness.stores import redis, redis_at
+from harness.waiting import eventually
 
 CLIENTS = 50
 RETRY_PAUSE_S = 0.05
@@ -82,24 +83,28 @@ def add_one(client, me):
     return line | {"result": result, "return": None if result == "unknown" else time.monotonic_ns()}
 
 
-def crashes_for(phase, seconds):
-    """Every five seconds the leader dies for a second. In phase 3 the replicas take turns."""
-    return [f"at {at}s for 1s crash {at // 5 % 5 + 1 if phase == 3 else 'leader'}" for at in range(2, seconds - 1, 5)]
+def crash_in_turn(cluster, seconds):
+    """Every five seconds the leader dies for a second. In phase 3 the replicas take turns.
+
+    This command waits for the end of an election, where a scenario would skip the crash.
+    """
+    began = time.monotonic()
+    for at in range(2, seconds - 1, 5):
+        eventually(lambda: time.monotonic() > began + at)
+        cluster.ctl("for", "1s", "kill", at // 5 % 5 + 1 if cluster.phase == 3 else "leader")
 
 
 @pytest.mark.parametrize("phase, seconds",
                          [(5, 5), *(pytest.param(phase, 60, marks=pytest.mark.deep) for phase in (3, 4, 5))])
 def test_a_lock_has_one_holder_while_leaders_die(box, phase, seconds):
     cluster = Cluster(box, phase, replicas=5, answer_timeout="1s")
-    crashes = crashes_for(phase, seconds)
-    scenario = box.write("faults.scn", "\n".join(["nodes 5", *crashes, ""]))
-    player = box.start(cluster.quintet, "ctl", "--dir", cluster.dir, "play", scenario)
     contest = Contest([node.ports["resp"] for node in cluster.values()])
-    contest.run(seconds)
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        crashes = pool.submit(crash_in_turn, cluster, seconds)
+        contest.run(seconds)
     history = box.write("history.jsonl", "".join(json.dumps(line) + "\n" for line in contest.history))
 
     assert [holders for holders in contest.holders_at_each_take if len(holders) > 1] == []
     assert len(set(contest.holders_at_each_take)) >= 2, "the lock went from one client to another"
-    played = player.finish().text.splitlines()
-    assert sum("crash" in line and "skipped" not in line for line in played) == len(crashes), played
+    crashes.result()
     check(box, history)

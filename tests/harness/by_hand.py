@@ -4,6 +4,7 @@ import subprocess
 
 from harness.clients import Endpoints
 from harness.logs import Log
+from harness.waiting import eventually
 
 FOLDERS = {1: "phase1_sockets", 2: "phase2_rpc", 3: "phase3_2pc", 4: "phase4_paxos", 5: "phase5_raft"}
 NO_FAILURES = ("--fail", "acceptor=1000h:1ms")
@@ -26,11 +27,18 @@ class Run:
         """The leader, or the coordinator of the key `colour`."""
         if self.phase <= 3:
             return 1 if self.phase <= 2 else 4
-        self.terminal.shows(r"node \d is the leader")
-        return int(re.findall(r"node (\d) is the leader", self.terminal.text)[-1])
+
+        def shown_and_real():
+            """At the start, two proposers may win within milliseconds. The terminal names the second one later."""
+            shown = [int(node) for node in re.findall(r"node (\d) is the leader", self.terminal.text)]
+            return shown[-1:], [node for node, replica in self.nodes.items() if replica.metrics()["plays_leader"]]
+
+        [leader], _ = eventually(shown_and_real, lambda both: both[0] == both[1] != [],
+                                 what="the terminal does not name the only leader")
+        return leader
 
     def other(self, number=0):
-        return [node for node in self.nodes if node != self.lead()][number]
+        return sorted(self.nodes.keys() - {self.lead()})[number]
 
     def type(self, node, line, transport="tcp"):
         """Returns the block that the terminal shows for it."""
