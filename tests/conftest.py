@@ -5,14 +5,17 @@ import shutil
 import signal
 
 import pytest
+from _pytest.runner import runtestprotocol
 
 from harness.cluster import Cluster
 from harness.programs import ROOT
 from harness.replicas import Replicas
 from harness.sandbox import Sandbox
 from harness.server import start_server
+from harness.stalls import STALL_S, StallWatch
 
 TEST_TIMEOUT_S = 300
+REPEATS_MAX = 2
 
 
 @pytest.fixture
@@ -65,6 +68,23 @@ def pytest_configure():
     # These signals end the run in order. And no program inherits them as ignored, for example from nohup.
     for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
         signal.signal(number, signal.default_int_handler)
+
+
+def pytest_runtest_protocol(item, nextitem):
+    """A test with the mark `real_time` runs again, with new fixtures, if it fails while the machine stalls."""
+    if not item.get_closest_marker("real_time"):
+        return None
+    item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
+    for repeats in range(REPEATS_MAX + 1):
+        with StallWatch() as watch:
+            reports = runtestprotocol(item, log=False, nextitem=nextitem)
+        if repeats == REPEATS_MAX or watch.longest_s < STALL_S or not any(report.failed for report in reports):
+            break
+        item.warn(pytest.PytestWarning(f"it failed in a run with a stall of {watch.longest_s:.1f} s, and runs again"))
+    for report in reports:
+        item.ihook.pytest_runtest_logreport(report=report)
+    item.ihook.pytest_runtest_logfinish(nodeid=item.nodeid, location=item.location)
+    return True
 
 
 @pytest.hookimpl(hookwrapper=True)

@@ -17,6 +17,7 @@ def log_time():
     return datetime.datetime.now(datetime.timezone.utc).strftime("%Y-%m-%dT%H:%M:%S.%f")
 
 
+@pytest.mark.real_time
 @pytest.mark.deep
 @pytest.mark.busy(cores=2)
 @pytest.mark.parametrize("phase, words", [(3, ()), (4, ()), (4, ("--colocate",)), (5, ())])
@@ -44,6 +45,7 @@ def test_a_row_of_long_commands_causes_no_election_and_loses_no_peer(box, phase,
     assert lines and not [line for line in lines if re.search(TROUBLES, line)]
 
 
+@pytest.mark.real_time
 @pytest.mark.parametrize("size, delay", [(3, "200ms"), pytest.param(5, "400ms", marks=pytest.mark.deep)])
 @pytest.mark.parametrize("phase", [3])
 def test_writes_succeed_across_one_slow_link(cluster, size, delay):

@@ -3,6 +3,8 @@
 Every update needs that replica's promise. So each update is refused at once, at any replica, with the reason. No key
 is in doubt, and reads continue.
 """
+import pytest
+
 from harness.cluster import Cluster
 from harness.disks import SmallDisk, fill
 from harness.waiting import becomes
@@ -10,6 +12,7 @@ from harness.waiting import becomes
 FULL = "UNAVAILABLE the disk of replica 3 is full"
 
 
+@pytest.mark.real_time
 def test_one_full_disk_stops_all_writes_and_no_read_until_it_has_space(box):
     disk = SmallDisk(box, "cluster/data/node3")
     cluster = Cluster(box, 3, replicas=3)

@@ -42,6 +42,7 @@ def ids_in(log):
     return map(int, log.shows(r"ids (\d+) (\d+)\s").groups())
 
 
+@pytest.mark.real_time
 @pytest.mark.parametrize("has_terminal", [False, True])
 @pytest.mark.parametrize("ending, status", [("wait", 128 + signal.SIGTERM), ("exit 7", 7)])
 def test_the_lock_is_renewed_until_the_worker_has_ended(box, db, lock, has_terminal, ending, status):

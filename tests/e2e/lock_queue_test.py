@@ -99,6 +99,7 @@ def test_tools_that_join_at_once_all_get_into_the_list(box, replicas):
     assert sorted(line.open(*waiters)) == list("abcdefgh")
 
 
+@pytest.mark.real_time
 @pytest.mark.parametrize("phase", [2])
 @pytest.mark.parametrize("kind", ["tool", "recipe"])
 def test_waiters_that_give_up_or_die_are_passed_over(box, replicas, kind):
@@ -115,6 +116,7 @@ def test_waiters_that_give_up_or_die_are_passed_over(box, replicas, kind):
     assert all(line.db.pttl(key) > 0 for key in line.db.keys("quintet-lock:*"))
 
 
+@pytest.mark.real_time
 @pytest.mark.parametrize("phase", [2])
 @pytest.mark.parametrize("kind", [deep("tool"), deep("recipe")])
 def test_a_waiter_keeps_its_place_beyond_its_life_and_a_paused_one_joins_again(box, replicas, kind):
@@ -186,6 +188,7 @@ def locker(box, servers, *flags, script="echo; read -r line"):
                      stdin=subprocess.PIPE)
 
 
+@pytest.mark.real_time
 @pytest.mark.parametrize("phase", [deep(4), 5])
 def test_frozen_dead_and_cut_off_servers_cost_neither_the_lock_nor_a_short_wait(box, replicas):
     links = Links(replicas)
@@ -251,6 +254,7 @@ class SlowAnswers:
         self.listener.close()
 
 
+@pytest.mark.real_time
 @pytest.mark.deep
 @pytest.mark.parametrize("phase", [2])
 def test_a_renewal_counts_if_its_answer_takes_longer_than_a_ninth_of_the_life(box, replicas):
@@ -352,6 +356,7 @@ def test_a_signal_ends_a_tool_whose_server_freezes_after_the_join(box, replicas)
         assert tool.stop(signal.SIGTERM) == -signal.SIGTERM
 
 
+@pytest.mark.real_time
 @pytest.mark.parametrize("phase", [2])
 def test_a_recipe_that_is_missing_in_the_list_joins_again(box, replicas):
     line = Line(box, replicas)

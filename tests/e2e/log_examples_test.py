@@ -15,6 +15,7 @@ def kinds_in(text, pattern):
     return set(re.findall(pattern, text, re.M))
 
 
+@pytest.mark.real_time
 @pytest.mark.parametrize("phase", FOLDERS)
 def test_the_example_logs_have_the_kinds_of_steps_that_a_run_has_today(box, phase):
     """`make log_examples` writes them anew."""

@@ -29,6 +29,7 @@ def start_empty(replicas, node, address):
     return replicas.start(node, join=True)
 
 
+@pytest.mark.real_time
 @pytest.mark.parametrize("phase", [3, 4, 5])
 def test_members_are_added_replaced_and_removed_through_one_address(box, replicas, ctl):
     old_disk = ctl.all_healthy(1, 2, 3)["members"][3]["disk"]

@@ -19,6 +19,7 @@ def start_with_leader_1(replicas, **flags):
     replicas.works()
 
 
+@pytest.mark.real_time
 @pytest.mark.parametrize("phase, colocate", [(4, False), (4, True), (5, False)], ids=["4", "4-colocated", "5"])
 def test_a_leader_hands_over_at_sigterm(replicas, colocate):
     start_with_leader_1(replicas, colocate=colocate)
@@ -27,6 +28,7 @@ def test_a_leader_hands_over_at_sigterm(replicas, colocate):
     assert "event=transfer" in replicas[1].log.text
 
 
+@pytest.mark.real_time
 @pytest.mark.parametrize("size", [5])
 @pytest.mark.parametrize("phase", PHASES[1:])
 def test_writes_get_their_answers_while_the_leader_and_a_follower_stop(replicas):
@@ -49,6 +51,7 @@ def test_writes_get_their_answers_while_the_leader_and_a_follower_stop(replicas)
         assert list(answers) == [{"OK"}] * 3
 
 
+@pytest.mark.real_time
 @pytest.mark.parametrize("phase", [4, 5])
 def test_a_leader_without_a_majority_to_follow_it_does_not_hand_over(replicas):
     start_with_leader_1(replicas)

@@ -90,6 +90,7 @@ def test_a_script_moves_members_of_a_large_sorted_set(box, cluster):
     assert (first.zcard("later"), first.zcard("ready")) == (19_000, 1000)
 
 
+@pytest.mark.real_time
 @pytest.mark.deep
 @pytest.mark.parametrize("phase", [3])
 def test_an_undecided_key_stops_only_the_scripts_that_read_it(box, cluster):

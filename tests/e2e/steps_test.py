@@ -1,13 +1,16 @@
 """What the person types, the terminal of `quintet run` and its steps.txt show."""
 import json
 import re
+import time
 
 import pytest
 
 from harness.by_hand import Run
 from harness.logs import Log, fields_of
 from harness.programs import ROOT
-from harness.waiting import eventually
+from harness.waiting import TIMEOUT_S, eventually
+
+PAUSE_S = 0.25  # without operations; it ends a burst
 
 
 def names_in(block):
@@ -35,6 +38,7 @@ WRITES = {3: ("prepare", "vote yes", "decide", "commit", "OK"), 4: ("accept", "a
           5: ("append_entries", "appended", "commit", "OK")}
 
 
+@pytest.mark.real_time
 @pytest.mark.parametrize("phase", WRITES)
 def test_a_write_and_a_read_show_their_messages_and_cost_what_the_readme_says(box, phase):
     run = Run(box, phase)
@@ -66,6 +70,7 @@ def test_a_write_and_a_read_show_their_messages_and_cost_what_the_readme_says(bo
     assert all(len(line) <= 61 for line in run.steps.lines), "diff -y shows that much"
 
 
+@pytest.mark.real_time
 @pytest.mark.parametrize("phase", WRITES)
 def test_the_hosts_own_counts_agree_with_the_steps_and_idle_replicas_log_no_message(box, phase):
     def undisturbed():
@@ -92,16 +97,27 @@ def test_the_hosts_own_counts_agree_with_the_steps_and_idle_replicas_log_no_mess
     assert not [line for line in later if re.search("name=(heartbeat|read_|lease_|confirmed)", line)]
 
 
+def has_lost_leadership(run, lead, lines):
+    """Whether the logs show another leader at the first request in these lines, or an election before the last."""
+    requests = [line for line in lines if re.search(" event=(request|answer) ", line)]
+    elections = sorted(line for line in run.server_lines() if " event=leader " in line and line < requests[-1])
+    return bool(elections) and (elections[-1] > requests[0] or int(fields_of(elections[-1])["node"]) != lead)
+
+
 @pytest.mark.parametrize("phase, cause", [(3, "decide"), (4, "chosen"), (5, "commit")])
 def test_in_the_file_every_message_has_a_name_and_no_answer_precedes_its_cause(box, phase, cause):
-    run = Run(box, phase, "--log-level", "debug")
-    lead = run.lead()
-    box.run(box.program("tcp_client"), run.nodes[lead].addresses["tcp"], "--no-demo", input="PUT colour v\n" * 300)
-    run.process.stop()
-    assert all(re.search(r" name=(?!message|malformed)\w", line)
-               for line in run.server_lines() if re.search(" event=(send|receive) ", line))
-    lines = Log(run.folder / f"logs/server-{lead}.log").lines
-    assert lines == sorted(lines, key=lambda line: line[:27])
+    for _ in range(5):
+        run = Run(box.another(), phase, "--log-level", "debug")
+        lead = run.lead()
+        run.box.run(box.program("tcp_client"), run.nodes[lead].addresses["tcp"], "--no-demo",
+                    "--timeout", f"{TIMEOUT_S}s", input="PUT colour v\n" * 300)
+        run.process.stop()
+        assert all(re.search(r" name=(?!message|malformed)\w", line)
+                   for line in run.server_lines() if re.search(" event=(send|receive) ", line))
+        lines = Log(run.folder / f"logs/server-{lead}.log").lines
+        assert lines == sorted(lines, key=lambda line: line[:27])
+        if not has_lost_leadership(run, lead, lines):  # a follower forwards its writes, and logs no cause
+            break
     order = "".join({"request": "r", cause: "c", "answer": "a"}.get(fields_of(line)["event"], "") for line in lines)
     assert len(re.findall("rc+a", order)) == 300, order
 
@@ -120,6 +136,7 @@ def test_phase_2_shows_stub_call_worker_and_lock(box):
     assert re.search(r"worker +worker-\d", write)
 
 
+@pytest.mark.real_time
 @pytest.mark.parametrize("phase", WRITES)
 def test_a_request_without_an_id_or_a_clients_log_has_its_steps_too(box, phase):
     run = Run(box, phase)
@@ -145,6 +162,7 @@ def test_a_read_without_messages_has_a_cost_too(box, flags):
     eventually(lambda: cost_in(run.type(run.lead(), "GET colour")) == (0, 0), what="a read without messages")
 
 
+@pytest.mark.real_time
 def test_a_write_that_is_done_after_its_client_gave_up_is_named(box):
     run = Run(box, 5)
     run.ctl("slow", run.other(), run.lead(), "delay=200ms")
@@ -178,6 +196,7 @@ def test_two_phase_commit_shows_the_vote_that_is_missing(box):
     run.steps.shows(r"(?s)participant E.*two-phase\s+commit\s+needs")
 
 
+@pytest.mark.real_time
 @pytest.mark.parametrize("phase, asks, answers", [(4, "prepare", "promise"), (5, "request_vote", "vote yes")])
 def test_an_election_shows_its_messages(box, phase, asks, answers):
     run = Run(box, phase)
@@ -198,6 +217,7 @@ def test_text_of_a_client_stays_text(box):
     assert "\x1b" not in run.terminal.text + run.steps.text
 
 
+@pytest.mark.real_time
 def test_compare_begins_with_one_write_and_one_read_of_each_phase(box):
     for phase in 1, 3, 5:
         run = Run(box, phase)
@@ -218,6 +238,8 @@ def test_compare_begins_with_one_write_and_one_read_of_each_phase(box):
 def test_after_a_burst_of_operations_the_next_typed_one_is_shown(box):
     run = Run(box, 1)
     box.run(box.program("tcp_client"), run.nodes[1].addresses["tcp"], "--no-demo", input="PUT many v\n" * 500)
+    paused_at = time.monotonic() + PAUSE_S
     run.terminal.shows("you see a sample")
+    eventually(lambda: time.monotonic() > paused_at)  # a pause shows no event
     assert run.type(1, "PUT colour blue") and run.type(1, "GET colour")
     assert run.terminal.count("^PUT many") < 500

@@ -70,6 +70,7 @@ def test_only_the_subscribers_of_living_replicas_count(replicas):
     becomes(lambda: [count_at(replicas[node]) for node in (1, 2, 3)], [2, 2, 2])
 
 
+@pytest.mark.real_time
 @pytest.mark.parametrize("phase", [deep(4), 5])
 def test_two_followers_count_each_other_although_their_link_is_cut(replicas):
     links = Links(replicas)

@@ -159,6 +159,7 @@ def holder_of_a_lock(quintet, ttl):
     return locker, int(locker.out.take())
 
 
+@pytest.mark.real_time
 def test_quintet_lock_renews_and_ends_its_command_when_it_cannot(replicas, quintet):
     db = serve(replicas)[0]
     for trouble in lambda: db.set("job", "a thief", px=1), lambda: [replicas[node].kill() for node in (2, 3)]:
