@@ -134,6 +134,19 @@ def test_the_server_of_phase_1_is_started_reloaded_and_stopped(box):
 
 
 @pytest.mark.parametrize("name", ["quintet-phase1", "quintet@5"])
+def test_a_refused_reload_fails_with_its_reason(box, name, flags):
+    password = box.write("password", "old")
+    unit = Unit(box, name, f"QUINTET_TCP=0\nQUINTET_UDP=off\nQUINTET_FLAGS=--password-file {password} "
+                + (flags if "@" in name else ""))
+    server = unit.start()
+    box.write("password", "")
+    assert f"{password} is empty" in box.run(*unit.words("ExecReload"), status=1).err
+    box.write("password", "new")
+    unit.run("ExecReload")
+    assert server.ask("AUTH new") == "OK"
+
+
+@pytest.mark.parametrize("name", ["quintet-phase1", "quintet@5"])
 def test_a_wrong_flag_is_not_tried_again(box, name):
     unit = Unit(box, name, "QUINTET_FLAGS=--wrong")
     unit.run(status=int(unit.settings["RestartPreventExitStatus"]))

@@ -48,5 +48,21 @@ BOOST_AUTO_TEST_CASE(a_node_asks_for_its_password_and_reloads_it) {
   BOOST_TEST(node.reload().has_error());
 }
 
+BOOST_AUTO_TEST_CASE(a_node_with_peers_refuses_a_certificate_that_is_only_for_servers) {
+  kv::host::Certificates certificates;
+  certificates.authority("ours");
+  const kv::host::TlsFiles files = certificates.signed_by("ours", "node");
+  Nodes world{Protocol::raft, 2};
+  Options options = world.options(1);
+  options.tls = {files.certificate, files.key, files.authority};
+  Node& node = world.open(options);
+  certificates.signed_by("ours", "node", "serverAuth");
+  const auto refused = node.reload();
+  BOOST_REQUIRE(refused.has_error());
+  BOOST_TEST(refused.error().message.find("lacks client authentication") != std::string::npos);
+  certificates.signed_by("ours", "node", "serverAuth,clientAuth");
+  BOOST_TEST(node.reload().has_value());
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 }  // namespace quintet

@@ -26,7 +26,7 @@ using X509List = std::vector<X509*>;  // the context owns them
 X509List own_chain_of(SSL_CTX* context) {
   X509List all{SSL_CTX_get0_certificate(context)};
   STACK_OF(X509)* chain = nullptr;
-  SSL_CTX_get0_chain_certs(context, &chain);
+  SSL_CTX_get_extra_chain_certs(context, &chain);
   for (int i = 0; i < sk_X509_num(chain); ++i) {
     all.push_back(sk_X509_value(chain, i));
   }
@@ -127,7 +127,7 @@ std::string words_for_failure(X509_STORE_CTX* trial, const X509List& own, const 
 /// Why the other side refuses our chain at that time, if we are `side`. Empty if it need not.
 std::string why_chain_fails(SSL_CTX* context, const TlsFiles& files, TlsSide side, WallTime at) {
   STACK_OF(X509)* chain = nullptr;
-  SSL_CTX_get0_chain_certs(context, &chain);
+  SSL_CTX_get_extra_chain_certs(context, &chain);
   const std::unique_ptr<X509_STORE_CTX, void (*)(X509_STORE_CTX*)> owner{X509_STORE_CTX_new(),
                                                                          X509_STORE_CTX_free};
   X509_STORE_CTX* const trial = owner.get();

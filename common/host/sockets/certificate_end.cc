@@ -59,7 +59,7 @@ CertificateEnd certificate_end_of(boost::asio::ssl::context& context, const TlsF
   X509* last = SSL_CTX_get0_certificate(context.native_handle());
   WallTime own = not_after(last);
   STACK_OF(X509)* chain = nullptr;
-  SSL_CTX_get0_chain_certs(context.native_handle(), &chain);
+  SSL_CTX_get_extra_chain_certs(context.native_handle(), &chain);
   for (int i = 0; i < sk_X509_num(chain); ++i) {
     last = sk_X509_value(chain, i);
     own = std::min(own, not_after(last));
@@ -73,7 +73,7 @@ CertificateEnd certificate_end_of(boost::asio::ssl::context& context, const TlsF
 bool trusts_own_certificate(boost::asio::ssl::context& context) {
   SSL_CTX* const own = context.native_handle();
   STACK_OF(X509)* chain = nullptr;
-  SSL_CTX_get0_chain_certs(own, &chain);
+  SSL_CTX_get_extra_chain_certs(own, &chain);
   const std::unique_ptr<X509_STORE_CTX, void (*)(X509_STORE_CTX*)> trial{X509_STORE_CTX_new(),
                                                                          X509_STORE_CTX_free};
   check(trial != nullptr && X509_STORE_CTX_init(trial.get(), SSL_CTX_get_cert_store(own),
