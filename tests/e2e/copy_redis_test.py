@@ -105,6 +105,56 @@ def test_a_cluster_and_a_read_only_target_are_refused(box):
     copy(ours, start_redis(box, "--replicaof", "127.0.0.1", box.free_port()), status=1, says="READONLY")
 
 
+def link_is(replica, status):
+    eventually(lambda: replica.client.info("replication")["master_link_status"] == status)
+
+
+def start_replica(box, master):
+    return start_redis(box, "--replicaof", "127.0.0.1", master.port)
+
+
+def test_a_replica_is_a_source_only_while_it_follows_its_master(box):
+    master, target = start_redis(box, "--repl-diskless-sync-delay", 1000), start_quintet(box)
+    master.client.mset({key: key for key in range(2500)})
+    replica = start_replica(box, master)
+    copy(replica, target, status=1, says="is a replica that")  # before its first sync
+    assert target.content() == {}
+    master.client.config_set("repl-diskless-sync-delay", 0)
+    link_is(replica, "up")
+    copy(replica, target, says=["2500 copied", "the source is a replica"])
+
+    def lose_master():
+        master.process.kill()
+        link_is(replica, "down")
+    copy(Proxy(box, replica, once_at(b"SCAN", lose_master)), target, status=1, says=["does not reach", "incomplete"])
+    copy(replica, target, status=1, says="REPLICAOF NO ONE")
+    replica.client.execute_command("REPLICAOF NO ONE")
+    copy(replica, target, says="2500 already there")
+
+
+def test_a_source_that_becomes_a_replica_during_the_copy_fails_it(box):
+    source, other = start_redis(box), start_redis(box, "--repl-diskless-sync-delay", 0)
+    source.client.set("key", 1)
+
+    def lose_keys():
+        source.client.execute_command("REPLICAOF", "127.0.0.1", other.port)
+        link_is(source, "up")
+    copy(Proxy(box, source, once_at(b"SCAN", lose_keys)), start_quintet(box), status=1, says="changed its master")
+
+
+def test_a_source_that_is_loading_is_asked_for_its_databases_afterwards(box):
+    source, target = start_redis(box, "--databases", 32), start_redis(box, "--databases", 32)
+    source.database(20).set("far", 1)
+    loading = b"loading:1\r\n"
+    copy(Proxy(box, source, once_at(b"INFO", lambda: b"$%d\r\n%s\r\n" % (len(loading), loading))), target,
+         says="1 copied")
+
+
+def test_a_source_that_refuses_info_is_not_copied(box):
+    source, target = start_redis(box, "--rename-command", "INFO", ""), start_quintet(box)
+    copy(source, target, status=1, says="answers INFO with")
+
+
 def test_after_a_kill_of_the_copy_or_of_its_source_the_next_run_finishes(box):
     source, dying, target = start_redis(box), start_redis(box), start_quintet(box, 5)
     for side in source, dying:
