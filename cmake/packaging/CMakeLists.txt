@@ -100,7 +100,7 @@ set(CPACK_STRIP_FILES ON)
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
-set(CPACK_DEBIAN_PACKAGE_DEPENDS "openssl, passwd, procps")  # for quintet-certificates, useradd and kill
+set(CPACK_DEBIAN_PACKAGE_DEPENDS "openssl, passwd")  # for quintet-certificates and useradd
 # The libraries are needed to compile against the package.
 set(CPACK_DEBIAN_PACKAGE_RECOMMENDS "logrotate, libevent-dev, libspdlog-dev, libfmt-dev, libxxhash-dev, libssl-dev, \
 liblua5.1-0-dev, lua-cjson-dev, lua-bitop-dev, libboost1.81-dev | libboost-dev, libboost-json1.81-dev | libboost-json-dev")

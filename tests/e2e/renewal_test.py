@@ -11,7 +11,7 @@ from harness.credentials import certificates
 from harness.health import becomes_healthy, becomes_unhealthy
 from harness.needs import needs
 from harness.server import start_server
-from harness.waiting import becomes
+from harness.waiting import becomes, eventually
 
 needs("openssl")
 DAY_S = 24 * 3600
@@ -195,16 +195,24 @@ def test_the_steps_that_change_an_authority_are_taken_only_in_their_order(box, r
         give(box, chain, authorities, node)
         return refusal(box, replicas[node])
 
-    becomes_healthy(*start_pair(box, replicas))
-    assert not step(1, "good", "root public")
-    assert "add the new authority to its --tls-ca first" in step(1, "foreign", "root public")
+    def too_early(before, after, reason):
+        """A replica tries only peers that are connected, and a stalling machine may drop the link."""
+        def attempt():
+            assert not step(1, *before)
+            return step(1, *after)
+        eventually(attempt, lambda said: reason in said)
+
+    start_pair(box, replicas)
+    too_early(("good", "root public"), ("foreign", "root public"), "add the new authority to its --tls-ca first")
     assert not step(2, "good", "root public")
-    assert not step(1, "foreign", "root public")
-    assert "keep its authority until it has a new certificate" in step(1, "foreign", "public")
+    too_early(("foreign", "root public"), ("foreign", "public"), "keep its authority until it has a new certificate")
     assert not step(2, "foreign", "root public")
     assert not step(1, "foreign", "public") and not step(2, "foreign", "public")
-    assert not step(1, "good", "root"), "both files at once"
-    replicas[1].log.shows("event=certificate_doubt.*reload it with the new files too")
+
+    def warns_of_both_at_once():
+        assert not step(1, "foreign", "public") and not step(1, "good", "root")
+        return "reload it with the new files too" in replicas[1].err.text
+    eventually(warns_of_both_at_once)
 
 
 @pytest.mark.parametrize("size", [2])

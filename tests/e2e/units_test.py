@@ -13,7 +13,7 @@ from harness.server import start_listening
 from harness.waiting import eventually
 
 pytestmark = pytest.mark.deep
-needs("systemd-analyze", "systemctl", "logrotate", "/bin/kill")
+needs("systemd-analyze", "systemctl", "logrotate")
 
 DEPLOY = ROOT / "deploy"
 
