@@ -300,6 +300,7 @@ void FrontDoor::open_info() {
   server_.reset_info = [this] { info_->reset(); };
   server_.settings = info_->settings();
   server_.started_s = info_->started_s();
+  set_sentinel_view({.id = info_->run_id()});
 }
 
 std::vector<const LoopCounters*> FrontDoor::loop_counters() const {

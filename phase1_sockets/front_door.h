@@ -128,7 +128,9 @@ class FrontDoor {
   bool is_store_full() const { return sweeper_->is_store_full(); }
   /// Whether a write would succeed now. From any thread.
   bool healthy() const { return why_unhealthy().empty(); }
-  /// Why not, in one line. Empty if it would. From any thread.
+  /// From any thread.
+  ServerHealth health() const;
+  /// Why no write would succeed, in one line. Empty if one would. From any thread.
   std::string why_unhealthy() const { return health().why; }
 
   // For one thread that watches FrontDoorOptions::health, between start() and stop().
@@ -136,10 +138,16 @@ class FrontDoor {
   /// As ServerHealth::is_out. Meanwhile Redis's PING gets the reason.
   void set_out(bool is_out) { server_.is_out = is_out; }
   /// Answers the complete requests of Redis's and memcached's clients, and closes their TCP
-  /// connections. Then their libraries look for another server.
+  /// connections. Then their libraries look for another server. Subscribers of Sentinel's channels
+  /// stay.
   void dismiss_clients();
   /// The same, but only for clients that were connected at the last dismissal.
   void dismiss_earlier_clients();
+  /// For Sentinel's discovery.
+  bool has_usable_certificate() const { return access_.why_unusable().empty(); }
+  const host::Endpoint& announced() const { return options_.announce; }
+  void set_sentinel_view(SentinelView view) { server_.sentinels.set_view(std::move(view)); }
+  void publish_switch(MasterSwitch change) { server_.sentinels.publish(std::move(change)); }
 
   /// See AccessPolicy::reload(). From any thread.
   Result<> reload() { return access_.reload(); }
@@ -165,7 +173,6 @@ class FrontDoor {
   Result<> listen(const host::Endpoint& where, Protocol protocol, host::SocketAddress& address);
   void open_info();
   std::vector<const LoopCounters*> loop_counters() const;
-  ServerHealth health() const;
   void dismiss_up_to(std::uint64_t connection);
 
   Service& items_;

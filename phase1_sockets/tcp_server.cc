@@ -267,7 +267,8 @@ void TcpShare::stop_executing() {
 void TcpShare::dismiss(std::uint64_t last_id) {
   for (auto next = connections_.begin(); next != connections_.end();) {
     Connection& connection = *next++;
-    if (connection.id() <= last_id && dynamic_cast<CommandConnection*>(&connection) != nullptr) {
+    const auto* const client = dynamic_cast<CommandConnection*>(&connection);
+    if (connection.id() <= last_id && client != nullptr && !client->follows_sentinel()) {
       connection.drain();
     }
   }

@@ -267,13 +267,14 @@ void ReplicaServer::Parts::start_watch() {
 }
 
 void ReplicaServer::Parts::make_health_watch() {
-  health = std::make_unique<HealthWatch>(
-      HealthWatch::Sources{.host = *replica,
-                           .transport = *transport,
-                           .peers = *watch,
-                           .lag_gauge = lag_gauge_among(program.gauges),
-                           .trouble = trouble,
-                           .notice = notice()});
+  health = std::make_unique<HealthWatch>(HealthWatch::Sources{
+      .host = *replica,
+      .transport = *transport,
+      .peers = *watch,
+      .lag_gauge = lag_gauge_among(program.gauges),
+      .trouble = trouble,
+      .notice = notice(),
+      .tell_peers = [this](const RespReport& resp) { transport->set_own_resp(resp); }});
   disk_usage.start(flags.server.data);
 }
 

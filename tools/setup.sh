@@ -1,7 +1,8 @@
 #!/bin/sh
 # Installs missing Debian packages: setup.sh SET…, with the sets build, test, test_deep, package,
-# gateway, bench, bench_rpc, pytest, chaos, soak, lint, fuzz, playground, playground_test. The sets test and lint also put
-# packages for Node.js into build/npm. Says what it installs. Does nothing if all are installed.
+# gateway, bench, bench_rpc, pytest, chaos, soak, lint, fuzz, playground, playground_test.
+# The sets test, test_deep, bench and lint also put packages for Node.js into build/npm.
+# Says what it installs. Does nothing if all are installed.
 set -eu
 
 packages_of() {
@@ -17,11 +18,11 @@ packages_of() {
     test_deep)
       echo "dpkg-dev file netcat-openbsd pkg-config procps redis-server memcached haproxy prometheus"
       echo "systemd logrotate docker-compose python3-yaml busybox-static curl iproute2 iptables"
-      echo "python3-django-redis python3-tooz php-cli php-redis php-symfony-lock nutcracker"
+      echo "python3-django-redis python3-tooz php-cli php-redis php-symfony-lock nutcracker php-predis ruby-redis"
       ;;
     package) echo "dpkg-dev file" ;;
     gateway) echo "libgrpc++-dev libprotozero-dev etcd-server etcd-client" ;;
-    bench) echo "memcached redis-server redis-tools etcd-server zookeeper python3 python3-redis" ;;
+    bench) echo "memcached redis-server redis-tools etcd-server zookeeper python3 python3-redis nodejs npm php-cli php-predis ruby-redis" ;;
     bench_rpc)
       echo "libgrpc++-dev libprotobuf-dev protobuf-compiler-grpc libthrift-dev thrift-compiler"
       echo "libcapnp-dev capnproto"
@@ -124,6 +125,9 @@ case " $* " in
 esac
 case " $* " in
   *" test_deep "*) install_for_node socket.io@4 socket.io-client@4 @socket.io/redis-adapter@8 ;;
+esac
+case " $* " in
+  *" bench "*) install_for_node redis@6 ioredis@6 ;;
 esac
 case " $* " in
   *" lint "*) install_for_node eslint@9 @eslint/js@9 globals@16 typescript@5 @types/node@20 ;;

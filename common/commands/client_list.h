@@ -41,6 +41,7 @@ struct ClientActivity {
   Relaxed<std::uint32_t> queued_bytes;
   Relaxed<std::uint32_t> channels;
   Relaxed<std::uint32_t> patterns;
+  Relaxed<bool> follows_sentinel;  // it has subscriptions, and all are Sentinel's
 
   bool is_subscribed() const { return channels.get() > 0 || patterns.get() > 0; }
 };

@@ -233,11 +233,13 @@ constexpr auto server_docs = std::to_array<CommandDoc>({
 
 constexpr auto sentinel_docs = std::to_array<CommandDoc>({
     {"sentinel", "", "Helps a client to find a healthy replica."},
-    {"sentinel|get-master-addr-by-name", "name", "Gives this server's address if it takes writes."},
-    {"sentinel|master", "name", "Describes this server."},
-    {"sentinel|masters", "", "Describes this server, in a list."},
+    {"sentinel|ckquorum", "name", "Checks that a replica takes writes."},
+    {"sentinel|get-master-addr-by-name", "name", "Names a replica that takes writes."},
+    {"sentinel|master", "name", "Describes a replica that takes writes."},
+    {"sentinel|masters", "", "Describes a replica that takes writes, in a list."},
+    {"sentinel|myid", "", "Gives this server's ID as a sentinel."},
     {"sentinel|replicas", "name", "Lists this server if it serves only reads."},
-    {"sentinel|sentinels", "name", "Lists the other sentinels."},
+    {"sentinel|sentinels", "name", "Lists the other replicas."},
     {"sentinel|slaves", "name", "Lists this server if it serves only reads."},
 });
 

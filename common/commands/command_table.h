@@ -15,6 +15,7 @@
 
 #include "common/commands/client_list.h"
 #include "common/commands/events/channels.h"
+#include "common/commands/events/sentinels.h"
 #include "common/commands/secret.h"
 #include "common/core/bytes.h"
 #include "common/kv/builtin/call.h"
@@ -55,6 +56,7 @@ struct Server {
   std::uint64_t started_s = 0;  // UTC since 1970
   /// The clock of ClientActivity. Called from any thread.
   std::function<Instant()> now = [] { return Instant{}; };
+  mutable Sentinels sentinels{};
 };
 
 struct DoorCall : Call {
@@ -102,6 +104,8 @@ void help(Call& call);
 void command_docs(Call& call);
 /// Whether a client may have this name. If not, it has got the error.
 bool accepts_client_name(Call& call, ByteView name);
+/// For Sentinel's discovery.
+ClientVantage vantage_of(const DoorCall& call);
 /// A size as INFO shows it to people, such as `1.50M`.
 std::string human_bytes(std::uint64_t bytes);
 

@@ -47,6 +47,7 @@ void RespConversation::publish_activity() const {
   activity.queued_bytes.set(queue_ ? static_cast<std::uint32_t>(queue_->bytes) : 0);
   activity.channels.set(subscriptions(Subscription::channel));
   activity.patterns.set(subscriptions(Subscription::pattern));
+  activity.follows_sentinel.set(listener_ && listener_->follows_sentinel());
 }
 
 // --- requests ------------------------------------------------------------------------------------

@@ -40,6 +40,7 @@ class RedisInfo {
   std::map<std::string, std::string> settings() const;
   /// UTC since 1970.
   std::uint64_t started_s() const { return started_s_; }
+  const std::string& run_id() const { return run_id_; }
 
  private:
   /// In the order of their names in the source.

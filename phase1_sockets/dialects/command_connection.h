@@ -19,6 +19,8 @@ class CommandConnection final : public Connection, private commands::Owner {
 
   void deliver(std::uint64_t number, const Reply& reply, Room room) override;
   std::size_t unanswered() const override { return conversation_->unanswered(); }
+  /// Whether the client only subscribes to Sentinel's channels.
+  bool follows_sentinel() const { return activity_ && activity_->follows_sentinel.get(); }
 
  private:
   State feed(ByteView bytes, Bytes& out) override;

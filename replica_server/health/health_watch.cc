@@ -18,9 +18,22 @@ std::uint64_t served_by(const host::ReplicaCounts& counts) {
   return answers - std::min(answers, counts.pings.read());
 }
 
+RespReport resp_report_of(const sockets::FrontDoor& door) {
+  host::Endpoint bound;
+  if (door.resp().length == 0 || !host::read_endpoint(host::to_text(door.resp()), bound).empty()) {
+    return {};
+  }
+  const host::Endpoint& announced = door.announced();
+  return {.host = announced.off ? bound.host : announced.host,
+          .port = announced.port == 0 ? bound.port : announced.port,
+          .is_announced = !announced.off};
+}
+
 }  // namespace
 
 void HealthWatch::start(sockets::FrontDoor& door) {
+  resp_ = resp_report_of(door);
+  guide_clients(door, signs());
   probe();
   ticker_.start("health", look_interval, [this, &door] {
     probe();
@@ -30,7 +43,10 @@ void HealthWatch::start(sockets::FrontDoor& door) {
 
 void HealthWatch::stop() {
   stopping_ = true;
-  ticker_.stop();
+  if (ticker_.stop()) {
+    resp_.takes_writes = false;
+    sources_.tell_peers(resp_);
+  }
 }
 
 void HealthWatch::probe() {
@@ -72,6 +88,7 @@ void HealthWatch::publish(sockets::FrontDoor& door) {
   const HealthSigns seen = signs();
   const ServerHealth health = health_of(setup(), seen);
   sources_.trouble = trouble_of(setup(), seen);
+  guide_clients(door, seen);
   door.set_out(health.is_out);
   sources_.host.feed()->suspend(health.is_out ? health.why : "");
   switch (dismissals_.due(seen.now, health)) {
@@ -84,6 +101,17 @@ void HealthWatch::publish(sockets::FrontDoor& door) {
           Level::warn,
           wire::LogFields{}.add("event", "clients_dismissed").add("why", health.why).text());
       return door.dismiss_clients();
+  }
+}
+
+void HealthWatch::guide_clients(sockets::FrontDoor& door, const HealthSigns& seen) {
+  resp_.takes_writes =
+      door.health().offer == ServerHealth::Offer::writes && door.has_usable_certificate();
+  sources_.tell_peers(resp_);
+  SentinelRules::Verdict verdict = sentinel_rules_.look(setup(), seen, resp_.takes_writes);
+  door.set_sentinel_view(std::move(verdict.view));  // first, because subscribers ask at once
+  for (MasterSwitch& change : verdict.switches) {
+    door.publish_switch(std::move(change));
   }
 }
 

@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <cstddef>
+#include <functional>
 #include <optional>
 #include <utility>
 
@@ -13,6 +14,7 @@
 #include "phase1_sockets/front_door.h"
 #include "replica_server/health/health_history.h"
 #include "replica_server/health/health_rules.h"
+#include "replica_server/health/sentinel_rules.h"
 #include "replica_server/health/ticker.h"
 #include "replica_server/peers/peer_transport.h"
 #include "replica_server/peers/peer_watch.h"
@@ -32,6 +34,7 @@ class HealthWatch {
     std::optional<std::size_t> lag_gauge;  // its number among the host's gauges
     std::atomic<PeerTrouble>& trouble;     // is kept current, for the polls
     PeerNotice notice;
+    std::function<void(const RespReport&)> tell_peers = [](const RespReport&) {};
   };
 
   explicit HealthWatch(Sources sources) : sources_(std::move(sources)) {}
@@ -49,12 +52,16 @@ class HealthWatch {
   HealthSigns signs() const;
   void probe();
   void publish(sockets::FrontDoor& door);
+  void guide_clients(sockets::FrontDoor& door, const HealthSigns& seen);
 
   const Sources sources_;
   std::atomic<bool> stopping_{false};
   mutable Mutex mutex_;
   HealthHistory history_ QUINTET_GUARDED_BY(mutex_);
-  Dismissals dismissals_;  // the thread's own
+  // The thread's own, while it runs:
+  Dismissals dismissals_;
+  SentinelRules sentinel_rules_;
+  RespReport resp_;
   Ticker ticker_;
 };
 

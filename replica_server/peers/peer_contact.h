@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -29,6 +30,33 @@ constexpr PeerTrouble last_of(PeerTrouble) {
   return PeerTrouble::other;
 }
 
+/// What a replica tells its peers for Sentinel's discovery.
+struct RespReport {
+  std::string host;        // of --announce, or else where --resp listens; it may be a wildcard
+  std::uint16_t port = 0;  // 0: it has no --resp
+  bool is_announced = false;
+  bool takes_writes = false;
+
+  bool operator==(const RespReport&) const = default;
+  static void fields(auto& self, auto& visit) {
+    visit("host", self.host);
+    visit("port", self.port);
+    visit("is_announced", self.is_announced);
+    visit("takes_writes", self.takes_writes);
+  }
+};
+
+/// The last RespReport of a peer, with parts of the introduction that came with it.
+struct PeerResp {
+  Instant at{};
+  std::optional<RespReport> report{};  // absent: it is starting, or of release 0.3.0
+  bool takes_writes = false;           // by the report, or else by its PeerTrouble
+  std::uint64_t cluster = 0;
+  std::uint64_t disk = 0;
+  std::string rpc_address{};        // may be empty
+  bool lists_this_replica = false;  // its member list has this node at this address
+};
+
 /// The connection to one peer.
 struct PeerContact {
   NodeId node;
@@ -37,9 +65,11 @@ struct PeerContact {
   Instant heard{};                  // its last sign of life; at first, when the calls began
   Instant connected_since = never;  // never: it is not connected now
   LinkFault fault = LinkFault::unreachable;
-  std::string why;     // the last failure; may be empty
-  Instant polled{};    // its last poll, while messages go back over its own connection
-  Instant answered{};  // as `heard`, but only on this connection: that needs both directions
+  std::string why;           // the last failure; may be empty
+  Instant polled{};          // its last poll, while messages go back over its own connection
+  Instant answered{};        // as `heard`, but only on this connection: that needs both directions
+  Instant port_closed_at{};  // when the port last refused a connection
+  Instant refused_at{};      // when a hello last ended in a refusal, by either side
 };
 
 /// The last hello from one node, and what its last poll said.
@@ -59,6 +89,7 @@ struct PeerContacts {
   /// When this replica, and when any replica, was last in a turn of stalled_after or more.
   Instant own_stall_at{};
   Instant any_stall_at{};
+  std::map<NodeId, PeerResp> resps{};  // of the nodes that this replica dials
 };
 
 }  // namespace kv::rpc

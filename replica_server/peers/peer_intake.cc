@@ -121,6 +121,9 @@ void PeerIntake::after_change() {
   if (auto dials = table_.dials(); dials != dials_) {
     dials_ = std::move(dials);
     news_ = true;
+    std::erase_if(resps_, [this](const auto& each) QUINTET_REQUIRES(table_mutex_) {
+      return !dials_.contains(each.first);
+    });
   }
 }
 
@@ -166,6 +169,11 @@ void PeerIntake::see_own_turn(Duration length) {
   }
 }
 
+void PeerIntake::set_own_resp(const RespReport& report) {
+  const WriteLock lock{table_mutex_};
+  own_resp_ = report;
+}
+
 void PeerIntake::add_to(PeerCounts& counts) const {
   counts.batches_refused += refused_;
   counts.messages_dropped += dropped_;
@@ -176,6 +184,7 @@ void PeerIntake::add_to(PeerCounts& counts) const {
 void PeerIntake::add_to(PeerContacts& contacts) const {
   const ReadLock lock{table_mutex_};
   contacts.any_stall_at = contacts.own_stall_at = own_stall_at_;
+  contacts.resps = resps_;
   for (const auto& [node, caller] : calls_) {
     contacts.calls[node] = caller.call;
     const auto link = std::ranges::find(contacts.links, node, &PeerContact::node);
@@ -207,7 +216,8 @@ PeerPoll PeerIntake::poll_for(NodeId node, const host::Endpoint& place) const {
           .invites = table_.invites(node, host::to_text(place)),
           .from = options_.self,
           .clock = options_.own_clock(),
-          .trouble = options_.own_trouble()};
+          .trouble = options_.own_trouble(),
+          .resp = own_resp_};
 }
 
 PeerTable::Verdict PeerIntake::on_welcome(NodeId node, const host::Endpoint& place,
@@ -222,6 +232,32 @@ void PeerIntake::on_link_lost(NodeId node) {
   const WriteLock lock{table_mutex_};
   table_.on_link_lost(node);
   after_change();
+}
+
+void PeerIntake::on_resp(NodeId node, const Introduction& introduction, const RespReport& report) {
+  const WriteLock lock{table_mutex_};
+  note_resp(node, introduction, report, report.takes_writes);
+}
+
+void PeerIntake::note_resp(NodeId node, const Introduction& introduction,
+                           const std::optional<RespReport>& report, bool takes_writes) {
+  const std::uint64_t cluster = table_.own().list.cluster;
+  const std::uint64_t its = introduction.list.cluster;
+  // A process without a cluster may have the number of a member that runs elsewhere.
+  const auto known = resps_.find(node);
+  const bool is_stand_in = its == 0 && known != resps_.end() && known->second.cluster != 0 &&
+                           host::run_now() - known->second.at < stalled_after;
+  if (!dials_.contains(node) || (cluster != 0 && its != 0 && its != cluster) || is_stand_in) {
+    return;
+  }
+  const DiskOfMember* const listed = introduction.list.find(options_.self);
+  resps_[node] = {.at = host::run_now(),
+                  .report = report,
+                  .takes_writes = takes_writes,
+                  .cluster = its,
+                  .disk = introduction.disk,
+                  .rpc_address = introduction.address,
+                  .lists_this_replica = listed != nullptr && listed->address == options_.address};
 }
 
 bool PeerIntake::is_stalled(Instant now, NodeId node) const {
@@ -308,6 +344,7 @@ CallResult PeerIntake::on_hello(const CallContext& context, ByteView body) {
     const WriteLock lock{table_mutex_};
     verdict = table_.on_hello(host::run_now(), context.caller.connection, hello->from,
                               hello->introduction, normal_address(hello->address));
+    welcome.resp = own_resp_;
     after_change();
   }
   if (verdict.introduces) {
@@ -406,6 +443,7 @@ void PeerIntake::on_poll(const CallContext& context, ByteView body, Dispatcher::
   bool returns = false;
   bool is_heard = false;
   Introduction own;
+  std::optional<RespReport> resp;
   {
     const WriteLock lock{table_mutex_};
     refusal = table_.on_poll(host::run_now(), connection, poll->introduction, poll->invites);
@@ -420,6 +458,12 @@ void PeerIntake::on_poll(const CallContext& context, ByteView body, Dispatcher::
       }
     }
     own = table_.own();
+    resp = own_resp_;
+    // An empty disk hears callers of any cluster. It trusts only the addresses that it dials.
+    if (is_heard && poll->introduction.list.cluster == own.list.cluster) {
+      note_resp(poll->from, poll->introduction, poll->resp,
+                poll->resp ? poll->resp->takes_writes : poll->trouble == PeerTrouble::none);
+    }
   }
   if (refusal != nullptr) {
     return respond(failure(Code::failed_precondition, Executed::no, refusal));
@@ -428,10 +472,11 @@ void PeerIntake::on_poll(const CallContext& context, ByteView body, Dispatcher::
     options_.on_clock(poll->from, poll->clock);
   }
   if (!returns) {
-    return respond({.body = wire::encode(PeerPollAnswer{
-                        .introduction = own, .frames = {}, .clock = options_.own_clock()})});
+    return respond(
+        {.body = wire::encode(PeerPollAnswer{
+             .introduction = own, .frames = {}, .clock = options_.own_clock(), .resp = resp})});
   }
-  returns_.hold(connection, std::move(respond), own);
+  returns_.hold(connection, std::move(respond), own, resp);
   if (stopped_) {  // an open call would delay the end of the RPC server
     returns_.close_unless([](PeerTable::Connection) { return false; });
   }

@@ -48,6 +48,8 @@ class PeerIntake {
   /// This replica has worked on one turn for `length`.
   void see_own_turn(Duration length);
 
+  void set_own_resp(const RespReport& report);
+
   void add_to(PeerCounts& counts) const;
   void add_to(PeerContacts& contacts) const;
 
@@ -58,6 +60,8 @@ class PeerIntake {
   PeerTable::Verdict on_welcome(NodeId node, const host::Endpoint& place,
                                 const Introduction& introduction);
   void on_link_lost(NodeId node);
+  /// From the process that was dialled as `node`.
+  void on_resp(NodeId node, const Introduction& introduction, const RespReport& report);
   /// Whether this replica or `node` is in a long turn. The thread that reads connections, and
   /// answers pings, may be the one that works.
   bool is_stalled(Instant now, NodeId node) const;
@@ -92,6 +96,9 @@ class PeerIntake {
   void deliver_signal(NodeId from, wire::LinkEvent event);
   bool take_frames(ByteView body, std::vector<host::PeerMessage>& messages) const;
   void deliver(std::vector<host::PeerMessage>& messages);
+  void note_resp(NodeId node, const Introduction& introduction,
+                 const std::optional<RespReport>& report, bool takes_writes)
+      QUINTET_REQUIRES(table_mutex_);
   void after_change() QUINTET_REQUIRES(table_mutex_);
   CallResult refuse(Code code, const std::string& why);
   void note_refusal(const std::string& why);
@@ -108,6 +115,8 @@ class PeerIntake {
   PeerTable table_ QUINTET_GUARDED_BY(table_mutex_);
   std::map<NodeId, std::vector<std::string>> dials_ QUINTET_GUARDED_BY(table_mutex_);
   std::map<NodeId, LastCall> calls_ QUINTET_GUARDED_BY(table_mutex_);
+  std::optional<RespReport> own_resp_ QUINTET_GUARDED_BY(table_mutex_);
+  std::map<NodeId, PeerResp> resps_ QUINTET_GUARDED_BY(table_mutex_);
   std::atomic<bool> news_{false};
   std::atomic<bool> uses_only_links_{true};
   std::atomic<bool> awaits_invitation_{false};

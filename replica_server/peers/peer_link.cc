@@ -96,9 +96,14 @@ void PeerLink::connect() {
 }
 
 void PeerLink::on_dialed(Result<Dialer::Connected> dialed) {
+  const bool is_refused = !dialed && dialed.error().code == std::errc::connection_refused;
+  if (is_refused) {
+    const MutexLock lock{mutex_};
+    contact_.port_closed_at = host::run_now();
+  }
   if (!dialed) {
     // The peer may never have listened at the other addresses of its name.
-    if (dialed.error().code == std::errc::connection_refused && attempts_ == attempts_when_up_) {
+    if (is_refused && attempts_ == attempts_when_up_) {
       intake_.hear_refusal(peer_.node, place());
     }
     fail(dialed.error().message);
@@ -184,6 +189,9 @@ void PeerLink::note_failure_locked(const std::string& why) {
         "one the same --password-file";
   } else {
     contact_.fault = LinkFault::foreign;
+  }
+  if (contact_.fault == LinkFault::refused) {
+    contact_.refused_at = host::run_now();
   }
 }
 
@@ -431,6 +439,9 @@ void PeerLink::hear_welcome_locked(const CallResult& result) {
       options_.hooks.on_welcome(intake_.own(), peer_.node, welcome->introduction.disk,
                                 host::to_text(place()));
     }
+    if (welcome->resp) {
+      intake_.on_resp(peer_.node, welcome->introduction, *welcome->resp);
+    }
     if (verdict.introduces) {
       met_ = welcome->introduction;
     }
@@ -486,6 +497,9 @@ void PeerLink::hear_poll_answer_locked(const CallResult& result, Instant asked_a
   if (refusal == nullptr && answer->clock) {
     options_.on_clock_answer(peer_.node, *answer->clock, asked_at);
     options_.on_clock(peer_.node, *answer->clock);
+  }
+  if (refusal == nullptr && answer->introduction && answer->resp) {
+    intake_.on_resp(peer_.node, *answer->introduction, *answer->resp);
   }
   if (refusal != nullptr) {
     failed_ = refusal;

@@ -65,6 +65,8 @@ struct PeerWelcome {
   std::uint32_t commands = 0;
   PeerVersions versions;
   Bytes proof;  // of the secret, since messages may come back over this connection
+  /// Also for a caller that the peer table refuses: its clients need a replica that serves.
+  std::optional<RespReport> resp{};
 
   static void fields(auto& self, auto& visit) {
     visit("node", self.node);
@@ -73,6 +75,9 @@ struct PeerWelcome {
     visit("commands", self.commands);
     visit("versions", self.versions);
     visit("proof", self.proof);
+    if (!ends_here(self, !self.resp)) {
+      visit("resp", self.resp);
+    }
   }
 };
 
@@ -85,13 +90,14 @@ inline constexpr const char* lacks_secret =
     " does not know this cluster's secret: give all replicas the same --cluster-secret";
 
 /// Disks and member lists change while a connection lasts, so each poll introduces both sides
-/// again. It also reports their clocks, and the caller's trouble.
+/// again. It also reports their clocks and Redis ports, and the caller's trouble.
 struct PeerPoll {
   Introduction introduction;
   bool invites = false;  // the caller is adding the called node to its cluster
   NodeId from{};
   ClockReport clock{};
   PeerTrouble trouble = PeerTrouble::none;
+  std::optional<RespReport> resp{};
 
   static void fields(auto& self, auto& visit) {
     visit("introduction", self.introduction);
@@ -99,6 +105,9 @@ struct PeerPoll {
     visit("from", self.from.value);
     visit("clock", self.clock);
     visit("trouble", self.trouble);
+    if (!ends_here(self, !self.resp)) {
+      visit("resp", self.resp);
+    }
   }
 };
 
@@ -106,12 +115,16 @@ struct PeerPollAnswer {
   std::optional<Introduction> introduction;
   Bytes frames;  // messages for the caller, as in `peer.messages`
   std::optional<ClockReport> clock{};
+  std::optional<RespReport> resp{};  // only with a clock
 
   static void fields(auto& self, auto& visit) {
     visit("introduction", self.introduction);
     visit("frames", self.frames);
     if (!ends_here(self, !self.clock)) {
       visit("clock", self.clock);
+    }
+    if (!ends_here(self, !self.clock || !self.resp)) {
+      visit("resp", self.resp);
     }
   }
 };

@@ -244,6 +244,10 @@ void RpcPeerTransport::stop() {
   links_->stop();
 }
 
+void RpcPeerTransport::set_own_resp(const RespReport& report) {
+  intake_->set_own_resp(report);
+}
+
 PeerCounts RpcPeerTransport::counts() const {
   PeerCounts counts = links_->counts();
   intake_->add_to(counts);

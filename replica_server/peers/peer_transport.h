@@ -48,6 +48,8 @@ class RpcPeerTransport final : public host::PeerTransport {
   PeerCounts counts() const;
   /// Any thread.
   PeerContacts contacts() const;
+  /// The peers get it with the next polls. Any thread.
+  void set_own_resp(const RespReport& report);
 
  private:
   class Links;

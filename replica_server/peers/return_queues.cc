@@ -7,14 +7,14 @@
 
 namespace kv::rpc {
 
-void ReturnQueues::hold(Connection connection, Dispatcher::Respond respond,
-                        const Introduction& own) {
+void ReturnQueues::hold(Connection connection, Dispatcher::Respond respond, const Introduction& own,
+                        const std::optional<RespReport>& resp) {
   std::vector<Poll> due;
   {
     const MutexLock lock{mutex_};
     Queue& queue = queues_[connection];
     take_poll(queue, due);
-    queue.poll.emplace(Poll{.respond = std::move(respond), .own = own, .frames = {}});
+    queue.poll.emplace(Poll{.respond = std::move(respond), .own = own, .frames = {}, .resp = resp});
     if (!queue.batches.empty()) {
       take_poll(queue, due);
     }
@@ -87,6 +87,7 @@ void ReturnQueues::answer(std::vector<Poll>& due) const {
     if (answer.frames.size() <= peer_batch_bytes_usual) {  // the largest message leaves no room
       answer.introduction = std::move(poll.own);
       answer.clock = own_clock_();
+      answer.resp = std::move(poll.resp);
     }
     poll.respond({.body = wire::encode(answer)});
   }

@@ -16,6 +16,7 @@
 #include "common/kv/members/peer_table.h"
 #include "common/wire/frame.h"
 #include "phase2_rpc/dispatcher.h"
+#include "replica_server/peers/peer_contact.h"
 
 namespace kv::rpc {
 
@@ -27,8 +28,10 @@ class ReturnQueues {
   ReturnQueues(std::size_t bytes_max, std::function<ClockReport()> own_clock)
       : bytes_max_(bytes_max), own_clock_(std::move(own_clock)) {}
 
-  /// Keeps the poll until there are messages, or the next poll comes. Its answer has `own`.
-  void hold(Connection connection, Dispatcher::Respond respond, const Introduction& own);
+  /// Keeps the poll until there are messages, or the next poll comes. Its answer has `own` and
+  /// `resp`.
+  void hold(Connection connection, Dispatcher::Respond respond, const Introduction& own,
+            const std::optional<RespReport>& resp = {});
   /// Queues a message for the next flush() or poll. False: the queue is full.
   bool add(Connection connection, const wire::Frame& frame);
   void flush();
@@ -41,6 +44,7 @@ class ReturnQueues {
     Dispatcher::Respond respond;
     Introduction own;
     Bytes frames;
+    std::optional<RespReport> resp;
   };
   struct Queue {
     std::optional<Poll> poll;

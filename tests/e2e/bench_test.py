@@ -22,7 +22,7 @@ from harness.sandbox import Sandbox
 pytestmark = [pytest.mark.deep, pytest.mark.busy(cores=2)]
 
 RUN = ROOT / "tools/bench/run.py"
-PEERS = ("redis-server", "redis-benchmark", "redis-cli", "memcached")
+PEERS = ("redis-server", "redis-benchmark", "redis-cli", "memcached", "env", "node", "ruby", "php")
 GROUPS_AT_ONCE = 4  # clusters mostly wait for their elections
 RUN_TIMEOUT_S = 300
 
@@ -32,8 +32,9 @@ GROUPS = {
                       "after N writes N N N N", "five at once N",
                       "skipped etcd: etcd is missing", "skipped ZooKeeper:"]),
     "wait": (6, ["256 clients N N N", "256 clients 0 0 0", "phase 5 / redis, writes/s, 64 clients N"]),
-    "sentinel": (2, ["freeze of the leader its own client N N the other clients N N",
-                     "phase 5: the longest of all, ms N"]),
+    "sentinel": (12, ["freeze of the leader its own client N N the other clients N N",
+                      "phase 5: the longest of all, ms N", "lost disk of a follower N N N N N",
+                      "phase 4: Predis, ms N"]),
     "commands": (24, ["a one-line script, to Redis N", "phase 5: pipelined SET EX, to SET N"]),
     "failover": (0, ["phase 4 N ms", "phase 5 N ms", "skipped etcd:"]),
     "watch": (8, ["the same at a follower, us N N", "hand-overs of a lock a second N N", "skipped etcd:",

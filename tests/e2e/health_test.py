@@ -48,7 +48,8 @@ def test_a_replica_that_is_cut_off_answers_its_clients_and_closes_their_connecti
     late = box.keep(replica.talk("resp"))
     for answer in late.ask("PING"), late.ask("GET k"):
         assert answer.startswith("-CLUSTERDOWN") and reason in answer
-    assert late.ask("SENTINEL get-master-addr-by-name quintet") == "*-1"
+    others = [["127.0.0.1", str(other.ports["resp"])] for other in replicas.values() if other is not replica]
+    assert replica.call("SENTINEL", "get-master-addr-by-name", "quintet") in ([None] if phase == 3 else others)
     assert late.ask("INFO").startswith("$")
     assert replica.page("/livez") == (200, "ok\n") and replica.metrics()["healthy"] == 0
     links.heal()

@@ -1,27 +1,70 @@
-// ioredis by Sentinel's discovery, for sentinel_test.py: PORT,PORT… AUTHORITY PASSWORD.
-// For each line of input it writes until that succeeds, and prints the port that took the write.
-// AUTHORITY is the file for TLS. If it is empty, all options have their defaults.
+// As sentinel_clients.py, for Node.js: ioredis|ioredis-defaults|node-redis [AUTHORITY PASSWORD].
 'use strict';
 const fs = require('fs');
 const readline = require('readline');
-const Redis = require('ioredis');
+const { setTimeout: pause } = require('timers/promises');
 
-const [ports, authority, password] = process.argv.slice(2);
-const options = {
-  name: 'quintet',
-  sentinels: ports.split(',').map((port) => ({ host: '127.0.0.1', port: Number(port) })),
-};
-if (authority) { // as in docs/operations/failover.md
-  const tls = { ca: fs.readFileSync(authority) };
-  Object.assign(options, {
-    password, sentinelPassword: password, tls, sentinelTLS: tls, enableTLSForSentinelMode: true,
-    connectTimeout: 500, socketTimeout: 2000, sentinelCommandTimeout: 500,
+const [library, authority, password] = process.argv.slice(2);
+const tls = authority && { ca: fs.readFileSync(authority) };
+const searchesAgain = () => {};
+
+function ioredis(sentinels) {
+  const Redis = require('ioredis');
+  const timeouts = { connectTimeout: 500, socketTimeout: 1000, sentinelCommandTimeout: 500 };
+  const redis = new Redis({
+    name: 'quintet',
+    sentinels,
+    ...(library === 'ioredis' && timeouts),
+    ...(tls && { password, sentinelPassword: password, tls, sentinelTLS: tls, enableTLSForSentinelMode: true }),
   });
+  redis.on('error', searchesAgain);
+  return {
+    write: () => redis.set('k', 'v').then(() => redis.stream.remotePort),
+    close: () => redis.disconnect(),
+  };
 }
-const redis = new Redis(options);
-redis.on('error', () => {}); // it searches again
 
-function write() {
-  redis.set('k', 'v').then(() => console.log(redis.stream.remotePort), () => setTimeout(write, 50));
+function nodeRedis(sentinelRootNodes) {
+  const options = (timeout) => ({
+    password,
+    pingInterval: timeout / 3,
+    socket: { connectTimeout: timeout, socketTimeout: timeout, ...(tls && { tls: true, ...tls }) },
+  });
+  const redis = require('redis').createSentinel({
+    name: 'quintet', sentinelRootNodes, sentinelClientOptions: options(300), nodeClientOptions: options(3000),
+  });
+  redis.on('error', searchesAgain);
+  return {
+    async write() {
+      if (!redis.isOpen) await redis.connect();
+      await redis.set('k', 'v');
+      return redis.getMasterNode().port;
+    },
+    close: () => redis.destroy(),
+  };
 }
-readline.createInterface({ input: process.stdin }).on('line', write).on('close', () => process.exit(0));
+
+async function write(client) {
+  for (;;) {
+    try {
+      const port = await client.write();
+      if (port) return port;
+    } catch {
+      await pause(10);
+    }
+  }
+}
+
+async function main() {
+  let client;
+  for await (const line of readline.createInterface({ input: process.stdin })) {
+    if (line) {
+      await client?.close();
+      const sentinels = line.split(',').map((port) => ({ host: '127.0.0.1', port: Number(port) }));
+      client = library === 'node-redis' ? nodeRedis(sentinels) : ioredis(sentinels);
+    }
+    console.log(String(await write(client)));
+  }
+  process.exit(0);
+}
+main();

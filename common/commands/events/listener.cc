@@ -55,6 +55,9 @@ struct Listener::Request {
   Subscription kind = Subscription::channel;
   std::vector<Bytes> names{};
   Bytes answer{};
+  bool is_local = false;           // it concerns only Sentinel's channels
+  Sentinels* sentinels = nullptr;  // for a new subscriber, as the next field
+  ClientVantage vantage{};
 
   Step step = Step::read;
   std::shared_ptr<AwaitedReply> barrier{};
@@ -88,13 +91,19 @@ void Listener::run(DoorCall& call, Owner& owner) {
   const Subscription kind = is_pattern ? Subscription::pattern : Subscription::channel;
   const Subscriber::NameList names = Subscriber::NameList{call.words}.subspan(1);
   if (!changes_nothing(subscribes, kind, names)) {
-    change_ = std::make_unique<Request>(
-        Request{.verb = subscribes ? Request::Verb::subscribe : Request::Verb::unsubscribe,
-                .channels = call.server.channels,
-                .version = call.client.version,
-                .gives_up_at = owner.runner().loop().now() + step_time_max,
-                .kind = kind,
-                .names = std::vector<Bytes>(names.begin(), names.end())});
+    const auto is_sentinels = [kind](ByteView name) {
+      return is_sentinel_subscription(kind, name);
+    };
+    change_ = std::make_unique<Request>(Request{
+        .verb = subscribes ? Request::Verb::subscribe : Request::Verb::unsubscribe,
+        .channels = call.server.channels,
+        .version = call.client.version,
+        .gives_up_at = owner.runner().loop().now() + step_time_max,
+        .kind = kind,
+        .names = std::vector<Bytes>(names.begin(), names.end()),
+        .is_local = names.empty() ? follows_sentinel() : std::ranges::all_of(names, is_sentinels),
+        .sentinels = &call.server.sentinels,
+        .vantage = vantage_of(call)});
   } else if (!subscriber_) {
     Subscriber::confirm_none(kind, names, call.out);
   } else if (subscribes) {
@@ -120,7 +129,8 @@ void Listener::leave(Bytes answer, int version, Channels& channels, Owner& owner
                                         .channels = channels,
                                         .version = version,
                                         .gives_up_at = owner.runner().loop().now() + step_time_max,
-                                        .answer = std::move(answer)});
+                                        .answer = std::move(answer),
+                                        .is_local = follows_sentinel()});
 }
 
 void Listener::begin_watch(Call& call, Owner& owner) {
@@ -183,6 +193,11 @@ bool Listener::push(wire::RespWriter& out, Owner& owner) {
   if (is_behind_) {
     owner.waker()();
   }
+  if (found == Found::suspended && follows_sentinel()) {
+    // The feed wakes nobody when it resumes.
+    owner.wake_at(owner.runner().loop().now() + read_retry_interval);
+    return true;
+  }
   return found == Found::end || found == Found::more;
 }
 
@@ -193,7 +208,7 @@ Conversation::Listening Listener::go_on(wire::RespWriter& out, Owner& owner) {
   using Step = Request::Step;
   Request& request = *change_;
   out.set_version(request.version);
-  if (request.step == Step::read && read(owner)) {
+  if (request.step == Step::read && (request.is_local || read(owner))) {
     request.step = Step::deliver;
     if (subscriber_) {
       owner.runner().service().feed();  // a local store passes its latest changes on
@@ -204,7 +219,8 @@ Conversation::Listening Listener::go_on(wire::RespWriter& out, Owner& owner) {
   if (request.step == Step::give_up || (request.step != Step::answer && !push(out, owner))) {
     return is_lost;
   }
-  if (request.step == Step::deliver && (!subscriber_ || subscriber_->has_passed_mark())) {
+  if (request.step == Step::deliver &&
+      (request.is_local || !subscriber_ || subscriber_->has_passed_mark())) {
     change_subscriptions(owner);
   }
   if (request.step != Step::answer) {
@@ -273,6 +289,9 @@ void Listener::change_subscriptions(Owner& owner) {
       return out.error(no_subscriptions_error);
     }
     subscriber_ = std::make_unique<Subscriber>(*feed, request.channels, owner.waker());
+    if (request.sentinels != nullptr) {
+      subscriber_->read_switches(*request.sentinels, std::move(request.vantage), owner.waker());
+    }
   }
   const std::vector<ByteView> names(request.names.begin(), request.names.end());
   if (request.verb == Request::Verb::subscribe) {
@@ -282,6 +301,9 @@ void Listener::change_subscriptions(Owner& owner) {
   }
   if (request.verb == Request::Verb::leave || subscriber_->size() == 0) {
     subscriber_.reset();
+  }
+  if (request.is_local) {
+    return;
   }
   request.peers =
       std::make_unique<SubscriberCounts::Wait>(request.channels.counts(), owner.waker());

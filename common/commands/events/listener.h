@@ -10,6 +10,9 @@
 // 4. The answer waits until the living peers count them (subscriber_counts.h).
 //
 // If no read succeeds, SUBSCRIBE fails, and a client that leaves loses its connection.
+//
+// Sentinel's channels must work without a majority (sentinels.h). So a change that concerns only
+// those skips steps 1 and 4, and their subscriber stays while the replica is out.
 #pragma once
 
 #include <chrono>
@@ -51,6 +54,7 @@ class Listener {
   std::size_t subscriptions(Subscription kind) const {
     return subscriber_ ? subscriber_->size(kind) : 0;
   }
+  bool follows_sentinel() const { return subscriber_ && subscriber_->has_only_sentinels(); }
   bool is_idle() const { return !subscriber_ && !watch_ && !change_; }
   /// In RESP2, a subscriber could not tell most answers from messages. So only a few commands are
   /// allowed. Returns whether it has answered this one.

@@ -131,6 +131,9 @@ bool Subscriber::set_name(Subscription kind, ByteView name, bool comes) {
 void Subscriber::count_topics(Subscription kind, ByteView name, bool comes) {
   const std::size_t bytes = name.size() + name_overhead_bytes;
   bytes_ = comes ? bytes_ + bytes : bytes_ - bytes;
+  if (is_sentinel_subscription(kind, name)) {
+    sentinel_names_ = comes ? sentinel_names_ + 1 : sentinel_names_ - 1;
+  }
   if (!comes) {
     channels_.remove(kind, name);
   }
@@ -171,6 +174,12 @@ bool Subscriber::needs(const ChangeView& change) const {
 ChangeFeed::Reader::Found Subscriber::push(wire::RespWriter& out,
                                            const std::function<bool()>& has_room) {
   constexpr std::size_t matches_enough = 64 * 1024;  // then the thread's other clients have a turn
+  if (switches_) {
+    for (const Sentinels::Reader::Message& message : switches_->take()) {
+      Budget budget;
+      deliver(message.channel, message.text, out, budget);
+    }
+  }
   const NoticeChoice choice = channels_.notices();
   std::size_t matches = 0;
   Revision last = 0;

@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "common/commands/events/channels.h"
+#include "common/commands/events/sentinels.h"
 #include "common/core/mutex.h"
 #include "common/kv/builtin/call.h"
 #include "common/kv/changes/change_feed.h"
@@ -52,6 +53,13 @@ class Subscriber {
     return (kind == Subscription::channel ? names_ : patterns_).size();
   }
 
+  /// Whether all its subscriptions are Sentinel's.
+  bool has_only_sentinels() const { return sentinel_names_ == size(); }
+  /// From now on push() also writes the switches that fit a subscription.
+  void read_switches(Sentinels& sentinels, ClientVantage client, std::function<void()> wake) {
+    switches_.emplace(sentinels, std::move(client), std::move(wake));
+  }
+
   /// Writes messages while `has_room`. After `gap` or `suspended` the client would miss some. The
   /// same holds if its patterns take too long.
   ChangeFeed::Reader::Found push(wire::RespWriter& out, const std::function<bool()>& has_room);
@@ -80,6 +88,8 @@ class Subscriber {
   Names names_;
   Names patterns_;
   std::size_t bytes_ = 0;
+  std::size_t sentinel_names_ = 0;  // among channels and patterns
+  std::optional<Sentinels::Reader> switches_;
   bool has_missed_ = false;                               // its patterns took too long
   std::map<std::pair<Bytes, bool>, std::size_t> topics_;  // how many subscriptions need each
   std::optional<Revision> mark_;

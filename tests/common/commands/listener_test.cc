@@ -63,6 +63,8 @@ class PlayedReplica final : public Service, private Owner {
     feed_.add(batches);
   }
 
+  void switch_master() { server_.sentinels.publish({RespAddress{"a", 1}, {RespAddress{"b", 2}}}); }
+
   SubscriberCounts counts{[] {}};
   std::vector<Done> reads;
   int feed_calls = 0;
@@ -175,6 +177,31 @@ BOOST_AUTO_TEST_CASE(messages_that_only_begin_like_a_pattern_do_not_close_a_slow
   }
   BOOST_TEST(replica.send() == "*4 $8 pmessage $2 *c $1 c $1 m ");
   BOOST_TEST((replica.state == Conversation::State::need_input));
+}
+
+BOOST_AUTO_TEST_CASE(sentinels_channels_work_at_a_replica_that_is_out) {
+  PlayedReplica replica;
+  replica.feed()->suspend("no majority");
+  replica.switch_master();
+  BOOST_TEST(replica.send("SUBSCRIBE +switch-master\r\nPSUBSCRIBE [-+]sdown\r\n") ==
+             "*3 $9 subscribe $14 +switch-master :1 *3 $10 psubscribe $9 [-+]sdown :2 ");
+  replica.switch_master();
+  BOOST_TEST(replica.send() ==
+             "*4 $8 pmessage $9 [-+]sdown $6 +sdown $18 master quintet a 1 "
+             "*3 $7 message $14 +switch-master $15 quintet a 1 b 2 ");
+  BOOST_TEST(replica.send("PUNSUBSCRIBE\r\nRESET\r\n") ==
+             "*3 $12 punsubscribe $9 [-+]sdown :1 +RESET ");
+  BOOST_TEST(replica.reads.empty());
+}
+
+BOOST_AUTO_TEST_CASE(an_ordinary_channel_keeps_its_guarantees_beside_sentinels) {
+  PlayedReplica replica;
+  BOOST_TEST(replica.send("SUBSCRIBE +switch-master c\r\n") == "");
+  BOOST_TEST(replica.answer_read() == "");
+  BOOST_TEST(replica.acknowledge().ends_with("$1 c :2 "));
+  replica.feed()->suspend("no majority");
+  replica.send();
+  BOOST_TEST((replica.state == Conversation::State::finished));
 }
 
 BOOST_AUTO_TEST_SUITE_END()
