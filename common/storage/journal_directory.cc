@@ -6,6 +6,16 @@
 
 namespace kv::storage {
 
+bool is_numbered_name(std::string_view name, std::string_view prefix) {
+  return name.starts_with(prefix) && name.size() == prefix.size() + 16 &&
+         name.find_first_not_of("0123456789abcdef", prefix.size()) == name.npos;
+}
+
+bool is_name_of_spare(std::string_view name) {
+  return name.starts_with(spare_prefix) && name.size() > spare_prefix.size() &&
+         name.find_first_not_of("0123456789", spare_prefix.size()) == name.npos;
+}
+
 std::string JournalDirectory::segment_path(std::uint64_t first_block) const {
   return fmt::format("{}/{}{:016x}", path_, segment_prefix, first_block);
 }

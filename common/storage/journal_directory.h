@@ -18,6 +18,11 @@ enum class Sync : std::uint8_t { always, never };
 inline constexpr std::string_view segment_prefix = "segment-";
 inline constexpr std::string_view spare_prefix = "spare-";
 
+/// Whether `name` is `prefix` and 16 hexadecimal digits, as those of segments and snapshots are.
+bool is_numbered_name(std::string_view name, std::string_view prefix);
+/// Whether a journal gives its spares such a name. Other files may begin like one.
+bool is_name_of_spare(std::string_view name);
+
 /// A segment of the journal, under its final name.
 struct SegmentFile {
   std::string path;

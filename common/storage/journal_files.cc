@@ -40,7 +40,7 @@ Result<SegmentList> find_segments(const JournalDirectory& directory, const Names
   SegmentList segments;
   for (const std::string& name : names) {
     const std::string path = directory.path_of(name);
-    if (name.starts_with(spare_prefix)) {
+    if (is_name_of_spare(name)) {
       if (const auto error = directory.disk().remove(path)) {
         return journal_error("remove", path, error);
       }
