@@ -254,6 +254,21 @@ Result<> ClusterView::check_majority(NodeId without) const {
                            missing.size() == 1 ? "is" : "are", majority(voters), voters)};
 }
 
+Result<> ClusterView::check_one_cluster() const {
+  std::vector<std::string> places;
+  places.reserve(foreign.size());
+  for (const Probe& probe : foreign) {
+    places.push_back(node_text(probe.status->node) + " at " + probe.address);
+  }
+  if (places.empty()) {
+    return {};
+  }
+  return Error{
+      fmt::format("more than one cluster answers: {} {} another store. Stop the replicas of the "
+                  "wrong cluster, or correct --servers",
+                  joined(places, " and "), places.size() == 1 ? "has" : "have")};
+}
+
 Result<> ClusterView::check_writes() const {
   if (Result<> enough = is_known() ? check_majority() : check_known(); !enough) {
     return enough;
@@ -298,6 +313,9 @@ ClusterView view_of(const std::vector<Probe>& probes) {
     };
     if (probe.is_given && std::ranges::none_of(view.members, is_its)) {
       view.others.push_back(probe);
+    }
+    if (probe.status && view.is_known() && view.is_foreign(*probe.status)) {
+      view.foreign.push_back(probe);
     }
   }
   return view;

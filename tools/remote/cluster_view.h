@@ -60,6 +60,7 @@ struct ClusterView {
   NodeId lost_leader;               // the others still follow it, but it is missing; 0: none
   std::vector<MemberView> members;  // by number
   std::vector<Probe> others;        // the given addresses that are no member's
+  std::vector<Probe> foreign{};     // the replicas of other clusters that have answered
 
   bool is_known() const { return phase != 0; }
   bool has_leaders() const { return phase >= static_cast<std::uint32_t>(host::Phase::paxos); }
@@ -75,6 +76,8 @@ struct ClusterView {
   Result<> check_known() const;
   /// Fails if fewer than a majority of the voters are alive. `without` does not count as a voter.
   Result<> check_majority(NodeId without = {}) const;
+  /// Fails if a replica of another cluster has answered: clients may reach either.
+  Result<> check_one_cluster() const;
   /// Fails with the reason why a write would fail.
   Result<> check_writes() const;
 };

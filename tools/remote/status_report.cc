@@ -107,13 +107,15 @@ std::string table_of(const ClusterView& view) {
   return text;
 }
 
-std::string remarks_on(const MemberView& member) {
+std::string remarks_on(const MemberView& member, const ClusterView& view) {
   const std::string node = node_text(member.node);
   std::string text;
   if (!member.probe.status) {
     return member.why_missing() + (member.is_connected ? ". The others reach it\n" : "\n");
   }
-  if (member.is_refused() && member.is_member) {
+  if (member.is_refused() && view.id == 0) {  // only a cluster that has begun replaces a disk
+    text = member.why_missing() + "\n";
+  } else if (member.is_refused() && member.is_member) {
     text = fmt::format("{}: `replace {}`\n", member.why_missing(), member.node.value);
   } else if (!member.is_member) {
     text =
@@ -201,16 +203,17 @@ std::string status_text(const ClusterView& view) {
                                  view.phase, view.feature_level, view.has_leaders() ? leader : "");
   text += table_of(view);
   for (const MemberView& member : view.members) {
-    text += remarks_on(member);
+    text += remarks_on(member, view);
   }
   for (const Probe& other : view.others) {
     text += other.address + ": " + why_no_member(other, view) + "\n";
   }
-  return text + remark_on_level(view) + (view.check_writes() ? "the cluster takes writes\n" : "");
+  return text + remark_on_level(view) + (status_result(view) ? "the cluster takes writes\n" : "");
 }
 
 std::string status_json(const ClusterView& view) {
-  const Result<> writes = view.check_writes();
+  const Result<> one = view.check_one_cluster();
+  const Result<> writes = one ? view.check_writes() : one;
   host::JsonObject json;
   json.add("writable", writes.has_value());
   add_text_or_null(json, "why", writes ? "" : writes.error().message);
@@ -232,6 +235,9 @@ std::string status_json(const ClusterView& view) {
 }
 
 Result<> status_result(const ClusterView& view) {
+  if (Result<> one = view.check_one_cluster(); !one) {
+    return one;
+  }
   Result<> writes = view.check_writes();
   return writes || !view.is_known()
              ? writes

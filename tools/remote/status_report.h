@@ -18,7 +18,7 @@ std::string status_text(const ClusterView& view);
 /// One line without its end. docs/operations/members.md lists the fields.
 std::string status_json(const ClusterView& view);
 
-/// The result of the command: it fails if the cluster takes no writes.
+/// The result of the command: it fails if the cluster takes no writes, or another one answers too.
 Result<> status_result(const ClusterView& view);
 
 }  // namespace kv::remote

@@ -132,6 +132,9 @@ BOOST_AUTO_TEST_CASE(another_cluster_at_a_listed_address_is_no_member) {
   FakeCluster cluster{5, 3};
   cluster.at(2).committed = {.cluster = 8, .version = 99};
   BOOST_TEST(report_has(status_text(cluster.survey()), "that is node 2 of another cluster"));
+  BOOST_TEST(cluster.survey().check_writes().has_value());
+  BOOST_TEST(!status_result(cluster.survey()).has_value());
+  BOOST_TEST(report_has(status_json(cluster.survey()), R"(false, "why": "more than one cluster)"));
 }
 
 BOOST_AUTO_TEST_SUITE_END()
