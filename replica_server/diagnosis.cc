@@ -8,6 +8,7 @@
 #include <system_error>
 
 #include "common/core/quorum.h"
+#include "common/kv/members/descent.h"
 
 namespace kv::rpc {
 namespace {
@@ -44,6 +45,7 @@ struct Absences {
   std::size_t voters = 0;
   std::vector<NodeId> missing;  // they do not answer
   std::vector<NodeId> astray;   // they answer, but have never called this replica
+  std::vector<NodeId> empty;    // they answer, and began on an empty directory with --join
   bool flags_suspected = false;
   bool network_suspected = false;  // a missing one may run behind a cut or slow link
 };
@@ -75,10 +77,14 @@ Absences absences_of(const ReplicaSetup& setup, const MemberList& members,
     } else if (link->connected_since <= now - setup.silence_max &&
                !contacts.calls.contains(member.node)) {
       found.astray.push_back(member.node);
+    } else if (const auto call = contacts.calls.find(member.node);
+               call != contacts.calls.end() && call->second.has_empty_disk) {
+      found.empty.push_back(member.node);
     }
   }
   std::ranges::sort(found.missing);
   std::ranges::sort(found.astray);
+  std::ranges::sort(found.empty);
   return found;
 }
 
@@ -91,6 +97,17 @@ std::string why_astray(const ReplicaSetup& setup, const std::vector<NodeId>& ast
   }
   return fmt::format("{}: their --peers and --routes must lead to {} for node {}", what,
                      setup.listens, setup.self.value);
+}
+
+std::string why_founders_are_empty(const ReplicaSetup& setup, const std::vector<NodeId>& empty) {
+  const std::string remedy =
+      setup.restored_from.empty()
+          ? "If this cluster is new: at each such replica, stop it, move its directory away, and "
+            "use --found. If the cluster had data, restore a backup instead"
+          : "At each such replica, stop it, move its directory away, and restore the same file "
+            "there";
+  return fmt::format("the cluster can't begin: {} began on an empty directory with --join. {}",
+                     replicas_text(empty), remedy);
 }
 
 /// A founder speaks when a majority of the other founders has noted its disk (disk_identity.h).
@@ -183,7 +200,30 @@ void advise_on_peers(const ReplicaSetup& setup, const PeerContacts& contacts, In
   }
 }
 
-Advice advice_for_disk(const ReplicaSetup& setup, const MemberList& members) {
+/// An empty disk can't know whether its cluster lives, is lost, or has yet to begin. So the advice
+/// puts what keeps data first.
+Advice advice_for_joiner(const ReplicaSetup& setup, const PeerContacts& contacts, Instant now) {
+  for (const auto& [node, call] : contacts.calls) {
+    if (!call.awaits_restore_of.empty() &&
+        now - std::max(call.at, call.trouble_at) < setup.silence_max) {
+      return {"disk", call.awaits_restore_of,
+              fmt::format("replica {} was restored from {}, and this replica is one of its "
+                          "founders: stop it, move {} away, and restore the same file here",
+                          node.value, call.awaits_restore_of, setup.data)};
+    }
+  }
+  return {
+      "disk", "waits",
+      fmt::format("this replica has --join, and serves nobody until it is added: `quintet "
+                  "ctl --servers ... add {0} HOST:PORT`, or `replace {0}` if it is a member that "
+                  "has lost its disk. If it was removed, stop it. If the cluster has lost too "
+                  "many disks, use `quintet restore` at every founder. Only for a new cluster "
+                  "without any data, delete {1} and start it without --join, or after --found",
+                  setup.self.value, setup.data)};
+}
+
+Advice advice_for_disk(const ReplicaSetup& setup, const MemberList& members,
+                       const PeerContacts& contacts, Instant now) {
   if (members.is_too_old()) {
     return {"disk", "too_old", why_program_is_too_old(members)};
   }
@@ -191,20 +231,19 @@ Advice advice_for_disk(const ReplicaSetup& setup, const MemberList& members) {
     return {"disk", "", "this replica is a member now"};
   }
   if (setup.joins) {
-    return {
-        "disk", "waits",
-        fmt::format("this replica has --join, and serves nobody until it is added: `quintet "
-                    "ctl --servers ... add {0} HOST:PORT`, or `replace {0}` if it is a member that "
-                    "has lost its disk. If it was removed, stop it. If it is a founder of a new "
-                    "cluster, delete {1} and start it without --join, or after --found",
-                    setup.self.value, setup.data)};
+    return advice_for_joiner(setup, contacts, now);
   }
+  const std::string without_cluster =
+      setup.restored_from.empty()
+          ? "If the cluster has lost too many disks, use `quintet restore` at every founder. If it "
+            "is new and has never served, stop all founders, move their directories away, and use "
+            "--found at each"
+          : fmt::format("If the restored cluster has not begun, {}", restore_all_again);
   return {"disk", "refused",
           fmt::format("the cluster refuses {1} as the disk of node {0}, so this replica serves "
                       "nobody. Check --node and --data. If the node lost its disk: `quintet ctl "
-                      "replace {0}`. If it was removed, stop it. If a founder of a new cluster had "
-                      "--join, delete all replicas' directories and start all without it",
-                      setup.self.value, setup.data)};
+                      "replace {0}`. If it was removed, stop it. {2}",
+                      setup.self.value, setup.data, without_cluster)};
 }
 
 /// The other voters that have reported this trouble lately.
@@ -313,13 +352,15 @@ host::Outage outage_of(const ReplicaSetup& setup, const MemberList& members,
   const std::size_t needed = replicas_needed(setup.quorum, absent.voters, founding);
   const std::size_t present = absent.voters - absent.missing.size();
   // Others answer a member over its own connections, but must reach a founder (peer_table.h).
-  if (absent.voters == 0 || present - (founding ? absent.astray.size() : 0) >= needed) {
+  if (absent.voters == 0 ||
+      present - (founding ? absent.astray.size() + absent.empty.size() : 0) >= needed) {
     return {};
   }
   // Once two-phase commit has begun, a replica reads alone, under a lease from half of all.
   const bool gets_lease = 2 * present >= absent.voters;
-  return {.why = present >= needed ? why_astray(setup, absent.astray)
-                                   : why_too_few(setup.quorum, absent, needed),
+  return {.why = present < needed        ? why_too_few(setup.quorum, absent, needed)
+                 : absent.astray.empty() ? why_founders_are_empty(setup, absent.empty)
+                                         : why_astray(setup, absent.astray),
           .refuses = setup.quorum == Quorum::majority || founding || !gets_lease};
 }
 
@@ -327,7 +368,7 @@ std::vector<Advice> advice_for(const ReplicaSetup& setup, const MemberList& memb
                                const PeerContacts& contacts, bool serves, Instant now) {
   std::vector<Advice> all;
   advise_on_peers(setup, contacts, now, all);
-  all.push_back(advice_for_disk(setup, members));
+  all.push_back(advice_for_disk(setup, members, contacts, now));
   const std::vector<NodeId> astray = absences_of(setup, members, contacts, now).astray;
   const std::string not_called =
       astray.empty() || disk_waits(members) ? "" : why_astray(setup, astray);

@@ -22,10 +22,11 @@ struct ReplicaSetup {
   Quorum quorum = Quorum::none;
   Duration silence_max = std::chrono::seconds{1};  // then a peer counts as missing
   bool joins = false;
-  std::string listens;  // the address of its RPC, or "off"
-  std::string address;  // its own entry in --peers, if that may be a mistake; else empty
-  std::string data;     // its directory
-  bool probes = true;   // whether it tests its health with reads (health_history.h)
+  std::string listens;          // the address of its RPC, or "off"
+  std::string address;          // its own entry in --peers, if that may be a mistake; else empty
+  std::string data;             // its directory
+  bool probes = true;           // whether it tests its health with reads (health_history.h)
+  std::string restored_from{};  // the backup of its directory; empty: none
 };
 
 /// One line for the terminal.

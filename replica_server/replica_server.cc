@@ -239,7 +239,8 @@ void ReplicaServer::Parts::make_watch() {
                      .joins = joins(),
                      .listens = host::to_text(listens()),
                      .address = entry_that_differs(server, listens()),
-                     .data = server.data};
+                     .data = server.data,
+                     .restored_from = backup};
   setup.silence_max = std::max(setup.silence_max, program.election_max());
   setup.probes = program.quorum != Quorum::none && !program.reads_are_recorded();
   watch = std::make_unique<PeerWatch>(
@@ -278,6 +279,26 @@ void ReplicaServer::Parts::make_health_watch() {
   disk_usage.start(flags.server.data);
 }
 
+Result<> ReplicaServer::Parts::read_restore() {
+  const Result<bool> is_alone = was_restored_alone(disk, flags.server.data);
+  if (!is_alone) {
+    return is_alone.error();
+  }
+  is_restored_alone = *is_alone;
+  return check_restored_for(disk, flags.server.data, owner());
+}
+
+void ReplicaServer::Parts::on_members(const MemberList& members) {
+  clock.set_members(members);
+  if (members.introduction.list.members.size() > 1 && is_restored_alone.exchange(false)) {
+    const std::string path = flags.server.data + "/" + restored_alone_file;
+    if (const std::error_code error = disk.remove(path)) {
+      const std::string why = "cannot remove " + path + ": " + error.message();
+      access->write(Level::warn, LogFields{}.add("event", "advice").add("why", why).text());
+    }
+  }
+}
+
 Result<> ReplicaServer::Parts::find_founders() {
   const host::ServerFlags& server = flags.server;
   auto restored = restored_from(disk, server.data);
@@ -285,6 +306,9 @@ Result<> ReplicaServer::Parts::find_founders() {
     return restored.error();
   }
   backup = std::move(*restored);
+  if (Result<> own = backup.empty() ? Result<>{} : read_restore(); !own) {
+    return own;
+  }
   const auto noted = founders_by_step(disk, server.data);
   if (!noted) {
     return noted.error();
@@ -387,10 +411,19 @@ Result<> ReplicaServer::Parts::open_replica() {
 }
 
 Result<> ReplicaServer::Parts::accept_peers() {
+  const host::ServerFlags& server = flags.server;
+  const MemberList members = replica->members();
+  if (std::string why = is_restored_alone ? refusal_of_lone_restore(server.node, server.data,
+                                                                    founders_of(server), members)
+                                          : "";
+      !why.empty()) {
+    return Error{std::move(why)};
+  }
   if (!other_first_start) {
+    doubt_about_peers = doubt_about_strangers(server, founders, members);
     return {};
   }
-  auto doubt = judge_other_peers(flags.server, *other_first_start, replica->members());
+  auto doubt = judge_other_peers(server, *other_first_start, members);
   if (!doubt) {
     return doubt.error();
   }
@@ -406,8 +439,7 @@ host::ReplicaHost::Options ReplicaServer::Parts::host_options(Random& chance) {
       .self = server.node,
       // A node with --join has no founders. But a replica with data may be started with other
       // flags than at first.
-      .claims = {.owner = owner_line(static_cast<std::uint32_t>(program.phase), server.node,
-                                     flags.cluster),
+      .claims = {.owner = owner(),
                  .founders =
                      other_first_start || (server.joins && has_begun) ? "" : founders_text(server),
                  .choices = program.choices()},
@@ -429,7 +461,7 @@ host::ReplicaHost::Options ReplicaServer::Parts::host_options(Random& chance) {
       .fatal = flags.on_disk_failure,
       .outage = [this](const MemberList& members) { return watch->outage(members); },
       .stamp = std::bind_front(&ClockWatch::stamp, &clock),
-      .on_members = [this](const MemberList& members) { clock.set_members(members); },
+      .on_members = std::bind_front(&Parts::on_members, this),
       .outage_known_after = watch->judges_after(),
       .history_bytes = server.history_max.value,
       .gives_views = true};

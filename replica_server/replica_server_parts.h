@@ -54,7 +54,12 @@ struct ReplicaServer::Parts final : ReplicaServer {
   Result<> open_log();
   Result<> open_rest();
   Result<> find_founders();
+  Result<> read_restore();
+  void on_members(const MemberList& members);
   Result<> accept_peers();
+  std::string owner() const {
+    return owner_line(static_cast<std::uint32_t>(program.phase), flags.server.node, flags.cluster);
+  }
   bool joins() const {
     return other_first_start ? other_first_start->founders.empty()
                              : flags.server.joins && !founded_by_step;
@@ -93,6 +98,7 @@ struct ReplicaServer::Parts final : ReplicaServer {
   std::string doubt_about_peers;
   bool may_lead = false;  // it has started, and its protocol has leaders
   std::string backup;     // that the data directory was restored from; empty: none
+  std::atomic<bool> is_restored_alone{false};
   SecondClusterGuard guard;
   ClockWatch clock;
   std::atomic<PeerTrouble> trouble{PeerTrouble::other};  // its own

@@ -82,6 +82,7 @@ struct ProtocolTraits {
   /// fault.
   bool survives_delays = false;
   bool elects_leader = false;  // one replica keeps the role `leader` while all is well
+  bool restores = false;       // the operator loses the cluster, and restores it
 };
 
 }  // namespace kv::sim

@@ -22,6 +22,7 @@
 #include "common/sim/coverage.h"
 #include "common/sim/interrupts.h"
 #include "common/sim/note_files.h"
+#include "common/sim/operator/restore_drill.h"
 #include "common/sim/scenario/shrink.h"
 #include "common/sim/scenario_text.h"
 #include "common/sim/simulator.h"
@@ -234,6 +235,9 @@ void Runner::be_child(const Scenario& scenario, std::uint64_t seed, const std::s
     }
     report.log_lost = notes != nullptr && !notes->good();
     const std::unique_ptr<Protocol> protocol = make_();
+    if (options_.restores) {
+      dynamic_cast<OperatedProtocol&>(*protocol).operate_by_restores();
+    }
     Simulator simulator{*protocol, scenario, seed, notes.get(), &report.progress};
     const Outcome outcome = simulator.run();
     report.counts = outcome.counts;
@@ -356,7 +360,8 @@ std::string Runner::log_folder(std::uint64_t seed) const {
 int run_simulations(const ProtocolTraits& traits, const MakeProtocol& make,
                     const RunnerOptions& options) {
   try {
-    return Runner{traits, make, options}.run();
+    const ProtocolTraits drawn = options.restores ? traits_of_restores(traits) : traits;
+    return Runner{drawn, make, options}.run();
   } catch (const NoProcess& error) {
     std::fprintf(stderr, "%s: cannot start a run: %s\n", options.program.c_str(), error.what());
     return exit_wrong_use;

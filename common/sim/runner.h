@@ -26,6 +26,7 @@ struct RunnerOptions {
   std::uint32_t shrink_runs_max = 300;
   std::FILE* out = stdout;
   bool reach_all = false;  // fail if no run reaches one of ProtocolTraits::branches
+  bool restores = false;   // each run is a RestoreDrill; only for an OperatedProtocol
 };
 
 using MakeProtocol = std::function<std::unique_ptr<Protocol>()>;

@@ -7,7 +7,7 @@
 #include "common/kv/members/members.h"
 #include "common/sim/checker/linearizability.h"
 #include "common/sim/checker/proof.h"
-#include "common/sim/operator/operated_cluster.h"
+#include "common/sim/operator/drivers.h"
 #include "common/sim/scenario/scenario_values.h"
 #include "common/wire/introduction.h"
 #include "common/wire/logfmt.h"
@@ -77,14 +77,11 @@ Simulator::~Simulator() = default;
 void Simulator::call_operator(std::uint64_t seed) {
   auto* const protocol = dynamic_cast<OperatedProtocol*>(&protocol_);
   if (protocol != nullptr && protocol->operated()) {
-    world_.has_operator = true;
-    OperatorHabits habits = draw_habits(scenario_.nodes, seed);
-    habits.missing_max *= protocol->needs_majority() ? 3 : 1;  // writes continue meanwhile
-    operated_ = std::make_unique<OperatedCluster>(
-        world_, *protocol, nodes_, habits,
-        OperatedCluster::Callbacks{.after_step = [this](NodeId node) { check_cluster(node); },
-                                   .after_repair = [this](bool serves) { demand_answers(serves); },
-                                   .add_fault = [this](const Fault& fault) { add(fault); }});
+    operated_ =
+        make_operator_driver(world_, *protocol, nodes_, seed,
+                             {.after_step = [this](NodeId node) { check_cluster(node); },
+                              .after_repair = [this](bool serves) { demand_answers(serves); },
+                              .add_fault = [this](const Fault& fault) { add(fault); }});
   }
 }
 
@@ -284,7 +281,8 @@ void Simulator::check_cluster(NodeId stepped) {
   if (operated_) {
     operated_->see(stepped);
   }
-  if (world_.violation() || (operated_ && operated_->is_void())) {
+  if (world_.violation() ||
+      (operated_ && (operated_->is_void() || !operated_->has_one_cluster()))) {
     return;
   }
   if (auto violation = protocol_.check(replicas_, stepped)) {

@@ -21,7 +21,7 @@
 
 namespace kv::sim {
 
-class OperatedCluster;
+class OperatorDriver;
 
 struct Outcome {
   std::optional<Violation> violation;
@@ -130,7 +130,7 @@ class Simulator {
   Random random_;  // for faults
   std::vector<std::unique_ptr<Node>> nodes_;
   Clients clients_;
-  std::unique_ptr<OperatedCluster> operated_;  // null without an operator
+  std::unique_ptr<OperatorDriver> operated_;  // null without an operator
   std::vector<const Replica*> replicas_;
   std::vector<Active> active_;
   std::vector<Healing> healing_;

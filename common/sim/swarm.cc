@@ -8,6 +8,7 @@
 #include "common/core/random.h"
 #include "common/sim/drawn_delays.h"
 #include "common/sim/operator/operator_habits.h"
+#include "common/sim/operator/restore_drill.h"
 #include "common/wire/checksum.h"
 
 namespace kv::sim {
@@ -529,7 +530,8 @@ void Swarm::draw_partition(Fault& fault) {
 }  // namespace
 
 Scenario draw_scenario(const ProtocolTraits& protocol, std::uint64_t seed) {
-  return Swarm{protocol, seed}.draw();
+  const Scenario drawn = Swarm{protocol, seed}.draw();
+  return protocol.restores ? scenario_of_restores(drawn) : drawn;
 }
 
 }  // namespace kv::sim

@@ -175,7 +175,7 @@ void TwoPhaseReplica::leave() {
 MemberList TwoPhaseReplica::members() const {
   MemberList list{.leader = identity_.speaks() ? self_ : NodeId{},
                   .members = changes_.members(),
-                  .introduction = identity_.introduction(),
+                  .introduction = identity_.introduction_with_founders(),
                   .invited = changes_.invited(),
                   .feature_level = feature_level()};
   // A founder that does not know its cluster's ID yet can have heard the list of another cluster.
@@ -190,13 +190,6 @@ MemberList TwoPhaseReplica::members() const {
     }
   }
   std::ranges::sort(list.members, {}, &Member::node);
-  if (DisksOfCluster& founders = list.introduction.list; founders.cluster == 0) {
-    // Every founder has noted a disk before it speaks. So the transport can keep all others out.
-    founders.members = changes_.now().members;
-    for (DiskOfMember& founder : founders.members) {
-      founder.disk = identity_.first_disk_of(founder.node);
-    }
-  }
   return list;
 }
 

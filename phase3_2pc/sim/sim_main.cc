@@ -1,4 +1,5 @@
 // phase3_sim: two-phase commit in the simulator, with faults.
+#include <string>
 #include <vector>
 
 #include "common/commands_sim/resp_clients.h"
@@ -6,6 +7,7 @@
 #include "common/host/process/standard_output.h"
 #include "common/sim/coverage.h"
 #include "common/sim/interrupts.h"
+#include "common/sim/operator/restore_drill.h"
 #include "common/sim/runner.h"
 #include "common/sim/runner_flags.h"
 #include "phase3_2pc/replica/choices.h"
@@ -45,11 +47,15 @@ int main(int argc, char** argv) {
                    "an operator adds, removes and replaces members all the time");
   bool commands = false;
   flags.add_switch("--commands", commands, kv::commands_sim::flag_help);
+  flags.add_switch("--restores", options.restores, kv::sim::restores_help);
+  flags.finally([&]() -> std::string {
+    return options.restores && (operated || commands) ? "--restores: it takes no further load" : "";
+  });
   flags.show_first({"--seed", "--seeds", "--scenario", "--log"});
   if (const auto exit_code = flags.parse(argc, argv)) {
     return *exit_code;
   }
-  options.program += commands ? " --commands" : "";
+  options.program += commands ? " --commands" : options.restores ? " --restores" : "";
   // For the command that repeats a failure.
   options.program += choices.conflict == "home" ? "" : " --conflict " + choices.conflict;
   options.program += operated ? " --operated" : "";

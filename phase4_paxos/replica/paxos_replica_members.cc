@@ -132,7 +132,7 @@ MemberList PaxosReplica::members() const {
       add({node, {}, node == self_ ? MemberStanding::joining : MemberStanding::voter});
     }
   }
-  list.introduction = disk_.identity().introduction();
+  list.introduction = disk_.identity().introduction_with_founders();
   list.invited = joining_;
   list.feature_level = feature_level();
   return list;
@@ -149,7 +149,7 @@ std::uint64_t PaxosReplica::members_version() const {
                                disk_.identity().newest_list().version + feature_level();
   const auto standing = static_cast<std::uint64_t>(disk_.identity().standing());
   return (number << 32) + (configurations_.all().size() << 24) + (standing << 22) +
-         joining_version_;
+         joining_version_ + disk_.identity().disks_noted();
 }
 
 void PaxosReplica::change_members(Instant now, RequestId id, const MemberChange& change,

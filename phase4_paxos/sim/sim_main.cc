@@ -7,6 +7,7 @@
 #include "common/host/process/standard_output.h"
 #include "common/sim/coverage.h"
 #include "common/sim/interrupts.h"
+#include "common/sim/operator/restore_drill.h"
 #include "common/sim/runner.h"
 #include "common/sim/runner_flags.h"
 #include "phase4_paxos/sim/sim_protocol.h"
@@ -94,11 +95,15 @@ int main(int argc, char** argv) {
                    "an operator adds and removes members, and replaces lost disks, all the time");
   bool commands = false;
   flags.add_switch("--commands", commands, commands_sim::flag_help);
+  flags.add_switch("--restores", options.restores, sim::restores_help);
+  flags.finally([&]() -> std::string {
+    return options.restores && (operated || commands) ? "--restores: it takes no further load" : "";
+  });
   flags.show_first({"--seed", "--seeds", "--scenario", "--log"});
   if (const auto exit_code = flags.parse(argc, argv)) {
     return *exit_code;
   }
-  options.program += commands ? " --commands" : "";
+  options.program += commands ? " --commands" : options.restores ? " --restores" : "";
   paxos::PaxosOptions paxos = paxos::simulated_options();
   paxos.acceptor = acceptor_memory_of(memory);
   paxos.watch_durability = paxos.acceptor == paxos::AcceptorMemory::durable;
@@ -113,7 +118,7 @@ int main(int argc, char** argv) {
   }
   options.program += apart ? " --apart" : "";
   options.program += memory == "durable" ? "" : " --acceptor " + memory;
-  paxos.window_slots = operated ? 16 : paxos.window_slots;
+  paxos.window_slots = operated || options.restores ? 16 : paxos.window_slots;
   paxos.note_level = operated ? Level::info : paxos.note_level;  // for rare_branches()
   paxos.note_level = options.log.empty() ? paxos.note_level : Level::debug;
   const int exit_code = sim::run_simulations(

@@ -99,7 +99,8 @@ void RaftNode::look_at_disk(Instant now, Effects& out) {
   may_complete_ = raft_.know_disks(new_cluster_id_, std::move(disks)) || may_complete_;
   raft_.know_founding_level(identity_.founding_level(raft_.membership().as_list(0).members));
   const std::uint64_t newest = identity_.newest_list().version;
-  if (Introduction now_told = identity_.introduction(); now_told != told_ || newest != newest_) {
+  if (Introduction now_told = identity_.introduction_with_founders();
+      now_told != told_ || newest != newest_) {
     told_ = std::move(now_told);
     newest_ = newest;
     ++members_version_;
@@ -125,7 +126,7 @@ MemberList RaftNode::members() const {
   std::ranges::for_each(list.invited, add_if_new);
   list.feature_level = identity_.feature_level();
   if (started_ || identity_.has_too_new_data()) {
-    list.introduction = identity_.introduction();
+    list.introduction = identity_.introduction_with_founders();
     for (const DiskOfMember& each : identity_.newest_list().members) {
       add_if_new({.node = each.node, .address = each.address, .standing = MemberStanding::voter});
     }

@@ -1,4 +1,5 @@
 // phase5_sim: the store on Raft in the simulator, with faults.
+#include <string>
 #include <vector>
 
 #include "common/commands_sim/resp_clients.h"
@@ -6,6 +7,7 @@
 #include "common/host/process/standard_output.h"
 #include "common/sim/coverage.h"
 #include "common/sim/interrupts.h"
+#include "common/sim/operator/restore_drill.h"
 #include "common/sim/runner.h"
 #include "common/sim/runner_flags.h"
 #include "phase5_raft/sim/sim_protocol.h"
@@ -43,11 +45,15 @@ int main(int argc, char** argv) {
                    "while");
   bool commands = false;
   flags.add_switch("--commands", commands, kv::commands_sim::flag_help);
+  flags.add_switch("--restores", options.restores, kv::sim::restores_help);
+  flags.finally([&]() -> std::string {
+    return options.restores && (operated || commands) ? "--restores: it takes no further load" : "";
+  });
   flags.show_first({"--seed", "--seeds", "--scenario", "--log"});
   if (const auto exit_code = flags.parse(argc, argv)) {
     return *exit_code;
   }
-  options.program += commands ? " --commands" : "";
+  options.program += commands ? " --commands" : options.restores ? " --restores" : "";
   if (operated) {
     options.program += " --operated";  // for the command that repeats a failure
   }

@@ -1,36 +1,33 @@
-// What `quintet restore` notes in a data directory, and whom its replica must therefore avoid.
-//
-// The founders of a restored cluster never compare their stores: each takes its first snapshot for
-// the common beginning of the log. So they compare the line that names their backup.
+// What `quintet restore` notes in a data directory. common/kv/members/descent.h has the rules that
+// follow from it.
 #pragma once
 
 #include <string>
 
-#include "common/core/ids.h"
 #include "common/core/result.h"
 #include "common/host/disk/disk.h"
-#include "common/kv/members/disk_identity.h"
+#include "common/kv/members/descent.h"
 
 namespace kv::rpc {
 
 /// The first file that a restore writes. Its last step renames it.
 inline constexpr const char* restoring_file = "restoring";
 inline constexpr const char* restored_file = "restored";
+/// From a restore without --peers, until the cluster has a second member.
+inline constexpr const char* restored_alone_file = "restored_alone";
 
 /// The line that names the directory's backup; empty if it was not restored. It fails if a restore
 /// has begun there and not ended.
 Result<std::string> restored_from(host::Disk& disk, const std::string& directory);
 
-/// One end of a connection between replicas.
-struct PeerDescent {
-  NodeId node;
-  bool is_founder = false;
-  const std::string& restored_from;
-  const Introduction& introduction;
-};
+/// Whether `directory` was restored without --peers.
+Result<bool> was_restored_alone(host::Disk& disk, const std::string& directory);
 
-/// Why the two must not even exchange introductions; empty if they may. The text follows "node N",
-/// which is the caller.
-std::string mismatch_of_backups(const PeerDescent& caller, const PeerDescent& own);
+/// Fails if the restored `directory` has another owner_line() than `owner`.
+Result<> check_restored_for(host::Disk& disk, const std::string& directory,
+                            const std::string& owner);
+
+using kv::mismatch_of_backups;
+using kv::PeerDescent;
 
 }  // namespace kv::rpc

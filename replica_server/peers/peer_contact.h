@@ -79,8 +79,11 @@ struct PeerCall {
   Instant refused_since{};  // with this refusal
   std::string difference;   // in flags that should be the same; empty: none
   PeerTrouble trouble = PeerTrouble::other;
-  Instant trouble_at{};     // when it was last reported
-  Instant trouble_since{};  // when it was first reported
+  Instant trouble_at{};         // when it was last reported
+  Instant trouble_since{};      // when it was first reported
+  bool has_empty_disk = false;  // at the hello: it waits for a cluster to add it
+  std::string
+      awaits_restore_of{};  // the backup of the caller, if this node is a founder that it lacks
 };
 
 struct PeerContacts {

@@ -6,24 +6,16 @@
 #include <utility>
 
 #include "common/host/clock.h"
+#include "common/kv/members/descent.h"
 #include "common/wire/frame.h"
 #include "common/wire/introduction.h"
 #include "common/wire/logfmt.h"
 #include "phase2_rpc/transport/cluster_secret.h"
-#include "replica_server/backup/restored_directory.h"
 
 namespace kv::rpc {
 namespace {
 
 constexpr const char* frames_refused = "messages are damaged, or not from and to these replicas";
-
-std::string text_of(const std::vector<NodeId>& nodes) {
-  std::string text;
-  for (const NodeId node : nodes) {
-    text += (text.empty() ? "" : ",") + std::to_string(node.value);
-  }
-  return text;
-}
 
 /// The table compares addresses as text. Empty if `text` is no address.
 std::string normal_address(const std::string& text) {
@@ -52,6 +44,9 @@ PeerIntake::PeerIntake(const PeerOptions& options, Dispatcher& dispatcher, PeerN
       notice_(std::move(notice)),
       returns_(options.queue_bytes_max, options.own_clock),
       table_(options.self, addresses_of(options.routes)) {
+  if (!options.restored_from.empty()) {
+    table_.see_restored();
+  }
   dispatcher.add(peer_hello.id, peer_hello.name, peer_hello.safety, {.comes_first = true},
                  Dispatcher::Handler{[this](const CallContext& context, ByteView body) {
                    return on_hello(context, body);
@@ -394,10 +389,8 @@ std::string PeerIntake::mismatch_of(const PeerHello& hello) const {
   const bool same_cluster = cluster != 0 && cluster == hello.introduction.list.cluster;
   if (!same_cluster && !hello.founders.empty() && !options_.founders.empty() &&
       hello.founders != options_.founders) {
-    return fmt::format(
-        " was started with --peers of nodes {}, node {} with {}: give all replicas the same. A new "
-        "member of a running cluster needs --join and an empty --data",
-        text_of(hello.founders), self, text_of(options_.founders));
+    return mismatch_of_founders(hello.founders, options_.self, options_.founders,
+                                !options_.restored_from.empty());
   }
   if (!hello.choices.empty() && !options_.choices.empty() && hello.choices != options_.choices) {
     return difference_of(hello.choices, options_.choices);
@@ -421,6 +414,10 @@ void PeerIntake::note_call(const PeerHello& hello, const std::string& refusal) {
   }
   PeerCall& call = calls_[hello.from].call;
   call.at = now;
+  call.has_empty_disk = hello.founders.empty() && is_of_an_empty_disk(hello.introduction);
+  const DiskOfMember* const own = hello.introduction.list.find(options_.self);
+  call.awaits_restore_of =
+      refusal.empty() && own != nullptr && own->disk == 0 ? hello.restored_from : "";
   if (std::exchange(call.refusal, refusal) != refusal) {
     call.refused_since = now;
   }

@@ -8,6 +8,19 @@
 #include "replica_server/replica_server_parts.h"
 
 namespace kv::rpc {
+namespace {
+
+std::vector<NodeId> strangers_in(const host::ServerFlags& flags,
+                                 const std::vector<NodeId>& founders, const MemberList& members) {
+  std::vector<NodeId> strangers = founders_of(flags);
+  std::erase_if(strangers, [&](NodeId node) {
+    return node == flags.node || std::ranges::find(founders, node) != founders.end() ||
+           std::ranges::find(members.members, node, &Member::node) != members.members.end();
+  });
+  return strangers;
+}
+
+}  // namespace
 
 Result<std::string> judge_other_peers(const host::ServerFlags& flags, const FirstStart& first,
                                       const MemberList& members) {
@@ -27,24 +40,27 @@ Result<std::string> judge_other_peers(const host::ServerFlags& flags, const Firs
                  " is of a cluster with other members: give this replica an address, with --peers "
                  "and --rpc"};
   }
-  std::vector<NodeId> strangers = named;
-  std::erase_if(strangers, [&](NodeId node) {
-    return node == flags.node || std::ranges::find(first.founders, node) != first.founders.end() ||
-           std::ranges::find(members.members, node, &Member::node) != members.members.end();
-  });
-  if (strangers.empty()) {
-    return std::string{};
-  }
-  if (is_alone) {  // so nobody was added while it was down
+  const std::vector<NodeId> strangers = strangers_in(flags, first.founders, members);
+  if (is_alone && !strangers.empty()) {  // so nobody was added while it was down
     return Error{fmt::format(
         "{} is a cluster of its own, and --peers has {}. To add them, start it with --join, and "
         "use `quintet ctl add`. If it belongs to their cluster, its first start was a mistake: "
         "delete the directory with all its data",
         flags.data, founders_line(strangers))};
   }
+  return doubt_about_strangers(flags, first.founders, members);
+}
+
+std::string doubt_about_strangers(const host::ServerFlags& flags,
+                                  const std::vector<NodeId>& founders, const MemberList& members) {
+  const std::vector<NodeId> strangers = strangers_in(flags, founders, members);
+  if (strangers.empty()) {
+    return {};
+  }
   return fmt::format(
       "--peers has {}, which the member list in {} lacks. That is right if the members changed "
-      "while this replica was down. But --peers adds no member: `quintet ctl add` does",
+      "while this replica was down. But --peers adds no member: `quintet ctl add` does. If they "
+      "run, they may serve another store",
       founders_line(strangers), flags.data);
 }
 

@@ -19,4 +19,8 @@ namespace kv::rpc {
 Result<std::string> judge_other_peers(const host::ServerFlags& flags, const FirstStart& first,
                                       const MemberList& members);
 
+/// A warning if --peers names nodes that are neither `founders` nor members. Otherwise empty.
+std::string doubt_about_strangers(const host::ServerFlags& flags,
+                                  const std::vector<NodeId>& founders, const MemberList& members);
+
 }  // namespace kv::rpc

@@ -172,12 +172,11 @@ def test_a_directory_that_is_shared_or_of_another_node_is_refused(replicas):
 @pytest.mark.parametrize("phase", [3, 4, 5])
 def test_a_founder_with_join_is_told_and_so_are_those_that_it_stops(box, replicas):
     one, _ = replicas.start_all(but=3)
-    replicas.start(3, join=True).err.shows("If it is a founder .* start it without --join")
-    one.err.shows("If a founder of a new cluster had --join, delete all replicas' directories")
-    for node, replica in replicas.items():
-        replica.kill()
-        shutil.rmtree(box / f"data{node}")
-    replicas.start_all()
+    replicas.start(3, join=True).err.shows("Only for a new cluster .* start it without --join")
+    one.err.shows("the cluster can't begin: replica 3 began on an empty directory with --join")
+    replicas[3].kill()
+    shutil.rmtree(box / "data3")
+    replicas.start(3)
     replicas.works()
 
 

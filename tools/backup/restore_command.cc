@@ -50,7 +50,9 @@ void declare(host::Flags& flags, Settings& settings) {
       },
       "of the new cluster; the backup may be of another one");
   flags.add("--node", settings.node.value, {.least = 1}, "this founder's number");
-  flags.add("--peers", settings.peers, "the RPC addresses of all founders, this one among them");
+  flags.add("--peers", settings.peers,
+            "the RPC addresses of all founders, this one among them; without it, this node is a "
+            "cluster of its own");
   flags.add("--data", settings.data, "this founder's directory; it must have no data", "DIR");
   flags.add("--cluster", settings.cluster, "the name that the replicas will be started with",
             "NAME");
@@ -83,7 +85,8 @@ backup::Founder founder_of(const Settings& settings, const BackupMoment& moment)
                           .founders = {settings.node},
                           .cluster = settings.cluster,
                           .directory = settings.data,
-                          .revision = restored_revision(moment, settings.above)};
+                          .revision = restored_revision(moment, settings.above),
+                          .is_without_peers = settings.peers.empty()};
   for (const host::Peer& peer : settings.peers) {
     if (peer.node != settings.node) {
       founder.founders.push_back(peer.node);
@@ -108,6 +111,11 @@ std::string report_of(const backup::Founder& founder, const wire::BackupHead& he
       founder.founders.size() > 1 ? "Restore the same file at the other founders, and start"
                                   : "Start",
       founder.phase, what_is_missing(head), founder.revision);
+  if (founder.is_without_peers) {
+    text +=
+        "Without --peers, this node is a cluster of its own. For several founders, restore with "
+        "--peers.\n";
+  }
   if (founder.revision > epoch_at(host::wall_ms() + clock_slack_ms)) {
     text +=
         "Warning: that is ahead of this machine's clock. Unless the clock is wrong, a later "

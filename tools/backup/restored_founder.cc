@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <memory>
 #include <optional>
 #include <system_error>
@@ -17,6 +18,7 @@
 #include "replica_server/backup/restored_directory.h"
 #include "replica_server/founding.h"
 #include "replica_server/replica_flags.h"
+#include "replica_server/second_cluster.h"
 #include "tools/backup/backup_file.h"
 #include "tools/backup/locked_disk.h"
 
@@ -26,13 +28,27 @@ namespace {
 /// Not 0. Otherwise a replica whose first snapshot is damaged would start with an empty store.
 constexpr std::uint64_t first_record = 1;
 
-/// The beginnings of the names that a restore writes, besides its mark and the lock.
-constexpr std::string_view restored_names[] = {"founded",
-                                               "owner",
-                                               storage::segment_prefix,
-                                               storage::spare_prefix,
-                                               storage::SnapshotFiles::prefix,
-                                               storage::SnapshotFiles::unfinished_name};
+/// Whether a restore writes a file of this name, besides its mark and the lock.
+bool is_written_by_restore(std::string_view name) {
+  constexpr std::string_view unfinished = ".new";  // see host::write_line()
+  const std::string_view stem =
+      name.ends_with(unfinished) ? name.substr(0, name.size() - unfinished.size()) : name;
+  return stem == "founded" || stem == "owner" || stem == rpc::restored_alone_file ||
+         name == storage::SnapshotFiles::unfinished_name || storage::is_name_of_spare(name) ||
+         storage::is_numbered_name(name, storage::segment_prefix) ||
+         storage::is_numbered_name(name, storage::SnapshotFiles::prefix);
+}
+
+/// Whether a restore or a replica would take this file for its own. --found has written no data.
+bool is_in_the_way(host::Disk& disk, const std::string& directory, const std::string& name) {
+  constexpr std::string_view of_replicas[] = {rpc::restored_file, "founders", "choices",
+                                              "addresses", rpc::second_cluster_file};
+  if (name == "founded") {
+    return !rpc::founders_by_step(disk, directory);
+  }
+  return rpc::is_of_a_replica(name) || (is_written_by_restore(name) && name != "founded.new") ||
+         std::ranges::count(of_replicas, name) > 0;
+}
 
 Result<> result_in(const std::string& directory, std::error_code error) {
   return error ? Error{"cannot write in " + directory + ": " + error.message(), error} : Result<>{};
@@ -45,11 +61,14 @@ Result<> refuse_data(host::Disk& disk, const std::string& directory) {
   if (error && error != std::errc::no_such_file_or_directory) {
     return Error{"cannot read " + directory + ": " + error.message(), error};
   }
-  if (std::ranges::any_of(names, rpc::is_of_a_replica) &&
-      std::ranges::find(names, rpc::restoring_file) == names.end()) {
-    return Error{directory +
-                 " has a replica's data, and a restore replaces nothing: move it away, or give "
-                 "another --data"};
+  const bool is_interrupted = std::ranges::count(names, rpc::restoring_file) > 0;
+  for (const std::string& name : names) {
+    if (!(is_interrupted && is_written_by_restore(name)) && is_in_the_way(disk, directory, name)) {
+      return Error{fmt::format(
+          "{} has a replica's data ({}), and a restore replaces nothing: stop the replica and move "
+          "the directory away, or give another --data",
+          directory, name)};
+    }
   }
   return {};
 }
@@ -59,8 +78,7 @@ std::error_code remove_restored(host::Disk& disk, const std::string& directory) 
   std::vector<std::string> names;
   std::error_code error = disk.list(directory, names);
   for (const std::string& name : names) {
-    const auto is_its = [&name](std::string_view begin) { return name.starts_with(begin); };
-    if (!error && std::ranges::any_of(restored_names, is_its)) {
+    if (!error && is_written_by_restore(name)) {
       error = disk.remove(fmt::format("{}/{}", directory, name));
     }
   }
@@ -106,6 +124,9 @@ Result<> fill_directory(host::Disk& disk, const std::string& path,
   const std::string line = fmt::format("{} at revision {}", name_of(backup), founder.revision);
   std::error_code error = host::write_line(disk, directory, rpc::restoring_file, line);
   error = error ? error : remove_restored(disk, directory);
+  if (!error && founder.is_without_peers) {
+    error = host::write_line(disk, directory, rpc::restored_alone_file, "without --peers");
+  }
   if (error) {
     return result_in(directory, error);
   }
@@ -132,13 +153,16 @@ Result<> fill_directory(host::Disk& disk, const std::string& path,
 }
 
 /// After a failure. If this fails too, the mark stays and keeps replicas out.
-void clean_up(host::Disk& disk, const std::string& directory) {
+void clean_up(host::Disk& disk, const std::string& directory, bool has_made_lock) {
   if (remove_restored(disk, directory)) {
     return;
   }
   const std::string mark = rpc::restoring_file;
-  for (const std::string& name : {mark, mark + ".new", {rpc::restored_file}, {"lock"}}) {
+  for (const std::string& name : {mark, mark + ".new", {rpc::restored_file}}) {
     static_cast<void>(disk.remove(fmt::format("{}/{}", directory, name)));  // it may not exist
+  }
+  if (has_made_lock) {
+    static_cast<void>(disk.remove(directory + "/lock"));
   }
 }
 
@@ -157,6 +181,8 @@ Result<> restore_founder(const std::string& path, const wire::BackupSummary& bac
   if (!done) {
     return done;
   }
+  std::error_code unknown;  // then the lock fails too
+  const bool makes_lock = !std::filesystem::exists(directory + "/lock", unknown);
   const std::unique_ptr<host::DirectoryLock> lock = host::SystemDisk{}.lock(directory + "/lock");
   if (!lock) {
     return Error{directory + " is in use by another process, or cannot be written"};
@@ -166,7 +192,7 @@ Result<> restore_founder(const std::string& path, const wire::BackupSummary& bac
   }
   done = fill_directory(disk, path, backup, founder);
   if (!done) {
-    clean_up(disk, directory);
+    clean_up(disk, directory, makes_lock);
   }
   return done;
 }

@@ -1,8 +1,8 @@
 // Makes a founder's data directory from a backup.
 //
 // The directory is marked first (replica_server/backup/restored_directory.h), and no replica starts
-// on it until the last step renames that mark. A failure removes all files again. After a crash the
-// next restore removes them.
+// on it until the last step renames that mark. A failure removes its files again. After a crash the
+// next restore removes them. Other files in the directory stay as they are.
 #pragma once
 
 #include <cstddef>
@@ -24,6 +24,7 @@ struct Founder {
   std::string cluster;
   std::string directory;
   Revision revision = oldest_revision;  // see restored_revision()
+  bool is_without_peers = false;
 };
 
 std::size_t founders_max(std::uint32_t phase);

@@ -154,11 +154,12 @@ void DiskIdentity::hear(Instant now, NodeId from, const Introduction& introducti
   if (introduction.disk == 0 || from == self_) {
     return;
   }
+  has_heard_member_ = has_heard_member_ || introduction.standing == DiskStanding::member;
   hear_announcement(now, from, introduction);
   hear_list(from, introduction, output);
   remember_start(from, introduction, output);
   if (introduction.answers) {
-    hear_answer(now, from, introduction.noted, output);
+    hear_answer(now, from, introduction, output);
     compare_start(from, introduction, output);
   }
   if (introduction.asks) {
@@ -243,18 +244,22 @@ void DiskIdentity::answer(NodeId from, const Introduction& asked, IdentityOutput
   output.send(from, told);
 }
 
-void DiskIdentity::hear_answer(Instant now, NodeId from, std::uint64_t noted,
+void DiskIdentity::hear_answer(Instant now, NodeId from, const Introduction& answer,
                                IdentityOutput& output) {
   if (standing_ != DiskStanding::founding || !is_founder(from)) {
     return;
   }
-  if (noted == disk()) {
+  if (answer.noted == disk()) {
     strangers_.erase(from);
     vouchers_.insert(from);
     return speak_if_vouched_for(now, output);
   }
-  if (noted != 0) {
+  if (answer.noted != 0) {
     return wait(lost_disk, from, output);
+  }
+  // Only a member could end the wait. Without one, the founding must stay possible.
+  if (is_of_an_empty_disk(answer) && !has_heard_member_) {
+    return;
   }
   if (!vouchers_.contains(from)) {
     strangers_.insert(from);
@@ -485,6 +490,16 @@ Introduction DiskIdentity::introduction() const {
           .feature_level_max = own_.feature_level_max,
           .address = own_.address,
           .founding_level = own_.founding_level};
+}
+
+Introduction DiskIdentity::introduction_with_founders() const {
+  Introduction own = introduction();
+  if (own.list.cluster == 0) {
+    for (const NodeId founder : founders_) {
+      own.list.members.push_back({.node = founder, .disk = first_disk_of(founder), .address = {}});
+    }
+  }
+  return own;
 }
 
 const Announcement* DiskIdentity::announcement_of(NodeId node, std::uint64_t disk) const {

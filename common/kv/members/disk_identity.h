@@ -8,7 +8,8 @@
 //    disk and address. A disk that is not in the newest known list is silent.
 // 2. Before there is a list, only founders may speak. A founder speaks after enough other founders
 //    have durably noted its disk as the first one of its node. Two disks of the same node can't
-//    both find enough of them.
+//    both find enough of them. A disk that joins notes none. But until a member is heard, it
+//    is no reason to give up: its directory may still be restored or founded.
 // 3. An empty disk must not found a second cluster. So a founder first listens for a moment to
 //    members of an existing one.
 // 4. A disk that was refused, disowned or removed waits, also after a restart. Only a list that
@@ -125,6 +126,11 @@ struct Introduction {
   }
 };
 
+/// Whether the disk is no founder's, and no cluster has given it anything yet.
+inline bool is_of_an_empty_disk(const Introduction& introduction) {
+  return introduction.standing == DiskStanding::waiting && introduction.list.cluster == 0;
+}
+
 /// What must be durable about a disk. The protocol writes it as a record, and returns it from
 /// records and snapshots after a restart.
 struct DiskNote {
@@ -235,7 +241,12 @@ class DiskIdentity {
   /// What to send to another replica when a connection begins. Without a disk if its data is too
   /// new to start.
   Introduction introduction() const;
-  /// The same, with a request for an answer. Send it when the records before it are durable.
+  /// The same, for MemberList. Before the first list it names the founders' disks that are noted
+  /// here, so that the transport can keep their other disks out.
+  Introduction introduction_with_founders() const;
+  /// It rises when introduction_with_founders() gets another disk.
+  std::size_t disks_noted() const { return disks_.size(); }
+  /// introduction(), with a request for an answer. Send it when the records before it are durable.
   Introduction question() const;
   NodeId self() const { return self_; }
   /// The nodes that wait to become members.
@@ -275,7 +286,7 @@ class DiskIdentity {
   std::size_t vouchers_needed() const;
   void answer(NodeId from, const Introduction& asked, IdentityOutput& output);
   void hear_list(NodeId from, const Introduction& introduction, IdentityOutput& output);
-  void hear_answer(Instant now, NodeId from, std::uint64_t noted, IdentityOutput& output);
+  void hear_answer(Instant now, NodeId from, const Introduction& answer, IdentityOutput& output);
   bool compares_starts() const { return options_.silent_at_start > Duration{}; }
   void remember_start(NodeId of, const Introduction& introduction, IdentityOutput& output);
   void compare_start(NodeId with, const Introduction& answer, IdentityOutput& output);
@@ -302,6 +313,7 @@ class DiskIdentity {
   bool expected_ = false;
   bool complained_ = false;
   bool has_data_ = false;
+  bool has_heard_member_ = false;
   std::map<NodeId, DiskStart> starts_;  // the last ones as members, and this disk's own
   StartHistory history_;                // of this disk
   std::set<NodeId> compared_;           // who answered a member that has just started

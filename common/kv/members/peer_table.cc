@@ -3,11 +3,14 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/kv/members/descent.h"
+
 namespace kv {
 namespace {
 
 constexpr const char* joins_another_cluster = "another cluster has begun to add the new replica";
 constexpr const char* of_another_founding = "they belong to different clusters";
+constexpr const char* of_another_restore = "they are of different restores";
 constexpr const char* no_peer = "it is not one of this replica's peers";
 constexpr const char* not_the_listed_disk = "the member list has another disk for that node";
 constexpr const char* not_the_invited_disk = "that node is being added at another address";
@@ -108,6 +111,9 @@ const char* PeerTable::refusal_of_cluster(const Process& process) const {
     return joins_another_cluster;
   }
   const Introduction& its = process.introduction;
+  if (is_restored_ && has_met_other_disks(self_, own_, process.node, its)) {
+    return of_another_restore;
+  }
   if (its.list.cluster == 0 && own_.standing != DiskStanding::waiting &&
       its.standing == DiskStanding::member && has_met_another_disk(process)) {
     return of_another_founding;
@@ -164,7 +170,8 @@ PeerTable::Verdict PeerTable::verdict(const Process& process, const char* refusa
   if (refusal == nullptr) {
     return {};
   }
-  if (refusal == joins_another_cluster || invited_.contains(process.node)) {
+  if (refusal == joins_another_cluster || refusal == of_another_restore ||
+      invited_.contains(process.node)) {
     return {.refusal = refusal, .introduces = false};
   }
   const DisksOfCluster& list = process.introduction.list;

@@ -5,7 +5,8 @@
 // known member list of this cluster names it for its node. The rules:
 //
 // 1. Processes of another cluster are refused. Before its first list, a replica may name the disks
-//    that it has met. Then a member on another disk is of another cluster.
+//    that it has met. Then a member on another disk is of another cluster. For a restored
+//    founder, so is each process that knows another disk of any node that it has met (descent.h).
 // 2. Only a listed disk changes the address of its node. While it is reached, other disks with its
 //    number are refused.
 // 3. A replica that adds a node *invites* the process at the address that the operator gave.
@@ -61,6 +62,8 @@ class PeerTable {
 
   /// The addresses from --peers.
   void know(Addresses flags) { flags_ = std::move(flags); }
+  /// Its directory was made by `quintet restore`.
+  void see_restored() { is_restored_ = true; }
   void meet(const MemberList& members);
 
   // Connections that others opened. A refused one is forgotten.
@@ -149,6 +152,7 @@ class PeerTable {
 
   const NodeId self_;
   const Addresses routes_;
+  bool is_restored_ = false;
   Addresses flags_;
   Addresses members_;      // without this replica; an address may be empty
   Addresses invited_;      // the same

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/kv/members/descent.h"
 #include "common/wire/introduction.h"
 #include "common/wire/logfmt.h"
 
@@ -76,6 +77,16 @@ void Connections::replace_machine(NodeId node) {
   machine = {.node = node, .address = address_of_machine("spare", unused_.size())};
 }
 
+void Connections::set_descent(NodeId node, bool is_founder, std::string restored_from) {
+  machines_.at(node.value - 1).descent = {is_founder, std::move(restored_from)};
+}
+
+std::string Connections::why_unreached(NodeId from, NodeId to) const {
+  const auto process = running_.find(address_of(from));
+  const bool dials = process != running_.end() && process->second.dials.contains(to);
+  return dials ? process->second.dials.at(to).told : "";
+}
+
 std::string Connections::wrong_address_of(NodeId node) {
   const NodeId other{static_cast<std::uint32_t>(random_.between(1, machines_.size()))};
   return other != node && random_.chance(0.3) ? address_of(other)
@@ -124,10 +135,14 @@ Connections::Process& Connections::boot(const Machine& machine, bool is_stranger
   const auto [place, is_new] =
       running_.try_emplace(machine.address, Process{.node = machine.node,
                                                     .address = machine.address,
+                                                    .descent = machine.descent,
                                                     .is_stranger = is_stranger,
                                                     .table = PeerTable{machine.node, {}}});
   check(is_new);
   place->second.table.know(machine.flags);
+  if (!machine.descent.restored_from.empty()) {
+    place->second.table.see_restored();
+  }
   return place->second;
 }
 
@@ -246,11 +261,11 @@ bool Connections::has_path(const Process& one, const Process& other) const {
 void Connections::dial(Process& caller, NodeId node, Dial& link) {
   Process* const callee = process_at(link.address());
   const bool is_silent = callee != nullptr && !has_path(caller, *callee);
-  const char* why = "nothing answers";
+  std::string why = "nothing answers";
   if (callee != nullptr && !is_silent) {
     why = callee->node == node ? greet(caller, *callee, link) : "another node answers";
   }
-  if (why == nullptr) {
+  if (why.empty()) {
     link.told.clear();
     if (!caller.is_stranger) {
       world_.note(caller.node, Level::debug,
@@ -267,8 +282,16 @@ void Connections::dial(Process& caller, NodeId node, Dial& link) {
   link.due += is_silent ? connect_timeout : Duration{};
 }
 
-/// Hello and welcome. Returns the refusal of either side, or null.
-const char* Connections::greet(Process& caller, Process& callee, Dial& link) {
+/// Hello and welcome. Returns the refusal of either side, or an empty text.
+std::string Connections::greet(Process& caller, Process& callee, Dial& link) {
+  const auto descent_of = [](const Process& process) {
+    return PeerDescent{process.node, process.descent.is_founder, process.descent.restored_from,
+                       process.table.own()};
+  };
+  if (const std::string mismatch = mismatch_of_backups(descent_of(caller), descent_of(callee));
+      !mismatch.empty()) {
+    return "node " + std::to_string(caller.node.value) + mismatch;
+  }
   const Connection connection = ++last_connection_;
   const PeerTable::Verdict hello = say_hello(caller, callee, connection);
   if (hello.introduces) {
@@ -283,7 +306,9 @@ const char* Connections::greet(Process& caller, Process& callee, Dial& link) {
     introduce(caller, callee);
   }
   link.connection = connection;
-  return hello.refusal != nullptr ? hello.refusal : welcome.refusal;
+  return hello.refusal != nullptr     ? hello.refusal
+         : welcome.refusal != nullptr ? welcome.refusal
+                                      : "";
 }
 
 void Connections::poll(Process& caller, NodeId node, Dial& link) {
@@ -310,7 +335,7 @@ void Connections::poll(Process& caller, NodeId node, Dial& link) {
   check_polled(caller, *callee, link.connection);
 }
 
-void Connections::lose(Process& caller, NodeId node, Dial& link, const char* why) {
+void Connections::lose(Process& caller, NodeId node, Dial& link, const std::string& why) {
   caller.table.on_link_lost(node);
   link.connection = 0;
   link.due = world_.now() + random_.between(Duration{}, redial_max);

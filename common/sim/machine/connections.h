@@ -59,6 +59,10 @@ class Connections {
   void forget_flags(NodeId node) { machines_.at(node.value - 1).flags.clear(); }
   /// The node, which is down, moves to another address. The old machine may boot again.
   void replace_machine(NodeId node);
+  /// How the directory of its next start began: see descent.h.
+  void set_descent(NodeId node, bool is_founder, std::string restored_from);
+  /// Why the last attempt of `from` to connect has failed. Empty if it is connected, or down.
+  std::string why_unreached(NodeId from, NodeId to) const;
 
  private:
   using Dials = std::map<NodeId, std::vector<std::string>>;
@@ -73,9 +77,14 @@ class Connections {
 
     const std::string& address() const { return addresses.at(attempts % addresses.size()); }
   };
+  struct Descent {
+    bool is_founder = false;
+    std::string restored_from;
+  };
   struct Process {
     NodeId node;
     std::string address;
+    Descent descent;
     bool is_stranger = false;
     PeerTable table;
     std::map<NodeId, Dial> dials;
@@ -86,6 +95,7 @@ class Connections {
     std::string address;
     PeerTable::Addresses flags;
     MemberList members;  // of its last process
+    Descent descent;
   };
 
   Process& boot(const Machine& machine, bool is_stranger);
@@ -96,9 +106,9 @@ class Connections {
   bool has_path(const Process& one, const Process& other) const;
   void update_dials(Process& process);
   void dial(Process& caller, NodeId node, Dial& link);
-  const char* greet(Process& caller, Process& callee, Dial& link);
+  std::string greet(Process& caller, Process& callee, Dial& link);
   void poll(Process& caller, NodeId node, Dial& link);
-  void lose(Process& caller, NodeId node, Dial& link, const char* why);
+  void lose(Process& caller, NodeId node, Dial& link, const std::string& why);
   void introduce(const Process& to, const Process& from);
   PeerTable::Verdict say_hello(const Process& caller, Process& callee, Connection connection);
   void check_polled(const Process& caller, const Process& callee, Connection connection);

@@ -46,7 +46,7 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   /// A connection has begun, and brings the introduction of its other end.
   void hear(NodeId from, const Introduction& introduction);
 
-  /// Before the first start: writes a first snapshot, as `quintet restore` does.
+  /// While it is down on an empty disk: writes a first snapshot, as `quintet restore` does.
   void restore(const std::vector<Bytes>& pieces);
 
   // Faults:

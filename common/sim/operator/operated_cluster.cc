@@ -8,13 +8,6 @@
 namespace kv::sim {
 namespace {
 
-/// To a node, the operator's stop is a fault with this number.
-constexpr auto stopped_by_operator = static_cast<std::uint32_t>(faults_max);
-
-RequestId operators_request(std::uint64_t number) {
-  return {std::uint64_t{operator_client} << request_client_shift | number};
-}
-
 bool breaks_leases(const Fault& fault) {
   return fault.kind == FaultKind::clock &&
          (fault.jump > Duration{} || fault.rate < percent(95) || fault.rate > percent(105));

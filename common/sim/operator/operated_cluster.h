@@ -1,4 +1,4 @@
-// Joins the operator to a run: its console acts on the nodes, and their flags are those that it
+// Joins the Operator to a run: its console acts on the nodes, and their flags are those that it
 // would write. After the last fault, every member must answer in time, unless the run is excused.
 #pragma once
 
@@ -11,46 +11,30 @@
 #include "common/sim/machine/node.h"
 #include "common/sim/operator/excuse_finder.h"
 #include "common/sim/operator/operator.h"
+#include "common/sim/operator/operator_driver.h"
 
 namespace kv::sim {
 
-/// The operator's requests have this client number, which no other client has.
-inline constexpr std::uint32_t operator_client = clients_max + asked_max;
-/// From the last fault until every member has answered, beyond the time of one answer.
-inline constexpr Duration repair_time_max = std::chrono::seconds{60};
-/// For this last part of it, no message is lost. Losses and small limits together can slow a
-/// cluster below the pace of its clients, and then all requests time out.
+/// For this last part of repair_time_max, no message is lost. Losses and small limits together can
+/// slow a cluster below the pace of its clients, and then all requests time out.
 inline constexpr Duration lossless_repair_time = repair_time_max / 2;
 
-class OperatedCluster final : private Console {
+class OperatedCluster final : public OperatorDriver, private Console {
  public:
-  struct Callbacks {
-    std::function<void(NodeId)> after_step;  // the operator has stopped or started that node
-    std::function<void(bool serves)> after_repair;
-    std::function<void(const Fault&)> add_fault;
-  };
-
   /// The first three must outlive it.
   OperatedCluster(World& world, OperatedProtocol& protocol,
                   const std::vector<std::unique_ptr<Node>>& nodes, const OperatorHabits& habits,
                   Callbacks callbacks);
 
-  /// EventKind::operate or connect, or an answer for operator_client.
-  void handle(const Event& event);
-  /// After each step of a node.
-  void see(NodeId node);
-  /// Just before the scenario's fault with this number strikes that node.
-  void see_fault(std::uint32_t index, const Fault& fault, NodeId node);
-  /// See Protocol::will_be_reached().
-  void will_be_reached(NodeId node) { machine(node).is_reached = true; }
-  /// The last fault has ended. Clients may take `within` for an answer.
-  void begin_repair(Duration within);
-
-  /// False: each message goes straight to its node, and can outlive a connection.
-  bool has_connections() const { return connections_ != nullptr; }
-  Excuse excuse() const { return excuse_; }
-  /// Answers may be wrong from now on, so the run must end.
-  bool is_void() const { return finder_.for_wrong_answers() != Excuse::none; }
+  void handle(const Event& event) override;
+  void see(NodeId node) override;
+  void see_fault(std::uint32_t index, const Fault& fault, NodeId node) override;
+  void will_be_reached(NodeId node) override { machine(node).is_reached = true; }
+  void begin_repair(Duration within) override;
+  bool has_connections() const override { return connections_ != nullptr; }
+  Excuse excuse() const override { return excuse_; }
+  bool is_void() const override { return finder_.for_wrong_answers() != Excuse::none; }
+  bool has_one_cluster() const override { return true; }
 
  private:
   enum class Flags : std::uint8_t { undecided, founder, join };

@@ -23,6 +23,9 @@ class OperatedProtocol : public Protocol {
   /// Without `operated` there is no operator.
   explicit OperatedProtocol(bool operated) : operated_(operated) {}
   bool operated() const { return operated_; }
+  /// Before the run: its operator is a RestoreDrill.
+  void operate_by_restores() { operated_ = restores_ = true; }
+  bool restores() const { return restores_; }
   void take_flags_from(FlagsOf flags_of) { flags_of_ = std::move(flags_of); }
 
   // The rest tells whether a run is excused. The operator never sees it.
@@ -49,7 +52,8 @@ class OperatedProtocol : public Protocol {
   }
 
  private:
-  const bool operated_;
+  bool operated_;
+  bool restores_ = false;
   FlagsOf flags_of_;
 };
 

@@ -142,6 +142,23 @@ BOOST_AUTO_TEST_CASE(where_all_founders_must_agree_one_that_is_missing_holds_the
   BOOST_TEST(places.speaks(1));
 }
 
+BOOST_AUTO_TEST_CASE(empty_disks_hold_a_founding_up_only_until_they_are_founders) {
+  Places places;
+  places.start(1, three);
+  places.start(2, {{1}, {3}});
+  places.start(3, {{1}, {2}});
+  places.run(seconds{2});
+  BOOST_TEST((places.at(1).standing() == DiskStanding::founding));
+  BOOST_TEST(places.at(2).first_disk_of({1}) == 0U);
+  for (const std::uint32_t node : {2U, 3U}) {
+    BOOST_TEST(!places.speaks(1));
+    places.wipe(node);
+    places.start(node, three);
+    places.run(seconds{2});
+  }
+  BOOST_TEST((places.speaks(1) && places.speaks(2) && places.speaks(3)));
+}
+
 BOOST_AUTO_TEST_CASE(a_founder_that_lost_its_disk_is_refused_and_stays_so_over_restarts) {
   Places places;
   for (std::uint32_t node = 1; node <= 3; ++node) {

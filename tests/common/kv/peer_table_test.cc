@@ -85,6 +85,21 @@ BOOST_AUTO_TEST_CASE(before_the_first_list_a_member_is_heard_only_on_the_disk_th
   BOOST_TEST(one.call({3}, waiting_on(99), "empty") != 0U);
 }
 
+BOOST_AUTO_TEST_CASE(a_restored_founder_stops_hearing_a_cluster_when_it_meets_another_restore) {
+  const auto founder_that_met = [](std::uint64_t disk_of_three) {
+    return member_on(10, {.members = {{{1}, 0, ""}, {{2}, 20, ""}, {{3}, disk_of_three, ""}}});
+  };
+  TableOfNode one{{1}, founder_that_met(0)};
+  one.table.see_restored();
+  DisksOfCluster awaits_one = old_list();
+  awaits_one.members.front().disk = 0;
+  const auto two = one.call({2}, member_on(20, awaits_one), "two");
+  BOOST_TEST(one.table.hears(two, {2}));
+  one.table.meet(members_of(founder_that_met(31)));
+  BOOST_TEST(!one.table.hears(two, {2}));
+  BOOST_TEST(one.call({2}, member_on(20, old_list()), "two") != 0U);  // that list has its disk
+}
+
 BOOST_AUTO_TEST_CASE(the_address_of_a_disk_is_dropped_when_the_disk_is_replaced) {
   TableOfNode one{{1}, member_on(10, old_list())};
   one.call({3}, member_on(30, old_list()), "old");

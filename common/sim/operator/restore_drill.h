@@ -1,0 +1,116 @@
+// A simulated person who restores a lost cluster from a backup, at three in the morning.
+//
+// Some machines have lost their disks and booted empty, and others still run the old cluster. The
+// operator goes from machine to machine, and mostly makes one mistake. All replicas always have the
+// same flags: --join, and --peers with all nodes. After the last fault the operator follows the
+// advice that the replicas print. The run fails
+// - if two stores serve (store_probes.h);
+// - if a restore without a mistake needs any advice;
+// - if the advice does not end with one store that serves at every node.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/sim/machine/connections.h"
+#include "common/sim/operator/operator_driver.h"
+#include "common/sim/operator/store_probes.h"
+
+namespace kv::sim {
+
+inline constexpr const char* restores_help =
+    "the cluster is lost, and an operator restores it from a backup, with mistakes";
+
+/// What runs with a RestoreDrill may draw, and must reach.
+ProtocolTraits traits_of_restores(const ProtocolTraits& usual);
+/// Leaves only short faults that end and spare the disks: the drill loses disks itself.
+Scenario scenario_of_restores(Scenario drawn);
+
+class RestoreDrill final : public OperatorDriver {
+ public:
+  /// The first three must outlive it.
+  RestoreDrill(World& world, OperatedProtocol& protocol,
+               const std::vector<std::unique_ptr<Node>>& nodes, Callbacks callbacks);
+
+  void handle(const Event& event) override;
+  void see(NodeId id) override;
+  void see_fault(std::uint32_t index, const Fault& fault, NodeId id) override;
+  void begin_repair(Duration within) override;
+  bool has_connections() const override { return true; }
+  bool has_one_cluster() const override { return false; }
+
+ private:
+  enum class Mistake : std::uint8_t {
+    none,
+    no_peers,  // at some founders, or at all
+    two_backups,
+    one_member_alone,
+    forgets_a_machine,
+    twice,
+  };
+  struct Directory {
+    std::vector<NodeId> founders;  // empty: it began empty, and joins
+    std::string restored_from;
+    bool is_restored_alone = false;  // without --peers
+  };
+  struct Machine {
+    Directory directory;
+    bool is_stopped = false;
+    bool names_only_itself = false;  // in --peers
+    std::string refusal;             // of its last start
+  };
+
+  // The night, until the operator believes that it is done.
+  void plan_disaster();
+  void plan_restores();
+  void plan_round(std::size_t machines);
+  void look();
+
+  // The advice.
+  bool follow_advice();
+  bool follow_refusal_of_start(NodeId id);
+  bool bring_into(const std::vector<NodeId>& cluster);
+  bool found_anew();
+  std::vector<NodeId> surviving_cluster() const;
+  std::string mismatch_at(NodeId id) const;
+  std::optional<MemberList> status(NodeId id) const;
+
+  // What the operator types.
+  void stop(NodeId id);
+  void start(NodeId id);
+  void empty(NodeId id);
+  void restore(NodeId id, const Directory& directory);
+  void restore_rightly(NodeId id);
+  void note_command(std::string_view verb, NodeId on);
+
+  void write_directory(NodeId id, const Directory& directory);
+  OperatedProtocol::Flags flags_of(NodeId self, std::uint64_t seed);
+  std::vector<NodeId> named_by(NodeId id) const;
+  Node& node(NodeId id) const { return *nodes_.at(id.value - 1); }
+  Machine& machine(NodeId id) { return machines_.at(id.value - 1); }
+  const Machine& machine(NodeId id) const { return machines_.at(id.value - 1); }
+
+  World& world_;
+  OperatedProtocol& protocol_;
+  const std::vector<std::unique_ptr<Node>>& nodes_;
+  const Callbacks callbacks_;
+  Random random_;
+  std::vector<NodeId> all_;
+  std::vector<Machine> machines_;
+  Connections connections_;
+  StoreProbes probes_;
+  const Mistake mistake_;
+  const FeatureLevel feature_level_;  // of the backups
+  std::deque<std::function<void()>> plan_;
+  Instant acts_at_{};
+  Instant repair_until_ = never;
+  std::string last_command_;
+};
+
+}  // namespace kv::sim
