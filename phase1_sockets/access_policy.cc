@@ -114,6 +114,10 @@ Result<> AccessPolicy::reload() {
   reload_failed_ = !reloaded;
   if (reloaded) {
     host::LogWriter{log_}.write(Level::info, "event=reloaded");
+    for (const std::string& name : credentials_->dropped_names()) {
+      report(Level::warn, "certificate_name_dropped",
+             "the new certificate lacks the name " + name + ": clients that dial it fail");
+    }
   } else {
     report(Level::error, "reload_failed",
            "nothing was reloaded, and the old values stay: " + reloaded.error().message);

@@ -127,7 +127,7 @@ FrontDoor::FrontDoor(Service& items, host::Log& log, FrontDoorOptions options)
   check(options_.threads > 0);
   server_.version = host::version();
   server_.now = host::run_now;
-  server_.health = [this] { return health(); };
+  server_.health = [this] { return redis_health(); };
   server_.channels.share(items.subscribers());
   server_.channels.set_notices(options_.notices);
   server_.has_feed = options_.has_feed;
@@ -344,6 +344,15 @@ ServerHealth FrontDoor::health() const {
     health.why = "new TLS connections fail: " + why + (health.why.empty() ? "" : "; ") + health.why;
   }
   return health;
+}
+
+ServerHealth FrontDoor::redis_health() const {
+  ServerHealth seen = health();
+  const bool has_tls = !options_.resp.off && options_.tls_ports.resp;
+  if (options_.health && has_tls && !access_.why_unusable().empty()) {
+    seen.offer = ServerHealth::Offer::nothing;
+  }
+  return seen;
 }
 
 void FrontDoor::dismiss_clients() {

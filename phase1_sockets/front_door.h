@@ -143,8 +143,9 @@ class FrontDoor {
   void dismiss_clients();
   /// The same, but only for clients that were connected at the last dismissal.
   void dismiss_earlier_clients();
-  /// For Sentinel's discovery.
-  bool has_usable_certificate() const { return access_.why_unusable().empty(); }
+  /// For Sentinel's discovery. As health(), but a replica offers nothing while an unusable
+  /// certificate keeps new clients from its Redis port.
+  ServerHealth redis_health() const;
   const host::Endpoint& announced() const { return options_.announce; }
   void set_sentinel_view(SentinelView view) { server_.sentinels.set_view(std::move(view)); }
   void publish_switch(MasterSwitch change) { server_.sentinels.publish(std::move(change)); }

@@ -131,7 +131,8 @@ void sentinel_check_quorum(DoorCall& call) {
   if (has_quorum) {
     call.out.simple("OK " + usable + "Quorum and failover authorization can be reached");
   } else {
-    call.out.error("NOQUORUM " + usable + "None of them takes writes: " + health.why);
+    call.out.error("NOQUORUM " + usable + "None of them takes writes" +
+                   (health.why.empty() ? "" : ": " + health.why));
   }
 }
 

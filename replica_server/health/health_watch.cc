@@ -105,8 +105,7 @@ void HealthWatch::publish(sockets::FrontDoor& door) {
 }
 
 void HealthWatch::guide_clients(sockets::FrontDoor& door, const HealthSigns& seen) {
-  resp_.takes_writes =
-      door.health().offer == ServerHealth::Offer::writes && door.has_usable_certificate();
+  resp_.takes_writes = door.redis_health().offer == ServerHealth::Offer::writes;
   sources_.tell_peers(resp_);
   SentinelRules::Verdict verdict = sentinel_rules_.look(setup(), seen, resp_.takes_writes);
   door.set_sentinel_view(std::move(verdict.view));  // first, because subscribers ask at once

@@ -127,6 +127,7 @@ def test_clients_stay_while_the_disks_of_all_replicas_hang(box, replicas, disks)
     assert [talk.ask("PING") for talk in idle] == ["+PONG"] * 3
 
 
+@pytest.mark.real_time
 @pytest.mark.parametrize("phase", [4])
 def test_a_leader_whose_followers_confirm_reads_but_cannot_write_is_unhealthy(box, replicas, disks):
     leader, *followers = leader_first(replicas)

@@ -1,6 +1,7 @@
 """A reload checks new certificates as clients and peers would, and health follows them (operations/security.md)."""
 import re
 import shutil
+import socket
 import ssl
 import time
 
@@ -10,6 +11,7 @@ from harness.certificates import NEW_KEY
 from harness.credentials import certificates
 from harness.health import becomes_healthy, becomes_unhealthy
 from harness.needs import needs
+from harness.resp import Client, plain
 from harness.server import start_server
 from harness.waiting import becomes, eventually
 
@@ -20,8 +22,8 @@ SIGNING = ("[ca]\ndefault_ca=c\n[c]\ndatabase=index\nnew_certs_dir=.\nrand_seria
            "default_md=sha256\npolicy=p\nunique_subject=no\n[p]\ncommonName=supplied\n")
 
 
-def leaf(usage="serverAuth,clientAuth", name="localhost"):
-    return f"extendedKeyUsage={usage}\nsubjectAltName=DNS:{name}"
+def leaf(usage="serverAuth,clientAuth", names="DNS:localhost,DNS:db.example"):
+    return f"extendedKeyUsage={usage}\nsubjectAltName={names}"
 
 
 def issue(box, name, signer, extensions, begins=None, ends=None, key_of=None):
@@ -52,7 +54,7 @@ def issued(module_box):
             ("old_public_middle", "public", AUTHORITY, {**past, "key_of": "public_middle"}),
             ("good", "root", leaf(), {}), ("early", "root", leaf(), future), ("late", "root", leaf(), past),
             ("for_servers", "root", leaf("serverAuth"), {}), ("for_clients", "root", leaf("clientAuth"), {}),
-            ("misnamed", "root", leaf(name="elsewhere"), {}), ("below", "middle", leaf(), {}),
+            ("misnamed", "root", leaf(names="DNS:db.example"), {}), ("below", "middle", leaf(), {}),
             ("foreign", "public", leaf(), {}), ("web", "public_middle", leaf("serverAuth"), {})]:
         issue(module_box, name, signer, extensions, **more)
 
@@ -82,11 +84,15 @@ def refusal(box, server):
     return ended.err
 
 
-def serves(box, server, trusting="root"):
+def client_of(box, trusting="root"):
     client = ssl.create_default_context(cafile=box / f"{trusting}.pem")
     client.check_hostname = False
     client.load_cert_chain(box / "good.pem", box / "good.key")
-    return server.ask("PING", "resp", tls=client) == "+PONG"
+    return client
+
+
+def serves(box, server, trusting="root"):
+    return server.ask("PING", "resp", tls=client_of(box, trusting)) == "+PONG"
 
 
 # --- a server without peers ---
@@ -125,6 +131,38 @@ def test_files_that_work_without_peers_are_taken(box, phase):
         becomes_healthy(server)
         assert serves(box, server, trusting)
     assert not server.log.count("event=certificate_(doubt|unusable)")
+
+
+@pytest.mark.parametrize("phase", [1, 2, 5])
+def test_a_certificate_of_another_issuer_must_come_with_it(box, phase):
+    server = start_alone(box, phase, "good")
+    give(box, "below")
+    assert "append its intermediate" in refusal(box, server)
+    assert serves(box, server)
+    give(box, "web public_middle")
+    assert not refusal(box, server)
+
+
+@pytest.mark.parametrize("phase", [1, 2, 5])
+def test_a_renewal_keeps_the_announced_host_and_one_name_and_warns_of_the_others(box, phase):
+    def renew(names):
+        issue(box, "next", "root", leaf(names=names))
+        give(box, "next")
+        return refusal(box, server)
+
+    server = start_alone(box, phase, "good", announce="db.example")
+    assert "lacks the host of --announce, db.example" in renew("DNS:localhost")
+    assert not renew("DNS:*.db.example,DNS:DB.example,IP:127.0.0.1,IP:::1")
+    server.log.shows("event=certificate_name_dropped.*the name localhost:")
+    assert server.log.count("event=certificate_name_dropped") == 1
+    server.kill()
+
+    server = start_alone(box, phase, "next")
+    assert re.search("none of the old one's names.*A restart takes", renew("DNS:elsewhere,IP:127.0.0.2"))
+    assert not renew("DNS:one.db.example")
+    for name in "127.0.0.1", "::1":
+        server.err.shows(f"lacks the name {name}:")
+    assert not renew("DNS:*.db.example")
 
 
 @pytest.mark.parametrize("chain, authorities, reason", UNUSABLE)
@@ -195,10 +233,14 @@ def test_the_steps_that_change_an_authority_are_taken_only_in_their_order(box, r
         give(box, chain, authorities, node)
         return refusal(box, replicas[node])
 
+    def await_link():
+        becomes(lambda: replicas[1].metrics()['peer_connected{peer="2"}'], 1)
+
     def too_early(before, after, reason):
         """A replica tries only peers that are connected, and a stalling machine may drop the link."""
         def attempt():
             assert not step(1, *before)
+            await_link()
             return step(1, *after)
         eventually(attempt, lambda said: reason in said)
 
@@ -210,7 +252,9 @@ def test_the_steps_that_change_an_authority_are_taken_only_in_their_order(box, r
     assert not step(1, "foreign", "public") and not step(2, "foreign", "public")
 
     def warns_of_both_at_once():
-        assert not step(1, "foreign", "public") and not step(1, "good", "root")
+        assert not step(1, "foreign", "public")
+        await_link()
+        assert not step(1, "good", "root")
         return "reload it with the new files too" in replicas[1].err.text
     eventually(warns_of_both_at_once)
 
@@ -225,6 +269,48 @@ def test_a_replica_starts_with_files_that_its_peers_refuse_and_says_so(box, repl
     give(box, "good")
     assert not refusal(box, one)
     becomes_healthy(one, two)
+
+
+def outlive_certificates(box, replicas, expiring, tls=None, **flags):
+    """Starts three replicas, and waits until those in `expiring` have expired. Returns an open connection to node 1."""
+    issue(box, "brief", "root", leaf(), ends=time.time() + 8)
+    replicas.flags.update(http=0, resp=0, udp="off", **flags)
+    for node in 1, 2, 3:
+        replicas.start(node, **give(box, "brief" if node in expiring else "good", node=node))
+    becomes_healthy(*replicas.values())
+    link = socket.create_connection(("127.0.0.1", replicas[1].ports["resp"]), timeout=30)
+    client = box.keep(Client(tls.wrap_socket(link) if tls else link))
+    assert client.call("PING") == "PONG"
+    for node in expiring:
+        becomes_unhealthy(replicas[node], "has expired")
+    return client
+
+
+def named_port(client):
+    address = client.call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "quintet")
+    return address and int(address[1])
+
+
+@pytest.mark.deep
+@pytest.mark.real_time
+def test_a_replica_whose_certificate_has_expired_names_a_peer_to_sentinels_clients(box, replicas):
+    client = outlive_certificates(box, replicas, [1], client_of(box))
+    port = replicas[2].ports["resp"]
+    becomes(lambda: named_port(client), port)
+    eventually(lambda: client.call("SENTINEL", "MASTERS")[0], lambda fields: int(fields[5]) == port)
+    replicas[2].kill()
+    becomes(lambda: named_port(client), replicas[3].ports["resp"])
+
+
+@pytest.mark.deep
+@pytest.mark.real_time
+def test_clients_of_a_plain_redis_port_fail_over_despite_expired_certificates(box, replicas):
+    client = outlive_certificates(box, replicas, [1, 2, 3], tls_ports="memcache")
+    becomes(lambda: named_port(client), replicas[1].ports["resp"])
+    client.call("SUBSCRIBE", "+switch-master")
+    lost = replicas[3].ports["resp"]
+    replicas[3].kill()
+    eventually(lambda: plain(client.read())[2], lambda words: f" {lost} 127.0.0.1 " in str(words))
 
 
 # --- --reload, and the script ---

@@ -61,9 +61,8 @@ class Unit:
 
 
 def rotate_logs(box, unit):
-    """Its `systemctl` reloads or signals the server, if a pattern that it is given has the unit's name."""
+    """Its `systemctl` signals the server, if a pattern that it is given has the unit's name."""
     systemctl = box.write("systemctl", f"""case $1 in
-        try-reload-or-restart) case {unit.name}.service in $2) {" ".join(unit.words("ExecReload"))};; esac;;
         kill) case {unit.name}.service in $3) kill -s ${{2#--signal=}} {unit.server.pid};; esac;;
         *) exit 1;;
         esac""")
@@ -131,6 +130,17 @@ def test_the_server_of_phase_1_is_started_reloaded_and_stopped(box):
     unit.start()
     log_survives_rotation(box, unit, "server.log")
     unit.stop()
+
+
+@pytest.mark.parametrize("name, log", [("quintet-phase1", "server.log"), ("quintet@5", "phase5.log")])
+def test_a_rotation_succeeds_while_reloads_are_refused(box, name, log, flags):
+    password = box.write("password", "old")
+    unit = Unit(box, name, f"QUINTET_TCP=0\nQUINTET_UDP=off\nQUINTET_FLAGS=--requirepass-file {password} --resp 0 "
+                + (flags if "@" in name else ""))
+    unit.start().comes_to_answer("PUT key 1", "OK$")
+    box.write("password", "")
+    log_survives_rotation(box, unit, log)
+    Log(box / "var/log/quintet" / log).shows("event=reload_failed")
 
 
 @pytest.mark.parametrize("name", ["quintet-phase1", "quintet@5"])

@@ -257,12 +257,19 @@ void add_server_flags(Flags& flags, Phase phase, ServerFlags& target,
 
 CredentialFiles credential_files_of(const ServerFlags& flags) {
   const TlsPorts& tls = flags.tls_ports;
+  bool is_on_loopback = true;
+  for (const Endpoint& port : {flags.tcp, flags.http, flags.resp, flags.memcache, flags.rpc}) {
+    is_on_loopback = is_on_loopback && (port.off || port.host == "localhost" ||
+                                        port.host == "127.0.0.1" || port.host == "::1");
+  }
   return {.tls = flags.security.tls,
           .password = flags.password_file,
           .password_guards_all = flags.password_guards_all,
           .has_tls_port = !flags.rpc.off || (tls.tcp && !flags.tcp.off) ||
                           (tls.http && !flags.http.off) || (tls.resp && !flags.resp.off) ||
-                          (tls.memcache && !flags.memcache.off)};
+                          (tls.memcache && !flags.memcache.off),
+          .announced_host = flags.announce.off ? "" : flags.announce.host,
+          .is_on_loopback = is_on_loopback};
 }
 
 std::vector<std::string> open_port_warnings(const ServerFlags& flags) {

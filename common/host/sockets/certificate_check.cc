@@ -1,5 +1,6 @@
 #include "common/host/sockets/certificate_check.h"
 
+#include <arpa/inet.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
@@ -76,6 +77,32 @@ bool has_name(X509* certificate, const std::string& name) {
   return as_address == is_no_address
              ? X509_check_host(certificate, name.data(), name.size(), 0, nullptr) == 1
              : as_address == 1;
+}
+
+std::vector<std::string> alternative_names_of(const X509* certificate) {
+  const std::unique_ptr<GENERAL_NAMES, void (*)(GENERAL_NAMES*)> all{
+      static_cast<GENERAL_NAMES*>(
+          X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr)),
+      GENERAL_NAMES_free};
+  std::vector<std::string> names;
+  for (int i = 0; i < sk_GENERAL_NAME_num(all.get()); ++i) {
+    int type = 0;
+    const void* const value = GENERAL_NAME_get0_value(sk_GENERAL_NAME_value(all.get(), i), &type);
+    if (type != GEN_DNS && type != GEN_IPADD) {
+      continue;
+    }
+    const auto* const text = static_cast<const ASN1_STRING*>(value);
+    const unsigned char* const bytes = ASN1_STRING_get0_data(text);
+    const auto size = static_cast<std::size_t>(ASN1_STRING_length(text));
+    std::array<char, INET6_ADDRSTRLEN> address{};
+    if (type == GEN_DNS) {
+      names.emplace_back(bytes, bytes + size);
+    } else if (size == sizeof(in_addr) || size == sizeof(in6_addr)) {
+      names.emplace_back(::inet_ntop(size == sizeof(in_addr) ? AF_INET : AF_INET6, bytes,
+                                     address.data(), address.size()));
+    }
+  }
+  return names;
 }
 
 /// The other side may have an authority that we lack, such as a public one. So the verification
@@ -179,6 +206,12 @@ CertificateCheck::CertificateCheck(boost::asio::ssl::context& context, const Tls
   std::ranges::transform(authorities, std::back_inserter(authority_periods_), period_of);
 
   X509* const leaf = own.front();
+  names_ = alternative_names_of(leaf);
+  const int size = i2d_X509(leaf, nullptr);
+  check(size > 0);
+  certificate_.resize(static_cast<std::size_t>(size));
+  unsigned char* out = certificate_.data();
+  i2d_X509(leaf, &out);
   lacks_issuer_ = true;
   for (X509* const each : with_issuers(own, authorities)) {
     if (has_issued(each, leaf) || (each == leaf && X509_self_signed(leaf, 0) == 1)) {
@@ -200,6 +233,17 @@ CertificateCheck::CertificateCheck(boost::asio::ssl::context& context, const Tls
     why_misnamed_ =
         "the certificate in " + files.certificate + " lacks the name in --tls-name, " + files.name;
   }
+}
+
+bool CertificateCheck::is_for(const std::string& host) const {
+  if (certificate_.empty()) {
+    return false;
+  }
+  const unsigned char* in = certificate_.data();
+  const std::unique_ptr<X509, void (*)(X509*)> certificate{
+      d2i_X509(nullptr, &in, std::ssize(certificate_)), X509_free};
+  check(certificate != nullptr);
+  return has_name(certificate.get(), host);
 }
 
 std::string CertificateCheck::why_unusable(WallTime now, bool has_peers) const {

@@ -33,6 +33,11 @@ class CertificateCheck {
   /// No file has the authority that has signed the certificate.
   bool lacks_issuer() const { return lacks_issuer_; }
 
+  /// The host names and addresses among the certificate's alternative names.
+  const std::vector<std::string>& names() const { return names_; }
+  /// Whether a client that dials `host` accepts the certificate's names.
+  bool is_for(const std::string& host) const;
+
   bool has_same_chain(const CertificateCheck& other) const { return chain_ == other.chain_; }
   bool has_same_authorities(const CertificateCheck& other) const {
     return authorities_ == other.authorities_;
@@ -52,8 +57,10 @@ class CertificateCheck {
   std::string why_misnamed_;
   bool has_intermediate_ = false;
   bool lacks_issuer_ = false;
-  std::vector<std::string> chain_;        // digests
-  std::vector<std::string> authorities_;  // digests, sorted
+  std::vector<std::string> names_;
+  std::vector<unsigned char> certificate_;  // in DER
+  std::vector<std::string> chain_;          // digests
+  std::vector<std::string> authorities_;    // digests, sorted
 };
 
 /// For each step of a trial: the name's look-up, the connection, and each answer.

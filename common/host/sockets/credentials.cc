@@ -29,6 +29,33 @@ bool adds_lines_to(const std::string& old, const std::string& fresh) {
          std::ranges::any_of(values_of_secret(old), is_part);
 }
 
+std::vector<std::string> names_lacking_in(const CertificateCheck& other,
+                                          const CertificateCheck& check) {
+  std::vector<std::string> names = check.names();
+  std::erase_if(names, [&other](const std::string& name) { return other.is_for(name); });
+  return names;
+}
+
+/// Clients may dial any name of the old certificate, and Sentinel sends them to the announced one.
+std::string why_names_fail(const CertificateCheck& old, const CertificateCheck& fresh,
+                           const CredentialFiles& files) {
+  const std::string which = "the certificate in " + files.tls.certificate;
+  const std::string& host = files.announced_host;
+  if (!host.empty() && old.is_for(host) && !fresh.is_for(host)) {
+    return which + " lacks the host of --announce, " + host;
+  }
+  if (files.is_on_loopback && !old.is_for("localhost") && fresh.is_for("localhost")) {
+    return {};  // it corrects a wrong name
+  }
+  // In both directions, because either may have a wildcard.
+  if (!old.names().empty() && names_lacking_in(fresh, old) == old.names() &&
+      names_lacking_in(old, fresh) == fresh.names()) {
+    return which + " has none of the old one's names, such as " + old.names().front() +
+           ": keep the names that clients dial. A restart takes such a certificate";
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<std::shared_ptr<Credentials>> Credentials::read(CredentialFiles files) {
@@ -59,6 +86,7 @@ Result<> Credentials::reload() {
   if (Result<> tried = try_peers(before, *loaded); !tried) {
     return tried;
   }
+  loaded->values.dropped_names = names_lacking_in(loaded->values.check, before.check);
   lock.lock();
   if (loaded->server_tls) {
     renew_tls(*server_tls_, std::move(loaded->server_tls));
@@ -93,16 +121,19 @@ std::string Credentials::why_worse(const Values& before, const Values& fresh) co
   }
   if (!check.why_untrusted().empty()) {
     // A public authority's certificate always comes with a chain.
-    if (old.why_untrusted().empty() && (has_peers || (files_.has_peers && check.lacks_issuer()))) {
+    if (old.why_untrusted().empty() && (has_peers || check.lacks_issuer())) {
       return check.why_untrusted() +
-             ": append its intermediate authority to it, or add the new authority there first, at "
-             "all replicas";
+             ": append its intermediate authority to it, or add the new authority there first" +
+             (has_peers ? ", at all replicas" : "");
     }
     if (fresh.end && before.end && fresh.end->at <= now && before.end->at > now) {
       return fresh.end->text(now);
     }
   }
-  return has_peers && old.why_misnamed().empty() ? check.why_misnamed() : "";
+  if (has_peers && old.why_misnamed().empty() && !check.why_misnamed().empty()) {
+    return check.why_misnamed();
+  }
+  return why_names_fail(old, check, files_);
 }
 
 /// Open connections show the certificates of their beginning, so only a new handshake tells what
@@ -221,6 +252,11 @@ std::string Credentials::doubt() const {
       check.why_untrusted().empty() ? check.why_misnamed() : check.why_untrusted();
   lock.unlock();
   return why.empty() || !calls_peers() ? "" : why + ": peers with the same flags refuse it";
+}
+
+std::vector<std::string> Credentials::dropped_names() const {
+  const MutexLock lock{mutex_};
+  return values_.dropped_names;
 }
 
 std::string Credentials::password() const {

@@ -25,8 +25,10 @@ struct CredentialFiles {
   /// ask.
   bool password_guards_all = false;
   std::string secret{};
-  bool has_peers = false;    // a replica, which also is a client of others
-  bool has_tls_port = true;  // false: nobody sees the certificate
+  bool has_peers = false;        // a replica, which also is a client of others
+  bool has_tls_port = true;      // false: nobody sees the certificate
+  std::string announced_host{};  // of --announce
+  bool is_on_loopback = false;   // all its TCP ports are
   /// For a replica, from any thread: whether it has other members now, and where it is connected to
   /// them. Empty: it has some, at unknown addresses.
   std::function<bool()> has_other_members{};
@@ -52,6 +54,8 @@ class Credentials {
   std::string why_unusable() const;
   /// Why a replica's peers may refuse it. Empty if no reason is known.
   std::string doubt() const;
+  /// The names that the certificate has lost in the last reload that succeeded.
+  std::vector<std::string> dropped_names() const;
 
   const CredentialFiles& files() const { return files_; }
   /// Null without TLS. New connections of these contexts use the latest files.
@@ -72,6 +76,7 @@ class Credentials {
     std::optional<CertificateEnd> end;
     CertificateCheck check;
     std::string peer_refusal;  // in a trial, when these files were new
+    std::vector<std::string> dropped_names;
   };
   struct Loaded {
     Values values;

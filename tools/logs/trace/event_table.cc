@@ -81,9 +81,10 @@ EventRows events_of_all_servers() {
           "peer_unreachable peer_refused message_too_large waits removed divergence "
           "second_cluster clock_skew advice start crash resume disk_rot disk_wiped disk_older "
           "no_successor clients_dismissed");
-  declare(rows, local,
-          "port_open reloaded reload_failed certificate_end certificate_unusable "
-          "certificate_usable certificate_doubt skips_lines skipped_lines");
+  declare(
+      rows, local,
+      "port_open reloaded reload_failed certificate_end certificate_unusable "
+      "certificate_usable certificate_doubt certificate_name_dropped skips_lines skipped_lines");
   return rows;
 }
 
