@@ -202,6 +202,7 @@ void DiskIdentity::hear_list(NodeId from, const Introduction& introduction,
       return;
     case DiskStanding::founding:
       if (names_it) {
+        note_members(from, introduction, output);
         speak(0, output);  // this very disk founded the cluster
       } else if (member != nullptr && member->disk != 0) {
         wait(lost_disk, from, output);
@@ -252,6 +253,7 @@ void DiskIdentity::hear_answer(Instant now, NodeId from, const Introduction& ans
   if (answer.noted == disk()) {
     strangers_.erase(from);
     vouchers_.insert(from);
+    note_members(from, answer, output);
     return speak_if_vouched_for(now, output);
   }
   if (answer.noted != 0) {
@@ -346,6 +348,22 @@ std::vector<NodeId> DiskIdentity::others() const {
 /// Only on its own first disk does a founder remember all first disks.
 bool DiskIdentity::may_vouch() const {
   return is_founder(self_) && !waited_;
+}
+
+/// Members no longer ask to be noted, so a late founder notes them when one accepts it. Otherwise
+/// it could bring its promises to them into the next cluster that is restored with these founders.
+void DiskIdentity::note_members(NodeId from, const Introduction& accepted, IdentityOutput& output) {
+  const auto note = [&](NodeId node, std::uint64_t disk) {
+    if (disk != 0 && is_founder(node) && disks_.try_emplace(node, disk).second) {
+      output.record(note_of(node));
+    }
+  };
+  if (accepted.standing == DiskStanding::member) {
+    note(from, accepted.disk);
+  }
+  for (const DiskOfMember& member : accepted.list.members) {
+    note(member.node, accepted.list.cluster == 0 ? 0 : member.disk);
+  }
 }
 
 /// `disk` is 0 if the list does not name it yet. A founder that has not been heard may be of any

@@ -282,6 +282,7 @@ class DiskIdentity {
   bool is_member() const { return standing_ == DiskStanding::member; }
   bool is_founder(NodeId node) const;
   bool may_vouch() const;
+  void note_members(NodeId from, const Introduction& accepted, IdentityOutput& output);
   FeatureLevel offer_of(NodeId node, std::uint64_t disk) const;
   std::size_t vouchers_needed() const;
   void answer(NodeId from, const Introduction& asked, IdentityOutput& output);

@@ -159,6 +159,21 @@ BOOST_AUTO_TEST_CASE(empty_disks_hold_a_founding_up_only_until_they_are_founders
   BOOST_TEST((places.speaks(1) && places.speaks(2) && places.speaks(3)));
 }
 
+BOOST_AUTO_TEST_CASE(a_late_founder_notes_the_disks_of_the_members_that_accept_it) {
+  Places places;
+  for (std::uint32_t node = 1; node <= 4; ++node) {
+    places.start(node, five);
+  }
+  places.run(seconds{2});
+  places.start(5, five);
+  places.run(seconds{2});
+  places.start(5, five);
+  BOOST_TEST(places.speaks(5));
+  for (std::uint32_t node = 1; node <= 4; ++node) {
+    BOOST_TEST(places.at(5).first_disk_of({node}) == places.at(node).disk());
+  }
+}
+
 BOOST_AUTO_TEST_CASE(a_founder_that_lost_its_disk_is_refused_and_stays_so_over_restarts) {
   Places places;
   for (std::uint32_t node = 1; node <= 3; ++node) {
