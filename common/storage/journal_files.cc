@@ -64,13 +64,23 @@ Result<SegmentList> find_segments(const JournalDirectory& directory, const Names
   return segments;
 }
 
+/// A companion that is a word, such as `owner`, does not stand for `owners.txt` or `owner.txt`.
+bool is_named_by(std::string_view name, std::string_view companion) {
+  const auto is_letter = [](char each) { return each >= 'a' && each <= 'z'; };
+  if (!name.starts_with(companion) || name == companion || companion.empty()) {
+    return name == companion;
+  }
+  const char next = name[companion.size()];
+  return !is_letter(companion.back()) || !(is_letter(next) || next == '.');
+}
+
 /// The first segment is created before any other file. So a companion without a segment shows that
 /// the journal was lost.
 Result<> refuse_companions(const JournalDirectory& directory, const Names& names,
                            const Names& companions) {
   for (const std::string& name : names) {
     if (std::ranges::any_of(companions,
-                            [&](const auto& begins) { return name.starts_with(begins); })) {
+                            [&](const auto& begins) { return is_named_by(name, begins); })) {
       return Error{fmt::format(
           "journal: {} has {}, but the journal's files ({}…) are gone, and with them acknowledged "
           "writes: put them back, or all of the directory as it was when this replica last ended; "

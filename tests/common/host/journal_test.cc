@@ -178,6 +178,18 @@ BOOST_AUTO_TEST_CASE(a_segment_that_is_missing_or_short_is_refused) {
   BOOST_TEST(gap.why.find("does not follow the segment before it") != std::string::npos);
 }
 
+BOOST_AUTO_TEST_CASE(files_that_only_begin_like_those_of_a_journal_are_left_alone) {
+  MemoryDisk disk;
+  for (const char* const path : {"d/owners.txt", "d/owner.txt", "d/spare-parts.csv"}) {
+    disk.set_content(path, "mine");
+  }
+  std::string why;
+  BOOST_TEST(!!Journal::open(disk, {.directory = "d", .companions = {"owner"}}, why), why);
+  std::vector<std::string> names;
+  disk.list("d", names);
+  BOOST_TEST(std::ranges::count(names, "spare-parts.csv") == 1);
+}
+
 BOOST_AUTO_TEST_CASE(a_directory_that_has_lost_its_journal_is_refused_and_left_as_it_is) {
   for (const char* const companion : {"snapshot-0000000000000064", "owner"}) {
     MemoryDisk disk;
