@@ -90,6 +90,7 @@ def test_a_restore_works_beside_replicas_that_booted_on_empty_disks(saved):
     saved[3].err.shows("replica 1 was restored from backup .* restore the same file here")
     assert all(each.ask("GET colour").startswith("UNAVAILABLE") for each in saved.values())
     restore_and_start(saved, 2)
+    Ctl(",".join(reversed(saved.rpc.values()))).comes_to_show(lambda status: set(status["members"]) == {1, 2, 3})
     one.err.shows("replica 3 began on an empty directory")
     restore_and_start(saved, 3)
     assert serves_the_backup(saved)
@@ -120,6 +121,7 @@ def test_a_founder_that_is_restored_twice_is_told_how_all_can_begin(saved):
 def test_one_member_that_is_restored_into_a_running_cluster_is_replaced_as_advised(saved):
     saved.works()
     restore_and_start(saved, 3).err.shows("start node 3 with --join and an empty --data, and `quintet ctl replace`")
+    eventually(lambda: Ctl(saved.servers).run("status").out, lambda said: "node 3 waits to found another" in said)
     boot_empty(saved, 3)
     Ctl(saved.servers).does("replace", 3)
     assert answer_to(saved[3], "GET colour") == "VALUE red"

@@ -62,13 +62,14 @@ void identify_cluster(const std::vector<Probe>& probes, ClusterView& view) {
   }
 }
 
-/// The replica with the newest member list. Only for a known cluster.
+/// The replica with the newest member list. That of an empty disk lacks its own node. Only for a
+/// known cluster.
 const ServerStatus& list_source(const std::vector<Probe>& probes, const ClusterView& view) {
   const ServerStatus* const source = best_answer(
       probes, [&view](const Probe& probe) { return !view.is_foreign(*probe.status); },
       [](const ServerStatus& status) {
         return std::tuple{speaks_for_its_node(status), status.committed.version,
-                          claims_to_lead(status)};
+                          status.standing != DiskStanding::waiting, claims_to_lead(status)};
       });
   check(source != nullptr);
   return *source;

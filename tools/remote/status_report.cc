@@ -115,6 +115,11 @@ std::string remarks_on(const MemberView& member, const ClusterView& view) {
   }
   if (member.is_refused() && view.id == 0) {  // only a cluster that has begun replaces a disk
     text = member.why_missing() + "\n";
+  } else if (member.is_refused() && member.probe.status->standing == DiskStanding::founding) {
+    text = fmt::format(
+        "{} waits to found another cluster, as after a restore. If this cluster is to stay, start "
+        "it on an empty directory with --join, and `replace {}`\n",
+        node, member.node.value);
   } else if (member.is_refused() && member.is_member) {
     text = fmt::format("{}: `replace {}`\n", member.why_missing(), member.node.value);
   } else if (!member.is_member) {
@@ -143,6 +148,9 @@ std::string why_no_member(const Probe& other, const ClusterView& view) {
 }
 
 std::string remark_on_level(const ClusterView& view) {
+  if (view.id == 0) {
+    return {};  // it has not begun
+  }
   const SupportedLevel supported = supported_level(view);
   if (supported.by_all > view.feature_level) {
     return fmt::format("all members support feature level {}: `upgrade` raises it\n",

@@ -8,9 +8,9 @@ namespace kv {
 namespace {
 
 constexpr const char* two_clusters_advice =
-    " are of different clusters, and one began with a restore. Keep the cluster that takes writes: "
-    "start the other's replicas with --join and an empty --data, and `quintet ctl replace` them. "
-    "If both do, back up both, and choose. If neither does, ";
+    " are of different clusters, and one began with a restore. Choose the one whose data you want; "
+    "it may take no writes while it lacks members. Start the other's replicas with --join and an "
+    "empty --data, and `quintet ctl replace` them. Only if too few members are left for that, ";
 
 /// Whether `founder` has no cluster yet, and `other` is of one that it did not found. DiskIdentity
 /// would take that list for proof of a lost disk, and make the founder wait for good.
@@ -99,9 +99,9 @@ std::string mismatch_of_backups(const PeerDescent& caller, const PeerDescent& ow
   }
   if (is_of_another_restore(caller, own) || is_of_another_restore(own, caller)) {
     return and_this +
-           " are of different restores: a founder was restored again while others ran. If `quintet "
-           "ctl status` says that the cluster takes writes, start each node that it refuses with "
-           "--join and an empty --data, and `replace` it. If not, " +
+           " are of different restores: a founder was restored again while others ran. If the "
+           "cluster has taken writes since, start each node that it refuses with --join and an "
+           "empty --data, and `quintet ctl replace` it. Otherwise " +
            std::string{restore_all_again};
   }
   return {};
