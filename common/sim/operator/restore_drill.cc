@@ -315,8 +315,10 @@ bool RestoreDrill::bring_into(const std::vector<NodeId>& cluster) {
       world_.ask(*leader, probes_.next_id(), {}, add);
       return true;
     }
+    const std::string refusals =
+        connections_.why_unreached(id, *leader) + connections_.why_unreached(*leader, id);
     if (seen->introduction.standing == DiskStanding::waiting ||
-        says(connections_.why_unreached(id, *leader), "--join and an empty --data")) {
+        says(refusals, "--join and an empty --data")) {
       empty(id);
       start(id);
       return true;
