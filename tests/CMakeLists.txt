@@ -113,6 +113,7 @@ scenario(3 long_batches 5)
 scenario(4 leaders_acceptor_returns 3)
 scenario(5 snapshot_frees_many_segments 1)
 seeds(phase4_late_founder_meets_two_restores "" 5301967 1 phase4_sim --restores)
+seeds(phase4_silent_founder_learns_nothing "" 5403080 1 phase4_sim --restores)
 seeds(phase5_founder_between_two_restores "" 5304448 1 phase5_sim --restores)
 seeds(phase3_founder_hears_a_foreign_list "" 1798328377 1 phase3_sim --operated)
 seeds(phase3_removed_disk_restarts "" 931595 1 phase3_sim --operated

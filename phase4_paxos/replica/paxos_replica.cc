@@ -35,13 +35,20 @@ PaxosReplica::PaxosReplica(NodeId self, std::vector<NodeId> members, PaxosOption
 // --- messages ------------------------------------------------------------------------------------
 
 void PaxosReplica::receive(Instant now, NodeId from, ByteView message, Effects& out) {
-  if (diverged_) {
+  if (diverged_ || is_too_early_for(from, message)) {
     return;
   }
   now_ = now;
   output_.begin(out);
   hear(now, from, message);
   hear_local(now);
+}
+
+/// It must keep neither chosen values nor a leader's ballot: the disk may yet found another
+/// cluster, if the other founders are restored again.
+bool PaxosReplica::is_too_early_for(NodeId from, ByteView message) const {
+  return disk_.identity().standing() == DiskStanding::founding && from != self_ &&
+         kind_of(message) != Kind::introduction && !wire::link_signal_in(message);
 }
 
 /// Handles the messages that parts of this replica sent to each other.

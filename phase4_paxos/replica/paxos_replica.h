@@ -108,6 +108,8 @@ class PaxosReplica : public Replica, public Roles, public Members {
   const Configurations& configurations() const { return configurations_; }
 
  protected:
+  /// Whether it is a founder that no cluster has accepted yet, and the message is a cluster's.
+  bool is_too_early_for(NodeId from, ByteView message) const;
   // For replicas whose roles run elsewhere: RolesApart.
 
   /// A role that runs here. From now on the caller runs it, until end(). Null: there is none.

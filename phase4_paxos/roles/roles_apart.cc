@@ -39,7 +39,7 @@ void RolesApart::drop_before_restart(Effects& outbox) const {
 // --- letters -------------------------------------------------------------------------------------
 
 void RolesApart::receive(Instant now, NodeId from, ByteView message, Effects& out) {
-  if (stopped()) {
+  if (stopped() || is_too_early_for(from, message)) {
     return;
   }
   if (const Letter for_home = hand_to_roles(from, message); for_home.message) {

@@ -158,6 +158,9 @@ BOOST_AUTO_TEST_CASE(nothing_is_handed_in_before_it_is_known_whether_this_disk_m
   BOOST_TEST(!forwarded(out));
   BOOST_TEST(out.answers.empty());
   found(replica, {two, three}, out);
+  BOOST_TEST(!forwarded(out));  // that leader may have been of another cluster
+  replica.receive(at(500), two, pack(Heartbeat{.ballot = ballot(3, 2)}), out);
+  replica.tick(at(500), out);
   BOOST_TEST(forwarded(out));
 }
 
