@@ -10,6 +10,8 @@
 #include <string>
 #include <vector>
 
+#include <boost/container/small_vector.hpp>
+
 #include "common/core/ids.h"
 #include "common/core/quorum.h"
 #include "common/kv/members/disk_identity.h"
@@ -87,14 +89,15 @@ struct Membership {
   template <typename Of>
   static auto majority_value(const std::vector<NodeId>& nodes, Of of) {
     using Value = decltype(of(NodeId{}));
-    Value best{};
-    for (const NodeId candidate : nodes) {  // few nodes: no need to sort or allocate
-      const Value value = of(candidate);
-      if (value > best && has_majority(nodes, [&](NodeId node) { return of(node) >= value; })) {
-        best = value;
+    boost::container::small_vector<Value, 8> highest;  // sorted
+    for (const NodeId node : nodes) {
+      const Value value = of(node);
+      highest.push_back(value);
+      for (std::size_t i = highest.size() - 1; i > 0 && highest[i - 1] < value; --i) {
+        std::swap(highest[i - 1], highest[i]);
       }
     }
-    return best;
+    return nodes.empty() ? Value{} : std::max(Value{}, highest[majority(nodes.size()) - 1]);
   }
 };
 

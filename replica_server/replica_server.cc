@@ -87,13 +87,17 @@ std::string log_context(const ReplicaProgram& program, const host::ServerFlags& 
 
 /// /status also shows the leader, which `quintet ctl kill leader` needs.
 ReplicaProgram with_roles(ReplicaProgram program) {
+  // It is read after each turn, and the cast costs more than the question.
+  const auto read = [cast = static_cast<const Replica*>(nullptr),
+                     roles = static_cast<const Roles*>(nullptr)](const Replica& replica) mutable {
+    if (std::exchange(cast, &replica) != &replica) {
+      roles = dynamic_cast<const Roles*>(&replica);
+    }
+    return roles != nullptr && roles->plays("leader") ? 1.0 : 0.0;
+  };
   program.gauges.push_back({.name = "plays_leader",
                             .help = "Whether this replica drives the others",
-                            .read =
-                                [](const Replica& replica) {
-                                  const auto* const roles = dynamic_cast<const Roles*>(&replica);
-                                  return roles != nullptr && roles->plays("leader") ? 1.0 : 0.0;
-                                },
+                            .read = read,
                             .always_fresh = true});
   return program;
 }

@@ -27,31 +27,41 @@ inline void write_string(Bytes& out, ByteView value) {
   out.append(value);
 }
 
-/// Removes a number from the front of `bytes`. Nothing if it is cut short or exceeds 64 bits.
-inline std::optional<std::uint64_t> read_varint(ByteView& bytes) {
+/// The part of read_varint() for a number of several bytes.
+inline std::optional<std::uint64_t> read_long_varint(ByteView& bytes) {
+  const char* const first = bytes.data();
+  const std::size_t count = bytes.size() < varint_bytes_max ? bytes.size() : varint_bytes_max;
   std::uint64_t value = 0;
-  for (unsigned shift = 0; shift < 64 && !bytes.empty(); shift += 7) {
-    const auto byte = static_cast<std::uint8_t>(bytes.front());
-    bytes.remove_prefix(1);
-    if (shift == 63 && byte > 1) {
-      break;
-    }
-    value |= static_cast<std::uint64_t>(byte & 0x7f) << shift;
+  for (std::size_t i = 0; i < count; ++i) {
+    const auto byte = static_cast<std::uint8_t>(first[i]);
+    value |= static_cast<std::uint64_t>(byte & 0x7f) << (7 * i);
     if (byte < 0x80) {
-      return value;
+      bytes.remove_prefix(i + 1);
+      return i + 1 < varint_bytes_max || byte <= 1 ? std::optional{value} : std::nullopt;
     }
   }
+  bytes.remove_prefix(count);
   return std::nullopt;
 }
 
+/// Removes a number from the front of `bytes`. Nothing if it is cut short or exceeds 64 bits.
+[[gnu::always_inline]] inline std::optional<std::uint64_t> read_varint(ByteView& bytes) {
+  if (bytes.empty() || static_cast<std::uint8_t>(bytes.front()) >= 0x80) {
+    return read_long_varint(bytes);
+  }
+  const auto value = static_cast<std::uint8_t>(bytes.front());
+  bytes.remove_prefix(1);
+  return value;
+}
+
 /// Removes a string from the front of `bytes`. Nothing if its length exceeds the rest.
-inline std::optional<ByteView> read_string(ByteView& bytes) {
+[[gnu::always_inline]] inline std::optional<ByteView> read_string(ByteView& bytes) {
   const std::optional<std::uint64_t> length = read_varint(bytes);
   if (!length || *length > bytes.size()) {
     return std::nullopt;
   }
-  const ByteView value = bytes.substr(0, *length);
-  bytes.remove_prefix(*length);
+  const ByteView value{bytes.data(), static_cast<std::size_t>(*length)};
+  bytes.remove_prefix(value.size());
   return value;
 }
 

@@ -21,6 +21,7 @@
 #include <vector>
 
 #include "common/core/bytes.h"
+#include "common/core/varint.h"
 
 namespace kv::wire {
 
@@ -52,8 +53,6 @@ class FieldWriter {
   }
 
  private:
-  static constexpr std::size_t varint_bytes_max = 10;
-
   /// Returns how many bytes it wrote.
   static std::size_t put_varint(char* at, std::uint64_t value) {
     std::size_t count = 0;
@@ -94,7 +93,9 @@ class FieldWriter {
 
   void write(std::string_view value) {
     write_varint(value.size());
-    out_.append(value);
+    if (!value.empty()) {
+      out_.append(value);
+    }
   }
   void write(const std::string& value) { write(std::string_view{value}); }
 
@@ -149,20 +150,9 @@ class FieldReader {
 
   bool good() const { return good_; }
 
-  std::uint64_t read_varint() {
-    std::uint64_t value = 0;
-    for (unsigned shift = 0; shift < 64 && !bytes_.empty(); shift += 7) {
-      const auto byte = static_cast<std::uint8_t>(bytes_.front());
-      bytes_.remove_prefix(1);
-      if (shift == 63 && byte > 1) {
-        break;  // more than 64 bits
-      }
-      value |= static_cast<std::uint64_t>(byte & 0x7f) << shift;
-      if (byte < 0x80) {
-        return value;
-      }
-    }
-    return fail();
+  [[gnu::always_inline]] std::uint64_t read_varint() {
+    const std::optional<std::uint64_t> value = kv::read_varint(bytes_);
+    return value ? *value : fail();
   }
 
  private:
@@ -176,8 +166,8 @@ class FieldReader {
       fail();
       return {};
     }
-    const ByteView taken = bytes_.substr(0, count);
-    bytes_.remove_prefix(count);
+    const ByteView taken{bytes_.data(), static_cast<std::size_t>(count)};
+    bytes_.remove_prefix(taken.size());
     return taken;
   }
 

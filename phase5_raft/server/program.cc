@@ -44,7 +44,7 @@ std::unique_ptr<Replica> make(const rpc::ReplicaSettings& settings, RaftReplicaO
 }
 
 const RaftNode* raft_node_of(const Replica& replica) {
-  return dynamic_cast<const RaftReplica&>(replica).raft_node();
+  return static_cast<const RaftReplica&>(replica).raft_node();
 }
 
 /// A gauge of the role; 0 while it is down.

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <boost/container/small_vector.hpp>
+
 namespace kv {
 
 void ClusterClock::hear(NodeId node, const ClockReport& report, Instant now) {
@@ -22,8 +24,8 @@ void ClusterClock::hear(NodeId node, const ClockReport& report, Instant now) {
 /// A silent member still counts with its last report, which decides if the others disagree. But it
 /// can't make the time later than a majority of fresh reports allow.
 std::optional<Duration> ClusterClock::utc(Instant now) const {
-  std::vector<Duration> all;
-  std::vector<Duration> fresh;
+  boost::container::small_vector<Duration, 8> all;
+  boost::container::small_vector<Duration, 8> fresh;
   for (const NodeId member : members_) {
     if (const auto found = clocks_.find(member); found != clocks_.end()) {
       all.push_back(found->second.offset);
@@ -36,8 +38,8 @@ std::optional<Duration> ClusterClock::utc(Instant now) const {
   if (fresh.size() < majority) {
     return std::nullopt;
   }
-  std::ranges::sort(all);
-  std::ranges::sort(fresh);
+  std::sort(all.begin(), all.end());
+  std::sort(fresh.begin(), fresh.end());
   return now.time_since_epoch() + std::min(all[all.size() - majority], fresh[majority - 1]);
 }
 
