@@ -129,9 +129,14 @@ void Learner::apply_batch(Slot slot, ByteView batch, RoleOutput* output) {
   if (!state_.batches.take(*id)) {
     return;  // an earlier slot had it too
   }
+  const bool notes = output != nullptr && output->notes(Level::debug);
   while (read_command(commands, entry_.command)) {
+    if (replied == nullptr && !notes) {
+      state_.machine->apply(entry_);
+      continue;
+    }
     state_.machine->apply(entry_, reply_);
-    if (output != nullptr && output->notes(Level::debug)) {
+    if (notes) {
       note_applied(entry_.command, reply_, slot, *output);
     }
     if (replied != nullptr) {

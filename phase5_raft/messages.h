@@ -16,6 +16,8 @@
 //   Forwarded        leader → follower      the answer: how each command ended
 //   ReadQuery        follower → leader      up to where must I apply the log to answer reads?
 //   ReadGrant        leader → follower      the answer, when a majority has confirmed the leader
+//   Confirm          leader → follower      for reads: am I still the leader?
+//   Confirmed        follower → leader      the answer, which does not wait for the disk
 //
 // There are also introductions (common/wire/introduction.h), which tell a replica's disk. Answers
 // have the disk too, because a promise of one disk does not count for another disk of the same
@@ -241,8 +243,32 @@ struct ReadGrant {
   }
 };
 
-using Message = std::variant<RequestVote, Vote, AppendEntries, Appended, InstallSnapshot, Installed,
-                             TimeoutNow, Forward, Forwarded, ReadQuery, ReadGrant, Stopping>;
+/// Thesis 6.4, from feature level 2 on: a heartbeat for a follower whose disk is busy.
+struct Confirm {
+  Term term;
+  std::uint64_t round = 0;
+
+  static void fields(auto& self, auto& visit) {
+    visit("term", self.term.value);
+    visit("round", self.round);
+  }
+};
+
+struct Confirmed {
+  Term term;
+  std::uint64_t round = 0;
+  std::uint64_t disk = 0;  // the sender's disk ID
+
+  static void fields(auto& self, auto& visit) {
+    visit("term", self.term.value);
+    visit("round", self.round);
+    visit("disk", self.disk);
+  }
+};
+
+using Message =
+    std::variant<RequestVote, Vote, AppendEntries, Appended, InstallSnapshot, Installed, TimeoutNow,
+                 Forward, Forwarded, ReadQuery, ReadGrant, Stopping, Confirm, Confirmed>;
 
 /// Nothing if the bytes are not a valid message.
 std::optional<Message> decode_message(ByteView bytes);

@@ -106,7 +106,8 @@ class Raft {
   // The owner's requests:
 
   /// Adds an entry to the leader's log. It leaves with the next tick(). check() that it leads.
-  Index propose(Instant now, EntryKind kind, ByteView payload);
+  /// `clients`: so many wait for it.
+  Index propose(Instant now, EntryKind kind, ByteView payload, std::size_t clients = 1);
   /// Raft 6: changes the configuration by way of a joint one; the final one follows automatically.
   /// Returns null, or the reason: it does not lead, or the last change is still running.
   const char* change_membership(Instant now, const Membership& next, Effects& out);
@@ -194,6 +195,10 @@ class Raft {
   /// confirmed_round() reaches the returned number, it did lead at the time of this call.
   std::uint64_t confirm(Instant now);
   std::uint64_t confirmed_round() const { return rounds_.confirmed(); }
+  /// A follower with entries on their way to its disk is asked apart from the heartbeats. It
+  /// answers from memory.
+  void on(Instant now, NodeId from, const Confirm& confirm, Effects& out);
+  void on(Instant now, NodeId from, const Confirmed& confirmed, Effects& out);
   /// The leader said in this term that everything up to `commit` is committed.
   void learn_commit(Term term, Index commit);
 
@@ -320,6 +325,7 @@ class Raft {
 
   // raft_extensions.cc:
   void count_rounds();
+  bool ask_to_confirm(const Follower& follower, Effects& out) const;
   bool keep_early(Instant now, const AppendEntries& append);
   bool take_early(Effects& out);
   void report_lost_entries(const Follower& follower, std::uint64_t disk, Effects& out) const;

@@ -18,8 +18,45 @@ std::uint64_t Raft::confirm(Instant now) {
 
 /// Finds the latest round that a majority has confirmed.
 void Raft::count_rounds() {
-  rounds_.confirm(followers_.quorum_value(membership(), rounds_.current(),
-                                          [](const Follower& each) { return each.round; }));
+  rounds_.confirm(followers_.quorum_value(
+      membership(), rounds_.current(),
+      [](const Follower& each) { return std::max(each.round, each.read_round); }));
+}
+
+/// The answer to a heartbeat would wait until the follower's disk has the entries before it. False
+/// if the heartbeat must serve: replicas of the first level lack the message, and a transfer needs
+/// the follower's disk.
+bool Raft::ask_to_confirm(const Follower& follower, Effects& out) const {
+  const Progress& progress = follower.progress;
+  const bool asks = progress.state() == Progress::State::replicate &&
+                    progress.match() + 1 < progress.next() && !transfer_.running() &&
+                    committed_membership().second.feature_level > first_feature_level;
+  if (asks) {
+    out.sends.push_back(
+        {follower.id, encode_message(Confirm{.term = term_, .round = rounds_.current()}), false});
+  }
+  return asks;
+}
+
+/// The answer needs no disk: this replica has voted in no later term, or its memory would have that
+/// term. Heartbeats settle different terms.
+void Raft::on(Instant now, NodeId from, const Confirm& confirm, Effects& out) {
+  now_ = now;
+  if (confirm.term == term_ && disks_.speaks()) {
+    const Confirmed confirmed{.term = confirm.term, .round = confirm.round, .disk = disks_.own()};
+    out.sends.push_back({from, encode_message(confirmed), false});
+  }
+}
+
+/// It is no sign of life. A leader whose followers' disks hang must still step down.
+void Raft::on(Instant now, NodeId from, const Confirmed& confirmed, Effects& /*out*/) {
+  now_ = now;
+  Follower* const follower = followers_.find(from);
+  if (follower != nullptr && confirmed.term == term_ && confirmed.round > follower->read_round &&
+      membership().accepts_disk(from, confirmed.disk)) {
+    follower->read_round = confirmed.round;
+    count_rounds();
+  }
 }
 
 void Raft::learn_commit(Term term, Index commit) {

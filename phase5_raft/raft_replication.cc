@@ -8,13 +8,14 @@
 namespace kv::raft {
 
 /// Figure 2, leaders: if a command is received from a client, append an entry to the local log.
-Index Raft::propose(Instant now, EntryKind kind, ByteView payload) {
+Index Raft::propose(Instant now, EntryKind kind, ByteView payload, std::size_t clients) {
   check(leads());
   now_ = now;
   if (commit_ == log_.last()) {
     commit_progress_ = now;
   }
   log_.append(term_, kind, payload);
+  leader_disk_.on_proposal(clients);
   dirty_ = true;
   return log_.last();
 }
@@ -42,7 +43,7 @@ Instant Raft::leader_wake_at() const {
   Instant at = std::min({followers_.quorum_heard(membership(), now_) + current_timeout(),
                          send_again_at(now_), leader_disk_.hangs_at(), transfer_.deadline()});
   if (dirty_) {
-    at = std::min(at, leader_disk_.record_at(now_, log_.last()));
+    at = std::min(at, leader_disk_.record_at(now_));
   }
   for (const Follower& each : followers_) {
     at = std::min(at, followers_.heartbeat_at(each));
@@ -110,8 +111,10 @@ void Raft::send_append(Instant now, Follower& follower, Effects& out) {
     send_entries(now, follower, out);
     sent = true;
   }
+  // Thesis 6.4: a read needs an answer from this round.
+  const bool read_asks = rounds_.wanted() && !ask_to_confirm(follower, out);
   // Figure 2, leaders: send empty AppendEntries during idle periods to prevent election timeouts.
-  if (!sent && (heartbeat_due || rounds_.wanted())) {
+  if (!sent && (heartbeat_due || read_asks)) {
     send_heartbeat(now, follower, out);
   }
 }
@@ -248,7 +251,7 @@ void Raft::commit_by_counting(Instant now, Effects& out) {
   if (counted <= commit_ || log_.term_at(counted) != term_) {
     return;
   }
-  leader_disk_.on_commit(now, commit_, counted, log_.last());
+  leader_disk_.on_commit(now, counted);
   commit_ = counted;
   const Duration took = now - commit_progress_;
   commit_progress_ = now;

@@ -71,6 +71,8 @@ std::string request_text(const Command& command) {
     case Verb::view:
     case Verb::update:
     case Verb::backup:
+    case Verb::read_group:
+    case Verb::write_group:
     case Verb::batch:
       text = "BATCH of " + std::to_string(command.writes.size());
       break;

@@ -7,6 +7,7 @@
 #include "common/host/process/thread_name.h"
 #include "common/host/replica_host_driver.h"
 #include "common/kv/command_bytes.h"
+#include "common/kv/groups/command_group.h"
 #include "common/wire/logfmt.h"
 
 namespace kv::host {
@@ -201,6 +202,16 @@ void ReplicaHost::Driver::stop() {
 }
 
 // --- the front door ------------------------------------------------------------------------------
+
+void ReplicaHost::Driver::add(const Command& command, Done done, ReplicaInbox::Wake wake) {
+  if (is_group(command.verb)) [[unlikely]] {
+    return done({.status = Status::bad_request, .why = "only a replica's host groups commands"});
+  }
+  Requester requester{.id = {}, .done = std::move(done)};
+  if (!makes_groups_.load(std::memory_order_relaxed) || !inbox_.join(command, requester, wake)) {
+    add({command, std::move(requester.done), run_now(), nullptr}, wake);
+  }
+}
 
 void ReplicaHost::Driver::add(WaitingRequest request, ReplicaInbox::Wake wake) {
   if (bytes_of(request.command) > command_bytes_max) {

@@ -6,6 +6,7 @@
 #include <iterator>
 #include <utility>
 
+#include "common/kv/groups/command_group.h"
 #include "common/wire/hop_fields.h"
 #include "common/wire/logfmt.h"
 
@@ -122,13 +123,7 @@ void ReplicaHost::Driver::turn(HostCore::Pace pace) {
     hold_early_writes();
   }
   counts_.messages_dropped.add(input_.messages_dropped);
-  for (WaitingRequest& request : input_.requests) {
-    counts_.requests.add();
-    request.id = {counts_.requests.read()};
-    if (request.change || request.command.verb == Verb::ping) [[unlikely]] {
-      counts_.pings.add();
-    }
-  }
+  number_requests();
   see_syncs();
   const InputUsed used = core_->turn(input_, pace);
   flush_sends();
@@ -143,6 +138,19 @@ void ReplicaHost::Driver::turn(HostCore::Pace pace) {
   publish_state(now);
   tell_totals(now);
   flush_log(now);
+}
+
+void ReplicaHost::Driver::number_requests() {
+  for (WaitingRequest& request : input_.requests) {
+    request.id = {counts_.requests.read() + 1};
+    for (std::size_t i = 0; i < request.requesters.size(); ++i) {
+      request.requesters[i].id = {request.id.value + i};
+    }
+    counts_.requests.add(commands_in(request.command));
+    if (request.change || request.command.verb == Verb::ping) [[unlikely]] {
+      counts_.pings.add();
+    }
+  }
 }
 
 /// See Options::outage_known_after. A replica that is no member refuses writes by itself.
@@ -250,6 +258,21 @@ void ReplicaHost::Driver::see_request(const WaitingRequest& request) {
   }
 }
 
+void ReplicaHost::Driver::see_group(const Command& group, std::span<const Requester> requesters) {
+  if (group.verb == Verb::write_group) {
+    write_awaits_records_ = true;
+    counts_.write_requests.add(requesters.size());
+  } else if (writer_.wants(Level::debug)) {
+    auto requester = requesters.begin();
+    for_each_command(group, [&](const Command& read) {
+      if (wire::is_clients_read(read)) {
+        traffic_.begin_read(requester->id);
+      }
+      ++requester;
+    });
+  }
+}
+
 /// Counts and logs the journal's new syncs. Call it before anything that waited for them leaves.
 void ReplicaHost::Driver::see_syncs() {
   const bool are_for_writes = durable_seen_ < write_records_end_;
@@ -329,6 +352,11 @@ void ReplicaHost::Driver::publish_state(Instant now) {
   const bool serving = !options_.serving || options_.serving(*replica_);
   if (serving != serving_.load(std::memory_order_relaxed)) {
     serving_.store(serving, std::memory_order_relaxed);
+  }
+  if (const bool groups = core_->takes_groups();
+      groups != makes_groups_.load(std::memory_order_relaxed)) {
+    inbox_.allow_groups(groups);
+    makes_groups_.store(groups, std::memory_order_relaxed);
   }
   const bool due = now >= gauges_due_;
   for (std::size_t i = 0; i < options_.gauges.size(); ++i) {

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <thread>
 #include <utility>
@@ -37,10 +38,10 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   void stop() override;
 
   void submit(const Command& command, Done done) override {
-    add({command, std::move(done), run_now(), nullptr}, ReplicaInbox::Wake::now);
+    add(command, std::move(done), ReplicaInbox::Wake::now);
   }
   void gather(const Command& command, Done done) override {
-    add({command, std::move(done), run_now(), nullptr}, ReplicaInbox::Wake::later);
+    add(command, std::move(done), ReplicaInbox::Wake::later);
   }
   void begin() override;
   void probe(Done done) override;
@@ -86,11 +87,13 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   void fail(const std::string& why) override;
   void see_message(const PeerMessage& message) override;
   void see_request(const WaitingRequest& request) override;
+  void see_group(const Command& group, std::span<const Requester> requesters) override;
   void see_effects(const Effects& effects) override;
   void see_snapshot(SnapshotEvent event) override;
 
   Result<> open_directory(Disk& disk);
   HostCore::Options core_options();
+  void add(const Command& command, Done done, ReplicaInbox::Wake wake);
   void add(WaitingRequest request, ReplicaInbox::Wake wake);
   void add(const RoleRequest& request);
 
@@ -101,6 +104,7 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   void bring_news();
   void work_a_while();
   void turn(HostCore::Pace pace);
+  void number_requests();
   void flush_sends();
   bool logs(const Traffic::Message& message) const;
   void see_syncs();
@@ -141,6 +145,7 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   ReplicaCounts counts_;
   std::vector<std::atomic<double>> gauges_;
   std::atomic<bool> serving_{false};
+  std::atomic<bool> makes_groups_{false};
   std::atomic<bool> has_failed_{false};
   std::atomic<std::size_t> probes_open_{0};
   mutable Mutex member_list_mutex_;

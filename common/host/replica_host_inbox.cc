@@ -16,6 +16,20 @@ const char* ReplicaInbox::add(WaitingRequest& request, Wake wake) {
   return refusal;
 }
 
+bool ReplicaInbox::join(const Command& command, Requester& requester, Wake wake) {
+  MutexLock lock{mutex_};
+  const bool has_joined = queue_.join(command, requester);
+  if (has_joined && wake == Wake::now) {
+    wake_worker(lock);
+  }
+  return has_joined;
+}
+
+void ReplicaInbox::allow_groups(bool allows) {
+  const MutexLock lock{mutex_};
+  queue_.allow_groups(allows);
+}
+
 void ReplicaInbox::add(std::vector<PeerMessage>& messages) {
   MutexLock lock{mutex_};
   add_locked(messages);

@@ -29,6 +29,9 @@ class ReplicaInbox {
   /// Null if the request was accepted; else the reason, and `request` is unchanged. With
   /// Wake::later it waits until the caller calls work_if_something().
   const char* add(WaitingRequest& request, Wake wake);
+  /// See InputQueue::join(). The request that it joins has the earlier `wake` of both.
+  bool join(const Command& command, Requester& requester, Wake wake);
+  void allow_groups(bool allows);
   /// Adds all messages that there is room for, under one lock.
   void add(std::vector<PeerMessage>& messages);
   /// Something else has changed: wake the worker.

@@ -76,6 +76,8 @@ class RecordingReplica final : public Replica, public Roles, public Members {
   bool begin_snapshot() override;
   Bytes next_snapshot_piece() override;
   void check_invariants() const override { inner_->check_invariants(); }
+  bool answers_need_records() const override { return inner_->answers_need_records(); }
+  bool takes_groups() const override { return inner_->takes_groups(); }
   MessageLabel label_of(ByteView message) const override { return inner_->label_of(message); }
   std::string log_fields_of(ByteView message) const override {
     return inner_->log_fields_of(message);

@@ -3,11 +3,12 @@
 #include "common/host_core/host_core.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "common/core/check.h"
 #include "common/core/slow_wait.h"
-#include "common/kv/command_bytes.h"
+#include "common/kv/groups/command_group.h"
 #include "common/wire/link_signal.h"
 #include "common/wire/logfmt.h"
 
@@ -28,6 +29,8 @@ HostCore::HostCore(Replica& replica, storage::Journal& journal, storage::Snapsho
       snapshot_files_(snapshots.files()),
       driver_(driver),
       options_(options),
+      answers_need_records_(replica.answers_need_records()),
+      replica_takes_groups_(replica.takes_groups()),
       members_(dynamic_cast<Members*>(&replica)),
       roles_(dynamic_cast<Roles*>(&replica)),
       open_(driver, options.request_timeout),
@@ -91,6 +94,14 @@ Instant HostCore::due() const {
 
 bool HostCore::drained() const {
   return stopping() && ((open_.empty() && withheld_.empty()) || now_ >= stop_by_);
+}
+
+std::size_t HostCore::requests_waiting() const {
+  std::size_t commands = 0;
+  for (const WaitingRequest& request : requests_) {
+    commands += commands_in(request.command);
+  }
+  return commands;
 }
 
 // --- input ---------------------------------------------------------------------------------------
@@ -203,7 +214,7 @@ void HostCore::give_requests() {
   for (std::size_t count = 0; count < options_.turn_requests_max && bytes < options_.turn_bytes_max;
        ++count) {
     if (std::optional<WaitingRequest> write = turn_waits_.release(now_)) {
-      bytes += bytes_of(write->command);
+      bytes += write->bytes();
       give(*write, stamp);
       continue;
     }
@@ -211,15 +222,35 @@ void HostCore::give_requests() {
       break;
     }
     WaitingRequest& request = requests_.front();
+    if (is_group(request.command.verb) && (holds || !may_give_whole(request.command, stamp))) {
+      split_first_request();
+      continue;
+    }
+    count += commands_in(request.command) - 1;
     if (holds && !request.change && request.command.verb != Verb::ping) {
       open_.hold_early(std::move(request));
     } else if (!turn_waits_.hold(request, now_)) {
-      bytes += bytes_of(request.command);
+      bytes += request.bytes();
       give(request, stamp);
     }
     requests_.pop_front();
   }
   used_.request_bytes += bytes;
+}
+
+/// False if the commands of the group may have different fates before the Replica executes them.
+bool HostCore::may_give_whole(const Command& group, const Stamp& stamp) const {
+  const bool may_wait_for_turn = group.verb == Verb::write_group && turn_waits_.may_hold();
+  return takes_groups() && stamp.now_ms != Stamp::time_unknown && !may_wait_for_turn &&
+         !open_.refuses();
+}
+
+void HostCore::split_first_request() {
+  std::vector<WaitingRequest> singles = open_.split(requests_.front());
+  used_.request_bytes += singles.empty() ? requests_.front().bytes() : 0;
+  requests_.pop_front();
+  requests_.insert(requests_.begin(), std::make_move_iterator(singles.begin()),
+                   std::make_move_iterator(singles.end()));
 }
 
 /// A command that lacked the time comes again with a new stamp. A read that has met an expired item
@@ -256,7 +287,11 @@ void HostCore::give(WaitingRequest& request, const Stamp& stamp) {
   if (stamp.now_ms != 0) {
     request.command.stamp = stamp;
   }
-  driver_.see_request(request);
+  if (is_group(request.command.verb)) {
+    driver_.see_group(request.command, open_.requesters_of(request.id));
+  } else {
+    driver_.see_request(request);
+  }
   if (request.change) {
     members_->change_members(now_, request.id, *request.change, effects_);
   } else {
@@ -302,6 +337,11 @@ void HostCore::settle() {
     return waits;
   });
   dispatch(effects_.sends);
+  if (!answers_need_records_) {
+    release(effects_.changes, effects_.answers);
+    effects_.changes.clear();
+    effects_.answers.clear();
+  }
   if (!later.empty() || !effects_.answers.empty() || !effects_.changes.empty()) {
     withheld_.push_back({journal_.next_record(), std::move(later), std::move(effects_.answers),
                          std::move(effects_.changes), now_});
@@ -356,10 +396,17 @@ void HostCore::release_durable() {
   }
   for (; !withheld_.empty() && withheld_.front().records <= durable; withheld_.pop_front()) {
     dispatch(withheld_.front().sends);
-    driver_.publish(withheld_.front().changes);
-    for (const Answer& answer : withheld_.front().answers) {
-      open_.answer(answer.request, answer.reply);
-    }
+    release(withheld_.front().changes, withheld_.front().answers);
+  }
+}
+
+/// The changes come first, so a client that has its answer finds them in the history.
+void HostCore::release(std::vector<ChangeBatch>& changes, const std::vector<Answer>& answers) {
+  if (!changes.empty()) {
+    driver_.publish(changes);
+  }
+  for (const Answer& answer : answers) {
+    open_.answer(answer.request, answer.reply);
   }
 }
 

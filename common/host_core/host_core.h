@@ -3,10 +3,10 @@
 // servers (ReplicaHost) and in the simulator (sim::Node).
 //
 // A turn passes on everything that has arrived, and the Replica returns one batch of effects.
-// Records go to the journal. Sends that don't depend on them leave at once. Everything else leaves
-// in order when the journal reports that the records are durable; meanwhile the Replica works on
-// the next batch. So a single command is never delayed, and many commands share one sync. Messages
-// from a Replica to itself become input of the next turn.
+// Records go to the journal. Sends and answers that don't depend on them leave at once. Everything
+// else leaves in order when the journal reports that the records are durable; meanwhile the Replica
+// works on the next batch. So a single command is never delayed, and many commands share one sync.
+// Messages from a Replica to itself become input of the next turn.
 //
 // When the disk is full, writes are refused and everything else continues. When the journal's
 // reserve is used up too, by messages of peers, everything is refused.
@@ -99,11 +99,17 @@ class HostCore {
   /// Answers all requests as if their time were over.
   void refuse_rest() { open_.expire(never); }
 
+  /// Whether the input should have groups: see InputQueue.
+  bool takes_groups() const {
+    return replica_takes_groups_ && members_ != nullptr &&
+           members_->feature_level() > first_feature_level;
+  }
+
   /// Null if the Replica's members can't change, or if it has no roles.
   Members* members() const { return members_; }
   Roles* roles() const { return roles_; }
   std::size_t requests_open() const { return open_.size(); }
-  std::size_t requests_waiting() const { return requests_.size(); }
+  std::size_t requests_waiting() const;
   std::size_t batches_withheld() const { return withheld_.size(); }
 
  private:
@@ -126,6 +132,8 @@ class HostCore {
     return room_ == Room::none || (!held_back() && room_ != Room::wait);
   }
   void give_requests();
+  bool may_give_whole(const Command& group, const Stamp& stamp) const;
+  void split_first_request();
   void give(WaitingRequest& request, const Stamp& stamp);
   void give_returned();
   void give_tick();
@@ -134,6 +142,7 @@ class HostCore {
   void exchange_subscribers();
   void settle();
   void dispatch(std::vector<Send>& sends);
+  void release(std::vector<ChangeBatch>& changes, const std::vector<Answer>& answers);
   void note_wait(std::string_view event, Instant since);
   /// Don't pass anything to the Replica now.
   bool held_back() const { return backlogged_ || awaits_role_restart_; }
@@ -152,6 +161,8 @@ class HostCore {
   storage::SnapshotFiles& snapshot_files_;
   HostDriver& driver_;
   const Options options_;
+  const bool answers_need_records_;
+  const bool replica_takes_groups_;
   Members* members_;
   std::optional<RequestId> resignation_;  // a stop does not wait for its answer
   Roles* roles_;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -64,6 +65,7 @@ class HostDriver {
   virtual void see_recovered(ByteView /*record*/) {}
   virtual void see_message(const PeerMessage& /*message*/) {}
   virtual void see_request(const WaitingRequest& /*request*/) {}
+  virtual void see_group(const Command& /*group*/, std::span<const Requester> /*requesters*/) {}
   /// A call of the running Replica has returned.
   virtual void see_call() {}
   /// The effects of a turn, before any of them has left.

@@ -4,30 +4,74 @@
 
 #include "common/core/check.h"
 #include "common/kv/command_bytes.h"
+#include "common/kv/groups/command_group.h"
 
 namespace kv::host {
 namespace {
 
 /// Clients that wait for a dead member must not keep out the request that removes it.
 constexpr std::size_t places_for_changes = 8;
+constexpr std::size_t requesters_reserved = 16;
+
+void make_group(WaitingRequest& request) {
+  request.grouped_bytes = bytes_of(request.command);
+  request.requesters.reserve(requesters_reserved);
+  request.requesters.push_back({request.id, std::exchange(request.done, nullptr)});
+  request.command = begin_group(request.command);
+}
 
 }  // namespace
 
-const char* InputQueue::add(WaitingRequest& request) {
-  const std::size_t bytes = bytes_of(request.command);
+std::size_t WaitingRequest::bytes() const {
+  return is_group(command.verb) ? grouped_bytes : bytes_of(command);
+}
+
+const char* InputQueue::refusal(std::size_t bytes, bool is_change) const {
   if (waiting_.stopping) {
     return "this replica is stopping";
   }
-  if (requests_open_ >= limits_.requests_max + (request.change ? places_for_changes : 0)) {
+  if (requests_open_ >= limits_.requests_max + (is_change ? places_for_changes : 0)) {
     return "too many requests wait for an answer";
   }
-  if (request_bytes_ + bytes > limits_.request_bytes_max && request_bytes_ > 0 && !request.change) {
+  if (request_bytes_ + bytes > limits_.request_bytes_max && request_bytes_ > 0 && !is_change) {
     return "too many bytes of requests wait";
+  }
+  return nullptr;
+}
+
+const char* InputQueue::add(WaitingRequest& request) {
+  const std::size_t bytes = bytes_of(request.command);
+  if (const char* const why = refusal(bytes, request.change != nullptr)) {
+    return why;
   }
   ++requests_open_;
   request_bytes_ += bytes;
+  if (!request.change) {
+    last_like(request.command) = waiting_.requests.size();
+  }
   waiting_.requests.push_back(std::move(request));
   return nullptr;
+}
+
+bool InputQueue::join(const Command& command, Requester& requester) {
+  const std::optional<std::size_t> place = last_like(command);
+  if (!allows_groups_ || !place || !may_be_grouped(command)) {
+    return false;
+  }
+  WaitingRequest& last = waiting_.requests[*place];
+  const std::size_t bytes = bytes_of(command);
+  if (!may_join(last.command, command) || refusal(bytes, false) != nullptr) {
+    return false;
+  }
+  if (!is_group(last.command.verb)) {
+    make_group(last);
+  }
+  add_to_group(last.command, command);
+  last.requesters.push_back(std::move(requester));
+  last.grouped_bytes += bytes;
+  ++requests_open_;
+  request_bytes_ += bytes;
+  return true;
 }
 
 void InputQueue::add(PeerMessage message) {
@@ -45,6 +89,8 @@ void InputQueue::take(TurnInput& input) {
   std::swap(input, waiting_);
   waiting_.stopping = input.stopping;
   waiting_.messages_dropped = 0;
+  last_read_.reset();
+  last_write_.reset();
 }
 
 void InputQueue::make_room(const InputUsed& used) {

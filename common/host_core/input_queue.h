@@ -1,9 +1,13 @@
 // What has arrived for a Replica and waits for the next turn, within limits.
+//
+// Short commands that wait together become groups (common/kv/groups/command_group.h): one of reads
+// and one of writes, as far as the writes keep their order. A single command stays as it is.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "common/core/bytes.h"
@@ -21,12 +25,25 @@ struct PeerMessage {
   Bytes bytes;
 };
 
+/// Who gets the reply to a command of a group.
+struct Requester {
+  RequestId id;
+  Service::Done done;
+};
+
 struct WaitingRequest {
   Command command;
   Service::Done done;
   Instant submitted;
   std::unique_ptr<const MemberChange> change;  // a change of the members; null: `command` counts
   RequestId id{};                              // the driver sets it before the turn
+
+  // A group has the time and the ID of its first command, and no `done`.
+  std::vector<Requester> requesters{};
+  std::size_t grouped_bytes = 0;  // of its commands, as if they waited alone
+
+  /// What it counts against InputQueue::Limits::request_bytes_max.
+  std::size_t bytes() const;
 };
 
 /// The input of one turn.
@@ -58,6 +75,11 @@ class InputQueue {
 
   /// Null if the request was accepted; else the reason, and `request` is unchanged.
   const char* add(WaitingRequest& request);
+  /// True if the command has joined a request that waits; then `requester` is taken. Otherwise
+  /// add() it.
+  bool join(const Command& command, Requester& requester);
+  /// Until then, join() is false. See HostCore::takes_groups().
+  void allow_groups(bool allows) { allows_groups_ = allows; }
   void add(PeerMessage message);
   void set_message_bytes_max(std::size_t bytes) { limits_.message_bytes_max = bytes; }
   /// Refuses all further requests.
@@ -71,8 +93,16 @@ class InputQueue {
   void make_room(const InputUsed& used);
 
  private:
+  const char* refusal(std::size_t bytes, bool is_change) const;
+  std::optional<std::size_t>& last_like(const Command& command) {
+    return changes_something(command.verb) ? last_write_ : last_read_;
+  }
+
   Limits limits_;
+  bool allows_groups_ = false;
   TurnInput waiting_;
+  std::optional<std::size_t> last_read_;  // positions in waiting_.requests
+  std::optional<std::size_t> last_write_;
   std::size_t requests_open_ = 0;
   std::size_t request_bytes_ = 0;
   std::size_t message_bytes_ = 0;

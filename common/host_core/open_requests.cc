@@ -4,17 +4,70 @@
 #include <iterator>
 
 #include "common/core/check.h"
-#include "common/kv/command_bytes.h"
+#include "common/kv/groups/command_group.h"
+#include "common/kv/session_expiry.h"
 
 namespace kv::host {
+namespace {
+
+bool needs_time(const Reply& reply) {
+  return reply.status == Status::aborted && reply.why == why_time_is_needed;
+}
+
+Command command_at(const Command& group, std::size_t place) {
+  Command command;
+  GroupReader reader{group, command};
+  for (std::size_t i = 0; i <= place; ++i) {
+    check(reader.next());
+  }
+  return command;
+}
+
+}  // namespace
 
 void OpenRequests::add(WaitingRequest& request) {
   Kind kind = Kind::other;
   if (!request.change && request.command.verb != Verb::ping) {
     kind = changes_something(request.command.verb) ? Kind::write : Kind::read;
   }
-  check(open_.emplace(request.id, Open{.done = std::move(request.done), .kind = kind}).second);
-  deadlines_.emplace_back(request.submitted + timeout_, request.id);
+  const auto [place, is_new] = open_.try_emplace(request.id);
+  check(is_new);
+  Open& open = place->second;
+  open.done = std::move(request.done);
+  open.kind = kind;
+  open.requesters = std::move(request.requesters);
+  open.deadline = request.submitted + timeout_;
+  deadlines_.emplace_back(open.deadline, request.id);
+  size_ += commands_in(request.command);
+}
+
+std::vector<WaitingRequest> OpenRequests::split(const WaitingRequest& group) {
+  std::vector<WaitingRequest> requests;
+  auto open = open_.extract(group.id);
+  if (open.empty()) {
+    return requests;
+  }
+  for_each_command(group.command, [&](const Command& command) {
+    Requester& requester = open.mapped().requesters.at(requests.size());
+    open_alone(open.mapped(), requester);
+    requests.push_back({.command = command, .submitted = group.submitted, .id = requester.id});
+  });
+  return requests;
+}
+
+/// Opens a request for one command of a group. The group must have left the table.
+OpenRequests::Open& OpenRequests::open_alone(const Open& group, Requester& requester) {
+  const auto later = std::ranges::upper_bound(deadlines_, group.deadline, {},
+                                              &std::pair<Instant, RequestId>::first);
+  deadlines_.emplace(later, group.deadline, requester.id);
+  const auto [place, is_new] = open_.try_emplace(requester.id);
+  check(is_new);
+  place->second = {.done = std::move(requester.done),
+                   .kind = group.kind,
+                   .given = group.given,
+                   .began_in_outage = group.began_in_outage,
+                   .deadline = group.deadline};
+  return place->second;
 }
 
 bool OpenRequests::admit(const WaitingRequest& request) {
@@ -31,8 +84,9 @@ bool OpenRequests::admit(const WaitingRequest& request) {
            {.status = may_be_done ? Status::unknown : Status::unavailable, .why = outage_.why});
     return false;
   }
-  if (open.kind == Kind::write) {
-    given_writes_.add(origin);
+  if (open.kind == Kind::write && !origin.client.empty()) {
+    for_each_command(request.command,
+                     [this](const Command& each) { given_writes_.add(each.origin); });
   }
   open.given = true;
   open.began_in_outage = !outage_.why.empty();
@@ -40,7 +94,8 @@ bool OpenRequests::admit(const WaitingRequest& request) {
 }
 
 void OpenRequests::keep(RequestId id, Command&& command) {
-  const bool reads = command.verb == Verb::get || command.verb == Verb::view;
+  const bool reads =
+      command.verb == Verb::get || command.verb == Verb::view || command.verb == Verb::read_group;
   if (command.stamp.now_ms == Stamp::time_unknown || (reads && command.stamp.now_ms != 0)) {
     if (const auto found = open_.find(id); found != open_.end()) {
       found->second.command = std::move(command);
@@ -54,15 +109,14 @@ void OpenRequests::answer(RequestId id, const Reply& reply) {
     return;
   }
   Open& open = found->second;
-  const bool needs_time = reply.status == Status::aborted && reply.why == why_time_is_needed;
-  if (needs_time && open.command) {
+  if (needs_time(reply) && open.command && open.requesters.empty()) {
     // Another copy of a write with an ID may still be under way.
     open.is_repeated = open.kind == Kind::read || !open.command->origin.client.empty();
     returned_.emplace_back(id, *std::exchange(open.command, std::nullopt));
     return;
   }
   std::optional<Reply> changed = explained(open, reply);
-  if (reply.status >= Status::aborted && (open.is_repeated || needs_time)) [[unlikely]] {
+  if (reply.status >= Status::aborted && (open.is_repeated || needs_time(reply))) [[unlikely]] {
     changed = changed.value_or(reply);
     const bool may_be_done = open.is_repeated && open.kind == Kind::write;
     changed->status = may_be_done ? Status::unknown : Status::unavailable;
@@ -71,9 +125,42 @@ void OpenRequests::answer(RequestId id, const Reply& reply) {
 }
 
 void OpenRequests::finish(Table::iterator request, const Reply& reply) {
-  const RequestId id = request->first;
-  const Service::Done done = std::move(request->second.done);
-  open_.erase(request);
+  auto open = open_.extract(request);
+  if (open.mapped().requesters.empty()) {
+    tell(open.key(), reply, open.mapped().done);
+  } else {
+    finish_group(open.mapped(), reply);
+  }
+}
+
+void OpenRequests::finish_group(Open& group, const Reply& reply) {
+  ByteView replies = reply.value;
+  Reply& own = grouped_reply_;
+  for (std::size_t i = 0; i < group.requesters.size(); ++i) {
+    Requester& requester = group.requesters[i];
+    if (reply.status != Status::ok) {
+      tell(requester.id, reply, requester.done);
+    } else if (!take_reply(replies, own)) {
+      replies = {};
+      tell(requester.id, {.status = Status::unknown, .why = "its reply is damaged"},
+           requester.done);
+    } else if (own.status < Status::aborted) [[likely]] {
+      tell(requester.id, own, requester.done);
+    } else {  // as for a single command: it may come back, or get a further reason
+      Open& open = open_alone(group, requester);
+      if (group.command) {
+        open.command = command_at(*group.command, i);
+      }
+      answer(requester.id, reply_after(reply.why == why_expired_at_repeat, own));
+    }
+  }
+  if (own.value.capacity() > group_bytes_max) {
+    free_bytes(own.value);
+  }
+}
+
+void OpenRequests::tell(RequestId id, const Reply& reply, const Service::Done& done) {
+  --size_;
   ++answered_;
   driver_.answer(id, reply, done);
 }
@@ -103,7 +190,7 @@ void OpenRequests::release_early(std::deque<WaitingRequest>& waiting) {
 std::size_t OpenRequests::expire_early(Instant now) {
   std::size_t bytes = 0;
   for (; !early_.empty() && early_.front().submitted + timeout_ <= now; early_.pop_front()) {
-    bytes += bytes_of(early_.front().command);
+    bytes += early_.front().bytes();
     answer(early_.front().id,
            {.status = Status::unavailable, .why = "the founders have not agreed yet"});
   }

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <span>
 #include <unordered_map>
 #include <utility>
 #include <vector>
@@ -26,8 +27,14 @@ class OpenRequests {
   /// `timeout` counts from a request's submission. `driver` must outlive it.
   OpenRequests(HostDriver& driver, Duration timeout) : driver_(driver), timeout_(timeout) {}
 
-  /// Takes `request.done`.
+  /// Takes `request.done`, or the requesters of a group.
   void add(WaitingRequest& request);
+  /// From now on the group's commands are requests of their own. None if it has its answer.
+  std::vector<WaitingRequest> split(const WaitingRequest& group);
+  /// Of a group that is open.
+  std::span<const Requester> requesters_of(RequestId group) const {
+    return open_.at(group).requesters;
+  }
   /// Whether the Replica may get this request now. If not, the request has its answer.
   bool admit(const WaitingRequest& request);
   /// The Replica has got the command. Keeps it if it may come back for the time: see
@@ -59,7 +66,8 @@ class OpenRequests {
   /// When expire() is due.
   Instant due() const { return deadlines_.empty() ? never : deadlines_.front().first; }
 
-  std::size_t size() const { return open_.size(); }
+  /// A group counts as its commands.
+  std::size_t size() const { return size_; }
   bool empty() const { return open_.empty(); }
   /// How many were answered since the last call.
   std::size_t take_answered() { return std::exchange(answered_, 0); }
@@ -74,10 +82,15 @@ class OpenRequests {
     bool began_in_outage = false;
     bool is_repeated = false;
     std::optional<Command> command{};
+    std::vector<Requester> requesters{};  // of a group, in the place of `done`
+    Instant deadline{};
   };
   using Table = std::unordered_map<RequestId, Open>;
 
   void finish(Table::iterator request, const Reply& reply);
+  void finish_group(Open& group, const Reply& reply);
+  void tell(RequestId id, const Reply& reply, const Service::Done& done);
+  Open& open_alone(const Open& group, Requester& requester);
   std::optional<Reply> explained(const Open& request, const Reply& reply) const;
 
   HostDriver& driver_;
@@ -88,7 +101,9 @@ class OpenRequests {
   std::deque<WaitingRequest> early_;
   GivenWrites given_writes_;
   Outage outage_;  // in this turn
+  std::size_t size_ = 0;
   std::size_t answered_ = 0;
+  Reply grouped_reply_;  // kept for its capacity
 };
 
 }  // namespace kv::host

@@ -37,8 +37,7 @@ void TurnWaits::take_turns(std::vector<ChangeBatch>& batches, Instant now) {
 }
 
 bool TurnWaits::hold(WaitingRequest& request, Instant now) {
-  if ((turns_.empty() && writes_.empty()) || !is_plain_write(request) ||
-      (writes_.empty() && free_at(request) <= now)) {
+  if (!may_hold() || !is_plain_write(request) || (writes_.empty() && free_at(request) <= now)) {
     return false;
   }
   writes_.push_back(std::move(request));

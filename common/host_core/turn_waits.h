@@ -30,6 +30,8 @@ class TurnWaits {
 
   /// Takes the turns out of the batches, and drops the batches that have nothing else.
   void take_turns(std::vector<ChangeBatch>& batches, Instant now);
+  /// False: hold() is false for all requests.
+  bool may_hold() const { return !turns_.empty() || !writes_.empty(); }
   /// True: the request must wait, and it is moved here.
   bool hold(WaitingRequest& request, Instant now);
   /// The first write that waits, if its time has come.

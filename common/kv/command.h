@@ -62,9 +62,12 @@ enum class Verb : std::uint8_t {
   view,    // `value` is a program that only reads: see program.h
   update,  // any program
   backup,  // a read that no client's dialect has: see backup/backup_source.h
+  // `value` has several commands. Only a replica's host makes them: see groups/command_group.h
+  read_group,
+  write_group,
 };
 constexpr Verb last_of(Verb) {
-  return Verb::backup;
+  return Verb::write_group;
 }
 
 /// How an operation ended. The first three tell what the store found. After the others the store is
@@ -106,6 +109,10 @@ constexpr std::string_view name_of(Verb verb) {
       return "update";
     case Verb::backup:
       return "backup";
+    case Verb::read_group:
+      return "read_group";
+    case Verb::write_group:
+      return "write_group";
   }
   return "?";
 }
@@ -246,7 +253,7 @@ inline void reset(Command& command) {
 
 constexpr bool changes_something(Verb verb) {
   return verb != Verb::get && verb != Verb::ping && verb != Verb::scan && verb != Verb::view &&
-         verb != Verb::backup;
+         verb != Verb::backup && verb != Verb::read_group;
 }
 
 /// A Reply whose strings belong to someone else. Use it at once; copy what you keep.

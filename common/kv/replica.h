@@ -67,7 +67,8 @@ inline constexpr std::string_view health_probe_key = "quintet health probe";
 inline constexpr std::string_view message_barrier_key = "quintet message barrier";
 
 /// What a Replica wants done after one or more steps. The host makes all records durable, in this
-/// order, before it sends any answer, any change, or any message that is `after_records`.
+/// order, before it sends any answer, any change, or any message that is `after_records`. A Replica
+/// can free its answers and changes from that: see Replica::answers_need_records().
 struct Effects {
   std::vector<Bytes> records;
   std::vector<Send> sends;
@@ -130,6 +131,14 @@ class Replica {
 
   /// Stops the process if an invariant of the protocol is broken.
   virtual void check_invariants() const = 0;
+
+  // What a protocol may ask of its host. The host asks once, before the start.
+
+  /// False: answers and changes leave at once, while this replica's records may not be durable.
+  /// Then they must only tell what is durable at a quorum already, or that nothing was done.
+  virtual bool answers_need_records() const { return true; }
+  /// True: from feature level 2 on, request() also gets groups (groups/command_group.h).
+  virtual bool takes_groups() const { return false; }
 
   // For logs and costs. Both depend only on `message`, which may be any bytes from a peer.
 

@@ -7,7 +7,9 @@
 #include "common/core/hash.h"
 #include "common/core/progress_mark.h"
 #include "common/core/varint.h"
+#include "common/kv/groups/command_group.h"
 #include "common/kv/replica.h"
+#include "common/kv/session_expiry.h"
 
 namespace kv {
 namespace {
@@ -17,6 +19,20 @@ namespace {
 constexpr char snapshot_version = 1;
 constexpr std::size_t piece_body_bytes_max =
     snapshot_piece_bytes_max - fixed_bytes - varint_bytes_max - 2;
+
+void begin_replies(Reply& reply) {
+  reply.status = Status::ok;
+  reply.value.clear();
+  reply.why.clear();
+  reply.revision = 0;
+}
+
+/// Frees the memory of a long reply.
+void trim(Reply& reply) {
+  if (reply.value.capacity() > group_bytes_max) {
+    free_bytes(reply.value);
+  }
+}
 
 Bytes head_of(std::uint64_t applied, std::uint64_t checksum, LogTime time, std::uint64_t items,
               std::size_t sessions_bytes) {
@@ -35,6 +51,9 @@ StateMachine::StateMachine(SessionBounds bounds, std::uint64_t hash_seed)
     : store_{hash_seed}, sessions_{bounds} {}
 
 void StateMachine::apply(const Entry& entry, Reply& reply) {
+  if (is_group(entry.command.verb)) {
+    return apply_group(entry, &reply);
+  }
   mark_progress();
   encoded_.clear();
   DigestWriter digest{encoded_};
@@ -54,8 +73,47 @@ void StateMachine::apply(const Entry& entry, Reply& reply) {
 }
 
 void StateMachine::read(const Command& command, Reply& reply) {
+  if (command.verb == Verb::read_group) {
+    return read_group(command, reply);
+  }
   mark_progress();
   store_.read(command, reply);
+}
+
+// --- groups --------------------------------------------------------------------------------------
+
+void StateMachine::apply(const Entry& entry) {
+  if (is_group(entry.command.verb)) {
+    return apply_group(entry, nullptr);
+  }
+  apply(entry, grouped_reply_);
+  trim(grouped_reply_);
+}
+
+void StateMachine::apply_group(const Entry& group, Reply* reply) {
+  if (reply != nullptr) {
+    begin_replies(*reply);
+  }
+  grouped_.time = group.time;
+  for (GroupReader reader{group.command, grouped_.command}; reader.next();) {
+    apply(grouped_, grouped_reply_);
+    if (reply != nullptr) {
+      append_reply(reply->value, grouped_reply_);
+      if (is_session_expired(grouped_reply_)) {
+        reply->why = why_session_expired;  // for reply_after()
+      }
+    }
+  }
+  trim(grouped_reply_);
+}
+
+void StateMachine::read_group(const Command& group, Reply& reply) {
+  begin_replies(reply);
+  for (GroupReader reader{group, grouped_.command}; reader.next();) {
+    read(grouped_.command, grouped_reply_);
+    append_reply(reply.value, grouped_reply_);
+  }
+  trim(grouped_reply_);
 }
 
 // --- a snapshot out: head, sessions in parts, items, end -----------------------------------------

@@ -61,7 +61,10 @@ class StateMachine {
   /// Applies the next entry and sets every field of `reply`. Pass each entry once. Retries of
   /// clients are entries of their own, and are not executed again; sessions.h says what they get. A
   /// time before that of an earlier entry counts as equal to it.
+  /// The commands of a group (groups/command_group.h) count as entries.
   void apply(const Entry& entry, Reply& reply);
+  /// The same if nobody here waits for the reply.
+  void apply(const Entry& entry);
   /// Answers a command that changes nothing, from the current state and without a log entry.
   void read(const Command& command, Reply& reply);
   /// For Effects::changes. Call it after each step that may have applied an entry.
@@ -112,6 +115,9 @@ class StateMachine {
     std::size_t sessions_done = 0;  // writing: bytes written; reading: bytes still to come
   };
 
+  void apply_group(const Entry& group, Reply* reply);
+  void read_group(const Command& group, Reply& reply);
+
   static Bytes sealed(Progress& out, Part part, ByteView body);
   std::optional<Part> unseal(ByteView& piece);
   bool restore_body(Part part, ByteView body);
@@ -124,6 +130,9 @@ class StateMachine {
   std::uint64_t checksum_ = 0;
   LogTime time_{};
   Bytes encoded_;  // the entry being applied; kept for its capacity
+
+  Entry grouped_;  // a command of a group, and its reply; kept for their capacity
+  Reply grouped_reply_;
 
   std::array<Progress, snapshots_open_max> out_;
   Progress in_;

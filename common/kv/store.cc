@@ -71,6 +71,9 @@ const char* refusal_of(const Command& command) {
       return backup_step_of(command) ? nullptr : "a malformed step of a backup";
     case Verb::batch:
       return refusal_of_batch(command);
+    case Verb::read_group:
+    case Verb::write_group:
+      return "only a replica's host groups commands";
     case Verb::expire:
     case Verb::view:
     case Verb::update:

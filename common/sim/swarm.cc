@@ -30,6 +30,7 @@ constexpr Duration founded_at = milliseconds{700};
 constexpr std::uint32_t operations_drawn_max = 4000;
 constexpr std::uint32_t faults_drawn_max = 12;
 constexpr double small_limits_chance = 0.25;
+constexpr double slow_port_chance = 0.25;
 constexpr std::uint32_t unheard_starts_max = 3;
 constexpr double narrow_links_chance = 0.04;
 constexpr Duration narrow_per_kib_least = microseconds{150};  // 6.8 MB/s, and up to 256 times less
@@ -173,8 +174,11 @@ void Swarm::draw_disk() {
   }
 }
 
-/// In some runs, limits are so small that the load reaches them.
+/// In some runs, requests arrive together. In some, limits are so small that the load reaches them.
 void Swarm::draw_host() {
+  if (Random port{wire::checksum("port", seed_)}; port.chance(slow_port_chance)) {
+    scenario_.host.reads_every = port.between(milliseconds{2}, milliseconds{30});
+  }
   Random random{wire::checksum("host", seed_)};
   if (!random.chance(small_limits_chance)) {
     return;

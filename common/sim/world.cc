@@ -14,6 +14,7 @@ namespace kv::sim {
 World::World(const Scenario& scenario, std::uint64_t seed, NoteSink* notes)
     : network(scenario.weather, Random{seed ^ wire::checksum("network")}),
       seed_(seed),
+      reads_every_(scenario.host.reads_every),
       notes_(notes),
       random_(random_for("doors", 0)),
       last_arrivals_(scenario.nodes) {}
@@ -151,7 +152,11 @@ void World::ask(NodeId to, RequestId id, const Command& command,
   asks[item].id = id;
   asks[item].command = command;
   asks[item].change = change;
-  after(door_delay(), {.kind = EventKind::request, .target = to.value, .item = item});
+  Duration delay = door_delay();
+  if (reads_every_ > Duration{}) {
+    delay += reads_every_ - (now_ + delay).time_since_epoch() % reads_every_;
+  }
+  after(delay, {.kind = EventKind::request, .target = to.value, .item = item});
 }
 
 Duration World::door_delay() {

@@ -84,6 +84,7 @@ struct Counts {
   std::uint64_t histories_not_judged = 0;  // the checker could not decide
   std::uint64_t operations_left_out = 0;  // too few nodes could serve them, or the run ended before
   std::uint64_t faults_skipped = 0;       // no node had that role, or the run ended before
+  std::uint64_t requests_grouped = 0;     // a replica got them in a group
 
   bool operator==(const Counts&) const = default;
   static void fields(auto& self, auto& visit) {
@@ -107,6 +108,7 @@ struct Counts {
     visit("histories_not_judged", self.histories_not_judged);
     visit("operations_left_out", self.operations_left_out);
     visit("faults_skipped", self.faults_skipped);
+    visit("requests_grouped", self.requests_grouped);
   }
 };
 
@@ -239,6 +241,7 @@ class World {
   Duration door_delay();
 
   std::uint64_t seed_;
+  Duration reads_every_;  // HostSpec's
   NoteSink* notes_;
   Instant now_{};
   EventQueue queue_;

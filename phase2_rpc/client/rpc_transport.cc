@@ -79,6 +79,8 @@ Request request_of(const Command& command) {
     case Verb::view:
     case Verb::update:
     case Verb::backup:
+    case Verb::read_group:
+    case Verb::write_group:
       break;  // nothing that a client asks for
   }
   check(false);

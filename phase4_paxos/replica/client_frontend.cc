@@ -6,6 +6,7 @@
 #include "common/core/check.h"
 #include "common/core/hash.h"
 #include "common/core/varint.h"
+#include "common/kv/groups/command_group.h"
 #include "common/kv/program.h"
 #include "common/kv/session_expiry.h"
 #include "common/kv/sessions.h"
@@ -200,9 +201,11 @@ void ClientFrontend::note_reads(const char* event, const char* side, RoleOutput&
     return;
   }
   for (const auto& read : asked_->reads) {
-    if (wire::is_clients_read(read.command)) {
-      output.note(Level::debug, wire::hop_fields(event, read.command.origin, side, {leader_.node}));
-    }
+    for_each_command(read.command, [&](const Command& each) {
+      if (wire::is_clients_read(each)) {
+        output.note(Level::debug, wire::hop_fields(event, each.origin, side, {leader_.node}));
+      }
+    });
   }
 }
 

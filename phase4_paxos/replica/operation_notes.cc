@@ -1,7 +1,9 @@
 #include "phase4_paxos/replica/operation_notes.h"
 
+#include "common/core/check.h"
 #include "common/core/slow_wait.h"
 #include "common/core/varint.h"
+#include "common/kv/groups/command_group.h"
 #include "common/wire/dialects/line.h"
 #include "common/wire/hop_fields.h"
 #include "common/wire/logfmt.h"
@@ -16,7 +18,7 @@ void for_each_origin(ByteView batch, Take take) {
     return;
   }
   for (Command command; read_command(batch, command);) {
-    take(command.origin);
+    for_each_command(command, [&take](const Command& each) { take(each.origin); });
   }
 }
 
@@ -87,6 +89,14 @@ void note_chosen(Slot slot, const Ballot& ballot, NodeId from, Duration took, Ro
 }
 
 void note_applied(const Command& command, const Reply& reply, Slot slot, RoleOutput& output) {
+  if (is_group(command.verb)) {
+    ByteView replies = reply.value;
+    return for_each_command(command, [&](const Command& each) {
+      Reply own;
+      check(take_reply(replies, own));
+      note_applied(each, own, slot, output);
+    });
+  }
   Bytes op;
   wire::append_origin(op, command.origin);
   output.note(Level::debug, wire::LogFields{}

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <utility>
 
 #include "common/core/gathering.h"
 #include "common/core/time.h"
@@ -24,7 +25,12 @@ class LeaderDisk {
         gathering_(options.gather) {}
 
   /// The whole log is durable.
-  void begin_term(Index last) { durable_ = recorded_ = last; }
+  void begin_term(Index last) {
+    durable_ = recorded_ = last;
+    clients_waiting_ = 0;
+  }
+  /// So many clients wait for a new entry.
+  void on_proposal(std::size_t clients) { clients_waiting_ += clients; }
 
   /// Entries up to here were returned as records.
   Index recorded() const { return recorded_; }
@@ -33,13 +39,12 @@ class LeaderDisk {
 
   /// When to record the new entries. They wait for the ones under way, so that they share a message
   /// and a record.
-  Instant record_at(Instant now, Index last) const { return gathering_.due(now, last - recorded_); }
-  bool gathers(Instant now, Index last) const {
-    return recorded_ < last && now < record_at(now, last);
-  }
+  Instant record_at(Instant now) const { return gathering_.due(now, clients_waiting_); }
+  bool gathers(Instant now, Index last) const { return recorded_ < last && now < record_at(now); }
   /// Usually one record. After an election there may be more entries than one record can hold.
   void record(Instant now, const RaftLog& log, Index commit, Effects& out) {
     gathering_.left(now);
+    clients_recorded_ = std::exchange(clients_waiting_, 0);
     if (durable_ == recorded_) {
       progress_at_ = now;
     }
@@ -56,10 +61,10 @@ class LeaderDisk {
   }
   /// The replica was busy until now. Its records may have waited for that, and not for the disk.
   void excuse(Instant now) { progress_at_ = now; }
-  /// The commit index rises from `before` to `commit`.
-  void on_commit(Instant now, Index before, Index commit, Index last) {
+  /// The commit index rises to `commit`.
+  void on_commit(Instant now, Index commit) {
     if (commit >= recorded_) {
-      gathering_.done(now, commit - before, last - commit);
+      gathering_.done(now, clients_recorded_, clients_waiting_);
     }
   }
 
@@ -74,6 +79,8 @@ class LeaderDisk {
   Index recorded_;
   Index durable_;
   Instant progress_at_{};
+  std::size_t clients_recorded_ = 0;  // of the last record
+  std::size_t clients_waiting_ = 0;   // of the entries after it
 };
 
 }  // namespace kv::raft

@@ -1,5 +1,6 @@
 #include "phase5_raft/replica/forwarded_writes.h"
 
+#include "common/kv/groups/command_group.h"
 #include "common/kv/session_expiry.h"
 #include "common/wire/hop_fields.h"
 #include "phase5_raft/replica/log_command.h"
@@ -50,7 +51,9 @@ void ForwardedWrites::note_hop(const char* event, const Write& write, const char
     return;
   }
   if (const auto command = wire::decode<Command>(write.command)) {
-    out.notes.push_back({Level::debug, wire::hop_fields(event, command->origin, side, peer)});
+    for_each_command(*command, [&](const Command& each) {
+      out.notes.push_back({Level::debug, wire::hop_fields(event, each.origin, side, peer)});
+    });
   }
 }
 
@@ -179,9 +182,14 @@ void ForwardedWrites::on(NodeId from, const Forwarded& forwarded, Effects& out) 
   drop_finished();
 }
 
+bool ForwardedWrites::may_await(const Origin& origin) const {
+  return open_ > 0 && origin.client.empty() && origin.first_outstanding != 0 &&
+         origin.first_outstanding - boot_ < next_number_;
+}
+
 void ForwardedWrites::on_applied(const EntryView& entry, const Origin& origin, const Reply& reply,
                                  Effects& out) {
-  if (open_ == 0 || !origin.client.empty() || origin.first_outstanding == 0) {
+  if (!may_await(origin)) {
     return;
   }
   Write* const asked = find(origin.first_outstanding - boot_);

@@ -51,6 +51,8 @@ class ForwardedWrites {
   }
 
   void on_new_leader();
+  /// False if on_applied() has no use for the reply to this command.
+  bool may_await(const Origin& origin) const;
   /// The log has `entry`, with this command and this reply. The leader may have crashed before it
   /// answered.
   void on_applied(const EntryView& entry, const Origin& origin, const Reply& reply, Effects& out);

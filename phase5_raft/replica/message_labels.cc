@@ -28,6 +28,8 @@ constexpr std::array<MessageLabel, std::variant_size_v<Message>> message_labels{
     {"read_query", MessagePurpose::read_query},
     {"read_grant", MessagePurpose::read_grant},
     {"stopping", MessagePurpose::control},
+    {"heartbeat", MessagePurpose::idle},
+    {"confirmed", MessagePurpose::idle},
 }};
 constexpr std::size_t append_entries_kind = 2;
 constexpr std::size_t appended_kind = 3;
@@ -112,6 +114,14 @@ void add_log_fields(wire::LogFields& fields, const Vote& vote) {
 
 void add_log_fields(wire::LogFields& fields, const ReadGrant& grant) {
   fields.add("index", grant.index.value).add("term", grant.term.value);
+}
+
+void add_log_fields(wire::LogFields& fields, const Confirm& confirm) {
+  fields.add("term", confirm.term.value).add("round", confirm.round);
+}
+
+void add_log_fields(wire::LogFields& fields, const Confirmed& confirmed) {
+  fields.add("term", confirmed.term.value).add("round", confirmed.round);
 }
 
 void add_log_fields(wire::LogFields& /*fields*/, const auto& /*other*/) {}

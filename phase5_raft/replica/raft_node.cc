@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/core/check.h"
+#include "common/kv/groups/command_group.h"
 #include "common/wire/dialects/line.h"
 #include "common/wire/introduction.h"
 #include "common/wire/link_monitor.h"
@@ -292,7 +293,7 @@ void RaftNode::request(Instant now, RequestId id, const Command& command, Effect
   if (command.verb == Verb::ping) {
     return machine_->read(command, out.answers.emplace_back(Answer{id, {}}).reply);
   }
-  if (const char* why = refusal_of(command)) {
+  if (const char* why = is_group(command.verb) ? nullptr : refusal_of(command)) {
     return answer(id, Status::bad_request, why, out);
   }
   if (const char* why = refusal_now()) {
@@ -378,6 +379,7 @@ void RaftNode::after_step(Instant now, Effects& out) {
     on_new_leader(now);
   }
   reads_.after_step(*machine_, applied_, out);
+  reads_.pace(now);
   look_at_members(now, out);
 }
 
@@ -469,15 +471,17 @@ void RaftNode::compare(const Sample& said, Effects& out) {
 }
 
 void RaftNode::note_op(const char* event, Index index, const Command& command, Effects& out) const {
-  Bytes op;
-  wire::append_origin(op, command.origin);
-  LogFields fields;
-  fields.add("event", event);
-  if (!op.empty()) {
-    fields.add("op", op);
-  }
-  fields.add("index", index.value).add("term", raft_.term().value);
-  out.notes.push_back({Level::debug, std::move(fields).text()});
+  for_each_command(command, [&](const Command& each) {
+    Bytes op;
+    wire::append_origin(op, each.origin);
+    LogFields fields;
+    fields.add("event", event);
+    if (!op.empty()) {
+      fields.add("op", op);
+    }
+    fields.add("index", index.value).add("term", raft_.term().value);
+    out.notes.push_back({Level::debug, std::move(fields).text()});
+  });
 }
 
 void RaftNode::check_invariants() const {

@@ -84,6 +84,7 @@ class RaftNode final : private StateSnapshots {
     std::uint64_t number = 0;  // … with this number; else the forwarder's number …
     std::uint64_t boot = 0;    // … in this boot
     bool repeated = false;     // an earlier leader may have got it from here
+    std::size_t commands = 1;  // more in a group
 
     bool is_same_asker(const Waiting& other) const {
       return from == other.from && number == other.number && boot == other.boot;

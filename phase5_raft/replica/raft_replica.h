@@ -27,6 +27,9 @@ class RaftReplica : public Replica, public Roles, public Members {
   bool begin_snapshot() override;
   Bytes next_snapshot_piece() override;
   void check_invariants() const override;
+  /// Only committed entries are applied, and a majority has them on disk.
+  bool answers_need_records() const override { return false; }
+  bool takes_groups() const override { return true; }
   MessageLabel label_of(ByteView message) const override;
   std::string log_fields_of(ByteView message) const override;
 

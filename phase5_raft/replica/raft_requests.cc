@@ -5,6 +5,7 @@
 #include "common/core/check.h"
 #include "common/core/hash.h"
 #include "common/kv/execute.h"
+#include "common/kv/groups/command_group.h"
 #include "common/kv/session_expiry.h"
 #include "phase5_raft/replica/log_command.h"
 #include "phase5_raft/replica/raft_node.h"
@@ -14,16 +15,20 @@ namespace {
 
 constexpr const char* unseen_reply = "its reply was not seen here";
 
-/// The forwarder takes a longer answer from its own log.
+/// The forwarder takes a longer answer from its own log. A group has so much for each command.
 constexpr std::size_t forwarded_value_bytes_max = 4096;
 
-/// Whether it is a plain write of a key for which a script has its turn.
+/// Whether it has a plain write of a key for which a script has its turn.
 bool overtakes_a_turn(const Command& command, const StateMachine& machine) {
   const auto has_turn = [&machine](ByteView key) {
     return machine.value_of(turn_key(key)).has_value();
   };
-  return command.verb != Verb::update && command.verb != Verb::expire &&
-         (has_turn({}) || std::ranges::any_of(owners_of(command), has_turn));
+  bool overtakes = false;
+  for_each_command(command, [&](const Command& each) {
+    overtakes = overtakes || (each.verb != Verb::update && each.verb != Verb::expire &&
+                              (has_turn({}) || std::ranges::any_of(owners_of(each), has_turn)));
+  });
+  return overtakes;
 }
 
 std::uint64_t hash_of_origin(const Origin& origin) {
@@ -46,10 +51,11 @@ const char* RaftNode::refusal_now() const {
 
 /// payload_, the command with its time stamp, becomes an entry. It leaves with the next tick().
 void RaftNode::propose(Instant now, const Command& command, Waiting who, Effects& out) {
+  who.commands = commands_in(command);
   if (join_waiting(command, who)) {
     return;
   }
-  who.index = raft_.propose(now, EntryKind::command, payload_);
+  who.index = raft_.propose(now, EntryKind::command, payload_, who.commands);
   if (!command.origin.client.empty()) {
     proposed_[hash_of_origin(command.origin)] = who.index;
   }
@@ -169,7 +175,7 @@ void RaftNode::on(Instant now, NodeId from, const Forward& forward, Effects& out
     payload_ += each.command;
     const bool good = takes && read_log_command(payload_, entry_) &&
                       changes_something(entry_.command.verb) &&
-                      refusal_of(entry_.command) == nullptr;
+                      (is_group(entry_.command.verb) || refusal_of(entry_.command) == nullptr);
     if (!good) {
       reply_to(from, {.number = each.number, .not_taken = forward.sequence, .reply = {}},
                forward.boot);
@@ -233,7 +239,11 @@ void RaftNode::apply_one(const EntryView& entry, Effects& out) {
     return;
   }
   check(read_log_command(entry.payload, entry_));  // the leader checked it before it proposed it
-  machine_->apply(entry_, reply_);
+  if (waiting_.empty() && truncated_.empty() && !forwarded_.may_await(entry_.command.origin)) {
+    machine_->apply(entry_);
+  } else {
+    machine_->apply(entry_, reply_);
+  }
   if (noting(Level::debug) && now_ != Instant{}) {
     note_op("apply", applied_, entry_.command, out);
   }
@@ -270,7 +280,7 @@ void RaftNode::tell(const Waiting& waiting, Reply&& reply, Effects& out) {
   if (waiting.from.value == 0) {
     out.answers.push_back(
         {RequestId{waiting.number}, reply_after(waiting.repeated, std::move(reply))});
-  } else if (reply.value.size() <= forwarded_value_bytes_max) {
+  } else if (reply.value.size() <= waiting.commands * forwarded_value_bytes_max) {
     reply_to(waiting.from, {.number = waiting.number, .not_taken = 0, .reply = std::move(reply)},
              waiting.boot);
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/kv/groups/command_group.h"
 #include "common/wire/hop_fields.h"
 
 namespace kv::raft {
@@ -14,18 +15,32 @@ constexpr std::size_t queries_max = 4096;
 
 void Reads::ask(RequestId id, const Command& command, Instant until) {
   fresh_.push_back({id, command, until});
+  fresh_commands_ += commands_in(command);
   ++waiting_;
 }
 
 // --- questions -----------------------------------------------------------------------------------
 
+/// Who waits for the next question: replicas at the leader, and clients at a follower.
+std::size_t Reads::askers() const {
+  return raft_.leads() ? queries_.size() + (fresh_.empty() ? 0 : 1) : fresh_commands_;
+}
+
 /// While a question is under way, reads collect for the next one, for a limited time.
 Instant Reads::due(Instant now) const {
-  if (fresh_.empty() && queries_.empty()) {
-    return never;
+  return fresh_.empty() && queries_.empty() ? never : gathering_.due(now, askers());
+}
+
+void Reads::pace(Instant now) {
+  if (last_askers_ > 0 && confirming_.empty() && asked_.empty()) {
+    gathering_.done(now, std::exchange(last_askers_, 0), askers());
   }
-  const std::deque<Batch>& under_way = raft_.leads() ? confirming_ : asked_;
-  return under_way.empty() ? now : std::max(now, under_way.back().asked + options_.gather);
+}
+
+void Reads::begin_question(Instant now) {
+  gathering_.left(now);
+  last_askers_ = askers();
+  fresh_commands_ = 0;
 }
 
 void Reads::tick(Instant now, Effects& out) {
@@ -41,6 +56,7 @@ void Reads::flush(Instant now, Effects& out) {
     if (raft_.leader().value == 0 || fresh_.empty()) {
       return;
     }
+    begin_question(now);
     asked_.push_back({.number = next_query_++,
                       .index = {},
                       .asked = now,
@@ -54,6 +70,7 @@ void Reads::flush(Instant now, Effects& out) {
   if (!raft_.knows_commit()) {
     return;
   }
+  begin_question(now);
   Batch batch{.number = 0,
               .index = raft_.commit(),
               .asked = now,
@@ -75,9 +92,11 @@ void Reads::note_hop(const char* event, const Batch& batch, const char* side, No
     return;
   }
   for (const Read& read : batch.reads) {
-    if (wire::is_clients_read(read.command)) {
-      out.notes.push_back({Level::debug, wire::hop_fields(event, read.command.origin, side, peer)});
-    }
+    for_each_command(read.command, [&](const Command& each) {
+      if (wire::is_clients_read(each)) {
+        out.notes.push_back({Level::debug, wire::hop_fields(event, each.origin, side, peer)});
+      }
+    });
   }
 }
 
@@ -97,6 +116,8 @@ void Reads::on_new_leader() {
     batches->clear();
   }
   queries_.clear();
+  gathering_ = Gathering{options_.gather};  // the new leader is asked at once
+  last_askers_ = 0;
 }
 
 // --- answers -------------------------------------------------------------------------------------

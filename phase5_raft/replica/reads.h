@@ -10,6 +10,7 @@
 #include <deque>
 #include <vector>
 
+#include "common/core/gathering.h"
 #include "common/core/time.h"
 #include "common/kv/command.h"
 #include "common/kv/replica.h"
@@ -22,7 +23,8 @@ namespace kv::raft {
 
 class Reads {
  public:
-  Reads(Raft& raft, const RaftReplicaOptions& options) : raft_(raft), options_(options) {}
+  Reads(Raft& raft, const RaftReplicaOptions& options)
+      : raft_(raft), options_(options), gathering_(options.gather) {}
   /// `boot` is drawn at each start, so that questions differ from those of earlier boots.
   void start(std::uint64_t boot) { boot_ = boot; }
 
@@ -38,6 +40,8 @@ class Reads {
   void tick(Instant now, Effects& out);
   Instant wake_at(Instant now) const { return flush_ ? due(now) : never; }
 
+  /// Call it after after_step(). It notices that the last question has its answer.
+  void pace(Instant now);
   /// Answers what the last step of Raft has confirmed or applied.
   void after_step(StateMachine& machine, Index applied, Effects& out);
   /// Asks the new leader. Reads with a grant keep it.
@@ -63,7 +67,9 @@ class Reads {
     std::vector<RemoteQuery> remote;
   };
 
+  std::size_t askers() const;
   Instant due(Instant now) const;
+  void begin_question(Instant now);
   void flush(Instant now, Effects& out);
   void note_hop(const char* event, const Batch& batch, const char* side, NodeId peer,
                 Effects& out) const;
@@ -73,11 +79,14 @@ class Reads {
 
   Raft& raft_;
   const RaftReplicaOptions& options_;
+  Gathering gathering_;
+  std::size_t last_askers_ = 0;  // of the last question, until it has its answer
   std::uint64_t boot_ = 0;
   bool flush_ = false;
   bool knew_commit_ = false;
 
-  std::vector<Read> fresh_;  // not asked for yet
+  std::vector<Read> fresh_;         // not asked for yet
+  std::size_t fresh_commands_ = 0;  // that have come since the last question
   std::vector<RemoteQuery> queries_;
   std::deque<Batch> confirming_;  // a leader's, sorted by round
   std::deque<Batch> asked_;       // a follower's, sorted by number

@@ -114,6 +114,12 @@ class RaftView final : public playground::View {
   static void describe(NodeId, NodeId, const Stopping& stopping, JsonObject& out) {
     add(out, "Stopping", "", true, stopping);
   }
+  static void describe(NodeId, NodeId, const Confirm& confirm, JsonObject& out) {
+    add(out, "Confirm", "", true, confirm);
+  }
+  static void describe(NodeId, NodeId, const Confirmed& confirmed, JsonObject& out) {
+    add(out, "Confirmed", "", true, confirmed);
+  }
   static void describe(NodeId, NodeId, const Forward& forward, JsonObject& out) {
     std::string text;
     for (const ForwardedCommand& each : forward.commands) {

@@ -1,5 +1,7 @@
 #include "tools/playground/view.h"
 
+#include "common/kv/groups/command_group.h"
+
 namespace kv::playground {
 
 std::string text_of(const Command& command) {
@@ -16,6 +18,14 @@ std::string text_of(const Command& command) {
     case Verb::update:
     case Verb::backup:
       return "nothing";
+    case Verb::read_group:
+    case Verb::write_group: {
+      std::string text;
+      for_each_command(command, [&text](const Command& each) {
+        (text += text.empty() ? "" : ", ") += text_of(each);
+      });
+      return text;
+    }
     case Verb::get:
     case Verb::erase:
       return std::string{name_of(command.verb)} + ' ' + command.key;

@@ -4,6 +4,7 @@
 
 #include "common/core/check.h"
 #include "common/host_core/traffic.h"
+#include "common/kv/groups/command_group.h"
 #include "common/sim/machine/connections.h"
 #include "common/wire/dialects/line.h"
 #include "common/wire/frame.h"
@@ -109,6 +110,13 @@ void Node::hear(NodeId from, const Introduction& introduction) {
 }
 
 void Node::accept(Ask& ask) {
+  if (up() && !ask.change) {
+    host::Requester requester{.id = ask.id, .done = {}};
+    process_->queue.allow_groups(process_->core->takes_groups());
+    if (process_->queue.join(ask.command, requester)) {
+      return plan_run();
+    }
+  }
   host::WaitingRequest request{.command = std::move(ask.command), .id = ask.id};
   if (ask.change) {
     request.change = std::make_unique<const MemberChange>(*ask.change);
@@ -361,15 +369,26 @@ void Node::see_message(const host::PeerMessage& message) {
 
 void Node::see_request(const host::WaitingRequest& request) {
   check(process_->unanswered.insert(request.id.value).second);
+  trace_request(request.id, request.command);
+}
+
+void Node::see_group(const Command& group, std::span<const host::Requester> requesters) {
+  check(process_->unanswered.insert(requesters.front().id.value).second);
+  world_.counts.requests_grouped += requesters.size();
+  auto requester = requesters.begin();
+  for_each_command(group, [&](const Command& each) { trace_request(requester++->id, each); });
+}
+
+void Node::trace_request(RequestId id, const Command& command) {
   if (world_.noting() && !process_->struck) {
-    std::string& op = process_->ops[request.id.value];
-    wire::append_origin(op, request.command.origin);
+    std::string& op = process_->ops[id.value];
+    wire::append_origin(op, command.origin);
     world_.trace(self_, Level::info,
                  wire::LogFields{}
                      .add("event", "request")
                      .add("op", op)
-                     .add("verb", name_of(request.command.verb))
-                     .add("key", request.command.key)
+                     .add("verb", name_of(command.verb))
+                     .add("key", command.key)
                      .text());
   }
 }

@@ -10,6 +10,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -138,6 +139,7 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   void plan_wake();
   bool dies_releasing();
   void check_standing(const Send& send);
+  void trace_request(RequestId id, const Command& command);
   void schedule(EventKind kind, Duration delay);
   void note_event(Level level, std::string_view event, std::string_view key = {},
                   std::string_view value = {});
@@ -156,6 +158,7 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   void see_recovered(ByteView record) override { ledger_.see_recovered(record); }
   void see_message(const host::PeerMessage& message) override;
   void see_request(const host::WaitingRequest& request) override;
+  void see_group(const Command& group, std::span<const host::Requester> requesters) override;
   void see_call() override;
   void see_effects(const Effects& effects) override;
   void see_snapshot(host::SnapshotEvent event) override;

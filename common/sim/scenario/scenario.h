@@ -127,6 +127,8 @@ struct HostSpec {
   std::uint32_t turn_bytes = 1024 * 1024;
   Duration timeout = std::chrono::seconds{5};  // then the host answers a request itself
   Share outages;  // of its turns: it believes that replicas are missing
+  /// Not 0: it reads its clients' sockets only so often. So their requests arrive together.
+  Duration reads_every{};
 
   bool operator==(const HostSpec&) const = default;
   static void fields(auto& self, auto& visit) {
@@ -137,6 +139,7 @@ struct HostSpec {
     visit("turn_bytes", self.turn_bytes);
     visit("timeout", self.timeout);
     visit("outages", self.outages);
+    visit("reads_every", self.reads_every);
   }
 };
 

@@ -445,6 +445,8 @@ bool fits_line(const Command& command) {
     case Verb::view:
     case Verb::update:
     case Verb::backup:
+    case Verb::read_group:
+    case Verb::write_group:
       return false;
   }
   return false;
@@ -481,6 +483,8 @@ void append_line_request(Bytes& out, const Command& command) {
     case Verb::view:
     case Verb::update:
     case Verb::backup:
+    case Verb::read_group:
+    case Verb::write_group:
       out.append("PING");
       break;
   }

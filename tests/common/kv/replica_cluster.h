@@ -137,7 +137,7 @@ class ReplicaCluster {
   /// Replaces the node's records with a snapshot. `meanwhile` runs while the snapshot is open.
   /// False if the replica refuses.
   bool snapshot(NodeNumber id, const std::function<void()>& meanwhile = {});
-  /// Until mend_disk(), the node's records wait, and so do the answers and messages behind them.
+  /// Until mend_disk(), the node's records wait, and so do the answers and messages that need them.
   void hang_disk(NodeNumber id);
   void mend_disk(NodeNumber id);
 
@@ -229,6 +229,7 @@ class ReplicaCluster {
   void count_turn();
   void send_early(NodeId from, Effects& out);
   void make_durable(NodeId id, Effects& out);
+  void keep_answers(Effects& out);
   void send(Mail mail);
 
   const Factory factory_;

@@ -375,6 +375,9 @@ void ReplicaCluster::carry_out(NodeNumber id, Effects& out) {
   if (options_.early_sends_first || its.disk_hangs) {
     send_early(id, out);
   }
+  if (!its.replica->answers_need_records()) {
+    keep_answers(out);
+  }
   if (its.disk_hangs) {
     its.withheld.push_back(std::exchange(out, {}));
   } else {
@@ -407,11 +410,15 @@ void ReplicaCluster::make_durable(NodeId id, Effects& out) {
   for (Send& each : out.sends) {
     send({id, each.to, std::move(each.message)});
   }
-  for (Answer& each : out.answers) {
+  keep_answers(out);
+  out.clear();
+}
+
+void ReplicaCluster::keep_answers(Effects& out) {
+  for (Answer& each : std::exchange(out.answers, {})) {
     check(answered_.insert(each.request).second);
     answers[each.request] = std::move(each.reply);
   }
-  out.clear();
 }
 
 }  // namespace kv::test
