@@ -174,10 +174,12 @@ int run_service(const ServiceProgram& program, const ServiceSettings& settings) 
                                     .text());
   const Result<> ready = print_ready_line(door.ready_line() + " rpc=" + address);
   if (ready) {
+    served->set_dismissal([&door] { door.dismiss_clients(); });
     signals.wait([&log, &door, &reloads] {
       log.reopen();
       reloads.serve([&door] { return door.reload(); });
     });
+    served->set_dismissal({});
   }
   const Instant deadline = host::run_now() + settings.drain_patience;  // for all together
   rpc.server.begin_stop();

@@ -1,6 +1,7 @@
 """Debian's etcd, and `quintet gateway` before it."""
 import json
 import os
+import shutil
 
 from harness.health import becomes_healthy
 from harness.programs import flag_words
@@ -24,15 +25,27 @@ class Etcd(dict):
 
     def start(self, node):
         client, peer = f"{self.scheme}://{self.clients[node]}", self.peers[node]
-        self[node] = self.box.start("etcd", *flag_words(
-            name=f"m{node}", data_dir=f"data{node}", listen_client_urls=client, advertise_client_urls=client,
-            initial_cluster=",".join(f"m{each}={at}" for each, at in self.peers.items()), listen_peer_urls=peer,
-            initial_advertise_peer_urls=peer, heartbeat_interval=50, election_timeout=500, **self.flags))
+        self[node] = self.box.start("etcd", *self.identity_of(node), *flag_words(
+            listen_client_urls=client, advertise_client_urls=client, listen_peer_urls=peer, heartbeat_interval=50,
+            election_timeout=500, **self.flags))
 
-    def ctl(self, *words, **how):
+    def identity_of(self, node):
+        return flag_words(name=f"m{node}", data_dir=f"data{node}", initial_advertise_peer_urls=self.peers[node],
+                          initial_cluster=",".join(f"m{each}={at}" for each, at in self.peers.items()))
+
+    def restore(self, nodes, snapshot, token):
+        """Kills these members, and starts them from a snapshot. The token decides the cluster's ID."""
+        for node in nodes:
+            self[node].kill()
+        for node in nodes:
+            shutil.rmtree(self.box / f"data{node}")
+            self.ctl("snapshot", "restore", snapshot, *self.identity_of(node), "--initial-cluster-token", token)
+            self.start(node)
+
+    def ctl(self, *words, at=None, **how):
         """What etcdctl prints. It sees neither a proxy nor the user's settings."""
         only_path = dict.fromkeys(os.environ.keys() - {"PATH"})
-        return self.box.run("etcdctl", "--endpoints", self.addresses, *words, env=only_path, **how).out
+        return self.box.run("etcdctl", "--endpoints", at or self.addresses, *words, env=only_path, **how).out
 
     def leader(self):
         """Its number, or None. Some members may be down."""

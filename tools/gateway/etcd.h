@@ -28,13 +28,13 @@ struct KeyRange {
 /// comparison of values.
 struct Compare {
   // With etcd's numbers.
-  enum class Target : std::uint8_t { create_revision = 1, mod_revision, value };
+  enum class Target : std::uint8_t { create_revision = 1, mod_revision, value, lease };
   enum class Relation : std::uint8_t { equal, greater, less };
 
   KeyRange keys;
   Target target = Target::mod_revision;
   Relation relation = Relation::equal;
-  Revision revision = 0;
+  Revision revision = 0;  // or the lease
   Bytes value{};
 };
 
@@ -69,7 +69,7 @@ struct KeyValue {
   Bytes key;
   Bytes value;
   Revision mod_revision = 0;
-  std::uint64_t lease = 0;
+  std::uint64_t lease = 0;  // with Wants::keys, etcd 3.7 always says 0
 };
 
 struct OpResult {
@@ -93,7 +93,12 @@ struct Response {
 struct Health {
   std::string why_out{};  // empty: a member has a leader
   Instant out_since{};
-  bool is_full = false;  // it has raised the alarm NOSPACE
+  bool is_full = false;     // it has raised the alarm NOSPACE
+  bool is_corrupt = false;  // it has raised the alarm CORRUPT
+  /// How often another cluster has taken its place, as after a restore from a snapshot.
+  std::uint64_t replacements = 0;
+
+  bool has_alarm() const { return is_full || is_corrupt; }
 };
 
 /// A cluster, and the clocks. Use it from one thread. It calls back once, on that thread, and never

@@ -6,6 +6,7 @@
 #include "common/kv/execute.h"
 #include "common/kv/store.h"
 #include "tools/gateway/one_call.h"
+#include "tools/gateway/quota.h"
 
 namespace kv::etcd {
 
@@ -19,6 +20,7 @@ void Gateway::submit(Command command, Service::Done done) {
   job->command = std::move(command);
   job->done = std::move(done);
   job->deadline = etcd_.now() + timeout_;
+  job->replacements = etcd_.health().replacements;
   job->tries_one_call = is_one_call(job->command);
   job->keys = keys_to_wait_for(job->command);
   for (const std::string& key : job->keys) {
@@ -102,6 +104,9 @@ void Gateway::attempt(Place job) {
   forget_reads(*job);
   const std::uint64_t now_ms = etcd_.wall_ms();
   job->outcome.emplace(job->command, layout_, now_ms);
+  if (job->command.verb == Verb::erase && etcd_.health().is_full) {
+    job->tries_one_call = false;  // exempt_deletion() needs plain operations
+  }
   if (!job->tries_one_call) {
     job->items.emplace(layout_, now_ms);
     return go_on(job);
@@ -128,8 +133,9 @@ void Gateway::go_on(Place job) {
   // something.
   step.txn.then = job->outcome->after(std::move(step.txn.then), step.reply);
   job->outcome->guard(step.txn);
-  // While etcd is full, nothing can keep an expired item. So a read need not erase it.
-  if (!step.txn.then.empty() && (changes_something(job->command.verb) || !etcd_.health().is_full)) {
+  // During an alarm, nothing can keep an expired item. So a read need not erase it.
+  if (!step.txn.then.empty() &&
+      (changes_something(job->command.verb) || !etcd_.health().has_alarm())) {
     return commit(job);
   }
   if (step.reply.revision == revision_of_commit) {
@@ -143,9 +149,12 @@ void Gateway::fetch(Place job) {
     return;
   }
   job->failure = {.status = Status::unavailable, .why = "it takes too long to read it from etcd"};
-  calls_.txn(job->items->wanted(), time_for_call(*job, true), [this, job](Response response) {
+  const auto learn = [this, job](Response response) {
     if (response.status != Status::ok) {
       return retry(job, response);
+    }
+    if (is_from_old_cluster(*job)) {
+      return fail(job, {.status = Status::unavailable, .why = why_etcd_was_replaced});
     }
     const std::size_t before = job->items->bytes();
     const Result<> learnt = job->items->learn(std::move(response));
@@ -157,12 +166,18 @@ void Gateway::fetch(Place job) {
       return fail(job, {.status = Status::unavailable, .why = "too many long reads are open"});
     }
     go_on(job);
-  });
+  };
+  Txn wanted = job->items->wanted();
+  if (wanted.ifs.empty()) {
+    calls_.txn(std::move(wanted), time_for_call(*job, true), learn);
+  } else {  // a shared call would nest it, and etcd writes each nested transaction to its log
+    etcd_.txn(wanted, time_for_call(*job, true), learn);
+  }
 }
 
 void Gateway::commit(Place job) {
-  if (etcd_.health().is_full) {
-    return fail(job, {.status = Status::unavailable, .why = why_etcd_is_full});
+  if (etcd_.health().has_alarm()) {
+    return commit_despite_alarm(job);
   }
   if (fails_now(job)) {
     return;
@@ -177,6 +192,20 @@ void Gateway::commit(Place job) {
   }
   calls_.txn(std::move(job->step.txn), time_for_call(*job, is_repeatable(*job)),
              [this, job](const Response& response) { on_commit(job, response); });
+}
+
+/// A deletion shares no call, because etcd would refuse it for the puts of the others.
+void Gateway::commit_despite_alarm(Place job) {
+  if (etcd_.health().is_corrupt) {
+    return fail(job, {.status = Status::unavailable, .why = why_etcd_is_corrupt});
+  }
+  if (!exempt_deletion(job->step.txn, layout_)) {
+    return fail(job, {.status = Status::unavailable, .why = why_etcd_is_full});
+  }
+  if (!fails_now(job)) {
+    etcd_.txn(job->step.txn, time_for_call(*job, is_repeatable(*job)),
+              [this, job](const Response& response) { on_commit(job, response); });
+  }
 }
 
 void Gateway::on_commit(Place job, const Response& response) {
@@ -221,6 +250,11 @@ bool Gateway::is_repeatable(const Job& job) const {
          job.step.kind == Step::Kind::restart;
 }
 
+/// The revisions that such a job has read or watches mean nothing in the new cluster.
+bool Gateway::is_from_old_cluster(const Job& job) const {
+  return job.replacements != etcd_.health().replacements;
+}
+
 Duration Gateway::time_for_call(const Job& job, bool is_repeatable) const {
   const Duration left = job.deadline - etcd_.now();
   return is_repeatable ? std::min(left, repeatable_call_timeout) : left;
@@ -231,6 +265,8 @@ Duration Gateway::time_for_call(const Job& job, bool is_repeatable) const {
 bool Gateway::fails_now(Place job) {
   if (is_stopped_) {
     job->failure = {.status = Status::unavailable, .why = "the gateway stops"};
+  } else if (is_from_old_cluster(*job)) {
+    job->failure = {.status = Status::unavailable, .why = why_etcd_was_replaced};
   } else if (etcd_.now() + timeout_ / 20 < job->deadline) {
     return false;
   }

@@ -27,6 +27,11 @@ namespace kv::etcd {
 
 inline constexpr const char* why_etcd_is_full =
     "etcd's quota is full: compact and defragment it, then run `etcdctl alarm disarm`";
+inline constexpr const char* why_etcd_is_corrupt =
+    "etcd has raised its alarm CORRUPT: replace the damaged member, then run `etcdctl alarm "
+    "disarm`";
+inline constexpr const char* why_etcd_was_replaced =
+    "another etcd cluster has replaced the old one";
 
 /// Use it from the thread of its Etcd. Destroy it only when it is idle.
 class Gateway {
@@ -62,6 +67,7 @@ class Gateway {
     Command command;
     Service::Done done;
     Instant deadline{};
+    std::uint64_t replacements = 0;   // Health's, when it came
     std::vector<std::string> keys{};  // for which it stands in line
     std::size_t lines_ahead = 0;      // in which another job is before it
     bool tries_one_call = false;
@@ -83,8 +89,10 @@ class Gateway {
   void go_on(Place job);
   void fetch(Place job);
   void commit(Place job);
+  void commit_despite_alarm(Place job);
   void on_commit(Place job, const Response& response);
   bool is_repeatable(const Job& job) const;
+  bool is_from_old_cluster(const Job& job) const;
   bool fails_now(Place job);
   void attempt_again(Place job);
   Duration time_for_call(const Job& job, bool is_repeatable) const;

@@ -13,6 +13,8 @@ namespace {
 /// So that a page has keys of several places.
 constexpr std::uint64_t scanned_keys_least = 8;
 
+constexpr const char* why_incomplete = "etcd has not answered each part of a transaction";
+
 bool is_item(ByteView key) {
   return parts_of(key).space == KeySpace::item;
 }
@@ -110,7 +112,16 @@ void ReadItems::want(Txn& txn, Op op, Taker take) {
   }
 }
 
+ReadItems::List* ReadItems::list_without_leases() {
+  const auto list =
+      std::ranges::find_if(lists_, [](const auto& each) { return each.second.page.has_value(); });
+  return list == lists_.end() ? nullptr : &list->second;
+}
+
 Txn ReadItems::wanted() {
+  if (const List* const list = list_without_leases()) {
+    return list->page->wanted();
+  }
   Txn txn;
   takers_.clear();
   if (wants_totals_ && !totals_) {
@@ -124,7 +135,10 @@ Txn ReadItems::wanted() {
            {.keys = list.rest,
             .wants = Op::Wants::keys,
             .limit = is_one_page(list.scan) ? page : listed_keys_max},
-           std::bind_front(&ReadItems::take_keys, this, std::ref(list)));
+           [this, &asked = list](OpResult& result) {
+             asked.page.emplace(std::move(result), revision_);
+             return take_page_if_whole(asked);
+           });
     }
   }
   for (auto& [key, unknown] : entries_) {
@@ -172,19 +186,40 @@ void ReadItems::want_totals(Txn& txn) {
 
 Result<> ReadItems::learn(Response response) {
   revision_ = revision_ == 0 ? response.revision : revision_;
-  std::vector<OpResult>& results = response.result.results;
+  List* const list = list_without_leases();
+  if (list != nullptr && !list->page->learn(response.result)) {
+    return Error{why_incomplete};
+  }
+  if (Result<> taken =
+          list != nullptr ? take_page_if_whole(*list) : take_results(response.result.results);
+      !taken) {
+    return taken;
+  }
+  if (bytes_ > commands::Budget::read_bytes_max) {
+    return Error{"one request reads at most 16 MiB: ask for less at once"};
+  }
+  return {};
+}
+
+Result<> ReadItems::take_results(std::vector<OpResult>& results) {
   if (results.size() != takers_.size()) {
-    return Error{"etcd has not answered each part of a transaction"};
+    return Error{why_incomplete};
   }
   for (std::size_t i = 0; i < results.size(); ++i) {
     if (Result<> taken = takers_[i](results[i]); !taken) {
       return taken;
     }
   }
-  if (bytes_ > commands::Budget::read_bytes_max) {
-    return Error{"one request reads at most 16 MiB: ask for less at once"};
-  }
   return {};
+}
+
+Result<> ReadItems::take_page_if_whole(List& list) {
+  if (!list.page->has_all_leases()) {
+    return {};
+  }
+  Result<> taken = take_keys(list, list.page->page());
+  list.page.reset();
+  return taken;
 }
 
 /// A page of a SCAN ends before the last place that was fetched, which may have more keys.

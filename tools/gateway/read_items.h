@@ -14,6 +14,7 @@
 #include "common/core/result.h"
 #include "common/kv/items/items.h"
 #include "tools/gateway/layout.h"
+#include "tools/gateway/listed_keys.h"
 
 namespace kv::etcd {
 
@@ -34,7 +35,7 @@ class ReadItems final : public Items {
 
   /// `absent_shift` is added to the revisions of absent keys, to learn whether they matter.
   void begin_run(Revision absent_shift = 0);
-  /// The next call that brings what is missing. Its response goes to learn().
+  /// The next call that brings what is missing. It only reads. Its response goes to learn().
   Txn wanted();
   /// Fails if it would hold more than a command may read.
   Result<> learn(Response response);
@@ -69,7 +70,8 @@ class ReadItems final : public Items {
     bool is_used = false;
     bool has_expired_keys = false;  // a write to one of them makes no new key in etcd
     Listing listing{};
-    std::vector<Bytes> doubtful{};  // names whose values decide
+    std::vector<Bytes> doubtful{};     // names whose values decide
+    std::optional<ListedKeys> page{};  // that waits for its leases
   };
   using Taker = std::function<Result<>(OpResult&)>;
 
@@ -77,6 +79,9 @@ class ReadItems final : public Items {
   void want(Txn& txn, Op op, Taker take);
   void want_cell(Txn& txn, const Bytes& cell);
   void want_totals(Txn& txn);
+  List* list_without_leases();
+  Result<> take_results(std::vector<OpResult>& results);
+  Result<> take_page_if_whole(List& list);
   Result<> take_keys(List& list, const OpResult& result);
   void take_key(List& list, ByteView name, std::uint64_t lease, commands::Budget& budget);
 

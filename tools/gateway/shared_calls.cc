@@ -7,6 +7,8 @@
 #include <span>
 #include <utility>
 
+#include "tools/gateway/quota.h"
+
 namespace kv::etcd {
 namespace {
 
@@ -18,6 +20,11 @@ constexpr Duration deadlines_apart_max = std::chrono::milliseconds{100};
 /// Its operations can stand in the shared transaction themselves.
 bool is_flat(const Txn& txn) {
   return txn.ifs.empty();
+}
+
+/// Otherwise the call is the first part's own transaction.
+bool needs_outer_txn(std::size_t parts, const Txn& first) {
+  return parts > 1 || has_only_nested_puts(first);
 }
 
 /// What transactions name.
@@ -126,17 +133,19 @@ std::vector<SharedCalls::Part> SharedCalls::take_parts(Queue& queue) {
 
 void SharedCalls::send(Queue& queue, std::vector<Part> parts) {
   const auto sent = std::make_shared<std::vector<Part>>(std::move(parts));
+  const bool has_outer_txn = needs_outer_txn(sent->size(), sent->front().txn);
   Txn shared;
-  for (const Part& part : sent->size() > 1 ? std::span{*sent} : std::span<Part>{}) {
+  for (const Part& part : has_outer_txn ? std::span{*sent} : std::span<Part>{}) {
     if (is_flat(part.txn)) {
       shared.then.insert(shared.then.end(), part.txn.then.begin(), part.txn.then.end());
     } else {
       shared.then.push_back(txn_op(part.txn));
     }
   }
+  charge_nested_puts(shared);
   const Instant deadline = std::ranges::min_element(*sent, {}, &Part::deadline)->deadline;
   ++queue.open_calls;
-  etcd_.txn(sent->size() > 1 ? shared : sent->front().txn, deadline - etcd_.now(),
+  etcd_.txn(has_outer_txn ? shared : sent->front().txn, deadline - etcd_.now(),
             [this, &queue, sent](Response response) {
               hand_out(queue, *sent, std::move(response));
               --queue.open_calls;  // only now, so that what the answers have caused goes together
@@ -145,14 +154,14 @@ void SharedCalls::send(Queue& queue, std::vector<Part> parts) {
 }
 
 void SharedCalls::hand_out(Queue& queue, std::vector<Part>& parts, Response response) {
-  if (parts.size() == 1) {
+  if (!needs_outer_txn(parts.size(), parts.front().txn)) {
     return parts.front().done(std::move(response));
   }
   std::span<OpResult> rest = response.result.results;
   for (Part& part : parts) {
     const std::size_t count = is_flat(part.txn) ? part.txn.then.size() : 1;
-    if (response.status == Status::bad_request) {  // etcd's limits may be lower than usual
-      send(queue, {std::move(part)});
+    if (response.status == Status::bad_request && parts.size() > 1) {
+      send(queue, {std::move(part)});  // etcd's limits may be lower than usual
     } else if (response.status != Status::ok) {
       part.done({.status = response.status, .why = response.why});
     } else if (rest.size() < count) {

@@ -24,7 +24,7 @@ class SharedCalls {
 
   explicit SharedCalls(Etcd& etcd) : etcd_(etcd) {}
 
-  /// As Etcd::txn().
+  /// As Etcd::txn(). etcd checks its quota even if all puts are nested (quota.h).
   void txn(Txn txn, Duration timeout, Etcd::Done done);
 
  private:

@@ -39,6 +39,13 @@ class FakeEtcd final : public Etcd {
   double faults = 0;  // the share of calls with one
   Duration delay_max{};
   Health own_health;
+  /// As etcd from 3.7.1 on: it charges nested puts, and omits leases from ranges of keys only.
+  bool is_new = false;
+  std::size_t quota_bytes = SIZE_MAX;
+  std::size_t used_bytes = 0;  // of all versions
+  std::size_t sent_value_bytes = 0;
+  /// Not ok: the answer to each transaction that is charged.
+  Response answer_to_writes;
   std::uint64_t txns = 0;
   /// Called after each transaction.
   std::function<void()> on_txn = [] {};
@@ -54,10 +61,12 @@ class FakeEtcd final : public Etcd {
   void call(Duration timeout, std::function<Response()> apply, Done done);
   std::map<Bytes, const Version*> versions_in(const KeyRange& range, Revision revision) const;
   bool holds(const Compare& compare, Revision revision) const;
+  bool is_charged(const Txn& txn) const;
+  std::optional<Response> alarm_for(bool grows);
   Response apply(const Txn& txn);
   OpResult execute(const Txn& txn, Revision before);
-  OpResult read(const Op& op) const;
-  std::optional<Response> failure_of(const Txn& txn) const;
+  OpResult read(const Op& op);
+  std::optional<Response> failure_of(const Txn& txn, std::size_t ops_max) const;
   void revoke(std::uint64_t lease);
 
   Random random_;

@@ -191,6 +191,7 @@ class Crowd {
 BOOST_AUTO_TEST_CASE(a_gateway_answers_random_commands_as_our_own_store_does) {
   for (std::uint64_t seed = 1; seed <= seeds(20); ++seed) {
     GatewayWorld world{seed};
+    world.etcd.is_new = seed % 2 == 0;
     Store store{seed};
     Random random{seed};
     for (std::uint64_t number = 1; number <= 150; ++number) {

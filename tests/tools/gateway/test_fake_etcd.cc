@@ -5,6 +5,7 @@
 #include <boost/test/unit_test.hpp>
 
 #include "tests/tools/gateway/fake_etcd.h"
+#include "tools/gateway/gateway.h"
 
 namespace kv::etcd {
 namespace {
@@ -24,6 +25,11 @@ std::size_t bytes_in(const Txn& txn) {
     }
   }
   return bytes;
+}
+
+bool is_read_only(const Txn& txn) {
+  const auto is_range = [](const Op& op) { return op.kind == Op::Kind::range; };
+  return std::ranges::all_of(txn.then, is_range) && std::ranges::all_of(txn.otherwise, is_range);
 }
 
 /// etcd refuses these. A gateway must never send one.
@@ -90,6 +96,9 @@ void FakeEtcd::call(Duration timeout, std::function<Response()> apply, Done done
 
 void FakeEtcd::grant(std::uint64_t lease, std::uint64_t seconds, Duration timeout, Done done) {
   const auto apply = [this, lease, seconds] {
+    if (const std::optional<Response> alarm = alarm_for(/*grows=*/true)) {
+      return *alarm;
+    }
     leases_.try_emplace(lease, now_ + std::chrono::seconds{seconds});
     return Response{};
   };
@@ -133,8 +142,9 @@ std::vector<Bytes> FakeEtcd::keys(ByteView prefix) const {
 bool FakeEtcd::holds(const Compare& compare, Revision revision) const {
   const auto fits = [&compare](const Version& version) {
     const bool of_values = compare.target == Compare::Target::value;
-    const Revision own =
-        compare.target == Compare::Target::mod_revision ? version.revision : version.created;
+    const Revision own = compare.target == Compare::Target::mod_revision ? version.revision
+                         : compare.target == Compare::Target::lease      ? version.lease
+                                                                         : version.created;
     const auto order = of_values ? version.value <=> compare.value : own <=> compare.revision;
     return compare.relation == Compare::Relation::equal  ? std::is_eq(order)
            : compare.relation == Compare::Relation::less ? std::is_lt(order)
@@ -146,11 +156,13 @@ bool FakeEtcd::holds(const Compare& compare, Revision revision) const {
              : std::ranges::all_of(found, [&fits](const auto& each) { return fits(*each.second); });
 }
 
-/// Of the branch that it will take.
-std::optional<Response> FakeEtcd::failure_of(const Txn& txn) const {
+/// Of the branch that it will take. A nested transaction gets what the outer ones leave of
+/// `ops_max`.
+std::optional<Response> FakeEtcd::failure_of(const Txn& txn, std::size_t ops_max) const {
   require_no_key_twice(txn.then);
   require_no_key_twice(txn.otherwise);
-  if (std::max({txn.ifs.size(), txn.then.size(), txn.otherwise.size()}) > txn_ops_max) {
+  const std::size_t ops = std::max({txn.ifs.size(), txn.then.size(), txn.otherwise.size()});
+  if (ops > ops_max) {
     return Response{.status = Status::bad_request, .why = "too many operations"};
   }
   const bool succeeds =
@@ -162,9 +174,29 @@ std::optional<Response> FakeEtcd::failure_of(const Txn& txn) const {
     if (op.revision != 0 && op.revision < compacted_) {
       return Response{.status = Status::unavailable, .why = "compacted"};
     }
-    if (auto failure = op.kind == Op::Kind::txn ? failure_of(op.txn) : std::nullopt) {
+    if (auto failure =
+            op.kind == Op::Kind::txn ? failure_of(op.txn, ops_max - ops) : std::nullopt) {
       return failure;
     }
+  }
+  return std::nullopt;
+}
+
+bool FakeEtcd::is_charged(const Txn& txn) const {
+  const auto costs = [this](const Op& op) {
+    return op.kind == Op::Kind::put || (is_new && is_charged(op.txn));
+  };
+  return std::ranges::any_of(txn.then, costs) || std::ranges::any_of(txn.otherwise, costs);
+}
+
+/// For a call that goes through the log.
+std::optional<Response> FakeEtcd::alarm_for(bool grows) {
+  if (own_health.is_corrupt) {
+    return Response{.status = Status::unavailable, .why = why_etcd_is_corrupt};
+  }
+  if (grows && (own_health.is_full || used_bytes >= quota_bytes)) {
+    own_health.is_full = true;
+    return Response{.status = Status::unknown, .why = why_etcd_is_full};
   }
   return std::nullopt;
 }
@@ -173,7 +205,13 @@ Response FakeEtcd::apply(const Txn& txn) {
   if (bytes_in(txn) > request_bytes_max) {
     return {.status = Status::bad_request, .why = "request is too large"};
   }
-  if (std::optional<Response> failure = failure_of(txn)) {
+  if (answer_to_writes.status != Status::ok && is_charged(txn)) {
+    return answer_to_writes;
+  }
+  if (auto alarm = is_read_only(txn) ? std::nullopt : alarm_for(is_charged(txn))) {
+    return *alarm;
+  }
+  if (std::optional<Response> failure = failure_of(txn, txn_ops_max)) {
     return *failure;
   }
   OpResult result = execute(txn, revision_);
@@ -191,6 +229,7 @@ OpResult FakeEtcd::execute(const Txn& txn, Revision before) {
       const auto old = versions_in(op.keys, revision_);
       revision_ = before + 1;
       const Revision created = old.empty() ? revision_ : old.begin()->second->created;
+      used_bytes += op.keys.key.size() + op.value.size();
       versions_[op.keys.key].push_back({revision_, created, op.value, op.lease});
     } else if (op.kind == Op::Kind::erase) {
       for (const auto& [key, old] : versions_in(op.keys, revision_)) {
@@ -201,14 +240,16 @@ OpResult FakeEtcd::execute(const Txn& txn, Revision before) {
   return result;
 }
 
-OpResult FakeEtcd::read(const Op& op) const {
+OpResult FakeEtcd::read(const Op& op) {
   OpResult result;
   for (const auto& [key, version] :
        versions_in(op.keys, op.revision != 0 ? op.revision : revision_)) {
     result.has_more = ++result.count > op.limit && op.limit != 0;
     if (!result.has_more && op.wants != Op::Wants::count) {
-      result.found.push_back({key, op.wants == Op::Wants::values ? version->value : "",
-                              version->revision, version->lease});
+      const bool is_whole = op.wants == Op::Wants::values;
+      result.found.push_back({key, is_whole ? version->value : "", version->revision,
+                              is_whole || !is_new ? version->lease : 0});
+      sent_value_bytes += result.found.back().value.size();
     }
   }
   return result;

@@ -24,6 +24,8 @@ void write_compare(pbf_writer& out, const Compare& compare) {
   out.add_bytes(3, compare.keys.key);
   if (compare.target == Compare::Target::value) {
     out.add_bytes(7, compare.value);
+  } else if (compare.target == Compare::Target::lease) {
+    out.add_uint64(8, compare.revision);
   } else {
     out.add_uint64(compare.target == Compare::Target::create_revision ? 5 : 6, compare.revision);
   }
@@ -147,9 +149,20 @@ std::optional<MemberStatus> decode_status(ByteView bytes) try {
                       .term = number_in(in, 6),
                       .is_learner = number_in(in, 10) != 0};
   while (in.next(8, protozero::pbf_wire_type::length_delimited)) {
-    status.is_full = in.get_string().find("NOSPACE") != std::string::npos || status.is_full;
+    const std::string error = in.get_string();
+    status.is_full = status.is_full || error.find("NOSPACE") != std::string::npos;
+    status.is_corrupt = status.is_corrupt || error.find("CORRUPT") != std::string::npos;
   }
   return status;
+} catch (const protozero::exception&) {
+  return std::nullopt;
+}
+
+std::optional<MemberStatus> decode_header(ByteView bytes) try {
+  const pbf_reader header = header_of({bytes.data(), bytes.size()});
+  return MemberStatus{.cluster = number_in(header, 1),
+                      .member = number_in(header, 2),
+                      .term = number_in(header, 4)};
 } catch (const protozero::exception&) {
   return std::nullopt;
 }

@@ -16,6 +16,7 @@ struct MemberStatus {
   std::uint64_t term = 0;
   bool is_learner = false;
   bool is_full = false;
+  bool is_corrupt = false;
 };
 
 Bytes encode_txn(const Txn& txn);
@@ -24,5 +25,7 @@ Bytes encode_grant(std::uint64_t lease, std::uint64_t seconds);
 // Nothing if the bytes are damaged.
 std::optional<Response> decode_txn(ByteView bytes);
 std::optional<MemberStatus> decode_status(ByteView bytes);
+/// The cluster, member and term, which are in every response.
+std::optional<MemberStatus> decode_header(ByteView bytes);
 
 }  // namespace kv::etcd

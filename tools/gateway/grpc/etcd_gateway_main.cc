@@ -20,6 +20,7 @@
 #include "tools/gateway/gateway.h"
 #include "tools/gateway/grpc/members.h"
 #include "tools/gateway/settings.h"
+#include "tools/gateway/write_probe.h"
 
 namespace kv::etcd {
 namespace {
@@ -31,17 +32,16 @@ class EtcdService final : public Service {
   // Accepted and not answered. More are refused.
   static constexpr std::size_t commands_max = 8192;
   static constexpr std::size_t command_bytes_open_max = std::size_t{64} * 1024 * 1024;
-  /// A shorter trouble, such as an election, is not worth a line.
-  static constexpr Duration advice_after = std::chrono::seconds{1};
-  static constexpr Duration probe_pause = std::chrono::seconds{1};
+  /// A dismissed client's last requests arrive within this time. They are refused.
+  static constexpr Duration dismissal_time = std::chrono::seconds{1};
 
   EtcdService(const GatewaySettings& settings,
               const std::shared_ptr<grpc::ChannelCredentials>& credentials, host::Log& log)
       : log_(log),
-        prefix_(settings.prefix),
         members_(queue_, settings.members, credentials, [this] { publish_status(); }),
         gateway_(members_, settings.prefix, settings.timeout),
-        why_unhealthy_(members_.health().why_out),
+        probe_(members_, settings.prefix, settings.timeout),
+        health_(probe_.health()),
         thread_([this] {
           members_.start();
           queue_.run([this] { return has_stopped_ && gateway_.is_idle(); });
@@ -86,12 +86,13 @@ class EtcdService final : public Service {
   bool healthy() const override { return health().why.empty(); }
 
   ServerHealth health() const {
-    using enum ServerHealth::Offer;
     const MutexLock lock{mutex_};
-    return {.why = why_unhealthy_,
-            .offer = why_unhealthy_.empty()               ? writes
-                     : why_unhealthy_ == why_etcd_is_full ? reads
-                                                          : nothing};
+    return health_;
+  }
+
+  void set_dismissal(std::function<void()> dismiss_clients) {
+    const MutexLock lock{mutex_};
+    dismiss_clients_ = std::move(dismiss_clients);
   }
 
   void add_metrics(std::vector<host::Metric>& metrics) const {
@@ -110,12 +111,17 @@ class EtcdService final : public Service {
     MutexLock lock{mutex_};
     std::vector<Accepted> all = std::exchange(inbox_, {});
     lock.unlock();
+    const bool refuses = follow_replacement();
     for (Accepted& each : all) {
-      gateway_.submit(std::move(each.command),
-                      [this, bytes = each.bytes, done = std::move(each.done)](const Reply& reply) {
-                        close_command(bytes);
-                        done(reply);
-                      });
+      auto answer = [this, bytes = each.bytes, done = std::move(each.done)](const Reply& reply) {
+        close_command(bytes);
+        done(reply);
+      };
+      if (refuses) {
+        answer({.status = Status::unavailable, .why = why_etcd_was_replaced});
+      } else {
+        gateway_.submit(std::move(each.command), std::move(answer));
+      }
     }
   }
 
@@ -127,33 +133,38 @@ class EtcdService final : public Service {
     }
   }
 
-  /// etcd tells its status to everybody, even if it refuses their reads.
-  void probe_access() {
-    if (host::run_now() < next_probe_) {
-      return;
+  /// A connection remembers the revisions of its WATCH, and a restored cluster gives the same
+  /// revisions to other writes. So the connections must end. True while they do.
+  bool follow_replacement() {
+    if (const std::uint64_t count = members_.health().replacements; count != replacements_) {
+      replacements_ = count;
+      dismisses_until_ = host::run_now() + dismissal_time;
+      note(Level::warn,
+           wire::LogFields{}.add("event", "clients_dismissed").add("why", why_etcd_was_replaced));
+      const MutexLock lock{mutex_};
+      if (dismiss_clients_) {
+        dismiss_clients_();
+      }
     }
-    next_probe_ = host::run_now() + probe_pause;
-    members_.txn({.then = {{.keys = {prefix_}}}}, probe_pause, [this](const Response& response) {
-      why_refused_ = response.status == Status::bad_request ? response.why : "";
-    });
+    return host::run_now() < dismisses_until_;
   }
 
   void publish_status() {
-    probe_access();
-    const Health& health = members_.health();
-    const std::string why = !why_refused_.empty() ? why_refused_
-                            : health.is_full      ? why_etcd_is_full
-                                                  : health.why_out;
+    probe_.tick();
+    ServerHealth health = probe_.health();
+    if (follow_replacement()) {
+      health = {.why = why_etcd_was_replaced, .offer = ServerHealth::Offer::nothing};
+    }
     const MemberStatus& first = members_.first_status();
     const bool leads = first.leader != 0 && first.leader == first.member;
     if (leads && std::exchange(led_term_, first.term) != first.term) {
       note(Level::info, wire::LogFields{}.add("event", "leader").add("term", first.term));
     }
-    advise(why);
+    advise(health.why);
     using enum host::Metric::Kind;
     const auto real = [](std::uint64_t number) { return static_cast<double>(number); };
     const MutexLock lock{mutex_};
-    why_unhealthy_ = why;
+    health_ = std::move(health);
     metrics_ = {
         {gauge, "plays_leader", "Whether the first member of --etcd leads", {}, leads ? 1.0 : 0.0},
         {gauge, "raft_term", "The term of that member", {}, real(first.term)},
@@ -170,10 +181,7 @@ class EtcdService final : public Service {
   }
 
   void advise(const std::string& why) {
-    const Health& health = members_.health();
-    const bool lasts = health.is_full || !why_refused_.empty() ||
-                       host::run_now() - health.out_since > advice_after;
-    if (why.empty() ? !has_advised_ : has_advised_ || !lasts) {
+    if (why.empty() ? !has_advised_ : has_advised_ || !probe_.is_lasting()) {
       return;
     }
     has_advised_ = !why.empty();
@@ -190,12 +198,12 @@ class EtcdService final : public Service {
 
   // Only for its own thread.
   host::LogWriter log_;
-  const std::string prefix_;
   CallQueue queue_;
   Members members_;
   Gateway gateway_;
-  Instant next_probe_{};
-  std::string why_refused_;  // of the last probe
+  WriteProbe probe_;
+  std::uint64_t replacements_ = 0;
+  Instant dismisses_until_{};
   std::uint64_t led_term_ = 0;
   bool has_advised_ = false;
   bool has_stopped_ = false;
@@ -206,7 +214,8 @@ class EtcdService final : public Service {
   std::size_t open_ QUINTET_GUARDED_BY(mutex_) = 0;
   std::size_t open_bytes_ QUINTET_GUARDED_BY(mutex_) = 0;
   bool is_stopping_ QUINTET_GUARDED_BY(mutex_) = false;
-  std::string why_unhealthy_ QUINTET_GUARDED_BY(mutex_);
+  ServerHealth health_ QUINTET_GUARDED_BY(mutex_);
+  std::function<void()> dismiss_clients_ QUINTET_GUARDED_BY(mutex_);
   std::vector<host::Metric> metrics_ QUINTET_GUARDED_BY(mutex_);
   std::thread thread_;
 };
@@ -241,7 +250,8 @@ Result<rpc::Served> open(const GatewaySettings& settings, host::Log& log) {
                      .add_metrics = std::bind_front(&EtcdService::add_metrics, service.get()),
                      .health = std::bind_front(&EtcdService::health, service.get()),
                      .has_feed = false,
-                     .stop = std::bind_front(&EtcdService::stop, service.get())};
+                     .stop = std::bind_front(&EtcdService::stop, service.get()),
+                     .set_dismissal = std::bind_front(&EtcdService::set_dismissal, service.get())};
 }
 
 }  // namespace

@@ -6,11 +6,13 @@
 
 #include "common/core/utf8.h"
 #include "tools/gateway/gateway.h"
+#include "tools/gateway/quota.h"
 
 namespace kv::etcd {
 namespace {
 
 constexpr std::size_t why_bytes_max = 200;
+constexpr const char* txn_method = "/etcdserverpb.KV/Txn";
 
 /// In one line, since it becomes a part of our answers.
 std::string words_of(const grpc::Status& status) {
@@ -18,6 +20,13 @@ std::string words_of(const grpc::Status& status) {
   std::ranges::replace_if(
       words, [](unsigned char letter) { return letter < ' '; }, ' ');
   return words;
+}
+
+/// etcd would refuse the same call again.
+bool is_refusal(const grpc::Status& status) {
+  const grpc::StatusCode code = status.error_code();
+  return code == grpc::INVALID_ARGUMENT || code == grpc::PERMISSION_DENIED ||
+         code == grpc::UNAUTHENTICATED;
 }
 
 grpc::ChannelArguments channel_arguments() {
@@ -65,43 +74,98 @@ void Members::ask_status(Member& member) {
   if (is_stopped_) {
     return;
   }
-  const auto hear = [this, &member](const grpc::Status& status, ByteView reply) {
-    member.status = (status.ok() ? decode_status(reply) : std::nullopt).value_or(MemberStatus{});
-    member.cluster = status.ok() ? member.status.cluster : member.cluster;
-    member.trouble = !status.ok()                ? words_of(status)
-                     : member.status.leader == 0 ? "it has no leader"
-                     : member.status.is_learner  ? "it is a learner"
-                                                 : "";
-    judge_health();
-    if (!is_stopped_) {
-      on_status_();
-      after(status_pause, [this, &member] { ask_status(member); });
+  const auto on_reply = [this, &member](const grpc::Status& status, ByteView reply) {
+    // etcd gives some errors of its maintenance calls no code.
+    if ((is_refusal(status) || status.error_code() == grpc::UNKNOWN) && !is_stopped_) {
+      return ask_header(member);
     }
+    const MemberStatus said =
+        (status.ok() ? decode_status(reply) : std::nullopt).value_or(MemberStatus{});
+    hear(member, said,
+         !status.ok()       ? words_of(status)
+         : said.leader == 0 ? "it has no leader"
+         : said.is_learner  ? "it is a learner"
+                            : "");
   };
   queue_.call(*member.stub, "/etcdserverpb.Maintenance/Status", {}, status_timeout,
-              /*needs_leader=*/false, hear);
+              /*needs_leader=*/false, on_reply);
+}
+
+/// With authentication, etcd 3.6 tells its status only to root. An empty transaction needs no
+/// permission, and only a voter that has a leader answers it. Alarms then show in writes alone.
+void Members::ask_header(Member& member) {
+  const auto on_reply = [this, &member](const grpc::Status& status, ByteView reply) {
+    MemberStatus said =
+        (status.ok() ? decode_header(reply) : std::nullopt).value_or(MemberStatus{});
+    said.is_full = member.status.is_full;
+    said.is_corrupt = member.status.is_corrupt;
+    hear(member, said, status.ok() ? "" : words_of(status));
+  };
+  queue_.call(*member.stub, txn_method, {}, status_timeout, /*needs_leader=*/true, on_reply);
+}
+
+void Members::hear(Member& member, const MemberStatus& status, std::string trouble) {
+  if (status.cluster != 0 && (trouble.empty() || status.cluster != member.cluster)) {
+    member.cluster = status.cluster;
+    member.counts_until = now() + cluster_memory;
+  }
+  member.status = status;
+  member.trouble = std::move(trouble);
+  member.was_asked = true;
+  judge_health();
+  if (!is_stopped_) {
+    on_status_();
+    after(status_pause, [this, &member] { ask_status(member); });
+  }
 }
 
 /// With members of two clusters, each answer would be a guess.
-void Members::judge_health() {
-  const auto known = std::ranges::find_if(members_, &Member::cluster);
-  const auto stranger = std::ranges::find_if(members_, [&known](const Member& member) {
-    return member.cluster != 0 && member.cluster != known->cluster;
-  });
-  std::string why;
-  if (stranger != members_.end()) {
-    why = known->address + " and " + stranger->address + " belong to different etcd clusters";
-  } else if (std::ranges::none_of(members_, &std::string::empty, &Member::trouble)) {
-    // One that answers tells more than one that is down.
-    const Member& shown = *std::ranges::max_element(
-        members_, {}, [](const Member& member) { return member.status.member != 0; });
-    why = "no member of etcd can serve; " + shown.address + ": " + shown.trouble;
+std::string Members::why_out() const {
+  const Member* known = nullptr;
+  for (const Member& member : members_) {
+    if (!member.was_asked) {
+      return member.address + " has not answered yet";
+    }
+    if (!member.trouble.empty() && now() >= member.counts_until) {
+      continue;
+    }
+    if (known != nullptr && known->cluster != member.cluster) {
+      return known->address + " and " + member.address + " belong to different etcd clusters";
+    }
+    known = &member;
   }
+  if (std::ranges::any_of(members_, &std::string::empty, &Member::trouble)) {
+    return {};
+  }
+  // One that answers tells more than one that is down.
+  const Member& shown = *std::ranges::max_element(
+      members_, {}, [](const Member& member) { return member.status.member != 0; });
+  return "no member of etcd can serve; " + shown.address + ": " + shown.trouble;
+}
+
+void Members::judge_health() {
   health_.out_since = health_.why_out.empty() ? now() : health_.out_since;
-  health_.why_out = std::move(why);
-  health_.is_full = std::ranges::any_of(members_, [](const Member& member) {
-    return member.trouble.empty() && member.status.is_full;
-  });
+  health_.why_out = why_out();
+  health_.is_full = false;
+  health_.is_corrupt = false;
+  for (const Member& member : members_) {
+    if (member.trouble.empty() && health_.why_out.empty()) {
+      health_.is_full = health_.is_full || member.status.is_full;
+      health_.is_corrupt = health_.is_corrupt || member.status.is_corrupt;
+      if (cluster_ != 0 && cluster_ != member.cluster) {
+        note_replacement();
+      }
+      cluster_ = member.cluster;
+    }
+  }
+}
+
+void Members::forget_alarms() {
+  for (Member& member : members_) {
+    member.status.is_full = false;
+    member.status.is_corrupt = false;
+  }
+  judge_health();
 }
 
 /// A call on a connection that is not ready could not be told from one that was sent.
@@ -124,7 +188,31 @@ Members::Member* Members::best_member() {
 // --- calls ---------------------------------------------------------------------------------------
 
 void Members::txn(const Txn& txn, Duration timeout, Done done) {
-  call("/etcdserverpb.KV/Txn", encode_txn(txn), timeout, decode_txn, std::move(done));
+  call(txn_method, encode_txn(txn), timeout, decode_txn,
+       [this, is_write = is_charged(txn), least = revision_, replacements = health_.replacements,
+        done = std::move(done)](Response response) {
+         if (response.status == Status::ok && replacements == health_.replacements) {
+           follow_revision(response.revision, least);
+           if (is_write && health_.has_alarm()) {
+             forget_alarms();
+           }
+         }
+         done(std::move(response));
+       });
+}
+
+/// Calls are linearizable, so only a restore gives one a revision below `least`, which was known
+/// before it. A restore keeps the cluster's ID if it repeats the first token and peer addresses.
+void Members::follow_revision(Revision revision, Revision least) {
+  if (revision < least) {
+    note_replacement();
+  }
+  revision_ = std::max(revision_, revision);
+}
+
+void Members::note_replacement() {
+  ++health_.replacements;
+  revision_ = 0;
 }
 
 void Members::grant(std::uint64_t lease, std::uint64_t seconds, Duration timeout, Done done) {
@@ -163,8 +251,12 @@ Response Members::response_of_error(Member& member, const grpc::Status& status) 
     return {};
   }
   if (says("database space exceeded")) {  // the write that exceeds the quota may still be applied
-    health_.is_full = true;
+    health_.is_full = member.status.is_full = true;
     return {.status = Status::unknown, .why = why_etcd_is_full};
+  }
+  if (says("corrupt cluster")) {
+    health_.is_corrupt = member.status.is_corrupt = true;
+    return {.status = Status::unavailable, .why = why_etcd_is_corrupt};
   }
   if (says("too many operations")) {
     return {.status = Status::bad_request,
@@ -184,12 +276,10 @@ Response Members::response_of_error(Member& member, const grpc::Status& status) 
     return {.status = Status::bad_request,
             .why = "etcd asks for a user, and a gateway has no login by password"};
   }
-  const grpc::StatusCode code = status.error_code();
-  if (code == grpc::INVALID_ARGUMENT || code == grpc::PERMISSION_DENIED ||
-      code == grpc::UNAUTHENTICATED) {
+  if (is_refusal(status)) {
     return {.status = Status::bad_request, .why = "etcd refuses it: " + words};
   }
-  if (code == grpc::UNAVAILABLE) {
+  if (status.error_code() == grpc::UNAVAILABLE) {
     member.trouble = words;  // until its next status
     judge_health();
   }

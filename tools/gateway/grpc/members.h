@@ -20,6 +20,10 @@ class Members final : public Etcd {
  public:
   static constexpr Duration status_pause = std::chrono::milliseconds{100};
   static constexpr Duration status_timeout = std::chrono::seconds{1};
+  /// A member that can't serve still stands for its cluster for so long. So an election in one of
+  /// two clusters sends no call to the other, and a cluster that is gone does not block its
+  /// successor.
+  static constexpr Duration cluster_memory = std::chrono::seconds{5};
   static constexpr int response_bytes_max = 64 * 1024 * 1024;
 
   /// Calls `on_status` whenever it has heard a member's status, or has failed to.
@@ -50,11 +54,19 @@ class Members final : public Etcd {
     MemberStatus status{};
     std::uint64_t cluster = 0;                        // by its last answer
     std::string trouble = "it has not answered yet";  // empty: it can serve
+    Instant counts_until{};                           // for its cluster
+    bool was_asked = false;                           // and has answered, or failed to
   };
   using Decode = std::optional<Response> (*)(ByteView);
 
   void ask_status(Member& member);
+  void ask_header(Member& member);
+  void hear(Member& member, const MemberStatus& status, std::string trouble);
+  std::string why_out() const;
   void judge_health();
+  void forget_alarms();
+  void follow_revision(Revision revision, Revision least);
+  void note_replacement();
   Member* best_member();
   void call(const std::string& method, const Bytes& request, Duration timeout, Decode decode,
             Done done);
@@ -64,6 +76,8 @@ class Members final : public Etcd {
   std::vector<Member> members_;
   std::function<void()> on_status_;
   Health health_;
+  std::uint64_t cluster_ = 0;  // that has served last
+  Revision revision_ = 0;      // the highest that it has told
   std::uint64_t calls_ = 0;
   bool is_stopped_ = false;
 };
