@@ -148,7 +148,7 @@ bench: ## our phases beside the installed peers, as ratios in one run; BENCH=tcp
 	@$(MAKE) programs $(if $(findstring rpc,$(or $(BENCH),rpc)),peers) $(findstring gateway,$(or $(BENCH),gateway))
 	@tools/bench/run.py $(if $(BENCH),--groups $(BENCH)) $(if $(SECONDS),--seconds $(SECONDS)) \
 	  $(if $(ROUNDS),--rounds $(ROUNDS)) $(if $(ITEMS),--items $(ITEMS)) $(if $(KEYS),--keys $(KEYS)) \
-	  $(if $(PUBLISH),--publish)
+	  $(if $(BASELINE),--baseline $(BASELINE)) $(if $(PUBLISH),--publish)
 
 bench_journal: build/bin/bench_journal build/bin/bench_replica_host ## the journal beside the bare disk; snapshots, restarts
 	@build/bin/bench_journal; journal=$$?; build/bin/bench_replica_host && exit $$journal

@@ -17,12 +17,12 @@ packages_of() {
       ;;
     test_deep)
       echo "dpkg-dev file netcat-openbsd pkg-config procps redis-server memcached haproxy prometheus"
-      echo "systemd logrotate docker-compose python3-yaml busybox-static curl iproute2 iptables"
+      echo "systemd logrotate docker-compose python3-yaml busybox-static curl iproute2 iptables valgrind"
       echo "python3-django-redis python3-tooz php-cli php-redis php-symfony-lock nutcracker php-predis ruby-redis"
       ;;
     package) echo "dpkg-dev file" ;;
     gateway) echo "libgrpc++-dev libprotozero-dev etcd-server etcd-client" ;;
-    bench) echo "memcached redis-server redis-tools etcd-server zookeeper python3 python3-redis nodejs npm php-cli php-predis ruby-redis" ;;
+    bench) echo "memcached redis-server redis-tools etcd-server zookeeper python3 python3-redis nodejs npm php-cli php-predis ruby-redis valgrind" ;;
     bench_rpc)
       echo "libgrpc++-dev libprotobuf-dev protobuf-compiler-grpc libthrift-dev thrift-compiler"
       echo "libcapnp-dev capnproto"

@@ -23,11 +23,14 @@ pytestmark = [pytest.mark.deep, pytest.mark.busy(cores=2)]
 
 RUN = ROOT / "tools/bench/run.py"
 PEERS = ("redis-server", "redis-benchmark", "redis-cli", "memcached", "env", "node", "ruby", "php")
+TOOLS = ("cc", "as", "ld", "valgrind", "vgdb")  # of the groups counts and syncs
 GROUPS_AT_ONCE = 4  # clusters mostly wait for their elections
 RUN_TIMEOUT_S = 300
 
 # For each group: how many bars it judges, and rows that it prints. N stands for a number.
 GROUPS = {
+    "counts": (2, ["instructions N N N", "- protocol N N N", "- apply N N N N N", "allocations N N N",
+                   "system calls N N N", "phase 5, read N"]),
     "replicas": (15, ["64 clients, linearizable reads N N N N N -", "phase 5* / bare*, p50 of one client N",
                       "after N writes N N N N", "five at once N",
                       "skipped etcd: etcd is missing", "skipped ZooKeeper:"]),
@@ -36,12 +39,18 @@ GROUPS = {
                       "phase 5: the longest of all, ms N", "lost disk of a follower N N N N N",
                       "phase 4: Predis, ms N"]),
     "commands": (24, ["a one-line script, to Redis N", "phase 5: pipelined SET EX, to SET N"]),
+    "durable": (10, ["at feature level N N N -", "phase 5 / bare, 256 clients N", "phase 3 / phase 5, 64 clients N",
+                     "phase 5 / redis, -P 64 N", "the most while 256 clients write N N", "skipped etcd:"]),
+    "syncs": (8, ["read, median N N", "write, mean N N", "phase 5, a read, 100 writes a second N"]),
     "failover": (0, ["phase 4 N ms", "phase 5 N ms", "skipped etcd:"]),
     "watch": (8, ["the same at a follower, us N N", "hand-overs of a lock a second N N", "skipped etcd:",
                   "phase 5, least turns to an equal share N"]),
     "gateway": (0, ["skipped etcd:"]),
     "backup": (3, ["backup, s N N N", "restore of 3 and their start, s N N N", "catch-up of a new member, s N N N"]),
     "rpc": (3, ["asio N", "pool N", "asleep N", "ours N", "skipped the RPC peers:"]),
+    "pipelines": (5, ["Processor time, us a command ours baseline redis", "ours / redis, INCR",
+                      "ours / baseline, HSET", "Redis is faster at"]),
+    "baseline": (6, ["baseline: Quintet", "Phase 2, rpc,", "baseline N", "ours / baseline N"]),
     "tcp": (4, ["ours N", "echo N", "redis N", "memcached N", "ours / memcached N"]),
     "udp": (1, ["ours+ids N", "ours with IDs / memcached N", "ours / echo N"]),
     "clients": (5, ["redis-benchmark -t get -P 16", "ours / redis N", "ours / memcached N"]),
@@ -50,11 +59,12 @@ GROUPS = {
     "memory": (2, ["ours N bytes an item", "redis N bytes an item", "memcached N bytes an item"]),
     "connections": (2, ["memcached N bytes a connection", "as fast as they come: N a second"]),
 }
+WITH_BASELINE = ("pipelines", "baseline")  # the same programs stand in for the other version
 
 
 @pytest.fixture(scope="module", autouse=True)
 def machine():
-    needs("taskset", *PEERS)
+    needs("taskset", *PEERS, *TOOLS)
     needs_python("redis")
     if len(os.sched_getaffinity(0)) < 2:
         pytest.skip("the benchmarks need two cores")
@@ -71,7 +81,7 @@ def session_of(leader):
 
 
 @contextlib.contextmanager
-def started(*flags, peers=PEERS, scripts=None):
+def started(*flags, peers=(*PEERS, *TOOLS), scripts=None):
     """`scripts` replace some of our programs. At the end, the run must have left no process and no file."""
     with Sandbox() as box:
         programs = box / "bin"
@@ -98,7 +108,8 @@ def outputs(request, machine):
     """A future for each group whose test is selected."""
     def output_of_group(group):
         lacks_peers = any(row.startswith("skipped") for row in GROUPS[group][1])
-        return output_of("--groups", group, status=1 if lacks_peers else 0)
+        baseline = ["--baseline", BIN] if group in WITH_BASELINE else []
+        return output_of("--groups", group, *baseline, status=1 if lacks_peers else 0)
 
     selected = [item.callspec.params["group"] for item in request.session.items
                 if item.function is test_a_group_prints_its_rows]
@@ -145,6 +156,42 @@ def test_a_runs_figures_replace_those_in_the_pages_and_each_group_has_a_place(bo
     assert "| Beside etcd | writes | 4.0 | >= 5: missed |" in page and ": met" not in page, page
     places = {name for _, names, _ in pages.PLACE.findall(page) for name in names.split(",")}
     assert places == {"machine", *GROUPS}, places
+
+
+def test_a_run_of_some_groups_replaces_only_their_tables_and_describes_itself_there(box, monkeypatch):
+    monkeypatch.syspath_prepend(RUN.parent)
+    from benchmarks import pages, processes, report
+    run = report.Report()
+    run.line = lambda text: None
+    run.fact("CPU: none")
+    run.group = "syncs"
+    run.show("a read", 0.5)
+    text = "<!-- make bench: {} -->\nold\n<!-- end -->\n"
+    others = text.format("machine") + text.format("tcp,udp")
+    box.write(pages.TABLES, others + text.format("syncs"))
+    pages.check_places(box.folder, ["syncs"])
+    pages.publish_groups(run, box.folder, ["syncs"])
+    page = (box / pages.TABLES).read_text()
+    assert page.startswith(others) and page.count("old") == 2, page
+    assert "| a read | 0.500 |  |\n\nFrom a run of its own:\nCPU: none.\n" in page, page
+    with pytest.raises(processes.Failure, match="tcp,udp share a table"):
+        pages.check_places(box.folder, ["tcp"])
+
+
+def test_a_library_function_counts_for_the_stages_of_its_callers(monkeypatch):
+    monkeypatch.syspath_prepend(RUN.parent)
+    from benchmarks import callgrind, stages
+    profile = callgrind.Profile()
+    profile.add("\n".join([
+        "events: Ir sysCount",
+        "fn=(1) void kv::raft::Raft::step<int>(int)", "0 100", "cfn=(2) malloc", "calls=3 0", "0 30",
+        "fn=(3) kv::storage::Journal::append()", "0 50 2", "cfn=(2)", "calls=1 0", "0 10",
+        "fn=(2)", "0 40",
+        "fn=(4) clock_gettime@@GLIBC_2.17", "0 9 9",
+        "fn=(5) kv::renamed()", "0 7"]))
+    assert (profile.instructions(), profile.allocations, profile.system_calls) == (197, 4, 2)
+    assert {stage: cost for stage, cost in stages.by_stage(profile).items() if cost} == {
+        "protocol": 130, "journal": 60, "other": 7}
 
 
 @pytest.mark.parametrize("flags", ["--groups tcp,nothing", "--rounds 0", "--seconds soon", "--fast", "--publish"])

@@ -15,8 +15,8 @@ import sys
 from collections.abc import Callable
 from pathlib import Path
 
-from benchmarks import (backup, clients, commands, failover, gateway, machine, memory, pages, replicas, rpc, sentinel,
-                        sockets, wait, watch)
+from benchmarks import (backup, baseline, clients, commands, counts, durable, failover, gateway, machine, memory,
+                        pages, pipelines, replicas, rpc, sentinel, sockets, syncs, wait, watch)
 from benchmarks.bench import QUICK, ROOT, Bench, Settings
 from benchmarks.processes import Failure
 
@@ -37,6 +37,11 @@ GROUPS: dict[str, Callable[[Bench], None]] = {
     "sentinel": sentinel.sentinel,
     "commands": commands.commands,
     "backup": backup.backup,
+    "counts": counts.counts,
+    "syncs": syncs.syncs,
+    "durable": durable.durable,
+    "pipelines": pipelines.pipelines,
+    "baseline": baseline.baseline,
 }
 
 
@@ -54,7 +59,7 @@ def count(text: str) -> int:
     return int(text)
 
 
-def counts(text: str) -> tuple[int, ...]:
+def count_list(text: str) -> tuple[int, ...]:
     return tuple(map(count, text.split(",")))
 
 
@@ -72,19 +77,23 @@ def parse_flags() -> argparse.Namespace:
     flag("--groups", type=group_names, default=list(GROUPS), metavar="NAME,...", help=f"of {', '.join(GROUPS)} (all)")
     flag("--seconds", type=seconds, help=f"of one turn ({usual.seconds})")
     flag("--rounds", type=count, help=f"turns of each server ({usual.rounds})")
-    flag("--items", type=counts, metavar="N,...", help=f"store sizes for the group memory ({usual.items[0]})")
-    flag("--keys", type=counts, dest="backup_keys", metavar="N,...",
+    flag("--items", type=count_list, metavar="N,...", help=f"store sizes for the group memory ({usual.items[0]})")
+    flag("--keys", type=count_list, dest="backup_keys", metavar="N,...",
          help=f"different keys of a load: the first N ({usual.keys}); store sizes for the group backup: all "
               f"({','.join(map(str, usual.backup_keys))})")
     flag("--accept-seconds", type=seconds, metavar="SECONDS",
          help=f"over which the group connections opens its 100,000 ({usual.accept_seconds})")
     flag("--programs", type=Path, default=ROOT / "build/bin", metavar="DIR",
          help="our programs (build/bin); the RPC peers are in DIR/../peers, and the data goes to DIR/../bench")
+    flag("--baseline", type=Path, metavar="DIR",
+         help="the programs of another version, whose servers take turns with ours in the groups counts, syncs, "
+              "durable, pipelines and baseline")
     flag("--quick", action="store_true", help="tiny times and sizes: shows that all runs, but the figures mean nothing")
-    flag("--publish", action="store_true", help="after a whole run, writes the figures into the docs and the README")
+    flag("--publish", action="store_true",
+         help="writes the figures into the docs, and after a whole run into the README")
     flags = parser.parse_args()
-    if flags.publish and (flags.quick or flags.groups != list(GROUPS)):
-        parser.error("--publish takes only the figures of a whole run: leave out --groups and --quick")
+    if flags.publish and flags.quick:
+        parser.error("--publish takes no figures of a quick run: leave out --quick")
     return flags
 
 
@@ -114,10 +123,14 @@ def main() -> None:
     flags = parse_flags()
     os.environ["LC_ALL"] = "C"  # we parse what other programs print
     try:
-        bench = Bench(flags.programs.absolute(), settings_of(flags))
-        run(bench, flags.groups)
+        bench = Bench(flags.programs.absolute(), settings_of(flags), flags.baseline and flags.baseline.absolute())
         if flags.publish:
+            pages.check_places(ROOT, flags.groups)
+        run(bench, flags.groups)
+        if flags.publish and set(flags.groups) == set(GROUPS):
             pages.publish(bench.report, ROOT)
+        elif flags.publish:
+            pages.publish_groups(bench.report, ROOT, flags.groups)
     except (Failure, OSError) as failure:
         sys.exit(f"bench: {failure}")
 

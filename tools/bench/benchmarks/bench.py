@@ -25,6 +25,7 @@ class Settings:
     accept_seconds: float = 60
     scale: float = 1  # of the times and counts that have no flag
     backup_keys: tuple[int, ...] = (1_000_000, 10_000_000)
+    counted_phases: tuple[int, ...] = (5, 4, 3, 1)  # a server takes seconds to start under callgrind
 
     def scaled_seconds(self, seconds: float) -> float:
         return seconds * self.scale
@@ -34,7 +35,7 @@ class Settings:
 
 
 QUICK = Settings(seconds=0.05, rounds=1, items=(2000,), keys=100, accept_seconds=0.1, scale=0.02,
-                 backup_keys=(1000,))
+                 backup_keys=(1000,), counted_phases=(5, 1))
 
 
 @dataclass(frozen=True)
@@ -48,7 +49,7 @@ class Peer:
 
 
 class Bench:
-    def __init__(self, programs: Path, settings: Settings) -> None:
+    def __init__(self, programs: Path, settings: Settings, baseline: Path | None = None) -> None:
         self.cores = sorted(os.sched_getaffinity(0))
         if len(self.cores) < 2:
             raise Failure("two cores are needed, one for the server and one for the load")
@@ -57,14 +58,19 @@ class Bench:
         self.server_cores: Cores = self.cores[:1]
         self.load_cores: Cores = self.cores[1:2]
         self.programs = programs
+        self.baseline = baseline  # the programs of another version
         self.settings = settings
         self.report = Report()
         self.processes = Supervisor()
         self.folder = programs.parent / "bench"  # not in /tmp, which may be in memory: we measure syncs
         self._held = contextlib.ExitStack()  # until the end of the scope
 
-    def program(self, name: str) -> Path:
-        path = self.programs / name
+    def versions(self) -> list[bool]:
+        """The values of `is_baseline` that this run measures."""
+        return [False, True] if self.baseline else [False]
+
+    def program(self, name: str, is_baseline: bool = False) -> Path:
+        path = (self.baseline if is_baseline and self.baseline else self.programs) / name
         if not os.access(path, os.X_OK):
             raise Failure(f"{path} is missing: run make")
         return path

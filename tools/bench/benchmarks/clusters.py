@@ -12,7 +12,7 @@ from pathlib import Path
 from .bench import HOST, Bench, Peer
 from .machine import package_version
 from .processes import WAIT_TIMEOUT_S, Command, Failure, Process
-from .servers import START_ATTEMPTS, log_of, ready_line, say_retry
+from .servers import REDIS_SERVER, START_ATTEMPTS, log_of, ready_line, say_retry
 
 REPLICAS = 5
 ROLE_THREADS = "phase 4+"  # the name of Paxos with a thread for each role
@@ -141,27 +141,34 @@ class Quintet(Cluster):
     dialect = "line"
 
     def __init__(self, bench: Bench, phase: int, syncs: bool = True, size: int = REPLICAS,
-                 role_threads: bool = False) -> None:
-        super().__init__(bench, ROLE_THREADS if role_threads else phase_name(phase, syncs), size if phase > 2 else 1)
+                 role_threads: bool = False, launcher: Command = (), is_baseline: bool = False) -> None:
+        """`launcher` stands before each server's command."""
+        name = ROLE_THREADS if role_threads else phase_name(phase, syncs, is_baseline)
+        super().__init__(bench, name, size if phase > 2 else 1)
         self.phase = phase
         self.syncs = syncs
         self.colocates = phase == 4 and not role_threads
+        self.launcher = launcher
+        self.is_baseline = is_baseline
 
     def counters(self) -> dict[str, float]:
         metrics = "".join(_http_get(member.ports.extra, "/metrics") for member in self.members)
         return {**super().counters(), "messages": _sum_of(metrics, "quintet_messages_sent_total"),
                 "syncs": _sum_of(metrics, "quintet_syncs_total")}
 
+    def feature_level(self) -> float:
+        return _sum_of(_http_get(self.members[0].ports.extra, "/metrics"), r"quintet_feature_level\b")
+
     def _prepare(self, node: int, ports: dict[int, Ports], data: Path) -> Command:
         own = ports[node]
-        command: Command = [self.bench.program(f"phase{self.phase}_server"), "--rpc", own.peer]
+        command: Command = [self.bench.program(f"phase{self.phase}_server", self.is_baseline), "--rpc", own.peer]
         if self.phase > 2:
             peers = ",".join(f"{other}={HOST}:{each.peer}" for other, each in ports.items())
             colocate = ["--colocate"] if self.colocates else []
             command = [*command, "--node", node, "--data", data, "--peers", peers, *colocate]
             self.bench.processes.run([*command, "--found"])
             command = [*command, "--join", *([] if self.syncs else ["--sync", "never"])]
-        return [*command, *self._client_flags(own.client), "--udp", "off", "--http", own.extra,
+        return [*self.launcher, *command, *self._client_flags(own.client), "--udp", "off", "--http", own.extra,
                 "--log", log_of(self.bench, str(node)), "--log-level", "warn"]
 
     def _client_flags(self, port: int) -> Command:
@@ -263,8 +270,32 @@ class ZooKeeper(Cluster):
         return "Mode: leader" in _ask(member.ports.client, "srvr")
 
 
-def phase_name(phase: int, syncs: bool = True) -> str:
-    return f"phase {phase}" if syncs else f"phase {phase}*"
+class DurableRedis(Cluster):
+    """Redis with `appendfsync always`. The first member is the primary."""
+    dialect = "resp"
+
+    def addresses(self) -> str:
+        return f"{HOST}:{self.members[0].ports.client}"
+
+    def _prepare(self, node: int, ports: dict[int, Ports], data: Path) -> Command:
+        data.mkdir()
+        follows: Command = ["--replicaof", HOST, ports[1].client] if node > 1 else []
+        return [REDIS_SERVER, "--port", ports[node].client, "--bind", HOST, "--dir", data, "--loglevel", "warning",
+                "--save", "", "--appendonly", "yes", "--appendfsync", "always", "--repl-diskless-sync-delay", 0,
+                *follows]
+
+    def _wait_for_write(self) -> None:
+        self._repeat_one_write(resp_client(self, 1, "--wait", self.size - 1))
+
+    def _client(self, clients: int, seconds: float) -> Command:
+        return resp_client(self, seconds, "--wait", self.size // 2)
+
+    def _leads(self, member: Member) -> bool:
+        return member == self.members[0]
+
+
+def phase_name(phase: int, syncs: bool = True, is_baseline: bool = False) -> str:
+    return f"{'baseline' if is_baseline else 'phase'} {phase}{'' if syncs else '*'}"
 
 
 def our_clusters(bench: Bench, *phases: int, syncs: bool = True) -> list[Cluster]:

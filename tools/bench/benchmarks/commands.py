@@ -3,18 +3,16 @@
 redis-benchmark makes the load, and each server's INFO counts it.
 """
 import re
-import socket
 import statistics
 import time
 
-from .bench import HOST, Bench
-from .processes import Command, Cores, Failure, Process
+from .bench import Bench
+from .processes import Command, Cores
+from .redis_load import WARM_UP_S, ask, info, seconds_of, start_load
 from .report import at_least, at_most
 from .rounds import median, paired_ratio, quotient
-from .servers import REDIS_TOOLS, log_of, ready_line, start_redis, start_server
+from .servers import REDIS_TOOLS, ready_line, start_ours_by_resp, start_redis
 
-WARM_UP_S = 0.3
-ANSWER_TIMEOUT_S = 30
 EXPIRY_LOAD_S = 10  # five lives of a key
 EXPIRY_CLIENTS = 50
 FIELDS = 10_000
@@ -46,7 +44,7 @@ def commands(bench: Bench) -> None:
 # --- what is measured ------------------------------------------------------------------------------------------------
 
 def _one_server(bench: Bench) -> None:
-    ours = _start_phase_1(bench)
+    ours = start_ours_by_resp(bench).port("resp")
     if redis := start_redis(bench):
         _beside_redis(bench, ours, redis.port("resp"))
     _expiry(bench, 1, ours)
@@ -54,7 +52,7 @@ def _one_server(bench: Bench) -> None:
 
 def _beside_redis(bench: Bench, ours: int, redis: int) -> None:
     for port in (ours, redis):
-        _ask(bench, port, "hset", "h", *(word for field in range(FIELDS) for word in (f"{field:012}", "v" * 20)))
+        ask(bench, port, "hset", "h", *(word for field in range(FIELDS) for word in (f"{field:012}", "v" * 20)))
     for words, load, bar in (
             (f"HSET among {FIELDS:,} fields, to Redis", ["-r", str(FIELDS), "hset", "h", "__rand_int__", "v"], 0.9),
             ("a one-line script, to Redis", ["eval", SCRIPT, "0"], 0.8)):
@@ -66,18 +64,18 @@ def _scripts(bench: Bench, phase: int, port: int) -> None:
     """A script that declares no key may take twice phase 1's time, and two round trips."""
     jobs, moved = bench.settings.scaled_count(JOBS), bench.settings.scaled_count(JOBS_MOVED)
     with bench.scope():
-        alone = _start_phase_1(bench)
+        alone = start_ours_by_resp(bench).port("resp")
         for each in (alone, port):
             for first in range(0, jobs, moved):
-                _seconds(each, "zadd", "later", *(f"{i:07}" for i in range(first, first + moved) for _ in range(2)))
+                seconds_of(each, "zadd", "later", *(f"{i:07}" for i in range(first, first + moved) for _ in range(2)))
         for words, script in ((f"moves {JOBS_MOVED:,} of {JOBS:,} members", MOVE_SCRIPT),
                               ("has 500 GETs", GETS_SCRIPT)):
             ratios = []
             for _ in range(bench.settings.rounds):
-                own, phase_1 = (_seconds(each, "eval", script, "0", str(moved)) for each in (port, alone))
-                ratios.append(quotient(own, 2 * phase_1 + 2 * _seconds(port, "set", "k", "v")))
+                own, phase_1 = (seconds_of(each, "eval", script, "0", str(moved)) for each in (port, alone))
+                ratios.append(quotient(own, 2 * phase_1 + 2 * seconds_of(port, "set", "k", "v")))
             bench.report.judge(f"phase {phase}: a script that {words}, to its time limit", median(ratios), at_most(1))
-    _ask(bench, port, "flushall")
+    ask(bench, port, "flushall")
 
 
 def _hot_key(bench: Bench, phase: int, ports: list[int]) -> None:
@@ -103,23 +101,17 @@ def _pipelines(bench: Bench, phase: int, port: int) -> None:
 def _expiry(bench: Bench, phase: int, port: int) -> None:
     """Writes new keys as fast as it can. If expiry fell behind, the living ones would be a shrinking share."""
     with bench.scope():
-        load = _start_load(bench, port, ["--dbnum", 1, "-c", bench.settings.scaled_count(EXPIRY_CLIENTS), "-P", 100,
-                                         "-r", 10**9, "set", "__rand_int__", "v", "px", 2000])
-        load.wait_until(lambda: "db1:keys=" in _ask(bench, port, "info"), "wrote no key")
+        load = start_load(bench, port, ["--dbnum", 1, "-c", bench.settings.scaled_count(EXPIRY_CLIENTS), "-P", 100,
+                                        "-r", 10**9, "set", "__rand_int__", "v", "px", 2000])
+        load.wait_until(lambda: "db1:keys=" in ask(bench, port, "info"), "wrote no key")
         time.sleep(bench.settings.scaled_seconds(EXPIRY_LOAD_S))
-        held = _info(bench, port, "db1:keys=")
-        living = int(_ask(bench, port, "-n", "1", "dbsize"))
+        held = info(bench, port, "db1:keys=")
+        living = int(ask(bench, port, "-n", "1", "dbsize"))
     bench.report.judge(f"phase {phase}: living keys, to all that it holds under load", quotient(living, held),
                        at_least(0.5))
 
 
 # --- servers and load ------------------------------------------------------------------------------------------------
-
-def _start_phase_1(bench: Bench) -> int:
-    command: Command = [bench.program("phase1_server"), "--tcp", "off", "--udp", "off", "--resp", 0, "--threads", 1,
-                        "--log", log_of(bench, "ours"), "--log-level", "warn"]
-    return start_server(bench, "ours", command, "resp").port("resp")
-
 
 def _start_cluster(bench: Bench, phase: int) -> list[int]:
     """Returns each replica's port for Redis's protocol."""
@@ -143,46 +135,13 @@ def _ratio_in_turns(bench: Bench, first: tuple[int, Command], second: tuple[int,
 def _rates(bench: Bench, ports: list[int], load: Command, cores: Cores = ()) -> list[float]:
     """Commands a second at each port, all under load at once."""
     def counts() -> list[tuple[int, float]]:
-        return [(_info(bench, port, "total_commands_processed:"), time.monotonic()) for port in ports]
+        return [(info(bench, port, "total_commands_processed:"), time.monotonic()) for port in ports]
 
     with bench.scope():
         for port in ports:
-            _start_load(bench, port, load, cores)
+            start_load(bench, port, load, cores)
         time.sleep(bench.settings.scaled_seconds(WARM_UP_S))
         before = counts()
         time.sleep(bench.settings.seconds)
         after = counts()
     return [(done - done_before) / (now - began) for (done_before, began), (done, now) in zip(before, after)]
-
-
-def _start_load(bench: Bench, port: int, load: Command, cores: Cores = ()) -> Process:
-    """It ends by itself only if the server answers with an error. Then its scope fails."""
-    return bench.start(f"redis-benchmark at port {port}", ["redis-benchmark", "-h", HOST, "-p", port, "-l", *load],
-                       cores)
-
-
-def _ask(bench: Bench, port: int, *words: str) -> str:
-    return bench.processes.run(["redis-cli", "-e", "-h", HOST, "-p", port, *words])
-
-
-def _seconds(port: int, *words: str) -> float:
-    """How long one command takes. Its answer must be one line."""
-    request = f"*{len(words)}\r\n" + "".join(f"${len(word)}\r\n{word}\r\n" for word in words)
-    with socket.create_connection((HOST, port), ANSWER_TIMEOUT_S) as link, link.makefile("rb") as answers:
-        link.sendall(b"PING\r\n")
-        answers.readline()
-        began = time.monotonic()
-        link.sendall(request.encode())
-        answer = answers.readline()
-        took = time.monotonic() - began
-    if not answer.startswith((b":", b"+")):
-        raise Failure(f"the server at port {port} answers {words[0]} with {answer!r}")
-    return took
-
-
-def _info(bench: Bench, port: int, before: str) -> int:
-    """The number that follows these characters in INFO."""
-    found = re.search(before + r"(\d+)", _ask(bench, port, "info"))
-    if not found:
-        raise Failure(f"the server at port {port} does not say {before}")
-    return int(found[1])

@@ -15,6 +15,8 @@ def describe(bench: Bench) -> None:
     say, run = bench.report.fact, bench.processes.run
     version = run([bench.program("quintet"), "--version"]).split()[1]
     say(f"Quintet {version}, {_commit(bench)}")
+    if bench.baseline:
+        say(f"baseline: Quintet {run([bench.program('quintet', is_baseline=True), '--version']).split()[1]}")
     if not REDIS.missing():
         say(run([REDIS_SERVER, "--version"]).partition(" sha=")[0].strip())
     if not MEMCACHED.missing():

@@ -1,17 +1,21 @@
-"""Writes the figures of a whole run into docs/BENCHMARKS.md and the README, and draws their chart.
+"""Writes the figures of a run into docs/BENCHMARKS.md and the README, and draws their chart.
 
 A page has places for them: from a line `<!-- make bench: NAME,... -->` to a line `<!-- end -->`. A name is a group's,
-`machine` or `headlines`.
+`machine` or `headlines`. A run of some groups fills only their places, and describes itself in each.
 """
 import itertools
 import re
-from collections.abc import Mapping, Sequence
+import textwrap
+from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 from xml.sax.saxutils import escape
 
+from .processes import Failure
 from .report import Report, Row
 
-PAGES = ("README.md", "docs/BENCHMARKS.md")
+TABLES = "docs/BENCHMARKS.md"
+PAGES = ("README.md", TABLES)
+TEXT_COLUMNS = 130
 CHART = "docs/benchmarks.svg"
 PLACE = re.compile(r"^(<!-- make bench: (\S+) -->\n).*?^(<!-- end -->)$", re.MULTILINE | re.DOTALL)
 
@@ -22,6 +26,7 @@ CHART_WIDTH, LABEL_WIDTH, BAR_WIDTH_MAX, LINE_HEIGHT = 680, 160, 440, 28
 
 
 def publish(report: Report, root: Path) -> None:
+    """After a whole run."""
     def fill(place: re.Match[str]) -> str:
         return f"{place[1]}\n{_text_of(report, place[2].split(','))}\n\n{place[3]}"
 
@@ -30,6 +35,27 @@ def publish(report: Report, root: Path) -> None:
     for path, text in texts.items():
         (root / path).write_text(text, encoding="utf-8")
     report.line(f"wrote {', '.join(texts)}")
+
+
+def check_places(root: Path, groups: Collection[str]) -> None:
+    """Fails unless publish_groups() can publish all these groups."""
+    for _, text, _ in PLACE.findall((root / TABLES).read_text(encoding="utf-8")):
+        names = set(text.split(","))
+        if names & set(groups) and not names <= set(groups):
+            raise Failure(f"--publish: the groups {text} share a table, so run all of them or none")
+
+
+def publish_groups(report: Report, root: Path, groups: Collection[str]) -> None:
+    def fill(place: re.Match[str]) -> str:
+        names = place[2].split(",")
+        if not set(names) <= set(groups):
+            return place[0]
+        facts = textwrap.fill("; ".join(fact.rstrip(".") for fact in report.facts), TEXT_COLUMNS)
+        return f"{place[1]}\n{_text_of(report, names)}\n\nFrom a run of its own:\n{facts}.\n\n{place[3]}"
+
+    page = root / TABLES
+    page.write_text(PLACE.sub(fill, page.read_text(encoding="utf-8")), encoding="utf-8")
+    report.line(f"wrote {TABLES}")
 
 
 def _text_of(report: Report, names: Sequence[str]) -> str:

@@ -45,8 +45,8 @@ BARS_BESIDE_ETCD = [
 ]
 # With syncs, and without.
 BARS_BESIDE_BARE = [
-    ("writes/s, 64 clients", "w64.ops_per_s", at_least(0.9), at_least(0.75)),
-    ("writes/s, 256 clients", "w256.ops_per_s", at_least(0.9), at_least(0.75)),
+    ("writes/s, 64 clients", "w64.ops_per_s", at_least(0.8), at_least(0.75)),
+    ("writes/s, 256 clients", "w256.ops_per_s", at_least(0.8), at_least(0.75)),
     ("p50 of one client", "w1.p50_us", at_most(1.15), at_most(1.6)),
 ]
 

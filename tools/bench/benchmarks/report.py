@@ -97,6 +97,11 @@ class Report:
             if for_pages:
                 self.rows[self.group].append(Row(title, words, tuple(systems), cells))
 
+    def words(self, words: str, text: str) -> None:
+        """A row that has no figure."""
+        self.line(f"  {words:<44} {text}")
+        self.keep(words, text)
+
     def skip(self, what: str, reason: str) -> None:
         """Says it once in a run."""
         if what not in self._skipped:

@@ -65,6 +65,13 @@ def start_ours(bench: Bench, *flags: str | int, name: str = "ours", log_level: s
     return start_server(bench, name, command, "line")
 
 
+def start_ours_by_resp(bench: Bench, name: str = "ours", launcher: Command = (), is_baseline: bool = False) -> Server:
+    """Phase 1, with one thread. `launcher` stands before the server's command."""
+    command: Command = [*launcher, bench.program("phase1_server", is_baseline), "--tcp", "off", "--udp", "off",
+                        "--resp", 0, "--threads", 1, "--log", log_of(bench, name), "--log-level", "warn"]
+    return start_server(bench, name, command, "resp")
+
+
 def start_echo(bench: Bench) -> Server:
     return start_server(bench, "echo", [bench.program("bench_echo"), "--tcp", 0, "--udp", 0], "echo")
 
