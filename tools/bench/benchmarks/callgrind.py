@@ -91,5 +91,5 @@ class Callgrind:
 
     def _tell(self, *words: str) -> None:
         for server in self._servers:
-            self._bench.processes.run(["vgdb", self._pipes, f"--pid={server.pid}", f"--cmd-time-out={COMMAND_TIMEOUT_S}",
-                                       *words], quiet=True)
+            self._bench.processes.run(["vgdb", self._pipes, f"--pid={server.pid}",
+                                       f"--cmd-time-out={COMMAND_TIMEOUT_S}", *words], quiet=True)

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 
 from .bench import HOST, Bench
 from .callgrind import VALGRIND, Callgrind
-from .clusters import Quintet, QuintetByResp, phase_name
+from .clusters import REPLICAS, Quintet, QuintetByResp, phase_name
 from .processes import Command, Process
 from .redis_load import DEPTH, TESTS, fill, pipelined
 from .report import at_most
@@ -51,7 +51,7 @@ SYSTEMS = [
     System("five replicas", 4, [WRITE, READ]),
     System("five replicas", 3, [Case("write", 2000, 60_000)]),
     System("three replicas, pipelined", 5, [Case("SET", 8000, redis_test="set")]),
-    System("pipelined", 1, [Case(test.upper(), 8000, redis_test=test) for test in TESTS]),
+    System("pipelined", 1, [Case(test.upper(), 2400 if test == "zadd" else 8000, redis_test=test) for test in TESTS]),
 ]
 
 
@@ -112,7 +112,8 @@ def _by_lines(bench: Bench, system: System, launcher: Command,
             bench.report.row(cluster.name, f"errors in the case '{case.name}': {figures['errors']:.0f}")
         return max(int(figures["ops"]), 1)
 
-    cluster = Quintet(bench, system.phase, launcher=launcher, is_baseline=is_baseline)
+    cluster = Quintet(bench, system.phase, size=bench.settings.scaled_count(REPLICAS), launcher=launcher,
+                      is_baseline=is_baseline)
     with cluster.running():
         cluster.load(WRITE.clients, 0, LOAD_TIMEOUT_S, "--fill-only", "--timeout", f"{LOAD_TIMEOUT_S}s")
         cluster.put_leader_first()
@@ -122,7 +123,8 @@ def _by_lines(bench: Bench, system: System, launcher: Command,
 @contextlib.contextmanager
 def _by_resp(bench: Bench, system: System, launcher: Command,
              is_baseline: bool) -> Iterator[tuple[list[Process], Load]]:
-    cluster = QuintetByResp(bench, system.phase, size=3, launcher=launcher, is_baseline=is_baseline)
+    cluster = QuintetByResp(bench, system.phase, size=bench.settings.scaled_count(3), launcher=launcher,
+                            is_baseline=is_baseline)
     with cluster.running():
         cluster.put_leader_first()
         yield [member.process for member in cluster.members], _filled(bench, system, cluster.members[0].ports.client)
