@@ -5,7 +5,7 @@ from .processes import Command
 from .report import at_least
 from .servers import Server, log_of, start_server
 
-RATIO_MIN = 0.95  # two copies of one program differ by that much
+RATIO_MIN = 0.95  # the rest is left for noise
 # For each phase: its listeners, and the loads by their scheme.
 PHASES: dict[int, tuple[Command, list[tuple[str, Load]]]] = {
     1: (["--tcp", 0, "--udp", 0, "--resp", 0, "--threads", 1],
