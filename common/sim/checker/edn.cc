@@ -89,12 +89,20 @@ void append_edn(std::string& out, const Edn& value) {
     out.append(quote).append(value.text).append(quote);
     return;
   }
-  out += value.kind == Edn::Kind::map ? '{' : '[';
-  for (const Edn& part : value.parts) {
-    out += &part == value.parts.data() ? "" : " ";
-    append_edn(out, part);
+  const bool is_map = value.kind == Edn::Kind::map;
+  std::vector<std::string> entries;
+  for (std::size_t i = 0; i < value.parts.size(); ++i) {
+    const bool follows_key = is_map && i % 2 == 1;
+    append_edn(follows_key ? entries.back().append(" ") : entries.emplace_back(), value.parts[i]);
   }
-  out += value.kind == Edn::Kind::map ? '}' : ']';
+  if (is_map) {
+    std::ranges::sort(entries);  // Clojure prints equal maps in different orders
+  }
+  out += is_map ? '{' : '[';
+  for (const std::string& entry : entries) {
+    out.append(&entry == entries.data() ? "" : " ").append(entry);
+  }
+  out += is_map ? '}' : ']';
 }
 
 }  // namespace

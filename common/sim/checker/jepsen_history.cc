@@ -4,6 +4,9 @@
 #include <array>
 #include <charconv>
 
+#include "common/core/utf8.h"
+#include "common/wire/logfmt.h"
+
 namespace kv::sim {
 namespace {
 
@@ -58,6 +61,20 @@ std::optional<Verb> verb_of(const Edn& function) {
     return Verb::get;
   }
   return function.is(":cas") ? std::optional{Verb::compare_and_set} : std::nullopt;
+}
+
+Error unknown_function(const Edn& function) {
+  constexpr std::size_t shown_bytes_max = 40;
+  std::string why = "f must be :read, :write, :cas, :get, :put or :append, and ";
+  wire::append_logfmt_value(why, cut_utf8(plain_text_of(function), shown_bytes_max));
+  return {why + " belongs to another model than a register"};
+}
+
+/// Whether the value of a read's invocation, such as `{:x nil}`, says what it shall read. Knossos
+/// instead repeats the result there.
+bool selects_parts(const std::string& asked, const std::string& found) {
+  const auto is_collection = [](const std::string& text) { return text.find_first_of("[{") == 0; };
+  return is_collection(asked) && is_collection(found) && asked.size() > 2 && asked != found;
 }
 
 /// `:fail` means "not done". For a cas, and for a read of an absent key, it can tell more.
@@ -255,14 +272,19 @@ Result<> JepsenReader::take_event(const Event& event) {
 Result<Operation> JepsenReader::question_of(const Event& event) {
   const std::optional<Verb> verb = verb_of(event.function);
   if (!verb) {
-    return Error{"f must be :read, :write, :cas, :get, :put or :append"};
+    return unknown_function(event.function);
+  }
+  if (is_transaction(event.value) ||
+      (event.value.is_pair() && is_transaction(event.value.parts[1]))) {
+    return Error{"the value is a transaction, and only operations on one register can be checked"};
   }
   Operation operation{.verb = *verb, .appends = event.function.is(":append")};
   const bool compares = operation.verb == Verb::compare_and_set;
   const bool has_key =
       !event.key && event.value.is_pair() && (!compares || event.value.parts[1].is_pair());
   if (names_keys_ = names_keys_.value_or(has_key); names_keys_ != has_key) {
-    return Error{"some values are [key value], and others are not"};
+    return Error{
+        "some values are [key value], and others are not, as in another model than a register"};
   }
   const Edn& value = has_key ? event.value.parts[1] : event.value;
   operation.key = event.key ? plain_text_of(*event.key)
@@ -281,6 +303,11 @@ Result<Operation> JepsenReader::question_of(const Event& event) {
   operation.value = written.is("nil") ? "" : plain_text_of(written);
   if (event.type.is(":invoke")) {
     operation.result = Status::unknown;
+  }
+  if (operation.verb != Verb::get) {
+    values_.written(written, operation.appends);
+  } else if (event.type.is(":ok")) {
+    values_.read(written, line_);
   }
   return operation;
 }
@@ -301,6 +328,9 @@ Result<> JepsenReader::complete(Operation& operation, const Event& event) {
       answer->expected != operation.expected ||
       (operation.verb != Verb::get && answer->value != operation.value)) {
     return Error{"process " + event.process.text + " has invoked something else"};
+  }
+  if (operation.verb == Verb::get && selects_parts(operation.value, answer->value)) {
+    return Error{"this read has asked for parts of a collection, and a register is read whole"};
   }
   operation.result = answer->result;
   operation.value = std::move(answer->value);

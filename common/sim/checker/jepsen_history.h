@@ -15,6 +15,7 @@
 #include "common/core/result.h"
 #include "common/sim/checker/edn.h"
 #include "common/sim/checker/operation.h"
+#include "common/sim/checker/register_values.h"
 
 namespace kv::sim {
 
@@ -45,6 +46,10 @@ class JepsenReader {
   Result<> finish();
   /// Then the file is not cut: a bracket is missing.
   bool open_map_has_several_events() const;
+  /// After finish(): see RegisterValues. Such a history must not be judged.
+  std::optional<std::uint64_t> first_line_of_another_model() const {
+    return values_.first_line_of_another_model();
+  }
 
  private:
   struct Event;
@@ -67,6 +72,7 @@ class JepsenReader {
   EdnBrackets brackets_;
   std::map<std::uint64_t, Invoked> open_;  // by process
   std::set<std::uint64_t> left_out_;       // processes whose invocation was not understood
+  RegisterValues values_;
   // The first event decides these. In a mixed file, they could only be guessed.
   std::optional<bool> names_keys_;
   std::optional<std::string_view> clock_;

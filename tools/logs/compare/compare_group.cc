@@ -363,7 +363,7 @@ void Group::weigh_unfinished(const std::string& key, std::string_view fields) {
 
 void Group::hold_logged(ClientOperation& logged, std::string_view op) {
   if (!sim::is_about_one_key(logged.operation.verb)) {
-    return;
+    return logged_.pass_over(logged.operation, logged.line);
   }
   logged.operation.key = key_in_store(std::move(logged.operation.key), store_of(op));
   if (!logged.known) {

@@ -36,6 +36,12 @@ void Group::end_jepsen() {
     histories_.doubt({.why = place() + ": " + ended.error().message,
                       .hides = file_.jepsen->open_map_has_several_events()});
   }
+  if (const auto line = file_.jepsen->first_line_of_another_model()) {
+    histories_.doubt({.why = file_.path + ": line " + std::to_string(*line - file_.lines_before) +
+                             ": this read returns a collection that no write has written, as of a "
+                             "bank, a set or a list. Only registers can be checked",
+                      .hides = true});
+  }
   file_.jepsen.reset();
 }
 

@@ -72,6 +72,19 @@ void JudgedHistory::add(const sim::Operation& operation, std::uint64_t line,
   }
 }
 
+void JudgedHistory::pass_over(const sim::Operation& operation, std::uint64_t line) {
+  const bool writes = operation.verb == Verb::batch || operation.verb == Verb::update;
+  const auto next = std::ranges::lower_bound(files_, line, {}, &File::lines_before);
+  if (!writes || (operation.result != Status::ok && operation.result != Status::unknown) ||
+      doubts_all_ || next == files_.begin()) {
+    return;
+  }
+  const File& file = *std::prev(next);
+  doubt({.why = file.name + ": line " + std::to_string(line - file.lines_before) + ": this " +
+                std::string{name_of(operation.verb)} +
+                " may have written any key. Only operations on one register can be checked"});
+}
+
 void JudgedHistory::drop_if(const std::function<bool(const sim::Operation&)>& is_dropped) {
   std::size_t kept = 0;
   for (std::size_t i = 0; i < held_.size(); ++i) {

@@ -54,6 +54,8 @@ class JudgedHistory {
   void begin_file(const std::string& path, std::uint64_t lines_before);
   /// `line` has its answer, or its request if there is none. `client` is the name in a log.
   void add(const sim::Operation& operation, std::uint64_t line, std::string_view client = {});
+  /// For an operation that is not about one key. If it may have written, that is a doubt.
+  void pass_over(const sim::Operation& operation, std::uint64_t line);
   void doubt(Doubt doubt);
   /// A truncated line has `text` of a value of `key`. That is a doubt if a longer value exists.
   void may_be_cut(std::string key, std::string text, std::string why);
