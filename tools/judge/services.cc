@@ -2,7 +2,33 @@
 
 #include <algorithm>
 
+#include "tools/judge/names.h"
+
 namespace kv::judge {
+namespace {
+
+/// What a key costs with its empty deque, and what a client of seq-kv costs.
+constexpr std::size_t bytes_of_a_key = 1024;
+constexpr std::size_t bytes_of_a_session = 128;
+
+Reply services_are_full() {
+  return {.status = Status::unavailable, .why = "the judge's services are full"};
+}
+
+/// The reply to a command that finds `found`, or no key. It does not write.
+Reply reply_on_finding(const std::string* found, const Command& command, bool creates) {
+  const bool compares = command.verb == Verb::compare_and_set;
+  if (found == nullptr && (command.verb == Verb::get || (compares && !creates))) {
+    return {.status = Status::not_found};
+  }
+  if (command.verb == Verb::get) {
+    return {.value = *found};
+  }
+  const bool differs = compares && found != nullptr && *found != command.expected;
+  return {.status = differs ? Status::conflict : Status::ok};
+}
+
+}  // namespace
 
 bool Services::has(std::string_view name) {
   return name == "lin-kv" || name == "seq-kv" || name == "lww-kv" || name == "lin-tso";
@@ -18,54 +44,64 @@ boost::json::object Services::answer(NodeId from, const maelstrom::Message& requ
     return maelstrom::body_of(
         Verb::get, {.status = Status::bad_request, .value = {}, .why = command.error().message});
   }
-  Store& store = stores_[request.dest];
-  const std::uint64_t seen = writes_to_see(request.dest, store, from, command->verb);
-  const Reply reply =
-      execute(store, seen, *command, request.datum("create_if_not_exists") == "true");
-  store.seen[from] = command->verb == Verb::get ? seen : store.writes;
-  return maelstrom::body_of(command->verb, reply);
-}
-
-/// In seq-kv only reads lag, and no node goes back in time.
-std::uint64_t Services::writes_to_see(std::string_view service, Store& store, NodeId from,
-                                      Verb verb) {
-  const std::uint64_t stale = store.writes - random_.below(std::min(store.writes, lag_max) + 1);
-  if (service == "lww-kv") {
-    return stale;
+  const bool creates = request.datum("create_if_not_exists") == "true";
+  if (request.dest == "seq-kv") {
+    // The service can't see who has forwarded a client's request.
+    const std::string asker = number_after('c', request.src) ? request.src : node_name(from);
+    return maelstrom::body_of(command->verb, execute_sequentially(asker, *command, creates));
   }
-  return service == "seq-kv" && verb == Verb::get ? std::max(stale, store.seen[from])
-                                                  : store.writes;
+  Store& store = request.dest == "lin-kv" ? lin_kv_ : lww_kv_.at(random_.below(lww_kv_.size()));
+  return maelstrom::body_of(command->verb, execute(store, *command, creates));
 }
 
-Reply Services::execute(Store& store, std::uint64_t seen, const Command& command, bool creates) {
-  const Version* found = nullptr;
-  if (const auto key = store.keys.find(command.key); key != store.keys.end()) {
-    for (const Version& version : key->second) {
-      found = version.write <= seen ? &version : found;
+const std::string* Services::Store::find(const std::string& key, std::uint64_t state) const {
+  const std::string* found = nullptr;
+  if (const auto versions = keys.find(key); versions != keys.end()) {
+    for (const Version& version : versions->second) {
+      found = version.write <= state ? &version.value : found;
     }
   }
-  const bool compares = command.verb == Verb::compare_and_set;
-  if (found == nullptr && (command.verb == Verb::get || (compares && !creates))) {
-    return {.status = Status::not_found};
+  return found;
+}
+
+Reply Services::execute_sequentially(const std::string& asker, const Command& command,
+                                     bool creates) {
+  if (!seen_.contains(asker)) {
+    if (bytes_ > bytes_max) {
+      return services_are_full();
+    }
+    bytes_ += bytes_of_a_session + asker.size();
   }
-  if (command.verb == Verb::get) {
-    return {.value = found->value};
+  std::uint64_t& seen = seen_[asker];
+  const std::uint64_t lag_max = std::min(seq_kv_.writes - seen, states_kept - 1);
+  seen = seq_kv_.writes - random_.below(lag_max + 1);
+  const std::string* const found = seq_kv_.find(command.key, seen);
+  Reply reply = reply_on_finding(found, command, creates);
+  const bool changes = command.verb != Verb::get && reply.status == Status::ok &&
+                       (found == nullptr || *found != command.value);
+  if (changes) {  // the past is fixed
+    reply = execute(seq_kv_, command, creates);
+    seen = seq_kv_.writes;
   }
-  if (compares && found != nullptr && found->value != command.expected) {
-    return {.status = Status::conflict};
+  return reply;
+}
+
+Reply Services::execute(Store& store, const Command& command, bool creates) {
+  Reply reply = reply_on_finding(store.find(command.key, store.writes), command, creates);
+  if (command.verb == Verb::get || reply.status != Status::ok) {
+    return reply;
   }
   if (bytes_ > bytes_max) {
-    return {.status = Status::unavailable, .why = "the judge's services are full"};
+    return services_are_full();
   }
   std::deque<Version>& versions = store.keys[command.key];
-  constexpr std::size_t bytes_of_a_key = 1024;  // with its empty deque
   bytes_ += command.value.size() + (versions.empty() ? bytes_of_a_key + command.key.size() : 0);
   versions.push_back({++store.writes, command.value});
-  if (versions.size() > lag_max + 1) {
+  if (versions.size() > (&store == &seq_kv_ ? states_kept : 1)) {
     bytes_ -= versions.front().value.size();
     versions.pop_front();
   }
-  return {};
+  return reply;
 }
 
 }  // namespace kv::judge

@@ -1,8 +1,12 @@
 // Maelstrom's services, which a node can ask like a client: lin-kv, seq-kv, lww-kv and lin-tso.
 //
-// The weak stores really give stale answers, so that a program that trusts them fails.
+// The weak stores are as weak as Maelstrom's, so that a program that trusts them fails:
+// - seq-kv executes a request on one of its last 32 states, but on none before the last that the
+//   asker saw. Only if it would change that state, it executes the request on the latest one.
+// - lww-kv has two replicas that never exchange their writes. Each request goes to a random one.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -29,7 +33,7 @@ class Services {
   boost::json::object answer(NodeId from, const maelstrom::Message& request);
 
  private:
-  static constexpr std::uint64_t lag_max = 8;  // writes that a weak read may miss
+  static constexpr std::uint64_t states_kept = 32;  // of seq-kv
 
   struct Version {
     std::uint64_t write = 0;  // its number in its store
@@ -38,14 +42,20 @@ class Services {
   struct Store {
     std::map<std::string, std::deque<Version>> keys;
     std::uint64_t writes = 0;
-    std::map<NodeId, std::uint64_t> seen;  // how many of them
+
+    /// The value after the first `state` writes. Null if the key was absent.
+    const std::string* find(const std::string& key, std::uint64_t state) const;
   };
 
-  std::uint64_t writes_to_see(std::string_view service, Store& store, NodeId from, Verb verb);
-  Reply execute(Store& store, std::uint64_t seen, const Command& command, bool creates);
+  Reply execute_sequentially(const std::string& asker, const Command& command, bool creates);
+  /// On the latest state.
+  Reply execute(Store& store, const Command& command, bool creates);
 
   Random random_;
-  std::map<std::string, Store> stores_;
+  Store lin_kv_;
+  Store seq_kv_;
+  std::map<std::string, std::uint64_t> seen_;  // the state of seq-kv that each asker saw last
+  std::array<Store, 2> lww_kv_;
   std::size_t bytes_ = 0;
   std::uint64_t timestamps_ = 0;
 };
