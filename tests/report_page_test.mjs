@@ -1,6 +1,7 @@
 // The report as people read it, in a headless browser: by mouse, by keyboard, on a phone, in the dark
 // and on paper. Leaves pictures in build/test-logs/. The last line is `N passed, N failed`.
 import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -52,6 +53,29 @@ const tests = {
     assert.ok(write.left < write.right && write.right < read.left && read.left < read.right);
     assert.deepEqual(bars.filter((bar) => bar.wrong), [read]);
     assert.equal(await browser.value("document.querySelectorAll('.proof').length"), 1);
+  },
+
+  async "a judged program's page has the terminal's verdict, clock and names"(browser) {
+    const folder = mkdtempSync(join(tmpdir(), "quintet-judged-"));
+    try {
+      writeFileSync(join(folder, "s.scn"), "nodes 3\nat 0s for 3s partition 1|2,3\n");
+      const { status, stdout, stderr } = spawnSync("build/bin/quintet", ["judge", "--nodes", "3", "--dir", join(folder, "run"),
+        "--scenario", join(folder, "s.scn"), "--", "python3", "examples/maelstrom_node/node.py"], { encoding: "utf8" });
+      assert.equal(status, 1, stdout);
+      assert.match(stderr, /\d s {2}partition n0\|n1,n2\n/);
+      await browser.go(`file://${folder}/run/report.html`);
+      assert.equal(await browser.value("document.title"), stdout.split("\n")[0]);
+      const [call, answer] = stdout.match(/([\d.]+) \.\. +([\d.]+) s .*<- wrong/).slice(1).map(Number);
+      const bar = await browser.value("document.querySelector('.timeline .wrong small').textContent");
+      assert.ok(Math.abs(Number(bar.match(/^at ([\d.]+) s/)[1]) - call) < 1e-5, bar);
+      const times = await browser.value(`[...document.querySelectorAll("#proof0 svg text.fault")]
+        .filter((each) => each.textContent.startsWith("WRONG")).map((each) => parseFloat(each.previousSibling.textContent))`);
+      assert.ok(times.length === 1 && call <= times[0] && times[0] <= answer + 1e-5, `${times}`);
+      assert.deepEqual(await browser.value("page.runs[0].troubles.map(troubleText)"), ["partition n0|n1,n2"]);
+      assert.doesNotMatch(await browser.value("document.body.innerText"), /node \d|phase/);
+    } finally {
+      rmSync(folder, { recursive: true });
+    }
   },
 
   async "on a phone the whole chart is on the first screen, and five numbers for each run follow"(browser) {

@@ -114,6 +114,7 @@ Result<host::Descriptor> claim_folder(const fs::path& dir) {
   std::vector<std::string> names{"data",          "cluster.log",
                                  "history.jsonl", "messages.txt",
                                  "report.html",   std::string{logs::proof_steps_file}};
+  names.emplace_back(judge::Programs::bad_line_file);
   for (std::uint32_t node = 0; node < sim::nodes_max; ++node) {
     names.push_back("n" + std::to_string(node) + ".err");
   }
@@ -168,8 +169,9 @@ std::vector<std::string> folders_to_compare(const fs::path& dir) {
   return folders;
 }
 
-Result<> write_files(const fs::path& dir, const judge::Record& record,
+Result<> write_files(const judge::Programs::Options& programs, const judge::Record& record,
                      const judge::Verdict& verdict) {
+  const fs::path dir = programs.dir;
   Result<> written = append_to(dir / "history.jsonl", history_text(record));
   written = written ? append_to(dir / "messages.txt", messages_text(record)) : written;
   if (written && verdict.wrong != nullptr) {
@@ -182,7 +184,8 @@ Result<> write_files(const fs::path& dir, const judge::Record& record,
     return written;
   }
   const Result<JudgedRuns> runs = read_groups(folders_to_compare(dir));
-  written = runs ? write_report(dir / "report.html", *runs) : runs.error();
+  written = runs ? write_report(dir / "report.html", *runs, subject_of(record, verdict, programs))
+                 : runs.error();
   return written ? host::print_now("The report: " + (dir / "report.html").string() + "\n")
                  : written;
 }
@@ -206,8 +209,8 @@ int run(judge::RunOptions options) {
     return fail(record.error());
   }
   const judge::Verdict verdict = verdict_of(*record, "history.jsonl");
-  Result<> done = host::print_now(verdict.sentence + "\n" + verdict.proof);
-  done = done ? write_files(dir, *record, verdict) : done;
+  Result<> done = host::print_now(verdict.sentence + "\n" + verdict.proof + record->remarks);
+  done = done ? write_files(options.programs, *record, verdict) : done;
   if (!done) {
     return fail(done.error());
   }

@@ -12,6 +12,7 @@
 #include "common/sim/interrupts.h"
 #include "common/wire/logfmt.h"
 #include "tools/cluster/faults/fault_player.h"
+#include "tools/judge/diagnosis/scenario_words.h"
 #include "tools/judge/excerpt.h"
 #include "tools/judge/names.h"
 #include "tools/judge/rounds.h"
@@ -127,6 +128,7 @@ Record JudgedRun::play() {
                                   .add("messages_sent", peer_messages_)
                                   .add("bytes_sent", peer_bytes_)
                                   .text());
+  record_.remarks = programs_.remarks();
   record_.requests.assign(clients_.requests().begin(), clients_.requests().end());
   return std::move(record_);
 }
@@ -194,8 +196,9 @@ void JudgedRun::begin_faults(Instant now) {
   if (!options_.scenario) {
     return next_stage(now);
   }
-  player_.play(*options_.scenario, std::bind_front(&JudgedRun::mark, this),
-               [this] { loop_.post([this] { begin_read_back(host::run_now()); }); });
+  player_.play(
+      *options_.scenario, [this](const std::string& words) { mark(scenario_words(words)); },
+      [this] { loop_.post([this] { begin_read_back(host::run_now()); }); });
 }
 
 bool JudgedRun::stage_is_over(Instant now) {
@@ -334,18 +337,23 @@ Result<> JudgedRun::take_answer(NodeId from, const maelstrom::Message& answer,
 
 std::uint64_t JudgedRun::log(NodeId from, NodeId to, const maelstrom::Message& message,
                              std::string_view line) {
-  return record_.messages.add({.sent = host::run_now(),
-                               .from = from,
-                               .to = to,
-                               .sender = from.value == 0 ? message.src : node_name(from),
-                               .receiver = to.value == 0 ? message.dest : node_name(to),
-                               .type = excerpt_of(message.type(), type_bytes_max),
-                               .gist = gist_of(message),
-                               .text = excerpt_of(line, MessageLog::text_bytes_max)});
+  const bool is_of_peers = from.value != 0 && to.value != 0;
+  return record_.messages.add(
+      {.sent = host::run_now(),
+       .from = from,
+       .to = to,
+       .sender = from.value == 0 ? message.src : node_name(from),
+       .receiver = to.value == 0 ? message.dest : node_name(to),
+       .type = excerpt_of(message.type(), type_bytes_max),
+       .gist = gist_of(message),
+       .text = excerpt_of(line, MessageLog::text_bytes_max),
+       .carried = is_of_peers ? record_.carried.find_in(message, line) : RequestSet{}});
 }
 
 /// Faults don't strike the links of clients and services.
 std::uint64_t JudgedRun::give(NodeId to, const maelstrom::Message& message) {
+  record_.carried.add(message);
+  programs_.note_request(message);
   const std::string line = maelstrom::format_message(message);
   const std::uint64_t number = log({}, to, message, line);
   arrive({number, {{}, to}, fmt::format(R"({{"id":{},{})", number, line.substr(1))});

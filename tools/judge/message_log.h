@@ -10,6 +10,7 @@
 
 #include "common/core/ids.h"
 #include "common/core/time.h"
+#include "tools/judge/diagnosis/carried_requests.h"
 
 namespace kv::judge {
 
@@ -22,8 +23,9 @@ struct LoggedMessage {
   std::string sender;  // who has printed it, whatever its `src` says
   std::string receiver;
   std::string type;
-  std::string gist;  // the body's numbers and truth values: " term=3 vote_granted=true"
-  std::string text;  // the beginning of its line, without control characters
+  std::string gist;      // the body's numbers and truth values: " term=3 vote_granted=true"
+  std::string text;      // the beginning of its line, without control characters
+  RequestSet carried{};  // in its whole line, if it goes from node to node
 };
 
 class MessageLog {
@@ -53,7 +55,7 @@ class MessageLog {
 
  private:
   static std::size_t bytes_of(const LoggedMessage& message) {
-    return sizeof message + message.gist.size() + message.text.size();
+    return sizeof message + message.gist.size() + message.text.size() + message.carried.bytes();
   }
 
   std::deque<LoggedMessage> messages_;

@@ -14,6 +14,7 @@
 
 #include "common/host/clock.h"
 #include "common/wire/logfmt.h"
+#include "tools/judge/diagnosis/json_break.h"
 #include "tools/judge/excerpt.h"
 #include "tools/judge/names.h"
 
@@ -22,20 +23,18 @@ namespace {
 
 namespace fs = std::filesystem;
 using cluster::ReplicaProcess;
-
-constexpr std::string_view byte_order_mark = "\xef\xbb\xbf";
+using maelstrom::byte_order_mark;
 
 std::int64_t seconds_of(Duration duration) {
   return std::chrono::duration_cast<std::chrono::seconds>(duration).count();
 }
 
-/// The program appends, so it goes on at the new end.
-void empty_if_long(const std::string& path) {
-  std::error_code failure;
-  if (fs::file_size(path, failure) > Programs::error_bytes_max && !failure) {
-    std::ofstream{path} << "quintet judge: this file grew beyond "
-                        << (Programs::error_bytes_max >> 20) << " MiB, and was emptied\n";
-  }
+/// "signal 11 (Segmentation fault)"
+std::string with_signal_name(const std::string& how) {
+  const auto signal = how.starts_with("signal ")
+                          ? wire::integer_of<int>(std::string_view{how}.substr(how.find(' ') + 1))
+                          : std::nullopt;
+  return signal ? fmt::format("{} ({})", how, ::strsignal(*signal)) : how;
 }
 
 }  // namespace
@@ -47,10 +46,12 @@ Programs::Programs(sockets::EventLoop& loop, cluster::ProcessGuard& guard, host:
       links_(links),
       options_(std::move(options)),
       events_(std::move(events)),
-      nodes_(options_.nodes) {
+      nodes_(options_.nodes),
+      rules_(options_.nodes) {
   for (const NodeId id : Programs::members()) {
     Node& node = of(id);
     node.id = id;
+    node.errors = {options_.dir + "/" + node_name(id) + ".err", error_bytes_max};
     node.process = std::make_unique<ReplicaProcess>(
         loop, guard,
         ReplicaProcess::Events{
@@ -68,10 +69,6 @@ std::vector<NodeId> Programs::members() const {
     all.push_back({node});
   }
   return all;
-}
-
-std::string Programs::error_file(NodeId node) const {
-  return options_.dir + "/" + node_name(node) + ".err";
 }
 
 std::string Programs::data_folder(NodeId node) const {
@@ -105,6 +102,7 @@ void Programs::start(Node& node) {
   node.starts_again = node.is_ready = false;
   node.partial.clear();
   node.lines = 0;
+  node.errors.restart();
   if (const Result<> launched = launch(node); !launched) {
     return fail(node_name(node.id) + " did not start: " + launched.error().message);
   }
@@ -139,7 +137,7 @@ Result<> Programs::launch(Node& node) {
   return node.process->start(
       {.program = options_.program,
        .arguments = options_.arguments,
-       .error_file = error_file(node.id),
+       .error_file = node.errors.path(),
        .input = its_end.number(),
        .environment = {"QUINTET_DATA=" + fs::absolute(data_folder(node.id), failure).string()}});
 }
@@ -168,11 +166,13 @@ void Programs::on_end(Node& node, const ReplicaProcess::End& end) {
                                                        .add("asked", end.was_asked ? "yes" : "no")
                                                        .text());
   if (!end.was_asked) {
-    return fail(fmt::format(
-        "{} has crashed with {}. {}{}", node_name(node.id), end.how, output_so_far(node),
-        end.last_words.empty() ? ""
-                               : fmt::format("\nIts last words in {}: {}", error_file(node.id),
-                                             excerpt_of(end.last_words))));
+    if (has_failed_) {
+      return;  // remarks() has its traces
+    }
+    const std::string traces = node.errors.traces_text(node_name(node.id), told_reasons_);
+    return fail(fmt::format("{} has crashed with {}. {}{}{}", node_name(node.id),
+                            with_signal_name(end.how), output_so_far(node), traces,
+                            node.errors.last_words_text()));
   }
   if (node.starts_again) {
     start(node);
@@ -230,9 +230,9 @@ void Programs::on_output(Node& node, std::string_view bytes) {
     const std::size_t end = bytes.find('\n');
     node.partial.append(bytes.substr(0, end));
     if (node.partial.size() > line_bytes_max) {
-      return fail(fmt::format("{} floods: line {} of its output has more than {} MiB: {}",
+      return fail(fmt::format("{} floods: line {} of its output has more than {} MiB: {}{}",
                               node_name(node.id), node.lines + 1, line_bytes_max >> 20,
-                              excerpt_of(node.partial)));
+                              excerpt_of(node.partial), keep_bad_line(node.partial)));
     }
     if (end == std::string_view::npos) {
       return;
@@ -242,8 +242,9 @@ void Programs::on_output(Node& node, std::string_view bytes) {
     node.last_line = excerpt_of(line);
     ++node.lines;
     if (const Result<> taken = take_line(node, line); !taken) {
-      return fail(fmt::format("line {} of {}'s output {}: {}", node.lines, node_name(node.id),
-                              taken.error().message, node.last_line));
+      return fail(fmt::format("line {} of {}'s output {}: {}{}{}", node.lines, node_name(node.id),
+                              taken.error().message, node.last_line, json_break_text(line),
+                              keep_bad_line(line)));
     }
   }
 }
@@ -253,9 +254,11 @@ Result<> Programs::take_line(Node& node, std::string_view line) {
     return Error{fmt::format("is part of a flood (more than {} lines or {} MiB in a second)",
                              lines_a_second_max, bytes_a_second_max >> 20)};
   }
+  const MaelstromRules::Line printed{node.id, node.lines, line};
   line.remove_prefix(line.starts_with(byte_order_mark) ? byte_order_mark.size() : 0);
   const std::size_t begin = line.find_first_not_of(" \t\r");
   if (begin == std::string_view::npos) {
+    rules_.check_line(printed, nullptr);
     return {};
   }
   line = line.substr(begin, line.find_last_not_of(" \t\r") + 1 - begin);
@@ -271,14 +274,19 @@ Result<> Programs::take_line(Node& node, std::string_view line) {
     on_ready(node);
   }
   node.waits_since = node.is_ready ? never : node.waits_since;
-  return events_.printed(node.id, *message, line);
+  Result<> taken = events_.printed(node.id, *message, line);
+  if (taken) {
+    rules_.check_line(printed, &*message);
+  }
+  return taken;
 }
 
 void Programs::watch(Instant now) {
-  for (const Node& node : nodes_) {
-    empty_if_long(error_file(node.id));
+  for (Node& node : nodes_) {
+    node.errors.watch();
     const Duration limit = node.is_ready ? silence_max : init_timeout;
-    if (node.process->state() == ReplicaProcess::State::ready && node.waits_since < now - limit) {
+    if (!has_failed_ && node.process->state() == ReplicaProcess::State::ready &&
+        node.waits_since < now - limit) {
       fail(fmt::format("{} hangs: it has {} for {} s. {}", node_name(node.id),
                        node.is_ready ? "got messages and printed none" : "not answered init",
                        seconds_of(limit), output_so_far(node)));
@@ -286,10 +294,26 @@ void Programs::watch(Instant now) {
   }
 }
 
+std::string Programs::remarks() {
+  std::string traces;
+  for (Node& node : nodes_) {
+    traces += node.errors.traces_text(node_name(node.id), told_reasons_);
+  }
+  return (traces.empty() ? "" : traces.substr(1) + "\n") + rules_.report();
+}
+
+/// Returns a line end, and a sentence that names the file.
+std::string Programs::keep_bad_line(std::string_view line) const {
+  const std::string path = fmt::format("{}/{}", options_.dir, bad_line_file);
+  std::ofstream file{path, std::ios::binary};
+  file << line << '\n' << std::flush;
+  return file ? "\nThe whole line is in " + path : "\n" + path + " cannot be written.";
+}
+
 std::string Programs::output_so_far(const Node& node) const {
   if (!node.partial.empty()) {
-    return fmt::format("Line {} of its output has no line end: {}", node.lines + 1,
-                       excerpt_of(node.partial));
+    return fmt::format("Line {} of its output has no line end: {}{}", node.lines + 1,
+                       excerpt_of(node.partial), keep_bad_line(node.partial));
   }
   if (node.lines > 0) {
     return fmt::format("Its output ends with line {}: {}", node.lines, node.last_line);

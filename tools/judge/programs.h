@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -15,6 +16,8 @@
 #include "common/host/log.h"
 #include "tools/cluster/faults/fault_target.h"
 #include "tools/cluster/replica_process.h"
+#include "tools/judge/diagnosis/error_file.h"
+#include "tools/judge/diagnosis/maelstrom_rules.h"
 #include "tools/maelstrom/message.h"
 
 namespace kv::judge {
@@ -33,12 +36,14 @@ class Programs final : public cluster::FaultTarget {
   static constexpr std::size_t input_bytes_max = std::size_t{32} * 1024 * 1024;
   /// A longer file of standard error is emptied.
   static constexpr std::uint64_t error_bytes_max = std::uint64_t{16} * 1024 * 1024;
+  /// Gets the whole line that has ended the run.
+  static constexpr std::string_view bad_line_file = "bad_line.txt";
 
   struct Options {
     std::string program;  // a path
     std::vector<std::string> arguments;
     std::uint32_t nodes = 5;
-    std::string dir;  // gets nN.err and data/nN
+    std::string dir;  // gets nN.err, data/nN and bad_line_file
   };
   struct Events {
     /// An error is worded to follow "the line", and is the node's failure.
@@ -53,10 +58,15 @@ class Programs final : public cluster::FaultTarget {
 
   /// Adds the line end. False if it is lost, because the node is down or reads too little.
   bool give(NodeId node, std::string_view line);
+  /// Call it before a node gets the message of a client.
+  void note_request(const maelstrom::Message& request) { rules_.note_request(request); }
   /// Call it often: it looks for nodes that hang.
   void watch(Instant now);
   /// Whether all that run have answered `init`.
   bool are_ready() const;
+  /// For the end of the run: lines about stack traces that the failure has not shown, and about
+  /// messages that Maelstrom would reject.
+  std::string remarks();
 
   Result<> kill(NodeId node) override;
   Result<> pause(NodeId node) override;
@@ -76,6 +86,7 @@ class Programs final : public cluster::FaultTarget {
     NodeId id;
     std::unique_ptr<cluster::ReplicaProcess> process;
     std::unique_ptr<bufferevent, sockets::Release<bufferevent_free>> input;
+    ErrorFile errors;
     bool starts_again = false;
     bool is_ready = false;
     Done when_ready;
@@ -90,7 +101,6 @@ class Programs final : public cluster::FaultTarget {
 
   Node& of(NodeId node) { return nodes_.at(node.value - 1); }
   const Node& of(NodeId node) const { return nodes_.at(node.value - 1); }
-  std::string error_file(NodeId node) const;
   std::string data_folder(NodeId node) const;
   Result<> launch(Node& node);
   void start(Node& node);
@@ -99,6 +109,7 @@ class Programs final : public cluster::FaultTarget {
   void on_ready(Node& node);
   void on_end(Node& node, const cluster::ReplicaProcess::End& end);
   std::string output_so_far(const Node& node) const;
+  std::string keep_bad_line(std::string_view line) const;
   void fail(std::string why);
 
   sockets::EventLoop& loop_;
@@ -107,6 +118,8 @@ class Programs final : public cluster::FaultTarget {
   const Options options_;
   const Events events_;
   std::vector<Node> nodes_;
+  MaelstromRules rules_;
+  std::set<std::string> told_reasons_;
   bool has_failed_ = false;
 };
 

@@ -23,6 +23,8 @@ struct Record {
   WallTime began_at{};
   std::vector<Request> requests;
   MessageLog messages;
+  CarriedRequests carried{};
+  std::string remarks{};  // lines for the user, whatever the verdict is: see Programs::remarks()
   std::vector<FaultMark> faults;
   std::optional<Instant> calm_since;  // the last fault has ended
   std::size_t kinds_left_out = 0;     // of the rounds, because the time was over

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <iterator>
 #include <map>
 #include <set>
@@ -45,25 +46,33 @@ std::string question_of(const sim::Operation& operation) {
                      operation.verb == Verb::get ? "" : " to " + operation.value);
 }
 
-/// The first message on each link that has the written value or the client's name, and the next
-/// one back.
+/// The first message of each sort that carries the request, and the next one back. After the
+/// answer, only those count that take a write to a node which lacks it.
 void choose_carriers(const Record& record, const Request& request, Instant end, Chosen& chosen) {
   const sim::Operation& operation = request.operation;
-  const std::string sign =
-      operation.verb == Verb::get ? '"' + client_name(operation.client) + '"' : operation.value;
-  const Instant until = std::min(end, record.instant_of(operation.returned));
+  const std::optional<std::size_t> index =
+      record.carried.index_of(operation.client, request.msg_id);
+  const bool is_read = operation.verb == Verb::get;
+  const std::string sign = is_read ? '"' + client_name(operation.client) + '"' : operation.value;
+  const Instant answered = std::min(end, record.instant_of(operation.returned));
   std::set<MessageSort> seen;
+  std::set<NodeId> reached{request.node};
   std::map<std::pair<NodeId, NodeId>, Instant> awaited;  // links of replies, and from when
   for (const LoggedMessage& message : record.messages.all()) {
-    if (!is_between_nodes(message) || message.number < request.request_message ||
-        message.sent > until) {
+    if (!index || !is_between_nodes(message) || message.sent > (is_read ? answered : end)) {
       continue;
     }
+    const bool is_early = message.sent <= answered;
+    const bool counts = is_early || (!reached.contains(message.to) && !is_request(message));
     const auto reply = awaited.find({message.from, message.to});
-    if (message.text.find(sign) != std::string::npos && seen.insert(sort_of(message)).second) {
+    if (counts && message.carried.contains(*index) && seen.insert(sort_of(message)).second) {
       chosen[message.number] = message.type + " with " + sign + message.gist;
       awaited.try_emplace({message.to, message.from}, message.arrived.value_or(never));
-    } else if (reply != awaited.end() && message.sent >= reply->second && !is_request(message)) {
+      if (message.arrived) {
+        reached.insert(message.to);
+      }
+    } else if (is_early && reply != awaited.end() && message.sent >= reply->second &&
+               !is_request(message)) {
       chosen.try_emplace(message.number, message.type + message.gist);
       reply->second = never;
     }
@@ -161,6 +170,22 @@ std::string doubt_line(const Verdict& verdict) {
   const std::string_view why = std::string_view{verdict.sentence}.substr(cannot_tell_words.size());
   return fmt::format("{} warn process=cluster {}\n", host::TimeStamp{}.of(host::wall_now()),
                      wire::LogFields{}.add("event", "cannot_tell").add("why", why).text());
+}
+
+logs::ReportSubject subject_of(const Record& record, const Verdict& verdict,
+                               const Programs::Options& programs) {
+  std::string command = std::filesystem::path{programs.program}.filename();
+  for (const std::string& argument : programs.arguments) {
+    command += " " + argument;
+  }
+  const std::string said = verdict.sentence + "\n" + verdict.proof + record.remarks;
+  const std::size_t title_bytes = std::min(said.find('\n'), said.find(". "));
+  const auto began = record.began_at.time_since_epoch();
+  return {.folder = programs.dir,
+          .command = excerpt_of(command),
+          .title = said.substr(0, title_bytes),
+          .details = said.substr(title_bytes + (said[title_bytes] == '.' ? 2 : 1)),
+          .began = std::chrono::duration_cast<std::chrono::microseconds>(began).count()};
 }
 
 std::string proof_steps_text(const Record& record, const Verdict& verdict) {

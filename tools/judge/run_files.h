@@ -4,8 +4,10 @@
 #include <cstddef>
 #include <string>
 
+#include "tools/judge/programs.h"
 #include "tools/judge/record.h"
 #include "tools/judge/verdict.h"
+#include "tools/logs/compare/report.h"
 
 namespace kv::judge {
 
@@ -17,6 +19,10 @@ std::string messages_text(const Record& record);
 
 /// For the cluster's log, so that `quintet compare` can't tell either.
 std::string doubt_line(const Verdict& verdict);
+
+/// For the report: what the terminal says of the run.
+logs::ReportSubject subject_of(const Record& record, const Verdict& verdict,
+                               const Programs::Options& programs);
 
 /// Of other messages than those of the proof's operations.
 inline constexpr std::size_t context_messages_max = 30;

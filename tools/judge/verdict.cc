@@ -73,13 +73,16 @@ std::string wrong_answer_text(const Request& request) {
 
 Verdict refutation(const Record& record, const std::vector<sim::Operation>& history,
                    const std::vector<sim::Operation>& piece, const std::string& history_file) {
-  const sim::Proof proof = sim::prove(history, piece, [&](std::size_t index) {
-    const sim::Operation& operation = history[index];
-    return sim::Citation{
-        history_file, index + 1,
-        client_name(operation.client) + " at " + node_name(record.requests[index].node),
-        operation.call, operation.returned};
-  });
+  const sim::Proof proof = sim::prove(
+      history, piece,
+      [&](std::size_t index) {
+        const sim::Operation& operation = history[index];
+        return sim::Citation{
+            history_file, index + 1,
+            client_name(operation.client) + " at " + node_name(record.requests[index].node),
+            operation.call, operation.returned};
+      },
+      sim::ProofTimes::seconds);
   Verdict verdict{.kind = sim::Verdict::not_linearizable, .sentence = {}, .proof = proof.text};
   for (const sim::Operation& operation : proof.operations) {
     verdict.witnesses.push_back(

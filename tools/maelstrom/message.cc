@@ -10,8 +10,6 @@ namespace {
 
 namespace json = boost::json;
 
-constexpr std::size_t json_depth_max = 200;
-
 enum Code : std::int64_t {
   timeout = 0,
   no_node = 1,
@@ -52,6 +50,17 @@ json::value in_one_form(const json::value& value) {
   }
   const std::optional<std::int64_t> number = whole_number(&value);
   return number ? json::value(*number) : value;
+}
+
+std::string odd_field_in(const json::object& message) {
+  for (const auto& field : message) {
+    const std::string_view name{field.key()};
+    const bool is_id = name == "id" && (field.value().is_int64() || field.value().is_uint64());
+    if (!is_id && name != "src" && name != "dest" && name != "body") {
+      return json::serialize(field.key()) + ":" + json::serialize(field.value());
+    }
+  }
+  return {};
 }
 
 Code code_of(Status status) {
@@ -109,7 +118,8 @@ Result<Message> parse_message(std::string_view line) {
   return Message{.src = std::string{std::string_view{*src}},
                  .dest = std::string{std::string_view{*dest}},
                  .body = std::move(body->get_object()),
-                 .has_id = object->contains("id")};
+                 .has_id = object->contains("id"),
+                 .odd_field = odd_field_in(*object)};
 }
 
 std::string format_message(const Message& message) {

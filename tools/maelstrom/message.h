@@ -2,6 +2,7 @@
 // those of the workload lin-kv.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -14,11 +15,18 @@
 
 namespace kv::maelstrom {
 
+inline constexpr std::size_t json_depth_max = 200;
+/// Some runtimes print it before their first line.
+inline constexpr std::string_view byte_order_mark = "\xef\xbb\xbf";
+
 struct Message {
   std::string src;
   std::string dest;
   boost::json::object body;
   bool has_id = false;  // beside `body`
+  /// The first field beside `body` that Maelstrom's schema refuses, as JSON. Empty if there is
+  /// none.
+  std::string odd_field{};
 
   /// Empty if the body has none.
   std::string_view type() const;

@@ -261,18 +261,23 @@ std::vector<std::string> rows_of(const std::vector<Operation>& operations,
     client_width = std::max(client_width, citations[i].client.size());
   }
   const auto time_text = [first, times](HistoryTime time) {
+    if (times == ProofTimes::seconds) {
+      return fmt::format("{:.6f}", std::chrono::duration<double>{time.time_since_epoch()}.count());
+    }
     return times == ProofTimes::as_written
                ? std::to_string(time.time_since_epoch().count())
                : fmt::format("{:.3f}", static_cast<double>((time - first).count()) / 1000);
   };
+  const std::string_view unit = times == ProofTimes::as_written ? ""
+                                : times == ProofTimes::seconds  ? " s"
+                                                                : " us";
   std::vector<std::string> rows;
   for (std::size_t i = 0; i < operations.size(); ++i) {
     const Citation& cited = citations[i];
     const std::string client =
         fmt::format("client {:<{}} ", cited.client, std::max<std::size_t>(client_width, 4));
     rows.push_back(fmt::format("{:>12} .. {:>12}{}  {}{:<{}}  -> {}", time_text(cited.call),
-                               is_unknown(operations[i]) ? "?" : time_text(cited.returned),
-                               times == ProofTimes::as_written ? "" : " us",
+                               is_unknown(operations[i]) ? "?" : time_text(cited.returned), unit,
                                client_width == 0 ? "" : client, question_text(operations[i]),
                                question_width, outcome_text(operations[i])));
   }

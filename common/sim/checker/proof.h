@@ -22,7 +22,8 @@ struct Citation {
 /// Cites the operation at that index of the history.
 using Cite = std::function<Citation(std::size_t)>;
 
-enum class ProofTimes : std::uint8_t { as_written, from_first_call };
+/// `seconds`: the history has nanoseconds since the start of its run.
+enum class ProofTimes : std::uint8_t { as_written, from_first_call, seconds };
 
 struct Proof {
   std::vector<Operation> operations;  // as the history has them, by their calls

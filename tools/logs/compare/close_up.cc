@@ -95,8 +95,8 @@ Notable seen_by_servers(const std::string& op, const std::vector<Step>& steps) {
 
 }  // namespace
 
-Result<std::vector<CloseUp>> look_closely(const Group& run,
-                                          const std::vector<Notable>& operations) {
+Result<std::vector<CloseUp>> look_closely(const Group& run, const std::vector<Notable>& operations,
+                                          std::optional<Micros> zero) {
   std::vector<std::string> ops;
   for (const Notable& each : operations) {
     each.op.empty() ? void() : ops.push_back(each.op);
@@ -112,7 +112,7 @@ Result<std::vector<CloseUp>> look_closely(const Group& run,
                        .marks = run.marks(),
                        .doubts = run.doubts(),
                        .waits = run.waits(),
-                       .zero = run.load_span().begin}};
+                       .zero = zero.value_or(run.load_span().begin)}};
   std::vector<CloseUp> close_ups;
   for (const Notable& each : operations) {
     std::vector<Step> steps = traces.steps_of(each.op);

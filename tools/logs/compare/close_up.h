@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -24,8 +25,10 @@ struct CloseUp {
 };
 
 /// Looks for `operations` in the logs of their run. If only the ID of an operation is given, the
-/// servers' logs describe it. Fails if a file can't be read.
-Result<std::vector<CloseUp>> look_closely(const Group& run, const std::vector<Notable>& operations);
+/// servers' logs describe it. The words count times from `zero`, or else from the first request.
+/// Fails if a file can't be read.
+Result<std::vector<CloseUp>> look_closely(const Group& run, const std::vector<Notable>& operations,
+                                          std::optional<Micros> zero = {});
 
 /// The slowest operations of the run in `folder`, one or two that were refused or ended unknown,
 /// and last the usual put and get. Usual is the one with the median latency among those during

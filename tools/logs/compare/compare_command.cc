@@ -113,7 +113,9 @@ Result<> write_page(const std::string& path, const std::vector<logs::Group>& gro
                     const std::vector<logs::Row>& rows, logs::ReportExtras extras) {
   std::vector<logs::ReportedRun> runs;
   for (std::size_t i = 0; i < groups.size(); ++i) {
-    auto slow = look_closely(groups[i], groups[i].slow().all());
+    const bool is_subject = extras.subject && extras.subject->is_about(groups[i]);
+    auto slow = look_closely(groups[i], groups[i].slow().all(),
+                             is_subject ? std::optional{extras.subject->began} : std::nullopt);
     if (!slow) {
       return slow.error();
     }
@@ -198,10 +200,12 @@ Result<JudgedRuns> read_groups(const std::vector<std::string>& folders) {
   return JudgedRuns{.groups = std::move(groups), .notes = std::move(found.notes)};
 }
 
-Result<> write_report(const std::string& path, const JudgedRuns& runs) {
+Result<> write_report(const std::string& path, const JudgedRuns& runs,
+                      std::optional<logs::ReportSubject> subject) {
   std::vector<logs::Row> rows(runs.groups.size());
   std::ranges::transform(runs.groups, rows.begin(), logs::row_of);
-  return write_page(path, runs.groups, rows, {.notes = runs.notes, .lessons = {}});
+  return write_page(path, runs.groups, rows,
+                    {.notes = runs.notes, .lessons = {}, .subject = std::move(subject)});
 }
 
 int compare_command(int argc, const char* const* argv) {

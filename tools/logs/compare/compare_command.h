@@ -1,11 +1,13 @@
 // `quintet compare`: compares runs by their logs, in a table and a report.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "common/core/result.h"
 #include "tools/logs/compare/compare_group.h"
+#include "tools/logs/compare/report.h"
 
 namespace kv::tools {
 
@@ -22,7 +24,8 @@ struct JudgedRuns {
 Result<JudgedRuns> read_groups(const std::vector<std::string>& folders);
 
 /// The page of `--html`, without the runs of lessons.
-Result<> write_report(const std::string& path, const JudgedRuns& runs);
+Result<> write_report(const std::string& path, const JudgedRuns& runs,
+                      std::optional<logs::ReportSubject> subject = {});
 
 /// Exit status: 0 if there was something to compare, 1 if not, 2 for a wrong flag.
 int compare_command(int argc, const char* const* argv);

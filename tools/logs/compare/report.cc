@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <filesystem>
 #include <iterator>
 
 #include <boost/json.hpp>
@@ -267,7 +268,35 @@ json::value usual_json(const std::optional<Scene>& scene) {
       {"messages", scene->messages}, {"syncs", scene->syncs}, {"steps", std::move(steps)}};
 }
 
+/// Null without a subject.
+json::value subject_json(const std::vector<ReportedRun>& runs, const ReportExtras& extras) {
+  for (std::size_t i = 0; extras.subject && i < runs.size(); ++i) {
+    if (const ReportSubject& subject = *extras.subject; subject.is_about(*runs[i].group)) {
+      return json::object{
+          {"run", i},
+          {"command", subject.command},
+          {"details", subject.details},
+          {"began_us", subject.began},
+          {"load_began_ms", milliseconds_from(runs[i].group->load_span().begin, subject.began)}};
+    }
+  }
+  return nullptr;
+}
+
+std::string html_text_of(std::string_view text) {
+  std::string html;
+  for (const char byte : text) {
+    html += byte == '<' ? "&lt;" : byte == '&' ? "&amp;" : std::string{byte};
+  }
+  return html;
+}
+
 }  // namespace
+
+bool ReportSubject::is_about(const Group& run) const {
+  std::error_code unknown;
+  return std::filesystem::equivalent(folder, run.folder(), unknown);
+}
 
 std::string report_json(const std::vector<ReportedRun>& runs, const ReportExtras& extras) {
   json::array list;
@@ -294,11 +323,22 @@ std::string report_json(const std::vector<ReportedRun>& runs, const ReportExtras
   return script_json(
       json::object{{"runs", std::move(list)},
                    {"lessons", std::move(lessons)},
+                   {"subject", subject_json(runs, extras)},
                    {"notes", json::array(extras.notes.begin(), extras.notes.end())}});
 }
 
 std::string report_html(const std::vector<ReportedRun>& runs, const ReportExtras& extras) {
-  return fill_page(report_page, report_json(runs, extras));
+  if (subject_json(runs, extras).is_null()) {
+    return fill_page(report_page, report_json(runs, extras));
+  }
+  // The program's text may look like a mark, so no search passes over it.
+  constexpr std::string_view mark = "@TITLE@";
+  std::string page = fill_page(judged_page, report_json(runs, extras));
+  const std::size_t first = page.find(mark);
+  for (const std::size_t at : {page.find(mark, first + 1), first}) {
+    page.replace(at, mark.size(), html_text_of(extras.subject->title));
+  }
+  return page;
 }
 
 }  // namespace kv::logs

@@ -1,6 +1,7 @@
 // The report: one HTML file with all its data, which opens without a network.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -20,11 +21,23 @@ struct ReportedRun {
   std::vector<Step> around_proof{};  // see read_steps_around_proof()
 };
 
+/// A page about one program of `quintet judge`. Other runs only stand in its table.
+struct ReportSubject {
+  std::string folder;  // of its run
+  std::string command;
+  std::string title;    // the verdict
+  std::string details;  // lines
+  Micros began = 0;     // the page shows times from here; its data counts from the first request
+
+  bool is_about(const Group& run) const;
+};
+
 /// What the page shows beside the comparison.
 struct ReportExtras {
   std::vector<std::string> notes;
   std::vector<ReportedRun> lessons;      // runs in which acceptors failed at random
   std::vector<UsualOperations> usual{};  // of each run, or of none
+  std::optional<ReportSubject> subject{};
 };
 
 std::string report_html(const std::vector<ReportedRun>& runs, const ReportExtras& extras = {});

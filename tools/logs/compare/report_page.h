@@ -11,5 +11,7 @@ namespace kv::logs {
 
 /// See fill_page().
 extern const std::string_view report_page;
+/// For a ReportSubject: pages/judged.html. It also has the mark @TITLE@, twice.
+extern const std::string_view judged_page;
 
 }  // namespace kv::logs

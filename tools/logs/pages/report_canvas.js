@@ -75,8 +75,9 @@ function drawTimeAxis({ draw, width }, top, bottom) {
   draw.fillStyle = style("--soft");
   draw.strokeStyle = style("--line");
   draw.textAlign = "center";
-  for (let ms = Math.ceil(view[0] / step) * step; ms <= view[1]; ms += step) {
-    const x = Math.round(xOf(ms, width)) + 0.5;
+  const [begin, end] = view.map(ms => ms + shownLaterMs);
+  for (let ms = Math.ceil(begin / step) * step; ms <= end; ms += step) {
+    const x = Math.round(xOf(ms - shownLaterMs, width)) + 0.5;
     draw.beginPath(); draw.moveTo(x, top); draw.lineTo(x, bottom); draw.stroke();
     draw.fillText((ms / 1000).toLocaleString("en") + " s", x, bottom + 12);
   }

@@ -124,7 +124,7 @@ function drawBars() {
     const bucket = run && bucketsOf(run).find(([at]) => ms >= at && ms < at + run.width_ms);
     if (!bucket || ms < 0) return "";
     const [, reads, writes, refused] = bucket;
-    return run.name + " at " + (ms / 1000).toFixed(2) + " s\n" + reads + " reads, " + writes +
+    return run.name + " at " + timeText(ms, 2) + "\n" + reads + " reads, " + writes +
         " writes, " + refused + " refused in " + run.width_ms + " ms";
   });
 }
@@ -198,7 +198,7 @@ function drawRate(id, column) {
       const near = list.find(({ begin, end }) => begin <= ms && ms < end);
       return near && runs[r].name + ": " + Math.round(near.rate).toLocaleString("en") + "/s";
     }).filter(Boolean);
-    return lines.length ? (ms / 1000).toFixed(1) + " s\n" + lines.join("\n") : "";
+    return lines.length ? timeText(ms, 1) + "\n" + lines.join("\n") : "";
   });
 }
 

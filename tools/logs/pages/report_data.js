@@ -65,8 +65,35 @@ const columns = {
   unknown: "unknown", stall_s: "longest stall s", no_writes_s: "no writes s",
   no_reads_s: "no reads s", elections: "elections" };
 
-/** @type {{ runs: Run[], lessons: Lesson[], notes: string[] }} */
-const { runs, lessons, notes } = JSON.parse(byId("data", HTMLElement).textContent);
+/**
+ * The program that a page of `quintet judge` is about.
+ * @typedef {object} Subject
+ * @property {number} run its index
+ * @property {string} command
+ * @property {string} details what the terminal says after the verdict
+ * @property {number} began_us the start of the run, on the clock of the diagram's steps
+ * @property {number} load_began_ms the first request, after that start
+ */
+
+/** @type {{ runs: Run[], lessons: Lesson[], notes: string[], subject: Subject | null }} */
+const { runs: allRuns, lessons, notes, subject } =
+    JSON.parse(byId("data", HTMLElement).textContent);
+/** Of the charts. */
+const runs = subject ? [allRuns[subject.run]] : allRuns;
+/** Readers see the data's times so much later: a judged run counts from its start. */
+const shownLaterMs = subject?.load_began_ms ?? 0;
+
+/** @type {(ms: number, decimals: number) => string} */
+const timeText = (ms, decimals) => ((ms + shownLaterMs) / 1000).toFixed(decimals) + " s";
+
+/**
+ * Node 1 of the data is n0 to a judged program.
+ * @param {string} text
+ * @param {RegExp} nodes its first group is a node's number
+ */
+function withNodeNames(text, nodes = /\bnode (\d)\b/g) {
+  return subject ? text.replace(nodes, (_, node) => "n" + (node - 1)) : text;
+}
 
 const longestRunMs = Math.max(1, ...runs.map(run => run.length_ms));
 
@@ -90,7 +117,8 @@ function bucketsOf(run) {
 function troubleText([, , node, what]) {
   const state = what.startsWith("pause") ? "paused" :
       what.startsWith("partition halves of") ? "in a minority" : what;
-  return node ? "node " + node + " " + state : what;
+  const nodes = /(?:node |(?<=[ ,|]))(\d)(?=$|[ ,|])/g; // other numbers have a unit, or follow a =
+  return withNodeNames(node ? "node " + node + " " + state : what, nodes);
 }
 
 /** @param {Run} run */

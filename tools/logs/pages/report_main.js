@@ -63,13 +63,18 @@ function setPrinting(printing) {
   drawCharts();
 }
 
+if (subject) {
+  byId("command", HTMLElement).textContent = subject.command;
+  byId("details", HTMLElement).textContent = subject.details;
+} else {
+  addSteps();
+  addOperations();
+}
 addCards();
-addSteps();
 addProofs();
 addLegends();
 addZoom();
 addChoiceOfPhase();
-addOperations();
 addTable();
 drawCharts();
 window.addEventListener("resize", drawCharts);

@@ -9,6 +9,7 @@ const closeUps = runs.flatMap(run => run.near.map(data => ({ run, data })));
  * @param {string} [command] tells the same, and each step, in a terminal
  */
 function tellWhy(id, words, command) {
+  if (subject) words = withNodeNames(words).replace(/ of client (?=\d)/, " of client c");
   const box = byId(id, HTMLElement), parts = words.match(/^(.*?)(It waited [^;(]*[^;(. ])(.*)$/s);
   box.replaceChildren(...(parts ? [parts[1], make("b", parts[2]), parts[3]] : [words]));
   if (command) box.append(make("br"), make("code", command));

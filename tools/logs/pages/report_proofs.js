@@ -10,7 +10,7 @@ function spanTimeText({ begin, end }) {
   const took = end - begin;
   const length = took < 1000 ? took.toPrecision(took < 100 ? 2 : 3) + " ms" :
       (took / 1000).toFixed(2) + " s";
-  return (begin < 0 ? "from the start" : "at " + (begin / 1000).toFixed(6) + " s") +
+  return (begin < 0 ? "from the start" : "at " + timeText(begin, 6)) +
       (end === Infinity ? ", no known end" : begin < 0 ? "" : ", for " + length);
 }
 
@@ -53,10 +53,13 @@ function addMessagesAroundProof(box, messages) {
   const diagram = newSvg();
   scroll.append(diagram);
   const legend = "These are the messages around the proof. Each column is a node, and time runs " +
-      "down. A dashed arrow is a lost message. Click a line to read its message. In the charts " +
-      "and bars, node 1 is n0, node 2 is n1, and so on.";
+      "down. A dashed arrow is a lost message. A blue line carries an operation of the proof. " +
+      "Click a line to read its message." +
+      (subject ? "" : " In the charts and bars, node 1 is n0, node 2 is n1, and so on.");
   box.append(make("p", legend, "soft"), scroll, words);
-  drawSpaceTime(diagram, messages, text => { words.textContent = text; });
+  drawSpaceTime(diagram, { ...messages, zero: subject?.began_us }, text => {
+    words.textContent = text.replace(/ to=(\d+)/, (_, node) => " to=" + messages.names?.[node]);
+  });
 }
 
 function addProofs() {
@@ -68,9 +71,13 @@ function addProofs() {
     box.id = "proof" + i;
     lines.append(make("summary", "The proof, with its lines in the logs", "soft"),
                  make("pre", why));
-    box.append(make("h3", "Why " + name + " is not linearizable"), proofTimeline(proof_bars),
-               make("p", (forgot ? "It has no disk, so it is expected to forget. " : "") + reason),
-               lines);
+    if (subject) { // its details have the reason and the lines
+      box.append(proofTimeline(proof_bars));
+    } else {
+      const excuse = forgot ? "It has no disk, so it is expected to forget. " : "";
+      box.append(make("h3", "Why " + name + " is not linearizable"), proofTimeline(proof_bars),
+                 make("p", excuse + reason), lines);
+    }
     section.append(box);
     section.hidden = false;
     if (proof) addMessagesAroundProof(box, proof);

@@ -46,7 +46,7 @@ function addCards() {
     byId("cards", HTMLElement).append(card);
   });
   const ofRuns = runs.flatMap(({ name, verdict, why, notes }) =>
-    [...new Set(verdict === 2 ? [why, ...notes] : notes)].map(note => name + ": " + note));
+    [...new Set(verdict === 2 && !subject ? [why, ...notes] : notes)].map(note => name + ": " + note));
   byId("notes", HTMLElement).append(...[...notes, ...ofRuns].map(note => make("p", note)));
 }
 
@@ -102,8 +102,8 @@ function markOf(run, key) {
 function addTable() {
   for (const key of /** @type {(keyof typeof columns)[]} */ (Object.keys(columns))) {
     const line = make("tr"), tag = key === "name" ? "th" : "td";
-    line.append(make(tag, columns[key]),
-                ...runs.map(run => make(tag, markOf(run, key) + cellText(run[key]))));
+    line.append(make(tag, subject && key === "name" ? "run" : columns[key]),
+                ...allRuns.map(run => make(tag, markOf(run, key) + cellText(run[key]))));
     byId("ledger", HTMLElement).append(line);
   }
 }

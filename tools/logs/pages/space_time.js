@@ -30,6 +30,7 @@
  * @property {Step[]} steps
  * @property {Arrow[]} arrows
  * @property {string[]} [names] of the columns; without them, the nodes' numbers
+ * @property {number} [zero] times are shown in seconds from here; without it, from the first step
  */
 
 /**
@@ -73,12 +74,15 @@ function addArrowToSvg(svg, x, y, toX, toY, look) {
  * @param {(words: string) => void} tell gets the log line of the step that the reader chooses
  */
 function drawSpaceTime(svg, data, tell) {
-  const left = 58, apart = 30, row = 19, steps = data.steps, first = steps[0].at;
+  const { steps, zero } = data, first = steps[0].at;
+  const left = zero === undefined ? 58 : 80, apart = 30, row = 19;
   const whole = Math.max(1, steps[steps.length - 1].at - first);
   /** @param {number} node */
   const xOf = node => left + 16 + node * apart;
   /** @param {number} us */
   const text = us => (us / 1000).toFixed(us < 10000 ? 2 : 0) + " ms";
+  /** @param {number} at */
+  const time = at => zero === undefined ? text(at - first) : ((at - zero) / 1e6).toFixed(6) + " s";
   const labels = xOf(data.nodes) + 14, add = addToSvg.bind(null, svg);
   svg.replaceChildren();
   const mark = add("rect", { class: "mark", width: 0, height: row });
@@ -113,9 +117,11 @@ function drawSpaceTime(svg, data, tell) {
       add("rect", { class: look, x: x - 4.5, y: y - 4.5, width: 9, height: 9,
                     rx: step.kind === "sync" ? 0 : 5 });
     }
-    add("text", { x: left, y: y + 4, "text-anchor": "end" }, text(step.at - first));
+    add("text", { x: left, y: y + 4, "text-anchor": "end" }, time(step.at));
     const standsOut = step.fault || step.label.startsWith("WRONG answer ");
-    add("text", { class: standsOut ? "fault" : "", x: labels, y: y + 4 }, step.label);
+    const carries = data.names && / with (\d|"c\d)/.test(step.label); // an operation of the proof
+    add("text", { class: standsOut ? "fault" : carries ? "carrier" : "", x: labels, y: y + 4 },
+        step.label);
     add("rect", { class: "line", y: y - row / 2, width: "100%", height: row }).onclick =
         () => choose(i);
   });
@@ -125,7 +131,8 @@ function drawSpaceTime(svg, data, tell) {
     const { step, y } = spots[chosen];
     mark.setAttribute("width", "100%");
     mark.setAttribute("y", String(y - row / 2));
-    tell("+" + text(step.at - first) + ", " + step.who + ": " + step.event + " " + step.rest);
+    tell((zero === undefined ? "+" : "") + time(step.at) + ", " + step.who + ": " + step.event +
+         " " + step.rest);
   };
   svg.onkeydown = event => {
     const way = { ArrowDown: 1, ArrowUp: -1 }[event.key];
@@ -136,6 +143,6 @@ function drawSpaceTime(svg, data, tell) {
   svg.setAttribute("role", "img");
   svg.setAttribute("aria-label", data.words + " The arrow keys read each step.");
   const longest = steps.reduce((most, step) => Math.max(most, step.label.length), 0);
-  svg.setAttribute("width", String(labels + (data.names ? 7 * longest : 150)));
+  svg.setAttribute("width", String(labels + (data.names ? 8 * longest : 150)));
   svg.setAttribute("height", String(y + row));
 }

@@ -47,7 +47,9 @@ json::value index_json(const std::optional<std::size_t>& index) {
 std::string fill_page(std::string_view page, const std::string& data) {
   std::string text{page};
   const auto put = [&text](std::string_view mark, std::string_view content) {
-    text.replace(text.find(mark), mark.size(), content);
+    if (const std::size_t at = text.find(mark); at != std::string::npos) {
+      text.replace(at, mark.size(), content);
+    }
   };
   put("@STYLE@", page_style);
   put("@SPACE_TIME@", space_time_script);

@@ -1,0 +1,149 @@
+// The reasons that the judge finds in a program's standard error.
+#include "tools/judge/diagnosis/error_file.h"
+
+#include <filesystem>
+#include <fstream>
+#include <iterator>
+#include <string>
+
+#include <boost/test/unit_test.hpp>
+
+#include "tests/tools/logs/history_files.h"
+
+namespace kv::judge {
+BOOST_AUTO_TEST_SUITE(tools_judge_errors)
+
+namespace {
+
+constexpr std::uint64_t small_limit = 1024 * 1024;
+
+const std::string python_thread = R"(Exception in thread Thread-1 (tick):
+Traceback (most recent call last):
+  File "/usr/lib/python3.11/threading.py", line 975, in run
+    self._target(*self._args, **self._kwargs)
+Sent: a line of another thread
+  File "mine.py", line 7, in tick
+    body["term"]
+    ~~~~^^^^^^^^
+Sent: one more
+KeyError: 'term'
+)";
+
+std::string log_lines(std::size_t count) {
+  std::string text;
+  while (count-- > 0) {
+    text += "Received: a heartbeat\n";
+  }
+  return text;
+}
+
+/// What the judge says after a crash. The file is called FILE in it.
+std::string said_about(const std::string& errors) {
+  const tools::HistoryFiles files;
+  ErrorFile file{files.add("n0.err", errors), small_limit};
+  std::set<std::string> told;
+  std::string text = file.traces_text("n0", told);
+  text += file.last_words_text();
+  for (std::size_t at = 0; (at = text.find(file.path())) != std::string::npos;) {
+    text.replace(at, file.path().size(), "FILE");
+  }
+  return text;
+}
+
+/// Also if many lines stand before and after it.
+void expect_trace(const std::string& trace, bool ends_a_thread, int line,
+                  const std::string& reason) {
+  const auto told = [&](int number) {
+    return std::string{"\nn0 has "} + (ends_a_thread ? "lost a thread" : "printed an error") +
+           ". The trace is in line " + std::to_string(number) + " of FILE: " + reason;
+  };
+  BOOST_TEST(said_about(trace) == told(line));
+  BOOST_TEST(said_about(log_lines(5000) + trace + log_lines(5000)) ==
+             told(5000 + line) + "\nIts last words in FILE: Received: a heartbeat");
+}
+
+}  // namespace
+
+BOOST_AUTO_TEST_CASE(python_names_its_exception_last) {
+  expect_trace(python_thread, true, 1, "KeyError: 'term'\n    File \"mine.py\", line 7, in tick");
+  expect_trace("Traceback (most recent call last):\n  File \"a.py\", line 1\n_queue.Empty\n", false,
+               1, "_queue.Empty\n    File \"a.py\", line 1");
+}
+
+BOOST_AUTO_TEST_CASE(go_names_its_panic_first) {
+  expect_trace(
+      "panic: runtime error: index out of range [3] with length 3\n\ngoroutine 7 [running]:\n"
+      "panic({0x4a, 0xc0})\n\t/usr/lib/go/src/runtime/panic.go:884 +0x212\n"
+      "main.(*Raft).commit(0xc000, {0x1, 0x2})\n\t/src/raft.go:88 +0x1d\n"
+      "created by main.main\n\t/src/main.go:20 +0x25\nexit status 2\n",
+      false, 1,
+      "panic: runtime error: index out of range [3] with length 3\n    /src/raft.go:88 +0x1d");
+  expect_trace("fatal error: concurrent map writes\n\ngoroutine 1 [running]:\nmain.main()\n", false,
+               1, "fatal error: concurrent map writes");
+}
+
+BOOST_AUTO_TEST_CASE(rust_has_an_old_and_a_new_form) {
+  const std::string note = "note: run with `RUST_BACKTRACE=1` environment variable\n";
+  expect_trace("thread '<unnamed>' (12) panicked at a.rs:1:4:\nno leader\n" + note, true, 1,
+               "thread '<unnamed>' (12) panicked at a.rs:1:4: no leader");
+  expect_trace("thread 'main' panicked at 'no leader', a.rs:1:4\n" + note, false, 1,
+               "thread 'main' panicked at 'no leader', a.rs:1:4");
+}
+
+BOOST_AUTO_TEST_CASE(java_and_node_have_frames_after_the_exception) {
+  expect_trace(
+      "Exception in thread \"timer\" java.lang.RuntimeException: x\n"
+      "\tat java.base/java.util.Objects.check(Objects.java:1)\n\tat Raft.tick(Raft.java:9)\n"
+      "Caused by: java.io.IOException: y\n\t... 1 more\n",
+      true, 1,
+      "Exception in thread \"timer\" java.lang.RuntimeException: x Caused by: "
+      "java.io.IOException: y\n    at Raft.tick(Raft.java:9)");
+  expect_trace(
+      "/a.js:1\nlog[9].term\n       ^\n\nTypeError: Cannot read properties of undefined\n"
+      "    at vote (/a.js:1:8)\n    at node:internal/main:1:1\n\nNode.js v20.1.0\n",
+      false, 5, "TypeError: Cannot read properties of undefined\n    at vote (/a.js:1:8)");
+}
+
+BOOST_AUTO_TEST_CASE(ruby_and_cpp_need_one_or_two_lines) {
+  const std::string ruby = "a.rb:3:in `tick': boom (RuntimeError)";
+  expect_trace(
+      "#<Thread:0x1 a.rb:1 run> terminated with exception (report_on_exception is true):\n" + ruby +
+          "\n\tfrom a.rb:1:in `block in <main>'\n",
+      true, 1, ruby);
+  expect_trace(ruby + "\n", false, 1, ruby);
+  expect_trace("terminate called after throwing an instance of 'X'\n  what():  map::at\n", false, 1,
+               "terminate called after throwing an instance of 'X' what():  map::at");
+}
+
+BOOST_AUTO_TEST_CASE(a_lost_thread_is_shown_between_exceptions_that_were_caught) {
+  const auto caught = [](const std::string& name) {
+    return "Traceback (most recent call last):\n  File \"a.py\", line 1\n" + name + "Error\n";
+  };
+  const std::string said = said_about(caught("A") + python_thread + caught("B") + caught("C"));
+  BOOST_TEST(said.starts_with("\nn0 has lost a thread. The trace is in line 4 "), said);
+  BOOST_TEST(said.find("CError") != std::string::npos, said);
+}
+
+BOOST_AUTO_TEST_CASE(without_a_trace_the_last_line_is_shown_as_text) {
+  BOOST_TEST(said_about("Error: no leader yet\nbye \x1b[2J") ==
+             "\nIts last words in FILE: bye ?[2J");
+  BOOST_TEST(said_about("") == "\nIts standard error, FILE, has no reason.");
+}
+
+BOOST_AUTO_TEST_CASE(a_trace_returns_to_a_file_that_was_emptied) {
+  const tools::HistoryFiles files;
+  ErrorFile file{files.add("n0.err", python_thread + log_lines(50000)), small_limit};
+  file.watch();
+  BOOST_TEST(std::filesystem::file_size(file.path()) < 100U);
+  std::ofstream{file.path(), std::ios::app} << "panic: later\n";
+  std::set<std::string> told;
+  const std::string said = file.traces_text("n0", told);
+  BOOST_TEST(said.find("near the end of " + file.path() + ": KeyError") != std::string::npos, said);
+  BOOST_TEST(said.ends_with("in line 2 of " + file.path() + ": panic: later"), said);
+  std::ifstream kept{file.path()};
+  const std::string text{std::istreambuf_iterator<char>{kept}, {}};
+  BOOST_TEST(text.find("    body[\"term\"]\n") != std::string::npos, text);
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+}  // namespace kv::judge

@@ -1,0 +1,63 @@
+// Recognizes the clients' requests in the messages between nodes, without knowing their protocol.
+//
+// A message carries a write if it has the written value anywhere in its line, and a read if it has
+// the client's name. A small value such as 0 could be a term or an index, so it counts only beside
+// its key.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string_view>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "tools/maelstrom/message.h"
+
+namespace kv::judge {
+
+/// Indexes of requests. It takes a bit for each from the lowest to the highest, because some
+/// programs send their whole log in every message.
+class RequestSet {
+ public:
+  RequestSet() = default;
+  explicit RequestSet(const std::vector<std::size_t>& indexes);
+
+  bool contains(std::size_t index) const {
+    return index >= first_ && index - first_ < bits_.size() && bits_[index - first_];
+  }
+  std::size_t bytes() const { return bits_.size() / 8; }
+
+ private:
+  std::size_t first_ = 0;
+  std::vector<bool> bits_;
+};
+
+class CarriedRequests {
+ public:
+  /// Gives a client's request the next index. It ignores the messages of services.
+  void add(const maelstrom::Message& request);
+  std::optional<std::size_t> index_of(std::uint64_t client, std::int64_t msg_id) const;
+
+  /// Of the requests so far. `line` is the whole text of `message`.
+  RequestSet find_in(const maelstrom::Message& message, std::string_view line) const;
+
+ private:
+  using Indexes = std::vector<std::size_t>;
+  using Pair = std::pair<std::int64_t, std::int64_t>;
+
+  void find_in_text(std::string_view line, Indexes& found) const;
+  void find_small_in(const boost::json::object& object, Indexes& found) const;
+  void find_small_in(const boost::json::value& value, Indexes& found) const;
+  void find_small(std::optional<std::int64_t> key, const boost::json::value& value,
+                  Indexes& found) const;
+
+  std::map<std::pair<std::uint64_t, std::int64_t>, std::size_t> indexes_;  // by client and msg_id
+  std::unordered_map<std::uint64_t, std::size_t> writes_;                  // by the value
+  std::multimap<Pair, std::size_t> small_writes_;                          // by key and value
+  std::unordered_map<std::uint64_t, std::size_t> reads_;                   // each client's latest
+};
+
+}  // namespace kv::judge

@@ -1,0 +1,67 @@
+// Notices lines that the judge accepts and Maelstrom does not. They don't change the verdict.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "common/core/ids.h"
+#include "tools/maelstrom/message.h"
+
+namespace kv::judge {
+
+class MaelstromRules {
+ public:
+  struct Line {
+    NodeId node;
+    std::uint64_t number = 0;
+    std::string_view text;  // as it was printed
+  };
+
+  explicit MaelstromRules(std::uint32_t nodes) : nodes_(nodes) {}
+
+  /// A node gets this message. Each client numbers its requests from 1.
+  void note_request(const maelstrom::Message& request);
+  /// `message` is null for an empty line.
+  void check_line(const Line& line, const maelstrom::Message* message);
+
+  /// For each broken rule: the first line, and how many more there are. Empty if there is none.
+  std::string report() const;
+
+ private:
+  enum class Rule : std::uint8_t {
+    empty_line,
+    byte_order_mark,
+    envelope,
+    source,
+    destination,
+    service_type,
+    in_reply_to,
+    extra_field,
+    whole_number
+  };
+  struct Breach {
+    Rule rule = Rule::empty_line;
+    std::string why;
+  };
+  struct Tally {
+    std::string place;
+    std::string why;
+    std::string excerpt;
+    std::uint64_t lines = 0;
+    std::pair<NodeId, std::uint64_t> last;  // of them: its node and number
+  };
+
+  void count(const Line& line, Breach breach);
+  bool exists(std::string_view name) const;
+  void check_answer(const Line& line, const maelstrom::Message& answer, std::int64_t last_msg_id);
+
+  const std::uint32_t nodes_;
+  std::map<std::string, std::int64_t, std::less<>> last_msg_ids_{{"c0", 1}};  // c0 sends init
+  std::map<Rule, Tally> tallies_;
+};
+
+}  // namespace kv::judge
