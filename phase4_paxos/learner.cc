@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "common/core/varint.h"
+#include "common/kv/groups/command_group.h"
 #include "common/wire/logfmt.h"
 #include "phase4_paxos/replica/command_batch.h"
 #include "phase4_paxos/replica/operation_notes.h"
@@ -131,11 +132,7 @@ void Learner::apply_batch(Slot slot, ByteView batch, RoleOutput* output) {
   }
   const bool notes = output != nullptr && output->notes(Level::debug);
   while (read_command(commands, entry_.command)) {
-    if (replied == nullptr && !notes) {
-      state_.machine->apply(entry_);
-      continue;
-    }
-    state_.machine->apply(entry_, reply_);
+    state_.machine->apply(entry_, reply_, replied != nullptr || notes ? SIZE_MAX : 0);
     if (notes) {
       note_applied(entry_.command, reply_, slot, *output);
     }
@@ -143,6 +140,7 @@ void Learner::apply_batch(Slot slot, ByteView batch, RoleOutput* output) {
       replied->replies.push_back(reply_);
     }
   }
+  free_if_long(reply_);
 }
 
 /// Section 3, the end: the state after this slot determines the voters of the slot that is

@@ -106,7 +106,7 @@ class Raft {
   // The owner's requests:
 
   /// Adds an entry to the leader's log. It leaves with the next tick(). check() that it leads.
-  /// `clients`: so many wait for it.
+  /// `clients` is the number of clients that wait for the entry.
   Index propose(Instant now, EntryKind kind, ByteView payload, std::size_t clients = 1);
   /// Raft 6: changes the configuration by way of a joint one; the final one follows automatically.
   /// Returns null, or the reason: it does not lead, or the last change is still running.

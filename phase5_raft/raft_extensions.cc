@@ -39,7 +39,7 @@ bool Raft::ask_to_confirm(const Follower& follower, Effects& out) const {
 }
 
 /// The answer needs no disk: this replica has voted in no later term, or its memory would have that
-/// term. Heartbeats settle different terms.
+/// term. A Confirm of another term is ignored.
 void Raft::on(Instant now, NodeId from, const Confirm& confirm, Effects& out) {
   now_ = now;
   if (confirm.term == term_ && disks_.speaks()) {

@@ -29,7 +29,7 @@ class ReplicaInbox {
   /// Null if the request was accepted; else the reason, and `request` is unchanged. With
   /// Wake::later it waits until the caller calls work_if_something().
   const char* add(WaitingRequest& request, Wake wake);
-  /// See InputQueue::join(). The request that it joins has the earlier `wake` of both.
+  /// See InputQueue::join(). With Wake::now it wakes the worker.
   bool join(const Command& command, Requester& requester, Wake wake);
   void allow_groups(bool allows);
   /// Adds all messages that there is room for, under one lock.

@@ -21,6 +21,8 @@ class GivenWrites {
     if (!origin.client.empty()) {
       std::uint64_t& highest = highest_[slot_of(origin)];
       highest = std::max(highest, number_of(origin));
+      const std::uint64_t hash = hash_of(origin.client, origin.sequence);
+      recent_[hash % recent_slots] = hash;
     }
   }
 
@@ -29,13 +31,22 @@ class GivenWrites {
     return !origin.client.empty() && number_of(origin) <= highest_[slot_of(origin)];
   }
 
+  /// Whether a write with this ID was added lately. It errs the other way, and forgets.
+  bool has_lately(const Origin& origin) const {
+    const std::uint64_t hash = hash_of(origin.client, origin.sequence);
+    return recent_[hash % recent_slots] == hash;
+  }
+
  private:
+  static constexpr std::size_t recent_slots = 4096;
+
   static std::size_t slot_of(const Origin& origin) { return hash_of(origin.client) % slots; }
   static std::uint64_t number_of(const Origin& origin) {
     return std::max<std::uint64_t>(origin.sequence, 1);  // 0 marks an unused slot
   }
 
   std::vector<std::uint64_t> highest_ = std::vector<std::uint64_t>(slots);
+  std::vector<std::uint64_t> recent_ = std::vector<std::uint64_t>(recent_slots);
 };
 
 }  // namespace kv::host

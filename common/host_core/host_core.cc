@@ -238,11 +238,12 @@ void HostCore::give_requests() {
   used_.request_bytes += bytes;
 }
 
-/// False if the commands of the group may have different fates before the Replica executes them.
+/// False if the commands of the group may have different fates before the Replica executes them. A
+/// retry goes alone too: the protocol lets further retries wait for it, so they don't fill the log.
 bool HostCore::may_give_whole(const Command& group, const Stamp& stamp) const {
   const bool may_wait_for_turn = group.verb == Verb::write_group && turn_waits_.may_hold();
   return takes_groups() && stamp.now_ms != Stamp::time_unknown && !may_wait_for_turn &&
-         !open_.refuses();
+         !open_.refuses() && !open_.has_retry(group);
 }
 
 void HostCore::split_first_request() {

@@ -47,7 +47,7 @@ class HostDriver {
   virtual void send(std::vector<Send>& sends) = 0;
   /// Exactly once for each request, with the `done` that it came with.
   virtual void answer(RequestId id, const Reply& reply, const Service::Done& done) = 0;
-  /// Changes for watchers, once the records before them are durable. It may take them.
+  /// Changes for watchers, right before the answers of their turn. It may take them.
   virtual void publish(std::vector<ChangeBatch>& /*changes*/) {}
   /// Whether a client has waited for changes since the last call.
   virtual bool is_watched() { return false; }

@@ -78,7 +78,7 @@ class InputQueue {
   /// True if the command has joined a request that waits; then `requester` is taken. Otherwise
   /// add() it.
   bool join(const Command& command, Requester& requester);
-  /// Until then, join() is false. See HostCore::takes_groups().
+  /// join() returns false until groups are allowed. See HostCore::takes_groups().
   void allow_groups(bool allows) { allows_groups_ = allows; }
   void add(PeerMessage message);
   void set_message_bytes_max(std::size_t bytes) { limits_.message_bytes_max = bytes; }

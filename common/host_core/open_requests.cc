@@ -55,6 +55,16 @@ std::vector<WaitingRequest> OpenRequests::split(const WaitingRequest& group) {
   return requests;
 }
 
+bool OpenRequests::has_retry(const Command& group) const {
+  bool found = false;
+  if (group.verb == Verb::write_group && !group.origin.client.empty()) {
+    for_each_command(group, [&](const Command& each) {
+      found = found || given_writes_.has_lately(each.origin);
+    });
+  }
+  return found;
+}
+
 /// Opens a request for one command of a group. The group must have left the table.
 OpenRequests::Open& OpenRequests::open_alone(const Open& group, Requester& requester) {
   const auto later = std::ranges::upper_bound(deadlines_, group.deadline, {},
@@ -154,9 +164,7 @@ void OpenRequests::finish_group(Open& group, const Reply& reply) {
       answer(requester.id, reply_after(reply.why == why_expired_at_repeat, own));
     }
   }
-  if (own.value.capacity() > group_bytes_max) {
-    free_bytes(own.value);
-  }
+  free_if_long(own);
 }
 
 void OpenRequests::tell(RequestId id, const Reply& reply, const Service::Done& done) {

@@ -31,6 +31,8 @@ class OpenRequests {
   void add(WaitingRequest& request);
   /// From now on the group's commands are requests of their own. None if it has its answer.
   std::vector<WaitingRequest> split(const WaitingRequest& group);
+  /// Whether a write of the group repeats one that the Replica has got lately.
+  bool has_retry(const Command& group) const;
   /// Of a group that is open.
   std::span<const Requester> requesters_of(RequestId group) const {
     return open_.at(group).requesters;

@@ -28,8 +28,8 @@ void TurnWaits::take_turns(std::vector<ChangeBatch>& batches, Instant now) {
       has_news = true;
     }
   }
+  std::erase_if(turns_, [now](const auto& each) { return each.second.until <= now; });
   if (has_news) {
-    std::erase_if(turns_, [now](const auto& each) { return each.second.until <= now; });
     std::erase_if(batches, [](const ChangeBatch& batch) {
       return batch.changes.empty() && batch.begins_after == 0;
     });

@@ -25,8 +25,8 @@ inline bool expired_before_request(const Reply& reply) {
 }
 
 /// The reply for the client, if this replica has `repeated` the write on its own. The first copy
-/// may have been executed before the session expired. The reply to a group has the reason too if
-/// one of its commands has.
+/// may have been executed before the session expired. A group's reply has this reason if any of its
+/// commands has it.
 inline Reply reply_after(bool repeated, Reply reply) {
   if (repeated && reply.why.starts_with(why_session_expired)) {
     reply.why = why_expired_at_repeat;

@@ -27,13 +27,6 @@ void begin_replies(Reply& reply) {
   reply.revision = 0;
 }
 
-/// Frees the memory of a long reply.
-void trim(Reply& reply) {
-  if (reply.value.capacity() > group_bytes_max) {
-    free_bytes(reply.value);
-  }
-}
-
 Bytes head_of(std::uint64_t applied, std::uint64_t checksum, LogTime time, std::uint64_t items,
               std::size_t sessions_bytes) {
   Bytes head;
@@ -52,7 +45,7 @@ StateMachine::StateMachine(SessionBounds bounds, std::uint64_t hash_seed)
 
 void StateMachine::apply(const Entry& entry, Reply& reply) {
   if (is_group(entry.command.verb)) {
-    return apply_group(entry, &reply);
+    return apply(entry, reply, SIZE_MAX);
   }
   mark_progress();
   encoded_.clear();
@@ -82,29 +75,22 @@ void StateMachine::read(const Command& command, Reply& reply) {
 
 // --- groups --------------------------------------------------------------------------------------
 
-void StateMachine::apply(const Entry& entry) {
-  if (is_group(entry.command.verb)) {
-    return apply_group(entry, nullptr);
+void StateMachine::apply(const Entry& entry, Reply& reply, std::size_t reply_bytes_max) {
+  if (!is_group(entry.command.verb)) {
+    return apply(entry, reply);
   }
-  apply(entry, grouped_reply_);
-  trim(grouped_reply_);
-}
-
-void StateMachine::apply_group(const Entry& group, Reply* reply) {
-  if (reply != nullptr) {
-    begin_replies(*reply);
-  }
-  grouped_.time = group.time;
-  for (GroupReader reader{group.command, grouped_.command}; reader.next();) {
+  begin_replies(reply);
+  grouped_.time = entry.time;
+  for (GroupReader reader{entry.command, grouped_.command}; reader.next();) {
     apply(grouped_, grouped_reply_);
-    if (reply != nullptr) {
-      append_reply(reply->value, grouped_reply_);
-      if (is_session_expired(grouped_reply_)) {
-        reply->why = why_session_expired;  // for reply_after()
-      }
+    if (reply.value.size() <= reply_bytes_max) {
+      append_reply(reply.value, grouped_reply_);
+    }
+    if (is_session_expired(grouped_reply_)) {
+      reply.why = why_session_expired;  // for reply_after()
     }
   }
-  trim(grouped_reply_);
+  free_if_long(grouped_reply_);
 }
 
 void StateMachine::read_group(const Command& group, Reply& reply) {
@@ -113,7 +99,7 @@ void StateMachine::read_group(const Command& group, Reply& reply) {
     read(grouped_.command, grouped_reply_);
     append_reply(reply.value, grouped_reply_);
   }
-  trim(grouped_reply_);
+  free_if_long(grouped_reply_);
 }
 
 // --- a snapshot out: head, sessions in parts, items, end -----------------------------------------

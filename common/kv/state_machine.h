@@ -61,10 +61,10 @@ class StateMachine {
   /// Applies the next entry and sets every field of `reply`. Pass each entry once. Retries of
   /// clients are entries of their own, and are not executed again; sessions.h says what they get. A
   /// time before that of an earlier entry counts as equal to it.
-  /// The commands of a group (groups/command_group.h) count as entries.
   void apply(const Entry& entry, Reply& reply);
-  /// The same if nobody here waits for the reply.
-  void apply(const Entry& entry);
+  /// The same, but the reply to a group (groups/command_group.h) is cut once it is longer than
+  /// `reply_bytes_max`. A group's commands count as entries.
+  void apply(const Entry& entry, Reply& reply, std::size_t reply_bytes_max);
   /// Answers a command that changes nothing, from the current state and without a log entry.
   void read(const Command& command, Reply& reply);
   /// For Effects::changes. Call it after each step that may have applied an entry.
@@ -115,7 +115,6 @@ class StateMachine {
     std::size_t sessions_done = 0;  // writing: bytes written; reading: bytes still to come
   };
 
-  void apply_group(const Entry& group, Reply* reply);
   void read_group(const Command& group, Reply& reply);
 
   static Bytes sealed(Progress& out, Part part, ByteView body);

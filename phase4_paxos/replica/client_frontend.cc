@@ -111,6 +111,7 @@ void ClientFrontend::gather(Instant now, RequestId id, const Command& command, b
   const std::size_t before = last.commands.size();
   append_command(last.commands, command, scratch_);
   last.requests.push_back(id);
+  last.command_count += commands_in(command);
   bytes_ += last.commands.size() - before;
 }
 
@@ -174,7 +175,7 @@ void ClientFrontend::hand_in(Instant now, RoleOutput& output) {
                                   .add("role", "desk")
                                   .add("event", "forward")
                                   .add("parcel", id.number)
-                                  .add("commands", next.requests.size())
+                                  .add("commands", next.command_count)
                                   .add("to", leader_.node)
                                   .text());
   }

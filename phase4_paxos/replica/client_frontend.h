@@ -81,6 +81,7 @@ class ClientFrontend {
     Instant since;
     /// All of them took effect, in a batch whose replies this replica missed.
     bool took_effect = false;
+    std::size_t command_count = 0;  // a request may be a group
   };
   struct Open {  // a batch that was sent
     Bytes message;

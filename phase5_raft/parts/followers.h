@@ -24,7 +24,7 @@ struct Follower {
   std::uint32_t unanswered = 0;  // messages since then that need an answer
   Instant moved{};               // when bytes of a long message last moved to or from it
   std::uint64_t round = 0;       // the last that it confirmed
-  std::uint64_t read_round = 0;  // the same from memory, which only counts for reads
+  std::uint64_t read_round = 0;  // the last in a Confirmed; it only counts for reads
   bool silent = false;           // its disk may not speak, so it does not count
 
   bool catches_up = false;       // it has installed a snapshot, and needs more log than others

@@ -29,7 +29,7 @@ class LeaderDisk {
     durable_ = recorded_ = last;
     clients_waiting_ = 0;
   }
-  /// So many clients wait for a new entry.
+  /// `clients` is the number of clients that wait for a new entry.
   void on_proposal(std::size_t clients) { clients_waiting_ += clients; }
 
   /// Entries up to here were returned as records.

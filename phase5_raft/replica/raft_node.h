@@ -146,6 +146,7 @@ class RaftNode final : private StateSnapshots {
   void flush_replies(Effects& out);
   std::size_t log_bytes_worth_keeping() const;
   void apply_committed(Effects& out);
+  std::size_t reply_bytes_wanted(const Origin& origin) const;
   void apply_one(const EntryView& entry, Effects& out);
   void look_for_truncated();
   void give_up_unseen(Effects& out);

@@ -15,7 +15,7 @@ namespace {
 
 constexpr const char* unseen_reply = "its reply was not seen here";
 
-/// The forwarder takes a longer answer from its own log. A group has so much for each command.
+/// For each command of an entry. The forwarder takes a longer answer from its own log.
 constexpr std::size_t forwarded_value_bytes_max = 4096;
 
 /// Whether it has a plain write of a key for which a script has its turn.
@@ -226,6 +226,7 @@ void RaftNode::apply_committed(Effects& out) {
     apply_one(raft_.log().at(applied_), out);
     sample();
   }
+  free_if_long(reply_);
   settle_earlier_terms(out);
   raft_.applied(applied_);
   raft_.trim_log(log_bytes_worth_keeping(), options_.image_log_bytes_max);
@@ -234,16 +235,24 @@ void RaftNode::apply_committed(Effects& out) {
   }
 }
 
+/// How much of the reply to the next entry someone will take.
+std::size_t RaftNode::reply_bytes_wanted(const Origin& origin) const {
+  if (!origin.client.empty() || !truncated_.empty() || forwarded_.may_await(origin)) {
+    return SIZE_MAX;
+  }
+  if (waiting_.empty() || waiting_.front().index != applied_) {
+    return 0;
+  }
+  const Waiting& waiting = waiting_.front();  // without an ID, no retry has joined it
+  return waiting.from.value == 0 ? SIZE_MAX : waiting.commands * forwarded_value_bytes_max;
+}
+
 void RaftNode::apply_one(const EntryView& entry, Effects& out) {
   if (entry.kind != EntryKind::command) {
     return;
   }
   check(read_log_command(entry.payload, entry_));  // the leader checked it before it proposed it
-  if (waiting_.empty() && truncated_.empty() && !forwarded_.may_await(entry_.command.origin)) {
-    machine_->apply(entry_);
-  } else {
-    machine_->apply(entry_, reply_);
-  }
+  machine_->apply(entry_, reply_, reply_bytes_wanted(entry_.command.origin));
   if (noting(Level::debug) && now_ != Instant{}) {
     note_op("apply", applied_, entry_.command, out);
   }

@@ -47,6 +47,7 @@ class GroupReader {
   /// Each command is read into `command`, which keeps its capacity and gets the group's stamp. Both
   /// must outlive the reader.
   GroupReader(const Command& group, Command& command);
+  GroupReader(Command&&, Command&) = delete;
 
   /// False at the end, or if the rest is invalid.
   bool next();
@@ -75,5 +76,11 @@ void for_each_command(const Command& command, Visit visit) {
 void append_reply(Bytes& replies, const Reply& reply);
 /// Removes the next reply, and sets every field of `reply`. False if there is no valid one.
 bool take_reply(ByteView& replies, Reply& reply);
+/// For a reply that is kept for its capacity. Call it after use.
+inline void free_if_long(Reply& reply) {
+  if (reply.value.capacity() > group_bytes_max) {
+    free_bytes(reply.value);
+  }
+}
 
 }  // namespace kv

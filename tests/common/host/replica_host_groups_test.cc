@@ -160,6 +160,18 @@ BOOST_AUTO_TEST_CASE(without_the_time_a_group_is_taken_apart) {
   BOOST_TEST((replies[0].status == Status::ok && replies[1].status == Status::ok));
 }
 
+BOOST_AUTO_TEST_CASE(a_retry_goes_alone_so_that_the_protocol_recognises_the_next_one) {
+  GroupingHost host;
+  Command first = put("k", "1");
+  first.origin = {.client = "c", .sequence = 1};
+  Command second = put("k", "2");
+  second.origin = {.client = "c", .sequence = 2};
+  host.running.ask(first);
+  host.ask_together({second, first});
+  BOOST_TEST(host.replica->requests == "put1 put1 put1 ");
+  BOOST_TEST(host.running.ask(get("k")).value == "2");
+}
+
 BOOST_AUTO_TEST_CASE(a_protocol_that_asks_for_it_answers_while_its_own_disk_works) {
   GroupingHost host;
   host.disk.hold_syncs();

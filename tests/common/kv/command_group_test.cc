@@ -88,7 +88,9 @@ BOOST_AUTO_TEST_CASE(a_group_has_the_effects_and_replies_of_its_commands_one_by_
 
     Reply reply;
     grouped.apply(entry, reply);
-    unasked.apply(entry);
+    Reply cut;
+    unasked.apply(entry, cut, 0);
+    BOOST_REQUIRE(replies_of_group(cut).size() == 1);
     BOOST_REQUIRE(reply.status == Status::ok && replies_of_group(reply) == replies);
     BOOST_REQUIRE(grouped.checksum() == alone.checksum() && unasked.checksum() == alone.checksum());
 
@@ -146,7 +148,7 @@ BOOST_AUTO_TEST_CASE(damaged_groups_execute_alike_and_a_group_of_reads_changes_n
     bytes.resize(random.chance(0.5) ? bytes.size() : random.below(bytes.size()));
     Reply reply;
     one.apply(entry, reply);
-    other.apply(entry);
+    other.apply(entry, reply, 0);
     entry.command.verb = Verb::read_group;
     one.read(entry.command, reply);
     BOOST_REQUIRE(one.checksum() == other.checksum() && one.size() == other.size());
