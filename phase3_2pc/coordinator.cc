@@ -201,6 +201,7 @@ void Coordinator::forget_finished() {
     entries_.pop_front();
     ++first_sequence_;
   }
+  resender_.cancel_before(first_sequence_);
 }
 
 void Coordinator::forget_all() {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/core/check.h"
+#include "common/core/hash.h"
 
 namespace kv::two_phase {
 namespace {
@@ -16,8 +17,16 @@ bool is_before(const Claim& waiter, const Claim& claim) {
 
 }  // namespace
 
+std::size_t LockTable::Hash::operator()(std::string_view key) const {
+  return key.empty() ? 0 : static_cast<std::size_t>(hash_of(key));
+}
+
 LockTable::Verdict LockTable::take(Claim& claim, Turned& turned) {
   check(!claim.holds && !claim.keys.empty());
+  if (!has_rivals(claim) && has_room_for(claim)) {  // the usual case
+    lock_keys(claim);
+    return Verdict::granted;
+  }
   const bool is_free = is_free_for(claim);
   if (is_free && has_room_for(claim)) {
     grant(claim, turned);
@@ -27,7 +36,7 @@ LockTable::Verdict LockTable::take(Claim& claim, Turned& turned) {
     return Verdict::dies;
   }
   for (const std::string& key : claim.keys) {
-    locks_[key].waiters.push_back(&claim);
+    locks_[Key{key.data(), key.size()}].waiters.push_back(&claim);
   }
   if (is_free) {
     wait_for_room(claim);
@@ -36,8 +45,8 @@ LockTable::Verdict LockTable::take(Claim& claim, Turned& turned) {
 }
 
 /// The locks whose holders and waiters conflict with the claim.
-std::vector<const LockTable::Lock*> LockTable::rivals_of(const Claim& claim) const {
-  std::vector<const Lock*> rivals;
+LockTable::Rivals LockTable::rivals_of(const Claim& claim) const {
+  Rivals rivals;
   if (claim.is_wide()) {
     for (const auto& [key, lock] : locks_) {
       rivals.push_back(&lock);
@@ -53,6 +62,12 @@ std::vector<const LockTable::Lock*> LockTable::rivals_of(const Claim& claim) con
     rivals.push_back(wide);
   }
   return rivals;
+}
+
+bool LockTable::has_rivals(const Claim& claim) const {
+  const auto is_claimed = [this](const std::string& key) { return find(key) != nullptr; };
+  return claim.is_wide() ? !locks_.empty()
+                         : find({}) != nullptr || std::ranges::any_of(claim.keys, is_claimed);
 }
 
 bool LockTable::is_free_for(const Claim& claim) const {
@@ -86,16 +101,20 @@ bool LockTable::has_room_for(const Claim& claim) const {
   return !claim.own() || (is_first && own_bytes_ < own_bytes_max_);
 }
 
-void LockTable::grant(Claim& claim, Turned& turned) {
+void LockTable::lock_keys(Claim& claim) {
   claim.holds = true;
   own_bytes_ += claim.bytes;
-  std::vector<Claim*> dying;
   for (const std::string& key : claim.keys) {
-    Lock& lock = locks_[key];
+    Lock& lock = locks_[Key{key.data(), key.size()}];
     check(lock.holder == nullptr);
     lock.holder = &claim;
     ++locked_;
   }
+}
+
+void LockTable::grant(Claim& claim, Turned& turned) {
+  lock_keys(claim);
+  std::vector<Claim*> dying;
   for (const Lock* const lock : rivals_of(claim)) {
     for (Claim* waiter : lock->waiters) {
       wait_no_more_for_room(*waiter);
@@ -117,6 +136,7 @@ void LockTable::grant(Claim& claim, Turned& turned) {
 }
 
 void LockTable::release(Claim& claim, Turned& turned) {
+  bool may_be_wanted = !claim.holds || claim.is_wide() || find({}) != nullptr;
   if (claim.holds) {
     claim.holds = false;
     claim.prepared = false;
@@ -128,12 +148,16 @@ void LockTable::release(Claim& claim, Turned& turned) {
       --locked_;
       if (lock->second.waiters.empty()) {
         locks_.erase(lock);
+      } else {
+        may_be_wanted = true;
       }
     }
   } else {
     leave_queues(claim);
   }
-  hand_on(claim, turned);
+  if (may_be_wanted) {
+    hand_on(claim, turned);
+  }
   use_room(turned);
 }
 

@@ -28,8 +28,11 @@
 #include <map>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 #include <vector>
+
+#include <boost/container/small_vector.hpp>
+#include <boost/container/string.hpp>
+#include <boost/unordered/unordered_flat_map.hpp>
 
 #include "phase3_2pc/messages.h"
 
@@ -48,7 +51,7 @@ using Ticket = std::uint64_t;
 struct Claim {
   std::vector<std::string> keys;  // sorted, each once
   Age age;
-  TxnId txn;              // foreign: the transaction
+  TxnId txn;              // foreign: the transaction; own: see OwnClaims::on_decided()
   Ticket ticket = 0;      // own: the update; 0: foreign
   std::size_t bytes = 0;  // own: how much it writes
   bool holds = false;
@@ -95,12 +98,19 @@ class LockTable {
   };
   struct Hash {
     using is_transparent = void;
-    std::size_t operator()(std::string_view key) const {
-      return std::hash<std::string_view>{}(key);
-    }
+    std::size_t operator()(std::string_view key) const;
   };
+  struct Equal {
+    using is_transparent = void;
+    bool operator()(std::string_view one, std::string_view other) const { return one == other; }
+  };
+  /// It has room for 22 bytes without an allocation; std::string has 15.
+  using Key = boost::container::string;
+  /// Valid until a key is added to the table.
+  using Rivals = boost::container::small_vector<const Lock*, 4>;
 
-  std::vector<const Lock*> rivals_of(const Claim& claim) const;
+  Rivals rivals_of(const Claim& claim) const;
+  bool has_rivals(const Claim& claim) const;
   bool is_free_for(const Claim& claim) const;
   bool may_wait(const Claim& claim) const;
   bool may_wait_for(const Claim& claim, const Claim& holder) const;
@@ -108,6 +118,7 @@ class LockTable {
   void wait_for_room(Claim& claim);
   void wait_no_more_for_room(Claim& claim);
   void use_room(Turned& turned);
+  void lock_keys(Claim& claim);
   void grant(Claim& claim, Turned& turned);
   void leave_queues(Claim& claim);
   void hand_on(const Claim& gone, Turned& turned);
@@ -115,7 +126,7 @@ class LockTable {
 
   Conflict conflict_;
   std::size_t own_bytes_max_;
-  std::unordered_map<std::string, Lock, Hash, std::equal_to<>> locks_;
+  boost::unordered_flat_map<Key, Lock, Hash, Equal> locks_;
   std::size_t locked_ = 0;  // keys
   std::size_t own_bytes_ = 0;
   std::map<Age, Claim*> lack_room_;

@@ -8,6 +8,7 @@
 #include <compare>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -17,6 +18,7 @@
 #include "common/core/check.h"
 #include "common/core/ids.h"
 #include "common/core/time.h"
+#include "common/core/varint.h"
 #include "common/kv/command.h"
 #include "common/kv/members/disk_identity.h"
 #include "common/wire/fields.h"
@@ -136,6 +138,8 @@ struct Transaction {
   std::uint32_t fingerprint = 0;
   Status outcome = Status::ok;
   Stamped stamped{};
+  /// The fields above as a short Prepare had them, so that its record needs no encoding. Or empty.
+  Bytes encoded{};
 
   Reply reply() const { return {outcome, stamped.reply_value, {}, stamped.reply_revision}; }
   bool operator==(const Transaction&) const = default;
@@ -177,6 +181,9 @@ struct Header {
   std::uint64_t mark_sequence = 0;
   std::uint64_t clock = 0;
   std::uint64_t list = 0;  // the version of the list: see MemberChanges
+  // From feature level 2 on; see SharedRounds:
+  std::uint64_t round = 0;  // the sender's last shared round; 0: it shares none now
+  bool has_writes = false;  // of its own clients, so it sends forwards in the next round
 
   static void fields(auto& self, auto& visit) {
     visit("boot", self.boot);
@@ -184,6 +191,10 @@ struct Header {
     visit("mark_sequence", self.mark_sequence);
     visit("clock", self.clock);
     visit("list", self.list);
+    if (!ends_here(self, self.round == 0)) {
+      visit("round", self.round);
+      visit("has_writes", self.has_writes);
+    }
   }
 };
 
@@ -558,6 +569,21 @@ template <typename Item>
 void append_item(Bytes& list, const Item& item) {
   wire::FieldWriter{list}("item", item);
 }
+inline void append_item(Bytes& list, const Transaction& transaction) {
+  if (transaction.encoded.empty()) {
+    wire::FieldWriter{list}("item", transaction);
+  } else {
+    write_string(list, transaction.encoded);
+  }
+}
+
+/// A ListMessage whose items are still encoded.
+struct ListView {
+  Header header;
+  ByteView items;  // each with its length: see read_string()
+};
+/// Nothing if the header is malformed, or an item is cut short.
+std::optional<ListView> list_in(ByteView body);
 
 // Names in release 0.2.0.
 using Pulse = Heartbeat;

@@ -73,6 +73,13 @@ struct TwoPhaseOptions {
   std::size_t transactions_max = 64 * 1024;   // begun and not finished at all members
   std::size_t forwards_max = 32 * 1024;       // updates that wait for their home
   std::size_t reads_waiting_max = 32 * 1024;  // GETs whose key is in doubt
+
+  // See SharedRounds:
+  std::size_t shared_round_min = 2;  // open transactions for each member
+  Duration near_round_trip =
+      std::chrono::milliseconds{5};  // with a slower link, no round is shared
+  Duration shared_step_timeout = std::chrono::milliseconds{100};
+  Duration sharing_pause = std::chrono::seconds{1};  // after such a timeout
 };
 
 }  // namespace kv::two_phase

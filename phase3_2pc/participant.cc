@@ -63,9 +63,7 @@ void Participant::on_prepare(Instant now, Transaction&& transaction, Effects& ou
   if (members_changing_) {
     return vote(txn, VoteValue::busy);
   }
-  auto held = std::make_unique<Held>();
-  held->claim = {.keys = keys_of(transaction), .age = transaction.age, .txn = txn};
-  held->transaction = std::move(transaction);
+  auto held = std::make_unique<Held>(std::move(transaction));
   held->since = now;
   LockTable::Turned turned;
   const LockTable::Verdict verdict = locks_.take(held->claim, turned);
@@ -169,7 +167,9 @@ void Participant::decide(Instant now, Held& held, bool commit, Effects& out) {
   }
   coordinators_.bury(txn, commit);
   witness_.decided(self_, txn, commit);
-  forwards_.on_outcome(held.transaction.asker, commit, held.transaction.reply(), out);
+  if (held.transaction.asker.node == self_) {
+    forwards_.on_outcome(held.transaction.asker, commit, held.transaction.reply(), out);
+  }
   note_outcome(out, options_.note_level, held.transaction, commit, now - held.since);
   drop(now, txn, out);
 }
@@ -194,7 +194,8 @@ void Participant::decide_unheld(const Decision& decision) {
 // --- in doubt ------------------------------------------------------------------------------------
 
 void Participant::ask_who_is_due(Instant now, Effects& out) {
-  while (!ask_dues_.empty() && ask_dues_.front().at <= now) {
+  // The timer of a decided transaction goes early, so that it wakes nobody.
+  while (!ask_dues_.empty() && (ask_dues_.front().at <= now || !holds(ask_dues_.front().txn))) {
     const AskDue due = ask_dues_.front();
     ask_dues_.pop_front();
     const auto held = held_.find(due.txn);
@@ -287,10 +288,10 @@ void Participant::on_header(NodeId from, const Header& header) {
   if (!coordinators_.on_header(from, header)) {
     return;
   }
-  for (const auto& [txn, held] : held_) {
-    if (txn.coordinator == from && held->claim.prepared) {
-      held->ask_at = Instant{};
-      ask_dues_.push_front({held->ask_at, txn});  // the node that can answer is back
+  for (const TxnId& txn : held_of({from})) {
+    if (Held& held = *held_.at(txn); held.claim.prepared) {
+      held.ask_at = Instant{};
+      ask_dues_.push_front({held.ask_at, txn});  // the node that can answer is back
     }
   }
 }
@@ -321,7 +322,8 @@ void Participant::settle(Instant now, LockTable::Turned& turned, Effects& out) {
       promise(now, *held->second, out);
     }
   }
-  turned = {};
+  turned.died.clear();
+  turned.granted.clear();
 }
 
 /// Releases a transaction that was not promised, or is decided.

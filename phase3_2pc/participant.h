@@ -23,8 +23,9 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <unordered_map>
 #include <vector>
+
+#include <boost/unordered/unordered_flat_map.hpp>
 
 #include "common/core/ids.h"
 #include "common/core/time.h"
@@ -126,6 +127,10 @@ class Participant {
   bool holds(const TxnId& txn) const { return held_.contains(txn); }
   /// Promised and not decided.
   std::size_t prepared() const { return prepared_; }
+  /// How many promises this process has given.
+  std::uint64_t promises() const { return last_promised_; }
+  /// Transactions of other coordinators that wait for their keys.
+  std::size_t waiting() const { return held_.size() - prepared_; }
   /// Promised, and asked about more than once without an answer.
   std::size_t in_doubt() const { return in_doubt_; }
   /// The age of the oldest of them when it was last asked about.
@@ -136,6 +141,10 @@ class Participant {
  private:
   /// A transaction of another coordinator. It waits for its keys, or is promised.
   struct Held {
+    explicit Held(Transaction&& prepared)
+        : claim{.keys = keys_of(prepared), .age = prepared.age, .txn = prepared.id},
+          transaction(std::move(prepared)) {}
+
     Claim claim;
     Transaction transaction;
     Instant since{};
@@ -177,7 +186,7 @@ class Participant {
   std::unique_ptr<CommittedState> state_;
   std::unique_ptr<CommittedState> frozen_state_;  // from before a crash, while a snapshot reads it
   LockTable locks_;
-  std::unordered_map<TxnId, std::unique_ptr<Held>> held_;
+  boost::unordered_flat_map<TxnId, std::unique_ptr<Held>, std::hash<TxnId>> held_;
   OwnClaims own_;
   LockTable::Turned turned_;  // of releases without a time; for catch_up()
   KnownCoordinators coordinators_;

@@ -43,9 +43,7 @@ void Participant::recover(RecordKind kind, ByteView body) {
 void Participant::recover_prepared(Transaction&& transaction) {
   const TxnId txn = transaction.id;
   coordinators_.see(txn);
-  auto held = std::make_unique<Held>();
-  held->claim = {.keys = keys_of(transaction), .age = transaction.age, .txn = txn};
-  held->transaction = std::move(transaction);
+  auto held = std::make_unique<Held>(std::move(transaction));
   LockTable::Turned turned;
   // A promised transaction had its locks, so it gets them again.
   check(locks_.take(held->claim, turned) == LockTable::Verdict::granted);
@@ -88,6 +86,8 @@ void Participant::start(Instant now) {
     held->ask_at = now;
     ask_dues_.push_back({now, txn});
   }
+  // The order of the table differs between platforms, and a simulated run must not.
+  std::ranges::sort(ask_dues_, {}, &AskDue::txn);
 }
 
 /// They hold their locks, so their order makes no difference.

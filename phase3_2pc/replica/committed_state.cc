@@ -1,6 +1,7 @@
 #include "phase3_2pc/replica/committed_state.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "common/core/check.h"
 #include "common/core/hash.h"
@@ -15,6 +16,8 @@ namespace {
 
 /// A part leaves out the ends of a value if it saves so many bytes.
 constexpr std::size_t kept_bytes_least = 1024;
+/// apply() frees the memory of longer changes.
+constexpr std::size_t reused_changes_bytes_max = 4096;
 
 std::size_t bytes_of(const std::vector<Part>& parts) {
   constexpr std::size_t overhead_bytes = 32;
@@ -141,9 +144,6 @@ void CommittedState::keep_ends(Part& part) const {
 }
 
 Bytes CommittedState::whole_value_of(const Part& part) const {
-  if (part.kept_front + part.kept_back == 0) {
-    return part.value;
-  }
   const ByteView old = item_of(store_.get(part.key).value_or("")).value;
   check(part.kept_front + part.kept_back <= old.size());  // Part::before was compared
   Item item = item_of(part.value);
@@ -152,6 +152,18 @@ Bytes CommittedState::whole_value_of(const Part& part) const {
       .append(old.substr(old.size() - static_cast<std::size_t>(part.kept_back)));
   item.value = value;
   return stored(item);
+}
+
+void CommittedState::fill_write(const Part& part, Changes::Write& write) const {
+  write.key = part.key;
+  write.revision = std::max(part.revision, oldest_revision);
+  if (part.change == Change::erase) {
+    write.stored.reset();
+  } else if (part.kept_front + part.kept_back == 0) {
+    write.stored = part.value;
+  } else {
+    write.stored = whole_value_of(part);
+  }
 }
 
 Part CommittedState::part_of(const std::string& key) const {
@@ -191,24 +203,30 @@ void CommittedState::apply(const Transaction& transaction) {
   mark_progress();
   see(transaction);
   const Stamped& stamped = transaction.stamped;
-  Changes changes{stamped.now_ms,
-                  std::max(stamped.revision, oldest_revision),
-                  stamped.erases_expired,
-                  stamped.flushed,
-                  {},
-                  stamped.events};
+  changes_.now_ms = stamped.now_ms;
+  changes_.revision = std::max(stamped.revision, oldest_revision);
+  changes_.erases_expired = stamped.erases_expired;
+  changes_.flushed = stamped.flushed;
+  changes_.events = stamped.events;
+  const auto changes_key = [](const Part& part) { return part.change != Change::none; };
+  changes_.writes.resize(
+      static_cast<std::size_t>(std::ranges::count_if(transaction.parts, changes_key)));
+  std::size_t bytes = stamped.events.size();
+  auto write = changes_.writes.begin();
   for (const Part& part : transaction.parts) {
-    if (part.change != Change::none) {
-      changes.writes.push_back(
-          {part.key,
-           part.change == Change::put ? std::optional{whole_value_of(part)} : std::nullopt,
-           std::max(part.revision, oldest_revision)});
+    if (changes_key(part)) {
+      fill_write(part, *write);
+      bytes += write->key.size() + (write->stored ? write->stored->size() : 0);
+      ++write;
     }
   }
-  store_.record(changes);
-  store_.commit(changes, [this](ByteView key, ByteView value, bool comes) {
+  store_.record(changes_);
+  store_.commit(changes_, [this](ByteView key, ByteView value, bool comes) {
     checksum_ += comes ? weight_of(key, value) : 0 - weight_of(key, value);
   });
+  if (bytes > reused_changes_bytes_max) {
+    std::exchange(changes_, {});  // an assignment could keep the memory
+  }
   ++applied_;
   if (!transaction.origin.client.empty()) {
     outcomes_.save(transaction.origin, transaction.fingerprint, transaction.outcome,

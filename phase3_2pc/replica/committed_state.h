@@ -96,11 +96,13 @@ class CommittedState {
   std::vector<Part> parts_of(const Command& command, std::vector<Changes::Write>& writes) const;
   void keep_ends(Part& part) const;
   Bytes whole_value_of(const Part& part) const;
+  void fill_write(const Part& part, Changes::Write& write) const;
   Part part_of(const std::string& key) const;
   static std::uint64_t weight_of(ByteView key, ByteView value);
 
   Store store_;
   Outcomes outcomes_;
+  Changes changes_;  // only for apply(): its strings keep their capacity
   std::uint64_t applied_ = 0;
   std::uint64_t checksum_ = 0;
   std::size_t frozen_keys_max_ = frozen_keys_usual;

@@ -4,6 +4,16 @@
 #include <tuple>
 
 namespace kv::two_phase {
+namespace {
+
+/// Where the tombstone of `txn` is, or belongs. Most transactions come in order.
+auto place_of_tombstone(auto& tombstones, const TxnId& txn) {
+  return tombstones.empty() || tombstones.back().txn < txn
+             ? tombstones.end()
+             : std::ranges::lower_bound(tombstones, txn, {}, &Vote::txn);
+}
+
+}  // namespace
 
 bool KnownCoordinators::on_header(NodeId from, const Header& header) {
   Known& known = known_[from];
@@ -14,7 +24,7 @@ bool KnownCoordinators::on_header(NodeId from, const Header& header) {
     known.mark_boot = header.mark_boot;
     known.mark_sequence = header.mark_sequence;
     const TxnId mark{from, known.mark_boot, known.mark_sequence};
-    known.tombstones.erase(known.tombstones.begin(), known.tombstones.lower_bound(mark));
+    known.tombstones.erase(known.tombstones.begin(), place_of_tombstone(known.tombstones, mark));
   }
   return is_back;
 }
@@ -25,7 +35,16 @@ void KnownCoordinators::see(const TxnId& txn) {
 }
 
 void KnownCoordinators::bury(const TxnId& txn, bool committed) {
-  known_[txn.coordinator].tombstones[txn] = committed ? VoteValue::yes : VoteValue::refused;
+  std::deque<Vote>& tombstones = known_[txn.coordinator].tombstones;
+  const Vote tombstone{txn, committed ? VoteValue::yes : VoteValue::refused};
+  const auto place = place_of_tombstone(tombstones, txn);
+  if (place == tombstones.end()) {
+    tombstones.push_back(tombstone);
+  } else if (place->txn == txn) {
+    *place = tombstone;
+  } else {
+    tombstones.insert(place, tombstone);
+  }
 }
 
 void KnownCoordinators::forget(const std::vector<NodeId>& left) {
@@ -39,8 +58,10 @@ std::optional<VoteValue> KnownCoordinators::tombstone_of(const TxnId& txn) const
   if (known == known_.end()) {
     return std::nullopt;
   }
-  const auto found = known->second.tombstones.find(txn);
-  return found == known->second.tombstones.end() ? std::nullopt : std::optional{found->second};
+  const std::deque<Vote>& tombstones = known->second.tombstones;
+  const auto place = place_of_tombstone(tombstones, txn);
+  return place == tombstones.end() || place->txn != txn ? std::nullopt
+                                                        : std::optional{place->value};
 }
 
 bool KnownCoordinators::is_before_mark(const TxnId& txn) const {
@@ -72,9 +93,7 @@ std::vector<KnownCoordinators::Saved> KnownCoordinators::save() const {
   for (const auto& [node, known] : known_) {
     Saved& saved = all.emplace_back();
     saved = {node.value, known.boot, known.mark_boot, known.mark_sequence, {}};
-    for (const auto& [txn, value] : known.tombstones) {
-      saved.tombstones.push_back({txn, value});
-    }
+    saved.tombstones.assign(known.tombstones.begin(), known.tombstones.end());
   }
   return all;
 }
@@ -85,9 +104,7 @@ void KnownCoordinators::restore(const std::vector<Saved>& all) {
     known.boot = saved.boot;
     known.mark_boot = saved.mark_boot;
     known.mark_sequence = saved.mark_sequence;
-    for (const Vote& tombstone : saved.tombstones) {
-      known.tombstones[tombstone.txn] = tombstone.value;
-    }
+    known.tombstones.assign(saved.tombstones.begin(), saved.tombstones.end());
   }
 }
 

@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <optional>
 #include <vector>
@@ -62,7 +63,7 @@ class KnownCoordinators {
     std::uint64_t boot = 0;
     std::uint64_t mark_boot = 0;
     std::uint64_t mark_sequence = 0;
-    std::map<TxnId, VoteValue> tombstones;
+    std::deque<Vote> tombstones;  // by their transactions
   };
 
   std::map<NodeId, Known> known_;

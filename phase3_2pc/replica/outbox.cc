@@ -7,6 +7,9 @@
 namespace kv::two_phase {
 namespace {
 
+/// A new list has room for this many bytes, so that most lists grow once or never.
+constexpr std::size_t list_bytes_first = 512;
+
 /// Builds a ListMessage or ListRecord from encoded items.
 Bytes assemble(char kind, ByteView header, std::uint64_t items, ByteView list) {
   Bytes bytes;
@@ -46,13 +49,14 @@ Outbox::List& Outbox::record_list(RecordKind kind) {
   if (records_.empty() || records_.back().kind != kind ||
       records_.back().list.bytes.size() >= list_bytes_aim) {
     records_.push_back({kind, {}});
+    records_.back().list.bytes.reserve(list_bytes_first);
   }
   return records_.back().list;
 }
 
 Outbox::List& Outbox::list(Lists& lists) {
   if (lists.empty() || lists.back().bytes.size() >= list_bytes_aim) {
-    lists.emplace_back();
+    lists.emplace_back().bytes.reserve(list_bytes_first);
   }
   return lists.back();
 }
@@ -64,6 +68,27 @@ Outbox::Box& Outbox::box(NodeId to) {
     return nowhere_;
   }
   return boxes_[static_cast<std::size_t>(found - peers_.begin())];
+}
+
+void Outbox::hold_forwards(bool holds) {
+  gathered_ = gathered_ || (holds_forwards_ && !holds);
+  holds_forwards_ = holds;
+}
+
+void Outbox::forward_to_all() {
+  for (Box& each : boxes_) {
+    if (each.forwards.empty()) {
+      each.forwards.emplace_back();
+    }
+  }
+  gathered_ = forwards_leave_ = true;
+}
+
+void Outbox::prepare_to_all() {
+  if (prepares_.empty()) {
+    prepares_.emplace_back();
+  }
+  gathered_ = true;
 }
 
 void Outbox::heartbeat(const Heartbeat& heartbeat) {
@@ -116,7 +141,9 @@ void Outbox::flush(NodeId self, const Header& header, Later later, Effects& out)
   for (std::size_t i = 0; i < peers_.size(); ++i) {
     Box& box = boxes_[i];
     send_one(peers_[i], MessageKind::inquire, box.inquiries, head, false, out);
-    send_one(peers_[i], MessageKind::forward, box.forwards, head, true, out);
+    if (!holds_forwards_ || forwards_leave_) {
+      send_one(peers_[i], MessageKind::forward, box.forwards, head, true, out);
+    }
     send_one(peers_[i], MessageKind::forward_reply, box.replies, head, true, out);
     send_one(peers_[i], MessageKind::decide, box.decisions, head, true, out);
     send_one(peers_[i], MessageKind::prepare, box.prepares, head, true, out);
@@ -143,7 +170,7 @@ void Outbox::flush(NodeId self, const Header& header, Later later, Effects& out)
   to_self_.clear();
   told_.clear();
   has_acks_ = has_acks_ && !with_records;
-  prepares_wait_ = gathered_ = records_urge_ = false;
+  prepares_wait_ = forwards_leave_ = gathered_ = records_urge_ = false;
 }
 
 void Outbox::flush_records(Effects& out) {

@@ -49,6 +49,14 @@ class Outbox {
   /// Prepares must wait for this turn's records. A coordinator that presumes commit needs this.
   void hold_prepares() { prepares_wait_ = true; }
 
+  // For SharedRounds:
+  /// While true, forwards leave only after forward_to_all().
+  void hold_forwards(bool holds);
+  /// The next flush sends each peer its forwards, or an empty list.
+  void forward_to_all();
+  /// The next flush sends all peers the Prepares, or an empty list.
+  void prepare_to_all();
+
   // To one node. Dropped if it is no peer any more.
   void prepare_again(NodeId to, const Transaction& transaction) {
     add(list(box(to).prepares), transaction);
@@ -61,7 +69,10 @@ class Outbox {
     has_acks_ = true;
   }
   void inquire(NodeId to, const TxnId& txn) { add(list(box(to).inquiries), txn); }
-  void forward(NodeId to, const Forward& forward) { add(list(box(to).forwards), forward); }
+  void forward(NodeId to, const Forward& forward) {
+    append_to(list(box(to).forwards), forward);
+    gathered_ = gathered_ || !holds_forwards_;
+  }
   void reply(NodeId to, const ForwardReply& reply) { add(list(box(to).replies), reply); }
   void heartbeat(const Heartbeat& heartbeat);
   void heartbeat_to(NodeId to, const Heartbeat& heartbeat);
@@ -164,6 +175,8 @@ class Outbox {
   std::vector<Bytes> heartbeats_;
   std::vector<Bytes> to_self_;
   bool prepares_wait_ = false;
+  bool holds_forwards_ = false;
+  bool forwards_leave_ = false;  // with the next flush, although they are held
   bool gathered_ = false;
   bool records_urge_ = false;
   bool has_acks_ = false;

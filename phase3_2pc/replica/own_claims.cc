@@ -1,5 +1,7 @@
 #include "phase3_2pc/replica/own_claims.h"
 
+#include <algorithm>
+
 #include "common/core/check.h"
 #include "phase3_2pc/replica/committed_state.h"
 
@@ -7,12 +9,11 @@ namespace kv::two_phase {
 
 LockTable::Verdict OwnClaims::take(Ticket ticket, Age age, const Command& command,
                                    LockTable::Turned& turned) {
-  auto claim = std::make_unique<Claim>();
-  *claim = {.keys = keys_of(command),
-            .age = age,
-            .txn = {},
-            .ticket = ticket,
-            .bytes = value_bytes_of(command)};
+  auto claim = std::make_unique<Claim>(Claim{.keys = keys_of(command),
+                                             .age = age,
+                                             .txn = {},
+                                             .ticket = ticket,
+                                             .bytes = value_bytes_of(command)});
   const LockTable::Verdict verdict = locks_.take(*claim, turned);
   if (verdict != LockTable::Verdict::dies) {
     check(claims_.emplace(ticket, std::move(claim)).second);
@@ -27,35 +28,44 @@ void OwnClaims::release(Ticket ticket, LockTable::Turned& turned) {
   }
   unlock(*found->second, turned);
   claims_.erase(found);
-  decided_.erase(ticket);
   std::erase(granted_, ticket);
 }
 
 void OwnClaims::release_undecided(LockTable::Turned& turned) {
-  for (const auto& [ticket, claim] : claims_) {
-    if (!decided_.contains(ticket)) {
-      unlock(*claim, turned);
-    }
+  const std::vector<Ticket> undecided = tickets(false);
+  for (const Ticket ticket : undecided) {
+    unlock(*claims_.at(ticket), turned);
   }
   std::erase_if(turned.granted, [](const Claim* claim) { return claim->own(); });
-  std::erase_if(claims_, [this](const auto& each) { return !decided_.contains(each.first); });
+  for (const Ticket ticket : undecided) {
+    claims_.erase(ticket);
+  }
   granted_.clear();
 }
 
 void OwnClaims::release_decided(LockTable::Turned& turned) {
-  for (const auto& [ticket, txn] : decided_) {
-    const auto found = claims_.find(ticket);
-    check(found != claims_.end());
-    witness_.committed(txn);
-    unlock(*found->second, turned);
-    claims_.erase(found);
+  for (const Ticket ticket : tickets(true)) {
+    Claim& claim = *claims_.at(ticket);
+    witness_.committed(claim.txn);
+    unlock(claim, turned);
+    claims_.erase(ticket);
   }
-  decided_.clear();
+}
+
+/// Oldest first.
+std::vector<Ticket> OwnClaims::tickets(bool are_decided) const {
+  std::vector<Ticket> found;
+  for (const auto& [ticket, claim] : claims_) {
+    if ((claim->txn != TxnId{}) == are_decided) {
+      found.push_back(ticket);
+    }
+  }
+  std::ranges::sort(found);
+  return found;
 }
 
 void OwnClaims::clear() {
   claims_.clear();
-  decided_.clear();
   granted_.clear();
 }
 

@@ -6,11 +6,11 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <memory>
-#include <unordered_map>
 #include <utility>
 #include <vector>
+
+#include <boost/unordered/unordered_flat_map.hpp>
 
 #include "common/core/ids.h"
 #include "common/kv/command.h"
@@ -36,20 +36,20 @@ class OwnClaims {
   std::vector<Ticket> take_granted() { return std::exchange(granted_, {}); }
 
   /// The ticket's changes are applied, and its commit record is on its way to the disk.
-  void on_decided(Ticket ticket, const TxnId& txn) { decided_.emplace(ticket, txn); }
+  void on_decided(Ticket ticket, const TxnId& txn) { claims_.at(ticket)->txn = txn; }
   void release_undecided(LockTable::Turned& turned);
   void release_decided(LockTable::Turned& turned);
   /// Forgets all claims. The caller clears the LockTable.
   void clear();
 
  private:
+  std::vector<Ticket> tickets(bool are_decided) const;
   void unlock(Claim& claim, LockTable::Turned& turned);
 
   const NodeId self_;
   LockTable& locks_;
   const OptionalWitness witness_;
-  std::unordered_map<Ticket, std::unique_ptr<Claim>> claims_;
-  std::map<Ticket, TxnId> decided_;
+  boost::unordered_flat_map<Ticket, std::unique_ptr<Claim>> claims_;
   std::vector<Ticket> granted_;
 };
 

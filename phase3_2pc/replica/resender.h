@@ -39,6 +39,12 @@ class Resender {
   void schedule(Instant now, std::uint64_t sequence) {
     timers_.push_back({now + options_.resend_after, sequence});
   }
+  /// The transactions before this sequence are finished. Their timers would wake for nothing.
+  void cancel_before(std::uint64_t sequence) {
+    while (!timers_.empty() && timers_.front().sequence < sequence) {
+      timers_.pop_front();
+    }
+  }
   /// Removes a timer that has expired, and returns its sequence. Its transaction may be finished.
   std::optional<std::uint64_t> next_due(Instant now);
   Instant wake_at(bool has_recovered) const {

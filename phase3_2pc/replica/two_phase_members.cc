@@ -257,6 +257,9 @@ void TwoPhaseReplica::on_lease(Instant now, NodeId from, MessageKind kind,
   }
   if (kind == MessageKind::lease_grant) {
     lease_.on_grant(now, from, message);
+    if (message.process == process_id_) {
+      rounds_.on_round_trip(now, from, now - message.asked);
+    }
     lease_.count_grants(changes_.now(), changes_.pending());
   } else if (takes_part() && !changes_.takes_for_dead(from)) {
     lease_.grant(now, from, message, identity_.disk());

@@ -3,20 +3,16 @@
 #include <algorithm>
 
 #include "common/core/check.h"
-#include "common/core/hash.h"
 #include "common/core/random.h"
-#include "common/kv/command_bytes.h"
 #include "common/kv/members/fresh_id.h"
-#include "common/kv/members/member_rules.h"
-#include "common/kv/program.h"
-#include "common/kv/store.h"
 #include "common/wire/introduction.h"
 #include "phase3_2pc/replica/notes.h"
 
 namespace kv::two_phase {
 namespace {
 
-constexpr std::size_t early_requests_max = 1024;
+/// A longer transaction is encoded again for its record, so that its values are in memory once.
+constexpr std::size_t kept_encoding_bytes_max = 1024;
 
 std::vector<NodeId> without(std::vector<NodeId> members, NodeId self) {
   std::erase(members, self);
@@ -25,27 +21,6 @@ std::vector<NodeId> without(std::vector<NodeId> members, NodeId self) {
 
 bool is_about_members(MessageKind kind) {
   return kind > MessageKind::durable;
-}
-
-/// Reads, and updates that need no transaction if they change nothing: see CommittedState::plan().
-bool may_be_answered_alone(const Command& command) {
-  return !changes_something(command.verb) ||
-         (command.verb != Verb::put && command.origin.client.empty());
-}
-
-/// Not if its answer is a value, or was too long before.
-bool may_forward(const Command& command) {
-  if (command.verb == Verb::update) {
-    return !attempt_of(command.value).value_or(Attempt{}).stays;
-  }
-  return command.verb != Verb::view && command.verb != Verb::expire && command.verb != Verb::backup;
-}
-
-/// Why `update` can't be sent to its key's home; null if it can. A message that is too long would
-/// be lost, with all updates in it.
-const char* refusal_to_forward(const Command& update) {
-  const char* const why = refusal_of(update);
-  return why == nullptr && bytes_of(update) > command_bytes_max ? "the update is too long" : why;
 }
 
 /// Tells the peers the round trip of this replica's slowest link, since their requests wait for it
@@ -73,6 +48,10 @@ TwoPhaseReplica::TwoPhaseReplica(NodeId self, const std::vector<NodeId>& members
       coordinator_(self, options_, participant_, outbox_),
       replies_(self, options_, outbox_),
       scheduler_(self, options_, {coordinator_, participant_, peer_health_, replies_, outbox_}),
+      rounds_(options_, {coordinator_, participant_, forwards_, scheduler_, outbox_},
+              [this](Instant now, NodeId from, ByteView body, Effects& out) {
+                route(now, from, MessageKind::prepare, body, out);
+              }),
       identity_(self, members,
                 {.all_founders = true,
                  .listen = options_.listen,
@@ -105,95 +84,6 @@ void TwoPhaseReplica::start(Instant now, Effects& out) {
   begin_process();
   heartbeat_at_ = now;
   flush(now, out);
-}
-
-NodeId TwoPhaseReplica::home_of(std::string_view key) const {
-  const std::vector<DiskOfMember>& members = changes_.now().members;
-  return members[hash_of(key) % members.size()].node;
-}
-
-// --- requests ------------------------------------------------------------------------------------
-
-void TwoPhaseReplica::request(Instant now, RequestId id, const Command& command, Effects& out) {
-  if (is_halted()) {
-    return refuse_early(id, out);
-  }
-  participant_.catch_up(now, out);
-  lease_.see_time(now);
-  if (!can_take(command)) {
-    if (must_wait(command) && early_.size() < early_requests_max) {
-      early_.push_back({now + options_.request_patience, id, command});
-    } else {
-      refuse_early(id, out);
-    }
-    return;
-  }
-  // A promised transaction may be committed and answered elsewhere. So a backup locks all keys: it
-  // freezes the store when all promises are decided.
-  const bool needs_one_moment = command.verb == Verb::view || begins_backup(command);
-  if (changes_something(command.verb) || (needs_one_moment && participant_.must_lock(command))) {
-    return update(now, id, command, out);
-  }
-  if (!alive_.participant) {
-    out.answers.push_back({id, {Status::unavailable, {}, "the participant is down"}});
-    return;
-  }
-  participant_.read(now, id, command, out);
-}
-
-/// The lease is needed when a request arrives. If the answer comes later, it still shows a state
-/// from after that instant, and from before this replica's removal.
-bool TwoPhaseReplica::can_take(const Command& command) const {
-  return serves() && (lease_.is_held() || !may_be_answered_alone(command));
-}
-
-void TwoPhaseReplica::refuse_early(RequestId id, Effects& out) const {
-  std::string why = "some replicas have not answered yet";
-  if (is_halted()) {
-    why = why_too_old(feature_level(), options_.feature_level_max);
-  } else if (is_out()) {
-    why =
-        "this replica is no member: it lost its disk or the data on it, or was removed, or is not "
-        "added yet";
-  } else if (serves()) {
-    why = "this replica has no lease: too few others answer, and they may have removed it";
-  }
-  out.answers.push_back({id, {Status::unavailable, {}, std::move(why)}});
-}
-
-/// Requests that waited: this replica can take them now, it never will, or they have timed out.
-void TwoPhaseReplica::see_to_early(Instant now, Effects& out) {
-  while (!early_.empty() && (!must_wait(early_.front().command) ||
-                             early_.front().deadline <= outbox_.slack().passed(now))) {
-    const Early early = std::move(early_.front());
-    early_.pop_front();
-    if (can_take(early.command)) {
-      request(now, early.id, early.command, out);
-    } else {
-      refuse_early(early.id, out);
-    }
-  }
-}
-
-void TwoPhaseReplica::update(Instant now, RequestId id, const Command& command, Effects& out) {
-  if (!alive_.coordinator) {
-    out.answers.push_back({id, {Status::unavailable, {}, "the coordinator is down"}});
-    return;
-  }
-  const std::vector<std::string> keys = options_.conflict == Conflict::home && may_forward(command)
-                                            ? keys_of(command)
-                                            : std::vector<std::string>{};
-  const NodeId home = keys.empty() ? self_ : home_of(keys.front());
-  if (home == self_) {
-    scheduler_.submit(now, {self_, id.value}, command, out);
-  } else if (const char* const why = refusal_to_forward(command); why != nullptr) {
-    out.answers.push_back({id, {Status::bad_request, {}, why}});
-  } else if (peer_health_.silent().contains(home)) {
-    const std::string silent = node_text(home) + ", the key's coordinator, does not answer";
-    out.answers.push_back({id, {Status::unavailable, {}, silent}});
-  } else {
-    forwards_.forward(now, id, command, home, out);
-  }
 }
 
 // --- messages ------------------------------------------------------------------------------------
@@ -253,8 +143,9 @@ void TwoPhaseReplica::on_link_signal(Instant now, NodeId from, const wire::LinkS
 
 /// Decodes a list, processes its header, and passes on the items one by one.
 template <typename Item, typename OnItem>
-void TwoPhaseReplica::each(Instant now, NodeId from, ByteView body, Effects& out, OnItem on_item) {
-  auto message = wire::decode<ListMessage<Item>>(body);
+void TwoPhaseReplica::each(Instant now, NodeId from, MessageKind kind, ByteView body, Effects& out,
+                           OnItem on_item) {
+  const std::optional<ListView> message = list_in(body);
   if (!message) {
     return note_malformed(from, out);
   }
@@ -263,8 +154,20 @@ void TwoPhaseReplica::each(Instant now, NodeId from, ByteView body, Effects& out
   if (!is_forward && message->header.list != changes_.now().version) {
     return;
   }
-  on_header(now, from, message->header);
-  for (Item& item : message->items) {
+  on_header(now, from, kind, message->header);
+  if (kind == MessageKind::prepare && rounds_.hold_prepare(from, message->header, body)) {
+    return;
+  }
+  for (ByteView rest = message->items; const std::optional<ByteView> bytes = read_string(rest);) {
+    Item item{};
+    wire::FieldReader reader{*bytes};
+    Item::fields(item, reader);
+    if (!reader.good()) {
+      return note_malformed(from, out);
+    }
+    if constexpr (std::is_same_v<Item, Transaction>) {
+      item.encoded = bytes->size() <= kept_encoding_bytes_max ? *bytes : ByteView{};
+    }
     on_item(message->header, item);
   }
 }
@@ -282,43 +185,46 @@ void TwoPhaseReplica::route(Instant now, NodeId from, MessageKind kind, ByteView
   }
   switch (kind) {
     case MessageKind::prepare:
-      return each<Transaction>(now, from, body, out, [&](const Header&, Transaction& transaction) {
-        if (!is_good(from, transaction)) {
-          note_malformed(from, out);
-        } else if (alive_.participant) {
-          participant_.on_prepare(now, std::move(transaction), out);
-        }
-      });
+      return each<Transaction>(now, from, kind, body, out,
+                               [&](const Header&, Transaction& transaction) {
+                                 if (!is_good(from, transaction)) {
+                                   note_malformed(from, out);
+                                 } else if (alive_.participant) {
+                                   participant_.on_prepare(now, std::move(transaction), out);
+                                 }
+                               });
     case MessageKind::vote:
-      return each<Vote>(now, from, body, out,
+      return each<Vote>(now, from, kind, body, out,
                         [&](const Header&, const Vote& vote) { on_vote(now, from, vote, out); });
     case MessageKind::decide:
-      return each<Decision>(now, from, body, out, [&](const Header&, const Decision& decision) {
-        if (!is_member(decision.txn.coordinator)) {
-          note_malformed(from, out);
-        } else if (alive_.participant && decision.txn.coordinator != self_) {
-          participant_.on_decision(now, decision, out);
-        }
-      });
+      return each<Decision>(now, from, kind, body, out,
+                            [&](const Header&, const Decision& decision) {
+                              if (!is_member(decision.txn.coordinator)) {
+                                note_malformed(from, out);
+                              } else if (alive_.participant && decision.txn.coordinator != self_) {
+                                participant_.on_decision(now, decision, out);
+                              }
+                            });
     case MessageKind::ack:
-      return each<TxnId>(now, from, body, out, [&](const Header&, const TxnId& txn) {
+      return each<TxnId>(now, from, kind, body, out, [&](const Header&, const TxnId& txn) {
         if (txn.coordinator == self_) {
           replies_.on_ack(from, txn, out);  // also while the coordinator is down
           coordinator_.on_ack(from, txn);
         }
       });
     case MessageKind::inquire:
-      return each<TxnId>(now, from, body, out,
+      return each<TxnId>(now, from, kind, body, out,
                          [&](const Header&, const TxnId& txn) { on_inquiry(now, from, txn, out); });
     case MessageKind::forward:
-      return each<Forward>(now, from, body, out, [&](const Header& head, const Forward& forward) {
-        if (alive_.coordinator && changes_something(forward.command.verb) &&
-            forwards_.accept(from, head.boot, coordinator_.boot(), forward)) {
-          scheduler_.submit(now, {from, forward.number, head.boot}, forward.command, out);
-        }
-      });
+      return each<Forward>(
+          now, from, kind, body, out, [&](const Header& head, const Forward& forward) {
+            if (alive_.coordinator && changes_something(forward.command.verb) &&
+                forwards_.accept(from, head.boot, coordinator_.boot(), forward)) {
+              scheduler_.submit(now, {from, forward.number, head.boot}, forward.command, out);
+            }
+          });
     case MessageKind::forward_reply:
-      return each<ForwardReply>(now, from, body, out,
+      return each<ForwardReply>(now, from, kind, body, out,
                                 [&](const Header&, const ForwardReply& reply) {
                                   if (alive_.coordinator && reply.to_boot == coordinator_.boot()) {
                                     forwards_.on_reply(now, from, reply, out);
@@ -335,11 +241,12 @@ void TwoPhaseReplica::route(Instant now, NodeId from, MessageKind kind, ByteView
   note_malformed(from, out);
 }
 
-void TwoPhaseReplica::on_header(Instant now, NodeId from, const Header& header) {
+void TwoPhaseReplica::on_header(Instant now, NodeId from, MessageKind kind, const Header& header) {
   if (alive_.participant) {
     participant_.on_header(from, header);
   }
   forwards_.on_header(from, header);
+  rounds_.on_header(from, kind, header);
   coordinator_.see_clock(header.clock);
   peer_health_.on_heard(now, from);
 }
@@ -377,7 +284,7 @@ void TwoPhaseReplica::on_heartbeat(Instant now, NodeId from, const Heartbeat& he
     return;  // a node of another cluster
   }
   leave_if_older_copy(now, from, heartbeat, out);
-  on_header(now, from, heartbeat.header);
+  on_header(now, from, MessageKind::heartbeat, heartbeat.header);
   compare_processes(now, from, heartbeat, out);
   peer_health_.see_room(from, !heartbeat.full);
   if (heartbeat.tells) {
@@ -478,6 +385,7 @@ void TwoPhaseReplica::tick(Instant now, Effects& out) {
 
 void TwoPhaseReplica::flush(Instant now, Effects& out) {
   std::ranges::move(std::exchange(notes_, {}), std::back_inserter(out.notes));
+  rounds_.advance(now, may_share_rounds(), out);
   if (alive_.coordinator) {
     scheduler_.flush(now, out);
     coordinator_.record_commits(out);
@@ -510,8 +418,16 @@ void TwoPhaseReplica::flush(Instant now, Effects& out) {
   if (!outbox_.has_later()) {
     later_at_ = never;
   } else if (later_at_ == never) {
-    later_at_ = now + options_.acknowledge_after;
+    // A shared round ends with a sync soon, and another one would delay it.
+    later_at_ =
+        now + (rounds_.is_under_way() ? options_.resend_after / 2 : options_.acknowledge_after);
   }
+}
+
+/// The steps of a shared round are made for homes: without them nothing is forwarded.
+bool TwoPhaseReplica::may_share_rounds() const {
+  return options_.conflict == Conflict::home && feature_level() > first_feature_level &&
+         alive_.coordinator && alive_.participant && takes_part();
 }
 
 /// The mark tells others to presume the decisions before it. An older copy of a disk has forgotten
@@ -522,7 +438,9 @@ Header TwoPhaseReplica::header() const {
           .mark_boot = mark.boot,
           .mark_sequence = mark.sequence,
           .clock = coordinator_.clock(),
-          .list = changes_.now().version};
+          .list = changes_.now().version,
+          .round = rounds_.round(),
+          .has_writes = rounds_.has_writes()};
 }
 
 /// The other replicas are told at once.
@@ -547,7 +465,7 @@ Instant TwoPhaseReplica::wake_at() const {
   const Instant renews = identity_.speaks() ? lease_.renew_at() : never;
   const Instant at = std::min({early, renews, heartbeat_at_, later_at_, participant_.wake_at(),
                                forwards_.wake_at(), identity_.wake_at(), changes_.wake_at(),
-                               replies_.wake_at(), snapshot_sender_.wake_at()});
+                               replies_.wake_at(), rounds_.wake_at(), snapshot_sender_.wake_at()});
   return alive_.coordinator ? std::min({at, scheduler_.wake_at(), coordinator_.wake_at()}) : at;
 }
 

@@ -35,6 +35,7 @@
 #include "phase3_2pc/participant.h"
 #include "phase3_2pc/replica/outbox.h"
 #include "phase3_2pc/replica/peer_health.h"
+#include "phase3_2pc/replica/shared_rounds.h"
 #include "phase3_2pc/requests/forwards.h"
 #include "phase3_2pc/requests/read_lease.h"
 #include "phase3_2pc/requests/replies.h"
@@ -127,8 +128,9 @@ class TwoPhaseReplica : public Replica, public Roles, public Members {
   void recover_record(ByteView record, std::optional<Part> only);
   void route(Instant now, NodeId from, MessageKind kind, ByteView body, Effects& out);
   template <typename Item, typename OnItem>
-  void each(Instant now, NodeId from, ByteView body, Effects& out, OnItem on_item);
-  void on_header(Instant now, NodeId from, const Header& header);
+  void each(Instant now, NodeId from, MessageKind kind, ByteView body, Effects& out,
+            OnItem on_item);
+  void on_header(Instant now, NodeId from, MessageKind kind, const Header& header);
   void on_vote(Instant now, NodeId from, const Vote& vote, Effects& out);
   void on_inquiry(Instant now, NodeId from, const TxnId& txn, Effects& out);
   void on_heartbeat(Instant now, NodeId from, const Heartbeat& heartbeat, Effects& out);
@@ -168,6 +170,7 @@ class TwoPhaseReplica : public Replica, public Roles, public Members {
   void on_link_signal(Instant now, NodeId from, const wire::LinkSignal& signal);
   bool alarm_due(Instant now, NodeId about);
   void flush(Instant now, Effects& out);
+  bool may_share_rounds() const;
   Header header() const;
   bool is_member(NodeId node) const;
   bool is_good(NodeId from, const Transaction& transaction) const;
@@ -184,6 +187,7 @@ class TwoPhaseReplica : public Replica, public Roles, public Members {
   Coordinator coordinator_;
   Replies replies_;
   UpdateScheduler scheduler_;
+  SharedRounds rounds_;
   DiskIdentity identity_;
   KnownProcesses processes_;
   std::uint64_t old_disk_ = 0;  // this replica's disk ID as commit d3b186c wrote it

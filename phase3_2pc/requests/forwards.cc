@@ -19,6 +19,14 @@ bool is_certainly_not_done(Status status) {
          status == Status::bad_request;
 }
 
+bool has_copy(const auto& numbers, std::uint64_t number) {
+  return std::ranges::find(numbers, number) != numbers.end();
+}
+
+void erase_copy(auto& numbers, std::uint64_t number) {
+  numbers.erase(std::remove(numbers.begin(), numbers.end(), number), numbers.end());
+}
+
 }  // namespace
 
 void Forwards::forward(Instant now, RequestId id, const Command& command, NodeId to, Effects& out) {
@@ -26,16 +34,17 @@ void Forwards::forward(Instant now, RequestId id, const Command& command, NodeId
     out.answers.push_back({id, {Status::unavailable, {}, "too many updates wait for their home"}});
     return;
   }
-  const auto [place, fresh] =
-      waiting_.emplace(id, Waiting{.id = id,
-                                   .command = command,
-                                   .to = to,
-                                   .began = now,
-                                   .deadline = now + options_.forward_patience});
+  const auto [place, fresh] = waiting_.try_emplace(id);
   check(fresh);
+  Waiting& waiting = place->second;
+  waiting.id = id;
+  waiting.forward.command = command;
+  waiting.to = to;
+  waiting.began = now;
+  waiting.deadline = now + options_.forward_patience;
   waiting_bytes_ += bytes_of(command);
   if (ready_.contains(to)) {
-    send_transfer(now, place->second);
+    send_transfer(now, waiting);
   }
   if (options_.note_level <= Level::debug) {
     out.notes.push_back({Level::debug, wire::hop_fields("forwarded", command.origin, "to", to)});
@@ -47,12 +56,12 @@ void Forwards::send_transfer(Instant now, Waiting& waiting) {
   waiting.sent_at = now;
   ++waiting.copies_sent;
   const std::uint64_t number = ++last_number_;
-  copies_.emplace(number, waiting.id);
+  copies_.emplace_hint(copies_.end(), number, waiting.id);
   waiting.copies.push_back(number);
-  outbox_.forward(waiting.to, {.number = number,
-                               .oldest = copies_.begin()->first,
-                               .to_boot = boots_[waiting.to],
-                               .command = waiting.command});
+  waiting.forward.number = number;
+  waiting.forward.oldest = copies_.begin()->first;
+  waiting.forward.to_boot = boots_[waiting.to];
+  outbox_.forward(waiting.to, waiting.forward);
 }
 
 void Forwards::on_reply(Instant now, NodeId from, const ForwardReply& reply, Effects& out) {
@@ -66,17 +75,18 @@ void Forwards::on_reply(Instant now, NodeId from, const ForwardReply& reply, Eff
   }
   if (options_.note_level <= Level::debug) {
     out.notes.push_back(
-        {Level::debug, wire::hop_fields("forward_reply", waiting.command.origin, "from", from)});
+        {Level::debug,
+         wire::hop_fields("forward_reply", waiting.forward.command.origin, "from", from)});
   }
-  if (!reply.taken && waiting.promised.contains(reply.number)) {
+  if (!reply.taken && has_copy(waiting.promised, reply.number)) {
     return;  // a later boot ignored a repeated message; an earlier one accepted it
   }
   if (reply.taken && !is_certainly_not_done(reply.reply.status)) {
     return end(waiting.id, reply.reply, out);
   }
   waiting.home_restarted = waiting.home_restarted || !reply.taken;
-  std::erase(waiting.copies, reply.number);
-  waiting.promised.erase(reply.number);
+  erase_copy(waiting.copies, reply.number);
+  erase_copy(waiting.promised, reply.number);
   copies_.erase(copy);
   if (!waiting.copies.empty()) {
     return;  // another copy may still be executed
@@ -93,7 +103,7 @@ void Forwards::end(RequestId id, Reply reply, Effects& out) {
   for (const std::uint64_t number : found->second.copies) {
     copies_.erase(number);
   }
-  waiting_bytes_ -= bytes_of(found->second.command);
+  waiting_bytes_ -= bytes_of(found->second.forward.command);
   out.answers.push_back({id, reply_after(found->second.copies_sent > 1, std::move(reply))});
   waiting_.erase(found);
 }
@@ -106,7 +116,9 @@ bool Forwards::promise(const Asker& asker) {
   if (asker.boot != boot_ || copy == copies_.end()) {
     return false;
   }
-  waiting_.at(copy->second).promised.insert(asker.number);
+  if (Numbers& promised = waiting_.at(copy->second).promised; !has_copy(promised, asker.number)) {
+    promised.push_back(asker.number);
+  }
   return true;
 }
 
@@ -118,7 +130,7 @@ void Forwards::on_outcome(const Asker& asker, bool commit, Reply reply, Effects&
   if (commit) {
     return end(copy->second, std::move(reply), out);
   }
-  waiting_.at(copy->second).promised.erase(asker.number);  // its home may retry
+  erase_copy(waiting_.at(copy->second).promised, asker.number);  // its home may retry
 }
 
 /// The answer if it is given up now.
@@ -135,7 +147,10 @@ bool Forwards::accept(NodeId from, std::uint64_t from_boot, std::uint64_t boot,
   if (from_boot > seen.boot) {
     seen = {.boot = from_boot, .oldest = 0, .numbers = {}};
   }
-  if (forward.number < seen.oldest || seen.numbers.contains(forward.number)) {
+  std::deque<std::uint64_t>& numbers = seen.numbers;
+  const bool is_newest = numbers.empty() || numbers.back() < forward.number;
+  if (forward.number < seen.oldest ||
+      (!is_newest && std::ranges::binary_search(numbers, forward.number))) {
     return false;
   }
   if (forward.to_boot != boot) {
@@ -143,11 +158,15 @@ bool Forwards::accept(NodeId from, std::uint64_t from_boot, std::uint64_t boot,
                   {.to_boot = from_boot, .number = forward.number, .taken = false, .reply = {}});
     return false;
   }
-  if (forward.oldest > seen.oldest) {
-    seen.oldest = forward.oldest;
-    seen.numbers.erase(seen.numbers.begin(), seen.numbers.lower_bound(seen.oldest));
+  seen.oldest = std::max(seen.oldest, forward.oldest);
+  while (!numbers.empty() && numbers.front() < seen.oldest) {
+    numbers.pop_front();
   }
-  seen.numbers.insert(forward.number);
+  if (is_newest) {
+    numbers.push_back(forward.number);
+  } else {
+    numbers.insert(std::ranges::lower_bound(numbers, forward.number), forward.number);
+  }
   return true;
 }
 
@@ -190,7 +209,8 @@ void Forwards::tick(Instant now, Effects& out) {
   for (Answer& orphan : std::exchange(orphans_, {})) {
     out.answers.push_back(std::move(orphan));
   }
-  while (!dues_.empty() && dues_.front().at <= now) {
+  // The timer of an answered update goes early, so that it wakes nobody.
+  while (!dues_.empty() && (dues_.front().at <= now || !waiting_.contains(dues_.front().id))) {
     const RequestId id = dues_.front().id;
     dues_.pop_front();
     const auto found = waiting_.find(id);
@@ -208,7 +228,8 @@ void Forwards::tick(Instant now, Effects& out) {
       end(id, {status_now(waiting), {}, why}, out);
       continue;
     }
-    const bool may_be_lost = !waiting.command.origin.client.empty() && ready_.contains(waiting.to);
+    const bool may_be_lost =
+        !waiting.forward.command.origin.client.empty() && ready_.contains(waiting.to);
     if (may_be_lost && outbox_.may_repeat(now, waiting.to, waiting.sent_at, waiting_bytes_)) {
       send_transfer(now, waiting);
     }

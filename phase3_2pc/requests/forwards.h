@@ -22,6 +22,8 @@
 #include <unordered_map>
 #include <vector>
 
+#include <boost/container/small_vector.hpp>
+
 #include "common/core/ids.h"
 #include "common/core/time.h"
 #include "common/kv/replica.h"
@@ -64,17 +66,19 @@ class Forwards {
   std::size_t waiting() const { return waiting_.size(); }
 
  private:
+  using Numbers = boost::container::small_vector<std::uint64_t, 2>;
+
   struct Waiting {
     RequestId id;
-    Command command;
+    Forward forward;  // its last copy
     NodeId to;
     Instant began{};
     Instant deadline{};
     Instant sent_at{};
     std::uint64_t copies_sent = 0;
-    std::vector<std::uint64_t> copies;  // that have no reply
-    std::set<std::uint64_t> promised;   // the copies that became a transaction with unknown outcome
-    bool home_restarted = false;        // an earlier boot of the home may have begun a copy
+    Numbers copies;               // that have no reply
+    Numbers promised;             // the copies that became a transaction with unknown outcome
+    bool home_restarted = false;  // an earlier boot of the home may have begun a copy
   };
   struct Due {
     Instant at;
@@ -83,7 +87,7 @@ class Forwards {
   struct Seen {  // copies received from another node
     std::uint64_t boot = 0;
     std::uint64_t oldest = 0;
-    std::set<std::uint64_t> numbers;
+    std::deque<std::uint64_t> numbers;  // sorted
   };
 
   void send_transfer(Instant now, Waiting& waiting);

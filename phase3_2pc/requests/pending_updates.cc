@@ -53,6 +53,8 @@ PendingUpdate& PendingUpdates::add(Instant now, const Asker& asker, const Comman
   update.command = command;
   update.age = age;
   update.arrived = now;
+  update.is_forwarded = asker.boot != 0;
+  forwarded_ += update.is_forwarded ? 1 : 0;
   deadlines_.push_back({update.request.deadline, ticket});
   if (!command.origin.client.empty()) {
     tickets_by_id_[hash_of_id(command.origin)] = ticket;
@@ -78,19 +80,25 @@ void PendingUpdates::answer_repeats(Instant now, PendingUpdate& update, const Re
       tickets_by_id_.erase(known);
     }
   }
+  forwarded_ -= update.is_forwarded ? 1 : 0;
   updates_.erase(ticket);
 }
 
 void PendingUpdates::clear() {
   updates_.clear();
+  forwarded_ = 0;
   tickets_by_id_.clear();
   deadlines_.clear();
 }
 
 /// An update with a running transaction is left to the coordinator, which knows its deadline.
 PendingUpdate* PendingUpdates::next_expired(Instant now, Effects& out) {
-  while (!deadlines_.empty() && deadlines_.front().at <= now) {
+  while (!deadlines_.empty()) {
     PendingUpdate* update = find(deadlines_.front().ticket);
+    // The deadline of an answered update goes early, so that it wakes nobody.
+    if (update != nullptr && deadlines_.front().at > now) {
+      break;
+    }
     deadlines_.pop_front();
     if (update == nullptr) {
       continue;

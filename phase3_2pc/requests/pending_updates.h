@@ -42,6 +42,7 @@ struct PendingUpdate {
   std::optional<TxnId> txn{};  // while a transaction runs for it
   Reply reply{};               // if that transaction commits
   unsigned retries = 0;
+  bool is_forwarded = false;                 // its first copy
   Instant long_prepare_at = Instant::min();  // when its last long Prepare was sent
 };
 
@@ -74,6 +75,8 @@ class PendingUpdates {
   PendingUpdate* find(Ticket ticket);
   PendingUpdate& at(Ticket ticket) { return updates_.at(ticket); }
   const std::unordered_map<Ticket, PendingUpdate>& all() const { return updates_; }
+  /// How many of them were not forwarded.
+  std::size_t of_own_clients() const { return updates_.size() - forwarded_; }
   /// Oldest first.
   std::vector<Ticket> tickets() const;
 
@@ -88,6 +91,7 @@ class PendingUpdates {
   const TwoPhaseOptions& options_;
   Replies& replies_;
   Ticket last_ticket_ = 0;
+  std::size_t forwarded_ = 0;  // of updates_
   std::unordered_map<Ticket, PendingUpdate> updates_;
   std::unordered_map<std::uint64_t, Ticket> tickets_by_id_;  // by a hash of the client's ID
   std::deque<Deadline> deadlines_;                           // one for each copy, earliest first

@@ -94,12 +94,16 @@ void UpdateScheduler::flush(Instant now, Effects& out) {
 }
 
 bool UpdateScheduler::may_begin() const {
-  return coordinator_.is_ready() && !members_changing_ &&
+  return coordinator_.is_ready() && !members_changing_ && !abandons_ &&
          (!ready_.empty() || participant_.has_granted());
 }
 
-/// Updates that wait for a lock count too: their clients will send nothing more.
 Instant UpdateScheduler::next_round_at() const {
+  // The shared round can't end while one of its transactions waits for an update of the next one.
+  if (shares_rounds_ && participant_.waiting() == 0) {
+    return never;
+  }
+  // Updates that wait for a lock count too: their clients will send nothing more.
   return gathering_.due(Instant{}, pending());
 }
 

@@ -7,7 +7,7 @@
 //
 // Transactions begin in rounds. Until one round is decided and its clients have come back, new
 // updates collect for the next (Gathering). So a single update starts at once, and many updates
-// share messages and syncs.
+// share messages and syncs. Under load, SharedRounds says when a round begins.
 //
 // It belongs to the coordinator's role, and crashes with it. Use it from one thread.
 #pragma once
@@ -56,6 +56,13 @@ class UpdateScheduler {
   /// At the end of a turn: begins a round with the updates that have their locks, if one is due.
   void flush(Instant now, Effects& out);
 
+  // For SharedRounds:
+  /// While true, flush() begins a round only if another coordinator's transaction waits for keys.
+  void share_rounds(bool shares) { shares_rounds_ = shares; }
+  /// Whether an update has its locks, and a round could begin.
+  bool may_begin() const;
+  void begin_round(Instant now, Effects& out);
+
   // The coordinator's results:
   void on_commit(Instant now, Ticket ticket, Effects& out);
   void on_abort(Instant now, const Aborted& aborted, Effects& out);
@@ -80,14 +87,14 @@ class UpdateScheduler {
 
   /// Updates without a reply so far.
   std::size_t pending() const { return pending_.all().size(); }
+  /// Those of them that were not forwarded.
+  std::size_t pending_of_own_clients() const { return pending_.of_own_clients(); }
 
  private:
   const char* refusal() const;
   void lock_keys(Instant now, PendingUpdate& update, Effects& out);
 
-  bool may_begin() const;
   Instant next_round_at() const;
-  void begin_round(Instant now, Effects& out);
   void begin(Instant now, PendingUpdate& update, Effects& out);
   std::optional<Reply> reply_without_transaction(Instant now, const PendingUpdate& update,
                                                  CommittedState::Plan& plan) const;
@@ -115,6 +122,7 @@ class UpdateScheduler {
   std::uint64_t round_first_ = 0;           // the first sequence of the newest round
   std::uint64_t round_size_ = 0;            // its transactions; 0 when all are decided
   Gathering gathering_;
+  bool shares_rounds_ = false;
   bool participant_lost_ = false;
   bool abandons_ = false;  // abort everything undecided at the next flush()
   bool members_changing_ = false;

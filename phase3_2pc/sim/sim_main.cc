@@ -62,6 +62,9 @@ int main(int argc, char** argv) {
   options.program += choices.presumed == "abort" ? "" : " --presumed " + choices.presumed;
   kv::two_phase::TwoPhaseOptions protocol = kv::two_phase::options_of(choices);
   protocol.note_level = options.log.empty() ? kv::Level::info : kv::Level::debug;
+  if (commands) {
+    protocol = kv::two_phase::with_eager_sharing(protocol);
+  }
   const kv::sim::ProtocolTraits traits{
       .name = "two_phase",
       .context = "phase=3",

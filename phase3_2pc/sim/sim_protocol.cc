@@ -26,7 +26,7 @@ TwoPhaseOptions with_drawn_limits(TwoPhaseOptions options) {
                                    &options.forwards_max, &options.reads_waiting_max}) {
     *limit = random.chance(0.1) ? random.between(2, 8) : *limit;
   }
-  return options;
+  return random.chance(0.8) ? with_eager_sharing(options) : options;
 }
 
 /// The value of CommittedState::print_of() for the key after `part`, a change, is applied.
@@ -336,6 +336,13 @@ TwoPhaseSimulation::Found TwoPhaseSimulation::check_checksums(
 }
 
 }  // namespace
+
+TwoPhaseOptions with_eager_sharing(TwoPhaseOptions options) {
+  options.shared_round_min = 0;
+  options.near_round_trip = TimeoutSlack::slow_round_trip;
+  options.sharing_pause = options.shared_step_timeout;
+  return options;
+}
 
 std::unique_ptr<sim::Protocol> make_simulated_two_phase(const TwoPhaseOptions& options,
                                                         bool operated) {

@@ -25,4 +25,7 @@ namespace kv::two_phase {
 std::unique_ptr<sim::Protocol> make_simulated_two_phase(const TwoPhaseOptions& options,
                                                         bool operated);
 
+/// With these options a few clients on slow links reach SharedRounds.
+TwoPhaseOptions with_eager_sharing(TwoPhaseOptions options);
+
 }  // namespace kv::two_phase

@@ -160,6 +160,15 @@ BOOST_AUTO_TEST_CASE(a_write_that_comes_elsewhere_costs_one_message_more) {
   BOOST_TEST(cluster.messages_sent() == 17);
 }
 
+BOOST_AUTO_TEST_CASE(a_finished_write_leaves_no_timer) {
+  Cluster cluster{5};
+  BOOST_TEST((cluster.told(4, put(cluster.key_of_home(2), "v")).status == Status::ok));
+  cluster.pass(acknowledged);
+  BOOST_TEST((cluster.at(2).coordinator().wake_at() == never));
+  BOOST_TEST((cluster.at(2).scheduler().wake_at() == never));
+  BOOST_TEST((cluster.at(4).participant().wake_at() == never));
+}
+
 BOOST_AUTO_TEST_CASE(clients_that_come_back_one_by_one_share_a_round_again) {
   constexpr int clients = 16;
   Cluster cluster{5};
