@@ -40,9 +40,11 @@ void refuse_unknown(const Call& call) {
 }  // namespace
 
 bool is_http(const std::vector<ByteView>& words) {
-  constexpr std::size_t longest = 5;
-  const std::string first = words.empty() ? "" : in_small_letters(words[0].substr(0, longest + 1));
-  return first == "post" || first == "host:";
+  const auto is_first = [&words](std::string_view name) {
+    return words[0].size() == name.size() && (words[0][0] | 0x20) == name[0] &&
+           in_small_letters(words[0]) == name;
+  };
+  return !words.empty() && (is_first("post") || is_first("host:"));
 }
 
 const std::vector<CommandInfo>& all_commands() {

@@ -122,9 +122,14 @@ std::optional<Conversation::State> Conversation::serve_listener(Bytes& out, Owne
 /// Queues requests for the store, or begins a job. Returns the state if no further request can
 /// begin now.
 std::optional<Conversation::State> Conversation::take_requests(Bytes& out, Owner& owner) {
-  // A local store gains nothing from long programs, and would hold many locks.
-  const std::size_t most = owner.runner().service().is_local() ? 1 : requests_together_max;
+  // A store that other threads use too would hold many locks for a long program.
+  Service& service = owner.runner().service();
+  const bool is_near = service.near_store() != nullptr;
+  const std::size_t most = service.is_local() && !is_near ? 1 : requests_together_max;
   while (queued_.size() < most && requests_.size() < program_bytes_enough) {
+    if (wire::ShortRequest next; is_near && !queued_.empty() && read_short(unread_, next)) {
+      break;  // serve_near() is faster
+    }
     Bytes last_words;
     const Found found =
         unread_.empty() || !ending_.empty() ? Found::partial : look(unread_, last_words);

@@ -90,15 +90,15 @@ bool RespConversation::is_builtin(ByteView bytes) {
   if (queue_) {
     return words.size() == 1 && is_name(words[0], "exec") && queue_->is_builtin && !queue_->spoiled;
   }
-  const CommandInfo* const command = builtin_commands().find(words[0]);
-  return command != nullptr && takes(*command, words.size());
+  builtin_ = builtin_commands().find(words[0]);
+  return builtin_ != nullptr && takes(*builtin_, words.size());
 }
 
 bool RespConversation::append_builtin(ByteView bytes, Bytes& out) {
   Request request{.dialect = static_cast<Dialect>(client_.version), .database = client_.database};
   if (!queue_) {
     const std::vector<ByteView>& words = reader_.words(bytes);
-    const CommandInfo& command = *builtin_commands().find(words[0]);
+    const CommandInfo& command = *builtin_;
     client_.activity->command.set(&command.name);
     const bool may_draw = command.keys == Keys::every || command.keys == Keys::a_set;
     request.seed = may_draw ? seed() : 0;

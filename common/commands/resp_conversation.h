@@ -76,6 +76,7 @@ class RespConversation final : public Conversation {
   const Server& server_;
   Client client_;
   wire::RespReader reader_;
+  const CommandInfo* builtin_ = nullptr;  // what is_builtin() has found
   std::unique_ptr<Queue> queue_;
   std::unique_ptr<Listener> listener_;  // while the client waits for changes
   Watched watched_;

@@ -119,7 +119,7 @@ Reply run_verb(Workspace& items, const Command& command) {
   }
 }
 
-Reply run_plain(Workspace& items, const Command& command) {
+Reply run_plain(Workspace& items, const Command& command, const Executor::Shortcuts* shortcuts) {
   Budget budget{items.basis().feature_level};
   items.begin(budget);
   items.notify_as(Notice::none);  // the writes tell enough
@@ -129,7 +129,13 @@ Reply run_plain(Workspace& items, const Command& command) {
   } else if (command.wants_revision && reply.status == Status::ok) {
     reply.revision = items.revision();
   }
-  return items.end() ? reply : refusal_for(budget.refusal());
+  if (!items.end()) {
+    return refusal_for(budget.refusal());
+  }
+  if (shortcuts != nullptr) {
+    items.hand_over(shortcuts->commit);
+  }
+  return reply;
 }
 
 // --- programs ------------------------------------------------------------------------------------
@@ -141,41 +147,6 @@ std::optional<Program> program_in(const Command& command) {
     program->attempt.wants_all_keys = program->attempt.wants_long_turn = false;
   }
   return program;
-}
-
-/// Returns how many it has executed.
-std::uint64_t run_requests(Workspace& items, const Program& program, Bytes& answers) {
-  std::uint64_t done = 0;
-  Request request;
-  std::vector<ByteView> words;
-  Bytes answer;
-  std::uint64_t work = 0;
-  for (ByteView rest = program.requests;
-       items.touched_bytes() < touched_bytes_enough && work < work_enough; ++done) {
-    const std::optional<ByteView> bytes = read_string(rest);
-    if (!bytes || !read_request(*bytes, request)) {
-      break;
-    }
-    Budget budget{items.basis().feature_level};
-    items.begin(budget, request.database, request.seed);
-    answer.clear();
-    commands::run_request(request, items, words, answer);
-    work += budget.counts_all_work() ? budget.work() : 0;
-    if (items.has_listed_after_writes() ||
-        (!budget.is_refused() && commands::is_out_of_turn(items, program.attempt))) {
-      items.take_back();
-      break;
-    }
-    if (items.end()) {
-      answers += answer;
-      continue;
-    }
-    commands::append_failure(request, refusal_for(budget.refusal()), answers);
-    if (std::string_view{budget.refusal()} != why_store_is_full) {
-      return done + 1;  // how much it has touched can differ between replicas
-    }
-  }
-  return done;
 }
 
 /// Appends the answer, if the question does not have it yet. Returns whether its guard holds.
@@ -246,34 +217,6 @@ bool run_guarded(Workspace& items, const Program& program, Budget& budget, Bytes
   return items.end();
 }
 
-Reply run_program(Workspace& items, const Command& command) {
-  const std::optional<Program> program = program_in(command);
-  if (!program) {
-    return refusal_for("a malformed program");
-  }
-  Budget budget{items.basis().feature_level};
-  Bytes answers;
-  const std::uint64_t done = !program->is_guarded ? run_requests(items, *program, answers)
-                             : run_guarded(items, *program, budget, answers) ? 1
-                                                                             : 0;
-  // The workspace may have the earlier time of the program's run.
-  const bool has_run_time =
-      program->run_ms != 0 && command.stamp.feature_level > first_feature_level;
-  const std::uint64_t now_ms =
-      std::max(items.basis().now_ms, has_run_time ? command.stamp.now_ms : 0);
-  if (done > 0 || budget.is_refused()) {
-    commands::end_turn(items, program->attempt);
-  } else if (commands::take_turn(items, program->attempt, now_ms) && program->is_guarded) {
-    write_string(answers, "had its turn");
-  }
-  if (budget.is_refused()) {
-    return refusal_for(budget.refusal());
-  }
-  Reply reply;
-  append_reply(reply.value, {.now_ms = now_ms, .done = done, .answers = answers});
-  return reply;
-}
-
 Reply run_scan(const Command& command, Items& items, const Basis& basis) {
   Scan scan = scan_of(command).value_or(Scan{});
   scan.now_ms = scan.which == Scan::Which::due ? basis.now_ms : scan.now_ms;
@@ -317,24 +260,123 @@ void add_owners(const Program& program, std::vector<std::string>& keys) {
 
 }  // namespace
 
-Plan execute(const Command& command, Items& items, const Basis& basis) {
+bool Executor::write_in_place(const Shortcuts& shortcuts) {
+  const Basis& basis = workspace_.basis();
+  if (basis.memory_max != 0 || basis.has_turns || !workspace_.holds_no_changes()) {
+    return false;
+  }
+  const std::size_t touched = shortcuts.write_in_place(request_, answers_);
+  if (touched > 0) {
+    workspace_.count_direct_write(touched);
+  }
+  return touched > 0;
+}
+
+/// Returns how many it has executed.
+std::uint64_t Executor::run_requests(const Program& program, const Shortcuts* shortcuts) {
+  Workspace& items = workspace_;
+  std::uint64_t done = 0;
+  std::uint64_t work = 0;
+  for (ByteView rest = program.requests;
+       items.touched_bytes() < touched_bytes_enough && work < work_enough; ++done) {
+    const std::optional<ByteView> bytes = read_string(rest);
+    if (!bytes || !read_request(*bytes, request_)) {
+      break;
+    }
+    if (shortcuts != nullptr && write_in_place(*shortcuts)) {
+      continue;
+    }
+    Budget budget{items.basis().feature_level};
+    items.begin(budget, request_.database, request_.seed);
+    answer_.clear();
+    commands::run_request(request_, items, words_, answer_);
+    work += budget.counts_all_work() ? budget.work() : 0;
+    if (items.has_listed_after_writes() ||
+        (!budget.is_refused() && commands::is_out_of_turn(items, program.attempt))) {
+      items.take_back();
+      break;
+    }
+    if (items.end()) {
+      answers_ += answer_;
+      if (shortcuts != nullptr) {
+        items.hand_over(shortcuts->commit);
+      }
+      continue;
+    }
+    commands::append_failure(request_, refusal_for(budget.refusal()), answers_);
+    if (std::string_view{budget.refusal()} != why_store_is_full) {
+      return done + 1;  // how much it has touched can differ between replicas
+    }
+  }
+  return done;
+}
+
+Reply Executor::run_program(const Command& command, const Shortcuts* shortcuts) {
+  Workspace& items = workspace_;
+  const std::optional<Program> program = program_in(command);
+  if (!program) {
+    return refusal_for("a malformed program");
+  }
+  Budget budget{items.basis().feature_level};
+  answers_.clear();
+  const std::uint64_t done = !program->is_guarded ? run_requests(*program, shortcuts)
+                             : run_guarded(items, *program, budget, answers_) ? 1
+                                                                              : 0;
+  // The workspace may have the earlier time of the program's run.
+  const bool has_run_time =
+      program->run_ms != 0 && command.stamp.feature_level > first_feature_level;
+  const std::uint64_t now_ms =
+      std::max(items.basis().now_ms, has_run_time ? command.stamp.now_ms : 0);
+  if (done > 0 || budget.is_refused()) {
+    commands::end_turn(items, program->attempt);
+  } else if (commands::take_turn(items, program->attempt, now_ms) && program->is_guarded) {
+    write_string(answers_, "had its turn");
+  }
+  if (budget.is_refused()) {
+    return refusal_for(budget.refusal());
+  }
+  Reply reply;
+  append_reply(reply.value, {.now_ms = now_ms, .done = done, .answers = answers_});
+  return reply;
+}
+
+Plan Executor::execute(const Command& command, const Basis& basis, const Shortcuts* shortcuts) {
   if (command.verb == Verb::ping || command.verb == Verb::scan) {
-    return {.reply = command.verb == Verb::scan ? run_scan(command, items, basis) : Reply{},
+    return {.reply = command.verb == Verb::scan ? run_scan(command, items_, basis) : Reply{},
             .changes = {}};
   }
-  Workspace workspace{items, basis};
+  workspace_.restart(basis, wants_notices_);
   const bool is_program = command.verb == Verb::view || command.verb == Verb::update;
-  Reply reply = is_program ? run_program(workspace, command) : run_plain(workspace, command);
-  if (workspace.misses()) {
-    return {.reply = {.status = Status::aborted, .why = why_time_is_needed}, .changes = {}};
+  Plan plan{.reply = is_program ? run_program(command, shortcuts)
+                                : run_plain(workspace_, command, shortcuts),
+            .changes = workspace_.take_changes()};
+  if (workspace_.misses()) {
+    plan = {.reply = {.status = Status::aborted, .why = why_time_is_needed}, .changes = {}};
   }
-  Changes changes = workspace.take_changes();
   // A large field gives a hash many new pages, and most of them are empty.
-  std::erase_if(changes.writes, [&items](const Changes::Write& write) {
+  std::erase_if(plan.changes.writes, [this](const Changes::Write& write) {
     return !write.stored && parts_of(write.key).space == KeySpace::page &&
-           !items.find(write.key).stored;
+           !items_.find(write.key).stored;
   });
-  return {.reply = std::move(reply), .changes = std::move(changes)};
+  trim();
+  return plan;
+}
+
+void Executor::trim() {
+  constexpr std::size_t kept_bytes_max = 16 * 1024;
+  workspace_.trim();
+  if (answer_.capacity() + answers_.capacity() + words_.capacity() * sizeof(ByteView) +
+          request_.watched.capacity() * sizeof(WatchedKey) >
+      kept_bytes_max) [[unlikely]] {
+    free_bytes(answer_);
+    free_bytes(answers_);
+    words_ = std::vector<ByteView>{};
+    request_ = {};
+  }
+}
+
+Plan execute(const Command& command, Items& items, const Basis& basis) {
+  return Executor{items}.execute(command, basis);
 }
 
 std::vector<std::string> owners_of(const Command& command) {

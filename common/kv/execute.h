@@ -6,11 +6,15 @@
 // committed.
 #pragma once
 
+#include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
+#include "common/kv/builtin/workspace.h"
 #include "common/kv/command.h"
 #include "common/kv/items/items.h"
+#include "common/kv/program.h"
 
 namespace kv {
 
@@ -21,6 +25,41 @@ struct Plan {
 
 /// `command` is one that refusal_of() accepts.
 Plan execute(const Command& command, Items& items, const Basis& basis);
+
+/// The same for many commands on the same items. It keeps its memory, so a short command allocates
+/// nothing.
+class Executor {
+ public:
+  explicit Executor(Items& items) : items_(items), workspace_(items, {}) {}
+
+  /// For a store whose requests take effect as they end. Their basis must have the time.
+  struct Shortcuts {
+    /// See Workspace::hand_over().
+    CommitRequest commit;
+    /// May execute a request itself, and append its answer. Returns the bytes that it has touched,
+    /// or 0. It is not called if a request could be out of turn, or find the store full.
+    std::function<std::size_t(const Request&, Bytes& answers)> write_in_place;
+  };
+
+  /// The plan has only the changes that took no shortcut.
+  Plan execute(const Command& command, const Basis& basis, const Shortcuts* shortcuts = nullptr);
+  /// See Workspace::restart().
+  void want_notices(bool wants) { wants_notices_ = wants; }
+
+ private:
+  Reply run_program(const Command& command, const Shortcuts* shortcuts);
+  std::uint64_t run_requests(const Program& program, const Shortcuts* shortcuts);
+  bool write_in_place(const Shortcuts& shortcuts);
+  void trim();
+
+  Items& items_;
+  commands::Workspace workspace_;
+  bool wants_notices_ = true;
+  Request request_;
+  std::vector<ByteView> words_;
+  Bytes answer_;
+  Bytes answers_;
+};
 
 /// The owners (stored_key.h) of all entries that `command` may read or write: sorted, each once.
 /// The empty key stands for all keys. Totals are not covered, since they are only reported.

@@ -2,9 +2,11 @@
 
 #include <algorithm>
 
+#include "common/core/buffered_append.h"
 #include "common/core/hash.h"
 #include "common/core/varint.h"
 #include "common/kv/changes/change.h"
+#include "common/kv/items/page_bytes.h"
 
 namespace kv {
 namespace {
@@ -32,7 +34,11 @@ class ProgramReader {
   explicit ProgramReader(ByteView bytes) : rest_(bytes) {}
 
   std::uint64_t number() { return kept(read_varint(rest_)); }
-  ByteView text() { return kept(read_string(rest_)); }
+  ByteView text() {
+    ByteView found;
+    expect(take_string(rest_, found));
+    return is_good_ ? found : ByteView{};
+  }
   /// Of elements that take a byte at least.
   std::size_t count() {
     const std::uint64_t count = number();
@@ -131,10 +137,12 @@ void read_guarded(ProgramReader& reader, Program& program) {
 }  // namespace
 
 void append_words(Bytes& out, std::span<const ByteView> words) {
-  write_varint(out, words.size());
+  BufferedAppend to{out};
+  to.varint(words.size());
   for (const ByteView word : words) {
-    write_string(out, word);
+    to.string(word);
   }
+  to.finish();
 }
 
 bool read_words(ByteView& commands, std::vector<ByteView>& words) {
@@ -244,20 +252,26 @@ std::optional<Attempt> attempt_of(ByteView bytes) {
   return reader.is_good() ? std::optional{std::move(attempt)} : std::nullopt;
 }
 
+ByteView first_attempt_requests(const Command& command) {
+  const bool is_program = command.verb == Verb::view || command.verb == Verb::update;
+  return is_program && command.value.starts_with('\0') ? ByteView{command.value}.substr(1)
+                                                       : ByteView{};
+}
+
 bool asks_for_view(const Command& command) {
   return command.verb == Verb::view && (ProgramReader{command.value}.number() & view_bit) != 0;
 }
 
 Stamp stamp_for_execution(const Command& command) {
   Stamp stamp = command.stamp;
-  if (command.verb != Verb::update || stamp.feature_level == first_feature_level) {
+  if (command.verb != Verb::update || stamp.feature_level == first_feature_level ||
+      (ProgramReader{command.value}.number() & guarded_bit) == 0) {
     return stamp;
   }
   ProgramReader reader{command.value};
   Program program;
-  if ((read_attempt(reader, program.attempt) & guarded_bit) != 0) {
-    read_questions(reader, program);
-  }
+  read_attempt(reader, program.attempt);
+  read_questions(reader, program);
   if (program.run_ms > Stamp::time_unknown) {
     stamp.now_ms = std::min(stamp.now_ms, program.run_ms);
   }
@@ -265,9 +279,11 @@ Stamp stamp_for_execution(const Command& command) {
 }
 
 void append_reply(Bytes& out, const ProgramReply& reply) {
-  write_varint(out, reply.now_ms);
-  write_varint(out, reply.done);
-  out += reply.answers;
+  BufferedAppend to{out};
+  to.varint(reply.now_ms);
+  to.varint(reply.done);
+  to.bytes(reply.answers);
+  to.finish();
 }
 
 std::optional<ProgramReply> program_reply_of(ByteView bytes) {

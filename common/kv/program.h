@@ -123,6 +123,8 @@ void append_program(Bytes& out, const Program& program);
 std::optional<Program> program_of(ByteView bytes);
 /// Only the attempt.
 std::optional<Attempt> attempt_of(ByteView bytes);
+/// Program::requests, if the command is a program of requests that has not failed yet. Else empty.
+ByteView first_attempt_requests(const Command& command);
 bool asks_for_view(const Command& command);
 /// From feature level 2 on, a guarded program is executed at the time of its run, unless the
 /// store's own time is later. So an item that has expired meanwhile, and that nobody has seen

@@ -1,6 +1,7 @@
 #include "common/kv/sessions.h"
 
 #include <algorithm>
+#include <array>
 #include <cstring>
 #include <iterator>
 
@@ -42,12 +43,43 @@ bool is_outcome(std::uint64_t number) {
          number == static_cast<std::uint64_t>(Status::unavailable);
 }
 
+/// The verb, and the length of each other field.
+constexpr std::size_t fingerprint_numbers = 6;
+
+/// For a short command without special parts: the same bytes as below, but on the stack.
+[[gnu::flatten]] std::optional<std::uint32_t> short_fingerprint_of(const Command& command) {
+  std::array<char, 512> bytes;
+  if (command.key.size() + command.value.size() + command.expected.size() >
+          bytes.size() - fingerprint_numbers * fixed_bytes ||
+      command.lives_ms != 0 || has_head(command.value) || !command.guards.empty() ||
+      !command.writes.empty()) {
+    return std::nullopt;
+  }
+  char* end = bytes.data();
+  const auto add = [&end](std::uint64_t number, ByteView text) {
+    std::array<char, fixed_bytes> digits{};
+    for (std::size_t i = 0; i < fixed_bytes; ++i) {
+      digits[i] = static_cast<char>(number >> (8 * i));
+    }
+    end = std::copy(text.begin(), text.end(), std::copy(digits.begin(), digits.end(), end));
+  };
+  add(static_cast<std::uint64_t>(command.verb), {});
+  add(command.key.size(), command.key);
+  add(command.value.size(), command.value);
+  add(command.expected.size(), command.expected);
+  add(0, {});
+  add(0, {});
+  return static_cast<std::uint32_t>(hash_of({bytes.data(), end}));
+}
+
 }  // namespace
 
 std::uint32_t fingerprint_of(const Command& command) {
-  constexpr std::size_t numbers = 6;  // the verb, and the length of each other field
+  if (const std::optional<std::uint32_t> fingerprint = short_fingerprint_of(command)) [[likely]] {
+    return *fingerprint;
+  }
   Bytes bytes;
-  bytes.reserve(numbers * sizeof(std::uint64_t) + command.key.size() + command.value.size() +
+  bytes.reserve(fingerprint_numbers * fixed_bytes + command.key.size() + command.value.size() +
                 command.expected.size());
   DigestWriter write{bytes};
   write("verb", command.verb);

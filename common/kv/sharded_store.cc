@@ -7,6 +7,8 @@
 
 #include "common/core/check.h"
 #include "common/core/hash.h"
+#include "common/core/varint.h"
+#include "common/kv/builtin/call.h"
 #include "common/kv/execute.h"
 #include "common/kv/program.h"
 
@@ -17,6 +19,32 @@ bool asks_for_totals(const Command& command) {
   const auto is_totals = [](const Question& each) { return each.kind == Question::Kind::totals; };
   return command.verb == Verb::view &&
          std::ranges::any_of(program_of(command.value).value_or(Program{}).questions, is_totals);
+}
+
+/// The one key of owners_of(), if the command is a single one of Redis's about one key. It is valid
+/// until this thread's next call.
+std::optional<ByteView> only_owner_of(const Command& command) {
+  static thread_local Bytes buffer;
+  ByteView rest = first_attempt_requests(command);
+  Request request;
+  if (!read_request(read_string(rest).value_or(""), request) || !rest.empty() || request.is_multi ||
+      request.dialect == Dialect::memcache) {
+    return std::nullopt;
+  }
+  rest = request.commands;
+  const std::uint64_t words = read_varint(rest).value_or(0);
+  const commands::CommandInfo* const info =
+      commands::builtin_commands().find(read_string(rest).value_or(""));
+  const std::optional<ByteView> key = read_string(rest);
+  for (std::uint64_t word = 2; word < words && read_string(rest); ++word) {
+  }
+  if (info == nullptr || !key || words < 2 || !rest.empty() || key->size() > key_bytes_max) {
+    return std::nullopt;
+  }
+  const auto [first, last, step] = commands::key_places(info->keys);
+  return first == 1 && (last == 1 || words == 2)
+             ? std::optional{item_key(request.database, *key, buffer)}
+             : std::nullopt;
 }
 
 }  // namespace
@@ -206,6 +234,9 @@ void ShardedStore::apply(const Command& command, Reply& reply) {
   if ((command.verb < Verb::batch || command.verb == Verb::ping) && !is_marked(command.key))
       [[likely]] {
     return apply_in(number_of(command.key), command, reply);
+  }
+  if (const std::optional<ByteView> owner = only_owner_of(command)) {
+    return apply_in(number_of(*owner), command, reply);
   }
   if (const char* why = refusal_of(command); why != nullptr) {
     reply = {.status = Status::bad_request, .why = why};

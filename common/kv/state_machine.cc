@@ -5,6 +5,7 @@
 #include "common/core/check.h"
 #include "common/core/digest.h"
 #include "common/core/hash.h"
+#include "common/core/hash_step.h"
 #include "common/core/progress_mark.h"
 #include "common/core/varint.h"
 #include "common/kv/groups/command_group.h"
@@ -38,6 +39,21 @@ Bytes head_of(std::uint64_t applied, std::uint64_t checksum, LogTime time, std::
   return head;
 }
 
+/// From feature level 2 on. `changed` is the store's digest.
+std::uint64_t checksum_after(std::uint64_t checksum, const Command& command, LogTime time,
+                             std::uint64_t changed, const Reply& reply) {
+  checksum = hash_step(checksum, static_cast<std::uint64_t>(time.time_since_epoch().count()));
+  if (!changes_something(command.verb)) {
+    return checksum;  // the step of a backup can succeed at one replica only
+  }
+  if (const Origin& origin = command.origin; !origin.client.empty()) {
+    checksum = hash_of(origin.client, checksum);
+    checksum = hash_step(hash_step(checksum, origin.sequence), origin.first_outstanding);
+  }
+  checksum = hash_step(hash_step(checksum, changed), reply.revision);
+  return hash_step(checksum, static_cast<std::uint64_t>(reply.status) + 1);
+}
+
 }  // namespace
 
 StateMachine::StateMachine(SessionBounds bounds, std::uint64_t hash_seed)
@@ -48,20 +64,25 @@ void StateMachine::apply(const Entry& entry, Reply& reply) {
     return apply(entry, reply, SIZE_MAX);
   }
   mark_progress();
-  encoded_.clear();
-  DigestWriter digest{encoded_};
-  Entry::fields(entry, digest);
-  checksum_ = hash_of(encoded_, checksum_);
   ++applied_;
   time_ = std::max(time_, entry.time);
   const Command& command = entry.command;
+  std::uint64_t changed = 0;
   if (command.origin.client.empty() || !changes_something(command.verb)) {
-    store_.apply(command, reply);
+    changed = store_.apply_with_digest(command, reply);
   } else if (!sessions_.refuses(command, time_, reply)) {
-    store_.apply(command, reply);
+    changed = store_.apply_with_digest(command, reply);
     if (reply.status != Status::aborted) {  // it comes again with the time
       sessions_.save(command, time_, reply.status, reply.revision);
     }
+  }
+  if (command.stamp.feature_level > first_feature_level) {
+    checksum_ = checksum_after(checksum_, command, time_, changed, reply);
+  } else {
+    encoded_.clear();
+    DigestWriter digest{encoded_};
+    Entry::fields(entry, digest);
+    checksum_ = hash_of(encoded_, checksum_);
   }
 }
 

@@ -55,6 +55,7 @@ class Stamper {
 
 class StateMachine {
  public:
+  /// All replicas need the same arguments.
   explicit StateMachine(SessionBounds bounds = {},
                         std::uint64_t hash_seed = Store::default_hash_seed);
 
@@ -72,8 +73,8 @@ class StateMachine {
 
   /// How many entries were applied, restarts included.
   std::uint64_t applied() const { return applied_; }
-  /// A hash chain over all entries. Replicas with equal applied() have equal checksums; otherwise
-  /// their logs differ.
+  /// A hash chain over all entries; from feature level 2 on, over what they did. Replicas with
+  /// equal applied() have equal checksums; otherwise their logs differ, or their executions.
   std::uint64_t checksum() const { return checksum_; }
   /// The latest time stamp.
   LogTime time() const { return time_; }
@@ -128,7 +129,7 @@ class StateMachine {
   std::uint64_t applied_ = 0;
   std::uint64_t checksum_ = 0;
   LogTime time_{};
-  Bytes encoded_;  // the entry being applied; kept for its capacity
+  Bytes encoded_;  // an entry of the first level; kept for its capacity
 
   Entry grouped_;  // a command of a group, and its reply; kept for their capacity
   Reply grouped_reply_;

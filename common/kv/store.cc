@@ -4,6 +4,7 @@
 
 #include "common/core/check.h"
 #include "common/core/hash.h"
+#include "common/core/hash_step.h"
 #include "common/kv/backup/restored_state.h"
 #include "common/kv/command_bytes.h"
 #include "common/kv/execute.h"
@@ -31,6 +32,12 @@ bool fits(ByteView value) {
 
 bool fits(ByteView key, ByteView value) {
   return !key.empty() && key.size() <= key_bytes_max && fits(value);
+}
+
+/// Whether the totals and the expiry index tell these values of a key apart by their sizes alone.
+bool counts_alike(ByteView key, ByteView one, ByteView other) {
+  const ByteView head = one.substr(0, one.size() - item_of(one).value.size());
+  return !head.empty() && other.starts_with(head) && parts_of(key).space == KeySpace::item;
 }
 
 constexpr const char* why_refused = "key: 1 to 4096 bytes; value: to 1048576 bytes";
@@ -118,6 +125,34 @@ void Store::apply(const Command& command, Reply& reply) {
   }
 }
 
+std::uint64_t Store::apply_with_digest(const Command& command, Reply& reply) {
+  if (command.stamp.feature_level > first_feature_level) {
+    digest_ = 0;
+  }
+  apply(command, reply);
+  return std::exchange(digest_, std::nullopt).value_or(0);
+}
+
+/// A shortcut for most gets and puts. False: nothing happened.
+[[gnu::always_inline]] inline bool Store::apply_plain(const Command& command, ReplyView& reply) {
+  if (command.wants_revision || is_marked(command.key)) {
+    return false;
+  }
+  if (command.verb == Verb::get) {
+    const std::optional<ByteView> value = get(command.key);
+    reply = {.status = value ? Status::ok : Status::not_found, .value = value.value_or("")};
+    return !has_head(reply.value);
+  }
+  const std::uint64_t limit = clock_ ? memory_max_ : command.stamp.memory_max;
+  if (command.verb != Verb::put || command.lives_ms != 0 || has_head(command.value) ||
+      (limit != 0 && totals_.used_bytes + used_elsewhere_ >= limit)) {
+    return false;
+  }
+  time_ms_ = std::max(time_ms_, command.stamp.now_ms);
+  write_alone(hashed(command.key), command.value, ++revision_);
+  return true;
+}
+
 ReplyView Store::apply(const Command& command) {
   if (const char* why = refusal_of(command); why != nullptr) [[unlikely]] {
     return {.status = Status::bad_request, .value = {}, .why = why};
@@ -156,26 +191,6 @@ ReplyView Store::apply_unstamped(const Command& command) {
   }
 }
 
-/// A shortcut for most gets and puts. False: nothing happened.
-bool Store::apply_plain(const Command& command, ReplyView& reply) {
-  if (command.wants_revision || is_marked(command.key)) {
-    return false;
-  }
-  if (command.verb == Verb::get) {
-    const std::optional<ByteView> value = get(command.key);
-    reply = {.status = value ? Status::ok : Status::not_found, .value = value.value_or("")};
-    return !has_head(reply.value);
-  }
-  const std::uint64_t limit = clock_ ? memory_max_ : command.stamp.memory_max;
-  if (command.verb != Verb::put || command.lives_ms != 0 || has_head(command.value) ||
-      (limit != 0 && totals_.used_bytes + used_elsewhere_ >= limit)) {
-    return false;
-  }
-  time_ms_ = std::max(time_ms_, command.stamp.now_ms);
-  write_alone(hashed(command.key), command.value, ++revision_);
-  return true;
-}
-
 ReplyView Store::apply_planned(const Command& command) {
   const bool writes = changes_something(command.verb);
   if (!writes) {  // the stamp of a write may be old, and another replica's
@@ -185,14 +200,30 @@ ReplyView Store::apply_planned(const Command& command) {
     reply_ = backup_.serve(*this, command);
     return reply_;
   }
-  Plan plan = execute(command, *this,
-                      writes ? basis_of_write(stamp_for_execution(command)) : basis(command.stamp));
+  if (!executor_) {
+    executor_ = std::make_unique<Executor>(*this);
+  }
+  const Basis now = writes ? basis_of_write(stamp_for_execution(command)) : basis(command.stamp);
+  // Without the time, a later request can abort the whole command. At the first level, what a
+  // request costs depends on the changes that its workspace holds.
+  const bool commits_early =
+      writes && now.now_ms > Stamp::time_unknown && now.feature_level > first_feature_level;
+  early_writes_ = 0;
+  executor_->want_notices(recorder_ || !clock_);
+  const Executor::Shortcuts shortcuts{
+      .commit = [this](const RequestChanges& request) { commit_request(request); },
+      .write_in_place =
+          [this, &now](const Request& request, Bytes& answers) {
+            return apply_in_place(request, now.now_ms, answers);
+          }};
+  Plan plan = executor_->execute(command, now, commits_early ? &shortcuts : nullptr);
   if (!plan.changes.empty() && !writes && !clock_) {
     return {.status = Status::aborted, .value = {}, .why = why_time_is_needed};
   }
   if (!plan.changes.empty()) {
     carry_out(plan.changes);
   }
+  sweep(swept_for_a_write * early_writes_);
   std::swap(reply_, plan.reply);  // an assignment could keep the memory of a long one
   return reply_;
 }
@@ -307,7 +338,7 @@ void Store::expect(std::span<HashedKey> keys) const {
   }
 }
 
-std::optional<ByteView> Store::get(const HashedKey& key) const {
+[[gnu::flatten]] std::optional<ByteView> Store::get(const HashedKey& key) const {
   const Subtable& subtable = subtable_of(address_of(key));
   const Subtable::Slot slot = subtable.find(tag_of(key.hash), key.key);
   if (slot == Subtable::nowhere) {
@@ -316,7 +347,7 @@ std::optional<ByteView> Store::get(const HashedKey& key) const {
   return subtable.value_at(slot);
 }
 
-Found Store::find(ByteView key) {
+[[gnu::flatten]] Found Store::find(ByteView key) {
   const std::uint64_t hash = hash_of_key(key);
   const Subtable& subtable = subtable_of(address_of({key, hash}));
   const Subtable::Slot slot = subtable.find(tag_of(hash), key);
@@ -367,6 +398,7 @@ void Store::write_alone(const HashedKey& key, ByteView value, Revision revision)
 void Store::write(const HashedKey& key, ByteView value, Revision revision) {
   const Changing changing{*this};
   changing.save(key);
+  digest(key, value, revision);
   const std::uint64_t address = address_of(key);
   Subtable& subtable = subtable_of(address);
   before_change(subtable);
@@ -378,7 +410,8 @@ void Store::write(const HashedKey& key, ByteView value, Revision revision) {
     erasures_.thaw(key.hash);
   } else {
     const ByteView old = subtable.value_at(slot);
-    if (has_head(old) || has_head(value) || observer_ != nullptr) [[unlikely]] {
+    if (observer_ != nullptr ||
+        ((has_head(old) || has_head(value)) && !counts_alike(key.key, old, value))) [[unlikely]] {
       old_pages = item_of(old).pages;
       count(key, old, false);
       count(key, value, true);
@@ -407,6 +440,7 @@ bool Store::remove(const HashedKey& key, Revision revision) {
   const std::uint32_t pages = item_of(subtable.value_at(slot)).pages;
   count(key, subtable.value_at(slot), false);
   erasures_.add(key.hash, revision);
+  digest(key, std::nullopt, revision);
   before_change(subtable);
   subtable.erase(slot);
   join_if_sparse(address);
@@ -420,11 +454,20 @@ void Store::remove_pages(ByteView key, std::uint32_t from, std::uint32_t to, Rev
   }
 }
 
-// --- totals and expiry ---------------------------------------------------------------------------
+/// A sum, because a flush meets the entries in an order that depends on the store's history.
+[[gnu::always_inline]] inline void Store::digest(const HashedKey& key,
+                                                 std::optional<ByteView> value, Revision revision) {
+  if (digest_) {
+    const std::uint64_t place = hash_step(key.hash, revision);
+    *digest_ += value ? hash_of(*value, place) : place;
+  }
+}
+
+// --- totals and flushes --------------------------------------------------------------------------
 
 void Store::count(const HashedKey& key, ByteView value, bool comes) {
   const std::uint64_t step = comes ? 1 : ~std::uint64_t{0};
-  const std::uint64_t ends_ms = item_of(value).ends_ms;
+  const std::uint64_t ends_ms = ends_ms_of(value);
   const KeyParts parts = parts_of(key.key);
   const unsigned space = space_of(key.key);
   entries_ += static_cast<std::size_t>(step);
@@ -461,38 +504,6 @@ void Store::count_turn(ByteView owner, ByteView value, bool comes) {
   }
 }
 
-ByteView Store::key_of(const ExpiryIndex::End& end) const {
-  const Subtable& subtable = subtable_of(address_of(end.space, end.hash));
-  const Subtable::Slot slot = subtable.find_if(tag_of(end.hash), [&](Subtable::Slot each) {
-    return item_of(subtable.value_at(each)).ends_ms == end.ms &&
-           hash_of_key(subtable.key_at(each)) == end.hash;
-  });
-  check(slot != Subtable::nowhere);
-  return subtable.key_at(slot);
-}
-
-void Store::sweep(std::size_t items_max) {
-  for (; items_max > 0 && has_expired(time_ms_); --items_max) {
-    const Bytes key{key_of(expiry_.first())};
-    remove(hashed(key), ++revision_);
-    if (recorder_) {
-      recorder_->add_expiry(key, revision_);
-    }
-  }
-}
-
-void Store::erase_expired(const Changes& changes) {
-  while (has_expired(changes.now_ms)) {
-    const Bytes key{key_of(expiry_.first())};
-    remove(hashed(key), changes.revision);
-    // record() has told what became of the other keys.
-    if (recorder_ && !is_flushed(key, changes.flushed) &&
-        !std::ranges::binary_search(changes.writes, key, {}, &Changes::Write::key)) {
-      recorder_->add_expiry(key, changes.revision);
-    }
-  }
-}
-
 void Store::flush(std::uint32_t spaces, Revision revision) {
   std::uint64_t doomed = (spaces & all_scripts) != 0 ? totals_.scripts : 0;
   for (unsigned database = 0; database < databases; ++database) {
@@ -525,6 +536,7 @@ void Store::flush_subtable(std::uint64_t address, std::uint32_t spaces, Revision
       changing.save(key);
       count(key, old->value_at(slot), false);
       erasures_.add(key.hash, revision);
+      digest(key, std::nullopt, revision);
     } else {
       old->copy_entry(slot, *kept);
     }

@@ -41,7 +41,9 @@
 
 namespace kv {
 
+class Executor;
 class UndoLog;
+struct Request;
 
 /// The reason why the command is invalid for any store: something is too long, or the key is empty.
 /// Null if it is valid.
@@ -85,7 +87,11 @@ class Store : public Items {
   /// The same, with a reply of your own. Sets every field of `reply`; its strings keep their
   /// capacity.
   void apply(const Command& command, Reply& reply);
-  /// The same for a command that changes nothing. It may ask for a view.
+  /// The same. Returns a hash of the entries that the command has written and erased, with their
+  /// revisions. Stores with the same seed that change the same return the same. At the first
+  /// feature level it returns 0.
+  std::uint64_t apply_with_digest(const Command& command, Reply& reply);
+  /// As apply(), for a command that changes nothing. It may ask for a view.
   void read(const Command& command, Reply& reply);
   /// See Service::run_alone().
   void run_alone(const std::function<void(Items&, const Basis&, Changes&)>& work);
@@ -116,7 +122,7 @@ class Store : public Items {
   void commit(const Changes& changes, const Observer& observer = {});
   /// Erases two expired items for each write of `changes`, so that expiry keeps up with any writer.
   /// Only where all replicas commit in the same order.
-  void sweep_after(const Changes& changes) { sweep(2 * changes.writes.size()); }
+  void sweep_after(const Changes& changes) { sweep(swept_for_a_write * changes.writes.size()); }
   /// Later revisions will be higher than this one.
   void see_revision(Revision revision) { revision_ = std::max(revision_, revision); }
   /// Call it before a write is executed. The first write of a history raises the revision to the
@@ -199,6 +205,7 @@ class Store : public Items {
  private:
   static constexpr unsigned space_bits = 5;  // of an address
   static constexpr unsigned depth_max = space_bits + 24;
+  static constexpr std::size_t swept_for_a_write = 2;
   static constexpr std::size_t subtables_passed_max = 4096;
   static constexpr std::size_t scan_entries_max = 8 * subtable_items_max;
 
@@ -265,6 +272,9 @@ class Store : public Items {
   bool apply_plain(const Command& command, ReplyView& reply);
   ReplyView apply_planned(const Command& command);
   Basis basis_of_write(const Stamp& stamp);
+  void commit_request(const RequestChanges& request);
+  std::size_t apply_in_place(const Request& request, std::uint64_t now_ms, Bytes& answers);
+  void put_in_place(const HashedKey& key, ByteView value, Notice notice, std::uint64_t now_ms);
   /// A local store's revisions jump with its first watch instead.
   bool lacks_epoch(const Stamp& stamp) const {
     return awaits_epoch_ ||
@@ -279,6 +289,7 @@ class Store : public Items {
   void count_turn(ByteView owner, ByteView value, bool comes);
   void remove_pages(ByteView key, std::uint32_t from, std::uint32_t to, Revision revision);
   ByteView key_of(const ExpiryIndex::End& end) const;
+  void digest(const HashedKey& key, std::optional<ByteView> value, Revision revision);
   void sweep(std::size_t items_max);
   void erase_expired(const Changes& changes);
   void flush(std::uint32_t spaces, Revision revision);
@@ -317,7 +328,10 @@ class Store : public Items {
   unsigned depth_ = 0;                // the directory has 2^depth_ entries
   std::vector<Subtable*> directory_;  // owned; a subtable has span_of(depth()) entries
   std::array<std::size_t, depth_max + 1> subtables_of_depth_{};
-  Reply reply_;  // the last one that needed memory of its own
+  Reply reply_;                          // the last one that needed memory of its own
+  std::unique_ptr<Executor> executor_;   // null until a command needs it
+  std::size_t early_writes_ = 0;         // of the current command, before its end
+  std::optional<std::uint64_t> digest_;  // during apply_with_digest()
 
   Clock clock_;
   std::uint64_t memory_max_ = 0;

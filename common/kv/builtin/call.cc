@@ -17,6 +17,20 @@ bool is_word(ByteView word, std::string_view name) {
   return std::ranges::equal(word, name, {}, small);
 }
 
+/// The last eight letters, in lower case.
+std::uint64_t ending_of(ByteView name) {
+  std::uint64_t ending = 0;
+  for (const char letter : name) {
+    ending = ending << 8 | static_cast<std::uint8_t>(small(letter));
+  }
+  return ending;
+}
+
+std::size_t first_slot_of(std::uint64_t ending, unsigned bits) {
+  constexpr std::uint64_t golden_ratio = 0x9e3779b97f4a7c15;
+  return static_cast<std::size_t>(ending * golden_ratio >> (64 - bits));
+}
+
 /// False: it has answered with an error.
 bool read_options(const CommandInfo& command, Call& call) {
   if (command.options.empty()) {
@@ -51,7 +65,10 @@ std::optional<ItemKind> kind_wanted_by(Keys keys) {
 /// Whether the first key holds the right kind of value, or nothing.
 bool finds_its_kind(const CommandInfo& command, const Call& call) {
   const std::optional<ItemKind> kind = kind_wanted_by(command.keys);
-  const std::optional<Item> item = kind ? call.items.get(call[1]) : std::nullopt;
+  if (!kind) {
+    return true;
+  }
+  const std::optional<Item>& item = call.items.pin(call[1]);
   return !item || item->kind == kind;
 }
 
@@ -67,6 +84,7 @@ std::size_t GivenOptions::read(const std::vector<ByteView>& words, std::size_t f
       return at;
     }
     at += option->has_value ? 1 : 0;
+    has_any_ = true;
     given_[static_cast<std::size_t>(option - declared.begin())] = &words[at];
   }
   return words.size();
@@ -115,27 +133,39 @@ std::string in_small_letters(ByteView name) {
   return letters;
 }
 
-CommandTable::CommandTable(const std::vector<std::vector<CommandInfo>>& topics) {
+CommandTable::CommandTable(const std::vector<std::vector<CommandInfo>>& topics)
+    : by_name_(std::size_t{1} << slot_bits) {
   for (const std::vector<CommandInfo>& topic : topics) {
     all_.insert(all_.end(), topic.begin(), topic.end());
   }
   std::ranges::sort(all_, {}, &CommandInfo::name);
+  check(all_.size() <= by_name_.size() / 2);
   for (CommandInfo& command : all_) {
     command.notice = notice_of_command(command.name);
     check(command.name.size() <= name_bytes_max);
     check(command.options.size() <= GivenOptions::declared_max);
-    by_name_.emplace(command.name, &command);
+    std::size_t slot = first_slot_of(ending_of(command.name), slot_bits);
+    while (by_name_[slot].command != nullptr) {
+      slot = (slot + 1) % (1U << slot_bits);
+    }
+    by_name_[slot] = {ending_of(command.name), &command};
   }
 }
 
 const CommandInfo* CommandTable::find(ByteView name) const {
-  char letters[name_bytes_max];
   if (name.size() > name_bytes_max) {
     return nullptr;
   }
-  std::ranges::transform(name, letters, small);
-  const auto found = by_name_.find(std::string_view{letters, name.size()});
-  return found == by_name_.end() ? nullptr : found->second;
+  const std::uint64_t ending = ending_of(name);
+  for (std::size_t slot = first_slot_of(ending, slot_bits);;
+       slot = (slot + 1) % (1U << slot_bits)) {
+    const CommandInfo* const command = by_name_[slot].command;
+    if (command == nullptr ||
+        (by_name_[slot].ending == ending && command->name.size() == name.size() &&
+         (name.size() <= sizeof ending || is_word(name, command->name)))) {
+      return command;
+    }
+  }
 }
 
 const CommandTable& builtin_commands() {
@@ -164,11 +194,13 @@ void run(const CommandInfo& command, Call& call) {
   if (!read_options(command, call)) {
     return;
   }
-  if (!finds_its_kind(command, call)) {
-    return call.out.error(wrong_type_error);
+  if (finds_its_kind(command, call)) {
+    call.items.notify_as(command.notice);
+    command.run(call);
+  } else {
+    call.out.error(wrong_type_error);
   }
-  call.items.notify_as(command.notice);
-  command.run(call);
+  call.items.unpin();
 }
 
 std::array<int, 3> key_places(Keys keys) {

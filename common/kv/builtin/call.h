@@ -43,10 +43,11 @@ class GivenOptions {
 
   /// The value of the option; empty if it takes none. `name` must be a declared one.
   std::optional<ByteView> operator[](std::string_view name) const;
-  bool has(std::string_view name) const { return (*this)[name].has_value(); }
+  bool has(std::string_view name) const { return has_any_ && (*this)[name].has_value(); }
 
  private:
   std::span<const Option> declared_;
+  bool has_any_ = false;
   std::array<const ByteView*, declared_max> given_{};  // the value, or else the name
 };
 
@@ -128,8 +129,14 @@ class CommandTable {
   const std::vector<CommandInfo>& all() const { return all_; }
 
  private:
+  struct Slot {
+    std::uint64_t ending = 0;  // the last eight letters of the name
+    const CommandInfo* command = nullptr;
+  };
+  static constexpr unsigned slot_bits = 10;
+
   std::vector<CommandInfo> all_;
-  std::unordered_map<std::string_view, const CommandInfo*> by_name_;
+  std::vector<Slot> by_name_;  // a hash table with linear probing
 };
 
 /// The commands that a store executes.

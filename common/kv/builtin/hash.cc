@@ -6,8 +6,10 @@
 
 #include <boost/sort/pdqsort/pdqsort.hpp>
 
+#include "common/core/buffered_append.h"
 #include "common/core/hash.h"
 #include "common/core/varint.h"
+#include "common/kv/items/page_bytes.h"
 
 namespace kv::commands {
 namespace {
@@ -52,15 +54,17 @@ void add_fields(ByteView page, Hash::Fields& fields) {
 
 std::size_t count_fields(ByteView page) {
   std::size_t count = 0;
-  for (; read_string(page); ++count) {
-    read_string(page);
+  for (ByteView part; take_string(page, part); ++count) {
+    take_string(page, part);
   }
   return count;
 }
 
 void write_field(Bytes& page, const Field& field) {
-  write_string(page, field.first);
-  write_string(page, field.second);
+  BufferedAppend to{page};
+  to.string(field.first);
+  to.string(field.second);
+  to.finish();
 }
 
 /// Where a field is in its page, or where it belongs.
@@ -70,13 +74,43 @@ struct Place {
   ByteView value;
 };
 
+/// Passes fields that come before `name`, but not always all: it compares only every fifth one, and
+/// stops at a long one. Returns how many it has passed.
+std::size_t pass_earlier_fields(ByteView& rest, ByteView name) {
+  constexpr std::size_t stride = 5;
+  ByteView ahead = rest;
+  std::size_t passed = 0;
+  for (; !ahead.empty(); passed += stride) {
+    std::size_t at = 0;
+#pragma GCC unroll 8
+    for (std::size_t i = 0; i < 2 * (stride - 1); ++i) {
+      const auto length = static_cast<std::uint8_t>(ahead[at]);
+      at += 1 + std::size_t{length};
+      if (length >= 0x80 || at >= ahead.size()) {
+        return passed;
+      }
+    }
+    ahead.remove_prefix(at);
+    ByteView part;
+    if (!take_string(ahead, part) || compare_bytes(part, name) >= 0) {
+      return passed;
+    }
+    take_string(ahead, part);
+    rest = ahead;
+  }
+  return passed;
+}
+
 Place place_of(ByteView page, ByteView name, Budget& budget) {
   Place place{.offset = page.size(), .value = {}};
-  std::size_t passed = 0;
-  for (ByteView rest = page; !rest.empty(); ++passed) {
+  ByteView rest = page;
+  std::size_t passed = pass_earlier_fields(rest, name);
+  for (; !rest.empty(); ++passed) {
     const std::size_t offset = page.size() - rest.size();
-    const int order = read_string(rest).value_or(name).compare(name);
-    const ByteView value = read_string(rest).value_or("");
+    ByteView other;
+    ByteView value;
+    const int order = take_string(rest, other) ? compare_bytes(other, name) : 0;
+    take_string(rest, value);
     if (order >= 0) {
       place = {offset, order == 0 ? page.size() - rest.size() - offset : 0, value};
       break;
@@ -179,6 +213,7 @@ Hash::Page& Hash::page_at(std::uint32_t number) {
   const auto [place, is_new] = loaded_.try_emplace(number);
   if (is_new) {
     place->second.stored = items_.page(key_, number);
+    prefetch_page(place->second.stored);
   }
   items_.budget().spend(work_of_a_step + place->second.content().size() / Budget::bytes_in_work);
   items_.budget().spend_from_level_2(bytes_ > Budget::cached_bytes_max ? work_of_a_cold_page
@@ -189,6 +224,10 @@ Hash::Page& Hash::page_at(std::uint32_t number) {
 Hash::Page& Hash::page_of(ByteView name) {
   items_.budget().spend(name.size() / Budget::bytes_in_work);
   return page_at(number_of(hash_of_name(name)));
+}
+
+Bytes& Hash::edit(Page& page) {
+  return page.changed ? *page.changed : page.changed.emplace(items_.copy_of_page(page.stored));
 }
 
 /// For a caller that hashes or copies each of them.
@@ -313,7 +352,7 @@ bool Hash::set(ByteView name, ByteView value) {
   items_.budget().spend_from_level_2(work_of_moving + value.size() / Budget::bytes_in_work);
   Bytes field;
   write_field(field, {name, value});
-  Bytes& page = page_of(name).edit();
+  Bytes& page = edit(page_of(name));
   const Place place = place_of(page, name, items_.budget());
   page.replace(place.offset, place.bytes, field);
   reduce(bytes_, place.bytes);
@@ -335,7 +374,7 @@ bool Hash::erase(ByteView name) {
   if (place.bytes == 0) {
     return false;
   }
-  page.edit().erase(place.offset, place.bytes);
+  edit(page).erase(place.offset, place.bytes);
   reduce(bytes_, place.bytes);
   reduce(size_, 1);
   return true;
@@ -412,17 +451,19 @@ void Hash::write() {
   }
   balance();
   if (pages_ > 1 && item_.pages == 0) {
-    page_at(0).edit();  // it leaves the item's value
+    edit(page_at(0));  // it leaves the item's value
   }
   Bytes totals;
-  write_varint(totals, bytes_);
-  write_varint(totals, size_);
+  BufferedAppend to{totals};
+  to.varint(bytes_);
+  to.varint(size_);
+  to.finish();
   item_.value = pages_ == 1 ? page_at(0).content() : totals;
   item_.pages = pages_ == 1 ? 0 : pages_;
   items_.put(key_, item_);
-  for (const auto& [number, page] : loaded_) {
+  for (auto& [number, page] : loaded_) {
     if (page.changed && pages_ > 1 && !items_.has_failed()) {
-      items_.put_page(key_, number, *page.changed);
+      items_.move_page(key_, number, std::move(*page.changed));
     }
   }
 }

@@ -64,12 +64,12 @@ class Hash {
     std::optional<Bytes> changed;
 
     ByteView content() const { return changed ? *changed : stored; }
-    Bytes& edit() { return changed ? *changed : changed.emplace(stored); }
   };
 
   std::uint32_t number_of(std::uint32_t hash) const;
   Page& page_at(std::uint32_t number);
   Page& page_of(ByteView name);
+  Bytes& edit(Page& page);
   Fields fields_at(std::uint32_t number);
   void split();
   void merge();

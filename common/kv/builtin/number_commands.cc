@@ -6,12 +6,25 @@
 namespace kv::commands {
 namespace {
 
+/// Nothing: it has answered with an error.
+std::optional<std::int64_t> checked_sum(Call& call, ByteView old, std::int64_t amount,
+                                        std::string_view why) {
+  const std::optional<std::int64_t> number = wire::integer_of(old);
+  std::int64_t sum = 0;
+  if (!number || __builtin_add_overflow(*number, amount, &sum)) {
+    call.out.error(number ? "ERR increment or decrement would overflow" : why);
+    return std::nullopt;
+  }
+  return sum;
+}
+
 void add(Call& call, std::int64_t amount) {
   Item item = call.items.get(call[1]).value_or(Item{.value = "0"});
-  if (const auto sum = sum_of_integers(call, item.value, amount, integer_error)) {
-    item.value = *sum;
+  if (const auto sum = checked_sum(call, item.value, amount, integer_error)) {
+    const wire::NumberText digits{*sum};
+    item.value = digits.text();
     call.items.put(call[1], item);
-    call.out.integer(*wire::integer_of(*sum));
+    call.out.integer(*sum);
   }
 }
 
@@ -46,15 +59,8 @@ void decrby(Call& call) {
 
 std::optional<Bytes> sum_of_integers(Call& call, ByteView old, std::int64_t amount,
                                      std::string_view why) {
-  const std::optional<std::int64_t> number = wire::integer_of(old);
-  std::int64_t sum = 0;
-  if (!number || __builtin_add_overflow(*number, amount, &sum)) {
-    call.out.error(number ? "ERR increment or decrement would overflow" : why);
-    return std::nullopt;
-  }
-  Bytes text;
-  wire::append_integer(text, sum);
-  return text;
+  const std::optional<std::int64_t> sum = checked_sum(call, old, amount, why);
+  return sum ? std::optional<Bytes>{wire::NumberText{*sum}.text()} : std::nullopt;
 }
 
 std::vector<CommandInfo> number_commands() {

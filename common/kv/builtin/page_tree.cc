@@ -1,10 +1,15 @@
 #include "common/kv/builtin/page_tree.h"
 
 #include <algorithm>
-#include <iterator>
+#include <array>
+#include <bit>
+#include <cstring>
+#include <span>
 #include <utility>
 
+#include "common/core/buffered_append.h"
 #include "common/core/varint.h"
+#include "common/kv/items/page_bytes.h"
 
 namespace kv::commands {
 namespace {
@@ -25,62 +30,217 @@ void pay_for_coding(Workspace& items, std::size_t slots) {
   items.budget().spend_from_level_2(work_of_coding_a_node + work_of_coding_a_slot * slots);
 }
 
+/// Passes a number without reading it. False if it is cut short.
+[[gnu::always_inline]] inline bool pass_varint(ByteView& rest) {
+  while (!rest.empty()) {
+    const auto byte = static_cast<std::uint8_t>(rest.front());
+    rest.remove_prefix(1);
+    if (byte < 0x80) {
+      return true;
+    }
+  }
+  return false;
+}
+
+/// The same for two numbers.
+[[gnu::always_inline]] inline bool pass_two_varints(ByteView& rest) {
+  if (std::uint64_t eight = 0;
+      std::endian::native == std::endian::little && rest.size() >= sizeof eight) {
+    std::memcpy(&eight, rest.data(), sizeof eight);
+    const std::uint64_t last_bytes = ~eight & 0x8080808080808080;
+    if (const std::uint64_t after_first = last_bytes & (last_bytes - 1); after_first != 0) {
+      rest.remove_prefix(static_cast<unsigned>(std::countr_zero(after_first)) / 8 + 1);
+      return true;
+    }
+  }
+  pass_varint(rest);
+  return pass_varint(rest);
+}
+
+/// The first number in [from, to) for which `is_before` is false.
+std::size_t first_not(std::size_t from, std::size_t to, auto is_before) {
+  while (from < to) {
+    const std::size_t middle = from + (to - from) / 2;
+    if (is_before(middle)) {
+      from = middle + 1;
+    } else {
+      to = middle;
+    }
+  }
+  return from;
+}
+
 }  // namespace
 
 // --- nodes ---------------------------------------------------------------------------------------
 
-PageTree::Node PageTree::Node::of(ByteView page) {
-  Node node{.level = read_varint(page).value_or(0), .slots = {}};
-  while (const std::optional<ByteView> entry = read_string(page)) {
-    Slot& slot = node.slots.emplace_back();
-    slot.entry = *entry;
-    if (node.level > 0) {
-      slot.page = static_cast<std::uint32_t>(read_varint(page).value_or(0));
-      slot.entries = read_varint(page).value_or(0);
+template <bool IsBranch>
+void PageTree::Node::read_slots() {
+  constexpr std::size_t usual_slots_max = 96;
+  places.resize(usual_slots_max);
+  Place* place = places.data();
+  const Place* last = place + usual_slots_max;
+  const char* const begin = stored.data();
+  std::size_t sum = 0;
+  for (ByteView rest = stored.substr(first_offset), entry;
+       take_string(rest, entry) && (!IsBranch || pass_two_varints(rest));) {
+    if (place == last) [[unlikely]] {
+      const std::size_t slots = places.size();
+      places.resize(2 * slots);
+      place = places.data() + slots;
+      last = place + slots;
     }
+    *place++ = {static_cast<std::size_t>(rest.data() - begin), 0};
+    sum += entry.size();
   }
-  return node.slots.empty() || node.level > tree_levels_max ? Node{} : std::move(node);
+  places.resize(static_cast<std::size_t>(place - places.data()));
+  entry_bytes = sum;
 }
 
-void PageTree::Node::append_to(Bytes& page) const {
-  write_varint(page, level);
-  for (const Slot& slot : slots) {
-    write_string(page, slot.entry);
-    if (level > 0) {
-      write_varint(page, slot.page);
-      write_varint(page, slot.entries);
-    }
+void PageTree::Node::read(ByteView bytes) {
+  prefetch_page(bytes);
+  stored = bytes;
+  level = read_varint(bytes).value_or(0);
+  first_offset = stored.size() - bytes.size();
+  level == 0 ? read_slots<false>() : read_slots<true>();
+  stored = stored.substr(0, offset_of(size()));
+  if (places.empty() || level > tree_levels_max) {
+    clear(0);
   }
 }
 
-std::uint64_t PageTree::Node::entries() const {
+/// It is not changed afterwards.
+void PageTree::Node::clear(std::uint64_t new_level) {
+  static constexpr auto levels = [] {
+    std::array<char, tree_levels_max + 2> each{};
+    for (std::size_t i = 0; i < each.size(); ++i) {
+      each[i] = static_cast<char>(i);
+    }
+    return each;
+  }();
+  level = std::min(new_level, tree_levels_max + 1);
+  stored = {&levels[static_cast<std::size_t>(level)], 1};
+  is_changed = false;
+  first_offset = 1;
+  places.clear();
+  entry_bytes = 0;
+}
+
+[[gnu::always_inline]] inline ByteView PageTree::Node::entry_at(std::size_t slot) const {
+  ByteView rest = content();
+  rest.remove_prefix(offset_of(slot));
+  ByteView entry;
+  take_string(rest, entry);
+  return entry;
+}
+
+[[gnu::flatten]] PageTree::Slot PageTree::Node::slot_at(std::size_t slot) const {
+  Slot found{.entry = entry_at(slot)};
+  if (level > 0) {
+    ByteView rest{found.entry.data() + found.entry.size(), content().data() + places[slot].end};
+    found.page = static_cast<std::uint32_t>(read_varint(rest).value_or(0));
+    found.entries = read_varint(rest).value_or(0);
+  }
+  return found;
+}
+
+std::uint64_t PageTree::Node::entries_before(std::size_t slot) const {
+  if (level == 0) {
+    return slot;
+  }
   std::uint64_t sum = 0;
-  for (const Slot& slot : slots) {
-    sum += slot.entries;
+  for (std::size_t before = 0; before < slot; ++before) {
+    sum += slot_at(before).entries;
   }
   return sum;
 }
 
 std::size_t PageTree::Node::bytes() const {
-  std::size_t sum = 0;
-  for (const Slot& slot : slots) {
-    sum += slot_bytes + slot.entry.size();
-  }
-  return sum;
+  return slot_bytes * size() + entry_bytes;
 }
 
 bool PageTree::Node::is_sparse() const {
-  return slots.size() < slots_least || bytes() < node_bytes_max / 4;
+  return size() < slots_least || bytes() < node_bytes_max / 4;
 }
 
 bool PageTree::Node::is_overfull() const {
-  return slots.size() >= 2 * slots_least && bytes() > node_bytes_max;
+  return size() >= 2 * slots_least && bytes() > node_bytes_max;
 }
 
-std::size_t PageTree::Node::slot_for(ByteView entry) const {
-  const auto second = slots.begin() + 1;
-  return static_cast<std::size_t>(
-      std::ranges::upper_bound(second, slots.end(), entry, {}, &Slot::entry) - second);
+[[gnu::flatten]] std::size_t PageTree::Node::slot_for(ByteView entry) const {
+  const auto is_before = [&](std::size_t slot) {
+    return compare_bytes(entry_at(slot), entry) <= 0;
+  };
+  return first_not(1, size(), is_before) - 1;
+}
+
+[[gnu::flatten]] std::size_t PageTree::Node::slot_from(ByteView entry) const {
+  return first_not(0, size(),
+                   [&](std::size_t slot) { return compare_bytes(entry_at(slot), entry) < 0; });
+}
+
+/// `by` can be negative, modulo the range of its type.
+void PageTree::Node::move_ends(std::size_t from, std::size_t by) {
+  for (Place& place : std::span{places}.subspan(from)) {
+    place.end += static_cast<std::uint32_t>(by);
+  }
+}
+
+void PageTree::Node::insert(std::size_t slot, const Slot& value, std::uint32_t child) {
+  Bytes encoded;
+  BufferedAppend to{encoded};
+  to.string(value.entry);
+  if (level > 0) {
+    to.varint(value.page);
+    to.varint(value.entries);
+  }
+  to.finish();
+  const std::size_t offset = offset_of(slot);
+  edited.insert(offset, encoded);
+  places.insert(places.begin() + static_cast<std::ptrdiff_t>(slot), Place{offset, child});
+  move_ends(slot, encoded.size());
+  entry_bytes += value.entry.size();
+}
+
+void PageTree::Node::erase(std::size_t slot) {
+  const std::size_t offset = offset_of(slot);
+  const std::size_t length = places[slot].end - offset;
+  entry_bytes -= entry_at(slot).size();
+  edited.erase(offset, length);
+  places.erase(places.begin() + static_cast<std::ptrdiff_t>(slot));
+  move_ends(slot, -length);
+}
+
+void PageTree::Node::set_entries(std::size_t slot, std::uint64_t count) {
+  const ByteView entry = entry_at(slot);
+  ByteView old{entry.data() + entry.size(), edited.data() + places[slot].end};
+  pass_varint(old);
+  const std::size_t offset = places[slot].end - old.size();
+  Bytes number;
+  write_varint(number, count);
+  if (number.size() == old.size()) [[likely]] {
+    number.copy(edited.data() + offset, number.size());
+  } else {
+    edited.replace(offset, old.size(), number);
+    move_ends(slot, number.size() - old.size());
+  }
+}
+
+void PageTree::Node::append(const Node& other, std::size_t from) {
+  const std::size_t first = size();
+  for (std::size_t slot = from; slot < other.size(); ++slot) {
+    places.push_back(other.places[slot]);
+    entry_bytes += other.entry_at(slot).size();
+  }
+  move_ends(first, edited.size() - other.offset_of(from));
+  edited += other.content().substr(other.offset_of(from));
+}
+
+void PageTree::Node::truncate(std::size_t slots) {
+  for (; size() > slots; places.pop_back()) {
+    entry_bytes -= entry_at(size() - 1).size();
+  }
+  edited.resize(offset_of(slots));
 }
 
 // --- reading -------------------------------------------------------------------------------------
@@ -90,25 +250,38 @@ PageTree::PageTree(Workspace& items, ByteView key)
   ByteView value = item_.value;
   bytes_ = read_varint(value).value_or(0);
   first_free_ = read_varint(value).value_or(0);
-  root_ = Node::of(value);
-  pay_for_coding(items_, root_.slots.size());
+  root_.read(value);
+  pay_for_coding(items_, root_.size());
 }
 
 void PageTree::visit(const Node& node) {
-  items_.budget().spend(work_of_a_node + node.slots.size());
+  items_.budget().spend(work_of_a_node + node.size());
+}
+
+/// Returns Node::Place::child.
+std::uint32_t PageTree::add_child(std::unique_ptr<Node> node) {
+  constexpr std::size_t usual_nodes_max = 16;
+  children_.reserve(usual_nodes_max);
+  children_.push_back(std::move(node));
+  return static_cast<std::uint32_t>(children_.size());
 }
 
 PageTree::Node& PageTree::child_of(Node& branch, std::size_t slot) {
-  std::unique_ptr<Node>& child = branch.slots[slot].child;
-  if (child == nullptr) {
-    Node stored = Node::of(items_.page(key_, branch.slots[slot].page));
-    pay_for_coding(items_, stored.slots.size());
-    if (stored.level == 0 && bytes_ > Budget::cached_bytes_max) {
+  std::uint32_t& child = branch.places[slot].child;
+  if (child == 0) {
+    auto node = std::make_unique<Node>();
+    node->page = branch.slot_at(slot).page;
+    node->read(items_.page(key_, node->page));
+    pay_for_coding(items_, node->size());
+    if (node->level == 0 && bytes_ > Budget::cached_bytes_max) {
       items_.budget().spend_from_level_2(work_of_a_cold_node);
     }
-    child = std::make_unique<Node>(stored.level + 1 == branch.level ? std::move(stored) : Node{});
+    if (node->level + 1 != branch.level) {
+      node->clear(0);
+    }
+    child = add_child(std::move(node));
   }
-  return *child;
+  return *children_[child - 1];
 }
 
 std::uint64_t PageTree::rank_of(ByteView entry) {
@@ -117,13 +290,28 @@ std::uint64_t PageTree::rank_of(ByteView entry) {
   items_.budget().spend_from_level_2(work_of_a_node);
   for (; node->level > 0; visit(*node)) {
     const std::size_t slot = node->slot_for(entry);
-    for (std::size_t before = 0; before < slot; ++before) {
-      rank += node->slots[before].entries;
-    }
+    rank += node->entries_before(slot);
     node = &child_of(*node, slot);
   }
-  const auto place = std::ranges::lower_bound(node->slots, entry, {}, &Slot::entry);
-  return rank + static_cast<std::uint64_t>(place - node->slots.begin());
+  return rank + node->slot_from(entry);
+}
+
+/// It spends what rank_of() and entries() do, and mostly needs no rank.
+std::optional<ByteView> PageTree::first_from(ByteView entry) {
+  std::size_t work_below_root = 0;
+  Node* node = &root_;
+  for (; node->level > 0; work_below_root += work_of_a_node + node->size()) {
+    node = &child_of(*node, node->slot_for(entry));
+  }
+  if (const std::size_t slot = node->slot_from(entry); slot < node->size()) {
+    items_.budget().spend_from_level_2(work_of_a_node);
+    items_.budget().spend(2 * work_below_root);
+    visit(root_);
+    return items_.has_failed() ? std::nullopt : std::optional{node->entry_at(slot)};
+  }
+  const std::uint64_t rank = rank_of(entry);
+  const std::vector<ByteView> next = entries(rank, rank + 1);
+  return next.empty() ? std::nullopt : std::optional{next.front()};
 }
 
 std::vector<ByteView> PageTree::entries(std::uint64_t from, std::uint64_t to) {
@@ -138,12 +326,18 @@ std::vector<ByteView> PageTree::entries(std::uint64_t from, std::uint64_t to) {
 void PageTree::collect(Node& node, std::uint64_t from, std::uint64_t to,
                        std::vector<ByteView>& found) {
   visit(node);
+  if (node.level == 0) {
+    for (std::uint64_t i = from;
+         i < std::min<std::uint64_t>(to, node.size()) && !items_.has_failed(); ++i) {
+      const ByteView entry = node.entry_at(static_cast<std::size_t>(i));
+      found.push_back(node.is_changed ? ByteView{returned_.emplace_front(entry)} : entry);
+    }
+    return;
+  }
   std::uint64_t first = 0;
-  for (std::size_t i = 0; i < node.slots.size() && first < to && !items_.has_failed(); ++i) {
-    const std::uint64_t end = first + node.slots[i].entries;
-    if (from < end && node.level == 0) {
-      found.push_back(node.slots[i].entry);
-    } else if (from < end) {
+  for (std::size_t i = 0; i < node.size() && first < to && !items_.has_failed(); ++i) {
+    const std::uint64_t end = first + node.slot_at(i).entries;
+    if (from < end) {
       collect(child_of(node, i), from - std::min(from, first), to - first, found);
     }
     first = end;
@@ -152,8 +346,9 @@ void PageTree::collect(Node& node, std::uint64_t from, std::uint64_t to,
 
 // --- changing ------------------------------------------------------------------------------------
 
+// NOLINTNEXTLINE(performance-unnecessary-value-param): release 0.3.0 has this signature
 void PageTree::insert(Bytes entry) {
-  change(root_, inserted_.emplace_back(std::move(entry)), Change::insert);
+  change(root_, entry, Change::insert);
   balance_root();
 }
 
@@ -162,36 +357,49 @@ void PageTree::erase(ByteView entry) {
   balance_root();
 }
 
-/// Afterwards the node's children have their usual size. The node itself may not.
-void PageTree::change(Node& node, ByteView entry, Change what) {
+void PageTree::edit(Node& node) {
+  if (!node.is_changed) {
+    node.edited = &node == &root_ ? Bytes{node.stored} : items_.copy_of_page(node.stored);
+    node.is_changed = true;
+  }
+}
+
+/// Returns how many entries the node has gained. Afterwards its children have their usual size. The
+/// node itself may not.
+int PageTree::change(Node& node, ByteView entry, Change what) {
   visit(node);
-  node.is_changed = true;
+  edit(node);
   if (node.level == 0) {
     return change_leaf(node, entry, what);
   }
   std::size_t slot = node.slot_for(entry);
   Node& child = child_of(node, slot);
-  change(child, entry, what);
-  node.slots[slot].entries = child.entries();
-  if (what == Change::erase && child.is_sparse() && node.slots.size() > 1) {
-    slot = std::min(slot, node.slots.size() - 2);
+  const int gained = change(child, entry, what);
+  node.set_entries(slot, node.slot_at(slot).entries + static_cast<std::uint64_t>(gained));
+  if (what == Change::erase && child.is_sparse() && node.size() > 1) {
+    slot = std::min(slot, node.size() - 2);
     merge(node, slot);
   }
   if (child_of(node, slot).is_overfull()) {
     split(node, slot);
   }
+  return gained;
 }
 
-void PageTree::change_leaf(Node& leaf, ByteView entry, Change what) {
-  const auto place = std::ranges::lower_bound(leaf.slots, entry, {}, &Slot::entry);
-  const bool is_there = place != leaf.slots.end() && place->entry == entry;
+int PageTree::change_leaf(Node& leaf, ByteView entry, Change what) {
+  const std::size_t slot = leaf.slot_from(entry);
+  const bool is_there = slot < leaf.size() && leaf.entry_at(slot) == entry;
   if (what == Change::insert && !is_there) {
-    leaf.slots.insert(place, {.entry = entry});
+    leaf.insert(slot, {.entry = entry});
     bytes_ += entry.size();
-  } else if (what == Change::erase && is_there) {
-    leaf.slots.erase(place);
-    bytes_ -= std::min<std::uint64_t>(bytes_, entry.size());
+    return 1;
   }
+  if (what == Change::erase && is_there) {
+    leaf.erase(slot);
+    bytes_ -= std::min<std::uint64_t>(bytes_, entry.size());
+    return -1;
+  }
+  return 0;
 }
 
 /// Moves the second half of a child's bytes into a new child.
@@ -200,42 +408,52 @@ void PageTree::split(Node& branch, std::size_t slot) {
   const std::size_t half = left.bytes() / 2;
   std::size_t kept = 0;
   for (std::size_t bytes = 0; bytes < half; ++kept) {
-    bytes += slot_bytes + left.slots[kept].entry.size();
+    bytes += slot_bytes + left.entry_at(kept).size();
   }
-  kept = std::clamp(kept, slots_least, left.slots.size() - slots_least);
+  kept = std::clamp(kept, slots_least, left.size() - slots_least);
 
-  auto right = std::make_unique<Node>(Node{.level = left.level, .slots = {}, .is_changed = true});
-  std::move(left.slots.begin() + static_cast<std::ptrdiff_t>(kept), left.slots.end(),
-            std::back_inserter(right->slots));
-  left.slots.resize(kept);
-  branch.slots[slot].entries = left.entries();
-  branch.slots.insert(
-      branch.slots.begin() + static_cast<std::ptrdiff_t>(slot) + 1,
-      {right->slots.front().entry, take_page(), right->entries(), std::move(right)});
+  auto right = std::make_unique<Node>();
+  right->clear(left.level);
+  right->page = take_page();
+  edit(*right);
+  right->append(left, kept);
+  left.truncate(kept);
+  branch.set_entries(slot, left.entries());
+  const Slot of_right{right->entry_at(0), right->page, right->entries()};
+  branch.insert(slot + 1, of_right, add_child(std::move(right)));
 }
 
 /// Moves all of the next child into this one.
 void PageTree::merge(Node& branch, std::size_t slot) {
   Node& left = child_of(branch, slot);
-  std::ranges::move(child_of(branch, slot + 1).slots, std::back_inserter(left.slots));
-  left.is_changed = true;
-  branch.slots[slot].entries = left.entries();
-  freed_.push_back(branch.slots[slot + 1].page);
-  branch.slots.erase(branch.slots.begin() + static_cast<std::ptrdiff_t>(slot) + 1);
+  Node& right = child_of(branch, slot + 1);
+  edit(left);
+  left.append(right, 0);
+  free_page(right);
+  branch.set_entries(slot, left.entries());
+  branch.erase(slot + 1);
 }
 
 /// Adds a level, or takes one away.
 void PageTree::balance_root() {
   if (root_.is_overfull()) {
     auto child = std::make_unique<Node>(std::exchange(root_, {}));
-    root_.level = child->level + 1;
-    root_.slots.push_back({.entry = {}, .page = take_page(), .child = std::move(child)});
+    child->stored = {};  // its page has never had that
+    const std::uint32_t page = child->page = take_page();
+    root_.clear(child->level + 1);
+    edit(root_);
+    root_.insert(0, {.entry = {}, .page = page}, add_child(std::move(child)));
     split(root_, 0);
-  } else if (root_.level > 0 && root_.slots.size() == 1) {
-    freed_.push_back(root_.slots.front().page);
-    Node child = std::move(child_of(root_, 0));
-    root_ = std::move(child);
+  } else if (root_.level > 0 && root_.size() == 1) {
+    Node& child = child_of(root_, 0);
+    root_ = child;
+    free_page(child);
   }
+}
+
+void PageTree::free_page(Node& node) {
+  freed_.push_back(node.page);
+  node.clear(0);
 }
 
 std::uint32_t PageTree::take_page() {
@@ -255,49 +473,47 @@ std::uint32_t PageTree::take_page() {
 
 // --- writing -------------------------------------------------------------------------------------
 
-/// Also adds the freed pages to the list.
-std::vector<std::pair<std::uint32_t, Bytes>> PageTree::changed_pages() {
-  std::vector<std::pair<std::uint32_t, Bytes>> pages;
-  for (const std::uint32_t page : freed_) {
-    write_varint(pages.emplace_back(page, Bytes{}).second, std::exchange(first_free_, page + 1));
-  }
-  for (std::vector<const Node*> open{&root_}; !open.empty();) {
-    const Node& node = *open.back();
-    open.pop_back();
-    for (const Slot& slot : node.slots) {
-      if (slot.child != nullptr && slot.child->is_changed) {
-        pay_for_coding(items_, slot.child->slots.size());
-        slot.child->append_to(pages.emplace_back(slot.page, Bytes{}).second);
-        open.push_back(slot.child.get());
-      }
-    }
-  }
-  return pages;
-}
-
-/// The entries point into the old pages. So it encodes all nodes before it puts the first.
+/// Node::stored points into the old pages. So nothing reads it after the first put.
 void PageTree::write(ItemKind kind) {
   if (items_.has_failed()) {
     return;
   }
-  if (root_.slots.empty()) {
+  if (root_.size() == 0) {
     return items_.erase(key_);
   }
   if (root_.level == 0) {
     freed_.clear();
+    children_.clear();
     first_free_ = item_.pages = 0;
   }
-  const std::vector<std::pair<std::uint32_t, Bytes>> pages = changed_pages();
+  for (const std::unique_ptr<Node>& node : children_) {
+    // A new score leaves the branches above the member's name as they were.
+    if (items_.budget().counts_all_work() && node->edited == node->stored) {
+      node->is_changed = false;
+    }
+    if (node->is_changed) {
+      pay_for_coding(items_, node->size());
+    }
+  }
+  pay_for_coding(items_, root_.size());
   Bytes value;
-  write_varint(value, bytes_);
-  write_varint(value, first_free_);
-  pay_for_coding(items_, root_.slots.size());
-  root_.append_to(value);
+  BufferedAppend to{value};
+  to.varint(bytes_);
+  to.varint(freed_.empty() ? first_free_ : freed_.back() + 1);
+  to.bytes(root_.content());
+  to.finish();
   item_.value = value;
   item_.kind = kind;
   items_.put(key_, item_);
-  for (const auto& [number, content] : pages) {
-    items_.put_page(key_, number, content);
+  for (const std::uint32_t page : freed_) {
+    Bytes link;
+    write_varint(link, std::exchange(first_free_, page + 1));
+    items_.put_page(key_, page, link);
+  }
+  for (const std::unique_ptr<Node>& node : children_) {
+    if (node->is_changed) {
+      items_.move_page(key_, node->page, std::move(node->edited));
+    }
   }
 }
 

@@ -19,7 +19,7 @@ void RespWriter::head(char kind, std::int64_t number) {
   char* const end = std::to_chars(text + 1, text + sizeof text - 2, number).ptr;
   end[0] = '\r';
   end[1] = '\n';
-  out_.append(text, end + 2);
+  out_.append(text, static_cast<std::size_t>(end + 2 - text));
 }
 
 void RespWriter::simple(std::string_view text) {

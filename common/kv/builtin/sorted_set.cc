@@ -1,14 +1,17 @@
 #include "common/kv/builtin/sorted_set.h"
 
 #include <algorithm>
+#include <array>
 #include <bit>
 #include <cctype>
 #include <cerrno>
+#include <charconv>
 #include <clocale>
 #include <cmath>
 #include <cstdlib>
 #include <string>
 
+#include "common/core/buffered_append.h"
 #include "common/core/hash.h"
 #include "common/core/varint.h"
 
@@ -28,10 +31,12 @@ constexpr std::uint64_t name_hash_max = UINT32_MAX;
 constexpr std::uint64_t sign_bit = std::uint64_t{1} << 63;
 
 /// The highest byte first, so that the entries have the order of their numbers.
-void append_in_order(Bytes& out, std::uint64_t number, std::size_t bytes) {
-  while (bytes-- > 0) {
-    out.push_back(static_cast<char>(number >> (8 * bytes)));
+void append_in_order(BufferedAppend& to, std::uint64_t number, std::size_t bytes) {
+  std::array<char, sizeof number> all{};
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    all[i] = static_cast<char>(number >> (8 * (all.size() - 1 - i)));
   }
+  to.bytes({all.data() + all.size() - bytes, bytes});
 }
 
 /// Takes so many bytes from `rest`, if it has them.
@@ -55,28 +60,34 @@ double take_score(ByteView& rest) {
 }
 
 Bytes entry_by_score(std::uint64_t order, ByteView name) {
-  Bytes entry(1, score_half);
-  append_in_order(entry, order, score_bytes);
-  return entry.append(name);
-}
-
-Bytes entry_by_hash(std::uint64_t hash) {
-  Bytes entry(1, name_half);
-  append_in_order(entry, hash, name_hash_bytes);
+  Bytes entry;
+  BufferedAppend to{entry};
+  to.byte(score_half);
+  append_in_order(to, order, score_bytes);
+  to.bytes(name);
+  to.finish();
   return entry;
 }
 
-/// Without the score.
-Bytes entry_by_name(ByteView name) {
-  Bytes entry = entry_by_hash(hash_of(name));
-  write_string(entry, name);
+/// Or its beginning, if the name or the score is missing.
+Bytes entry_by_hash(std::uint64_t hash, std::optional<ByteView> name = std::nullopt,
+                    std::optional<double> score = std::nullopt) {
+  Bytes entry;
+  BufferedAppend to{entry};
+  to.byte(name_half);
+  append_in_order(to, hash, name_hash_bytes);
+  if (name) {
+    to.string(*name);
+  }
+  if (score) {
+    append_in_order(to, order_of(*score), score_bytes);
+  }
+  to.finish();
   return entry;
 }
 
 Bytes entry_by_name(const SortedSet::Member& member) {
-  Bytes entry = entry_by_name(member.name);
-  append_in_order(entry, order_of(member.score), score_bytes);
-  return entry;
+  return entry_by_hash(hash_of(member.name), member.name, member.score);
 }
 
 std::uint64_t take_name_hash(ByteView& entry) {
@@ -97,6 +108,12 @@ std::optional<double> read_score_bound(ByteView text) {
 }
 
 std::optional<double> read_score(ByteView text) {
+  constexpr std::size_t exact_digits_max = 15;
+  const char* const end = text.data() + text.size();
+  if (std::uint64_t whole = 0; !text.empty() && text.size() <= exact_digits_max &&
+                               std::from_chars(text.data(), end, whole).ptr == end) {
+    return static_cast<double>(whole);
+  }
   if (text.empty() || text.front() <= ' ' || text.find('\0') != ByteView::npos) {
     return std::nullopt;
   }
@@ -112,13 +129,12 @@ std::optional<double> SortedSet::find(ByteView name) {
   if (!budget_.spend_from_level_2(work_of_a_search + name.size() / name_bytes_in_work)) {
     return std::nullopt;
   }
-  const Bytes beginning = entry_by_name(name);
-  const std::uint64_t rank = tree_.rank_of(beginning);
-  const std::vector<ByteView> next = tree_.entries(rank, rank + 1);
-  if (next.empty() || !next.front().starts_with(beginning)) {
+  const Bytes beginning = entry_by_hash(hash_of(name), name);
+  const std::optional<ByteView> next = tree_.first_from(beginning);
+  if (!next || !next->starts_with(beginning)) {
     return std::nullopt;
   }
-  ByteView rest = next.front().substr(beginning.size());
+  ByteView rest = next->substr(beginning.size());
   return take_score(rest);
 }
 

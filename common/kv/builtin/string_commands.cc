@@ -60,6 +60,10 @@ std::optional<std::uint64_t> end_in_options(Call& call, std::string_view rival) 
 }
 
 void set(Call& call) {
+  if (call.size() == 3) [[likely]] {
+    call.items.put(call[1], {.value = call[2]});
+    return call.out.ok();
+  }
   const bool if_absent = call.options.has("nx");
   const bool if_there = call.options.has("xx");
   const bool wants_old = call.options.has("get");

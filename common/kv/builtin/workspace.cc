@@ -32,8 +32,11 @@ constexpr const char* why_key_is_long = "key: up to 4096 bytes";
 constexpr const char* why_value_is_long = "value: up to 1048576 bytes";
 static_assert(key_bytes_max == 4096 && value_bytes_max == 1048576);
 
-std::optional<ByteView> view_of(const std::optional<Bytes>& stored) {
-  return stored ? std::optional<ByteView>{*stored} : std::nullopt;
+/// What a changed entry counts in a budget, besides its key and value.
+constexpr std::size_t held_bytes_of_an_entry = 56;
+
+std::size_t held_bytes(ByteView key, const PendingWrite::Content& content) {
+  return held_bytes_of_an_entry + key.size() + (content.exists ? content.bytes.size() : 0);
 }
 
 /// What an item counts when the store is full. Its head does not, so that EXPIRE still works.
@@ -57,9 +60,11 @@ void Workspace::begin(Budget& budget, unsigned database, std::uint64_t seed) {
   revision_before_ = revision_;
   flushed_before_ = flushed_;
   has_listed_ = false;
+  is_alone_ = holds_no_changes();
   events_before_ = events_.size();
   notice_bytes_ = 0;
   notice_ = Notice::set;
+  unpin();
 }
 
 bool Workspace::end() {
@@ -87,30 +92,72 @@ bool Workspace::end() {
   return true;
 }
 
+void Workspace::hand_over(const CommitRequest& commit) {
+  if (!is_alone_ || flushed_ != 0 || erases_expired_ || settles_time_ ||
+      notice_bytes_ > notice_bytes_max || revision_ == revision_before_) {
+    return;
+  }
+  const auto is_item = [](const auto& entry) {
+    return parts_of(entry->key).space == KeySpace::item;
+  };
+  if (entries_.size() > 1 && std::ranges::count_if(entries_.all(), is_item) > 1) {
+    return;  // their order in the history depends on later requests: see keep_replaced()
+  }
+  commit({basis_.now_ms, revision_, entries_.all(), events_});
+  entries_.clear();
+  events_.clear();
+  events_before_ = 0;
+}
+
+void Workspace::restart(const Basis& basis, bool wants_notices) {
+  wants_notices_ = wants_notices;
+  basis_ = basis;
+  revision_ = basis.revision;
+  flushed_ = 0;
+  erases_expired_ = settles_time_ = lacks_time_ = is_wide_ = false;
+  grown_bytes_ = 0;
+  touched_bytes_ = 0;
+  entries_.clear();
+  events_.clear();
+  undo_.clear();
+}
+
+void Workspace::trim() {
+  entries_.trim();
+  undo_.clear();
+  events_.clear();
+  if (undo_.capacity() > PendingWrites::few_entries ||
+      events_.capacity() + listing_.keys.capacity() > PendingWrites::kept_bytes_max) [[unlikely]] {
+    undo_.shrink_to_fit();
+    free_bytes(events_);
+    free_bytes(listing_.keys);
+  }
+}
+
 /// A database whose keys were flushed has room.
 std::int64_t Workspace::growth() {
   std::int64_t bytes = 0;
-  for (const auto& [place, before] : undo_) {
-    const Bytes& key = place->first;
+  for (const auto& [entry, before] : undo_) {
+    const Bytes& key = entry->key;
     const KeyParts parts = parts_of(key);
     if (parts.space == KeySpace::item &&
         (!is_flushed(key, flushed_) || items_.totals().keys[parts.database] == 0)) {
-      bytes += weight_of(key, view_of(place->second.stored)) -
-               weight_of(key, before ? view_of(before->stored) : stored_before(key));
+      bytes += weight_of(key, entry->content.stored()) -
+               weight_of(key, before ? before->stored() : stored_before(key));
     }
   }
   return bytes;
 }
 
 void Workspace::take_back() {
-  for (auto& [place, before] : undo_) {
-    if (before) {
-      place->second = std::move(*before);
+  unpin();
+  for (; !undo_.empty(); undo_.pop_back()) {
+    if (std::optional<Content>& before = undo_.back().before) {
+      undo_.back().entry->content = std::move(*before);
     } else {
-      entries_.erase(place);
+      entries_.remove_last();
     }
   }
-  undo_.clear();
   revision_ = revision_before_;
   flushed_ = flushed_before_;
   events_.resize(events_before_);
@@ -122,22 +169,26 @@ Changes Workspace::take_changes() {
                   .erases_expired = erases_expired_,
                   .flushed = flushed_,
                   .writes = {},
-                  .events = std::move(events_),
+                  .events = events_.empty() ? Bytes{} : std::exchange(events_, {}),
                   .settles_time = settles_time_};
+  entries_.sort();
   changes.writes.reserve(entries_.size());
-  while (!entries_.empty()) {
-    auto node = entries_.extract(entries_.begin());
+  for (const auto& entry : entries_.all()) {
+    Content& content = entry->content;
     changes.writes.push_back(
-        {std::move(node.key()), std::move(node.mapped().stored), node.mapped().revision});
+        {std::move(entry->key),
+         content.exists ? std::optional{std::move(content.bytes)} : std::nullopt,
+         content.revision});
   }
+  entries_.clear();
   return changes;
 }
 
 std::vector<Bytes> Workspace::written_keys() const {
   std::vector<Bytes> keys;
   for (const Undo& undo : undo_) {
-    if (!undo.place->second.has_expired && parts_of(undo.place->first).space == KeySpace::item) {
-      keys.push_back(undo.place->first);
+    if (!undo.entry->content.has_expired && parts_of(undo.entry->key).space == KeySpace::item) {
+      keys.push_back(undo.entry->key);
     }
   }
   return keys;
@@ -161,14 +212,23 @@ std::optional<ByteView> Workspace::stored_before(ByteView key) {
 }
 
 bool Workspace::has_expired(ByteView stored) {
-  const std::uint64_t ends_ms = item_of(stored).ends_ms;
+  const std::uint64_t ends_ms = ends_ms_of(stored);
   return ends_ms != 0 && ends_ms <= now_ms();
+}
+
+[[gnu::always_inline]] inline void Workspace::pay_for_finding(std::size_t key_bytes,
+                                                              std::size_t bytes) {
+  touched_bytes_ += bytes;
+  budget_->spend(budget_->counts_all_work()
+                     ? work_of_a_key + work_of_a_miss + work_of_searching(entries_.size()) +
+                           key_bytes / Budget::bytes_in_work + bytes / found_bytes_in_work
+                     : work_of_a_key + (key_bytes + bytes) / Budget::bytes_in_work);
 }
 
 Found Workspace::find(ByteView key) {
   Found found{.stored = std::nullopt, .revision = revision()};
-  if (const auto own = entries_.find(key); own != entries_.end()) {
-    found = {view_of(own->second.stored), own->second.revision};
+  if (const PendingWrite* const own = entries_.find(key)) {
+    found = {own->content.stored(), own->content.revision};
   } else if (flushed_ == 0 || !is_flushed(key, flushed_)) {
     found = items_.find(key);
   } else if (place_ == Place::store) {
@@ -177,68 +237,83 @@ Found Workspace::find(ByteView key) {
     found.revision = before.stored ? of_flush : before.revision;
   }
   if (found.stored && has_expired(*found.stored)) {
-    set(key, {.stored = std::nullopt, .revision = revision(), .has_expired = true});
+    stage(false).has_expired = true;
+    set_staged(key);
     found = {.stored = std::nullopt, .revision = revision()};
   }
-  const std::size_t bytes = found.stored.value_or("").size();
-  touched_bytes_ += bytes;
-  budget_->spend(budget_->counts_all_work()
-                     ? work_of_a_key + work_of_a_miss + work_of_searching(entries_.size()) +
-                           key.size() / Budget::bytes_in_work + bytes / found_bytes_in_work
-                     : work_of_a_key + (key.size() + bytes) / Budget::bytes_in_work);
+  pay_for_finding(key.size(), found.stored.value_or("").size());
   return found;
 }
 
 void Workspace::write(ByteView key, std::optional<Bytes> stored) {
-  const std::size_t bytes = key.size() + (stored ? stored->size() : 0);
+  Content& content = stage(stored.has_value());
+  content.bytes = std::move(stored).value_or(Bytes{});
+  write_staged(key);
+}
+
+/// A new content is built apart from the old one, since it may be made of that. Its bytes are
+/// empty.
+Workspace::Content& Workspace::stage(bool exists) {
+  unpin();
+  Content& content = entries_.next();
+  content.bytes.clear();
+  content.revision = revision();
+  content.exists = exists;
+  content.has_expired = false;
+  return content;
+}
+
+void Workspace::write_staged(ByteView key) {
+  const std::size_t bytes = key.size() + entries_.next().bytes.size();
   touched_bytes_ += bytes;
   budget_->spend_from_level_2(work_of_searching(entries_.size()));
   if (budget_->spend(work_of_a_key + bytes / Budget::bytes_in_work)) {
-    set(key, {.stored = std::move(stored), .revision = revision()});
+    set_staged(key);
   }
 }
 
-Workspace::Entries::iterator Workspace::set(ByteView key, Entry entry) {
-  const auto held = [key](const Entry& each) {
-    return sizeof(Entry) + key.size() + (each.stored ? each.stored->size() : 0);
-  };
-  auto place = entries_.lower_bound(key);
-  if (place == entries_.end() || place->first != key) {
-    budget_->hold(held(entry));
-    budget_->spend_from_level_2(work_of_a_commit + held(entry) / committed_bytes_in_work);
-    place = entries_.emplace_hint(place, key, std::move(entry));
-    undo_.push_back({place, std::nullopt});
-    return place;
+void Workspace::set_staged(ByteView key) {
+  Content& content = entries_.next();
+  if (PendingWrite* const entry = entries_.find(key)) {
+    return replace(*entry, content);
   }
-  const std::uint32_t old_pages = item_of(view_of(place->second.stored).value_or("")).pages;
-  const std::uint32_t pages = item_of(view_of(entry.stored).value_or("")).pages;
-  const bool is_own = place->second.revision == revision();
-  budget_->hold(held(entry), is_own ? held(place->second) : 0);
-  budget_->spend_from_level_2((held(entry) - std::min(held(entry), held(place->second))) /
-                                  committed_bytes_in_work +
+  const std::size_t held = held_bytes(key, content);
+  budget_->hold(held);
+  budget_->spend_from_level_2(work_of_a_commit + held / committed_bytes_in_work);
+  undo_.push_back({&entries_.add(key), std::nullopt});
+}
+
+void Workspace::replace(PendingWrite& entry, Content& content) {
+  const std::uint32_t old_pages = item_of(entry.content.stored().value_or("")).pages;
+  const std::uint32_t pages = item_of(content.stored().value_or("")).pages;
+  const std::size_t old_held = held_bytes(entry.key, entry.content);
+  const std::size_t held = held_bytes(entry.key, content);
+  const bool is_own = entry.content.revision == revision();
+  budget_->hold(held, is_own ? old_held : 0);
+  budget_->spend_from_level_2((held - std::min(held, old_held)) / committed_bytes_in_work +
                               (old_pages - std::min(old_pages, pages)) * work_of_a_key);
-  std::swap(place->second, entry);
+  Content old = std::exchange(entry.content, std::exchange(content, {}));
   if (!is_own) {
-    undo_.push_back({place, std::move(entry)});
+    undo_.push_back({&entry, std::move(old)});
   }
   // The store erases the pages that it has. These it has never seen.
   for (std::uint32_t number = pages; number < old_pages; ++number) {
-    if (const Bytes page = page_key(place->first, number); entries_.contains(page)) {
-      set(page, {.stored = std::nullopt, .revision = revision()});
+    if (PendingWrite* const page = entries_.find(page_key(entry.key, number))) {
+      replace(*page, stage(false));
     }
   }
-  return place;
 }
 
 void Workspace::flush(std::uint32_t spaces) {
   if (spaces == 0 || !budget_->spend(work_of_a_key * entries_.size())) {
     return;
   }
-  for (const auto& [key, entry] : entries_) {
-    if (entry.stored && is_flushed(key, spaces)) {
-      set(key, {.stored = std::nullopt, .revision = revision()});
+  for (const auto& [key, entry] : entries_.by_key()) {
+    if (entry->content.exists && is_flushed(key, spaces)) {
+      replace(*entry, stage(false));
     }
   }
+  unpin();
   flushed_ |= spaces;
   is_wide_ = true;
 }
@@ -246,14 +321,29 @@ void Workspace::flush(std::uint32_t spaces) {
 // --- items ---------------------------------------------------------------------------------------
 
 /// Valid until the next call. Nothing if the request is refused.
-std::optional<ByteView> Workspace::stored_key(ByteView key) {
+[[gnu::always_inline]] inline std::optional<ByteView> Workspace::stored_key(ByteView key) {
   if (key.size() > key_bytes_max) {
     budget_->refuse(why_key_is_long);
   }
   return has_failed() ? std::nullopt : std::optional{item_key(database_, key, key_buffer_)};
 }
 
+const std::optional<Item>& Workspace::pin(ByteView key) {
+  const std::optional<ByteView> name = stored_key(key);
+  const std::optional<ByteView> stored = name ? find(*name).stored : std::nullopt;
+  pinned_.key = key;
+  pinned_.item = stored ? std::optional{item_of(*stored)} : std::nullopt;
+  pinned_.stored_key_bytes = name.value_or("").size();
+  pinned_.stored_bytes = stored.value_or("").size();
+  return pinned_.item;
+}
+
 std::optional<Item> Workspace::get(ByteView key) {
+  if (key.data() == pinned_.key.data() && key.size() == pinned_.key.size() && !key.empty() &&
+      !has_failed()) {
+    pay_for_finding(pinned_.stored_key_bytes, pinned_.stored_bytes);
+    return pinned_.item;
+  }
   const std::optional<ByteView> name = stored_key(key);
   const std::optional<ByteView> stored = name ? find(*name).stored : std::nullopt;
   return stored ? std::optional{item_of(*stored)} : std::nullopt;
@@ -271,7 +361,10 @@ void Workspace::put_with_marks(ByteView key, const Item& item) {
   }
   if (const std::optional<ByteView> name = stored_key(key)) {
     const bool is_over = item.ends_ms != 0 && item.is_over(now_ms());
-    write(*name, is_over ? std::nullopt : std::optional{stored(item)});
+    if (Content& content = stage(!is_over); !is_over) {
+      append_stored(content.bytes, item);
+    }
+    write_staged(*name);
     notify(is_over && notice_ == Notice::expire ? Notice::del : notice_, key);
     if (is_over && notice_ == Notice::set) {
       notify(Notice::expire, key);
@@ -291,7 +384,7 @@ void Workspace::erase(ByteView key) {
 std::optional<Revision> Workspace::revision_of(ByteView key) {
   const std::optional<ByteView> name = stored_key(key);
   if (!name ||
-      (place_ == Place::door && (is_flushed(*name, flushed_) || entries_.contains(*name)))) {
+      (place_ == Place::door && (is_flushed(*name, flushed_) || entries_.find(*name) != nullptr))) {
     return std::nullopt;
   }
   return find(*name).revision;
@@ -299,16 +392,52 @@ std::optional<Revision> Workspace::revision_of(ByteView key) {
 
 ByteView Workspace::page(ByteView key, std::uint32_t number) {
   const std::optional<ByteView> name = stored_key(key);
-  return name ? item_of(find(page_key(*name, number)).stored.value_or("")).value : ByteView{};
+  return name ? item_of(find(page_key(*name, number, page_key_buffer_)).stored.value_or("")).value
+              : ByteView{};
 }
 
-void Workspace::put_page(ByteView key, std::uint32_t number, ByteView content) {
+/// For a page that gets this content. Nothing if the request is refused.
+std::optional<ByteView> Workspace::key_of_page(ByteView key, std::uint32_t number,
+                                               ByteView content) {
   if (content.size() + head_bytes_max > entry_bytes_max) {
     budget_->refuse("too many long fields or members of this key have met in one page");
   }
-  if (const std::optional<ByteView> name = stored_key(key)) {
-    write(page_key(*name, number),
-          content.empty() ? std::nullopt : std::optional{stored({.value = content})});
+  const std::optional<ByteView> name = stored_key(key);
+  return name ? std::optional{page_key(*name, number, page_key_buffer_)} : std::nullopt;
+}
+
+void Workspace::put_page(ByteView key, std::uint32_t number, ByteView content) {
+  if (const std::optional<ByteView> name = key_of_page(key, number, content)) {
+    append_stored(stage(!content.empty()).bytes, {.value = content});
+    write_staged(*name);
+  }
+}
+
+Bytes Workspace::copy_of_page(ByteView content) {
+  Bytes copy;
+  if (!spare_pages_.empty()) {
+    copy = std::move(spare_pages_.back());
+    spare_pages_.pop_back();
+  }
+  if (constexpr std::size_t room_bytes = 128; copy.capacity() < content.size() + room_bytes) {
+    copy.reserve(content.size() +
+                 room_bytes);  // it at least doubles, so a spare page soon fits all
+  }
+  copy.append(content);
+  return copy;
+}
+
+void Workspace::move_page(ByteView key, std::uint32_t number, Bytes content) {
+  if (has_head(content)) [[unlikely]] {
+    return put_page(key, number, content);
+  }
+  if (const std::optional<ByteView> name = key_of_page(key, number, content)) {
+    stage(!content.empty()).bytes.swap(content);
+    write_staged(*name);
+    if (spare_pages_.size() < PendingWrites::few_entries &&
+        content.capacity() <= PendingWrites::kept_bytes_max) {
+      spare_pages_.push_back(std::move(content));
+    }
   }
 }
 
@@ -324,7 +453,7 @@ void Workspace::flush_databases(std::uint32_t spaces) {
 }
 
 void Workspace::notify(Notice notice, ByteView key) {
-  if (notice != Notice::none && notice_bytes_ <= notice_bytes_max) {
+  if (wants_notices_ && notice != Notice::none && notice_bytes_ <= notice_bytes_max) {
     const std::size_t before = events_.size();
     add_event({.kind = ChangeKind::notice, .notice = notice, .database = database_, .key = key});
     notice_bytes_ += events_.size() - before;
@@ -392,9 +521,9 @@ void Workspace::add_event(ChangeView event) {
 
 /// The store gets only the last value of a key. Watchers also get those of earlier requests.
 void Workspace::keep_replaced() {
-  for (const auto& [place, before] : undo_) {
-    if (before && parts_of(place->first).space == KeySpace::item) {
-      append_change(events_, change_of(place->first, view_of(before->stored), before->revision));
+  for (const auto& [entry, before] : undo_) {
+    if (before && parts_of(entry->key).space == KeySpace::item) {
+      append_change(events_, change_of(entry->key, before->stored(), before->revision));
     }
   }
 }
@@ -437,17 +566,17 @@ ScanPage Workspace::list(Scan scan) {
   has_listed_ = true;
   listing_ = (flushed_ >> database_ & 1) != 0 ? Listing{} : list_stored(scan);
   ScanPage page{.next = listing_.next, .items = listing_.items, .keys = {}};
-  const auto is_wanted = [&scan](const Entry& own) {
-    return own.stored && scan.wants(*own.stored);
+  const auto is_wanted = [&scan](const PendingWrite* own) {
+    return own->content.exists && scan.wants(own->content.bytes);
   };
   for (ByteView rest = listing_.keys; const std::optional<ByteView> key = read_string(rest);) {
-    const auto own = entries_.find(item_key(database_, *key, key_buffer_));
-    if (own == entries_.end() || is_wanted(own->second)) {
+    const PendingWrite* const own = entries_.find(item_key(database_, *key, key_buffer_));
+    if (own == nullptr || is_wanted(own)) {
       page.keys.push_back(*key);
     }
   }
   budget_->spend(page.keys.size() + work_of_a_key * entries_.size());
-  for (const auto& [key, entry] : entries_) {
+  for (const auto& [key, entry] : entries_.by_key()) {
     if (scan.from == 0 && scan.keys_most > 0 && is_item_of(key, database_) && is_wanted(entry) &&
         matches_glob(scan.pattern, parts_of(key).name, *budget_) && !was_listed(scan, key)) {
       page.keys.push_back(parts_of(key).name);
@@ -458,9 +587,9 @@ ScanPage Workspace::list(Scan scan) {
 
 std::uint64_t Workspace::size() {
   std::uint64_t count = list({.keys_most = 0}).items;
-  for (const auto& [key, entry] : entries_) {
+  for (const auto& [key, entry] : entries_.by_key()) {
     if (is_item_of(key, database_)) {
-      count += entry.stored ? 1 : 0;
+      count += entry->content.exists ? 1 : 0;
       count -= was_listed({}, key) ? 1 : 0;
     }
   }

@@ -4,6 +4,8 @@
 //   for each request: begin(budget); get(), put() …; end();
 //   store.commit(take_changes());
 //
+// A store can instead commit each request as it ends: see hand_over().
+//
 // A request that its budget refuses changes nothing. Each other one that writes gets the next
 // revision. An expired item that a request meets is erased, so that no client sees it later.
 #pragma once
@@ -20,6 +22,7 @@
 #include "common/kv/changes/change.h"
 #include "common/kv/items/item.h"
 #include "common/kv/items/items.h"
+#include "common/kv/items/pending_writes.h"
 #include "common/kv/scan.h"
 
 namespace kv::commands {
@@ -43,7 +46,26 @@ class Workspace {
   void begin(Budget& budget, unsigned database = 0, std::uint64_t seed = 0);
   /// False if the budget has refused the request. It also does if a full store would grow.
   bool end();
+  /// After end(): passes the request's changes to `commit`, which must commit them to the items at
+  /// once, and forgets them. If the request has changed several items, or has too many notices, it
+  /// keeps them for take_changes(), and those of all later requests too.
+  void hand_over(const CommitRequest& commit);
+  /// Whether the items show all that its requests have done.
+  bool holds_no_changes() const {
+    return entries_.size() == 0 && events_.empty() && flushed_ == 0 && !erases_expired_ &&
+           !settles_time_ && !is_wide_;
+  }
+  /// While it holds no changes: a request has written the items directly, with the next revision.
+  void count_direct_write(std::size_t touched) {
+    ++revision_;
+    touched_bytes_ += touched;
+  }
   Changes take_changes();
+  /// Makes it a new workspace. It keeps the memory that short requests need. Replicas always want
+  /// notices, since those count in a budget.
+  void restart(const Basis& basis, bool wants_notices = true);
+  /// Drops all changes, and frees the memory that short requests don't need.
+  void trim();
   const Basis& basis() const { return basis_; }
   /// The stored keys of the items that this request has put or erased.
   std::vector<Bytes> written_keys() const;
@@ -63,6 +85,9 @@ class Workspace {
 
   /// Its value stays valid until the key changes.
   std::optional<Item> get(ByteView key);
+  /// The same. Until the next change or unpin(), a get() of this very view needs no search.
+  const std::optional<Item>& pin(ByteView key);
+  void unpin() { pinned_.key = {}; }
   /// If the item has already expired, this erases the key. It drops memcached's marks.
   void put(ByteView key, Item item);
   void put_with_marks(ByteView key, const Item& item);
@@ -72,6 +97,9 @@ class Workspace {
   /// A page of the item (Item::pages); empty if there is none.
   ByteView page(ByteView key, std::uint32_t number);
   void put_page(ByteView key, std::uint32_t number, ByteView content);
+  /// To change a page without an allocation: get a copy, edit it, and move it back.
+  Bytes copy_of_page(ByteView content);
+  void move_page(ByteView key, std::uint32_t number, Bytes content);
   void foresee(ByteView key) { items_.foresee(item_key(database_, key, key_buffer_)); }
 
   /// Sets the scan's database and time itself. The keys are valid until the next call.
@@ -86,7 +114,10 @@ class Workspace {
   Totals totals() { return items_.totals(); }
 
   unsigned database() const { return database_; }
-  void select(unsigned database) { database_ = database; }
+  void select(unsigned database) {
+    database_ = database;
+    unpin();
+  }
   /// UTC in milliseconds.
   std::uint64_t now_ms();
   /// Another one at each call, but the same sequence in each run of a request.
@@ -119,32 +150,39 @@ class Workspace {
   Listing list_stored(Scan scan);
 
  private:
-  struct Entry {
-    std::optional<Bytes> stored;
-    Revision revision = 0;
-    bool has_expired = false;  // no request has erased it
-  };
-  using Entries = std::map<Bytes, Entry, std::less<>>;
+  using Content = PendingWrite::Content;
   /// What a key had before this request.
   struct Undo {
-    Entries::iterator place;
-    std::optional<Entry> entry;
+    PendingWrite* entry;
+    std::optional<Content> before;
+  };
+
+  struct Pinned {
+    ByteView key;  // as the client knows it; null: none
+    std::optional<Item> item;
+    std::size_t stored_key_bytes = 0;
+    std::size_t stored_bytes = 0;
   };
 
   std::optional<ByteView> stored_key(ByteView key);
+  void pay_for_finding(std::size_t key_bytes, std::size_t bytes);
   std::optional<ByteView> stored_before(ByteView key);
   bool has_expired(ByteView stored);
   bool was_listed(const Scan& scan, ByteView key);
-  Entries::iterator set(ByteView key, Entry entry);
+  std::optional<ByteView> key_of_page(ByteView key, std::uint32_t number, ByteView content);
+  Content& stage(bool exists);
+  void write_staged(ByteView key);
+  void set_staged(ByteView key);
+  void replace(PendingWrite& entry, Content& content);
   std::int64_t growth();
   void add_event(ChangeView event);
   void shorten_notices();
   void keep_replaced();
 
   Items& items_;
-  const Basis basis_;
+  Basis basis_;
   const Place place_;
-  Entries entries_;
+  PendingWrites entries_;
   Revision revision_;  // of the last request that wrote
   std::uint32_t flushed_ = 0;
   bool erases_expired_ = false;
@@ -153,6 +191,7 @@ class Workspace {
   std::int64_t grown_bytes_ = 0;
   std::uint64_t touched_bytes_ = 0;
   Bytes events_;  // see Changes
+  bool wants_notices_ = true;
 
   // Of the current request.
   Budget* budget_ = nullptr;
@@ -163,11 +202,15 @@ class Workspace {
   std::uint32_t flushed_before_ = 0;
   bool is_wide_ = false;  // it has changed keys without naming them
   bool has_listed_ = false;
+  bool is_alone_ = false;  // the workspace had no changes before it
   std::size_t events_before_ = 0;
   std::size_t notice_bytes_ = 0;
   Notice notice_ = Notice::set;
+  Pinned pinned_;
 
   Bytes key_buffer_;
+  Bytes page_key_buffer_;
+  std::vector<Bytes> spare_pages_;
   Listing listing_;
 };
 

@@ -2,6 +2,7 @@
 
 #include <array>
 
+#include "common/core/buffered_append.h"
 #include "common/core/number_text.h"
 #include "common/core/varint.h"
 #include "common/kv/items/item.h"
@@ -45,13 +46,15 @@ ChangeView change_of(ByteView key, std::optional<ByteView> stored, Revision revi
 }
 
 void append_change(Bytes& out, const ChangeView& change) {
-  out.push_back(static_cast<char>(change.kind));
-  out.push_back(static_cast<char>(change.notice));
-  out.push_back(static_cast<char>(change.database));
-  write_varint(out, change.position.revision);
-  write_varint(out, change.position.index);
-  write_string(out, change.key);
-  write_string(out, change.value);
+  BufferedAppend to{out};
+  to.byte(static_cast<char>(change.kind));
+  to.byte(static_cast<char>(change.notice));
+  to.byte(static_cast<char>(change.database));
+  to.varint(change.position.revision);
+  to.varint(change.position.index);
+  to.string(change.key);
+  to.string(change.value);
+  to.finish();
 }
 
 bool read_change(ByteView& bytes, ChangeView& change) {

@@ -96,8 +96,60 @@ bool ChangeRecorder::follow(const ChangeView& change, const Changes& changes, It
          (before == Exists::as_before && items.find(key).stored);
 }
 
+void ChangeRecorder::add(const RequestChanges& request, Items& items) {
+  const auto has_ended = [&](const Found& old) {
+    return item_of(old.stored.value_or("")).is_over(request.now_ms);
+  };
+  if (items.has_expired(request.now_ms)) {
+    for (const auto& write : request.writes) {
+      if (has_ended(items.find(write->key))) {
+        add_expiry(write->key, request.revision);
+      }
+    }
+  }
+  add_events(request);
+  for (const auto& write : request.writes) {
+    if (parts_of(write->key).space != KeySpace::item) {
+      continue;
+    }
+    if (!write->content.exists) {
+      if (const Found old = items.find(write->key); !old.stored || has_ended(old)) {
+        continue;
+      }
+    }
+    ChangeView change = change_of(write->key, write->content.stored(), request.revision);
+    if (request.events.empty()) {
+      change.notice = write->content.exists ? Notice::set : Notice::del;
+    }
+    append(change);
+  }
+}
+
+/// At the beginning of their revision they have the right positions already.
+void ChangeRecorder::add_events(const RequestChanges& request) {
+  if (next_.revision == request.revision || changes_.size() + request.events.size() > bytes_max) {
+    ChangeView event;
+    for (ByteView rest = request.events; read_change(rest, event);) {
+      append(event);
+    }
+  } else if (!request.events.empty()) {
+    changes_ += request.events;
+    highest_ = std::max(highest_, request.revision);
+  }
+}
+
+void ChangeRecorder::add_string(ByteView key, ByteView value, Notice notice, Revision revision) {
+  ChangeView change{
+      .position = {revision, 0}, .kind = ChangeKind::notice, .notice = notice, .key = key};
+  append(change);
+  change = {.position = {revision, 0}, .key = key, .value = value};
+  append(change);
+}
+
 void ChangeRecorder::add_put(ByteView key, ByteView stored, Revision revision) {
-  ChangeView change = change_of(key, stored, revision);
+  ChangeView change = is_marked(key) || has_head(stored)
+                          ? change_of(key, stored, revision)
+                          : ChangeView{.position = {revision, 0}, .key = key, .value = stored};
   change.notice = Notice::set;
   append(change);
 }
@@ -117,7 +169,8 @@ void ChangeRecorder::add_expiry(ByteView key, Revision revision) {
   }
 }
 
-void ChangeRecorder::append(ChangeView change) {
+/// Gives the change its position.
+void ChangeRecorder::append(ChangeView& change) {
   if (change.position.revision != next_.revision) {
     next_ = {change.position.revision, 0};
   }

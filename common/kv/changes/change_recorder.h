@@ -11,6 +11,7 @@
 
 #include "common/kv/changes/change.h"
 #include "common/kv/items/items.h"
+#include "common/kv/items/request_changes.h"
 
 namespace kv {
 
@@ -26,6 +27,9 @@ class ChangeRecorder {
 
   /// Call it before `changes` are committed to `items`. It leaves out Changes::erases_expired.
   void add(const Changes& changes, Items& items);
+  void add(const RequestChanges& request, Items& items);
+  /// A request that only writes a string of database 0.
+  void add_string(ByteView key, ByteView value, Notice notice, Revision revision);
   // Single changes. Key and value are in their stored form.
   void add_put(ByteView key, ByteView stored, Revision revision);
   void add_erase(ByteView key, Revision revision);
@@ -46,7 +50,8 @@ class ChangeRecorder {
   void collect(const Changes& changes);
   void add_expired(const Changes& changes, Items& items);
   bool follow(const ChangeView& change, const Changes& changes, Items& items);
-  void append(ChangeView change);
+  void add_events(const RequestChanges& request);
+  void append(ChangeView& change);
   void shed();
 
   const ChangeOrder order_;

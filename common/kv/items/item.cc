@@ -3,6 +3,7 @@
 #include <optional>
 #include <utility>
 
+#include "common/core/buffered_append.h"
 #include "common/core/varint.h"
 
 namespace kv {
@@ -16,10 +17,7 @@ constexpr unsigned pages_shift = 40;
 
 }  // namespace
 
-Item item_of(ByteView stored) {
-  if (!has_head(stored)) [[likely]] {
-    return {.value = stored};
-  }
+Item item_with_head(ByteView stored) {
   ByteView rest = stored.substr(head_mark.size());
   const std::optional<std::uint64_t> ends_ms = read_varint(rest);
   const std::optional<std::uint64_t> flags = ends_ms ? read_varint(rest) : std::nullopt;
@@ -48,15 +46,19 @@ void append_stored(Bytes& out, const Item& item, Head head) {
                               (item.is_awaited ? awaited : 0) |
                               (item.unique != 0 ? has_unique : 0) |
                               std::uint64_t{item.pages} << pages_shift;
-  if (head == Head::always || item.ends_ms != 0 || flags != 0 || has_head(item.value)) {
-    out.append(head_mark);
-    write_varint(out, item.ends_ms);
-    write_varint(out, flags);
+  if (head == Head::if_needed && item.ends_ms == 0 && flags == 0 && !has_head(item.value)) {
+    out.append(item.value);
+    return;
   }
+  BufferedAppend to{out};
+  to.bytes(head_mark);
+  to.varint(item.ends_ms);
+  to.varint(flags);
   if (item.unique != 0) {
-    write_varint(out, item.unique);
+    to.varint(item.unique);
   }
-  out.append(item.value);
+  to.bytes(item.value);
+  to.finish();
 }
 
 Bytes stored(const Item& item, Head head) {

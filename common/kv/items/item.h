@@ -11,6 +11,7 @@
 
 #include <array>
 #include <cstdint>
+#include <cstring>
 #include <string_view>
 
 #include "common/core/bytes.h"
@@ -58,13 +59,26 @@ struct Item {
   bool operator==(const Item&) const = default;
 };
 
-/// Whether a stored value has a head; cheap for those that have none.
-inline bool has_head(ByteView stored) {
-  return !stored.empty() && stored.front() == head_mark.front() && stored.starts_with(head_mark);
+// A command calls these small functions many times, and GCC stops inlining in a large source.
+
+/// Whether a stored value has a head.
+[[gnu::always_inline]] inline bool has_head(ByteView stored) {
+  return stored.size() >= head_mark.size() &&
+         std::memcmp(stored.data(), head_mark.data(), head_mark.size()) == 0;
 }
 
+Item item_with_head(ByteView stored);
 /// Parses a stored value. If the head is damaged, all of it is the value.
-Item item_of(ByteView stored);
+[[gnu::always_inline]] inline Item item_of(ByteView stored) {
+  return has_head(stored) ? item_with_head(stored) : Item{.value = stored};
+}
+
+/// Item::ends_ms; cheap for an item without an end.
+[[gnu::always_inline]] inline std::uint64_t ends_ms_of(ByteView stored) {
+  return has_head(stored) && stored.size() > head_mark.size() && stored[head_mark.size()] != 0
+             ? item_with_head(stored).ends_ms
+             : 0;
+}
 
 /// The size of its value, or of its pages.
 std::uint64_t content_bytes(const Item& item);

@@ -1,5 +1,7 @@
 #include "common/kv/items/stored_key.h"
 
+#include <algorithm>
+
 namespace kv {
 namespace {
 
@@ -7,7 +9,7 @@ constexpr std::size_t page_number_bytes = 4;
 
 Bytes marked(char space, ByteView rest) {
   Bytes key;
-  key.reserve(head_mark.size() + 1 + rest.size() + page_number_bytes);
+  key.reserve(head_mark.size() + 1 + rest.size());
   key.append(head_mark).append(1, space).append(rest);
   return key;
 }
@@ -59,10 +61,7 @@ bool is_valid_entry(ByteView key, ByteView stored) {
                   : item_of(stored).value.size() <= value_bytes_max);
 }
 
-ByteView item_key(unsigned database, ByteView key, Bytes& buffer) {
-  if (database == 0 && !key.empty() && !is_marked(key)) [[likely]] {
-    return key;
-  }
+ByteView marked_item_key(unsigned database, ByteView key, Bytes& buffer) {
   buffer.assign(head_mark).append(1, static_cast<char>(database)).append(key);
   return buffer;
 }
@@ -72,11 +71,23 @@ Bytes item_key(unsigned database, ByteView key) {
   return Bytes{item_key(database, key, buffer)};
 }
 
-Bytes page_key(ByteView owner, std::uint32_t page) {
-  Bytes key = marked('p', owner);
-  for (std::size_t i = 0; i < page_number_bytes; ++i) {
-    key.push_back(static_cast<char>(page >> (8 * i)));
+ByteView page_key(ByteView owner, std::uint32_t page, Bytes& buffer) {
+  if (const std::size_t bytes = head_mark.size() + 1 + owner.size() + page_number_bytes;
+      buffer.size() != bytes) {
+    buffer.resize(bytes);
   }
+  char* at = std::copy(head_mark.begin(), head_mark.end(), buffer.data());
+  *at++ = 'p';
+  at = std::copy(owner.begin(), owner.end(), at);
+  for (std::size_t i = 0; i < page_number_bytes; ++i) {
+    at[i] = static_cast<char>(page >> (8 * i));
+  }
+  return buffer;
+}
+
+Bytes page_key(ByteView owner, std::uint32_t page) {
+  Bytes key;
+  page_key(owner, page, key);
   return key;
 }
 

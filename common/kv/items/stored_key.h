@@ -37,18 +37,18 @@ struct KeyParts {
   ByteView name;          // item: its key for clients; page and turn: the item's stored key
 };
 
-inline bool is_marked(ByteView key) {
+[[gnu::always_inline]] inline bool is_marked(ByteView key) {
   return has_head(key);
 }
 
 KeyParts parts_of_marked(ByteView key);
-inline KeyParts parts_of(ByteView key) {
+[[gnu::always_inline]] inline KeyParts parts_of(ByteView key) {
   return is_marked(key) ? parts_of_marked(key) : KeyParts{.name = key};
 }
 
 /// The items and pages of each database are one space of a store. The last one has all the rest.
 inline constexpr unsigned key_spaces = databases + 1;
-inline unsigned space_of(ByteView key) {
+[[gnu::always_inline]] inline unsigned space_of(ByteView key) {
   const KeyParts parts = parts_of(key);
   return parts.space <= KeySpace::page ? parts.database : databases;
 }
@@ -60,9 +60,15 @@ bool is_flushed(ByteView key, std::uint32_t spaces);
 /// Whether a store can have this entry.
 bool is_valid_entry(ByteView key, ByteView stored);
 
+ByteView marked_item_key(unsigned database, ByteView key, Bytes& buffer);
 /// A view of `key`, or of `buffer` if the stored key is another one.
-ByteView item_key(unsigned database, ByteView key, Bytes& buffer);
+[[gnu::always_inline]] inline ByteView item_key(unsigned database, ByteView key, Bytes& buffer) {
+  return database == 0 && !key.empty() && !is_marked(key) ? key
+                                                          : marked_item_key(database, key, buffer);
+}
 Bytes item_key(unsigned database, ByteView key);
+/// A view of `buffer`.
+ByteView page_key(ByteView owner, std::uint32_t page, Bytes& buffer);
 Bytes page_key(ByteView owner, std::uint32_t page);
 Bytes turn_key(ByteView owner);
 Bytes script_key(ByteView name);

@@ -67,7 +67,8 @@ bool equal_sixteen(const char* one, const char* other) {
 }
 
 /// As memcmp() == 0, but inlined, since keys are short. The last step may compare some bytes twice.
-bool equal_bytes(const char* one, const char* other, std::size_t bytes) {
+[[gnu::always_inline]] inline bool equal_bytes(const char* one, const char* other,
+                                               std::size_t bytes) {
   if (bytes >= 16) {
     for (std::size_t at = 0; at + 16 < bytes; at += 16) {
       if (!equal_sixteen(one + at, other + at)) {
@@ -182,6 +183,15 @@ const char* Subtable::likely_entry(Tag tag) const {
   return hits != 0 ? at(group.places[first_lane(hits)]) : nullptr;
 }
 
+/// Whether the entry at `place` has this key.
+[[gnu::always_inline]] inline bool Subtable::is_of(std::uint32_t place, ByteView key) const {
+  const char* const entry = at(place);
+  if (static_cast<std::uint8_t>(*entry) == key.size()) [[likely]] {
+    return equal_bytes(entry + 1, key.data(), key.size()) && *entry != 0;
+  }
+  return *entry == 0 && Entry{at(place)}.key() == key;
+}
+
 /// Nearly always it is in its home group, as the first entry with its tag.
 Subtable::Slot Subtable::find(Tag tag, ByteView key) const {
   if (items_ == 0) {
@@ -225,20 +235,11 @@ Subtable::Slot Subtable::search(Tag tag, const IsWanted& is_wanted) const {
   }
 }
 
-/// Whether the entry at `place` has this key.
-bool Subtable::is_of(std::uint32_t place, ByteView key) const {
-  const char* const entry = at(place);
-  if (static_cast<std::uint8_t>(*entry) == key.size()) [[likely]] {
-    return equal_bytes(entry + 1, key.data(), key.size()) && *entry != 0;
-  }
-  return *entry == 0 && Entry{at(place)}.key() == key;
-}
-
 ByteView Subtable::key_at(Slot slot) const {
   return entry_at(slot).key();
 }
 
-ByteView Subtable::value_at(Slot slot) const {
+[[gnu::flatten]] ByteView Subtable::value_at(Slot slot) const {
   return entry_at(slot).value();
 }
 
