@@ -305,9 +305,9 @@ Result<Operation> JepsenReader::question_of(const Event& event) {
     operation.result = Status::unknown;
   }
   if (operation.verb != Verb::get) {
-    values_.written(written, operation.appends);
+    values_.written(operation.key, written, operation.appends);
   } else if (event.type.is(":ok")) {
-    values_.read(written, line_);
+    values_.read(operation.key, written, line_);
   }
   return operation;
 }

@@ -46,9 +46,9 @@ class JepsenReader {
   Result<> finish();
   /// Then the file is not cut: a bracket is missing.
   bool open_map_has_several_events() const;
-  /// After finish(): see RegisterValues. Such a history must not be judged.
-  std::optional<std::uint64_t> first_line_of_another_model() const {
-    return values_.first_line_of_another_model();
+  /// After finish(): see RegisterValues. These keys must not be judged.
+  std::multimap<std::uint64_t, std::string> keys_of_other_models() const {
+    return values_.keys_of_other_models();
   }
 
  private:

@@ -1,6 +1,8 @@
 #include "common/sim/checker/register_values.h"
 
 #include <algorithm>
+#include <functional>
+#include <string_view>
 
 namespace kv::sim {
 namespace {
@@ -21,6 +23,14 @@ Edn shape_of(Edn value) {
   return value;
 }
 
+std::size_t hash_of_text(const std::string& text) {
+  return std::hash<std::string>{}(text);
+}
+
+std::size_t hash_of_entry(const std::string& key, const Edn& value) {
+  return hash_of_text(std::to_string(key.size()) + ' ' + key + plain_text_of(value));
+}
+
 bool is_step_of_transaction(const Edn& step) {
   if (step.kind != Edn::Kind::list || step.parts.size() != 3) {
     return false;
@@ -37,32 +47,39 @@ bool is_transaction(const Edn& value) {
          std::ranges::all_of(value.parts, is_step_of_transaction);
 }
 
-void RegisterValues::written(const Edn& value, bool appends) {
-  std::string shape;
+void RegisterValues::written(const std::string& key, const Edn& value, bool appends) {
+  Hash shape = no_shape;
   if (is_collection(value)) {
-    written_.insert(plain_text_of(value));
-    shape = appends ? "" : plain_text_of(shape_of(value));
+    written_.insert(hash_of_entry(key, value));
+    shape = appends ? no_shape : hash_of_text(plain_text_of(shape_of(value)));
   }
-  shape_ = shape_.value_or(shape) == shape ? shape : "";
+  Hash& of_all = shapes_.try_emplace(hash_of_text(key), shape).first->second;
+  of_all = of_all == shape ? shape : no_shape;
 }
 
-void RegisterValues::read(const Edn& value, std::uint64_t line) {
+void RegisterValues::read(const std::string& key, const Edn& value, std::uint64_t line) {
   if (!is_collection(value)) {
     return;
   }
-  if (std::string text = plain_text_of(value); !written_.contains(text)) {
-    read_.try_emplace(std::move(text), Read{line, plain_text_of(shape_of(value))});
+  if (const Hash entry = hash_of_entry(key, value); !written_.contains(entry)) {
+    read_.try_emplace(entry, Read{key, line, hash_of_text(plain_text_of(shape_of(value)))});
   }
 }
 
-std::optional<std::uint64_t> RegisterValues::first_line_of_another_model() const {
-  std::optional<std::uint64_t> first;
-  for (const auto& [text, each] : read_) {
-    if (!written_.contains(text) && shape_ != each.shape) {
-      first = std::min(first.value_or(each.line), each.line);
+std::multimap<std::uint64_t, std::string> RegisterValues::keys_of_other_models() const {
+  std::map<std::string_view, std::uint64_t> first_lines;
+  for (const auto& [entry, each] : read_) {
+    const auto shape = shapes_.find(hash_of_text(each.key));
+    if (!written_.contains(entry) && (shape == shapes_.end() || shape->second != each.shape)) {
+      std::uint64_t& first = first_lines.try_emplace(each.key, each.line).first->second;
+      first = std::min(first, each.line);
     }
   }
-  return first;
+  std::multimap<std::uint64_t, std::string> keys;
+  for (const auto& [key, line] : first_lines) {
+    keys.emplace(line, key);
+  }
+  return keys;
 }
 
 }  // namespace kv::sim

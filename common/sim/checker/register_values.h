@@ -5,11 +5,12 @@
 // reads together from several writes.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
-#include <optional>
-#include <set>
 #include <string>
+#include <unordered_map>
+#include <unordered_set>
 
 #include "common/sim/checker/edn.h"
 
@@ -18,26 +19,29 @@ namespace kv::sim {
 /// Whether it is a list of steps such as `[:r key value]`.
 bool is_transaction(const Edn& value);
 
-/// For one history. It keeps each distinct collection.
+/// For one history. It keeps a hash of each key, and of each distinct collection in it.
 class RegisterValues {
  public:
   /// Also for a write that failed.
-  void written(const Edn& value, bool appends);
-  void read(const Edn& value, std::uint64_t line);
+  void written(const std::string& key, const Edn& value, bool appends);
+  void read(const std::string& key, const Edn& value, std::uint64_t line);
 
-  /// The first line that reads a collection which no write has written. If that collection and all
-  /// writes have one shape, the line does not count: it is a wrong read of a register.
-  std::optional<std::uint64_t> first_line_of_another_model() const;
+  /// Each key with a read of a collection that no write has written to it, by the first such line.
+  /// If that collection and the key's writes have one shape, it is a wrong read of a register.
+  std::multimap<std::uint64_t, std::string> keys_of_other_models() const;
 
  private:
+  using Hash = std::size_t;
   struct Read {
+    std::string key;
     std::uint64_t line = 0;
-    std::string shape;
+    Hash shape = 0;
   };
+  static constexpr Hash no_shape = 0;
 
-  std::set<std::string> written_;
-  std::map<std::string, Read> read_;  // by the value
-  std::optional<std::string> shape_;  // of all writes; empty: they differ
+  std::unordered_set<Hash> written_;       // of key and value
+  std::unordered_map<Hash, Read> read_;    // by key and value
+  std::unordered_map<Hash, Hash> shapes_;  // by key: that of all its writes, or no_shape
 };
 
 }  // namespace kv::sim

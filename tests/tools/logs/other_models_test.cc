@@ -109,5 +109,39 @@ BOOST_AUTO_TEST_CASE(a_batch_in_a_clients_log_may_explain_a_read) {
   BOOST_TEST(with_batch("aborted").exit_code == 1);
 }
 
+BOOST_AUTO_TEST_CASE(a_batch_explains_only_answers_after_its_call) {
+  const auto with_batch_at = [](const std::string& second) {
+    const auto at = [](const std::string& time, const std::string& event) {
+      return "2026-01-01T00:00:" + time + "00000Z info client=c event=" + event + "\n";
+    };
+    const std::string batch = at(second, "request op=d.1 verb=batch");
+    return report_on(at("01.0", "request op=c.1 verb=put key=k value=a") +
+                     at("02.0", "answer op=c.1 result=ok") +
+                     at("03.0", "request op=c.2 verb=put key=k value=b") +
+                     at("04.0", "answer op=c.2 result=ok") +
+                     at("05.0", "request op=c.3 verb=get key=k") + (second < "06.0" ? batch : "") +
+                     at("06.0", "answer op=c.3 result=ok value=a") +
+                     (second < "06.0" ? "" : batch) + at("59.0", "answer op=d.1 result=ok"));
+  };
+  BOOST_TEST(with_batch_at("05.5").exit_code == 2);
+  BOOST_TEST(with_batch_at("06.0").exit_code == 2);
+  BOOST_TEST(with_batch_at("06.5").exit_code == 1);
+}
+
+BOOST_AUTO_TEST_CASE(a_key_of_another_model_hides_no_wrong_read_of_a_register) {
+  for (const std::string odd : {"[2 {:value 3}]", "[2 []]"}) {
+    const auto calls = [&odd](const std::string& found) {
+      return std::vector<Call>{{":write", "[1 1]"},
+                               {":write", "[1 2]"},
+                               {":read", "[2 nil]", odd},
+                               {":read", "[1 nil]", found}};
+    };
+    expect_in_each_form(calls("[1 1]"), 1);
+    expect_in_each_form(calls("[1 2]"), 2, "line 6: this read returns a collection");
+  }
+  expect_in_each_form(
+      {{":write", "[1 {:a 1}]"}, {":write", "[2 5]"}, {":read", "[1 nil]", "[1 {:a 2}]"}}, 1);
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 }  // namespace kv::tools

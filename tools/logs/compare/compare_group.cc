@@ -362,6 +362,7 @@ void Group::weigh_unfinished(const std::string& key, std::string_view fields) {
 }
 
 void Group::hold_logged(ClientOperation& logged, std::string_view op) {
+  widen_to_clock_grain(logged.operation);
   if (!sim::is_about_one_key(logged.operation.verb)) {
     return logged_.pass_over(logged.operation, logged.line);
   }
@@ -373,7 +374,6 @@ void Group::hold_logged(ClientOperation& logged, std::string_view op) {
                    .key = logged.operation.key,
                    .hides = true});
   }
-  widen_to_clock_grain(logged.operation);
   logged_.add(logged.operation, logged.line, logged.client);
 }
 

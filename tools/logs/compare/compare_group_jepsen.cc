@@ -5,6 +5,17 @@
 #include "tools/logs/compare/compare_group.h"
 
 namespace kv::logs {
+namespace {
+
+/// Each file is a history of its own: it has its own clock, and begins with an empty store.
+std::string key_in_jepsen_file(std::string key, std::uint64_t file) {
+  if (file > 1) {
+    key += " (file " + std::to_string(file) + ")";
+  }
+  return key;
+}
+
+}  // namespace
 
 /// One of our own logs may quote such a line in a value.
 bool Group::begins_jepsen(std::string_view text) {
@@ -36,20 +47,18 @@ void Group::end_jepsen() {
     histories_.doubt({.why = place() + ": " + ended.error().message,
                       .hides = file_.jepsen->open_map_has_several_events()});
   }
-  if (const auto line = file_.jepsen->first_line_of_another_model()) {
-    histories_.doubt({.why = file_.path + ": line " + std::to_string(*line - file_.lines_before) +
+  for (const auto& [line, key] : file_.jepsen->keys_of_other_models()) {
+    histories_.doubt({.why = file_.path + ": line " + std::to_string(line - file_.lines_before) +
                              ": this read returns a collection that no write has written, as of a "
                              "bank, a set or a list. Only registers can be checked",
+                      .key = key_in_jepsen_file(key, jepsen_files_),
                       .hides = true});
   }
   file_.jepsen.reset();
 }
 
-/// Each file is a history of its own: it has its own clock, and begins with an empty store.
 void Group::add_jepsen(sim::Operation operation, std::uint64_t line) {
-  if (jepsen_files_ > 1) {
-    operation.key += " (file " + std::to_string(jepsen_files_) + ")";
-  }
+  operation.key = key_in_jepsen_file(std::move(operation.key), jepsen_files_);
   if (tally_.unfinished && line == tally_.lines &&
       file_.jepsen->form() != sim::JepsenReader::Form::maps) {
     if (operation.verb == Verb::get) {

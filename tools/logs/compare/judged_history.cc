@@ -76,13 +76,14 @@ void JudgedHistory::pass_over(const sim::Operation& operation, std::uint64_t lin
   const bool writes = operation.verb == Verb::batch || operation.verb == Verb::update;
   const auto next = std::ranges::lower_bound(files_, line, {}, &File::lines_before);
   if (!writes || (operation.result != Status::ok && operation.result != Status::unknown) ||
-      doubts_all_ || next == files_.begin()) {
+      operation.call >= doubtful_from_ || next == files_.begin()) {
     return;
   }
   const File& file = *std::prev(next);
-  doubt({.why = file.name + ": line " + std::to_string(line - file.lines_before) + ": this " +
-                std::string{name_of(operation.verb)} +
-                " may have written any key. Only operations on one register can be checked"});
+  doubtful_from_ = operation.call;
+  why_doubtful_from_ = file.name + ": line " + std::to_string(line - file.lines_before) +
+                       ": this " + std::string{name_of(operation.verb)} +
+                       " may have written any key. Only operations on one register can be checked";
 }
 
 void JudgedHistory::drop_if(const std::function<bool(const sim::Operation&)>& is_dropped) {
@@ -179,10 +180,26 @@ std::optional<std::string> JudgedHistory::assume_values_from_before() {
   return before.empty() ? std::nullopt : std::optional{before.front().key};
 }
 
-/// Drops the keys whose failures could come from lines that were not understood. Returns a reason;
-/// empty if there are none.
+/// Leaves the history as it was just before that time.
+void JudgedHistory::end_at(sim::HistoryTime end) {
+  drop_if([end](const sim::Operation& operation) {
+    return (operation.verb == Verb::get ? operation.returned : operation.call) >= end;
+  });
+  for (sim::Operation& operation : held_) {
+    if (operation.returned >= end) {
+      operation.returned = sim::never_returned;
+      operation.result = Status::unknown;
+    }
+  }
+}
+
+/// Drops the keys and answers whose failures could come from lines that were not understood.
+/// Returns a reason; empty if there are none.
 std::string JudgedHistory::leave_out_doubtful() {
-  std::string why = doubts_.empty() ? "" : doubts_.front();
+  std::string why = doubts_.empty() ? why_doubtful_from_ : doubts_.front();
+  if (doubtful_from_ != sim::never_returned) {
+    end_at(doubtful_from_);
+  }
   drop_if([this](const sim::Operation& operation) {
     return doubts_all_ || doubtful_keys_.contains(operation.key);
   });
@@ -219,6 +236,9 @@ Judgement JudgedHistory::judge(const sim::CheckLimits& limits) {
     judgement.why = result.why;
   } else if (!excuse.empty() || !hidden_.empty()) {
     judgement.why = excuse.empty() ? hidden_ : excuse;
+    if (!excuse.empty() && doubtful_from_ != sim::never_returned) {
+      doubt({.why = why_doubtful_from_});
+    }
   } else if (held_.empty() && one_key_in_ > 1) {
     judgement.why = "a key alone has more than " + std::to_string(held_max_) +
                     " operations, and other keys too few to be judged for all";

@@ -54,7 +54,8 @@ class JudgedHistory {
   void begin_file(const std::string& path, std::uint64_t lines_before);
   /// `line` has its answer, or its request if there is none. `client` is the name in a log.
   void add(const sim::Operation& operation, std::uint64_t line, std::string_view client = {});
-  /// For an operation that is not about one key. If it may have written, that is a doubt.
+  /// For an operation that is not about one key. If it may have written, it may explain each
+  /// answer after its call.
   void pass_over(const sim::Operation& operation, std::uint64_t line);
   void doubt(Doubt doubt);
   /// A truncated line has `text` of a value of `key`. That is a doubt if a longer value exists.
@@ -84,6 +85,7 @@ class JudgedHistory {
   sim::Citation cite(std::size_t index) const;
   void weigh_cuts();
   std::optional<std::string> assume_values_from_before();
+  void end_at(sim::HistoryTime end);
   std::string leave_out_doubtful();
 
   const Before before_;
@@ -98,6 +100,9 @@ class JudgedHistory {
   bool doubts_all_ = false;
   std::unordered_set<std::string> doubtful_keys_;
   std::vector<Cut> cuts_;
+  // The first write that was passed over.
+  sim::HistoryTime doubtful_from_ = sim::never_returned;
+  std::string why_doubtful_from_;
 };
 
 }  // namespace kv::logs
