@@ -127,6 +127,8 @@ BOOST_AUTO_TEST_CASE(a_lost_thread_is_shown_between_exceptions_that_were_caught)
 BOOST_AUTO_TEST_CASE(without_a_trace_the_last_line_is_shown_as_text) {
   BOOST_TEST(said_about("Error: no leader yet\nbye \x1b[2J") ==
              "\nIts last words in FILE: bye ?[2J");
+  BOOST_TEST(said_about("started\n  no such term\n \n") ==
+             "\nIts last words in FILE: no such term");
   BOOST_TEST(said_about("") == "\nIts standard error, FILE, has no reason.");
 }
 
@@ -143,6 +145,36 @@ BOOST_AUTO_TEST_CASE(a_trace_returns_to_a_file_that_was_emptied) {
   std::ifstream kept{file.path()};
   const std::string text{std::istreambuf_iterator<char>{kept}, {}};
   BOOST_TEST(text.find("    body[\"term\"]\n") != std::string::npos, text);
+}
+
+BOOST_AUTO_TEST_CASE(of_a_flood_only_the_beginning_and_the_end_are_searched) {
+  const tools::HistoryFiles files;
+  ErrorFile file{files.add("n0.err", log_lines(2000) + python_thread + log_lines(200000) +
+                                         "panic: the end\nbye\n"),
+                 small_limit};
+  file.watch();
+  BOOST_TEST(std::filesystem::file_size(file.path()) < 100U);
+  std::set<std::string> told;
+  BOOST_TEST(file.traces_text("n0", told) ==
+             "\nn0 has printed an error. The trace is near the end of " + file.path() +
+                 ": panic: the end");
+}
+
+BOOST_AUTO_TEST_CASE(the_reason_after_a_flood_has_its_line) {
+  BOOST_TEST(said_about(log_lines(200000) + "panic: the end\n") ==
+             "\nn0 has printed an error. The trace is in line 200001 of FILE: panic: the end");
+}
+
+BOOST_AUTO_TEST_CASE(a_file_that_the_program_has_truncated_is_read_from_its_beginning) {
+  for (const std::size_t lines_after : {0U, 20U}) {
+    const tools::HistoryFiles files;
+    ErrorFile file{files.add("n0.err", log_lines(10)), small_limit};
+    file.restart();
+    std::ofstream{file.path()} << "panic: anew\n" << log_lines(lines_after);
+    std::set<std::string> told;
+    const std::string said = file.traces_text("n0", told);
+    BOOST_TEST(said.ends_with("in line 1 of " + file.path() + ": panic: anew"), said);
+  }
 }
 
 BOOST_AUTO_TEST_SUITE_END()

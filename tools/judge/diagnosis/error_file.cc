@@ -9,61 +9,124 @@
 namespace kv::judge {
 namespace {
 
-/// Read in such pieces, the file never holds up the messages for long.
-constexpr std::size_t error_piece_bytes = std::size_t{64} * 1024;
+constexpr std::string_view emptied_note = "quintet judge: this file grew beyond ";
+/// So many bytes tell whether the file is still the one that was read.
+constexpr std::size_t last_read_bytes_max = 64;
 
 }  // namespace
 
-void ErrorFile::watch() {
+std::uint64_t ErrorFile::file_bytes() const {
   std::error_code failure;
   const std::uint64_t bytes = std::filesystem::file_size(path_, failure);
-  if (failure || bytes < bytes_read_ + error_piece_bytes) {
+  return failure ? 0 : bytes;
+}
+
+/// Fewer at the end of the file.
+std::string ErrorFile::bytes_at(std::uint64_t from, std::size_t count) const {
+  std::ifstream file{path_, std::ios::binary};
+  file.seekg(static_cast<std::streamoff>(from));
+  std::string bytes(count, '\0');
+  file.read(bytes.data(), static_cast<std::streamsize>(count));
+  bytes.resize(static_cast<std::size_t>(file.gcount()));
+  return bytes;
+}
+
+void ErrorFile::watch() {
+  const std::uint64_t bytes = file_bytes();
+  if (bytes >= bytes_read_ && bytes < bytes_read_ + piece_bytes_max) {
     return;
   }
-  read_on();
-  if (bytes_read_ <= bytes_max_) {
-    return;
-  }
-  // The program appends, so it goes on at the new end. If this fails, the next call tries again.
-  if (std::filesystem::resize_file(path_, 0, failure); !failure) {
-    std::ofstream{path_, std::ios::app} << "quintet judge: this file grew beyond "
-                                        << (bytes_max_ >> 20) << " MiB, and was emptied\n";
-    bytes_read_ = 0;
-    lines_emptied_ = lines_;
-    partial_.clear();
+  follow_truncation();
+  search(bytes_at(bytes_read_, piece_bytes_max), piece_lines_max);
+  if (bytes > bytes_max_) {
+    empty();
   }
 }
 
-/// It stops after `bytes_max_`, because the program may write faster than this reads.
-void ErrorFile::read_on() {
-  std::ifstream file{path_, std::ios::binary};
-  file.seekg(static_cast<std::streamoff>(bytes_read_));
-  std::string piece(error_piece_bytes, '\0');
-  for (const std::uint64_t end = bytes_read_ + 2 * bytes_max_; file && bytes_read_ < end;) {
-    file.read(piece.data(), static_cast<std::streamsize>(piece.size()));
-    std::string_view rest{piece.data(), static_cast<std::size_t>(file.gcount())};
-    bytes_read_ += rest.size();
-    while (!rest.empty()) {
-      const std::size_t length = std::min(rest.find('\n'), rest.size());
-      partial_.append(rest.substr(0, std::min(length, line_bytes_max - partial_.size())));
-      if (length < rest.size()) {
-        traces_.read(partial_, ++lines_);
-        partial_.clear();
+/// `bytes` are those from bytes_read_ on.
+void ErrorFile::search(std::string_view bytes, std::uint64_t lines_max) {
+  std::string_view rest = bytes;
+  for (std::uint64_t line = 0; line < lines_max && !rest.empty(); ++line) {
+    const std::size_t length = std::min(rest.find('\n'), rest.size());
+    partial_.append(rest.substr(0, std::min(length, line_bytes_max - partial_.size())));
+    if (length < rest.size()) {
+      ++lines_;
+      if (!partial_.starts_with(emptied_note)) {
+        traces_.read(partial_, lines_);
       }
-      rest.remove_prefix(std::min(length + 1, rest.size()));
+      partial_.clear();
+    }
+    rest.remove_prefix(std::min(length + 1, rest.size()));
+  }
+  bytes.remove_suffix(rest.size());
+  bytes_read_ += bytes.size();
+  if (!bytes.empty()) {
+    last_read_ = bytes.substr(bytes.size() - std::min(bytes.size(), last_read_bytes_max));
+  }
+}
+
+void ErrorFile::skip_to(std::uint64_t place) {
+  if (place > bytes_read_) {
+    bytes_read_ = place;
+    last_read_.clear();
+    partial_.clear();
+    traces_.restart();
+  }
+}
+
+void ErrorFile::begin_anew() {
+  bytes_read_ = 0;
+  lines_emptied_ = lines_;
+  last_read_.clear();
+  partial_.clear();
+}
+
+/// A program empties the file if it opens /dev/stderr for writing.
+void ErrorFile::follow_truncation() {
+  if (bytes_at(bytes_read_ - last_read_.size(), last_read_.size()) != last_read_) {
+    begin_anew();
+  }
+}
+
+/// What the program writes between the read and the truncation is lost, so the search comes last.
+void ErrorFile::empty() {
+  const std::uint64_t bytes = file_bytes();
+  skip_to(bytes - std::min<std::uint64_t>(bytes, tail_bytes_max));
+  const std::string tail = bytes_at(bytes_read_, 2 * tail_bytes_max);
+  // The program appends, so it goes on at the new end. If this fails, watch() tries again.
+  std::error_code failure;
+  if (std::filesystem::resize_file(path_, 0, failure); !failure) {
+    std::ofstream{path_, std::ios::app} << emptied_note << (bytes_max_ >> 20)
+                                        << " MiB, and was emptied\n";
+  }
+  search(tail);
+  if (!failure) {
+    begin_anew();
+  }
+}
+
+/// Of the bytes before the last `searched_bytes_max`, it only counts the lines.
+void ErrorFile::read_to_end(std::uint64_t searched_bytes_max) {
+  follow_truncation();
+  for (const std::uint64_t end = file_bytes(); bytes_read_ < end;) {
+    const std::string piece = bytes_at(bytes_read_, piece_bytes_max);
+    if (piece.empty()) {
+      break;
+    }
+    if (bytes_read_ + piece.size() + searched_bytes_max > end) {
+      search(piece);
+    } else {
+      lines_ += static_cast<std::uint64_t>(std::ranges::count(piece, '\n'));
+      skip_to(bytes_read_ + piece.size());
     }
   }
-}
-
-void ErrorFile::read_to_end() {
-  read_on();
   if (!partial_.empty()) {
     traces_.read(std::exchange(partial_, {}), lines_ + 1);
   }
 }
 
 void ErrorFile::restart() {
-  read_to_end();
+  read_to_end(tail_bytes_max);
   traces_.restart();
 }
 
@@ -77,7 +140,7 @@ std::string ErrorFile::place_of(const StackTrace& trace) const {
 }
 
 std::string ErrorFile::traces_text(std::string_view node, std::set<std::string>& told) {
-  read_to_end();
+  read_to_end(2 * bytes_max_);
   std::string text;
   for (const StackTrace* const trace : {traces_.first(), traces_.last()}) {
     if (trace == nullptr || !told.insert(trace->reason + trace->place).second) {

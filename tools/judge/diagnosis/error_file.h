@@ -17,6 +17,12 @@ class ErrorFile {
  public:
   /// Of a longer line, only the beginning is searched.
   static constexpr std::size_t line_bytes_max = 4096;
+  // One watch() searches so much, because the messages wait meanwhile.
+  static constexpr std::size_t piece_bytes_max = std::size_t{64} * 1024;
+  static constexpr std::uint64_t piece_lines_max = 1000;
+  /// If the program writes faster, only so much of the end is searched before the file is emptied,
+  /// and before a restart.
+  static constexpr std::size_t tail_bytes_max = 2 * piece_bytes_max;
 
   ErrorFile() = default;
   /// The node appends to `path`. Above `bytes_max`, the file is emptied.
@@ -38,13 +44,20 @@ class ErrorFile {
   std::string last_words_text() const;
 
  private:
-  void read_on();
-  void read_to_end();
+  std::uint64_t file_bytes() const;
+  std::string bytes_at(std::uint64_t from, std::size_t count) const;
+  void search(std::string_view bytes, std::uint64_t lines_max = UINT64_MAX);
+  void skip_to(std::uint64_t place);
+  void begin_anew();
+  void follow_truncation();
+  void empty();
+  void read_to_end(std::uint64_t searched_bytes_max);
   std::string place_of(const StackTrace& trace) const;
 
   std::string path_;
   std::uint64_t bytes_max_ = 0;
   std::uint64_t bytes_read_ = 0;
+  std::string last_read_;  // the bytes just before bytes_read_
   std::string partial_;
   std::uint64_t lines_ = 0;
   std::uint64_t lines_emptied_ = 0;

@@ -88,10 +88,14 @@ void StackTraces::read(std::string_view line, std::uint64_t number) {
     return;
   }
   if (is_filler_of_trace(line)) {
+    if (awaits_ == Awaits::nothing && is_indented(line) && !without_indent(line).empty()) {
+      last_words_.assign(without_indent(line));
+    }
     return;
   }
   awaits_ = ++other_lines_ > lines_between_max ? Awaits::nothing : awaits_;
   last_words_.assign(line);
+  last_unindented_.assign(line);
   if (has_phrase(line, {"Error", "Exception"})) {
     exception_.assign(line);
     exception_line_ = number;
@@ -106,8 +110,8 @@ bool StackTraces::begin_trace(std::string_view line, std::uint64_t number) {
     if (is_first_frame) {
       open({.line = exception_line_, .text = exception_ + "\n"}, Awaits::frames);
       add_reason(exception_);
-      if (exception_.ends_with(':') && last_words_ != exception_) {
-        add_reason(last_words_);
+      if (exception_.ends_with(':') && last_unindented_ != exception_) {
+        add_reason(last_unindented_);
       }
       read_frame(without_indent(line));
     }

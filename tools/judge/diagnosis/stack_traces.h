@@ -60,6 +60,7 @@ class StackTraces {
   // Java and Node print an exception like any other line. Only the frames after it tell.
   std::string exception_;
   std::uint64_t exception_line_ = 0;
+  std::string last_unindented_;  // may be the exception's message
 };
 
 }  // namespace kv::judge
