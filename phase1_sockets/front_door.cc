@@ -364,6 +364,13 @@ void FrontDoor::dismiss_earlier_clients() {
   dismiss_up_to(std::exchange(last_id_at_dismissal_, occupancy_.last_id.load()));
 }
 
+void FrontDoor::cut_off_clients() {
+  const std::uint64_t last_id = occupancy_.last_id;
+  for (const auto& worker : workers_) {
+    worker->context.loop->post([&worker, last_id] { worker->connections.cut_off(last_id); });
+  }
+}
+
 void FrontDoor::dismiss_up_to(std::uint64_t connection) {
   for (const auto& worker : workers_) {
     worker->context.loop->post([&worker, connection] { worker->connections.dismiss(connection); });

@@ -143,6 +143,8 @@ class FrontDoor {
   void dismiss_clients();
   /// The same, but only for clients that were connected at the last dismissal.
   void dismiss_earlier_clients();
+  /// As dismiss_clients(), but it drops the requests that have not begun, and no subscriber stays.
+  void cut_off_clients();
   /// For Sentinel's discovery. As health(), but a replica offers nothing while an unusable
   /// certificate keeps new clients from its Redis port.
   ServerHealth redis_health() const;

@@ -274,6 +274,16 @@ void TcpShare::dismiss(std::uint64_t last_id) {
   }
 }
 
+void TcpShare::cut_off(std::uint64_t last_id) {
+  for (auto next = connections_.begin(); next != connections_.end();) {
+    Connection& connection = *next++;
+    if (connection.id() <= last_id && dynamic_cast<CommandConnection*>(&connection) != nullptr) {
+      connection.stop_executing();
+    }
+  }
+  dismiss(last_id);
+}
+
 void TcpShare::end_all() {
   for_each(&Connection::abandon);
 }

@@ -67,6 +67,8 @@ class TcpShare {
   /// Drains the connections of Redis's and memcached's clients that have an ID up to `last_id`.
   /// New clients are served as before.
   void dismiss(std::uint64_t last_id);
+  /// Drops the requests of those clients that have not begun, and closes even a subscriber.
+  void cut_off(std::uint64_t last_id);
   /// Closes all connections now, even with open requests.
   void end_all();
 

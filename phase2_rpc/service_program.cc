@@ -174,7 +174,7 @@ int run_service(const ServiceProgram& program, const ServiceSettings& settings) 
                                     .text());
   const Result<> ready = print_ready_line(door.ready_line() + " rpc=" + address);
   if (ready) {
-    served->set_dismissal([&door] { door.dismiss_clients(); });
+    served->set_dismissal([&door] { door.cut_off_clients(); });
     signals.wait([&log, &door, &reloads] {
       log.reopen();
       reloads.serve([&door] { return door.reload(); });

@@ -37,8 +37,8 @@ struct Served {
   bool has_feed = true;                    // whether Service::feed() gives one
   /// Answers all open commands within about that time, and from then on each new one at once.
   std::function<void(Duration)> stop = [](Duration) {};
-  /// Gets a function that closes the connections of Redis's and memcached's clients. One other
-  /// thread may call it, until an empty one replaces it.
+  /// Gets a function that closes the connections of Redis's and memcached's clients, and drops
+  /// their waiting requests. One other thread may call it, until an empty one replaces it.
   std::function<void(std::function<void()>)> set_dismissal = [](const std::function<void()>&) {};
 };
 

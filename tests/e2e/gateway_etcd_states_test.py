@@ -76,6 +76,15 @@ def test_cas_stops_at_the_quota_and_deletes_go_on(box):
     becomes_healthy(gateway)
 
 
+def test_a_listing_takes_one_call_if_etcds_version_lists_leases(box):
+    gateway = start_gateway(box, Etcd(box).addresses)
+    assert gateway.ask("PUT k v") == "OK"
+    before, listings = gateway.metrics()["etcd_calls_total"], 200
+    assert all(gateway.redis.dbsize() == 1 for _ in range(listings))
+    eventually(lambda: gateway.metrics()["etcd_calls_total"] >= before + listings)
+    assert gateway.metrics()["etcd_calls_total"] < before + 1.5 * listings  # the probes count too
+
+
 def test_it_is_unhealthy_and_only_reads_while_etcd_is_corrupt(box):
     etcd = Etcd(box)
     gateway = start_gateway(box, etcd.addresses)
@@ -126,13 +135,20 @@ def test_it_serves_a_restored_etcd_and_ends_the_watches_of_the_old_one(box, size
     etcd = Etcd(box, size)
     gateway = start_gateway(box, etcd.addresses)
     becomes(lambda: gateway.ask("@c.1 PUT k saved"), "@c.1 OK")
-    eventually(lambda: "saved" in etcd.ctl("get", "--prefix", "/quintet/", at=etcd.clients[1]))
+    becomes(lambda: gateway.ask(f"@big.1 PUT big {'v' * 200_000}"), "@big.1 OK")
+    eventually(lambda: "vvvv" in etcd.ctl("get", "--prefix", "/quintet/", at=etcd.clients[1]))
     etcd.ctl("snapshot", "save", "snapshot.db", at=etcd.clients[1])
     becomes(lambda: gateway.ask("@c.2 PUT k lost"), "@c.2 OK")
     watcher = box.keep(gateway.talk("resp"))
     assert watcher.ask("WATCH k") == "+OK"
+    slow = box.keep(gateway.talk("resp"))
+    assert slow.ask("WATCH k") == "+OK"
+    slow.send("MGET" + " big" * 70, "MULTI", "SET k stale", "EXEC")  # the unread answer holds the EXEC up
+    assert slow.read() == "*70"
     etcd.restore(restored, "snapshot.db", token)
     becomes(lambda: gateway.ask("GET k"), "VALUE saved")
     becomes(lambda: gateway.ask("@c.3 PUT k new"), "@c.3 OK")  # at the revision that is watched
     assert watcher.ask("MULTI") == ""
+    assert "*1" not in slow.read_all()
+    becomes(lambda: gateway.ask("GET k"), "VALUE new")
     becomes_healthy(gateway)

@@ -108,7 +108,7 @@ void Gateway::attempt(Place job) {
     job->tries_one_call = false;  // exempt_deletion() needs plain operations
   }
   if (!job->tries_one_call) {
-    job->items.emplace(layout_, now_ms);
+    job->items.emplace(layout_, now_ms, etcd_.health().lists_leases);
     return go_on(job);
   }
   job->step = {.kind = Step::Kind::commit,
@@ -203,6 +203,23 @@ void Gateway::commit_despite_alarm(Place job) {
     return fail(job, {.status = Status::unavailable, .why = why_etcd_is_full});
   }
   if (!fails_now(job)) {
+    etcd_.txn(count_of_erased(job->step.txn), time_for_call(*job, true),
+              [this, job](const Response& counted) { delete_if_any(job, counted); });
+  }
+}
+
+/// No quota limits the put of a cell, so only a deletion that frees something may write it.
+void Gateway::delete_if_any(Place job, const Response& counted) {
+  if (counted.status != Status::ok) {
+    return retry(job, counted);
+  }
+  if (fails_now(job)) {
+    return;
+  }
+  const auto is_empty = [](const OpResult& range) { return range.count == 0; };
+  if (std::ranges::all_of(counted.result.results, is_empty)) {
+    on_commit(job, counted);
+  } else {
     etcd_.txn(job->step.txn, time_for_call(*job, is_repeatable(*job)),
               [this, job](const Response& response) { on_commit(job, response); });
   }

@@ -90,6 +90,7 @@ class Gateway {
   void fetch(Place job);
   void commit(Place job);
   void commit_despite_alarm(Place job);
+  void delete_if_any(Place job, const Response& counted);
   void on_commit(Place job, const Response& response);
   bool is_repeatable(const Job& job) const;
   bool is_from_old_cluster(const Job& job) const;

@@ -56,4 +56,14 @@ bool exempt_deletion(Txn& txn, const Layout& layout) {
   return true;
 }
 
+Txn count_of_erased(const Txn& txn) {
+  Txn count{.ifs = txn.ifs};
+  for (const Op& op : txn.then) {
+    if (op.kind == Op::Kind::erase) {
+      count.then.push_back({.keys = op.keys, .wants = Op::Wants::count});
+    }
+  }
+  return count;
+}
+
 }  // namespace kv::etcd

@@ -22,4 +22,7 @@ void charge_nested_puts(Txn& txn);
 /// A deletion of an item must write a cell (layout.h). So it succeeds only on the older versions.
 bool exempt_deletion(Txn& txn, const Layout& layout);
 
+/// Has the comparisons of `txn`, and only counts the keys of each range that `txn` erases.
+Txn count_of_erased(const Txn& txn);
+
 }  // namespace kv::etcd

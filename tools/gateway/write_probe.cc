@@ -26,7 +26,9 @@ void WriteProbe::tick() {
   const Instant now = etcd_.now();
   if (!etcd_.health().why_out.empty()) {
     next_probe_ = now;
-    failing_since_.reset();
+    if (has_lasting_outage()) {
+      failing_since_.reset();
+    }
   } else if (now >= next_probe_) {
     next_probe_ = now + pause;
     etcd_.txn(probe_, timeout_,
@@ -41,8 +43,11 @@ void WriteProbe::on_answer(Instant sent, const Response& response) {
   last_answered_ = sent;
   has_succeeded_ = has_succeeded_ || response.status == Status::ok;
   why_refused_ = response.status == Status::bad_request ? response.why : "";
-  const Health& status = etcd_.health();
-  const bool is_explained = !why_refused_.empty() || status.has_alarm() || !status.why_out.empty();
+  if (!why_refused_.empty()) {
+    probe_reads();
+  }
+  const bool is_explained =
+      !why_refused_.empty() || etcd_.health().has_alarm() || has_lasting_outage();
   if (response.status == Status::ok || is_explained) {
     failing_since_.reset();
     why_failing_.clear();
@@ -54,6 +59,21 @@ void WriteProbe::on_answer(Instant sent, const Response& response) {
   }
 }
 
+/// The probe without its put.
+void WriteProbe::probe_reads() {
+  etcd_.txn({.otherwise = {probe_.otherwise.front()}}, timeout_, [this](const Response& response) {
+    if (response.status == Status::ok || response.status == Status::bad_request) {
+      may_read_ = response.status == Status::ok;
+    }
+  });
+}
+
+/// A short one explains nothing: a failed call itself takes its member out until the next status.
+bool WriteProbe::has_lasting_outage() const {
+  const Health& status = etcd_.health();
+  return !status.why_out.empty() && etcd_.now() - status.out_since > lasting_outage;
+}
+
 ServerHealth WriteProbe::health() const {
   using enum ServerHealth::Offer;
   const Health& status = etcd_.health();
@@ -61,7 +81,7 @@ ServerHealth WriteProbe::health() const {
     return {.why = status.why_out, .offer = nothing};
   }
   if (!why_refused_.empty()) {
-    return {.why = why_refused_, .offer = nothing};
+    return {.why = why_refused_, .offer = may_read_ ? reads : nothing};
   }
   if (status.has_alarm()) {
     return {.why = status.is_corrupt ? why_etcd_is_corrupt : why_etcd_is_full, .offer = reads};
@@ -76,7 +96,7 @@ bool WriteProbe::is_lasting() const {
   const Health& status = etcd_.health();
   return status.why_out.empty()
              ? status.has_alarm() || !why_refused_.empty() || !why_failing_.empty()
-             : etcd_.now() - status.out_since > lasting_outage;
+             : has_lasting_outage();
 }
 
 }  // namespace kv::etcd

@@ -31,6 +31,8 @@ class WriteProbe {
 
  private:
   void on_answer(Instant sent, const Response& response);
+  void probe_reads();
+  bool has_lasting_outage() const;
 
   Etcd& etcd_;
   const Txn probe_;
@@ -41,6 +43,7 @@ class WriteProbe {
   std::string why_refused_;
   std::string why_failing_;
   bool has_succeeded_ = false;
+  bool may_read_ = false;  // while writes are refused
 };
 
 }  // namespace kv::etcd

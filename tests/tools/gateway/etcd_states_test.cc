@@ -8,13 +8,20 @@ namespace kv::etcd {
 namespace {
 
 struct ProbedWorld : GatewayWorld {
-  /// What /healthz says after so many seconds.
-  std::string why_after(int time_s) {
+  /// What /healthz says after so many seconds. Each status ends the outage `why_briefly_out`.
+  std::string why_after(int time_s, const std::string& why_briefly_out = {}) {
     for (int tick = 0; tick < time_s * 10; ++tick) {
       bool is_due = false;
       probe.tick();
       etcd.after(std::chrono::milliseconds{100}, [&is_due] { is_due = true; });
+      const Health by_status = etcd.own_health;
+      if (!why_briefly_out.empty()) {
+        etcd.own_health = {.why_out = why_briefly_out, .out_since = etcd.now()};
+      }
       etcd.run([&is_due] { return is_due; });
+      if (!why_briefly_out.empty()) {
+        etcd.own_health = by_status;
+      }
     }
     return probe.health().why;
   }
@@ -114,6 +121,31 @@ BOOST_AUTO_TEST_CASE(health_follows_whatever_makes_writes_fail_and_the_probe_wri
   etcd.answer_to_writes = {};
   BOOST_TEST(why_after(1).empty());
   BOOST_TEST(etcd.used_bytes == 0U);
+}
+
+BOOST_AUTO_TEST_CASE(a_stalled_commit_shows_although_each_failure_takes_the_only_member_out) {
+  BOOST_TEST(why_after(1).empty());
+  etcd.answer_to_writes = {.status = Status::unknown, .why = "request timed out"};
+  BOOST_TEST(why_after(6, "no member can serve") == "writes fail; request timed out");
+}
+
+BOOST_AUTO_TEST_CASE(it_offers_reads_if_only_writes_are_refused) {
+  etcd.answer_to_writes = {.status = Status::bad_request, .why = "permission denied"};
+  BOOST_TEST(why_after(1) == "permission denied");
+  BOOST_TEST((probe.health().offer == ServerHealth::Offer::reads));
+  etcd.refuses_reads = true;
+  BOOST_TEST(why_after(1) == "permission denied");
+  BOOST_TEST((probe.health().offer == ServerHealth::Offer::nothing));
+}
+
+BOOST_AUTO_TEST_CASE(a_flush_that_deletes_nothing_writes_nothing_to_a_full_etcd) {
+  say({"set", "k", "v"});
+  etcd.own_health.is_full = true;
+  BOOST_TEST(say({"flushall"}) == "+OK\r\n");
+  const std::size_t used_bytes = etcd.used_bytes;
+  BOOST_TEST(say({"flushall"}) == "+OK\r\n");
+  BOOST_TEST(say({"flushdb"}) == "+OK\r\n");
+  BOOST_TEST(etcd.used_bytes == used_bytes);
 }
 
 BOOST_AUTO_TEST_CASE(what_was_read_from_one_cluster_is_not_committed_to_the_next) {

@@ -46,6 +46,7 @@ class FakeEtcd final : public Etcd {
   std::size_t sent_value_bytes = 0;
   /// Not ok: the answer to each transaction that is charged.
   Response answer_to_writes;
+  bool refuses_reads = false;  // they get that answer too
   std::uint64_t txns = 0;
   /// Called after each transaction.
   std::function<void()> on_txn = [] {};

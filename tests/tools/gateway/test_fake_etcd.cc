@@ -205,7 +205,7 @@ Response FakeEtcd::apply(const Txn& txn) {
   if (bytes_in(txn) > request_bytes_max) {
     return {.status = Status::bad_request, .why = "request is too large"};
   }
-  if (answer_to_writes.status != Status::ok && is_charged(txn)) {
+  if (answer_to_writes.status != Status::ok && (refuses_reads || is_charged(txn))) {
     return answer_to_writes;
   }
   if (auto alarm = is_read_only(txn) ? std::nullopt : alarm_for(is_charged(txn))) {

@@ -32,7 +32,7 @@ class EtcdService final : public Service {
   // Accepted and not answered. More are refused.
   static constexpr std::size_t commands_max = 8192;
   static constexpr std::size_t command_bytes_open_max = std::size_t{64} * 1024 * 1024;
-  /// A dismissed client's last requests arrive within this time. They are refused.
+  /// The front door cuts its clients off within this time. Until then, requests are refused.
   static constexpr Duration dismissal_time = std::chrono::seconds{1};
 
   EtcdService(const GatewaySettings& settings,
