@@ -98,6 +98,26 @@ def test_the_example_passes_a_scenario_without_a_partition(box):
     judged(box, EXAMPLE, 0, "^Linearizable", "--nodes", "3", "--scenario", "slow.scn")
 
 
+def test_until_wrong_repeats_with_new_seeds_and_prints_the_last(box):
+    box.write("short.scn", "nodes 1\nat 0s for 10ms pause 1\n")
+    said = judged(box, node("""
+is_first_run = len(open("pids").readlines()) == 1
+for request in requests:
+    lies = request["body"]["type"] == "read" and not is_first_run
+    answer(request, type="read_ok", value=7) if lies else forward(request)
+"""), 1, "^Linearizable: .*\nNot linearizable: ",
+                  "--nodes", "1", "--scenario", "short.scn", "--seed", "5", "--until-wrong")
+    seed = re.search(r"\nRun 2 has --seed (\d+), and did not pass.\n$", said)[1]
+    assert seed != "5" and f"seed={seed}" in (box / "logs/judge/cluster.log").read_text()
+
+
+def test_an_answer_of_another_kind_during_the_faults_is_no_pass(box):
+    judged(box, node("""
+for number, request in enumerate(requests):
+    answer(request, type="write_ok") if number > 150 and request["body"]["type"] == "read" else forward(request)
+"""), 2, "^Cannot tell: .*line .*of n0's output should be read_ok or an error", "--nodes", "1")
+
+
 def test_only_kills_show_that_a_node_forgets(box):
     judged(box, SMALL_RAFT + ["forgets"], 1, "^Not linearizable", "--kills")
 

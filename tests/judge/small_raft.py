@@ -20,6 +20,9 @@ BUGS = {
     "no_match_check": "a follower does not compare the term of the entry before",
     "no_truncation": "a follower keeps entries that conflict with the leader's",
     "old_leader": "a follower obeys the leader of an earlier term",
+    "stale_votes": "a candidate counts the votes of an earlier term",
+    "always_truncates": "a follower drops the rest of its log at each append",
+    "figure_8": "a leader adds no entry of its own, and commits those of earlier terms by counting copies",
     "forgets": "it keeps nothing on its disk; needs --kills",
 }
 BUG = next((word for word in sys.argv[1:] if word in BUGS), None)
@@ -118,7 +121,7 @@ class Raft:
         self.send(peer, {"type": "vote_reply", "term": self.term, "granted": granted})
 
     def on_vote_reply(self, peer, body):
-        if self.role == "candidate" and body["term"] == self.term and body["granted"]:
+        if self.role == "candidate" and (body["term"] == self.term or BUG == "stale_votes") and body["granted"]:
             self.votes.add(peer)
             self.count_votes()
 
@@ -127,8 +130,9 @@ class Raft:
             self.role, self.leader = "leader", self.name
             self.next = dict.fromkeys(self.peers, len(self.log))
             self.match, self.sent_at = dict.fromkeys(self.peers, 0), dict.fromkeys(self.peers, 0)
-            self.log.append({"term": self.term})
-            self.persist(len(self.log) - 1)
+            if BUG != "figure_8":
+                self.log.append({"term": self.term})
+                self.persist(len(self.log) - 1)
 
     # --- replication ---
 
@@ -140,7 +144,7 @@ class Raft:
                                  "before": self.log[first - 1]["term"], "entries": self.log[first:first + ENTRIES_MAX]})
         copies = sorted([len(self.log) - 1, *self.match.values()], reverse=True)
         index = copies[self.majority - 1 - (BUG == "minority_commits")]
-        if self.log[index]["term"] == self.term:
+        if self.log[index]["term"] == self.term or BUG == "figure_8":
             self.commit = max(self.commit, index)
 
     def on_append(self, peer, body):
@@ -154,6 +158,8 @@ class Raft:
         self.reset_timer()
         if first > len(self.log) or (self.log[first - 1]["term"] != body["before"] and BUG != "no_match_check"):
             return self.send(peer, {**reply, "next": min(self.commit, first - 2) + 1})
+        if BUG == "always_truncates":
+            del self.log[first:]
         for index, entry in enumerate(entries, first):
             conflicts = index < len(self.log) and self.log[index]["term"] != entry["term"] and BUG != "no_truncation"
             if index == len(self.log) or conflicts:

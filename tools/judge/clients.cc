@@ -19,6 +19,7 @@ constexpr std::size_t value_bytes_kept = 100;
 constexpr std::uint64_t keys_written_at_once = 2;
 constexpr std::uint64_t weight_of_a_key = 24;
 constexpr std::uint64_t weight_of_a_success = 3;  // besides 1 for the attempt
+constexpr std::uint64_t puts_per_zero = 40;
 constexpr Duration pause_after_refusal_max = std::chrono::milliseconds{200};
 
 std::uint64_t number_of_datum(const std::string& text) {
@@ -92,26 +93,51 @@ std::vector<Request*> Clients::begin_due(Duration now) {
       continue;
     }
     if (client.open != nullptr) {
-      end_request(client, now, /*has_failed=*/true);
-      client.name = ++names_;
-      client.sent = 0;
+      give_up(client, now);
     }
     begun.push_back(&begin(now, client, draw(client.habit)));
   }
   return begun;
 }
 
-std::vector<Request*> Clients::begin_burst(Duration now, NodeId node) {
-  first_key_ += keys_written_at_once + 1;
+void Clients::stop_waiting(Duration now) {
+  for (Client& client : clients_) {
+    if (client.open != nullptr) {
+      give_up(client, now);
+    }
+    client.since = now;
+  }
+}
+
+void Clients::give_up(Client& client, Duration now) {
+  end_request(client, now, /*has_failed=*/true);
+  client.name = ++names_;
+  client.sent = 0;
+}
+
+std::vector<Request*> Clients::begin_burst(Duration now, NodeId node, std::size_t writes) {
+  const std::string key = take_own_key();
   std::vector<Request*> begun;
-  while (begun.size() < std::min<std::size_t>(burst_writes, rate_)) {
-    Client once{.node = node, .name = ++names_};
-    begun.push_back(&begin(now, once,
-                           {.verb = Verb::put,
-                            .key = std::to_string(first_key_ - 1),
-                            .value = std::to_string(first_value + values_++)}));
+  while (begun.size() < std::min<std::size_t>(writes, rate_max_)) {
+    begun.push_back(begin_once(
+        now, node,
+        {.verb = Verb::put, .key = key, .value = std::to_string(first_value + values_++)}));
   }
   return begun;
+}
+
+Request* Clients::begin_probe(Duration now, NodeId node) {
+  return begin_once(now, node, is_reviewing() ? draw(Habit::reads) : draw_put());
+}
+
+Request* Clients::begin_read(Duration now, NodeId node) {
+  const std::uint64_t key = written_.empty() ? first_key_ : written_.back();
+  return begin_once(now, node, {.verb = Verb::get, .key = std::to_string(key)});
+}
+
+Request* Clients::begin_once(Duration now, NodeId node, sim::Operation operation) {
+  Client once{.node = node, .name = ++names_};
+  return &begin(now, once, std::move(operation));
 }
 
 Request& Clients::begin(Duration now, Client& client, sim::Operation operation) {
@@ -170,28 +196,47 @@ sim::Operation Clients::draw(Habit habit) {
   if (habit == Habit::reads || random_.chance(habit == Habit::writes ? 0.1 : 0.3)) {
     return {.verb = Verb::get, .key = std::to_string(key_to_read())};
   }
-  if (++writes_weight_ > weight_of_a_key) {
-    writes_weight_ = 0;
-    ++first_key_;
-  }
-  sim::Operation write{.verb = Verb::put,
-                       .key = std::to_string(first_key_ + random_.below(keys_written_at_once)),
-                       .value = std::to_string(first_value + values_++)};
+  sim::Operation write = draw_put();
   const auto seen = last_seen_.find(write.key);
   const bool may_succeed = seen != last_seen_.end() && random_.chance(0.8);
-  if (random_.chance(may_succeed ? 0.4 : 0.25)) {
+  if (write.value != "0" && random_.chance(may_succeed ? 0.4 : 0.25)) {
     write.verb = Verb::compare_and_set;
-    write.expected = may_succeed ? seen->second : std::to_string(first_value - 1);
+    write.expected =
+        may_succeed ? seen->second : std::to_string(random_.chance(0.5) ? 0 : first_value - 1);
   }
   return write;
 }
 
-/// If the last one has not succeeded, it begins again with a write.
+sim::Operation Clients::draw_put() {
+  if (!keeps_keys_ && ++puts_ % puts_per_zero == 0) {
+    return {.verb = Verb::put, .key = take_own_key(), .value = "0"};
+  }
+  if (++writes_weight_ > weight_of_a_key && !keeps_keys_) {
+    writes_weight_ = 0;
+    ++first_key_;
+  }
+  const std::uint64_t key = first_key_ + random_.below(keys_written_at_once);
+  used_keys_.insert(key);
+  return {.verb = Verb::put,
+          .key = std::to_string(key),
+          .value = std::to_string(first_value + values_++)};
+}
+
+/// No other write gets it, or one of the keys before it.
+std::string Clients::take_own_key() {
+  first_key_ += keys_written_at_once + 1;
+  writes_weight_ = 0;
+  used_keys_.insert(first_key_ - 1);
+  return std::to_string(first_key_ - 1);
+}
+
+/// If the last one has not succeeded, it begins again with a write. It swaps to 0 and back once.
 sim::Operation Clients::next_swap() {
   const auto seen = last_seen_.extract(std::string{swapped_key});
+  const bool is_to_zero = seen && seen.mapped() != "0" && !has_swapped_zero_;
   return {.verb = seen ? Verb::compare_and_set : Verb::put,
           .key = std::string{swapped_key},
-          .value = std::to_string(first_value + values_++),
+          .value = std::to_string(is_to_zero ? 0 : first_value + values_++),
           .expected = seen ? seen.mapped() : ""};
 }
 
@@ -206,13 +251,17 @@ std::uint64_t Clients::key_to_read() {
 
 void Clients::learn(const sim::Operation& operation) {
   // A wrong read may have any value, which no cas can expect.
-  if (operation.result == Status::ok && number_of_datum(operation.value) != 0) {
+  if (operation.result == Status::ok && wire::integer_of<std::uint64_t>(operation.value)) {
     last_seen_[operation.key] = operation.value;
   }
   if (operation.result == Status::ok && operation.verb != Verb::get &&
       operation.key != swapped_key) {
     written_.push_back(number_of_datum(operation.key));
     writes_weight_ += weight_of_a_success;
+  }
+  if (operation.key == swapped_key && operation.expected == "0" &&
+      operation.result <= Status::conflict) {
+    has_swapped_zero_ = true;
   }
   if (operation.verb == Verb::get && operation.result <= Status::not_found) {
     std::erase(unread_, operation.key);
@@ -221,8 +270,8 @@ void Clients::learn(const sim::Operation& operation) {
 
 void Clients::begin_review(std::uint64_t keys) {
   unread_.clear();
-  for (std::uint64_t key = first_key_ + keys_written_at_once; key > 0 && unread_.size() < keys;) {
-    unread_.push_back(std::to_string(--key));
+  for (auto key = used_keys_.rbegin(); key != used_keys_.rend() && unread_.size() < keys; ++key) {
+    unread_.push_back(std::to_string(*key));
   }
 }
 

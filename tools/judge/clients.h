@@ -2,7 +2,8 @@
 //
 // The load is made to show wrong answers:
 // - Each node has a client that only reads. It goes on while writes to that node hang.
-// - Each value is written once, so a read names its write.
+// - Each value is written once, so a read names its write. Only 0, which a program may mistake for
+//   an absent key, is written to many keys.
 // - A key gets a few writes, and then only reads. So no later write hides a lost one.
 // - A slow program gets a slow load. Many repair a log by one entry a round trip.
 // - An answer counts however late it comes. Meanwhile its client goes on under a new name.
@@ -12,6 +13,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -58,7 +60,17 @@ class Clients {
   Result<Request*> take_answer(Duration now, NodeId from, const maelstrom::Message& answer);
 
   /// Many writes at once, to a key of their own. Nobody waits for their answers.
-  std::vector<Request*> begin_burst(Duration now, NodeId node);
+  std::vector<Request*> begin_burst(Duration now, NodeId node, std::size_t writes = burst_writes);
+  /// One write, or in a review one read. It shows that a node works again while the clients wait
+  /// for lost requests.
+  Request* begin_probe(Duration now, NodeId node);
+  /// Of the latest acknowledged write.
+  Request* begin_read(Duration now, NodeId node);
+
+  /// While it is true, they write the same keys.
+  void keep_keys(bool keeps) { keeps_keys_ = keeps; }
+  /// The clients that wait for an answer go on at once.
+  void stop_waiting(Duration now);
 
   /// They only read, until each of the latest `keys` keys is read. 0 ends a review.
   void begin_review(std::uint64_t keys);
@@ -84,8 +96,12 @@ class Clients {
   };
 
   Request& begin(Duration now, Client& client, sim::Operation operation);
+  Request* begin_once(Duration now, NodeId node, sim::Operation operation);
+  void give_up(Client& client, Duration now);
   void end_request(Client& client, Duration now, bool has_failed);
   sim::Operation draw(Habit habit);
+  sim::Operation draw_put();
+  std::string take_own_key();
   sim::Operation next_swap();
   std::uint64_t key_to_read();
   void learn(const sim::Operation& operation);
@@ -103,6 +119,10 @@ class Clients {
   std::uint64_t first_key_ = 0;         // of those that are written now
   std::uint64_t writes_weight_ = 0;     // since first_key_ has moved on
   std::vector<std::uint64_t> written_;  // the key of each acknowledged write
+  std::set<std::uint64_t> used_keys_;   // of all writes
+  bool keeps_keys_ = false;
+  std::uint64_t puts_ = 0;
+  bool has_swapped_zero_ = false;
   std::map<std::string, std::string> last_seen_;
   std::deque<std::string> unread_;
 };

@@ -34,13 +34,15 @@ namespace fs = std::filesystem;
 constexpr const char* program = "quintet judge";
 constexpr int exit_cannot_tell = 2;
 constexpr std::size_t scenario_bytes_max = 1024 * 1024;
-constexpr std::uint32_t seconds_default = 40;
+constexpr std::uint64_t seconds_default = 40;
+constexpr host::Range seconds_range{.least = 1, .most = 600};
 
 struct Settings {
   judge::RunOptions run{.programs = {.program = {}, .arguments = {}, .dir = "logs/judge"}};
   std::vector<std::string> command;
   std::vector<std::string> before_dashes;
-  std::uint32_t seconds = seconds_default;
+  std::uint64_t seconds = 0;  // 0: the flag is missing
+  bool until_wrong = false;
   std::optional<std::uint64_t> seed;
   std::string scenario;
 };
@@ -78,12 +80,13 @@ std::string complete(Settings& settings) {
   }
   run.programs.program = std::move(*path);
   run.programs.arguments.assign(settings.command.begin() + 1, settings.command.end());
-  run.length = std::chrono::seconds{settings.seconds};
+  run.plays_all_rounds = settings.seconds == 0;
+  run.length = std::chrono::seconds{run.plays_all_rounds ? seconds_default : settings.seconds};
   run.seed = host::seed_or_drawn(settings.seed);
   if (settings.scenario.empty()) {
     return {};
   }
-  if (run.kills || settings.seconds != seconds_default) {
+  if (run.kills || run.length != std::chrono::seconds{seconds_default}) {
     return "--kills and --seconds are for the judge's own faults: with --scenario, the file "
            "decides";
   }
@@ -219,6 +222,20 @@ int run(judge::RunOptions options) {
                                                           : exit_cannot_tell;
 }
 
+/// The folder keeps the files of the last run.
+int run_until_wrong(judge::RunOptions options) {
+  for (std::uint64_t number = 1;; ++number) {
+    const std::string line =
+        "Run " + std::to_string(number) + " has --seed " + std::to_string(options.seed);
+    host::print_warning({line});
+    if (const int status = run(options); status != 0) {
+      const Result<> printed = host::print_now(line + ", and did not pass.\n");
+      return printed ? status : fail(printed.error());
+    }
+    options.seed = Random{options.seed}.next();
+  }
+}
+
 }  // namespace
 
 int judge_command(int argc, const char* const* argv) {
@@ -233,8 +250,14 @@ int judge_command(int argc, const char* const* argv) {
                     "they are linearizable, 1 if not, 2 if it can't tell."};
   flags.add_rest("PROGRAM", settings.before_dashes, "after `--`, with its arguments");
   flags.add("--nodes", options.programs.nodes, {.least = 1, .most = sim::nodes_max}, "how many");
-  flags.add("--seconds", settings.seconds, {.least = 1, .most = 600},
-            "from the start until the faults end; a round with a wrong answer ends the run");
+  flags.add_value(
+      "--seconds", "N", "",
+      [&settings](std::string_view text) {
+        return host::read_number(text, seconds_range, settings.seconds);
+      },
+      "from the start until the faults end, 1 to 600; without it, a slow program gets more time");
+  flags.add_switch("--until-wrong", settings.until_wrong,
+                   "repeat the run with new seeds until one does not pass, and print its seed");
   flags.topic("Load and faults");
   flags.add("--rate", options.rate, {.least = 10, .most = 2000}, "requests a second, at most");
   flags.add_switch("--kills", options.kills,
@@ -243,11 +266,11 @@ int judge_command(int argc, const char* const* argv) {
   flags.add("--seed", settings.seed, "for load and faults; the program's timing still differs");
   flags.add("--dir", options.programs.dir, "gets the history, the messages and the report", "DIR");
   flags.finally([&settings] { return complete(settings); });
-  flags.show_first({"--nodes", "--seconds", "--dir"});
+  flags.show_first({"--nodes", "--seconds", "--until-wrong", "--dir"});
   if (const auto exit_code = flags.parse(static_cast<int>(dashes - words.begin()), argv)) {
     return *exit_code;
   }
-  return run(std::move(options));
+  return settings.until_wrong ? run_until_wrong(std::move(options)) : run(std::move(options));
 }
 
 }  // namespace kv::tools

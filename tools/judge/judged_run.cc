@@ -3,8 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <deque>
-#include <map>
+#include <optional>
 #include <utility>
 
 #include "common/host/clock.h"
@@ -15,7 +14,7 @@
 #include "tools/judge/diagnosis/scenario_words.h"
 #include "tools/judge/excerpt.h"
 #include "tools/judge/names.h"
-#include "tools/judge/rounds.h"
+#include "tools/judge/round_player.h"
 #include "tools/judge/router.h"
 #include "tools/judge/services.h"
 #include "tools/judge/verdict.h"
@@ -41,6 +40,10 @@ std::string gist_of(const maelstrom::Message& message) {
   return excerpt_of(gist, gist_bytes_max);
 }
 
+bool is_a_success(const maelstrom::Message& answer) {
+  return answer.type() == "read_ok" || answer.type() == "write_ok" || answer.type() == "cas_ok";
+}
+
 class JudgedRun {
  public:
   JudgedRun(sockets::EventLoop& loop, cluster::ProcessGuard& guard, host::Log& log,
@@ -55,7 +58,10 @@ class JudgedRun {
         player_(loop, programs_, std::bind_front(&JudgedRun::find_role, this), random_.next()),
         services_(random_.fork()),
         clients_(programs_.size(), options.rate, random_.fork()),
-        rounds_(programs_.size(), options.kills, random_.fork()),
+        rounds_(Rounds{programs_.size(), options.kills, random_.fork()}, programs_.size(), router_,
+                clients_, record_,
+                {.strike = std::bind_front(&JudgedRun::strike, this),
+                 .send = std::bind_front(&JudgedRun::send, this)}),
         tick_(loop, [this] { tick(); }) {}
 
   Record play();
@@ -68,8 +74,8 @@ class JudgedRun {
   void send(const std::vector<Request*>& requests);
   void go_on(Instant now);
   void begin_faults(Instant now);
-  bool stage_is_over(Instant now);
-  void next_stage(Instant now);
+  void play_rounds(Instant now);
+  void strike(const Stage& stage);
   void begin_read_back(Instant now);
   void mark(const std::string& words);
   void find_role(const std::string& role, const std::function<void(NodeId)>& found);
@@ -92,19 +98,17 @@ class JudgedRun {
   cluster::FaultPlayer player_;
   Services services_;
   Clients clients_;
-  Rounds rounds_;
+  RoundPlayer rounds_;
   sockets::Alarm tick_;
   std::uint64_t peer_messages_ = 0;
   std::uint64_t peer_bytes_ = 0;
 
   Part part_ = Part::start;
-  std::deque<Stage> stages_;  // of this round; the first is played now
-  std::size_t rounds_played_ = 0;
-  Instant stage_began_{};  // or the warm-up, or the read-back
-  Instant stage_ends_ = never;
-  std::uint32_t stage_writes_ = 0;
-  Duration election_{};
-  Successes tested_;  // since the first fault
+  Instant part_began_{};
+  Instant last_tick_{};
+  std::uint32_t first_writes_ = 0;
+  std::optional<Error> mix_up_;  // a client got the answer to another kind of request
+  Successes tested_;             // since the first fault
 };
 
 Record JudgedRun::play() {
@@ -129,6 +133,7 @@ Record JudgedRun::play() {
                                   .add("bytes_sent", peer_bytes_)
                                   .text());
   record_.remarks = programs_.remarks();
+  record_.failure = mix_up_ ? mix_up_ : record_.failure;
   record_.requests.assign(clients_.requests().begin(), clients_.requests().end());
   return std::move(record_);
 }
@@ -145,9 +150,13 @@ void JudgedRun::tick() {
   if (interrupts_.came()) {
     return fail({"the run was interrupted"});
   }
-  programs_.watch(host::run_now());
-  go_on(host::run_now());
-  if (part_ != Part::start && !has_all_answers()) {
+  const Instant now = host::run_now();
+  if (const Duration passed = now - std::exchange(last_tick_, now); rounds_.is_quiet()) {
+    programs_.excuse_silence(passed);
+  }
+  programs_.watch(now);
+  go_on(now);
+  if (part_ != Part::start && !has_all_answers() && !rounds_.is_quiet()) {
     send(clients_.begin_due(host::run_now() - record_.began));
   }
 }
@@ -167,25 +176,17 @@ void JudgedRun::go_on(Instant now) {
   switch (part_) {
     case Part::start:
       part_ = programs_.are_ready() ? Part::warm_up : Part::start;
-      stage_began_ = now;
+      part_began_ = now;
       return;
     case Part::warm_up:
-      if (stage_writes_ >= Stage::writes_enough) {
+      if (first_writes_ >= Stage::writes_enough) {
         return begin_faults(now);
       }
-      return now - stage_began_ > warm_up_max ? loop_.stop() : void();
+      return now - part_began_ > warm_up_max ? loop_.stop() : void();
     case Part::faults:
-      if (options_.scenario) {
-        return;
-      }
-      if (now - record_.began > options_.length &&
-          (rounds_played_ > 0 || now - stage_began_ > stages_.front().wait_max)) {
-        record_.kinds_left_out = rounds_.kinds() - std::min(rounds_.kinds(), rounds_played_);
-        return begin_read_back(now);
-      }
-      return stage_is_over(now) ? next_stage(now) : void();
+      return options_.scenario ? void() : play_rounds(now);
     case Part::read_back:
-      if ((has_all_answers() && programs_.are_ready()) || now - stage_began_ > read_back_max) {
+      if ((has_all_answers() && programs_.are_ready()) || now - part_began_ > read_back_max) {
         loop_.stop();
       }
   }
@@ -194,46 +195,35 @@ void JudgedRun::go_on(Instant now) {
 void JudgedRun::begin_faults(Instant now) {
   part_ = Part::faults;
   if (!options_.scenario) {
-    return next_stage(now);
+    return play_rounds(now);
   }
   player_.play(
       *options_.scenario, [this](const std::string& words) { mark(scenario_words(words)); },
       [this] { loop_.post([this] { begin_read_back(host::run_now()); }); });
 }
 
-bool JudgedRun::stage_is_over(Instant now) {
-  const Stage& stage = stages_.front();
-  if (stage.reviews) {
-    return !clients_.is_reviewing() || now - stage_began_ > Stage::review_max;
+void JudgedRun::play_rounds(Instant now) {
+  const Duration played = now - record_.began;
+  if (options_.plays_all_rounds ? rounds_.stands_still(now)
+                                : played > options_.length && rounds_.may_stop(now)) {
+    record_.has_stood_still = options_.plays_all_rounds;
+    return begin_read_back(now);
   }
-  const bool has_waited = !stage.waits || stage_writes_ >= Stage::writes_enough;
-  const bool has_faults = stage.keeps_faults || !stage.faults.empty();
-  if (!has_waited && has_faults && now - stage_began_ > stage.wait_max) {
-    if (stages_.size() == 1) {
-      stages_.push_back(Rounds::calm());  // the next round needs a cluster that works
-    }
-    return true;
+  rounds_.go_on(now, programs_.are_ready());
+  if (rounds_.is_in_round()) {
+    return;
   }
-  if (has_waited && programs_.are_ready()) {
-    stage_ends_ = std::min(stage_ends_, now + stage.linger);
+  if (sim::check_history(clients_.history(), quick_check).verdict ==
+      sim::Verdict::not_linearizable) {
+    return loop_.stop();
   }
-  return now >= stage_ends_;
+  if (mix_up_ || (options_.plays_all_rounds && rounds_.has_played_enough(now))) {
+    return begin_read_back(now);
+  }
+  rounds_.begin_round(host::run_now());
 }
 
-void JudgedRun::next_stage(Instant now) {
-  if (!stages_.empty()) {
-    stages_.pop_front();
-    rounds_played_ += stages_.empty() ? 1 : 0;
-  }
-  if (stages_.empty()) {
-    if (sim::check_history(clients_.history(), quick_check).verdict ==
-        sim::Verdict::not_linearizable) {
-      return loop_.stop();
-    }
-    const std::vector<Stage> round = rounds_.next(router_.busiest(), election_);
-    stages_.assign(round.begin(), round.end());
-  }
-  const Stage& stage = stages_.front();
+void JudgedRun::strike(const Stage& stage) {
   if (!stage.keeps_faults) {
     player_.end_all();
   }
@@ -243,22 +233,19 @@ void JudgedRun::next_stage(Instant now) {
   for (const NodeId node : stage.resumed) {
     static_cast<void>(player_.resume(node));  // if it has crashed, the run ends anyway
   }
-  mark(stage.words);
-  clients_.begin_review(stage.reviews ? Stage::reviewed_keys : 0);
-  if (stage.gets_burst.value != 0) {
-    send(clients_.begin_burst(host::run_now() - record_.began, stage.gets_burst));
+  if (!stage.words.empty()) {
+    mark(stage.words);
   }
-  stage_began_ = now;
-  stage_ends_ = never;
-  stage_writes_ = 0;
 }
 
 void JudgedRun::begin_read_back(Instant now) {
   part_ = Part::read_back;
+  record_.kinds_left_out = options_.scenario ? 0 : rounds_.left_out();
+  rounds_.stop();
   player_.end_all();
   clients_.begin_review(UINT64_MAX);
   mark("all faults end, and the clients read every key");
-  record_.calm_since = stage_began_ = now;
+  record_.calm_since = part_began_ = now;
 }
 
 void JudgedRun::mark(const std::string& words) {
@@ -287,6 +274,7 @@ Result<> JudgedRun::route(NodeId from, const maelstrom::Message& message, std::s
                   {from, to},
                   message.has_id ? std::string{line}
                                  : fmt::format(R"({{"id":{},{})", number, line.substr(1))});
+    rounds_.on_sent({from, to}, line);
     return {};
   }
   const bool is_answer = number_after('c', message.dest).has_value();
@@ -314,6 +302,14 @@ Result<> JudgedRun::take_answer(NodeId from, const maelstrom::Message& answer,
   }
   const Instant now = host::run_now();
   const Result<Request*> taken = clients_.take_answer(now - record_.began, from, answer);
+  // A deposed leader may answer with the result of the entry that has replaced the client's. The
+  // round goes on, because its other answers may prove that writes are lost.
+  if (!taken && part_ == Part::faults && !options_.scenario && is_a_success(answer)) {
+    mix_up_ = mix_up_.value_or(
+        Error{fmt::format("a line of {}'s output {}: {}", node_name(from), taken.error().message,
+                          excerpt_of(maelstrom::format_message(answer)))});
+    return {};
+  }
   if (!taken || *taken == nullptr) {
     return taken ? Result<>{} : taken.error();
   }
@@ -323,15 +319,10 @@ Result<> JudgedRun::take_answer(NodeId from, const maelstrom::Message& answer,
   if (!record_.faults.empty() && called >= record_.faults.front().at) {
     tested_.add(request.operation);
   }
-  const std::vector<NodeId> none;
-  const std::vector<NodeId>& apart = stages_.empty() ? none : stages_.front().apart;
-  const bool shows_progress = request.has_written() && called >= stage_began_ &&
-                              std::ranges::count(apart, request.node) == 0 &&
-                              std::ranges::count(apart, from) == 0;
-  if (shows_progress && ++stage_writes_ == 1 && (part_ == Part::warm_up || !apart.empty())) {
-    election_ = std::max(election_ * 9 / 10, now - stage_began_);
-    clients_.adapt_to(election_);
+  if (part_ == Part::warm_up && request.has_written() && ++first_writes_ == 1) {
+    rounds_.time_first_election(now - part_began_);
   }
+  rounds_.on_answer(now, request);
   return {};
 }
 

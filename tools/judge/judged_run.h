@@ -16,6 +16,8 @@ struct RunOptions {
   Programs::Options programs;
   /// From the start until the faults end. The first round is always played to its end.
   Duration length = std::chrono::seconds{40};
+  /// Instead of `length`, the program's speed decides: see RoundPlayer::has_played_enough().
+  bool plays_all_rounds = false;
   std::uint32_t rate = 200;
   bool kills = false;
   std::optional<sim::Scenario> scenario;  // instead of the rounds

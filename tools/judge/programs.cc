@@ -310,6 +310,14 @@ std::string Programs::keep_bad_line(std::string_view line) const {
   return file ? "\nThe whole line is in " + path : "\n" + path + " cannot be written.";
 }
 
+void Programs::excuse_silence(Duration time) {
+  for (Node& node : nodes_) {
+    if (node.is_ready && node.waits_since != never) {
+      node.waits_since += time;
+    }
+  }
+}
+
 std::string Programs::output_so_far(const Node& node) const {
   if (!node.partial.empty()) {
     return fmt::format("Line {} of its output has no line end: {}{}", node.lines + 1,

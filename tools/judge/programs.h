@@ -62,6 +62,8 @@ class Programs final : public cluster::FaultTarget {
   void note_request(const maelstrom::Message& request) { rules_.note_request(request); }
   /// Call it often: it looks for nodes that hang.
   void watch(Instant now);
+  /// For so long the clients have asked nothing, so a node may have had nothing to print.
+  void excuse_silence(Duration time);
   /// Whether all that run have answered `init`.
   bool are_ready() const;
   /// For the end of the run: lines about stack traces that the failure has not shown, and about

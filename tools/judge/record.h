@@ -18,6 +18,11 @@ struct FaultMark {
   std::string words;
 };
 
+struct TriedRound {
+  std::string name;
+  std::size_t times = 0;
+};
+
 struct Record {
   Instant began{};  // the history's times count from here
   WallTime began_at{};
@@ -29,6 +34,9 @@ struct Record {
   std::optional<Instant> calm_since;  // the last fault has ended
   std::size_t kinds_left_out = 0;     // of the rounds, because the time was over
   std::optional<Error> failure;       // why it ended early
+  std::vector<TriedRound> tried{};    // empty with a scenario
+  std::size_t rounds_stalled = 0;     // they ended early, because a majority did not go on
+  bool has_stood_still = false;       // without faults; then no further round was played
 
   Instant instant_of(sim::HistoryTime time) const {
     return time == sim::never_returned

@@ -1,120 +1,161 @@
 #include "tools/judge/rounds.h"
 
 #include <algorithm>
-#include <iterator>
-#include <span>
+#include <initializer_list>
 #include <utility>
 
-#include "common/core/quorum.h"
-#include "tools/judge/clients.h"
-#include "tools/judge/names.h"
+#include "tools/judge/schedules.h"
 
 namespace kv::judge {
 namespace {
 
-using sim::FaultKind;
-using std::chrono::milliseconds;
-
 constexpr std::uint32_t nodes_with_a_minority_least = 3;
-constexpr Duration pause_max = std::chrono::seconds{5};
-
-std::string names_of(std::vector<NodeId> nodes) {
-  std::ranges::sort(nodes);
-  std::string names;
-  for (const NodeId node : nodes) {
-    names += (names.empty() ? "" : ", ") + node_name(node);
-  }
-  return names;
-}
-
-std::vector<NodeId> list_of(std::span<const NodeId> nodes) {
-  return {nodes.begin(), nodes.end()};
-}
-
-std::vector<sim::Fault> faults_for(FaultKind kind, std::span<const NodeId> nodes) {
-  std::vector<sim::Fault> faults;
-  for (const NodeId node : nodes) {
-    faults.push_back({.kind = kind, .who = std::to_string(node.value)});
-  }
-  return faults;
-}
-
-std::vector<Stage> kill_all(std::span<const NodeId> nodes) {
-  return {
-      {.words = "kill all nodes", .faults = faults_for(FaultKind::crash, nodes), .waits = false}};
-}
-
-std::vector<Stage> kill_leader(NodeId leader) {
-  return {{.words = "kill the leader " + node_name(leader),
-           .faults = faults_for(FaultKind::crash, {&leader, 1}),
-           .apart = {leader}}};
-}
-
-std::vector<Stage> then_calm(std::vector<Stage> stages) {
-  stages.push_back(Rounds::calm());
-  return stages;
-}
-
-/// It shows what the leader of the moment has in its store.
-std::vector<Stage> then_review(std::vector<Stage> stages) {
-  stages.push_back({.words = "read the latest keys",
-                    .keeps_faults = true,
-                    .waits = false,
-                    .reviews = true,
-                    .linger = {}});
-  return stages;
-}
 
 }  // namespace
 
-std::vector<Stage> Rounds::next(NodeId leader, Duration election) {
-  std::vector<Stage> stages = faults_of_round(draw_order(leader), election);
+/// The rounds that find most come first, because --seconds may cut the plan short.
+Rounds::Rounds(std::uint32_t nodes, bool kills, Random random)
+    : nodes_(nodes), random_(random), first_turn_(random_.below(nodes)) {
+  const std::vector<Kind> parts[] = {
+      {Kind::kill_all},
+      std::vector(nodes - 1, Kind::minority),  // with each follower
+      {Kind::pause, Kind::laggards, Kind::shift, Kind::shift, Kind::shift, Kind::shift},
+      {Kind::late_acknowledgements, Kind::rivals, Kind::kill_leader},
+      // After figure 8, only the leader has a right store. The next round deposes it.
+      {Kind::figure_8, Kind::late_appends, Kind::late_votes, Kind::reinstate, Kind::late_forwards},
+      {Kind::storm, Kind::rivals, Kind::figure_8, Kind::shuffle, Kind::race, Kind::odd_partition}};
+  for (const std::vector<Kind>& part : parts) {
+    plan_.insert(plan_.end(), part.begin(), part.end());
+  }
+  std::erase_if(plan_, [nodes, kills](Kind kind) {
+    const bool is_kill = kind == Kind::kill_all || kind == Kind::kill_leader;
+    return is_kill ? !kills : kind != Kind::pause && nodes < nodes_with_a_minority_least;
+  });
+}
+
+std::vector<Stage> Rounds::next(NodeId leader, Duration election, bool is_leaderless) {
+  const auto is_one_of = [this](std::initializer_list<Kind> some) {
+    return std::ranges::count(some, latest_) > 0;
+  };
+  latest_ = plan_[played_ % kinds()];
+  if (is_leaderless && is_one_of({Kind::figure_8, Kind::reinstate, Kind::race})) {
+    latest_ = Kind::shuffle;
+  }
+  std::vector<Stage> stages = stages_of(latest_, leader, election);
+  ++played_;
+  if (plan_[played_ % kinds()] == Kind::shift) {
+    apart_ = stages.back().apart;
+  } else {
+    apart_.clear();
+    const bool reads_itself = stages.back().reviews;
+    const bool has_said_so = stages.back().words == calm().words;
+    stages.push_back(calm());
+    stages.back().words = has_said_so ? "" : stages.back().words;
+    // After these, a node that has led or returned may show a wrong store.
+    if (!reads_itself || is_one_of({Kind::shift, Kind::reinstate})) {
+      stages.push_back(Stage::review());
+    }
+  }
   if (nodes_ < nodes_with_a_minority_least) {  // nobody can go on
     for (Stage& stage : stages) {
       stage.waits = stage.waits && stage.faults.empty();
     }
   }
-  ++played_;
   return stages;
 }
 
-/// A slow program gets only the first few rounds.
-std::vector<Rounds::Kind> Rounds::cycle() const {
-  std::vector kinds{Kind::kill_all, Kind::depose,      Kind::pause, Kind::reinstate,
-                    Kind::race,     Kind::kill_leader, Kind::storm, Kind::odd_partition};
-  std::erase_if(kinds, [this](Kind kind) {
-    const bool is_kill = kind == Kind::kill_all || kind == Kind::kill_leader;
-    return is_kill ? !kills_ : kind != Kind::pause && nodes_ < nodes_with_a_minority_least;
-  });
-  return kinds;
-}
-
-/// `depose` leaves a leader with entries that nobody commits. In `pause`, it returns to a cluster
-/// that is two leaders further. In `reinstate` it leads again, and shows what its log has now.
-std::vector<Stage> Rounds::faults_of_round(const Nodes& order, Duration election) {
-  switch (cycle()[played_ % kinds()]) {
-    case Kind::depose:
-      deposed_ = order.front();
-      return shift_majority(order, {});
+std::vector<Stage> Rounds::stages_of(Kind kind, NodeId leader, Duration election) {
+  const std::uint64_t turn = turn_of(kind);
+  const bool is_odd = turn % 2 == 1;
+  const Schedules schedules{
+      kind == Kind::minority ? order_by_turn(leader, first_turn_ + turn) : draw_order(leader),
+      election};
+  switch (kind) {
+    case Kind::minority:
+      return schedules.minority();
     case Kind::pause:
-      return then_calm(pause_leader(order));
+      return schedules.pause_leader();
+    case Kind::laggards:
+      return schedules.laggards();
+    case Kind::shift:
+      return schedules.shift(apart_);
+    case Kind::late_appends:
+      return schedules.late_appends();
+    case Kind::rivals:
+      return schedules.rivals(/*one_is_late=*/is_odd);
+    case Kind::late_acknowledgements:
+      return schedules.late_acknowledgements();
+    case Kind::figure_8:
+      return schedules.figure_8(/*pauses_voters=*/is_odd);
+    case Kind::late_votes:
+      return schedules.late_votes();
     case Kind::reinstate:
-      return then_calm(then_review(shift_majority(order, deposed_)));
+      return schedules.reinstate();
+    case Kind::late_forwards:
+      return schedules.late_forwards();
+    case Kind::shuffle:
+      return schedules.shuffle(random_);
     case Kind::race:
-      return then_calm(then_review(race(order, election)));
+      return schedules.race();
     case Kind::storm:
-      return then_calm(then_review(storm(order)));
+      return schedules.storm();
     case Kind::odd_partition:
-      return then_calm(odd_partition(order));
+      return schedules.odd_partition(first_turn_ + turn);
     case Kind::kill_leader:
-      return then_review(then_calm(kill_leader(order.front())));
+      return schedules.kill_leader();
     case Kind::kill_all:
       break;
   }
-  return then_review(then_calm(kill_all(order)));
+  return schedules.kill_all();
 }
 
-/// The leader, then the others.
+std::string_view Rounds::name() const {
+  switch (latest_) {
+    case Kind::minority:
+      return "the leader in a minority, with each follower in turn";
+    case Kind::pause:
+      return "a paused leader that wakes up alone";
+    case Kind::laggards:
+      return "a candidate that has missed writes";
+    case Kind::shift:
+      return "a new majority that shares one node with the last";
+    case Kind::late_appends:
+      return "late messages of the leader";
+    case Kind::rivals:
+    case Kind::race:
+      return "two candidates at once";
+    case Kind::late_acknowledgements:
+      return "late acknowledgements";
+    case Kind::figure_8:
+      return "leaders that are cut off right after they send (Raft's figure 8)";
+    case Kind::late_votes:
+      return "late votes";
+    case Kind::reinstate:
+      return "a deposed leader that leads again";
+    case Kind::late_forwards:
+      return "late requests of the followers";
+    case Kind::shuffle:
+    case Kind::storm:
+      return "random loss, delay and reordering";
+    case Kind::odd_partition:
+      return "a ring, a bridge, or a leader that can only send";
+    case Kind::kill_leader:
+    case Kind::kill_all:
+      break;
+  }
+  return "kills and restarts";
+}
+
+/// How often it has been played.
+std::uint64_t Rounds::turn_of(Kind kind) const {
+  std::uint64_t turn = 0;
+  for (std::uint64_t round = 0; round < played_; ++round) {
+    turn += plan_[round % kinds()] == kind ? 1U : 0U;
+  }
+  return turn;
+}
+
+/// The leader, then the others. Those that are cut off come last.
 Rounds::Nodes Rounds::draw_order(NodeId leader) {
   Nodes order{leader};
   for (std::uint32_t node = 1; node <= nodes_; ++node) {
@@ -123,113 +164,22 @@ Rounds::Nodes Rounds::draw_order(NodeId leader) {
       std::swap(order.back(), order[random_.between(1, order.size() - 1)]);
     }
   }
+  if (std::ranges::count(apart_, leader) > 0) {  // the latest round has ended early
+    apart_.clear();
+  }
+  std::stable_partition(order.begin(), order.end(),
+                        [this](NodeId node) { return std::ranges::count(apart_, node) == 0; });
   return order;
 }
 
-Stage Rounds::cut_off(const Nodes& minority, const Nodes& order) const {
-  Nodes others;
-  std::ranges::copy_if(order, std::back_inserter(others), [&minority](NodeId node) {
-    return std::ranges::count(minority, node) == 0;
-  });
-  Stage stage{.words = "cut off " + names_of(minority), .apart = minority};
-  if (!others.empty()) {
-    stage.faults.push_back({.kind = FaultKind::partition, .groups = {minority, others}});
+/// The leader, then the others. Each place in a leader's list of peers comes first in turn.
+Rounds::Nodes Rounds::order_by_turn(NodeId leader, std::uint64_t turn) const {
+  Nodes order{leader};
+  for (std::uint32_t i = 0; i + 1 < nodes_; ++i) {
+    const auto place = static_cast<std::uint32_t>((turn + i) % (nodes_ - 1)) + 1;
+    order.push_back({place < leader.value ? place : place + 1});
   }
-  return stage;
-}
-
-/// A minority misses some writes. Then it forms a majority with one node that has them, and the
-/// leader is cut off. That node must win. It is `heir`, if that is a follower.
-std::vector<Stage> Rounds::shift_majority(Nodes order, NodeId heir) const {
-  const std::size_t minority = nodes_ - majority(nodes_);
-  if (heir.value != 0 && heir != order.front()) {
-    std::swap(order[minority], *std::ranges::find(order, heir));
-  }
-  Stage first = cut_off(list_of(std::span{order}.last(minority)), order);
-  first.linger = {};
-  first.wait_max = std::chrono::seconds{4};  // it needs no election
-  Stage second = cut_off(list_of(std::span{order}.first(minority)), order);
-  second.words += " instead, with the leader " + node_name(order.front());
-  second.gets_burst = order.front();
-  second.wait_max = std::chrono::seconds{13};  // it may need several
-  return {first, second};
-}
-
-/// It wakes up alone, with reads in its input that began after another leader's writes.
-std::vector<Stage> Rounds::pause_leader(const Nodes& order) const {
-  const Nodes leader{order.front()};
-  Stage paused = cut_off(leader, order);
-  paused.words = "pause the leader " + names_of(leader) + ", and cut it off";
-  paused.faults.push_back(faults_for(FaultKind::pause, leader).front());
-  paused.linger += Clients::timeout;
-  return {paused,
-          {.words = "resume " + names_of(leader),
-           .keeps_faults = true,
-           .resumed = leader,
-           .waits = false}};
-}
-
-/// Two nodes that don't hear each other wake up with expired timers, and campaign in one term.
-std::vector<Stage> Rounds::race(const Nodes& order, Duration election) const {
-  const Nodes leader{order.front()};
-  const auto followers = std::span{order}.subspan(1);
-  Stage alone = cut_off(leader, order);
-  alone.words = "cut off the leader " + names_of(leader);
-  alone.waits = false;
-  alone.linger = milliseconds{30};  // its last messages arrive
-  Stage paused{.words = "pause the others",
-               .keeps_faults = true,
-               .faults = faults_for(FaultKind::pause, followers),
-               .waits = false,
-               .linger = std::min(2 * election, pause_max)};
-  const Nodes rivals = list_of(followers.first(2));
-  Stage woken{.words = "resume " + names_of(rivals) + " without a link between them",
-              .keeps_faults = true,
-              .faults = {{.kind = FaultKind::cut,
-                          .who = std::to_string(rivals[0].value),
-                          .to = std::to_string(rivals[1].value)}},
-              .resumed = rivals,
-              .waits = false,
-              .linger = milliseconds{20}};
-  return {alone,
-          paused,
-          woken,
-          {.words = "resume the rest",
-           .keeps_faults = true,
-           .resumed = list_of(followers.subspan(2)),
-           .apart = leader,
-           .linger = milliseconds{500}}};
-}
-
-/// Messages of the old leader, and answers to it, arrive long after the election.
-std::vector<Stage> Rounds::storm(const Nodes& order) const {
-  const sim::NetworkConfig weather{.delay = {milliseconds{1}, milliseconds{30}},
-                                   .loss = sim::percent(15),
-                                   .late = sim::percent(5),
-                                   .late_by = milliseconds{1500}};
-  Stage alone = cut_off({order.front()}, order);
-  alone.words = "cut off the leader " + node_name(order.front()) + " too";
-  alone.keeps_faults = true;
-  return {{.words = "lose, delay and reorder messages",
-           .faults = {{.kind = FaultKind::storm, .weather = weather}},
-           .linger = milliseconds{800}},
-          alone};
-}
-
-/// A right program may stand still in these, so the stage does not wait.
-std::vector<Stage> Rounds::odd_partition(const Nodes& order) {
-  const std::string leader = node_name(order.front());
-  const std::pair<sim::Shape, std::string> shapes[] = {
-      {sim::Shape::ring, "let each node reach only two neighbours"},
-      {sim::Shape::bridge, "cut the others into halves that only " + leader + " connects"},
-      {sim::Shape::one_way, "let the leader " + leader + " send, but not receive"}};
-  const auto& [shape, words] = shapes[random_.below(std::size(shapes))];
-  return {{.words = words,
-           .faults = {{.kind = FaultKind::partition,
-                       .who = std::to_string(order.front().value),
-                       .shape = shape}},
-           .waits = false,
-           .linger = milliseconds{1500}}};
+  return order;
 }
 
 }  // namespace kv::judge

@@ -1,55 +1,49 @@
-// The faults that the judge plays by default. Each round aims at known mistakes.
+// The plan of the faults that the judge plays by default. Each round aims at known mistakes.
 //
-// A stage does not last for a fixed time, but until the nodes that can go on have gone on. So a
-// program that elects in 0.2 s gets many rounds, and one that needs 4 s gets enough time for each.
+// A stage does not last for a fixed time, but until the program has done what the stage waits for.
+// So a program that elects in 4 s gets the same rounds as one that needs 0.2 s, and takes longer.
 #pragma once
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "common/core/ids.h"
 #include "common/core/random.h"
 #include "common/sim/scenario/scenario.h"
+#include "tools/judge/stage.h"
 
 namespace kv::judge {
 
-struct Stage {
-  static constexpr std::uint32_t writes_enough = 10;
-  static constexpr Duration review_max = std::chrono::seconds{2};
-  static constexpr std::uint64_t reviewed_keys = 60;
-
-  std::string words;          // for people; empty: nothing worth telling
-  bool keeps_faults = false;  // of the stages before it
-  std::vector<sim::Fault> faults{};
-  std::vector<NodeId> resumed{};
-  NodeId gets_burst{};  // see Clients::begin_burst(); 0: none
-  /// It waits for writes_enough new writes that no node of `apart` has got or answered. Then it
-  /// lingers.
-  bool waits = true;
-  Duration wait_max = std::chrono::seconds{9};  // only while it has faults
-  bool reviews = false;                         // instead it waits until the latest keys are read
-  std::vector<NodeId> apart{};
-  Duration linger = std::chrono::milliseconds{250};
-};
-
 class Rounds {
  public:
-  Rounds(std::uint32_t nodes, bool kills, Random random)
-      : nodes_(nodes), kills_(kills), random_(random) {}
+  Rounds(std::uint32_t nodes, bool kills, Random random);
 
-  static Stage calm() { return {.words = "all faults end"}; }
-  /// After so many rounds they repeat.
-  std::size_t kinds() const { return cycle().size(); }
-  /// `election` is how long the program took for its last one.
-  std::vector<Stage> next(NodeId leader, Duration election);
+  static Stage calm() { return Stage::calm(); }
+  /// After so many rounds they repeat, with other nodes.
+  std::size_t kinds() const { return plan_.size(); }
+  /// `election` is how long the program takes for one. A program without a leader gets random
+  /// faults instead of the rounds that only make leaders take turns.
+  std::vector<Stage> next(NodeId leader, Duration election, bool is_leaderless = false);
+  /// What the latest round tries, for people.
+  std::string_view name() const;
 
  private:
   using Nodes = std::vector<NodeId>;
   enum class Kind : std::uint8_t {
-    depose,
+    minority,
     pause,
+    laggards,
+    shift,
+    late_appends,
+    rivals,
+    late_acknowledgements,
+    figure_8,
+    late_votes,
     reinstate,
+    late_forwards,
+    shuffle,
     race,
     storm,
     odd_partition,
@@ -57,21 +51,18 @@ class Rounds {
     kill_all
   };
 
-  std::vector<Kind> cycle() const;
-  std::vector<Stage> faults_of_round(const Nodes& order, Duration election);
+  std::vector<Stage> stages_of(Kind kind, NodeId leader, Duration election);
   Nodes draw_order(NodeId leader);
-  std::vector<Stage> shift_majority(Nodes order, NodeId heir) const;
-  std::vector<Stage> pause_leader(const Nodes& order) const;
-  std::vector<Stage> race(const Nodes& order, Duration election) const;
-  std::vector<Stage> storm(const Nodes& order) const;
-  std::vector<Stage> odd_partition(const Nodes& order);
-  Stage cut_off(const Nodes& minority, const Nodes& order) const;
+  Nodes order_by_turn(NodeId leader, std::uint64_t turn) const;
+  std::uint64_t turn_of(Kind kind) const;
 
   const std::uint32_t nodes_;
-  const bool kills_;
   Random random_;
+  const std::uint64_t first_turn_;
+  std::vector<Kind> plan_;
   std::uint64_t played_ = 0;
-  NodeId deposed_;  // a leader that was cut off with many entries that nobody committed
+  Kind latest_ = Kind::pause;
+  Nodes apart_;  // the minority that the latest round has left cut off
 };
 
 }  // namespace kv::judge

@@ -1,7 +1,8 @@
 #include "tools/judge/router.h"
 
 #include <algorithm>
-#include <set>
+#include <functional>
+#include <iterator>
 #include <utility>
 
 #include "common/host/clock.h"
@@ -15,6 +16,14 @@ Router::Router(sockets::EventLoop& loop, Random random, std::function<void(const
       alarm_(loop, [this] { deliver(); }) {}
 
 void Router::send(Letter letter) {
+  if (holding_.contains(letter.link)) {
+    std::vector<Letter>& held = held_[letter.link];
+    if (held.size() < held_per_link_max && under_way_bytes_ <= under_way_bytes_max) {
+      under_way_bytes_ += letter.line.size();
+      held.push_back(std::move(letter));
+    }
+    return;
+  }
   const Instant now = host::run_now();
   const sim::Fate fate = letter.link.from == letter.link.to
                              ? sim::Fate{}
@@ -60,14 +69,59 @@ void Router::heal(sim::Link link, cluster::Cut) {
   }
 }
 
-NodeId Router::busiest() const {
-  std::map<NodeId, std::pair<std::size_t, std::size_t>> reach{{NodeId{1}, {}}};  // nodes, messages
-  std::set<sim::Link> used;
-  for (const sim::Link& link : latest_) {
-    reach[link.from].first += used.insert(link).second ? 1 : 0;
-    ++reach[link.from].second;
+void Router::deliver_held(const std::vector<sim::Link>& links) {
+  std::vector<Letter> letters;
+  for (const sim::Link& link : links) {
+    std::ranges::move(held_[link], std::back_inserter(letters));
+    held_.erase(link);
   }
-  return std::ranges::max_element(reach, {}, [](const auto& each) { return each.second; })->first;
+  std::ranges::sort(letters, {}, &Letter::number);
+  for (const Letter& letter : letters) {
+    under_way_bytes_ -= letter.line.size();
+    arrive_(letter);
+  }
+}
+
+void Router::drop_held() {
+  for (const auto& [link, letters] : std::exchange(held_, {})) {
+    for (const Letter& letter : letters) {
+      under_way_bytes_ -= letter.line.size();
+    }
+  }
+}
+
+void Router::recall(NodeId from) {
+  std::erase_if(under_way_, [this, from](const auto& each) {
+    const Letter& letter = each.second;
+    const bool is_lost = letter.link.from == from && letter.link.to != from;
+    under_way_bytes_ -= is_lost ? letter.line.size() : 0;
+    return is_lost;
+  });
+}
+
+/// A follower that forwards requests sends much, but only to one node. So a node's second busiest
+/// link decides.
+NodeId Router::busiest(const std::vector<NodeId>& apart) const {
+  std::map<NodeId, std::map<NodeId, std::size_t>> counts;
+  for (const sim::Link& link : latest_) {
+    if (std::ranges::count(apart, link.from) == 0 && std::ranges::count(apart, link.to) == 0) {
+      ++counts[link.from][link.to];
+    }
+  }
+  NodeId leader{1};
+  std::pair<std::size_t, std::size_t> most;
+  for (const auto& [from, links] : counts) {
+    std::vector<std::size_t> sorted{0};
+    for (const auto& [to, count] : links) {
+      sorted.push_back(count);
+    }
+    std::ranges::sort(sorted, std::greater{});
+    if (const std::pair score{sorted[1], sorted[0]}; score > most) {
+      most = score;
+      leader = from;
+    }
+  }
+  return leader;
 }
 
 }  // namespace kv::judge

@@ -1,4 +1,5 @@
-// Carries the messages between judged nodes, with the faults of the simulator's network.
+// Carries the messages between judged nodes, with the faults of the simulator's network. It can
+// also hold a link's messages, and deliver them at a chosen moment.
 #pragma once
 
 #include <cstddef>
@@ -6,7 +7,9 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
+#include <vector>
 
 #include "common/net/event_loop.h"
 #include "tools/cluster/faults/fault_target.h"
@@ -18,6 +21,7 @@ class Router final : public cluster::FaultyLinks {
  public:
   /// Further messages are lost.
   static constexpr std::size_t under_way_bytes_max = std::size_t{256} * 1024 * 1024;
+  static constexpr std::size_t held_per_link_max = 200;
   static constexpr sim::NetworkConfig calm{
       .delay = {std::chrono::microseconds{500}, std::chrono::milliseconds{3}}};
 
@@ -31,8 +35,19 @@ class Router final : public cluster::FaultyLinks {
   Router(sockets::EventLoop& loop, Random random, std::function<void(const Letter&)> arrive);
 
   void send(Letter letter);
-  /// The node that has lately reached the most others. That is the leader, if there is one.
-  NodeId busiest() const;
+  /// The node that has lately sent the most to several others. That is the leader, if there is one.
+  /// The nodes of `apart` don't count.
+  NodeId busiest(const std::vector<NodeId>& apart = {}) const;
+
+  /// From now on the messages of this link wait, even if it is cut.
+  void hold(sim::Link link) { holding_.insert(link); }
+  /// New messages pass again. The held ones go on waiting.
+  void stop_holding() { holding_.clear(); }
+  /// They arrive during the call, by their numbers.
+  void deliver_held(const std::vector<sim::Link>& links);
+  void drop_held();
+  /// The node's messages that are under way are lost. Held ones stay.
+  void recall(NodeId from);
 
   void cut(sim::Link link, cluster::Cut) override { network_.cut(link); }
   void heal(sim::Link link, cluster::Cut how) override;
@@ -44,7 +59,7 @@ class Router final : public cluster::FaultyLinks {
   bool can_repeat() const override { return true; }
 
  private:
-  static constexpr std::size_t latest_max = 100;
+  static constexpr std::size_t latest_max = 64;
 
   void post(Instant due, Letter letter);
   void deliver();
@@ -53,8 +68,10 @@ class Router final : public cluster::FaultyLinks {
   sim::Network network_;
   std::function<void(const Letter&)> arrive_;
   std::multimap<Instant, Letter> under_way_;
-  std::size_t under_way_bytes_ = 0;
-  std::deque<sim::Link> latest_;  // of the messages that arrived
+  std::set<sim::Link> holding_;
+  std::map<sim::Link, std::vector<Letter>> held_;
+  std::size_t under_way_bytes_ = 0;  // with the held ones
+  std::deque<sim::Link> latest_;     // of the messages that arrived
   sockets::Alarm alarm_;
 };
 

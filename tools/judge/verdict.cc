@@ -38,7 +38,7 @@ std::string failures_text(const Record& record) {
   const auto found = std::ranges::find(messages, last_error, &LoggedMessage::number);
   return fmt::format(
       "Of {} requests, {} got no answer and {} an error.{}\n"
-      "If the program only recovers slowly, try a lower --rate and more --seconds.\n",
+      "If the program only recovers slowly, try a lower --rate, or --seconds 300.\n",
       record.requests.size(), silent, errors,
       found == messages.end() ? "" : " The last error: " + excerpt_of(found->text, 300));
 }
@@ -59,6 +59,27 @@ std::string why_too_few(const Record& record) {
   return successes_since(record, record.calm_since.value_or(never)).reads == 0
              ? "no read succeeded after the last fault, so writes may be lost"
              : "";
+}
+
+std::string tried_text(const Record& record) {
+  std::string text = "Tried:\n";
+  for (const TriedRound& round : record.tried) {
+    text += fmt::format("{:5} x {}\n", round.times, round.name);
+  }
+  if (record.tried.empty()) {
+    text = "Tried: only the faults above, and no whole round of the judge's own.\n";
+  }
+  if (record.rounds_stalled > 0) {
+    text += fmt::format("{} of these rounds ended early, because a majority did not go on.\n",
+                        record.rounds_stalled);
+  }
+  if (record.kinds_left_out > 0) {
+    text += fmt::format("There was no time for {} of the rounds of faults: {}.\n",
+                        record.kinds_left_out,
+                        record.has_stood_still ? "even without faults, no write succeeded any more"
+                                               : "raise --seconds for all");
+  }
+  return text;
 }
 
 std::string wrong_answer_text(const Request& request) {
@@ -127,17 +148,11 @@ Verdict verdict_of(const Record& record, const std::string& history_file) {
   }
   const auto answers = std::ranges::count_if(
       history, [](const sim::Operation& each) { return each.result <= Status::conflict; });
-  return {
-      .kind = sim::Verdict::linearizable,
-      .sentence = fmt::format(
-          "Linearizable: one order of the operations explains all {} answers of this run.",
-          answers),
-      .proof =
-          record.kinds_left_out == 0
-              ? ""
-              : fmt::format(
-                    "There was no time for {} of the rounds of faults: raise --seconds for all.\n",
-                    record.kinds_left_out)};
+  return {.kind = sim::Verdict::linearizable,
+          .sentence = fmt::format(
+              "Linearizable: one order of the operations explains all {} answers of this run.",
+              answers),
+          .proof = tried_text(record)};
 }
 
 }  // namespace kv::judge

@@ -16,7 +16,7 @@ namespace {
 using std::chrono::milliseconds;
 
 /// Each node forwards every request to that service.
-Record record_of_a_proxy_to(const std::string& service) {
+Record record_of_a_proxy_to(const std::string& service, bool takes_0_for_absent = false) {
   Clients clients{3, 200, Random{1}};
   Services services{Random{2}};
   for (Duration now{}; now <= milliseconds{4000} || clients.is_reviewing();
@@ -27,7 +27,10 @@ Record record_of_a_proxy_to(const std::string& service) {
     for (const Request* const request : clients.begin_due(now)) {
       maelstrom::Message asked = request->message();
       asked.dest = service;
-      const auto answer = maelstrom::reply_to(asked, "n0", services.answer(request->node, asked));
+      auto answer = maelstrom::reply_to(asked, "n0", services.answer(request->node, asked));
+      if (takes_0_for_absent && answer.number("value") == 0) {
+        answer = maelstrom::reply_to(asked, "n0", {{"type", "error"}, {"code", 20}});
+      }
       BOOST_REQUIRE(*clients.take_answer(now + Duration{1}, request->node, answer) == request);
     }
   }
@@ -48,6 +51,25 @@ BOOST_AUTO_TEST_CASE(a_proxy_passes_with_the_linearizable_service_and_fails_with
     BOOST_TEST(
         verdict_of(record_of_a_proxy_to(weak), "h").sentence.starts_with("Not linearizable: n"));
   }
+}
+
+BOOST_AUTO_TEST_CASE(a_program_that_takes_0_for_an_absent_key_fails) {
+  const Record record = record_of_a_proxy_to("lin-kv", /*takes_0_for_absent=*/true);
+  BOOST_TEST(verdict_of(record, "h").sentence.starts_with("Not linearizable: n"));
+  BOOST_TEST(std::ranges::any_of(record.requests, [](const Request& each) {
+    return each.operation.expected == "0" && each.has_written();
+  }));
+}
+
+BOOST_AUTO_TEST_CASE(a_pass_says_what_was_tried_and_what_was_left_out) {
+  Record record = record_of_a_proxy_to("lin-kv");
+  record.tried = {{"late votes", 2}};
+  BOOST_TEST(verdict_of(record, "h").proof == "Tried:\n    2 x late votes\n");
+  record.kinds_left_out = 3;
+  record.rounds_stalled = 1;
+  const std::string proof = verdict_of(record, "h").proof;
+  BOOST_TEST(proof.find("\n1 of these rounds ended early") != std::string::npos);
+  BOOST_TEST(proof.find("\nThere was no time for 3 of the rounds") != std::string::npos);
 }
 
 BOOST_AUTO_TEST_CASE(right_answers_are_no_pass_if_one_kind_is_missing_or_they_end_early) {
@@ -132,7 +154,7 @@ BOOST_AUTO_TEST_CASE(
     for (const bool kills : {false, true}) {
       Rounds rounds{nodes, kills, Random{nodes}};
       sim::Scenario all{.nodes = nodes};
-      for (std::uint32_t round = 0; round < 24; ++round) {
+      for (std::uint32_t round = 0; round < 2 * rounds.kinds(); ++round) {
         const std::vector<Stage> stages = rounds.next({round % nodes + 1}, milliseconds{300});
         BOOST_TEST(!stages.front().keeps_faults);
         for (const Stage& stage : stages) {

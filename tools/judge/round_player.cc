@@ -1,0 +1,268 @@
+#include "tools/judge/round_player.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/core/quorum.h"
+
+namespace kv::judge {
+namespace {
+
+using std::chrono::seconds;
+
+/// How long the rounds last for programs that elect within a time.
+struct Pace {
+  Duration election;
+  Duration least;  // the rounds repeat until then
+  Duration most;   // no round begins later, so that the run ends within one minute or three
+};
+constexpr Pace paces[] = {{std::chrono::milliseconds{1200}, seconds{40}, seconds{52}},
+                          {std::chrono::milliseconds{1800}, seconds{40}, seconds{155}},
+                          {seconds{5}, seconds{130}, seconds{155}},
+                          {Duration::max(), seconds{130}, Duration::max()}};
+
+constexpr Duration review_least = seconds{1};
+constexpr Duration leaderless_pause_max = seconds{1};
+constexpr Duration probe_pause_least = std::chrono::milliseconds{60};
+/// A stage waits for writes so long, or for so many elections if that is longer.
+constexpr Duration stall_least = seconds{3};
+constexpr int elections_per_stall = 6;
+/// After so many stalls without one election, the program probably has a fixed leader.
+constexpr std::size_t stalls_of_a_fixed_leader = 2;
+constexpr Duration fixed_leader_wait = seconds{1};
+
+bool is_among(const std::vector<NodeId>& nodes, NodeId node) {
+  return std::ranges::count(nodes, node) > 0;
+}
+
+bool is_calm(const Stage& stage) {
+  return stage.waits && !stage.keeps_faults && stage.faults.empty();
+}
+
+std::uint32_t broadcasts_of(const std::map<NodeId, std::set<NodeId>>& reached) {
+  return static_cast<std::uint32_t>(
+      std::ranges::count_if(reached, [](const auto& each) { return each.second.size() > 1; }));
+}
+
+}  // namespace
+
+RoundPlayer::RoundPlayer(Rounds rounds, std::uint32_t nodes, Router& router, Clients& clients,
+                         Record& record, Actions actions)
+    : rounds_(std::move(rounds)),
+      nodes_(nodes),
+      router_(router),
+      clients_(clients),
+      record_(record),
+      actions_(std::move(actions)) {}
+
+void RoundPlayer::time_first_election(Duration time) {
+  elections_ = {time};
+  recovery_ = time;
+  clients_.adapt_to(recovery_);
+}
+
+/// The median. A program may begin with a leader, so of two times the longer one counts.
+Duration RoundPlayer::election() const {
+  return elections_.empty() ? Duration{} : elections_[elections_.size() / 2];
+}
+
+bool RoundPlayer::has_played_enough(Instant now) const {
+  const Pace& pace = *std::ranges::lower_bound(paces, election(), {}, &Pace::election);
+  return now - record_.began > (left_out() == 0 ? pace.least : pace.most);
+}
+
+/// Then a majority sends to several nodes even without faults, and the loss of one stops nobody.
+bool RoundPlayer::is_leaderless() const {
+  return broadcasts_of(reached_at_first_) >= majority(nodes_) && election() < leaderless_pause_max;
+}
+
+std::size_t RoundPlayer::left_out() const {
+  return rounds_.kinds() - std::min(rounds_.kinds(), played_);
+}
+
+bool RoundPlayer::may_stop(Instant now) const {
+  return played_ > 0 || (is_in_round() && now - progress_.began > stages_.front().wait_max);
+}
+
+bool RoundPlayer::stands_still(Instant now) const {
+  return is_in_round() && is_calm(stages_.front()) && now - progress_.began > recovery_max;
+}
+
+// --- stages --------------------------------------------------------------------------------------
+
+void RoundPlayer::begin_round(Instant now) {
+  const std::vector<Stage> round =
+      rounds_.next(router_.busiest(apart_), election(), is_leaderless());
+  stages_.assign(round.begin(), round.end());
+  router_.drop_held();
+  begin_stage(now);
+}
+
+void RoundPlayer::stop() {
+  stages_.clear();
+  router_.stop_holding();
+  clients_.keep_keys(false);
+}
+
+void RoundPlayer::go_on(Instant now, bool nodes_are_ready) {
+  if (!is_in_round()) {
+    return;
+  }
+  const Stage& stage = stages_.front();
+  if (!has_waited()) {
+    return !is_calm(stage) && now - progress_.began > wait_max() ? give_up(now) : probe(now);
+  }
+  if (nodes_are_ready) {
+    progress_.ends = std::min(progress_.ends, now + stage.linger);
+  }
+  if (now >= progress_.ends) {
+    next_stage(now);
+  }
+}
+
+bool RoundPlayer::has_waited() const {
+  const Stage& stage = stages_.front();
+  return (!stage.waits || progress_.writes >= stage.writes) &&
+         (!stage.reviews || !clients_.is_reviewing()) &&
+         broadcasts_of(progress_.reached) >= stage.broadcasts &&
+         (stage.acknowledger.value == 0 || burst_has_succeeded_) &&
+         (stage.replicator.value == 0 || progress_.copies.size() + 1 >= majority(nodes_));
+}
+
+Duration RoundPlayer::wait_max() const {
+  const Stage& stage = stages_.front();
+  if (stage.reviews) {
+    return std::min(stage.wait_max, std::max(review_least, 2 * election()));
+  }
+  if (!stage.waits) {
+    return stage.wait_max;
+  }
+  if (elections_.size() > 1) {
+    return std::min(stage.wait_max,
+                    std::max({stall_least, elections_per_stall * election(), 2 * recovery_}));
+  }
+  return record_.rounds_stalled < stalls_of_a_fixed_leader ? stage.wait_max : fixed_leader_wait;
+}
+
+void RoundPlayer::give_up(Instant now) {
+  if (stages_.front().waits) {  // the next round needs a cluster that works
+    ++record_.rounds_stalled;
+    stages_ = {Stage::calm(), Stage::review()};
+    return begin_stage(now);
+  }
+  stages_.erase(stages_.begin(), stages_.begin() + stages_.front().skips);
+  next_stage(now);
+}
+
+void RoundPlayer::next_stage(Instant now) {
+  stages_.pop_front();
+  if (is_in_round()) {
+    return begin_stage(now);
+  }
+  ++played_;
+  auto tried = std::ranges::find(record_.tried, rounds_.name(), &TriedRound::name);
+  if (tried == record_.tried.end()) {
+    tried = record_.tried.insert(tried, {std::string{rounds_.name()}});
+  }
+  ++tried->times;
+}
+
+void RoundPlayer::begin_stage(Instant now) {
+  const Stage& stage = stages_.front();
+  const Duration time = now - record_.began;
+  progress_ = {.began = now};
+  apart_ = stage.apart;
+  actions_.strike(stage);
+  router_.recall(stage.recalled);
+  router_.stop_holding();
+  for (const sim::Link& link : stage.held) {
+    router_.hold(link);
+  }
+  router_.deliver_held(stage.delivered);
+  clients_.keep_keys(stage.keeps_keys);
+  clients_.begin_review(stage.reviews ? stage.keys : 0);
+  if (stage.reviews) {
+    clients_.stop_waiting(time);
+  }
+  if (stage.gets_burst.value != 0) {
+    const std::vector<Request*> burst =
+        clients_.begin_burst(time, stage.gets_burst, stage.burst_writes);
+    burst_began_ = now;
+    burst_node_ = stage.gets_burst;
+    burst_has_succeeded_ = false;
+    burst_values_[stage.gets_burst] = burst.front()->operation.value;
+    actions_.send(burst);
+  }
+  if (stage.gets_read.value != 0) {
+    actions_.send({clients_.begin_read(time, stage.gets_read)});
+  }
+}
+
+/// Ever less often, because a program may queue them all.
+void RoundPlayer::probe(Instant now) {
+  const Stage& stage = stages_.front();
+  if (now < progress_.next_probe) {
+    return;
+  }
+  const NodeId node{probed_++ % nodes_ + 1};
+  const Duration waited = now - progress_.began;
+  // Some programs campaign only when they have a request.
+  const bool is_overdue = is_among(stage.broadcasters, node) && waited > election() * 3 / 2 &&
+                          progress_.reached[node].size() <= 1;
+  if (is_overdue || ((stage.waits || stage.reviews) && !is_among(stage.apart, node))) {
+    progress_.next_probe = now + std::max(probe_pause_least, waited / (is_overdue ? 32 : 8));
+    actions_.send({clients_.begin_probe(now - record_.began, node)});
+  }
+}
+
+// --- what the nodes print ------------------------------------------------------------------------
+
+void RoundPlayer::on_sent(sim::Link link, std::string_view line) {
+  if (link.from == link.to) {
+    return;
+  }
+  if (!is_in_round()) {
+    if (played_ == 0 && !elections_.empty()) {
+      reached_at_first_[link.from].insert(link.to);
+    }
+    return;
+  }
+  const Stage& stage = stages_.front();
+  if (is_among(stage.broadcasters, link.from)) {
+    progress_.reached[link.from].insert(link.to);
+  }
+  if (link.from == stage.replicator && !is_among(stage.apart, link.to) &&
+      line.find(burst_values_[link.from]) != std::string_view::npos) {
+    progress_.copies.insert(link.to);
+    if (stage.stops_replicator) {
+      router_.hold(link);
+    }
+  }
+}
+
+void RoundPlayer::on_answer(Instant now, const Request& request) {
+  if (!is_in_round() || !request.has_written()) {
+    return;
+  }
+  const Stage& stage = stages_.front();
+  const Instant called = record_.instant_of(request.operation.call);
+  if (request.node == burst_node_ && called >= burst_began_) {
+    burst_has_succeeded_ = true;
+    if (request.node == stage.acknowledger) {
+      return next_stage(now);
+    }
+  }
+  if (called < progress_.began || is_among(stage.apart, request.node) ||
+      is_among(stage.apart, request.answered_by) || ++progress_.writes > 1 || !stage.waits ||
+      stage.apart.empty()) {
+    return;
+  }
+  const Duration time = now - progress_.began;
+  if (stage.times_election) {
+    elections_.insert(std::ranges::upper_bound(elections_, time), time);
+  }
+  recovery_ = std::max({recovery_ * 9 / 10, time, election()});
+  clients_.adapt_to(recovery_);
+}
+
+}  // namespace kv::judge

@@ -1,0 +1,562 @@
+#include "tools/judge/schedules.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "common/core/quorum.h"
+#include "tools/judge/clients.h"
+#include "tools/judge/names.h"
+
+namespace kv::judge {
+namespace {
+
+using sim::FaultKind;
+using std::chrono::milliseconds;
+using Nodes = Schedules::Nodes;
+using Stages = Schedules::Stages;
+using Links = std::vector<sim::Link>;
+
+constexpr Duration pause_max = std::chrono::seconds{5};
+/// Lines reach a node's input in this time.
+constexpr Duration moment = milliseconds{10};
+/// A program that goes on sooner has no leader. Many writes to one key may livelock it.
+constexpr Duration election_least = milliseconds{100};
+constexpr std::uint32_t short_burst = 4;
+/// Few, so that the log of the majority stays shorter than that of a leader with a long burst.
+constexpr std::uint64_t keys_of_two_shifts = 14;
+constexpr int shuffle_stages = 6;
+
+std::string names_of(Nodes nodes) {
+  std::ranges::sort(nodes);
+  std::string names;
+  for (const NodeId node : nodes) {
+    names += (names.empty() ? "" : ", ") + node_name(node);
+  }
+  return names;
+}
+
+template <class Item>
+std::vector<Item> joined(std::vector<Item> front, const std::vector<Item>& back) {
+  front.insert(front.end(), back.begin(), back.end());
+  return front;
+}
+
+std::vector<sim::Fault> faults_for(FaultKind kind, const Nodes& nodes) {
+  std::vector<sim::Fault> faults;
+  for (const NodeId node : nodes) {
+    faults.push_back({.kind = kind, .who = std::to_string(node.value)});
+  }
+  return faults;
+}
+
+Links links_of(const Nodes& senders, const Nodes& receivers) {
+  Links links;
+  for (const NodeId from : senders) {
+    for (const NodeId to : receivers) {
+      if (from != to) {
+        links.push_back({from, to});
+      }
+    }
+  }
+  return links;
+}
+
+sim::Fault cut_between(NodeId one, NodeId other) {
+  return {
+      .kind = FaultKind::cut, .who = std::to_string(one.value), .to = std::to_string(other.value)};
+}
+
+sim::Fault partition_into(std::vector<Nodes> groups) {
+  return {.kind = FaultKind::partition, .groups = std::move(groups)};
+}
+
+Stage worded(std::string words, Stage stage) {
+  stage.words = std::move(words);
+  return stage;
+}
+
+Stage with_burst(NodeId node, std::uint32_t writes, Stage stage) {
+  stage.gets_burst = node;
+  stage.burst_writes = writes;
+  return stage;
+}
+
+Stage delivering(Links links, Stage stage) {
+  stage.delivered = std::move(links);
+  return stage;
+}
+
+}  // namespace
+
+Schedules::Schedules(Nodes order, Duration election)
+    : order_(std::move(order)),
+      leader_(order_.front()),
+      minority_(order_.size() - majority(static_cast<std::uint32_t>(order_.size()))),
+      election_(election),
+      round_trip_(std::clamp<Duration>(election / 10, milliseconds{40}, milliseconds{200})),
+      glance_(std::clamp<Duration>(election / 3, milliseconds{200}, milliseconds{900})),
+      timeout_max_(2 * election + milliseconds{200}),
+      long_burst_(election < election_least ? short_burst : std::uint32_t{Clients::burst_writes}) {}
+
+// --- parts of rounds -----------------------------------------------------------------------------
+
+Nodes Schedules::first(std::size_t count) const {
+  return {order_.begin(), order_.begin() + static_cast<std::ptrdiff_t>(count)};
+}
+
+Nodes Schedules::all_but(const Nodes& nodes) const {
+  Nodes others;
+  std::ranges::copy_if(order_, std::back_inserter(others),
+                       [&nodes](NodeId node) { return std::ranges::count(nodes, node) == 0; });
+  return others;
+}
+
+/// Until the others have gone on.
+Stage Schedules::cut_off(const Nodes& group) const {
+  Stage stage{.words = "cut off " + names_of(group), .writes = 1, .apart = group, .linger = {}};
+  if (!group.empty() && group.size() < order_.size()) {
+    stage.faults.push_back(partition_into({group, all_but(group)}));
+  }
+  return stage;
+}
+
+/// For one round trip, without load.
+Stage Schedules::quiet(Stage stage) const {
+  stage.is_quiet = true;
+  stage.waits = false;
+  stage.linger = round_trip_;
+  return stage;
+}
+
+/// The followers catch up.
+Stage Schedules::settle() const {
+  Stage stage = quiet({});
+  stage.linger = 2 * round_trip_;
+  return stage;
+}
+
+Stage Schedules::await_campaign(const Nodes& candidates) const {
+  Stage stage = quiet({});
+  stage.words = "hold the messages of " + names_of(candidates) + ", and wait for a campaign";
+  stage.faults.push_back(partition_into({all_but(candidates)}));
+  stage.held = links_of(candidates, order_);
+  stage.broadcasters = candidates;
+  stage.broadcasts = static_cast<std::uint32_t>(candidates.size());
+  stage.wait_max = timeout_max_;
+  stage.linger = moment;
+  return stage;
+}
+
+Stage Schedules::await_acknowledgement(Stage stage) const {
+  stage.waits = false;
+  stage.acknowledger = leader_;
+  stage.wait_max = glance_;
+  stage.linger = {};
+  return stage;
+}
+
+/// The candidate's campaign is held while the leader gets writes that it cannot send to anybody.
+/// Paused voters find the campaign in their input when they wake up.
+Stages Schedules::challenge(NodeId candidate, NodeId leader, bool pauses_voters,
+                            std::uint32_t writes) const {
+  const Nodes voters = all_but({candidate, leader});
+  Stage campaign = await_campaign({candidate});
+  Stage last = quiet({.faults = {partition_into({voters})}, .held = campaign.held});
+  if (pauses_voters) {
+    campaign.words = "pause " + names_of(voters) + ", " + campaign.words;
+    campaign.faults = joined(last.faults, faults_for(FaultKind::pause, voters));
+    last = quiet({.keeps_faults = true, .delivered = links_of({candidate}, voters)});
+  }
+  if (writes == 0) {
+    last.linger = moment;
+    return {campaign, last};
+  }
+  return {campaign, worded("cut off " + node_name(leader) + ", and write to it",
+                           with_burst(leader, writes, last))};
+}
+
+/// The heir first gets the time to repair its log.
+Stages Schedules::hand_over_to(NodeId heir) const {
+  Stage repair = Stage::calm();
+  repair.writes = 1;
+  Stage rest = settle();
+  rest.linger = glance_;
+  return {repair,
+          rest,
+          await_campaign({heir}),
+          quiet({.words = "deliver the campaign of " + node_name(heir),
+                 .delivered = links_of({heir}, order_)}),
+          {.writes = 1, .linger = {}}};
+}
+
+/// The leader is in a minority, and has a write. A right program does not acknowledge it, and the
+/// round ends without an election. Otherwise the majority gets the time to show that it is lost.
+Stages Schedules::check_minority(Stage stage) const {
+  Stage glance = await_acknowledgement(quiet(std::move(stage)));
+  glance.skips = 2;
+  return {glance,
+          {.keeps_faults = true, .writes = 1, .apart = glance.apart, .linger = {}},
+          Stage::review()};
+}
+
+/// The leader acknowledges a write, and is cut off before its followers learn of the commit. It
+/// then gets writes that nobody commits. Only one node of the new majority was in the old one.
+Stages Schedules::depose(Stage before, Stage after, std::uint32_t writes) const {
+  after.words += " as soon as the leader " + node_name(leader_) + " acknowledges a write";
+  after.recalled = leader_;
+  Stage review = Stage::review();
+  review.keys = keys_of_two_shifts;
+  review.apart = after.apart;
+  return {await_acknowledgement(with_burst(leader_, 1, std::move(before))),
+          with_burst(leader_, writes, std::move(after)), review};
+}
+
+/// Old messages reach the node after later writes of the same keys, while it waits for the answers
+/// that a read needs.
+Stages Schedules::overtake(NodeId node, Duration time) const {
+  const Links links = links_of(order_, {node});
+  return {{.words = "hold the messages to " + node_name(node),
+           .held = links,
+           .keeps_keys = true,
+           .waits = false,
+           .linger = glance_},
+          {.words = "let later messages overtake them",
+           .keeps_keys = true,
+           .waits = false,
+           .linger = time},
+          settle(),
+          quiet({.held = links, .gets_read = node}),
+          quiet({.words = "deliver the held messages", .delivered = links_of(order_, order_)}),
+          Stage::review()};
+}
+
+// --- majorities ----------------------------------------------------------------------------------
+
+/// Half of an even number of nodes is no majority either.
+Stages Schedules::minority() const {
+  Stage stage = cut_off(first(order_.size() / 2));
+  stage.words += ", and write to the leader " + node_name(leader_);
+  stage.apart = first(minority_);
+  return check_minority(with_burst(leader_, 1, stage));
+}
+
+/// A minority misses writes. Its campaign is the first after the leader is cut off.
+Stages Schedules::laggards() const {
+  const Nodes behind = all_but(first(order_.size() - minority_));
+  Stage lag = cut_off(behind);
+  lag.writes = 3;
+  Stage campaign = await_campaign(behind);
+  campaign.faults = lag.faults;  // they may elect each other
+  campaign.held = links_of(behind, all_but(behind));
+  campaign.broadcasts = 1;
+  campaign.linger = round_trip_;
+  Stage after = delivering(campaign.held, cut_off(first(minority_)));
+  after.words = "deliver that campaign, and " + after.words + " instead";
+  // A node that fails to replace a few entries can still lead. With many it may only get stuck.
+  return joined({lag, campaign}, depose(quiet(worded("", lag)), after, short_burst));
+}
+
+/// The nodes that return have an old leader among them, and entries that must be replaced.
+Stages Schedules::shift(const Nodes& apart) const {
+  Stage after = cut_off(first(minority_));
+  after.words += " instead";
+  return depose(worded("", cut_off(apart)), after, long_burst_);
+}
+
+// --- late messages -------------------------------------------------------------------------------
+
+/// It wakes up alone, with a read in its input that began after another leader's writes. Then it
+/// gets the answers to its last messages before the pause.
+Stages Schedules::pause_leader() const {
+  const std::string leader = node_name(leader_);
+  const Links answers = links_of(order_, {leader_});
+  Stage paused = cut_off({leader_});
+  paused.words = "pause the leader " + leader + ", and cut it off";
+  paused.faults.push_back(faults_for(FaultKind::pause, {leader_}).front());
+  paused.writes = 3;
+  paused.times_election = true;
+  paused.linger = milliseconds{250};
+  return {with_burst(leader_, 1,
+                     {.words = "hold the messages to the leader " + leader,
+                      .held = answers,
+                      .waits = false,
+                      .linger = 2 * round_trip_}),
+          paused,
+          {.keeps_faults = true, .gets_read = leader_, .waits = false, .linger = moment},
+          {.words = "resume " + leader,
+           .keeps_faults = true,
+           .resumed = {leader_},
+           .gets_read = leader_,
+           .waits = false,
+           .linger = round_trip_},
+          {.words = "deliver the held messages to " + leader,
+           .keeps_faults = true,
+           .delivered = answers,
+           .waits = false,
+           .linger = 2 * round_trip_}};
+}
+
+/// The followers get an old append after a newer one that the leader has counted. The next leader
+/// is asked for that write before it gets any other.
+Stages Schedules::late_appends() const {
+  const std::string leader = node_name(leader_);
+  const Links appends = links_of({leader_}, order_);
+  Stage hold = quiet({.words = "hold the messages of the leader " + leader,
+                      .held = appends,
+                      .gets_burst = leader_,
+                      .broadcasters = {leader_},
+                      .broadcasts = 1,
+                      .wait_max = glance_});
+  hold.linger = round_trip_ / 2;
+  Stage overtake = await_acknowledgement(
+      quiet({.words = "let its later messages overtake them", .gets_burst = leader_}));
+  overtake.wait_max = 2 * glance_;
+  Stage late = quiet(delivering(appends, cut_off({leader_})));
+  late.words += " as soon as it acknowledges a write, and deliver its held messages";
+  late.recalled = leader_;
+  Stage read = Stage::review();
+  read.faults = {
+      {.kind = FaultKind::storm, .weather = {.delay = {round_trip_ / 8, round_trip_ / 4}}}};
+  read.words = "slow down all messages, and only read";
+  read.keys = 1;
+  read.apart = {leader_};
+  read.wait_max = std::min(timeout_max_, pause_max);
+  return {settle(), hold, overtake, late, read, cut_off({leader_}), Stage::review()};
+}
+
+/// The leader has a write that no follower has, and gets their answers to an earlier one.
+Stages Schedules::late_acknowledgements() const {
+  const std::string leader = node_name(leader_);
+  const Links answers = links_of(order_, {leader_});
+  Stage late = delivering(answers, cut_off({leader_}));
+  late.words = "deliver the held messages to " + leader;
+  return joined({quiet({.words = "hold the messages to the leader " + leader,
+                        .held = answers,
+                        .gets_burst = leader_}),
+                 quiet({.held = answers, .gets_burst = leader_}),
+                 with_burst(leader_, 1, quiet(cut_off({leader_})))},
+                check_minority(late));
+}
+
+/// A candidate gets its votes in a later campaign, after another leader has committed writes.
+Stages Schedules::late_votes() const {
+  const NodeId candidate = order_.back();
+  const std::string name = node_name(candidate);
+  const Links votes = links_of(order_, {candidate});
+  Stage vote = quiet(delivering(links_of({candidate}, order_), cut_off({candidate})));
+  vote.words = "deliver the campaign of " + name + ", and hold the answers";
+  vote.held = votes;
+  Stage others = cut_off({candidate});
+  others.writes = 3;
+  // After two more, its term or ballot is above that of the new leader.
+  const Stage last = worded("", await_campaign({candidate}));
+  Stage again = worded("wait for two more campaigns of " + name, last);
+  again.linger = election_ / 2;
+  Stage returns = Stage::calm();
+  returns.waits = false;
+  returns.linger = glance_;
+  Stage late = quiet(delivering(votes, cut_off({candidate})));
+  late.words = "deliver the held answers to " + name;
+  return {settle(), await_campaign({candidate}), vote, others, again, last, late, returns};
+}
+
+/// Forwarded requests arrive after their senders have repeated them or given up, and after later
+/// writes of the same keys.
+Stages Schedules::late_forwards() const {
+  return overtake(leader_, std::clamp<Duration>(election_, milliseconds{1500}, milliseconds{2500}));
+}
+
+// --- chosen leaders ------------------------------------------------------------------------------
+
+/// Two nodes campaign in one term. Just enough voters hear the first one first, so the second wins
+/// if one of them votes again, or if the first one votes for it too. Both get their votes at once,
+/// unless the second is late: then the voters hear it after the first has won.
+Stages Schedules::rivals(bool one_is_late) const {
+  const NodeId one = order_[1];
+  const NodeId other = order_[2];
+  const Nodes voters = all_but({one, other});
+  const Nodes enough{voters.begin(), voters.end() - static_cast<std::ptrdiff_t>(minority_ - 1)};
+  const Links votes = links_of(order_, {one, other});
+  Stages stages{settle(), await_campaign({one, other})};
+  Stage both = quiet({.faults = {cut_between(one, other)}});
+  if (one_is_late) {
+    stages.push_back(quiet({.words = "deliver the campaign of " + node_name(one),
+                            .faults = {partition_into({all_but({other})})},
+                            .delivered = links_of({one}, voters)}));
+    both.words = "deliver that of " + node_name(other) + ", which does not hear " + node_name(one);
+    both.delivered = links_of({other}, voters);
+  } else {
+    stages.push_back(quiet(
+        {.words = "deliver the campaigns of " + names_of({one, other}) + ", and hold the answers",
+         .held = votes,
+         .delivered = joined(links_of({one}, enough), links_of({other}, all_but(enough)))}));
+    stages.back().linger = moment;
+    stages.push_back(quiet({.held = votes, .delivered = links_of({other}, enough)}));
+    both.words = "deliver the answers, and cut the link between " + names_of({one, other});
+    both.delivered = votes;
+  }
+  return joined(stages, {both,
+                         quiet({.keeps_faults = true, .gets_burst = one}),
+                         quiet({.keeps_faults = true, .gets_burst = other}),
+                         {.keeps_faults = true, .waits = false, .linger = glance_},
+                         Stage::review()});
+}
+
+/// The leader and its rival each have entries that no other node has, the rival's from a later
+/// term. The leader is elected again and copies its entries to a majority. Then the rival is
+/// elected again, and replaces them.
+///
+/// Heartbeats keep the voters from campaigning. But if a new leader appends an entry of its own,
+/// they carry that entry too. For such programs the voters are paused instead.
+Stages Schedules::figure_8(bool pauses_voters) const {
+  const NodeId rival = order_[1];
+  const Nodes voters = all_but({leader_, rival});
+  const auto elect = [this](NodeId node, NodeId deposed) {
+    return worded(
+        "deliver the campaign of " + node_name(node) + ", and cut off " + node_name(deposed),
+        delivering(links_of({node}, order_), cut_off({deposed})));
+  };
+  Stage rival_leads = quiet(elect(rival, leader_));
+  rival_leads.held = pauses_voters ? links_of({rival}, voters) : Links{};
+
+  Stage copies = quiet(elect(leader_, rival));
+  copies.words += pauses_voters ? "; each follower gets only its first old entry" : "";
+  for (const sim::Link& link : links_of(voters, voters)) {
+    if (link.from < link.to) {  // no voter can win
+      copies.faults.push_back(cut_between(link.from, link.to));
+    }
+  }
+  copies.replicator = leader_;
+  copies.stops_replicator = pauses_voters;
+  copies.wait_max = pauses_voters ? timeout_max_ : 2 * glance_;
+  const Stages rival_returns = challenge(rival, leader_, pauses_voters, 0);
+  copies.skips = static_cast<std::uint32_t>(rival_returns.size());
+
+  const std::uint32_t writes = pauses_voters ? long_burst_ / 2 : short_burst;
+  Stages stages = joined({settle()}, challenge(rival, leader_, /*pauses_voters=*/false, writes));
+  stages =
+      joined(joined(stages, {rival_leads}), challenge(leader_, rival, pauses_voters, short_burst));
+  stages = joined(joined(stages, {copies}), rival_returns);
+  stages = joined(stages, {elect(rival, leader_), Stage::review()});
+  // Without heartbeats, only the leader has applied its entries.
+  return pauses_voters ? joined(stages, hand_over_to(leader_)) : stages;
+}
+
+/// The leader returns with a repaired log. Then it is in a minority, and gets acknowledgements of
+/// the entries that it has lost.
+Stages Schedules::reinstate() const {
+  const std::string leader = node_name(leader_);
+  const Nodes group = first(minority_);
+  Stage counted = with_burst(leader_, long_burst_ / 2, quiet(cut_off(group)));
+  counted.words += ", and write to the leader " + leader;
+  Stage held = worded("hold the messages to " + leader, counted);
+  held.held = links_of(group, {leader_});
+  Stage others = worded("", cut_off(group));
+  others.held = held.held;
+  others.times_election = true;
+
+  Nodes other_group = all_but(first(order_.size() - minority_ + 1));
+  other_group.push_back(leader_);
+  const Stage alone = with_burst(leader_, 1, quiet(cut_off(other_group)));
+  const Stage late =
+      worded("deliver the held messages to " + leader, delivering(held.held, cut_off(other_group)));
+  return joined(joined({counted, held, others}, hand_over_to(leader_)),
+                joined({alone}, check_minority(late)));
+}
+
+/// Two nodes that don't hear each other wake up with expired timers, and campaign in one term.
+Stages Schedules::race() const {
+  const Nodes rivals{order_[1], order_[2]};
+  Stage alone = worded("cut off the leader " + node_name(leader_), cut_off({leader_}));
+  alone.waits = false;
+  alone.linger = milliseconds{30};  // its last messages arrive
+  return {alone,
+          {.words = "pause the others",
+           .keeps_faults = true,
+           .faults = faults_for(FaultKind::pause, all_but({leader_})),
+           .waits = false,
+           .linger = std::min(timeout_max_, pause_max)},
+          {.words = "resume " + names_of(rivals) + " without a link between them",
+           .keeps_faults = true,
+           .faults = {cut_between(rivals[0], rivals[1])},
+           .resumed = rivals,
+           .waits = false,
+           .linger = milliseconds{20}},
+          {.words = "resume the rest",
+           .keeps_faults = true,
+           .resumed = all_but(first(3)),
+           .apart = {leader_},
+           .linger = milliseconds{500}}};
+}
+
+// --- chance --------------------------------------------------------------------------------------
+
+/// A program without a leader starts a ballot for each request, so it needs no chosen moment, but
+/// many requests for one key.
+Stages Schedules::shuffle(Random& random) const {
+  const Links all = links_of(order_, order_);
+  Stages stages;
+  for (int i = 0; i < shuffle_stages; ++i) {
+    Stage stage{.keeps_keys = true,
+                .waits = false,
+                .linger = random.between(milliseconds{30}, milliseconds{400})};
+    for (const sim::Link& link : all) {
+      if (random.chance(0.4)) {
+        stage.held.push_back(link);
+      }
+      if (random.chance(0.4)) {
+        stage.delivered.push_back(link);
+      }
+    }
+    stages.push_back(std::move(stage));
+  }
+  stages.front().words = "hold and deliver the messages of random links";
+  return joined(stages, overtake(order_.back(), milliseconds{800}));
+}
+
+/// Messages of the old leader, and answers to it, arrive long after the election.
+Stages Schedules::storm() const {
+  const sim::NetworkConfig weather{.delay = {milliseconds{1}, milliseconds{30}},
+                                   .loss = sim::percent(15),
+                                   .late = sim::percent(5),
+                                   .late_by = milliseconds{1500}};
+  Stage alone = worded("cut off the leader " + node_name(leader_) + " too", cut_off({leader_}));
+  alone.keeps_faults = true;
+  alone.writes = Stage::writes_enough;
+  return {{.words = "lose, delay and reorder messages",
+           .faults = {{.kind = FaultKind::storm, .weather = weather}},
+           .linger = milliseconds{800}},
+          alone};
+}
+
+/// A right program may stand still in these, so the stage does not wait.
+Stages Schedules::odd_partition(std::uint64_t turn) const {
+  const std::string leader = node_name(leader_);
+  const std::pair<sim::Shape, std::string> shapes[] = {
+      {sim::Shape::ring, "let each node reach only two neighbours"},
+      {sim::Shape::bridge, "cut the others into halves that only " + leader + " connects"},
+      {sim::Shape::one_way, "let the leader " + leader + " send, but not receive"}};
+  const auto& [shape, words] = shapes[turn % std::size(shapes)];
+  return {{.words = words,
+           .faults = {{.kind = FaultKind::partition,
+                       .who = std::to_string(leader_.value),
+                       .shape = shape}},
+           .waits = false,
+           .linger = milliseconds{1500}}};
+}
+
+// --- kills ---------------------------------------------------------------------------------------
+
+Stages Schedules::kill_leader() const {
+  return {{.words = "kill the leader " + node_name(leader_),
+           .faults = faults_for(FaultKind::crash, {leader_}),
+           .apart = {leader_}}};
+}
+
+Stages Schedules::kill_all() const {
+  return {
+      {.words = "kill all nodes", .faults = faults_for(FaultKind::crash, order_), .waits = false}};
+}
+
+}  // namespace kv::judge
