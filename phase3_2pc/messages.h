@@ -182,7 +182,7 @@ struct Header {
   std::uint64_t clock = 0;
   std::uint64_t list = 0;  // the version of the list: see MemberChanges
   // From feature level 2 on; see SharedRounds:
-  std::uint64_t round = 0;  // the sender's last shared round; 0: it shares none now
+  std::uint64_t round = 0;  // the sender's last shared round; 0: it does not agree to share
   bool has_writes = false;  // of its own clients, so it sends forwards in the next round
 
   static void fields(auto& self, auto& visit) {

@@ -92,12 +92,15 @@ void Participant::start(Instant now) {
 
 /// They hold their locks, so their order makes no difference.
 std::size_t Participant::commit_promised() {
-  const std::size_t promised = held_.size();
-  while (!held_.empty()) {
-    const TxnId txn = held_.begin()->first;
+  std::vector<TxnId> promised;
+  promised.reserve(held_.size());
+  for (const auto& [txn, held] : held_) {
+    promised.push_back(txn);
+  }
+  for (const TxnId& txn : promised) {
     recover_decision(txn, true);
   }
-  return promised;
+  return promised.size();
 }
 
 void Participant::die() {

@@ -63,6 +63,10 @@ void SharedRounds::advance(Instant now, bool may_share, Effects& out) {
     take_step(now, out);
   }
   if (!all_agree_) {
+    if (agrees_ && is_called()) {  // the caller has heard from all that they agree, and waits
+      outbox_.forward_to_all();
+      outbox_.prepare_to_all();
+    }
     begin_step(Step::apart, never);
     round_ = std::max(round_, latest_round_);
     release_prepares(now, out);
@@ -152,7 +156,9 @@ void SharedRounds::release_prepares(Instant now, Effects& out) {
   released_round_ = round_;
   held_bytes_ = 0;
   for (const HeldPrepare& held : std::exchange(held_, {})) {
+    const Peer latest = peers_[held.from];  // the Prepare's header is older
     on_prepare_(now, held.from, held.body, out);
+    peers_[held.from] = latest;
   }
 }
 

@@ -46,7 +46,8 @@ class SharedRounds {
  public:
   /// Of all Prepares that wait. Further ones go to the participant at once.
   static constexpr std::size_t held_bytes_max = 1024 * 1024;
-  /// One short round trip makes a link near for so long. Others may have waited in a queue.
+  /// A link counts as near for this long after one short round trip. Longer ones may include time
+  /// in a queue.
   static constexpr Duration near_for = std::chrono::seconds{3};
 
   /// The parts that it works with; they must outlive it.

@@ -1,4 +1,5 @@
 // SharedRounds under closed-loop clients. The network delivers one message every 10 us.
+#include <algorithm>
 #include <functional>
 
 #include <boost/test/unit_test.hpp>
@@ -154,6 +155,29 @@ BOOST_AUTO_TEST_CASE(a_restarted_replica_joins_the_rounds_without_a_timeout) {
   cluster.pass(std::chrono::seconds{1});
   BOOST_TEST((run_busy_clients(cluster, 5, 600) < step_timeout));
   BOOST_TEST(highest_round(cluster) > before + 5);
+}
+
+BOOST_AUTO_TEST_CASE(a_replica_that_sits_a_round_out_ends_the_callers_wait) {
+  Cluster cluster{5};
+  run_busy_clients(cluster, 5, 300);
+  cluster.pass(step_timeout);
+  const auto tell_round = [&cluster](NodeId from, std::uint64_t round) {
+    const auto last = std::find_if(cluster.sent.rbegin(), cluster.sent.rend(), [&](auto& mail) {
+      return mail.is(MessageKind::prepare, from, {5});
+    });
+    ListMessage<Forward> empty;
+    empty.header = list_in(ByteView{last->message}.substr(1)).value().header;
+    empty.header.round = round;
+    cluster.inject({from, {5}, encode_as(MessageKind::forward, empty)});
+    cluster.deliver_one();
+  };
+  const std::uint64_t next = highest_round(cluster) + 1;
+  tell_round({4}, 0);  // node 5 has not heard yet that node 4 agrees again
+  tell_round({1}, next);
+  BOOST_TEST(std::ranges::any_of(cluster.mail(), [next](const Cluster::Mail& mail) {
+    return mail.is(MessageKind::prepare, {5}, {1}) &&
+           list_in(ByteView{mail.message}.substr(1)).value().header.round == next;
+  }));
 }
 
 BOOST_AUTO_TEST_CASE(one_slow_link_keeps_all_coordinators_apart) {
