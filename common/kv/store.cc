@@ -416,7 +416,7 @@ void Store::write(const HashedKey& key, ByteView value, Revision revision) {
       count(key, old, false);
       count(key, value, true);
     } else {
-      totals_.used_bytes += value.size() - old.size();
+      totals_.used_bytes += std::uint64_t{value.size()} - old.size();
     }
     subtable.overwrite(slot, value, revision);
   }
