@@ -48,7 +48,7 @@ BOOST_AUTO_TEST_CASE(at_the_first_level_the_leader_only_asks_with_heartbeats) {
   BOOST_TEST(world.group.answer(read) == nullptr);
   world.group.mend_disk(2);
   world.group.settle();
-  BOOST_TEST(world.group.is(read, Status::ok, "1") || world.group.is(read, Status::ok, "2"));
+  BOOST_TEST((world.group.is(read, Status::ok, "1") || world.group.is(read, Status::ok, "2")));
 }
 
 BOOST_FIXTURE_TEST_CASE(a_follower_of_a_later_term_confirms_no_read, WriteOnItsWay) {
