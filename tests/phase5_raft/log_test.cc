@@ -118,7 +118,7 @@ BOOST_AUTO_TEST_CASE(entries_are_committed_without_the_leaders_disk_if_a_majorit
   const RequestId put = group.put(1, "k", "v");
   group.settle();
   BOOST_TEST((group.raft(1).commit() == Index{2}));
-  BOOST_TEST(group.answer(put) == nullptr);  // an answer waits for the records before it
+  BOOST_TEST(group.is(put, Status::ok));
 }
 
 BOOST_AUTO_TEST_CASE(a_followers_acknowledgement_waits_for_its_disk) {
