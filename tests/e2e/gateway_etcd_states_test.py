@@ -76,15 +76,6 @@ def test_cas_stops_at_the_quota_and_deletes_go_on(box):
     becomes_healthy(gateway)
 
 
-def test_a_listing_takes_one_call_if_etcds_version_lists_leases(box):
-    gateway = start_gateway(box, Etcd(box).addresses)
-    assert gateway.ask("PUT k v") == "OK"
-    before, listings = gateway.metrics()["etcd_calls_total"], 200
-    assert all(gateway.redis.dbsize() == 1 for _ in range(listings))
-    eventually(lambda: gateway.metrics()["etcd_calls_total"] >= before + listings)
-    assert gateway.metrics()["etcd_calls_total"] < before + 1.5 * listings  # the probes count too
-
-
 def test_it_is_unhealthy_and_only_reads_while_etcd_is_corrupt(box):
     etcd = Etcd(box)
     gateway = start_gateway(box, etcd.addresses)

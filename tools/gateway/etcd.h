@@ -97,7 +97,6 @@ struct Health {
   bool is_corrupt = false;  // it has raised the alarm CORRUPT
   /// How often another cluster has taken its place, as after a restore from a snapshot.
   std::uint64_t replacements = 0;
-  bool lists_leases = false;  // it is certain that a range of keys only has their leases
 
   bool has_alarm() const { return is_full || is_corrupt; }
 };

@@ -108,7 +108,7 @@ void Gateway::attempt(Place job) {
     job->tries_one_call = false;  // exempt_deletion() needs plain operations
   }
   if (!job->tries_one_call) {
-    job->items.emplace(layout_, now_ms, etcd_.health().lists_leases);
+    job->items.emplace(layout_, now_ms);
     return go_on(job);
   }
   job->step = {.kind = Step::Kind::commit,

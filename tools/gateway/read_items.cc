@@ -136,9 +136,6 @@ Txn ReadItems::wanted() {
             .wants = Op::Wants::keys,
             .limit = is_one_page(list.scan) ? page : listed_keys_max},
            [this, &asked = list](OpResult& result) {
-             if (lists_leases_) {
-               return take_keys(asked, result);
-             }
              asked.page.emplace(std::move(result), revision_);
              return take_page_if_whole(asked);
            });

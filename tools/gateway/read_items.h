@@ -23,9 +23,8 @@ class ReadItems final : public Items {
   /// Of one call, for KEYS and DBSIZE.
   static constexpr std::uint64_t listed_keys_max = 5000;
 
-  /// `layout` must outlive it. `lists_leases` is Health's.
-  ReadItems(const Layout& layout, std::uint64_t now_ms, bool lists_leases = false)
-      : layout_(layout), now_ms_(now_ms), lists_leases_(lists_leases) {}
+  /// `layout` must outlive it.
+  ReadItems(const Layout& layout, std::uint64_t now_ms) : layout_(layout), now_ms_(now_ms) {}
 
   Found find(ByteView key) override;
   void list(const Scan& scan, commands::Budget& budget, Listing& listing) override;
@@ -88,7 +87,6 @@ class ReadItems final : public Items {
 
   const Layout& layout_;
   const std::uint64_t now_ms_;
-  const bool lists_leases_;
   Revision revision_ = 0;
   std::map<Bytes, Entry, std::less<>> entries_;     // by stored key
   std::map<Bytes, std::optional<Revision>> cells_;  // by etcd's key; nothing: not known yet

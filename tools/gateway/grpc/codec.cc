@@ -148,11 +148,6 @@ std::optional<MemberStatus> decode_status(ByteView bytes) try {
                       .leader = number_in(in, 4),
                       .term = number_in(in, 6),
                       .is_learner = number_in(in, 10) != 0};
-  if (pbf_reader field = in; field.next(2, protozero::pbf_wire_type::length_delimited)) {
-    // etcd 3.6 has them too, but during an upgrade its cluster has members of 3.7.
-    const std::string version = field.get_string();
-    status.lists_leases = version.starts_with("3.4.") || version.starts_with("3.5.");
-  }
   while (in.next(8, protozero::pbf_wire_type::length_delimited)) {
     const std::string error = in.get_string();
     status.is_full = status.is_full || error.find("NOSPACE") != std::string::npos;

@@ -17,7 +17,6 @@ struct MemberStatus {
   bool is_learner = false;
   bool is_full = false;
   bool is_corrupt = false;
-  bool lists_leases = false;  // as in Health
 };
 
 Bytes encode_txn(const Txn& txn);

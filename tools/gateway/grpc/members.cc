@@ -148,12 +148,10 @@ void Members::judge_health() {
   health_.why_out = why_out();
   health_.is_full = false;
   health_.is_corrupt = false;
-  health_.lists_leases = false;
   for (const Member& member : members_) {
     if (member.trouble.empty() && health_.why_out.empty()) {
       health_.is_full = health_.is_full || member.status.is_full;
       health_.is_corrupt = health_.is_corrupt || member.status.is_corrupt;
-      health_.lists_leases = health_.lists_leases || member.status.lists_leases;
       if (cluster_ != 0 && cluster_ != member.cluster) {
         note_replacement();
       }
