@@ -131,8 +131,20 @@ Request* Clients::begin_probe(Duration now, NodeId node) {
 }
 
 Request* Clients::begin_read(Duration now, NodeId node) {
-  const std::uint64_t key = written_.empty() ? first_key_ : written_.back();
-  return begin_once(now, node, {.verb = Verb::get, .key = std::to_string(key)});
+  return begin_once(now, node, {.verb = Verb::get, .key = latest_key()});
+}
+
+Request* Clients::begin_swap(Duration now, NodeId node) {
+  const auto seen = last_seen_.find(latest_key());
+  return begin_once(now, node,
+                    {.verb = Verb::compare_and_set,
+                     .key = latest_key(),
+                     .value = std::to_string(first_value + values_++),
+                     .expected = seen == last_seen_.end() ? "0" : seen->second});
+}
+
+std::string Clients::latest_key() const {
+  return std::to_string(written_.empty() ? first_key_ : written_.back());
 }
 
 Request* Clients::begin_once(Duration now, NodeId node, sim::Operation operation) {

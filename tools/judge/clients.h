@@ -66,6 +66,8 @@ class Clients {
   Request* begin_probe(Duration now, NodeId node);
   /// Of the latest acknowledged write.
   Request* begin_read(Duration now, NodeId node);
+  /// A cas of that write's key, from the last value seen to a new one.
+  Request* begin_swap(Duration now, NodeId node);
 
   /// While it is true, they write the same keys.
   void keep_keys(bool keeps) { keeps_keys_ = keeps; }
@@ -103,6 +105,7 @@ class Clients {
   sim::Operation draw_put();
   std::string take_own_key();
   sim::Operation next_swap();
+  std::string latest_key() const;
   std::uint64_t key_to_read();
   void learn(const sim::Operation& operation);
 

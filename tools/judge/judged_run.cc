@@ -274,7 +274,7 @@ Result<> JudgedRun::route(NodeId from, const maelstrom::Message& message, std::s
                   {from, to},
                   message.has_id ? std::string{line}
                                  : fmt::format(R"({{"id":{},{})", number, line.substr(1))});
-    rounds_.on_sent({from, to}, line);
+    rounds_.on_sent(host::run_now(), {from, to}, line);
     return {};
   }
   const bool is_answer = number_after('c', message.dest).has_value();

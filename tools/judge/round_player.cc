@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/core/quorum.h"
+#include "tools/judge/names.h"
 
 namespace kv::judge {
 namespace {
@@ -17,13 +18,15 @@ struct Pace {
   Duration most;   // no round begins later, so that the run ends within one minute or three
 };
 constexpr Pace paces[] = {{std::chrono::milliseconds{1200}, seconds{40}, seconds{52}},
-                          {std::chrono::milliseconds{1800}, seconds{40}, seconds{155}},
-                          {seconds{5}, seconds{130}, seconds{155}},
+                          {std::chrono::milliseconds{1800}, seconds{40}, seconds{150}},
+                          {seconds{5}, seconds{130}, seconds{150}},
                           {Duration::max(), seconds{130}, Duration::max()}};
 
 constexpr Duration review_least = seconds{1};
 constexpr Duration leaderless_pause_max = seconds{1};
 constexpr Duration probe_pause_least = std::chrono::milliseconds{60};
+constexpr int trickles_per_election = 3;
+constexpr std::uint32_t reads_at_broadcasts_max = 12;
 /// A stage waits for writes so long, or for so many elections if that is longer.
 constexpr Duration stall_least = seconds{3};
 constexpr int elections_per_stall = 6;
@@ -108,6 +111,7 @@ void RoundPlayer::go_on(Instant now, bool nodes_are_ready) {
   if (!is_in_round()) {
     return;
   }
+  trickle(now);
   const Stage& stage = stages_.front();
   if (!has_waited()) {
     return !is_calm(stage) && now - progress_.began > wait_max() ? give_up(now) : probe(now);
@@ -150,6 +154,9 @@ void RoundPlayer::give_up(Instant now) {
     stages_ = {Stage::calm(), Stage::review()};
     return begin_stage(now);
   }
+  if (stages_.front().tests_choice) {
+    rounds_.note_failed_choice();
+  }
   stages_.erase(stages_.begin(), stages_.begin() + stages_.front().skips);
   next_stage(now);
 }
@@ -178,6 +185,9 @@ void RoundPlayer::begin_stage(Instant now) {
   for (const sim::Link& link : stage.held) {
     router_.hold(link);
   }
+  for (const sim::Link& link : stage.dropped) {
+    router_.drop_held(link);
+  }
   router_.deliver_held(stage.delivered);
   clients_.keep_keys(stage.keeps_keys);
   clients_.begin_review(stage.reviews ? stage.keys : 0);
@@ -195,6 +205,19 @@ void RoundPlayer::begin_stage(Instant now) {
   }
   if (stage.gets_read.value != 0) {
     actions_.send({clients_.begin_read(time, stage.gets_read)});
+  }
+  if (stage.gets_swap.value != 0) {
+    actions_.send({clients_.begin_swap(time, stage.gets_swap)});
+  }
+}
+
+void RoundPlayer::trickle(Instant now) {
+  if (now < next_trickle_) {
+    return;
+  }
+  next_trickle_ = now + election() / trickles_per_election;
+  for (const sim::Link& link : stages_.front().trickled) {
+    router_.deliver_oldest(link);
   }
 }
 
@@ -217,7 +240,7 @@ void RoundPlayer::probe(Instant now) {
 
 // --- what the nodes print ------------------------------------------------------------------------
 
-void RoundPlayer::on_sent(sim::Link link, std::string_view line) {
+void RoundPlayer::on_sent(Instant now, sim::Link link, std::string_view line) {
   if (link.from == link.to) {
     return;
   }
@@ -238,6 +261,22 @@ void RoundPlayer::on_sent(sim::Link link, std::string_view line) {
       router_.hold(link);
     }
   }
+  if (stage.reads_at_broadcasts && !is_among(stage.apart, link.from)) {
+    read_at_broadcast(now, link);
+  }
+}
+
+/// Two messages in a row to different nodes count as a broadcast.
+void RoundPlayer::read_at_broadcast(Instant now, sim::Link link) {
+  NodeId& last = progress_.last_receivers[link.from];
+  if (last.value == 0 || last == link.to) {
+    last = link.to;
+    return;
+  }
+  last = {};
+  if (progress_.reads[link.from]++ < reads_at_broadcasts_max) {
+    actions_.send({clients_.begin_read(now - record_.began, link.from)});
+  }
 }
 
 void RoundPlayer::on_answer(Instant now, const Request& request) {
@@ -249,6 +288,9 @@ void RoundPlayer::on_answer(Instant now, const Request& request) {
   if (request.node == burst_node_ && called >= burst_began_) {
     burst_has_succeeded_ = true;
     if (request.node == stage.acknowledger) {
+      if (stages_.size() > 1 && !stages_[1].words.empty()) {
+        stages_[1].words += "; " + node_name(request.node) + " has just acknowledged a write";
+      }
       return next_stage(now);
     }
   }

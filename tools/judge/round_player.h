@@ -41,7 +41,7 @@ class RoundPlayer {
   /// Call it often. A stage does not end while a node starts.
   void go_on(Instant now, bool nodes_are_ready);
   /// Call it after the router has got the message.
-  void on_sent(sim::Link link, std::string_view line);
+  void on_sent(Instant now, sim::Link link, std::string_view line);
   void on_answer(Instant now, const Request& request);
   /// Ends the round, except for the faults that `strike` has begun.
   void stop();
@@ -66,6 +66,8 @@ class RoundPlayer {
     std::uint32_t writes = 0;
     std::map<NodeId, std::set<NodeId>> reached{};  // by each broadcaster
     std::set<NodeId> copies{};                     // of the replicator's value
+    std::map<NodeId, NodeId> last_receivers{};     // since each node's latest read
+    std::map<NodeId, std::uint32_t> reads{};       // that its broadcasts have got it
   };
 
   Duration election() const;
@@ -76,6 +78,8 @@ class RoundPlayer {
   void next_stage(Instant now);
   void begin_stage(Instant now);
   void probe(Instant now);
+  void trickle(Instant now);
+  void read_at_broadcast(Instant now, sim::Link link);
 
   Rounds rounds_;
   const std::uint32_t nodes_;
@@ -88,6 +92,7 @@ class RoundPlayer {
   Progress progress_;
   std::size_t played_ = 0;
   std::vector<NodeId> apart_;  // of the latest stage
+  Instant next_trickle_{};
   Instant burst_began_{};
   NodeId burst_node_;
   bool burst_has_succeeded_ = false;                     // or a later write to that node

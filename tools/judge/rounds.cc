@@ -4,12 +4,15 @@
 #include <initializer_list>
 #include <utility>
 
-#include "tools/judge/schedules.h"
+#include "tools/judge/schedules/duels.h"
+#include "tools/judge/schedules/schedules.h"
 
 namespace kv::judge {
 namespace {
 
 constexpr std::uint32_t nodes_with_a_minority_least = 3;
+/// Short, so that a duel ends before the program's own timeouts.
+constexpr Duration duel_step = std::chrono::milliseconds{20};
 
 }  // namespace
 
@@ -20,10 +23,12 @@ Rounds::Rounds(std::uint32_t nodes, bool kills, Random random)
       {Kind::kill_all},
       std::vector(nodes - 1, Kind::minority),  // with each follower
       {Kind::pause, Kind::laggards, Kind::shift, Kind::shift, Kind::shift, Kind::shift},
-      {Kind::late_acknowledgements, Kind::rivals, Kind::kill_leader},
+      {Kind::late_acknowledgements, Kind::succession, Kind::rivals, Kind::late_rival},
+      {Kind::kill_leader},
       // After figure 8, only the leader has a right store. The next round deposes it.
       {Kind::figure_8, Kind::late_appends, Kind::late_votes, Kind::reinstate, Kind::late_forwards},
-      {Kind::storm, Kind::rivals, Kind::figure_8, Kind::shuffle, Kind::race, Kind::odd_partition}};
+      {Kind::storm, Kind::figure_8, Kind::shuffle, Kind::race, Kind::odd_partition},
+      {Kind::succession}};
   for (const std::vector<Kind>& part : parts) {
     plan_.insert(plan_.end(), part.begin(), part.end());
   }
@@ -38,8 +43,10 @@ std::vector<Stage> Rounds::next(NodeId leader, Duration election, bool is_leader
     return std::ranges::count(some, latest_) > 0;
   };
   latest_ = plan_[played_ % kinds()];
-  if (is_leaderless && is_one_of({Kind::figure_8, Kind::reinstate, Kind::race})) {
+  if (is_leaderless && is_one_of({Kind::reinstate, Kind::race})) {
     latest_ = Kind::shuffle;
+  } else if (is_leaderless && is_one_of({Kind::succession, Kind::late_rival, Kind::figure_8})) {
+    latest_ = Kind::duels;
   }
   std::vector<Stage> stages = stages_of(latest_, leader, election);
   ++played_;
@@ -65,11 +72,26 @@ std::vector<Stage> Rounds::next(NodeId leader, Duration election, bool is_leader
 }
 
 std::vector<Stage> Rounds::stages_of(Kind kind, NodeId leader, Duration election) {
+  const Schedules schedules{kind == Kind::minority
+                                ? order_by_turn(leader, first_turn_ + turn_of(kind))
+                                : draw_order(leader),
+                            election};
+  const Stages stages = stages_of(kind, leader, schedules);
+  return has_pre_votes_ ? schedules.with_pre_votes(stages) : stages;
+}
+
+/// If the first chosen leader does not lead, the voters may have refused a pre-vote. The next round
+/// tests that guess. In later rounds, a candidate may also fail because of its log.
+void Rounds::note_failed_choice() {
+  if (latest_ == Kind::succession && turn_of(latest_) == 1) {
+    has_pre_votes_ = true;
+  } else if (latest_ == Kind::rivals) {
+    has_pre_votes_ = false;
+  }
+}
+
+std::vector<Stage> Rounds::stages_of(Kind kind, NodeId leader, const Schedules& schedules) {
   const std::uint64_t turn = turn_of(kind);
-  const bool is_odd = turn % 2 == 1;
-  const Schedules schedules{
-      kind == Kind::minority ? order_by_turn(leader, first_turn_ + turn) : draw_order(leader),
-      election};
   switch (kind) {
     case Kind::minority:
       return schedules.minority();
@@ -82,11 +104,17 @@ std::vector<Stage> Rounds::stages_of(Kind kind, NodeId leader, Duration election
     case Kind::late_appends:
       return schedules.late_appends();
     case Kind::rivals:
-      return schedules.rivals(/*one_is_late=*/is_odd);
+      return schedules.rivals();
+    case Kind::late_rival:
+      return schedules.late_rival();
+    case Kind::succession:
+      return schedules.succession();
+    case Kind::duels:
+      return duels(draw_order(leader), duel_step);
     case Kind::late_acknowledgements:
       return schedules.late_acknowledgements();
     case Kind::figure_8:
-      return schedules.figure_8(/*pauses_voters=*/is_odd);
+      return schedules.figure_8(/*pauses_voters=*/turn % 2 == 1);
     case Kind::late_votes:
       return schedules.late_votes();
     case Kind::reinstate:
@@ -124,6 +152,12 @@ std::string_view Rounds::name() const {
     case Kind::rivals:
     case Kind::race:
       return "two candidates at once";
+    case Kind::late_rival:
+      return "a late campaign in the winner's term";
+    case Kind::succession:
+      return "writes to the old and the new leader";
+    case Kind::duels:
+      return "ballots for one key, phase by phase";
     case Kind::late_acknowledgements:
       return "late acknowledgements";
     case Kind::figure_8:

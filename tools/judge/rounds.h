@@ -16,6 +16,8 @@
 
 namespace kv::judge {
 
+class Schedules;
+
 class Rounds {
  public:
   Rounds(std::uint32_t nodes, bool kills, Random random);
@@ -23,10 +25,12 @@ class Rounds {
   static Stage calm() { return Stage::calm(); }
   /// After so many rounds they repeat, with other nodes.
   std::size_t kinds() const { return plan_.size(); }
-  /// `election` is how long the program takes for one. A program without a leader gets random
-  /// faults instead of the rounds that only make leaders take turns.
+  /// `election` is how long the program takes for one. A program without a leader gets duels
+  /// and random faults instead of the rounds that only make leaders take turns.
   std::vector<Stage> next(NodeId leader, Duration election, bool is_leaderless = false);
-  /// What the latest round tries, for people.
+  /// A stage of the latest round that `tests_choice` has waited in vain.
+  void note_failed_choice();
+  /// Of the latest round, as in the table of docs/JUDGE.md.
   std::string_view name() const;
 
  private:
@@ -38,6 +42,9 @@ class Rounds {
     shift,
     late_appends,
     rivals,
+    late_rival,
+    succession,
+    duels,
     late_acknowledgements,
     figure_8,
     late_votes,
@@ -52,6 +59,7 @@ class Rounds {
   };
 
   std::vector<Stage> stages_of(Kind kind, NodeId leader, Duration election);
+  std::vector<Stage> stages_of(Kind kind, NodeId leader, const Schedules& schedules);
   Nodes draw_order(NodeId leader);
   Nodes order_by_turn(NodeId leader, std::uint64_t turn) const;
   std::uint64_t turn_of(Kind kind) const;
@@ -62,7 +70,8 @@ class Rounds {
   std::vector<Kind> plan_;
   std::uint64_t played_ = 0;
   Kind latest_ = Kind::pause;
-  Nodes apart_;  // the minority that the latest round has left cut off
+  bool has_pre_votes_ = false;  // a guess
+  Nodes apart_;                 // the minority that the latest round has left cut off
 };
 
 }  // namespace kv::judge

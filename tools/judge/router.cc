@@ -82,11 +82,27 @@ void Router::deliver_held(const std::vector<sim::Link>& links) {
   }
 }
 
+void Router::deliver_oldest(sim::Link link) {
+  std::vector<Letter>& letters = held_[link];
+  if (letters.empty()) {
+    return;
+  }
+  const Letter letter = std::move(letters.front());
+  letters.erase(letters.begin());
+  under_way_bytes_ -= letter.line.size();
+  arrive_(letter);
+}
+
+void Router::drop_held(sim::Link link) {
+  for (const Letter& letter : held_[link]) {
+    under_way_bytes_ -= letter.line.size();
+  }
+  held_.erase(link);
+}
+
 void Router::drop_held() {
-  for (const auto& [link, letters] : std::exchange(held_, {})) {
-    for (const Letter& letter : letters) {
-      under_way_bytes_ -= letter.line.size();
-    }
+  while (!held_.empty()) {
+    drop_held(held_.begin()->first);
   }
 }
 

@@ -45,6 +45,9 @@ class Router final : public cluster::FaultyLinks {
   void stop_holding() { holding_.clear(); }
   /// They arrive during the call, by their numbers.
   void deliver_held(const std::vector<sim::Link>& links);
+  /// Only the oldest one, if there is any.
+  void deliver_oldest(sim::Link link);
+  void drop_held(sim::Link link);
   void drop_held();
   /// The node's messages that are under way are lost. Held ones stay.
   void recall(NodeId from);

@@ -26,6 +26,8 @@ struct Stage {
   NodeId recalled{};                   // its messages that are under way are lost
   std::vector<sim::Link> held{};       // their messages wait, even if the link is cut
   std::vector<sim::Link> delivered{};  // what waits there arrives now, the oldest first
+  std::vector<sim::Link> dropped{};    // what waits there is lost
+  std::vector<sim::Link> trickled{};   // one held message arrives, three times an election
 
   // The load:
   bool is_quiet = false;    // the clients begin no requests
@@ -33,6 +35,10 @@ struct Stage {
   NodeId gets_burst{};      // see Clients::begin_burst()
   std::uint32_t burst_writes = 1;
   NodeId gets_read{};  // of the latest acknowledged write
+  NodeId gets_swap{};  // a cas that replaces that write
+  /// A node that is not `apart` gets such a read when it has sent to several others, a few times.
+  /// So a new leader has one before its first entry commits.
+  bool reads_at_broadcasts = false;
 
   // It waits for all of these, and then it lingers:
   /// For `writes` new writes that no node of `apart` has got or answered.
@@ -46,7 +52,7 @@ struct Stage {
   std::vector<NodeId> broadcasters{};
   std::uint32_t broadcasts = 0;
   /// Until this node, which has got the latest burst, has acknowledged a write since. The next
-  /// stage begins before any other message moves.
+  /// stage begins before any other message moves, and its words say so.
   NodeId acknowledger{};
   /// Until it has sent the first value of its latest burst to enough nodes for a majority.
   NodeId replicator{};
@@ -56,10 +62,12 @@ struct Stage {
   /// Then a stage that `waits` ends its round. Any other goes on, without the next `skips` stages.
   Duration wait_max = std::chrono::seconds{13};
   std::uint32_t skips = 0;
-  bool times_election = false;  // its first write shows how long an ordinary election takes
+  bool awaits_campaign = false;  // of the broadcasters, which the round wants to elect
+  bool tests_choice = false;     // if it waits in vain, the judge has failed to choose a leader
+  bool times_election = false;   // its first write shows how long an ordinary election takes
 
   /// It ends all faults, and waits for writes.
-  static Stage calm() { return {.words = "all faults end", .writes = 3, .linger = {}}; }
+  static Stage calm() { return {.words = "heal everything, and go on", .writes = 3, .linger = {}}; }
   /// It shows what the leader of the moment has in its store.
   static Stage review() {
     return {.keeps_faults = true,

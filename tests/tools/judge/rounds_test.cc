@@ -8,6 +8,7 @@
 
 #include "tools/judge/names.h"
 #include "tools/judge/round_player.h"
+#include "tools/judge/schedules/stage_parts.h"
 
 namespace kv::judge {
 BOOST_AUTO_TEST_SUITE(tools_judge_rounds)
@@ -119,7 +120,7 @@ BOOST_FIXTURE_TEST_CASE(a_minority_that_acknowledges_nothing_ends_before_an_elec
   player.begin_round(now);
   BOOST_TEST(player.is_quiet());
   wait(slow_program / 3);
-  BOOST_TEST(stages.back().words == "all faults end");
+  BOOST_TEST(stages.back().words == "heal everything, and go on");
   BOOST_TEST(!player.stands_still(now));
   wait(RoundPlayer::recovery_max);
   BOOST_TEST(player.stands_still(now));
@@ -143,7 +144,7 @@ BOOST_FIXTURE_TEST_CASE(a_stage_waits_for_a_campaign_and_the_next_delivers_it, R
     BOOST_TEST((stages.size() == count && player.is_quiet() && arrived.empty()));
     for (std::uint32_t to = 1; to <= 5; ++to) {
       router.send({to, {candidate, {to}}, node_name(candidate)});
-      player.on_sent({candidate, {to}}, node_name(candidate));
+      player.on_sent(now, {candidate, {to}}, node_name(candidate));
     }
   }
   wait(2 * table_step);
@@ -162,10 +163,92 @@ BOOST_FIXTURE_TEST_CASE(a_leader_is_cut_off_right_after_it_sends_its_old_entry, 
   const std::string entry = "append " + first_of_burst.at(leader);
   for (const std::string& line : {std::string{"heartbeat"}, entry, std::string{"later"}}) {
     router.send({1, {leader, voter}, line});
-    player.on_sent({leader, voter}, line);
+    player.on_sent(now, {leader, voter}, line);
   }
   router.deliver_held({sim::Link{leader, voter}});
   BOOST_TEST((arrived == std::vector<std::string>{"later"}));  // the others are under way
+}
+
+BOOST_FIXTURE_TEST_CASE(a_new_leader_gets_a_few_reads_of_the_last_write_as_it_sends, RoundTable) {
+  play_until([](const Stage& stage) { return stage.reads_at_broadcasts; });
+  const std::vector<NodeId> apart = stages.back().apart;
+  const Nodes majority = without<NodeId>({{1}, {2}, {3}, {4}, {5}}, apart);
+  const auto broadcast = [&](NodeId from) {
+    player.on_sent(now, {from, majority[1]}, "append");
+    player.on_sent(now, {from, majority[2]}, "append");
+  };
+  const std::size_t before = sent.size();
+  broadcast(apart[0]);
+  player.on_sent(now, {majority[1], majority[0]}, "vote");
+  player.on_sent(now, {majority[1], majority[0]}, "acknowledgement");
+  BOOST_TEST(sent.size() == before);
+  broadcast(majority[0]);
+  BOOST_REQUIRE(sent.size() == before + 1);
+  BOOST_TEST((sent.back()->node == majority[0] && sent.back()->operation.verb == Verb::get));
+  for (int i = 0; i < 100; ++i) {
+    broadcast(majority[0]);
+  }
+  BOOST_TEST(sent.size() < before + 20);
+}
+
+BOOST_FIXTURE_TEST_CASE(lagging_voters_get_old_messages_while_two_rivals_time_out, RoundTable) {
+  play_until([](const Stage& stage) { return stage.broadcasts == 2 && !stage.trickled.empty(); });
+  const sim::Link link = stages.back().trickled.front();
+  for (std::uint64_t number = 1; number <= 9; ++number) {
+    router.send({number, link, std::to_string(number)});
+  }
+  wait(slow_program);
+  BOOST_TEST((arrived == std::vector<std::string>{"1", "2", "3"}));
+}
+
+BOOST_FIXTURE_TEST_CASE(the_witness_of_a_succession_misses_the_campaign, RoundTable) {
+  play_until([](const Stage& stage) { return !stage.dropped.empty(); });
+  const Stage elect = stages.back();
+  const NodeId heir = elect.delivered.at(0).from;
+  BOOST_TEST(elect.delivered.size() == 2U);  // a bare majority
+  play_until([](const Stage& stage) { return stage.gets_burst.value != 0; });
+  BOOST_TEST((stages.back().gets_burst == elect.apart.at(0)));  // the old leader writes first
+  play_until([](const Stage& stage) { return stage.reads_at_broadcasts; });
+  const sim::Link late = stages.back().delivered.at(0);
+  BOOST_TEST((late.from == elect.apart.at(0)));
+  BOOST_TEST(std::ranges::count(elect.dropped, sim::Link{heir, late.to}) == 1);
+  BOOST_TEST(stages.back().words.ends_with(node_name(heir) + " has just acknowledged a write"));
+}
+
+BOOST_AUTO_TEST_CASE(rounds_deliver_pre_votes_from_one_failed_choice_until_the_next) {
+  for (const bool fails_again : {false, true}) {
+    Rounds rounds{5, false, Random{1}};
+    const auto next_has_pre_votes = [&rounds] {
+      return std::ranges::any_of(rounds.next({1}, slow_program), [](const Stage& stage) {
+        return stage.awaits_campaign && !stage.delivered.empty();
+      });
+    };
+    while (rounds.name() != "writes to the old and the new leader") {
+      BOOST_REQUIRE(!next_has_pre_votes());
+    }
+    rounds.note_failed_choice();
+    BOOST_TEST(next_has_pre_votes());
+    if (fails_again) {
+      rounds.note_failed_choice();
+    }
+    BOOST_TEST(next_has_pre_votes() == !fails_again);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(the_plan_fits_any_number_of_nodes) {
+  for (std::uint32_t nodes = 1; nodes <= 9; ++nodes) {
+    for (const bool is_leaderless : {false, true}) {
+      Rounds rounds{nodes, true, Random{nodes}};
+      for (std::size_t round = 0; round < rounds.kinds(); ++round) {
+        for (const Stage& stage : rounds.next({nodes}, slow_program, is_leaderless)) {
+          for (const sim::Link& link : joined(stage.held, stage.delivered)) {
+            BOOST_TEST(
+                (link.from != link.to && link.from.value - 1 < nodes && link.to.value - 1 < nodes));
+          }
+        }
+      }
+    }
+  }
 }
 
 BOOST_FIXTURE_TEST_CASE(a_slow_program_gets_all_rounds, RoundTable) {
@@ -182,11 +265,12 @@ BOOST_FIXTURE_TEST_CASE(a_slow_program_gets_all_rounds, RoundTable) {
 BOOST_FIXTURE_TEST_CASE(a_program_without_a_leader_gets_no_figure_8, RoundTable) {
   player.time_first_election(table_step);
   for (std::uint32_t from = 1; from <= 3; ++from) {
-    player.on_sent({{from}, {4}}, "prepare");
-    player.on_sent({{from}, {5}}, "prepare");
+    player.on_sent(now, {{from}, {4}}, "prepare");
+    player.on_sent(now, {{from}, {5}}, "prepare");
   }
   play_until([this](const Stage&) { return player.left_out() == 0; });
   BOOST_TEST(std::ranges::count(stages, NodeId{}, &Stage::replicator) == std::ssize(stages));
+  BOOST_TEST(std::ranges::count(stages, NodeId{}, &Stage::gets_swap) < std::ssize(stages));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -14,16 +14,13 @@
 #include <vector>
 
 #include "common/core/random.h"
-#include "tools/judge/stage.h"
+#include "tools/judge/schedules/stage_parts.h"
 
 namespace kv::judge {
 
 /// A round begins without faults, except shift(). The caller ends its faults.
 class Schedules {
  public:
-  using Nodes = std::vector<NodeId>;
-  using Stages = std::vector<Stage>;
-
   /// `order` has all nodes, the leader first. `election` is how long the program takes for one.
   Schedules(Nodes order, Duration election);
 
@@ -41,7 +38,9 @@ class Schedules {
   Stages late_acknowledgements() const;
   Stages late_votes() const;
   Stages late_forwards() const;
-  Stages rivals(bool one_is_late) const;
+  Stages rivals() const;
+  Stages late_rival() const;
+  Stages succession() const;
   Stages figure_8(bool pauses_voters) const;
   Stages reinstate() const;
   Stages shuffle(Random& random) const;
@@ -49,7 +48,15 @@ class Schedules {
   Stages storm() const;
   Stages odd_partition(std::uint64_t turn) const;
 
+  /// Fits a round to a program whose nodes ask before they campaign (PreVote).
+  Stages with_pre_votes(const Stages& round) const;
+
  private:
+  static constexpr Duration pause_max = std::chrono::seconds{5};
+  /// Lines reach a node's input in this time.
+  static constexpr Duration moment = std::chrono::milliseconds{10};
+  static constexpr std::uint32_t short_burst = 4;
+
   Nodes first(std::size_t count) const;
   Nodes all_but(const Nodes& nodes) const;
   Stage cut_off(const Nodes& group) const;
@@ -59,6 +66,7 @@ class Schedules {
   Stage await_acknowledgement(Stage stage) const;
   Stages challenge(NodeId candidate, NodeId leader, bool pauses_voters, std::uint32_t writes) const;
   Stages hand_over_to(NodeId heir) const;
+  Stages write_to_rivals(Stage before) const;
   Stages overtake(NodeId node, Duration time) const;
   Stages check_minority(Stage stage) const;
   Stages depose(Stage before, Stage after, std::uint32_t writes) const;

@@ -1,4 +1,4 @@
-#include "tools/judge/schedules.h"
+#include "tools/judge/schedules/schedules.h"
 
 #include <algorithm>
 #include <iterator>
@@ -13,79 +13,12 @@ namespace {
 
 using sim::FaultKind;
 using std::chrono::milliseconds;
-using Nodes = Schedules::Nodes;
-using Stages = Schedules::Stages;
-using Links = std::vector<sim::Link>;
 
-constexpr Duration pause_max = std::chrono::seconds{5};
-/// Lines reach a node's input in this time.
-constexpr Duration moment = milliseconds{10};
 /// A program that goes on sooner has no leader. Many writes to one key may livelock it.
 constexpr Duration election_least = milliseconds{100};
-constexpr std::uint32_t short_burst = 4;
 /// Few, so that the log of the majority stays shorter than that of a leader with a long burst.
 constexpr std::uint64_t keys_of_two_shifts = 14;
 constexpr int shuffle_stages = 6;
-
-std::string names_of(Nodes nodes) {
-  std::ranges::sort(nodes);
-  std::string names;
-  for (const NodeId node : nodes) {
-    names += (names.empty() ? "" : ", ") + node_name(node);
-  }
-  return names;
-}
-
-template <class Item>
-std::vector<Item> joined(std::vector<Item> front, const std::vector<Item>& back) {
-  front.insert(front.end(), back.begin(), back.end());
-  return front;
-}
-
-std::vector<sim::Fault> faults_for(FaultKind kind, const Nodes& nodes) {
-  std::vector<sim::Fault> faults;
-  for (const NodeId node : nodes) {
-    faults.push_back({.kind = kind, .who = std::to_string(node.value)});
-  }
-  return faults;
-}
-
-Links links_of(const Nodes& senders, const Nodes& receivers) {
-  Links links;
-  for (const NodeId from : senders) {
-    for (const NodeId to : receivers) {
-      if (from != to) {
-        links.push_back({from, to});
-      }
-    }
-  }
-  return links;
-}
-
-sim::Fault cut_between(NodeId one, NodeId other) {
-  return {
-      .kind = FaultKind::cut, .who = std::to_string(one.value), .to = std::to_string(other.value)};
-}
-
-sim::Fault partition_into(std::vector<Nodes> groups) {
-  return {.kind = FaultKind::partition, .groups = std::move(groups)};
-}
-
-Stage worded(std::string words, Stage stage) {
-  stage.words = std::move(words);
-  return stage;
-}
-
-Stage with_burst(NodeId node, std::uint32_t writes, Stage stage) {
-  stage.gets_burst = node;
-  stage.burst_writes = writes;
-  return stage;
-}
-
-Stage delivering(Links links, Stage stage) {
-  stage.delivered = std::move(links);
-  return stage;
-}
 
 }  // namespace
 
@@ -106,15 +39,13 @@ Nodes Schedules::first(std::size_t count) const {
 }
 
 Nodes Schedules::all_but(const Nodes& nodes) const {
-  Nodes others;
-  std::ranges::copy_if(order_, std::back_inserter(others),
-                       [&nodes](NodeId node) { return std::ranges::count(nodes, node) == 0; });
-  return others;
+  return without(order_, nodes);
 }
 
 /// Until the others have gone on.
 Stage Schedules::cut_off(const Nodes& group) const {
   Stage stage{.words = "cut off " + names_of(group), .writes = 1, .apart = group, .linger = {}};
+  stage.words += group.size() > 1 ? " (which hear each other)" : "";
   if (!group.empty() && group.size() < order_.size()) {
     stage.faults.push_back(partition_into({group, all_but(group)}));
   }
@@ -145,6 +76,7 @@ Stage Schedules::await_campaign(const Nodes& candidates) const {
   stage.broadcasts = static_cast<std::uint32_t>(candidates.size());
   stage.wait_max = timeout_max_;
   stage.linger = moment;
+  stage.awaits_campaign = true;
   return stage;
 }
 
@@ -154,40 +86,6 @@ Stage Schedules::await_acknowledgement(Stage stage) const {
   stage.wait_max = glance_;
   stage.linger = {};
   return stage;
-}
-
-/// The candidate's campaign is held while the leader gets writes that it cannot send to anybody.
-/// Paused voters find the campaign in their input when they wake up.
-Stages Schedules::challenge(NodeId candidate, NodeId leader, bool pauses_voters,
-                            std::uint32_t writes) const {
-  const Nodes voters = all_but({candidate, leader});
-  Stage campaign = await_campaign({candidate});
-  Stage last = quiet({.faults = {partition_into({voters})}, .held = campaign.held});
-  if (pauses_voters) {
-    campaign.words = "pause " + names_of(voters) + ", " + campaign.words;
-    campaign.faults = joined(last.faults, faults_for(FaultKind::pause, voters));
-    last = quiet({.keeps_faults = true, .delivered = links_of({candidate}, voters)});
-  }
-  if (writes == 0) {
-    last.linger = moment;
-    return {campaign, last};
-  }
-  return {campaign, worded("cut off " + node_name(leader) + ", and write to it",
-                           with_burst(leader, writes, last))};
-}
-
-/// The heir first gets the time to repair its log.
-Stages Schedules::hand_over_to(NodeId heir) const {
-  Stage repair = Stage::calm();
-  repair.writes = 1;
-  Stage rest = settle();
-  rest.linger = glance_;
-  return {repair,
-          rest,
-          await_campaign({heir}),
-          quiet({.words = "deliver the campaign of " + node_name(heir),
-                 .delivered = links_of({heir}, order_)}),
-          {.writes = 1, .linger = {}}};
 }
 
 /// The leader is in a minority, and has a write. A right program does not acknowledge it, and the
@@ -203,7 +101,7 @@ Stages Schedules::check_minority(Stage stage) const {
 /// The leader acknowledges a write, and is cut off before its followers learn of the commit. It
 /// then gets writes that nobody commits. Only one node of the new majority was in the old one.
 Stages Schedules::depose(Stage before, Stage after, std::uint32_t writes) const {
-  after.words += " as soon as the leader " + node_name(leader_) + " acknowledges a write";
+  after.reads_at_broadcasts = true;
   after.recalled = leader_;
   Stage review = Stage::review();
   review.keys = keys_of_two_shifts;
@@ -250,9 +148,12 @@ Stages Schedules::laggards() const {
   campaign.faults = lag.faults;  // they may elect each other
   campaign.held = links_of(behind, all_but(behind));
   campaign.broadcasts = 1;
+  campaign.awaits_campaign = false;  // they are meant to lose
   campaign.linger = round_trip_;
   Stage after = delivering(campaign.held, cut_off(first(minority_)));
   after.words = "deliver that campaign, and " + after.words + " instead";
+  // The reads reach the next leader before its first entry commits, even on a busy machine.
+  after.faults.push_back({.kind = FaultKind::storm, .weather = {.delay = {moment / 2, moment}}});
   // A node that fails to replace a few entries can still lead. With many it may only get stuck.
   return joined({lag, campaign}, depose(quiet(worded("", lag)), after, short_burst));
 }
@@ -313,13 +214,14 @@ Stages Schedules::late_appends() const {
       quiet({.words = "let its later messages overtake them", .gets_burst = leader_}));
   overtake.wait_max = 2 * glance_;
   Stage late = quiet(delivering(appends, cut_off({leader_})));
-  late.words += " as soon as it acknowledges a write, and deliver its held messages";
+  late.words += ", and deliver its held messages";
   late.recalled = leader_;
   Stage read = Stage::review();
   read.faults = {
       {.kind = FaultKind::storm, .weather = {.delay = {round_trip_ / 8, round_trip_ / 4}}}};
   read.words = "slow down all messages, and only read";
   read.keys = 1;
+  read.reads_at_broadcasts = true;
   read.apart = {leader_};
   read.wait_max = std::min(timeout_max_, pause_max);
   return {settle(), hold, overtake, late, read, cut_off({leader_}), Stage::review()};
@@ -365,129 +267,6 @@ Stages Schedules::late_votes() const {
 /// writes of the same keys.
 Stages Schedules::late_forwards() const {
   return overtake(leader_, std::clamp<Duration>(election_, milliseconds{1500}, milliseconds{2500}));
-}
-
-// --- chosen leaders ------------------------------------------------------------------------------
-
-/// Two nodes campaign in one term. Just enough voters hear the first one first, so the second wins
-/// if one of them votes again, or if the first one votes for it too. Both get their votes at once,
-/// unless the second is late: then the voters hear it after the first has won.
-Stages Schedules::rivals(bool one_is_late) const {
-  const NodeId one = order_[1];
-  const NodeId other = order_[2];
-  const Nodes voters = all_but({one, other});
-  const Nodes enough{voters.begin(), voters.end() - static_cast<std::ptrdiff_t>(minority_ - 1)};
-  const Links votes = links_of(order_, {one, other});
-  Stages stages{settle(), await_campaign({one, other})};
-  Stage both = quiet({.faults = {cut_between(one, other)}});
-  if (one_is_late) {
-    stages.push_back(quiet({.words = "deliver the campaign of " + node_name(one),
-                            .faults = {partition_into({all_but({other})})},
-                            .delivered = links_of({one}, voters)}));
-    both.words = "deliver that of " + node_name(other) + ", which does not hear " + node_name(one);
-    both.delivered = links_of({other}, voters);
-  } else {
-    stages.push_back(quiet(
-        {.words = "deliver the campaigns of " + names_of({one, other}) + ", and hold the answers",
-         .held = votes,
-         .delivered = joined(links_of({one}, enough), links_of({other}, all_but(enough)))}));
-    stages.back().linger = moment;
-    stages.push_back(quiet({.held = votes, .delivered = links_of({other}, enough)}));
-    both.words = "deliver the answers, and cut the link between " + names_of({one, other});
-    both.delivered = votes;
-  }
-  return joined(stages, {both,
-                         quiet({.keeps_faults = true, .gets_burst = one}),
-                         quiet({.keeps_faults = true, .gets_burst = other}),
-                         {.keeps_faults = true, .waits = false, .linger = glance_},
-                         Stage::review()});
-}
-
-/// The leader and its rival each have entries that no other node has, the rival's from a later
-/// term. The leader is elected again and copies its entries to a majority. Then the rival is
-/// elected again, and replaces them.
-///
-/// Heartbeats keep the voters from campaigning. But if a new leader appends an entry of its own,
-/// they carry that entry too. For such programs the voters are paused instead.
-Stages Schedules::figure_8(bool pauses_voters) const {
-  const NodeId rival = order_[1];
-  const Nodes voters = all_but({leader_, rival});
-  const auto elect = [this](NodeId node, NodeId deposed) {
-    return worded(
-        "deliver the campaign of " + node_name(node) + ", and cut off " + node_name(deposed),
-        delivering(links_of({node}, order_), cut_off({deposed})));
-  };
-  Stage rival_leads = quiet(elect(rival, leader_));
-  rival_leads.held = pauses_voters ? links_of({rival}, voters) : Links{};
-
-  Stage copies = quiet(elect(leader_, rival));
-  copies.words += pauses_voters ? "; each follower gets only its first old entry" : "";
-  for (const sim::Link& link : links_of(voters, voters)) {
-    if (link.from < link.to) {  // no voter can win
-      copies.faults.push_back(cut_between(link.from, link.to));
-    }
-  }
-  copies.replicator = leader_;
-  copies.stops_replicator = pauses_voters;
-  copies.wait_max = pauses_voters ? timeout_max_ : 2 * glance_;
-  const Stages rival_returns = challenge(rival, leader_, pauses_voters, 0);
-  copies.skips = static_cast<std::uint32_t>(rival_returns.size());
-
-  const std::uint32_t writes = pauses_voters ? long_burst_ / 2 : short_burst;
-  Stages stages = joined({settle()}, challenge(rival, leader_, /*pauses_voters=*/false, writes));
-  stages =
-      joined(joined(stages, {rival_leads}), challenge(leader_, rival, pauses_voters, short_burst));
-  stages = joined(joined(stages, {copies}), rival_returns);
-  stages = joined(stages, {elect(rival, leader_), Stage::review()});
-  // Without heartbeats, only the leader has applied its entries.
-  return pauses_voters ? joined(stages, hand_over_to(leader_)) : stages;
-}
-
-/// The leader returns with a repaired log. Then it is in a minority, and gets acknowledgements of
-/// the entries that it has lost.
-Stages Schedules::reinstate() const {
-  const std::string leader = node_name(leader_);
-  const Nodes group = first(minority_);
-  Stage counted = with_burst(leader_, long_burst_ / 2, quiet(cut_off(group)));
-  counted.words += ", and write to the leader " + leader;
-  Stage held = worded("hold the messages to " + leader, counted);
-  held.held = links_of(group, {leader_});
-  Stage others = worded("", cut_off(group));
-  others.held = held.held;
-  others.times_election = true;
-
-  Nodes other_group = all_but(first(order_.size() - minority_ + 1));
-  other_group.push_back(leader_);
-  const Stage alone = with_burst(leader_, 1, quiet(cut_off(other_group)));
-  const Stage late =
-      worded("deliver the held messages to " + leader, delivering(held.held, cut_off(other_group)));
-  return joined(joined({counted, held, others}, hand_over_to(leader_)),
-                joined({alone}, check_minority(late)));
-}
-
-/// Two nodes that don't hear each other wake up with expired timers, and campaign in one term.
-Stages Schedules::race() const {
-  const Nodes rivals{order_[1], order_[2]};
-  Stage alone = worded("cut off the leader " + node_name(leader_), cut_off({leader_}));
-  alone.waits = false;
-  alone.linger = milliseconds{30};  // its last messages arrive
-  return {alone,
-          {.words = "pause the others",
-           .keeps_faults = true,
-           .faults = faults_for(FaultKind::pause, all_but({leader_})),
-           .waits = false,
-           .linger = std::min(timeout_max_, pause_max)},
-          {.words = "resume " + names_of(rivals) + " without a link between them",
-           .keeps_faults = true,
-           .faults = {cut_between(rivals[0], rivals[1])},
-           .resumed = rivals,
-           .waits = false,
-           .linger = milliseconds{20}},
-          {.words = "resume the rest",
-           .keeps_faults = true,
-           .resumed = all_but(first(3)),
-           .apart = {leader_},
-           .linger = milliseconds{500}}};
 }
 
 // --- chance --------------------------------------------------------------------------------------

@@ -1,0 +1,276 @@
+// The schedules in which the judge chooses the next leader.
+#include <algorithm>
+#include <utility>
+
+#include "tools/judge/schedules/schedules.h"
+
+namespace kv::judge {
+namespace {
+
+/// Their messages last for the longest election timeout, and some are left.
+constexpr std::size_t trickled_writes = 9;
+
+}  // namespace
+
+/// The candidate's campaign is held while the leader gets writes that it cannot send to anybody.
+/// Paused voters find the campaign in their input when they wake up.
+Stages Schedules::challenge(NodeId candidate, NodeId leader, bool pauses_voters,
+                            std::uint32_t writes) const {
+  const Nodes voters = all_but({candidate, leader});
+  Stage campaign = await_campaign({candidate});
+  Stage last = quiet({.faults = cuts_among(order_), .held = campaign.held});
+  if (pauses_voters) {
+    campaign.words = "pause " + names_of(voters) + ", " + campaign.words;
+    campaign.faults = joined({partition_into({voters})}, faults_for(sim::FaultKind::pause, voters));
+    last = quiet({.keeps_faults = true, .delivered = links_of({candidate}, voters)});
+  }
+  if (writes == 0) {
+    last.linger = moment;
+    return {campaign, last};
+  }
+  return {campaign, worded("cut off " + node_name(leader) + ", and write to it",
+                           with_burst(leader, writes, last))};
+}
+
+/// The heir first gets the time to repair its log.
+Stages Schedules::hand_over_to(NodeId heir) const {
+  Stage repair = Stage::calm();
+  repair.writes = 1;
+  Stage rest = settle();
+  rest.linger = glance_;
+  return {repair,
+          rest,
+          await_campaign({heir}),
+          quiet({.words = "deliver the campaign of " + node_name(heir),
+                 .delivered = links_of({heir}, order_)}),
+          {.writes = 1, .linger = {}}};
+}
+
+/// Two leaders of one term each get a write.
+Stages Schedules::write_to_rivals(Stage before) const {
+  before.faults = {cut_between(order_[1], order_[2])};
+  return {quiet(std::move(before)),
+          quiet({.keeps_faults = true, .gets_burst = order_[1]}),
+          quiet({.keeps_faults = true, .gets_burst = order_[2]}),
+          {.keeps_faults = true, .waits = false, .linger = glance_},
+          Stage::review()};
+}
+
+/// Two nodes campaign in one term. Just enough voters hear the first one first, so the second wins
+/// if one of them votes again, or if the first one votes for it too. Both get their votes at once.
+Stages Schedules::rivals() const {
+  const NodeId one = order_[1];
+  const NodeId other = order_[2];
+  const std::string names = names_of({one, other});
+  const Nodes voters = all_but({one, other});
+  const Nodes enough{voters.begin(), voters.end() - static_cast<std::ptrdiff_t>(minority_ - 1)};
+  const Links votes = links_of(order_, {one, other});
+  Stage both =
+      quiet({.words = "deliver the campaigns of " + names + ", and hold the answers",
+             .held = votes,
+             .delivered = joined(links_of({one}, enough), links_of({other}, all_but(enough)))});
+  both.linger = moment;
+  return joined({settle(), await_campaign({one, other}), both,
+                 quiet({.held = votes, .delivered = links_of({other}, enough)})},
+                write_to_rivals({.words = "deliver the answers, and cut the link between " + names,
+                                 .delivered = votes}));
+}
+
+/// Two nodes campaign in one term. The voters hear the loser right after the winner's first
+/// message. They have missed writes, so they refuse the winner's entries, and the loser's log is
+/// still good enough for them. Old messages of the leader keep them from campaigning until then.
+Stages Schedules::late_rival() const {
+  const NodeId winner = order_[1];
+  const NodeId loser = order_[2];
+  const Nodes voters = all_but({winner, loser});
+  const Nodes behind = all_but(first(std::max<std::size_t>(3, order_.size() - minority_)));
+  const Links slow = links_of({leader_}, behind);
+  Stage write = quiet({.held = slow, .trickled = slow, .gets_burst = leader_});
+  write.linger = round_trip_ / 2;
+  Stages stages(behind.empty() ? 0 : trickled_writes, write);
+  if (!stages.empty()) {
+    stages.front().words = "let " + names_of(behind) + " fall behind the leader";
+  }
+  Stage campaigns = await_campaign({winner, loser});
+  campaigns.held = joined(campaigns.held, slow);
+  campaigns.trickled = slow;
+
+  const Links appends = links_of({winner}, voters);
+  const Stage wins{.words = "deliver the campaign of " + node_name(winner),
+                   .faults = {partition_into({all_but({loser})})},
+                   .held = appends,
+                   .delivered = appends,
+                   .is_quiet = true,
+                   .waits = false,
+                   .broadcasters = {winner},
+                   .broadcasts = 1,
+                   .linger = moment,
+                   .wait_max = glance_};
+  Stage greets = quiet({.keeps_faults = true, .held = appends, .delivered = appends});
+  greets.linger = moment;
+  const Stage late = quiet({.words = "deliver its first messages, and then the campaign of " +
+                                     node_name(loser) + ", which does not hear it",
+                            .faults = {cut_between(winner, loser)},
+                            .held = appends,
+                            .delivered = links_of({loser}, voters)});
+  stages = joined(joined({settle()}, stages), {campaigns, wins, greets, late});
+  return joined(stages, write_to_rivals({.delivered = appends}));
+}
+
+/// The old leader writes when just enough voters have promised to follow an heir, and have got
+/// nothing else from it. One more node, the witness, misses the campaign. It accepts the heir's
+/// write, and then gets the old leader's. Only the witness brings the heir's write into the next
+/// majority.
+Stages Schedules::succession() const {
+  const NodeId heir = order_[1];
+  const Nodes voters = without(first(order_.size() - minority_ + 1), {leader_, heir});
+  const NodeId witness = all_but(joined(voters, {heir})).back();
+  const Links from_heir = links_of({heir}, order_);
+  const Links to_witness = links_of({leader_}, {witness});
+
+  Stage elect = quiet(delivering(links_of({heir}, voters), cut_off({leader_})));
+  elect.words = "deliver that campaign only to " + names_of(voters) + ", and " + elect.words;
+  elect.held = from_heir;
+  elect.dropped = links_of({heir}, all_but(voters));
+  // Its first write has a key of its own, so that no later one hides its loss. The others cover the
+  // case that the heir begins with an entry of its own. No refusal deposes it before it has them.
+  const Links answers = links_of(voters, {leader_});
+  Stage old_write = quiet({.words = "write to the old leader " + node_name(leader_) +
+                                    ", which reaches only " + names_of(voters),
+                           .faults = {partition_into({joined(voters, {leader_})})},
+                           .held = joined(joined(from_heir, to_witness), answers),
+                           .gets_burst = leader_});
+  old_write.linger = moment;
+  const Stage more =
+      with_burst(leader_, short_burst, quiet({.keeps_faults = true, .held = old_write.held}));
+  const Nodes acceptors = joined(joined({heir}, without(voters, {voters.back()})), {witness});
+  Stage new_write = await_acknowledgement(
+      quiet({.words = "write to " + node_name(heir) + ", which reaches only " +
+                      names_of(without(acceptors, {heir})),
+             .faults = {partition_into({acceptors})},
+             .delivered = joined(links_of({heir}, acceptors), answers),
+             .gets_burst = heir}));
+  new_write.acknowledger = heir;
+  new_write.tests_choice = true;
+  const Nodes apart{acceptors.begin(), acceptors.begin() + static_cast<std::ptrdiff_t>(minority_)};
+  Stage late = delivering(to_witness, cut_off(apart));
+  late.words += ", and deliver the held messages of " + node_name(leader_);
+  late.recalled = heir;
+  late.reads_at_broadcasts = true;
+  Stage review = Stage::review();
+  review.apart = apart;
+  return {settle(), await_campaign({heir}), elect, old_write, more, new_write, late, review};
+}
+
+/// The leader and its rival each have entries that no other node has, the rival's from a later
+/// term. The leader is elected again and copies its entries to a majority. Then the rival is
+/// elected again, and replaces them.
+///
+/// Heartbeats keep the voters from campaigning. But if a new leader appends an entry of its own,
+/// they carry that entry too. For such programs the voters are paused instead.
+Stages Schedules::figure_8(bool pauses_voters) const {
+  const NodeId rival = order_[1];
+  const Nodes voters = all_but({leader_, rival});
+  const auto elect = [this](NodeId node, NodeId deposed) {
+    return worded(
+        "deliver the campaign of " + node_name(node) + ", and cut off " + node_name(deposed),
+        delivering(links_of({node}, order_), cut_off({deposed})));
+  };
+  Stage rival_leads = quiet(elect(rival, leader_));
+  rival_leads.held = pauses_voters ? links_of({rival}, voters) : Links{};
+
+  Stage copies = quiet(elect(leader_, rival));
+  copies.words += pauses_voters ? "; each follower gets only its first old entry" : "";
+  copies.faults = joined(copies.faults, cuts_among(voters));  // no voter can win
+  copies.replicator = leader_;
+  copies.stops_replicator = pauses_voters;
+  copies.wait_max = pauses_voters ? timeout_max_ : 2 * glance_;
+  const Stages rival_returns = challenge(rival, leader_, pauses_voters, 0);
+  copies.skips = static_cast<std::uint32_t>(rival_returns.size());
+
+  const std::uint32_t writes = pauses_voters ? long_burst_ / 2 : short_burst;
+  Stages stages = joined({settle()}, challenge(rival, leader_, /*pauses_voters=*/false, writes));
+  stages =
+      joined(joined(stages, {rival_leads}), challenge(leader_, rival, pauses_voters, short_burst));
+  stages = joined(joined(stages, {copies}), rival_returns);
+  stages = joined(stages, {elect(rival, leader_), Stage::review()});
+  // Without heartbeats, only the leader has applied its entries.
+  return pauses_voters ? joined(stages, hand_over_to(leader_)) : stages;
+}
+
+/// The leader returns with a repaired log. Then it is in a minority, and gets acknowledgements of
+/// the entries that it has lost.
+Stages Schedules::reinstate() const {
+  const std::string leader = node_name(leader_);
+  const Nodes group = first(minority_);
+  Stage counted = with_burst(leader_, long_burst_ / 2, quiet(cut_off(group)));
+  counted.words += ", and write to the leader " + leader;
+  Stage held = worded("hold the messages to " + leader, counted);
+  held.held = links_of(group, {leader_});
+  Stage others = worded("", cut_off(group));
+  others.held = held.held;
+  others.times_election = true;
+
+  Nodes other_group = all_but(first(order_.size() - minority_ + 1));
+  other_group.push_back(leader_);
+  const Stage alone = with_burst(leader_, 1, quiet(cut_off(other_group)));
+  const Stage late =
+      worded("deliver the held messages to " + leader, delivering(held.held, cut_off(other_group)));
+  return joined(joined({counted, held, others}, hand_over_to(leader_)),
+                joined({alone}, check_minority(late)));
+}
+
+/// Two nodes that don't hear each other wake up with expired timers, and campaign in one term.
+Stages Schedules::race() const {
+  const Nodes rivals{order_[1], order_[2]};
+  Stage alone = worded("cut off the leader " + node_name(leader_), cut_off({leader_}));
+  alone.waits = false;
+  alone.linger = std::chrono::milliseconds{30};  // its last messages arrive
+  return {alone,
+          {.words = "pause the others",
+           .keeps_faults = true,
+           .faults = faults_for(sim::FaultKind::pause, all_but({leader_})),
+           .waits = false,
+           .linger = std::min(timeout_max_, pause_max)},
+          {.words = "resume " + names_of(rivals) + " without a link between them",
+           .keeps_faults = true,
+           .faults = {cut_between(rivals[0], rivals[1])},
+           .resumed = rivals,
+           .waits = false,
+           .linger = std::chrono::milliseconds{20}},
+          {.words = "resume the rest",
+           .keeps_faults = true,
+           .resumed = all_but(first(3)),
+           .apart = {leader_},
+           .linger = std::chrono::milliseconds{500}}};
+}
+
+/// A voter refuses while it hears a leader, and a refused pre-vote changes nothing. So all nodes
+/// time out alone. Then the candidates get their pre-votes, and their real campaigns are held.
+Stages Schedules::with_pre_votes(const Stages& round) const {
+  Stages stages;
+  for (auto stage = round.begin(); stage != round.end(); ++stage) {
+    if (!stage->awaits_campaign) {
+      stages.push_back(*stage);
+      stages.back().skips += static_cast<std::uint32_t>(
+          std::count_if(stage + 1, stage + 1 + stage->skips,
+                        [](const Stage& skipped) { return skipped.awaits_campaign; }));
+      continue;
+    }
+    const Nodes& candidates = stage->broadcasters;
+    Stage alone = await_campaign(order_);
+    alone.words = "cut all links, and wait until all nodes time out";
+    alone.held = links_of(candidates, order_);
+    alone.faults = cuts_among(order_);
+    Stage asks = delivering(alone.held, await_campaign(candidates));
+    asks.words = "deliver the pre-votes of " + names_of(candidates) + ", and hold what follows";
+    asks.faults = cuts_among(all_but(candidates));
+    asks.wait_max = glance_;
+    asks.tests_choice = true;
+    stages.push_back(std::move(alone));
+    stages.push_back(std::move(asks));
+  }
+  return stages;
+}
+
+}  // namespace kv::judge
