@@ -17,8 +17,7 @@ STAGES = {
     "encoding": r"kv::wire::Field|kv::(\w+::)+fields$|kv::\w+::(encode|decode|take_entry|read_log_command)",
     "RPC, frames": r"kv::rpc::|boost::asio::detail::(scheduler|epoll_reactor)::run$",
     "journal": r"kv::storage::|kv::host::(Journal|Disk|SystemFile|SyncTimes)",
-    "digest": r"kv::\S*[Dd]igest",
-    "apply": r"kv::(\w*Store|StateMachine|Sessions|Subtable|execute|two_phase::CommittedState)(?!\S*[Dd]igest)"
+    "apply": r"kv::(\w*Store|StateMachine|Sessions|Subtable|execute|two_phase::CommittedState|\S*[Dd]igest)"
              r"|kv::commands::(Workspace|PageTree|SortedSet|Hash)",
     "history of changes": r"kv::(Change(Recorder|Feed)|append_change|change_of)",
 }
@@ -53,7 +52,7 @@ def by_stage(profile: Profile) -> dict[str, float]:
 def _stage_of(function: str) -> str | None:
     name = _qualified_name(function)
     if name.startswith("kv::") and "DigestWriter" in function:  # as the argument of a template
-        return "digest"
+        return "apply"
     return next((stage for stage, pattern in reversed(STAGES.items()) if re.match(pattern, name)), None)
 
 
