@@ -5,7 +5,7 @@ if(mode STREQUAL fuzz)
   set(decoders phase1_sockets/line_conversation.cc phase1_sockets/dialects/open_batch.cc
     phase2_rpc/rpc_frame.cc phase2_rpc/client/client_core.cc phase2_rpc/server/server_core.cc
     tools/copy/resp_client_codec.cc common/sim/checker/edn.cc common/sim/checker/jepsen_history.cc
-    common/wire/journal_format.cc common/wire/backup_format.cc)
+    common/sim/checker/register_values.cc common/wire/journal_format.cc common/wire/backup_format.cc)
   list(TRANSFORM decoders PREPEND ${PROJECT_SOURCE_DIR}/)
   add_library(fuzzed STATIC EXCLUDE_FROM_ALL ${decoders})
   target_link_libraries(fuzzed PUBLIC quintet_lib_commands -fsanitize=fuzzer)
