@@ -147,9 +147,16 @@ def test_a_tool_without_a_wait_takes_a_free_lock_but_passes_no_waiter(box, repli
 def test_the_list_forgets_those_that_gave_up(box, replicas):
     line = Line(box, replicas)
     stays = line.join("tool", "a")
-    for kind in "recipe", "recipe", "tool":
-        line.join(kind, "b").stop(signal.SIGINT)
-    assert len(line.db.get(QUEUE).split()) == 1
+    for _ in range(2):
+        waiter = line.join("recipe", "b")
+        becomes(lambda: len(line.db.get(QUEUE).split()), 2)
+        waiter.stop(signal.SIGINT)
+
+    def listed_after_a_tool():  # the signal can come before the tool has looked at the waiter ahead
+        line.join("tool", "b").stop(signal.SIGINT)
+        return len(line.db.get(QUEUE).split())
+
+    becomes(listed_after_a_tool, 1)
     assert stays.stop(signal.SIGTERM) == -signal.SIGTERM and line.db.keys() == ["job"]
 
 
