@@ -212,7 +212,7 @@ std::optional<ByteView> Workspace::stored_before(ByteView key) {
 }
 
 bool Workspace::has_expired(ByteView stored) {
-  const std::uint64_t ends_ms = ends_ms_of(stored);
+  const std::uint64_t ends_ms = kv::ends_ms_of(stored);
   return ends_ms != 0 && ends_ms <= now_ms();
 }
 
