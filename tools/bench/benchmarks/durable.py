@@ -7,7 +7,6 @@ from concurrent.futures import ThreadPoolExecutor
 
 from .bench import Bench
 from .clusters import Bare, Cluster, DurableRedis, Quintet, QuintetByResp, etcd_cluster, phase_name
-from .processes import WAIT_TIMEOUT_S
 from .redis_load import one_turn
 from .report import at_least, at_most
 from .rounds import Rounds
@@ -15,9 +14,7 @@ from .servers import REDIS, REDIS_TOOLS
 
 CLIENTS = (64, 256)
 DEPTHS = (16, 64)
-FILL_S = 1.5
-GROWTH_VALUE_BYTES = 64 * 1024
-GROWTH_WRITES = 640  # 40 MiB: from then on, the journal's segments have their full length
+FILL_S = 0.5
 MEMORY_LOAD_S = 6
 MEMORY_INTERVAL_S = 0.1
 
@@ -37,9 +34,6 @@ def _beside_bare(bench: Bench) -> None:
     for _ in range(bench.settings.rounds):
         for cluster in clusters:
             with cluster.running():
-                if isinstance(cluster, Quintet):
-                    cluster.load(16, 0, WAIT_TIMEOUT_S, "--no-fill", "--value", GROWTH_VALUE_BYTES,
-                                 "--ops", bench.settings.scaled_count(GROWTH_WRITES))
                 _writes_a_second(cluster, CLIENTS[0], bench.settings.scaled_seconds(FILL_S))
                 rounds.add(cluster.name, {str(clients): _writes_a_second(cluster, clients, bench.settings.seconds,
                                                                          "--no-fill") for clients in CLIENTS})
