@@ -16,7 +16,7 @@ class Duels {
         step_(step),
         one_(order.back()),
         other_(order.front()),
-        quorum_(order.begin(), order.begin() + majority(static_cast<std::uint32_t>(order.size()))),
+        quorum_(order.begin(), order.begin() + static_cast<std::ptrdiff_t>(majority(order.size()))),
         rest_(without(all_, quorum_)) {}
 
   /// Both prepare, and then both ask for acceptance. If they begin at once, their ballots may be
