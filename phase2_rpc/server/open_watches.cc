@@ -98,10 +98,17 @@ void OpenWatches::poll(std::uint64_t number) {
                                          [this, number] { wake(number); });
     deadlines_.emplace(open.until, number);
   }
-  const std::optional<WatchReply> reply =
-      open.is_full && open.is_full() ? WatchReply{.status = Status::unavailable,
-                                                  .why = "too many answers wait for this client"}
-                                     : open.watch->poll(host::run_now() < open.until);
+  const auto is_full = [&open] { return open.is_full && open.is_full(); };
+  std::optional<WatchReply> reply;
+  bool is_refused = is_full();
+  if (!is_refused) {
+    reply = open.watch->poll(host::run_now() < open.until);
+    is_refused = reply && is_full();  // other answers may have come meanwhile
+  }
+  if (is_refused) {
+    reply =
+        WatchReply{.status = Status::unavailable, .why = "too many answers wait for this client"};
+  }
   if (reply) {
     open.done(*reply);
     deadlines_.erase({open.until, number});

@@ -3,6 +3,7 @@
 #include <atomic>
 #include <future>
 #include <memory>
+#include <utility>
 
 #include <boost/test/unit_test.hpp>
 
@@ -54,6 +55,16 @@ BOOST_FIXTURE_TEST_CASE(a_caller_that_reads_no_answers_gets_no_changes, Watching
   auto reply = start(UINT64_MAX, [&is_full] { return is_full.load(); });
   is_full = true;
   put();
+  BOOST_TEST((reply.get().status == Status::unavailable));
+  watches.stop();
+}
+
+BOOST_FIXTURE_TEST_CASE(a_caller_that_becomes_full_during_a_poll_gets_no_changes, WatchingWorld) {
+  bool is_full = false;
+  auto reply = start(UINT64_MAX, [this, &is_full] {
+    put();
+    return std::exchange(is_full, true);
+  });
   BOOST_TEST((reply.get().status == Status::unavailable));
   watches.stop();
 }
