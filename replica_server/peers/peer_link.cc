@@ -124,7 +124,7 @@ void PeerLink::on_dialed(Result<Dialer::Connected> dialed) {
     greeting_since_ = host::run_now();
     core_.emplace(core, greeting_since_);
     stream_.emplace(socket_.native_handle(), options_.tls.get(), host::TlsSide::client,
-                    link_sealed_bytes_max);
+                    link_sealed_bytes_max, place().host);
     write_locked();
   }
   read();

@@ -31,7 +31,7 @@ Result<> RespConnection::open(const host::Endpoint& endpoint, const host::TlsFil
       return Error{"cannot be called: " + context.error().message};
     }
     tls_context_ = *context;
-    tls_ = std::make_unique<host::TlsPipe>(*tls_context_, host::TlsSide::client);
+    tls_ = std::make_unique<host::TlsPipe>(*tls_context_, host::TlsSide::client, endpoint.host);
   }
   host::AddressSearch search{endpoint, SOCK_STREAM};
   search.wait(host::run_now() + timeout_, -1);

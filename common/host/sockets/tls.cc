@@ -102,6 +102,21 @@ bool expect_name(X509_VERIFY_PARAM* rules, const std::string& name) {
          X509_VERIFY_PARAM_set1_host(rules, name.data(), name.size()) == 1;
 }
 
+/// SNI: a proxy in front of several servers chooses by this name. RFC 6066 allows no address there,
+/// and no dot at the end.
+void send_server_name(SSL* connection, std::string_view dialed) {
+  const char* const expected = X509_VERIFY_PARAM_get0_host(SSL_get0_param(connection), 0);
+  std::string name{expected != nullptr ? expected : dialed};
+  if (name.ends_with('.')) {
+    name.pop_back();
+  }
+  const bool is_address = name.find(':') != std::string::npos ||
+                          name.find_first_not_of("0123456789.") == std::string::npos;
+  if (!is_address && name.size() <= TLSEXT_MAXLEN_host_name) {
+    SSL_set_tlsext_host_name(connection, name.c_str());
+  }
+}
+
 /// Asks at the terminal, and notes in `*asked` that this was necessary. In the background it would
 /// be stopped, so it does not ask there.
 int ask_for_passphrase(char* buffer, int size, int writes, void* asked) {
@@ -297,7 +312,11 @@ ssl_st* new_tls_connection(ssl::context& context, std::string_view dialed) {
   const std::shared_ptr<ssl::context> successor = state->successor;
   lock.unlock();
   SSL* const connection = SSL_new((successor ? *successor : context).native_handle());
-  if (connection != nullptr && state->checks_dialed_name && !dialed.empty()) {
+  if (connection == nullptr || dialed.empty()) {
+    return connection;
+  }
+  send_server_name(connection, dialed);
+  if (state->checks_dialed_name) {
     const std::string name{dialed.substr(0, dialed.find('%'))};  // without an IPv6 zone
     if (!expect_name(SSL_get0_param(connection), name)) {
       SSL_set_verify(connection, SSL_VERIFY_PEER, [](int, X509_STORE_CTX*) { return 0; });

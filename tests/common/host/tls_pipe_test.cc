@@ -106,6 +106,24 @@ BOOST_AUTO_TEST_CASE(what_one_side_says_the_other_hears_however_the_network_cuts
   }
 }
 
+BOOST_AUTO_TEST_CASE(a_hello_names_the_host_and_never_an_address) {
+  Certificates certificates;
+  certificates.authority("ours");
+  TlsFiles files = certificates.signed_by("ours", "one");
+  const auto hello_has = [&files](std::string_view dialed, std::string_view name) {
+    const auto context = context_of(files, TlsSide::client);
+    Bytes hello;
+    TlsPipe{*context, TlsSide::client, dialed}.take_output(hello);
+    return hello.find(name) != Bytes::npos;
+  };
+  BOOST_TEST(hello_has("store.test.", "store.test"));
+  BOOST_TEST(!hello_has("store.test.", "store.test."));
+  BOOST_TEST(!hello_has("127.0.0.1", "127.0.0.1"));
+  BOOST_TEST(!hello_has("fe80::1%lo", "fe80::1"));
+  files.name = "expected.test";
+  BOOST_TEST(hello_has("127.0.0.1", "expected.test"));
+}
+
 BOOST_AUTO_TEST_CASE(a_byte_that_was_changed_on_the_way_ends_the_conversation) {
   Certificates certificates;
   certificates.authority("ours");
