@@ -214,6 +214,16 @@ std::string_view Console::why_no_command(std::string_view line, wire::LineReques
     return "an ID is not yours to choose here: each operation gets its own";
   }
   wire::parse_line(with_protocol_verb(line), request);
+  if (request.kind == Kind::malformed) {  // in a valid line, each tab is part of a value
+    const std::optional<std::string> with_blanks = with_blanks_for_tabs(line);
+    if (!with_blanks) {
+      return "a key can't have blanks: write my_key";
+    }
+    wire::parse_line(with_protocol_verb(*with_blanks), request);
+  }
+  if (terminal_.is_typed() && has_quoted_key_with_blank(line)) {
+    return "a key can't have blanks, even in quotes: write my_key. A value needs no quotes";
+  }
   if (request.kind == Kind::exit) {
     return {};
   }

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "common/core/utf8.h"
 
@@ -42,6 +43,16 @@ void append_reason(std::string& text, std::string_view word, std::string_view wh
 }
 
 constexpr std::string_view blanks = " \t";
+
+/// Where the word at `begin` ends.
+std::size_t word_end(std::string_view line, std::size_t begin = 0) {
+  return std::min(line.find_first_of(blanks, begin), line.size());
+}
+
+/// Where the last word before the key ends.
+std::size_t end_before_key(std::string_view line) {
+  return begins_with_word(line, "putfor") ? word_end(line, word_end(line) + 1) : word_end(line);
+}
 
 }  // namespace
 
@@ -122,24 +133,52 @@ std::string_view without_stray_blanks(std::string_view line) {
   }
   const std::size_t begin = std::min(line.find_first_not_of(blanks), line.size());
   line.remove_prefix(begin);
-  if (begins_with_word(line, "put") && line.find(' ') != std::string_view::npos) {
+  if (begins_with_word(line, "put")) {
     return line;
   }
   return line.substr(0, line.find_last_not_of(blanks) + 1);  // npos + 1 is 0: only blanks
 }
 
 bool begins_with_word(std::string_view line, std::string_view word) {
-  return std::ranges::equal(line.substr(0, line.find(' ')), word, [](char typed, char letter) {
+  return std::ranges::equal(line.substr(0, word_end(line)), word, [](char typed, char letter) {
     return typed == letter || typed == letter - 'a' + 'A';
   });
 }
 
 std::string with_protocol_verb(std::string_view line) {
-  const std::string rest{line.substr(std::min(line.find(' '), line.size()))};
+  const std::string rest{line.substr(word_end(line))};
   if (begins_with_word(line, "del")) {
     return "DELETE" + rest;
   }
   return begins_with_word(line, "quit") ? "EXIT" + rest : std::string{line};
+}
+
+std::optional<std::string> with_blanks_for_tabs(std::string_view line) {
+  std::string words{line};
+  const std::size_t before_key = end_before_key(line);
+  const std::size_t key_end = word_end(line, before_key + 1);
+  const std::string_view rest = line.substr(key_end);
+  if (rest.starts_with(' ') && line[before_key] == '\t' &&
+      rest.find('\t') != std::string_view::npos) {
+    return std::nullopt;
+  }
+  if (begins_with_word(line, "put") || begins_with_word(line, "putfor")) {
+    words = line.substr(0, key_end + 1);
+  }
+  std::ranges::replace(words, '\t', ' ');
+  return words.append(line.substr(words.size()));
+}
+
+bool has_quoted_key_with_blank(std::string_view line) {
+  line.remove_prefix(std::min(end_before_key(line) + 1, line.size()));
+  using Quotes = std::pair<std::string_view, std::string_view>;
+  for (const auto& [opening, closing] : {Quotes{"\"", "\""}, Quotes{"'", "'"}, Quotes{"“", "”"}}) {
+    if (line.starts_with(opening)) {
+      const std::size_t end = line.find(closing, opening.size());
+      return end != std::string_view::npos && end > word_end(line);
+    }
+  }
+  return false;
 }
 
 }  // namespace kv::client

@@ -4,6 +4,7 @@
 // \xNN, since keys and values come from other people.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -34,6 +35,13 @@ bool begins_with_word(std::string_view line, std::string_view word);
 
 /// Replaces the prompt's own verbs by those of the line protocol: DEL by DELETE, QUIT by EXIT.
 std::string with_protocol_verb(std::string_view line);
+
+/// Replaces the tabs between the words of a line by blanks. Those within a PUT's value stay.
+/// Nothing if tabs enclose a key with a blank, which would otherwise be cut there.
+std::optional<std::string> with_blanks_for_tabs(std::string_view line);
+
+/// Whether the line's key is in quotes and has a blank, as in `PUT "my key" v`.
+bool has_quoted_key_with_blank(std::string_view line);
 
 /// What HELP prints.
 inline constexpr std::string_view help_text =

@@ -145,6 +145,39 @@ BOOST_AUTO_TEST_CASE(typed_lines_become_operations_until_exit) {
   BOOST_TEST(world.events.count("event=stop reason=exit operations=5 answered=5") == 1U);
 }
 
+BOOST_AUTO_TEST_CASE(tabs_part_the_words_and_stay_within_a_value) {
+  World world;
+  world.terminal.lines = {
+      "PUT\ta\tone two\t3\r", "put b\t2", "PUT\tc 3", "PUT d \t4",    "PUT\te\t",
+      "PUTFOR\t500\tf\t6\t6", "PUT g 7",  "del\tg",   "CAS\ta\tx\ty", "CAS a x\ty z"};
+  BOOST_TEST(world.console().run());
+  const std::map<std::string, std::string> stored{{"a", "one two\t3"}, {"b", "2"}, {"c", "3"},
+                                                  {"d", "\t4"},        {"e", ""},  {"f", "6\t6"}};
+  BOOST_TEST((world.transport.store == stored));
+  BOOST_TEST(world.transport.commands.at(8).expected == "x");
+  BOOST_TEST(world.transport.commands.at(9).expected == "x\ty");
+}
+
+BOOST_AUTO_TEST_CASE(a_key_between_tabs_is_not_cut_at_its_blank) {
+  World world;
+  world.terminal.lines = {"PUT\tmy key\tv", "CAS\tmy key\tx", "CAS\tk\tx y\tz", "GET\tmy key"};
+  world.console().run();
+  BOOST_TEST(world.transport.commands.empty());
+  BOOST_TEST(world.terminal.shows("line 1 not sent: a key can't have blanks"));
+}
+
+BOOST_AUTO_TEST_CASE(a_quoted_key_with_a_blank_gets_advice_only_at_a_terminal) {
+  for (const bool typed : {false, true}) {
+    World world;
+    world.terminal.typed = typed;
+    world.terminal.lines = {"PUT \"my key\" v", "PUT 'my key' v", "PUT k \"a b\"", "PUT 'tis true"};
+    BOOST_TEST(world.console().run());
+    BOOST_TEST(world.transport.store.size() == (typed ? 2U : 4U));
+    BOOST_TEST(world.transport.store.at("k") == "\"a b\"");
+    BOOST_TEST(world.terminal.shows("even in quotes") == typed);
+  }
+}
+
 BOOST_AUTO_TEST_CASE(the_end_of_the_input_is_an_exit) {
   World world;
   world.terminal.lines = {"GET a"};
