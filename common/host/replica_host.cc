@@ -3,6 +3,7 @@
 #include <functional>
 #include <utility>
 
+#include "common/host/disk/file_system_errors.h"
 #include "common/host/process/start_failure.h"
 #include "common/host/process/thread_name.h"
 #include "common/host/replica_host_driver.h"
@@ -88,7 +89,8 @@ Result<> ReplicaHost::Driver::open_directory(Disk& disk) {
                                      .on_rest = [this] { on_progress(); },
                                      .fatal = std::bind_front(&Driver::fail, this)});
   if (!opened) {
-    return opened.error();
+    const Result<> locks = ensure_locks_work(options_.directory + "/lock");
+    return locks ? opened.error() : locks.error();
   }
   journal_ = std::move(*opened);
   if (auto claimed = claim_directory(disk, options_.directory, options_.claims); !claimed) {

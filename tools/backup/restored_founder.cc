@@ -9,6 +9,7 @@
 #include <system_error>
 
 #include "common/host/disk/directory_owner.h"
+#include "common/host/disk/file_system_errors.h"
 #include "common/host/process/server_process.h"
 #include "common/storage/journal_files.h"
 #include "common/storage/snapshot_files.h"
@@ -185,7 +186,9 @@ Result<> restore_founder(const std::string& path, const wire::BackupSummary& bac
   const bool makes_lock = !std::filesystem::exists(directory + "/lock", unknown);
   const std::unique_ptr<host::DirectoryLock> lock = host::SystemDisk{}.lock(directory + "/lock");
   if (!lock) {
-    return Error{directory + " is in use by another process, or cannot be written"};
+    const Result<> locks = host::ensure_locks_work(directory + "/lock");
+    return locks ? Error{directory + " is in use by another process, or cannot be written"}
+                 : locks.error();
   }
   if (Result<> still_empty = refuse_data(disk, directory); !still_empty) {
     return still_empty;

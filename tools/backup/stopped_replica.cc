@@ -14,6 +14,7 @@
 
 #include "common/host/clock.h"
 #include "common/host/disk/directory_owner.h"
+#include "common/host/disk/file_system_errors.h"
 #include "common/host/process/descriptor.h"
 #include "common/kv/members/member_rules.h"
 #include "common/storage/journal_files.h"
@@ -57,7 +58,7 @@ Result<host::Descriptor> lock_unchanged(const std::string& directory) {
   if (lock.open() ? ::flock(lock.number(), LOCK_SH | LOCK_NB) == 0 : errno == ENOENT) {
     return lock;
   }
-  const std::error_code error{errno, std::generic_category()};
+  const std::error_code error = host::lock_error(errno);
   if (error == std::errc::operation_would_block) {
     return Error{directory + " is in use: stop its replica, or take the backup with --servers"};
   }

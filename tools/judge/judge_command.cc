@@ -12,6 +12,7 @@
 #include <span>
 #include <variant>
 
+#include "common/host/disk/file_system_errors.h"
 #include "common/host/disk/whole_file.h"
 #include "common/host/flags.h"
 #include "common/host/process/server_process.h"
@@ -112,7 +113,10 @@ Result<host::Descriptor> claim_folder(const fs::path& dir) {
     return Error{dir.string() + ": " + (failure ? failure.message() : std::strerror(errno))};
   }
   if (::flock(lock.number(), LOCK_EX | LOCK_NB) != 0) {
-    return Error{"another judge runs in " + dir.string() + ": give another --dir"};
+    const std::error_code error = host::lock_error(errno);
+    return Error{error == std::errc::operation_would_block
+                     ? "another judge runs in " + dir.string() + ": give another --dir"
+                     : dir.string() + ": " + error.message()};
   }
   std::vector<std::string> names{"data",          "cluster.log",
                                  "history.jsonl", "messages.txt",

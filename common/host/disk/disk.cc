@@ -15,6 +15,7 @@
 #include <filesystem>
 
 #include "common/core/check.h"
+#include "common/host/disk/file_system_errors.h"
 #include "common/host/process/descriptor.h"
 #include "common/host/process/standard_output.h"
 
@@ -230,10 +231,10 @@ std::error_code SystemDisk::remove(const std::string& path) {
 
 std::error_code SystemDisk::sync_directory(const std::string& path) {
   const Descriptor directory{::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
-  if (!directory.open() || ::fsync(directory.number()) != 0) {
+  if (!directory.open()) {
     return last_error();
   }
-  return {};
+  return ::fsync(directory.number()) == 0 ? std::error_code{} : directory_sync_error(errno);
 }
 
 std::unique_ptr<DirectoryLock> SystemDisk::lock(const std::string& path) {

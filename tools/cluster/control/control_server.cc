@@ -2,12 +2,15 @@
 
 #include <event2/buffer.h>
 #include <fcntl.h>
+#include <fmt/format.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
+#include <cstddef>
 #include <cstring>
 #include <iterator>
 #include <sstream>
@@ -19,21 +22,44 @@ namespace {
 
 using sockets::Descriptor;
 
-/// The socket's address. A folder's path may be too long for it, so the address uses a descriptor
-/// of the folder, which must stay open.
-struct ControlAddress {
-  explicit ControlAddress(const std::string& dir)
-      : folder{::open(dir.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC)} {
-    const std::string path =
-        "/proc/self/fd/" + std::to_string(folder.number()) + "/" + std::string{control_socket_name};
-    address.sun_family = AF_UNIX;
-    path.copy(address.sun_path, sizeof address.sun_path - 1);
-  }
-  const sockaddr* get() const { return reinterpret_cast<const sockaddr*>(&address); }
+Descriptor open_folder(const std::string& dir) {
+  return Descriptor{::open(dir.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC)};
+}
 
-  Descriptor folder;
-  sockaddr_un address{};
-};
+/// A folder's path may be too long for a socket's address, so this one uses the descriptor.
+std::string socket_file_in(const Descriptor& folder) {
+  return fmt::format("/proc/self/fd/{}/{}", folder.number(), control_socket_name);
+}
+
+/// It is the same for every path that leads to the folder.
+std::string abstract_socket_of(const Descriptor& folder) {
+  struct stat status {};
+  ::fstat(folder.number(), &status);
+  return '\0' + fmt::format("quintet-control-{}-{}", status.st_dev, status.st_ino);
+}
+
+/// Binds or connects. A failure sets errno.
+bool use_address(int (*use)(int, const sockaddr*, socklen_t), const Descriptor& socket,
+                 const std::string& name) {
+  sockaddr_un address{.sun_family = AF_UNIX, .sun_path = {}};
+  const std::size_t length =
+      offsetof(sockaddr_un, sun_path) + name.copy(address.sun_path, sizeof address.sun_path - 1);
+  return use(socket.number(), reinterpret_cast<const sockaddr*>(&address),
+             static_cast<socklen_t>(length)) == 0;
+}
+
+/// If the system does not tell, it is nobody.
+uid_t peer_user(const Descriptor& socket) {
+  ucred peer{.pid = 0, .uid = static_cast<uid_t>(-1), .gid = 0};
+  socklen_t length = sizeof peer;
+  ::getsockopt(socket.number(), SOL_SOCKET, SO_PEERCRED, &peer, &length);
+  return peer.uid;
+}
+
+/// An abstract socket has no permissions, so both sides check this.
+bool may_control(uid_t caller, uid_t owner) {
+  return caller == owner || caller == 0;
+}
 
 }  // namespace
 
@@ -121,15 +147,27 @@ Result<std::unique_ptr<ControlServer>> ControlServer::open(sockets::EventLoop& l
   const std::string path = dir + "/" + std::string{control_socket_name};
   ::unlink(path.c_str());  // left by a cluster that died together with its guard
   std::unique_ptr<ControlServer> server{new ControlServer{loop, path, std::move(handle)}};
-  const ControlAddress address{dir};
-  server->socket_ = Descriptor{::socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)};
-  if (!server->socket_.open() ||
-      ::bind(server->socket_.number(), address.get(), sizeof address.address) != 0 ||
-      ::listen(server->socket_.number(), SOMAXCONN) != 0) {
+  if (!server->listen_in(dir)) {
     return Error{path + ": " + std::strerror(errno)};
   }
   server->event_ = loop.watch<&ControlServer::accept>(server->socket_, *server);
   return server;
+}
+
+/// A failure sets errno.
+bool ControlServer::listen_in(const std::string& dir) {
+  folder_ = open_folder(dir);
+  socket_ = Descriptor{::socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)};
+  if (!folder_.open() || !socket_.open()) {
+    return false;
+  }
+  if (!use_address(::bind, socket_, socket_file_in(folder_))) {
+    is_abstract_ = true;  // file systems without socket files differ in their error numbers
+    if (errno == EADDRINUSE || !use_address(::bind, socket_, abstract_socket_of(folder_))) {
+      return false;
+    }
+  }
+  return ::listen(socket_.number(), SOMAXCONN) == 0;
 }
 
 ControlServer::~ControlServer() {
@@ -143,7 +181,8 @@ ControlServer::~ControlServer() {
 
 void ControlServer::accept() {
   Descriptor socket{::accept4(socket_.number(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC)};
-  if (socket.open() && callers_.size() < calls_max) {
+  if (socket.open() && callers_.size() < calls_max &&
+      (!is_abstract_ || may_control(peer_user(socket), ::geteuid()))) {
     callers_.push_back(std::make_shared<Caller>(*this, std::move(socket)));
   }
 }
@@ -158,11 +197,16 @@ void ControlServer::forget(const Caller* caller) {
 }
 
 Result<Descriptor> connect_control(const std::string& dir) {
-  const ControlAddress address{dir};
+  const Descriptor folder = open_folder(dir);
   Descriptor socket{::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0)};
-  if (!address.folder.open() || !socket.open() ||
-      ::connect(socket.number(), address.get(), sizeof address.address) != 0) {
+  if (use_address(::connect, socket, socket_file_in(folder))) {
+    return socket;
+  }
+  if (!folder.open() || !use_address(::connect, socket, abstract_socket_of(folder))) {
     return Error{"no cluster runs in " + dir};
+  }
+  if (!may_control(::geteuid(), peer_user(socket))) {
+    return Error{"the cluster in " + dir + " belongs to another user"};
   }
   return socket;
 }

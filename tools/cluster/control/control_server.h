@@ -1,4 +1,5 @@
-// Receives the commands of `quintet ctl`, through a Unix socket in the cluster's folder.
+// Receives the commands of `quintet ctl`, through a Unix socket in the cluster's folder. If that
+// holds no socket files, as in WSL's /mnt/c, the socket is abstract, and serves its user and root.
 //
 // A caller sends a line of words and perhaps a text, and closes its side. The answer consists of
 // lines. The last one is `ok` or `error WHY`. If that is missing, the cluster has died. A line
@@ -53,13 +54,16 @@ class ControlServer {
 
   ControlServer(sockets::EventLoop& loop, std::string path, Handle handle)
       : loop_(loop), path_(std::move(path)), handle_(std::move(handle)) {}
+  bool listen_in(const std::string& dir);
   void accept();
   void forget(const Caller* caller);
 
   sockets::EventLoop& loop_;
   std::string path_;
   Handle handle_;
+  sockets::Descriptor folder_;  // keeps its inode's number, which names an abstract socket
   sockets::Descriptor socket_;
+  bool is_abstract_ = false;
   sockets::EventPointer event_;
   std::list<std::shared_ptr<Caller>> callers_;
 };
