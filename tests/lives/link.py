@@ -1,5 +1,4 @@
 """One end of a connection that never blocks, with or without TLS, and the rude ways to end it."""
-import array
 import contextlib
 import functools
 import select
@@ -11,8 +10,7 @@ import time
 HOST = "127.0.0.1"
 READ_BYTES_MAX = 256 * 1024
 POLL_S_MAX = 0.02
-SO_ATTACH_FILTER = 26
-DROP_EVERY_PACKET = array.array("B", struct.pack("HBBI", 6, 0, 0, 0))  # BPF: return 0
+IP_MINTTL = 21
 
 
 @functools.cache
@@ -142,8 +140,7 @@ class Link(Socket):
         """As if the machine had lost its power: the kernel acknowledges nothing any more."""
         self.reads = False
         self._unsent.clear()
-        program = struct.pack("HP", 1, DROP_EVERY_PACKET.buffer_info()[0])
-        self.socket.setsockopt(socket.SOL_SOCKET, SO_ATTACH_FILTER, program)
+        self.socket.setsockopt(socket.IPPROTO_IP, IP_MINTTL, 255)  # see tests/vanish.h
 
     def _flush(self):
         try:

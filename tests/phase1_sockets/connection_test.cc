@@ -1,7 +1,6 @@
 // How a connection ends: with rude clients, with vanished ones, and when the server stops.
 #include "phase1_sockets/connection.h"
 
-#include <linux/filter.h>
 #include <netinet/tcp.h>
 
 #include <future>
@@ -17,6 +16,7 @@
 #include "tests/must.h"
 #include "tests/phase1_sockets/door_world.h"
 #include "tests/phase1_sockets/socket_client.h"
+#include "tests/vanish.h"
 
 namespace kv::sockets {
 BOOST_AUTO_TEST_SUITE(sockets_connection)
@@ -92,13 +92,6 @@ std::string receive_while_sending(TcpTalk& client, std::string_view more) {
     piece = client.receive(small_buffer_bytes);
   }
   return received;
-}
-
-/// From now on the client's kernel drops whatever arrives, as if its machine were gone.
-void vanish(const TcpTalk& client) {
-  sock_filter drop{.code = BPF_RET | BPF_K, .jt = 0, .jf = 0, .k = 0};
-  const sock_fprog program{.len = 1, .filter = &drop};
-  need(::setsockopt(client.number(), SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof program) == 0);
 }
 
 }  // namespace
@@ -231,7 +224,7 @@ BOOST_AUTO_TEST_CASE(a_vanished_client_with_answers_owed_loses_its_place_and_a_p
   TcpTalk paused{world.door->tcp(), small_buffer_bytes};
   const std::string expected = ask_for_much(world, paused);
   TcpTalk gone{world.door->tcp()};
-  vanish(gone);
+  BOOST_REQUIRE(vanish(gone.number()));
   gone.send("PING\n");
   BOOST_REQUIRE(eventually(
       [&] { return world.metric("requests_total") == 3 && world.metric("connections") == 1; }));

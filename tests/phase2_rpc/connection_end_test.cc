@@ -1,6 +1,5 @@
 // How a server's connection ends, in plain and with TLS: its client gets the answer of every call
 // that ran, and nothing is left behind.
-#include <linux/filter.h>
 #include <poll.h>
 #include <sys/socket.h>
 
@@ -16,6 +15,7 @@
 #include "tests/eventually.h"
 #include "tests/must.h"
 #include "tests/phase2_rpc/rpc_world.h"
+#include "tests/vanish.h"
 
 namespace kv::rpc {
 BOOST_AUTO_TEST_SUITE(phase2_connection_end)
@@ -76,11 +76,7 @@ class Visitor {
     ::shutdown(socket_.number(), SHUT_WR);
   }
   void close() { socket_.close(); }
-  /// From now on its machine ignores all packets.
-  void vanish() {
-    sock_filter drop{.code = BPF_RET | BPF_K, .jt = 0, .jf = 0, .k = 0};
-    set(SO_ATTACH_FILTER, sock_fprog{.len = 1, .filter = &drop});
-  }
+  void vanish() { BOOST_REQUIRE(kv::vanish(socket_.number())); }
 
   /// Reads once. False at the end.
   bool hear() {
