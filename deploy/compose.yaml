@@ -16,7 +16,6 @@ services:
     read_only: true
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
-    ulimits: { nofile: 65536 }
     restart: on-failure
 
   tcp_client: &client

@@ -1,6 +1,6 @@
 #!/bin/bash
 # Starts a phase 1 server: deploy.sh. Stops and removes what an earlier call started, with its
-# clients: deploy.sh cleanup-only. Uses containers if a Docker engine runs, otherwise processes, and
+# clients: deploy.sh cleanup-only. Uses containers if Docker or podman runs, otherwise processes, and
 # says which. Settings: see settings.sh.
 set -euo pipefail
 # shellcheck source=deploy/settings.sh
@@ -17,27 +17,33 @@ cleanup_process() {
   done
 }
 
-cleanup_docker() {
-  local ids
-  ids=$(docker ps -aq --filter "label=$label")
+cleanup_containers() {
+  local ids own=(--filter "label=$label")
+  # Until 0.4.0 the label had no value.
+  if engine inspect "$QUINTET_SERVER" 2>/dev/null | grep "\"$label_name\": *\"\"" >/dev/null; then
+    own=(--filter "label=$label_name" --filter "network=$QUINTET_NETWORK")
+  fi
+  ids=$(engine ps -aq "${own[@]}")
   # shellcheck disable=SC2086 # a list of ids
-  [ -z "$ids" ] || docker rm -f $ids >/dev/null
+  [ -z "$ids" ] || engine rm -f $ids >/dev/null
   stopped=$((stopped + $(wc -w <<<"$ids")))
-  ids=$(docker network ls -q --filter "label=$label")
-  # shellcheck disable=SC2086
-  [ -z "$ids" ] || docker network rm $ids >/dev/null
+  if has_network --filter "label=$label_name" && [ -z "$(engine ps -aq --filter "network=$QUINTET_NETWORK")" ]; then
+    engine network rm "$QUINTET_NETWORK" >/dev/null
+  fi
 }
 
+has_network() { engine network ls --format '{{.Name}}' "$@" | grep -xF "$QUINTET_NETWORK" >/dev/null; }
+
 start_process() {
-  local pid deadline=$((SECONDS + QUINTET_PATIENCE_S)) out=$QUINTET_STATE/server.out flags=()
-  [ "$QUINTET_LEGACY" = no ] || flags=(--legacy)
-  "$root/tools/setup.sh" build
+  local pid deadline=$((SECONDS + QUINTET_PATIENCE_S)) out=$QUINTET_STATE/server.out legacy=
+  [ "$QUINTET_LEGACY" = no ] || legacy=--legacy
+  trap 'return_to_owner "$root/logs"; return_to_owner "$root/build"' EXIT
   make -s -C "$root" phase1_sockets
   make_folders "$QUINTET_STATE"
   : >"$out"
   setsid "$bin/phase1_server" \
     --tcp "$(endpoint "$QUINTET_TCP")" --udp "$(endpoint "$QUINTET_UDP")" \
-    --log "$QUINTET_LOGS/server-1.log" "${flags[@]}" >"$out" 2>"$QUINTET_STATE/server.err" </dev/null &
+    --log "$QUINTET_LOGS/server-1.log" ${legacy:+"$legacy"} >"$out" 2>"$QUINTET_STATE/server.err" </dev/null &
   pid=$!
   remember "$QUINTET_SERVER" "$pid"
   until grep -q '^ready ' "$out"; do
@@ -51,29 +57,28 @@ start_process() {
   say "the server runs as process $pid: $(grep '^ready ' "$out")"
 }
 
-start_docker() {
-  docker build -q -t "$QUINTET_IMAGE" -f "$root/deploy/Dockerfile" "$root" >/dev/null
+start_container() {
+  build_image "$QUINTET_IMAGE"
   make_folders
-  local user
-  user=$(container_user)
-  docker network create --label "$label" "$QUINTET_NETWORK" >/dev/null
-  docker run -d --name "$QUINTET_SERVER" --label "$label" --network "$QUINTET_NETWORK" \
-    --user "$user" --read-only --cap-drop ALL --security-opt no-new-privileges \
-    -v "$QUINTET_LOGS:/quintet/logs" -e QUINTET_TCP="$QUINTET_TCP" -e QUINTET_UDP="$QUINTET_UDP" \
+  set_container_flags
+  has_network || engine network create --label "$label" "$QUINTET_NETWORK" >/dev/null
+  engine run -d --name "$QUINTET_SERVER" "${container_flags[@]}" \
+    -e QUINTET_TCP="$QUINTET_TCP" -e QUINTET_UDP="$QUINTET_UDP" \
     -e QUINTET_LEGACY="$QUINTET_LEGACY" \
     -p "$(endpoint "$QUINTET_TCP"):$QUINTET_TCP/tcp" \
     -p "$(endpoint "$QUINTET_UDP"):$QUINTET_UDP/udp" \
-    "$QUINTET_IMAGE" >/dev/null
+    "$QUINTET_IMAGE" >/dev/null ||
+    fail "the server did not start. Beside another deployment, set QUINTET_SERVER, QUINTET_TCP and QUINTET_UDP"
   local deadline=$((SECONDS + QUINTET_PATIENCE_S))
-  until docker logs "$QUINTET_SERVER" 2>/dev/null | grep -q '^ready '; do
+  until engine logs "$QUINTET_SERVER" 2>/dev/null | grep -q '^ready '; do
     if [ "$SECONDS" -ge "$deadline" ]; then
-      docker logs "$QUINTET_SERVER" >&2
+      engine logs "$QUINTET_SERVER" >&2
       fail "the server did not start"
     fi
     sleep 0.2
   done
   say "the server runs as container $QUINTET_SERVER:" \
-    "$(docker logs "$QUINTET_SERVER" | grep '^ready ')"
+    "$(engine logs "$QUINTET_SERVER" | grep '^ready ')"
 }
 
 if [ $# -gt 1 ] || { [ $# -eq 1 ] && [ "$1" != cleanup-only ]; }; then
@@ -82,11 +87,11 @@ if [ $# -gt 1 ] || { [ $# -eq 1 ] && [ "$1" != cleanup-only ]; }; then
 fi
 mode=$(mode)
 case $mode in
-  docker) say "a Docker engine runs: using containers" ;;
-  process) say "no Docker engine is used: running plain processes" ;;
+  docker | podman) say "a ${mode/docker/Docker} engine runs: using containers" ;;
+  process) say "no container engine is used: running plain processes" ;;
 esac
 cleanup_process  # in both modes: the engine may have started after the earlier call
-[ "$mode" = process ] || cleanup_docker
+[ "$mode" = process ] || cleanup_containers
 if [ $# -eq 1 ]; then
   if [ "$QUINTET_MODE:$mode" = auto:process ] && command -v docker >/dev/null; then
     say "no Docker engine answers: if it ran containers before, start it and clean up again"
@@ -95,6 +100,6 @@ if [ $# -eq 1 ]; then
   say "cleaned up"
   exit 0
 fi
-"start_$mode"
+if [ "$mode" = process ]; then start_process; else start_container; fi
 say "its log: $QUINTET_LOGS/server-1.log"
 say "clients: deploy/run_client.sh NAME PORT TCP|UDP; stop: deploy/deploy.sh cleanup-only"

@@ -12,9 +12,9 @@ if [ $# -ne 3 ]; then
 fi
 name=$1
 port=$2
-case ${3^^} in
-  TCP) program=tcp_client ;;
-  UDP) program=udp_client ;;
+case $3 in
+  [Tt][Cc][Pp]) program=tcp_client ;;
+  [Uu][Dd][Pp]) program=udp_client ;;
   *) fail "'$3' is no protocol: take TCP or UDP" ;;
 esac
 [[ $name =~ ^[A-Za-z0-9][A-Za-z0-9_-]{0,39}$ ]] ||
@@ -31,25 +31,26 @@ run_process() {
     fail "a client named $name runs already, as process $other"
   fi
   remember "$name" "$$"  # this process becomes the client
+  touch "$QUINTET_LOGS/$name.log"
+  return_to_owner "$root/logs"
+  return_to_owner "$root/build/deploy"
   exec 9<"$QUINTET_STATE/$name.pid"  # see forgotten()
   exec "$bin/$program" "$QUINTET_HOST" "$port" --name "$name" --log "$QUINTET_LOGS/$name.log"
 }
 
-run_docker() {
+run_container() {
   local terminal=-i
   [ ! -t 0 ] || terminal=-it
   make_folders
-  local user
-  user=$(container_user)
-  exec docker run --rm "$terminal" --name "$name" --label "$label" --network "$QUINTET_NETWORK" \
-    --user "$user" --read-only --cap-drop ALL --security-opt no-new-privileges \
-    -e TERM="${TERM:-dumb}" -v "$QUINTET_LOGS:/quintet/logs" --no-healthcheck "$QUINTET_IMAGE" \
+  set_container_flags
+  exec "$mode" run --rm "$terminal" --name "$name" "${container_flags[@]}" \
+    -e TERM="${TERM:-dumb}" --no-healthcheck "$QUINTET_IMAGE" \
     "$program" "$QUINTET_SERVER" "$port" --name "$name" --log "/quintet/logs/$name.log"
 }
 
 mode=$(mode)
 case $mode in
-  docker) say "a Docker engine runs: $name is a container" ;;
-  process) say "no Docker engine is used: $name is a plain process" ;;
+  docker | podman) say "a ${mode/docker/Docker} engine runs: $name is a container" ;;
+  process) say "no container engine is used: $name is a plain process" ;;
 esac
-"run_$mode"
+if [ "$mode" = process ]; then run_process; else run_container; fi

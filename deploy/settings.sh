@@ -3,7 +3,7 @@
 #   QUINTET_TCP=2222 deploy/deploy.sh
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 
-: "${QUINTET_MODE:=auto}"                # docker, process, or auto: docker where an engine runs
+: "${QUINTET_MODE:=auto}"                # docker, podman, process, or auto: the first that works
 : "${QUINTET_HOST:=127.0.0.1}"           # where the server is reached from this machine
 : "${QUINTET_TCP:=1111}"                 # its ports; 0, in process mode: a free one
 : "${QUINTET_UDP:=5555}"
@@ -11,11 +11,10 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 : "${QUINTET_LOGS:=$root/logs/phase1_sockets}"
 : "${QUINTET_STATE:=$root/build/deploy}" # process mode: who runs
 : "${QUINTET_PATIENCE_S:=15}"            # for a start or an end
-: "${QUINTET_IMAGE:=quintet-phase1}"     # docker mode
+: "${QUINTET_IMAGE:=quintet-phase1}"     # with containers
 : "${QUINTET_SERVER:=quintet-server}"
 : "${QUINTET_NETWORK:=quintet}"
 
-label=org.quintet.deploy                 # what of docker's is ours
 bin=$root/build/bin
 
 say() { echo "$(basename "$0"): $*"; }
@@ -26,7 +25,7 @@ fail() {
 
 # check NAME PATTERN WHAT: refuses a setting with a wrong value.
 check() { [[ ${!1} =~ ^($2)$ ]] || fail "$1 is '${!1}': take $3"; }
-check QUINTET_MODE 'docker|process|auto' 'docker, process or auto'
+check QUINTET_MODE 'docker|podman|process|auto' 'docker, podman, process or auto'
 check QUINTET_LEGACY 'yes|no' 'yes or no'
 check QUINTET_PATIENCE_S '[1-9][0-9]{0,4}' 'whole seconds, such as 15'
 for name in QUINTET_TCP QUINTET_UDP; do
@@ -40,16 +39,17 @@ for name in QUINTET_LOGS QUINTET_STATE; do  # for an engine, a relative path is 
   [[ ${!name} == /* ]] || printf -v $name '%s/%s' "$PWD" "${!name}"
 done
 
-# Prints docker or process.
-mode() {
-  case $QUINTET_MODE in
-    docker)
-      docker info >/dev/null 2>&1 ||
-        fail "QUINTET_MODE is docker, but no Docker engine answers: start one, or take process"
-      echo docker ;;
-    process) echo process ;;
-    auto) if docker info >/dev/null 2>&1; then echo docker; else echo process; fi ;;
-  esac
+# shellcheck source=deploy/engine.sh
+. "$root/deploy/engine.sh"
+
+owner=  # under sudo, the user who has typed it
+[ "$(id -u)" -ne 0 ] || [ "${SUDO_UID:-0}" = 0 ] || owner=$SUDO_UID:${SUDO_GID:-$SUDO_UID}
+
+# return_to_owner FOLDER: in that user's own clone, the user gets what root has made in the folder.
+return_to_owner() {
+  if [ -n "$owner" ] && [ -d "$1" ] && [ -n "$(find "$root/" -prune -user "$SUDO_UID")" ]; then
+    find "$1" -user 0 -exec chown -h "$owner" {} +
+  fi
 }
 
 # Creates the folders for logs and state, or says which one can't be written.
@@ -59,6 +59,7 @@ make_folders() {
     { mkdir -p "$folder" && [ -w "$folder" ]; } 2>/dev/null ||
       fail "the folder $folder cannot be written: set QUINTET_LOGS and QUINTET_STATE to others"
   done
+  return_to_owner "$root/logs"
 }
 
 # endpoint PORT: this machine's address with a port, for the server's flags.
@@ -67,17 +68,6 @@ endpoint() {
     *:*) echo "[$QUINTET_HOST]:$1" ;;
     *) echo "$QUINTET_HOST:$1" ;;
   esac
-}
-
-# Prints the user of a container, never root: the caller, so that the logs are theirs, or else the
-# image's own user, who then gets the folder.
-container_user() {
-  if [ "$(id -u)" -ne 0 ]; then
-    echo "$(id -u):$(id -g)"
-  else
-    chown 65532:65532 "$QUINTET_LOGS"
-    echo 65532:65532
-  fi
 }
 
 # --- processes: NAME.pid has a process and its start time, because numbers are reused ---
@@ -99,12 +89,16 @@ running() {
   [ -n "$since" ] && [ "$(started_at "$pid")" = "$since" ] && echo "$pid"
 }
 
+# real_path FOLDER: without links, even if it is gone.
+real_path() { (cd "$1" 2>/dev/null && pwd -P) || echo "$(real_path "$(dirname "$1")")/$(basename "$1")"; }
+
 # forgotten: prints "NAME PID" for each of our processes whose pid file was removed, as by
 # `make clean`. They still hold a removed file of QUINTET_STATE open: the server its output as
 # descriptor 1, a client its pid file as descriptor 9.
 forgotten() {
   local state link file pid name
-  state=$(realpath -m "$QUINTET_STATE")
+  [ -d /proc/self ] || return 0  # no Linux, so no processes
+  state=$(real_path "$QUINTET_STATE")
   while read -r link file; do
     pid=${link#/proc/}
     pid=${pid%%/*}

@@ -32,8 +32,7 @@ x-replica: &replica
     start_period: 30s
   restart: unless-stopped
   stop_grace_period: 30s  # a leader hands over, and then answers its clients
-  ulimits: { nofile: 65536 }
-  logging: { driver: local }  # it rotates
+  logging: { driver: json-file, options: { max-size: 100m } }  # Docker and podman both have it
 
 services:
   # It runs before the replicas, and does nothing unless all five volumes are new.

@@ -1,4 +1,4 @@
-"""The image and the compose files of deploy/. No Docker engine runs here.
+"""The image and the compose files of deploy/. No engine runs here: see `make container_test`.
 
 The tests make the image's files, and run the containers' commands as processes with only these programs on their PATH.
 Mounts become folders of the test, and the containers' addresses become free ports on loopback.

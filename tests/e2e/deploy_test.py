@@ -1,6 +1,6 @@
 """deploy.sh and run_client.sh with plain processes, and what they ask of a Docker engine.
 
-A stand-in for `docker` writes down its arguments. These tests can't tell whether an engine obeys them.
+A stand-in for `docker` writes down its arguments. `make container_test` has a real engine.
 """
 import os
 import pathlib
@@ -95,7 +95,7 @@ def test_asking_for_containers_without_an_engine_is_one_clear_line(deployment):
 
 @pytest.mark.parametrize("name, value", [
     ("QUINTET_PATIENCE_S", "15s"), ("QUINTET_PATIENCE_S", "08"), ("QUINTET_TCP", "abc"), ("QUINTET_UDP", "70000"),
-    ("QUINTET_LEGACY", "1"), ("QUINTET_MODE", "podman"), ("QUINTET_SERVER", "../server")])
+    ("QUINTET_LEGACY", "1"), ("QUINTET_MODE", "lxc"), ("QUINTET_SERVER", "../server")])
 def test_a_wrong_setting_is_one_clear_line_and_exit_1(deployment, name, value):
     assert f"{name} is '{value}'" in deployment.run(DEPLOY, **{name: value}, status=1).complaint()
 
@@ -170,3 +170,24 @@ def test_where_an_engine_runs_the_server_and_its_clients_are_containers(box, dep
     deployment.run(RUN_CLIENT, "dave", 8, "UDP", **settings)
     assert asked.count("^run --rm -i --name dave .* udp_client quintet-server 8 --name dave ")
     assert not asked.count("--user 0"), "nothing runs as root"
+
+
+@pytest.mark.parametrize("engine, info, flags", [("podman", "rootless: true", "--userns keep-id"),
+                                                 ("docker", "  rootless", "--user 0:0")])
+def test_in_a_rootless_engine_the_caller_writes_the_logs(box, deployment, engine, info, flags):
+    path = deployment.with_docker("#!/bin/sh\nexit 1\n")
+    box.write(f"bin/{engine}", f"{DOCKER}[ $1 != info ] || echo '{info}'\n", 0o755)
+    deployment.run(DEPLOY, QUINTET_MODE="auto", **path)
+    assert Log(box / "docker.log").count(f"^run -d .*:/quintet/logs:z .*{flags} ")
+
+
+def test_each_deployment_cleans_up_by_its_own_label(box, deployment):
+    for setting in {}, {}, {"QUINTET_SERVER": "other"}, {"QUINTET_STATE": box / "other"}:
+        deployment.run(DEPLOY, "cleanup-only", QUINTET_MODE="docker", **deployment.with_docker(DOCKER), **setting)
+    assert len({line for line in Log(box / "docker.log").lines if line.startswith("ps ")}) == 3
+
+
+@pytest.mark.parametrize("name", ["demo.sh", "deploy.sh", "engine.sh", "run_client.sh", "settings.sh"])
+def test_the_scripts_avoid_what_macos_is_known_to_lack(name):
+    lacking = r"\$\{\w+(\^|,|@)|=\(\)|mapfile|readarray|(declare|local) -[An]|realpath|readlink -|stat -|sed -i"
+    assert not re.search(lacking, (ROOT / "deploy" / name).read_text())

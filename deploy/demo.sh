@@ -1,0 +1,23 @@
+#!/bin/bash
+# Runs the demo in a container, and copies its logs and its report to logs/container/. It needs only
+# Docker or podman. The replicas' data stays in the container, because a Mac's shared folders are slow.
+set -euo pipefail
+# shellcheck source=deploy/settings.sh
+. "$(dirname "${BASH_SOURCE[0]}")/settings.sh"
+
+[ $# -eq 0 ] || fail "it takes no arguments"
+mode=$(mode)
+[ "$mode" != process ] || fail "it needs Docker or podman: start one. On Linux, \`make demo\` needs neither"
+logs=$root/logs/container
+
+build_image quintet-demo --target build
+container=$(engine create --network none --cap-drop ALL --security-opt no-new-privileges \
+  -e QUINTET_LOGS=logs/container quintet-demo tools/demo.sh)
+trap 'engine rm -f "$container" >/dev/null; return_to_owner "$root/logs"' EXIT
+status=0
+engine start --attach "$container" || status=$?
+rm -rf "$logs"
+mkdir -p "$logs"
+engine cp "$container:/src/logs/container/." "$logs"
+[ "$status" -eq 0 ] || fail "the demo failed; its logs are in $logs"
+say "the report: $logs/report.html"
