@@ -3,11 +3,12 @@ cmake_minimum_required(VERSION 3.25)
 if("${CMAKE_CURRENT_SOURCE_DIR}${CMAKE_CURRENT_BINARY_DIR}" MATCHES "[#;\"<>|]")
   message(FATAL_ERROR "CMake can't build in a folder with '${CMAKE_MATCH_0}' in its path. Run `make`: it uses a link.")
 endif()
-project(Quintet VERSION 0.4.0 LANGUAGES CXX
+project(Quintet VERSION 0.5.0 LANGUAGES CXX
   DESCRIPTION "One key-value store, served five ways")
 
 include(cmake/modes.cmake)
 include(cmake/dependencies.cmake)
+include(cmake/cold_sources.cmake)
 include(cmake/targets.cmake)
 include(cmake/embed.cmake)
 include(cmake/old_headers.cmake)
@@ -22,8 +23,6 @@ quintet_embed(quintet_lib_logs tools/logs/pages/page_text.cc.in)
 # Their private names would collide in a unity build.
 find_files(alone GLOB tools/backup/backup_command.cc tools/watch/watch_command.cc tools/bench/*_calls.cc)
 set_source_files_properties(${alone} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-# CLI11 takes long to compile, so this file is compiled beside the others of its folder.
-set_source_files_properties(common/host/flags.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 if(lua_libraries)
   target_compile_definitions(quintet_lib_commands PRIVATE QUINTET_HAS_LUA_LIBRARIES)
 endif()

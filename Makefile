@@ -8,16 +8,17 @@ endif
 
 .DEFAULT_GOAL := all
 .SUFFIXES:
-.NOTPARALLEL: # each call of CMake uses all cores
+.NOTPARALLEL: # each call of CMake gets all jobs
 
 root = "$$(cmake/plain_root.sh)"
+jobs = "$$(cmake/jobs.sh)"
 # Ninja takes no lock, and a second terminal may build too.
-build = flock $(BUILD)/build.lock cmake --build $(root)/$(BUILD) --parallel $$(nproc) --target
+build = flock $(BUILD)/build.lock cmake --build $(root)/$(BUILD) --parallel $(jobs) --target
 
 .PHONY: all programs tests quick_tests help setup clean test test_deep unit_test e2e_test demo run bench compare fuzz fuzz_short fuzzers lint \
         format peers phase1_sockets phase2_rpc phase3_2pc phase4_paxos phase5_raft soak bench_journal \
         bench_sim bench_pages sim_soak mutants chaos upgrade lives no_election install package playground playground_test gateway \
-        judge judge_trials log_examples FORCE
+        judge judge_trials log_examples fresh container_test FORCE
 
 all: $(BUILD)/build.ninja compile_commands.json ## builds everything into build/
 	@$(build) all
@@ -41,16 +42,16 @@ $(PHASES): $(BUILD)/build.ninja
 
 # `make CXX=clang++` only has an effect in a new build folder. CMake finds ccache by itself.
 compiler = $(if $(filter-out default,$(origin CXX)),-DCMAKE_CXX_COMPILER='$(strip $(filter-out ccache,$(CXX)))')
-$(BUILD)/build.ninja:
-	@tools/setup.sh build
-	@rm -rf $(BUILD)/obj $(BUILD)/lib $(BUILD)/bin  # of a build before CMake
-	@cmake -S $(root) -B $(root)/$(BUILD) -G Ninja -DCMAKE_BUILD_TYPE=$(MODE) $(compiler)
+$(BUILD)/build.ninja: $(if $(shell cmake/configure.sh --moved $(BUILD)),FORCE)
+	@[ -f $@ ] || tools/setup.sh build
+	@[ -f $@ ] || rm -rf $(BUILD)/obj $(BUILD)/lib $(BUILD)/bin  # of a build before CMake
+	@cmake/configure.sh $(BUILD) -DCMAKE_BUILD_TYPE=$(MODE) $(compiler)
 
 # For clang's tools: each source compiled alone, without flags that only GCC understands. It takes
 # the compiler and the libraries of build/.
 compile_commands.json: build/build.ninja
 	@sed -nE 's/^CMAKE_(PREFIX_PATH|CXX_COMPILER):/-D&/p' build/CMakeCache.txt | xargs -d '\n' \
-	  cmake -S $(root) -B $(root)/build/database -G Ninja -DCMAKE_BUILD_TYPE=debug -DCMAKE_UNITY_BUILD=OFF \
+	  cmake/configure.sh build/database -DCMAKE_BUILD_TYPE=debug -DCMAKE_UNITY_BUILD=OFF \
 	  -DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON -DCMAKE_COMPILE_WARNING_AS_ERROR=ON >/dev/null
 	@cp build/database/$@ $@
 
@@ -63,13 +64,16 @@ help: ## this list
 setup: ## installs the packages that are missing, by name; nothing if all are there
 	@tools/setup.sh build
 
+# A configured folder has found its libraries, wherever they are.
+unless_configured = $(if $(wildcard $(BUILD)/build.ninja),,build)
+
 test: ## installs what is missing, builds, runs every quick test; last line: N passed, N failed
-	@tools/setup.sh build test
+	@tools/setup.sh $(unless_configured) test
 	@$(MAKE) quick_tests
 	@tests/run
 
 test_deep: ## the rest: sanitizers, more seeds, the linters, installing, the playground; last line as above
-	@tools/setup.sh build test test_deep lint playground_test
+	@tools/setup.sh $(unless_configured) test test_deep lint playground_test
 	@$(MAKE) all
 	@$(MAKE) gateway || true # then its tests fail
 	@$(MAKE) fuzzers || true # the same
@@ -126,13 +130,24 @@ chaos: $(BUILD)/build.ninja ## real processes killed, paused, parted, their powe
 	@QUINTET_BIN=$(BUILD)/bin QUINTET_CHAOS_SECONDS=$(or $(SECONDS),60) QUINTET_CHAOS_SEED=$(or $(SEED),1) \
 	  tests/pytest -v tests/e2e/chaos_test.py tests/e2e/network_chaos.py
 
-LAST_RELEASE := 49409c47
-upgrade: $(BUILD)/build.ninja ## the last release, built from git, is upgraded under load; OLD_BIN=FOLDER has its servers ready
+UPGRADED_RELEASES := 49409c47 f6b28493
+upgrade: $(BUILD)/build.ninja ## each release since 0.3.0, built from git, is upgraded under load; OLD_BIN=FOLDER has one's servers ready
 	@tools/setup.sh pytest
-	@$(if $(OLD_BIN),,tests/data/build_release.sh $(LAST_RELEASE) build/release_$(LAST_RELEASE))
+	@for commit in $(if $(OLD_BIN),,$(UPGRADED_RELEASES)); do \
+	  tests/data/build_release.sh $$commit build/release_$$commit || exit; \
+	done
 	@$(build) phase3_server phase4_server phase5_server quintet
-	@QUINTET_BIN=$(BUILD)/bin QUINTET_OLD_BIN='$(or $(OLD_BIN),build/release_$(LAST_RELEASE))' \
-	  tests/pytest -v tests/e2e/real_upgrade.py
+	@for old in $(if $(OLD_BIN),'$(OLD_BIN)',$(addprefix build/release_,$(UPGRADED_RELEASES))); do \
+	  QUINTET_BIN=$(BUILD)/bin QUINTET_OLD_BIN="$$old" tests/pytest -v tests/e2e/real_upgrade.py || exit; \
+	done
+
+fresh: ## a new user types the README's two commands on a minimal Debian; DEBIAN=13 or 12; needs root
+	@tools/setup.sh fresh
+	@tests/machines/fresh.sh $(or $(DEBIAN),13)
+
+container_test: ## the Dockerfile, deploy/'s scripts and the compose files, in podman; needs root
+	@tools/setup.sh fresh container_test
+	@tests/machines/containers.sh
 
 lives: $(BUILD)/build.ninja ## rude clients against the servers, and rude servers against the clients; SEED=1 SEEDS=200
 	@$(build) $(CLIENTS) phase1_server phase2_server phase5_server
@@ -200,7 +215,7 @@ format: ## lays out every source as .clang-format says
 
 playground: ## the three protocols in a browser, to be broken: build/playground.html
 	@tools/setup.sh playground
-	@$(MAKE) --no-print-directory -f tools/playground/build.mk -j $$(nproc)
+	@$(MAKE) --no-print-directory -f tools/playground/build.mk -j $(jobs)
 
 playground_test: $(BUILD)/build.ninja ## that page in a headless browser, and its runs against the simulators'
 	@tools/setup.sh playground_test
@@ -212,7 +227,7 @@ install: all ## PREFIX=/usr/local DESTDIR=: programs, libraries, headers, man pa
 	@DESTDIR='$(DESTDIR)' cmake --install $(BUILD) --prefix '$(or $(PREFIX),/usr/local)' --component gateway >>$(BUILD)/install.log
 
 package: ## a Debian package of the same: build/quintet_VERSION_ARCHITECTURE.deb
-	@tools/setup.sh build package
+	@tools/setup.sh $(unless_configured) package
 	@$(MAKE) all
 	@cd $(BUILD) && cpack
 

@@ -2,6 +2,9 @@
 # link quintet_dependencies; the linker leaves out what a program does not use.
 
 set(missing "")
+if(PROJECT_IS_TOP_LEVEL AND EXISTS "$ENV{CONDA_PREFIX}/include/boost/version.hpp" AND EXISTS "$ENV{CONDA_PREFIX}/bin/c++")
+  set(CMAKE_PREFIX_PATH $ENV{CONDA_PREFIX} CACHE STRING "the environment of environment.yml")
+endif()
 find_package(PkgConfig QUIET)
 
 # need_package(NAME VERSION DEBIAN_PACKAGES [ARGUMENT...]): by find_package.
@@ -71,7 +74,8 @@ endif()
 
 if(missing)
   message(FATAL_ERROR "Quintet needs these libraries, which were not found:${missing}\n"
-    "On Debian, `make setup` installs them. If they are in another place, name it with -DCMAKE_PREFIX_PATH=FOLDER.")
+    "On Debian, `make setup` installs them. If they are in another place, name it with -DCMAKE_PREFIX_PATH=FOLDER. "
+    "Without root, `conda env create -f environment.yml` gets them: see docs/BUILDING.md.")
 endif()
 
 set(dependencies spdlog::spdlog fmt::fmt quintet::event_pthreads quintet::event_core quintet::event_extra

@@ -1,8 +1,9 @@
 #!/bin/sh
-# Installs missing Debian packages: setup.sh SET…, with the sets build, test, test_deep, package,
-# gateway, bench, bench_rpc, pytest, chaos, soak, lint, fuzz, playground, playground_test.
+# Installs missing Debian packages: setup.sh SET…, with the sets of packages_of(). Says what it installs.
 # The sets test, test_deep, bench and lint also put packages for Node.js into build/npm.
-# Says what it installs. Does nothing if all are installed.
+#
+# If it can't install, it names the packages. It then fails, unless only tools of the tests are missing: outside CI those
+# tests are skipped. It installs nothing in the environment of environment.yml, or on a system without dpkg.
 set -eu
 
 packages_of() {
@@ -13,11 +14,11 @@ packages_of() {
       ;;
     test)
       echo "clang clang-format libclang-rt-dev openssl shellcheck xfsprogs ccache git python3 python3-pytest"
-      echo "redis-tools python3-redis libmemcached-tools python3-pymemcache nodejs npm"
+      echo "redis-tools python3-redis libmemcached-tools python3-pymemcache nodejs npm xz-utils iproute2"
       ;;
     test_deep)
       echo "dpkg-dev file netcat-openbsd pkg-config procps redis-server memcached haproxy prometheus"
-      echo "systemd logrotate docker-compose python3-yaml busybox-static curl iproute2 iptables valgrind"
+      echo "systemd logrotate docker-compose python3-yaml busybox-static curl iptables valgrind"
       echo "python3-django-redis python3-tooz php-cli php-redis php-symfony-lock nutcracker php-predis ruby-redis"
       ;;
     package) echo "dpkg-dev file" ;;
@@ -34,8 +35,12 @@ packages_of() {
     fuzz) echo "clang libclang-rt-dev" ;;
     playground) echo "clang-19 lld-19 libc++-19-dev-wasm32 libclang-rt-19-dev-wasm32 wasi-libc" ;;
     playground_test) echo "chromium nodejs" ;;
+    fresh) echo "debootstrap debian-archive-keyring git" ;;
+    container_test)
+      echo "podman buildah runc netavark aardvark-dns iptables iproute2 catatonit docker-compose python3-pytest"
+      ;;
     *)
-      echo "setup: '$1' is not a set: take build, test, test_deep, package, gateway, bench, bench_rpc, pytest, chaos, soak, lint, fuzz, playground or playground_test" >&2
+      echo "setup: '$1' is not a set: take build, test, test_deep, package, gateway, bench, bench_rpc, pytest, chaos, soak, lint, fuzz, playground, playground_test, fresh or container_test" >&2
       exit 2
       ;;
   esac
@@ -78,6 +83,7 @@ missing_of() {
 
 # install_for_node NAME@VERSION…: if it fails, the tests that need them say so.
 install_for_node() {
+  command -v npm >/dev/null 2>&1 || return 0
   for package in "$@"; do
     [ ! -d "build/npm/node_modules/${package%@*}" ] || continue
     echo "setup: installing $* into build/npm"
@@ -86,17 +92,20 @@ install_for_node() {
   done
 }
 
+as_root() {
+  if [ "$(id -u)" -eq 0 ]; then "$@"; else sudo "$@"; fi
+}
+
+# Fails if this user may not install. A package source that is down need not matter.
+prepare_apt() {
+  [ "$(id -u)" -eq 0 ] || command -v sudo >/dev/null 2>&1 || return 1
+  as_root apt-get update -qq || [ $? -eq 100 ]
+}
+
+# install_packages SET…
 install_packages() {
-  as_root=
-  if [ "$(id -u)" -ne 0 ]; then
-    as_root=sudo
-    command -v sudo >/dev/null 2>&1 || {
-      echo "setup: missing: $missing- run as root or install sudo: apt-get install $missing" >&2
-      exit 1
-    }
-  fi
-  $as_root apt-get update -qq
-  missing=$(missing_of "$@" | tr '\n' ' ')  # now that the package lists exist
+  missing=$(missing_of "$@" | xargs)
+  [ -n "$missing" ] || return 0
   echo "setup: installing $missing"
   for package in $missing; do
     case "$package" in
@@ -107,19 +116,57 @@ install_packages() {
     esac
   done
   # shellcheck disable=SC2086 # a list of names
-  $as_root env DEBIAN_FRONTEND=noninteractive \
-    apt-get install -y -qq --no-install-recommends $missing >/dev/null
+  as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends $missing >/dev/null
+}
+
+is_required() {
+  case $1 in
+    test | test_deep | lint | playground_test) [ "${CI:-}" = true ] ;;
+  esac
+}
+
+has_conda_environment() {
+  [ -n "${CONDA_PREFIX:-}" ] && [ -x "$CONDA_PREFIX/bin/c++" ] && [ -f "$CONDA_PREFIX/include/boost/version.hpp" ]
+}
+
+show_the_other_way() {
+  cat >&2 <<END
+setup: conda-forge has all that the build needs, for any Linux and without root (docs/BUILDING.md):
+  conda env create -f environment.yml && conda activate quintet
+END
 }
 
 [ $# -gt 0 ] || set -- build
 for set in "$@"; do packages_of "$set" >/dev/null; done
+if [ "$(uname -s)" != Linux ]; then
+  echo "setup: Quintet needs Linux. With Docker or podman, deploy/demo.sh runs the demo in a container" >&2
+  exit 1
+fi
+! has_conda_environment || exit 0
 if ! command -v dpkg-query >/dev/null 2>&1; then
   wanted=$(for set in "$@"; do packages_of "$set"; done | tr '\n' ' ')
   echo "setup: this is no Debian; install by hand what stands for: $wanted" >&2
+  show_the_other_way
   exit 0
 fi
-missing=$(missing_of "$@" | tr '\n' ' ')
-[ -z "$missing" ] || install_packages "$@"
+
+missing=$(missing_of "$@" | xargs)
+if [ -n "$missing" ]; then
+  [ "$(id -u)" -eq 0 ] || echo "setup: missing: $missing"
+  may_install=true
+  prepare_apt || may_install=false
+  for name in "$@"; do  # one by one, so that an unknown tool does not keep the libraries out
+    if $may_install && install_packages "$name"; then continue; fi
+    missing=$(missing_of "$name" | xargs)
+    [ -n "$missing" ] || continue
+    echo "setup: cannot install. An administrator can try: apt-get install $missing" >&2
+    if is_required "$name"; then
+      [ "$name" != build ] || show_the_other_way
+      exit 1
+    fi
+    echo "setup: continuing without them" >&2
+  done
+fi
 case " $* " in
   *" test "*) install_for_node redis@6 ioredis@6 redlock@4 redis-semaphore@5 ;;  # for tests/e2e/redis_clients.js
 esac

@@ -20,6 +20,10 @@ esac
 
 if [ $program = quintet ] || [ ! -x "$bin/$program" ]; then
   echo "quintet $1: building this subcommand first, which can take minutes" >&2
-  flock "$bin/../build.lock" cmake --build "$bin/.." --parallel "$(nproc)" --target $program >&2 </dev/null
+  build=$(cd "$bin/.." && pwd)
+  root=${build%/build*}
+  mode=${build##*/}
+  [ "$mode" != build ] || mode=release
+  make --no-print-directory -C "$root" "MODE=$mode" "${build#"$root"/}/bin/$program" >&2 </dev/null
 fi
 exec "$bin/$program" "$@"

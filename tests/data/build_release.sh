@@ -17,7 +17,7 @@ mkdir -p "$source/programs"
 git archive --output "$source/source.tar" "$commit"
 tar -xf "$source/source.tar" -C "$source"
 for phase in 3 4 5; do
-  MAKEFLAGS='' make -C "$source" MODE=release "build/bin/phase${phase}_server"
+  CMAKE_BUILD_PARALLEL_LEVEL=$(cmake/jobs.sh) MAKEFLAGS='' make -C "$source" MODE=release "build/bin/phase${phase}_server"
   cp "$source/build/bin/phase${phase}_server" "$source/programs"
 done
 mv "$source/programs" "$folder"

@@ -88,6 +88,8 @@ def write_items(box, node, age):
     for kind in strings, small_collections, paged_collections, scripts, other_databases:
         for request in kind(age):
             call(client, *request)
+    together = [f"PUT {age}:together{number} 1" for number in range(20)]  # from feature level 2 on, they share entries
+    assert set(node.tell(*together)) == {"OK"}
     assert node.memcache(f"set {age}:flags 77 0 4", "flag") == ["STORED"]
     for line in f"PUT {age}:text deep blue", f"PUT {age}:deleted soon", f"DELETE {age}:deleted", f"PUT {age}:last 1":
         assert node.ask(line) == "OK", line

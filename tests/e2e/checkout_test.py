@@ -79,3 +79,18 @@ def test_make_builds_the_store_in_a_folder_whose_name_cmake_cannot_take(box, ori
     folder = shutil.copytree(origin, box / 'C# "$x"; [<a|b>\\c', symlinks=True)
     for target in "build/build.ninja", "build/bin/quintet_common_kv":
         build(folder, "make", target, env={"XDG_CACHE_HOME": box / "cache"})
+
+
+def test_a_copied_or_renamed_clone_builds_its_own_sources_with_the_same_options(box, origin):
+    first = shutil.copytree(origin, box / "first", symlinks=True)
+    configure(first, "build", "-DCMAKE_CXX_FLAGS=-DONE -DTWO")
+    copy = shutil.copytree(first, box / "copy", symlinks=True)
+
+    def check(folder):
+        assert "anew" in build(folder, "make", "build/bin/help").out
+        commands = (folder / "build/compile_commands.json").read_text()
+        assert f"{folder}/common" in commands and str(first) not in commands and "-DONE -DTWO" in commands
+        assert "anew" not in build(folder, "make", "build/bin/help").out
+
+    check(copy)
+    check(first.rename(box / "renamed"))

@@ -12,6 +12,7 @@ import pytest
 
 from harness.cluster import Cluster
 from harness.members import Ctl
+from harness.needs import needs
 from harness.programs import ROOT
 from harness.resp import plain
 from harness.server import start_server
@@ -132,6 +133,7 @@ def check_items(node, reads):
 
 
 def start_cluster(box, release, phase):
+    needs("xz")
     (box / "cluster").mkdir()
     box.run("tar", "-xf", DATA / f"{release}.tar.xz", "-C", "cluster", "--strip-components", 1, f"phase{phase}")
     return Cluster(box, phase, replicas=3)
@@ -158,18 +160,19 @@ def test_a_cluster_with_changed_members_opens_the_data_of_0_2_0(box, phase):
 
 
 @pytest.mark.parametrize("phase", [3, 4, 5])
-def test_a_cluster_with_changed_members_opens_the_data_of_0_3_0(box, phase):
+@pytest.mark.parametrize("release, level", [("0.3.0", 1), ("0.4.0", 2)])
+def test_a_cluster_with_changed_members_opens_data_of_format_3(box, release, level, phase):
     def check_all(node):
         check_items(node, reads_of_0_3_0)
         check_answers(node, reads_of_revisions(revisions))
 
-    cluster = start_cluster(box, "0.3.0", phase)
+    cluster = start_cluster(box, release, phase)
     revisions = json.loads((cluster.dir / "revisions.json").read_text())
     for node in MEMBERS:
         check_all(cluster[node])
     write_and_restart_node_4(cluster)
     check_all(cluster[4])
-    assert level_of(cluster[4]) == 1
+    assert level_of(cluster[4]) == level
     highest = max(revision for keys in revisions.values() for revision in keys.values())
     assert cluster[4].call("REVISION", "new") > highest
 

@@ -1,4 +1,4 @@
-"""The last release's programs are replaced one at a time under load, then back, then again, and the level is raised.
+"""A release's programs are replaced one at a time under load, then back, then again, and the level is raised.
 
 Only `make upgrade` runs it. QUINTET_OLD_BIN names the folder of the old servers.
 
@@ -9,17 +9,21 @@ import concurrent.futures
 import contextlib
 import os
 import random
+import re
 import threading
 
 import pytest
 
 from harness.load import Load
 from harness.members import ADD, Ctl, change
+from harness.programs import BIN, program, run
 from harness.resp import Error, plain
 from harness.waiting import eventually
 
 OLD_BIN = os.environ["QUINTET_OLD_BIN"]
-OLD, NEW = 1, 2  # the feature levels of the two programs
+LEVELS = {"0.3.0": 1, "0.4.0": 2, "0.5.0": 2}  # the highest feature level of each version
+OLD, NEW = (LEVELS[re.search(r"\d+\.\d+\.\d+", run(program("phase5_server", folder), "--version").out)[0]]
+            for folder in (OLD_BIN, BIN))
 NODES = (1, 2, 3)
 DATABASES = (0, 1, 2)
 ROUNDS = 8  # of each client, between two steps of the upgrade
@@ -159,16 +163,15 @@ class Upgrade:
         self.replicas = replicas
         self.ports = {node: {"tcp": box.free_port(), "resp": box.free_port()} for node in NODES}
         for node in NODES:
-            self.start(node, OLD)
+            self.start(node, OLD_BIN)
         replicas.works()
         self.ctl = Ctl(replicas.servers)
         self.redis = RedisLoad(replicas)
         self.bench = Load(box, ",".join(replicas[node].addresses["tcp"] for node in NODES), clients=4, ids=True,
                           seconds=3600, keys=20, deletes=10, swaps=10, attempt_timeout="500ms", timeout="60s")
 
-    def start(self, node, level, **how):
-        return self.replicas.start(node, programs=OLD_BIN if level == OLD else None, snapshot_every="1MiB",
-                                   **self.ports[node], **how)
+    def start(self, node, programs, **how):
+        return self.replicas.start(node, programs=programs, snapshot_every="1MiB", **self.ports[node], **how)
 
     @contextlib.contextmanager
     def under_load(self):
@@ -189,13 +192,14 @@ class Upgrade:
                               what="the replicas differ in these keys")
         self.redis.check_counters(items)
 
-    def install(self, level, nodes):
+    def install(self, programs, nodes):
+        level = OLD if programs == OLD_BIN else NEW
         for node in nodes:
             with self.under_load():
                 assert self.replicas[node].stop() == 0
                 if self.replicas.phase != 3:
                     self.redis.continues(set(NODES) - {node})
-                self.start(node, level)
+                self.start(node, programs)
                 status = self.ctl.all_healthy(*NODES)
                 assert (status["members"][node]["feature_level_max"], status["feature_level"]) == (level, OLD)
 
@@ -203,10 +207,10 @@ class Upgrade:
 def check_that_old_programs_are_refused(box, upgrade):
     replicas = upgrade.replicas
     assert replicas[3].stop() == 0
-    old = upgrade.start(3, OLD, must_start=False)
+    old = upgrade.start(3, OLD_BIN, must_start=False)
     old.err.shows(f"data3 is too new: the cluster is at feature level {NEW}")
     assert old.wait() == 1
-    upgrade.start(3, NEW)
+    upgrade.start(3, BIN)
 
     members, address = list(replicas.values()), box.free_address()
     joiner = replicas.start(4, programs=OLD_BIN, rpc=address, peers=replicas.peers({4: address}), join=True)
@@ -217,18 +221,20 @@ def check_that_old_programs_are_refused(box, upgrade):
 
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize("phase", [3, 4, 5])
-def test_the_last_release_is_upgraded_under_load(box, replicas):
+def test_the_release_is_upgraded_under_load(box, replicas):
     upgrade = Upgrade(box, replicas)
-    upgrade.install(NEW, [1, 2])
-    upgrade.ctl.refuses(f"node 3 supports only feature level {OLD}", "upgrade")
-    upgrade.install(NEW, [3])
-    upgrade.install(OLD, [2, 3, 1])
-    upgrade.install(NEW, [3, 1, 2])
-    with upgrade.under_load():
-        upgrade.redis.continues(NODES)
-        assert f"the feature level is {NEW}" in upgrade.ctl.does("upgrade")
-    with upgrade.under_load():
-        check_that_old_programs_are_refused(box, upgrade)
+    upgrade.install(BIN, [1, 2])
+    if OLD < NEW:
+        upgrade.ctl.refuses(f"node 3 supports only feature level {OLD}", "upgrade")
+    upgrade.install(BIN, [3])
+    upgrade.install(OLD_BIN, [2, 3, 1])
+    upgrade.install(BIN, [3, 1, 2])
+    if OLD < NEW:
+        with upgrade.under_load():
+            upgrade.redis.continues(NODES)
+            assert f"the feature level is {NEW}" in upgrade.ctl.does("upgrade")
+        with upgrade.under_load():
+            check_that_old_programs_are_refused(box, upgrade)
 
     results = upgrade.bench.stop()
     print(f"{results['ops']} recorded operations, {sum(upgrade.redis.rounds.values())} rounds of Redis's commands")

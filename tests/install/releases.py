@@ -1,6 +1,5 @@
 """What the releases offered to programs, from git: examples, headers and CMake targets. And how a user builds them."""
 import contextlib
-import os
 import re
 import socket
 
@@ -8,7 +7,7 @@ from harness.needs import needs
 from harness.programs import ROOT, run
 from harness.waiting import eventually
 
-RELEASES = {"0.2.0": "f15df69", "0.3.0": "49409c47"}  # the oldest first
+RELEASES = {"0.2.0": "f15df69", "0.3.0": "49409c47", "0.4.0": "f6b28493"}  # the oldest first
 BUILD_TIMEOUT_S = 1400
 RUN_TIMEOUT_S = 120
 PROJECT = "cmake_minimum_required(VERSION 3.25)\nproject(user CXX)\n"
@@ -22,22 +21,31 @@ def git(*words):
 
 
 def folders_of(release):
-    """Each was a library, and was installed with all headers below it."""
+    """Until 0.3.0, each was a library, and was installed with all headers below it."""
     return re.findall(r"^quintet_folder\(([\w/]+)", git("show", f"{RELEASES[release]}:CMakeLists.txt").out, re.M)
+
+
+def text_in(release, path):
+    """Empty if the release lacks that file."""
+    return git("show", f"{RELEASES[release]}:{path}").out if git("ls-tree", RELEASES[release], path).out else ""
 
 
 def headers_of(release):
     """All that it installed, forwarding headers too, except the ones that old_headers.txt marks as replaced."""
     replaced = re.findall(r"^(\S+) +-$", (ROOT / OLD_HEADERS).read_text(), re.M)
     files = git("ls-tree", "-r", "--name-only", RELEASES[release], "--", *folders_of(release), OLD_HEADERS).lines
-    if OLD_HEADERS in files:
-        files += re.findall(r"^([^#\s]+) +[^-\s]", git("show", f"{RELEASES[release]}:{OLD_HEADERS}").out, re.M)
+    files += re.findall(r"^([^#\s]+) +[^-\s]", text_in(release, OLD_HEADERS), re.M)
+    files += re.findall(r"^[^#\s]+", text_in(release, "cmake/packaging/headers.txt"), re.M)
     return [name for name in files if name.endswith(".h") and name not in replaced]
 
 
 def targets():
     """Of all releases."""
-    return sorted({"Quintet::" + folder.replace("/", "_") for release in RELEASES for folder in folders_of(release)})
+    names = set()
+    for release in RELEASES:
+        names.update(folder.replace("/", "_") for folder in folders_of(release))
+        names.update(re.findall(r"quintet_package_target\((\w+)", text_in(release, "cmake/package_targets.cmake")))
+    return sorted("Quintet::" + name for name in names)
 
 
 def listing_of_missing(names):
@@ -76,8 +84,8 @@ def configure(folder, *flags, **how):
 
 
 def build(folder, **how):
-    run("cmake", "--build", folder / "build", "--parallel", len(os.sched_getaffinity(0)), timeout_s=BUILD_TIMEOUT_S,
-        **how)
+    run("cmake", "--build", folder / "build", "--parallel", run(ROOT / "cmake/jobs.sh").out.strip(),
+        timeout_s=BUILD_TIMEOUT_S, **how)
 
 
 def build_released_examples(box, *flags, env=None, then=""):

@@ -1,0 +1,31 @@
+# The compiler, the libraries and the main tools of the tests, for any Linux and without root. See docs/BUILDING.md.
+name: quintet
+channels:
+  - conda-forge
+  - nodefaults
+dependencies:
+  - gcc=14
+  - gxx=14
+  - binutils
+  - sysroot_linux-64=2.34
+  - make
+  - cmake>=3.25
+  - ninja
+  - pkg-config
+  - libboost-devel>=1.81
+  - libevent
+  - openssl>=3
+  - fmt
+  - spdlog>=1.15  # older packages have their own copy of fmt
+  - cli11
+  - xxhash
+  - lua=5.1
+  # For `make test`.
+  - git
+  - python=3.13
+  - pytest
+  - redis-py
+  - redis-server
+  - pymemcache
+  - shellcheck
+  - xz
