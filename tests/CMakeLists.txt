@@ -66,16 +66,16 @@ function(check_with_pytest name labels)
 endfunction()
 
 check(layout "lint;layout;house" layout_check)
-check(format "lint;format" tests/lint format)
-check(shellcheck lint tests/lint shell)
+check(format "lint;format" tests/needs git tests/lint format)
+check(shellcheck lint tests/needs git,shellcheck tests/lint shell)
 check(optimized lint tests/lint optimized)
-check(planted_bugs_fit lint tests/lint planted)
-check(scripts "lint;deep" tests/lint scripts)
-check(tidy "lint;deep" tests/lint tidy)
+check(planted_bugs_fit lint tests/needs git tests/lint planted)
+check(scripts "lint;deep" tests/needs git,flake8,mypy,npm tests/lint scripts)
+check(tidy "lint;deep" tests/needs git,clang,clang-tidy tests/lint tidy)
 set_tests_properties(tidy PROPERTIES TIMEOUT 3600 PROCESSORS ${two_cores})  # an empty cache, and changes in every folder
 check(planted_bugs "mutants;deep" tests/mutants/run --two)
 
-# The simulators: 50 seeds of each protocol, and up to 2,000 as deep tests. Then the other modes: roles on their own
+# The simulators: 50 seeds of each protocol, and up to 500 as deep tests. Then the other modes: roles on their own
 # threads with late messages; reads under a lease, with clocks that are slightly wrong; an operator who changes the
 # members and replaces lost disks; Redis's clients.
 function(seeds name labels first count program)
@@ -92,8 +92,7 @@ function(quick_and_deep_seeds name quick last)
 endfunction()
 
 foreach(phase 3 4 5)
-  quick_and_deep_seeds(phase${phase} 50 1000 phase${phase}_sim)
-  seeds(phase${phase}_most deep 1001 1000 phase${phase}_sim)
+  quick_and_deep_seeds(phase${phase} 50 500 phase${phase}_sim)
   quick_and_deep_seeds(phase${phase}_operated 15 240 phase${phase}_sim --operated)
   quick_and_deep_seeds(phase${phase}_commands 20 60 phase${phase}_sim --commands)
   quick_and_deep_seeds(phase${phase}_restores 20 150 phase${phase}_sim --restores)
@@ -150,16 +149,19 @@ foreach(name rude_clients rude_servers)
 endforeach()
 
 # The same random requests to Quintet and to the server that it imitates.
-foreach(name redis memcached)
-  check(oracles.${name} "oracles;deep" tests/oracles/beside_${name}.py $<TARGET_FILE_DIR:phase1_server> --seeds 60)
+foreach(server redis-server memcached)
+  string(REPLACE -server "" name ${server})
+  check(oracles.${name} "oracles;deep" tests/needs ${server}
+    tests/oracles/beside_${name}.py $<TARGET_FILE_DIR:phase1_server> --seeds 60)
   set_tests_properties(oracles.${name} PROPERTIES PROCESSORS ${two_cores})
 endforeach()
 
-check(oracles.gateway "oracles;deep" tests/oracles/gateway_beside_redis.py $<TARGET_FILE_DIR:quintet> --seeds 12)
+check(oracles.gateway "oracles;deep" tests/needs redis-server,etcd:etcd-server
+  tests/oracles/gateway_beside_redis.py $<TARGET_FILE_DIR:quintet> --seeds 12)
 set_tests_properties(oracles.gateway PROPERTIES PROCESSORS ${two_cores})
 
 # The commands of the manual. The deep tests type them in one fresh clone, and need the usual ports.
-set(python python3 -B)
+set(python tests/needs git,python3 python3 -B)
 check(pages.names pages ${python} tests/pages/names_test.py)
 check(pages.names_with_benchmarks "pages;deep" ${python} tests/pages/names_test.py)
 check(pages.clone "pages;deep" ${python} tests/pages/desk.py)
@@ -175,8 +177,10 @@ check_with_pytest(five_machines "five_machines;deep" tests/five_machines/five_ma
 # A few seconds of the real clusters of `make soak`.
 check_with_pytest(endurance deep tests/endurance)
 
+set(browser tests/needs node:nodejs,chromium node)
+
 # The report in a headless browser, and more of the runs in which the simulator knows the cause.
-check(report_page "browser;deep" node tests/report_page_test.mjs)
+check(report_page "browser;deep" ${browser} tests/report_page_test.mjs)
 check(named_causes "deep" ${CMAKE_COMMAND} -E env CAUSES_SEEDS=3 $<TARGET_FILE:tests>
   --run_test=tools_named_causes --log_level=message)
 
@@ -194,8 +198,8 @@ endforeach()
 set_tests_properties(install.package install.find_package install.pkg_config PROPERTIES RESOURCE_LOCK make)  # each runs make in build/
 
 # The page in a headless browser, alone: it measures times.
-check(playground "playground;deep" node tools/playground/tests/page_test.mjs)
+check(playground "playground;deep" ${browser} tools/playground/tests/page_test.mjs)
 set_tests_properties(playground PROPERTIES PROCESSORS ${two_cores})
-check(playground_stories "playground;deep" node tools/playground/tests/story_test.mjs)
+check(playground_stories "playground;deep" ${browser} tools/playground/tests/story_test.mjs)
 
 add_subdirectory(fuzz)

@@ -9,6 +9,7 @@ import pytest
 
 from harness.backups import answer_to, back_up, back_up_directory, by_redis, lose, restore_all, token_from
 from harness.members import ADD, REMOVE, change
+from harness.needs import needs
 from harness.programs import ROOT
 from harness.waiting import eventually
 
@@ -131,6 +132,7 @@ def test_the_backup_of_a_removed_replica_says_so(box, replicas):
 @pytest.mark.parametrize("phase", [3, 4, 5])
 @pytest.mark.parametrize("size", [1])
 def test_the_directories_of_releases_give_backups(box, replicas):
+    needs("xz")
     box.run("tar", "-xf", DATA / "0.2.0.tar.xz", f"phase{replicas.phase}/data/node4")
     back_up_directory(box, f"phase{replicas.phase}/data/node4", "of_0.2")
     restore_all(replicas, "of_0.2")

@@ -9,7 +9,7 @@ import pytest
 
 from harness.cluster import Cluster
 from harness.load import check
-from harness.stores import redis, redis_at
+from harness.stores import code_of, redis, redis_at
 from harness.waiting import eventually
 
 CLIENTS = 50
@@ -77,7 +77,7 @@ def add_one(client, me):
         client.set("number", line["value"])
         result = "ok"
     except redis.ResponseError as error:
-        result = "unavailable" if str(error).startswith(NOT_DONE) else "unknown"
+        result = "unavailable" if f"{code_of(error)}{error}".startswith(NOT_DONE) else "unknown"
     except (redis.ConnectionError, redis.TimeoutError):
         result = "unknown"
     return line | {"result": result, "return": None if result == "unknown" else time.monotonic_ns()}

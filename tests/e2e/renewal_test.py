@@ -17,7 +17,7 @@ from harness.waiting import becomes, eventually
 
 needs("openssl")
 DAY_S = 24 * 3600
-AUTHORITY = "basicConstraints=critical,CA:TRUE"
+AUTHORITY = "basicConstraints=critical,CA:TRUE\nkeyUsage=keyCertSign"
 SIGNING = ("[ca]\ndefault_ca=c\n[c]\ndatabase=index\nnew_certs_dir=.\nrand_serial=yes\nserial=serial\n"
            "default_md=sha256\npolicy=p\nunique_subject=no\n[p]\ncommonName=supplied\n")
 

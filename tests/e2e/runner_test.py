@@ -10,7 +10,8 @@ from harness.programs import ROOT
 def ends_with(box):
     """Checks the last lines of tests/run and its exit status. One test passes, beside those of these CTest lines."""
     shutil.copytree(ROOT / "tests/harness", box / "tests/harness")
-    for name in "run", "pytest", "pytest.ini", "conftest.py":
+    shutil.copytree(ROOT / "cmake", box / "cmake")
+    for name in "run", "needs", "pytest", "pytest.ini", "conftest.py":
         shutil.copy(ROOT / "tests" / name, box / "tests")
 
     def check(ctest_lines, last_lines, status):
@@ -39,6 +40,17 @@ def test_a_false_sentence_fails_whatever_the_exit_status(ends_with):
 def test_a_skip_is_listed_with_its_reason_and_does_not_pass(ends_with):
     ends_with('add_test(other echo "skipped mounts: not root")',
               ["skipped: other: mounts: not root", "1 passed, 0 failed"], 0)
+
+
+def test_an_aborted_case_counts_once(box, ends_with):
+    report = box.write("report", "  1 test case out of 1 failed\n  1 test case out of 1 aborted\n")
+    ends_with(f"add_test(other cat {report})", ["1 passed, 1 failed"], 1)
+
+
+def test_a_script_without_its_tool_is_skipped_and_fails_in_ci(box, ends_with):
+    line = f"add_test(other {box.folder}/tests/needs missing:its-package false)"
+    ends_with(line, ["More tests run with these packages of Debian: its-package", "1 passed, 0 failed"], 0)
+    ends_with(f"{line}\nset_tests_properties(other PROPERTIES ENVIRONMENT CI=true)", ["1 passed, 1 failed"], 1)
 
 
 def test_a_disabled_test_is_listed(ends_with):
@@ -72,8 +84,8 @@ def test_a_file_that_cannot_be_imported_fails(box, ends_with):
 
 def test_a_missing_program_skips_a_file_and_fails_it_in_ci(box, ends_with):
     line = pytest_with(box, "from harness.needs import needs\nneeds('missing')\ndef test_one(): pass")
-    ends_with(line, ["skipped: other: toy_test.py: the program missing is not installed; see tools/setup.sh",
-                     "1 passed, 0 failed"], 0)
+    ends_with(line, ["skipped: other: toy_test.py: the program missing is not installed (package missing)",
+                     "More tests run with these packages of Debian: missing", "1 passed, 0 failed"], 0)
     ends_with(f"{line}\nset_tests_properties(other PROPERTIES ENVIRONMENT CI=true)",
               ["failed: other: toy_test.py", "1 passed, 1 failed"], 1)
 

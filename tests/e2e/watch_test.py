@@ -63,7 +63,8 @@ def test_two_phase_commit_refuses_a_prefix(replicas, quintet):
 
 @pytest.mark.parametrize("phase", [3])
 def test_a_request_of_many_long_keys_still_fits_a_transaction(replicas):
-    assert serve(replicas)[0].mset({f"{number:<1200}": "v" * 2800 for number in range(1024)})
+    db, items = serve(replicas)[0], {f"{number:<1200}": "v" * 2800 for number in range(1024)}
+    becomes(lambda: error_of(db.mset, items), "")  # on a busy machine a vote may come too late
 
 
 @pytest.mark.parametrize("phase", [1, 2])

@@ -3,6 +3,8 @@ import dataclasses
 import pathlib
 import ssl
 
+from harness.needs import needs
+
 NEW_KEY = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"]
 
 
@@ -25,10 +27,13 @@ class Certificate:
 
 def make_certificate(box, name="ours", *, signed_by=None, days=2, names="IP:127.0.0.1"):
     """Writes NAME.pem and NAME.key. Without `signed_by` it is its own authority, and can sign others."""
+    needs("openssl")
     cert, key = box / f"{name}.pem", box / f"{name}.key"
     words = ["-addext", f"subjectAltName={names}"] if names else []
     if signed_by:
         words += ["-CA", signed_by.cert, "-CAkey", signed_by.key, "-addext", "basicConstraints=CA:FALSE"]
+    else:
+        words += ["-addext", "keyUsage=digitalSignature,keyCertSign"]  # Python 3.13 demands it of an authority
     box.run("openssl", "req", "-x509", *NEW_KEY, "-days", days, "-subj", f"/CN={name}", "-keyout", key, "-out", cert,
             *words)
     return Certificate(cert, key, signed_by.cert if signed_by else cert)

@@ -11,11 +11,20 @@ import pytest
 from harness.programs import ROOT
 
 NODE_MODULES = ROOT / "build/npm/node_modules"
+# Debian's packages, where their names differ from those of the programs.
+PACKAGES = {name: package for package, names in {
+    "binutils": "as ld strip", "bsdutils": "script", "busybox-static": "busybox", "clang": "clang++",
+    "coreutils": "env timeout", "dpkg": "dpkg-deb", "dpkg-dev": "dpkg-shlibdeps", "e2fsprogs": "mkfs.ext4",
+    "etcd-client": "etcdctl", "etcd-server": "etcd", "gcc": "cc", "iproute2": "ip", "ninja-build": "ninja",
+    "libmemcached-tools": "memccapable", "nodejs": "node", "php-cli": "php", "prometheus": "promtool",
+    "redis-tools": "redis-cli redis-benchmark", "systemd": "systemctl systemd-analyze", "valgrind": "vgdb",
+    "util-linux": "flock nsenter prlimit setpriv setsid taskset unshare", "xfsprogs": "mkfs.xfs", "xz-utils": "xz",
+}.items() for name in names.split()}
 
 
-def lacks(thing):
+def lacks(thing, package):
     __tracebackhide__ = True
-    reason = f"{thing} is not installed; see tools/setup.sh"
+    reason = f"{thing} is not installed (package {package})"  # tests/run collects the packages
     if os.environ.get("CI") == "true":
         pytest.fail(reason, pytrace=False)
     pytest.skip(reason, allow_module_level=True)
@@ -24,7 +33,7 @@ def lacks(thing):
 def needs(*programs):
     for name in programs:
         if not shutil.which(name):
-            lacks(f"the program {name}")
+            lacks(f"the program {name}", PACKAGES.get(name, name))
 
 
 def needs_python(module):
@@ -32,7 +41,7 @@ def needs_python(module):
     try:
         return importlib.import_module(module)
     except ModuleNotFoundError:
-        lacks(f"the Python module {module}")
+        lacks(f"the Python module {module}", "python3-" + module.split(".")[0].replace("_", "-"))
 
 
 def needs_node(*packages):
@@ -40,5 +49,5 @@ def needs_node(*packages):
     needs("node")
     for name in packages:
         if not (NODE_MODULES / name).is_dir():
-            lacks(f"the Node.js package {name}")
+            lacks(f"the Node.js package {name}", "npm")
     return {"NODE_PATH": NODE_MODULES}

@@ -11,11 +11,18 @@ redis = needs_python("redis")
 
 
 def redis_at(port, **options):
-    return redis.Redis("127.0.0.1", port, **{"socket_timeout": TIMEOUT_S, **options})
+    """It repeats no request, which python3-redis does by default from version 6 on."""
+    once = needs_python("redis.retry").Retry(needs_python("redis.backoff").NoBackoff(), 0)
+    return redis.Redis("127.0.0.1", port, **{"socket_timeout": TIMEOUT_S, "retry": once, **options})
 
 
 def redis_of(server, **options):
     return redis_at(server.ports["resp"], **options)
+
+
+def code_of(error):
+    """CLUSTERDOWN or TRYAGAIN, which python3-redis moves from the text into the type from version 6 on."""
+    return {"ClusterDownError": "CLUSTERDOWN ", "TryAgainError": "TRYAGAIN "}.get(type(error).__name__, "")
 
 
 def error_of(call, *arguments):
@@ -24,7 +31,7 @@ def error_of(call, *arguments):
         call(*arguments)
         return ""
     except redis.RedisError as error:
-        return f"{type(error).__name__}: {error}"
+        return f"{type(error).__name__}: {code_of(error)}{error}"
 
 
 def shared_ports(name, phases):

@@ -7,6 +7,7 @@
 
 #include "common/commands/command_table.h"
 #include "common/kv/store.h"
+#include "tests/common/commands/lua_libraries.h"
 
 namespace kv::commands {
 BOOST_AUTO_TEST_SUITE(commands_lua_work)
@@ -54,7 +55,7 @@ BOOST_AUTO_TEST_CASE(a_step_pays_for_the_long_strings_that_it_reads) {
   is_counted("", "local _ = i + '" + std::string(20'000, '0') + "'");
 }
 
-BOOST_AUTO_TEST_CASE(a_function_pays_for_the_long_strings_that_it_reads) {
+BOOST_AUTO_TEST_CASE(a_function_pays_for_the_long_strings_that_it_reads, *needs_lua_libraries()) {
   for (const char* const step : {"s:upper()",
                                  "s:reverse()",
                                  "s:sub(1)",
@@ -81,7 +82,7 @@ BOOST_AUTO_TEST_CASE(a_function_pays_for_the_long_strings_that_it_reads) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_function_pays_for_the_elements_that_it_visits) {
+BOOST_AUTO_TEST_CASE(a_function_pays_for_the_elements_that_it_visits, *needs_lua_libraries()) {
   for (const char* const step : {"table.concat(t)", "table.sort(t)", "table.maxn(t)", "unpack(t)",
                                  "table.insert(t, 1, table.remove(t, 1))", "cjson.encode(t)",
                                  "cmsgpack.pack(t)", "collectgarbage()"}) {
@@ -92,7 +93,7 @@ BOOST_AUTO_TEST_CASE(a_function_pays_for_the_elements_that_it_visits) {
       "f(s:byte(1, -1))");
 }
 
-BOOST_AUTO_TEST_CASE(empty_slots_and_long_chains_are_not_free) {
+BOOST_AUTO_TEST_CASE(empty_slots_and_long_chains_are_not_free, *needs_lua_libraries()) {
   const std::string emptied =
       "local t = {} for i = 1, 8000 do t[-i] = i end for i = 1, 8000 do t[-i] = nil end";
   for (const char* const step : {"next(t)", "cjson.encode(t)", "cmsgpack.pack(t)"}) {

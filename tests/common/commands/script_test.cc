@@ -6,6 +6,7 @@
 #include <boost/test/unit_test.hpp>
 
 #include "tests/common/commands/command_world.h"
+#include "tests/common/commands/lua_libraries.h"
 
 namespace kv::commands {
 BOOST_AUTO_TEST_SUITE(commands_script)
@@ -183,7 +184,7 @@ BOOST_AUTO_TEST_CASE(a_script_that_is_slow_in_few_steps_writes_nothing) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_script_that_needs_too_much_memory_writes_nothing) {
+BOOST_AUTO_TEST_CASE(a_script_that_needs_too_much_memory_writes_nothing, *needs_lua_libraries()) {
   const std::string tree = "local t = {string.rep('x', 1e5)} for i = 1, 9 do t = {t, t, t, t} end ";
   for (const std::string& script : std::vector<std::string>{
            "pcall(string.rep, 'x', 1e8)",
@@ -195,7 +196,7 @@ BOOST_AUTO_TEST_CASE(a_script_that_needs_too_much_memory_writes_nothing) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(nothing_in_a_script_overflows_the_stack) {
+BOOST_AUTO_TEST_CASE(nothing_in_a_script_overflows_the_stack, *needs_lua_libraries()) {
   is_stopped("string.find(string.rep('x', 4e5), string.rep('.?', 4e5))", "a pattern has at most");
   World world;
   BOOST_TEST(world.eval("local t = {} t[1] = t return t").find("stack limit") != std::string::npos);
@@ -209,7 +210,7 @@ BOOST_AUTO_TEST_CASE(nothing_in_a_script_overflows_the_stack) {
   BOOST_TEST(world.eval("return string.rep('', 2^31 - 1)") == "$0\r\n\r\n");
 }
 
-BOOST_AUTO_TEST_CASE(a_script_leaves_nothing_to_the_next) {
+BOOST_AUTO_TEST_CASE(a_script_leaves_nothing_to_the_next, *needs_lua_libraries()) {
   World world;
   const std::string look =
       "return {rawget(_G, 'x') or 0, math.x or 0, ('').x or 0, #KEYS, cjson.encode(1 / 3)}";
