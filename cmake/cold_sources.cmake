@@ -1,7 +1,7 @@
 # Sources whose speed hardly matters: flags, the clients' prompt, and tools that mostly wait. A release build compiles
 # them with little optimization, so that a newcomer's first command ends sooner. (-O0 compiles more slowly than -Og.)
-# At -Og, GCC takes the move of an empty std::optional for a read of its value.
-set(cold_options -Og -g0 $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
+# At -Og, GCC takes the move of an empty std::optional for a read of its value, and can't inline what xxHash demands.
+set(cold_options -Og -g0 -DXXH_NO_INLINE_HINTS=1 $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 
 # Beginnings of paths.
 set(cold_paths common/client/ phase1_sockets/client/ phase2_rpc/client/rpc_client_main
