@@ -137,15 +137,14 @@ def test_without_the_pid_files_names_stay_taken_and_the_cleanup_ends_all(deploym
     deployment.run(DEPLOY)
     tcp, pid = deployment.server().ports["tcp"], deployment.server_pid()
     erin = deployment.start_waiting_client("erin", tcp)
-    with open(os.pidfd_open(pid), "rb", 0) as server:
-        shutil.rmtree(deployment.state)
-        assert "runs already" in deployment.run(RUN_CLIENT, "erin", tcp, "TCP", status=1).err
-        signal.pidfd_send_signal(server.fileno(), signal.SIGSTOP)
-        wait_until_stopped(pid)
-        said = deployment.clean_up().out
-        if not has_ended(pid):
-            signal.pidfd_send_signal(server.fileno(), signal.SIGKILL)
-            pytest.fail("the cleanup does not end the server")
+    shutil.rmtree(deployment.state)
+    assert "runs already" in deployment.run(RUN_CLIENT, "erin", tcp, "TCP", status=1).err
+    os.kill(pid, signal.SIGSTOP)
+    wait_until_stopped(pid)
+    said = deployment.clean_up().out
+    if not has_ended(pid):
+        os.kill(pid, signal.SIGKILL)
+        pytest.fail("the cleanup does not end the server")
     assert "killed" not in said, "it ends politely, although it was paused"
     assert has_ended(erin.pid)
     assert re.search("nothing .* was running", deployment.clean_up().out)

@@ -130,7 +130,8 @@ def test_an_ignored_signal_ends_no_wait(box, db, lock):
 def test_at_a_terminal_it_is_a_job_like_any_other(box, db, lock):
     needs("bash")
     shell, words = at_terminal(box, "bash", "--norc", "-i"), shlex.join([*lock, "--ttl", "1h", "--"])
-    shell.type(f"{words} sh -c 'echo ids $$ $PPID; head -n 1' > >(cat) | cat; echo status $?\n".encode())
+    # Without `exec`, Ctrl-Z may meet sh within vfork(), where it can't stop.
+    shell.type(f"{words} sh -c 'echo ids $$ $PPID; exec head -n 1' > >(cat) | cat; echo status $?\n".encode())
     command, locker = ids_in(shell.out)
     shell.type(b"\x1a")
     becomes(lambda: thread_states(command) | thread_states(locker), {"T"})

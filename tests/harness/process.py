@@ -1,4 +1,5 @@
 """A program in the background. Sandbox.start() makes one."""
+import ctypes
 import os
 import pathlib
 import select
@@ -7,6 +8,16 @@ from signal import SIGCONT, SIGKILL, SIGSTOP, SIGTERM
 from harness.logs import Log
 from harness.programs import Finished, command_line, spawn
 from harness.waiting import TIMEOUT_S, eventually
+
+SYS_PIDFD_OPEN = 434
+
+
+def open_pidfd(pid):
+    """conda-forge's Python lacks os.pidfd_open()."""
+    number = ctypes.CDLL(None, use_errno=True).syscall(SYS_PIDFD_OPEN, pid, 0)
+    if number < 0:
+        raise OSError(ctypes.get_errno(), f"no pidfd for process {pid}")
+    return open(number, "rb", 0)
 
 
 def thread_states(pid):
@@ -68,7 +79,7 @@ class Process:
         """Waits for its end, and returns its status."""
         __tracebackhide__ = True
         if self.is_running:
-            with open(os.pidfd_open(self.pid), "rb", 0) as end:
+            with open_pidfd(self.pid) as end:
                 poll = select.poll()
                 poll.register(end, select.POLLIN)
                 assert poll.poll(1000 * timeout_s), f"{self.command}\ndid not end in {timeout_s} s"

@@ -2,7 +2,7 @@
 # On a minimal Debian, an ordinary user with sudo types the README's two commands in a clone of the last commit:
 # fresh.sh 12|13. The last line is that of `make test`. The logs of failed tests go to build/test-logs/.
 #
-# With CCACHE=FOLDER, the system gets ccache and a copy of that cache. QUINTET_WERROR is passed on.
+# With CCACHE=FOLDER, the system gets ccache, and the folder keeps its cache. QUINTET_WERROR is passed on.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 # shellcheck source=tests/machines/debian.sh
@@ -15,7 +15,11 @@ make_debian "${1:-}" "$system" --include="sudo,git,make,ca-certificates${CCACHE:
 inside "$system" useradd --create-home --shell /bin/bash student
 echo 'student ALL=(ALL) NOPASSWD: ALL' >"$system/etc/sudoers.d/student"
 clone_to "$home/quintet"
-[ -z "${CCACHE:-}" ] || cp -a "$CCACHE" "$home/.ccache"
+if [ -n "${CCACHE:-}" ]; then
+  mkdir -p "$CCACHE"
+  cp -rT "$CCACHE" "$home/.ccache"
+  trap 'cp -rT "$home/.ccache" "$CCACHE"' EXIT
+fi
 inside "$system" chown -R student: /home/student
 
 type_command() {
