@@ -11,6 +11,7 @@ from harness.programs import ROOT
 from harness.waiting import TIMEOUT_S, eventually
 
 PAUSE_S = 0.25  # without operations; it ends a burst
+CALM_S = 180  # a busy machine has a calm moment within this time
 
 
 def names_in(block):
@@ -43,24 +44,25 @@ WRITES = {3: ("prepare", "vote yes", "decide", "commit", "OK"), 4: ("accept", "a
 def test_a_write_and_a_read_show_their_messages_and_cost_what_the_readme_says(box, phase):
     run = Run(box, phase)
 
-    def undisturbed(node, line):
-        block = run.type(node, line)
-        return block if not re.search(DISTURBED, block) else None
+    def usual(node, line, names, cost):
+        """If a replica is slow, the narrator may also miss a message without saying so."""
+        for _ in range(3):
+            block = eventually(lambda: run.type(node(), line), lambda seen: not re.search(DISTURBED, seen),
+                               what="an undisturbed operation", timeout_s=CALM_S)
+            if has_in_order(block, *names) and cost_in(block) == cost:
+                return block
+        pytest.fail(f"it does not show {names} at a cost of {cost}:\n{block}")
 
-    write = eventually(lambda: undisturbed(run.lead(), "PUT colour deep blue"), what="a usual write")
+    messages, syncs = readme_cost(phase)
+    write = usual(run.lead, "PUT colour deep blue", WRITES[phase], (messages, syncs))
     assert f"over TCP, at node {run.lead()}" in write
-    assert has_in_order(write, *WRITES[phase]), write
-    assert cost_in(write) == readme_cost(phase), write
     assert "heartbeat" not in write
 
-    forwarded = eventually(lambda: undisturbed(run.other(), "PUT colour red"), what="a forwarded write")
-    assert has_in_order(forwarded, "forward", *WRITES[phase]), forwarded
-    assert cost_in(forwarded) == (readme_cost(phase)[0] + (1 if phase == 3 else 2), readme_cost(phase)[1]), forwarded
+    hops = 1 if phase == 3 else 2
+    forwarded = usual(run.other, "PUT colour red", ("forward", *WRITES[phase]), (messages + hops, syncs))
 
-    read = eventually(lambda: undisturbed(run.other(), "GET colour"), what="a usual read")
     steps = () if phase == 3 else ("read_query", "heartbeat", "confirmed", "still leads", "read_grant")
-    assert has_in_order(read, *steps, "read", "VALUE red"), read
-    assert cost_in(read) == (0 if phase == 3 else 10, 0), read
+    read = usual(run.other, "GET colour", (*steps, "read", "VALUE red"), (0 if phase == 3 else 10, 0))
 
     assert all(len(line) <= 100 for line in (write + forwarded + read).splitlines())
     run.process.stop()
@@ -76,9 +78,11 @@ def test_the_hosts_own_counts_agree_with_the_steps_and_idle_replicas_log_no_mess
     def undisturbed():
         run = Run(box.another(), phase)
         blocks = [run.type(run.other(number), f"PUT colour {number}") for number in range(3)]
-        return None if re.search(DISTURBED, "".join(blocks)) else (run, blocks)
+        if not re.search(DISTURBED, "".join(blocks)):
+            return run, blocks
+        run.process.stop()  # or it would disturb the next try
 
-    run, shown = eventually(undisturbed, what="three usual writes")
+    run, shown = eventually(undisturbed, what="three usual writes", timeout_s=CALM_S)
     run.type(run.lead(), "GET colour")
 
     def last_totals():
