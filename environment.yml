@@ -1,4 +1,4 @@
-# The compiler, the libraries and the main tools of the tests, for any Linux and without root. See docs/BUILDING.md.
+# The compiler, the libraries and the main tools of the tests, without root. See docs/BUILDING.md.
 name: quintet
 channels:
   - conda-forge

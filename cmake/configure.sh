@@ -23,7 +23,8 @@ if [ -n "$old" ]; then
   chosen='BUILD_TYPE|PREFIX_PATH|TOOLCHAIN_FILE|CXX_COMPILER|CXX_FLAGS|EXE_LINKER_FLAGS|UNITY_BUILD|COMPILE_WARNING_AS_ERROR'
   while IFS= read -r option; do
     case $option in
-      '' | *"$old/"*) ;;
+      '') ;;
+      *"=$old/"*) set -- "$@" "-D${option%%=*}=$root/${option#*"=$old/"}" ;;
       *) set -- "$@" "-D$option" ;;
     esac
   done <<END

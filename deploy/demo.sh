@@ -16,8 +16,9 @@ container=$(engine create --network none --cap-drop ALL --security-opt no-new-pr
 trap 'engine rm -f "$container" >/dev/null; return_to_owner "$root/logs"' EXIT
 status=0
 engine start --attach "$container" || status=$?
+[ "$status" -eq 0 ] || logs=$root/logs/before/failed_container  # the last report stays
 rm -rf "$logs"
 mkdir -p "$logs"
-engine cp "$container:/src/logs/container/." "$logs"
+engine cp "$container:/src/logs/container/." "$logs" || fail "the demo has left no logs"
 [ "$status" -eq 0 ] || fail "the demo failed; its logs are in $logs"
 say "the report: $logs/report.html"

@@ -37,6 +37,7 @@ has_network() { engine network ls --format '{{.Name}}' "$@" | grep -xF "$QUINTET
 start_process() {
   local pid deadline=$((SECONDS + QUINTET_PATIENCE_S)) out=$QUINTET_STATE/server.out legacy=
   [ "$QUINTET_LEGACY" = no ] || legacy=--legacy
+  [ -d /proc/self ] || fail "plain processes need Linux: start Docker or podman"
   trap 'return_to_owner "$root/logs"; return_to_owner "$root/build"' EXIT
   make -s -C "$root" phase1_sockets
   make_folders "$QUINTET_STATE"
@@ -68,7 +69,7 @@ start_container() {
     -p "$(endpoint "$QUINTET_TCP"):$QUINTET_TCP/tcp" \
     -p "$(endpoint "$QUINTET_UDP"):$QUINTET_UDP/udp" \
     "$QUINTET_IMAGE" >/dev/null ||
-    fail "the server did not start. Beside another deployment, set QUINTET_SERVER, QUINTET_TCP and QUINTET_UDP"
+    fail "the server did not start. A second deployment needs its own QUINTET_SERVER, ports and folders"
   local deadline=$((SECONDS + QUINTET_PATIENCE_S))
   until engine logs "$QUINTET_SERVER" 2>/dev/null | grep -q '^ready '; do
     if [ "$SECONDS" -ge "$deadline" ]; then
@@ -93,8 +94,8 @@ esac
 cleanup_process  # in both modes: the engine may have started after the earlier call
 [ "$mode" = process ] || cleanup_containers
 if [ $# -eq 1 ]; then
-  if [ "$QUINTET_MODE:$mode" = auto:process ] && command -v docker >/dev/null; then
-    say "no Docker engine answers: if it ran containers before, start it and clean up again"
+  if [ "$QUINTET_MODE:$mode" = auto:process ] && command -v docker podman >/dev/null; then
+    say "no container engine answers: if it ran containers before, start it and clean up again"
   fi
   [ "$stopped" -gt 0 ] || say "nothing that it started from $QUINTET_STATE was running"
   say "cleaned up"

@@ -3,7 +3,8 @@
 
 image_user=65532
 label_name=org.quintet.deploy
-label=$label_name=$QUINTET_SERVER-$(cksum <<<"$QUINTET_STATE" | awk '{ print $1 }')  # of this deployment alone
+# Of this deployment alone.
+label=$label_name=$QUINTET_SERVER-$(real_path "$QUINTET_STATE" | tr -s / | cksum | awk '{ print $1 }')
 
 answers() { "$1" info >/dev/null 2>&1; }
 

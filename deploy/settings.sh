@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2034 # what is set here, deploy.sh and run_client.sh use
 # Every name, address and port of a deployment. Each can be set from outside:
 #   QUINTET_TCP=2222 deploy/deploy.sh
-root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+root=$(CDPATH='' cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 
 : "${QUINTET_MODE:=auto}"                # docker, podman, process, or auto: the first that works
 : "${QUINTET_HOST:=127.0.0.1}"           # where the server is reached from this machine
@@ -39,15 +39,23 @@ for name in QUINTET_LOGS QUINTET_STATE; do  # for an engine, a relative path is 
   [[ ${!name} == /* ]] || printf -v $name '%s/%s' "$PWD" "${!name}"
 done
 
+# real_path FOLDER: without links, even if it is gone.
+real_path() { (cd "$1" 2>/dev/null && pwd -P) || echo "$(real_path "$(dirname "$1")")/$(basename "$1")"; }
+
 # shellcheck source=deploy/engine.sh
 . "$root/deploy/engine.sh"
 
-owner=  # under sudo, the user who has typed it
-[ "$(id -u)" -ne 0 ] || [ "${SUDO_UID:-0}" = 0 ] || owner=$SUDO_UID:${SUDO_GID:-$SUDO_UID}
+# For root, UID:GID of the user who has typed sudo, or else of the clone's owner. Empty if that is root too.
+owner=
+if [ "$(id -u)" -eq 0 ]; then
+  # shellcheck disable=SC2012 # the flags of `stat` differ on a Mac
+  owner=$(ls -nd "$root/" | awk '$3 != 0 { print $3 ":" $4 }')
+  [ "${SUDO_UID:-0}" = 0 ] || owner=$SUDO_UID:${SUDO_GID:-$SUDO_UID}
+fi
 
 # return_to_owner FOLDER: in that user's own clone, the user gets what root has made in the folder.
 return_to_owner() {
-  if [ -n "$owner" ] && [ -d "$1" ] && [ -n "$(find "$root/" -prune -user "$SUDO_UID")" ]; then
+  if [ -n "$owner" ] && [ -d "$1" ] && [ -n "$(find "$root/" -prune -user "${owner%:*}")" ]; then
     find "$1" -user 0 -exec chown -h "$owner" {} +
   fi
 }
@@ -88,9 +96,6 @@ running() {
   read -r pid since 2>/dev/null <"$QUINTET_STATE/$1.pid" || return 1
   [ -n "$since" ] && [ "$(started_at "$pid")" = "$since" ] && echo "$pid"
 }
-
-# real_path FOLDER: without links, even if it is gone.
-real_path() { (cd "$1" 2>/dev/null && pwd -P) || echo "$(real_path "$(dirname "$1")")/$(basename "$1")"; }
 
 # forgotten: prints "NAME PID" for each of our processes whose pid file was removed, as by
 # `make clean`. They still hold a removed file of QUINTET_STATE open: the server its output as

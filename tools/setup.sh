@@ -2,8 +2,8 @@
 # Installs missing Debian packages: setup.sh SET…, with the sets of packages_of(). Says what it installs.
 # The sets test, test_deep, bench and lint also put packages for Node.js into build/npm.
 #
-# If it can't install, it names the packages. It then fails, unless only tools of the tests are missing: outside CI those
-# tests are skipped. It installs nothing in the environment of environment.yml, or on a system without dpkg.
+# If it can't install, it names the packages. It then fails, unless only optional libraries or tools of the tests are
+# missing outside CI. It installs nothing in the environment of environment.yml, or on a system without dpkg.
 set -eu
 
 packages_of() {
@@ -102,7 +102,11 @@ prepare_apt() {
   as_root apt-get update -qq || [ $? -eq 100 ]
 }
 
-# install_packages SET…
+apt_install() {
+  as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "$@" >/dev/null
+}
+
+# install_packages SET…: as many as it can.
 install_packages() {
   missing=$(missing_of "$@" | xargs)
   [ -n "$missing" ] || return 0
@@ -116,12 +120,16 @@ install_packages() {
     esac
   done
   # shellcheck disable=SC2086 # a list of names
-  as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends $missing >/dev/null
+  apt_install $missing || for package in $missing; do  # one unknown package must not keep the others out
+    apt_install "$package" || true
+  done
 }
 
+# is_required SET MISSING
 is_required() {
-  case $1 in
-    test | test_deep | lint | playground_test) [ "${CI:-}" = true ] ;;
+  case $1:$2 in
+    build:lua-cjson-dev | build:lua-bitop-dev | 'build:lua-cjson-dev lua-bitop-dev' | \
+      test:* | test_deep:* | lint:* | playground_test:*) [ "${CI:-}" = true ] ;;
   esac
 }
 
@@ -131,7 +139,7 @@ has_conda_environment() {
 
 show_the_other_way() {
   cat >&2 <<END
-setup: conda-forge has all that the build needs, for any Linux and without root (docs/BUILDING.md):
+setup: conda-forge has all that the build needs, also without root (docs/BUILDING.md):
   conda env create -f environment.yml && conda activate quintet
 END
 }
@@ -153,14 +161,12 @@ fi
 missing=$(missing_of "$@" | xargs)
 if [ -n "$missing" ]; then
   [ "$(id -u)" -eq 0 ] || echo "setup: missing: $missing"
-  may_install=true
-  prepare_apt || may_install=false
-  for name in "$@"; do  # one by one, so that an unknown tool does not keep the libraries out
-    if $may_install && install_packages "$name"; then continue; fi
+  if prepare_apt; then install_packages "$@"; fi
+  for name in "$@"; do
     missing=$(missing_of "$name" | xargs)
     [ -n "$missing" ] || continue
-    echo "setup: cannot install. An administrator can try: apt-get install $missing" >&2
-    if is_required "$name"; then
+    echo "setup: these are still missing, and need root: apt-get install $missing" >&2
+    if is_required "$name" "$missing"; then
       [ "$name" != build ] || show_the_other_way
       exit 1
     fi

@@ -181,7 +181,8 @@ def test_in_a_rootless_engine_the_caller_writes_the_logs(box, deployment, engine
 
 
 def test_each_deployment_cleans_up_by_its_own_label(box, deployment):
-    for setting in {}, {}, {"QUINTET_SERVER": "other"}, {"QUINTET_STATE": box / "other"}:
+    (box / "link").symlink_to(box.folder)
+    for setting in {}, {"QUINTET_STATE": "link/state"}, {"QUINTET_SERVER": "other"}, {"QUINTET_STATE": "other"}:
         deployment.run(DEPLOY, "cleanup-only", QUINTET_MODE="docker", **deployment.with_docker(DOCKER), **setting)
     assert len({line for line in Log(box / "docker.log").lines if line.startswith("ps ")}) == 3
 

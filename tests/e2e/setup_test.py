@@ -38,6 +38,10 @@ def test_a_missing_library_is_named_with_the_way_without_root(student):
     assert "apt-get install libevent-dev" in said and "environment.yml" in said
 
 
+def test_an_optional_library_stops_nothing(student):
+    assert "lua-cjson-dev" in student("tools/setup.sh", "build", LACKING="lua-cjson-dev", status=0)
+
+
 @pytest.mark.parametrize("command", ["make test", "deploy/deploy.sh"])
 def test_a_configured_build_needs_no_library_of_debian(box, student, command):
     assert "cmake --build" in student(*command.split(), LACKING="libevent-dev", QUINTET_MODE="process")

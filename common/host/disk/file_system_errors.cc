@@ -30,7 +30,7 @@ class UnsupportedOperation final : public std::error_category {
     return std::string{"its file system cannot "} + operation_ + " (" +
            std::generic_category().message(number) +
            "). Use a folder on a local disk, not a shared or network folder: move the clone, or "
-           "name another folder (a server's --data, a cluster's --dir)";
+           "name another folder (--data of a server, --dir of `quintet cluster`)";
   }
 
  private:
