@@ -2,6 +2,11 @@
 # them with little optimization, so that a newcomer's first command ends sooner. (-O0 compiles more slowly than -Og.)
 # At -Og, GCC takes the move of an empty std::optional for a read of its value, and can't inline what xxHash demands.
 set(cold_options -Og -g0 -DXXH_NO_INLINE_HINTS=1 $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
+# From GCC 13 on, -O2 implies this on x86. The precompiled header fits only if it is the same.
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13
+    AND CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
+  list(APPEND cold_options -munroll-only-small-loops)
+endif()
 
 # Beginnings of paths.
 set(cold_paths common/client/ phase1_sockets/client/ phase2_rpc/client/rpc_client_main
