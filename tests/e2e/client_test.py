@@ -98,11 +98,11 @@ def test_a_terminal_sees_the_prompt_and_what_is_typed_there_is_done(box, client)
 def test_what_is_pasted_into_a_terminal_arrives_whole(box, client):
     terminal = box.start(*at_terminal([*client, "--no-demo"], after="| tee teed"), stdin=subprocess.PIPE)
     terminal.out.shows(re.escape(PROMPT))
-    terminal.type(f"PUT long\t{7:05000}\nPUT long {7:05000}\nEXIT\n")
+    terminal.type(f"PUT tab\ta\tb\nPUT long {7:05000}\nEXIT\n")
     terminal.finish()
     teed = (box / "teed").read_text()
     assert re.search(r"PUT long 0000.* \(5000 bytes\) -> OK", teed)
-    assert "not sent: a bad key" in teed, "also a tab arrives, which no key may hold"
+    assert r"PUT tab a\x09b -> OK" in teed, "tabs arrive too"
 
 
 def test_a_ping_under_timeout_at_a_terminal_is_answered(box, client):
