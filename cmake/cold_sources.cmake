@@ -2,10 +2,12 @@
 # them with little optimization, so that a newcomer's first command ends sooner. (-O0 compiles more slowly than -Og.)
 # At -Og, GCC takes the move of an empty std::optional for a read of its value, and can't inline what xxHash demands.
 set(cold_options -Og -g0 -DXXH_NO_INLINE_HINTS=1 $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
-# From GCC 13 on, -O2 implies this on x86. The precompiled header fits only if it is the same.
-if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13
+# Only this compiler is known to take the precompiled header of -O2. Others get a second one.
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13
     AND CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
-  list(APPEND cold_options -munroll-only-small-loops)
+  set(cold_precompiled quintet_precompiled)
+else()
+  set(cold_precompiled quintet_precompiled_cold)
 endif()
 
 # Beginnings of paths.
@@ -43,7 +45,7 @@ function(compile_cold_sources_apart library)
   target_compile_options(${library}_cold PRIVATE ${cold_options})
   target_include_directories(${library}_cold PRIVATE ${PROJECT_SOURCE_DIR})
   target_link_libraries(${library}_cold PRIVATE quintet_dependencies)
-  target_precompile_headers(${library}_cold REUSE_FROM quintet_precompiled)
+  target_precompile_headers(${library}_cold REUSE_FROM ${cold_precompiled})
   list(REMOVE_ITEM sources ${cold})
   set_property(TARGET ${library} PROPERTY SOURCES ${sources})
   target_link_libraries(${library} PRIVATE $<BUILD_INTERFACE:${library}_cold>)
