@@ -49,7 +49,7 @@ def first_deployment():
     """What the first deploy.sh prints, in a clone with secrets and a build folder."""
     for name in "build/old", "deploy/cluster/secrets/password", "deploy/cluster/secrets/cluster_secret":
         (CLONE / name).parent.mkdir(exist_ok=True)
-        (CLONE / name).write_text(PASSWORD)
+        (CLONE / name).write_text(PASSWORD if name.endswith("password") else PASSWORD[::-1])
     run("chown", "-R", f"{OWNER}:{OWNER}", CLONE)
     return script("deploy.sh").text
 
@@ -73,7 +73,7 @@ def test_the_dockerfile_compiles_and_shows_its_progress(first_deployment):
 
 
 def test_a_server_serves_its_clients_and_the_logs_are_the_owners():
-    script("deploy.sh")
+    assert "Building CXX" not in script("deploy.sh").text, "new logs cause no new build"
     script("run_client.sh", "alice", 1111, "TCP")
     script("run_client.sh", "bob", 5555, "udp")
     assert ask(1111, "GET alice:date") == "VALUE brown"
@@ -118,7 +118,7 @@ def test_compose_runs_phase_1_and_its_clients(compose):
 
 def test_compose_runs_five_replicas_that_keep_their_data(compose):
     for service in compose("deploy/cluster", "config", "--services").lines:  # the same image, compiled once
-        podman("tag", "quintet-phase1", f"cluster_{service}", f"cluster-{service}")
+        podman("tag", "quintet-phase1", f"quintet_{service}", f"quintet-{service}")
     compose("deploy/cluster", "up", "-d", "--no-build")
     becomes(lambda: ask(6381, f"AUTH {PASSWORD}", "SET colour blue"), "+OK", despite=OSError)
     compose("deploy/cluster", "down")
