@@ -35,7 +35,7 @@ cleanup_containers() {
 has_network() { engine network ls --format '{{.Name}}' "$@" | grep -xF "$QUINTET_NETWORK" >/dev/null; }
 
 start_process() {
-  local pid deadline=$((SECONDS + QUINTET_PATIENCE_S)) out=$QUINTET_STATE/server.out legacy=
+  local pid deadline out=$QUINTET_STATE/server.out legacy=
   [ "$QUINTET_LEGACY" = no ] || legacy=--legacy
   [ -d /proc/self ] || fail "plain processes need Linux: start Docker or podman"
   trap 'return_to_owner "$root/logs"; return_to_owner "$root/build"' EXIT
@@ -46,6 +46,7 @@ start_process() {
     --tcp "$(endpoint "$QUINTET_TCP")" --udp "$(endpoint "$QUINTET_UDP")" \
     --log "$QUINTET_LOGS/server-1.log" ${legacy:+"$legacy"} >"$out" 2>"$QUINTET_STATE/server.err" </dev/null &
   pid=$!
+  deadline=$((SECONDS + QUINTET_PATIENCE_S))
   remember "$QUINTET_SERVER" "$pid"
   until grep -q '^ready ' "$out"; do
     if ! running "$QUINTET_SERVER" >/dev/null || [ "$SECONDS" -ge "$deadline" ]; then
