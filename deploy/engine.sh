@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2034,SC2154 # it shares its variables with settings.sh and the scripts
-# Docker and podman, for the scripts of this folder. All of them also run in macOS's bash 3.2, with BSD's tools.
+# Docker and podman, for the scripts of this folder. All of them must also run in macOS's bash 3.2, with BSD's tools.
 
 image_user=65532
 label_name=org.quintet.deploy
