@@ -266,32 +266,34 @@ void Console::renew_session() {
 
 CallResult Console::perform(Command command) {
   ++operations_;
-  const Instant begin = now_();
-  Instant end = begin;
-  CallResult result = call_in_session(command, begin, end);
+  Duration took{};
+  CallResult result = call_in_session(command, took);
   if (has_expired(result) && may_repeat_in_new_session(result.reply, result.sent_twice)) {
-    result = call_in_session(command, end, end);  // a new session can't have expired
+    result = call_in_session(command, took);  // a new session can't have expired
   }
   if (result.outcome == Outcome::answered) {
     ++answered_;
   }
-  print_result(command, result, end - begin);
+  print_result(command, result, took);
   return result;
 }
 
-/// One request with its result, as the log shows it. `end` becomes the time of the result.
-CallResult Console::call_in_session(Command& command, Instant begin, Instant& end) {
+/// One request with its result, as the log shows it. Adds its time to `took`.
+CallResult Console::call_in_session(Command& command, Duration& took) {
   command.origin = {.client = session_,
                     .sequence = operations_,
                     .first_outstanding = operations_};  // one at a time, so older ones are complete
   log_request(command);
+  // A latency beyond the distance of the two log lines would say that the clock was set back.
+  const Instant begin = now_();
   CallResult result = transport_.call(command, options_.timeout);
-  end = now_();
+  const Duration latency = now_() - begin;
+  took += latency;
   if (result.outcome != Outcome::answered && terminal_.ended() == "signal") {
     result.why = "a signal ended the client";
     result.advice.clear();
   }
-  log_result(command, result, end - begin);
+  log_result(command, result, latency);
   if (has_expired(result)) {
     renew_session();
   }

@@ -70,7 +70,7 @@ class Console {
   void refuse_line(std::string_view line, std::string_view why);
 
   CallResult perform(Command command);
-  CallResult call_in_session(Command& command, Instant begin, Instant& end);
+  CallResult call_in_session(Command& command, Duration& took);
   void renew_session();
   void log_request(const Command& command);
   void log_result(const Command& command, const CallResult& result, Duration took);

@@ -72,6 +72,7 @@ struct FakeTerminal final : Terminal {
 
 struct FakeEvents final : EventSink {
   void event(Level level, std::string_view fields) override {
+    on_event();
     levels.push_back(level);
     lines.emplace_back(fields);
   }
@@ -79,6 +80,7 @@ struct FakeEvents final : EventSink {
     return static_cast<std::size_t>(std::ranges::count_if(
         lines, [&](const std::string& line) { return line.find(text) != std::string::npos; }));
   }
+  std::function<void()> on_event = [] {};
   std::vector<Level> levels;
   std::vector<std::string> lines;
 };
@@ -393,6 +395,14 @@ BOOST_AUTO_TEST_CASE(a_name_leaves_room_for_the_run_in_an_id) {
   BOOST_TEST(!is_client_name(""));
   BOOST_TEST(!is_client_name("a.b"));
   BOOST_TEST(!is_client_name("a b"));
+}
+
+BOOST_AUTO_TEST_CASE(a_pause_before_the_request_is_logged_is_no_part_of_its_latency) {
+  World world;
+  world.events.on_event = [&world] { world.time += std::chrono::seconds{1}; };
+  world.terminal.lines = {"PUT k v"};
+  world.console().run();
+  BOOST_TEST(world.events.count("result=ok us=50") == 1U);
 }
 
 BOOST_AUTO_TEST_SUITE_END()
