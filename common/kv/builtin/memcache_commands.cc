@@ -289,7 +289,7 @@ void call_memcache(MemcacheCall& call) {
   if (call.found_others) {
     call.items.take_back();
     call.out.clear();
-    call.line("CLIENT_ERROR " + std::string{why_other_kind});
+    call.line(std::string{"CLIENT_ERROR "}.append(why_other_kind));
   }
 }
 
