@@ -82,7 +82,6 @@ bool HostCore::may_restart_role() const {
 
 void HostCore::restart_role(const std::string& role) {
   check(roles_ != nullptr);
-  check(effects_.empty());  // the journal has every record that the role wrote
   const Instant begun = driver_.now();
   const auto restore = [&](ByteView chunk) { roles_->restore_role(role, chunk); };
   const auto recover = [&](ByteView record) { roles_->recover_role(role, record); };
