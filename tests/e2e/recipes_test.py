@@ -28,6 +28,17 @@ def test_a_fenced_lock_has_one_holder_and_shuts_out_a_paused_one(replicas):
     assert clients[0].get("count") == "30" and paused < resource.highest
 
 
+@pytest.mark.parametrize("phase", [1])
+def test_the_fence_in_lua_tells_neighbouring_tokens_apart(replicas):
+    db = serve(replicas)[0]
+    for token in 10, page.take(db, "lock", "holder", 100), 2**63 + 1:
+        page.fenced_set(db, "resource", token, "first")
+        page.fenced_set(db, "resource", token, "second")
+        with pytest.raises(PermissionError):
+            page.fenced_set(db, "resource", token - 1, "stale")
+        assert db.hgetall("resource") == {"token": str(token), "value": "second"}
+
+
 @pytest.mark.parametrize("phase", [4])
 def test_an_election_has_one_leader_at_a_time_with_rising_terms(replicas):
     clients, terms = serve(replicas), []
