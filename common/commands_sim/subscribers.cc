@@ -242,17 +242,15 @@ void Subscribers::hear(Client& client, const Answer& answer) {
   }
   const std::string command = std::exchange(client.command, {});
   const bool subscribes = command == "SUBSCRIBE" || command == "PSUBSCRIBE";
-  const bool may_fail = answer.text.starts_with("CLUSTERDOWN") ||
-                        answer.text.starts_with("TRYAGAIN") || answer.text.starts_with("UNKNOWN");
-  if (command.empty() || (answer.kind == '-' && !(subscribes && may_fail))) {
+  if (command.empty() || answer.kind == '-') {
     return world_.fail("no_command_is_called_bad", command + ": " + answer.text);
   }
   for (Subscribed* each : std::exchange(client.concerned, {})) {
-    if (subscribes && answer.kind != '-') {
+    if (subscribes) {
       each->confirmed = tick();
     } else {
       each->uncounted = tick();
-      each->left_confirmed = subscribes ? no_tick : each->uncounted;
+      each->left_confirmed = each->uncounted;
       std::erase(client.subscriptions, each);
     }
     if (!each->is_pattern) {
@@ -283,8 +281,10 @@ void Subscribers::hear_message(Client& client, const Answer& answer) {
 
 void Subscribers::see_close(Client& client) {
   const bool has_gap = processes_[client.process].gap_at > client.connected;
-  const bool is_out = !client.command.empty() &&
-                      world_.now() >= client.asked_at + commands::Listener::step_time_max;
+  const bool subscribes = client.command == "SUBSCRIBE" || client.command == "PSUBSCRIBE";
+  const Duration tries_for =
+      subscribes ? commands::Listener::read_retry_interval : commands::Listener::step_time_max;
+  const bool is_out = !client.command.empty() && world_.now() >= client.asked_at + tries_for;
   if (!has_gap && !is_out) {
     world_.fail("a_subscriber_is_closed_for_a_reason",
                 "at node " + std::to_string(processes_[client.process].node.value));

@@ -4,7 +4,7 @@
 //   subscribers_get_their_messages      see subscriber_history.h
 //   subscribers_are_counted             always those of the same process, and all others unless a
 //                                       recent fault may hide a replica. One cut link hides none
-//   a_subscriber_is_closed_for_a_reason a gap in its replica's history, or no read for 10 s
+//   a_subscriber_is_closed_for_a_reason a gap in its replica's history, or its reads have failed
 #pragma once
 
 #include <cstddef>

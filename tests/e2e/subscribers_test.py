@@ -1,12 +1,12 @@
 """Subscribers belong to the cluster: all replicas count them, and they get what was published while they were there."""
 import pytest
 
-from harness.health import leader_first, start_healthy
+from harness.health import becomes_healthy, leader_first, start_healthy
 from harness.links import Links
 from harness.needs import needs_node
 from harness.programs import ROOT
 from harness.stores import redis, redis_of, serve
-from harness.waiting import TIMEOUT_S, becomes
+from harness.waiting import TIMEOUT_S, becomes, eventually
 
 
 def deep(phase):
@@ -90,3 +90,34 @@ def test_socket_io_finds_its_servers_at_other_replicas(box, replicas):
     ports = [replicas[node].ports["resp"] for node in (1, 3)]
     done = box.run("node", ROOT / "tests/e2e/socket_io_servers.js", *ports, env=env)
     assert done.lines == ["fetchSockets", "serverSideEmit", "broadcast"]
+
+
+@pytest.mark.deep
+@pytest.mark.parametrize("phase", [5])
+def test_the_subscribers_of_libraries_hear_again_after_a_partition(box, replicas):
+    env = needs_node("ioredis", "redis")
+    links = Links(replicas)
+    start_healthy(replicas, links)
+    leader, home, _ = leader_first(replicas)
+    programs = [box.start("node", ROOT / "tests/e2e/subscriber.js", library, replicas[home].ports["resp"], env=env)
+                for library in ("ioredis", "node-redis")]
+    python = box.keep(redis_of(replicas[home], decode_responses=True).pubsub(ignore_subscribe_messages=True))
+    python.subscribe("news")
+    becomes(lambda: count_at(replicas[home], "news"), 3)
+
+    def is_closed():
+        try:
+            python.get_message(timeout=0.1)
+        except redis.ConnectionError:
+            return True
+
+    links.isolate(home)
+    for _ in range(2):  # first it is dismissed, and then its new SUBSCRIBE fails
+        eventually(is_closed)
+    eventually(lambda: min(each.out.text.count("connected") for each in programs) >= 3)
+    links.heal()
+    becomes_healthy(*replicas.values())
+    eventually(lambda: not is_closed() and count_at(replicas[home], "news") == 3)
+    box.keep(redis_of(replicas[leader])).publish("news", "again")
+    assert eventually(python.get_message)["data"] == "again"
+    eventually(lambda: all("got again" in each.out.text for each in programs))

@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "common/core/number_text.h"
-#include "common/kv/builtin/request.h"
 #include "common/kv/changes/awaited_reply.h"
 #include "common/kv/replica.h"
 
@@ -267,10 +266,7 @@ bool Listener::read(Owner& owner) {
   if (reply->status == Status::conflict ? subscribes : reply->status <= Status::bad_request) {
     return true;
   }
-  if (subscribes && request.reads >= subscribe_reads_max) {
-    append_resp_error(*reply, request.answer);
-    request.step = Request::Step::answer;
-  } else if (!subscribes && now >= request.gives_up_at) {
+  if (subscribes ? request.reads >= subscribe_reads_max : now >= request.gives_up_at) {
     request.step = Request::Step::give_up;
   } else {
     request.reads_at = now + read_retry_interval;

@@ -9,7 +9,8 @@
 // 3. The subscriptions change.
 // 4. The answer waits until the living peers count them (subscriber_counts.h).
 //
-// If no read succeeds, SUBSCRIBE fails, and a client that leaves loses its connection.
+// If no read succeeds, the client loses its connection. Libraries subscribe again after that, but
+// not after an error.
 //
 // Sentinel's channels must work without a majority (sentinels.h). So a change that concerns only
 // those skips steps 1 and 4, and their subscriber stays while the replica is out.

@@ -131,14 +131,20 @@ BOOST_AUTO_TEST_CASE(a_long_backlog_comes_before_the_answer_although_more_keeps_
   BOOST_TEST(output.size() > 30 * message.size());
 }
 
-BOOST_AUTO_TEST_CASE(without_a_read_a_subscription_fails_and_a_leaving_client_is_closed) {
+BOOST_AUTO_TEST_CASE(without_a_read_a_new_subscriber_is_closed_and_gets_no_error) {
   PlayedReplica replica;
-  replica.subscribe("SUBSCRIBE c\r\n");
-  replica.send("SUBSCRIBE d\r\nUNSUBSCRIBE\r\n");
+  replica.send("SUBSCRIBE c\r\n");
   replica.answer_read(Status::unavailable);
   replica.now += Listener::read_retry_interval;
   replica.send();
-  BOOST_TEST(replica.answer_read(Status::unavailable) == "-CLUSTERDOWN not done: no leader ");
+  BOOST_TEST(replica.answer_read(Status::unavailable) == "");
+  BOOST_TEST((replica.state == Conversation::State::finished));
+}
+
+BOOST_AUTO_TEST_CASE(without_a_read_a_leaving_client_is_closed) {
+  PlayedReplica replica;
+  replica.subscribe("SUBSCRIBE c\r\n");
+  replica.send("UNSUBSCRIBE\r\n");
   BOOST_TEST(replica.answer_read(Status::conflict) == "");
   BOOST_TEST((replica.state == Conversation::State::need_input));
   replica.now += Listener::step_time_max;
