@@ -5,8 +5,10 @@
 #include <span>
 #include <utility>
 
+#include "common/core/check.h"
 #include "common/core/varint.h"
 #include "common/kv/builtin/request.h"
+#include "common/wire/dialects/resp.h"
 
 namespace kv::commands {
 namespace {
@@ -18,6 +20,12 @@ void shrink(Bytes& bytes) {
   if (bytes.capacity() > kept_bytes_max) {
     free_bytes(bytes);
   }
+}
+
+Request take_request(ByteView& requests) {
+  Request request;
+  check(read_request(read_string(requests).value_or(""), request));
+  return request;
 }
 
 }  // namespace
@@ -34,7 +42,11 @@ void Conversation::answer(const ReplyView& reply, Bytes& out, Owner& owner) {
     end_job(out);
     return keep_rest();
   }
-  hear(reply, out, owner.runner());
+  if (queued_jobs_.empty()) {
+    hear(reply, out, owner.runner());
+  } else {
+    end_queued_jobs(out);
+  }
   if (input_closed_) {
     drop(queued_.size());
   }
@@ -83,7 +95,7 @@ Conversation::State Conversation::serve(Bytes& out, Owner& owner) {
       if (!owner.has_room()) {
         return State::paused;
       }
-      send(out, owner);
+      queued_.front().is_job ? begin_queued_jobs(out, owner) : send(out, owner);
       continue;
     }
     if (Store* const store = service.near_store(); store != nullptr && ending_.empty()) {
@@ -126,7 +138,7 @@ std::optional<Conversation::State> Conversation::take_requests(Bytes& out, Owner
   Service& service = owner.runner().service();
   const bool is_near = service.near_store() != nullptr;
   const std::size_t most = service.is_local() && !is_near ? 1 : requests_together_max;
-  while (queued_.size() < most && requests_.size() < program_bytes_enough) {
+  while (queued_.size() < most && requests_.size() + early_answers_.size() < program_bytes_enough) {
     if (wire::ShortRequest next; is_near && !queued_.empty() && read_short(unread_, next)) {
       break;  // serve_near() is faster
     }
@@ -134,10 +146,11 @@ std::optional<Conversation::State> Conversation::take_requests(Bytes& out, Owner
     const Found found =
         unread_.empty() || !ending_.empty() ? Found::partial : look(unread_, last_words);
     if (found == Found::partial && ending_.empty() && !input_ended_) {
+      unread_.remove_prefix(unread_.empty() ? 0 : skip(unread_.size()));
       return State::need_input;
     }
-    const bool joins = found == Found::whole && is_builtin(unread_);
-    if (!joins && !queued_.empty()) {
+    const Route route = found == Found::whole ? route_of_request(service) : Route::single_job;
+    if (route == Route::single_job && !queued_.empty()) {
       break;
     }
     if (found == Found::broken) {
@@ -153,22 +166,35 @@ std::optional<Conversation::State> Conversation::take_requests(Bytes& out, Owner
     if (!owner.may_go_on()) {
       return State::paused;
     }
-    if (!joins) {
+    if (route == Route::single_job) {
       begin_job(out, owner);
       break;
     }
-    queue();
+    route == Route::job_ahead ? run_ahead(owner) : queue(route == Route::pipelined_job);
   }
   return std::nullopt;
 }
 
-void Conversation::queue() {
+Conversation::Route Conversation::route_of_request(const Service& service) {
+  if (is_builtin(unread_)) {
+    return Route::store;
+  }
+  if (!service.gives_views()) {
+    return Route::single_job;
+  }
+  if (is_pipelined_job(unread_)) {
+    return Route::pipelined_job;
+  }
+  return !queued_.empty() && may_run_ahead(unread_) ? Route::job_ahead : Route::single_job;
+}
+
+void Conversation::queue(bool is_job) {
   static thread_local Bytes request;
   request.clear();
   const bool writes = append_builtin(unread_, request);
   const std::size_t before = requests_.size();
   write_string(requests_, request);
-  queued_.push_back({requests_.size() - before, writes});
+  queued_.push_back({requests_.size() - before, writes, is_job});
   shrink(request);
   consume();
 }
@@ -252,7 +278,7 @@ void Conversation::serve_plain(Service& service, Bytes& out, Owner& owner) {
 
 void Conversation::send(Bytes& out, Owner& owner) {
   sent_ = 1;
-  while (sent_ < std::min(queued_.size(), sent_max_) &&
+  while (sent_ < std::min(queued_.size(), sent_max_) && !queued_[sent_].is_job &&
          (may_mix_ || queued_[sent_].writes == queued_.front().writes)) {
     ++sent_;
   }
@@ -282,16 +308,33 @@ void Conversation::write_program(std::size_t count, Command& command) const {
                  {.attempt = attempts_.next(), .requests = ByteView{requests_}.substr(0, bytes)});
 }
 
+/// Ends the first `count` requests. Calls `write_answer` for each, in order.
+template <typename WriteAnswer>
+void Conversation::answer_queued(std::size_t count, Bytes& out, WriteAnswer write_answer) {
+  ByteView early = early_answers_;
+  for (const Queued& each : std::span{queued_}.first(count)) {
+    write_answer();
+    out += early.substr(0, each.early_bytes);
+    early.remove_prefix(each.early_bytes);
+  }
+  drop(count);
+}
+
 /// The requests that get no answer here stay queued.
 void Conversation::hear(const ReplyView& reply, Bytes& out, Runner& runner) {
   const std::size_t sent = std::exchange(sent_, 0);
   const ProgramReply answer = program_reply_of(reply.value).value_or(ProgramReply{});
   if (reply.status == Status::ok && answer.done > 0) {
-    out += answer.answers;
     if (answer.done < sent) {  // the values are long: a service may fetch those of all requests
       sent_max_ = static_cast<std::size_t>(2 * answer.done);
     }
-    return drop(static_cast<std::size_t>(std::min<std::uint64_t>(answer.done, sent)));
+    const auto count = static_cast<std::size_t>(std::min<std::uint64_t>(answer.done, sent));
+    ByteView answers = answer.answers;
+    if (!early_answers_.empty()) {
+      return answer_queued(count, out, [&] { out += wire::take_resp_answer(answers); });
+    }
+    out += answers;
+    return drop(count);
   }
   const Instant now = runner.loop().now();
   const auto differs = [this](const Queued& each) { return each.writes != queued_.front().writes; };
@@ -312,24 +355,25 @@ void Conversation::hear(const ReplyView& reply, Bytes& out, Runner& runner) {
 
 void Conversation::refuse(std::size_t count, const ReplyView& reply, Bytes& out) {
   ByteView rest = requests_;
-  Request request;
-  for (std::size_t i = 0; i < count && read_request(read_string(rest).value_or(""), request); ++i) {
-    append_failure(request, reply, out);
-  }
-  drop(count);
+  answer_queued(count, out, [&] { append_failure(take_request(rest), reply, out); });
 }
 
 void Conversation::drop(std::size_t count) {
   std::size_t bytes = 0;
+  std::size_t early_bytes = 0;
   for (const Queued& each : std::span{queued_}.first(count)) {
     bytes += each.bytes;
+    early_bytes += each.early_bytes;
   }
+  early_answers_.erase(0, early_bytes);
   requests_.erase(0, bytes);
   queued_.erase(queued_.begin(), queued_.begin() + static_cast<std::ptrdiff_t>(count));
   attempts_ = {};
   if (queued_.empty()) {
     sent_max_ = SIZE_MAX;
+    jobs_max_ = Runner::jobs_together_max;
     may_mix_ = true;
+    shrink(early_answers_);
     shrink(requests_);
     if (queued_.capacity() * sizeof(Queued) > kept_bytes_max) {
       queued_.shrink_to_fit();
@@ -365,6 +409,59 @@ void Conversation::end_job(Bytes& out) {
   }
   job_.reset();
   consume();
+}
+
+void Conversation::run_ahead(Owner& owner) {
+  const std::size_t before = early_answers_.size();
+  begin_job(early_answers_, owner);
+  check(!job_);
+  queued_.back().early_bytes += early_answers_.size() - before;
+}
+
+/// Builtin requests between two jobs run with them, which saves their round trips.
+void Conversation::begin_queued_jobs(Bytes& out, Owner& owner) {
+  ByteView rest = requests_;
+  for (const Queued& each : std::span{queued_}.first(std::min(queued_.size(), jobs_max_))) {
+    Job& job = queued_jobs_.emplace_back();
+    job.is_builtin = !each.is_job;
+    if (!make_job(take_request(rest), job)) {
+      break;
+    }
+    sent_ = each.is_job ? queued_jobs_.size() : sent_;
+  }
+  queued_jobs_.resize(sent_);
+  for (std::size_t i = 1; i < sent_; ++i) {
+    queued_jobs_[i - 1].next = &queued_jobs_[i];
+  }
+  if (owner.runner().run(queued_jobs_.front())) {
+    end_queued_jobs(out);
+  } else {
+    queued_jobs_.front().on_end = owner.later();
+  }
+}
+
+/// The jobs that the Runner has cut off stay queued. After a cut, fewer go together at first.
+void Conversation::end_queued_jobs(Bytes& out) {
+  const std::vector<Job> jobs = std::exchange(queued_jobs_, {});
+  std::size_t count = 1;
+  while (jobs[count - 1].next != nullptr) {
+    ++count;
+  }
+  const bool was_cut = count < std::exchange(sent_, 0);
+  if (count == 1 && jobs.front().failure) {
+    jobs_max_ = 1;  // the Runner tries a list twice
+  } else {
+    jobs_max_ = std::clamp(2 * count, was_cut ? 1 : jobs_max_, Runner::jobs_together_max);
+  }
+  const Job* job = jobs.data();
+  answer_queued(count, out, [&] {
+    if (const std::optional<Reply>& failure = job->failure) {
+      append_resp_error(*failure, out);
+    } else {
+      out += job->answer;
+    }
+    job = job->next;
+  });
 }
 
 }  // namespace kv::commands

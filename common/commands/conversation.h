@@ -3,7 +3,9 @@
 //
 // The store executes most requests itself. Those that have arrived together go to it as one program
 // (common/kv/program.h), so a pipeline waits only once. Any other request is a job of the Runner.
-// One program or job is under way at a time: nothing else keeps the order in all three protocols.
+// At a replica, scripts and their like wait in the same queue, and go to the Runner as one list of
+// jobs. One program, job or list is under way at a time: nothing else keeps the order in all three
+// protocols.
 //
 // It has no socket, clock or thread: the owner passes in bytes and replies. Used from one thread.
 #pragma once
@@ -112,6 +114,8 @@ class Conversation {
   /// last. The functions below are about the request that it has found.
   virtual Found look(ByteView bytes, Bytes& out) = 0;
   virtual std::size_t request_bytes() const = 0;
+  /// After Found::partial: how many of the `bytes` at the front the next look() won't get.
+  virtual std::size_t skip(std::size_t /*bytes*/) { return 0; }
   /// Forgets the request.
   virtual void next_request() = 0;
 
@@ -119,6 +123,15 @@ class Conversation {
   virtual bool is_builtin(ByteView bytes) = 0;
   /// Appends it as a Request. Returns whether it may write.
   virtual bool append_builtin(ByteView bytes, Bytes& out) = 0;
+
+  // Only for Redis's pipelines:
+
+  /// Whether it is a job that can wait in the queue. append_builtin() appends it too.
+  virtual bool is_pipelined_job(ByteView /*bytes*/) { return false; }
+  /// Makes a job of any Request of the queue. False if only the store can execute it.
+  virtual bool make_job(const Request& /*request*/, Job& /*job*/) { return false; }
+  /// Whether it is a job that needs neither the store nor the outcome of earlier requests.
+  virtual bool may_run_ahead(ByteView /*bytes*/) { return false; }
 
   // For all others: see Job.
   virtual void describe(ByteView /*bytes*/, Job& /*job*/) {}
@@ -145,15 +158,19 @@ class Conversation {
   void finish(std::string_view why) { ending_ = why; }
 
  private:
+  enum class Route : std::uint8_t { store, pipelined_job, job_ahead, single_job };
   struct Queued {
     std::size_t bytes;  // in requests_
     bool writes;
+    bool is_job;
+    std::size_t early_bytes = 0;  // in early_answers_: they follow its answer
   };
 
   State serve(Bytes& out, Owner& owner);
   std::optional<State> serve_listener(Bytes& out, Owner& owner);
   std::optional<State> take_requests(Bytes& out, Owner& owner);
-  void queue();
+  Route route_of_request(const Service& service);
+  void queue(bool is_job);
   void consume();
   void take(ByteView bytes);
   void keep_rest();
@@ -167,19 +184,27 @@ class Conversation {
   void write_program(std::size_t count, Command& command) const;
   void hear(const ReplyView& reply, Bytes& out, Runner& runner);
   void refuse(std::size_t count, const ReplyView& reply, Bytes& out);
+  template <typename WriteAnswer>
+  void answer_queued(std::size_t count, Bytes& out, WriteAnswer write_answer);
   void drop(std::size_t count);
 
   void begin_job(Bytes& out, Owner& owner);
   void end_job(Bytes& out);
+  void run_ahead(Owner& owner);
+  void begin_queued_jobs(Bytes& out, Owner& owner);
+  void end_queued_jobs(Bytes& out);
 
   std::size_t look_ahead_ = 1;  // short requests to read at once
   Bytes held_;                  // input kept from earlier feeds
   ByteView unread_;             // of held_, or, during a feed(), of the bytes given
   Bytes requests_;              // for the store, each with its length
   std::vector<Queued> queued_;
-  std::size_t sent_ = 0;  // the first of them, which are under way
+  std::size_t sent_ = 0;          // the first of them, which are under way
+  std::vector<Job> queued_jobs_;  // those, if the Runner has them
+  Bytes early_answers_;           // of the requests that ran ahead
   // How the queued requests are sent after a refusal.
   std::size_t sent_max_ = SIZE_MAX;
+  std::size_t jobs_max_ = Runner::jobs_together_max;
   bool may_mix_ = true;  // reads and writes
   Attempts attempts_;
   std::unique_ptr<Job> job_;

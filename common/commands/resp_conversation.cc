@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/commands/events/listener.h"
+#include "common/commands/jobs/door_request.h"
 #include "common/core/hash.h"
 #include "common/wire/dialects/http_request_line.h"
 
@@ -55,7 +56,7 @@ void RespConversation::publish_activity() const {
 Conversation::Found RespConversation::look(ByteView bytes, Bytes& out) {
   using enum wire::RespReader::Found;
   const wire::RespLimits limits =
-      client_.trusted ? wire::RespLimits{} : wire::resp_limits_of_strangers;
+      client_.trusted ? wire::resp_limits_of_clients : wire::resp_limits_of_strangers;
   const auto found = reader_.look(bytes, limits);
   if (found == broken) {
     wire::RespWriter{out}.error("ERR Protocol error: " + std::string{reader_.why()});
@@ -64,7 +65,7 @@ Conversation::Found RespConversation::look(ByteView bytes, Bytes& out) {
   if (found == partial) {
     return Found::partial;
   }
-  const bool is_first = client_.request == 0;
+  const bool is_first = client_.request == 0 && !reader_.is_too_long();
   return is_http(reader_.words(bytes)) || (is_first && wire::begins_with_http_request(bytes))
              ? Found::broken
              : Found::whole;
@@ -80,48 +81,84 @@ std::uint64_t RespConversation::seed() const {
   return hash_of(client_.address, client_.id << 32 ^ client_.request);
 }
 
-// --- what the store executes ---------------------------------------------------------------------
+void RespConversation::refuse_long_request(Bytes& out) {
+  static_assert(wire::resp_limits_of_clients.bytes == 33554432);
+  wire::RespWriter{out}.error("ERR a request has up to 33554432 bytes (32 MiB)");
+  if (queue_) {
+    queue_->spoiled = true;
+  }
+}
 
-bool RespConversation::is_builtin(ByteView bytes) {
-  const std::vector<ByteView>& words = reader_.words(bytes);
+// --- what waits in the conversation's queue ------------------------------------------------------
+
+bool RespConversation::may_be_queued(const std::vector<ByteView>& words) const {
   if (!client_.trusted || words.empty() || reader_.bytes() > program_bytes_max || is_confined()) {
     return false;
   }
-  if (queue_) {
-    return words.size() == 1 && is_name(words[0], "exec") && queue_->is_builtin && !queue_->spoiled;
+  return !queue_ || (words.size() == 1 && is_name(words[0], "exec") && !queue_->spoiled);
+}
+
+bool RespConversation::is_builtin(ByteView bytes) {
+  const std::vector<ByteView>& words = reader_.words(bytes);
+  if (!may_be_queued(words)) {
+    return false;
   }
-  builtin_ = builtin_commands().find(words[0]);
-  return builtin_ != nullptr && takes(*builtin_, words.size());
+  if (queue_) {
+    return queue_->is_builtin;
+  }
+  command_ = builtin_commands().find(words[0]);
+  return command_ != nullptr && takes(*command_, words.size());
+}
+
+bool RespConversation::is_pipelined_job(ByteView bytes) {
+  const std::vector<ByteView>& words = reader_.words(bytes);
+  if (!may_be_queued(words)) {
+    return false;
+  }
+  if (queue_) {
+    return queue_->may_be_pipelined;
+  }
+  command_ = command_of(words);
+  return command_ != nullptr && takes(*command_, words.size()) && runs_like_script(*command_);
+}
+
+/// MULTI and the commands behind it only fill the transaction's queue.
+bool RespConversation::may_run_ahead(ByteView bytes) {
+  const std::vector<ByteView>& words = reader_.words(bytes);
+  const auto is = [&words](std::string_view name) { return is_name(words[0], name); };
+  return !words.empty() && (queue_ ? !is("exec") && !is("quit") && !is("reset") : is("multi"));
 }
 
 bool RespConversation::append_builtin(ByteView bytes, Bytes& out) {
-  Request request{.dialect = static_cast<Dialect>(client_.version), .database = client_.database};
   if (!queue_) {
-    const std::vector<ByteView>& words = reader_.words(bytes);
-    const CommandInfo& command = *builtin_;
+    const CommandInfo& command = *command_;
     client_.activity->command.set(&command.name);
-    const bool may_draw = command.keys == Keys::every || command.keys == Keys::a_set;
-    request.seed = may_draw ? seed() : 0;
-    begin_request(out, request);
-    append_words(out, words);
+    const bool may_draw = command.keys == Keys::every || command.keys == Keys::a_set ||
+                          command.access == Access::script;
+    begin_request(out, {.dialect = static_cast<Dialect>(client_.version),
+                        .database = client_.database,
+                        .seed = may_draw ? seed() : 0});
+    append_words(out, reader_.words(bytes));
     return command.access == Access::writes;
   }
-  request.seed = seed();
   client_.activity->command.set(&name_of_exec);
-  request.is_multi = true;
-  for (const auto& [key, version] : watched_) {
-    request.watched.push_back({key, version});
-  }
-  begin_request(out, request);
+  begin_request(out, multi_request());
   out += queue_->commands;
   const bool writes = queue_->writes;
   end_queue();
   return writes;
 }
 
+bool RespConversation::make_job(const Request& request, Job& job) {
+  job.run = [this, request](Workspace& items, Bytes& answer) {
+    run_at_door(request, items, answer, client_, server_);
+  };
+  return describe_request(request, job);
+}
+
 bool RespConversation::read_short(ByteView bytes, wire::ShortRequest& request) const {
   return !queue_ && !listener_ && client_.trusted && client_.database == 0 &&
-         reader_.bytes() == 0 && wire::read_short_resp(bytes, request);
+         !reader_.has_begun() && wire::read_short_resp(bytes, request);
 }
 
 void RespConversation::answer_short(const wire::ShortRequest& request,
@@ -143,22 +180,23 @@ void RespConversation::describe(ByteView bytes, Job& job) {
   const std::vector<ByteView>& words = reader_.words(bytes);
   job.database = client_.database;
   job.seed = seed();
-  const CommandInfo* const command = words.size() < 3 || queue_ ? nullptr : command_of(words);
-  if (command == nullptr || !client_.trusted || is_confined()) {
+  if (queue_) {
+    job.may_share = !queue_->reads_revision;
     return;
   }
-  job.is_eval = command->access == Access::script;
-  job.script = job.is_eval ? hash_of(words[1]) : 0;
-  if (job.is_eval && words.size() > 3 && words[2] != "0") {
-    job.key = item_key(client_.database, words[3]);
-  } else if (command->access == Access::writes) {
-    job.key = item_key(client_.database, words[1]);
+  const CommandInfo* const command = words.size() < 3 ? nullptr : command_of(words);
+  if (command != nullptr && client_.trusted && !is_confined()) {
+    job.may_share = runs_like_script(*command);
+    describe_command(*command, words, job);
   }
 }
 
 void RespConversation::run(ByteView bytes, Workspace& items, Bytes& out, Owner& owner) {
   const std::vector<ByteView>& words = reader_.words(bytes);
   after_ = After::nothing;
+  if (reader_.is_too_long()) {
+    return refuse_long_request(out);
+  }
   if (words.empty()) {
     return;  // an empty line
   }
@@ -314,6 +352,8 @@ void RespConversation::enqueue(DoorCall& call) {
   ++queue.count;
   queue.bytes += bytes;
   queue.is_builtin = queue.is_builtin && builtin_commands().find(command->name) != nullptr;
+  queue.may_be_pipelined = queue.may_be_pipelined && may_be_pipelined(*command);
+  queue.reads_revision = queue.reads_revision || reads_revision(*command);
   queue.writes = queue.writes || command->access == Access::writes;
   append_words(queue.commands, call.words);
   call.out.simple("QUEUED");
@@ -371,25 +411,19 @@ void RespConversation::exec(DoorCall& call) {
     return call.out.error("EXECABORT Transaction discarded because of previous errors.");
   }
   undo_queue();
-  call.out.set_version(client_.version);
-  bool holds = true;
-  for (const auto& [key, version] : watched_) {  // all of them, so that one fetch is enough
-    holds = call.items.find(key).is_unchanged_since(version) && holds;
+  run_at_door(multi_request(), call.items, call.out.out(), client_, server_);
+}
+
+Request RespConversation::multi_request() const {
+  Request request{.dialect = static_cast<Dialect>(client_.version),
+                  .database = client_.database,
+                  .seed = seed(),
+                  .is_multi = true,
+                  .commands = queue_->commands};
+  for (const auto& [key, version] : watched_) {
+    request.watched.push_back({key, version});
   }
-  if (!holds) {
-    return call.out.null_array();
-  }
-  call.out.array(queue_->count);
-  std::vector<ByteView> words;
-  for (ByteView rest = queue_->commands;
-       call.items.budget().answer(call.out.out().size()) && read_words(rest, words);) {
-    DoorCall queued{{words, call.items, call.out}, call.client, call.server};
-    if (queued.is(0, "unwatch")) {
-      queued.out.ok();
-    } else {
-      commands::call(queued);
-    }
-  }
+  return request;
 }
 
 }  // namespace kv::commands

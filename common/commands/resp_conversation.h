@@ -37,7 +37,9 @@ class RespConversation final : public Conversation {
     Bytes commands;  // see append_words()
     std::size_t count = 0;
     std::size_t bytes = 0;
-    bool is_builtin = true;  // all of them are
+    bool is_builtin = true;        // all of them are
+    bool may_be_pipelined = true;  // the same
+    bool reads_revision = false;
     bool writes = false;
     bool spoiled = false;
     Client client;  // as it was at MULTI
@@ -48,9 +50,13 @@ class RespConversation final : public Conversation {
 
   Found look(ByteView bytes, Bytes& out) override;
   std::size_t request_bytes() const override { return reader_.bytes(); }
+  std::size_t skip(std::size_t bytes) override { return reader_.skip(bytes); }
   void next_request() override;
   bool is_builtin(ByteView bytes) override;
   bool append_builtin(ByteView bytes, Bytes& out) override;
+  bool is_pipelined_job(ByteView bytes) override;
+  bool make_job(const Request& request, Job& job) override;
+  bool may_run_ahead(ByteView bytes) override;
   void describe(ByteView bytes, Job& job) override;
   void run(ByteView bytes, Workspace& items, Bytes& out, Owner& owner) override;
   void done() override;
@@ -62,6 +68,9 @@ class RespConversation final : public Conversation {
   Listening listen(Bytes& out, Owner& owner, Urgency urgency) override;
 
   std::uint64_t seed() const;
+  bool may_be_queued(const std::vector<ByteView>& words) const;
+  Request multi_request() const;
+  void refuse_long_request(Bytes& out);
   void list_client();
   void publish_activity() const;
   bool is_confined() const;
@@ -76,7 +85,7 @@ class RespConversation final : public Conversation {
   const Server& server_;
   Client client_;
   wire::RespReader reader_;
-  const CommandInfo* builtin_ = nullptr;  // what is_builtin() has found
+  const CommandInfo* command_ = nullptr;  // what is_builtin() or is_pipelined_job() has found
   std::unique_ptr<Queue> queue_;
   std::unique_ptr<Listener> listener_;  // while the client waits for changes
   Watched watched_;

@@ -27,11 +27,12 @@ struct RunCost {
   bool has_written = false;
 };
 
-RunCost run_once(Job& job, Workspace& items) {
+RunCost run_once(Job& job, Workspace& items, Duration utc) {
   job.answer.clear();
   job.failure.reset();
   Budget budget = Budget::of_front_door();
   items.begin(budget, job.database, job.seed);
+  items.refine_time(utc);
   job.run(items, job.answer);
   const bool has_written = items.has_events();
   if (!items.end()) {
@@ -40,16 +41,41 @@ RunCost run_once(Job& job, Workspace& items) {
   return {.work = budget.work(), .has_written = has_written};
 }
 
-/// Nobody else uses the items meanwhile, so the job needs no guards.
-Service::Work work_of(Job& job) {
-  return [&job](Items& store, const Basis& basis, Changes& changes) {
-    Workspace items{store, basis, Workspace::Place::door};
-    run_once(job, items);
-    changes = items.take_changes();
-    if (job.failure && job.failure->why == why_store_is_full) {
-      job.failure->status = Status::unavailable;
+/// Returns all jobs of the pipelines that begin with these.
+std::vector<Job*> with_followers(const std::vector<Job*>& firsts) {
+  std::vector<Job*> jobs;
+  for (Job* job : firsts) {
+    for (; job != nullptr; job = job->next) {
+      jobs.push_back(job);
     }
-  };
+  }
+  return jobs;
+}
+
+bool are_scripts(const std::vector<Job*>& firsts) {
+  return std::ranges::all_of(with_followers(firsts), &Job::is_eval);
+}
+
+/// Ends each pipeline before its first follower that `leaves`. Returns whether there was one.
+bool cut_pipelines(const std::vector<Job*>& firsts, bool (*leaves)(const Job&)) {
+  bool has_cut = false;
+  for (Job* job : with_followers(firsts)) {
+    if (job->next != nullptr && leaves(*job->next)) {
+      job->next = nullptr;
+      has_cut = true;
+    }
+  }
+  return has_cut;
+}
+
+std::vector<Bytes> written_items(const Changes& changes) {
+  std::vector<Bytes> keys;
+  for (const Changes::Write& write : changes.writes) {
+    if (parts_of(write.key).space == KeySpace::item) {
+      keys.push_back(write.key);
+    }
+  }
+  return keys;
 }
 
 bool only_keeps_scripts(const Changes& changes) {
@@ -70,30 +96,43 @@ bool Runner::run(Job& job) {
     return true;
   }
   job.began = loop_.now();
-  const auto group = add_group({&job}, std::nullopt);
-  const bool will_write = !job.is_eval || writer_like(job) == job.script;
-  if ((!will_write || enter_line(*group)) && !go_on(group)) {
+  const auto group = groups_.insert(groups_.end(), {.jobs = {&job}});
+  start_anew(*group);
+  const bool will_write = collect_keys(job);
+  if ((!will_write || hold_keys(*group, job.keys)) && !go_on(group)) {
     return false;
   }
   const bool has_ended = !group->jobs.empty();
-  if (group->line) {
-    lines_.erase(*group->line);  // nobody has come meanwhile
-  }
+  lines_.release(group->keys);  // nobody has come meanwhile
   groups_.erase(group);
   return has_ended;
 }
 
 void Runner::abandon() {
-  const auto end = [](Job* job, Status status) {
-    job->failure = {.status = status, .why = "the server stops"};
-    job->on_end({});
+  const auto fail = [](const std::vector<Job*>& firsts, Status status) {
+    for (Job* job : with_followers(firsts)) {
+      job->failure = {.status = status, .why = "the server stops"};
+    }
+    for (Job* job : firsts) {
+      job->on_end({});
+    }
   };
   for (const Group& group : std::exchange(groups_, {})) {
-    std::ranges::for_each(group.jobs, [&end](Job* job) { end(job, Status::unknown); });
+    fail(group.jobs, Status::unknown);
   }
-  for (const auto& [key, jobs] : std::exchange(lines_, {})) {
-    std::ranges::for_each(jobs, [&end](Job* job) { end(job, Status::unavailable); });
-  }
+  fail(lines_.clear(), Status::unavailable);
+}
+
+/// Nobody else uses the items meanwhile, so the job needs no guards.
+Service::Work Runner::work_of(Job& job) {
+  return [this, &job](Items& store, const Basis& basis, Changes& changes) {
+    Workspace items{store, basis, Workspace::Place::door};
+    run_once(job, items, clock_.reserve(1, loop_.utc(), basis.now_ms, {}));
+    changes = items.take_changes();
+    if (job.failure && job.failure->why == why_store_is_full) {
+      job.failure->status = Status::unavailable;
+    }
+  };
 }
 
 /// False if the service does not offer that.
@@ -107,49 +146,81 @@ bool Runner::run_alone(Job& job) {
 
 // --- groups and lines ----------------------------------------------------------------------------
 
-Runner::Place Runner::add_group(std::vector<Job*> jobs, std::optional<Lines::iterator> line) {
-  const auto group = groups_.insert(groups_.end(), {.jobs = std::move(jobs), .line = line});
-  start_anew(*group);
-  return group;
+/// Gives the first job of a pipeline the keys of all its jobs. Returns whether it will likely
+/// write.
+bool Runner::collect_keys(Job& first) {
+  if (!first.key.empty()) {
+    first.keys.push_back(first.key);
+    first.may_share = true;
+  }
+  bool writes = false;
+  for (const Job* job = &first; job != nullptr; job = job->next) {
+    writes = writes || (job->is_eval ? writer_like(*job) == job->script : !job->keys.empty());
+    if (job != &first) {
+      first.keys.insert(first.keys.end(), job->keys.begin(), job->keys.end());
+    }
+  }
+  return writes;
 }
 
 /// Forgets what the group has read.
 void Runner::start_anew(Group& group) {
   using enum ViewedItems::Sees;
   if (service_.gives_views()) {
-    const bool are_scripts = std::ranges::all_of(group.jobs, &Job::is_eval);
-    group.items = std::make_unique<ViewedItems>(are_scripts ? values : revisions);
+    group.items = std::make_unique<ViewedItems>(are_scripts(group.jobs) ? values : revisions);
   } else {
     group.items = std::make_unique<FetchedItems>(service_);
   }
   group.has_news = false;
+  group.utc = {};
   group.attempt_began = loop_.now();
 }
 
-/// The other jobs go back to the front of the line. Only a group with a line has several.
+/// The other jobs go back to the front of their lines. Only a group from the lines has several.
 void Runner::postpone(Group& group, std::size_t jobs_kept) {
-  if (group.line && jobs_kept < group.jobs.size()) {
-    std::deque<Job*>& later = (*group.line)->second;
-    later.insert(later.begin(), group.jobs.begin() + static_cast<std::ptrdiff_t>(jobs_kept),
-                 group.jobs.end());
-    group.jobs.resize(jobs_kept);
+  for (; group.jobs.size() > jobs_kept; group.jobs.pop_back()) {
+    lines_.put_back(*group.jobs.back());
   }
 }
 
-/// Returns whether the group may write now. If not, its job waits in the line.
-bool Runner::enter_line(Group& group) {
-  Job* const job = group.jobs.front();
-  if (group.line || job->key.empty()) {
+/// Returns whether the group may write these keys now. If not, its jobs wait in the lines.
+bool Runner::hold_keys(Group& group, std::span<const Bytes> keys) {
+  std::vector<Bytes> busy = lines_.hold(keys, group.keys);
+  const Job& oldest = *group.jobs.front();
+  if (busy.empty() || !oldest.may_share || loop_.now() - oldest.began > line_entry_age_max) {
     return true;
   }
-  const auto [line, is_first] = lines_.try_emplace(job->key);
-  if (is_first) {
-    group.line = line;
-  } else {
-    line->second.push_back(job);
-    group.jobs.clear();
+  if (group.attempts.next().id != 0) {
+    return true;  // it may have its turn at the store, and the others wait for that to end
   }
-  return is_first;
+  busy.resize(std::min(busy.size(), further_lines_max));
+  for (Job* job : std::exchange(group.jobs, {})) {
+    job->keys.insert(job->keys.end(), busy.begin(), busy.end());
+    lines_.wait(*job);
+  }
+  return false;
+}
+
+void Runner::end(Place group) {
+  for (Job* job : group->jobs) {
+    job->on_end({});
+  }
+  lines_.release(group->keys);
+  groups_.erase(group);
+}
+
+void Runner::start_waiting_jobs() {
+  for (;;) {
+    const auto group = groups_.emplace(groups_.end());
+    group->jobs = lines_.take(jobs_together_max, group->keys);
+    if (group->jobs.empty()) {
+      return end(group);
+    }
+    start_anew(*group);
+    if (go_on(group)) {
+      end(group);
+    }
+  }
 }
 
 // --- attempts ------------------------------------------------------------------------------------
@@ -161,6 +232,9 @@ bool Runner::go_on(Place group) {
     if (group->items->bytes() > Budget::read_bytes_max) {
       reply = too_much_read;
     } else if (group->command.value.size() > program_bytes_max) {
+      if (group->jobs.size() == 1 && run_alone(*group->jobs.front())) {
+        break;
+      }
       reply = too_much_written;
     } else if (loop_.now() - group->jobs.front()->began > job_time_max) {
       reply = too_late;
@@ -179,39 +253,42 @@ bool Runner::go_on(Place group) {
 }
 
 void Runner::resume(Place group, const Reply& reply) {
-  for (bool has_ended = hear(*group, reply, reply.view) || go_on(group); has_ended;
-       has_ended = go_on(group)) {
-    for (Job* job : group->jobs) {
-      job->on_end({});
-    }
-    const std::optional<Lines::iterator> line = group->line;
-    groups_.erase(group);
-    if (!line) {
-      return;
-    }
-    std::deque<Job*>& jobs = (*line)->second;
-    if (jobs.empty()) {
-      lines_.erase(*line);
-      return;
-    }
-    const auto end =
-        jobs.begin() + static_cast<std::ptrdiff_t>(std::min(jobs.size(), jobs_together_max));
-    group = add_group({jobs.begin(), end}, line);
-    jobs.erase(jobs.begin(), end);
+  if (hear(*group, reply, reply.view) || go_on(group)) {
+    end(group);
+    start_waiting_jobs();
   }
+}
+
+/// Further fetches keep the time, because a script may name a key after it.
+Duration Runner::time_of_run(Group& group, const Basis& basis) {
+  if (basis.now_ms != Stamp::time_unknown && (service_.gives_views() || group.utc == Duration{})) {
+    const std::size_t jobs = std::min(with_followers(group.jobs).size(), jobs_together_max);
+    const Duration age = loop_.now() - group.jobs.front()->began;
+    group.utc = clock_.reserve(jobs, loop_.utc(), basis.now_ms, age);
+  }
+  return group.utc;
 }
 
 /// Nothing if the run does not count.
 std::optional<Changes> Runner::run_jobs(Group& group) {
   Workspace items{*group.items, group.items->begin_run(), Workspace::Place::door};
+  Duration utc = time_of_run(group, items.basis());
   std::uint64_t work = 0;
+  std::size_t places = jobs_together_max - group.jobs.size();  // for followers
   for (std::size_t i = 0; i < group.jobs.size(); ++i) {
-    Job& job = *group.jobs[i];
-    const RunCost cost = run_once(job, items);
-    if (job.is_eval && !items.misses()) {
-      writer_like(job) = cost.has_written ? job.script : 0;
+    std::size_t answer_bytes = 0;
+    for (Job* job = group.jobs[i]; job != nullptr; job = job->next) {
+      const RunCost cost = run_once(*job, items, utc++);
+      if (job->is_eval && !items.misses()) {
+        writer_like(*job) = cost.has_written ? job->script : 0;
+      }
+      work += cost.work;
+      answer_bytes += job->answer.size();
+      if (places == 0 || work >= work_together_enough || answer_bytes >= answer_bytes_enough) {
+        job->next = nullptr;
+      }
+      places -= job->next != nullptr ? 1 : 0;
     }
-    work += cost.work;
     if (work >= work_together_enough) {
       postpone(group, i + 1);
     }
@@ -240,9 +317,8 @@ bool Runner::plan(Group& group) {
   if (is_valid && changes->empty() && !may_have_turn) {
     return false;
   }
-  group.is_optional =
-      is_valid && only_keeps_scripts(*changes) && std::ranges::all_of(group.jobs, &Job::is_eval);
-  if (!group.is_optional && !changes->empty() && !enter_line(group)) {
+  group.is_optional = is_valid && only_keeps_scripts(*changes) && are_scripts(group.jobs);
+  if (!hold_keys(group, written_items(*changes))) {
     return false;
   }
   std::vector<Question> guards = group.items->guards();
@@ -277,6 +353,10 @@ bool Runner::hear(Group& group, const ReplyView& reply, const std::shared_ptr<St
   if (group.commits && answer.done > 0) {
     return true;
   }
+  if (group.commits && cut_pipelines(group.jobs, [](const Job& job) { return job.is_builtin; })) {
+    start_anew(group);
+    return false;
+  }
   if (group.commits) {
     const Instant now = loop_.now();
     if (!group.attempts.after_conflict(answer, draw(), now)) {
@@ -285,6 +365,7 @@ bool Runner::hear(Group& group, const ReplyView& reply, const std::shared_ptr<St
     group.attempts.ask_for_turn(group.asked, answer,
                                 service_.gives_views() ? replica_turn_keys_max : turn_keys_max,
                                 now - std::exchange(group.attempt_began, now));
+    group.utc = {};
     // A run without a new view would need guards for all that the script has read.
     if (group.is_optional && service_.gives_views()) {
       return false;
@@ -302,6 +383,12 @@ bool Runner::hear_refusal(Group& group, const ReplyView& reply) {
   if (reply.status == Status::aborted && group.attempts.after_abort(reply, loop_.now())) {
     return false;
   }
+  // The first job of a pipeline may succeed alone, for example if it only reads.
+  const bool may_be_done = group.commits && reply.status == Status::unknown;
+  if (!may_be_done && cut_pipelines(group.jobs, [](const Job&) { return true; })) {
+    start_anew(group);
+    return false;
+  }
   const bool may_be_of_one = reply.status == Status::bad_request ||
                              reply.why == why_store_is_full || reply.why == too_late.why;
   if (may_be_of_one && group.jobs.size() > 1) {
@@ -309,7 +396,7 @@ bool Runner::hear_refusal(Group& group, const ReplyView& reply) {
     start_anew(group);
     return false;
   }
-  for (Job* job : group.jobs) {
+  for (Job* job : with_followers(group.jobs)) {
     if (!job->failure || !group.commits) {
       job->failure = {.status = reply.status, .why = Bytes{reply.why}};
     }

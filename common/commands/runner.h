@@ -8,24 +8,27 @@
 //   any other       it fetches what it reads: fetched_items.h
 //
 // In the last two cases its writes are committed under guards, and it runs again if one fails. Jobs
-// that write the same key wait in a line instead of making each other fail. Those that have
-// collected run one after another, and share one commit. A job that only reads waits in no line.
+// that write the same key wait in a line instead of making each other fail (jobs/job_lines.h).
+// Those that have collected run one after another, and share one commit. So do the jobs of a
+// pipeline. A job that only reads waits in no line.
 #pragma once
 
 #include <array>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <list>
-#include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "common/commands/attempts.h"
 #include "common/commands/items/door_items.h"
+#include "common/commands/jobs/job.h"
+#include "common/commands/jobs/job_clock.h"
+#include "common/commands/jobs/job_lines.h"
 #include "common/core/bytes.h"
 #include "common/core/random.h"
 #include "common/core/time.h"
@@ -34,28 +37,17 @@
 
 namespace kv::commands {
 
-struct Job {
-  /// Writes the answer. It may be called again; only the last run counts.
-  std::function<void(Workspace& items, Bytes& answer)> run;
-  unsigned database = 0;
-  std::uint64_t seed = 0;  // of its random numbers
-  Bytes key{};             // the stored key that it most likely changes; empty: none
-  /// It is a script. It succeeds even if the store can't keep its text.
-  bool is_eval = false;
-  std::uint64_t script = 0;  // a hash of the script's text or name
-  /// Called if it ends after Runner::run() has returned.
-  Service::Done on_end{};
-
-  Bytes answer{};
-  std::optional<Reply> failure{};  // then there is no answer
-  Instant began{};
-};
-
 class Runner {
  public:
   static constexpr std::size_t jobs_together_max = program_steps_max;
   /// Jobs that have collected run together until they have done so much work.
   static constexpr std::uint64_t work_together_enough = Budget::work_max / 4;
+  /// The jobs of a pipeline run together until their answers have this size.
+  static constexpr std::size_t answer_bytes_enough = 256 * 1024;
+  /// An older job enters no further line, because it would wait for younger jobs there.
+  static constexpr Duration line_entry_age_max = std::chrono::seconds{2};
+  /// After a run, a job enters at most so many further lines.
+  static constexpr std::size_t further_lines_max = 256;
   /// After this time a job sends nothing more to the store, and fails.
   static constexpr Duration job_time_max = std::chrono::seconds{10};
   /// Of a turn at a replica. Beyond it a job asks for the whole store.
@@ -66,6 +58,8 @@ class Runner {
     std::function<void(std::function<void()>)> post;
     std::function<Instant()> now;
     std::uint64_t seed = 0;  // differs between loops, and between their starts
+    /// This machine's UTC since 1970. The default leaves jobs the store's time.
+    std::function<Duration()> utc = [] { return Duration{}; };
   };
 
   /// `service` must outlive it.
@@ -74,7 +68,8 @@ class Runner {
   Runner(const Runner&) = delete;
   Runner& operator=(const Runner&) = delete;
 
-  /// True: the job has ended. Otherwise it must live until its on_end() is called.
+  /// True: the job has ended. Otherwise it must live until its on_end() is called. Job::next needs
+  /// a service that gives views.
   bool run(Job& job);
   /// The loop has stopped: ends all jobs.
   void abandon();
@@ -84,13 +79,13 @@ class Runner {
   std::uint64_t draw() { return random_.next(); }
 
  private:
-  using Lines = std::map<Bytes, std::deque<Job*>, std::less<>>;
   struct Group {
-    std::vector<Job*> jobs;               // empty: its job has joined a line
-    std::optional<Lines::iterator> line;  // of those that wait for it
+    std::vector<Job*> jobs;  // the first of each pipeline; empty: they have entered lines
+    JobLines::Held keys;
     std::unique_ptr<DoorItems> items;
     Attempts attempts;
     Instant attempt_began{};
+    Duration utc{};   // what its first job sees; 0: not chosen yet
     Command command;  // under way
     std::vector<Question> asked;
     bool has_news = false;  // the store has given something for the next run
@@ -99,13 +94,17 @@ class Runner {
   };
   using Place = std::list<Group>::iterator;
 
+  Service::Work work_of(Job& job);
   bool run_alone(Job& job);
-  Place add_group(std::vector<Job*> jobs, std::optional<Lines::iterator> line);
+  bool collect_keys(Job& first);
   void start_anew(Group& group);
-  static void postpone(Group& group, std::size_t jobs_kept);
-  bool enter_line(Group& group);
+  void postpone(Group& group, std::size_t jobs_kept);
+  bool hold_keys(Group& group, std::span<const Bytes> keys);
+  void end(Place group);
+  void start_waiting_jobs();
 
   bool go_on(Place group);
+  Duration time_of_run(Group& group, const Basis& basis);
   std::optional<Changes> run_jobs(Group& group);
   bool plan(Group& group);
   static void plan_command(Group& group, Program program);
@@ -119,7 +118,8 @@ class Runner {
   const Loop loop_;
   Random random_;
   std::list<Group> groups_;
-  Lines lines_;  // for each key that a group writes
+  JobLines lines_;
+  JobClock clock_;
   /// Scripts that wrote in their last run. They enter their line at once, which saves a run.
   std::array<std::uint64_t, 256> writers_{};
 };

@@ -132,10 +132,10 @@ void select(DoorCall& call) {
 
 /// The store's, by which items expire.
 void time(Call& call) {
-  const std::uint64_t now_ms = call.items.now_ms();
+  const std::chrono::microseconds utc = call.items.utc();
   call.out.array(2);
-  call.out.bulk(std::to_string(now_ms / 1000));
-  call.out.bulk(std::to_string(now_ms % 1000 * 1000));
+  call.out.bulk(std::to_string(utc.count() / 1'000'000));
+  call.out.bulk(std::to_string(utc.count() % 1'000'000));
 }
 
 /// The conversation executes these commands itself. They come here only where they are not allowed.

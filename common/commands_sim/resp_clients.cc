@@ -130,6 +130,7 @@ class RespClients final : public sim::Guests {
   std::unique_ptr<PositionTrials> positions_;
   std::unique_ptr<Subscribers> subscribers_;
   Duration pause_max_{};
+  bool is_light_ = false;
   std::array<Client, clients> clients_;
   std::vector<Observed> history_;
   std::set<std::size_t> flag_erasers_;
@@ -145,7 +146,8 @@ void RespClients::start(sim::World& world, const sim::Scenario& scenario) {
   trials_ = std::make_unique<ScriptTrials>(world, *doors_, scenario.nodes, pause_max_ * rounds / 8);
   // Where every request must succeed, the load stays light. Otherwise it overruns the few KiB of
   // log that a simulated leader keeps, and a follower behind a slow link needs a snapshot.
-  if (!scenario.expect.successes_after) {
+  is_light_ = scenario.expect.successes_after.has_value();
+  if (!is_light_) {
     positions_ =
         std::make_unique<PositionTrials>(world, *doors_, scenario.nodes, pause_max_ * rounds / 8);
     subscribers_ = std::make_unique<Subscribers>(world, *doors_, scenario, pause_max_ * rounds / 6);
@@ -179,7 +181,8 @@ void RespClients::begin_round(Client& client) {
     const std::uint64_t first = is_first ? world_->random_for("burst", burst).below(kinds.size())
                                          : random_->below(kinds.size());
     std::vector<Step> steps{(this->*kinds[first])()};
-    while (random_->chance(0.4)) {
+    const double goes_on = !is_light_ && random_->chance(0.05) ? 0.85 : 0.4;
+    while (random_->chance(goes_on)) {
       steps.push_back((this->*kinds[random_->below(kinds.size())])());
     }
     send(client, std::move(steps));
@@ -396,7 +399,12 @@ void RespClients::watch(Client& client) {
         history_[number].reads.push_back(seen);
       }
     };
-    send(client, {{number, {{"MULTI"}, write, {"EXEC"}}, see}});
+    std::vector<Step> steps{{number, {{"MULTI"}, write, {"EXEC"}}, see}};
+    if (random_->chance(0.5)) {  // then it runs at the door, behind a script's writes
+      steps[0].commands.insert(steps[0].commands.begin() + 1, Words{"PING"});
+      steps.insert(steps.begin(), script_step());
+    }
+    send(client, std::move(steps));
   };
   doors_->ask(*client.connection, {{"WATCH", by_flag ? "flag" : list}, {"GET", read}}, go_on);
 }

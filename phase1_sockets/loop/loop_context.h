@@ -35,7 +35,8 @@ struct LoopContext {
         runner(its_service,
                {.post = [this](std::function<void()> task) { loop->post(std::move(task)); },
                 .now = host::run_now,
-                .seed = host::seed_or_drawn({})}),
+                .seed = host::seed_or_drawn({}),
+                .utc = []() -> Duration { return host::wall_now().time_since_epoch(); }}),
         log(*loop, to),
         logs_requests(log.wants_requests()),
         deadlines(*loop, timeouts) {

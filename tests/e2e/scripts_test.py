@@ -7,7 +7,7 @@ import pytest
 
 from harness.cluster import Cluster
 from harness.server import start_server
-from harness.stores import redis_of
+from harness.stores import redis_of, serve
 from harness.waiting import becomes
 
 pytestmark = pytest.mark.busy
@@ -122,3 +122,21 @@ def test_a_script_sees_one_moment_of_all_shards_and_is_never_overtaken(box):
     client = box.keep(redis_of(server))
     with writing([setter(), setter()]):
         assert [client.eval(script, 0) for _ in range(100)] == list(range(1, 101))
+
+
+@pytest.mark.parametrize("phase", [1, 2, *PHASES])
+def test_a_script_sees_a_later_time_than_those_whose_writes_it_sees(replicas):
+    stamp = "local t = redis.call('time') redis.call('append', KEYS[1], string.format('%s%06d ', t[1], t[2]))"
+    clients = serve(replicas)
+
+    def send(db):
+        for _ in range(10):
+            pipeline = db.pipeline(transaction=False)
+            for _ in range(5):
+                pipeline.eval(stamp, 1, "times")
+            pipeline.execute()
+
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        list(pool.map(send, clients))
+    times = clients[0].get("times").split()
+    assert len(times) == 50 * len(clients) and times == sorted(set(times))

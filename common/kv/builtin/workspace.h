@@ -10,6 +10,8 @@
 // revision. An expired item that a request meets is erased, so that no client sees it later.
 #pragma once
 
+#include <algorithm>
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -18,6 +20,7 @@
 #include <vector>
 
 #include "common/core/bytes.h"
+#include "common/core/time.h"
 #include "common/kv/builtin/budget.h"
 #include "common/kv/changes/change.h"
 #include "common/kv/items/item.h"
@@ -44,6 +47,8 @@ class Workspace {
 
   /// `budget` must live until end().
   void begin(Budget& budget, unsigned database = 0, std::uint64_t seed = 0);
+  /// Gives a front door's request a finer time than that of the basis. Only utc() shows it.
+  void refine_time(Duration utc) { fine_utc_ = utc; }
   /// False if the budget has refused the request. It also does if a full store would grow.
   bool end();
   /// After end(): passes the request's changes to `commit`, which must commit them to the items at
@@ -120,6 +125,8 @@ class Workspace {
   }
   /// UTC in milliseconds.
   std::uint64_t now_ms();
+  /// The same in microseconds. It can be a little later.
+  Duration utc() { return std::max<Duration>(std::chrono::milliseconds{now_ms()}, fine_utc_); }
   /// Another one at each call, but the same sequence in each run of a request.
   std::uint64_t random();
   /// What this request's changes get.
@@ -197,6 +204,7 @@ class Workspace {
   Budget* budget_ = nullptr;
   unsigned database_ = 0;
   std::uint64_t random_ = 0;
+  Duration fine_utc_{};
   std::vector<Undo> undo_;
   Revision revision_before_ = 0;
   std::uint32_t flushed_before_ = 0;

@@ -1,6 +1,7 @@
 #include "common/wire/dialects/resp.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "common/core/number_text.h"
 
@@ -8,6 +9,8 @@ namespace kv::wire {
 namespace {
 
 constexpr std::string_view line_end = "\r\n";
+/// A reader keeps the memory for so many words between requests.
+constexpr std::size_t words_kept_max = 1024;
 
 /// Parses the number between the kind's byte and CR LF.
 std::optional<std::int64_t> length_in(ByteView line) {
@@ -72,6 +75,24 @@ bool take_quoted(ByteView& line, Bytes& out) {
 
 }  // namespace
 
+ByteView take_resp_answer(ByteView& answers) {
+  std::size_t at = 0;
+  for (std::size_t missing = 1; missing > 0 && at < answers.size(); --missing) {
+    const char kind = answers[at++];
+    const ByteView head = answers.substr(at, answers.find(line_end, at) - at);
+    const std::optional<std::size_t> size = integer_of<std::size_t>(head);  // none for a null
+    at += head.size() + line_end.size();
+    if (size && kind == '$') {
+      at += *size + line_end.size();
+    } else if (size && (kind == '*' || kind == '~' || kind == '>' || kind == '%')) {
+      missing += kind == '%' ? 2 * *size : *size;
+    }
+  }
+  const ByteView answer = answers.substr(0, at);
+  answers.remove_prefix(answer.size());
+  return answer;
+}
+
 // --- requests ------------------------------------------------------------------------------------
 
 void RespReader::next() {
@@ -79,15 +100,34 @@ void RespReader::next() {
     return;  // nothing was read yet
   }
   at_ = scanned_ = 0;
-  begun_ = inline_ = has_length_ = false;
+  begun_ = inline_ = is_too_long_ = has_length_ = false;
   words_left_ = 0;
-  found_.clear();
-  words_.clear();
-  words_of_ = nullptr;
+  forget_words();
   if (unquoted_.capacity() > resp_line_bytes_max) {
     free_bytes(unquoted_);
   }
   unquoted_.clear();
+}
+
+void RespReader::forget_words() {
+  found_.clear();
+  words_.clear();
+  words_of_ = nullptr;
+  if (found_.capacity() > words_kept_max) [[unlikely]] {
+    found_.shrink_to_fit();
+    words_.shrink_to_fit();
+  }
+}
+
+/// It keeps a partial head, and the line end behind a word.
+std::size_t RespReader::skip(std::size_t bytes) {
+  if (!is_too_long_) {
+    return 0;
+  }
+  const std::size_t of_word = has_length_ ? std::min(length_, bytes - at_) : 0;
+  length_ -= of_word;
+  scanned_ -= std::min(scanned_, at_ + of_word);
+  return std::exchange(at_, 0) + of_word;
 }
 
 RespReader::Found RespReader::look(ByteView bytes, const RespLimits& limits) {
@@ -95,6 +135,9 @@ RespReader::Found RespReader::look(ByteView bytes, const RespLimits& limits) {
     return Found::broken;  // also in later calls: nothing after the error can be read
   }
   const Found found = look_on(bytes, limits);
+  if (limits.skips) {
+    return found;
+  }
   const std::size_t needed = found == Found::whole ? at_ : std::max(at_ + length_, bytes.size());
   return found != Found::broken && needed > limits.bytes ? broken("too big a request") : found;
 }
@@ -203,11 +246,18 @@ RespReader::Found RespReader::look_at_word(ByteView bytes, const RespLimits& lim
     has_length_ = true;
     length_ = static_cast<std::size_t>(*length);
   }
-  if (bytes.size() < at_ + length_ + line_end.size()) {
+  const std::size_t end = at_ + length_ + line_end.size();
+  if (end > limits.bytes && limits.skips) [[unlikely]] {
+    is_too_long_ = true;
+    forget_words();
+  }
+  if (bytes.size() < end) {
     return Found::partial;
   }
-  found_.push_back({.begin = at_, .bytes = length_});
-  at_ += length_ + line_end.size();
+  if (!is_too_long_) {
+    found_.push_back({.begin = at_, .bytes = length_});
+  }
+  at_ = end;
   has_length_ = false;
   length_ = 0;
   return Found::whole;

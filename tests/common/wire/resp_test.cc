@@ -112,6 +112,28 @@ BOOST_AUTO_TEST_CASE(all_words_together_have_a_limit) {
               std::vector<Words>{{"broken", "too big a request"}}));
 }
 
+BOOST_AUTO_TEST_CASE(a_long_request_is_skipped_unbuffered_in_pieces_of_any_size) {
+  const RespLimits limits{.bytes = 30, .skips = true};
+  const std::string word = "$100\r\n" + std::string(100, '\n') + "\r\n";
+  const std::string input =
+      "*4\r\n$1\r\na\r\n" + word + "$0\r\n\r\n" + word + "*1\r\n$4\r\nPING\r\n";
+  for (std::size_t step = 1; step <= input.size(); ++step) {
+    RespReader reader;
+    Bytes held;
+    std::string seen;
+    for (std::size_t at = 0; at < input.size(); at += step) {
+      held += input.substr(at, step);
+      for (; reader.look(held, limits) == Found::whole; reader.next()) {
+        seen += reader.is_too_long() ? "long " : reader.words(held).at(0);
+        held.erase(0, reader.bytes());
+      }
+      held.erase(0, reader.skip(held.size()));
+      BOOST_TEST_REQUIRE(held.size() <= limits.bytes);
+    }
+    BOOST_TEST_REQUIRE(seen == "long PING");
+  }
+}
+
 BOOST_AUTO_TEST_CASE(answers_are_as_the_version_wants_them) {
   const auto null = [](RespWriter& out) { out.null(); };
   BOOST_TEST(written(null, 2) == "$-1\r\n");

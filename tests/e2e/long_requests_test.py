@@ -1,0 +1,27 @@
+"""Only bytes limit a request in Redis's protocol."""
+import pytest
+
+from harness.stores import redis, serve
+
+MIB = 2**20
+
+
+@pytest.mark.parametrize("phase", [1, 2, 5])
+def test_a_long_request_is_executed_or_refused_on_a_connection_that_stays(replicas, phase):
+    db = serve(replicas)[0]
+    db.flushall()
+    connection = db.client_id()
+    assert db.set("k69999", 1) and db.delete(*(f"k{number}" for number in range(70_000))) == 1
+    values = {f"k{number}": "v" * MIB for number in range(40)}
+    with pytest.raises(redis.ResponseError, match="32 MiB"):
+        db.mset(values)
+    with pytest.raises(redis.ResponseError, match="32 MiB"):
+        db.pipeline().set("k", 1).set("photo", "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\nv\r\n" * 2 * MIB).execute()
+    assert db.dbsize() == 0
+    ten = dict(list(values.items())[:10])
+    if phase <= 2:
+        assert db.mset(ten) and db.dbsize() == 10
+    else:
+        with pytest.raises(redis.ResponseError, match="4 MiB"):
+            db.mset(ten)
+    assert db.client_id() == connection
