@@ -2,13 +2,14 @@
 
 redis-benchmark makes the load, and each server's INFO counts it.
 """
+import itertools
 import re
 import statistics
 import time
 
 from .bench import Bench
 from .processes import Command, Cores
-from .redis_load import WARM_UP_S, ask, info, seconds_of, start_load
+from .redis_load import WARM_UP_S, ask, info, seconds_of, seconds_of_pipeline, start_load
 from .report import at_least, at_most
 from .rounds import median, paired_ratio, quotient
 from .servers import REDIS_TOOLS, ready_line, start_ours_by_resp, start_redis
@@ -23,6 +24,9 @@ MOVE_SCRIPT = ("local due = redis.call('zrangebyscore', 'later', '-inf', '+inf',
                "for _, job in ipairs(due) do redis.call('zrem', 'later', job) redis.call('zadd', 'ready', 0, job) end "
                "return #due")
 GETS_SCRIPT = "for i = 1, 500 do redis.call('get', 'k' .. i) end return 1"
+PIPELINED = 40
+PIPELINES = {"scripts": "EVAL \"return redis.call('incr', KEYS[1])\" 1 n{}\n", "PUBLISH": "PUBLISH room {}\n",
+             "MULTIs": "MULTI\nINCR n{}\nINCR all\nEXEC\n"}
 
 
 def commands(bench: Bench) -> None:
@@ -34,11 +38,13 @@ def commands(bench: Bench) -> None:
         _one_server(bench)
     for phase in (3, 4, 5):
         with bench.scope():
-            ports = _start_cluster(bench, phase)
+            ports = _start_cluster(bench, phase, "--links", "direct")
             _scripts(bench, phase, ports[0])
             _hot_key(bench, phase, ports)
             _pipelines(bench, phase, ports[0])
             _expiry(bench, phase, ports[0])
+        with bench.scope():
+            _round_trips(bench, phase)
 
 
 # --- what is measured ------------------------------------------------------------------------------------------------
@@ -100,6 +106,19 @@ def _pipelines(bench: Bench, phase: int, port: int) -> None:
         bench.report.judge(f"phase {phase}: pipelined {words}, to SET", ratio, at_least(0.7))
 
 
+def _round_trips(bench: Bench, phase: int) -> None:
+    """Over slow links, a single SET takes one round trip and little else."""
+    ports = _start_cluster(bench, phase, "--replicas", "3")
+    for link in itertools.combinations(range(1, len(ports) + 1), 2):
+        bench.processes.run([bench.program("quintet"), "ctl", "--dir", bench.folder / "cluster", "slow", *link,
+                             "delay=10ms"])
+    for name, request in PIPELINES.items():
+        lines = "".join(map(request.format, range(PIPELINED)))
+        trips = [quotient(seconds_of_pipeline(ports[0], lines), seconds_of(ports[0], "set", "k", "v"))
+                 for _ in range(bench.settings.rounds)]
+        bench.report.judge(f"phase {phase}: round trips of {PIPELINED} pipelined {name}", median(trips), at_most(6))
+
+
 def _expiry(bench: Bench, phase: int, port: int) -> None:
     """Writes new keys as fast as it can. If expiry fell behind, the living ones would be a shrinking share."""
     with bench.scope():
@@ -115,10 +134,10 @@ def _expiry(bench: Bench, phase: int, port: int) -> None:
 
 # --- servers and load ------------------------------------------------------------------------------------------------
 
-def _start_cluster(bench: Bench, phase: int) -> list[int]:
+def _start_cluster(bench: Bench, phase: int, *flags: str) -> list[int]:
     """Returns each replica's port for Redis's protocol."""
     command: Command = [bench.program("quintet"), "cluster", "--phase", phase, "--dir", bench.folder / "cluster",
-                        "--base-port", 0, "--links", "direct", "--log-level", "warn",
+                        "--base-port", 0, *flags, "--log-level", "warn",
                         "--drain-timeout", "100ms"]  # at the end, nobody waits for the last answers
     cluster = bench.start(f"phase {phase}", command)
     ready_line(cluster)

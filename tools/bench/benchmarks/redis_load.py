@@ -74,6 +74,17 @@ def seconds_of(port: int, *words: str) -> float:
     return took
 
 
+def seconds_of_pipeline(port: int, lines: str) -> float:
+    """How long the requests in these lines take together. Their answers must hold no bulk string."""
+    with socket.create_connection((HOST, port), ANSWER_TIMEOUT_S) as link, link.makefile("rb") as answers:
+        began = time.monotonic()
+        link.sendall(f"{lines}PING\n".encode())
+        while (answer := answers.readline()) != b"+PONG\r\n":
+            if not answer.startswith((b":", b"+", b"*")):
+                raise Failure(f"the server at port {port} answers a pipeline with {answer!r}")
+        return time.monotonic() - began
+
+
 def info(bench: Bench, port: int, before: str) -> int:
     """The number that follows these characters in INFO."""
     found = re.search(before + r"(\d+)", ask(bench, port, "info"))
