@@ -68,6 +68,15 @@ bool cut_pipelines(const std::vector<Job*>& firsts, bool (*leaves)(const Job&)) 
   return has_cut;
 }
 
+/// A commit with many guards would likely fail again. Jobs on the same few keys stay together,
+/// because they are no worse off than one. Returns whether it has cut a pipeline.
+bool cut_after_conflict(const std::vector<Job*>& firsts, std::size_t guards) {
+  if (2 * guards > with_followers(firsts).size()) {
+    return cut_pipelines(firsts, [](const Job&) { return true; });
+  }
+  return cut_pipelines(firsts, [](const Job& job) { return job.is_builtin; });
+}
+
 std::vector<Bytes> written_items(const Changes& changes) {
   std::vector<Bytes> keys;
   for (const Changes::Write& write : changes.writes) {
@@ -353,7 +362,7 @@ bool Runner::hear(Group& group, const ReplyView& reply, const std::shared_ptr<St
   if (group.commits && answer.done > 0) {
     return true;
   }
-  if (group.commits && cut_pipelines(group.jobs, [](const Job& job) { return job.is_builtin; })) {
+  if (group.commits && cut_after_conflict(group.jobs, group.asked.size())) {
     start_anew(group);
     return false;
   }

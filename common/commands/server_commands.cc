@@ -130,7 +130,7 @@ void select(DoorCall& call) {
   }
 }
 
-/// The store's, by which items expire.
+/// See jobs/job_clock.h.
 void time(Call& call) {
   const std::chrono::microseconds utc = call.items.utc();
   call.out.array(2);

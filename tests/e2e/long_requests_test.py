@@ -18,6 +18,8 @@ def test_a_long_request_is_executed_or_refused_on_a_connection_that_stays(replic
     with pytest.raises(redis.ResponseError, match="32 MiB"):
         db.pipeline().set("k", 1).set("photo", "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\nv\r\n" * 2 * MIB).execute()
     assert db.dbsize() == 0
+    with pytest.raises(redis.ResponseError, match="4194304"):
+        db.execute_command("UNSUBSCRIBE", *[""] * 70_000)
     ten = dict(list(values.items())[:10])
     if phase <= 2:
         assert db.mset(ten) and db.dbsize() == 10

@@ -89,6 +89,9 @@ void Listener::run(DoorCall& call, Owner& owner) {
   const bool is_pattern = call.is(0, "psubscribe") || call.is(0, "punsubscribe");
   const Subscription kind = is_pattern ? Subscription::pattern : Subscription::channel;
   const Subscriber::NameList names = Subscriber::NameList{call.words}.subspan(1);
+  if (names.size() * Subscriber::name_overhead_bytes > Subscriber::names_bytes_max) {
+    return call.out.error("ERR channels and patterns have up to 4194304 bytes, and each counts 64");
+  }
   if (!changes_nothing(subscribes, kind, names)) {
     const auto is_sentinels = [kind](ByteView name) {
       return is_sentinel_subscription(kind, name);

@@ -170,6 +170,17 @@ BOOST_AUTO_TEST_CASE(each_script_takes_effect_once_however_the_keys_overlap) {
   }
 }
 
+BOOST_AUTO_TEST_CASE(a_conflict_on_a_later_key_does_not_hold_back_the_first_script) {
+  World world;
+  world.talk.send(count + "1 calm\n" + count + "1 hot\n");
+  for (int i = 1; i <= 4; ++i) {
+    world.store.answer_next();
+    world.store.store.put("hot", std::to_string(i));
+  }
+  BOOST_TEST(world.talk.answered == ":1\r\n");
+  BOOST_TEST(world.talk.ask("") == ":1\r\n:5\r\n");
+}
+
 BOOST_AUTO_TEST_CASE(a_watched_key_that_came_and_went_in_the_same_commit_has_changed) {
   World world;
   for (int i = 0; i < 5; ++i) {
