@@ -228,6 +228,10 @@ def test_compare_begins_with_one_write_and_one_read_of_each_phase(box):
         for node in run.nodes:
             run.type(node, "PUT colour blue")
             run.type(node, "GET colour")
+        if phase in WRITES:
+            eventually(lambda: run.type(run.lead(), "PUT colour blue"),
+                       lambda seen: not re.search(DISTURBED, seen) and cost_in(seen) == readme_cost(phase),
+                       what="an undisturbed write", timeout_s=CALM_S)
         run.process.stop()
     printed = box.quintet("compare", "logs", "--html", "report.html").out
     assert re.match(r"one write +messages +syncs\n", printed), printed
