@@ -24,8 +24,9 @@ inside "$system" chown -R student: /home/student
 
 type_command() {
   echo "\$ $1"
+  local settings="QUINTET_WERROR=${QUINTET_WERROR:-} ${LANG:+LANG=C.UTF-8}"  # both are part of ccache's keys
   inside "$system" su --login student --command \
-    "cd quintet && QUINTET_WERROR=${QUINTET_WERROR:-} NODE_EXTRA_CA_CERTS=/etc/ssl/certs/ca-certificates.crt $1"
+    "cd quintet && $settings NODE_EXTRA_CA_CERTS=/etc/ssl/certs/ca-certificates.crt $1"
 }
 
 type_command 'make demo'
