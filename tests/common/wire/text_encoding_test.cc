@@ -10,7 +10,8 @@ const Bytes text = "gr\xc3\xbc\xc3\x9f \xe2\x82\xac \xf0\x9f\x98\x80\n";  // two
 
 Bytes utf16(bool little) {
   Bytes bytes;
-  for (const unsigned unit : {0x67, 0x72, 0xfc, 0xdf, 0x20, 0x20ac, 0x20, 0xd83d, 0xde00, 0x0a}) {
+  for (const unsigned unit :
+       {0x67U, 0x72U, 0xfcU, 0xdfU, 0x20U, 0x20acU, 0x20U, 0xd83dU, 0xde00U, 0x0aU}) {
     const char high = static_cast<char>(unit >> 8);
     const char low = static_cast<char>(unit & 0xff);
     bytes += little ? low : high;
