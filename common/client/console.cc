@@ -284,7 +284,7 @@ CallResult Console::call_in_session(Command& command, Duration& took) {
                     .sequence = operations_,
                     .first_outstanding = operations_};  // one at a time, so older ones are complete
   log_request(command);
-  // A latency beyond the distance of the two log lines would say that the clock was set back.
+  // Start after the log line. Otherwise `quintet check` takes a pause for a clock that went back.
   const Instant begin = now_();
   CallResult result = transport_.call(command, options_.timeout);
   const Duration latency = now_() - begin;

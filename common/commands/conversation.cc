@@ -449,7 +449,7 @@ void Conversation::end_queued_jobs(Bytes& out) {
   }
   const bool was_cut = count < std::exchange(sent_, 0);
   if (count == 1 && jobs.front().failure) {
-    jobs_max_ = 1;  // the Runner tries a list twice
+    jobs_max_ = 1;  // the next job may fail too, and a list would cost it a second attempt
   } else {
     jobs_max_ = std::clamp(2 * count, was_cut ? 1 : jobs_max_, Runner::jobs_together_max);
   }

@@ -56,7 +56,7 @@ bool are_scripts(const std::vector<Job*>& firsts) {
   return std::ranges::all_of(with_followers(firsts), &Job::is_eval);
 }
 
-/// Ends each pipeline before its first follower that `leaves`. Returns whether there was one.
+/// Cuts each pipeline before a later job for which `leaves` is true. Returns whether it cut any.
 bool cut_pipelines(const std::vector<Job*>& firsts, bool (*leaves)(const Job&)) {
   bool has_cut = false;
   for (Job* job : with_followers(firsts)) {
@@ -69,7 +69,7 @@ bool cut_pipelines(const std::vector<Job*>& firsts, bool (*leaves)(const Job&)) 
 }
 
 /// A commit with many guards would likely fail again. Jobs on the same few keys stay together,
-/// because they are no worse off than one. Returns whether it has cut a pipeline.
+/// because they fail no more often than one. Returns whether it has cut a pipeline.
 bool cut_after_conflict(const std::vector<Job*>& firsts, std::size_t guards) {
   if (2 * guards > with_followers(firsts).size()) {
     return cut_pipelines(firsts, [](const Job&) { return true; });
