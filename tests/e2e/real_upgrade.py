@@ -21,7 +21,7 @@ from harness.resp import Error, plain
 from harness.waiting import eventually
 
 OLD_BIN = os.environ["QUINTET_OLD_BIN"]
-LEVELS = {"0.3.0": 1, "0.4.0": 2, "0.5.0": 2}  # the highest feature level of each version
+LEVELS = {"0.3.0": 1, "0.4.0": 2, "0.5.0": 3}  # the highest feature level of each version
 OLD, NEW = (LEVELS[re.search(r"\d+\.\d+\.\d+", run(program("phase5_server", folder), "--version").out)[0]]
             for folder in (OLD_BIN, BIN))
 NODES = (1, 2, 3)

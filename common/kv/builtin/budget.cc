@@ -5,26 +5,37 @@ namespace {
 
 constexpr const char* why_too_much_at_level_1 =
     "the request takes too long: ask for less at once, and use SCAN instead of KEYS";
-constexpr const char* why_too_much_in_a_store =
+constexpr const char* why_too_much_at_level_2 =
     "the request takes too long: it may do about 0.2 s of work. Ask for less at once, or use SCAN, "
     "HSCAN, SSCAN or ZSCAN";
-constexpr const char* why_too_much_at_a_front_door =
-    "the request takes too long: a script may do about 1 s of work. Do less at once, or use SCAN, "
+constexpr const char* why_too_much_at_level_3 =
+    "the request takes too long: it may do about 5 s of work. Ask for less at once, or use SCAN, "
     "HSCAN, SSCAN or ZSCAN";
+constexpr const char* why_too_much_at_a_front_door =
+    "the request takes too long: a script may do about 1 s of work besides its commands. "
+    "Do less at once, or use SCAN, HSCAN, SSCAN or ZSCAN";
 
 }  // namespace
 
 Budget Budget::of_front_door() {
   Budget budget{newest_feature_level};
   budget.work_max_ = front_door_work_max;
+  budget.pattern_work_left_ = front_door_work_max;
   return budget;
 }
 
 bool Budget::refuse_work() {
-  if (work_max_ == front_door_work_max) {
+  if (work_max_ < total_work_max()) {
     return refuse(why_too_much_at_a_front_door);
   }
-  return refuse(counts_all_work() ? why_too_much_in_a_store : why_too_much_at_level_1);
+  if (level_ >= third_feature_level) {
+    return refuse(why_too_much_at_level_3);
+  }
+  return refuse(counts_all_work() ? why_too_much_at_level_2 : why_too_much_at_level_1);
+}
+
+bool Budget::refuse_pattern() {
+  return refuse("the request takes too long: use a simpler pattern, or SCAN with a lower COUNT");
 }
 
 bool Budget::foresee(std::uint64_t count, std::size_t work) {

@@ -10,6 +10,7 @@
 //   foresee(work)             from level 2 on, refuses work of a known size before it begins.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 
@@ -29,17 +30,28 @@ class Budget {
   /// The pages of a larger collection are mostly not in the processor's cache, and cost more.
   static constexpr std::size_t cached_bytes_max = 4 * 1024 * 1024;
 
-  /// Of a request that a store executes: about 0.2 s, so a unit is about 3 ns.
+  /// Of a request at levels 1 and 2, and of its patterns at any level: about 0.2 s, so a unit is
+  /// about 3 ns.
   static constexpr std::size_t work_max = 1 << 26;
-  /// Of one run of a script, or of another job at a front door: about 1 s.
+  /// Of a request from level 3 on, and of one run of a job at a front door: about 5 s.
+  static constexpr std::size_t level_3_work_max = 25 * work_max;
+  /// Of such a run outside its commands, which is mostly Lua's own work: about 1 s.
   static constexpr std::size_t front_door_work_max = 6 * work_max;
 
   /// For a store that executes an entry of the first level.
   Budget() = default;
   /// For a store that executes an entry of this level.
-  explicit Budget(FeatureLevel level) : level_(level) {}
+  explicit Budget(FeatureLevel level) : level_(level), work_max_(total_work_max()) {}
   /// For one run of a job. It counts as the newest level does.
   static Budget of_front_door();
+
+  /// Calls `run`. Its work does not count against front_door_work_max.
+  void run_command(auto run) {
+    const std::uint64_t left = work_max_ - std::min(work_, work_max_);
+    work_max_ = total_work_max();
+    run();
+    work_max_ = std::min(work_max_, work_ + left);
+  }
 
   // Each of these returns false if the request is refused, now or earlier.
 
@@ -50,6 +62,11 @@ class Budget {
   }
   bool spend_from_level_2(std::size_t work) {
     return counts_all_work() ? spend(work) : !is_refused();
+  }
+  /// As spend(). A pattern can take long on very little data, so its limit is lower.
+  bool spend_on_pattern(std::size_t work) {
+    pattern_work_left_ -= static_cast<std::int64_t>(work);
+    return spend(work) && (pattern_work_left_ >= 0 || refuse_pattern());
   }
   /// The request will spend at least `count` times `work`. This call itself spends nothing.
   bool foresee(std::uint64_t count, std::size_t work);
@@ -70,11 +87,16 @@ class Budget {
   bool counts_all_work() const { return level_ > first_feature_level; }
 
  private:
+  std::uint64_t total_work_max() const {
+    return level_ >= third_feature_level ? level_3_work_max : work_max;
+  }
   bool refuse_work();
+  bool refuse_pattern();
 
   FeatureLevel level_ = first_feature_level;
   std::uint64_t work_max_ = work_max;
   std::uint64_t work_ = 0;
+  std::int64_t pattern_work_left_ = work_max;
   std::size_t read_bytes_ = 0;
   std::size_t held_bytes_ = 0;
   const char* refusal_ = nullptr;

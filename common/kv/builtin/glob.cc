@@ -52,7 +52,8 @@ bool matches_one(ByteView& pattern, char byte) {
 }  // namespace
 
 bool matches_glob(ByteView pattern, ByteView text, Budget& budget) {
-  if (!budget.spend(pattern.size())) {  // one pass over it; each further one costs what it reads
+  // This pays for one pass over the pattern. Each further one costs what it reads.
+  if (!budget.spend_on_pattern(pattern.size())) {
     return false;
   }
   // Behind the last star, and the text that it has not taken: where to begin again.
@@ -78,7 +79,7 @@ bool matches_glob(ByteView pattern, ByteView text, Budget& budget) {
       continue;
     }
     const std::size_t read_bytes = again_pattern.size() - pattern.size();
-    if (!has_star || again_text.empty() || !budget.spend(read_bytes) ||
+    if (!has_star || again_text.empty() || !budget.spend_on_pattern(read_bytes) ||
         !budget.spend_from_level_2(1)) {
       return false;
     }

@@ -254,6 +254,12 @@ using Combine = Members (*)(Sets&, Budget&);
 /// To compare a member with the next one of another list.
 constexpr std::size_t work_of_a_merge = 8;
 
+/// Below level 3, the limit on work also limits the memory for the members of several sets.
+bool may_collect(std::uint64_t members, const Budget& budget) {
+  constexpr std::uint64_t members_max = 2'500'000;
+  return members <= members_max || budget.feature_level() < third_feature_level;
+}
+
 /// Whether to read all of `other` costs less than to search in it for so many members.
 bool is_worth_reading(const Hash& other, std::size_t members, const Budget& budget) {
   constexpr std::uint64_t work_of_a_usual_search = 240;
@@ -308,7 +314,8 @@ Members difference_of(Sets& sets, Budget& budget) {
   Members members = sets.front().fields();
   Members unwanted;
   for (auto other = sets.begin() + 1; other != sets.end() && !budget.is_refused(); ++other) {
-    if (is_worth_reading(*other, members.size(), budget)) {
+    if (is_worth_reading(*other, members.size(), budget) &&
+        may_collect(unwanted.size() + other->size(), budget)) {
       other->add_fields_to(unwanted);
     } else {
       keep_by_search(members, *other, false, budget);
@@ -328,6 +335,10 @@ Members union_of(Sets& sets, Budget& budget) {
   for (const Hash& set : sets) {
     work += set.work_of_fields() + work_of_a_member * set.size();
     count += set.size();
+  }
+  if (!may_collect(count, budget)) {
+    budget.refuse("a union takes at most 2,500,000 members in all: use SSCAN");
+    return {};
   }
   Members members;
   if (budget.foresee(work, 1) && budget.counts_all_work()) {
@@ -384,6 +395,9 @@ void answer_combined(Call& call) {
 /// Lets the members point into `copies`.
 void copy_names(Members& members, Bytes& copies, Budget& budget) {
   const std::size_t bytes = bytes_of_names(members);
+  if (budget.feature_level() >= third_feature_level && bytes > Budget::held_bytes_max) {
+    budget.hold(bytes);  // refuses the request before it copies anything
+  }
   if (!budget.spend(budget.counts_all_work() ? bytes / 4 + work_of_a_merge * members.size()
                                              : bytes)) {
     return members.clear();

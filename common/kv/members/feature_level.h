@@ -18,8 +18,11 @@ using FeatureLevel = std::uint32_t;
 
 /// The level of data that names none.
 inline constexpr FeatureLevel first_feature_level = 1;
+/// From this level on, Paxos and Raft keep the order of each replica's writes, a request has a
+/// larger budget, and a script's commit can hold commands.
+inline constexpr FeatureLevel third_feature_level = 3;
 /// The highest level that this program supports.
-inline constexpr FeatureLevel newest_feature_level = 2;
+inline constexpr FeatureLevel newest_feature_level = third_feature_level;
 
 /// Why a replica whose program supports only `supported` does not work at `needed`.
 inline std::string why_too_old(FeatureLevel needed, FeatureLevel supported) {

@@ -153,6 +153,25 @@ BOOST_AUTO_TEST_CASE(a_front_door_counts_all_work_up_to_a_higher_limit) {
   BOOST_TEST(std::string{budget.refusal()}.find("1 s") != std::string::npos);
 }
 
+BOOST_AUTO_TEST_CASE(level_3_has_more_work_but_not_for_patterns) {
+  Budget budget{3};
+  BOOST_TEST(budget.spend(25 * Budget::work_max));
+  BOOST_TEST(!budget.spend(1));
+  BOOST_TEST(std::string{budget.refusal()}.find("5 s") != std::string::npos);
+  BOOST_TEST(Budget{3}.spend_on_pattern(Budget::work_max));
+  BOOST_TEST(!Budget{3}.spend_on_pattern(Budget::work_max + 1));
+}
+
+BOOST_AUTO_TEST_CASE(the_commands_of_a_script_neither_use_nor_add_to_its_own_work) {
+  Budget budget = Budget::of_front_door();
+  BOOST_TEST(budget.spend(Budget::front_door_work_max - 1));
+  budget.run_command([&] { BOOST_TEST(budget.spend(2 * Budget::front_door_work_max)); });
+  Budget copy = budget;
+  copy.run_command([&] { BOOST_TEST(!copy.spend(2 * Budget::front_door_work_max)); });
+  BOOST_TEST(budget.spend(1));
+  BOOST_TEST(!budget.spend(1));
+}
+
 BOOST_AUTO_TEST_CASE(level_1_counts_the_units_of_release_0_3_0) {
   Collections old{1};
   const std::vector<std::uint64_t> filling{3970639, 374865, 321, 1017861, 3048743, 657};
@@ -305,6 +324,11 @@ BOOST_AUTO_TEST_CASE(commands_on_sets_stop_when_they_are_refused) {
       BOOST_TEST(sets.run(request).is_refused(), request.substr(0, 30));
     }
   }
+}
+
+BOOST_AUTO_TEST_CASE(a_set_that_is_named_many_times_makes_no_huge_union) {
+  Collections sets{3};
+  BOOST_TEST(sets.run("SUNIONSTORE u" + repeated(" s", 126)).answer.starts_with("a union takes"));
 }
 
 BOOST_AUTO_TEST_CASE(only_the_keys_that_match_count_as_read) {
