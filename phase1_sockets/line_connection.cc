@@ -17,6 +17,7 @@ LineConnection::LineConnection(ConnectionHome& home, ClientSocket client)
 
 Connection::State LineConnection::feed(ByteView bytes, Bytes& out) {
   output_ = &out;
+  conversation_.see_order(context_.service.order());
   const State state =
       conversation_.feed(bytes, context_.now_if_logged(), context_.lines, out, *this);
   output_ = nullptr;
@@ -109,6 +110,9 @@ void LineConnection::on_reply(std::uint64_t number, const Reply& reply) {
 
 void LineConnection::on_late_reply(std::uint64_t number, const Reply& reply, ReplySpace space) {
   if (context_.loop->is_here()) {
+    if (conversation_.needs_replies_in_order()) {
+      home_.late.deliver();  // another thread may have given earlier replies
+    }
     return answer_late(number, space == ReplySpace::none ? Reply{} : reply, space);
   }
   if (space == ReplySpace::none) {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/core/check.h"
+#include "common/core/hash.h"
 #include "common/kv/items/item.h"
 #include "common/wire/dialects/line_answers.h"
 
@@ -248,7 +249,27 @@ LineConversation::Action LineConversation::begin_or_end_batch(wire::LineRequest&
   return Action::answered;
 }
 
+bool LineConversation::has_write_in_flight(ByteView key) const {
+  const auto last = last_writes_->find(hash_of(key));
+  return last != last_writes_->end() && last->second + waiting() >= next_number_;
+}
+
+void LineConversation::remember_keys(const Command& write) {
+  if (last_writes_ == nullptr) {
+    last_writes_ = std::make_unique<decltype(last_writes_)::element_type>();
+  }
+  const auto remember = [this](ByteView key) { (*last_writes_)[hash_of(key)] = next_number_; };
+  if (write.verb != Verb::batch) {
+    return remember(write.key);
+  }
+  std::ranges::for_each(write.guards, remember, &Guard::key);
+  std::ranges::for_each(write.writes, remember, &Write::key);
+}
+
 void LineConversation::park(const Command& command, Instant now) {
+  if (order_ == Service::Order::none && changes_something(command.verb)) {
+    remember_keys(command);
+  }
   Waiting& waiting = waiting_.emplace_back();
   waiting.command.verb = command.verb;
   waiting.command.origin = command.origin;
@@ -305,10 +326,15 @@ void LineConversation::flush_answered(Bytes& out) {
   if (quiet()) {
     waiting_ = std::vector<Waiting>{};
     waiting_begin_ = 0;
+    last_writes_.reset();
   } else if (waiting_begin_ >= in_flight_max) {
     waiting_.erase(waiting_.begin(),
                    waiting_.begin() + static_cast<std::ptrdiff_t>(waiting_begin_));
     waiting_begin_ = 0;
+    if (last_writes_ != nullptr) {
+      std::erase_if(*last_writes_,
+                    [this](const auto& last) { return last.second + waiting() < next_number_; });
+    }
   }
 }
 
@@ -345,11 +371,19 @@ void LineConversation::drop_answers_from(std::size_t index) {
 
 bool LineConversation::overtakes(std::uint64_t number) const {
   const std::size_t index = index_of(number);
-  return deferred_ > 0 && waiting_[index].may_be_deferred &&
-         std::any_of(
-             waiting_.begin() + static_cast<std::ptrdiff_t>(waiting_begin_),
-             waiting_.begin() + static_cast<std::ptrdiff_t>(index),
-             [](const Waiting& before) { return before.state == Waiting::State::deferred; });
+  const Waiting& get = waiting_[index];
+  if (!get.may_be_deferred || (deferred_ == 0 && !needs_replies_in_order())) {
+    return false;
+  }
+  const auto is_overtaken = [&](const Waiting& before) {
+    if (before.state != Waiting::State::asked || !before.may_be_deferred) {
+      return before.state == Waiting::State::deferred;
+    }
+    return order_ == Service::Order::of_writes ||
+           (order_ == Service::Order::none && before.command.key == get.command.key);
+  };
+  return std::any_of(waiting_.begin() + static_cast<std::ptrdiff_t>(waiting_begin_),
+                     waiting_.begin() + static_cast<std::ptrdiff_t>(index), is_overtaken);
 }
 
 LineConversation::Asked LineConversation::asked(std::uint64_t number) const {

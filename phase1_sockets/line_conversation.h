@@ -16,6 +16,10 @@
 // the conversation drops it, and repeats the read later. Only reads run beside a read, so repeating
 // it changes nothing. The repetition starts with the first dropped read and keeps the order, so a
 // client never sees an older state than before.
+//
+// Requests take effect in their order, as far as the service allows (Service::Order). A read that
+// has overtaken another is repeated in the same way. If the service does not order writes, the
+// order holds for each key: a write waits for the earlier writes of its keys.
 #pragma once
 
 #include <algorithm>
@@ -25,11 +29,13 @@
 #include <functional>
 #include <memory>
 #include <string_view>
+#include <unordered_map>
 #include <vector>
 
 #include "common/core/bytes.h"
 #include "common/core/time.h"
 #include "common/kv/command.h"
+#include "common/kv/service.h"
 #include "common/kv/store.h"
 #include "common/wire/dialects/legacy.h"
 #include "common/wire/dialects/line.h"
@@ -97,6 +103,9 @@ class LineConversation {
   void ask_for_password(const PasswordCheck& check) { password_ = &check; }
   bool needs_auth() const { return password_ != nullptr; }
 
+  /// Call it before each feed(). A new order counts when no request waits.
+  void see_order(Service::Order order) { order_ = quiet() ? order : order_; }
+
   /// Adds `bytes` to the conversation. For each request in order it calls
   ///   owner.may_go_on() -> bool              before the request is read; false pauses
   ///   owner.submit(number, Command&)         answer(number, …) must follow, at once or later
@@ -129,8 +138,13 @@ class LineConversation {
   /// Replaces answer() for a get whose late reply exceeds the output budget. The get then counts as
   /// not submitted. All later gets count so too, even those that have their answers.
   void defer(std::uint64_t number);
-  /// Returns true if an earlier get was deferred. Then the owner must defer this one too.
+  /// Returns true if an earlier get was deferred, or may take effect after this one. Then the owner
+  /// must defer this one.
   bool overtakes(std::uint64_t number) const;
+  /// Returns true if overtakes() must see the replies in the order in which the service gave them.
+  bool needs_replies_in_order() const {
+    return order_ != Service::Order::kept && !has_writes_in_flight_ && unanswered_ > 1;
+  }
   enum class Place : bool { front, behind };
   /// Submits deferred gets again, when all other answers are there: the first, and as many more as
   /// will probably have answers of at most `space_bytes` together. For each it calls
@@ -204,9 +218,12 @@ class LineConversation {
   void answer_at_once(Bytes&& answer, Bytes& out);
   /// A client that pipelines must read its own writes. So a read waits for the answers to earlier
   /// changes of this conversation, and a change waits for earlier reads. Reads don't wait for
-  /// reads, nor changes for changes.
+  /// reads. Changes wait for changes only if the service could swap them.
   bool must_wait(const wire::LineRequest& request) const {
     using Kind = wire::LineRequest::Kind;
+    if (last_writes_ != nullptr && has_write_in_flight(request.command.key)) {
+      return true;
+    }
     if (unanswered_ + deferred_ == 0 ||
         (request.kind != Kind::command && request.kind != Kind::exec)) {
       return false;
@@ -214,6 +231,8 @@ class LineConversation {
     const Verb verb = request.kind == Kind::exec ? Verb::batch : request.command.verb;
     return verb != Verb::ping && changes_something(verb) != has_writes_in_flight_;
   }
+  bool has_write_in_flight(ByteView key) const;
+  void remember_keys(const Command& write);
   void put_back(ByteView unread) {
     unread_ = unread;
     scanned_ = 0;
@@ -257,6 +276,9 @@ class LineConversation {
   std::size_t reads_max_ = in_flight_first;
   const std::size_t answer_bytes_wanted_;
   bool has_writes_in_flight_ = false;  // the unanswered requests are changes, not reads
+  Service::Order order_ = Service::Order::kept;
+  /// Only for Order::none: maps a key's hash to the number of the last write that named it.
+  std::unique_ptr<std::unordered_map<std::uint64_t, std::uint64_t>> last_writes_;
   std::uint64_t next_number_ = 1;
   const Command* submitting_ = nullptr;  // the command of next_number_, while submit() runs
   Instant submitted_at_{};

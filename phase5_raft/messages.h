@@ -50,10 +50,15 @@ struct Stopping {
 struct ForwardedCommand {
   std::uint64_t number = 0;
   Bytes command;  // the fields of the Command
+  /// From feature level 3 on: the leader must have taken the command with this number first.
+  std::uint64_t follows = 0;
 
   static void fields(auto& self, auto& visit) {
     visit("number", self.number);
     visit("command", self.command);
+    if (!ends_here(self, self.follows == 0)) {
+      visit("follows", self.follows);
+    }
   }
 };
 
@@ -77,11 +82,16 @@ struct ForwardedReply {
   /// If not 0, the leader has ignored the copy in the Forward with this sequence, and always will.
   std::uint64_t not_taken = 0;
   Reply reply;  // if it was accepted
+  /// If not 0, it was ignored because the leader lacks the commands from this number on.
+  std::uint64_t lacks = 0;
 
   static void fields(auto& self, auto& visit) {
     visit("number", self.number);
     visit("not_taken", self.not_taken);
     visit("reply", self.reply);
+    if (!ends_here(self, self.lacks == 0)) {
+      visit("lacks", self.lacks);
+    }
   }
 };
 

@@ -365,6 +365,10 @@ void ReplicaHost::Driver::publish_state(Instant now) {
     inbox_.allow_groups(groups);
     makes_groups_.store(groups, std::memory_order_relaxed);
   }
+  if (const FeatureLevel level = core_->feature_level(); level != store_level_) {
+    store_level_ = level;
+    order_ = core_->order();
+  }
   const bool due = now >= gauges_due_;
   for (std::size_t i = 0; i < options_.gauges.size(); ++i) {
     if (due || options_.gauges[i].always_fresh) {

@@ -57,6 +57,8 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   ChangeFeed* feed() override { return &feed_; }
   SubscriberCounts* subscribers() override { return &subscribers_; }
   bool gives_views() const override { return options_.gives_views; }
+  Order order() const override { return order_; }
+  FeatureLevel store_level() const override { return store_level_; }
   bool healthy() const override;
   const ReplicaCounts& counts() const override { return counts_; }
   std::uint64_t syncs() const override { return journal_->syncs(); }
@@ -146,6 +148,8 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   std::vector<std::atomic<double>> gauges_;
   std::atomic<bool> serving_{false};
   std::atomic<bool> makes_groups_{false};
+  std::atomic<Order> order_{Order::none};
+  std::atomic<FeatureLevel> store_level_{first_feature_level};
   std::atomic<bool> has_failed_{false};
   std::atomic<std::size_t> probes_open_{0};
   mutable Mutex member_list_mutex_;

@@ -78,6 +78,7 @@ class RecordingReplica final : public Replica, public Roles, public Members {
   void check_invariants() const override { inner_->check_invariants(); }
   bool answers_need_records() const override { return inner_->answers_need_records(); }
   bool takes_groups() const override { return inner_->takes_groups(); }
+  bool orders_writes() const override { return inner_->orders_writes(); }
   MessageLabel label_of(ByteView message) const override { return inner_->label_of(message); }
   std::string log_fields_of(ByteView message) const override {
     return inner_->log_fields_of(message);

@@ -36,12 +36,19 @@ void BlockedWrites::take_reservations(std::vector<ChangeBatch>& batches, Instant
   }
 }
 
+void BlockedWrites::wait_behind(const WaitingRequest& request, const OpenRequests& open) {
+  if (is_plain_write(request)) {
+    open_ = &open;
+    awaited_ = request.id;
+  }
+}
+
 bool BlockedWrites::hold(WaitingRequest& request, Instant now) {
   if (!may_hold() || !is_plain_write(request)) {
     return false;
   }
   // A write whose keys are free may pass, unless it would overtake a blocked write.
-  if (writes_.empty() && free_at(request) <= now) {
+  if (writes_.empty() && !is_paused() && free_at(request) <= now) {
     return false;
   }
   writes_.push_back(std::move(request));

@@ -5,6 +5,9 @@
 // refuse a put in the same way, because a later put of the same pipeline could overtake it. So puts
 // wait here before the protocol gets them, and leave in the order in which they arrived.
 //
+// For the same reason they wait behind a write whose stamp lacks the time. The store may return
+// that write, and the host then delivers it again.
+//
 // This class only decides when a write begins, so it is not part of the replicated state. If it
 // misses a reservation, the script needs another attempt, and nothing else happens.
 #pragma once
@@ -20,6 +23,7 @@
 #include "common/core/bytes.h"
 #include "common/core/time.h"
 #include "common/host_core/input_queue.h"
+#include "common/host_core/open_requests.h"
 #include "common/kv/changes/change.h"
 
 namespace kv::host {
@@ -31,14 +35,17 @@ class BlockedWrites {
 
   /// Moves the scripts' reservations out of the batches, and drops the batches that become empty.
   void take_reservations(std::vector<ChangeBatch>& batches, Instant now);
+  /// If `request` is a plain write, later ones wait until it is answered. `open` must outlive this
+  /// object.
+  void wait_behind(const WaitingRequest& request, const OpenRequests& open);
   /// If this is false, hold() returns false for every request.
-  bool may_hold() const { return !reservations_.empty() || !writes_.empty(); }
+  bool may_hold() const { return !reservations_.empty() || !writes_.empty() || is_paused(); }
   /// Takes the request and returns true if it must wait.
   bool hold(WaitingRequest& request, Instant now);
   /// Returns the oldest blocked write, if it may proceed.
   std::optional<WaitingRequest> release(Instant now);
   /// Returns when release() will have a write. That time may be in the past.
-  Instant due() const { return writes_.empty() ? never : free_at(writes_.front()); }
+  Instant due() const { return writes_.empty() || is_paused() ? never : free_at(writes_.front()); }
 
  private:
   struct Reservation {
@@ -48,9 +55,13 @@ class BlockedWrites {
   };
 
   Instant free_at(const WaitingRequest& write) const;
+  bool is_paused() const { return open_ != nullptr && open_->has(awaited_); }
 
   std::map<Bytes, Reservation, std::less<>> reservations_;
   std::deque<WaitingRequest> writes_;
+  // The arguments of the last wait_behind().
+  const OpenRequests* open_ = nullptr;
+  RequestId awaited_;
 };
 
 }  // namespace kv::host

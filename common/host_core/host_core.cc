@@ -32,6 +32,7 @@ HostCore::HostCore(Replica& replica, storage::Journal& journal, storage::Snapsho
       options_(options),
       answers_need_records_(replica.answers_need_records()),
       replica_takes_groups_(replica.takes_groups()),
+      replica_orders_writes_(replica.orders_writes()),
       members_(dynamic_cast<Members*>(&replica)),
       roles_(dynamic_cast<Roles*>(&replica)),
       open_(driver, options.request_timeout),
@@ -209,7 +210,7 @@ void HostCore::deliver_messages() {
 
 Stamp HostCore::stamp_now() {
   Stamp stamp = driver_.stamp();
-  stamp.feature_level = members_ != nullptr ? members_->feature_level() : first_feature_level;
+  stamp.feature_level = feature_level();
   return stamp;
 }
 
@@ -341,6 +342,9 @@ void HostCore::deliver_request(WaitingRequest& request, const Stamp& stamp) {
     check(members_ != nullptr);  // a driver passes no change if the members are fixed
     members_->change_members(now_, request.id, *request.change, effects_);
   } else {
+    if (stamp.now_ms == Stamp::time_unknown && order() == Service::Order::of_writes) {
+      blocked_writes_.wait_behind(request, open_);
+    }
     replica_.request(now_, request.id, request.command, effects_);
     open_.keep_for_resubmission(request.id, std::move(request.command));
   }

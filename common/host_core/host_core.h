@@ -102,10 +102,16 @@ class HostCore {
   /// Answers all open requests as if they had timed out.
   void expire_all_requests() { open_.expire(never); }
 
+  FeatureLevel feature_level() const {
+    return members_ != nullptr ? members_->feature_level() : first_feature_level;
+  }
   /// True if the InputQueue should combine commands into groups.
   bool takes_groups() const {
-    return replica_takes_groups_ && members_ != nullptr &&
-           members_->feature_level() > first_feature_level;
+    return replica_takes_groups_ && feature_level() > first_feature_level;
+  }
+  Service::Order order() const {
+    const bool orders = replica_orders_writes_ && feature_level() >= third_feature_level;
+    return orders ? Service::Order::of_writes : Service::Order::none;
   }
 
   /// members() is null if the Replica's members can't change. roles() is null if it has no roles.
@@ -170,6 +176,7 @@ class HostCore {
   const Options options_;
   const bool answers_need_records_;
   const bool replica_takes_groups_;
+  const bool replica_orders_writes_;
   Members* members_;
   std::optional<RequestId> resignation_;  // the request to resign; a stop does not wait for it
   Roles* roles_;

@@ -72,6 +72,7 @@ class OpenRequests {
   /// Returns the number of open requests. Each command of a group counts as one.
   std::size_t size() const { return size_; }
   bool empty() const { return open_.empty(); }
+  bool has(RequestId id) const { return open_.contains(id); }
   /// Returns how many requests were answered since the last call.
   std::size_t take_answered() { return std::exchange(answered_, 0); }
 

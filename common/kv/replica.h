@@ -151,6 +151,9 @@ class Replica {
   virtual bool answers_need_records() const { return true; }
   /// If this is true, request() also gets groups (groups/command_group.h), from feature level 2 on.
   virtual bool takes_groups() const { return false; }
+  /// If this is true, ordered writes take effect in the order of their request() calls: see
+  /// is_ordered(). Only a write that is answered `unknown` may take effect later.
+  virtual bool orders_writes() const { return false; }
 
   // These serve logs and metrics. They depend only on `message`, which may be any bytes from a
   // peer.
@@ -160,6 +163,11 @@ class Replica {
   /// Returns more fields for the message's log line, in logfmt: "slot=2 ballot=2.5.1".
   virtual std::string log_fields_of(ByteView /*message*/) const { return {}; }
 };
+
+/// All members know how to keep this write in its place: see Replica::orders_writes().
+inline bool is_ordered(const Command& write) {
+  return write.stamp.feature_level >= third_feature_level;
+}
 
 inline constexpr std::size_t snapshot_piece_bytes_max = 256 * 1024;
 

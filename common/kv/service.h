@@ -47,6 +47,17 @@ class Service {
     return false;
   }
 
+  /// In which order the commands of one thread take effect, if several wait for their replies. It
+  /// does not cover commands that fail, or a read beside a write.
+  enum class Order : std::uint8_t {
+    kept,       // in the order of submission
+    of_writes,  // plain writes do so; reads take effect in the order of their replies
+    none,       // writes can overtake each other too
+  };
+  virtual Order order() const { return Order::kept; }
+  /// The store executes new commands at this feature level, or a higher one.
+  virtual FeatureLevel store_level() const { return newest_feature_level; }
+
   /// True if try_now() executes every command without an ID.
   virtual bool is_local() const { return false; }
 

@@ -65,6 +65,8 @@ class Deduplicator final : public Service {
   bool is_local() const override { return inner_.is_local(); }
   Store* near_store() override { return inner_.near_store(); }
   Alone run_alone(const Work& work) override { return inner_.run_alone(work); }
+  Order order() const override { return inner_.order(); }
+  FeatureLevel store_level() const override { return inner_.store_level(); }
   bool gives_views() const override { return inner_.gives_views(); }
 
   bool healthy() const override { return inner_.healthy(); }

@@ -7,7 +7,7 @@ namespace kv::paxos {
 void BatchQueue::add(NodeId from, ByteView batch) {
   ByteView commands = batch;
   const auto id = read_batch_id(commands);
-  if (id && bytes_ + batch.size() <= bytes_max_ && seen_.take(*id)) {
+  if (id && bytes_ + batch.size() <= bytes_max_ && is_new(*id)) {
     push(from, batch, commands);
   }
 }
@@ -24,6 +24,12 @@ void BatchQueue::add_again(ByteView value, NodeId self) {
   }
 }
 
+/// The learners may skip a batch that is early here. So it does not count as seen, and its next
+/// copy gets a slot too.
+bool BatchQueue::is_new(const BatchId& id) {
+  return seen_.is_early(id) || seen_.take(id);
+}
+
 /// `commands`: the batch without its ID.
 void BatchQueue::push(NodeId from, ByteView batch, ByteView commands) {
   const std::uint64_t count = count_commands(commands);
@@ -36,9 +42,11 @@ void BatchQueue::push(NodeId from, ByteView batch, ByteView commands) {
 /// again. Without this, copies would fill the slots when proposers compete for long.
 void BatchQueue::begin_ballot() {
   seen_ = {};
-  std::erase_if(queue_, [this](const Queued& queued) {
+  BatchWindows kept;
+  std::erase_if(queue_, [&](const Queued& queued) {
     ByteView batch = queued.batch;
-    const bool is_copy = !seen_.take(*read_batch_id(batch));
+    const BatchId id = read_batch_id(batch).value_or(BatchId{});
+    const bool is_copy = seen_.is_early(id) ? !kept.take(id) : !seen_.take(id);
     if (is_copy) {
       bytes_ -= queued.batch.size();
       commands_ -= queued.commands;

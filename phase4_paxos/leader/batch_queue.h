@@ -61,6 +61,7 @@ class BatchQueue {
     NodeId from;
   };
 
+  bool is_new(const BatchId& id);
   void push(NodeId from, ByteView batch, ByteView commands);
 
   std::size_t bytes_max_;

@@ -27,6 +27,10 @@ ByteView batch_of(const Bytes& forward) {
   return ByteView{forward}.substr(forward_header_bytes);
 }
 
+bool has_hash(ByteView batch, std::uint64_t hash) {
+  return hash_of(batch) == hash || hash_of(independent_copy(batch)) == hash;
+}
+
 Reply refusal(Status status, const char* why) {
   return {.status = status, .value = {}, .why = why};
 }
@@ -112,6 +116,7 @@ void ClientFrontend::gather(Instant now, RequestId id, const Command& command, b
   append_command(last.commands, command, scratch_);
   last.requests.push_back(id);
   last.command_count += commands_in(command);
+  last.is_ordered = last.is_ordered || is_ordered(command);
   bytes_ += last.commands.size() - before;
 }
 
@@ -141,7 +146,13 @@ void ClientFrontend::on_link_signal(Instant now, NodeId from, const wire::LinkSi
 
 void ClientFrontend::tick(Instant now, RoleOutput& output) {
   now_ = now;
-  if (leader_is_new_) {
+  const bool fills_gap = must_fill_gap();
+  if (fills_gap) {
+    has_gap_ = false;
+    resent_first_ = first_;
+    resent_end_ = first_ + open_.size();
+  }
+  if (leader_is_new_ || fills_gap) {
     leader_is_new_ = false;
     send_again(now, true, output);
   }
@@ -159,12 +170,12 @@ void ClientFrontend::tick(Instant now, RoleOutput& output) {
 }
 
 Instant ClientFrontend::wake_at() const {
-  return leader_is_new_ || can_forward() || can_ask() ? now_ : check_at_;
+  return leader_is_new_ || must_fill_gap() || can_forward() || can_ask() ? now_ : check_at_;
 }
 
 void ClientFrontend::forward_batches(Instant now, RoleOutput& output) {
   Gathered& next = gathered_.front();
-  const BatchId id{self_, boot_, first_ + open_.size()};
+  const BatchId id{self_, boot_, first_ + open_.size(), next.is_ordered && !open_.empty()};
   const Bytes head = begin_batch(id);
   Bytes message = pack(Forward{}, head);
   message.append(next.commands);
@@ -222,7 +233,11 @@ void ClientFrontend::send_again(Instant now, bool all, RoleOutput& output) {
     if (!open.requests.empty() && (all || is_lost(open))) {
       open.sent_at = now;
       note_forwarded(batch_of(open.message), self_, {leader_.node}, output);
-      output.send_before_sync({leader_.node}, open.message);
+      // The batch before the first one may have been given up, and never take effect.
+      const bool is_first = &open == &open_.front();
+      output.send_before_sync(
+          {leader_.node},
+          is_first ? pack(Forward{}, independent_copy(batch_of(open.message))) : open.message);
     }
   }
   if (asked_ && (all || now - asked_->sent_at >= options_.resend_after)) {
@@ -287,11 +302,13 @@ void ClientFrontend::on_replied(const Replied& done, RoleOutput& output) {
     return;  // the frontend has given this batch up
   }
   Open& open = open_[done.number - first_];
-  if (!open.message.empty() && hash_of(batch_of(open.message)) != done.print) {
+  if (!open.message.empty() && !has_hash(batch_of(open.message), done.print)) {
     older_copy_ = true;  // another boot used this number for another batch
     return;
   }
-  if (done.replies.empty()) {
+  if (done.is_early) {
+    has_gap_ = true;
+  } else if (done.replies.empty()) {
     recover_lost_replies(open, output);
   } else {
     const std::size_t count = std::min(open.requests.size(), done.replies.size());
@@ -366,6 +383,7 @@ void ClientFrontend::drop_closed() {
     open_.pop_front();
     ++first_;
   }
+  has_gap_ = has_gap_ && !open_.empty();
 }
 
 void ClientFrontend::on_read_at(Instant now, const ReadAt& read_at, RoleOutput& output) {

@@ -6,6 +6,9 @@
 // reads it asks the leader which slot must be applied, and answers when this replica has applied
 // it.
 //
+// From feature level 3 on, the batches take effect in their order. If the learner skips one that
+// came too early, the frontend sends all open batches again. New ones wait for their answers.
+//
 // The frontend is no role of Paxos. It exists as long as its process, so clients get answers even
 // while all roles are down.
 #pragma once
@@ -86,6 +89,7 @@ class ClientFrontend {
     /// All these commands took effect, in a batch whose replies this replica missed.
     bool took_effect = false;
     std::size_t command_count = 0;  // a request may be a group
+    bool is_ordered = false;
   };
   struct Open {  // a batch that was sent
     Bytes message;
@@ -120,8 +124,10 @@ class ClientFrontend {
   void gather(Instant now, RequestId id, const Command& command, bool took_effect = false);
   bool can_forward() const {
     return ready() && !gathered_.empty() && open_.size() < open_batches_max &&
-           open_bytes_ < options_.handed_in_bytes_max;
+           open_bytes_ < options_.handed_in_bytes_max && first_ >= resent_end_;
   }
+  /// One gap makes many batches early. They are sent again once, until the first one is answered.
+  bool must_fill_gap() const { return has_gap_ && first_ != resent_first_; }
   bool can_ask() const { return ready() && !reads_.reads.empty() && !asked_; }
   bool ready() const { return booted_ && may_vote_ && leader_.node != 0; }
   void forward_batches(Instant now, RoleOutput& output);
@@ -154,6 +160,10 @@ class ClientFrontend {
   std::deque<Gathered> gathered_;
   std::deque<Open> open_;  // batch first_ and the following ones
   std::uint64_t first_ = 1;
+  bool has_gap_ = false;  // the learner has skipped an open batch
+  // The numbers of the batches that were sent again for the last gap.
+  std::uint64_t resent_first_ = 0;
+  std::uint64_t resent_end_ = 0;
   Numbered numbered_;                                     // in gathered_ and open_
   std::unordered_map<std::uint64_t, Repeated> repeated_;  // by the first request
   std::size_t bytes_ = 0;                                 // in gathered_ and open_

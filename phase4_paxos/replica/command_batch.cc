@@ -13,7 +13,16 @@ Bytes begin_batch(const BatchId& id) {
   write_varint(batch, id.node.value);
   write_varint(batch, id.boot);
   write_varint(batch, id.number);
+  if (id.follows_previous) {
+    batch += '\0';
+  }
   return batch;
+}
+
+Bytes independent_copy(ByteView batch) {
+  const BatchId id = read_batch_id(batch).value_or(BatchId{});
+  check(id.number != 0);
+  return begin_batch({id.node, id.boot, id.number}).append(batch);
 }
 
 void append_command(Bytes& batch, const Command& command, Bytes& scratch) {
@@ -29,7 +38,9 @@ std::optional<BatchId> read_batch_id(ByteView& batch) {
   if (!number || *node == 0 || *node > UINT32_MAX || *number == 0) {
     return std::nullopt;
   }
-  return BatchId{{static_cast<std::uint32_t>(*node)}, *boot, *number};
+  const bool follows_previous = batch.starts_with('\0');  // no command has the length 0
+  batch.remove_prefix(follows_previous ? 1 : 0);
+  return BatchId{{static_cast<std::uint32_t>(*node)}, *boot, *number, follows_previous};
 }
 
 bool read_command(ByteView& batch, Command& command) {

@@ -10,6 +10,9 @@
 // (Paxos Made Simple, 3). A batch: node, boot, number (varints), then each command as its fields,
 // with its length in front. If the node is 0, it is a change of the members instead: 0, then its
 // fields.
+//
+// From feature level 3 on, a batch that leaves before the previous one is answered has a byte 0
+// after its number. It takes effect only after that batch. Learners skip it if it comes too early.
 #pragma once
 
 #include <array>
@@ -29,12 +32,15 @@ struct BatchId {
   NodeId node;
   std::uint64_t boot = 0;    // of the replica
   std::uint64_t number = 0;  // 1, 2, 3 … in that boot
+  bool follows_previous = false;
 
   bool operator==(const BatchId&) const = default;
 };
 
 /// Returns an empty batch. Add commands with append_command().
 Bytes begin_batch(const BatchId& id);
+/// Returns the same batch without BatchId::follows_previous. The batch must be valid.
+Bytes independent_copy(ByteView batch);
 /// `scratch` is a buffer of the caller; it keeps its capacity.
 void append_command(Bytes& batch, const Command& command, Bytes& scratch);
 /// Removes the ID from the front of `batch`, so that the commands remain. Nothing if there is no
@@ -68,6 +74,10 @@ class BatchWindows {
   /// Whether this batch must take effect now. The next call for it returns false.
   bool take(const BatchId& id);
   bool taken(const BatchId& id) const;
+  /// Whether it must follow a batch that has not taken effect.
+  bool is_early(const BatchId& id) const {
+    return id.follows_previous && !taken(id) && !taken({id.node, id.boot, id.number - 1});
+  }
   /// The batch with the highest number of that node's newest boot; boot 0 if there is none.
   BatchId newest(NodeId node) const;
 

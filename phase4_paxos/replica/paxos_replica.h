@@ -49,6 +49,7 @@ class PaxosReplica : public Replica, public Roles, public Members {
   /// Only chosen values are applied, and a majority of the acceptors has recorded them.
   bool answers_need_records() const override { return false; }
   bool takes_groups() const override { return true; }
+  bool orders_writes() const override { return true; }
   MessageLabel label_of(ByteView message) const override;
   std::string log_fields_of(ByteView message) const override;
 

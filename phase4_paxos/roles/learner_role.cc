@@ -144,6 +144,12 @@ void Learner::execute_batch(Slot slot, ByteView batch, RoleOutput* output) {
     return;
   }
   Replied* const replied = reports_.replies_for(*id, batch);
+  if (state_.batches.is_early(*id)) {
+    if (replied != nullptr) {
+      replied->is_early = true;
+    }
+    return;  // its frontend sends it again
+  }
   if (!state_.batches.take(*id)) {
     return;  // an earlier slot had it too
   }

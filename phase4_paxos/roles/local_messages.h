@@ -150,12 +150,14 @@ struct Replied {
   std::uint64_t number = 0;
   std::uint64_t print = 0;  // hash_of() the batch
   std::vector<Reply> replies;
+  bool is_early = false;  // it was skipped: see BatchWindows::is_early()
 
   static void fields(auto& self, auto& visit) {
     visit("boot", self.boot);
     visit("number", self.number);
     visit("print", self.print);
     visit("replies", self.replies);
+    visit("is_early", self.is_early);
   }
 };
 

@@ -1,5 +1,7 @@
 #include "phase5_raft/replica/forwarded_writes.h"
 
+#include <utility>
+
 #include "common/kv/groups/command_group.h"
 #include "common/kv/session_expiry.h"
 #include "common/wire/hop_fields.h"
@@ -23,6 +25,7 @@ void ForwardedWrites::hold(RequestId id, const Command& command, Instant until) 
   fresh.number = next_number_++;
   fresh.request = id;
   fresh.until = until;
+  fresh.is_ordered = is_ordered(command);
   fresh.repeatable = !command.origin.client.empty();
   if (fresh.repeatable) {
     append_command(fresh.command, command);
@@ -76,6 +79,14 @@ void ForwardedWrites::send_again(Write& write) {
   write.unsent = true;
 }
 
+void ForwardedWrites::send_again_from(std::uint64_t number) {
+  for (Write& each : writes_) {
+    if (each.is_ordered && !each.done && each.number >= number) {
+      send_again(each);
+    }
+  }
+}
+
 void ForwardedWrites::drop_finished() {
   while (!writes_.empty() && writes_.front().done) {
     writes_.pop_front();
@@ -84,9 +95,12 @@ void ForwardedWrites::drop_finished() {
 
 // --- to the leader -------------------------------------------------------------------------------
 
-void ForwardedWrites::hand_over(const Propose& propose) {
+bool ForwardedWrites::hand_over(const Propose& propose) {
   std::size_t bytes = 0;
   for (Write& each : writes_) {
+    if (each.is_ordered && each.is_in_doubt()) {
+      break;  // rule 3
+    }
     if (each.unsent && bytes >= options_.forward_bytes_max) {
       break;
     }
@@ -97,6 +111,7 @@ void ForwardedWrites::hand_over(const Propose& propose) {
     }
   }
   drop_finished();
+  return bytes > 0;
 }
 
 /// Counts the commands that the current leader has not answered. After some time they count as
@@ -115,6 +130,7 @@ std::size_t ForwardedWrites::forwarded_bytes(Instant now) const {
 /// our acknowledgements queue behind them, and the leader needs those to stay leader.
 void ForwardedWrites::forward(Instant now, NodeId leader, Term term, Effects& out) {
   forwarded_to_ = leader;
+  forwarded_in_ = term;
   std::size_t on_their_way = forwarded_bytes(now);
   Forward forward{.term = term, .boot = boot_, .sequence = 0, .commands = {}};
   std::size_t bytes = 0;
@@ -125,7 +141,13 @@ void ForwardedWrites::forward(Instant now, NodeId leader, Term term, Effects& ou
     bytes = 0;
   };
   // Commands that were never sent are at the end, except for those that are sent again.
+  std::uint64_t previous = 0;
   for (Write& each : writes_) {
+    if (each.is_ordered && each.is_in_doubt(term)) {
+      break;  // rule 3
+    }
+    const std::uint64_t follows =
+        each.is_ordered && !each.done ? std::exchange(previous, each.number) : 0;
     if (!each.unsent) {
       continue;
     }
@@ -136,7 +158,7 @@ void ForwardedWrites::forward(Instant now, NodeId leader, Term term, Effects& ou
     if (!forward.commands.empty() && bytes + each.command.size() > options_.forward_bytes_max) {
       send();
     }
-    forward.commands.push_back({each.number, each.command});
+    forward.commands.push_back({each.number, each.command, follows});
     note_hop("forwarded", each, "to", leader, out);
     bytes += each.command.size();
     each.asked = now;
@@ -154,9 +176,9 @@ void ForwardedWrites::forward(Instant now, NodeId leader, Term term, Effects& ou
 
 void ForwardedWrites::on_new_leader() {
   for (Write& each : writes_) {
-    const bool again = !each.done && (each.repeatable || !each.maybe_taken);
-    unsent_ += again && !each.unsent ? 1 : 0;
-    each.unsent = again;
+    if (!each.done && !each.is_in_doubt()) {
+      send_again(each);
+    }
     each.asked = {};
   }
 }
@@ -177,6 +199,9 @@ void ForwardedWrites::on(NodeId from, const Forwarded& forwarded, Effects& out) 
       finish(*asked, each.reply, out);
     } else if (each.not_taken == asked->sequence && !asked->asked_before) {
       asked->maybe_taken = false;  // The sequence numbers keep that leader from accepting it.
+    }
+    if (each.lacks != 0 && each.not_taken == asked->sequence && !asked->unsent) {
+      send_again_from(each.lacks);
     }
   }
   drop_finished();
@@ -232,7 +257,7 @@ void ForwardedWrites::expire(Instant now, Effects& out) {
                               : outcome(Status::unavailable, "there is no leader"),
              out);
     } else if (!each.unsent && now - each.asked >= options_.ask_again_after &&
-               (each.repeatable || !each.maybe_taken) &&
+               !each.is_in_doubt(forwarded_in_) &&
                links_.may_repeat(now, forwarded_to_, each.asked, bytes_, out.sends)) {
       send_again(each);
     }

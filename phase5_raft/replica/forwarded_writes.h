@@ -4,6 +4,12 @@
 // In Raft 5.1, a follower redirects the client. Here it asks the leader itself, so a client can
 // stay with any replica. A write is sent again only if it can't be executed twice: its session
 // prevents that, or the leader said that it had ignored it, or the log shows it.
+//
+// From feature level 3 on, the writes enter the log in the order of their requests:
+// 1. Each names the unanswered write before it. The leader takes it only after that one.
+// 2. The leader takes each number once in its term. So within a term, any write can be sent again.
+// 3. After a change of leader, no write leaves while an earlier one waits for the log to show
+//    whether the old leader has taken it.
 #pragma once
 
 #include <cstddef>
@@ -39,12 +45,15 @@ class ForwardedWrites {
   std::size_t open() const { return open_; }
   bool is_full() const;
   bool has_unsent() const { return unsent_ > 0; }
+  /// Returns whether a leader that proposes this write now could overtake one that is held here.
+  bool would_overtake(const Command& write) const { return open_ > 0 && is_ordered(write); }
 
   /// After this replica becomes leader, hand_over() passes the writes to `propose`. Each call
   /// passes only some, so that the disk gets them in parts. `repeated` says that an earlier leader
   /// may have the command.
   using Propose = std::function<void(RequestId id, Instant until, ByteView command, bool repeated)>;
-  void hand_over(const Propose& propose);
+  /// It returns whether it has passed any.
+  bool hand_over(const Propose& propose);
   void forward(Instant now, NodeId leader, Term term, Effects& out);
   void on(NodeId from, const Forwarded& forwarded, Effects& out);
   void on(Instant now, NodeId from, const wire::LinkSignal& signal) {
@@ -79,12 +88,19 @@ class ForwardedWrites {
     bool unseen = false;         // it may be in a part of the log that came as a snapshot
     bool unsent = true;          // not sent to the current leader
     bool done = false;
+    bool is_ordered = false;
+
+    /// A new leader could execute it a second time.
+    bool is_in_doubt() const { return !done && !repeatable && maybe_taken; }
+    /// The leader of `term` could.
+    bool is_in_doubt(Term term) const { return is_in_doubt() && !(is_ordered && asked_in == term); }
   };
 
   Write* find(std::uint64_t number);
   void finish(Write& write, const Reply& reply, Effects& out);
   void close(Write& write);
   void send_again(Write& write);
+  void send_again_from(std::uint64_t number);
   void drop_finished();
   void note_hop(const char* event, const Write& write, const char* side, NodeId peer,
                 Effects& out) const;
@@ -93,6 +109,7 @@ class ForwardedWrites {
   const RaftReplicaOptions& options_;
   std::uint64_t boot_ = 0;
   NodeId forwarded_to_;  // the leader that got the last Forward
+  Term forwarded_in_;    // its term
   wire::LinkMonitor links_;
   std::deque<Write> writes_;  // sorted by number
   std::uint64_t next_number_ = 1;

@@ -303,7 +303,7 @@ void RaftNode::request(Instant now, RequestId id, const Command& command, Effect
   }
   if (!changes_something(command.verb)) {
     reads_.ask(id, command, now + options_.request_patience);
-  } else if (raft_.may_propose()) {
+  } else if (raft_.may_propose() && !forwarded_.would_overtake(command)) {
     payload_.clear();
     append_stamp(payload_, stamper_.stamp(now, machine_->time()));
     append_command(payload_, command);

@@ -98,6 +98,7 @@ class RaftNode final : private StateSnapshots {
   struct SeenBoot {  // a boot of a forwarder, and its last message in this leader's term
     std::uint64_t boot = 0;
     std::uint64_t sequence = 0;
+    std::uint64_t taken = 0;  // the number of the last ordered write that this leader has taken
   };
   struct Sample {
     Index index;
@@ -142,6 +143,7 @@ class RaftNode final : private StateSnapshots {
   void flush_forwarded(Instant now, Effects& out);
   void want_flush_of_forwarded(Instant now);
   bool is_new_forward(Instant now, NodeId from, const Forward& forward, Effects& out);
+  bool is_next_in_order(NodeId from, const Forward& forward, const ForwardedCommand& write);
   void send_result(const Waiting& waiting, Reply&& reply, Effects& out);
   void reply_to(NodeId forwarder, ForwardedReply reply, std::uint64_t boot);
   void flush_replies(Effects& out);

@@ -30,6 +30,7 @@ class RaftReplica : public Replica, public Roles, public Members {
   /// Only committed entries are applied, and a majority has them on disk.
   bool answers_need_records() const override { return false; }
   bool takes_groups() const override { return true; }
+  bool orders_writes() const override { return true; }
   MessageLabel label_of(ByteView message) const override;
   std::string log_fields_of(ByteView message) const override;
 

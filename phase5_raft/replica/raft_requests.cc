@@ -108,15 +108,17 @@ void RaftNode::flush_forwarded(Instant now, Effects& out) {
   if (!raft_.may_propose()) {
     return;  // Leadership is being transferred, so the writes wait for the next leader.
   }
-  forwarded_.hand_over([&](RequestId id, Instant until, ByteView command, bool repeated) {
+  const auto take = [&](RequestId id, Instant until, ByteView command, bool repeated) {
     payload_.clear();
     append_stamp(payload_, stamper_.stamp(now, machine_->time()));
     payload_ += command;
     check(read_log_command(payload_, entry_));  // This replica encoded it.
     propose(now, entry_.command,
             {.term = raft_.term(), .until = until, .number = id.value, .repeated = repeated}, out);
-  });
-  want_flush_of_forwarded(now);
+  };
+  if (forwarded_.hand_over(take)) {
+    want_flush_of_forwarded(now);
+  }
 }
 
 void RaftNode::want_flush_of_forwarded(Instant now) {
@@ -164,6 +166,26 @@ bool RaftNode::is_new_forward(Instant now, NodeId from, const Forward& forward, 
   return later;
 }
 
+/// Applies rules 1 and 2 of forwarded_writes.h to the write in entry_. If it returns true, the
+/// write counts as taken.
+bool RaftNode::is_next_in_order(NodeId from, const Forward& forward,
+                                const ForwardedCommand& write) {
+  std::uint64_t& taken = std::ranges::find(seen_boots_[from], forward.boot, &SeenBoot::boot)->taken;
+  if (write.follows > taken) {
+    reply_to(
+        from,
+        {.number = write.number, .not_taken = forward.sequence, .reply = {}, .lacks = taken + 1},
+        forward.boot);
+    return false;
+  }
+  // This is a copy. A session gives the reply again; otherwise the forwarder finds it in its log.
+  if (write.number <= taken) {
+    return !entry_.command.origin.client.empty();
+  }
+  taken = write.number;
+  return true;
+}
+
 void RaftNode::on(Instant now, NodeId from, const Forward& forward, Effects& out) {
   // Don't reply in these two cases. If we have not led that term since our start, an earlier boot
   // may have accepted a copy. If the message is not new, its first copy gets the reply.
@@ -182,6 +204,9 @@ void RaftNode::on(Instant now, NodeId from, const Forward& forward, Effects& out
     if (!good) {
       reply_to(from, {.number = each.number, .not_taken = forward.sequence, .reply = {}},
                forward.boot);
+      continue;
+    }
+    if (is_ordered(entry_.command) && !is_next_in_order(from, forward, each)) {
       continue;
     }
     propose(
@@ -282,6 +307,12 @@ void RaftNode::apply_one(const EntryView& entry, Effects& out) {
         overtakes_a_turn(entry_.command, *machine_)) {
       continue;
     }
+    // A get of an expired item has found a newer value. The follower takes it from its own log too,
+    // so that its later reads don't show an older one.
+    if (waiting.from.value != 0 && entry_.command.verb == Verb::expire &&
+        !entry_.command.key.empty() && reply_.status == Status::ok) {
+      continue;
+    }
     const bool last = waiting_.empty() || waiting_.front().index != applied_;
     send_result(waiting, last ? std::move(reply_) : Reply{reply_}, out);
   }
@@ -309,8 +340,9 @@ void RaftNode::resolve_earlier_terms(Effects& out) {
   std::erase_if(truncated_, [&](const Waiting& each) {
     // The forwarding replica learns it from the log too.
     if (each.term < term && each.from.value == 0) {
-      send_result(each, outcome(Status::aborted, "another leader came before it was committed"),
-                  out);
+      // An earlier leader may have committed a repeated write.
+      const Status status = each.repeated ? Status::unknown : Status::aborted;
+      send_result(each, outcome(status, "another leader came before it was committed"), out);
     }
     return each.term < term;
   });

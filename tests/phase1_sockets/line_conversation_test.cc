@@ -78,6 +78,40 @@ BOOST_AUTO_TEST_CASE(nothing_takes_the_shortcut_past_a_request_that_waits) {
   BOOST_TEST(talk.out == "@c.1 OK\nVALUE 1\n");
 }
 
+BOOST_AUTO_TEST_CASE(a_write_waits_for_those_of_its_keys_only_if_the_service_could_swap_them) {
+  for (const char* const requests :
+       {"PUT a 1\nPUT b 1\nDELETE a\n", "PUT a 1\nPUT b 1\nMULTI\nIF a 1\nPUT c 1\nEXEC\n",
+        "MULTI\nIFNOT a\nPUT c 1\nEXEC\nPUT b 1\nPUT a 1\n",
+        "MULTI\nPUT a 1\nEXEC\nPUT b 1\nCAS a 1 2\n"}) {
+    for (const Service::Order order : {Service::Order::none, Service::Order::of_writes}) {
+      Conversation talk;
+      talk.answers_at_once = false;
+      talk.session.see_order(order);
+      talk.feed(requests);
+      talk.session.see_order(Service::Order::of_writes);  // too late for the writes in flight
+      talk.feed({});
+      BOOST_TEST(talk.submitted.size() == (order == Service::Order::none ? 2U : 3U), requests);
+      talk.answer(talk.submitted.front());
+      talk.feed({});
+      BOOST_TEST(talk.submitted.size() == 3U, requests);
+    }
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_replicas_read_that_is_answered_before_an_earlier_one_has_overtaken_it) {
+  for (const Service::Order order : {Service::Order::none, Service::Order::of_writes}) {
+    Conversation talk;
+    talk.answers_at_once = false;
+    talk.session.see_order(order);
+    talk.feed("GET a\nGET a\nGET b\n");
+    BOOST_TEST(!talk.session.overtakes(1));
+    BOOST_TEST(talk.session.overtakes(2));
+    BOOST_TEST(talk.session.overtakes(3) == (order == Service::Order::of_writes));
+    talk.answer(1);
+    BOOST_TEST(!talk.session.overtakes(2));
+  }
+}
+
 BOOST_AUTO_TEST_CASE(what_belongs_to_a_batch_takes_no_shortcut) {
   Conversation talk;
   talk.open_shortcut();

@@ -68,6 +68,28 @@ BOOST_AUTO_TEST_CASE(a_batch_comes_back_with_its_replies) {
   BOOST_TEST(!open.frontend.is_older_copy());
 }
 
+BOOST_AUTO_TEST_CASE(a_batch_follows_the_open_one_before_it_until_that_is_given_up) {
+  Open open;
+  const auto follows = [&open] {
+    const Bytes batch = open.batch();
+    ByteView rest = batch;
+    return BatchWindows{}.is_early(read_batch_id(rest).value_or(BatchId{}));
+  };
+  Command write = put("v", "");
+  write.stamp = {.now_ms = 1000, .feature_level = third_feature_level};
+  open.forward_batches(42, write);
+  BOOST_TEST(!follows());
+  open.frontend.request(at(50), {43}, write, open.said.output);
+  open.frontend.tick(at(50), open.said.output);
+  BOOST_TEST(follows());
+
+  open.frontend.tick(at(2) + open.options.command_patience, open.said.output);
+  BOOST_TEST((open.answer().status == Status::unknown));
+  BOOST_TEST(!follows());
+  open.frontend.on_replied(replied(boot, 2, open.batch()), open.said.output);
+  BOOST_TEST((open.said.effects.answers.at(1).reply.status == Status::ok));
+}
+
 BOOST_AUTO_TEST_CASE(another_command_with_the_id_of_a_waiting_one_does_not_get_its_answer) {
   Open open;
   open.forward_batches(42, put("v"));

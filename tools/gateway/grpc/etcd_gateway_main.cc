@@ -83,6 +83,7 @@ class EtcdService final : public Service {
     }
   }
 
+  Order order() const override { return Order::none; }
   bool healthy() const override { return health().why.empty(); }
 
   ServerHealth health() const {
