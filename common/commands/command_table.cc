@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "common/kv/store/replay.h"
+
 namespace kv::commands {
 namespace {
 
@@ -91,7 +93,18 @@ std::string unknown_in_script_error(const std::vector<ByteView>& words) {
 
 void call(DoorCall& call) {
   const CommandInfo* const command = command_of(call.words);
-  command == nullptr ? refuse_unknown(call) : run(*command, call);
+  if (command == nullptr) {
+    return refuse_unknown(call);
+  }
+  if (command->access == Access::script) {
+    return run(*command, call);
+  }
+  Workspace& items = call.items;
+  const std::uint64_t seed = items.seed();
+  items.budget().run_command([&] { run(*command, call); });
+  if (command->access == Access::writes && builtin_commands().find(command->name) != nullptr) {
+    record_command(items, call.words, items.seed() != seed ? seed : 0);
+  }
 }
 
 }  // namespace kv::commands

@@ -179,7 +179,8 @@ Conversation::Route Conversation::route_of_request(const Service& service) {
   if (is_builtin(unread_)) {
     return Route::store;
   }
-  if (!service.gives_views()) {
+  // At the first level, the jobs of one commit share a revision.
+  if (!service.gives_views() || service.store_level() == first_feature_level) {
     return Route::single_job;
   }
   if (is_pipelined_job(unread_)) {

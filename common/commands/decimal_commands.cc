@@ -9,6 +9,7 @@
 
 #include "common/commands/command_table.h"
 #include "common/kv/builtin/hash.h"
+#include "common/kv/store/replay.h"
 
 namespace kv::commands {
 namespace {
@@ -73,6 +74,7 @@ void incrbyfloat(Call& call) {
   if (const auto sum = sum_of_decimals(call, item.value, call[2], decimal_error)) {
     item.value = *sum;
     call.items.put(call[1], item);
+    record_command(call.items, std::array<ByteView, 4>{"set", call[1], *sum, "keepttl"});
     call.out.bulk(*sum);
   }
 }
@@ -86,6 +88,7 @@ void hincrbyfloat(Call& call) {
                                        "ERR hash value is not a float")) {
     hash.set(call[2], *sum);
     hash.write();
+    record_command(call.items, std::array<ByteView, 4>{"hset", call[1], call[2], *sum});
     call.out.bulk(*sum);
   }
 }

@@ -6,6 +6,7 @@
 #include "common/commands/fetched_items.h"
 #include "common/commands/items/viewed_items.h"
 #include "common/kv/store.h"
+#include "common/kv/store/replay.h"
 
 namespace kv::commands {
 namespace {
@@ -13,10 +14,12 @@ namespace {
 constexpr ReplyView too_much_read{.status = Status::bad_request,
                                   .value = {},
                                   .why = "one request reads at most 16 MiB: ask for less at once"};
-constexpr ReplyView too_much_written{
+constexpr ReplyView too_much_viewed{
     .status = Status::bad_request,
     .value = {},
-    .why = "one request writes at most 4 MiB, with the names of all keys that it has read"};
+    .why = "one request touches at most 256 MiB of values and pages: do less at once"};
+constexpr ReplyView too_much_written{
+    .status = Status::bad_request, .value = {}, .why = why_too_much_is_written};
 constexpr ReplyView too_late{.status = Status::conflict,
                              .value = {},
                              .why = "it has waited 10 s for its keys, or for the store"};
@@ -238,7 +241,9 @@ void Runner::start_waiting_jobs() {
 bool Runner::go_on(Place group) {
   while (plan(*group)) {
     ReplyView reply;
-    if (group->items->bytes() > Budget::read_bytes_max) {
+    if (service_.gives_views() && group->items->bytes() > ViewedItems::bytes_max) {
+      reply = too_much_viewed;
+    } else if (!service_.gives_views() && group->items->bytes() > Budget::read_bytes_max) {
       reply = too_much_read;
     } else if (group->command.value.size() > program_bytes_max) {
       if (group->jobs.size() == 1 && run_alone(*group->jobs.front())) {
@@ -281,12 +286,20 @@ Duration Runner::time_of_run(Group& group, const Basis& basis) {
 /// Nothing if the run does not count.
 std::optional<Changes> Runner::run_jobs(Group& group) {
   Workspace items{*group.items, group.items->begin_run(), Workspace::Place::door};
+  group.recording.clear();
+  if (service_.gives_views() && service_.store_level() >= third_feature_level) {
+    items.record_in(&group.recording);
+  }
   Duration utc = time_of_run(group, items.basis());
   std::uint64_t work = 0;
   std::size_t places = jobs_together_max - group.jobs.size();  // for followers
   for (std::size_t i = 0; i < group.jobs.size(); ++i) {
     std::size_t answer_bytes = 0;
     for (Job* job = group.jobs[i]; job != nullptr; job = job->next) {
+      if (job != group.jobs.front()) {  // a store replays only the commit of a single job
+        items.record_in(nullptr);
+        group.recording.clear();
+      }
       const RunCost cost = run_once(*job, items, utc++);
       if (job->is_eval && !items.misses()) {
         writer_like(*job) = cost.has_written ? job->script : 0;
@@ -344,12 +357,18 @@ bool Runner::plan(Group& group) {
   return true;
 }
 
-void Runner::plan_command(Group& group, Program program) {
+void Runner::plan_command(Group& group, Program program) const {
   const bool writes = !program.changes.empty() || !program.attempt.turn_keys.empty() ||
                       program.attempt.wants_all_keys;
   group.command.verb = writes ? Verb::update : Verb::view;
   group.command.value.clear();
   append_program(group.command.value, program);
+  if (group.command.value.size() > loop_.replay_above_bytes && !group.recording.empty() &&
+      !program.changes.empty()) {
+    replace_writes(program, group.recording);
+    free_bytes(group.command.value);
+    append_program(group.command.value, program);
+  }
   group.asked = std::move(program.questions);
 }
 

@@ -60,6 +60,8 @@ class Runner {
     std::uint64_t seed = 0;  // differs between loops, and between their starts
     /// This machine's UTC since 1970. The default leaves jobs the store's time.
     std::function<Duration()> utc = [] { return Duration{}; };
+    /// A longer commit of one job holds its commands instead: see common/kv/store/replay.h.
+    std::size_t replay_above_bytes = program_bytes_max;
   };
 
   /// `service` must outlive it.
@@ -87,6 +89,7 @@ class Runner {
     Instant attempt_began{};
     Duration utc{};   // what its first job sees; 0: not chosen yet
     Command command;  // under way
+    Bytes recording;  // of the last run, if the store can replay it
     std::vector<Question> asked;
     bool has_news = false;  // the store has given something for the next run
     bool commits = false;
@@ -107,7 +110,7 @@ class Runner {
   Duration time_of_run(Group& group, const Basis& basis);
   std::optional<Changes> run_jobs(Group& group);
   bool plan(Group& group);
-  static void plan_command(Group& group, Program program);
+  void plan_command(Group& group, Program program) const;
   bool hear(Group& group, const ReplyView& reply, const std::shared_ptr<StoreView>& view);
   bool hear_refusal(Group& group, const ReplyView& reply);
   void resume(Place group, const Reply& reply);

@@ -8,6 +8,7 @@
 #include "common/kv/builtin/turns.h"
 #include "common/kv/builtin/workspace.h"
 #include "common/kv/program.h"
+#include "common/kv/store/replay.h"
 
 namespace kv {
 namespace {
@@ -147,6 +148,10 @@ std::optional<Program> program_in(const Command& command) {
   if (program && command.stamp.feature_level == first_feature_level) {
     program->attempt.wants_all_keys = program->attempt.wants_long_turn = false;
   }
+  if (program && program->is_guarded && !program->requests.empty() &&
+      command.stamp.feature_level < third_feature_level) {
+    return std::nullopt;
+  }
   return program;
 }
 
@@ -187,7 +192,7 @@ bool answer_question(Workspace& items, const Question& question, Bytes& out) {
 }
 
 /// Returns whether the writes have happened.
-bool run_guarded(Workspace& items, const Program& program, Budget& budget, Bytes& answers) {
+bool run_guarded(Workspace& items, Program& program, Budget& budget, Bytes& answers) {
   items.begin(budget);
   items.now_ms();  // the front door needs the time
   bool holds = true;
@@ -197,10 +202,13 @@ bool run_guarded(Workspace& items, const Program& program, Budget& budget, Bytes
     holds = answer_question(items, question, answer) && holds;
     write_string(answers, answer);
   }
-  if (!items.end() || !holds || program.changes.empty()) {
+  if (!items.end() || !holds || (program.changes.empty() && program.requests.empty())) {
     return holds;
   }
   items.begin(budget);
+  if (!program.requests.empty()) {
+    commands::replay_writes(program, items);
+  }
   items.flush(program.changes.flushed);
   if (items.basis().feature_level > first_feature_level) {
     items.adopt_steps(program.changes);
@@ -314,7 +322,7 @@ std::uint64_t Executor::run_requests(const Program& program, const Shortcuts* sh
 
 Reply Executor::run_program(const Command& command, const Shortcuts* shortcuts) {
   Workspace& items = workspace_;
-  const std::optional<Program> program = program_in(command);
+  std::optional<Program> program = program_in(command);
   if (!program) {
     return refusal_for("a malformed program");
   }

@@ -18,6 +18,7 @@ constexpr std::uint64_t has_failed_bit = 8;
 constexpr std::uint64_t all_keys_bit = 16;
 constexpr std::uint64_t long_turn_bit = 32;
 constexpr std::uint64_t view_bit = 64;
+constexpr std::uint64_t replay_bit = 128;
 
 /// After the events: a byte for each write follows, with its step. No event begins like this, so
 /// release 0.3.0 stops reading here.
@@ -119,8 +120,12 @@ void read_questions(ProgramReader& reader, Program& program) {
   }
 }
 
-void read_guarded(ProgramReader& reader, Program& program) {
+void read_guarded(ProgramReader& reader, std::uint64_t bits, Program& program) {
   read_questions(reader, program);
+  if ((bits & replay_bit) != 0) {
+    program.requests = reader.text();
+    program.writes_hash = reader.number();
+  }
   program.changes.flushed = static_cast<std::uint32_t>(reader.number());
   program.changes.writes.resize(reader.count());
   for (Changes::Write& write : program.changes.writes) {
@@ -153,6 +158,14 @@ bool read_words(ByteView& commands, std::vector<ByteView>& words) {
   }
   commands = reader.rest();
   return reader.is_good() && !words.empty();
+}
+
+std::size_t count_commands(const Request& request, std::vector<ByteView>& words) {
+  std::size_t count = 0;
+  for (ByteView rest = request.commands; read_words(rest, words);) {
+    ++count;
+  }
+  return count;
 }
 
 void begin_request(Bytes& out, const Request& request) {
@@ -190,12 +203,13 @@ bool read_request(ByteView bytes, Request& request) {
 
 void append_program(Bytes& out, const Program& program) {
   const Attempt& attempt = program.attempt;
+  const bool replays = program.is_guarded && !program.requests.empty();
   write_varint(out, (program.is_guarded ? guarded_bit : 0) |
                         (attempt.ignores_turns ? ignores_turns_bit : 0) |
                         (attempt.stays ? stays_bit : 0) | (attempt.id != 0 ? has_failed_bit : 0) |
                         (attempt.wants_all_keys ? all_keys_bit : 0) |
                         (attempt.wants_long_turn ? long_turn_bit : 0) |
-                        (program.wants_view ? view_bit : 0));
+                        (program.wants_view ? view_bit : 0) | (replays ? replay_bit : 0));
   if (attempt.id != 0) {
     write_varint(out, attempt.since_ms);
     write_varint(out, attempt.id);
@@ -218,6 +232,10 @@ void append_program(Bytes& out, const Program& program) {
   if (program.run_ms != 0) {
     append_question({Question::Kind::totals, {}, program.run_ms});
   }
+  if (replays) {
+    write_string(out, program.requests);
+    write_varint(out, program.writes_hash);
+  }
   write_varint(out, program.changes.flushed);
   write_varint(out, program.changes.writes.size());
   for (const Changes::Write& write : program.changes.writes) {
@@ -238,7 +256,7 @@ std::optional<Program> program_of(ByteView bytes) {
   program.is_guarded = (bits & guarded_bit) != 0;
   program.wants_view = (bits & view_bit) != 0;
   if (program.is_guarded) {
-    read_guarded(reader, program);
+    read_guarded(reader, bits, program);
   } else {
     program.requests = reader.rest();
   }

@@ -86,7 +86,8 @@ struct Question {
 struct Program {
   Attempt attempt;
   bool is_guarded = false;
-  ByteView requests;  // each with its length
+  /// Each with its length. In a guarded program, they give its writes: see store/replay.h.
+  ByteView requests;
   std::vector<Question> questions;
   /// Only `flushed`, `events` and `writes`. Their revisions are those of a workspace that began at
   /// oldest_revision. From feature level 2 on, each becomes a revision of its own.
@@ -95,6 +96,8 @@ struct Program {
   bool wants_view = false;
   /// The time that its run has seen; 0: none. See stamp_for_execution().
   std::uint64_t run_ms = 0;
+  /// Of the writes that the `requests` of a guarded program must give.
+  std::uint64_t writes_hash = 0;
 };
 
 /// The value of a program's reply.
@@ -112,6 +115,8 @@ struct ProgramReply {
 void append_words(Bytes& out, std::span<const ByteView> words);
 /// Takes one command from the front. False at the end, or if it is damaged.
 bool read_words(ByteView& commands, std::vector<ByteView>& words);
+/// `words` is a buffer of the caller.
+std::size_t count_commands(const Request& request, std::vector<ByteView>& words);
 
 /// Appends everything except `request.commands`, which follow it.
 void begin_request(Bytes& out, const Request& request);

@@ -1,4 +1,4 @@
-"""Only bytes limit a request in Redis's protocol."""
+"""Requests in Redis's protocol that have many words or bytes, or do much work."""
 import pytest
 
 from harness.stores import redis, serve
@@ -27,3 +27,14 @@ def test_a_long_request_is_executed_or_refused_on_a_connection_that_stays(replic
         with pytest.raises(redis.ResponseError, match="4 MiB"):
             db.mset(ten)
     assert db.client_id() == connection
+
+
+@pytest.mark.deep
+@pytest.mark.parametrize("size", [1])
+@pytest.mark.parametrize("phase", [1, 4, 5])
+def test_a_large_cleanup_is_executed_by_a_script_and_by_a_command(replicas):
+    db = serve(replicas)[0]
+    for first in range(0, 160_000, 5000):
+        db.zadd("seen", {f"{number:036}": number for number in range(first, first + 5000)})
+    assert db.eval("return redis.call('ZREMRANGEBYSCORE', KEYS[1], '-inf', '(8000')", 1, "seen") == 8000
+    assert db.zremrangebyscore("seen", "-inf", "(150000") == 142_000

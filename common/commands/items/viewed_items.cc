@@ -25,7 +25,7 @@ Found ViewedItems::find(ByteView key) {
 /// Null if the run can't go on.
 const ViewedItems::Read* ViewedItems::read(ByteView key) {
   std::optional<StoreView::Entry> entry =
-      view_ && bytes_ <= Budget::read_bytes_max ? view_->find(key) : std::nullopt;
+      view_ && bytes_ <= bytes_max ? view_->find(key) : std::nullopt;
   if (!entry) {
     return nullptr;
   }
@@ -106,15 +106,23 @@ Basis ViewedItems::begin_run() {
   return {.now_ms = now_ms_, .feature_level = newest_feature_level};
 }
 
-/// A run goes on after an undecided key, so that one wait is enough for all its keys.
 void ViewedItems::end_run() {
   if (!std::exchange(view_, nullptr)) {
     return;
   }
   undecided_runs_ = has_met_undecided_ ? undecided_runs_ + 1 : 0;
-  if (!has_met_undecided_) {
-    return;
+  if (has_met_undecided_) {
+    await_undecided_keys();
   }
+  if (!keeps_values()) {
+    for (auto& [key, each] : keys_) {
+      each.entry.stored.reset();
+    }
+  }
+}
+
+/// A run goes on after an undecided key, so that one wait is enough for all its keys.
+void ViewedItems::await_undecided_keys() {
   misses_ = true;
   for (const auto& [key, each] : keys_) {
     if (const KeySpace space = parts_of(key).space;
@@ -160,7 +168,7 @@ void ViewedItems::learn(const std::vector<Question>& asked, const ProgramReply& 
     const std::optional<Bytes>& stored = each.second.entry.stored;
     return stored && item_of(*stored).is_over(reply.now_ms);
   };
-  reuses_keys_ = !view && lists_.empty() && !has_read_expired_ &&
+  reuses_keys_ = !view && keeps_values() && lists_.empty() && !has_read_expired_ &&
                  update_keys(asked, reply.answers) &&
                  std::ranges::none_of(keys_, has_expired_since);
   now_ms_ = reuses_keys_ ? reply.now_ms : now_ms_;

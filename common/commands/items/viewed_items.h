@@ -27,6 +27,8 @@ class ViewedItems final : public DoorItems {
   /// After so many runs with undecided keys, or for so many keys, a view waits for all keys.
   static constexpr int undecided_runs_max = 3;
   static constexpr std::size_t awaited_keys_max = 10'000;
+  /// A run copies each value and page that it touches, also those that it only erases.
+  static constexpr std::size_t bytes_max = std::size_t{256} * 1024 * 1024;
 
   /// A script can't ask for revisions. So for it, a key that came and went has not changed, and an
   /// expired item is as good as an erased one.
@@ -62,6 +64,9 @@ class ViewedItems final : public DoorItems {
   };
 
   const Read* read(ByteView key);
+  /// Many jobs can wait for their commits, so none keeps much.
+  bool keeps_values() const { return bytes_ <= Budget::read_bytes_max; }
+  void await_undecided_keys();
   bool update_keys(const std::vector<Question>& guards, ByteView answers);
 
   const Sees sees_;

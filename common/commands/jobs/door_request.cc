@@ -11,14 +11,11 @@ namespace {
 /// The Runner learns further keys from a job's writes.
 constexpr std::size_t described_keys_max = 256;
 
-/// A key has no revision if an earlier job of this run has written it.
+/// The changes of earlier jobs of this run have no revisions yet.
 bool is_unchanged(const WatchedKey& watched, Workspace& items) {
-  const KeyParts parts = parts_of(watched.key);
-  const unsigned database = items.database();
-  items.select(parts.database);
-  const bool has_revision = items.revision_of(parts.name).has_value();
-  items.select(database);
-  return has_revision && items.find(watched.key).is_unchanged_since(watched.version);
+  items.find(watched.key);  // erases it if it has expired
+  return !items.has_changed(watched.key) &&
+         items.peek(watched.key).is_unchanged_since(watched.version);
 }
 
 }  // namespace
@@ -73,11 +70,7 @@ void run_at_door(const Request& request, Workspace& items, Bytes& answer, Client
   }
   std::vector<ByteView> words;
   if (request.is_multi) {
-    std::size_t count = 0;
-    for (ByteView rest = request.commands; read_words(rest, words);) {
-      ++count;
-    }
-    out.array(count);
+    out.array(count_commands(request, words));
   }
   for (ByteView rest = request.commands;
        items.budget().answer(answer.size()) && read_words(rest, words);) {

@@ -44,11 +44,7 @@ void run_resp(const Request& request, Workspace& items, std::vector<ByteView>& w
     return out.null_array();
   }
   if (request.is_multi) {
-    std::size_t count = 0;
-    for (ByteView rest = request.commands; read_words(rest, words);) {
-      ++count;
-    }
-    out.array(count);
+    out.array(count_commands(request, words));
   }
   for (ByteView rest = request.commands;
        items.budget().answer(answer.size()) && !rest.empty() && read_words(rest, words);) {

@@ -49,6 +49,12 @@ class Workspace {
   void begin(Budget& budget, unsigned database = 0, std::uint64_t seed = 0);
   /// Gives a front door's request a finer time than that of the basis. Only utc() shows it.
   void refine_time(Duration utc) { fine_utc_ = utc; }
+  /// A front door collects the request's writing commands there: see store/replay.h.
+  void record_in(Bytes* commands) { recording_ = commands; }
+  Bytes* recording() const { return recording_; }
+  /// The seed decides all further results of random().
+  std::uint64_t seed() const { return random_; }
+  void reseed(std::uint64_t seed) { random_ = seed; }
   /// False if the budget has refused the request. It also does if a full store would grow.
   bool end();
   /// After end(): passes the request's changes to `commit`, which must commit them to the items at
@@ -153,6 +159,10 @@ class Workspace {
   void adopt_steps(const Changes& changes);
   /// As the store has it, even if it has expired.
   Found peek(ByteView key) { return items_.find(key); }
+  /// Whether this workspace has written the key, or flushed its value.
+  bool has_changed(ByteView key) {
+    return entries_.find(key) != nullptr || (is_flushed(key, flushed_) && peek(key).stored);
+  }
   /// As list(), but without the changes of this workspace.
   Listing list_stored(Scan scan);
 
@@ -199,6 +209,7 @@ class Workspace {
   std::uint64_t touched_bytes_ = 0;
   Bytes events_;  // see Changes
   bool wants_notices_ = true;
+  Bytes* recording_ = nullptr;
 
   // Of the current request.
   Budget* budget_ = nullptr;

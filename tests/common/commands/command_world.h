@@ -32,6 +32,7 @@ class WorldStore final : public Service {
   bool is_local() const override { return !late; }
   Store* near_store() override { return is_near ? &store : nullptr; }
   bool gives_views() const override { return is_replica; }
+  FeatureLevel store_level() const override { return level; }
   bool healthy() const override { return true; }
 
   /// Of one event loop.
@@ -44,7 +45,7 @@ class WorldStore final : public Service {
   /// Then the loops do all that they can.
   void answer_next() {
     auto [command, done] = std::move(waiting.front());
-    command.stamp.feature_level = newest_feature_level;
+    command.stamp.feature_level = level;
     waiting.pop_front();
     ++answered;
     now += tick_ms;
@@ -66,6 +67,7 @@ class WorldStore final : public Service {
   const bool late;
   bool is_near = false;     // requests go to the store directly
   bool is_replica = false;  // a late one that gives views
+  FeatureLevel level = newest_feature_level;
   Store store;
   std::uint64_t now = 1'000'000;
   std::uint64_t tick_ms = 0;  // passes before each late answer

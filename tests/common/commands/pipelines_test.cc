@@ -208,6 +208,19 @@ BOOST_AUTO_TEST_CASE(no_request_is_repeated_after_a_commit_with_an_unknown_outco
   BOOST_TEST(world.store.answered == 1U);
 }
 
+BOOST_AUTO_TEST_CASE(a_flush_in_the_same_commit_changes_only_watched_keys_that_exist) {
+  const std::string flush = "EVAL \"redis.call('flushdb')\" 0\nMULTI\nPUBLISH c 1\nEXEC\n";
+  BOOST_TEST(World{}.talk.ask("WATCH absent\n" + flush).ends_with("*1\r\n:0\r\n"));
+  BOOST_TEST(World{}.talk.ask("WATCH warm\n" + flush).ends_with("*-1\r\n"));
+}
+
+BOOST_AUTO_TEST_CASE(at_the_first_level_the_scripts_of_a_pipeline_commit_one_by_one) {
+  World world;
+  world.store.level = first_feature_level;
+  BOOST_TEST(world.talk.ask(count + "1 a\n" + count + "1 b\n") == ":1\r\n:1\r\n");
+  BOOST_TEST(world.store.answered == 4U);
+}
+
 BOOST_AUTO_TEST_CASE(scripts_of_one_commit_see_rising_times) {
   World world;
   const std::string stamp = "EVAL \"return redis.call('sadd', 's', redis.call('time')[2])\" 0\n";

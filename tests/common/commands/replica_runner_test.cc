@@ -227,13 +227,15 @@ BOOST_AUTO_TEST_CASE(a_job_that_waits_too_long_ends_and_those_behind_it_go_on) {
   BOOST_TEST(late.answered == ":3\r\n");
 }
 
-BOOST_AUTO_TEST_CASE(a_script_that_reads_too_much_is_refused) {
+BOOST_AUTO_TEST_CASE(a_script_that_touches_too_much_is_refused) {
   World world;
-  for (int i = 0; i < 20; ++i) {
+  for (int i = 0; i < 260; ++i) {
     world.store.store.put("k" + std::to_string(i), Bytes(value_bytes_max, 'v'));
   }
-  const std::string read = world.eval("for i = 0, 19 do redis.call('strlen', 'k' .. i) end");
-  BOOST_TEST(world.talk.ask(read).starts_with("-ERR one request reads at most 16 MiB"));
+  const std::string read = world.eval("for i = 0, 259 do redis.call('strlen', 'k' .. i) end");
+  BOOST_TEST(world.talk.ask(read).starts_with("-ERR one request touches at most 256 MiB"));
+  const std::string erase = world.eval("for i = 0, 19 do redis.call('del', 'k' .. i) end return 1");
+  BOOST_TEST(world.talk.ask(erase) == ":1\r\n");
 }
 
 BOOST_AUTO_TEST_SUITE_END()
