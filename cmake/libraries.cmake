@@ -27,11 +27,11 @@ quintet_library(scenario HAS common/sim/scenario common/sim/machine/network USES
 quintet_library(checker HAS common/sim/checker/ USES wire)
 quintet_library(sim HAS common/sim/ common/sim/scenario/shrink common/sim/scenario/triggers
   USES storage interrupts scenario checker)
-quintet_library(commands_sim HAS common/commands_sim/ USES sim commands)
 
 # --- phases 1 and 2 ------------------------------------------------------------------------------
 quintet_library(console HAS common/client/ phase1_sockets/client/ USES process)
 quintet_library(front_door HAS phase1_sockets/ common/service/ USES net commands FAST)
+quintet_library(commands_sim HAS common/commands_sim/ USES sim front_door)
 quintet_program(tcp_client phase1_sockets/client/tcp_client_main.cc USES console)
 quintet_program(udp_client phase1_sockets/client/udp_client_main.cc USES console)
 quintet_program(phase1_server phase1_sockets/server_main.cc USES front_door)

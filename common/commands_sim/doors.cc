@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "common/core/number_text.h"
+#include "common/host_core/host_core.h"
 #include "common/kv/changes/change_feed.h"
 #include "common/kv/views/store_view.h"
 
@@ -54,7 +55,8 @@ class Doors::Door final : public Service {
       : runner(*this,
                {.post = [&home](std::function<void()> task) { home.after({}, std::move(task)); },
                 .now = [&home] { return home.world_.now(); },
-                .seed = home.random_.next()}),
+                .seed = home.random_.next(),
+                .replay_above_bytes = home.random_.chance(0.5) ? 0 : program_bytes_max}),
         home_(home),
         node_(node),
         observer_(std::move(observer)) {}
@@ -69,6 +71,10 @@ class Doors::Door final : public Service {
     home_.submit(node_, command, std::move(done));
   }
   bool gives_views() const override { return true; }
+  FeatureLevel store_level() const override {
+    const host::HostCore* const host = home_.process_of(node_).host;
+    return host != nullptr ? host->feature_level() : first_feature_level;
+  }
   bool healthy() const override { return true; }
   ChangeFeed* feed() override { return &feeds_.back(); }
 
@@ -154,6 +160,9 @@ Doors::Doors(sim::World& world, std::uint32_t nodes)
   }
   clock_.set_members(std::move(members));
   world.stamp = [this] { return stamp(); };
+  world.see_host = [this](NodeId node, const host::HostCore* host) {
+    processes_[node] = {host, processes_[node].number + 1};
+  };
   // Nodes that an operator adds have no door.
   world.publish = [this](NodeId node, bool is_first, std::vector<ChangeBatch>& changes) {
     if (node.value <= skews_.size()) {
@@ -243,18 +252,21 @@ Stamp Doors::stamp() {
   return clock_.stamp(world_.now());
 }
 
-void Doors::submit(NodeId node, const Command& command, Service::Done done) {
-  const RequestId id{std::uint64_t{sim::guest_client} << sim::request_client_shift |
+void Doors::submit(NodeId node, const Command& command, Service::Done done, std::uint64_t id_bits) {
+  const RequestId id{std::uint64_t{sim::guest_client} << sim::request_client_shift | id_bits |
                      ++last_request_};
   open_.emplace(id.value, std::move(done));
   world_.ask(node, id, command);
   after(timeout, [this, id] { finish(id.value, {.status = Status::unknown, .why = "no reply"}); });
-  const std::optional<Attempt> attempt =
-      command.verb == Verb::update ? attempt_of(command.value) : std::nullopt;
-  if (attempt && attempt->id != 0) {
-    world_.marks.emplace(attempt->wants_all_keys      ? "a turn for all keys;"
-                         : attempt->turn_keys.empty() ? "a conflict;"
-                                                      : "a turn;");
+  const Program program =
+      command.verb == Verb::update ? program_of(command.value).value_or(Program{}) : Program{};
+  if (program.is_guarded && !program.requests.empty()) {
+    world_.marks.emplace("a script's commands are replayed;");
+  }
+  if (const Attempt& attempt = program.attempt; attempt.id != 0) {
+    world_.marks.emplace(attempt.wants_all_keys      ? "a turn for all keys;"
+                         : attempt.turn_keys.empty() ? "a conflict;"
+                                                     : "a turn;");
   }
 }
 

@@ -52,8 +52,13 @@ class Doors {
   void ask(Connection& connection, const std::vector<Words>& commands, Then then);
   /// For a connection that another class owns.
   commands::Runner& runner_of(NodeId node);
-  /// As the line protocol and RPC do.
-  void submit(NodeId node, const Command& command, Service::Done done);
+  /// As UDP and RPC do. With sim::in_process_bit, as a connection of the line protocol does.
+  void submit(NodeId node, const Command& command, Service::Done done, std::uint64_t id_bits = 0);
+  struct Process {
+    const host::HostCore* host = nullptr;  // null while the node is down
+    std::uint64_t number = 0;              // changes at each start and each end
+  };
+  const Process& process_of(NodeId node) { return processes_[node]; }
   void after(Duration delay, std::function<void()> task);
   /// See sim::Guests.
   void handle(const sim::Event& event);
@@ -78,6 +83,7 @@ class Doors {
   std::vector<std::unique_ptr<Connection>> connections_;
   std::map<std::uint32_t, std::function<void()>> tasks_;
   std::map<std::uint64_t, Service::Done> open_;
+  std::map<NodeId, Process> processes_;
   std::uint32_t last_task_ = 0;
   std::uint64_t last_request_ = 0;
   std::size_t asks_open_ = 0;

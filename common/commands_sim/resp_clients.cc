@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/commands_sim/doors.h"
+#include "common/commands_sim/line_pipelines.h"
 #include "common/commands_sim/position_trials.h"
 #include "common/commands_sim/script_trials.h"
 #include "common/commands_sim/serializability.h"
@@ -129,6 +130,7 @@ class RespClients final : public sim::Guests {
   std::unique_ptr<ScriptTrials> trials_;
   std::unique_ptr<PositionTrials> positions_;
   std::unique_ptr<Subscribers> subscribers_;
+  std::unique_ptr<LinePipelines> lines_;
   Duration pause_max_{};
   bool is_light_ = false;
   std::array<Client, clients> clients_;
@@ -151,6 +153,8 @@ void RespClients::start(sim::World& world, const sim::Scenario& scenario) {
     positions_ =
         std::make_unique<PositionTrials>(world, *doors_, scenario.nodes, pause_max_ * rounds / 8);
     subscribers_ = std::make_unique<Subscribers>(world, *doors_, scenario, pause_max_ * rounds / 6);
+    lines_ =
+        std::make_unique<LinePipelines>(world, *doors_, scenario.nodes, pause_max_ * rounds / 8);
   }
   for (Client& client : clients_) {
     client.connection =
@@ -465,6 +469,9 @@ std::optional<sim::Violation> RespClients::judge() {
   if (std::optional<std::string> wrong = subscribers_ ? subscribers_->judge() : std::nullopt) {
     return sim::Violation{"subscribers_get_their_messages", std::move(*wrong)};
   }
+  if (std::optional<std::string> wrong = lines_ ? lines_->judge() : std::nullopt) {
+    return sim::Violation{"a_connection_keeps_its_order", std::move(*wrong)};
+  }
   if (std::ranges::count(history_, Result::done, &Observed::result) >= clients * rounds) {
     world_->marks.emplace("most transactions were done;");
   }
@@ -486,6 +493,8 @@ std::vector<sim::RareBranch> with_resp_branches(std::vector<sim::RareBranch> bra
   if (wanted) {
     branches.insert(branches.end(), {{"most_done", "most transactions were done"},
                                      {"conflict", "a conflict"},
+                                     {"line_pipeline", "a line client has pipelined"},
+                                     {"replayed_script", "a script's commands are replayed"},
                                      {"turn", "a turn"},
                                      {"turn_for_all", "a turn for all keys"},
                                      {"script_passed_puts", "a script has passed plain puts"},

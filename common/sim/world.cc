@@ -94,7 +94,7 @@ void World::refuse_redial(Link link, Share chance) {
   const Send signal{link.from, wire::encode_link_signal({.event = wire::LinkEvent::refused})};
   const std::uint32_t item = enclose(link.to, signal, 0);
   envelopes[item].is_local = true;
-  after(random_.between(redial_least, 2 * redial_least) + 2 * door_delay(),
+  after(random_.between(redial_least, 2 * redial_least) + 2 * door_delay({}),
         {.kind = EventKind::message, .target = link.from.value, .item = item});
 }
 
@@ -128,7 +128,7 @@ void World::answer(const Answer& answer) {
   if (!answer.reply.why.empty()) {
     marks.insert(answer.reply.why + ';');
   }
-  if (network.breaks_at_door()) {
+  if (breaks_at_door(answer.request)) {
     ++counts.broken_connections;
     return;
   }
@@ -137,14 +137,14 @@ void World::answer(const Answer& answer) {
   tells[item].reply = answer.reply;
   witness(answer.request.value);
   witness(static_cast<std::uint64_t>(answer.reply.status));
-  after(door_delay(),
+  after(door_delay(answer.request),
         {.kind = EventKind::answer, .target = client_of(answer.request), .item = item});
 }
 
 void World::ask(NodeId to, RequestId id, const Command& command,
                 const std::optional<MemberChange>& change) {
   ++counts.requests;
-  if (network.breaks_at_door()) {
+  if (breaks_at_door(id)) {
     ++counts.broken_connections;
     return;
   }
@@ -152,15 +152,20 @@ void World::ask(NodeId to, RequestId id, const Command& command,
   asks[item].id = id;
   asks[item].command = command;
   asks[item].change = change;
-  Duration delay = door_delay();
+  Duration delay = door_delay(id);
   if (reads_every_ > Duration{}) {
     delay += reads_every_ - (now_ + delay).time_since_epoch() % reads_every_;
   }
   after(delay, {.kind = EventKind::request, .target = to.value, .item = item});
 }
 
-Duration World::door_delay() {
-  return random_.between(std::chrono::microseconds{20}, std::chrono::microseconds{200});
+bool World::breaks_at_door(RequestId id) {
+  return (id.value & in_process_bit) == 0 && network.breaks_at_door();
+}
+
+Duration World::door_delay(RequestId id) {
+  constexpr std::chrono::microseconds least{20};
+  return (id.value & in_process_bit) != 0 ? least : random_.between(least, 10 * least);
 }
 
 void World::note(NodeId node, Level level, std::string_view fields) {

@@ -24,6 +24,10 @@
 #include "common/sim/machine/network.h"
 #include "common/sim/scenario/scenario.h"
 
+namespace kv::host {
+class HostCore;
+}  // namespace kv::host
+
 namespace kv::sim {
 
 /// A broken invariant.
@@ -164,6 +168,10 @@ constexpr std::uint32_t client_of(RequestId id) {
   return static_cast<std::uint32_t>(id.value >> request_client_shift);
 }
 
+/// A request whose ID has this bit comes from the node's own process. Such requests and their
+/// answers keep their order, and none is lost.
+inline constexpr std::uint64_t in_process_bit = std::uint64_t{1} << (request_client_shift - 1);
+
 class World {
  public:
   World(const Scenario& scenario, std::uint64_t seed, NoteSink* notes);
@@ -230,6 +238,8 @@ class World {
   std::function<bool(NodeId)> is_watched = [](NodeId) { return false; };
   /// A process of the node begins, with the counts for its front door. Null: it has ended.
   std::function<void(NodeId, std::shared_ptr<SubscriberCounts>)> see_process = [](auto&&...) {};
+  /// The same, with its host.
+  std::function<void(NodeId, const host::HostCore*)> see_host = [](auto&&...) {};
   bool has_operator = false;  // it changes members and stops nodes, beside the scenario's faults
 
  private:
@@ -238,7 +248,8 @@ class World {
   void deliver(NodeId from, const Send& send, std::uint64_t msg, const Fate& fate,
                std::uint64_t connection);
   void report_parts(NodeId from, NodeId to, const Fate& fate, std::uint64_t connection);
-  Duration door_delay();
+  bool breaks_at_door(RequestId id);
+  Duration door_delay(RequestId id);
 
   std::uint64_t seed_;
   Duration reads_every_;  // HostSpec's

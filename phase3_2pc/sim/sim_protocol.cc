@@ -120,7 +120,8 @@ class TwoPhaseSimulation final : public sim::OperatedProtocol, public Witness {
   std::map<TxnId, std::set<NodeId>> overruled_;  // committed when these nodes were removed
   std::set<TxnId> denied_;
   std::unordered_map<std::string, std::uint64_t>
-      value_hashes_;  // by key: of the last committed value
+      value_hashes_;                                        // by key: of the last committed value
+  std::unordered_map<std::string, std::uint64_t> ends_ms_;  // the same
   std::set<std::pair<NodeId, std::string>> touched_;
   std::set<NodeId> restarted_;
   std::set<NodeId> lost_;                  // nodes that lost a disk
@@ -176,9 +177,18 @@ void TwoPhaseSimulation::committed(const TxnId& txn) {
   if (begun == open_.end()) {
     return;  // known already
   }
+  // At the first feature level, a list of keys erases all expired items without naming them.
+  if (const auto& stamped = begun->second.stamped; stamped.erases_expired) {
+    for (const auto& [key, ends_ms] : ends_ms_) {
+      if (ends_ms != 0 && ends_ms <= stamped.now_ms) {
+        value_hashes_[key] = 0;
+      }
+    }
+  }
   for (const Part& part : begun->second.parts) {
     if (part.change != Change::none) {
       value_hashes_[part.key] = hash_after(part);
+      ends_ms_[part.key] = ends_ms_of(part.value);
     }
   }
   open_.erase(begun);

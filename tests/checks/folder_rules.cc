@@ -24,7 +24,8 @@ constexpr FolderRule folder_rules[] = {
     {"common/sim", "common/core common/kv common/wire common/storage common/host_core", "", true},
     {"common/client", "common/core common/kv common/wire"},
     {"common/commands", "common/core common/kv common/wire"},
-    {"common/commands_sim", "common/core common/kv common/sim common/commands", "", true},
+    {"common/commands_sim", "common/core common/kv common/host_core common/sim common/commands", "",
+     true},
     {"common/net", "common/core common/host"},
     {"common/service", "common/core common/kv common/host common/net"},
     {"phase1_sockets",
@@ -132,6 +133,9 @@ bool may_include(std::string_view path, std::string_view target) {
   }
   if (is_in(path, "phase2_rpc") && target == "phase1_sockets/listen.h") {
     return true;  // all ports listen in the same way
+  }
+  if (is_in(path, "common/commands_sim") && target == "phase1_sockets/line_conversation.h") {
+    return true;  // it has no socket
   }
   if (path.ends_with("/server_main.cc") && to != nullptr && to->folder.ends_with("/server")) {
     return is_in(target, path.substr(0, path.find('/')));  // only the phase's own program

@@ -92,6 +92,7 @@ void Node::start() {
     connections_->open(self_);
   }
   world_.see_process(self_, process_->subscribers);
+  world_.see_host(self_, &*process_->core);
   process_->core->start();
   take_turn();
 }
@@ -249,6 +250,7 @@ void Node::end_process() {
   mounted_.restore_power();
   ++boot_;
   world_.see_process(self_, nullptr);
+  world_.see_host(self_, nullptr);
   if (connections_ != nullptr) {
     connections_->close(self_);
   }
