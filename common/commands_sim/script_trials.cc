@@ -48,6 +48,9 @@ void ScriptTrials::begin_trial() {
     if (answers.front().kind != '-' && losses_ > 0) {
       world_.marks.emplace("a script has passed plain puts;");
     }
+    if (answers.front().kind == '-' && writes_) {
+      reserved_until_ = world_.now() + std::chrono::milliseconds{long_turn_ms};
+    }
     if (++trials_ended_ < trials) {
       doors_.after(random_.between(Duration{}, duration_ / trials), [this] { begin_trial(); });
     }
@@ -74,6 +77,9 @@ void ScriptTrials::see(const Command& command, const Reply& reply) {
   if (reads_ > reads_max) {
     world_.fail("a_script_reads_its_own_replica",
                 "it has read " + std::to_string(reads_) + " times");
+  }
+  if (writes_ && world_.now() < reserved_until_) {
+    return;
   }
   ByteView answers = program_reply_of(reply.value).value_or(ProgramReply{}).answers;
   for (const Question& guard : program_of(command.value).value_or(Program{}).questions) {

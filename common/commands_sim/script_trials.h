@@ -31,6 +31,9 @@ class ScriptTrials {
   Doors::Connection& connection_;
 
   int trials_ended_ = 0;
+  /// A failed script may leave its reservation behind, and the next one must wait for its end. A
+  /// restarted host does not know of it, so puts pass meanwhile. They don't count as losses.
+  Instant reserved_until_{};
   // Of the current trial.
   bool writes_ = false;
   int puts_ = 0;

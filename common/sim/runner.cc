@@ -70,7 +70,7 @@ class Runner {
     std::optional<Interrupts> interrupts{std::in_place};
     for (std::uint64_t i = 0; i < options_.seeds; ++i) {
       const std::uint64_t seed = options_.seed + i;
-      const Scenario scenario = scenario_ ? *scenario_ : draw_scenario(traits_, seed);
+      const Scenario scenario = scenario_ ? *scenario_ : draw(seed);
       const Report report = run_one(scenario, seed, log_folder(seed), &*interrupts);
       if (report.interrupted || interrupts->came()) {
         tell_good(i);
@@ -98,6 +98,7 @@ class Runner {
   }
 
  private:
+  Scenario draw(std::uint64_t seed) const;
   bool load_scenario();
   Report run_one(const Scenario& scenario, std::uint64_t seed, const std::string& log,
                  const Interrupts* interrupts = nullptr);
@@ -123,6 +124,18 @@ class Runner {
   Coverage coverage_;
   std::uint64_t fingerprint_ = 0;
 };
+
+/// Behind a slow link, only a client that is alone must always succeed (drawn_delays.cc). Without a
+/// leader, it can lose conflicts to guests that lock all keys, so it is not alone beside them.
+Scenario Runner::draw(std::uint64_t seed) const {
+  Scenario scenario = draw_scenario(traits_, seed);
+  if (scenario.expect.successes_after && !traits_.elects_leader &&
+      std::ranges::count(scenario.faults, FaultKind::slow, &Fault::kind) > 0 && make_()->guests) {
+    scenario.expect.successes_after.reset();
+    scenario.expect.answers_within = std::chrono::seconds{30};
+  }
+  return scenario;
+}
 
 bool Runner::load_scenario() {
   std::error_code unknown;
