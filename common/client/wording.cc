@@ -10,25 +10,9 @@
 namespace kv::client {
 namespace {
 
-void append_shown(std::string& text, std::string_view bytes) {
-  static constexpr char digits[] = "0123456789abcdef";
-  while (!bytes.empty()) {
-    const std::size_t length = printable_utf8_length(bytes);
-    if (length > 0) {
-      text += bytes.substr(0, length);
-    } else {
-      const auto code = static_cast<unsigned char>(bytes.front());
-      text += "\\x";
-      text += digits[code >> 4];
-      text += digits[code & 15];
-    }
-    bytes.remove_prefix(std::max<std::size_t>(length, 1));
-  }
-}
-
 void append_word(std::string& text, std::string_view bytes) {
   text += ' ';
-  append_shown(text, cut_utf8(bytes, shown_request_bytes_max));
+  text += escaped(cut_utf8(bytes, shown_request_bytes_max));
   if (bytes.size() > shown_request_bytes_max) {
     text += "... (" + std::to_string(bytes.size()) + " bytes)";
   }
@@ -38,7 +22,7 @@ void append_reason(std::string& text, std::string_view word, std::string_view wh
   text += word;
   if (!why.empty()) {
     text += ' ';
-    append_shown(text, why);
+    text += escaped(why);
   }
 }
 
@@ -98,8 +82,7 @@ std::string answer_text(Verb verb, const Reply& reply) {
       if (verb != Verb::get) {
         return "OK";
       }
-      append_shown(text = "VALUE ", reply.value);
-      return text;
+      return "VALUE " + escaped(reply.value);
     case Status::not_found:
       return "NOT_FOUND";
     case Status::conflict:

@@ -59,6 +59,26 @@ constexpr std::size_t printable_utf8_length(std::string_view text) {
   return control || separator ? 0 : length;
 }
 
+/// Any bytes as text for people. Each byte that is not printable UTF-8 becomes \xNN.
+inline std::string escaped(std::string_view bytes) {
+  constexpr std::string_view digits = "0123456789abcdef";
+  std::string text;
+  while (!bytes.empty()) {
+    const std::size_t length = printable_utf8_length(bytes);
+    const auto code = static_cast<unsigned char>(bytes.front());
+    text += length > 0 ? std::string{bytes.substr(0, length)}
+                       : std::string{'\\', 'x', digits[code >> 4], digits[code & 15]};
+    bytes.remove_prefix(std::max<std::size_t>(length, 1));
+  }
+  return text;
+}
+
+/// As escaped(), for a key or value among other words. It gets quotes if it is empty or has blanks.
+inline std::string escaped_word(std::string_view bytes) {
+  return bytes.empty() || bytes.find(' ') != bytes.npos ? '"' + escaped(bytes) + '"'
+                                                        : escaped(bytes);
+}
+
 /// Appends the character with this number, at most U+10FFFF.
 inline void append_utf8(std::string& out, std::uint32_t character) {
   if (character < 0x80) {

@@ -58,7 +58,7 @@ def test_keys_that_differ_stay_unless_they_are_to_be_replaced(source, target):
     target.client.set("only here", 1)
     before = target.content()
     copy(source, target, "--show", "2", status=3, says=["10 keys: the target has it with another", "and 8 more"])
-    copy(source, target, "--show", "10", "--in-parts", status=3, says=r'db 0: "\u001b[2J\n\u00ff"')
+    copy(source, target, "--show", "10", "--in-parts", status=3, says=r'db 0: \x1b[2J\x0a\xff')
     assert target.content() == before
     copy(source, target, "--replace", says="10 replaced")
     assert target.content() == {**before, **source.content()}

@@ -5,15 +5,12 @@
 
 #include "common/core/bytes.h"
 #include "common/core/utf8.h"
-#include "common/wire/logfmt.h"
 
 namespace kv::copy {
 
-/// As in a log line: bare, or in quotes with escapes. Three dots follow a text that was cut.
+/// Three dots follow a text that was cut.
 inline std::string safe_text(ByteView text, std::size_t bytes_max = 200) {
-  std::string shown;
-  wire::append_logfmt_value(shown, cut_utf8(text, bytes_max));
-  return shown + (text.size() > bytes_max ? "..." : "");
+  return escaped_word(cut_utf8(text, bytes_max)) + (text.size() > bytes_max ? "..." : "");
 }
 
 }  // namespace kv::copy

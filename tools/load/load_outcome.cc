@@ -2,8 +2,8 @@
 
 #include <utility>
 
+#include "common/core/utf8.h"
 #include "common/wire/dialects/line.h"
-#include "common/wire/logfmt.h"
 
 namespace kv::load {
 namespace {
@@ -11,9 +11,7 @@ namespace {
 constexpr std::size_t shown_bytes_max = 120;
 
 std::string shown(ByteView bytes) {
-  std::string text;
-  wire::append_logfmt_value(text, bytes.substr(0, shown_bytes_max));
-  return text;
+  return escaped_word(cut_utf8(bytes, shown_bytes_max));
 }
 
 }  // namespace

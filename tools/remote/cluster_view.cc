@@ -362,14 +362,7 @@ double metric_sum_of(const ServerStatus& status, std::string_view name) {
 }
 
 std::string printable(std::string_view text) {
-  text = cut_utf8(text, server_text_bytes_max);
-  std::string line;
-  while (!text.empty()) {
-    const std::size_t length = printable_utf8_length(text);
-    line += length == 0 ? "?" : text.substr(0, length);
-    text.remove_prefix(std::max<std::size_t>(length, 1));
-  }
-  return line;
+  return escaped(cut_utf8(text, server_text_bytes_max));
 }
 
 ServerStatus printable(ServerStatus status) {

@@ -5,7 +5,6 @@
 #include <charconv>
 
 #include "common/core/utf8.h"
-#include "common/wire/logfmt.h"
 
 namespace kv::sim {
 namespace {
@@ -66,7 +65,7 @@ std::optional<Verb> verb_of(const Edn& function) {
 Error unknown_function(const Edn& function) {
   constexpr std::size_t shown_bytes_max = 40;
   std::string why = "f must be :read, :write, :cas, :get, :put or :append, and ";
-  wire::append_logfmt_value(why, cut_utf8(plain_text_of(function), shown_bytes_max));
+  why += escaped_word(cut_utf8(plain_text_of(function), shown_bytes_max));
   return {why + " belongs to another model than a register"};
 }
 

@@ -7,9 +7,9 @@
 #include <string_view>
 
 #include "common/core/transformed.h"
+#include "common/core/utf8.h"
 #include "common/sim/checker/key_events.h"
 #include "common/sim/checker/proof.h"
-#include "common/wire/logfmt.h"
 
 namespace kv::sim {
 namespace {
@@ -319,7 +319,7 @@ CheckResult check_history(const std::vector<Operation>& history, const CheckLimi
     if (found.verdict == Verdict::cannot_tell && result.verdict == Verdict::linearizable) {
       result.verdict = found.verdict;
       result.why = "key ";
-      wire::append_logfmt_value(result.why, key);
+      result.why += escaped_word(key);
       result.why.append(": ").append(found.why);
     }
   }

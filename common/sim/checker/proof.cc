@@ -7,10 +7,10 @@
 #include <string_view>
 #include <utility>
 
+#include "common/core/utf8.h"
 #include "common/sim/checker/key_events.h"
 #include "common/sim/checker/key_search.h"
 #include "common/sim/checker/wrong_answer.h"
-#include "common/wire/logfmt.h"
 
 namespace kv::sim {
 namespace {
@@ -23,15 +23,8 @@ constexpr SearchBudget trial_budget{.steps = 100'000'000, .configurations_max = 
 /// A longer row does not widen the others.
 constexpr std::size_t aligned_row_bytes_max = 200;
 
-std::string value_text(std::string_view value) {
-  std::string text;
-  wire::append_logfmt_value(text, value);
-  return text;
-}
-
 std::string quoted_text(std::string_view value) {
-  const std::string text = value_text(value);
-  return text.starts_with('"') ? text : '"' + text + '"';
+  return '"' + escaped(value) + '"';
 }
 
 std::string outcome_text(const Operation& operation) {
@@ -40,16 +33,16 @@ std::string outcome_text(const Operation& operation) {
   }
   const bool has_value = operation.verb == Verb::get && operation.result == Status::ok;
   return std::string{name_of(operation.result)} +
-         (has_value ? " " + value_text(operation.value) : "");
+         (has_value ? " " + escaped_word(operation.value) : "");
 }
 
 std::string question_text(const Operation& operation) {
-  std::string text = fmt::format("{} {}", op_name(operation), value_text(operation.key));
+  std::string text = fmt::format("{} {}", op_name(operation), escaped_word(operation.key));
   if (operation.verb == Verb::compare_and_set) {
-    text += " " + value_text(operation.expected);
+    text += " " + escaped_word(operation.expected);
   }
   if (operation.verb == Verb::put || operation.verb == Verb::compare_and_set) {
-    text += " " + value_text(operation.value);
+    text += " " + escaped_word(operation.value);
   }
   return text;
 }

@@ -126,7 +126,7 @@ BOOST_AUTO_TEST_CASE(a_lost_thread_is_shown_between_exceptions_that_were_caught)
 
 BOOST_AUTO_TEST_CASE(without_a_trace_the_last_line_is_shown_as_text) {
   BOOST_TEST(said_about("Error: no leader yet\nbye \x1b[2J") ==
-             "\nIts last words in FILE: bye ?[2J");
+             "\nIts last words in FILE: bye \\x1b[2J");
   BOOST_TEST(said_about("started\n  no such term\n \n") ==
              "\nIts last words in FILE: no such term");
   BOOST_TEST(said_about("") == "\nIts standard error, FILE, has no reason.");

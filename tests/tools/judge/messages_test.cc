@@ -121,7 +121,7 @@ BOOST_AUTO_TEST_CASE(what_maelstrom_rejects_is_reported_with_its_line) {
   expect_part(answer(R"("type":"read_ok","in_reply_to":1,"value":3.0)"), R"("value" is no)");
   expect_part(report_on(line_of("n0", "c0", R"({"type":"init_ok","in_reply_to":0})")), "c0 has");
   expect_part(report_on(line_of("n2", "n1", "{}")), R"(src "n2" does not exist)");
-  expect_part(report_on(line_of("\\u001b", "n1", "{}")), R"(src "?" does not exist)");
+  expect_part(report_on(line_of("\\u001b", "n1", "{}")), R"(src "\x1b" does not exist)");
   expect_part(report_on(line_of("n0", "c9", "{}")), R"(dest "c9" does not exist)");
   expect_part(report_on(line_of("n0", "n1", R"({},"id":null)")), R"(it has "id":null beside)");
   expect_part(report_on(line_of("n0", "n1", R"({},"at":1)")), R"(it has "at":1 beside)");
@@ -139,7 +139,7 @@ BOOST_AUTO_TEST_CASE(broken_json_is_shown_at_its_byte) {
   expect_part(json_break_text(message + " sent"), "more text follows");
   expect_part(json_break_text("{"), "byte 2: the line ends too early");
   expect_part(json_break_text("2026-01-02 elected"), "byte 1: a message begins with {");
-  expect_part(json_break_text("{\"a\":\"\x1b[2J\"}"), "must be escaped.\n    {\"a\":\"?[2J");
+  expect_part(json_break_text("{\"a\":\"\x1b[2J\"}"), "must be escaped.\n    {\"a\":\"\\x1b[2J");
   expect_part(json_break_text("{\"a\":\"\xff\"}"), "byte 7: this byte is not UTF-8");
 }
 

@@ -114,7 +114,7 @@ BOOST_AUTO_TEST_CASE(text_from_servers_stays_one_line_of_text) {
   status.version = status.cluster = status.why_unhealthy = garbage;
   status.members.members.front().address = garbage;
   for (const std::string& report : {status_text(cluster.survey()), status_json(cluster.survey())}) {
-    BOOST_TEST(report_has(report, "?[2J?ok?"));
+    BOOST_TEST(report_has(report, "x1b[2J\\"));
     BOOST_TEST((is_utf8(report) && report.find('\x1b') == report.npos && report.size() < 10'000));
   }
 }
