@@ -80,7 +80,7 @@ std::string read_role_failure(std::string_view text, RoleFailure& failure) {
   const auto equals = text.find('=');
   const auto colon = text.find(':', equals == std::string_view::npos ? 0 : equals);
   if (equals == std::string_view::npos || colon == std::string_view::npos) {
-    return in_quotes(text) + " should be ROLE=UP:DOWN, say acceptor=5s:1s";
+    return in_quotes(text) + " should be ROLE=UP:DOWN, say acceptor=5s:1s, or none";
   }
   failure.role = text.substr(0, equals);
   if (std::ranges::find(role_names, failure.role) == std::end(role_names)) {
@@ -153,6 +153,10 @@ std::string read_number(std::string_view text, Range range, std::uint64_t& numbe
 }
 
 std::string read_role_failures(std::string_view text, std::vector<RoleFailure>& failures) {
+  if (text == "none") {
+    failures.clear();
+    return {};
+  }
   std::vector<RoleFailure> read;
   std::string why = for_each_part(text, [&](std::string_view part) {
     RoleFailure failure;

@@ -134,7 +134,7 @@ void add_replica_flags(Flags& flags, Phase phase, const std::vector<std::string>
   flags.add("--fail", target.failures,
             "a role stops after a random time (mean UP) and restarts after another (mean DOWN); "
             "roles: " +
-                known + "all");
+                known + "all. With none, no role fails");
   flags.finally([&target, phase]() -> std::string {
     const std::string node = std::to_string(target.node.value);
     if (target.data.empty()) {

@@ -292,6 +292,9 @@ BOOST_AUTO_TEST_CASE(a_list_of_peers_or_failures_with_anything_wrong_is_refused_
     BOOST_TEST(!read_role_failures(text, failures).empty(), text);
   }
   BOOST_TEST(failures.empty());
+  BOOST_TEST(read_role_failures("acceptor=5s:1s", failures) == "");
+  BOOST_TEST(read_role_failures("none", failures) == "");
+  BOOST_TEST(failures.empty());
 }
 
 BOOST_AUTO_TEST_CASE(a_duration_beyond_a_year_is_out_of_range) {
