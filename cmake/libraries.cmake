@@ -77,7 +77,7 @@ quintet_library(node HAS quintet/ USES two_phase_server paxos_server raft_server
 quintet_library(subcommands HAS tools/subcommands USES process interrupts)
 quintet_library(remote HAS tools/remote/ USES operator)
 quintet_library(steps USES process
-  HAS tools/logs/steps/ tools/logs/log_ tools/logs/seen_lines tools/logs/trace/event_table tools/logs/trace/trace)
+  HAS tools/logs/steps/ tools/logs/model/ tools/logs/log_)
 quintet_library(cluster HAS tools/cluster/ USES remote net scenario steps)
 quintet_library(replay HAS tools/cluster/replay_command USES cluster replica_host)
 quintet_library(backup HAS tools/backup/ USES remote replica_server two_phase paxos raft)

@@ -14,6 +14,7 @@
 #include "common/host/process/start_failure.h"
 #include "common/host/process/version.h"
 #include "common/service/backend.h"
+#include "common/wire/hop_fields.h"
 #include "common/wire/logfmt.h"
 #include "phase1_sockets/front_door.h"
 
@@ -104,10 +105,16 @@ int run(Settings& settings) {
   const Backend backend{threads == 1 ? 1 : 16 * threads, seed, settings.server.memory_max.value,
                         settings.when_full == "evict" ? WhenFull::evict : WhenFull::refuse,
                         settings.server.history_max.value};
+  if (log.wants(Level::debug)) {
+    backend.once->observe_repetitions([&log](const Origin& origin) {
+      host::LogWriter{log}.write(Level::debug, wire::repetition_fields(origin));
+    });
+  }
   {
     wire::LogFields line;
     line.add("event", "started").add("version", host::version());
     line.add("threads", settings.server.threads).add("seed", seed);
+    line.add("steps", log.wants(Level::debug) ? "yes" : "no");
     host::LogWriter{log}.write(Level::info, line.text());
   }
   settings.door.more_figures = [&backend](std::vector<host::Metric>& metrics) {

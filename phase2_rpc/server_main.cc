@@ -8,6 +8,7 @@
 #include "common/host/process/server_process.h"
 #include "common/host/process/this_thread.h"
 #include "common/service/backend.h"
+#include "common/wire/hop_fields.h"
 #include "phase2_rpc/service_program.h"
 
 namespace kv::rpc {
@@ -28,6 +29,7 @@ class LockLog {
     line.append(op).append(" shard=").append(std::to_string(taken.shard));
     line.append(" shards=").append(std::to_string(taken.shards));
     line.append(taken.is_ordered ? " ordered=yes" : "");
+    line.append(taken.has_waited ? " waited=yes" : "");
     line.append(" thread=").append(host::logged_thread_name());
     const MutexLock lock{mutex_};
     writer_.write(Level::debug, line);
@@ -55,6 +57,9 @@ int main(int argc, char** argv) {
         std::make_shared<sockets::Backend>(16 * server.threads, seed, server.memory_max.value,
                                            sockets::WhenFull::refuse, server.history_max.value);
     if (log.wants(Level::debug)) {
+      backend->once->observe_repetitions([&log](const Origin& origin) {
+        host::LogWriter{log}.write(Level::debug, wire::repetition_fields(origin));
+      });
       backend->sharded->observe_locks(
           std::bind_front(&rpc::LockLog::write, std::make_shared<rpc::LockLog>(log)));
     }

@@ -155,6 +155,7 @@ int run_service(const ServiceProgram& program, const ServiceSettings& settings) 
                                     .add("threads", settings.server.threads)
                                     .add("handlers", settings.handlers)
                                     .add("seed", seed)
+                                    .add("steps", log.wants(Level::debug) ? "yes" : "no")
                                     .text());
   const auto opened_door = sockets::FrontDoor::open(
       *served->service, log, door_options(program.name, settings, *served, rpc, *credentials));

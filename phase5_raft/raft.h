@@ -396,6 +396,8 @@ class Raft {
   wire::LogFields event(const char* name) const;
   void note_candidate(Effects& out) const;
   void note_vote(NodeId candidate, const RequestVote& request, bool granted, Effects& out) const;
+  void note_refusal(NodeId leader, const AppendEntries& append, Effects& out) const;
+  void note_truncation(Index kept, Effects& out) const;
   void note_append(Effects& out) const;
   void note_match(NodeId from, Index before, Index match, Effects& out) const;
   void note_bad_message(const char* name, Effects& out) const;

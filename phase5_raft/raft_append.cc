@@ -62,6 +62,7 @@ void Raft::store_entries(Index previous, ByteView entries, Effects& out) {
   // different terms), delete the existing entry and all that follow it.
   if (previous < log_.last()) {
     check(previous >= commit_);  // State Machine Safety: a committed entry is never deleted.
+    note_truncation(previous, out);
     delete_entries_after(previous);
   }
   // Figure 2, AppendEntries 4: append any new entries not already in the log.
@@ -119,6 +120,7 @@ void Raft::reply_success(Effects& out) const {
 /// Raft 5.3: a rejection can carry a hint, so that the leader needs one AppendEntries for each
 /// conflicting term rather than for each entry. Our hint is the last entry that may still match.
 void Raft::reply_false(NodeId to, const AppendEntries& append, Effects& out) const {
+  note_refusal(to, append, out);
   const Index hint = log_.last_up_to(append.previous, append.previous_term);
   check(hint >= log_.base() && hint <= log_.last());
   const Appended reply{.term = term_,

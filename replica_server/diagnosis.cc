@@ -7,8 +7,11 @@
 #include <iterator>
 #include <system_error>
 
+#include "common/core/joined.h"
 #include "common/core/quorum.h"
+#include "common/core/transformed.h"
 #include "common/kv/members/descent.h"
+#include "common/wire/logfmt.h"
 
 namespace kv::rpc {
 namespace {
@@ -364,14 +367,26 @@ host::Outage outage_of(const ReplicaSetup& setup, const MemberList& members,
           .refuses = setup.quorum == Quorum::majority || founding || !gets_lease};
 }
 
+std::string log_fields_of(const Advice& advice) {
+  wire::LogFields fields;
+  fields.add("event", "advice").add("why", advice.text);
+  fields.add("about", advice.subject.substr(0, advice.subject.find(' ')));
+  if (advice.kind.empty()) {
+    fields.add("over", "yes");
+  } else if (!advice.missing.empty()) {
+    fields.add("missing", joined(transformed(advice.missing, &NodeId::value), ","));
+  }
+  return std::move(fields).text();
+}
+
 std::vector<Advice> advice_for(const ReplicaSetup& setup, const MemberList& members,
                                const PeerContacts& contacts, bool serves, Instant now) {
   std::vector<Advice> all;
   advise_on_peers(setup, contacts, now, all);
   all.push_back(advice_for_disk(setup, members, contacts, now));
-  const std::vector<NodeId> astray = absences_of(setup, members, contacts, now).astray;
+  const Absences absent = absences_of(setup, members, contacts, now);
   const std::string not_called =
-      astray.empty() || disk_waits(members) ? "" : why_astray(setup, astray);
+      absent.astray.empty() || disk_waits(members) ? "" : why_astray(setup, absent.astray);
   if (!not_called.empty()) {
     all.push_back({"callers", not_called, not_called});
   }
@@ -379,7 +394,7 @@ std::vector<Advice> advice_for(const ReplicaSetup& setup, const MemberList& memb
     all.push_back({"quorum", "", "enough replicas answer now: this replica serves"});
   } else if (const std::string why = outage_of(setup, members, contacts, now).why;
              !why.empty() && why != not_called && !members.is_too_old()) {
-    all.push_back({"quorum", why, why});
+    all.push_back({"quorum", why, why, absent.missing});
   }
   return all;
 }

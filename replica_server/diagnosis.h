@@ -34,7 +34,11 @@ struct Advice {
   std::string subject;  // for example "replica 3"
   std::string kind;     // tells the troubles of one subject apart; empty: the subject is well
   std::string text;
+  std::vector<NodeId> missing{};  // if too few replicas answer: the others
 };
+
+/// `event=advice why=… about=quorum missing=4,5`
+std::string log_fields_of(const Advice& advice);
 
 /// An error if the replica has not started, because its data needs a higher feature level.
 Result<> accept_data(const std::string& directory, const MemberList& members);

@@ -251,8 +251,7 @@ void ReplicaServer::Parts::make_watch() {
   setup.probes = program.quorum != Quorum::none && !program.reads_are_recorded();
   watch = std::make_unique<PeerWatch>(
       std::move(setup), *transport, guard, [this](const Advice& advice) {
-        access->write(advice.kind.empty() ? Level::info : Level::warn,
-                      LogFields{}.add("event", "advice").add("why", advice.text).text());
+        access->write(advice.kind.empty() ? Level::info : Level::warn, log_fields_of(advice));
         if (flags.on_advice) {
           flags.on_advice(advice.text);
         }
@@ -506,6 +505,9 @@ sockets::FrontDoorOptions ReplicaServer::Parts::door_options() {
     return sockets::ExpirySweeper::overdue_at(flags.server.node, replica->members(),
                                               program.phase != host::Phase::two_phase);
   };
+  if (program.reads_are_recorded()) {
+    options.sweeps.is_watched = [this] { return replica->feed()->has_readers(); };
+  }
   if (flags.server.memory_max.value != 0) {
     options.sweeps.pause /= 4;  // /healthz follows it
   }

@@ -30,7 +30,7 @@ void ReplicaHost::Driver::inject_failures() {
     for (const std::string& role : all ? options_.roles : std::vector{event.role}) {
       count_failure(role, event.dies);
       if (event.dies) {
-        core_->kill_role(role);
+        core_->kill_role(role, /*by_chance=*/true);
       } else {
         core_->revive_role(role);
       }

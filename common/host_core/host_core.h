@@ -93,7 +93,7 @@ class HostCore {
 
   /// Stops a role of the Replica (kv::Roles). The role restarts once every kill_role() has had its
   /// revive_role(). It then knows only what was durable.
-  void kill_role(const std::string& role);
+  void kill_role(const std::string& role, bool by_chance = false);
   void revive_role(const std::string& role);
 
   bool stopping() const { return stop_by_ != never; }

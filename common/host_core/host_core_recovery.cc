@@ -44,13 +44,15 @@ Result<std::uint64_t> HostCore::restore_snapshot(const storage::JournalFiles::On
   });
 }
 
-void HostCore::kill_role(const std::string& role) {
+void HostCore::kill_role(const std::string& role, bool by_chance) {
   check(roles_ != nullptr);
   if (dead_roles_[role]++ > 0 || std::erase(roles_to_restart_, role) > 0) {
     return;  // the role is down already
   }
   roles_->kill_role(role);
-  driver_.note(Level::warn, wire::LogFields{}.add("event", "role_died").add("role", role).text());
+  wire::LogFields fields;
+  fields.add("event", "role_died").add("role", role);
+  driver_.note(Level::warn, (by_chance ? fields.add("by", "chance") : fields).text());
 }
 
 void HostCore::revive_role(const std::string& role) {

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "common/core/bytes.h"
@@ -61,6 +62,10 @@ struct ScanPage {
   std::vector<ByteView> keys;
   bool is_full = false;  // the store refuses to grow
 };
+
+/// A scan for `due` keys is only a hint, because the command that erases them checks each one. So a
+/// replica may answer it from its own state. The scan has this key if clients watch that state.
+inline constexpr std::string_view watched_sweep_key = "quintet watched sweep";
 
 Command command_of(const Scan& scan);
 /// Nothing if the bytes are no scan.

@@ -96,7 +96,8 @@ class ShardedStore::Locked final : public Items {
         has_(wanted) {
     for (std::size_t number = 0; number < home.shards_.size(); ++number) {
       if (wanted.test(number)) {  // always in the same order, so no deadlock
-        locks_.emplace_back(home.shards_[number]->mutex);
+        waited_[number] = home.lock_or_wait(home.shards_[number]->mutex);
+        locks_.emplace_back(home.shards_[number]->mutex, std::adopt_lock);
         stores_.push_back(&home.shards_[number]->store);
       }
     }
@@ -159,6 +160,7 @@ class ShardedStore::Locked final : public Items {
   }
 
   std::span<Store* const> stores() const { return stores_; }
+  bool has_waited_for(std::size_t number) const { return waited_.test(number); }
 
   void commit(Changes changes, InOrder& order) {
     if (home_.feed_ != nullptr) {
@@ -204,6 +206,7 @@ class ShardedStore::Locked final : public Items {
 
   ShardedStore& home_;
   const std::bitset<shards_max> has_;
+  std::bitset<shards_max> waited_;
   std::vector<std::unique_lock<std::mutex>> locks_;
   std::vector<Store*> stores_;
 };
@@ -255,7 +258,7 @@ void ShardedStore::apply(const Command& command, Reply& reply) {
   Locked locked{*this, wanted};
   for (std::size_t number = 0; lock_observer_ && number < shards_.size(); ++number) {
     if (wanted.test(number)) {
-      report_lock(number);
+      report_lock(number, locked.has_waited_for(number));
     }
   }
   InOrder order{*this, locked.stores()};
@@ -277,15 +280,28 @@ void ShardedStore::run_alone(const std::function<void(Items&, const Basis&, Chan
   }
 }
 
-void ShardedStore::report_lock(std::size_t number) const {
-  lock_observer_({.shard = number, .shards = shards_.size(), .is_ordered = feed_ != nullptr});
+/// Returns whether another thread held the lock. It finds that out only for an observer.
+bool ShardedStore::lock_or_wait(Mutex& mutex) const {
+  if (lock_observer_ && mutex.try_lock()) [[unlikely]] {
+    return false;
+  }
+  mutex.lock();
+  return true;
+}
+
+void ShardedStore::report_lock(std::size_t number, bool has_waited) const {
+  lock_observer_({.shard = number,
+                  .shards = shards_.size(),
+                  .is_ordered = feed_ != nullptr,
+                  .has_waited = has_waited});
 }
 
 void ShardedStore::apply_in(std::size_t number, const Command& command, Reply& reply) {
   Shard& shard = *shards_[number];
-  const MutexLock lock{shard.mutex};
+  const bool has_waited = lock_or_wait(shard.mutex);
+  const MutexLock lock{shard.mutex, std::adopt_lock};
   if (lock_observer_) [[unlikely]] {
-    report_lock(number);
+    report_lock(number, has_waited);
   }
   Store* const store = &shard.store;
   const InOrder order{*this, {&store, 1}};

@@ -36,6 +36,7 @@ class ShardedStore {
     std::size_t shard = 0;  // from 0
     std::size_t shards = 0;
     bool is_ordered = false;  // the command also takes the one lock that orders all changes
+    bool has_waited = false;  // another thread held this lock
   };
   using LockObserver = std::function<void(const LockTaken&)>;
   /// `observer` is called under each shard's lock that a command takes, on the command's thread.
@@ -74,7 +75,8 @@ class ShardedStore {
   class InOrder;
 
   std::size_t number_of(ByteView key) const;
-  void report_lock(std::size_t number) const;
+  bool lock_or_wait(Mutex& mutex) const QUINTET_ACQUIRES(mutex);
+  void report_lock(std::size_t number, bool has_waited) const;
   void apply_in(std::size_t number, const Command& command, Reply& reply);
   std::size_t own_bytes() const;
   void follow_demand();

@@ -64,6 +64,11 @@ void StateMachine::apply(const Entry& entry, Reply& reply) {
   if (is_group(entry.command.verb)) {
     return apply(entry, reply, SIZE_MAX);
   }
+  skipped_.clear();
+  apply_command(entry, 0, reply);
+}
+
+void StateMachine::apply_command(const Entry& entry, std::size_t number, Reply& reply) {
   mark_progress();
   ++applied_;
   time_ = std::max(time_, entry.time);
@@ -71,7 +76,9 @@ void StateMachine::apply(const Entry& entry, Reply& reply) {
   std::uint64_t changed = 0;
   if (command.origin.client.empty() || !changes_something(command.verb)) {
     changed = store_.apply_with_digest(command, reply);
-  } else if (!sessions_.refuses(command, time_, reply)) {
+  } else if (sessions_.refuses(command, time_, reply)) {
+    skipped_.push_back({number, reply.status < Status::bad_request ? "repetition" : "refusal"});
+  } else {
     changed = store_.apply_with_digest(command, reply);
     if (reply.status != Status::aborted) {  // the host resubmits an aborted command
       sessions_.save(command, time_, reply.status, reply.revision);
@@ -102,9 +109,11 @@ void StateMachine::apply(const Entry& entry, Reply& reply, std::size_t reply_byt
     return apply(entry, reply);
   }
   begin_replies(reply);
+  skipped_.clear();
   grouped_.time = entry.time;
+  std::size_t number = 0;
   for (GroupReader reader{entry.command, grouped_.command}; reader.next();) {
-    apply(grouped_, grouped_reply_);
+    apply_command(grouped_, number++, grouped_reply_);
     if (reply.value.size() <= reply_bytes_max) {
       append_reply(reply.value, grouped_reply_);
     }

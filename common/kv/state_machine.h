@@ -66,6 +66,12 @@ class StateMachine {
   /// This overload truncates the reply to a group (groups/command_group.h) once it is longer than
   /// `reply_bytes_max`. Each command of a group counts as an entry.
   void apply(const Entry& entry, Reply& reply, std::size_t reply_bytes_max);
+  /// Why that command of the last entry, from 0 on, was not executed: "repetition" if its ID has a
+  /// result already, "refusal" if its ID is too old or another command's. Null: it was executed.
+  const char* why_skipped(std::size_t command) const {
+    const auto found = std::ranges::lower_bound(skipped_, command, {}, &Skipped::command);
+    return found != skipped_.end() && found->command == command ? found->why : nullptr;
+  }
   /// Answers a command that changes nothing, from the current state and without a log entry.
   void read(const Command& command, Reply& reply);
   /// Takes the changes for Effects::changes. Call it after each step that may have applied an
@@ -117,6 +123,12 @@ class StateMachine {
     std::size_t sessions_done = 0;  // writing: bytes written; reading: bytes still to come
   };
 
+  struct Skipped {
+    std::size_t command = 0;
+    const char* why = nullptr;
+  };
+
+  void apply_command(const Entry& entry, std::size_t number, Reply& reply);
   void read_group(const Command& group, Reply& reply);
 
   static Bytes sealed(Progress& out, Part part, ByteView body);
@@ -134,6 +146,7 @@ class StateMachine {
 
   Entry grouped_;  // a command of a group, and its reply; both are reused
   Reply grouped_reply_;
+  std::vector<Skipped> skipped_;  // among the last entry's commands
 
   std::array<Progress, snapshots_open_max> out_;
   Progress in_;

@@ -42,6 +42,9 @@ void Deduplicator::submit(const Command& command, Done done) {
         .hash = hash_of(origin.client, options_.seed + origin.sequence)};
   Shard& shard = shard_of(id);
   Arrival arrival = admit(shard, std::move(id), request_hash(command), done);
+  if (arrival.is_repetition && repetition_observer_) {
+    repetition_observer_(origin);
+  }
   if (arrival.first != nullptr) {
     Node* const node = arrival.first;
     inner_.submit(command, [this, node](const Reply& reply) { finish(*node, reply); });
@@ -53,7 +56,10 @@ void Deduplicator::submit(const Command& command, Done done) {
 Deduplicator::Arrival Deduplicator::admit(Shard& shard, Id id, std::uint64_t request, Done& done) {
   const MutexLock lock{shard.mutex};
   if (const auto found = shard.entries.find(id); found != shard.entries.end()) {
-    return repeat(found->second, request, done);
+    Arrival arrival = repeat(found->second, request, done);
+    arrival.is_repetition =
+        found->second.request == request && (found->second.answered || arrival.waits);
+    return arrival;
   }
   if (shard.entries.size() >= options_.entries_max / shards) {
     if (shard.answered.empty()) {

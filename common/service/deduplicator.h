@@ -13,6 +13,7 @@
 #include <array>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <string>
 #include <unordered_map>
@@ -44,6 +45,12 @@ class Deduplicator final : public Service {
   explicit Deduplicator(Service& inner) : Deduplicator(inner, Options{}) {}
   /// `inner` must outlive this. This must outlive all answers of `inner`.
   Deduplicator(Service& inner, Options options);
+
+  /// `observer` is called for each request that is not executed because its ID is known, on that
+  /// request's thread. Call this before the first command.
+  void observe_repetitions(std::function<void(const Origin&)> observer) {
+    repetition_observer_ = std::move(observer);
+  }
 
   /// What happens to an ID depends on its result:
   /// - ok, not_found, conflict, bad_request: kept. A retry gets the same answer.
@@ -107,6 +114,7 @@ class Deduplicator final : public Service {
     bool waits = false;                       // answer it when the first one ends
     Status status = Status::ok;               // otherwise answer now with this status …
     std::shared_ptr<const Reply> full_reply;  // … or this reply
+    bool is_repetition = false;
   };
 
   void submit_once(const Command& command, Done done);
@@ -121,6 +129,7 @@ class Deduplicator final : public Service {
   Service& inner_;
   const Options options_;
   std::array<Shard, shards> shards_;
+  std::function<void(const Origin&)> repetition_observer_;
 };
 
 // Its name in release 0.2.0.

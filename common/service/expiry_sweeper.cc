@@ -63,10 +63,13 @@ void ExpirySweeper::stop() {
 
 void ExpirySweeper::ask_for_page() {
   const auto overdue = pace_.overdue_now ? pace_.overdue_now() : pace_.overdue;
-  items_.submit(command_of({.keys_most = scan_keys_max,
-                            .which = Scan::Which::due,
-                            .overdue_ms = static_cast<std::uint64_t>(overdue.count())}),
-                [this](const Reply& reply) { pages_.put(reply); });
+  Command scan = command_of({.keys_most = scan_keys_max,
+                             .which = Scan::Which::due,
+                             .overdue_ms = static_cast<std::uint64_t>(overdue.count())});
+  if (pace_.is_watched && pace_.is_watched()) {
+    scan.key = watched_sweep_key;
+  }
+  items_.submit(scan, [this](const Reply& reply) { pages_.put(reply); });
 }
 
 void ExpirySweeper::erase(const Reply& page) {

@@ -30,6 +30,8 @@ class ExpirySweeper {
     std::chrono::milliseconds overdue{};
     /// If set, it takes the place of `overdue`. Called on the loop's thread for each page.
     std::function<std::chrono::milliseconds()> overdue_now{};
+    /// If it is set and returns true, the scan gets the watched_sweep_key.
+    std::function<bool()> is_watched{};
   };
 
   /// Pace::overdue for a replica. One replica erases at once: the leader, or the first voter in a

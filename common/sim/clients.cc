@@ -13,6 +13,7 @@ using std::chrono::milliseconds;
 
 constexpr std::uint32_t reads_when_calm_max = 20;
 constexpr std::size_t batch_keys_max = 4;
+constexpr std::size_t logged_value_bytes_max = 256;  // as in the logs of real clients
 /// The shortest timeout of clients that never retry.
 constexpr Duration single_attempt_timeout = std::chrono::seconds{2};
 constexpr Duration pause_before_retry_min = milliseconds{1};
@@ -219,6 +220,7 @@ void Clients::begin(std::uint32_t number, Client& client) {
   client.called = world_.now();
   client.first_request = client.requests;
   record(number, client);
+  note_request(client);
   ++world_.counts.operations;
   attempt(number, client);
 }
@@ -270,6 +272,9 @@ void Clients::attempt(std::uint32_t number, Client& client) {
   const RequestId id{std::uint64_t{number} << request_client_shift | client.requests};
   ++client.requests;
   client.attempt_open = true;
+  if (world_.noting() && client.command.origin.client.empty()) {
+    world_.request_names[id.value] = client.op();
+  }
   world_.ask(client.node, id, client.command);
   const Load& load = scenario_.load;
   client.look_at =
@@ -379,6 +384,28 @@ void Clients::end(std::uint32_t number, Client& client, Status status, const std
   plan_issue(number, client.random.between(scenario_.load.think.low, scenario_.load.think.high));
 }
 
+/// Its level is debug, so that a scenario's `when event=request` means the arrival at a node.
+void Clients::note_request(const Client& client) {
+  if (!world_.noting()) {
+    return;
+  }
+  const Command& command = client.command;
+  wire::LogFields fields;
+  fields.add("event", "request").add("op", client.op()).add("verb", name_of(command.verb));
+  fields.add("key", command.key);
+  const auto add_value = [&fields](const std::string& name, const std::string& value) {
+    value.size() > logged_value_bytes_max ? fields.add(name + "_bytes", value.size())
+                                          : fields.add(name, value);
+  };
+  if (command.verb == Verb::compare_and_set) {
+    add_value("old", command.expected);
+  }
+  if (command.verb == Verb::put || command.verb == Verb::compare_and_set) {
+    add_value("value", command.value);
+  }
+  world_.trace({0}, Level::debug, fields.text());
+}
+
 void Clients::note(const Client& client, Status status, const std::string& value) {
   world_.witness(static_cast<std::uint64_t>(status));
   if (!world_.noting()) {
@@ -389,7 +416,7 @@ void Clients::note(const Client& client, Status status, const std::string& value
   world_.trace({0}, Level::info,
                wire::LogFields{}
                    .add("event", "answered")
-                   .add("op", client.name + "." + std::to_string(client.sequence))
+                   .add("op", client.op())
                    .add("verb", name_of(command.verb))
                    .add("key", command.key)
                    .add("result", name_of(status))

@@ -47,6 +47,8 @@ class Clients {
  private:
   struct Client {
     explicit Client(Random seeded) : random(seeded) {}
+    /// The name of the current operation in the log, also if it has no ID.
+    std::string op() const { return name + "." + std::to_string(sequence); }
 
     Random random;
     std::string name;
@@ -89,6 +91,7 @@ class Clients {
   void end(std::uint32_t number, Client& client, Status status, const std::string& value);
   void plan_issue(std::uint32_t number, Duration delay);
   void plan_look(std::uint32_t number, Client& client);
+  void note_request(const Client& client);
   void note(const Client& client, Status status, const std::string& value);
 
   World& world_;

@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -47,6 +48,9 @@ class Protocol {
   /// The scenario waits for lines of the log. Replicas that are made from now on must note at least
   /// this level.
   virtual void note_at_least(Level) {}
+
+  /// What the log must say so that its steps can be told: "acceptor diskless, leader none".
+  virtual std::string choices() const { return {}; }
 
   /// Passes on the pieces of a restored founder's first snapshot. Without any, the cluster is new.
   virtual void write_first_snapshot(const RestoredState&, const OnPiece&) {}

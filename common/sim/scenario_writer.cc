@@ -1,12 +1,17 @@
 // Writes a scenario as text. scenario_text.cc reads it.
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "common/core/joined.h"
+#include "common/core/transformed.h"
+#include "common/sim/scenario/fault_fields.h"
 #include "common/sim/scenario/scenario_quotes.h"
 #include "common/sim/scenario/scenario_settings.h"
 #include "common/sim/scenario/scenario_values.h"
 #include "common/sim/scenario_text.h"
+#include "common/wire/logfmt.h"
 
 namespace kv::sim {
 namespace {
@@ -47,15 +52,8 @@ void append_asked(std::string& out, const Asked& asked) {
   out += '\n';
 }
 
-void append_fault(std::string& out, const Fault& fault) {
-  out += "at " + format(fault.at);
-  append_trigger(out, "when", fault.when);
-  append_trigger(out, "until", fault.until);
-  if (fault.lasts) {
-    out += " for " + format(*fault.lasts);
-  }
-  out += ' ';
-  out += name_of(fault.kind);
+std::string text_without_time(const Fault& fault) {
+  std::string out{name_of(fault.kind)};
   if (fault.kind == FaultKind::kill) {
     out += ' ' + fault.role + " of";
   }
@@ -70,10 +68,60 @@ void append_fault(std::string& out, const Fault& fault) {
     out += ' ' + format(fault.state);
   }
   append_settings<FaultSettings>(out, fault);
-  out += '\n';
+  return out;
+}
+
+void append_fault(std::string& out, const Fault& fault) {
+  out += "at " + format(fault.at);
+  append_trigger(out, "when", fault.when);
+  append_trigger(out, "until", fault.until);
+  if (fault.lasts) {
+    out += " for " + format(*fault.lasts);
+  }
+  out += ' ' + text_without_time(fault) + '\n';
 }
 
 }  // namespace
+
+std::string fault_text(const Fault& fault) {
+  std::string text = text_without_time(fault);
+  for (const std::string_view usual : {" point=now", " disk=none", " healing=0s"}) {
+    if (const std::size_t at = text.find(usual); at != std::string::npos) {
+      text.erase(at, usual.size());
+    }
+  }
+  return text;
+}
+
+std::string fault_fields(std::string_view event, const Fault& fault, NodeId on,
+                         const std::vector<Link>& links) {
+  wire::LogFields fields;
+  fields.add("event", event).add("fault", name_of(fault.kind));
+  if (on.value != 0) {
+    fields.add("on", on.value);
+  }
+  fields.add("what", fault_text(fault));
+  std::set<std::pair<std::uint32_t, std::uint32_t>> sorted;
+  for (const Link& link : links) {
+    sorted.emplace(link.from.value, link.to.value);
+  }
+  const auto text_of = [](const auto& link) {
+    return std::to_string(link.first) + '>' + std::to_string(link.second);
+  };
+  if (!sorted.empty()) {
+    fields.add("links", joined(transformed(sorted, text_of), ","));
+  }
+  if (fault.kind == FaultKind::kill) {
+    fields.add("role", fault.role);
+  }
+  if (fault.lasts) {
+    fields.add("lasts", format(*fault.lasts));
+  }
+  if (fault.healing > Duration{}) {
+    fields.add("healing", format(fault.healing));
+  }
+  return std::move(fields).text();
+}
 
 std::string format_scenario(const Scenario& scenario) {
   std::string out = "scenario " + scenario.title + "\n";

@@ -102,12 +102,14 @@ class Simulator {
   void begin_fault(std::uint32_t index);
   void begin_node_fault(std::uint32_t index, Active& active);
   DiskDamage damage_of(const Fault& fault, NodeId node) const;
+  void find_links(const Fault& fault, Active& active);
   void begin_link_fault(std::uint32_t index, Active& active);
   void end_fault(std::uint32_t index);
   void end_node_fault(std::uint32_t index, const Active& active);
   bool is_undisturbed(const Fault& fault) const;
   bool is_listed(NodeId node) const;
   void heal(std::uint32_t index);
+  void heal_late(const Healing& healing);
   void heal_link(const Healing& healing);
   bool has_connections() const;
   void connect(NodeId one, NodeId other);
@@ -120,7 +122,7 @@ class Simulator {
 
   NodeId resolve(const std::string& who);
   Node& node(NodeId id) { return *nodes_.at(id.value - 1); }
-  void note_fault(const char* event, const Fault& fault, NodeId node);
+  void note_fault(const char* event, const Fault& fault, const Active& active);
 
   Scenario scenario_;  // first, because the others refer to it
   Triggers triggers_;

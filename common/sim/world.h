@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -56,6 +57,10 @@ class NoteSink {
 
   // For programs that show a run.
   virtual void departs(const Departure&) {}
+  /// The replica of that node gets the message with this number.
+  virtual void arrives(Instant, NodeId, std::uint64_t /*msg*/) {}
+  /// The node appends a record to its journal. It has this number, from 0 on.
+  virtual void records(Instant, NodeId, std::uint64_t /*number*/, ByteView /*record*/) {}
   /// The numbers of records that the node has written and synced since its start.
   virtual void writes(Instant, NodeId, std::uint64_t /*written*/, std::uint64_t /*synced*/) {}
   /// The scenario's fault with this number begins or ends. The node is 0 if the fault has none.
@@ -240,6 +245,8 @@ class World {
   std::function<void(NodeId, std::shared_ptr<SubscriberCounts>)> see_process = [](auto&&...) {};
   /// The same, with its host.
   std::function<void(NodeId, const host::HostCore*)> see_host = [](auto&&...) {};
+  /// For the log: the clients' names of requests without an ID that are on their way.
+  std::map<std::uint64_t, std::string> request_names;
   bool has_operator = false;  // it changes members and stops nodes, beside the scenario's faults
 
  private:

@@ -19,18 +19,36 @@ inline bool is_clients_read(const Command& command) {
          (command.verb == Verb::get && command.key != health_probe_key);
 }
 
-/// "event=forwarded op=c.7 to=3". `side` is "to" or "from". Without an ID there is no `op`.
-inline std::string hop_fields(std::string_view event, const Origin& origin, std::string_view side,
-                              NodeId peer) {
+/// Names a command by its ID as `op`. A command without an ID has only its `key`.
+inline void add_operation(LogFields& fields, const Command& command) {
   Bytes op;
-  append_origin(op, origin);
-  LogFields fields;
-  fields.add("event", event);
+  append_origin(op, command.origin);
   if (!op.empty()) {
     fields.add("op", op);
+  } else if (!command.key.empty()) {
+    fields.add("key", command.key);
   }
-  fields.add(side, peer.value);
+}
+
+/// For a request that is not executed, because its ID has a result.
+inline std::string repetition_fields(const Origin& origin) {
+  LogFields fields;
+  add_operation(fields.add("event", "repetition"), Command{.origin = origin});
   return std::move(fields).text();
+}
+
+/// "event=forwarded op=c.7 to=3". `side` is "to" or "from".
+inline std::string hop_fields(std::string_view event, const Command& command, std::string_view side,
+                              NodeId peer) {
+  LogFields fields;
+  add_operation(fields.add("event", event), command);
+  return std::move(fields.add(side, peer.value)).text();
+}
+
+/// Its form in release 0.4.0.
+inline std::string hop_fields(std::string_view event, const Origin& origin, std::string_view side,
+                              NodeId peer) {
+  return hop_fields(event, Command{.origin = origin}, side, peer);
 }
 
 }  // namespace kv::wire

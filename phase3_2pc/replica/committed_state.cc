@@ -67,6 +67,7 @@ CommittedState::Plan CommittedState::plan(const Command& command) {
     return plan;
   }
   if (!command.origin.client.empty() && outcomes_.refuses(command, plan.reply)) {
+    plan.is_repetition = plan.reply.status < Status::bad_request;
     return plan;
   }
   if (!store_.enter_epoch(command.stamp)) {

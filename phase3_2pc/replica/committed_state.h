@@ -46,6 +46,7 @@ class CommittedState {
     std::vector<Part> parts;
     Status outcome = Status::ok;
     Stamped stamped;
+    bool is_repetition = false;  // its ID has a result, so it is not executed
   };
   Plan plan(const Command& command);
 

@@ -5,8 +5,16 @@ namespace kv::two_phase {
 void note_begin(Effects& out, Level wanted, const Transaction& transaction, Duration waited) {
   note(out, wanted, level_of_wait(waited), coordinator_role, "begin", [&](wire::LogFields& fields) {
     add_names(fields, transaction);
+    if (transaction.origin.client.empty() && transaction.parts.size() == 1) {
+      fields.add("key", transaction.parts.front().key);
+    }
     add_wait(fields, waited);
   });
+}
+
+void note_repetition(Effects& out, Level wanted, const Origin& origin) {
+  note(out, wanted, Level::debug, coordinator_role, "repetition",
+       [&](wire::LogFields& fields) { add_op(fields, origin); });
 }
 
 void note_vote(Effects& out, Level wanted, const Transaction& transaction, NodeId from, bool yes,

@@ -56,6 +56,8 @@ inline void add_wait(wire::LogFields& fields, Duration took) {
 
 /// `waited` is the time since the update arrived.
 void note_begin(Effects& out, Level wanted, const Transaction& transaction, Duration waited);
+/// No transaction begins, because the ID is known.
+void note_repetition(Effects& out, Level wanted, const Origin& origin);
 /// Logs a vote that has arrived. For the last vote, `took` is the time since the first Prepare.
 void note_vote(Effects& out, Level wanted, const Transaction& transaction, NodeId from, bool yes,
                Duration took);

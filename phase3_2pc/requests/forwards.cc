@@ -47,7 +47,7 @@ void Forwards::forward(Instant now, RequestId id, const Command& command, NodeId
     send_copy(now, waiting);
   }
   if (options_.note_level <= Level::debug) {
-    out.notes.push_back({Level::debug, wire::hop_fields("forwarded", command.origin, "to", to)});
+    out.notes.push_back({Level::debug, wire::hop_fields("forwarded", command, "to", to)});
   }
   dues_.push_back({now + options_.forward_again_after, id});
 }
@@ -75,8 +75,7 @@ void Forwards::on_reply(Instant now, NodeId from, const ForwardReply& reply, Eff
   }
   if (options_.note_level <= Level::debug) {
     out.notes.push_back(
-        {Level::debug,
-         wire::hop_fields("forward_reply", waiting.forward.command.origin, "from", from)});
+        {Level::debug, wire::hop_fields("forward_reply", waiting.forward.command, "from", from)});
   }
   if (!reply.taken && has_copy(waiting.promised, reply.number)) {
     return;  // a later boot ignored a repeated message; an earlier one accepted it

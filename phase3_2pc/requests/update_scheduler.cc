@@ -131,6 +131,9 @@ void UpdateScheduler::begin_round(Instant now, Effects& out) {
 /// The update has its locks here, so its result is decided now.
 void UpdateScheduler::begin(Instant now, PendingUpdate& update, Effects& out) {
   CommittedState::Plan plan = participant_.plan(update.command);
+  if (plan.is_repetition) {
+    note_repetition(out, options_.note_level, update.command.origin);
+  }
   if (auto reply = reply_without_transaction(now, update, plan)) {
     participant_.release(now, update.ticket, out);
     return pending_.answer(now, update, std::move(*reply), out);

@@ -8,6 +8,7 @@
 #include "common/core/varint.h"
 #include "common/kv/groups/command_group.h"
 #include "common/kv/program.h"
+#include "common/kv/scan.h"
 #include "common/kv/session_expiry.h"
 #include "common/kv/sessions.h"
 #include "common/wire/dialects/line.h"
@@ -62,6 +63,10 @@ void ClientFrontend::request(Instant now, RequestId id, const Command& command,
     return output.answer(id, refusal(Status::unavailable, "too many commands wait for a leader"));
   }
   check_at_ = std::min(check_at_, now + options_.resend_after);
+  if (may_read_alone(now, command)) {
+    answered_.push_back({.reads = {{id, command}}, .since = now, .number = ++last_read_ask_});
+    return pass_reads_to_learner(output);
+  }
   if (!changes_something(command.verb)) {
     if (reads_.reads.empty()) {
       reads_.since = now;
@@ -72,6 +77,16 @@ void ClientFrontend::request(Instant now, RequestId id, const Command& command,
   if (!waits_already(id, command)) {
     gather(now, id, command);
   }
+}
+
+/// Without a leader a read costs a ballot, so idle proposers would compete for their sweeps. A
+/// sweep needs a ballot only if no proposer is heard, and an open slot or a watcher waits for one.
+bool ClientFrontend::may_read_alone(Instant now, const Command& command) const {
+  if (options_.leadership != Leadership::none || command.verb != Verb::scan || !ready() ||
+      scan_of(command).value_or(Scan{}).which != Scan::Which::due) {
+    return false;
+  }
+  return has_leader(now) || (!has_open_slot_ && command.key != watched_sweep_key);
 }
 
 /// If a client retries an operation that is still waiting here, both requests wait for the same
@@ -215,7 +230,7 @@ void ClientFrontend::note_reads(const char* event, const char* side, RoleOutput&
   for (const auto& read : asked_->reads) {
     for_each_command(read.command, [&](const Command& each) {
       if (wire::is_clients_read(each)) {
-        output.note(Level::debug, wire::hop_fields(event, each.origin, side, {leader_.node}));
+        output.note(Level::debug, wire::hop_fields(event, each, side, {leader_.node}));
       }
     });
   }
@@ -426,6 +441,7 @@ void ClientFrontend::on_read_done(const ReadDone& done, RoleOutput& output) {
   if (found == answered_.end() || found->reads.size() != done.replies.size()) {
     return;  // these reads were answered in an earlier boot, or given up
   }
+  has_open_slot_ = done.has_open_slot;
   for (std::size_t i = 0; i < done.replies.size(); ++i) {
     if (!asks_for_view(found->reads[i].command)) {
       output.answer(found->reads[i].request, done.replies[i]);

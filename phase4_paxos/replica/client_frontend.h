@@ -130,6 +130,7 @@ class ClientFrontend {
   bool must_fill_gap() const { return has_gap_ && first_ != resent_first_; }
   bool can_ask() const { return ready() && !reads_.reads.empty() && !asked_; }
   bool ready() const { return booted_ && may_vote_ && leader_.node != 0; }
+  bool may_read_alone(Instant now, const Command& command) const;
   void forward_batches(Instant now, RoleOutput& output);
   void ask(Instant now, RoleOutput& output);
   void note_reads(const char* event, const char* side, RoleOutput& output) const;
@@ -154,6 +155,7 @@ class ClientFrontend {
   Instant now_{};
   Ballot leader_;
   Instant heard_at_{};
+  bool has_open_slot_ = false;  // at the learner, when it last answered a read
   bool leader_is_new_ = false;
   wire::LinkMonitor links_;
 

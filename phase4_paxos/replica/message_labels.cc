@@ -7,6 +7,7 @@
 #include "common/wire/logfmt.h"
 #include "phase4_paxos/messages.h"
 #include "phase4_paxos/replica/command_batch.h"
+#include "phase4_paxos/replica/operation_notes.h"
 #include "phase4_paxos/replica/paxos_replica.h"
 
 namespace kv::paxos {
@@ -88,6 +89,7 @@ std::string PaxosReplica::log_fields_of(ByteView message) const {
              accepted && !accepted->slots.empty()) {
     fields.add("first", accepted->slots.front().first.value);
     fields.add("last", accepted->slots.back().last.value).add("ballot", to_text(accepted->ballot));
+    add_slots(fields, *accepted);
   } else if (const auto heartbeat = unpack<Heartbeat>(message)) {
     fields.add("ballot", to_text(heartbeat->ballot)).add("chosen", heartbeat->chosen.value);
     fields.add("round", heartbeat->round);

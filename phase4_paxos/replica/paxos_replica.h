@@ -194,6 +194,7 @@ class PaxosReplica : public Replica, public Roles, public Members {
   std::unique_ptr<Acceptor> acceptor_;
   std::shared_ptr<Learner> learner_;
   std::array<bool, parts.size()> runs_elsewhere_{};  // by Part: taken
+  Parts killed_{};                                   // the proposer or acceptor, until start_role()
   ClientFrontend frontend_;
   MemberRequests member_requests_;
   Configurations configurations_;   // as last reported by the learner …

@@ -138,11 +138,17 @@ bool PaxosReplica::halt_if_too_new() {
   return disk_.identity().has_too_new_data();
 }
 
-/// Starts the proposer and the acceptor. The disk is a known member's, or has never voted.
+/// Starts the proposer and the acceptor, unless they wait for start_role(). The disk is a known
+/// member's, or has never voted.
 void PaxosReplica::begin_voting(Instant now, Voted voted) {
   voting_incarnation_ = disk_.incarnation();
   frontend_.on_may_vote();
-  start_proposer(now, frontend_boot_);
+  if (!killed_.proposer) {
+    start_proposer(now, frontend_boot_);
+  }
+  if (killed_.acceptor) {
+    return;
+  }
   if (durable() || voted == Voted::never) {  // then there is nothing to remember
     install_acceptor(waiting_acceptor_ ? std::move(waiting_acceptor_) : new_acceptor());
   } else {
@@ -234,6 +240,7 @@ void PaxosReplica::kill_role(std::string_view role) {
   if (is_or_all(role, "proposer")) {
     end(Part::proposer);
     proposer_.reset();
+    killed_.proposer = true;
     waiting_boot_ = 0;
   }
   // Without stable storage, the learner has what the acceptor no longer reports. If the learner
@@ -242,6 +249,7 @@ void PaxosReplica::kill_role(std::string_view role) {
   if (is_or_all(role, "acceptor") || both) {
     end(Part::acceptor);
     acceptor_.reset();
+    killed_.acceptor = true;
     waiting_acceptor_.reset();
     recovering_.acceptor.reset();
   }
@@ -295,6 +303,8 @@ void PaxosReplica::start_role(std::string_view role, Instant now, Effects& out) 
   now_ = now;
   output_.begin(out);
   const Parts starting = roles_to_start(role);
+  killed_.proposer = killed_.proposer && !starting.proposer;
+  killed_.acceptor = killed_.acceptor && !starting.acceptor;
   for (const Part part : parts) {
     if (starting.has(part)) {
       end(part);

@@ -92,7 +92,7 @@ void Learner::on_read_now(const ReadNow& reads, RoleOutput& output) {
   if (applied() < reads.slot || diverged()) {
     return;  // the request was for an earlier boot; the frontend will ask this one again
   }
-  ReadDone done{.number = reads.number, .replies = {}};
+  ReadDone done{.number = reads.number, .replies = {}, .has_open_slot = log_.end() > applied() + 1};
   auto viewer = reads.viewers.begin();
   for (const Command& command : reads.commands) {
     state_.machine->read(command, done.replies.emplace_back());
@@ -157,7 +157,7 @@ void Learner::execute_batch(Slot slot, ByteView batch, RoleOutput* output) {
   while (read_command(commands, entry_.command)) {
     state_.machine->apply(entry_, reply_, replied != nullptr || notes ? SIZE_MAX : 0);
     if (notes) {
-      note_applied(entry_.command, reply_, slot, *output);
+      note_applied(entry_.command, reply_, slot, machine(), *output);
     }
     if (replied != nullptr) {
       replied->replies.push_back(reply_);

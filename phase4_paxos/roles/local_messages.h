@@ -195,10 +195,14 @@ struct ReadDone {
   static constexpr Kind kind = Kind::read_done;
   std::uint64_t number = 0;
   std::vector<Reply> replies;
+  bool has_open_slot = false;  // the learner has a proposal that it could not apply yet
 
   static void fields(auto& self, auto& visit) {
     visit("number", self.number);
     visit("replies", self.replies);
+    if (!ends_here(self, !self.has_open_slot)) {
+      visit("has_open_slot", self.has_open_slot);
+    }
   }
 };
 

@@ -133,6 +133,9 @@ void Proposer::begin_ballot(Instant now, RoleOutput& output) {
 
 void Proposer::announce_leadership(RoleOutput& output) const {
   note_stage("leader", "", output);
+  for (const auto& [slot, proposal] : adopted_) {
+    note_adopted(proposal, ballot_, output);
+  }
   const auto is_long = [](const auto& each) {
     return each.second.value.size() >= wire::long_message_bytes;
   };

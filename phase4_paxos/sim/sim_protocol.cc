@@ -53,6 +53,12 @@ class PaxosSimulation final : public sim::OperatedProtocol {
     PaxosReplica::write_first_snapshot(state, on_piece);
   }
 
+  std::string choices() const override {
+    return std::string{options_.acceptor == AcceptorMemory::durable ? "acceptor durable"
+                                                                    : "acceptor diskless"} +
+           (options_.leadership == Leadership::none ? ", leader none" : ", leader one");
+  }
+
   void note_at_least(Level level) override {
     options_.note_level = std::min(options_.note_level, level);
   }

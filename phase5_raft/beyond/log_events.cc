@@ -15,11 +15,43 @@ void Raft::note_candidate(Effects& out) const {
        event("candidate").add("last", log_.last().value).add("last_term", log_.last_term().value));
 }
 
+/// The reasons are in the order of may_vote_for(). A pre-vote needs a later term and a good log.
 void Raft::note_vote(NodeId candidate, const RequestVote& request, bool granted,
                      Effects& out) const {
+  if (!noting(Level::debug) || (request.pre && granted)) {
+    return;
+  }
+  wire::LogFields fields;
+  fields.add("event", granted ? "vote" : request.pre ? "pre_vote_refused" : "vote_refused");
+  fields.add("term", request.term.value).add("for", candidate.value);
+  if (!granted) {
+    const bool has_voted = voted_for_.value != 0 && voted_for_ != candidate;
+    const char* const why = request.term < term_ + (request.pre ? 1 : 0) ? "old_term"
+                            : !request.pre && has_voted                  ? "has_voted"
+                            : !request.pre && leader_.value != 0         ? "has_leader"
+                                                                         : "old_log";
+    fields.add("own_term", term_.value).add("why", why);
+  }
+  note(out, Level::debug, std::move(fields));
+}
+
+void Raft::note_refusal(NodeId leader, const AppendEntries& append, Effects& out) const {
   if (noting(Level::debug)) {
-    auto fields = wire::LogFields{}.add("event", granted ? "vote" : "vote_refused");
-    note(out, Level::debug, fields.add("term", request.term.value).add("for", candidate.value));
+    note(out, Level::debug,
+         event("append_refused")
+             .add("for", leader.value)
+             .add("previous", append.previous.value)
+             .add("why", append.term < term_ ? "old_term" : "mismatch"));
+  }
+}
+
+void Raft::note_truncation(Index kept, Effects& out) const {
+  if (noting(Level::debug)) {
+    note(out, Level::debug,
+         event("truncate")
+             .add("from", leader_.value)
+             .add("first", kept.value + 1)
+             .add("last", log_.last().value));
   }
 }
 

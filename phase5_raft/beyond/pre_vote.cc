@@ -66,6 +66,7 @@ bool Raft::admit(Instant now, NodeId from, const RequestVote& request, Effects& 
     tuning_->on_pre_vote_withheld(now, request);
   }
   if (!ignored) {
+    note_vote(from, request, granted, out);
     const Vote vote{.term = granted ? request.term : term_, .granted = granted, .pre = true};
     out.send_after_sync(from, encode_reply(vote));
   }

@@ -55,7 +55,7 @@ void ForwardedWrites::note_hop(const char* event, const Write& write, const char
   }
   if (const auto command = wire::decode<Command>(write.command)) {
     for_each_command(*command, [&](const Command& each) {
-      out.notes.push_back({Level::debug, wire::hop_fields(event, each.origin, side, peer)});
+      out.notes.push_back({Level::debug, wire::hop_fields(event, each, side, peer)});
     });
   }
 }

@@ -5,6 +5,7 @@
 #include "common/core/check.h"
 #include "common/kv/groups/command_group.h"
 #include "common/wire/dialects/line.h"
+#include "common/wire/hop_fields.h"
 #include "common/wire/introduction.h"
 #include "common/wire/link_monitor.h"
 #include "phase5_raft/replica/log_command.h"
@@ -471,16 +472,19 @@ void RaftNode::compare(const Sample& said, Effects& out) {
                                          .text()});
 }
 
+/// Logs a line for each command of the entry.
 void RaftNode::note_op(const char* event, Index index, const Command& command, Effects& out) const {
+  const bool is_applied = index == applied_;
+  std::size_t number = 0;
   for_each_command(command, [&](const Command& each) {
-    Bytes op;
-    wire::append_origin(op, each.origin);
     LogFields fields;
-    fields.add("event", event);
-    if (!op.empty()) {
-      fields.add("op", op);
-    }
+    wire::add_operation(fields.add("event", event), each);
     fields.add("index", index.value).add("term", raft_.term().value);
+    if (const char* const why = is_applied ? machine_->why_skipped(number++) : nullptr) {
+      fields.add("skipped", why);
+    } else if (!is_applied && is_group(command.verb)) {
+      fields.add("commands", commands_in(command));
+    }
     out.notes.push_back({Level::debug, std::move(fields).text()});
   });
 }

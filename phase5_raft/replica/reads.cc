@@ -93,7 +93,7 @@ void Reads::note_hop(const char* event, const Batch& batch, const char* side, No
   for (const Read& read : batch.reads) {
     for_each_command(read.command, [&](const Command& each) {
       if (wire::is_clients_read(each)) {
-        out.notes.push_back({Level::debug, wire::hop_fields(event, each.origin, side, peer)});
+        out.notes.push_back({Level::debug, wire::hop_fields(event, each, side, peer)});
       }
     });
   }

@@ -11,6 +11,7 @@ from harness.programs import ROOT
 from harness.waiting import TIMEOUT_S, eventually
 
 PAUSE_S = 0.25  # without operations; it ends a burst
+IDLE_S = 2  # several times as long as the pause between two sweeps for expired items
 CALM_S = 180  # a busy machine has a calm moment within this time
 
 
@@ -213,11 +214,31 @@ def test_an_election_shows_its_messages(box, phase, asks, answers):
     run.steps.shows(rf"(?s)leader A is down.*(proposer|candidate) [B-E] → .*: {asks}\n.* [B-E] becomes the leader")
 
 
+def test_without_a_leader_idle_proposers_start_no_ballot_but_erase_what_expires(box):
+    run = Run(box, 4, "--leader", "none")
+    node = run.nodes[1]
+    run.type(1, "PUT colour blue")
+
+    def ballots():
+        return sum(" event=prepare " in line for line in run.server_lines())
+
+    def rests():
+        before, until = ballots(), time.monotonic() + IDLE_S
+        eventually(lambda: time.monotonic() > until)  # a pause shows no event
+        return ballots() == before
+
+    eventually(rests, what="a time without ballots")
+    items = node.metrics()["store_items"]
+    assert node.call("SET", "short", "lived", "PX", 1500)
+    eventually(lambda: node.metrics()["store_items"] > items, what="the item is stored")
+    eventually(lambda: node.metrics()["store_items"] == items, what="the item is erased")
+
+
 def test_text_of_a_client_stays_text(box):
     run = Run(box, 1)
     box.run(box.program("tcp_client"), run.nodes[1].addresses["tcp"], "--no-demo",
             input="PUT k \x1b[2J" + "é" * 100 + "\n")
-    assert "\\u001b[2Jé" in run.block("PUT k")
+    assert "\\x1b[2Jé" in run.block("PUT k")
     assert "\x1b" not in run.terminal.text + run.steps.text
 
 

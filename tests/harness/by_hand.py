@@ -7,7 +7,7 @@ from harness.logs import Log
 from harness.waiting import eventually
 
 FOLDERS = {1: "phase1_sockets", 2: "phase2_rpc", 3: "phase3_2pc", 4: "phase4_paxos", 5: "phase5_raft"}
-NO_FAILURES = ("--fail", "acceptor=1000h:1ms")
+NO_FAILURES = ("--fail", "none")
 
 
 class Run:

@@ -8,6 +8,7 @@
 
 #include "tools/cluster/control/control_server.h"
 #include "tools/cluster/own_folder.h"
+#include "tools/logs/steps/wrapping.h"
 
 namespace kv::cluster {
 namespace {
@@ -86,8 +87,12 @@ bool has_makefile() {
   return std::filesystem::exists("Makefile", unreadable);
 }
 
+/// In a narrow terminal, the purpose gets a line of its own.
 std::string command_line(const std::string& command, std::string_view purpose) {
-  return fmt::format("  {:<40} # {}\n", command, purpose);
+  const std::string line = fmt::format("  {:<40} # {}", command, purpose);
+  const std::size_t columns = logs::terminal_columns();
+  return columns == 0 || line.size() <= columns ? line + "\n"
+                                                : fmt::format("  # {}\n  {}\n", purpose, command);
 }
 
 std::string what_runs(const Plan& plan, const FolderState& folder) {
@@ -163,7 +168,7 @@ std::string what_to_type_next(const Plan& plan, const FolderState& folder) {
   };
   const std::string ctl = as_typed("quintet") + " ctl ";
   const std::string victim = has_peers(plan.phase) && plan.replicas > 1 ? "2" : "1";
-  std::string text = what_runs(plan, folder) + "In another terminal, type:\n\n";
+  std::string text = logs::fitted(what_runs(plan, folder)) + "In another terminal, type:\n\n";
   constexpr std::string_view first_purpose = "a few operations, then a prompt";
   const bool teaches_rpc = plan.phase == host::Phase::rpc;
   if (teaches_rpc) {
@@ -186,12 +191,13 @@ std::string what_to_type_next(const Plan& plan, const FolderState& folder) {
   }
   text += command_line(has_makefile() ? "make compare" : as_typed("quintet") + " compare logs",
                        "a row for each phase that you ran");
-  text += "\n";
+  std::string hints = "\n";
   if (has_peers(plan.phase) && plan.replicas > 1) {
-    text += "ctl also cuts the network with `partition`, and mends it with `heal`.\n";
+    hints += "ctl also cuts the network with `partition`, and mends it with `heal`.\n";
   }
-  text += "The steps of your operations are kept in " + plan.dir + "/steps.txt.\n";
-  return text + "Ctrl-C stops it. Until then, you see here what happens to it.\n";
+  hints += "The steps of your operations are kept in " + plan.dir + "/steps.txt.\n";
+  return text +
+         logs::fitted(hints + "Ctrl-C stops it. Until then, you see here what happens to it.\n");
 }
 
 }  // namespace kv::cluster

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "common/host/clock.h"
+#include "tools/logs/steps/wrapping.h"
 
 namespace kv::cluster {
 namespace {
@@ -126,7 +127,8 @@ void Narrator::run() {
     }
   }
   if (size_or_zero(steps_path_) > 0) {
-    print_if_there_is_room("\nThe run has ended. Its steps are in " + steps_path_ + ".\n");
+    print_if_there_is_room(
+        logs::fitted("\nThe run has ended. Its steps are in " + steps_path_ + ".\n"));
   }
 }
 
@@ -154,16 +156,16 @@ void Narrator::tell_warnings(logs::Micros until) {
     const Warning& warning = warnings_.front();
     std::string sentence = reader_.faults().tell_warning(warning.node.value, warning.line);
     if (!sentence.empty()) {
-      tell({.kind = logs::Scene::Kind::notice, .at = warning.at, .title = std::move(sentence)});
+      tell({.kind = logs::Scene::Kind::warning, .at = warning.at, .title = std::move(sentence)});
     }
   }
 }
 
 /// An empty line stands around each scene with rows.
 void Narrator::tell(const logs::Scene& scene) {
-  const bool has_rows = !scene.rows.empty();
+  const bool has_rows = scene.has_rows();
   const bool needs_gap = std::exchange(last_had_rows_, has_rows) || has_rows;
-  print_if_there_is_room((needs_gap ? "\n" : "") + terminal_text(scene));
+  print_if_there_is_room((needs_gap ? "\n" : "") + terminal_text(scene, logs::terminal_columns()));
 }
 
 void Narrator::keep(const std::string& text) {
@@ -171,7 +173,7 @@ void Narrator::keep(const std::string& text) {
       ::write(steps_.number(), text.data(), text.size()) == std::ssize(text)) {
     return;
   }
-  tell({.kind = logs::Scene::Kind::notice,
+  tell({.kind = logs::Scene::Kind::warning,
         .at = wall_micros(),
         .title = std::exchange(steps_path_, {}) + " cannot be written, so it ends here"});
 }

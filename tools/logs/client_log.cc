@@ -36,9 +36,9 @@ void widen_to_clock_grain(sim::Operation& operation) {
   }
 }
 
-ClientLog::Heard ClientLog::line(Micros at, std::string_view client, std::string_view event,
+ClientLog::Heard ClientLog::line(Micros at, std::string_view client, Event event,
                                  std::string_view fields, std::size_t source) {
-  if (event == "request") {
+  if (event == Event::request) {
     return request(at, client, fields, source);
   }
   if (ends_an_operation(event)) {

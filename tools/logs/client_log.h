@@ -12,6 +12,7 @@
 #include "common/sim/checker/history.h"
 #include "tools/logs/compare_stats.h"
 #include "tools/logs/log_lines.h"
+#include "tools/logs/model/event.h"
 
 namespace kv::logs {
 
@@ -30,11 +31,6 @@ inline constexpr std::chrono::microseconds clock_grain{2};
 /// so the operation must count as slightly longer than it was.
 void widen_to_clock_grain(sim::Operation& operation);
 
-/// Whether a client's line with this event has the result of an operation.
-inline bool ends_an_operation(std::string_view event) {
-  return event == "answer" || event == "timeout" || event == "lost" || event == "not_sent";
-}
-
 /// Matches the two lines of each operation in any order, since logs get rotated, merged and sorted.
 /// Memory grows with the unmatched lines, up to alone_max. In the long run, a line allocates
 /// nothing.
@@ -51,7 +47,7 @@ class ClientLog {
   /// Processes a line of `client` with `event`; `fields` is the rest of the line. After an_end,
   /// ended(), ended_op() and latency_ns() describe the operation until the next call.
   /// not_understood: something is missing, as in a truncated line.
-  Heard line(Micros at, std::string_view client, std::string_view event, std::string_view fields,
+  Heard line(Micros at, std::string_view client, Event event, std::string_view fields,
              std::size_t source = 0);
 
   /// Instead of line(), for the request `op` that went to another run: it is not missing.

@@ -3,6 +3,7 @@
 // Lines may end with LF, CR LF or CR, and the text may be UTF-8 or UTF-16.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -78,6 +79,13 @@ inline bool next_field(std::string_view& fields, Field& field);
 std::string unquoted(std::string_view value);
 
 std::optional<std::uint64_t> number_of(std::string_view value);
+
+/// Removes the first item from a list such as "1,2,3", with its separator, and returns the item.
+inline std::string_view take_item(std::string_view& list, char separator) {
+  const std::string_view item = list.substr(0, list.find(separator));
+  list.remove_prefix(std::min(item.size() + 1, list.size()));
+  return item;
+}
 
 /// The decoded value of `name` in `fields`. It is empty if there is no such field.
 std::string text_in(std::string_view fields, std::string_view name);

@@ -11,6 +11,8 @@ using Micros = std::int64_t;
 struct Interval {
   Micros begin = 0;
   Micros end = 0;
+
+  bool has(Micros at) const { return at >= begin && at <= end; }
   bool operator==(const Interval&) const = default;
 };
 

@@ -7,20 +7,19 @@
 
 namespace kv::logs {
 
-void SkippedLines::line(Micros at, std::uint32_t node, std::string_view event,
-                        std::string_view fields) {
+void SkippedLines::line(Micros at, std::uint32_t node, Event event, std::string_view fields) {
   const auto lacks = [fields] {
     return find_field(fields, "of") == "debug" ? Lacks::steps : Lacks::requests;
   };
-  if (event == "skips_lines") {
+  if (event == Event::skips_lines) {
     skips_since_.try_emplace({lacks(), node}, at);
-  } else if (event == "skipped_lines") {
+  } else if (event == Event::skipped_lines) {
     skips_since_.try_emplace({lacks(), node}, started_[node]);  // its begin may be in a lost file
     end(lacks(), node, at);
-  } else if (event == "dropped_lines") {  // it does not tell since when
+  } else if (event == Event::dropped_lines) {  // it does not tell since when
     add(Lacks::requests, {started_[node], at});
     add(Lacks::steps, {started_[node], at});
-  } else if (event == "started" || event == "listening") {  // phase 1 logs no start
+  } else if (event == Event::started || event == Event::listening) {  // phase 1 logs no start
     end(Lacks::requests, node, at);
     end(Lacks::steps, node, at);
     started_[node] = at;

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "tools/logs/log_time.h"
+#include "tools/logs/model/event.h"
 
 namespace kv::logs {
 
@@ -19,7 +20,7 @@ class SkippedLines {
 
   /// Takes the lines of each server in their order. Other events than the notices and `started`
   /// change nothing.
-  void line(Micros at, std::uint32_t node, std::string_view event, std::string_view fields);
+  void line(Micros at, std::uint32_t node, Event event, std::string_view fields);
 
   /// When some server lacks requests and answers. Sorted; the last may end at INT64_MAX.
   std::vector<Interval> without_requests() const { return times_of(Lacks::requests); }

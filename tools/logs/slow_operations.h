@@ -1,5 +1,4 @@
-// Finds the interesting operations of a run: the slowest, and those without a known result. Also
-// finds what happened to the cluster meanwhile.
+// Finds the interesting operations of a run: the slowest, and those without a known result.
 #pragma once
 
 #include <cstdint>
@@ -10,30 +9,9 @@
 #include <vector>
 
 #include "tools/logs/compare_stats.h"
+#include "tools/logs/model/troubles.h"
 
 namespace kv::logs {
-
-/// Something that happened to a replica or link, or that a replica did about it.
-struct Mark {
-  enum class Kind : std::uint8_t {
-    fault_begins,
-    fault_ends,
-    down,
-    up,
-    healed,
-    leader,
-    campaign,  // an election, or a ballot, begins
-    role_died,
-    role_born
-  };
-  Micros at = 0;
-  Kind kind = Kind::fault_begins;
-  std::uint32_t node = 0;  // 0: all, or none
-  std::string what;        // text for people; in a role's event, the role's name
-};
-
-/// The text of a mark `healed` that ends every trouble, not only those of links.
-inline constexpr std::string_view cluster_stopped_text = "the cluster has stopped";
 
 /// Two-phase commit: `node` does not know how the last write of this key ended.
 struct KeyInDoubt {
@@ -104,16 +82,5 @@ class SlowOperations {
 
 /// The command that shows the operation's path through the replicas: quintet trace DIR --op=ID.
 std::string trace_command_for(std::string_view folder, std::string_view op);
-
-/// A time in which a replica is down, or a fault affects links.
-struct Trouble {
-  Interval when;
-  std::uint32_t node = 0;  // 0: links
-  std::string what;
-};
-/// Nothing lasts beyond `end`.
-std::vector<Trouble> troubles_of(const std::vector<Mark>& marks, Micros end);
-/// When a role of a running replica was dead. `what` is the role's name.
-std::vector<Trouble> dead_roles_of(const std::vector<Mark>& marks, Micros end);
 
 }  // namespace kv::logs

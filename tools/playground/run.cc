@@ -208,9 +208,10 @@ JsonObject Run::begin(Instant at, const char* what) {
   return event;
 }
 
-void Run::line(Instant at, NodeId node, Level, std::string_view fields) {
-  if (fields.starts_with("event=send") || fields.starts_with("event=receive")) {
-    return;  // departs() reports more
+void Run::line(Instant at, NodeId node, Level level, std::string_view fields) {
+  if (fields.starts_with("event=send") || fields.starts_with("event=receive") ||
+      fields.starts_with("event=sync") || (node.value == 0 && level == Level::debug)) {
+    return;  // departs(), writes(), cuts() and asks() report more
   }
   begin(at, "line")("node", node.value)("text", fields).end();
 }

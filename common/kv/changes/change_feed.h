@@ -75,6 +75,10 @@ class ChangeFeed {
   void suspend(const std::string& why);
   /// Whether it has had a reader since the last call.
   bool take_interest();
+  bool has_readers() {
+    const MutexLock lock{mutex_};
+    return !readers_.empty();
+  }
   /// Of all backlogs.
   std::uint64_t backlog_bytes();
 

@@ -82,7 +82,8 @@ void Node::receive(const Envelope& envelope) {
       return world_.fail("the_frame_catches_every_flipped_bit", "a damaged frame was accepted");
     }
     ++world_.counts.flips_caught;
-    return;
+    return world_.trace(self_, Level::debug,
+                        "event=malformed bytes=" + std::to_string(envelope.frame.size()));
   }
   check(whole && stream.empty() && frame.to == self_);
   const auto link_carries = [&] {
@@ -361,6 +362,7 @@ void Node::note_event(Level level, std::string_view event, std::string_view key,
 
 void Node::see_message(const host::PeerMessage& message) {
   if (world_.noting() && !process_->struck && message.msg != link_signal_msg) {
+    world_.notes().arrives(world_.now(), self_, message.msg);
     world_.trace(
         self_, Level::debug,
         host::receive_line(process_->replica.get(), message.msg, message.from, message.bytes));
@@ -383,6 +385,9 @@ void Node::trace_request(RequestId id, const Command& command) {
   if (world_.noting() && !process_->struck) {
     std::string& op = process_->ops[id.value];
     wire::append_origin(op, command.origin);
+    if (const auto name = world_.request_names.extract(id.value)) {
+      op = name.mapped();
+    }
     world_.trace(self_, Level::info,
                  wire::LogFields{}
                      .add("event", "request")
@@ -403,8 +408,12 @@ void Node::see_effects(const Effects& effects) {
   if (!effects.records.empty()) {
     dies_at(CrashPoint::before_write);
   }
+  std::uint64_t number = process_->journal->next_record();
   for (const Bytes& record : effects.records) {
     ledger_.see_appended(record);
+    if (world_.noting()) {
+      world_.notes().records(world_.now(), self_, number++, record);
+    }
   }
   for (const Answer& answer : effects.answers) {
     if (process_->unanswered.erase(answer.request.value) == 0) {

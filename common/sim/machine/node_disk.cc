@@ -135,6 +135,10 @@ void Node::sync_records() {
     ++world_.counts.syncs;
     world_.counts.records += journal.durable_records() - before;
     note_writes();
+    if (world_.noting()) {
+      world_.trace(self_, Level::debug,
+                   "event=sync records=" + std::to_string(journal.durable_records() - before));
+    }
     dies_at(CrashPoint::after_sync);
   }
   process.core->release_durable();

@@ -68,6 +68,18 @@ void Triggers::departs(const Departure& departure) {
   }
 }
 
+void Triggers::arrives(Instant at, NodeId node, std::uint64_t msg) {
+  if (next_ != nullptr) {
+    next_->arrives(at, node, msg);
+  }
+}
+
+void Triggers::records(Instant at, NodeId node, std::uint64_t number, ByteView record) {
+  if (next_ != nullptr) {
+    next_->records(at, node, number, record);
+  }
+}
+
 void Triggers::writes(Instant at, NodeId node, std::uint64_t written, std::uint64_t synced) {
   if (next_ != nullptr) {
     next_->writes(at, node, written, synced);

@@ -30,6 +30,8 @@ class Triggers final : public NoteSink {
 
   void line(Instant at, NodeId node, Level level, std::string_view fields) override;
   void departs(const Departure& departure) override;
+  void arrives(Instant at, NodeId node, std::uint64_t msg) override;
+  void records(Instant at, NodeId node, std::uint64_t number, ByteView record) override;
   void writes(Instant at, NodeId node, std::uint64_t written, std::uint64_t synced) override;
   void strikes(Instant at, std::uint32_t fault, NodeId node, bool begins) override;
   void cuts(Instant at, std::uint32_t fault, Link link, bool begins) override;

@@ -1,5 +1,5 @@
 // The table of events against the servers: their sources, and what they log in the simulator.
-#include "tools/logs/trace/event_table.h"
+#include "tools/logs/model/event_table.h"
 
 #include <stdlib.h>
 
@@ -23,6 +23,7 @@
 #include "tools/logs/log_files.h"
 #include "tools/logs/steps/scene_reader.h"
 #include "tools/logs/steps/scene_text.h"
+#include "tools/logs/steps/step_words.h"
 #include "tools/logs/trace/trace.h"
 #include "tools/logs/trace/trace_arrows.h"
 
@@ -182,19 +183,19 @@ bool check_plain_write(const std::vector<Step>& steps) {
 /// A write that succeeded shows a decision before its answer, and only nodes that exist.
 void check_scene(const Scene& scene) {
   const std::string text = terminal_text(scene);
-  for (const SceneRow& row : scene.rows) {
+  const std::vector<SceneRow> rows = rows_of(scene);
+  for (const SceneRow& row : rows) {
     BOOST_TEST((*row.from.rbegin() <= 3 && (row.to.empty() || *row.to.rbegin() <= 3)), text);
   }
-  if (scene.writes && scene.has_succeeded && scene.lead != 0) {
-    const auto decision = std::ranges::find_if(scene.rows, [](const SceneRow& row) {
+  if (scene.writes && scene.is_usual) {
+    const auto decision = std::ranges::find_if(rows, [](const SceneRow& row) {
       return row.to.empty() &&
              (row.name == "decide" || row.name == "chosen" || row.name == "commit");
     });
-    const auto answer = std::find_if(scene.rows.rbegin(), scene.rows.rend(),
+    const auto answer = std::find_if(rows.rbegin(), rows.rend(),
                                      [](const SceneRow& row) { return row.to.contains(0); });
     BOOST_TEST((decision < answer.base()), text);
   }
-  BOOST_TEST((!scene.writes || !scene.has_cost), "the simulator logs no syncs: " << text);
 }
 
 }  // namespace
@@ -222,7 +223,7 @@ BOOST_AUTO_TEST_CASE(every_event_in_the_sources_of_a_replica_is_declared) {
     BOOST_TEST(!events.empty(), folder);
     for (const std::string& event : events) {
       BOOST_TEST(declared_event(Author::server, phase, event) != nullptr,
-                 folder << " logs " << event << ": declare it in tools/logs/trace/event_table.cc");
+                 folder << " logs " << event << ": declare it in tools/logs/model/event_table.cc");
     }
   }
 }
@@ -238,7 +239,9 @@ BOOST_AUTO_TEST_CASE(in_simulated_runs_all_events_are_declared_and_each_write_sh
     std::size_t elections = 0;
     std::size_t asked_leader = 0;
     for (const auto& [op, verb] : run.verbs) {
-      const std::vector<Step> steps = traces->steps_of(op);
+      std::vector<Step> steps = traces->steps_of(op);
+      std::erase_if(steps,
+                    [](const Step& step) { return step.node == 0 && step.id == Event::request; });
       elections += count_of(Duty::leads, steps);
       asked_leader += std::ranges::count(steps, "read_grant", &Step::event) > 0 ? 1 : 0;
       if (verb == "put" && count_of(Duty::request, steps) == 1 &&

@@ -4,6 +4,8 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include "tools/logs/steps/link_words.h"
+
 namespace kv::logs {
 namespace {
 
@@ -27,20 +29,21 @@ class ToldCluster {
   std::string kill(int node) { return cluster(fmt::format("replica_ended on={} asked=yes", node)); }
 
   FaultWords words;
+  Micros now = 0;
 
  private:
   std::string log(const std::string& fields) {
     std::string facts;
-    for (const auto& [fact, advice] :
-         words.tell(step_of(++now_, fmt::format("phase={} {}", phase_, fields)))) {
-      BOOST_TEST(fact.size() + 2 + advice.size() <= FaultWords::columns_max, fact);
-      facts += fact + "; ";
+    const Step step = step_of(now += 1'000'000, fmt::format("phase={} {}", phase_, fields));
+    const std::vector<Change> changes = log_.see(step);
+    for (const Scene& scene : words.tell(step, changes, log_)) {
+      facts += scene.title + "; ";
     }
     return facts;
   }
 
   int phase_;
-  Micros now_ = 0;
+  RunLog log_;
 };
 
 constexpr const char* one_from_two_and_three = "fault=partition links=1>2,1>3,2>1,3>1";
@@ -87,13 +90,37 @@ BOOST_AUTO_TEST_CASE(a_dead_coordinator_stops_some_writes) {
 
 BOOST_AUTO_TEST_CASE(replicas_do_not_repeat_why_two_phase_commit_stops) {
   ToldCluster told{3, 3};
-  const std::string why = "two-phase commit needs all 3 replicas: start or resume replica 2";
-  BOOST_TEST(told.words.tell_warning(1, "phase3_server: " + why) == "node 1: " + why);
+  const std::string advice = R"(advice why="start replica 2" about=quorum missing=2)";
+  BOOST_TEST(told.server(1, advice) == "node 1: start replica 2; ");
   told.kill(2);
-  BOOST_TEST(told.words.tell_warning(1, "phase3_server: " + why) == "");
+  BOOST_TEST(told.server(1, advice) == "");
   told.cluster("replica_ready on=2");
-  BOOST_TEST(told.words.tell_warning(1, "s: enough replicas answer now") != "");
-  BOOST_TEST(told.words.tell_warning(3, "s: enough replicas answer now") == "");
+  BOOST_TEST(told.server(1, "advice why=enough about=quorum over=yes") == "node 1: enough; ");
+  BOOST_TEST(told.server(3, "advice why=enough about=quorum over=yes") == "");
+}
+
+BOOST_AUTO_TEST_CASE(standard_error_is_told_unless_the_log_has_the_same_advice) {
+  ToldCluster told{5, 3};
+  BOOST_TEST(told.server(1, R"(advice why="check --peers" about=replica)") == "");
+  BOOST_TEST(told.words.tell_warning(1, "phase5_server: check --peers") == "");
+  BOOST_TEST(told.words.tell_warning(1, "phase5_server: a\x1b[2J") == "node 1: a\\x1b[2J");
+}
+
+BOOST_AUTO_TEST_CASE(random_failures_are_summed_up_after_the_first_few) {
+  ToldCluster told{4, 5};
+  const auto fail = [&told] {
+    std::string said = told.server(2, "role_died role=acceptor by=chance");
+    return said + told.server(2, "role_born role=acceptor");
+  };
+  const std::string whole = "node 2: its acceptor failed; node 2: its acceptor restarted; ";
+  for (std::uint64_t i = 0; i < FaultWords::random_failures_max; ++i) {
+    BOOST_TEST(fail() == whole);
+  }
+  BOOST_TEST(fail().starts_with("roles keep failing at random"));
+  BOOST_TEST(fail() == "");
+  BOOST_TEST(told.server(3, "role_died role=acceptor") == "node 3: its acceptor failed; ");
+  told.now += FaultWords::summary_interval;
+  BOOST_TEST(told.server(1, "totals") == "meanwhile 2 acceptors failed; ");
 }
 
 BOOST_AUTO_TEST_CASE(the_role_of_phase_5_is_called_a_role) {
@@ -153,14 +180,10 @@ BOOST_AUTO_TEST_CASE(phase_1_loses_its_data_and_an_orderly_stop_is_no_fault) {
 
 BOOST_AUTO_TEST_CASE(during_a_cut_nobody_is_told_to_start_a_replica) {
   ToldCluster told{5, 3};
-  const std::string warning = "phase5_server: no majority: start or resume 1 of them";
-  BOOST_TEST(told.words.tell_warning(1, warning) ==
-             "node 1: no majority: start or resume 1 of them");
+  const std::string advice = R"(advice why="start 1 of them" about=quorum missing=2,3)";
+  BOOST_TEST(told.server(1, advice) == "node 1: start 1 of them; ");
   told.cluster(fmt::format("fault_begins {}", one_from_two_and_three));
-  BOOST_TEST(told.words.tell_warning(1, warning) == "node 1: no majority");
-  BOOST_TEST(told.words.tell_warning(
-                 1, "s: 2PC needs all: start or resume replica 3, unless the network is cut") ==
-             "node 1: 2PC needs all, and misses replica 3");
+  BOOST_TEST(told.server(1, advice) == "node 1: no majority, because it misses nodes 2 and 3; ");
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -5,6 +5,7 @@
 
 #include "common/host/clock.h"
 #include "common/sim/machine/network.h"
+#include "common/sim/scenario/fault_fields.h"
 #include "common/sim/scenario_text.h"
 #include "common/wire/logfmt.h"
 #include "tools/cluster/faults/fault_limits.h"
@@ -43,21 +44,7 @@ logs::NodeLinks numbers_of(const std::vector<Link>& links) {
 }  // namespace
 
 std::string describe(const Fault& fault) {
-  sim::Scenario scenario;
-  scenario.faults.push_back(fault);
-  const std::string text = sim::format_scenario(scenario);
-  const std::size_t begin = text.find("\nat ") + 1;
-  std::string line = text.substr(begin, text.find('\n', begin) - begin);
-  line.erase(0, line.find(' ', 3) + 1);  // removes "at T "
-  if (line.starts_with("for ")) {
-    line.erase(0, line.find(' ', 4) + 1);
-  }
-  for (const std::string_view usual : {" point=now", " disk=none", " healing=0s"}) {
-    if (const std::size_t at = line.find(usual); at != std::string::npos) {
-      line.erase(at, usual.size());
-    }
-  }
-  return line;
+  return sim::fault_text(fault);
 }
 
 struct FaultPlayer::Active {
@@ -411,10 +398,11 @@ void FaultPlayer::heal_one_by_one(const Active& active) {
   links_healing_ += active.links.size();
   for (const Link& link : active.links) {
     after(random_.between(Duration{}, active.fault.healing),
-          [this, link, how = active.how, heals = heals_] {
+          [this, link, fault = active.fault, how = active.how, heals = heals_] {
             if (heals == heals_) {  // otherwise the link was healed since, and perhaps cut again
               --links_healing_;
               cluster_.links()->heal(link, how);
+              cluster_.note(Level::info, sim::fault_fields("link_healed", fault, {}, {link}));
             }
           });
   }
@@ -543,28 +531,15 @@ bool FaultPlayer::can_repeat() const {
 }
 
 void FaultPlayer::note(const char* event, const Active& active, const std::string& why) {
-  wire::LogFields fields;
-  fields.add("event", event).add("fault", name_of(active.fault.kind));
-  if (active.node.value != 0) {
-    fields.add("on", active.node.value);
-  }
-  fields.add("what", describe(active.fault));
+  wire::LogFields more;
   if (active.fault.kind == FaultKind::crash && active.fault.point != sim::CrashPoint::now) {
-    fields.add("point_ignored", name_of(active.fault.point));
-  }
-  if (!active.links.empty()) {
-    fields.add("links", logs::links_field(numbers_of(active.links)));
-  }
-  if (active.fault.kind == FaultKind::kill) {
-    fields.add("role", active.fault.role);
-  }
-  if (active.fault.lasts) {
-    fields.add("lasts", sim::format_duration(*active.fault.lasts));
+    more.add("point_ignored", name_of(active.fault.point));
   }
   if (!why.empty()) {
-    fields.add("why", why);
+    more.add("why", why);
   }
-  cluster_.note(Level::warn, fields.text());
+  cluster_.note(Level::warn, sim::fault_fields(event, active.fault, active.node, active.links) +
+                                 (more.text().empty() ? "" : " " + more.text()));
 }
 
 void FaultPlayer::after(Duration delay, std::function<void()> task) {

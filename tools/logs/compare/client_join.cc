@@ -143,7 +143,7 @@ void ClientJoin::read_clients(const std::string& path, std::uint32_t folder) {
       const LineStart head = at ? start_of(line) : LineStart{};
       file.has_servers |= !head.event.empty() && head.client.empty();
       if (at && !head.client.empty()) {
-        client_line(*at, head.client, head.event, head.rest);
+        client_line(*at, head.client, event_named(head.event), head.rest);
       }
     }
   };
@@ -151,29 +151,29 @@ void ClientJoin::read_clients(const std::string& path, std::uint32_t folder) {
   static_cast<void>(read_lines(path, take, unused));  // the run that reads it reports a failure
 }
 
-void ClientJoin::client_line(Micros at, std::string_view name, std::string_view event,
+void ClientJoin::client_line(Micros at, std::string_view name, Event event,
                              std::string_view fields) {
   if (operations_.size() >= operations_max) {
     return;
   }
   const auto [named, is_new] =
       client_by_name_.try_emplace({files_.back().folder, std::string{name}});
-  if (is_new || event == "start") {
+  if (is_new || event == Event::start) {
     named->second = static_cast<std::uint32_t>(clients_.size());
     clients_.emplace_back();
   }
-  if (const std::string door = event == "start" ? text_in(fields, "server").substr(0, 4) : "";
+  if (const std::string door = event == Event::start ? text_in(fields, "server").substr(0, 4) : "";
       door == "tcp " || door == "udp " || door == "rpc ") {
     clients_[named->second].door = door.substr(0, 3);
   }
-  if (event == "start" || event == "connected") {
+  if (event == Event::start || event == Event::connected) {
     add_addresses(clients_[named->second].addresses,
-                  text_in(fields, event == "start" ? "server" : "to"));
-  } else if (event == "request" || ends_an_operation(event)) {
+                  text_in(fields, event == Event::start ? "server" : "to"));
+  } else if (event == Event::request || ends_an_operation(event)) {
     if (Operation* const operation = operation_of(text_in(fields, "op"), at, named->second)) {
-      operation->answered |= event == "answer";
+      operation->answered |= event == Event::answer;
     }
-    if (event == "request") {
+    if (event == Event::request) {
       keys_.insert(hash_of(text_in(fields, "key")));
     }
   }
@@ -217,8 +217,9 @@ void ClientJoin::read_servers(std::uint32_t folder) {
       }
       const std::uint32_t servers = servers_of(folder, head.phase);
       writer.first = head.node;
-      servers_[servers].lives.line(*at, writer, head.event, head.rest);
-      if (head.event == "request" && !operations_.empty()) {
+      const Event event = event_named(head.event);
+      servers_[servers].lives.line(*at, writer, event, head.rest);
+      if (event == Event::request && !operations_.empty()) {
         request_line(*at, servers, head.node, head.rest);
       }
     };

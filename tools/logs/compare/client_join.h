@@ -20,6 +20,7 @@
 #include <boost/unordered/unordered_flat_set.hpp>
 
 #include "tools/logs/compare/server_lives.h"
+#include "tools/logs/model/event.h"
 
 namespace kv::logs {
 
@@ -82,8 +83,7 @@ class ClientJoin {
     std::uint32_t store = 0;
   };
 
-  void client_line(Micros at, std::string_view name, std::string_view event,
-                   std::string_view fields);
+  void client_line(Micros at, std::string_view name, Event event, std::string_view fields);
   Operation* operation_of(std::string_view id, Micros at, std::uint32_t client);
   std::uint32_t servers_of(std::uint32_t folder, std::uint32_t phase);
   void request_line(Micros at, std::uint32_t servers, std::uint32_t node, std::string_view fields);

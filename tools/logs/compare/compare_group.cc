@@ -9,8 +9,10 @@
 #include <system_error>
 #include <utility>
 
+#include "common/core/utf8.h"
 #include "common/kv/names.h"
 #include "common/sim/checker/plain_history.h"
+#include "tools/logs/model/step.h"
 
 namespace kv::logs {
 namespace {
@@ -18,25 +20,25 @@ namespace {
 /// How much longer an operation may take by the log's times than by its own duration.
 constexpr Micros clock_slack = 10'000;
 
-std::optional<Wait::Kind> wait_of(std::string_view event) {
-  return event == "slow_disk"    ? std::optional{Wait::Kind::disk}
-         : event == "slow_queue" ? std::optional{Wait::Kind::queue}
-         : event == "begin"      ? std::optional{Wait::Kind::turn}
-         : event == "vote" || event == "chosen" || event == "commit"
+std::optional<Wait::Kind> wait_of(Event event) {
+  return event == Event::slow_disk    ? std::optional{Wait::Kind::disk}
+         : event == Event::slow_queue ? std::optional{Wait::Kind::queue}
+         : event == Event::begin      ? std::optional{Wait::Kind::turn}
+         : event == Event::vote || event == Event::chosen || event == Event::commit
              ? std::optional{Wait::Kind::votes}
              : std::nullopt;
 }
 
 /// Whether this event starts an election of Raft or a ballot of Paxos.
-bool is_campaign(std::string_view event, std::string_view fields) {
-  return event == "candidate" ||
-         (event == "prepare" && find_field(fields, "role").value_or("") == "proposer");
+bool is_campaign(Event event, std::string_view fields) {
+  return event == Event::candidate ||
+         (event == Event::prepare && find_field(fields, "role").value_or("") == "proposer");
 }
 
 /// Whether copies of a server's log would add to the sum of these events.
-bool counts_once(std::string_view event) {
-  return event == "request" || event == "answer" || event == "candidate" || event == "prepare" ||
-         event == "retry";
+bool counts_once(Event event) {
+  return event == Event::request || event == Event::answer || event == Event::candidate ||
+         event == Event::prepare || event == Event::retry;
 }
 
 Micros micros_of(sim::HistoryTime time) {
@@ -264,9 +266,10 @@ void Group::log_line(Micros at, std::string_view text) {
   Field field;
   while (next_field(fields, field)) {
     if (field.name == "event") {
+      const Event event = event_named(field.value);
       if (!client.empty()) {
         file_.has_event = !fields.empty();
-        return seen_.again(text) ? void(++repeated_) : client_line(at, client, field.value, fields);
+        return seen_.again(text) ? void(++repeated_) : client_line(at, client, event, fields);
       }
       file_.is_servers = true;
       if (file_.is_borrowed || (share_ && share_->phase != 0 && phase != share_->phase)) {
@@ -274,11 +277,10 @@ void Group::log_line(Micros at, std::string_view text) {
       }
       phase_ = phase_ == 0 ? phase : phase_;
       nodes_ = std::max(nodes_, node);
-      if ((cluster || counts_once(field.value)) && seen_.again(text)) {
+      if ((cluster || counts_once(event)) && seen_.again(text)) {
         return void(++repeated_);
       }
-      return cluster ? cluster_line(at, field.value, fields)
-                     : server_line(at, node, field.value, all);
+      return cluster ? cluster_line(at, event, fields) : server_line(at, node, event, all);
     }
     if (field.name == "client") {
       client = field.value;
@@ -295,11 +297,10 @@ void Group::log_line(Micros at, std::string_view text) {
 
 // --- a client's ----------------------------------------------------------------------------------
 
-void Group::client_line(Micros at, std::string_view client, std::string_view event,
-                        std::string_view fields) {
+void Group::client_line(Micros at, std::string_view client, Event event, std::string_view fields) {
   if (const std::string op = share_ ? text_in(fields, "op") : "";
       store_of(op) == RunShare::elsewhere) {
-    return event == "request" ? client_log_.pass_over(client, op) : void();
+    return event == Event::request ? client_log_.pass_over(client, op) : void();
   }
   client_log_.at_line(tally_.lines);
   const ClientLog::Heard heard = client_log_.line(at, client, event, fields, clients_.source());
@@ -311,7 +312,7 @@ void Group::client_line(Micros at, std::string_view client, std::string_view eve
   }
   switch (heard) {
     case ClientLog::Heard::nothing:
-      return event == "request" ? weigh_unfinished(text_in(fields, "key"), fields) : void();
+      return event == Event::request ? weigh_unfinished(text_in(fields, "key"), fields) : void();
     case ClientLog::Heard::not_understood:
       ++not_understood_;
       return logged_.doubt({.why = place() + (tally_.unfinished ? " is cut" : " lacks something"),
@@ -334,7 +335,7 @@ void Group::client_line(Micros at, std::string_view client, std::string_view eve
                .call = std::min(at, std::max(earliest, micros_of(operation.call))),
                .end = at,
                .latency_ns = client_log_.latency_ns(),
-               .reached_a_server = event != "timeout" && event != "lost" && event != "not_sent"},
+               .reached_a_server = event == Event::answer},
               clients_.source(), operation, client_log_.ended_op());
   hold_logged(ended, client_log_.ended_op());
 }
@@ -369,35 +370,34 @@ void Group::hold_logged(ClientOperation& logged, std::string_view op) {
 
 // --- a server's ----------------------------------------------------------------------------------
 
-void Group::server_line(Micros at, std::uint32_t node, std::string_view event,
-                        std::string_view fields) {
-  if (event == "answer") {
+void Group::server_line(Micros at, std::uint32_t node, Event event, std::string_view fields) {
+  if (event == Event::answer) {
     return server_answer(at, fields);
   }
   skipped_.line(at, node, event, fields);
-  if (event == "request") {
+  if (event == Event::request) {
     server_requests_ += is_at_door(fields) ? 1 : 0;
     keep_asked_node(node, fields);
-  } else if (event == "totals") {
+  } else if (event == Event::totals) {
     totals_.line(at, node, fields);
-  } else if (event == "started") {
+  } else if (event == Event::started) {
     totals_.started(at, node);
-  } else if (event == "retry") {
+  } else if (event == Event::retry) {
     ++retries_;
-  } else if (event == "leader") {
+  } else if (event == Event::leader) {
     mark({.at = at, .kind = Mark::Kind::leader, .node = node, .what = "leads"});
   } else if (is_campaign(event, fields)) {
     ++elections_;
     mark({.at = at, .kind = Mark::Kind::campaign, .node = node, .what = "campaigns"});
-  } else if (event == "role_died" || event == "role_born") {
+  } else if (event == Event::role_died || event == Event::role_born) {
     mark({.at = at,
-          .kind = event == "role_died" ? Mark::Kind::role_died : Mark::Kind::role_born,
+          .kind = event == Event::role_died ? Mark::Kind::role_died : Mark::Kind::role_born,
           .node = node,
           .what = text_in(fields, "role")});
   } else if (const auto kind = wait_of(event)) {
     wait_line(at, node, *kind, fields);
   }
-  if (event == "in_doubt" || event == "commit" || event == "abort") {
+  if (event == Event::in_doubt || event == Event::commit || event == Event::abort) {
     doubt_line(at, node, event, fields);
   }
 }
@@ -415,21 +415,20 @@ void Group::wait_line(Micros at, std::uint32_t node, Wait::Kind kind, std::strin
 
 /// A participant tells of a transaction in doubt again and again, and once of its outcome. Short
 /// doubts have only the latter.
-void Group::doubt_line(Micros at, std::uint32_t node, std::string_view event,
-                       std::string_view fields) {
+void Group::doubt_line(Micros at, std::uint32_t node, Event event, std::string_view fields) {
   const auto us =
-      static_cast<Micros>(number_in(fields, event == "in_doubt" ? "age_us" : "in_doubt_us"));
+      static_cast<Micros>(number_in(fields, event == Event::in_doubt ? "age_us" : "in_doubt_us"));
   if (us == 0) {
     return;
   }
   const std::string txn = text_in(fields, "txn");
   const std::string name = std::to_string(node) + " " + txn;
   const auto open = open_doubts_.find(name);
-  if (event != "in_doubt" && open != open_doubts_.end()) {
+  if (event != Event::in_doubt && open != open_doubts_.end()) {
     doubts_[open->second].when.end = at;
     open_doubts_.erase(open);
   } else if (open == open_doubts_.end() && doubts_.size() < doubts_max) {
-    const bool ended = event != "in_doubt";
+    const bool ended = event != Event::in_doubt;
     if (!ended) {
       open_doubts_[name] = doubts_.size();
     }
@@ -437,8 +436,7 @@ void Group::doubt_line(Micros at, std::uint32_t node, std::string_view event,
                        .key = text_in(fields, "key"),
                        .op = text_in(fields, "op"),
                        .node = node,
-                       .coordinator = static_cast<std::uint32_t>(
-                           number_of(txn.substr(0, txn.find('.'))).value_or(0))});
+                       .coordinator = node_at(OtherEnd::coordinator, fields)});
   }
 }
 
@@ -479,29 +477,27 @@ std::uint64_t Group::hidden_aborts() const {
 
 // --- the cluster's -------------------------------------------------------------------------------
 
-void Group::cluster_line(Micros at, std::string_view event, std::string_view fields) {
+void Group::cluster_line(Micros at, Event event, std::string_view fields) {
   const auto node = static_cast<std::uint32_t>(number_in(fields, "on"));
-  if (event == "cluster_started") {
+  if (event == Event::cluster_started) {
     nodes_ = std::max(nodes_, static_cast<std::uint32_t>(number_in(fields, "replicas")));
     is_foreign_ = find_field(fields, "engine").has_value();
-  } else if (event == "fault_begins" || event == "fault_ends") {
+  } else if (event == Event::fault_begins || event == Event::fault_ends) {
     mark({.at = at,
-          .kind = event == "fault_ends" ? Mark::Kind::fault_ends : Mark::Kind::fault_begins,
+          .kind = event == Event::fault_ends ? Mark::Kind::fault_ends : Mark::Kind::fault_begins,
           .node = node,
-          .what = text_in(fields, "what")});
-    if (marks_.size() < marks_max) {
-      fault_links_[at] += text_in(fields, "links") + ",";
-    }
-  } else if (event == "replica_ended" || event == "replica_ready") {
+          .what = escaped(text_in(fields, "what")),
+          .fault = fault_in(fields)});
+  } else if (event == Event::replica_ended || event == Event::replica_ready) {
     mark({.at = at,
-          .kind = event == "replica_ready" ? Mark::Kind::up : Mark::Kind::down,
+          .kind = event == Event::replica_ready ? Mark::Kind::up : Mark::Kind::down,
           .node = node,
           .what = text_in(fields, "how")});
-  } else if (event == "cannot_tell") {  // the judge knows more than its history shows
+  } else if (event == Event::cannot_tell) {  // the judge knows more than its history shows
     histories_.doubt({.why = text_in(fields, "why"), .hides = true});
-  } else if (event == "healed") {
+  } else if (event == Event::healed) {
     mark({.at = at, .kind = Mark::Kind::healed, .node = 0, .what = "all links are whole"});
-  } else if (event == "cluster_stopped") {
+  } else if (event == Event::cluster_stopped) {
     if (find_field(fields, "messages_sent")) {  // the judge counts for its nodes
       totals_.line(at, 0, fields);
     }

@@ -100,8 +100,6 @@ class Group {
   const std::vector<HinderedWrite>& hindered_writes() const { return hindered_; }
   /// The node that the client asked; 0: not known.
   std::uint32_t node_asked_for(const HinderedWrite& write) const;
-  /// The links of the fault that began then, as in "1>2,2>1".
-  std::string_view links_of_fault_at(Micros at) const;
   const SlowOperations& slow() const { return slow_; }
   /// Before the first file: see SlowOperations.
   void look_for(const Interval& within, std::string op) { slow_.look_for(within, std::move(op)); }
@@ -135,15 +133,14 @@ class Group {
   void line(std::string_view text);
   void log_line(Micros at, std::string_view text);
   void odd_line(std::string_view text);
-  void client_line(Micros at, std::string_view client, std::string_view event,
-                   std::string_view fields);
+  void client_line(Micros at, std::string_view client, Event event, std::string_view fields);
   void weigh_unfinished(const std::string& key, std::string_view fields);
-  void server_line(Micros at, std::uint32_t node, std::string_view event, std::string_view fields);
+  void server_line(Micros at, std::uint32_t node, Event event, std::string_view fields);
   void server_answer(Micros at, std::string_view fields);
-  void cluster_line(Micros at, std::string_view event, std::string_view fields);
+  void cluster_line(Micros at, Event event, std::string_view fields);
   void mark(Mark mark);
   void wait_line(Micros at, std::uint32_t node, Wait::Kind kind, std::string_view fields);
-  void doubt_line(Micros at, std::uint32_t node, std::string_view event, std::string_view fields);
+  void doubt_line(Micros at, std::uint32_t node, Event event, std::string_view fields);
   void end_doubts();
   bool begins_jepsen(std::string_view text);
   void jepsen_line(std::string_view text);
@@ -186,7 +183,6 @@ class Group {
   std::map<std::string, std::size_t> open_doubts_;  // by node and transaction
   std::vector<HinderedWrite> hindered_;
   std::map<std::uint64_t, std::uint32_t> asked_nodes_;  // by the hash of the operation
-  std::map<Micros, std::string> fault_links_;           // by the fault's begin
   SlowOperations slow_;
   File file_;
   SeenLines seen_;

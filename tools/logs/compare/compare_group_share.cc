@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "common/core/hash.h"
+#include "common/core/utf8.h"
 #include "tools/logs/compare/compare_group.h"
 #include "tools/logs/intervals.h"
 
@@ -80,7 +81,7 @@ void Group::apply_share() {
            });
   });
   for (const auto& [key, store] : share_->written_by_others) {
-    logged_.doubt({.why = "a client whose log is not here wrote \"" + key + "\"",
+    logged_.doubt({.why = "a client whose log is not here wrote \"" + escaped(key) + "\"",
                    .key = key_in_store(key, store)});
   }
 }
@@ -107,11 +108,6 @@ std::uint32_t Group::node_asked_for(const HinderedWrite& write) const {
   return found == asked_nodes_.end() ? 0 : found->second;
 }
 
-std::string_view Group::links_of_fault_at(Micros at) const {
-  const auto found = fault_links_.find(at);
-  return found == fault_links_.end() ? std::string_view{} : found->second;
-}
-
 std::vector<Interval> Group::unseen_times() const {
   return seen_by_clients() ? std::vector<Interval>{} : skipped_.without_requests();
 }
@@ -125,7 +121,7 @@ Judgement Group::excused_by_skipped_lines(Judgement judgement) const {
     judgement.verdict = Verdict::cannot_tell;
     judgement.why =
         "the servers logged only a sample, and a client without a log may have written \"" +
-        judgement.result.piece.front().key + "\" meanwhile";
+        escaped(judgement.result.piece.front().key) + "\" meanwhile";
   }
   return judgement;
 }

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 #include <set>
 #include <utility>
 
@@ -46,45 +47,25 @@ double troubled_seconds(const Group& group) {
   return static_cast<double>(sum) * 1e-6;
 }
 
-/// The troubles, and each dead role as "kill ROLE".
 std::vector<Trouble> troubles_and_dead_roles(const Group& group) {
   std::vector<Trouble> all = troubles_of(group.marks(), INT64_MAX);
-  for (Trouble& role : dead_roles_of(group.marks(), INT64_MAX)) {
-    role.what.insert(0, "kill ");
-    all.push_back(std::move(role));
-  }
+  std::ranges::move(dead_roles_of(group.marks(), INT64_MAX), std::back_inserter(all));
   return all;
-}
-
-bool only_delays(const Trouble& trouble) {
-  return trouble.what.starts_with("slow") || trouble.what.starts_with("storm");
-}
-
-bool stops_the_process(const Trouble& trouble) {
-  return trouble.what == "down" || trouble.what.starts_with("pause");
-}
-
-bool stops_the_votes(const Trouble& trouble) {
-  return stops_the_process(trouble) || trouble.what.starts_with("kill acceptor") ||
-         trouble.what.starts_with("kill raft") || trouble.what.starts_with("kill participant");
 }
 
 /// Whether this node reaches a majority that can vote, during these troubles.
 bool reaches_majority(const Group& group, std::uint32_t node,
                       const std::vector<const Trouble*>& troubles) {
-  std::set<std::uint64_t> lost;
+  NodeSet lost;
   for (const Trouble* const trouble : troubles) {
-    if (stops_the_votes(*trouble)) {
-      lost.insert(trouble->node);
-    } else if (!only_delays(*trouble)) {
-      for (std::string_view links = group.links_of_fault_at(trouble->when.begin); !links.empty();) {
-        const std::string_view link = links.substr(0, links.find(','));
-        links.remove_prefix(std::min(links.size(), link.size() + 1));
-        const auto from = number_of(link.substr(0, link.find('>')));
-        const auto to = number_of(link.substr(link.find('>') + 1));
-        if (from && to && (*from == node || *to == node)) {
-          lost.insert(*from == node ? *to : *from);
-        }
+    const Fault& fault = trouble->fault;
+    if (fault.stops_node() || fault.kills(Role::acceptor) || fault.kills(Role::raft) ||
+        fault.kills(Role::participant)) {
+      lost.insert(fault.node);
+    }
+    for (const auto& [from, to] : fault.links) {
+      if (fault.cuts() && (from == node || to == node)) {
+        lost.insert(from == node ? to : from);
       }
     }
   }
@@ -127,11 +108,11 @@ HopelessTimes hopeless_times_of(const Group& group) {
     for (std::uint32_t node = 1; group.has_replicas() && node < times.at_node.size(); ++node) {
       const bool reaches = reaches_majority(group, node, open);
       const auto stops = [node](const Trouble* each) {
-        return each->node == node && stops_the_process(*each);
+        return each->node == node && each->fault.stops_node();
       };
       const auto hinders = [node](const Trouble* each) {
-        return each->what.starts_with("storm") ||
-               (each->node == node && each->what.starts_with("kill"));
+        return each->fault.kind == Fault::Kind::storm ||
+               (each->node == node && each->fault.kind == Fault::Kind::kill);
       };
       const bool can_write = reaches && std::ranges::none_of(open, stops);
       anywhere |= can_write;
@@ -171,7 +152,7 @@ void count_outages(const Group& group, Row& row) {
   const HopelessTimes hopeless = hopeless_times_of(group);
   std::vector<Interval> faults;
   for (const Trouble& trouble : troubles_of(group.marks(), INT64_MAX)) {
-    if (!only_delays(trouble)) {
+    if (!trouble.fault.only_delays()) {
       faults.push_back(trouble.when);
     }
   }
@@ -189,7 +170,8 @@ void count_outages(const Group& group, Row& row) {
   }
   for (const Mark& mark : group.marks()) {
     row.went_down |= mark.kind == Mark::Kind::down;
-    row.acceptors_failed += mark.kind == Mark::Kind::role_died && mark.what == "acceptor" ? 1 : 0;
+    row.acceptors_failed +=
+        mark.kind == Mark::Kind::role_died && role_named(mark.what) == Role::acceptor ? 1 : 0;
   }
 }
 

@@ -7,7 +7,7 @@
 
 #include <boost/json.hpp>
 
-#include "common/wire/logfmt.h"
+#include "common/core/utf8.h"
 #include "tools/logs/compare/report_page.h"
 #include "tools/logs/compare/run_words.h"
 #include "tools/logs/intervals.h"
@@ -179,7 +179,7 @@ json::object lesson_json(const ReportedRun& run) {
   object["folder"] = run.group->folder();
   object["words"] = lesson_of(run.row);
   std::vector<Trouble> dead = dead_roles_of(run.group->marks(), span.end);
-  std::erase_if(dead, [](const Trouble& role) { return role.what != "acceptor"; });
+  std::erase_if(dead, [](const Trouble& role) { return role.fault.role != Role::acceptor; });
   object["dead"] = json_of(dead, span);
   return object;
 }
@@ -189,7 +189,7 @@ std::string bar_label(const sim::Operation& operation) {
   std::string label{sim::op_name(operation)};
   const auto add = [&label](std::string_view value) {
     label += ' ';
-    wire::append_logfmt_value(label, value.substr(0, bar_value_bytes_max));
+    label += escaped_word(cut_utf8(value, bar_value_bytes_max));
     label += value.size() > bar_value_bytes_max ? "…" : "";
   };
   add(operation.key);

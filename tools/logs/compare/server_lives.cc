@@ -49,21 +49,21 @@ void take_start(ServerLife& life, std::string_view fields) {
 
 }  // namespace
 
-void ServerLives::line(Micros at, const LogWriterName& writer, std::string_view event,
+void ServerLives::line(Micros at, const LogWriterName& writer, Event event,
                        std::string_view fields) {
-  using Kind = Event::Kind;
+  using Kind = Milestone::Kind;
   if (last_ == nullptr || last_->first != writer) {
     last_ = &*lines_.try_emplace(writer).first;
   }
   Lines& lines = last_->second;
   std::optional<Kind> kind;
-  if (event == "started" || event == "cluster_started") {
+  if (event == Event::started || event == Event::cluster_started) {
     kind = Kind::started;
-  } else if (event == "listening" || event == "ready") {
+  } else if (event == Event::listening || event == Event::ready) {
     kind = Kind::listening;
-  } else if (event == "recovered") {
+  } else if (event == Event::recovered) {
     kind = Kind::recovered;
-  } else if (event == "stopped" || event == "cluster_stopped") {
+  } else if (event == Event::stopped || event == Event::cluster_stopped) {
     kind = Kind::stopped;
   }
   if (kind && events_++ < events_max) {
@@ -104,14 +104,14 @@ Micros ServerLives::latest_end_of(const ServerLife& life) const {
 }
 
 void ServerLives::add_lives(const LogWriterName& writer, Lines& lines, bool durable) {
-  using Kind = Event::Kind;
+  using Kind = Milestone::Kind;
   std::ranges::sort(lines.events);
   const auto copies = std::unique(lines.events.begin(), lines.events.end());
   lines.events.erase(copies, lines.events.end());
   std::ranges::sort(lines.times);
   std::vector<ServerLife> lives{{.writer = writer, .when = {lines.times.front(), 0}}};
   bool has_door = false;
-  for (const Event& event : lines.events) {
+  for (const Milestone& event : lines.events) {
     const bool failed = event.kind == Kind::started && writer.first != 0 &&
                         (&event == &lines.events.back() || (&event)[1].kind == Kind::started ||
                          (&event)[1].kind == Kind::stopped);

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "tools/logs/compare_stats.h"
+#include "tools/logs/model/event.h"
 #include "tools/logs/slow_operations.h"
 
 namespace kv::logs {
@@ -41,8 +42,7 @@ class ServerLives {
 
   /// Takes the lines of servers and of `quintet cluster`, in about the order of their times.
   /// `fields` is what follows the event.
-  void line(Micros at, const LogWriterName& writer, std::string_view event,
-            std::string_view fields);
+  void line(Micros at, const LogWriterName& writer, Event event, std::string_view fields);
   /// After the last line. `durable`: the phase keeps its data on disks.
   void finish(bool durable);
 
@@ -55,15 +55,15 @@ class ServerLives {
   std::vector<Mark> marks() const;
 
  private:
-  struct Event {
+  struct Milestone {
     enum class Kind : std::uint8_t { started, listening, recovered, stopped };
     Micros at = 0;
     Kind kind = Kind::started;
     std::string fields;
-    auto operator<=>(const Event&) const = default;
+    auto operator<=>(const Milestone&) const = default;
   };
   struct Lines {
-    std::vector<Event> events;
+    std::vector<Milestone> events;
     std::vector<Micros> times;  // of the first line, and of the last line of each short while
     Micros while_began = 0;
     bool while_ended = true;

@@ -102,7 +102,8 @@ Interval ServerTotals::uncounted_time(std::uint32_t node, std::size_t process,
     end = std::min(end, processes[process + 1].counted.begin);
   }
   for (const Trouble& trouble : troubles) {
-    if (trouble.node == node && trouble.what == "down" && trouble.when.begin >= counted.begin) {
+    if (trouble.node == node && trouble.fault.kind == Fault::Kind::crash &&
+        trouble.when.begin >= counted.begin) {
       end = std::min(end, trouble.when.begin);
     }
   }

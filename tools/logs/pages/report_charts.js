@@ -98,8 +98,7 @@ function drawFaults(chart, run, top) {
     if (end < view[0] || begin > view[1]) continue;
     draw.fillStyle = soft;
     draw.fillRect(x, top + 25, Math.max(3, xOf(Math.min(run.length_ms, end), width) - x), 3);
-    tell(isNarrow(width) ? troubleText(trouble).replace(/^node /, "") : troubleText(trouble), x,
-         soft);
+    tell(troubleText(trouble), x, soft);
   }
 }
 

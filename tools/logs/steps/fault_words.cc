@@ -2,420 +2,271 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <limits>
 #include <utility>
 
+#include "common/core/joined.h"
 #include "common/core/quorum.h"
+#include "common/core/transformed.h"
+#include "common/core/utf8.h"
 #include "tools/logs/log_lines.h"
+#include "tools/logs/steps/link_words.h"
 
 namespace kv::logs {
 namespace {
 
-constexpr std::uint32_t phase_of_two_phase_commit = 3;
-constexpr std::uint32_t phase_of_paxos = 4;
-constexpr Micros still_forgetful = std::numeric_limits<Micros>::max();
+constexpr std::size_t advice_kept_max = 1000;
 
-constexpr std::string_view remedy_words = ": start or resume";
-constexpr const char* advice_to_heal = "`quintet ctl heal` ends it";
-constexpr const char* advice_to_start_anew = "run with FLAGS=--fresh";
-
-/// The node that a line of the cluster is about.
-std::uint32_t node_struck_by(const Step& step) {
-  return static_cast<std::uint32_t>(number_of(text_in(step.rest, "on")).value_or(0));
-}
-
-/// Whether the fault that begins in this line ends by itself.
-bool is_timed_fault(const Step& step) {
-  return !text_in(step.rest, "lasts").empty();
-}
+struct FaultSentence {
+  std::string fact;
+  std::string advice{};
+};
 
 /// The other roles' names are nouns.
-std::string role_as_noun(const std::string& role) {
-  return role == "raft" ? "raft role" : role;
+std::string role_as_noun(Role role) {
+  return role == Role::raft  ? "raft role"
+         : role == Role::all ? "roles"
+                             : std::string{name_of(role)};
 }
 
-bool warning_has(std::string_view text, std::string_view part) {
-  return text.find(part) != std::string_view::npos;
+FaultSentence sentence_about_links(const Change& change) {
+  using enum Change::Kind;
+  constexpr const char* heal = "`quintet ctl heal` ends it";
+  switch (change.kind) {
+    case cut:
+      return {links_fact(change.links, "cut"), heal};
+    case healing:
+      return {links_fact(change.links, "about to heal")};
+    case healed:
+      return {links_fact(change.links, "healed")};
+    case still_cut:
+      return {"a cut ends, but another fault cuts the same links"};
+    case slow:
+      return {links_fact(change.links, "slow"), heal};
+    case fast:
+      return {links_fact(change.links, "fast again")};
+    case storm:
+      return {"a storm delays messages on all links", heal};
+    case storm_over:
+      return {"the storm on the links is over"};
+    default:
+      return {"all links are healed"};
+  }
+}
+
+FaultSentence sentence_about(const Change& change) {
+  using enum Change::Kind;
+  const std::string node = fmt::format("node {}", change.node);
+  const auto ctl = [&change](std::string_view verb, std::string_view rest) {
+    return fmt::format("`quintet ctl {} {}{}", verb, change.node, rest);
+  };
+  const bool is_all = change.role == Role::all;
+  switch (change.kind) {
+    case up:
+      return {node + " is up"};
+    case down:
+      return {node + " is down", change.ends_by_itself ? "" : ctl("restart", "` starts it")};
+    case paused:
+      return {node + " is paused",
+              change.ends_by_itself ? "it wakes by itself" : ctl("resume", "` wakes it")};
+    case resumed:
+      return {node + " is resumed"};
+    case added:
+      return {node + " is a member, with a new disk"};
+    case removed:
+      return {node + " is removed"};
+    case memory_lost:
+      return {node + " has lost all data, which was only in its memory", "phase 3 adds disks"};
+    case data_lost:
+      return {node + " has lost its disk, and all data with it"};
+    case disk_lost:
+      return {node + " has lost its disk",
+              ctl("kill", fmt::format("`, then `replace {}`", change.node))};
+    case disk_damaged:
+      return {node + ": its disk has lost or damaged data"};
+    case disk_full:
+      return {node + ": its disk is full", "free some space there"};
+    case disk_has_room:
+      return {node + ": its disk has space again"};
+    case role_stopped:
+      return {
+          fmt::format("{}: its {} stay{} down", node, role_as_noun(change.role), is_all ? "" : "s"),
+          ctl("restart",
+              fmt::format(" {}` starts {}", name_of(change.role), is_all ? "them" : "it"))};
+    case role_died:
+      return {fmt::format("{}: its {} failed", node, role_as_noun(change.role))};
+    case role_born:
+      return {fmt::format("{}: its {} restarted", node, role_as_noun(change.role))};
+    case fault_begins:
+    case fault_ends:
+      return {fmt::format("{}: a fault {}: {}", node,
+                          change.kind == fault_begins ? "begins" : "ends", escaped(change.text))};
+    default:
+      return sentence_about_links(change);
+  }
+}
+
+FaultSentence sentence_about(const Availability& state) {
+  using enum Availability::Kind;
+  const std::string role = role_as_noun(state.role);
+  const std::string share = fmt::format("{} of {}", state.count, state.members);
+  switch (state.kind) {
+    case writes:
+      break;
+    case maybe:
+      return {"writes may continue, unless a faulty disk or thread delays them"};
+    case too_few_for_all:
+      return {fmt::format("writes stop: two-phase commit needs all {} {}s, and has {}",
+                          state.members, role, state.count)};
+    case no_coordinator_reaches_all:
+    case some_coordinators_cut:
+      return {fmt::format("{}writes stop: a coordinator must reach all {} replicas",
+                          state.stops_all_writes() ? "" : "some ", state.members)};
+    case some_coordinators_dead:
+      return {"some writes stop: those that need the coordinator of " + nodes_text(state.nodes)};
+    case no_majority:
+      return {fmt::format("writes stop: no majority, with {} {}s", share, role)};
+    case no_reach:
+      return {
+          fmt::format("writes stop: no replica reaches a majority of {}", majority(state.members))};
+    case no_role:
+      return {fmt::format("writes stop: no {} runs", role)};
+    case disks_lost:
+      return {"the cluster cannot recover: " + share + " disks are lost",
+              "use a backup, or FLAGS=--fresh"};
+    case memories_lost:
+      return {"the cluster cannot recover: " + share + " diskless acceptors forgot all",
+              "run with FLAGS=--fresh"};
+  }
+  return {"writes can continue"};
+}
+
+Scene scene_with(Scene::Kind kind, FaultSentence sentence) {
+  return {.kind = kind,
+          .title = std::move(sentence.fact),
+          .postscript = sentence.advice.empty() ? "" : ": " + sentence.advice};
 }
 
 }  // namespace
 
-std::vector<FaultSentence> FaultWords::tell(const Step& step) {
-  Sentences out;
-  if (step.author == Author::cluster) {
-    on_cluster_step(step, out);
-  } else if (step.author == Author::server) {
-    on_server_step(step, out);
+std::vector<Scene> FaultWords::tell(const Step& step, std::span<const Change> changes,
+                                    const RunLog& log) {
+  if (step.id == Event::cluster_started) {
+    *this = {};
   }
-  if (is_stopping_) {
-    return {};
-  }
-  // Each change of state has a sentence, except these.
-  if (!out.empty() || step.event == "cluster_ready" || step.event == "remembers_nothing") {
-    tell_consequences(out);
-  }
-  for (FaultSentence& sentence : out) {
-    if (sentence.fact.size() + 2 + sentence.advice.size() > columns_max) {
-      sentence.advice.clear();
+  std::vector<Scene> out = sum_up(step.id == Event::cluster_stopping ? INT64_MAX : step.at);
+  const bool is_of_role = step.id == Event::role_died || step.id == Event::role_born;
+  bool is_silent = !changes.empty();
+  for (const Change& change : changes) {
+    if (!is_summed_up(change, step.at, out)) {
+      is_silent = false;
+      out.push_back(scene_with(Scene::Kind::fault, sentence_about(change)));
+      out.back().change = change;
     }
+  }
+  if (!changes.empty() || step.id == Event::cluster_ready || step.id == Event::link_healed ||
+      step.id == Event::remembers_nothing) {
+    tell_consequences(log, is_silent, out);
+  }
+  if (step.id == Event::advice) {
+    if (advice_.size() >= advice_kept_max) {
+      advice_.clear();
+    }
+    advice_.emplace(step.node, text_in(step.rest, "why"));
+    if (std::string warning = warning_of(step, log); !warning.empty()) {
+      out.push_back(scene_with(Scene::Kind::warning, {std::move(warning)}));
+    }
+  }
+  for (Scene& scene : out) {
+    scene.at = step.at;
+    scene.kind = is_of_role && scene.kind == Scene::Kind::fault ? Scene::Kind::role : scene.kind;
   }
   return out;
 }
 
-/// A replica knows only that its peers are silent. The cluster knows why.
-std::string FaultWords::tell_warning(std::uint32_t node, std::string_view line) const {
-  const std::size_t name_ends = line.find(": ");
-  std::string_view text = name_ends == line.npos ? line : line.substr(name_ends + 2);
-  // Advice about a single peer names flags and ports that the person did not choose.
-  const bool is_of_one_peer =
-      text.starts_with("replica ") &&
-      (warning_has(text, " at 127.0.0.1:") || text.ends_with("answers now"));
-  const bool links_are_faulty = !cuts_.empty() || slow_faults_ > 0;
-  const auto known = nodes_.find(node);
-  const bool is_voter =
-      known != nodes_.end() && known->second.is_member && !known->second.lacks_disk;
-  // Each replica would repeat what the cluster has said.
-  const bool is_told = text.starts_with("two-phase commit needs all") &&
-                       (why_writes_stop_.starts_with("writes stop") ||
-                        (!why_writes_stop_.empty() && !cuts_.empty()));
-  const NodeSet running = running_with("");
-  const bool is_echo = phase_ == phase_of_two_phase_commit && text.starts_with("enough replicas") &&
-                       !running.empty() && node != *running.begin();
-  if (text.empty() || is_stopping_ || is_of_one_peer || is_told || is_echo ||
-      (links_are_faulty && warning_has(text, "reach this one")) ||
-      (!is_voter && warning_has(text, "serves nobody"))) {
+/// The restart of a role is told if its failure was.
+bool FaultWords::is_summed_up(const Change& change, Micros at, std::vector<Scene>& out) {
+  if (!change.is_random) {
+    return false;
+  }
+  if (change.kind == Change::Kind::role_born) {
+    return told_dead_.erase({change.node, change.role}) == 0;
+  }
+  if (++random_failures_ <= random_failures_max) {
+    told_dead_.emplace(change.node, change.role);
+    return false;
+  }
+  if (random_failures_ == random_failures_max + 1) {
+    summed_up_at_ = at;
+    out.push_back(scene_with(Scene::Kind::role, {"roles keep failing at random: from here on, you "
+                                                 "see a failure in the write that it affects"}));
+  }
+  ++untold_failures_[change.role];
+  return true;
+}
+
+std::vector<Scene> FaultWords::sum_up(Micros at) {
+  if (untold_failures_.empty() || at - summary_interval < summed_up_at_) {
     return {};
   }
-  if (const std::size_t remedy = text.find(remedy_words); remedy != text.npos) {
-    const auto is_away = [](const auto& each) {
-      return each.second.is_member && (!each.second.is_up || each.second.pauses > 0);
-    };
-    const std::string_view certain = text.substr(0, text.find(", unless the network"));
-    if (links_are_faulty || is_lost_) {
-      // Two-phase commit names the missing replicas only in its remedy.
-      const std::string_view whom =
-          certain.substr(std::min(remedy + remedy_words.size(), certain.size()));
-      const std::string missing =
-          whom.starts_with(" replica") ? fmt::format(", and misses{}", whom) : "";
-      return fmt::format("node {}: {}{}", node, text.substr(0, remedy), missing);
-    }
-    text = std::ranges::any_of(nodes_, is_away) ? certain : text;
-  }
-  return fmt::format("node {}: {}", node, text);
-}
-
-// --- the cluster's log ---------------------------------------------------------------------------
-
-void FaultWords::on_cluster_step(const Step& step, Sentences& out) {
-  if (step.event == "cluster_started") {
-    *this = {};
-    phase_ = step.phase;
-  } else if (step.event == "cluster_ready") {
-    is_ready_ = true;
-  } else if (step.event == "replica_ready") {
-    on_ready(step, out);
-  } else if (step.event == "replica_ended") {
-    on_end(step, out);
-  } else if (step.event == "member_change") {
-    on_member_change(step, out);
-  } else if (step.event == "fault_begins" || step.event == "fault_ends") {
-    on_fault(step, step.event == "fault_begins", out);
-  } else if (step.event == "healed" && (!cuts_.empty() || slow_faults_ > 0)) {
-    cuts_.clear();
-    slow_faults_ = 0;
-    out.push_back({.fact = "all links are healed"});
-  }
-}
-
-void FaultWords::on_ready(const Step& step, Sentences& out) {
-  const std::uint32_t number = node_struck_by(step);
-  const std::string disk = text_in(step.rest, "disk");
-  Node& node = nodes_[number];
-  node.is_up = true;
-  node.is_member = node.is_member || (!is_ready_ && disk != "new");
-  node.lacks_disk = node.lacks_disk || disk == "new";
-  if (is_ready_) {
-    out.push_back({.fact = fmt::format("node {} is up", number)});
-  }
-  if (disk == "lost" || (std::exchange(node.was_refused, false) && disk != "new")) {
-    lose_disk(number, out);
-  }
-}
-
-void FaultWords::lose_disk(std::uint32_t number, Sentences& out) {
-  if (is_ready_ && members() == 1) {  // it founds a new cluster
-    out.push_back({.fact = fmt::format("node {} has lost its disk, and all data with it", number)});
-  } else if (!std::exchange(nodes_[number].lacks_disk, true)) {
-    out.push_back({fmt::format("node {} has lost its disk", number),
-                   fmt::format("`quintet ctl kill {0}`, then `replace {0}`", number)});
-  }
-}
-
-void FaultWords::on_end(const Step& step, Sentences& out) {
-  const std::uint32_t number = node_struck_by(step);
-  const std::string purpose = text_in(step.rest, "for");
-  is_stopping_ = is_stopping_ || purpose == "stop";
-  Node& node = nodes_[number];
-  node.is_up = false;
-  node.pauses = 0;
-  node.dead_roles.clear();
-  node.forgot_at = step.at;
-  node.forgetful_until = still_forgetful;
-  if (!is_ready_ || (purpose == "removal" && !node.is_member)) {
-    return;
-  }
-  out.push_back({fmt::format("node {} is down", number),
-                 purpose.empty() ? fmt::format("`quintet ctl restart {}` starts it", number) : ""});
-  if (step.phase != 0 && step.phase < phase_of_two_phase_commit) {
-    out.push_back({fmt::format("node {} has lost all data, which was only in its memory", number),
-                   "phase 3 adds disks"});
-  }
-}
-
-void FaultWords::on_member_change(const Step& step, Sentences& out) {
-  const std::uint32_t number = node_struck_by(step);
-  const std::string verb = text_in(step.rest, "verb");
-  if (verb == "remove") {
-    nodes_.erase(number);
-    out.push_back({.fact = fmt::format("node {} is removed", number)});
-  } else if (verb == "add" || verb == "replace") {
-    nodes_[number].is_member = true;
-    nodes_[number].lacks_disk = false;
-    out.push_back({.fact = fmt::format("node {} is a member, with a new disk", number)});
-  }
-}
-
-/// A crash is told when its process ends, and a role's restart when its server logs that.
-void FaultWords::on_fault(const Step& step, bool begins, Sentences& out) {
-  const std::string kind = text_in(step.rest, "fault");
-  const std::uint32_t number = node_struck_by(step);
-  const NodeLinks links = links_in_field(text_in(step.rest, "links"));
-  if (kind == "pause") {
-    std::uint32_t& pauses = nodes_[number].pauses;
-    if (begins && pauses++ == 0) {
-      out.push_back({fmt::format("node {} is paused", number),
-                     is_timed_fault(step)
-                         ? "it wakes by itself"
-                         : fmt::format("`quintet ctl resume {}` wakes it", number)});
-    } else if (!begins && pauses > 0 && --pauses == 0) {
-      out.push_back({.fact = fmt::format("node {} is resumed", number)});
-    }
-  } else if (kind == "kill" && begins) {
-    const std::string role = text_in(step.rest, "role");
-    const bool all = role == "all";
-    out.push_back(
-        {fmt::format("node {}: its {} down", number,
-                     all ? "roles stay" : role_as_noun(role) + " stays"),
-         fmt::format("`quintet ctl restart {} {}` starts {}", number, role, all ? "them" : "it")});
-  } else if (kind == "cut" || kind == "partition") {
-    on_cut(links, begins, out);
-  } else if (kind == "slow" || kind == "storm") {
-    slow_faults_ = begins ? slow_faults_ + 1 : std::max(slow_faults_, 1U) - 1;
-    const char* const storm =
-        begins ? "a storm delays messages on all links" : "the storm on the links is over";
-    out.push_back({kind == "slow" ? links_fact(links, begins ? "slow" : "fast again") : storm,
-                   begins ? advice_to_heal : ""});
-  }
-}
-
-void FaultWords::on_cut(const NodeLinks& links, bool begins, Sentences& out) {
-  if (begins) {
-    for (const auto& link : links) {
-      ++cuts_[link];
-    }
-    out.push_back({links_fact(links, "cut"), advice_to_heal});
-    return;
-  }
-  NodeLinks healed;
-  for (const auto& link : links) {
-    if (const auto cut = cuts_.find(link); cut != cuts_.end() && --cut->second == 0) {
-      cuts_.erase(cut);
-      healed.insert(link);
-    }
-  }
-  const bool others_remain = healed.empty() && !links.empty();
-  out.push_back({.fact = others_remain ? "a cut ends, but another fault cuts the same links"
-                                       : links_fact(healed, "healed")});
-}
-
-// --- the servers' logs ---------------------------------------------------------------------------
-
-void FaultWords::on_server_step(const Step& step, Sentences& out) {
-  if (step.event == "role_died" || step.event == "role_born") {
-    on_role(step, step.event == "role_died", out);
-  } else if (step.event == "started") {
-    is_diskless_ = text_in(step.rest, "choices").starts_with("acceptor diskless");
-    nodes_[step.node].forgot_at = step.at;
-    nodes_[step.node].forgetful_until = step.at - 1;  // a first start has nothing to remember
-  } else if (step.event == "remembers_nothing") {
-    is_diskless_ = true;
-    nodes_[step.node].forgetful_until = step.at;
-  } else if (step.event == "refused" && !find_field(step.rest, "from")) {  // else: a connection
-    Node& node = nodes_[step.node];
-    node.was_refused = !node.is_up;
-    if (node.is_up && node.is_member) {
-      lose_disk(step.node, out);
-    }
-  } else if (step.event == "disk_full") {
-    out.push_back({fmt::format("node {}: its disk is full", step.node), "free some space there"});
-  } else if (step.event == "disk_has_room") {
-    out.push_back({.fact = fmt::format("node {}: its disk has space again", step.node)});
-  }
-}
-
-void FaultWords::on_role(const Step& step, bool dies, Sentences& out) {
-  const std::string role = text_in(step.rest, "role");
-  Node& node = nodes_[step.node];
-  // A diskless acceptor ends and starts with its learner.
-  const bool takes_acceptor = role == "acceptor" || (is_diskless_ && role == "learner");
-  if (dies) {
-    node.dead_roles.insert(role);
-  } else {
-    node.dead_roles.erase(role);
-  }
-  if (takes_acceptor && dies) {
-    node.dead_roles.emplace("acceptor");
-    node.forgot_at = step.at;
-    node.forgetful_until = still_forgetful;
-  } else if (takes_acceptor) {
-    node.dead_roles.erase("acceptor");
-    node.forgetful_until = step.at;
-  }
-  out.push_back({.fact = fmt::format("node {}: its {} {}", step.node, role_as_noun(role),
-                                     dies ? "failed" : "restarted")});
-}
-
-// --- what follows from the faults ----------------------------------------------------------------
-
-std::size_t FaultWords::members() const {
-  return static_cast<std::size_t>(
-      std::ranges::count_if(nodes_, [](const auto& each) { return each.second.is_member; }));
-}
-
-NodeSet FaultWords::running_with(std::string_view role) const {
-  NodeSet running;
-  for (const auto& [number, node] : nodes_) {
-    if (node.is_member && node.is_up && node.pauses == 0 && !node.lacks_disk &&
-        !node.dead_roles.contains(role)) {
-      running.insert(number);
-    }
-  }
-  return running;
-}
-
-bool FaultWords::reaches_majority(std::uint32_t from, const NodeSet& voters) const {
-  const auto answers = [&](std::uint32_t to) {
-    return !cuts_.contains({from, to}) && !cuts_.contains({to, from});
+  const auto text_of = [](const auto& each) {
+    return fmt::format("{} {}{}", each.second, role_as_noun(each.first),
+                       each.second == 1 ? "" : "s");
   };
-  return static_cast<std::size_t>(std::ranges::count_if(voters, answers)) >= majority(members());
+  Scene scene = scene_with(
+      Scene::Kind::role,
+      {"meanwhile " + joined(transformed(std::exchange(untold_failures_, {}), text_of), " and ") +
+       " failed"});
+  scene.at = summed_up_at_ = at;
+  return {std::move(scene)};
 }
 
-/// An empty fact if the cluster can still recover.
-FaultSentence FaultWords::why_lost() const {
-  const std::size_t all = members();
-  const auto count = [this](const auto& holds) {
-    return static_cast<std::size_t>(std::ranges::count_if(nodes_, [&holds](const auto& each) {
-      return each.second.is_member && holds(each.second);
-    }));
-  };
-  // In two-phase commit each replica has all data, so an operator can continue with one.
-  const std::size_t needed = phase_ == phase_of_two_phase_commit ? 1 : majority(all);
-  if (const std::size_t lost = count([](const Node& node) { return node.lacks_disk; });
-      all - lost < needed) {
-    return {fmt::format("the cluster cannot recover: {} of {} disks are lost", lost, all),
-            "use a backup, or FLAGS=--fresh"};
-  }
-  // An acceptor gets its memory back only from a majority that has theirs.
-  for (const auto& [number, one] : nodes_) {
-    if (!is_diskless_ || !one.forgot_at) {
-      continue;
-    }
-    const std::size_t forgetful = count([at = *one.forgot_at](const Node& node) {
-      return node.lacks_disk ||
-             (node.forgot_at && *node.forgot_at <= at && at <= node.forgetful_until);
-    });
-    if (all - forgetful < needed) {
-      return {fmt::format("the cluster cannot recover: {} of {} diskless acceptors forgot all",
-                          forgetful, all),
-              advice_to_start_anew};
-    }
-  }
-  return {};
-}
-
-FaultSentence FaultWords::why_two_phase_stops() const {
-  const std::size_t all = members();
-  if (const std::size_t running = running_with("participant").size(); running < all) {
-    const bool only_roles = running_with("").size() == all;
-    return {.fact = fmt::format("writes stop: two-phase commit needs all {} {}, and has {}", all,
-                                only_roles ? "participants" : "replicas", running)};
-  }
-  if (running_with("coordinator").empty()) {
-    return {.fact = "writes stop: no coordinator runs"};
-  }
-  const auto is_member = [this](std::uint32_t number) {
-    return nodes_.contains(number) && nodes_.at(number).is_member;
-  };
-  const bool is_cut = std::ranges::any_of(cuts_, [&](const auto& cut) {
-    return is_member(cut.first.first) && is_member(cut.first.second);
-  });
-  const NodeSet running = running_with("");
-  if (!is_cut) {
-    NodeSet without = running;
-    for (const std::uint32_t number : running_with("coordinator")) {
-      without.erase(number);
-    }
-    return {.fact = without.empty() ? ""
-                                    : "some writes stop: those that need the coordinator of " +
-                                          nodes_text(without)};
-  }
-  const bool one_reaches_all = std::ranges::any_of(running, [this](std::uint32_t number) {
-    return std::ranges::none_of(cuts_, [number](const auto& cut) {
-      return cut.first.first == number || cut.first.second == number;
-    });
-  });
-  return {.fact = fmt::format("{} stop: a coordinator must reach all {} replicas",
-                              one_reaches_all ? "some writes" : "writes", all)};
-}
-
-FaultSentence FaultWords::why_no_majority() const {
-  const bool is_paxos = phase_ == phase_of_paxos;
-  const std::size_t all = members();
-  const NodeSet voters = running_with(is_paxos ? "acceptor" : "raft");
-  if (voters.size() < majority(all)) {
-    const bool only_roles = is_paxos && running_with("").size() >= majority(all);
-    return {.fact = fmt::format("writes stop: no majority, with {} of {} {}", voters.size(), all,
-                                only_roles ? "acceptors" : "replicas")};
-  }
-  for (const std::string_view role : {"proposer", "learner"}) {
-    if (is_paxos && running_with(role).empty()) {
-      return {.fact = fmt::format("writes stop: no {} runs", role)};
-    }
-  }
-  const NodeSet leaders = running_with(is_paxos ? "proposer" : "raft");
-  if (std::ranges::none_of(leaders,
-                           [&](std::uint32_t from) { return reaches_majority(from, voters); })) {
-    return {.fact = fmt::format("writes stop: no replica reaches a majority of {}", majority(all))};
-  }
-  return {};
-}
-
-void FaultWords::tell_consequences(Sentences& out) {
-  if (!is_ready_ || is_lost_ || phase_ < phase_of_two_phase_commit || members() == 0) {
+/// After a change that is not told, it only corrects what it has said, or tells the end.
+void FaultWords::tell_consequences(const RunLog& log, bool is_silent, std::vector<Scene>& out) {
+  const std::optional<Availability> now = log.cluster().availability();
+  if (!now || *now == told_ || told_.is_final() ||
+      (now->kind == Availability::Kind::maybe && told_.kind == Availability::Kind::writes)) {
     return;
   }
-  if (FaultSentence lost = why_lost(); !lost.fact.empty()) {
-    is_lost_ = true;
-    out.push_back(std::move(lost));
-    return;
+  const bool is_better = now->kind == Availability::Kind::writes ||
+                         (told_.stops_all_writes() && !now->stops_all_writes());
+  if (!is_silent || is_better || now->is_final()) {
+    told_ = *now;
+    out.push_back(scene_with(Scene::Kind::fault, sentence_about(told_)));
+    out.back().availability = told_;
   }
-  FaultSentence why =
-      phase_ == phase_of_two_phase_commit ? why_two_phase_stops() : why_no_majority();
-  if (why.fact != why_writes_stop_) {
-    why_writes_stop_ = why.fact;
-    out.push_back(why.fact.empty() ? FaultSentence{.fact = "writes can continue"} : std::move(why));
+}
+
+/// A replica knows only that its peers are silent. The cluster knows why. Advice about a single
+/// peer names flags and ports that the person did not choose.
+std::string FaultWords::warning_of(const Step& advice, const RunLog& log) const {
+  const ClusterState& cluster = log.cluster();
+  const std::string_view about = field_of(advice, "about");
+  const bool is_over = !field_of(advice, "over").empty();
+  const NodeSet missing = nodes_in_field(text_in(advice.rest, "missing"));
+  const NodeSet running = cluster.running_with(Role::replica);
+  // In two-phase commit, each replica would repeat what the cluster or the first one has said.
+  const bool is_echo = advice.phase == 3 && about == "quorum" &&
+                       (is_over ? !running.empty() && advice.node != *running.begin()
+                                : !missing.empty() && told_.kind != Availability::Kind::writes &&
+                                      told_.kind != Availability::Kind::some_coordinators_dead);
+  if (about.empty() || about == "replica" || is_echo || cluster.is_stopping() ||
+      (about == "callers" && cluster.has_faulty_links()) ||
+      (about == "disk" && !is_over && !cluster.is_voter(advice.node))) {
+    return {};
   }
+  if (!missing.empty() && (cluster.has_faulty_links() || told_.is_final())) {
+    return fmt::format("node {}: {}, because it misses {}", advice.node,
+                       advice.phase == 3 ? "no writes" : "no majority", nodes_text(missing));
+  }
+  return fmt::format("node {}: {}", advice.node, escaped(text_in(advice.rest, "why")));
+}
+
+std::string FaultWords::tell_warning(std::uint32_t node, std::string_view line) const {
+  const std::size_t name_ends = line.find(": ");
+  const std::string text{name_ends == line.npos ? line : line.substr(name_ends + 2)};
+  return text.empty() || advice_.contains({node, text})
+             ? ""
+             : fmt::format("node {}: {}", node, escaped(text));
 }
 
 }  // namespace kv::logs

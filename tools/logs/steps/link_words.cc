@@ -8,7 +8,6 @@
 
 #include "common/core/joined.h"
 #include "common/core/transformed.h"
-#include "tools/logs/log_lines.h"
 
 namespace kv::logs {
 namespace {
@@ -45,28 +44,6 @@ std::vector<NodeSet> sides_of(const NodeLinks& links, const NodeSet& nodes) {
 }
 
 }  // namespace
-
-std::string links_field(const NodeLinks& links) {
-  const auto link_text = [](const auto& link) {
-    return fmt::format("{}>{}", link.first, link.second);
-  };
-  return joined(transformed(links, link_text), ",");
-}
-
-NodeLinks links_in_field(std::string_view field) {
-  NodeLinks links;
-  while (!field.empty()) {
-    const std::string_view link = field.substr(0, field.find(','));
-    field.remove_prefix(std::min(field.size(), link.size() + 1));
-    const std::size_t arrow = link.find('>');
-    const auto from = number_of(link.substr(0, arrow));
-    const auto to = arrow == link.npos ? std::nullopt : number_of(link.substr(arrow + 1));
-    if (from && to && *from != *to) {
-      links.emplace(static_cast<std::uint32_t>(*from), static_cast<std::uint32_t>(*to));
-    }
-  }
-  return links;
-}
 
 std::string nodes_text(const NodeSet& nodes) {
   std::string text = side_text(nodes);

@@ -1,23 +1,12 @@
-// Names nodes, and the links between them, in logs and for people.
+// Names nodes, and the links between them, for people.
 #pragma once
 
-#include <cstdint>
-#include <set>
 #include <string>
 #include <string_view>
-#include <utility>
 
-#include "tools/logs/steps/scene.h"
+#include "tools/logs/model/fault.h"
 
 namespace kv::logs {
-
-/// Each has one direction: from the first node to the second.
-using NodeLinks = std::set<std::pair<std::uint32_t, std::uint32_t>>;
-
-/// The field `links` of a fault: "1>2,2>1".
-std::string links_field(const NodeLinks& links);
-/// It skips what is no link.
-NodeLinks links_in_field(std::string_view field);
 
 /// "node 2", "nodes 1, 2 and 3".
 std::string nodes_text(const NodeSet& nodes);

@@ -2,270 +2,284 @@
 
 #include <algorithm>
 #include <cctype>
+#include <ranges>
+#include <set>
 #include <utility>
 #include <vector>
 
 #include "tools/logs/log_lines.h"
-#include "tools/logs/steps/protocol_rows.h"
+#include "tools/logs/steps/protocol_claims.h"
 #include "tools/logs/steps/step_words.h"
-#include "tools/logs/trace/trace.h"
 
 namespace kv::logs {
 namespace {
 
-constexpr std::size_t shown_text_bytes_max = 32;
-
 std::string in_capitals(std::string_view word) {
-  std::string text{word};
+  std::string text = as_typed(word);
   std::ranges::transform(text, text.begin(),
                          [](unsigned char each) { return static_cast<char>(std::toupper(each)); });
-  return text;
+  return word.empty() ? "" : text;
 }
 
-/// A key or value as it was typed. One with unprintable bytes keeps its quotes and escapes.
-std::string as_typed(std::string_view field) {
-  if (field.size() > 2 && field.starts_with('"') && field.find('\\') == std::string_view::npos) {
-    field = field.substr(1, field.size() - 2);
-  }
-  if (field.size() <= shown_text_bytes_max) {
-    return std::string{field};
-  }
-  std::size_t end = shown_text_bytes_max;
-  while (end > 0 && (static_cast<unsigned char>(field[end]) & 0xc0) == 0x80) {  // within a letter
-    --end;
-  }
-  return std::string{field.substr(0, end)} + "…";
-}
-
-/// Whether the store has executed the operation.
-bool has_found(std::string_view result) {
-  return result == "ok" || result == "not_found" || result == "conflict";
-}
-
-bool is_step_of(const Step& step, Author author, Duty duty) {
-  return step.author == author && type_of(step).duty == duty;
-}
-
-/// A request without an ID has a name only in its `request` and `answer`.
-bool lacks_id(const TimedLine& line) {
-  const std::string_view fields = fields_of(line.text);
-  const LineHead head = head_of(fields);
-  const EventType* const type = declared_event(head.author, head.phase, head.event, fields);
-  if (head.author != Author::server || type == nullptr) {
-    return false;
-  }
-  const bool is_hop = type->kind == EventKind::message && type->duty == Duty::none &&
-                      (type->sender == OtherEnd::from || type->receiver == OtherEnd::to);
-  return (type->duty == Duty::begins || is_hop) && !find_field(fields, "op");
-}
-
-std::vector<Step> traced(const LoggedOperation& operation,
-                         const std::vector<std::string_view>& lines) {
-  Traces traces{{operation.id}, operation.run.phase};
-  traces.take(lines);
-  std::vector<Step> steps = traces.steps_of(operation.id);
-  std::erase_if(steps, [&operation](const Step& step) {  // of an earlier request with this ID
-    const bool can_precede = step.node == 0 && type_of(step).duty != Duty::answer;
-    return !can_precede && step.at < operation.when.begin;
-  });
-  return steps;
-}
-
-/// The steps of a request without an ID are those without one, if no other request ran meanwhile.
-std::vector<Step> steps_in(const LoggedOperation& operation, LogWindow window) {
-  std::vector<std::string_view> lines(window.size());
-  std::ranges::transform(window, lines.begin(), &TimedLine::text);
-  std::vector<Step> steps = traced(operation, lines);
-  const bool has_id = std::ranges::any_of(steps, [](const Step& step) {
-    const Duty duty = type_of(step).duty;
-    return step.node == 0 ? step.author == Author::client
-                          : duty != Duty::request && duty != Duty::answer && !concerns_all(duty);
-  });
-  const LogWindow meanwhile = part_of(window, operation.when);
-  const auto ends = std::ranges::count_if(meanwhile, [](const TimedLine& line) {
-    const std::string_view event = head_of(fields_of(line.text)).event;
-    return event == "request" || event == "answer";
-  });
-  if (has_id || ends > 2) {
-    return steps;
-  }
-  std::vector<std::string> adopted;
-  adopted.reserve(meanwhile.size());
-  for (const TimedLine& line : meanwhile) {
-    if (lacks_id(line)) {
-      const auto place = static_cast<std::size_t>(&line - window.data());
-      lines[place] = adopted.emplace_back(line.text + " op=" + operation.id);
-    }
-  }
-  return adopted.empty() ? steps : traced(operation, lines);
+std::string_view verb_of(const Step& request) {
+  return field_of(request, field_of(request, "verb").empty() ? "method" : "verb");
 }
 
 class OperationScene {
  public:
-  OperationScene(const LoggedOperation& operation, LogWindow window)
-      : lines_{.id = operation.id,
-               .steps = steps_in(operation, window),
-               .host = host_lines_in(window),
-               .at_server = operation.when,
-               .run = operation.run},
-        scene_{.at = operation.when.end,
-               .phase = operation.run.phase,
-               .title = {},
-               .asked = operation.target} {}
+  OperationScene(const LoggedOperation& operation, const RunLog& log);
 
   Scene make() &&;
 
  private:
-  const Step* last_step(Author author, Duty duty) const;
-  void read_request();
-  SceneRow& add(std::string_view key, const Step& step, NodeSet from, NodeSet to = {});
+  const Step* sort_steps();
+  void find_steps_without_id(const Step& request);
+  Claim& add(Fact fact, const Step& step);
   void add_request(const Step& request);
   void add_connection(const Step& request);
-  void add_answer(const Step& answer, const Step* at_client);
-  void add_step(const Step& step);
+  void add_execution(const Step& answer);
+  bool is_overwritten(const Step& answer) const;
+  void add_answer(const Step& answer);
+  void add_work(const Step& step);
+  void add_end();
 
-  OperationLines lines_;
+  const LoggedOperation& operation_;
+  OperationSteps steps_;
   Scene scene_;
-  std::string verb_;
-  std::uint32_t requests_ = 0;
+  std::string_view verb_;
+  std::vector<const Step*> requests_;  // at servers
+  std::vector<const Step*> answers_;   // of servers
+  std::ptrdiff_t repetitions_ = 0;     // the last ones among the store's answers
+  const Step* end_ = nullptr;          // at its client
 };
 
-const Step* OperationScene::last_step(Author author, Duty duty) const {
-  const auto found = std::find_if(lines_.steps.rbegin(), lines_.steps.rend(),
-                                  [&](const Step& step) { return is_step_of(step, author, duty); });
-  return found == lines_.steps.rend() ? nullptr : &*found;
+OperationScene::OperationScene(const LoggedOperation& operation, const RunLog& log)
+    : operation_(operation),
+      steps_{.operation = operation,
+             .log = log,
+             .window = log.between({operation.when.begin, operation.lines_until})},
+      scene_{.at = operation.when.end,
+             .phase = operation.run.phase,
+             .nodes = operation.run.nodes,
+             .is_leaderless = operation.run.is_leaderless,
+             .title = operation.title,
+             .op = operation.id,
+             .asked = operation.target} {
+  const Step* request = sort_steps();
+  request = request != nullptr || requests_.empty() ? request : requests_.front();
+  if (request != nullptr) {
+    verb_ = verb_of(*request);
+    scene_.writes = is_write_verb(verb_);
+    scene_.title = scene_.title.empty() ? title_of(*request) : scene_.title;
+  }
 }
 
-void OperationScene::read_request() {
-  const Step* const at_server = last_step(Author::server, Duty::request);
-  const Step* const at_client = last_step(Author::client, Duty::request);
-  const Step* const request = at_client != nullptr ? at_client : at_server;
-  if (request == nullptr) {
-    return;
-  }
-  verb_ = field_of(*request, field_of(*request, "verb").empty() ? "method" : "verb");
-  scene_.writes = is_write_verb(verb_);
-  scene_.title = in_capitals(verb_);
-  for (const std::string_view name : {"key", "old", "value"}) {
-    if (const std::string_view text = field_of(*request, name); !text.empty()) {
-      scene_.title += " " + as_typed(text);
+/// Returns the request of its client, if that is logged.
+const Step* OperationScene::sort_steps() {
+  const Step* at_client = nullptr;
+  bool is_asked_anew = false;  // that is another scene
+  for (const Step& step : steps_.window) {
+    const bool is_over = step.at > operation_.when.end;
+    if (step.op != operation_.id) {
+      continue;
+    }
+    if (step.author == Author::client) {
+      at_client = step.duty == Duty::request ? &step : at_client;
+      end_ = step.duty == Duty::answer && !is_over ? &step : end_;
+    } else if (step.duty == Duty::request && is_over) {
+      is_asked_anew = true;
+    } else if (step.duty == Duty::request) {
+      requests_.push_back(&step);
+    } else if (step.duty == Duty::answer && !is_over && !requests_.empty()) {
+      answers_.push_back(&step);
+    } else if (step.duty != Duty::answer && !is_asked_anew) {
+      repetitions_ += step.id == Event::repetition ? 1 : 0;
+      steps_.own.push_back(&step);
     }
   }
-  if ((verb_ == "put" || verb_ == "cas") && field_of(*request, "value").empty()) {
-    scene_.title += " …";
+  return at_client;
+}
+
+/// A request without an ID has a name only in its `request` and `answer`. Its other steps have its
+/// key. They may be those of another request, unless it is alone, or has succeeded with them.
+void OperationScene::find_steps_without_id(const Step& request) {
+  const std::string_view key = field_of(request, "key");
+  std::vector<const Step*> found;
+  std::set<std::string_view> events;
+  bool is_clear = scene_.has_succeeded;
+  for (const Step& step : steps_.window) {
+    const bool is_of_read = step.id == Event::read_query || step.id == Event::read_grant;
+    const bool is_of_write = step.id == Event::forwarded || step.id == Event::forward_reply ||
+                             step.duty == Duty::begins || step.duty == Duty::names;
+    const bool is_meanwhile = step.at >= request.at && step.at <= steps_.at_server.end;
+    if ((scene_.writes ? is_of_write : is_of_read) && is_meanwhile && step.op.empty() &&
+        !key.empty() && field_of(step, "key") == key) {
+      found.push_back(&step);
+      is_clear = is_clear && events.insert(step.event).second;
+    }
   }
-  if (at_server != nullptr) {
-    scene_.asked = at_server->node;
-    scene_.transport = in_capitals(field_of(*at_server, "transport"));
+  if (is_clear || (scene_.writes && operation_.is_alone)) {
+    steps_.own = std::move(found);
+    steps_.has_id = false;
   }
 }
 
-SceneRow& OperationScene::add(std::string_view key, const Step& step, NodeSet from, NodeSet to) {
-  SceneRow& row = scene_.rows.emplace_back(row_for(scene_.phase, key));
-  row.at = step.at;
-  row.from = std::move(from);
-  row.to = std::move(to);
-  return row;
+Claim& OperationScene::add(Fact fact, const Step& step) {
+  Claim& claim = scene_.claims.emplace_back(claim_of(fact, step, Role::replica));
+  claim.transport = field_of(step, "transport");
+  return claim;
 }
 
-/// Phases 3 to 5 show a request only if it is a retry: their lesson is behind it.
 void OperationScene::add_request(const Step& request) {
-  const std::string transport{field_of(request, "transport")};
-  if (++requests_ > 1) {
-    scene_.is_usual = false;
-    add("resend", request, {0}, {request.node});
-    return;
-  }
-  if (scene_.phase > 2) {
-    return;
-  }
-  if (transport == "rpc") {
-    add("stub", request, {0}).facts = field_of(request, "method");
-  } else {
+  const bool is_first = &request == requests_.front();
+  if (is_first && scene_.phase <= 2 && field_of(request, "transport") == "rpc") {
+    Claim& stub = add(Fact::stub, request);
+    stub.from = 0;
+    stub.text = field_of(request, "method");
+  } else if (is_first && scene_.phase <= 2) {
     add_connection(request);
   }
-  add(transport + "_request", request, {0}, {request.node}).facts = field_of(request, "thread");
+  Claim& claim = add(is_first ? Fact::request : Fact::resend, request);
+  claim.to = std::exchange(claim.from, 0);
+  claim.text = field_of(request, "thread");
 }
 
 /// Only for the first request of a connection.
 void OperationScene::add_connection(const Step& request) {
   const Step* before = nullptr;
-  for (const Step& step : lines_.host.connections) {
-    if (field_of(step, "from") == field_of(request, "from") &&
-        (step.at < request.at || (step.at == request.at && step.event == "connected"))) {
+  for (const Step& step : steps_.log.between({request.at - operation_lead, request.at})) {
+    if (step.node == request.node &&
+        (step.id == Event::connected || (step.id == Event::request && step.at < request.at)) &&
+        field_of(step, "from") == field_of(request, "from")) {
       before = &step;
     }
   }
-  if (before != nullptr && before->event == "connected") {
-    add("connect", *before, {0}, {request.node});
+  if (before != nullptr && before->id == Event::connected) {
+    Claim& claim = add(Fact::connect, *before);
+    claim.to = std::exchange(claim.from, 0);
   }
 }
 
-void OperationScene::add_answer(const Step& answer, const Step* at_client) {
+/// A log without repetitions proves only that the first answer has executed a write.
+void OperationScene::add_execution(const Step& answer) {
+  const auto results = [this](const auto& is_placed) {
+    return std::ranges::count_if(
+        answers_, [&](const Step* each) { return is_placed(each) && is_stores_answer(*each); });
+  };
+  const bool is_first = results([&answer](const Step* each) { return each < &answer; }) == 0;
+  if (results([&answer](const Step* each) { return each >= &answer; }) <= repetitions_) {
+    add(Fact::repetition, answer);
+  } else if (operation_.run.logs_steps || (is_first && !operation_.was_answered)) {
+    const bool has_changed = field_of(answer, "result") == "ok";
+    add(!has_changed        ? Fact::read
+        : verb_ == "delete" ? Fact::erase
+                            : Fact::store,
+        answer)
+        .fate = is_overwritten(answer) ? Fate::overwritten : Fate::untold;
+  }
+}
+
+/// Then the scene of that other write stands before this one.
+bool OperationScene::is_overwritten(const Step& answer) const {
+  std::set<std::string_view> later;
+  for (const Step& step : part_of(steps_.window, {answer.at + 1, operation_.when.end})) {
+    if (step.node != 0 && step.id == Event::request && step.op != operation_.id &&
+        is_write_verb(verb_of(step)) &&
+        field_of(step, "key") == field_of(*requests_.front(), "key")) {
+      later.insert(step.op);
+    } else if (step.id == Event::repetition) {
+      later.erase(step.op);
+    } else if (step.node != 0 && later.contains(step.op) && field_of(step, "result") == "ok") {
+      return true;
+    }
+  }
+  return false;
+}
+
+/// Of several answers with the client's result, no line says which one it got.
+void OperationScene::add_answer(const Step& answer) {
+  if (is_stores_answer(answer) && verb_ == "get") {
+    add(Fact::read, answer);
+  } else if (is_stores_answer(answer) && scene_.writes && scene_.phase <= 2) {
+    add_execution(answer);
+  }
   const std::string_view result = field_of(answer, "result");
-  const bool has_changed = scene_.writes && result == "ok";
-  if (has_found(result) && (scene_.writes ? scene_.phase <= 2 : verb_ == "get")) {
-    add(!has_changed ? "read" : verb_ == "delete" ? "erase" : "store", answer, {answer.node});
-  }
-  const std::string key = std::string{field_of(answer, "transport")} + "_answer";
-  SceneRow& row = add(scene_.phase <= 2 ? key : "answer", answer, {answer.node}, {0});
-  row.name = verb_ == "get" && result == "ok" ? "VALUE" : in_capitals(result);
-  if (at_client == nullptr || field_of(*at_client, "result") != result) {
-    row.name += row.name == "VALUE" ? " …" : "";
-    return;
-  }
-  if (const std::string_view value = field_of(*at_client, "value"); !value.empty()) {
-    row.name += " " + as_typed(value);
-  }
-  if (const std::string_view why = field_of(*at_client, "why"); !why.empty()) {
-    row.remark = unquoted(why);
+  const auto has_result = [result](const Step* step) {
+    return field_of(*step, "result") == result;
+  };
+  Claim& claim = add(Fact::answer, answer);
+  claim.to = 0;
+  claim.name = verb_ == "get" && result == "ok" ? "VALUE" : in_capitals(result);
+  claim.fate = operation_.is_abandoned ? Fate::abandoned : Fate::untold;
+  if (end_ != nullptr && type_of(*end_).kind == EventKind::message && has_result(end_) &&
+      std::ranges::count_if(answers_, has_result) == 1 && !operation_.was_answered) {
+    claim.fate = Fate::received;
+    claim.text = text_in(end_->rest, "why");
+    if (const auto value = find_field(end_->rest, "value")) {
+      claim.value = unquoted(*value);
+    }
   }
 }
 
-void OperationScene::add_step(const Step& step) {
-  const Step* const at_client = last_step(Author::client, Duty::answer);
-  if (is_step_of(step, Author::server, Duty::request)) {
-    add_request(step);
-  } else if (is_step_of(step, Author::server, Duty::answer)) {
-    add_answer(step, at_client);
-  } else if (&step == at_client && type_of(step).kind != EventKind::message) {
+void OperationScene::add_work(const Step& step) {
+  if (step.id == Event::work) {
+    add(Fact::work, step).text = field_of(step, "thread");
+  } else if (step.id == Event::lock) {
+    Claim& claim = add(Fact::lock, step);
+    claim.text = "shard " + text_in(step.rest, "shard") + " of " + text_in(step.rest, "shards");
+    claim.fate = field_of(step, "waited") == "yes" ? Fate::waited : Fate::untold;
+  }
+}
+
+/// A simulated client logs `answered` also when it gives up.
+void OperationScene::add_end() {
+  const bool is_unknown = end_->id == Event::answered && field_of(*end_, "result") == "unknown";
+  const bool was_told = std::ranges::any_of(
+      answers_, [](const Step* answer) { return field_of(*answer, "result") == "unknown"; });
+  if (type_of(*end_).kind != EventKind::message || (is_unknown && !was_told)) {
     scene_.is_usual = false;
-    SceneRow& row = add(step.event, step, {0});
-    row.name = step.event == "not_sent" ? "not done" : row.name;
-    row.remark = unquoted(field_of(step, "why"));
-  } else if (step.event == "work") {
-    add("work", step, {step.node}).facts = field_of(step, "thread");
-  } else if (step.event == "lock") {
-    add("lock", step, {step.node}).facts = "shard " + std::string{field_of(step, "shard")} +
-                                           " of " + std::string{field_of(step, "shards")};
+    Claim& claim = add(Fact::gives_up, *end_);
+    claim.name = is_unknown ? "gives up" : end_->id == Event::not_sent ? "not done" : end_->event;
+    claim.text = text_in(end_->rest, "why");
   }
 }
 
 Scene OperationScene::make() && {
-  read_request();
-  const Step* const answer = last_step(Author::server, Duty::answer);
-  scene_.is_usual = answer != nullptr && has_found(field_of(*answer, "result"));
-  scene_.has_succeeded = scene_.is_usual;
-  scene_.is_leaderless = lines_.run.is_leaderless;
-  scene_.has_cost = scene_.phase <= 2 && answer != nullptr;
-  const auto request = std::ranges::find_if(lines_.steps, [](const Step& step) {
-    return is_step_of(step, Author::server, Duty::request);
-  });
-  scene_.first_asked = request == lines_.steps.end() ? 0 : request->node;
-  if (scene_.phase > 2 && scene_.first_asked != 0 && (scene_.writes || verb_ == "get")) {
-    lines_.at_server = {request->at, answer == nullptr ? lines_.at_server.end : answer->at};
-    add_protocol_rows(lines_, scene_);
+  scene_.has_succeeded = !answers_.empty() && is_stores_answer(*answers_.back());
+  scene_.is_usual = scene_.has_succeeded && requests_.size() == 1;
+  scene_.has_cost = scene_.phase <= 2 && !answers_.empty();
+  std::ranges::for_each(requests_, [this](const Step* request) { add_request(*request); });
+  if (!requests_.empty()) {
+    const Step& last = *requests_.back();
+    scene_.asked = last.node;
+    scene_.transport = in_capitals(field_of(last, "transport"));
+    const bool is_answered = !answers_.empty() && answers_.back() > &last;
+    steps_.at_server = {requests_.front()->at, is_answered ? answers_.back()->at : scene_.at};
+    std::ranges::for_each(steps_.own, [this](const Step* step) { add_work(*step); });
   }
-  for (const Step& step : lines_.steps) {
-    add_step(step);
+  if (scene_.phase > 2 && !requests_.empty()) {
+    if (operation_.is_reused) {
+      steps_.own.clear();
+      steps_.has_id = false;
+    } else if (steps_.own.empty()) {
+      find_steps_without_id(*requests_.front());
+    }
+    steps_.requests = requests_;
+    steps_.is_read = verb_ == "get";
+    add_protocol_claims(steps_, scene_);
   }
-  std::ranges::stable_sort(scene_.rows, {}, &SceneRow::at);
-  for (SceneRow& row : std::exchange(scene_.rows, {})) {
+  std::ranges::for_each(answers_, [this](const Step* answer) { add_answer(*answer); });
+  if (end_ != nullptr) {
+    add_end();
+  }
+  std::ranges::stable_sort(scene_.claims, {},
+                           [](const Claim& each) { return each.shown_at.value_or(each.at); });
+  find_roles(steps_.log.cluster(), scene_);
+  for (const SceneRow& row : rows_of(scene_)) {
     scene_.messages += row.messages;
-    add_row(scene_.rows, std::move(row));
+    scene_.is_usual = scene_.is_usual && row.resent == 0;
   }
-  scene_.is_usual = scene_.is_usual && scene_.has_cost &&
-                    std::ranges::none_of(scene_.rows, [](const auto& row) { return row.resent; });
+  scene_.is_usual = scene_.is_usual && scene_.has_cost;
   return std::move(scene_);
 }
 
@@ -275,8 +289,28 @@ bool is_write_verb(std::string_view verb) {
   return verb == "put" || verb == "delete" || verb == "cas" || verb == "batch" || verb == "update";
 }
 
-Scene scene_of(const LoggedOperation& operation, LogWindow lines) {
-  return OperationScene{operation, lines}.make();
+bool is_stores_answer(const Step& answer) {
+  const std::string_view result = field_of(answer, "result");
+  return result == "ok" || result == "not_found" || result == "conflict";
+}
+
+std::string title_of(const Step& request) {
+  const std::string_view verb = verb_of(request);
+  std::string title = in_capitals(verb);
+  for (const std::string_view name : {"key", "old", "value"}) {
+    const auto field = find_field(request.rest, name);
+    if (field && (name != "key" || *field != "\"\"")) {
+      title += " " + as_typed(unquoted(*field));
+    } else if (name == "value" ? verb == "put" || verb == "cas"
+                               : name == "old" && find_field(request.rest, "old_bytes")) {
+      title += " …";
+    }
+  }
+  return title;
+}
+
+Scene scene_of(const LoggedOperation& operation, const RunLog& log) {
+  return OperationScene{operation, log}.make();
 }
 
 }  // namespace kv::logs

@@ -1,12 +1,12 @@
-// Makes the scene of one operation from the logs. Traces finds its steps, as for `quintet trace`.
+// Makes the scene of one operation from the logs.
 #pragma once
 
 #include <cstdint>
 #include <string>
 #include <string_view>
 
-#include "tools/logs/steps/log_window.h"
-#include "tools/logs/steps/run_facts.h"
+#include "tools/logs/model/run_log.h"
+#include "tools/logs/steps/logged_operation.h"
 #include "tools/logs/steps/scene.h"
 
 namespace kv::logs {
@@ -15,16 +15,11 @@ namespace kv::logs {
 inline constexpr Micros operation_lead = 1'000'000;
 
 bool is_write_verb(std::string_view verb);
+/// Whether the store has executed the operation of this `answer`.
+bool is_stores_answer(const Step& answer);
+/// "PUT colour blue", from the request of a client or a server. Servers log no values.
+std::string title_of(const Step& request);
 
-struct LoggedOperation {
-  std::string id;
-  Interval when;  // from its first request to its end, at a server or its client
-  RunFacts run{};
-  std::uint32_t target = 0;  // the node that its client asks; 0: not known
-};
-
-/// `lines` should reach beyond the operation's end, for late answers. Values come from the
-/// clients' lines, since servers log none.
-Scene scene_of(const LoggedOperation& operation, LogWindow lines);
+Scene scene_of(const LoggedOperation& operation, const RunLog& log);
 
 }  // namespace kv::logs

@@ -6,6 +6,10 @@
 #include <iterator>
 #include <utility>
 
+#include "tools/logs/log_lines.h"
+#include "tools/logs/steps/protocol_claims.h"
+#include "tools/logs/steps/step_words.h"
+
 namespace kv::logs {
 namespace {
 
@@ -22,41 +26,42 @@ std::string_view first_port_in(std::string_view addresses) {
   return addresses.substr(0, addresses.find_first_not_of("0123456789"));
 }
 
-Scene sentence_at(Scene::Kind kind, Micros at, std::string title) {
-  return {.kind = kind, .at = at, .title = std::move(title)};
+Scene notice_at(Micros at, std::string title) {
+  return {.kind = Scene::Kind::notice, .at = at, .title = std::move(title)};
+}
+
+/// Whether one more fits: `burst` at once, and then one in each interval. Each moves `until` on.
+bool take_turn(Micros& until, Micros at, std::int64_t burst) {
+  until = std::max(until, at - burst * SceneReader::operation_interval);
+  const bool fits = until + SceneReader::operation_interval <= at;
+  until += fits ? SceneReader::operation_interval : 0;
+  return fits;
 }
 
 }  // namespace
 
-void SceneReader::add(std::string_view line) {
-  if (const auto at = time_.read(line)) {
-    lines_.push_back({*at, std::string{line}});
-  }
-}
-
 std::vector<Scene> SceneReader::take(Micros now) {
   const Micros until = now - delay;
-  std::ranges::stable_sort(lines_, {}, &TimedLine::at);
   is_under_load_ =
-      std::ranges::count_if(lines_, [](const TimedLine& line) {
-        return !line.is_taken && line.text.find(" event=request ") != std::string::npos;
-      }) > waiting_requests_max;
-  for (TimedLine& line : lines_) {
-    if (line.at <= until && !std::exchange(line.is_taken, true)) {
-      read(line);
-    }
+      std::ranges::count(log_.waiting(), Event::request, &Step::id) > waiting_requests_max;
+  for (const Step& step : log_.take_until(until)) {
+    read(step);
   }
   close_due(until);
-  if (std::optional<Scene> side = side_.take(until)) {
-    add_scene(std::move(*side));
-  }
-  if (hidden_ > 0 && until - noticed_at_ >= notice_interval) {
+  take_side_scene(until);
+  if (hidden_ + hidden_drops_ > 0 && until - noticed_at_ >= notice_interval) {
     noticed_at_ = until;
-    add_scene(sentence_at(Scene::Kind::notice, std::min(until, operations_ran_until_),
-                          fmt::format("this is a sample: {} more logged operations are not shown",
-                                      std::exchange(hidden_, 0))));
+    const bool has_operations = hidden_ > 0;
+    add_scene(notice_at(std::min(until, has_operations ? operations_ran_until_ : read_until_),
+                        fmt::format("this is a sample: {} more {} are not shown",
+                                    std::exchange(has_operations ? hidden_ : hidden_drops_, 0),
+                                    has_operations ? "logged operations" : "dropped packets")));
   }
-  drop_old(until);
+  Micros oldest = until;
+  for (const auto& [id, each] : open_) {
+    oldest = std::min(oldest, each.operation.when.begin);
+  }
+  log_.forget_before(oldest - operation_lead);
   std::ranges::stable_sort(scenes_, {}, &Scene::at);
   const auto held = std::ranges::lower_bound(scenes_, side_.open_since(), {}, &Scene::at);
   std::vector<Scene> scenes{std::make_move_iterator(scenes_.begin()),
@@ -66,127 +71,146 @@ std::vector<Scene> SceneReader::take(Micros now) {
 }
 
 std::vector<Scene> SceneReader::finish() {
-  const auto last = std::ranges::max_element(lines_, {}, &TimedLine::at);
-  const Micros end = last == lines_.end() ? std::max(noticed_at_, operations_ran_until_) : last->at;
-  return take(end + std::max(answer_timeout, notice_interval) + delay);
+  Micros end = std::max(noticed_at_, read_until_);
+  for (const Step& step : log_.waiting()) {
+    end = std::max(end, step.at);
+  }
+  std::vector<Scene> scenes = take(end + std::max(answer_timeout, notice_interval) + delay);
+  for (Scene& summary : faults_.sum_up(INT64_MAX)) {
+    summary.at = end;
+    scenes.push_back(std::move(summary));
+  }
+  return scenes;
 }
 
-void SceneReader::drop_old(Micros until) {
-  Micros oldest = until;
-  for (const auto& [id, each] : open_) {
-    oldest = std::min(oldest, each.operation.when.begin);
-  }
-  oldest -= operation_lead;
-  auto kept = std::ranges::lower_bound(lines_, oldest, {}, &TimedLine::at);
-  if (static_cast<std::size_t>(lines_.end() - kept) > lines_max) {
-    kept = lines_.end() - lines_max;
-    miss({oldest, kept->at});
-  }
-  lines_.erase(lines_.begin(), kept);
-  std::erase_if(gaps_, [oldest](const Gap& gap) { return gap.when.end < oldest; });
-}
+// --- steps ---------------------------------------------------------------------------------------
 
-// --- lines ---------------------------------------------------------------------------------------
-
-void SceneReader::read(const TimedLine& line) {
-  const std::string_view fields = fields_of(line.text);
-  const std::string_view id = find_field(fields, "op").value_or("");
-  const LineHead head = head_of(fields);
-  if (head.author != Author::client) {
-    run_.see(head, fields);
-  }
-  if (head.event == "receive" || head.event == "sync") {
-    return;
-  }
-  const Step step = step_of(line.at, fields);
-  if (std::optional<Scene> side = side_.take(step.at)) {
-    add_scene(std::move(*side));
-  }
+void SceneReader::read(const Step& step) {
+  read_until_ = step.at;
+  take_side_scene(step.at);
   if (step.author == Author::client) {
-    return read_client(step, id);
+    return read_client(step);
   }
-  if (step.event == "cluster_stopping" || step.event == "cluster_started") {
-    is_stopping_ = step.event == "cluster_stopping";
+  if (step.author == Author::server && !log_.cluster().is_stopping()) {
+    // Without a leader, a ballot is in the scene of the operation that waits for it.
+    if (step.id != Event::adopt || !log_.facts().is_leaderless || !is_asked(step.node)) {
+      side_.add(step, log_);
+    }
   }
+  tell_news(step);
   if (step.author == Author::server) {
-    read_server(step, id);
-  } else if (step.event == "replica_ended" || field_of(step, "fault") == "pause") {
-    // That node logs no end of its gaps.
-    end_gaps(static_cast<std::uint32_t>(number_in(step, "on")), {}, step.at);
-  }
-  if (id.empty() && step.event != "send") {
-    tell_news(step);
+    read_server(step);
   }
 }
 
-void SceneReader::read_client(const Step& step, std::string_view id) {
-  if (step.event == "start" || step.event == "moved") {
-    const auto node =
-        nodes_by_port_.find(first_port_in(field_of(step, step.event == "start" ? "server" : "to")));
+void SceneReader::read_client(const Step& step) {
+  if (step.id == Event::start || step.id == Event::moved) {
+    const auto node = nodes_by_port_.find(
+        first_port_in(field_of(step, step.id == Event::start ? "server" : "to")));
     if (node != nodes_by_port_.end() && targets_.size() < open_max) {
       targets_[step.who] = node->second;
     }
-  } else if (step.event == "stop") {
+  } else if (step.id == Event::stop) {
     targets_.erase(step.who);
   }
-  const Duty duty = type_of(step).duty;
   const auto target = targets_.find(step.who);
-  if (duty == Duty::request && target != targets_.end()) {
-    if (Open* const opened = open(id, step.at)) {
-      opened->has_client = true;
-      opened->operation.target = target->second;
-    }
-  } else if (duty == Duty::answer) {
-    const auto found = open_.find(id);
-    if (found != open_.end() && found->second.asked == 0 && step.event == "answer") {
+  if (target == targets_.end() && !log_.facts().is_simulated && step.duty != Duty::answer) {
+    return;  // it talks to another run
+  }
+  if (Open* const opened = step.duty == Duty::request ? open(step) : nullptr) {
+    opened->has_client = true;
+    opened->operation.target = target == targets_.end() ? 0 : target->second;
+  } else if (step.duty == Duty::answer) {
+    const auto found = open_.find(step.op);
+    if (found != open_.end() && found->second.asked == 0 && step.id == Event::answer) {
       open_.erase(found);  // its server has skipped its lines, or is of another run
-    } else {
-      close(std::string{id}, step.at);
     }
+    close(step.op, step.at);
+    if (const auto known = known_.find(step.op); known != known_.end()) {
+      known->second.has_ended = true;
+    }
+  } else if (step.id == Event::malformed || step.id == Event::unsolicited) {
+    tell_dropped(step);
   }
 }
 
-void SceneReader::read_server(const Step& step, std::string_view id) {
-  const std::string_view verb = field_of(step, "verb");
-  const Duty duty = type_of(step).duty;
-  if (duty == Duty::request && !verb.empty() && verb != "watch") {  // a watch only waits
-    if (Open* const opened = open(id, step.at)) {
-      opened->asked = step.node;
-      opened->due = step.at + answer_timeout;
-    }
-  } else if (const auto found = open_.find(id); duty == Duty::answer && found != open_.end()) {
-    found->second.operation.when.end = step.at;
-    found->second.due = step.at + client_answer_timeout;
-    if (!found->second.has_client) {
-      close(std::string{id}, step.at);
-    }
-  } else if (const auto failed = uncertain_.find(id);
-             duty == Duty::applies && failed != uncertain_.end()) {
-    add_scene(sentence_at(Scene::Kind::notice, step.at,
-                          failed->second + " takes effect now, although its client has no OK"));
-    uncertain_.erase(failed);
-  } else if (step.event == "send") {
-    const std::optional<LoggedMessage> message = message_of(step);
-    const bool operation_runs = !open_.empty() || step.at <= operations_ran_until_ + delay ||
-                                has_gap(0, {step.at - delay, step.at});
-    // Without a leader, ballots are idle traffic unless an operation waits for them.
-    if (message && !is_stopping_ &&
-        !(run_.is_leaderless &&
-          words_for(step.phase, message->name).topic == StepTopic::election)) {
-      side_.add(*message, operation_runs);
-    }
+void SceneReader::read_server(const Step& step) {
+  if (step.duty == Duty::request) {
+    read_request(step);
+  } else if (step.duty == Duty::answer || step.duty == Duty::applies) {
+    read_execution(step);
+  } else if (step.id == Event::send) {
+    read_message(step);
+  } else if (step.id == Event::malformed || step.id == Event::rpc_dropped) {
+    tell_dropped(step);
   } else {
     read_addresses(step);
-    read_gap(step);
+  }
+  if (const auto found = open_.find(step.op); step.duty == Duty::answer && found != open_.end()) {
+    found->second.operation.when.end = step.at;
+    found->second.due = step.at + client_answer_timeout;
+    found->second.has_result = is_stores_answer(step);
+    if (!found->second.has_client) {
+      close(step.op, step.at);
+    }
+  } else if (step.id == Event::skips_lines) {
+    announce_sample(step.at);
+  }
+}
+
+void SceneReader::read_request(const Step& step) {
+  const std::string_view verb = field_of(step, "verb");
+  Open* const opened =
+      verb.empty() || verb == "watch" ? nullptr : open(step);  // a watch only waits
+  if (opened == nullptr) {
+    return;
+  }
+  if (opened->asked == 0 && is_write_verb(verb) && writers_.size() < open_max) {
+    opened->key = field_of(step, "key");
+    Writers& writers = writers_[opened->key];
+    writers.overlap = writers.count++ > 0;
+  }
+  opened->asked = step.node;
+  opened->due = step.at + answer_timeout;
+  opened->operation.when.end = opened->operation.when.begin;
+}
+
+/// The server of phases 1 and 2 logs that only in its answer.
+void SceneReader::read_execution(const Step& step) {
+  const auto found = known_.find(step.op);
+  const bool executes = step.phase <= 2
+                            ? field_of(step, "result") == "ok"
+                            : step.duty == Duty::applies && field_of(step, "skipped").empty();
+  if (found == known_.end() || !executes || std::exchange(found->second.is_executed, true)) {
+    return;
+  }
+  if (const Known& known = found->second; known.is_uncertain && !open_.contains(step.op)) {
+    const std::string_view result = field_of(step, "result");
+    Claim claim = claim_of(Fact::takes_effect, step, Role::replica);
+    claim.name = step.op;
+    claim.text = known.title;
+    claim.fate =
+        (result.empty() ? known.is_conditional : result != "ok") ? Fate::conditional : Fate::untold;
+    tell(Scene::Kind::notice, std::move(claim));
+  }
+}
+
+void SceneReader::read_message(const Step& step) {
+  const std::optional<Message> message = log_.message_with_reason(step);
+  const bool operation_runs = !open_.empty() || step.at <= operations_ran_until_ + delay ||
+                              log_.has_gap(0, {step.at - delay, step.at});
+  // Without a leader, ballots are idle traffic unless an operation waits for them.
+  if (message && !log_.cluster().is_stopping() &&
+      !(log_.facts().is_leaderless && message->topic == StepTopic::election)) {
+    side_.add(*message, operation_runs);
   }
 }
 
 void SceneReader::read_addresses(const Step& step) {
-  if (step.event == "stopped") {
+  if (step.id == Event::stopped) {
     std::erase_if(nodes_by_port_, [&step](const auto& each) { return each.second == step.node; });
-  } else if (step.event == "listening" || step.event == "ready") {
-    const std::string addresses =
-        step.event == "ready" ? unquoted(field_of(step, "at")) : step.rest;
+  } else if (step.id == Event::listening || step.id == Event::ready) {
+    const std::string addresses = step.id == Event::ready ? text_in(step.rest, "at") : step.rest;
     for (const std::string_view door : {"tcp", "udp", "rpc"}) {
       if (const auto port = first_port_in(find_field(addresses, door).value_or(""));
           !port.empty()) {
@@ -196,59 +220,87 @@ void SceneReader::read_addresses(const Step& step) {
   }
 }
 
-void SceneReader::read_gap(const Step& step) {
-  const std::string level{field_of(step, "of")};
-  if (step.event == "skips_lines") {
-    gaps_.push_back({{step.at, INT64_MAX}, step.node, level});
-    announce_sample(step.at);
-  }
-  if (step.event == "skipped_lines" || step.event == "started") {
-    end_gaps(step.node, level, step.at - static_cast<Micros>(number_in(step, "quiet_us")));
-  }
+bool SceneReader::is_asked(std::uint32_t node) const {
+  return std::ranges::any_of(open_, [node](const auto& each) {
+    const Interval& when = each.second.operation.when;
+    return each.second.asked == node && when.end == when.begin;
+  });
 }
 
-/// An empty `level`: of all levels.
-void SceneReader::end_gaps(std::uint32_t node, const std::string& level, Micros at) {
-  for (Gap& gap : gaps_) {
-    if (gap.node == node && gap.when.end == INT64_MAX && (level.empty() || gap.level == level)) {
-      gap.when.end = at;
-    }
-  }
-}
+// --- sentences -----------------------------------------------------------------------------------
 
 void SceneReader::tell_news(const Step& step) {
-  for (FaultSentence& sentence : faults_.tell(step)) {
-    const bool is_of_role = step.event == "role_died" || step.event == "role_born";
-    if (std::optional<Scene> side = is_of_role ? std::nullopt : side_.take(INT64_MAX)) {
-      add_scene(std::move(*side));  // what follows the fault is another scene
-    }
-    Scene scene = sentence_at(is_of_role ? Scene::Kind::role : Scene::Kind::fault, step.at,
-                              std::move(sentence.fact));
-    scene.postscript = sentence.advice.empty() ? "" : ": " + sentence.advice;
-    add_scene(std::move(scene));
-    if (!is_of_role) {  // roles fail all the time
+  const bool is_quiet = step.id == Event::send || !step.op.empty();
+  const NodeSet leaders = is_quiet ? NodeSet{} : log_.cluster().leaders();
+  const std::vector<Change> changes = log_.see(step);
+  for (Scene& scene : is_quiet ? std::vector<Scene>{} : faults_.tell(step, changes, log_)) {
+    if (scene.kind ==
+        Scene::Kind::fault) {  // what follows is another scene; roles fail all the time
+      take_side_scene(INT64_MAX);
       side_.forget();
     }
-  }
-  if (type_of(step).duty == Duty::leads && !is_stopping_ && !run_.is_leaderless) {
-    Scene scene =
-        sentence_at(Scene::Kind::leader, step.at, fmt::format("node {} is the leader", step.node));
-    scene.postscript = fmt::format(", in {} {}", step.phase == 4 ? "ballot" : "term", step.round);
-    scene.lead = step.node;
-    side_.forget();
+    scene.leaders = leaders;
     add_scene(std::move(scene));
   }
+  if (step.duty == Duty::leads && !log_.cluster().is_stopping() && !log_.facts().is_leaderless) {
+    tell(Scene::Kind::leader, claim_of(Fact::leads, step, Role::leader));
+    scenes_.back().lead = step.node;
+    scenes_.back().postscript =
+        fmt::format(", in {} {}", step.phase == 4 ? "ballot" : "term", step.round);
+    if (number_in(step, "adopted") > 0) {
+      scenes_.back().postscript += ", and first finishes the slots of earlier ballots";
+    }
+    side_.forget();
+  }
+}
+
+void SceneReader::tell_dropped(const Step& step) {
+  if (!shows_all_ && !take_turn(dropped_until_, step.at, burst_operations_max)) {
+    ++hidden_drops_;
+    return;
+  }
+  Claim claim =
+      claim_of(step.id == Event::malformed ? Fact::malformed : Fact::ignores, step, Role::replica);
+  claim.count = static_cast<std::uint32_t>(number_in(step, "bytes"));
+  claim.text = text_in(step.rest, "why");
+  tell(Scene::Kind::notice, std::move(claim));
+}
+
+void SceneReader::tell(Scene::Kind kind, Claim claim) {
+  Scene scene{.kind = kind, .at = claim.at, .title = sentence_of(claim)};
+  scene.claims.push_back(std::move(claim));
+  add_scene(std::move(scene));
 }
 
 // --- operations ----------------------------------------------------------------------------------
 
-SceneReader::Open* SceneReader::open(std::string_view id, Micros at) {
+SceneReader::Open* SceneReader::open(const Step& request) {
+  const std::string& id = request.op;
   if (id.empty() || (open_.size() >= open_max && !open_.contains(id))) {
     return nullptr;
   }
-  const Open first{.operation = {.id = std::string{id}, .when = {at, at}},
-                   .due = at + answer_timeout};
-  return &open_.try_emplace(std::string{id}, first).first->second;
+  const auto [known, is_new] = known_.try_emplace(id);
+  if (is_new) {
+    known_ids_.push_back(id);
+  }
+  if (is_new || request.author == Author::client) {
+    const std::string_view verb = field_of(request, "verb");
+    known->second = {.title = title_of(request),
+                     .is_conditional = verb != "put" && verb != "delete",
+                     .is_reused = !is_new && known->second.has_ended};
+  }
+  const Open first{.operation = {.id = id,
+                                 .when = {request.at, request.at},
+                                 .title = known->second.title,
+                                 .is_reused = known->second.is_reused,
+                                 .was_answered = known->second.was_answered,
+                                 .is_abandoned = known->second.has_ended},
+                   .due = request.at + answer_timeout};
+  if (known_ids_.size() > 2 * open_max) {
+    known_.erase(known_ids_.front());
+    known_ids_.pop_front();
+  }
+  return &open_.try_emplace(id, first).first->second;
 }
 
 void SceneReader::close(const std::string& id, Micros at) {
@@ -257,15 +309,26 @@ void SceneReader::close(const std::string& id, Micros at) {
     return;
   }
   LoggedOperation& operation = closed.mapped().operation;
+  Known forgotten;
+  const auto found = known_.find(id);
+  Known& known = found == known_.end() ? forgotten : found->second;
+  known.was_answered = known.was_answered || operation.when.end > operation.when.begin;
   operation.when.end = at;
-  operation.run = run_;
+  operation.lines_until = at + delay;
+  operation.run = log_.facts();
+  const auto writers = writers_.find(closed.mapped().key);
+  operation.is_alone = writers != writers_.end() && !writers->second.overlap;
   const Interval before{operation.when.begin - pause_least, operation.when.begin};
-  if (operations_ran_until_ < before.begin && !has_gap(0, before)) {
+  if (operations_ran_until_ < before.begin && !log_.has_gap(0, before)) {
     shown_until_ = 0;
   }
   operations_ran_until_ = std::max(operations_ran_until_, at);
-  if (!show(closed.mapped())) {
-    count_hidden(at);
+  if (!show(closed.mapped(), known)) {
+    announce_sample(at);
+    ++hidden_;
+  }
+  if (writers != writers_.end() && closed.mapped().has_result && --writers->second.count == 0) {
+    writers_.erase(writers);
   }
 }
 
@@ -283,53 +346,44 @@ void SceneReader::close_due(Micros now) {
   }
 }
 
-/// Node 0: any node.
-bool SceneReader::has_gap(std::uint32_t node, const Interval& when) const {
-  return std::ranges::any_of(gaps_, [&](const Gap& gap) {
-    return (node == 0 || gap.node == 0 || gap.node == node) && gap.when.begin <= when.end &&
-           gap.when.end >= when.begin;
-  });
-}
-
 /// False if too many were shown, or if lines of it may be missing.
-bool SceneReader::show(const Open& closed) {
+bool SceneReader::show(Open& closed, Known& known) {
   const Interval& when = closed.operation.when;
-  const std::int64_t burst = is_under_load_ ? load_operations_max : burst_operations_max;
-  shown_until_ = std::max(shown_until_, when.end - burst * operation_interval);
   const Interval with_late{when.begin, when.end + late_answer_time};
-  if (shown_until_ + operation_interval > when.end ||
-      (closed.asked != 0 && has_gap(closed.asked, with_late))) {
+  const std::int64_t burst = is_under_load_ ? load_operations_max : burst_operations_max;
+  if ((closed.asked != 0 && log_.has_gap(closed.asked, with_late)) ||
+      (!shows_all_ && !take_turn(shown_until_, when.end, burst))) {
     return false;
   }
-  shown_until_ += operation_interval;
-  Scene scene =
-      scene_of(closed.operation, part_of(lines_, {when.begin - operation_lead, when.end + delay}));
-  const bool needs_others = run_.phase > 2 && (scene.lead != 0 || !scene.has_cost);
-  if (needs_others && has_gap(scene.lead, with_late)) {
+  Scene scene = scene_of(closed.operation, log_);
+  const bool needs_others = scene.phase > 2 && (scene.lead != 0 || !scene.has_cost);
+  if (needs_others && log_.has_gap(scene.lead, with_late)) {
     return false;
   }
-  if (scene.writes && !scene.has_succeeded && uncertain_.size() < open_max) {
-    uncertain_[closed.operation.id] = scene.title;
-  }
+  scene.leaders = log_.cluster().leaders();
+  known.is_uncertain = scene.writes && !scene.has_succeeded && !known.is_reused;
   add_scene(std::move(scene));
   return true;
-}
-
-void SceneReader::count_hidden(Micros at) {
-  announce_sample(at);
-  ++hidden_;
 }
 
 void SceneReader::announce_sample(Micros at) {
   if (hidden_ == 0 && at - noticed_at_ >= 2 * notice_interval) {
     noticed_at_ = at;
-    add_scene(sentence_at(Scene::Kind::notice, at,
-                          "many operations: from here on you see a sample of them"));
+    add_scene(notice_at(at, "many operations: from here on you see a sample of them"));
+  }
+}
+
+void SceneReader::take_side_scene(Micros now) {
+  if (std::optional<Scene> side = side_.take(now)) {
+    side->phase = log_.facts().phase;
+    find_roles(log_.cluster(), *side);
+    add_scene(std::move(*side));
   }
 }
 
 void SceneReader::add_scene(Scene scene) {
-  scene.phase = run_.phase;
+  scene.phase = log_.facts().phase;
+  scene.is_leaderless = log_.facts().is_leaderless;
   scenes_.push_back(std::move(scene));
 }
 
@@ -353,7 +407,12 @@ Result<> read_scenes(const std::vector<std::string>& files,
     }
   }
   std::ranges::stable_sort(lines, {}, &TimedLine::at);
-  SceneReader reader;
+  read_scenes(lines, SceneReader{}, take);
+  return {};
+}
+
+void read_scenes(const std::vector<TimedLine>& lines, SceneReader reader,
+                 const std::function<void(const Scene&)>& take) {
   Micros taken_at = 0;
   for (const TimedLine& line : lines) {
     if (line.at - taken_at >= reading_step) {
@@ -363,7 +422,6 @@ Result<> read_scenes(const std::vector<std::string>& files,
     reader.add(line.text);
   }
   std::ranges::for_each(reader.finish(), take);
-  return {};
 }
 
 }  // namespace kv::logs

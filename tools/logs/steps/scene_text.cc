@@ -6,55 +6,32 @@
 #include <cctype>
 #include <charconv>
 #include <ctime>
+#include <set>
 #include <utility>
 #include <vector>
 
+#include "common/core/joined.h"
 #include "tools/logs/steps/step_words.h"
+#include "tools/logs/steps/wrapping.h"
 
 namespace kv::logs {
 namespace {
 
-// The terminal's columns.
-constexpr std::size_t name_column = 18;
-constexpr std::size_t remark_column = 34;
-constexpr std::size_t source_column = 78;
-constexpr std::size_t terminal_columns = 100;
+/// Where the parts of a row begin.
+struct Columns {
+  std::size_t name = 0;
+  std::size_t remark = 0;
+  std::size_t source = 0;
+  std::size_t end = 0;
+};
 
-std::size_t columns_of(std::string_view text) {
-  return static_cast<std::size_t>(
-      std::ranges::count_if(text, [](unsigned char byte) { return (byte & 0xc0) != 0x80; }));
+Columns columns_within(std::size_t width) {
+  constexpr std::size_t source_width = 22;
+  const bool is_wide = width == terminal_columns_max;
+  return {is_wide ? 18U : 15U, is_wide ? 34U : 30U, width - source_width, width};
 }
 
-/// At least one blank follows.
-void pad_to(std::size_t column, std::string& line) {
-  line.append(column - std::min(column - 1, columns_of(line)), ' ');
-}
-
-/// `line` and then `words`, in lines of at most `columns`. Further lines have `indent` blanks. No
-/// byte of a log reaches the terminal as a control character.
-std::string wrapped(std::string line, std::string_view words, std::size_t indent,
-                    std::size_t columns) {
-  std::string text;
-  const auto end_line = [&] {
-    line.erase(line.find_last_not_of(' ') + 1);
-    std::ranges::replace_if(
-        line, [](unsigned char byte) { return byte < ' ' || byte == 0x7f; }, '?');
-    text += line + "\n";
-    line.assign(indent, ' ');
-  };
-  while (!words.empty()) {
-    const std::string_view word = words.substr(0, words.find(' '));
-    words.remove_prefix(std::min(word.size() + 1, words.size()));
-    if (columns_of(line) > indent && columns_of(line) + columns_of(word) > columns) {
-      end_line();
-    }
-    line.append(word).append(" ");
-  }
-  end_line();
-  return text;
-}
-
-std::string counted(std::uint32_t count, std::string_view noun) {
+std::string counted(std::uint64_t count, std::string_view noun) {
   return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
 }
 
@@ -71,29 +48,51 @@ std::string joined_by_colon(const std::string& facts, const std::string& remark)
   return facts + (facts.empty() || remark.empty() ? "" : ": ") + remark;
 }
 
-/// A row with a source stays one line: its remark gives way to its facts.
-std::string terminal_row(const SceneRow& row, std::uint32_t phase) {
+/// A row with a source stays one line: its remark gives way to its facts, or else its source goes.
+std::string terminal_row(const SceneRow& row, std::uint32_t phase, const Columns& columns) {
   std::string line = "  " + numbers_of(row.from, phase);
   line += row.to.empty() ? "" : " → " + numbers_of(row.to, phase);
-  pad_to(name_column, line);
-  line += row.name;
-  pad_to(remark_column, line);
+  pad_to(columns.name, line);
   const std::string copies =
       row.resent == 0 || row.to.empty() ? "" : fmt::format(" ({} sent again)", row.resent);
-  if (row.facts == late_facts) {
-    return wrapped(std::move(line), row.facts + copies, remark_column, terminal_columns);
+  std::string words = joined_by_colon(row.facts, row.is_late ? "late" : row.remark) + copies;
+  if (row.name.starts_with("VALUE ") && words.empty()) {
+    return wrapped(std::move(line), row.name, columns.name, columns.end);
   }
-  std::string words = joined_by_colon(row.facts, row.remark) + copies;
-  const auto fits = [&] { return columns_of(line) + columns_of(words) < source_column; };
-  if (!row.source.empty() && !fits() && !row.facts.empty() && !row.to.empty()) {
+  std::string text;
+  if (columns_of(line) + columns_of(row.name) >= columns.end) {
+    text = wrapped(std::exchange(line, {}), row.name, columns.name, columns.end);
+  } else {
+    line += row.name;
+  }
+  pad_to(columns.remark, line);
+  const auto fits = [&](const std::string& some) {
+    return !row.source.empty() && !row.is_late &&
+           columns_of(line) + columns_of(some) < columns.source;
+  };
+  if (!fits(words) && !row.facts.empty() && !row.to.empty() && fits(row.facts + copies)) {
     words = row.facts + copies;
   }
-  if (row.source.empty() || !fits()) {
-    return wrapped(std::move(line), words, remark_column, terminal_columns);
+  if (!fits(words)) {
+    return text + wrapped(std::move(line), words, columns.remark, columns.end);
   }
   line += words;
-  pad_to(source_column, line);
-  return wrapped(std::move(line), row.source, source_column, terminal_columns);
+  pad_to(columns.source, line);
+  return text + wrapped(std::move(line), row.source, columns.source, columns.end);
+}
+
+/// Without a terminal, it stays one line however long its value is.
+std::string title_lines(const Scene& scene, const std::string& place, const Columns& columns,
+                        bool is_terminal) {
+  std::string line = scene.title;
+  pad_to(columns.source, line);
+  if (!is_terminal || columns_of(line + place) <= columns.end) {
+    return wrapped(line + place, "", 0, columns.end);
+  }
+  return wrapped("", scene.title, 0, columns.end) +
+         (place.empty()
+              ? ""
+              : wrapped(std::string(columns.source, ' '), place, columns.source, columns.end));
 }
 
 std::string local_time_of(Micros at) {
@@ -108,6 +107,10 @@ std::string place_of(const Scene& scene) {
   return scene.phase <= 2 || scene.asked == 0
              ? transport
              : transport + (transport.empty() ? "" : ", ") + fmt::format("at node {}", scene.asked);
+}
+
+std::string left_out_line(const Scene& scene) {
+  return scene.left_out == 0 ? "" : "  and " + counted(scene.left_out, "more message") + "\n";
 }
 
 bool is_digit_at(std::string_view text, std::size_t at) {
@@ -137,17 +140,22 @@ std::string cost_text(const Scene& scene) {
   return counted(scene.messages, "message") + " between replicas, " + counted(scene.syncs, "sync");
 }
 
-std::string terminal_text(const Scene& scene) {
-  if (scene.kind != Scene::Kind::operation && scene.kind != Scene::Kind::messages) {
+std::string terminal_text(const Scene& scene, std::size_t width) {
+  const Columns columns = columns_within(width == 0 ? terminal_columns_max : width);
+  if (!scene.has_rows()) {
     const std::string time = local_time_of(scene.at);
-    return wrapped(time, scene.title + scene.postscript, time.size(), terminal_columns);
+    return wrapped(time, scene.title + scene.postscript, time.size(), columns.end);
   }
-  std::string title = scene.title;
-  pad_to(source_column, title);
-  std::string text = wrapped(title, place_of(scene), source_column, terminal_columns);
-  for (const SceneRow& row : scene.rows) {
-    text += terminal_row(row, scene.phase);
+  std::string text = title_lines(scene, place_of(scene), columns, width != 0);
+  const std::vector<SceneRow> rows = rows_of(scene);
+  const bool is_sent_again = std::ranges::count(scene.claims, Fact::resend, &Claim::fact) > 0;
+  for (const SceneRow& row : rows) {
+    // Phases 3 to 5 have their lesson behind the request, and the title names its node.
+    if (scene.phase <= 2 || row.name != "request" || is_sent_again) {
+      text += terminal_row(row, scene.phase, columns);
+    }
   }
+  text += left_out_line(scene);
   return scene.has_cost && scene.phase > 2 ? text + "  cost: " + cost_text(scene) + "\n" : text;
 }
 
@@ -158,54 +166,70 @@ std::string StepsText::letter_of(std::uint32_t node) const {
   return rank < 26 ? std::string(1, static_cast<char>('A' + rank)) : std::to_string(node);
 }
 
-/// "leader", "follower B", "followers B C", "leader and follower B"
-std::string StepsText::names_of(const NodeSet& nodes, std::string_view role) const {
-  const PhaseWords& words = phase_words(phase_);
+/// "leader", "leader B", "followers B C". Only the first leader or coordinator needs no letter.
+std::string StepsText::names_of(const NodeSet& nodes, Role role) const {
   if (nodes.contains(0) || phase_ <= 2) {
     return nodes.contains(0) ? "client" : "server";
   }
+  const bool leads = role == Role::leader || role == Role::coordinator;
+  std::string text{!is_leaderless_          ? name_of(role)
+                   : role == Role::leader   ? name_of(Role::proposer)
+                   : role == Role::follower ? name_of(Role::replica)
+                                            : name_of(role)};
+  if (leads && nodes == NodeSet{first_lead_}) {
+    return text;
+  }
   std::set<std::string> letters;
   for (const std::uint32_t node : nodes) {
-    if (node != lead_) {
-      letters.insert(letter_of(node));
-    }
+    letters.insert(letter_of(node));
   }
-  std::string text{!nodes.contains(lead_) ? "" : is_leaderless_ ? "proposer" : words.lead};
-  if (!letters.empty()) {
-    text.append(text.empty() ? "" : " and ").append(role.empty() ? words.others : role);
-    text += letters.size() > 1 ? "s" : "";
-  }
-  for (const std::string& letter : letters) {
-    text += " " + letter;
-  }
-  return text;
+  return text + (letters.size() > 1 ? "s " : " ") + joined(letters, " ");
 }
 
-/// Replaces "node 2" and "replicas 1, 2" by roles, and leaves addresses out.
-std::string StepsText::with_roles(std::string_view sentence) const {
+/// "leader A and followers B C"
+std::string StepsText::names_in_sentence(const NodeSet& nodes, const Scene& scene) const {
+  if (phase_ <= 2) {
+    return "the server";
+  }
+  const NodeSet leaders = phase_ == 3 && lead_ != 0 ? NodeSet{lead_} : scene.leaders;
+  if (leaders.empty() || is_leaderless_) {
+    return names_of(nodes, Role::replica);
+  }
+  std::vector<std::string> parts;
+  NodeSet others;
+  for (const std::uint32_t node : nodes) {
+    if (leaders.contains(node)) {
+      parts.push_back(std::string{phase_words(phase_).lead} + " " + letter_of(node));
+    } else {
+      others.insert(node);
+    }
+  }
+  if (!others.empty()) {
+    parts.push_back(names_of(others, phase_ == 3 ? Role::participant : Role::follower));
+  }
+  return joined(parts, " and ");
+}
+
+/// Replaces "node 2" and "nodes 1, 2" by roles, and leaves addresses out.
+std::string StepsText::with_roles(std::string_view sentence, const Scene& scene) const {
   std::string text;
-  while (!sentence.empty()) {
-    const std::string_view word = sentence.substr(0, sentence.find(' '));
-    sentence.remove_prefix(word.size());
+  for (std::string_view rest = sentence; !rest.empty();) {
+    const std::string_view word = rest.substr(0, rest.find(' '));
+    rest.remove_prefix(word.size());
     const bool counts =
         word == "node" || word == "nodes" || word == "replica" || word == "replicas";
     const std::size_t port_end = word.find_last_of("0123456789");
-    if (counts && is_digit_at(sentence, 1)) {
-      sentence.remove_prefix(1);
-      const NodeSet nodes = take_numbers(sentence);
-      std::string names = names_of(nodes, {});
-      if (phase_ > 2 && nodes.contains(lead_)) {  // it may have another role later
-        names.insert(std::min(names.find(' '), names.size()), " " + letter_of(lead_));
-      }
-      text += (phase_ <= 2 ? "the " : "") + names;
-    } else if (port_end != std::string_view::npos && word.rfind(':', port_end) < port_end) {
+    if (counts && is_digit_at(rest, 1)) {
+      rest.remove_prefix(1);
+      text += names_in_sentence(take_numbers(rest), scene);
+    } else if (port_end != word.npos && word.rfind(':', port_end) < port_end) {
       text.append("its address").append(word.substr(port_end + 1));
     } else {
       text += word;
     }
-    if (sentence.starts_with(' ')) {
+    if (rest.starts_with(' ')) {
       text += ' ';
-      sentence.remove_prefix(1);
+      rest.remove_prefix(1);
     }
   }
   return text;
@@ -213,14 +237,15 @@ std::string StepsText::with_roles(std::string_view sentence) const {
 
 std::vector<StepsText::Line> StepsText::joined_lines_of(const Scene& scene) const {
   std::vector<SceneRow> rows;
-  for (SceneRow row : scene.rows) {
+  for (SceneRow row : rows_of(scene)) {
     row.facts.clear();
+    row.is_late = false;
     add_row(rows, std::move(row));
   }
   std::vector<Line> lines;
   for (const SceneRow& row : rows) {
     const std::string to = row.to.empty() ? "" : " → " + names_of(row.to, row.receiver);
-    lines.push_back({names_of(row.from, row.sender) + to, row.name, with_roles(row.remark)});
+    lines.push_back({names_of(row.from, row.sender) + to, row.name, with_roles(row.remark, scene)});
   }
   return lines;
 }
@@ -231,17 +256,25 @@ std::vector<StepsText::Line> StepsText::lines_of(const Scene& scene) {
   text.is_leaderless_ = scene.is_leaderless;
   text.lead_ = scene.lead;
   text.first_lead_ = scene.lead == 0 ? scene.asked : scene.lead;
-  return text.joined_lines_of(scene);
+  std::vector<Line> lines = text.joined_lines_of(scene);
+  if (scene.phase > 2 && !lines.empty()) {
+    lines.erase(lines.begin());  // the request
+  }
+  return lines;
 }
 
-std::string StepsText::rows_of(const Scene& scene) const {
+/// A value stays one line, however long it is.
+std::string StepsText::text_of_rows(const Scene& scene) const {
   std::string text;
   for (const Line& line : joined_lines_of(scene)) {
-    text += wrapped("  ", line.nodes + ": " + line.name, 4, columns_max);
+    const std::string head = line.nodes + ": " + line.name;
+    text +=
+        line.name.starts_with("VALUE ") ? "  " + head + "\n" : wrapped("  ", head, 4, columns_max);
     text += line.remark.empty() ? "" : wrapped("      ", line.remark, 6, columns_max);
   }
+  text += left_out_line(scene);
   Scene without_copies{.title = {}, .syncs = scene.syncs};
-  for (const SceneRow& row : scene.rows) {
+  for (const SceneRow& row : rows_of(scene)) {
     if (row.to.empty() && row.messages > 0) {
       return text;  // how many ask each other, and how often, is left to chance
     }
@@ -251,39 +284,34 @@ std::string StepsText::rows_of(const Scene& scene) const {
 }
 
 std::string StepsText::of(const Scene& scene) {
-  const bool is_own_act = scene.kind == Scene::Kind::operation || scene.kind == Scene::Kind::fault;
-  if (!has_begun_ && !is_own_act) {
-    lead_ = scene.lead == 0 ? lead_ : scene.lead;
+  const bool is_own_act = scene.kind == Scene::Kind::operation ||
+                          scene.kind == Scene::Kind::fault || scene.kind == Scene::Kind::notice;
+  const std::uint32_t last_lead = std::exchange(lead_, scene.lead == 0 ? lead_ : scene.lead);
+  if ((!has_begun_ && !is_own_act) || scene.kind == Scene::Kind::warning) {
     return {};
   }
   std::string text;
-  if (scene.kind == Scene::Kind::operation && scene.lead != 0) {
-    lead_ = scene.lead;
-    is_leaderless_ = scene.is_leaderless;
-  }
+  is_leaderless_ = scene.is_leaderless;
   if (!std::exchange(has_begun_, true)) {
     phase_ = scene.phase;
     first_lead_ = lead_;
     text = std::string{phase_words(phase_).title} + "\n";
   }
   if (scene.kind == Scene::Kind::leader) {
-    const std::string name = with_roles(fmt::format("node {}", scene.lead));
-    const bool stays = std::exchange(lead_, scene.lead) == scene.lead;
-    return "\n" + name + (stays ? " is elected again\n" : " becomes the leader\n");
+    return "\nreplica " + letter_of(lead_) +
+           (last_lead == lead_ ? " is elected again\n" : " becomes the leader\n");
   }
-  if (scene.kind != Scene::Kind::operation) {
-    const bool has_nodes = scene.kind != Scene::Kind::notice;  // it may have a client's text
-    return text + "\n" +
-           wrapped("", has_nodes ? with_roles(scene.title) : scene.title, 2, columns_max) +
-           rows_of(scene);
+  if (scene.kind == Scene::Kind::operation) {
+    // The title is the same in all phases, so that diff keeps the operations side by side.
+    const std::string transport = scene.transport.empty() ? "" : " (over " + scene.transport + ")";
+    return text + "\n" + scene.title + transport + "\n" + text_of_rows(scene);
   }
-  // The title is the same in all phases, so that diff keeps the operations side by side.
-  const std::string transport = scene.transport.empty() ? "" : " (over " + scene.transport + ")";
-  text += "\n" + wrapped("", scene.title + transport, 4, columns_max);
-  if (phase_ > 2 && scene.first_asked != 0) {
-    text += "  client → " + names_of({scene.first_asked}, {}) + ": request\n";
-  }
-  return text + rows_of(scene);
+  const bool has_clients_text =
+      !scene.has_rows() && !scene.claims.empty() && scene.claims.front().fact == Fact::takes_effect;
+  return text + "\n" +
+         wrapped("", has_clients_text ? scene.title : with_roles(scene.title, scene), 2,
+                 columns_max) +
+         (scene.has_rows() ? text_of_rows(scene) : "");
 }
 
 }  // namespace kv::logs

@@ -13,9 +13,9 @@ namespace kv::logs {
 
 inline constexpr std::string_view steps_file_name = "steps.txt";
 
-/// Whole lines of at most 100 columns, with the numbers of nodes. A sentence begins with its local
-/// time.
-std::string terminal_text(const Scene& scene);
+/// Whole lines, with the numbers of nodes. A sentence begins with its local time. `width` is that
+/// of terminal_columns(). With 0 the lines have at most 100 columns, but a title is never broken.
+std::string terminal_text(const Scene& scene, std::size_t width = 0);
 
 /// "8 messages between replicas, 5 syncs"
 std::string cost_text(const Scene& scene);
@@ -42,10 +42,11 @@ class StepsText {
 
  private:
   std::string letter_of(std::uint32_t node) const;
-  std::string names_of(const NodeSet& nodes, std::string_view role) const;
-  std::string with_roles(std::string_view sentence) const;
+  std::string names_of(const NodeSet& nodes, Role role) const;
+  std::string names_in_sentence(const NodeSet& nodes, const Scene& scene) const;
+  std::string with_roles(std::string_view sentence, const Scene& scene) const;
   std::vector<Line> joined_lines_of(const Scene& scene) const;
-  std::string rows_of(const Scene& scene) const;
+  std::string text_of_rows(const Scene& scene) const;
 
   std::uint32_t phase_ = 0;
   std::uint32_t first_lead_ = 0;  // 0: there was none when the text began

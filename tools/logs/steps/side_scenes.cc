@@ -5,64 +5,136 @@
 #include <algorithm>
 #include <utility>
 
+#include "tools/logs/log_lines.h"
+
 namespace kv::logs {
 namespace {
 
-std::string title_of_topic(StepTopic topic) {
-  return topic == StepTopic::election   ? "an election"
-         : topic == StepTopic::members  ? "the replicas agree on who is a member"
-         : topic == StepTopic::catch_up ? "a replica catches up"
-                                        : "between the replicas";
+constexpr std::size_t terms_max = 64;
+
+bool has_fact(const Scene& scene, Fact fact) {
+  return std::ranges::find(scene.claims, fact, &Claim::fact) != scene.claims.end();
+}
+
+std::string title_of_side_scene(const Scene& scene, StepTopic topic) {
+  if (has_fact(scene, Fact::commits_at_last) || has_fact(scene, Fact::aborts_at_last)) {
+    return "a blocked transaction ends";
+  }
+  return has_fact(scene, Fact::blocked)      ? "a transaction is blocked"
+         : topic == StepTopic::election      ? "an election"
+         : has_fact(scene, Fact::steps_down) ? "a leader steps down"
+         : topic == StepTopic::members       ? "the replicas agree on who is a member"
+         : topic == StepTopic::catch_up || has_fact(scene, Fact::truncates)
+             ? "a replica catches up"
+             : "between the replicas";
 }
 
 }  // namespace
 
-bool SideScenes::is_copy(const LoggedMessage& message) {
-  std::string content;
-  for (const std::string_view name : {"txns", "slot", "first", "match", "ballot", "term", "pre"}) {
-    content += field_of(message.line, name);
-    content += ' ';
-  }
-  if (content.find_first_not_of(' ') == std::string::npos) {
+bool SideScenes::is_copy(const Message& message) {
+  if (message.round.empty() && message.places.last == 0) {
     return false;  // its line does not tell
   }
   if (sent_.size() >= remembered_max) {
     sent_.clear();
   }
   const auto [known, is_new] = sent_.try_emplace(
-      fmt::format("{} {} {} {}", message.from, message.to, message.name, content), 0);
+      fmt::format("{} {} {} {} {} {}", message.from, message.to, static_cast<int>(message.kind),
+                  message.round, message.places.first, message.places.last),
+      0);
   const Micros before = std::exchange(known->second, message.sent_at());
   return !is_new && message.sent_at() - before < copy_within;
 }
 
-void SideScenes::add(const LoggedMessage& message, bool operation_runs) {
-  const StepTopic topic = words_for(message.line.phase, message.name).topic;
-  if (topic == StepTopic::idle || is_copy(message) ||
-      (topic == StepTopic::operation && operation_runs)) {
-    return;
-  }
+void SideScenes::add(Claim claim, StepTopic topic) {
   if (!open_) {
-    if (message.name == "appended") {  // the reply to a heartbeat has this name too
-      return;
-    }
-    open_ = {.kind = Scene::Kind::messages,
-             .at = message.sent_at(),
-             .phase = message.line.phase,
-             .title = {}};
+    open_ = {.kind = Scene::Kind::messages, .at = claim.at, .title = {}};
     topic_ = StepTopic::other;
+    election_messages_ = other_messages_ = 0;
   }
-  last_at_ = message.sent_at();
-  topic_ = topic == StepTopic::operation ? topic_ : std::min(topic_, topic);
-  SceneRow row = row_for(message);
-  row.round.clear();
-  row.messages = 0;  // it has no cost, and no copies
-  if (message.name == "accepted") {
-    row.facts = "slot " + std::string{field_of(message.line, "last")};
-  } else if (message.name == "appended" && row.name == message.name) {
-    row.facts = "index " + std::string{field_of(message.line, "match")};
+  last_at_ = claim.at;
+  topic_ = std::min(topic_, topic);
+  claim.cost = 0;
+  if (claim.fact == Fact::message &&
+      (topic <= StepTopic::members ? ++election_messages_ > election_messages_max
+                                   : ++other_messages_ > other_messages_max)) {
+    ++open_->left_out;
+  } else {
+    open_->claims.push_back(std::move(claim));
   }
-  if (open_->rows.size() < rows_max) {
-    add_row(open_->rows, std::move(row));
+}
+
+void SideScenes::add(const Message& message, bool operation_runs) {
+  const bool decides = message.kind == MessageKind::commit || message.kind == MessageKind::abort;
+  const bool unblocks = decides && blocked_.contains({message.to, std::string{message.round}});
+  const bool is_in_operation = message.topic == StepTopic::operation && operation_runs && !unblocks;
+  // Candidates of Paxos also catch up. Raft's reply to a heartbeat is an `appended` too.
+  const bool is_aside = open_
+                            ? message.topic == StepTopic::catch_up && topic_ == StepTopic::election
+                            : message.kind == MessageKind::appended;
+  if (message.topic != StepTopic::idle && !is_copy(message) && !is_in_operation && !is_aside) {
+    add(claim_of(message),
+        message.reason == Reason::mismatch ? StepTopic::catch_up : message.topic);
+  }
+}
+
+void SideScenes::add(const Step& step, const RunLog& log) {
+  const bool steps_down = (step.id == Event::step_down || step.id == Event::follow) &&
+                          log.cluster().leads(step.node) && !log.facts().is_leaderless;
+  if (steps_down || step.id == Event::adopt || step.id == Event::truncate) {
+    add(claim_of_election(step), step.id == Event::adopt ? StepTopic::election : StepTopic::other);
+  } else if (step.id == Event::pre_candidate || step.id == Event::candidate) {
+    add_candidacy(step);
+  } else if (step.id == Event::leader && !log.facts().is_leaderless) {
+    add_victory(step, log.facts());
+  } else if (step.id == Event::started || step.id == Event::start) {
+    sent_.clear();  // that node gets its messages anew
+  } else if (step.phase == 3) {
+    add_doubt(step);
+  }
+}
+
+/// A candidate logs its new term. Before its pre-vote, it still has the old one.
+void SideScenes::add_candidacy(const Step& step) {
+  const std::uint64_t term = number_in(step, "term");
+  const std::uint64_t next = step.id == Event::candidate ? term : term + 1;
+  for (auto& [number, earlier] : terms_) {
+    if (number < next && earlier.candidates.size() > 1 && !std::exchange(earlier.is_over, true)) {
+      Claim claim = claim_of(Fact::split_vote, step, Role::candidate);
+      claim.round = std::to_string(number);
+      claim.nodes = earlier.candidates;
+      add(std::move(claim), StepTopic::election);
+    }
+  }
+  if (step.id == Event::candidate) {
+    terms_[term].candidates.insert(step.node);
+  }
+  if (terms_.size() > terms_max) {
+    terms_.erase(terms_.begin());
+  }
+}
+
+void SideScenes::add_victory(const Step& step, const RunFacts& run) {
+  if (step.phase == 5) {
+    terms_[number_in(step, "term")].is_over = true;
+  }
+  if (open_ && run.logs_steps) {
+    add(claim_of(Fact::wins, step, step.phase == 5 ? Role::candidate : Role::proposer),
+        StepTopic::election);
+  }
+}
+
+void SideScenes::add_doubt(const Step& step) {
+  if (step.id == Event::in_doubt && blocked_.size() < remembered_max &&
+      blocked_.emplace(step.node, step.round).second) {
+    Claim claim = claim_of(Fact::blocked, step, Role::participant);
+    claim.text = text_in(step.rest, "key");
+    add(std::move(claim), StepTopic::other);
+  } else if ((step.id == Event::commit || step.id == Event::abort) &&
+             blocked_.erase({step.node, step.round}) > 0) {
+    add(claim_of(step.id == Event::commit ? Fact::commits_at_last : Fact::aborts_at_last, step,
+                 Role::participant),
+        StepTopic::other);
   }
 }
 
@@ -71,20 +143,16 @@ std::optional<Scene> SideScenes::take(Micros now) {
     return std::nullopt;
   }
   std::optional<Scene> scene = std::exchange(open_, std::nullopt);
-  scene->title = title_of_topic(topic_);
-  if (topic_ == StepTopic::election) {  // candidates of Paxos also catch up
-    std::erase_if(scene->rows, [&scene](const SceneRow& row) {
-      return words_for(scene->phase, row.name).topic == StepTopic::catch_up;
-    });
-  }
+  scene->title = title_of_side_scene(*scene, topic_);
   if (topic_ == StepTopic::other && scene->at - shown_at_ >= repetition_interval) {
     forget();
   }
-  const std::size_t known = names_shown_.size();
-  for (const SceneRow& row : scene->rows) {
-    names_shown_.insert(row.name);
+  bool is_news = false;
+  for (const Claim& claim : scene->claims) {
+    const bool is_new_kind = kinds_shown_.emplace(claim.message, claim.reason, claim.name).second;
+    is_news = is_news || is_new_kind || claim.fact != Fact::message;
   }
-  if (names_shown_.size() == known) {
+  if (!is_news) {
     return std::nullopt;
   }
   shown_at_ = scene->at;

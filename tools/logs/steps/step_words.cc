@@ -1,242 +1,422 @@
 #include "tools/logs/steps/step_words.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <array>
-#include <optional>
-#include <string>
+#include <ranges>
+#include <set>
+#include <utility>
+#include <variant>
+
+#include "common/core/utf8.h"
 
 namespace kv::logs {
 namespace {
 
-using Topic = StepTopic;
+constexpr std::uint32_t without_leader = 40;  // stands for phase 4 with --leader none
 
-// A remark says what holds whenever its line is logged. Facts of one run come from the line.
+struct StepWords {
+  std::uint32_t phase = 0;  // 0: any
+  std::variant<Fact, MessageKind> step;
+  std::string_view name{};  // empty: the claim's
+  std::string_view remark{};
+  std::string_view source{};
+  /// The conditions. The first row that fits counts.
+  Fate fate = Fate::untold;
+  Reason reason = Reason::unknown;
+  std::string_view transport{};
+};
+
+using Sent = MessageKind;
+
+// A remark says what holds whenever its claim is made. Facts of one run come from the claim.
 constexpr StepWords all_words[] = {
-    {0, "connect", Topic::operation, "", "the server accepts a TCP connection"},
-    {0, "tcp_request", Topic::operation, "request", "the event loop reads a line from the socket"},
-    {0, "udp_request", Topic::operation, "datagram", "no connection: it may get lost"},
-    {0, "tcp_answer", Topic::operation, "", "a line on the same connection"},
-    {0, "udp_answer", Topic::operation, "", "a datagram to the sender's address"},
-    {0, "store", Topic::operation, "", "in memory only: a crash loses it"},
-    {0, "erase", Topic::operation, "", "in memory only"},
-    {0, "own copy", Topic::operation, "", "on disk, while the others write theirs"},
-    {0, "read", Topic::operation, "", "from its own memory"},
-    {0, "resend", Topic::operation, "", "with the same ID, so that it is done once"},
-    {0, "silent", Topic::operation, "no answer", "a majority is enough"},
-    {0, "silent majority", Topic::operation, "no answer", "the others are too few"},
+    // Phases 1 and 2.
+    {0, Fact::connect, "connect", "the server accepts a TCP connection"},
+    {0, Fact::stub, "stub", "a function call becomes a message"},
+    {0, Fact::request, "request", "the event loop reads a line from the socket", "", {}, {}, "tcp"},
+    {0, Fact::request, "datagram", "no connection: it may get lost", "", {}, {}, "udp"},
+    {0, Fact::request, "call", "the skeleton turns it into a call again", "", {}, {}, "rpc"},
+    {0, Fact::request, "request"},
+    {0, Fact::resend, "resend", "with the same ID, so that it is done once"},
+    {0, Fact::work, "worker", "a thread of the pool runs it"},
+    {0, Fact::lock, "lock", "it had to wait, because another thread held it", "", Fate::waited},
+    {0, Fact::lock, "lock", "one thread at a time uses this part of the store"},
+    {0, Fact::store, "store", "in memory; meanwhile another write replaces it", "",
+     Fate::overwritten},
+    {0, Fact::store, "store", "in memory only: a crash loses it"},
+    {0, Fact::erase, "erase", "in memory; meanwhile another write replaces it", "",
+     Fate::overwritten},
+    {0, Fact::erase, "erase", "in memory only"},
+    {3, Fact::read, "read", "from its own memory: it has voted on every write"},
+    {0, Fact::read, "read", "from its own memory"},
+    {0, Fact::repetition, "repetition", "it was done earlier, so it is not executed again"},
+    {0, Fact::answer, "", "too late: its client has stopped waiting", "", Fate::abandoned},
+    {0, Fact::answer, "", "a line on the same connection", "", {}, {}, "tcp"},
+    {0, Fact::answer, "", "a datagram to the sender's address", "", {}, {}, "udp"},
+    {0, Fact::answer, "", "the stub returns it to its caller", "", Fate::received, {}, "rpc"},
+    {0, Fact::answer, "", "the skeleton sends the result back", "", {}, {}, "rpc"},
 
-    {0, "stub", Topic::operation, "", "a function call becomes a message"},
-    {0, "rpc_request", Topic::operation, "call", "the skeleton turns it into a call again"},
-    {0, "work", Topic::operation, "worker", "a thread of the pool runs it"},
-    {0, "lock", Topic::operation, "", "one thread at a time uses this part of the store"},
-    {0, "rpc_answer", Topic::operation, "", "the stub returns it to its caller"},
+    // Two-phase commit.
+    {3, Sent::forward, "forward", "to the key's coordinator"},
+    {3, Sent::vote_request, "prepare", "lock the key, and vote", "2PC, phase 1"},
+    {3, Sent::vote_yes, "vote yes", "now only the coordinator may decide"},
+    {3, Sent::vote_no, "vote no", "another write has locked the key", "", {}, Reason::busy},
+    {3, Sent::vote_no, "vote no", "it has told others that this aborts", "", {}, Reason::refused},
+    {3, Sent::vote_no, "vote no", "the key has another value there", "", {}, Reason::diverged},
+    {3, Sent::vote_no, "vote no", "the client has stopped waiting", "", {}, Reason::withdrawn},
+    {3, Sent::vote_no, "vote no", "its disk is full", "", {}, Reason::no_room},
+    {3, Sent::vote_no, "vote no"},
+    {3, Fact::silent, "no vote", "a commit needs the vote of every replica"},
+    {3, Fact::inquires, "inquire", "blocked with the key locked, they ask for the decision"},
+    {3, Fact::decision, "decide", "commit: all have voted yes", "2PC, the commit point"},
+    {3, Fact::abort, "decide", "abort: it lacks the yes of a replica"},
+    {3, Sent::commit, "commit", "apply it, and unlock the key", "2PC, phase 2"},
+    {3, Sent::abort, "abort", "drop the write, and unlock the key", "2PC, phase 2"},
+    {3, Sent::ack, "ack", "the coordinator may forget the transaction"},
+    {3, Fact::no_ack, "no ack",
+     "it may have voted yes, and not know of the abort: so the outcome is not certain"},
+    {3, Fact::blocked, "blocked", "after a yes, the key stays locked until the decision comes"},
+    {3, Fact::commits_at_last, "commit",
+     "the decision has come: apply the write, and unlock the key"},
+    {3, Fact::aborts_at_last, "abort", "the decision has come: drop the write, and unlock the key"},
+    {3, Sent::members_proposal, "propose", "this list of members"},
+    {3, Sent::members_promise, "agree", "every member must"},
+    {3, Sent::members_news, "announce", "the list is valid"},
 
-    {3, "forward", Topic::operation, "", "to the key's coordinator"},
-    {3, "forward_reply", Topic::operation, "reply", "with the result"},
-    {3, "prepare", Topic::operation, "", "lock the key, and vote", "2PC, phase 1"},
-    {3, "vote yes", Topic::operation, "", "now only the coordinator may decide"},
-    {3, "vote busy", Topic::operation, "vote no", "another write has locked the key"},
-    {3, "vote refused", Topic::operation, "vote no", "it has told others that this aborts"},
-    {3, "vote diverged", Topic::operation, "vote no", "the key has another value there"},
-    {3, "vote withdrawn", Topic::operation, "vote no", "the client has stopped waiting"},
-    {3, "vote no_room", Topic::operation, "vote no", "its disk is full"},
-    {3, "silent", Topic::operation, "no vote", "a commit needs the vote of every replica"},
-    {3, "inquire", Topic::operation, "", "blocked with the key locked, they ask for the decision"},
-    {3, "decision commit", Topic::operation, "decide", "commit: all have voted yes",
-     "2PC, the commit point"},
-    {3, "decision abort", Topic::operation, "decide", "abort: not every replica has voted yes"},
-    {3, "decide commit", Topic::operation, "commit", "apply it, and unlock the key",
-     "2PC, phase 2"},
-    {3, "decide abort", Topic::operation, "abort", "drop the write, and unlock the key",
-     "2PC, phase 2"},
-    {3, "decide", Topic::operation},
-    {3, "vote", Topic::operation},
-    {3, "ack", Topic::operation, "", "the coordinator may forget the transaction"},
-    {3, "no ack", Topic::operation, "",
-     "it may have voted yes, and knows of no abort: so the outcome is not certain"},
-    {3, "read", Topic::operation, "", "from its own memory: it has voted on every write"},
-    {3, "heartbeat", Topic::idle},
-    {3, "lease_request", Topic::idle},
-    {3, "lease_grant", Topic::idle},
-    {3, "members_proposal", Topic::members, "propose", "this list of members"},
-    {3, "members_promise", Topic::members, "agree", "every member must"},
-    {3, "members_news", Topic::members, "announce", "the list is valid"},
-    {3, "snapshot_chunk", Topic::catch_up, "", "a part of the store, for a new member"},
-    {3, "snapshot_ack", Topic::catch_up},
+    // Paxos.
+    {without_leader, Sent::heartbeat, "heartbeat", "is my ballot still the highest?"},
+    {without_leader, Fact::confirmation, "still highest", "a majority has confirmed it"},
+    {without_leader,
+     Fact::steps_down,
+     "gives up",
+     "it has heard of a higher ballot",
+     "",
+     {},
+     Reason::higher_round},
+    {without_leader,
+     Fact::steps_down,
+     "gives up",
+     "an acceptor has refused its ballot",
+     "",
+     {},
+     Reason::refused},
+    {without_leader, Fact::steps_down, "gives up", "its ballot has failed"},
+    {4, Sent::prepare, "prepare", "ignore lower ballots from now", "Paxos 2.2, phase 1 (a)"},
+    {4, Sent::promise, "promise", "with what they have accepted", "Paxos 2.2, phase 1 (b)"},
+    {4, Sent::refused, "refused", "it has promised a higher ballot", "", {}, Reason::higher_round},
+    {4, Sent::refused, "refused", "it takes no part in this ballot now"},
+    {4, Fact::wins, "wins", "a majority has promised"},
+    {4, Fact::adopts, "adopts", "it must propose the value of an earlier ballot again",
+     "Paxos 2.2, P2c"},
+    {4, Sent::accept, "accept", "a majority promised this ballot earlier, in a prepare",
+     "Paxos 2.2, phase 2 (a)"},
+    {4, Sent::accepted, "accepted", "they know of no higher ballot", "Paxos 2.2, phase 2 (b)"},
+    {4, Fact::decision, "chosen", "a majority has accepted the value", "Paxos 2.2"},
+    {4, Fact::unnoticed, "chosen",
+     "a majority has accepted the value, but its proposer has not learned that"},
+    {4, Fact::news, "chosen", "", "Paxos 2.3"},
+    {4, Fact::apply, "apply", "a later message says that it is chosen", "Paxos 2.3"},
+    {4, Fact::shares, "group", "they share one slot, and are applied in turn"},
+    {4,
+     Fact::steps_down,
+     "steps down",
+     "it has heard of a higher ballot",
+     "",
+     {},
+     Reason::higher_round},
+    {4,
+     Fact::steps_down,
+     "steps down",
+     "an acceptor has refused its ballot",
+     "",
+     {},
+     Reason::refused},
+    {4, Sent::read_query, "read_query", "up to which slot must I have applied?"},
+    {4, Sent::learn, "learn", "what was chosen in the slots that I lack?"},
+    {4, Sent::learned, "learned", "the chosen values that it has"},
+    {4, Sent::snapshot_ask, "snapshot_ask", "those values are gone: send the store"},
+    {4, Sent::recover_ask, "recover_ask", "I have lost my memory: what have you promised?"},
+    {4, Sent::recover_tell, "recover_tell", "its promise, and what it has accepted"},
 
-    {0, "forward", Topic::operation, "", "to the leader"},
-    {0, "read_query", Topic::idle, "", "how far must I have applied the log?", "Raft thesis 6.4"},
-    {0, "heartbeat", Topic::idle, "", "am I still the leader?"},
-    {0, "confirmed", Topic::idle, "", "yes, from memory: no disk"},
-    {0, "confirmation", Topic::idle, "still leads", "a majority has confirmed it"},
-    {0, "read_grant", Topic::idle, "", "this far"},
-    {0, "link_signal", Topic::idle},
-    {0, "introduction", Topic::idle},
-    {0, "subscribers", Topic::idle},
-
-    {4, "accept", Topic::operation, "", "a majority promised this ballot earlier, in a prepare",
-     "Paxos 2.2, phase 2 (a)", "proposer", "acceptor"},
-    {4, "accepted", Topic::operation, "", "they know of no higher ballot", "Paxos 2.2, phase 2 (b)",
-     "acceptor", "proposer"},
-    {4, "silent", Topic::operation, "no answer", "a majority is enough", "", "acceptor"},
-    {4, "overtaken", Topic::operation, "not chosen", "acceptors have promised a higher ballot"},
-    {4, "heartbeat alone", Topic::idle, "heartbeat", "is my ballot still the highest?"},
-    {4, "confirmation alone", Topic::idle, "still highest", "a majority has confirmed it"},
-    {4, "decision", Topic::operation, "chosen", "a majority has accepted the value", "Paxos 2.2"},
-    {4, "news", Topic::operation, "chosen", "in a heartbeat", "Paxos 2.3", "proposer", "learner"},
-    {4, "apply", Topic::operation, "", "the proposer's next message says that it is chosen",
-     "Paxos 2.3", "learner"},
-    {4, "read_query", Topic::idle, "", "up to which slot must I have applied?"},
-    {4, "prepare", Topic::election, "", "ignore lower ballots from now", "Paxos 2.2, phase 1 (a)",
-     "proposer", "acceptor"},
-    {4, "promise", Topic::election, "", "with what they have accepted", "Paxos 2.2, phase 1 (b)",
-     "acceptor", "proposer"},
-    {4, "refused", Topic::election, "", "it follows another ballot", "", "acceptor", "proposer"},
-    {4, "learn", Topic::catch_up, "", "what was chosen in the slots that I lack?", "", "learner",
-     "learner"},
-    {4, "learned", Topic::catch_up, "", "the chosen values that it has", "", "learner", "learner"},
-    {4, "snapshot_ask", Topic::catch_up, "", "those values are gone: send the store", "", "learner",
-     "learner"},
-    {4, "snapshot_chunk", Topic::catch_up, "", "a part of the store", "", "learner", "learner"},
-    {4, "recover_ask", Topic::catch_up, "", "I have lost my memory: what have you promised?", "",
-     "acceptor", "acceptor"},
-    {4, "recover_tell", Topic::catch_up, "", "its promise, and what it has accepted", "",
-     "acceptor", "acceptor"},
-
-    {5, "forward_reply", Topic::operation, "reply", "with the result"},
-    {5, "append_entries", Topic::operation, "", "append it if the entry before it matches",
+    // Raft.
+    {5, Sent::pre_vote, "pre_vote", "no leader is heard: would I win?", "Raft thesis 9.6"},
+    {5, Sent::pre_vote_granted, "pre_vote yes"},
+    {5,
+     Sent::pre_vote_refused,
+     "pre_vote no",
+     "its own term is as high, or higher",
+     "",
+     {},
+     Reason::old_term},
+    {5,
+     Sent::pre_vote_refused,
+     "pre_vote no",
+     "its own log is newer",
+     "Raft 5.4",
+     {},
+     Reason::old_log},
+    {5, Sent::pre_vote_refused, "pre_vote no"},
+    {5, Sent::request_vote, "request_vote", "vote for me if my log is up to date", "Raft 5.2, 5.4"},
+    {5, Sent::vote_granted, "vote yes", "their only vote in this term", "Raft 5.2"},
+    {5,
+     Sent::vote_refused,
+     "vote no",
+     "the candidate's term is over",
+     "Raft 5.1",
+     {},
+     Reason::old_term},
+    {5, Sent::vote_refused, "vote no", "its own log is newer", "Raft 5.4", {}, Reason::old_log},
+    {5,
+     Sent::vote_refused,
+     "vote no",
+     "it has voted already in this term",
+     "Raft 5.2",
+     {},
+     Reason::has_voted},
+    {5,
+     Sent::vote_refused,
+     "vote no",
+     "this term has a leader",
+     "Raft 5.2",
+     {},
+     Reason::has_leader},
+    {5, Sent::vote_refused, "vote no"},
+    {5, Fact::split_vote, "split vote",
+     "no candidate has a majority, so a timeout starts a new election", "Raft 5.2"},
+    {5, Fact::wins, "wins", "its term begins with an empty entry", "Raft 8"},
+    {5, Sent::timeout_now, "timeout_now", "take over: start an election now", "Raft thesis 3.10"},
+    {5, Sent::append_entries, "append_entries", "append it if the entry before it matches",
      "Raft 5.3"},
-    {5, "appended", Topic::operation, "", "their logs match the leader's", "Raft 5.3"},
-    {5, "mismatch", Topic::operation, "", "the leader must go back in its log", "Raft 5.3"},
-    {5, "decision", Topic::operation, "commit", "a majority has the entry in its log", "Raft 5.3"},
-    {5, "apply", Topic::operation, "", "the leader's next message says that it is committed",
+    {5, Sent::appended, "appended", "their logs match the leader's", "Raft 5.3"},
+    {5,
+     Sent::append_refused,
+     "mismatch",
+     "the leader must go back in its log",
+     "Raft 5.3",
+     {},
+     Reason::mismatch},
+    {5,
+     Sent::append_refused,
+     "refused",
+     "the request was of an old term",
+     "Raft 5.1",
+     {},
+     Reason::old_term},
+    {5, Sent::append_refused, "refused"},
+    {5, Fact::truncates, "deletes", "uncommitted, and in conflict with the leader's log",
      "Raft 5.3"},
-    {5, "request_vote", Topic::election, "", "vote for me if my log is up to date", "Raft 5.2, 5.4",
-     "candidate", ""},
-    {5, "request_vote pre", Topic::election, "pre_vote", "no leader is heard: would I win?",
-     "Raft thesis 9.6", "candidate", ""},
-    {5, "vote", Topic::election},
-    {5, "vote yes", Topic::election, "", "their only vote in this term", "Raft 5.2", "",
-     "candidate"},
-    {5, "vote no", Topic::election, "", "they voted already, or have a newer log or term",
-     "Raft 5.2, 5.4", "", "candidate"},
-    {5, "vote pre yes", Topic::election, "pre_vote yes", "", "", "", "candidate"},
-    {5, "vote pre no", Topic::election, "pre_vote no", "", "", "", "candidate"},
-    {5, "timeout_now", Topic::election, "", "take over: start an election now", "Raft thesis 3.10"},
-    {5, "install_snapshot", Topic::catch_up, "", "those entries are gone: a part of the store",
+    {5, Fact::decision, "commit", "a majority has the entry in its log", "Raft 5.3"},
+    {5, Fact::apply, "apply", "a later message says that it is committed", "Raft 5.3"},
+    {5, Fact::shares, "group", "they share one entry, and are applied in turn"},
+    {5,
+     Fact::steps_down,
+     "steps down",
+     "it has heard of a later term",
+     "Raft 5.1",
+     {},
+     Reason::higher_round},
+    {5, Sent::read_query, "read_query", "how far must I have applied the log?", "Raft thesis 6.4"},
+    {5, Sent::install_snapshot, "install_snapshot", "those entries are gone: a part of the store",
      "Raft 7"},
-    {5, "installed", Topic::catch_up},
+
+    // Several protocols.
+    {0, Sent::forward, "forward", "to the leader"},
+    {0, Sent::forward_reply, "reply", "with the result, or a refusal"},
+    {0, Fact::own_copy, "own copy", "while the others write theirs"},
+    {0, Fact::silent, "no answer", "a majority is enough", "", Fate::enough},
+    {0, Fact::silent, "no answer", "the others are too few", "", Fate::too_few},
+    {0, Fact::silent, "no answer"},
+    {0, Fact::failed, "failed", "it answers nothing until it restarts"},
+    {0, Fact::steps_down, "steps down", "no majority answers it", "", {}, Reason::no_majority},
+    {0, Fact::steps_down, "steps down", "its own disk hangs", "", {}, Reason::own_disk_hangs},
+    {0, Fact::steps_down, "steps down", "it is no member any more", "", {}, Reason::no_member},
+    {0, Fact::steps_down, "steps down"},
+    {0, Sent::heartbeat, "heartbeat", "am I still the leader?"},
+    {0, Sent::confirmed, "confirmed", "yes, from memory: no disk"},
+    {0, Fact::confirmation, "still leads", "a majority has confirmed it"},
+    {0, Sent::read_grant, "read_grant", "this far"},
+    {0, Sent::snapshot_chunk, "snapshot_chunk", "a part of the store"},
 };
 
 constexpr std::array<PhaseWords, 6> all_phase_words{{
-    {"A run", "leader", "follower"},
-    {"Phase 1: sockets. One server.", "server", "server"},
-    {"Phase 2: RPC. One server with a pool of threads.", "server", "server"},
-    {"Phase 3: two-phase commit. Each key has a coordinator.", "coordinator", "participant"},
-    {"Phase 4: Paxos. Each replica has an acceptor and a learner.", "leader", "follower"},
-    {"Phase 5: Raft. The replicas elect a leader.", "leader", "follower"},
+    {"A run", "leader"},
+    {"Phase 1: sockets. One server.", "server"},
+    {"Phase 2: RPC. One server with a pool of threads.", "server"},
+    {"Phase 3: two-phase commit. Each key has a coordinator.", "coordinator"},
+    {"Phase 4: Paxos. Each replica has an acceptor and a learner.", "leader"},
+    {"Phase 5: Raft. The replicas elect a leader.", "leader"},
 }};
 
-/// Commas separate the items.
-std::optional<std::size_t> place_in_list(std::string_view list, std::string_view item) {
-  for (std::size_t place = 0; !list.empty(); ++place) {
-    const std::string_view first = list.substr(0, list.find(','));
-    if (first == item) {
-      return place;
-    }
-    list.remove_prefix(std::min(first.size() + 1, list.size()));
-  }
-  return std::nullopt;
+/// Behind a protocol, the transport is no lesson any more.
+const StepWords& words_for(const Claim& claim, const Scene& scene) {
+  static constexpr StepWords none;
+  using Key = decltype(StepWords::step);
+  const Key step = claim.fact == Fact::message ? Key{claim.message} : Key{claim.fact};
+  const auto* const found = std::ranges::find_if(all_words, [&](const StepWords& each) {
+    return each.step == step &&
+           (each.phase == 0 || each.phase == scene.phase ||
+            (each.phase == without_leader && scene.is_leaderless)) &&
+           (each.fate == Fate::untold || each.fate == claim.fate) &&
+           (each.reason == Reason::unknown || each.reason == claim.reason) &&
+           (each.transport.empty() || (scene.phase <= 2 && each.transport == claim.transport));
+  });
+  return found == std::end(all_words) ? none : *found;
 }
 
-std::string item_of_list(std::string_view list, std::size_t place) {
-  for (; place > 0; --place) {
-    list.remove_prefix(list.find(',') + 1);  // the last item stays if the list is too short
-  }
-  return std::string{list.substr(0, list.find(','))};
+/// "slot 2", "index 5 to 7"; empty if it has no place.
+std::string place_text(const Claim& claim, const Scene& scene) {
+  const std::string_view noun = scene.phase == 4 ? "slot" : "index";
+  return claim.last == 0 ? ""
+         : claim.first == 0 || claim.first == claim.last
+             ? fmt::format("{} {}", noun, claim.last)
+             : fmt::format("{} {} to {}", noun, claim.first, claim.last);
 }
 
-/// The name, and what a vote or decision says.
-std::string words_key_of(const LoggedMessage& message, std::string_view transaction) {
-  const Step& line = message.line;
-  const std::size_t place = place_in_list(field_of(line, "txns"), transaction).value_or(0);
-  std::string key = field_of(line, "mismatch").empty() ? message.name : "mismatch";
-  key += field_of(line, "pre") == "yes" ? " pre" : "";
-  for (const std::string_view name : {"says", "decision", "granted"}) {
-    if (const std::string_view list = field_of(line, name); !list.empty()) {
-      key += " " + item_of_list(list, place);
-    }
-  }
-  return key;
+std::string round_text(const Claim& claim, const Scene& scene) {
+  return (scene.phase == 3 ? "transaction " : scene.phase == 4 ? "ballot " : "term ") + claim.round;
 }
 
-/// Most answers have none: they are about the same as the row before.
-std::string facts_of(const LoggedMessage& message, std::string_view transaction) {
-  const auto field = [&message](std::string_view name) {
-    return std::string{field_of(message.line, name)};
-  };
-  if (message.name == "accept") {
-    return "slot " + field("slot") + ", ballot " + field("ballot");
+std::string facts_of_message(const Claim& claim, const Scene& scene) {
+  switch (claim.message) {
+    case Sent::accept:
+    case Sent::append_entries:
+      return place_text(claim, scene) + ", " + round_text(claim, scene);
+    case Sent::vote_request:
+    case Sent::prepare:
+    case Sent::promise:
+    case Sent::pre_vote:
+    case Sent::request_vote:
+      return round_text(claim, scene);
+    case Sent::read_grant:
+      return place_text(claim, scene);
+    case Sent::heartbeat:
+      return claim.cost == 0 ? "in an append_entries" : "";
+    default:
+      return {};
   }
-  if (message.name == "prepare") {
-    return message.line.phase == 4 ? "ballot " + field("ballot")
-           : transaction.empty()   ? ""
-                                   : "transaction " + std::string{transaction};
+}
+
+std::string facts_of(const Claim& claim, const Scene& scene) {
+  const std::string share = fmt::format("{} of {}", claim.count, scene.nodes);
+  switch (claim.fact) {
+    case Fact::message:
+      return facts_of_message(claim, scene);
+    case Fact::decision:
+    case Fact::unnoticed:
+      return claim.count == 0 ? ""
+                              : share + (claim.nodes.contains(claim.from) ? ", with itself" : "");
+    case Fact::wins:
+    case Fact::split_vote:
+    case Fact::commits_at_last:
+    case Fact::aborts_at_last:
+      return round_text(claim, scene);
+    case Fact::shares:
+      return fmt::format("{} commands in {}", claim.count, place_text(claim, scene));
+    case Fact::adopts:
+      return place_text(claim, scene) + (claim.text.empty() ? "" : ", from ballot " + claim.text);
+    case Fact::failed:
+      return "its " + std::string{name_of(claim.sender)};
+    case Fact::blocked:
+      return "key " + escaped_word(claim.text);
+    case Fact::news:
+    case Fact::repetition:
+    case Fact::truncates:
+      return place_text(claim, scene);
+    case Fact::stub:
+    case Fact::request:
+    case Fact::work:
+    case Fact::lock:
+      return scene.phase <= 2 ? claim.text : "";
+    default:
+      return {};
   }
-  if (message.name == "append_entries") {
-    const std::string last = field("first") == field("last") ? "" : " to " + field("last");
-    return "index " + field("first") + last + ", term " + field("term");
+}
+
+SceneRow row_of(const Claim& claim, const Scene& scene) {
+  const StepWords& words = words_for(claim, scene);
+  SceneRow row{.at = claim.at,
+               .from = claim.fact == Fact::split_vote ? claim.nodes : NodeSet{claim.from},
+               .to = claim.to ? NodeSet{*claim.to} : NodeSet{},
+               .sender = claim.sender,
+               .receiver = claim.receiver,
+               .name = words.name.empty() ? claim.name : std::string{words.name},
+               .facts = facts_of(claim, scene),
+               .remark = (claim.on_disk ? "on disk; " : "") + std::string{words.remark},
+               .source = words.source,
+               .round = scene.kind == Scene::Kind::operation ? claim.round : "",
+               .is_late = claim.fate == Fate::late,
+               .messages = claim.cost};
+  if (claim.fate == Fate::lost) {
+    row.remark = "it has not arrived";
+    row.source = {};
+  } else if (claim.fact == Fact::own_copy) {
+    row.remark = (claim.on_disk ? "on disk, " : "in memory, ") + std::string{words.remark};
+  } else if (claim.fact == Fact::news) {
+    row.remark = claim.message == Sent::accept ? "in the next accept" : "in a heartbeat";
+  } else if (claim.fact == Fact::answer && claim.name == "VALUE") {
+    row.name += claim.value ? " " + as_typed(*claim.value) : " …";
+  } else if ((claim.fact == Fact::answer || claim.fact == Fact::gives_up) && !claim.text.empty()) {
+    row.remark = escaped(claim.text);
   }
-  if (message.name == "read_grant") {
-    return message.line.phase == 4 ? "slot " + field("slot") : "index " + field("index");
-  }
-  if (message.name == "promise") {
-    return "ballot " + field("ballot");
-  }
-  return message.name == "request_vote" ? "term " + field("term") : "";
+  return row;
 }
 
 }  // namespace
 
-const StepWords& words_for(std::uint32_t phase, std::string_view key) {
-  static constexpr StepWords unknown{.topic = Topic::other};
-  for (const std::uint32_t wanted : {phase, 0U}) {
-    const auto* const found = std::ranges::find_if(
-        all_words, [&](const StepWords& each) { return each.phase == wanted && each.key == key; });
-    if (found != std::end(all_words)) {
-      return *found;
+std::string as_typed(std::string_view bytes) {
+  return bytes.empty() ? "\"\"" : escaped(bytes);
+}
+
+std::vector<SceneRow> rows_of(const Scene& scene) {
+  const auto is_about_place = [](const Claim& claim) {
+    return claim.last != 0 && (claim.fact == Fact::decision || claim.fact == Fact::unnoticed ||
+                               claim.fact == Fact::own_copy || claim.fact == Fact::silent ||
+                               claim.message == Sent::accepted || claim.message == Sent::appended);
+  };
+  std::set<std::uint64_t> places;
+  std::set<std::string_view> transactions;
+  for (const Claim& claim : scene.claims) {
+    if (claim.message == Sent::vote_request) {
+      transactions.insert(claim.round);
     }
   }
-  return unknown;
+  for (const Claim& claim : scene.claims | std::views::filter(is_about_place)) {
+    places.insert(claim.last);
+  }
+  std::vector<SceneRow> rows;
+  for (const Claim& claim : scene.claims) {
+    SceneRow row = row_of(claim, scene);
+    // Within one attempt, these are about the same place as the row before.
+    if (is_about_place(claim) && (places.size() > 1 || scene.kind != Scene::Kind::operation)) {
+      row.facts =
+          place_text({.last = claim.last}, scene) + (row.facts.empty() ? "" : ", ") + row.facts;
+    }
+    if (row.is_late && transactions.size() > 1) {
+      row.facts = round_text(claim, scene);
+    }
+    add_row(rows, std::move(row));
+  }
+  return rows;
 }
 
-SceneRow row_for(std::uint32_t phase, std::string_view key) {
-  const StepWords& words = words_for(phase, key);
-  return {.from = {},
-          .name = std::string{words.name.empty() ? key : words.name},
-          .remark = std::string{words.remark},
-          .source = words.source,
-          .sender = words.sender,
-          .receiver = words.receiver};
-}
-
-SceneRow row_for(const LoggedMessage& message, std::string_view transaction) {
-  SceneRow row = row_for(message.line.phase, words_key_of(message, transaction));
-  row.at = message.sent_at();
-  row.from = {message.from};
-  row.to = {message.to};
-  row.facts = facts_of(message, transaction);
-  row.round = transaction.empty() ? message.line.round : transaction;
-  row.messages = 1;
-  return row;
-}
-
-bool is_about(const LoggedMessage& message, std::string_view transaction) {
-  return place_in_list(field_of(message.line, "txns"), transaction).has_value();
-}
-
-bool forwards_operation(const LoggedMessage& message, std::string_view id) {
-  return place_in_list(field_of(message.line, "ops"), id).has_value();
+std::string sentence_of(const Claim& claim) {
+  const std::string who = claim.from == 0 ? "a client" : fmt::format("node {}", claim.from);
+  const std::string why = claim.text.empty() ? "" : ": " + escaped(claim.text);
+  switch (claim.fact) {
+    case Fact::leads:
+      return who + " is the leader";
+    case Fact::takes_effect:
+      return fmt::format("{} {} now, although its client has no OK", claim.text,
+                         claim.fate == Fate::conditional ? "is executed" : "takes effect");
+    case Fact::malformed:
+      return fmt::format("{} gets a malformed packet of {} byte{}, and {}{}", who, claim.count,
+                         claim.count == 1 ? "" : "s",
+                         claim.from == 0 ? "ignores it" : "executes nothing of it", why);
+    default:
+      return who + (claim.from == 0 ? " ignores an answer" : " drops an RPC connection") + why;
+  }
 }
 
 const PhaseWords& phase_words(std::uint32_t phase) {

@@ -10,6 +10,7 @@
 
 #include "tools/logs/log_lines.h"
 #include "tools/logs/steps/operation_scene.h"
+#include "tools/logs/steps/step_words.h"
 
 namespace kv::logs {
 namespace {
@@ -49,10 +50,10 @@ class CandidateFinder {
       return;
     }
     run_.see(head, fields);
-    if (head.event == "request" && open_.size() < requests_open_max) {
+    if (head.id == Event::request && open_.size() < requests_open_max) {
       open_.try_emplace(std::string{field("op")}, *at);
     } else if (const auto request = open_.find(field("op"));
-               head.event == "answer" && request != open_.end()) {
+               head.id == Event::answer && request != open_.end()) {
       const bool writes = is_write_verb(field("verb"));
       const bool counts = (writes || field("verb") == "get") &&
                           (field("result") == "ok" || (!writes && field("result") == "not_found"));
@@ -79,7 +80,7 @@ Interval around(const LoggedOperation& operation) {
 }
 
 struct Surroundings {
-  std::vector<TimedLine> lines;
+  RunLog log;
   Micros whole_until = INT64_MAX;  // later lines may be missing
 };
 
@@ -104,19 +105,19 @@ Result<Surroundings> lines_around(const std::vector<Candidate>& candidates,
       if (next == ends.begin() || at > std::prev(next)->second) {
         return;
       }
-      if (room == 0 || head_of(fields_of(line)).event == "skips_lines") {
+      if (room == 0 || head_of(fields_of(line)).id == Event::skips_lines) {
         found.whole_until = std::min(found.whole_until, at);
         return;
       }
       --room;
-      found.lines.push_back({at, std::string{line}});
+      found.log.add(line);
     };
     FileTally tally;
     if (Result<> read = read_log_lines(file, keep, tally); !read) {
       return read.error();
     }
   }
-  std::ranges::stable_sort(found.lines, {}, &TimedLine::at);
+  found.log.take_until(INT64_MAX);
   return found;
 }
 
@@ -131,7 +132,7 @@ int merit_of(const Scene& scene) {
 /// Its steps in a few words: "accept ×4, accepted ×4".
 std::string outline_of(const Scene& scene) {
   std::vector<std::pair<std::string, std::uint32_t>> steps;  // with their messages
-  for (const SceneRow& row : scene.rows) {
+  for (const SceneRow& row : rows_of(scene)) {
     const bool is_told = scene.phase <= 2 || row.messages > 0 || row.name == "read";
     if (!is_told || row.to.contains(0) || row.name == "connect") {
       continue;
@@ -181,15 +182,15 @@ Result<UsualOperations> usual_operations_in(const std::vector<std::string>& file
   });
   UsualOperations usual{.phase = phase};
   std::size_t lines_tried = 0;
-  for (const Candidate& each : candidates) {
+  for (Candidate& each : candidates) {
     std::optional<Scene>& best = each.writes ? usual.write : usual.read;
     if ((best && merit_of(*best) == 2) || lines_tried > lines_tried_max ||
         each.operation.when.end + usual_trail_least > near->whole_until) {
       continue;
     }
-    const LogWindow window = part_of(near->lines, around(each.operation));
-    lines_tried += window.size();
-    Scene scene = scene_of(each.operation, window);
+    each.operation.lines_until = around(each.operation).end;
+    lines_tried += near->log.between(around(each.operation)).size();
+    Scene scene = scene_of(each.operation, near->log);
     if (scene.has_cost && (!best || merit_of(scene) > merit_of(*best))) {
       best = std::move(scene);
     }

@@ -8,10 +8,10 @@
 #include <numeric>
 #include <optional>
 #include <set>
-#include <sstream>
 #include <utility>
 
 #include "common/core/joined.h"
+#include "common/core/utf8.h"
 #include "tools/logs/trace/stalls.h"
 
 namespace kv::logs {
@@ -88,64 +88,17 @@ void add_to(std::vector<Part>& parts, Part part) {
   }
 }
 
-/// Whether it is a slow or cut link between the two: "slow 1 4 delay=80ms", "cut 1 to 4".
-bool is_between(const Trouble& trouble, std::uint32_t one, std::uint32_t other) {
-  if (!trouble.what.starts_with("slow ") && !trouble.what.starts_with("cut ")) {
-    return false;
-  }
-  std::set<std::uint64_t> ends{trouble.node};
-  std::istringstream words{trouble.what};
-  for (std::string word; words >> word;) {
-    ends.insert(number_of(word).value_or(0));
-  }
-  return one != other && one != 0 && other != 0 && ends.contains(one) && ends.contains(other);
-}
-
-/// `what` is a partition such as "partition 1,2|3,4,5". Nothing if the node is in no group.
-std::optional<std::uint32_t> size_of_group(const std::string& what, std::uint32_t node) {
-  std::istringstream groups{what.substr(what.find(' ') + 1)};
-  for (std::string group; std::getline(groups, group, '|');) {
-    std::istringstream members{group};
-    std::uint32_t size = 0;
-    bool found = false;
-    for (std::string member; std::getline(members, member, ','); ++size) {
-      found |= number_of(member) == node;
-    }
-    if (found) {
-      return size;
-    }
-  }
-  return std::nullopt;
-}
-
 }  // namespace
 
 // --- what the cluster was like -------------------------------------------------------------------
 
 Causes::Causes(Run run) : run_(std::move(run)), troubles_(troubles_of(run_.marks, INT64_MAX)) {
-  add_dead_roles();
+  std::ranges::move(dead_roles_of(run_.marks, INT64_MAX), std::back_inserter(troubles_));
   for (const Interval& when : shared_stalls(run_.nodes, run_.waits, troubles_)) {
     stalls_.push_back({when});
   }
   if (run_.phase >= 4) {
     find_elections();
-  }
-}
-
-void Causes::add_dead_roles() {
-  for (std::size_t i = 0; i < run_.marks.size(); ++i) {
-    const Mark& died = run_.marks[i];
-    if (died.kind != Mark::Kind::role_died) {
-      continue;
-    }
-    const auto ended = std::find_if(
-        run_.marks.begin() + static_cast<std::ptrdiff_t>(i), run_.marks.end(), [&](const auto& m) {
-          return m.node == died.node && (m.kind == Mark::Kind::down ||
-                                         (m.kind == Mark::Kind::role_born && m.what == died.what));
-        });
-    troubles_.push_back({.when = {died.at, ended == run_.marks.end() ? INT64_MAX : ended->at},
-                         .node = died.node,
-                         .what = "dead " + died.what});
   }
 }
 
@@ -183,10 +136,9 @@ const Trouble* Causes::trouble_of_leader(std::uint32_t leader, Micros campaign) 
   const Micros since = leaders_.empty() ? 0 : leaders_.back().first;
   const Trouble* latest = nullptr;
   for (const Trouble& trouble : troubles_) {
-    const bool meant = trouble.node == leader
-                           ? stops_node(trouble) || trouble.what == "dead proposer" ||
-                                 trouble.what == "dead raft" || trouble.what == "dead leader"
-                           : keeps_from_majority(trouble, leader);
+    const bool ends_it = stops_node(trouble) || trouble.fault.kills(Role::proposer) ||
+                         trouble.fault.kills(Role::raft) || trouble.fault.kills(Role::leader);
+    const bool meant = (trouble.node == leader && ends_it) || keeps_from_majority(trouble, leader);
     if (leader != 0 && meant && trouble.when.begin <= campaign &&
         trouble.when.end > std::max(since, campaign - noticed_within) &&
         (latest == nullptr || trouble.when.begin > latest->when.begin)) {
@@ -197,11 +149,11 @@ const Trouble* Causes::trouble_of_leader(std::uint32_t leader, Micros campaign) 
 }
 
 bool Causes::keeps_from_majority(const Trouble& trouble, std::uint32_t node) const {
-  if (trouble.node != 0 || !trouble.what.starts_with("partition ")) {
-    return false;
+  std::uint32_t reached = 0;
+  for (std::uint32_t other = 1; other <= run_.nodes; ++other) {
+    reached += trouble.fault.is_between(node, other) ? 0 : 1;
   }
-  const auto size = size_of_group(trouble.what, node);
-  return size && 2 * *size <= run_.nodes;
+  return trouble.fault.kind == Fault::Kind::partition && 2 * reached <= run_.nodes;
 }
 
 std::uint32_t Causes::leader_at(Micros at) const {
@@ -235,27 +187,28 @@ std::string Causes::told(const Interval& when) const {
 
 /// Of its node: "was down from 1.02 s to 1.21 s".
 std::string Causes::state_of(const Trouble& trouble) const {
-  if (trouble.what.starts_with("dead ")) {
-    return "had a " + trouble.what + " " + told(trouble.when);
+  if (trouble.fault.kind == Fault::Kind::kill) {
+    return fmt::format("had a dead {} {}", name_of(trouble.fault.role), told(trouble.when));
   }
   if (!stops_node(trouble)) {
     return "was cut off (" + trouble.what + ") " + told(trouble.when);
   }
-  return (trouble.what == "down" ? "was down " : "was paused ") + told(trouble.when);
+  return (trouble.fault.kind == Fault::Kind::crash ? "was down " : "was paused ") +
+         told(trouble.when);
 }
 
 /// Why `waits` waited for `for_node`: ": node 4 was down from …". Empty if the logs don't say.
 std::string Causes::reason(const Moment& moment, std::uint32_t waits,
                            std::uint32_t for_node) const {
   for (const Trouble* const trouble : moment.meanwhile.troubles) {
-    const bool of_link = is_between(*trouble, waits, for_node);
-    const bool of_role = trouble->node == for_node && trouble->what.starts_with("dead ");
+    const Fault& fault = trouble->fault;
+    const bool of_link = fault.kind != Fault::Kind::partition && fault.is_between(waits, for_node);
+    const bool of_role = trouble->node == for_node && fault.kind == Fault::Kind::kill;
     if (!lasts_at(trouble->when, moment.at) || for_node == 0) {
       continue;
     }
     if (of_link) {
-      return ": the link between them was " +
-             std::string{trouble->what.starts_with("slow") ? "slow " : "cut "} +
+      return ": the link between them was " + std::string{fault.cuts() ? "cut " : "slow "} +
              told(trouble->when);
     }
     if (of_role || (trouble->node == for_node && stops_node(*trouble))) {
@@ -295,7 +248,7 @@ bool Causes::by_stall(const Moment& moment, bool despite_stopped, Part& part) co
   std::set<std::uint32_t> paused;
   for (const Trouble* const trouble : moment.meanwhile.troubles) {
     if (stops_node(*trouble) && lasts_at(trouble->when, moment.at)) {
-      (trouble->what == "down" ? stopped : paused).insert(trouble->node);
+      (trouble->fault.kind == Fault::Kind::crash ? stopped : paused).insert(trouble->node);
     }
   }
   const bool all_run = stopped.empty() && paused.empty();
@@ -314,8 +267,8 @@ bool Causes::by_asked_node(const Moment& moment, Part& part) const {
     if (moment.asked == 0 || !lasts_at(trouble->when, moment.at)) {
       continue;
     }
-    const bool stopped =
-        trouble->node == moment.asked && (stops_node(*trouble) || trouble->what == "dead learner");
+    const bool stopped = trouble->node == moment.asked &&
+                         (stops_node(*trouble) || trouble->fault.kills(Role::learner));
     if (!stopped && (run_.phase < 4 || !keeps_from_majority(*trouble, moment.asked))) {
       continue;
     }
@@ -346,8 +299,7 @@ bool Causes::by_vote(const Moment& moment, Part& part) const {
   const auto& troubles = moment.meanwhile.troubles;
   const auto missing = std::ranges::find_if(troubles, [&](const Trouble* each) {
     return lasts_at(each->when, moment.at) &&
-           (stops_node(*each) || each->what.starts_with("dead ") ||
-            each->what.starts_with("partition ") || each->what.starts_with("cut "));
+           (stops_node(*each) || each->fault.kind == Fault::Kind::kill || each->fault.cuts());
   });
   if (run_.phase != 3 || !moment.writes || missing == troubles.end()) {
     return false;
@@ -538,7 +490,7 @@ std::vector<Part> Causes::divide(const Notable& operation, const std::vector<Ste
 
 std::string Causes::explain(const Notable& operation, const std::vector<Step>& steps) const {
   std::string text =
-      fmt::format("{}{}, sent at {}", operation.what,
+      fmt::format("{}{}, sent at {}", escaped(operation.what),
                   operation.client ? " of client " + std::to_string(*operation.client) : "",
                   at_text(operation.call - run_.zero));
   if (operation.status != Status::unknown) {

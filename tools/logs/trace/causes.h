@@ -63,7 +63,6 @@ class Causes {
     std::string_view op;
   };
 
-  void add_dead_roles();
   void find_elections();
   const Trouble* trouble_of_leader(std::uint32_t leader, Micros campaign) const;
   bool keeps_from_majority(const Trouble& trouble, std::uint32_t node) const;

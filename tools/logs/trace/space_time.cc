@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "common/core/utf8.h"
 #include "tools/logs/pages/page_text.h"
 #include "tools/logs/trace/trace_arrows.h"
 
@@ -65,12 +66,12 @@ json::object space_time_data(const std::string& op, const std::string& words,
     const EventType& type = type_of(step);
     list.push_back(json::object{{"at", step.at},
                                 {"node", step.node},
-                                {"who", step.who},
-                                {"event", step.event},
-                                {"rest", step.rest},
+                                {"who", escaped(step.who)},
+                                {"event", escaped(step.event)},
+                                {"rest", escaped(step.rest)},
                                 {"from", step.from},
                                 {"kind", kind_name(type.kind)},
-                                {"label", label_of(step)},
+                                {"label", escaped(label_of(step))},
                                 {"fault", type.duty == Duty::fault},
                                 {"election", concerns_all(type.duty) && type.duty != Duty::fault}});
   }
@@ -82,7 +83,7 @@ json::object space_time_data(const std::string& op, const std::string& words,
                                   {"arrived", index_json(arrow.arrived)},
                                   {"unseen", arrow.unseen}});
   }
-  return {{"op", op},
+  return {{"op", escaped(op)},
           {"words", words},
           {"nodes", std::max(nodes, nodes_in(steps))},
           {"steps", std::move(list)},

@@ -13,7 +13,7 @@ namespace kv::logs {
 
 /// Whether it keeps the whole node from working. Other troubles are of links, disks or roles.
 inline bool stops_node(const Trouble& trouble) {
-  return trouble.node != 0 && (trouble.what == "down" || trouble.what.starts_with("pause"));
+  return trouble.fault.stops_node();
 }
 
 /// A node stalls while it waits long for its disk, or has a long queue. Its stall is shared if each

@@ -9,6 +9,7 @@
 #include <tuple>
 #include <utility>
 
+#include "common/core/utf8.h"
 #include "tools/logs/trace/trace_arrows.h"
 #include "tools/logs/trace/trace_entry.h"
 
@@ -194,7 +195,7 @@ void Traces::other_line(std::string_view text) {
 
 void Traces::entry_line(Micros at, std::string_view fields, const EventType& type) {
   const auto place = place_in(type, fields);
-  if (with_entries_.empty() || !place) {
+  if (with_entries_.empty() || !place || type.duty == Duty::names) {
     return;
   }
   Step step = step_of(at, fields);
@@ -307,7 +308,7 @@ std::string to_text(const std::vector<Step>& steps, std::uint32_t nodes) {
     const std::string marks =
         step.author == Author::cluster ? "----" : marker_columns(step, senders[i], nodes) + " ";
     text += fmt::format("{:>12.3f}  {} {} {}\n", static_cast<double>(step.at - zero) * 1e-3, marks,
-                        step.event, step.rest);
+                        escaped(step.event), escaped(step.rest));
   }
   return text + wrong_clock(steps);
 }

@@ -14,8 +14,8 @@
 #include "common/core/result.h"
 #include "tools/logs/log_lines.h"
 #include "tools/logs/log_time.h"
+#include "tools/logs/model/step.h"
 #include "tools/logs/seen_lines.h"
-#include "tools/logs/trace/trace_step.h"
 
 namespace kv::logs {
 

@@ -9,11 +9,6 @@
 namespace kv::logs {
 namespace {
 
-/// Blanks separate `names`.
-bool is_among(const std::string& event, std::string_view names) {
-  return (" " + std::string{names} + " ").find(" " + event + " ") != std::string::npos;
-}
-
 /// Whether `other` can be the other end of a message of `step`.
 bool is_other_end(const Step& step, const Step& other, std::uint32_t node,
                   std::string_view events) {
@@ -78,13 +73,13 @@ std::optional<Arrow> leaving_at(const std::vector<Step>& steps, std::size_t at) 
 /// A message of `quintet judge`. Its arrival is a step only if it is late, and has the same number.
 std::optional<Arrow> numbered_at(const std::vector<Step>& steps, std::size_t at) {
   const Step& step = steps[at];
-  const auto number = step.event == "send" ? find_field(step.rest, "msg") : std::nullopt;
+  const auto number = step.id == Event::send ? find_field(step.rest, "msg") : std::nullopt;
   if (!number) {
     return std::nullopt;
   }
   Arrow arrow{.from = step.node, .to = node_at(OtherEnd::to, step.rest), .sent = at};
   for (std::size_t i = at + 1; i < steps.size() && !arrow.arrived; ++i) {
-    if (steps[i].event == "receive" && find_field(steps[i].rest, "msg") == number) {
+    if (steps[i].id == Event::receive && find_field(steps[i].rest, "msg") == number) {
       arrow.arrived = i;
     }
   }

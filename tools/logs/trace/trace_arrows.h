@@ -6,7 +6,7 @@
 #include <optional>
 #include <vector>
 
-#include "tools/logs/trace/trace_step.h"
+#include "tools/logs/model/step.h"
 
 namespace kv::logs {
 

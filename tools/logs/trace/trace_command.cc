@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "common/core/result.h"
+#include "common/core/utf8.h"
 #include "common/host/flags.h"
 #include "tools/logs/compare/close_up.h"
 #include "tools/logs/compare/compare_command.h"
@@ -116,7 +117,8 @@ Result<Found> look_everywhere(const std::vector<std::string>& folders, const std
                   [](const logs::Step& step) { return step.author != logs::Author::client; });
   }
   if (found.close_up.steps.empty()) {
-    return Error{files.empty() ? "no logs in " + folders.front() : "no line tells of " + op};
+    return Error{files.empty() ? "no logs in " + folders.front()
+                               : "no line tells of " + escaped(op)};
   }
   return found;
 }
@@ -139,7 +141,7 @@ int trace_one(const std::vector<std::string>& folders, const std::string& op,
   }
   for (const Found& found : all) {
     const std::vector<logs::Step>& steps = found.close_up.steps;
-    std::printf("%s%s\n%s\n%s\n%s%s", &found == all.data() ? "" : "\n", op.c_str(),
+    std::printf("%s%s\n%s\n%s\n%s%s", &found == all.data() ? "" : "\n", escaped(op).c_str(),
                 to_text(steps, logs::nodes_in(steps)).c_str(), found.close_up.words.c_str(),
                 found.run.empty() ? "" : ("The run is " + found.run + ". ").c_str(),
                 found.zero.empty() ? "\n" : found.zero.c_str());

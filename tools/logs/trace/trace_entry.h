@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "tools/logs/trace/trace_step.h"
+#include "tools/logs/model/step.h"
 
 namespace kv::logs {
 

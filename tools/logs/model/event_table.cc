@@ -1,8 +1,10 @@
-#include "tools/logs/trace/event_table.h"
+#include "tools/logs/model/event_table.h"
 
 #include <algorithm>
 #include <initializer_list>
 #include <map>
+
+#include <boost/unordered/unordered_flat_map.hpp>
 
 #include "tools/logs/log_lines.h"
 
@@ -20,8 +22,7 @@ void declare(EventRows& rows, std::initializer_list<EventType> types) {
 /// Events with nothing but a kind and a duty. Blanks separate `names`.
 void declare(EventRows& rows, EventKind kind, std::string_view names, Duty duty = Duty::none) {
   while (!names.empty()) {
-    const std::string_view name = names.substr(0, names.find(' '));
-    names.remove_prefix(std::min(name.size() + 1, names.size()));
+    const std::string_view name = take_item(names, ' ');
     rows.emplace(name, EventType{.name = name, .kind = kind, .duty = duty});
   }
 }
@@ -49,8 +50,7 @@ EventRows events_of_clusters() {
   declare(rows, local,
           "cluster_started cluster_ready cluster_stopped start_failed fault_skipped member_change "
           "cluster_stopping member_change_failed calm cannot_tell not_judged invariant_broken "
-          "operator excused "
-          "stranger");
+          "operator excused stranger simulated link_healed");
   return rows;
 }
 
@@ -69,7 +69,7 @@ EventRows events_of_all_servers() {
     {.name = "read_grant", .kind = message, .sender = OtherEnd::from}});
   // clang-format on
   declare(rows, local, "role_died role_born", Duty::fault);
-  declare(rows, local, "work lock");
+  declare(rows, local, "work lock repetition");
   declare(rows, message, "send receive malformed");
   declare(rows, timer, "totals drain_deadline snapshot_late");
   declare(rows, sync, "sync slow_disk snapshot");
@@ -135,7 +135,7 @@ EventRows events_of_paxos() {
     {.name = "follow", .kind = local, .duty = Duty::campaign}});
   // clang-format on
   declare(rows, message, "forward image_lent image_taken");
-  declare(rows, local, "members remembers_nothing");
+  declare(rows, local, "members remembers_nothing adopt");
   return rows;
 }
 
@@ -170,7 +170,7 @@ EventRows events_of_raft() {
   declare(rows, message, "image_begins image_taken image_damaged");
   declare(rows, timer, "image_given_up");
   declare(rows, sync, "membership");
-  declare(rows, local, "raft_start");
+  declare(rows, local, "raft_start truncate append_refused pre_vote_refused");
   return rows;
 }
 
@@ -186,6 +186,24 @@ const EventType* row_in(const EventRows& rows, std::string_view name, std::strin
 }
 
 }  // namespace
+
+Event event_named(std::string_view name) {
+#define QUINTET_NAMED(name) {#name, Event::name},
+  static const boost::unordered_flat_map<std::string_view, Event> events{
+      QUINTET_LOG_EVENTS(QUINTET_NAMED)};
+#undef QUINTET_NAMED
+  const auto found = events.find(name);
+  return found == events.end() ? Event::other : found->second;
+}
+
+bool is_among(std::string_view event, std::string_view names) {
+  while (!names.empty()) {
+    if (take_item(names, ' ') == event) {
+      return true;
+    }
+  }
+  return false;
+}
 
 std::string_view kind_name(EventKind kind) {
   switch (kind) {

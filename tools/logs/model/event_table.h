@@ -6,6 +6,8 @@
 #include <cstdint>
 #include <string_view>
 
+#include "tools/logs/model/event.h"
+
 namespace kv::logs {
 
 /// Who wrote a line. Its fields say that, never the name or the place of its file.
@@ -66,6 +68,9 @@ struct EventType {
   std::string_view place;  // the field with its slot or log index
   bool covers = false;     // it is about all entries up to that place
 };
+
+/// `names` is an EventType's `sent_at` or `arrives_as`.
+bool is_among(std::string_view event, std::string_view names);
 
 /// `fields` are those of the line. `phase` counts only for servers. Null: it is not declared.
 const EventType* declared_event(Author author, std::uint32_t phase, std::string_view name,

@@ -1,4 +1,4 @@
-#include "tools/logs/trace/trace_step.h"
+#include "tools/logs/model/step.h"
 
 #include <algorithm>
 
@@ -23,6 +23,7 @@ LineHead head_of(std::string_view fields) {
   while (head.event.empty() && next_field(fields, field)) {
     if (field.name == "event") {
       head.event = field.value;
+      head.id = event_named(field.value);
     } else if (field.name == "phase") {
       head.phase = small_number(field.value);
     } else if (field.name == "node") {
@@ -51,7 +52,8 @@ Step step_of(Micros at, std::string_view fields) {
             .node = head.node,
             .event = std::string{head.event},
             .author = head.author,
-            .phase = head.phase};
+            .phase = head.phase,
+            .id = head.id};
   step.who = head.author == Author::cluster  ? "cluster"
              : head.author == Author::server ? "node " + std::to_string(head.node)
              : head.name.empty()             ? "client"
@@ -62,6 +64,8 @@ Step step_of(Micros at, std::string_view fields) {
     in_head = in_head && field.name != "event";
     if (field.name == "term" || field.name == "ballot" || field.name == "txn") {
       step.round = field.value;
+    } else if (field.name == "op" && field.value != "\"\"") {
+      step.op = field.value;
     }
     if (field.name != "event" && field.name != "op" && !(in_head && is_of_head(field.name))) {
       step.rest.append(step.rest.empty() ? "" : " ")
@@ -70,8 +74,23 @@ Step step_of(Micros at, std::string_view fields) {
           .append(field.value);
     }
   }
-  step.from = node_at(type_of(step).sender, step.rest);
+  const EventType& type = type_of(step);
+  step.from = node_at(type.sender, step.rest);
+  step.duty = type.duty;
   return step;
+}
+
+std::string_view field_of(const Step& step, std::string_view name) {
+  return find_field(step.rest, name).value_or("");
+}
+
+std::uint64_t number_in(const Step& step, std::string_view name) {
+  return number_in(step.rest, name);
+}
+
+StepWindow part_of(StepWindow steps, const Interval& when) {
+  const auto first = std::ranges::lower_bound(steps, when.begin, {}, &Step::at);
+  return {first, std::ranges::upper_bound(first, steps.end(), when.end, {}, &Step::at)};
 }
 
 const EventType& type_of(const Step& step) {
@@ -88,9 +107,7 @@ std::uint32_t node_at(OtherEnd end, std::string_view fields) {
   const auto value = [fields](std::string_view name) {
     return find_field(fields, name).value_or("");
   };
-  const auto first_part = [](std::string_view text) {
-    return small_number(text.substr(0, text.find('.')));
-  };
+  const auto first_part = [](std::string_view text) { return small_number(take_item(text, '.')); };
   switch (end) {
     case OtherEnd::from:
       return small_number(value("from"));

@@ -1,13 +1,14 @@
-// One line of a log as a step of an operation.
+// One line of a log, with its author, event and operation.
 #pragma once
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
 #include "tools/logs/log_time.h"
-#include "tools/logs/trace/event_table.h"
+#include "tools/logs/model/event_table.h"
 
 namespace kv::logs {
 
@@ -18,6 +19,7 @@ struct LineHead {
   std::uint32_t node = 0;   // 0: no server
   std::string_view name;    // of a client
   std::string_view event;
+  Event id = Event::other;  // of that event
 };
 LineHead head_of(std::string_view fields);
 
@@ -31,8 +33,20 @@ struct Step {
   Author author = Author::server;
   std::uint32_t phase = 0;
   std::string round;  // its term, ballot or transaction; empty: it has none
+  Event id = Event::other;
+  Duty duty = Duty::none;
+  std::string op{};  // as it is written; empty: it has none
 };
 Step step_of(Micros at, std::string_view fields);
+
+/// The field as it is written. Empty if there is none.
+std::string_view field_of(const Step& step, std::string_view name);
+/// 0 if there is none.
+std::uint64_t number_in(const Step& step, std::string_view name);
+
+/// Sorted by time.
+using StepWindow = std::span<const Step>;
+StepWindow part_of(StepWindow steps, const Interval& when);
 
 /// An event that is not declared counts as a local step.
 const EventType& type_of(const Step& step);

@@ -1,0 +1,249 @@
+// How the Simulator begins and ends the faults of its scenario.
+#include <algorithm>
+#include <utility>
+
+#include "common/core/check.h"
+#include "common/sim/operator/drivers.h"
+#include "common/sim/scenario/fault_fields.h"
+#include "common/sim/scenario/scenario_values.h"
+#include "common/sim/simulator.h"
+
+namespace kv::sim {
+
+void Simulator::begin_fault(std::uint32_t index) {
+  const Fault& fault = scenario_.faults[index];
+  Active& active = active_[index];
+  if (!fault.who.empty()) {
+    active.node = resolve(fault.who);
+    if (active.node.value == 0) {
+      active.skipped = true;  // no node has that role now
+      ++world_.counts.faults_skipped;
+      return note_fault("fault_skipped", fault, active);
+    }
+  }
+  find_links(fault, active);
+  note_fault("fault_begins", fault, active);
+  if (world_.noting()) {
+    world_.notes().strikes(now(), index, active.node, true);
+  }
+  if (!fault.until.empty()) {
+    triggers_.arm(fault.until, now(), {.kind = EventKind::fault_ends, .item = index});
+  }
+  switch (fault.kind) {
+    case FaultKind::crash:
+    case FaultKind::pause:
+    case FaultKind::clock:
+    case FaultKind::disk:
+    case FaultKind::kill:
+    case FaultKind::busy:
+      begin_node_fault(index, active);
+      return check_cluster(active.node);
+    case FaultKind::cut:
+    case FaultKind::partition:
+    case FaultKind::slow:
+      return begin_link_fault(index, active);
+    case FaultKind::storm:
+      return world_.network.set_weather(fault.weather);
+  }
+}
+
+void Simulator::begin_node_fault(std::uint32_t index, Active& active) {
+  const Fault& fault = scenario_.faults[index];
+  Node& victim = node(active.node);
+  if (operated_) {
+    operated_->see_fault(index, fault, active.node);
+  }
+  switch (fault.kind) {
+    case FaultKind::crash:
+      return victim.arm(index, fault.point, damage_of(fault, active.node));
+    case FaultKind::pause:
+      return victim.pause();
+    case FaultKind::busy:
+      return victim.begin_busy(fault.command);
+    case FaultKind::clock:
+      victim.jump_clock(fault.jump);
+      return victim.set_clock_rate(fault.rate);
+    case FaultKind::disk:
+      return victim.set_disk(fault.state, fault.factor);
+    case FaultKind::kill:
+      if (!victim.kill_role(fault.role)) {
+        active.skipped = true;  // there is no such role
+        ++world_.counts.faults_skipped;
+        note_fault("fault_skipped", fault, active);
+      }
+      return;
+    default:
+      check(false);
+  }
+}
+
+DiskDamage Simulator::damage_of(const Fault& fault, NodeId node) const {
+  const bool loses = fault.damage == DiskDamage::wiped || fault.damage == DiskDamage::older;
+  return loses && !protocol_.may_lose_disk(node) ? DiskDamage::none : fault.damage;
+}
+
+void Simulator::find_links(const Fault& fault, Active& active) {
+  if (fault.kind == FaultKind::partition) {
+    active.links = fault.shape == Shape::groups
+                       ? links_between(fault.groups, scenario_.nodes)
+                       : links_cut_by(fault.shape, scenario_.nodes, active.node, random_);
+  }
+  if (fault.kind != FaultKind::cut && fault.kind != FaultKind::slow) {
+    return;
+  }
+  if (const NodeId to = resolve(fault.to); to.value != 0 && to != active.node) {
+    active.links.push_back({active.node, to});
+    if (!fault.one_way) {
+      active.links.push_back({to, active.node});
+    }
+  }
+}
+
+void Simulator::begin_link_fault(std::uint32_t index, Active& active) {
+  const Fault& fault = scenario_.faults[index];
+  for (const Link& link : active.links) {
+    if (fault.kind == FaultKind::slow) {
+      world_.network.slow(link, fault.delay, fault.per_kib);
+      continue;
+    }
+    world_.network.cut(link);
+    world_.refuse_redial(link, fault.refusals);
+    if (world_.noting()) {
+      world_.notes().cuts(now(), index, link, true);
+    }
+  }
+}
+
+void Simulator::end_fault(std::uint32_t index) {
+  const Fault& fault = scenario_.faults[index];
+  const Active& active = active_[index];
+  if (active.skipped) {
+    return;
+  }
+  note_fault("fault_ends", fault, active);
+  if (world_.noting()) {
+    world_.notes().strikes(now(), index, active.node, false);
+  }
+  switch (fault.kind) {
+    case FaultKind::crash:
+    case FaultKind::pause:
+    case FaultKind::clock:
+    case FaultKind::disk:
+    case FaultKind::kill:
+    case FaultKind::busy:
+      end_node_fault(index, active);
+      return check_cluster(active.node);
+    case FaultKind::cut:
+    case FaultKind::partition:
+      return heal(index);
+    case FaultKind::slow:
+      for (const Link& link : active.links) {
+        world_.network.hasten(link, fault.delay, fault.per_kib);
+      }
+      return;
+    case FaultKind::storm:
+      return world_.network.set_weather(scenario_.weather);
+  }
+}
+
+void Simulator::end_node_fault(std::uint32_t index, const Active& active) {
+  const Fault& fault = scenario_.faults[index];
+  Node& victim = node(active.node);
+  switch (fault.kind) {
+    case FaultKind::crash:
+      if (fault.damage != DiskDamage::none && is_undisturbed(fault) && is_listed(active.node) &&
+          !has_connections()) {
+        protocol_.will_be_reached(active.node);
+        if (operated_) {
+          operated_->will_be_reached(active.node);
+        }
+      }
+      return victim.lift(index);
+    case FaultKind::pause:
+      return victim.resume();
+    case FaultKind::busy:
+      return victim.end_busy();
+    case FaultKind::clock:
+      return victim.set_clock_rate(percent(100));
+    case FaultKind::disk:
+      return victim.set_disk(DiskState::healthy, 1);
+    case FaultKind::kill:
+      return victim.start_role(fault.role);
+    default:
+      check(false);
+  }
+}
+
+/// Whether every message arrives in time, and no other fault strikes, for a while after this one.
+bool Simulator::is_undisturbed(const Fault& fault) const {
+  const NetworkConfig& weather = scenario_.weather;
+  const auto is_apart = [&](const Fault& other) {
+    return &other == &fault || Instant{} + other.at >= now() + time_to_begin ||
+           (other.lasts && other.when.empty() &&
+            other.at + *other.lasts + other.healing + time_to_begin <= fault.at);
+  };
+  return weather.loss == Share{} && weather.flip == Share{} && weather.late == Share{} &&
+         scenario_.host == HostSpec{} && std::ranges::all_of(scenario_.faults, is_apart);
+}
+
+/// Whether a running replica has a disk of that node in its member list.
+bool Simulator::is_listed(NodeId node) const {
+  return std::ranges::any_of(replicas_, [node](const Replica* replica) {
+    const Introduction introduction = introduction_of(replica);
+    const DiskOfMember* const member = introduction.list.find(node);
+    return introduction.list.cluster != 0 && member != nullptr && member->disk != 0;
+  });
+}
+
+/// Links return at once, or one by one in a random order.
+void Simulator::heal(std::uint32_t index) {
+  const Duration over = scenario_.faults[index].healing;
+  for (const Link& link : active_[index].links) {
+    if (over == Duration{}) {
+      heal_link({.fault = index, .link = link});
+      continue;
+    }
+    const auto item = static_cast<std::uint32_t>(healing_.size());
+    healing_.push_back({.fault = index, .link = link});
+    world_.after(random_.between(Duration{}, over - Duration{1}),
+                 {.kind = EventKind::link_heals, .item = item});
+  }
+}
+
+void Simulator::heal_late(const Healing& healing) {
+  world_.trace({0}, Level::debug,
+               fault_fields("link_healed", scenario_.faults[healing.fault], {}, {healing.link}));
+  heal_link(healing);
+}
+
+void Simulator::heal_link(const Healing& healing) {
+  world_.network.heal(healing.link);
+  if (world_.noting()) {
+    world_.notes().cuts(now(), healing.fault, healing.link, false);
+  }
+  connect(healing.link.from, healing.link.to);
+}
+
+NodeId Simulator::resolve(const std::string& who) {
+  if (NodeId id; text::read_node(who, id)) {
+    return id;
+  }
+  if (who == "any") {
+    return {static_cast<std::uint32_t>(random_.between(1, scenario_.nodes))};
+  }
+  for (const auto& each : nodes_) {
+    if (who == "follower" ? each->up() && !each->plays("leader") : each->plays(who)) {
+      return each->id();
+    }
+  }
+  return {};
+}
+
+void Simulator::note_fault(const char* event, const Fault& fault, const Active& active) {
+  // A fault that a trigger or the playground ends gets its length late. That must change no run.
+  Fault without_end = fault;
+  without_end.lasts.reset();
+  world_.note({0}, Level::warn, fault_fields(event, without_end, active.node, active.links));
+}
+
+}  // namespace kv::sim

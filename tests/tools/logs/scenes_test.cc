@@ -1,0 +1,123 @@
+// The scenes of phases 1 and 2, and of logs that lack facts. tests/claims/ checks phases 3 to 5.
+#include <fmt/format.h>
+
+#include <boost/test/unit_test.hpp>
+
+#include "tools/logs/log_lines.h"
+#include "tools/logs/steps/scene_reader.h"
+#include "tools/logs/steps/scene_text.h"
+#include "tools/logs/steps/wrapping.h"
+
+namespace kv::logs {
+namespace {
+
+/// The terminal's text for lines that follow each other by a millisecond.
+std::string narrated(const std::vector<std::string>& lines, std::size_t columns = 0) {
+  SceneReader reader;
+  for (std::size_t i = 0; i < lines.size(); ++i) {
+    reader.add(fmt::format("2026-01-01T00:00:00.{:03}000Z info {}", i, lines[i]));
+  }
+  std::string text;
+  for (const Scene& scene : reader.finish()) {
+    text += terminal_text(scene, columns);
+  }
+  return text;
+}
+
+std::size_t times_in(std::string_view text, std::string_view part) {
+  std::size_t times = 0;
+  for (std::size_t at = text.find(part); at != text.npos; at = text.find(part, at + 1)) {
+    ++times;
+  }
+  return times;
+}
+
+std::vector<std::string> with_client(std::string_view steps, const std::vector<std::string>& more) {
+  std::vector<std::string> lines{fmt::format("phase=2 event=started {}", steps),
+                                 "phase=2 event=listening rpc=127.0.0.1:7",
+                                 "client=c event=start server=127.0.0.1:7"};
+  lines.insert(lines.end(), more.begin(), more.end());
+  return lines;
+}
+
+const std::string put_asked = "client=c event=request op=c.1 verb=put key=k value=blue";
+const std::string put_arrives = "phase=2 event=request op=c.1 verb=put key=k transport=rpc";
+const std::string put_answered =
+    "phase=2 event=answer op=c.1 verb=put key=k result=ok transport=rpc";
+const std::string put_returns = "client=c event=answer op=c.1 result=ok";
+
+}  // namespace
+
+BOOST_AUTO_TEST_SUITE(tools_scenes)
+
+BOOST_AUTO_TEST_CASE(a_repetition_is_no_store) {
+  const std::string text = narrated(
+      with_client("steps=yes", {put_asked, put_arrives, put_answered, put_arrives,
+                                "phase=2 event=repetition op=c.1", put_answered, put_returns}));
+  BOOST_TEST(times_in(text, " store ") == 1, text);
+  BOOST_TEST(times_in(text, " repetition ") == 1, text);
+}
+
+BOOST_AUTO_TEST_CASE(a_log_without_repetitions_proves_only_the_first_store) {
+  const std::string text = narrated(with_client(
+      "", {put_asked, put_arrives, put_answered, put_arrives, put_answered, put_returns}));
+  BOOST_TEST(times_in(text, " store ") == 1, text);
+  BOOST_TEST(times_in(text, "repetition") == 0, text);
+}
+
+BOOST_AUTO_TEST_CASE(the_stub_returns_only_what_its_caller_gets) {
+  BOOST_TEST(
+      times_in(narrated(with_client("", {put_asked, put_arrives, put_answered, put_returns})),
+               "the stub returns it") == 1);
+  const std::string late = narrated(
+      with_client("", {put_asked, "client=c event=timeout op=c.1", put_arrives, put_answered}));
+  BOOST_TEST(times_in(late, "the stub returns it") == 0, late);
+  BOOST_TEST(times_in(late, "has stopped waiting") == 1, late);
+}
+
+BOOST_AUTO_TEST_CASE(a_thread_that_has_waited_for_its_lock_says_so) {
+  const std::string text = narrated(with_client(
+      "", {put_arrives, "phase=2 event=lock op=c.1 shard=3 shards=8 waited=yes", put_answered}));
+  BOOST_TEST(times_in(text, "shard 3 of 8: it had to wait") == 1, text);
+}
+
+BOOST_AUTO_TEST_CASE(a_refusal_without_a_logged_reason_gets_none) {
+  const std::string refusal =
+      "phase=5 node=2 event=send msg=1 to=1 name=appended mismatch=4 term=3";
+  const std::string why = "phase=5 node=2 event=append_refused term=3 for=1 previous=4 why=";
+  BOOST_TEST(narrated({refusal}).ends_with(" refused\n"));
+  BOOST_TEST(times_in(narrated({why + "old_term", refusal}), "old term") == 1);
+  BOOST_TEST(times_in(narrated({why + "mismatch", refusal}), "go back") == 1);
+}
+
+BOOST_AUTO_TEST_CASE(an_earlier_release_tells_that_it_adopts_but_not_what) {
+  const std::string text =
+      narrated({"phase=4 node=2 event=leader ballot=3.2.1 chosen=4 adopted=1"});
+  BOOST_TEST(times_in(text, "node 2 is the leader") == 1, text);
+  BOOST_TEST(times_in(text, "earlier ballots") == 1, text);
+}
+
+BOOST_AUTO_TEST_CASE(long_and_wide_values_fit_each_terminal) {
+  std::string value(150, 'x');
+  for (int i = 0; i < 30; ++i) {
+    value += "色";
+  }
+  const auto lines =
+      with_client("", {"client=c event=request op=c.1 verb=get key=" + value,
+                       "phase=2 event=request op=c.1 verb=get key=k transport=rpc method=get",
+                       "phase=2 event=answer op=c.1 verb=get key=k result=ok transport=rpc",
+                       put_returns + " value=" + value});
+  BOOST_TEST(times_in(narrated(lines), "GET " + value) == 1);
+  for (std::size_t columns = terminal_columns_least; columns <= terminal_columns_max; ++columns) {
+    const std::string text = narrated(lines, columns);
+    BOOST_TEST(times_in(text, "色") == 60);
+    for (std::string_view rest = text; !rest.empty();) {
+      const std::string_view line = take_item(rest, '\n');
+      BOOST_TEST(line.size() - times_in(line, "色") - 2 * times_in(line, "→") <= columns, text);
+    }
+  }
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+
+}  // namespace kv::logs

@@ -1,0 +1,457 @@
+#include "tools/logs/model/cluster_state.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/core/quorum.h"
+#include "tools/logs/log_lines.h"
+
+namespace kv::logs {
+namespace {
+
+using Changed = Change::Kind;
+
+constexpr std::uint32_t phase_of_two_phase_commit = 3;
+constexpr std::uint32_t phase_of_paxos = 4;
+constexpr std::uint64_t simulated_nodes_max = 64;
+
+/// The node that a line of the cluster is about.
+std::uint32_t node_struck_by(const Step& step) {
+  return static_cast<std::uint32_t>(number_in(step, "on"));
+}
+
+}  // namespace
+
+std::vector<Change> ClusterState::see(const Step& step, const RunFacts& run) {
+  Changes out;
+  if (step.id == Event::cluster_started || step.id == Event::simulated) {
+    *this = {};
+  }
+  if (step.id == Event::started || step.author == Author::cluster) {
+    run_ = run;
+  }
+  if (step.author == Author::cluster) {
+    on_cluster_step(step, out);
+  } else if (step.author == Author::server) {
+    on_server_step(step, out);
+  }
+  return is_stopping_ ? Changes{} : out;
+}
+
+// --- the cluster's log ---------------------------------------------------------------------------
+
+void ClusterState::on_cluster_step(const Step& step, Changes& out) {
+  if (step.id == Event::simulated) {
+    is_ready_ = true;
+    for (std::uint32_t node = 1; node <= std::min<std::uint64_t>(run_.nodes, simulated_nodes_max);
+         ++node) {
+      nodes_[node] = {.is_member = true, .is_up = true};
+      take_role(node, Role::follower, step.at);
+    }
+  } else if (step.id == Event::cluster_ready) {
+    is_ready_ = true;
+  } else if (step.id == Event::cluster_stopping) {
+    is_stopping_ = true;
+  } else if (step.id == Event::replica_ready) {
+    on_ready(step, out);
+  } else if (step.id == Event::replica_ended) {
+    on_process_end(step, out);
+  } else if (step.id == Event::member_change) {
+    on_member_change(step, out);
+  } else if (step.id == Event::fault_begins || step.id == Event::fault_ends) {
+    on_fault(step, step.id == Event::fault_begins, out);
+  } else if (step.id == Event::link_healed) {
+    if (!heal(fault_in(step.rest).links).empty() && !has_faulty_links()) {
+      out.push_back({.kind = Changed::all_healed});
+    }
+  } else if (step.id == Event::healed && has_faulty_links()) {
+    cuts_.clear();
+    slow_faults_ = 0;
+    out.push_back({.kind = Changed::all_healed});
+  }
+}
+
+void ClusterState::on_ready(const Step& step, Changes& out) {
+  const std::uint32_t number = node_struck_by(step);
+  const std::string_view disk = field_of(step, "disk");
+  Node& node = nodes_[number];
+  node.is_up = true;
+  node.is_member = node.is_member || (!is_ready_ && disk != "new");
+  node.lacks_disk = node.lacks_disk || disk == "new";
+  if (is_ready_) {
+    out.push_back({Changed::up, number});
+  }
+  if (disk == "lost" || (std::exchange(node.was_refused, false) && disk != "new")) {
+    lose_disk(number, out);
+  }
+}
+
+void ClusterState::lose_disk(std::uint32_t number, Changes& out) {
+  if (is_ready_ && members() == 1) {  // it founds a new cluster
+    out.push_back({Changed::data_lost, number});
+  } else if (!std::exchange(nodes_[number].lacks_disk, true)) {
+    out.push_back({Changed::disk_lost, number});
+  }
+}
+
+void ClusterState::on_end(std::uint32_t number, Micros at) {
+  Node& node = nodes_[number];
+  node.is_up = false;
+  take_role(number, Role::replica, at);
+  node.dead_roles.clear();
+  node.dead_by_chance.clear();
+  node.forgot_at = at;
+  node.forgetful_until = INT64_MAX;
+  for (RoleFailure& failure : role_failures_) {
+    failure.when.end = failure.node == number ? std::min(failure.when.end, at) : failure.when.end;
+  }
+}
+
+void ClusterState::on_process_end(const Step& step, Changes& out) {
+  const std::uint32_t number = node_struck_by(step);
+  const std::string_view purpose = field_of(step, "for");
+  is_stopping_ = is_stopping_ || purpose == "stop";
+  on_end(number, step.at);
+  nodes_[number].pauses = 0;
+  if (!is_ready_ || (purpose == "removal" && !nodes_[number].is_member)) {
+    return;
+  }
+  out.push_back({.kind = Changed::down, .node = number, .ends_by_itself = !purpose.empty()});
+  if (step.phase != 0 && step.phase < phase_of_two_phase_commit) {
+    out.push_back({Changed::memory_lost, number});
+  }
+}
+
+void ClusterState::on_member_change(const Step& step, Changes& out) {
+  const std::uint32_t number = node_struck_by(step);
+  const std::string_view verb = field_of(step, "verb");
+  if (verb == "remove") {
+    nodes_.erase(number);
+    out.push_back({Changed::removed, number});
+  } else if (verb == "add" || verb == "replace") {
+    nodes_[number].is_member = true;
+    nodes_[number].lacks_disk = false;
+    out.push_back({Changed::added, number});
+  }
+}
+
+/// A crash counts when its process ends, and a role's restart when its server logs that.
+void ClusterState::on_fault(const Step& step, bool begins, Changes& out) {
+  using enum Fault::Kind;
+  const Fault fault = fault_in(step.rest);
+  if (fault.kind == pause) {
+    on_pause(step, fault.node, begins, out);
+  } else if (fault.kind == kill && begins && !run_.is_simulated) {
+    std::erase_if(nodes_[fault.node].dead_by_chance,
+                  [&fault](Role role) { return fault.kills(role); });
+    out.push_back({Changed::role_stopped, fault.node, fault.role});
+  } else if (fault.links.empty() && run_.is_simulated && (fault.cuts() || fault.kind == slow)) {
+    return;  // both ends were the same node
+  } else if (fault.cuts() && begins) {
+    for (const auto& link : fault.links) {
+      ++cuts_[link];
+    }
+    out.push_back({.kind = Changed::cut, .links = fault.links});
+  } else if (fault.cuts() && !field_of(step, "healing").empty()) {
+    out.push_back({.kind = Changed::healing, .links = fault.links});
+  } else if (fault.cuts()) {
+    const NodeLinks healed = heal(fault.links);
+    const bool others_remain = healed.empty() && !fault.links.empty();
+    out.push_back({.kind = others_remain ? Changed::still_cut : Changed::healed, .links = healed});
+  } else if (fault.only_delays()) {
+    slow_faults_ = begins ? slow_faults_ + 1 : std::max(slow_faults_, 1U) - 1;
+    out.push_back({.kind = fault.kind == slow ? (begins ? Changed::slow : Changed::fast)
+                                              : (begins ? Changed::storm : Changed::storm_over),
+                   .links = fault.links});
+  } else if (fault.kind != crash && fault.kind != kill && run_.is_simulated) {
+    std::uint32_t& hindrances = nodes_[fault.node].hindrances;
+    hindrances = begins ? hindrances + 1 : std::max(hindrances, 1U) - 1;
+    out.push_back({.kind = begins ? Changed::fault_begins : Changed::fault_ends,
+                   .node = fault.node,
+                   .text = text_in(step.rest, "what")});
+  }
+}
+
+void ClusterState::on_pause(const Step& step, std::uint32_t number, bool begins, Changes& out) {
+  std::uint32_t& pauses = nodes_[number].pauses;
+  if (begins && pauses++ == 0) {
+    out.push_back({.kind = Changed::paused,
+                   .node = number,
+                   .ends_by_itself = !field_of(step, "lasts").empty()});
+  } else if (!begins && pauses > 0 && --pauses == 0) {
+    out.push_back({Changed::resumed, number});
+  }
+}
+
+/// Returns the links that no other fault cuts.
+NodeLinks ClusterState::heal(const NodeLinks& links) {
+  NodeLinks healed;
+  for (const auto& link : links) {
+    if (const auto cut = cuts_.find(link); cut != cuts_.end() && --cut->second == 0) {
+      cuts_.erase(cut);
+      healed.insert(link);
+    }
+  }
+  return healed;
+}
+
+// --- the servers' logs ---------------------------------------------------------------------------
+
+void ClusterState::on_server_step(const Step& step, Changes& out) {
+  if (step.id == Event::role_died || step.id == Event::role_born) {
+    on_role(step, step.id == Event::role_died, out);
+  } else if (step.id == Event::leader) {
+    take_role(step.node, Role::leader, step.at);
+  } else if (step.id == Event::step_down || step.id == Event::follow ||
+             step.id == Event::follower) {
+    take_role(step.node, Role::follower, step.at);
+  } else if (step.id == Event::candidate ||
+             (step.id == Event::prepare && step.phase == phase_of_paxos)) {
+    take_role(step.node, Role::candidate, step.at);
+  } else if (step.id == Event::started) {
+    take_role(step.node, Role::follower, step.at);
+    nodes_[step.node].forgot_at = step.at;
+    nodes_[step.node].forgetful_until = step.at - 1;  // a first start has nothing to remember
+  } else if (step.id == Event::remembers_nothing) {
+    run_.is_diskless = true;
+    nodes_[step.node].forgetful_until = step.at;
+  } else if (step.id == Event::refused && field_of(step, "from").empty()) {  // else: a connection
+    Node& node = nodes_[step.node];
+    node.was_refused = !node.is_up;
+    if (node.is_up && node.is_member) {
+      lose_disk(step.node, out);
+    }
+  } else if (step.id == Event::disk_full || step.id == Event::disk_has_room) {
+    out.push_back(
+        {step.id == Event::disk_full ? Changed::disk_full : Changed::disk_has_room, step.node});
+  } else if (run_.is_simulated) {
+    on_simulated_step(step, out);
+  }
+}
+
+/// A simulated node logs its own crash and start.
+void ClusterState::on_simulated_step(const Step& step, Changes& out) {
+  if (step.id == Event::crash) {
+    const bool was_up = nodes_[step.node].is_up;  // or else it has died during its recovery
+    on_end(step.node, step.at);
+    if (was_up) {
+      out.push_back({.kind = Changed::down, .node = step.node, .ends_by_itself = true});
+    }
+  } else if (step.id == Event::start && !std::exchange(nodes_[step.node].is_up, true)) {
+    take_role(step.node, Role::follower, step.at);
+    nodes_[step.node].forgetful_until = step.at;
+    out.push_back({Changed::up, step.node});
+  } else if (step.id == Event::disk_wiped || step.id == Event::disk_older ||
+             step.id == Event::disk_rot) {
+    ++nodes_[step.node].hindrances;
+    out.push_back({Changed::disk_damaged, step.node});
+  }
+}
+
+void ClusterState::on_role(const Step& step, bool dies, Changes& out) {
+  const Role role = role_named(field_of(step, "role"));
+  Node& node = nodes_[step.node];
+  const bool is_random =
+      dies ? field_of(step, "by") == "chance" && node.dead_by_chance.insert(role).second
+           : node.dead_by_chance.erase(role) > 0;
+  out.push_back({.kind = dies ? Changed::role_died : Changed::role_born,
+                 .node = step.node,
+                 .role = role,
+                 .is_random = is_random});
+  // Only a simulator of Paxos logs `all`.
+  for (const Role each : role == Role::all
+                             ? std::vector{Role::proposer, Role::acceptor, Role::learner}
+                             : std::vector{role}) {
+    dies ? end_role(step.node, each, step.at) : start_role(step.node, each, step.at);
+  }
+  // A diskless acceptor ends and starts with its learner.
+  if (role == Role::acceptor || role == Role::learner || role == Role::all) {
+    node.forgot_at = dies ? step.at : node.forgot_at;
+    node.forgetful_until = dies ? INT64_MAX : step.at;
+  }
+}
+
+void ClusterState::end_role(std::uint32_t number, Role role, Micros at) {
+  if (role == Role::proposer || role == Role::raft) {
+    take_role(number, Role::follower, at);
+  }
+  if (nodes_[number].dead_roles.insert(role).second) {
+    role_failures_.push_back({{at, INT64_MAX}, number, role});
+  }
+  if (role_failures_.size() > role_failures_max) {
+    role_failures_.pop_front();
+  }
+}
+
+void ClusterState::start_role(std::uint32_t number, Role role, Micros at) {
+  nodes_[number].dead_roles.erase(role);
+  const auto failure = std::find_if(
+      role_failures_.rbegin(), role_failures_.rend(),
+      [&](const RoleFailure& each) { return each.node == number && each.role == role; });
+  if (failure != role_failures_.rend()) {
+    failure->when.end = std::min(failure->when.end, at);
+  }
+}
+
+void ClusterState::take_role(std::uint32_t number, Role role, Micros at) {
+  std::map<Micros, Role>& roles = roles_[number];
+  roles[at] = role;
+  if (roles.size() > roles_max) {
+    roles.erase(roles.begin());
+  }
+}
+
+std::optional<Role> ClusterState::role_at(std::uint32_t node, Micros at) const {
+  const auto roles = roles_.find(node);
+  if (roles == roles_.end() || at < roles->second.begin()->first) {
+    return std::nullopt;
+  }
+  return std::prev(roles->second.upper_bound(at))->second;
+}
+
+NodeSet ClusterState::leaders() const {
+  NodeSet leaders;
+  for (const auto& [node, roles] : roles_) {
+    if (leads(node)) {
+      leaders.insert(node);
+    }
+  }
+  return leaders;
+}
+
+// --- what follows from the faults ----------------------------------------------------------------
+
+bool ClusterState::is_voter(std::uint32_t node) const {
+  const auto known = nodes_.find(node);
+  return known != nodes_.end() && known->second.is_member && !known->second.lacks_disk;
+}
+
+std::size_t ClusterState::members() const {
+  return static_cast<std::size_t>(
+      std::ranges::count_if(nodes_, [](const auto& each) { return each.second.is_member; }));
+}
+
+NodeSet ClusterState::running_with(Role role) const {
+  NodeSet running;
+  for (const auto& [number, node] : nodes_) {
+    const std::set<Role>& dead = node.dead_roles;
+    const bool is_dead = dead.contains(role) || (role == Role::acceptor && run_.is_diskless &&
+                                                 dead.contains(Role::learner));
+    if (node.is_member && node.is_up && node.pauses == 0 && !node.lacks_disk && !is_dead) {
+      running.insert(number);
+    }
+  }
+  return running;
+}
+
+bool ClusterState::reaches_majority(std::uint32_t from, const NodeSet& voters) const {
+  const auto answers = [&](std::uint32_t to) {
+    return !cuts_.contains({from, to}) && !cuts_.contains({to, from});
+  };
+  return static_cast<std::size_t>(std::ranges::count_if(voters, answers)) >= majority(members());
+}
+
+/// `writes` if the cluster can still recover.
+Availability ClusterState::loss() const {
+  const std::size_t all = members();
+  const auto count = [this](const auto& holds) {
+    return static_cast<std::size_t>(std::ranges::count_if(nodes_, [&holds](const auto& each) {
+      return each.second.is_member && holds(each.second);
+    }));
+  };
+  // In two-phase commit each replica has all data, so an operator can continue with one.
+  const std::size_t needed = run_.phase == phase_of_two_phase_commit ? 1 : majority(all);
+  if (const std::size_t lost = count([](const Node& node) { return node.lacks_disk; });
+      all - lost < needed) {
+    return {.kind = Availability::Kind::disks_lost, .count = lost, .members = all};
+  }
+  // An acceptor gets its memory back only from a majority that has theirs.
+  for (const auto& [number, one] : nodes_) {
+    if (!run_.is_diskless || !one.forgot_at) {
+      continue;
+    }
+    const std::size_t forgetful = count([at = *one.forgot_at](const Node& node) {
+      return node.lacks_disk ||
+             (node.forgot_at && *node.forgot_at <= at && at <= node.forgetful_until);
+    });
+    if (all - forgetful < needed) {
+      return {.kind = Availability::Kind::memories_lost, .count = forgetful, .members = all};
+    }
+  }
+  return {};
+}
+
+Availability ClusterState::two_phase_availability() const {
+  using enum Availability::Kind;
+  const std::size_t all = members();
+  const NodeSet running = running_with(Role::replica);
+  if (const std::size_t count = running_with(Role::participant).size(); count < all) {
+    return {too_few_for_all, running.size() == all ? Role::participant : Role::replica, count, all};
+  }
+  const NodeSet coordinators = running_with(Role::coordinator);
+  if (coordinators.empty()) {
+    return {no_role, Role::coordinator};
+  }
+  NodeSet uncut = running;
+  for (const auto& [link, faults] : cuts_) {
+    if (running.contains(link.first) && running.contains(link.second)) {
+      uncut.erase(link.first);
+      uncut.erase(link.second);
+    }
+  }
+  if (uncut.size() < all) {
+    return {.kind = uncut.empty() ? no_coordinator_reaches_all : some_coordinators_cut,
+            .members = all};
+  }
+  NodeSet without = running;
+  std::erase_if(without, [&](std::uint32_t node) { return coordinators.contains(node); });
+  return {.kind = without.empty() ? writes : some_coordinators_dead, .nodes = without};
+}
+
+Availability ClusterState::majority_availability() const {
+  using enum Availability::Kind;
+  const bool is_paxos = run_.phase == phase_of_paxos;
+  const std::size_t all = members();
+  const NodeSet voters = running_with(is_paxos ? Role::acceptor : Role::raft);
+  if (voters.size() < majority(all)) {
+    const bool only_roles = is_paxos && running_with(Role::replica).size() >= majority(all);
+    return {no_majority, only_roles ? Role::acceptor : Role::replica, voters.size(), all};
+  }
+  for (const Role role : {Role::proposer, Role::learner}) {
+    if (is_paxos && running_with(role).empty()) {
+      return {no_role, role};
+    }
+  }
+  const NodeSet leaders = running_with(is_paxos ? Role::proposer : Role::raft);
+  if (std::ranges::none_of(leaders,
+                           [&](std::uint32_t from) { return reaches_majority(from, voters); })) {
+    return {.kind = no_reach, .members = all};
+  }
+  return {};
+}
+
+std::optional<Availability> ClusterState::availability() const {
+  if (!is_ready_ || is_stopping_ || run_.phase < phase_of_two_phase_commit || members() == 0) {
+    return std::nullopt;
+  }
+  const auto of = [](const ClusterState& state) {
+    return state.run_.phase == phase_of_two_phase_commit ? state.two_phase_availability()
+                                                         : state.majority_availability();
+  };
+  if (Availability lost = loss(); lost.is_final()) {
+    return lost;
+  }
+  Availability at_best = of(*this);
+  ClusterState at_worst;
+  at_worst.run_ = run_;
+  at_worst.nodes_ = nodes_;
+  at_worst.cuts_ = cuts_;
+  for (auto& [number, node] : at_worst.nodes_) {
+    node.pauses += node.hindrances;
+  }
+  return at_best.stops_all_writes() || at_best == of(at_worst)
+             ? at_best
+             : Availability{Availability::Kind::maybe};
+}
+
+}  // namespace kv::logs

@@ -1,0 +1,174 @@
+// Follows what each node and link is like over time: who runs, who leads, and whether writes are
+// possible. It learns that from the logs of a cluster or a simulator.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "tools/logs/model/fault.h"
+#include "tools/logs/model/run_facts.h"
+#include "tools/logs/model/step.h"
+
+namespace kv::logs {
+
+/// What a line has changed.
+struct Change {
+  enum class Kind : std::uint8_t {
+    // Of `node`:
+    up,
+    down,
+    paused,
+    resumed,
+    added,
+    removed,
+    memory_lost,
+    data_lost,
+    disk_lost,
+    disk_damaged,
+    disk_full,
+    disk_has_room,
+    // Of its `role`:
+    role_stopped,  // until a command restarts it
+    role_died,
+    role_born,
+    // Of `links`:
+    cut,
+    healing,  // one by one
+    healed,
+    still_cut,
+    slow,
+    fast,
+    storm,
+    storm_over,
+    all_healed,
+    // Of a simulated disk, clock or thread, as `text` says:
+    fault_begins,
+    fault_ends,
+  };
+  Kind kind = Kind::up;
+  std::uint32_t node = 0;
+  Role role = Role::replica;
+  NodeLinks links{};
+  std::string text{};
+  bool ends_by_itself = false;  // it needs no command
+  bool is_random = false;       // a role's failure by --fail
+};
+
+/// Whether writes are possible, and if not, why.
+struct Availability {
+  enum class Kind : std::uint8_t {
+    writes,
+    maybe,  // it depends on a node whose disk or thread has a fault
+    // Two-phase commit:
+    too_few_for_all,
+    no_coordinator_reaches_all,
+    some_coordinators_cut,
+    some_coordinators_dead,  // those of `nodes`
+    // Paxos and Raft:
+    no_majority,
+    no_reach,
+    // All three:
+    no_role,
+    disks_lost,
+    memories_lost,
+  };
+  Kind kind = Kind::writes;
+  Role role = Role::replica;  // what is missing
+  std::size_t count = 0;      // of those that run, or that are lost
+  std::size_t members = 0;
+  NodeSet nodes{};
+
+  bool is_final() const { return kind == Kind::disks_lost || kind == Kind::memories_lost; }
+  bool stops_all_writes() const {
+    return kind != Kind::writes && kind != Kind::maybe && kind != Kind::some_coordinators_cut &&
+           kind != Kind::some_coordinators_dead;
+  }
+  bool operator==(const Availability&) const = default;
+};
+
+/// A time in which a role of a running node was dead. It ends at INT64_MAX while it lasts.
+struct RoleFailure {
+  Interval when;
+  std::uint32_t node = 0;
+  Role role = Role::replica;
+};
+
+class ClusterState {
+ public:
+  static constexpr std::size_t role_failures_max = 1000;  // it keeps the latest
+  static constexpr std::size_t roles_max = 100;           // the same, of each node
+
+  /// Give it all lines of the cluster and of the servers, in the order of their times. The
+  /// replicas' first start and the orderly stop of the whole cluster are no changes.
+  std::vector<Change> see(const Step& step, const RunFacts& run);
+
+  /// Nothing before the cluster is ready, and in phases 1 and 2.
+  std::optional<Availability> availability() const;
+  const std::deque<RoleFailure>& role_failures() const { return role_failures_; }
+  /// Whether it says that it leads. An earlier leader may say so too, until it steps down.
+  bool leads(std::uint32_t node) const { return role_at(node, INT64_MAX) == Role::leader; }
+  NodeSet leaders() const;
+  /// `leader`, `candidate` or `follower`; `replica` while it is down. Nothing if no line tells.
+  std::optional<Role> role_at(std::uint32_t node, Micros at) const;
+  bool is_voter(std::uint32_t node) const;
+  /// The members that are neither down nor paused, have their disk, and whose `role` lives.
+  NodeSet running_with(Role role) const;
+  bool has_faulty_links() const { return !cuts_.empty() || slow_faults_ > 0; }
+  bool is_stopping() const { return is_stopping_; }
+
+ private:
+  using Changes = std::vector<Change>;
+
+  struct Node {
+    bool is_member = false;
+    bool is_up = false;
+    bool lacks_disk = false;   // its disk is no member's
+    bool was_refused = false;  // before it was up; only then the cluster says if its disk is new
+    std::uint32_t pauses = 0;
+    std::uint32_t hindrances = 0;  // faults of its disk or thread, which may or may not stop it
+    std::set<Role> dead_roles;
+    std::set<Role> dead_by_chance;
+    /// A diskless acceptor surely remembered nothing from the first time to the second.
+    std::optional<Micros> forgot_at;
+    Micros forgetful_until = 0;
+  };
+
+  void on_cluster_step(const Step& step, Changes& out);
+  void on_ready(const Step& step, Changes& out);
+  void on_end(std::uint32_t number, Micros at);
+  void on_process_end(const Step& step, Changes& out);
+  void on_member_change(const Step& step, Changes& out);
+  void on_fault(const Step& step, bool begins, Changes& out);
+  void on_pause(const Step& step, std::uint32_t number, bool begins, Changes& out);
+  NodeLinks heal(const NodeLinks& links);
+  void on_server_step(const Step& step, Changes& out);
+  void on_simulated_step(const Step& step, Changes& out);
+  void on_role(const Step& step, bool dies, Changes& out);
+  void end_role(std::uint32_t number, Role role, Micros at);
+  void start_role(std::uint32_t number, Role role, Micros at);
+  void take_role(std::uint32_t number, Role role, Micros at);
+  void lose_disk(std::uint32_t number, Changes& out);
+
+  std::size_t members() const;
+  bool reaches_majority(std::uint32_t from, const NodeSet& voters) const;
+  Availability loss() const;
+  Availability two_phase_availability() const;
+  Availability majority_availability() const;
+
+  RunFacts run_;
+  bool is_ready_ = false;
+  bool is_stopping_ = false;
+  std::map<std::uint32_t, Node> nodes_;
+  std::map<NodeLinks::value_type, std::uint32_t> cuts_;  // how many faults cut each link
+  std::uint32_t slow_faults_ = 0;                        // slow links and storms
+  std::deque<RoleFailure> role_failures_;
+  std::map<std::uint32_t, std::map<Micros, Role>> roles_;  // of each node, from that time on
+};
+
+}  // namespace kv::logs

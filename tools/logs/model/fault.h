@@ -1,0 +1,77 @@
+// A fault, from its line in the log of a cluster, a simulator or the judge.
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace kv::logs {
+
+/// Node 0 is the client.
+using NodeSet = std::set<std::uint32_t>;
+/// Each has one direction: from the first node to the second.
+using NodeLinks = std::set<std::pair<std::uint32_t, std::uint32_t>>;
+
+/// What a node or one of its threads does. `all` stands for all of its threads.
+enum class Role : std::uint8_t {
+  replica,
+  client,
+  coordinator,
+  participant,
+  proposer,
+  acceptor,
+  learner,
+  leader,
+  follower,
+  candidate,
+  raft,
+  all,
+};
+std::string_view name_of(Role role);
+/// `replica` for an unknown name.
+Role role_named(std::string_view name);
+
+struct Fault {
+  enum class Kind : std::uint8_t {
+    other,  // a wrong clock
+    crash,
+    pause,
+    kill,  // of one role
+    cut,
+    partition,
+    slow,
+    storm,
+    disk,
+    busy,
+  };
+  Kind kind = Kind::other;
+  std::uint32_t node = 0;  // 0: none
+  NodeLinks links{};
+  Role role = Role::replica;
+
+  bool stops_node() const { return node != 0 && (kind == Kind::crash || kind == Kind::pause); }
+  bool cuts() const { return kind == Kind::cut || kind == Kind::partition; }
+  bool only_delays() const { return kind == Kind::slow || kind == Kind::storm; }
+  bool kills(Role wanted) const {
+    return kind == Kind::kill && (role == wanted || role == Role::all);
+  }
+  /// Whether it is about the link between the two, in either direction.
+  bool is_between(std::uint32_t one, std::uint32_t other) const {
+    return links.contains({one, other}) || links.contains({other, one});
+  }
+};
+
+/// From the fields of a `fault_begins` or `fault_ends`.
+Fault fault_in(std::string_view fields);
+
+/// From its text, such as "partition 1,2|3,4,5". Releases before 0.4.0 log no more than that.
+Fault fault_from_text(std::uint32_t node, std::string_view what);
+
+/// Reads "1,2,3", and skips what is no number.
+NodeSet nodes_in_field(std::string_view field);
+/// Reads "1>2,2>1", and skips what is no link.
+NodeLinks links_in_field(std::string_view field);
+
+}  // namespace kv::logs

@@ -1,0 +1,245 @@
+#include "tools/logs/model/message.h"
+
+#include <algorithm>
+#include <map>
+#include <tuple>
+#include <utility>
+
+#include "tools/logs/log_lines.h"
+
+namespace kv::logs {
+namespace {
+
+struct MessageType {
+  std::uint32_t phase = 0;  // 0: any
+  std::string_view name;
+  MessageKind kind = MessageKind::other;  // its fields may make it another one
+  StepTopic topic = StepTopic::other;
+  Role sender = Role::replica;
+  Role receiver = Role::replica;
+};
+
+const MessageType& message_type(std::uint32_t phase, std::string_view name) {
+  using enum MessageKind;
+  using enum Role;
+  using Topic = StepTopic;
+  static constexpr MessageType types[] = {
+      {3, "forward", forward, Topic::operation, participant, coordinator},
+      {3, "forward_reply", forward_reply, Topic::operation, coordinator, participant},
+      {3, "prepare", vote_request, Topic::operation, coordinator, participant},
+      {3, "vote", vote_yes, Topic::operation, participant, coordinator},
+      {3, "decide", commit, Topic::operation, coordinator, participant},
+      {3, "ack", ack, Topic::operation, participant, coordinator},
+      {3, "inquire", inquire, Topic::operation, participant},
+      {3, "members_proposal", members_proposal, Topic::members},
+      {3, "members_promise", members_promise, Topic::members},
+      {3, "members_news", members_news, Topic::members},
+      {3, "snapshot_ack", other, Topic::catch_up},
+      {3, "lease_request", other, Topic::idle},
+      {3, "lease_grant", other, Topic::idle},
+
+      {4, "accept", accept, Topic::operation, leader, acceptor},
+      {4, "accepted", accepted, Topic::operation, acceptor, leader},
+      {4, "prepare", prepare, Topic::election, proposer, acceptor},
+      {4, "promise", promise, Topic::election, acceptor, proposer},
+      {4, "refused", refused, Topic::election, acceptor, proposer},
+      {4, "long_promise", other, Topic::election},
+      {4, "learn", learn, Topic::catch_up, learner, learner},
+      {4, "learned", learned, Topic::catch_up, learner, learner},
+      {4, "snapshot_ask", snapshot_ask, Topic::catch_up, learner, learner},
+      {4, "recover_ask", recover_ask, Topic::catch_up, acceptor, acceptor},
+      {4, "recover_tell", recover_tell, Topic::catch_up, acceptor, acceptor},
+
+      {5, "append_entries", append_entries, Topic::operation, leader, follower},
+      {5, "appended", appended, Topic::operation, follower, leader},
+      {5, "request_vote", request_vote, Topic::election, candidate, replica},
+      {5, "vote", vote_granted, Topic::election, follower, candidate},
+      {5, "timeout_now", timeout_now, Topic::election, leader, follower},
+      {5, "install_snapshot", install_snapshot, Topic::catch_up, leader, follower},
+      {5, "installed", other, Topic::catch_up, replica, leader},
+
+      {0, "forward", forward, Topic::operation, follower, leader},
+      {0, "forward_reply", forward_reply, Topic::operation, leader, follower},
+      {0, "heartbeat", heartbeat, Topic::idle, leader, follower},
+      {0, "confirmed", confirmed, Topic::idle, follower, leader},
+      {0, "read_query", read_query, Topic::idle, follower, leader},
+      {0, "read_grant", read_grant, Topic::idle, leader, follower},
+      {0, "snapshot_chunk", snapshot_chunk, Topic::catch_up},
+      {0, "link_signal", other, Topic::idle},
+      {0, "introduction", other, Topic::idle},
+      {0, "subscribers", other, Topic::idle},
+  };
+  static constexpr MessageType unknown;
+  const auto* const found = std::ranges::find_if(types, [&](const MessageType& each) {
+    return (each.phase == phase || each.phase == 0) && each.name == name;
+  });
+  return found == std::end(types) ? unknown : *found;
+}
+
+/// Reads the fields that mean the same in all kinds.
+void read_message_fields(std::string_view fields, Message& message) {
+  for (Field field; next_field(fields, field);) {
+    const std::string_view name = field.name;
+    const auto number = [&field] { return number_of(field.value).value_or(0); };
+    if (name == "msg") {
+      message.number = number();
+    } else if (name == "to" || name == "from") {
+      (name == "to" ? message.to : message.from) = static_cast<std::uint32_t>(number());
+    } else if (name == "name") {
+      message.name = field.value;
+    } else if (name == "slot" || name == "index" || name == "mismatch") {
+      message.places.first = message.places.last = number();
+    } else if (name == "first") {
+      message.places.first = number();
+    } else if (name == "last" || name == "match") {
+      message.places.last = number();
+    } else if (name == "slots") {
+      message.places.ranges = field.value;
+    } else if (name == "chosen") {
+      message.chosen = number();
+    } else if (name == "round") {
+      message.heartbeat = number();
+    }
+  }
+}
+
+/// A ballot is ROUND.NODE.BOOT.
+auto order_of_ballot(std::string_view ballot) {
+  const auto next = [&ballot] { return number_of(take_item(ballot, '.')).value_or(0); };
+  return std::tuple{next(), next(), next()};
+}
+
+/// Tells requests and replies of the same name apart.
+void refine_kind(Message& message) {
+  using enum MessageKind;
+  const Step& line = *message.line;
+  if (message.kind == request_vote && field_of(line, "pre") == "yes") {
+    message.kind = pre_vote;
+  } else if (message.kind == vote_granted) {
+    const bool grants = field_of(line, "granted") == "yes";
+    message.kind = field_of(line, "pre") == "yes" ? (grants ? pre_vote_granted : pre_vote_refused)
+                                                  : (grants ? vote_granted : vote_refused);
+    message.sender = message.kind == vote_granted ? Role::follower : Role::replica;
+  } else if (message.kind == appended && !field_of(line, "mismatch").empty()) {
+    message.kind = append_refused;
+    message.topic = StepTopic::other;
+    message.sender = Role::replica;  // a leader refuses an earlier leader too
+  } else if (message.kind == refused &&
+             order_of_ballot(field_of(line, "promised")) > order_of_ballot(message.round)) {
+    message.reason = Reason::higher_round;
+  }
+}
+
+}  // namespace
+
+Reason reason_named(std::string_view value) {
+  using enum Reason;
+  static const std::map<std::string_view, Reason> reasons{
+      {"busy", busy},
+      {"refused", refused},
+      {"diverged", diverged},
+      {"withdrawn", withdrawn},
+      {"no_room", no_room},
+      {"old_term", old_term},
+      {"old_log", old_log},
+      {"has_voted", has_voted},
+      {"has_leader", has_leader},
+      {"mismatch", mismatch},
+      {"later_term", higher_round},
+      {"another leads", higher_round},
+      {"no_majority", no_majority},
+      {"no majority answers", no_majority},
+      {"no majority promises", no_majority},
+      {"own_disk_hangs", own_disk_hangs},
+      {"no_member", no_member},
+      {"it is no member any more", no_member},
+  };
+  const auto found = reasons.find(value);
+  return found == reasons.end() ? unknown : found->second;
+}
+
+bool Places::has(std::uint64_t place) const {
+  bool is_in_range = ranges.empty();
+  for (std::string_view rest = ranges; !is_in_range && !rest.empty();) {
+    std::string_view range = take_item(rest, ',');
+    is_in_range = number_of(take_item(range, '-')) <= place && place <= number_of(range);
+  }
+  return is_in_range && first <= place && place <= last;
+}
+
+Places places_agreed_in(const Step& step) {
+  return {.first = number_in(step, "first"),
+          .last = place_in(type_of(step), step.rest).value_or(0),
+          .ranges = field_of(step, "slots")};
+}
+
+std::optional<Message> Message::item_about(std::string_view transaction) const {
+  std::string_view transactions = field_of(*line, "txns");
+  std::string_view words = field_of(
+      *line, kind == MessageKind::commit || kind == MessageKind::abort ? "decision" : "says");
+  while (!transactions.empty()) {
+    Message item = *this;
+    item.round = take_item(transactions, ',');
+    const std::string_view word = take_item(words, ',');
+    if (item.round != transaction) {
+      continue;
+    }
+    if (word == "commit" || word == "abort") {
+      item.kind = word == "commit" ? MessageKind::commit : MessageKind::abort;
+      const bool is_coordinator = number_of(take_item(transaction, '.')) == from;
+      item.sender = is_coordinator ? Role::coordinator : Role::participant;
+    } else if (!word.empty()) {
+      item.kind = word == "yes" ? MessageKind::vote_yes : MessageKind::vote_no;
+      item.reason = reason_named(word);
+    }
+    return item;
+  }
+  return std::nullopt;
+}
+
+bool Message::forwards(std::string_view op) const {
+  const auto field = kind == MessageKind::forward ? find_field(line->rest, "ops") : std::nullopt;
+  return field && ("," + unquoted(*field) + ",").find("," + std::string{op} + ",") != op.npos;
+}
+
+std::optional<Message> message_of(const Step& step) {
+  if (step.node == 0 || (step.id != Event::send && step.id != Event::receive)) {
+    return std::nullopt;
+  }
+  Message message{.from = step.node, .to = step.node, .line = &step, .round = step.round};
+  read_message_fields(step.rest, message);
+  if (message.name.empty()) {
+    return std::nullopt;
+  }
+  const MessageType& type = message_type(step.phase, message.name);
+  message.kind = type.kind;
+  message.topic = type.topic;
+  message.sender = type.sender;
+  message.receiver = type.receiver;
+  message.arrived_at = step.id == Event::receive ? std::optional{step.at} : std::nullopt;
+  refine_kind(message);
+  std::string_view transactions = step.phase == 3 ? field_of(step, "txns") : "";
+  return transactions.empty() ? message : message.item_about(take_item(transactions, ','));
+}
+
+std::vector<Message> messages_in(StepWindow steps) {
+  std::vector<Message> messages;
+  // A process numbers its messages anew, so the latest one with these ends and this number counts.
+  std::map<std::tuple<std::uint32_t, std::uint32_t, std::uint64_t>, std::size_t> places;
+  for (const Step& step : steps) {
+    const std::optional<Message> message = message_of(step);
+    if (!message) {
+      continue;
+    }
+    const auto [place, is_new] = places.try_emplace({message->from, message->to, message->number});
+    if (is_new || step.id == Event::send) {
+      place->second = messages.size();
+      messages.push_back(*message);
+    } else if (std::optional<Micros>& arrival = messages[place->second].arrived_at; !arrival) {
+      arrival = step.at;
+    }
+  }
+  return messages;
+}
+
+}  // namespace kv::logs

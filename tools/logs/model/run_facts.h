@@ -1,0 +1,31 @@
+// What the lines of its servers have said about a run so far.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "tools/logs/model/fault.h"
+#include "tools/logs/model/step.h"
+
+namespace kv::logs {
+
+struct RunFacts {
+  std::uint32_t phase = 0;
+  std::uint32_t nodes = 1;
+  NodeSet voters{};  // empty until a line has listed them
+  bool is_simulated = false;
+  bool is_leaderless = false;  // Paxos with --leader none
+  bool is_diskless = false;    // Paxos with --acceptor diskless
+
+  // What the logs have. Both need the level debug.
+  bool logs_steps = false;  // phases 3 to 5: messages with their names. Phases 1 and 2: repetitions
+  bool logs_syncs = false;
+
+  bool is_majority(std::size_t count) const { return 2 * count > nodes; }
+  /// Whether a vote or an acceptance is known to wait for a disk.
+  bool has_disks() const { return logs_syncs && !is_diskless; }
+
+  void see(const LineHead& head, std::string_view fields);
+};
+
+}  // namespace kv::logs

@@ -1,0 +1,89 @@
+// The class behind protocol_claims.h. Each protocol has a file with its part of it.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "tools/logs/steps/logged_operation.h"
+#include "tools/logs/steps/scene.h"
+
+namespace kv::logs {
+
+/// Null if none fits.
+template <typename Range, typename Fits>
+const std::ranges::range_value_t<Range>* first_of(const Range& range, Fits fits) {
+  const auto found = std::ranges::find_if(range, fits);
+  return found == range.end() ? nullptr : &*found;
+}
+
+class ClaimFinder {
+ public:
+  ClaimFinder(const OperationSteps& steps, Scene& scene);
+
+  void add_write();
+  void add_read();
+  void add_ballots();
+  void add_failures();
+  std::uint32_t syncs() const { return static_cast<std::uint32_t>(syncs_.size()); }
+
+ private:
+  /// A leader has given the write a slot or a log index.
+  struct Attempt {
+    const Step* begin = nullptr;
+    std::uint64_t place = 0;
+  };
+  /// What one leader does about that place, from `begin` on.
+  struct Round {
+    std::uint32_t leader = 0;
+    std::uint64_t place = 0;
+    Micros begin = 0;
+    const Step* decision = nullptr;
+    NodeSet agreed{};  // whom the leader had heard before the decision
+    NodeSet asked{};
+    NodeSet answered{};
+    Micros asked_at = 0;     // when its first message left
+    Micros answered_at = 0;  // when the last of those has answered
+    Micros last_at = 0;      // of its messages before the decision
+  };
+
+  // protocol_claims.cc
+  Claim& add(Claim claim) { return scene_.claims.emplace_back(std::move(claim)); }
+  Claim& add(Fact fact, Micros at, std::uint32_t node, Role role);
+  void add_once(Claim claim);
+  const Step* count_sync(std::uint32_t node, const Interval& when);
+  void add_silent(const NodeSet& asked, const NodeSet& answered, Claim claim);
+  const Message* add_hops(Event event, MessageKind kind);
+  const Message* add_arrivals(Event event, MessageKind kind);
+  void add_confirmation(const Interval& when, bool is_granted);
+
+  // transaction_claims.cc: two-phase commit
+  void add_transaction(const Step& begin);
+  void add_vote(const Message& vote, const std::vector<Message>& items, Micros decided_at);
+  void add_outcome(const Step& decision, const std::vector<Message>& items);
+  bool is_on_disk(const Message& reply, Duty recorded_by);
+
+  // round_claims.cc: Paxos and Raft
+  bool is_majority(const NodeSet& nodes) const;
+  void add_attempt(const Attempt& attempt);
+  void add_round(Round& round);
+  void add_requests(Round& round);
+  bool is_late(const Message& reply, const Round& round) const;
+  void add_replies(Round& round);
+  void add_own_copy(Round& round);
+  void add_failed_round(const Round& round);
+  bool is_applied(const Step& step, const std::vector<Attempt>& attempts) const;
+  void add_learners(const std::vector<Attempt>& attempts);
+
+  const OperationSteps& steps_;
+  const RunFacts& run_;
+  Scene& scene_;
+  const std::vector<Message> messages_;
+  std::set<const Step*> syncs_;
+  std::string round_;  // the ballot, term or transaction of the claims that are added now
+};
+
+}  // namespace kv::logs

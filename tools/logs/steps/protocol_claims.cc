@@ -1,0 +1,303 @@
+#include "tools/logs/steps/protocol_claims.h"
+
+#include <algorithm>
+#include <map>
+#include <ranges>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "tools/logs/steps/claim_finder.h"
+
+namespace kv::logs {
+
+ClaimFinder::ClaimFinder(const OperationSteps& steps, Scene& scene)
+    : steps_(steps),
+      run_(steps.operation.run),
+      scene_(scene),
+      messages_(messages_in(steps.window)) {}
+
+Claim& ClaimFinder::add(Fact fact, Micros at, std::uint32_t node, Role role) {
+  return add({.fact = fact, .at = at, .from = node, .sender = role, .round = round_});
+}
+
+/// Returns the node's first sync in that time. Null if it has none.
+const Step* ClaimFinder::count_sync(std::uint32_t node, const Interval& when) {
+  const Step* const sync = first_of(part_of(steps_.window, when), [node](const Step& step) {
+    return step.id == Event::sync && step.node == node;
+  });
+  if (sync != nullptr) {
+    syncs_.insert(sync);
+  }
+  return sync;
+}
+
+void ClaimFinder::add_silent(const NodeSet& asked, const NodeSet& answered, Claim claim) {
+  claim.fact = Fact::silent;
+  claim.round = round_;
+  for (const std::uint32_t node : asked) {
+    if (!answered.contains(node)) {
+      scene_.is_usual = false;
+      add(claim).from = node;
+    }
+  }
+}
+
+/// A node logs `event` just before it sends a message of this kind. Returns the last one.
+const Message* ClaimFinder::add_hops(Event event, MessageKind kind) {
+  const Message* last = nullptr;
+  for (const Step* const step : steps_.own) {
+    const Message* const hop = first_of(messages_, [&](const Message& each) {
+      return step->id == event && each.kind == kind && each.from == step->node &&
+             each.sent_at() >= step->at && each.to == node_at(OtherEnd::to, step->rest);
+    });
+    if (hop != nullptr && hop->sent_at() <= steps_.at_server.end) {
+      add_once(claim_of(*hop));
+      last = hop;
+    }
+  }
+  return last;
+}
+
+/// A node logs `event` just after a message of this kind has arrived. Returns the last one.
+const Message* ClaimFinder::add_arrivals(Event event, MessageKind kind) {
+  const Message* last = nullptr;
+  for (const Step* const step : steps_.own) {
+    const Message* latest = nullptr;
+    std::size_t count = 0;
+    for (const Message& each : messages_) {
+      if (step->id == event && each.kind == kind && each.to == step->node &&
+          each.from == step->from && each.arrived_by(step->at)) {
+        latest = latest == nullptr || each.arrived_at >= latest->arrived_at ? &each : latest;
+        ++count;
+      }
+    }
+    if (latest != nullptr && step->at <= steps_.at_server.end) {
+      Claim claim = claim_of(*latest);
+      claim.shown_at = step->at;
+      claim.last = count == 1 ? claim.last : 0;  // it may be that of another read
+      add_once(std::move(claim));
+      last = latest;
+    }
+  }
+  return last;
+}
+
+void ClaimFinder::add_write() {
+  const std::size_t before = scene_.claims.size();
+  for (const Message& message : messages_) {  // 2PC logs no step for a copy
+    if (steps_.has_id && message.forwards(scene_.op) && message.sent_at() <= steps_.at_server.end) {
+      add(claim_of(message));
+      scene_.lead = message.to;
+    }
+  }
+  if (scene_.claims.size() == before) {
+    add_hops(Event::forwarded, MessageKind::forward);
+  }
+  std::vector<Attempt> attempts;
+  for (const Step* const step : steps_.own) {
+    const bool begins = step->duty == (scene_.phase == 4 ? Duty::names : Duty::begins);
+    const Attempt attempt{step, place_in(type_of(*step), step->rest).value_or(0)};
+    const bool is_known = std::ranges::any_of(attempts, [&](const Attempt& each) {
+      return each.place == attempt.place && each.begin->round == step->round;
+    });
+    if (begins && !is_known && step->at <= steps_.at_server.end) {
+      attempts.push_back(attempt);
+      round_ = step->round;
+      scene_.lead = step->node;
+      scene_.phase == 3 ? add_transaction(*step) : add_attempt(attempt);
+    } else if (step->id == Event::repetition && step->at <= steps_.at_server.end) {
+      scene_.lead = step->node;
+      add(claim_of(Fact::repetition, *step, Role::coordinator));
+    }
+  }
+  add_arrivals(Event::forward_reply, MessageKind::forward_reply);
+  if (scene_.phase != 3) {
+    add_learners(attempts);
+  }
+  scene_.is_usual = scene_.is_usual && attempts.size() == 1;
+  scene_.has_cost = run_.logs_steps && !attempts.empty();
+}
+
+// --- reads ---------------------------------------------------------------------------------------
+
+/// The leader's first round of heartbeats in that time. The reply to a later round confirms this
+/// one too. A read that is granted without a majority's replies has used a lease, or another round.
+void ClaimFinder::add_confirmation(const Interval& when, bool is_granted) {
+  const Message* const first = first_of(messages_, [&](const Message& each) {
+    const bool asks =
+        each.kind == MessageKind::heartbeat || each.kind == MessageKind::append_entries;
+    return asks && each.from == scene_.lead && each.heartbeat != 0 && when.has(each.sent_at());
+  });
+  if (first == nullptr) {
+    return;
+  }
+  std::vector<Claim> claims;
+  NodeSet asked;
+  NodeSet answered;
+  NodeSet in_time{scene_.lead};
+  for (const Message& message : messages_) {
+    const bool asks = message.from == scene_.lead && message.heartbeat == first->heartbeat;
+    const bool confirms = message.to == scene_.lead && message.heartbeat >= first->heartbeat;
+    if (message.round != first->round || !(asks ? asked.insert(message.to).second
+                                                : confirms && asked.contains(message.from) &&
+                                                      answered.insert(message.from).second)) {
+      continue;
+    }
+    Claim& claim = claims.emplace_back(claim_of(message));
+    claim.message = asks ? MessageKind::heartbeat : MessageKind::confirmed;
+    claim.sender = asks ? Role::leader : Role::follower;
+    claim.cost = first->kind == MessageKind::heartbeat ? 1 : 0;  // or else a write has caused it
+    if (!asks && message.arrived_by(when.end)) {
+      in_time.insert(message.from);
+    } else if (!asks) {
+      claim.fate = message.arrived_at ? Fate::late : Fate::lost;
+      claim.shown_at = message.arrived_at ? steps_.at_server.end + 1 : claim.at;
+    }
+  }
+  const bool is_confirmed = is_majority(in_time);
+  if (is_granted && !is_confirmed) {
+    return;
+  }
+  round_ = first->round;
+  std::ranges::for_each(claims, [this](const Claim& claim) { add(claim); });
+  add_silent(asked, answered,
+             {.at = when.end,
+              .sender = Role::replica,
+              .fate = is_confirmed ? Fate::enough : Fate::untold});
+  if (is_granted) {
+    Claim& claim = add(Fact::confirmation, when.end, scene_.lead, Role::leader);
+    claim.nodes = std::move(in_time);
+  }
+}
+
+void ClaimFinder::add_read() {
+  scene_.has_cost = scene_.phase == 3;
+  if (scene_.phase == 3) {
+    return;
+  }
+  if (const Message* const query = add_hops(Event::read_query, MessageKind::read_query)) {
+    const Message* const grant = add_arrivals(Event::read_grant, MessageKind::read_grant);
+    const bool is_granted = grant != nullptr && grant->from == query->to;
+    scene_.lead = query->to;
+    add_confirmation({query->arrived_at.value_or(INT64_MAX),
+                      is_granted ? grant->sent_at() : steps_.at_server.end},
+                     is_granted);
+  } else {
+    const Interval at_last{steps_.requests.back()->at, steps_.at_server.end};
+    const auto has_sent = [&](MessageKind kind) {
+      return first_of(messages_, [&](const Message& each) {
+               return each.kind == kind && each.from == scene_.asked && at_last.has(each.sent_at());
+             }) != nullptr;
+    };
+    // Only a leader answers a read without a query.
+    const bool leads = has_sent(MessageKind::heartbeat) ||
+                       (scene_.is_usual && run_.logs_steps && !has_sent(MessageKind::read_query));
+    scene_.lead = leads ? scene_.asked : 0;
+    add_confirmation(at_last, scene_.has_succeeded);
+  }
+  scene_.has_cost = run_.logs_steps && scene_.lead != 0;
+}
+
+// --- around it -----------------------------------------------------------------------------------
+
+/// Without a leader, a proposer asks for promises when its own clients need them.
+void ClaimFinder::add_ballots() {
+  const auto is_waiting = [this](std::uint32_t node, Micros at) {
+    return at <= steps_.at_server.end &&
+           std::ranges::any_of(steps_.requests, [&](const Step* each) {
+             return each->node == node && each->at <= at;
+           });
+  };
+  std::map<std::string_view, Micros> ballots;
+  for (const Message& message : messages_) {
+    const auto ballot = ballots.find(message.round);
+    if (message.kind == MessageKind::prepare && is_waiting(message.from, message.sent_at())) {
+      if (ballots.emplace(message.round, message.sent_at()).second) {
+        count_sync(message.from, {message.sent_at(), steps_.at_server.end});
+      }
+    } else if (message.kind == MessageKind::promise && ballot != ballots.end()) {
+      count_sync(message.from, {ballot->second, message.sent_at()});
+    } else if (message.kind != MessageKind::refused || ballot == ballots.end()) {
+      continue;
+    }
+    add_once(claim_of(message));
+  }
+  for (const Step& step : steps_.window) {
+    if ((step.id == Event::adopt || step.id == Event::follow) && is_waiting(step.node, step.at)) {
+      add_once(claim_of_election(step));
+    }
+  }
+}
+
+void ClaimFinder::add_once(Claim claim) {
+  if (std::ranges::none_of(scene_.claims, [&claim](const Claim& each) {
+        return each.fact == claim.fact && each.at == claim.at && each.from == claim.from &&
+               each.to == claim.to && each.number == claim.number && each.last == claim.last;
+      })) {
+    add(std::move(claim));
+  }
+}
+
+/// The dead roles that the operation needs: all at its own nodes, and elsewhere those that vote.
+void ClaimFinder::add_failures() {
+  for (const RoleFailure& failure : steps_.log.cluster().role_failures()) {
+    const bool votes = failure.role == Role::acceptor || failure.role == Role::participant ||
+                       failure.role == Role::raft;
+    const bool is_own = failure.node == scene_.asked && failure.role != Role::proposer &&
+                        failure.role != Role::coordinator;
+    const Claim* const silent = first_of(scene_.claims, [&failure](const Claim& each) {
+      return each.fact == Fact::silent && each.from == failure.node;
+    });
+    const bool matters = failure.node == scene_.lead || (is_own && !votes) ||
+                         (votes && (scene_.writes || is_own || silent != nullptr));
+    if (matters && failure.when.begin <= steps_.at_server.end &&
+        failure.when.end > steps_.at_server.begin) {
+      scene_.is_usual = false;
+      round_.clear();
+      const Micros at = std::max(failure.when.begin, steps_.at_server.begin);
+      const Micros shown_at = silent == nullptr ? at : std::max(at, silent->at - 1);
+      add(Fact::failed, at, failure.node, failure.role).shown_at = shown_at;
+    }
+  }
+}
+
+void add_protocol_claims(const OperationSteps& steps, Scene& scene) {
+  ClaimFinder finder{steps, scene};
+  if (scene.writes) {
+    finder.add_write();
+  } else if (steps.is_read) {
+    finder.add_read();
+  }
+  if (scene.is_leaderless) {
+    finder.add_ballots();
+  }
+  finder.add_failures();
+  scene.syncs = finder.syncs();
+}
+
+void find_roles(const ClusterState& cluster, Scene& scene) {
+  const auto find = [&](std::uint32_t node, Micros at, Role& role) {
+    const bool has_elections = scene.phase > 3 && !scene.is_leaderless;
+    const std::optional<Role> known = has_elections ? cluster.role_at(node, at) : std::nullopt;
+    if (node == 0 || role != Role::replica) {
+      role = node == 0 ? Role::client : role;
+    } else if (known) {
+      role = *known;
+    } else if (scene.lead != 0 && scene.phase == 3) {
+      role = node == scene.lead ? Role::coordinator : Role::participant;
+    } else if (scene.lead != 0 && (scene.is_usual || (scene.is_leaderless && node == scene.lead))) {
+      role = node == scene.lead ? Role::leader : Role::follower;
+    }
+  };
+  for (Claim& claim : scene.claims) {
+    claim.sender =
+        scene.is_leaderless && claim.fact == Fact::steps_down ? Role::proposer : claim.sender;
+    find(claim.from, claim.at, claim.sender);
+    if (claim.to) {
+      find(*claim.to, claim.at, claim.receiver);
+    }
+  }
+}
+
+}  // namespace kv::logs

@@ -1,0 +1,17 @@
+// The claims about an operation between its request and its answer, in phases 3 to 5: which
+// messages and syncs it has caused, and who did not answer.
+#pragma once
+
+#include "tools/logs/steps/logged_operation.h"
+#include "tools/logs/steps/scene.h"
+
+namespace kv::logs {
+
+/// Needs the scene's `asked`, `writes` and `has_succeeded`. It adds claims in no order, and sets
+/// `lead`, `syncs` and `has_cost`. It clears `is_usual` if a replica was silent.
+void add_protocol_claims(const OperationSteps& steps, Scene& scene);
+
+/// Gives each node that a claim calls `replica` the role that it had at that time.
+void find_roles(const ClusterState& cluster, Scene& scene);
+
+}  // namespace kv::logs

@@ -1,0 +1,269 @@
+// The claims about a write of Paxos or Raft: what each leader has done about its slot or entry.
+#include <map>
+
+#include "tools/logs/steps/claim_finder.h"
+
+namespace kv::logs {
+namespace {
+
+bool is_decision_of(const Step& step, std::uint64_t place) {
+  return step.duty == Duty::decides && place_in(type_of(step), step.rest) >= place;
+}
+
+bool is_agreement_on(const Step& step, std::uint64_t place, std::string_view round) {
+  return step.duty == Duty::agrees && (step.round.empty() || step.round == round) &&
+         places_agreed_in(step).has(place);
+}
+
+}  // namespace
+
+/// While the members change, no line says whose majority counts for a place.
+bool ClaimFinder::is_majority(const NodeSet& nodes) const {
+  const auto votes = [this](std::uint32_t node) {
+    return run_.voters.empty() || run_.voters.contains(node);
+  };
+  return run_.is_majority(static_cast<std::size_t>(std::ranges::count_if(nodes, votes)));
+}
+
+/// Raft's next leader commits an entry without proposing it again.
+void ClaimFinder::add_attempt(const Attempt& attempt) {
+  const Step& begin = *attempt.begin;
+  const StepWindow later{&begin, steps_.window.data() + steps_.window.size()};
+  const Step* const adoption = first_of(steps_.window, [&](const Step& step) {
+    return step.id == Event::adopt && step.round == round_ &&
+           number_in(step, "slot") == attempt.place;
+  });
+  if (adoption != nullptr) {
+    add(claim_of_election(*adoption));
+  }
+  if (const std::uint64_t commands = number_in(begin, "commands"); commands > 1) {
+    Claim& claim = add(claim_of(Fact::shares, begin, Role::leader));
+    claim.first = claim.last = attempt.place;
+    claim.count = static_cast<std::uint32_t>(commands);
+  }
+  Round round{.leader = begin.node, .place = attempt.place, .begin = begin.at};
+  round.decision = first_of(later, [&](const Step& step) {
+    return step.node == begin.node && step.round == round_ && is_decision_of(step, attempt.place);
+  });
+  add_round(round);
+  const Step* const commit = first_of(later, [&](const Step& step) {
+    return is_decision_of(step, attempt.place) && step.at <= steps_.at_server.end;
+  });
+  const bool has_survived = std::ranges::any_of(steps_.own, [&](const Step* step) {
+    return commit != nullptr && step > commit && step->node == commit->node &&
+           step->duty == Duty::applies && number_in(*step, "index") == attempt.place;
+  });
+  const bool is_inherited = has_survived && std::ranges::any_of(later, [&](const Step& step) {
+                              return step.id == Event::leader && step.round == commit->round &&
+                                     number_in(step, "last") > attempt.place;
+                            });
+  if (round.decision == nullptr && is_inherited) {
+    round_ = commit->round;
+    scene_.lead = commit->node;
+    scene_.is_usual = false;
+    round = {.leader = commit->node, .place = attempt.place, .begin = begin.at, .decision = commit};
+    add_round(round);
+  }
+}
+
+void ClaimFinder::add_round(Round& round) {
+  for (const Step& step : part_of(steps_.window, {round.begin, INT64_MAX})) {
+    if (&step == round.decision) {
+      break;
+    }
+    if (step.node == round.leader && is_agreement_on(step, round.place, round_)) {
+      round.agreed.insert(step.from);
+    }
+  }
+  add_requests(round);
+  add_own_copy(round);
+  add_replies(round);
+  if (round.decision == nullptr) {
+    return add_failed_round(round);
+  }
+  const Micros at = round.decision->at;
+  const Role role = scene_.phase == 4 ? Role::acceptor : Role::replica;
+  add_silent(round.asked, round.answered,
+             {.at = at, .sender = role, .last = round.place, .fate = Fate::enough});
+  Claim& claim = add(Fact::decision, at, round.leader, Role::leader);
+  claim.first = claim.last = round.place;
+  if (is_majority(round.agreed) &&
+      (run_.voters.empty() || std::ranges::includes(run_.voters, round.agreed))) {
+    claim.count = static_cast<std::uint32_t>(round.agreed.size());
+    claim.nodes = round.agreed;
+  }
+}
+
+/// Copies after the decision are catching up.
+void ClaimFinder::add_requests(Round& round) {
+  const Micros until = round.decision == nullptr ? steps_.at_server.end : round.decision->at;
+  round.asked_at = round.last_at = round.begin;
+  for (const Message& message : messages_) {
+    const bool asks =
+        message.kind == MessageKind::accept || message.kind == MessageKind::append_entries;
+    if (asks && message.round == round_ && message.places.has(round.place) &&
+        (round.asked.insert(message.to).second || message.sent_at() <= until)) {
+      add(claim_of(message));
+      round.asked_at = round.asked_at == round.begin ? message.sent_at() : round.asked_at;
+      round.last_at = std::min(message.sent_at(), until);
+    }
+  }
+}
+
+/// It stands after the messages that leave with it.
+void ClaimFinder::add_own_copy(Round& round) {
+  const Step* const own = first_of(steps_.window, [&](const Step& step) {
+    return step.node == round.leader && step.from == round.leader && step.at >= round.begin &&
+           is_agreement_on(step, round.place, round_);
+  });
+  if (own == nullptr) {
+    return;
+  }
+  round.answered.insert(round.leader);
+  round.answered_at = own->at;
+  const bool has_synced = count_sync(round.leader, {round.begin, own->at}) != nullptr;
+  if (!round.asked.empty() && (has_synced || run_.is_diskless)) {
+    Claim& claim = add(Fact::own_copy, own->at, round.leader, Role::leader);
+    claim.first = claim.last = round.place;
+    claim.on_disk = !run_.is_diskless;
+    claim.shown_at = std::min(round.asked_at, own->at);
+  }
+}
+
+/// A reply can arrive before the decision, and wait for the leader's thread. Or it never counts,
+/// because its disk may not vote.
+bool ClaimFinder::is_late(const Message& reply, const Round& round) const {
+  if (round.decision == nullptr || round.agreed.contains(reply.from)) {
+    return false;
+  }
+  return reply.arrived_at > round.decision->at ||
+         std::ranges::any_of(steps_.window, [&](const Step& step) {
+           return &step > round.decision && step.node == round.leader && step.from == reply.from &&
+                  is_agreement_on(step, round.place, round_);
+         });
+}
+
+/// One for each replica: the first that arrived. Those that the decision did not wait for stand
+/// after the client's answer.
+void ClaimFinder::add_replies(Round& round) {
+  std::map<std::uint32_t, const Message*> replies;
+  for (const Message& message : messages_) {
+    const bool agrees =
+        message.kind == MessageKind::accepted || message.kind == MessageKind::appended;
+    if (agrees && message.round == round_ && message.places.has(round.place)) {
+      const Message*& best = replies.try_emplace(message.from, &message).first->second;
+      best = message.arrived_at.value_or(INT64_MAX) < best->arrived_at.value_or(INT64_MAX)
+                 ? &message
+                 : best;
+    }
+  }
+  for (const auto& [node, reply] : replies) {
+    round.answered.insert(node);
+    round.last_at = std::max(round.last_at, std::min(reply->sent_at(), steps_.at_server.end));
+    round.answered_at = std::max(round.answered_at, reply->sent_at());
+    Claim& claim = add(claim_of(*reply));
+    claim.first = claim.last = round.place;
+    claim.on_disk =
+        count_sync(node, {round.begin, reply->sent_at()}) != nullptr && run_.has_disks();
+    if (!reply->arrived_at) {
+      claim.fate = Fate::lost;
+    } else if (is_late(*reply, round)) {
+      claim.fate = Fate::late;
+      claim.shown_at = std::max(claim.at, std::max(steps_.at_server.end, round.decision->at) + 1);
+    }
+  }
+}
+
+/// A value of Paxos is chosen once a majority has accepted it, whoever knows that.
+void ClaimFinder::add_failed_round(const Round& round) {
+  NodeSet answered = round.answered;
+  NodeSet refusers;
+  const Step* const end = first_of(
+      part_of(steps_.window, {round.begin, steps_.at_server.end}), [&round](const Step& step) {
+        return step.node == round.leader &&
+               (step.id == Event::follow || step.id == Event::step_down);
+      });
+  for (const Message& message : messages_) {
+    if (message.kind == MessageKind::refused && message.round == round_ &&
+        message.sent_at() >= round.begin && refusers.insert(message.from).second) {
+      add(claim_of(message));
+      answered.insert(message.from);
+    } else if (message.kind == MessageKind::append_refused && message.to == round.leader &&
+               message.sent_at() >= round.begin) {
+      answered.insert(message.from);
+    }
+  }
+  const bool is_chosen = scene_.phase == 4 && is_majority(round.answered);
+  NodeSet others = round.answered;
+  others.insert(round.leader);
+  add_silent(round.asked, answered,
+             {.at = round.last_at,
+              .sender = scene_.phase == 4 ? Role::acceptor : Role::replica,
+              .last = round.place,
+              .fate = is_chosen             ? Fate::enough
+                      : is_majority(others) ? Fate::untold
+                                            : Fate::too_few});
+  if (is_chosen) {
+    Claim& claim = add(Fact::unnoticed, round.answered_at, round.leader, Role::leader);
+    claim.first = claim.last = round.place;
+    claim.nodes = round.answered;
+    claim.count = static_cast<std::uint32_t>(claim.nodes.size());
+  }
+  if (end != nullptr && (scene_.phase == 5 || end->round == round_)) {
+    add_once(claim_of_election(*end));
+  }
+}
+
+/// Without an ID, only the place tells which write of that key is applied.
+bool ClaimFinder::is_applied(const Step& step, const std::vector<Attempt>& attempts) const {
+  if (step.duty != Duty::applies || steps_.has_id) {
+    return step.duty == Duty::applies && step.op == scene_.op;
+  }
+  return step.op.empty() && scene_.has_succeeded && attempts.size() == 1 &&
+         place_in(type_of(step), step.rest) == attempts.front().place &&
+         field_of(step, "key") == field_of(*attempts.front().begin, "key");
+}
+
+/// A leader of Paxos tells the waiting replica at once. All others learn it with a message that
+/// the leader sends anyway.
+void ClaimFinder::add_learners(const std::vector<Attempt>& attempts) {
+  round_.clear();
+  std::set<std::uint64_t> repeated;
+  NodeSet told;
+  for (const Step& step : steps_.window) {
+    if (!is_applied(step, attempts)) {
+      continue;
+    }
+    const std::uint64_t place = place_in(type_of(step), step.rest).value_or(0);
+    const bool waits = scene_.phase == 4 && step.node == scene_.asked && step.node != scene_.lead &&
+                       step.at <= steps_.at_server.end;
+    const Message* const news = first_of(messages_, [&](const Message& each) {
+      return waits && each.to == step.node && each.chosen >= place && each.arrived_by(step.at);
+    });
+    const bool decides = std::ranges::any_of(steps_.window, [&](const Step& each) {
+      return each.node == step.node && &each < &step && is_decision_of(each, place);
+    });
+    const std::size_t before = scene_.claims.size();
+    if (news != nullptr && told.insert(step.node).second) {
+      Claim& claim = add(claim_of(*news));
+      claim.fact = Fact::news;
+      claim.receiver = Role::learner;
+      claim.cost = news->kind == MessageKind::heartbeat && news->heartbeat == 0 ? 1 : 0;
+    }
+    if (const std::string_view skipped = field_of(step, "skipped"); !skipped.empty()) {
+      if (skipped == "repetition" && step.at <= steps_.at_server.end &&
+          repeated.insert(place).second) {
+        add(Fact::repetition, step.at, step.node,
+            scene_.phase == 4 ? Role::learner : Role::replica);
+      }
+    } else if (!decides && !attempts.empty() && told.insert(step.node).second) {
+      add(Fact::apply, step.at, step.node, scene_.phase == 4 ? Role::learner : Role::follower)
+          .shown_at = INT64_MAX;
+    }
+    for (Claim& claim : std::span{scene_.claims}.subspan(before)) {
+      claim.first = claim.last = place;
+    }
+  }
+}
+
+}  // namespace kv::logs

@@ -1,0 +1,134 @@
+// The claims about one transaction of two-phase commit.
+#include "tools/logs/steps/claim_finder.h"
+
+namespace kv::logs {
+namespace {
+
+bool is_vote(const Message& item) {
+  return item.kind == MessageKind::vote_yes || item.kind == MessageKind::vote_no;
+}
+
+}  // namespace
+
+/// Whether its sender has synced between its step with that duty and this reply.
+bool ClaimFinder::is_on_disk(const Message& reply, Duty recorded_by) {
+  const Step* const record = first_of(steps_.window, [&](const Step& step) {
+    return step.node == reply.from && step.round == round_ && step.duty == recorded_by;
+  });
+  return record != nullptr && count_sync(reply.from, {record->at, reply.sent_at()}) != nullptr &&
+         run_.has_disks();
+}
+
+/// All copies of a vote have the fate of the first that arrives. A participant that has forgotten
+/// the transaction may answer a late Prepare differently, which counts for nothing.
+void ClaimFinder::add_vote(const Message& vote, const std::vector<Message>& items,
+                           Micros decided_at) {
+  Micros arrived_at = INT64_MAX;
+  for (const Message& copy : items) {
+    if (copy.from != vote.from || !is_vote(copy)) {
+      continue;
+    }
+    if (copy.kind == vote.kind) {
+      arrived_at = std::min(arrived_at, copy.arrived_at.value_or(INT64_MAX));
+    } else if (decided_at != INT64_MAX && copy.arrived_by(decided_at) &&
+               !vote.arrived_by(decided_at)) {
+      return;
+    }
+  }
+  Claim& claim = add(claim_of(vote));
+  claim.on_disk = vote.kind == MessageKind::vote_yes && is_on_disk(vote, Duty::stores);
+  if (arrived_at == INT64_MAX) {
+    claim.fate = Fate::lost;
+  } else if (arrived_at > decided_at) {
+    claim.fate = Fate::late;
+    claim.shown_at = arrived_at;
+  }
+}
+
+void ClaimFinder::add_transaction(const Step& begin) {
+  const Step* const decision = first_of(steps_.window, [&](const Step& step) {
+    return step.duty == Duty::decides && step.node == begin.node && step.round == round_;
+  });
+  const Micros until = decision == nullptr ? steps_.at_server.end : decision->at;
+  std::vector<Message> items;
+  for (const Message& message : messages_) {
+    if (const std::optional<Message> item = message.item_about(round_)) {
+      items.push_back(*item);
+    }
+  }
+  NodeSet asked;
+  NodeSet voters;
+  bool has_no = false;
+  for (const Message& item : items) {
+    if (is_vote(item)) {
+      add_vote(item, items, decision == nullptr ? INT64_MAX : until);
+      has_no = has_no || (item.kind == MessageKind::vote_no && item.arrived_by(until));
+      if (item.arrived_by(until)) {
+        voters.insert(item.from);
+      }
+    } else if (item.kind ==
+               MessageKind::inquire) {  // each asks each other one, so they are one row
+      Claim& claim = add(claim_of(item));
+      claim.fact = Fact::inquires;
+      claim.to.reset();
+    } else {
+      add(claim_of(item)).on_disk =
+          item.kind == MessageKind::ack && is_on_disk(item, Duty::applies);
+    }
+    if (item.kind == MessageKind::vote_request) {
+      if (asked.empty()) {  // --presumed commit has a record before Prepare
+        count_sync(begin.node, {begin.at, item.sent_at()});
+      }
+      asked.insert(item.to);
+    }
+  }
+  if (!has_no) {  // the coordinator waits for no vote after that
+    add_silent(asked, voters, {.at = until, .sender = Role::participant, .shown_at = until - 1});
+  }
+  if (decision != nullptr) {
+    add_outcome(*decision, items);
+  }
+}
+
+/// An abort needs no record at the coordinator. It is certain once all others have one.
+void ClaimFinder::add_outcome(const Step& decision, const std::vector<Message>& items) {
+  const bool commits = field_of(decision, "decision") == "commit";
+  const Message* const told = first_of(items, [&decision](const Message& item) {
+    return item.kind == MessageKind::commit && item.from == decision.node;
+  });
+  Claim& claim =
+      add(commits ? Fact::decision : Fact::abort, decision.at, decision.node, Role::coordinator);
+  claim.shown_at = decision.at - 1;  // a simulator sends its messages at the same time
+  claim.on_disk =
+      commits && (told != nullptr || scene_.has_succeeded) && run_.has_disks() &&
+      count_sync(decision.node, {decision.at, told == nullptr ? scene_.at : told->sent_at()}) !=
+          nullptr;
+  const bool is_unknown = std::ranges::any_of(steps_.window, [this](const Step& step) {
+    return step.node != 0 && step.duty == Duty::answer && step.op == scene_.op &&
+           field_of(step, "result") == "unknown";
+  });
+  NodeSet unsure;
+  for (const Message& item : items) {
+    if (item.kind == MessageKind::vote_request) {
+      unsure.insert(item.to);
+    }
+  }
+  for (const Message& item : items) {
+    if (item.kind == MessageKind::ack && item.arrived_at) {
+      unsure.erase(item.from);
+    }
+    if (item.kind == MessageKind::ack && !commits) {
+      count_sync(item.from, {decision.at, item.sent_at()});
+    }
+  }
+  for (const Step& step : steps_.window) {  // --presumed commit needs no ack for this record
+    if (step.duty == Duty::applies && step.round == round_ && step.node != decision.node) {
+      count_sync(step.node, {step.at, INT64_MAX});
+    }
+  }
+  for (const std::uint32_t node : !commits && is_unknown ? unsure : NodeSet{}) {
+    add(Fact::no_ack, std::max(decision.at, steps_.at_server.end), node, Role::participant);
+  }
+}
+
+}  // namespace kv::logs
