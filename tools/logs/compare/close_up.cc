@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <iterator>
+#include <map>
 #include <string_view>
 #include <utility>
 
@@ -45,23 +46,44 @@ std::vector<Interval> unusual_times(const Group& group) {
   return united(std::move(times));
 }
 
-std::vector<Notable> usual_among(const std::vector<Notable>& all,
-                                 const std::vector<Interval>& unusual) {
-  std::vector<Notable> usual;
-  for (const std::string_view verb : {"put ", "get "}) {
-    std::vector<const Notable*> calm;
-    for (const Notable& each : all) {
-      const auto next = std::ranges::lower_bound(unusual, each.call, {}, &Interval::end);
-      if (each.what.starts_with(verb) && each.status <= Status::conflict && !each.op.empty() &&
-          (next == unusual.end() || next->begin > each.end)) {
-        calm.push_back(&each);
-      }
-    }
-    std::ranges::stable_sort(calm, {}, &Notable::latency_ns);
-    if (!calm.empty()) {
-      usual.push_back(*calm[(calm.size() - 1) / 2]);
+/// Those with that verb that met no fault, by their latency. Of many, it takes an even sample.
+std::vector<Notable> calm_among(const std::vector<Notable>& all, std::string_view verb,
+                                const std::vector<Interval>& unusual) {
+  constexpr std::size_t sample_max = 63;
+  std::vector<const Notable*> calm;
+  for (const Notable& each : all) {
+    const auto next = std::ranges::lower_bound(unusual, each.call, {}, &Interval::end);
+    if (each.what.starts_with(verb) && each.status <= Status::conflict && !each.op.empty() &&
+        (next == unusual.end() || next->begin > each.end)) {
+      calm.push_back(&each);
     }
   }
+  std::ranges::stable_sort(calm, {}, &Notable::latency_ns);
+  std::vector<Notable> sample(std::min(calm.size(), sample_max));
+  for (std::size_t i = 0; i < sample.size(); ++i) {
+    sample[i] = *calm[(2 * i + 1) * calm.size() / (2 * sample.size())];
+  }
+  return sample;
+}
+
+bool is_forwarded(const CloseUp& close_up) {
+  return std::ranges::any_of(close_up.steps, [](const Step& step) {
+    return step.id == Event::forwarded || step.id == Event::read_query;
+  });
+}
+
+/// The median of those that went straight to the leader or coordinator, so that phases compare.
+CloseUp usual_among(std::vector<CloseUp> calm) {
+  const bool has_direct = !std::ranges::all_of(calm, is_forwarded);
+  if (has_direct) {
+    std::erase_if(calm, is_forwarded);
+  }
+  CloseUp usual = std::move(calm[(calm.size() - 1) / 2]);
+  usual.is_usual = true;
+  usual.words +=
+      has_direct
+          ? ""
+          : " It was forwarded, which costs more: none went straight to the leader or coordinator.";
   return usual;
 }
 
@@ -133,14 +155,24 @@ Result<std::vector<CloseUp>> read_close_ups(const std::string& folder) {
   }
   const std::vector<Notable> all = group.slow().all();
   std::vector<Notable> chosen = unusual_among(all);
-  const std::size_t first_usual = chosen.size();
-  std::ranges::move(usual_among(all, unusual_times(group)), std::back_inserter(chosen));
-  auto close_ups = look_closely(group, chosen);
-  if (close_ups) {
-    for (std::size_t i = first_usual; i < close_ups->size(); ++i) {
-      (*close_ups)[i].is_usual = true;
+  const std::size_t unusual = chosen.size();
+  for (const std::string_view verb : {"put ", "get "}) {
+    std::ranges::move(calm_among(all, verb, unusual_times(group)), std::back_inserter(chosen));
+  }
+  auto looked = look_closely(group, chosen);
+  if (!looked) {
+    return looked;
+  }
+  std::vector<CloseUp> close_ups;
+  std::map<bool, std::vector<CloseUp>> calm;  // by whether they read
+  for (std::size_t i = 0; i < looked->size(); ++i) {
+    if (CloseUp& each = (*looked)[i]; is_deep(each)) {
+      (i < unusual ? close_ups : calm[each.operation.what.starts_with("get ")])
+          .push_back(std::move(each));
     }
-    std::erase_if(*close_ups, [](const CloseUp& each) { return !is_deep(each); });
+  }
+  for (auto& [reads, some] : calm) {
+    close_ups.push_back(usual_among(std::move(some)));
   }
   return close_ups;
 }
