@@ -211,7 +211,7 @@ run_steps() {
   QUINTET_BIN=$bin tools/logs/steps.sh "$1" "$script" >"$logs/${names[$1]}/steps.txt" &
   children+=("$!")
   wait "$!" || fail "the script for steps.txt failed"
-  echo "PUT, GET, DELETE, a crash, PUT: $logs/${names[$1]}/steps.txt"
+  echo "PUT, GET, DELETE, and a PUT after each crash: $logs/${names[$1]}/steps.txt"
 }
 
 stop_cluster() {

@@ -9,6 +9,8 @@ from harness.programs import ROOT
 # Lines that depend on the moment.
 BY_CHANCE = {("slow_disk", ""), ("slow_queue", ""), ("send", "link_signal"), ("receive", "link_signal"),
              ("send", "introduction"), ("receive", "introduction")}
+# So do these steps: a second candidate, a replica that is asked while it starts, participants that wait.
+STEPS_BY_CHANCE = {"refused", "split", "adopts", "mismatch", "inquire", "blocked", "steps"}
 
 
 def kinds_in(text, pattern):
@@ -28,7 +30,14 @@ def test_the_example_logs_have_the_kinds_of_steps_that_a_run_has_today(box, phas
         steps = fresh.run(ROOT / "tools/logs/steps.sh", phase, "run", env={"QUINTET_BIN": box.programs}).out
         logged = "".join(path.read_text() for path in (fresh / "run").rglob("*.log"))
         shown = kinds_in((examples / "server.log").read_text() + (examples / "client.log").read_text(), event)
-        return (kinds_in(steps, step) == kinds_in((examples / "steps.txt").read_text(), step)
+        return (kinds_in(steps, step) ^ kinds_in((examples / "steps.txt").read_text(), step) <= STEPS_BY_CHANCE
                 and shown <= kinds_in(logged, event) | BY_CHANCE)
 
     assert any(is_the_same() for _ in range(3))
+
+
+@pytest.mark.parametrize("phase, steps", [(4, ["acceptor E: failed", ": promise\n", "becomes the leader"]),
+                                          (5, [": request_vote\n", "empty entry", "becomes the leader"])])
+def test_the_examples_show_how_a_protocol_recovers(phase, steps):
+    text = (ROOT / "logs/examples" / FOLDERS[phase] / "steps.txt").read_text()
+    assert [step for step in steps if step not in text] == []

@@ -2,7 +2,7 @@
 # examples.sh [FOLDER]
 #
 # Writes the example logs anew, by default into logs/examples: for each phase the script of steps.sh
-# as its client logged it, as the server logged it that the client asked, and as steps.txt.
+# as its client logged it, as the servers logged it that the client asked, and as steps.txt.
 # Setting: QUINTET_BIN.
 set -euo pipefail
 here=$(dirname "$0")
@@ -16,8 +16,10 @@ for name in phase1_sockets phase2_rpc phase3_2pc phase4_paxos phase5_raft; do
   mkdir -p "$examples/$name"
   cp "$scratch/steps.txt" "$examples/$name/steps.txt"
   cat "$run/client.log" >"$examples/$name/client.log"
-  # From the first client to the last answer.
-  grep -l ' event=request .* key=colour' "$run"/logs/server-*.log | xargs cat |
+  # From the first client to the last answer, and with the acceptor that fails.
+  mapfile -t asked < <(grep -l ' event=request .* key=colour' "$run"/logs/server-*.log)
+  { cat "${asked[@]}"; grep -h ' event=role_died ' "$run"/logs/server-*.log || true; } |
+    sort -s -k1,1 | uniq |
     sed -nE '/ event=(connected|request) /,$p' | tac | sed -n '/ event=answer /,$p' | tac \
     >"$examples/$name/server.log"
 done

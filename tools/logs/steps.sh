@@ -1,8 +1,9 @@
 #!/bin/bash
 # steps.sh PHASE FOLDER
 #
-# Plays one fixed script on a new cluster of this phase: PUT, GET, DELETE, kill a replica, PUT. It
-# leaves the logs in FOLDER, which must not exist, and prints their steps. Setting: QUINTET_BIN.
+# Plays one fixed script on a new cluster of this phase: PUT, GET and DELETE, and then a PUT after
+# each of these dies: an acceptor, a replica, and the leader or coordinator. It leaves the logs in
+# FOLDER, which must not exist, and prints their steps. Setting: QUINTET_BIN.
 set -euo pipefail
 [ $# -eq 2 ] || { echo "usage: $0 PHASE FOLDER" >&2; exit 2; }
 bin=${QUINTET_BIN:-build/bin}
@@ -10,6 +11,7 @@ phase=$1
 folder=$2
 timeout_s=60
 pause_s=0.2         # so that no two operations share a message or a sync
+catch_up_s=1
 coordinator=4       # of the key "colour", among five replicas
 flags=(--log-steps)
 [ "$phase" -ne 2 ] || flags+=(--handlers pool --threads 2)
@@ -31,12 +33,21 @@ until IFS= read -r -t "$timeout_s" line <&9 || fail "it did not start"; [ "$line
   addresses+=$line$'\n'
 done
 
-# The client asks the leader or coordinator. The last of the others dies.
+last_leader() {
+  sort "$folder"/logs/server-*.log | sed -nE 's/.* node=([0-9]+) .*event=leader .*/\1/p' | tail -n 1
+}
+
+ctl() {
+  "$bin/quintet" ctl --dir "$folder" "$@" >/dev/null
+  sleep "$pause_s"
+}
+
+# The client asks the leader or coordinator. The last of the others dies first.
 sleep "$pause_s"
 case $phase in
   1 | 2) asked=1 ;;
   3) asked=$coordinator ;;
-  *) asked=$(sort "$folder"/logs/server-*.log | sed -nE 's/.* node=([0-9]+) .*event=leader .*/\1/p' | tail -n 1) ;;
+  *) asked=$(last_leader) ;;
 esac
 [ -n "$asked" ] || fail "it has no leader"
 victim=$((phase <= 2 ? 1 : asked == 5 ? 4 : 5))
@@ -49,13 +60,51 @@ ask() {
   "$bin/${transport}_client" "$address" --no-demo --log "$folder/client.log" <<<"$2" 2>&1
 }
 
-for operation in 'tcp PUT colour blue' 'udp GET colour' 'tcp DELETE colour'; do
-  said=$(ask "${operation%% *}" "${operation#* }") || fail "$said"
+must_succeed() {
+  local said
+  said=$(ask "$@") || fail "$said"
   sleep "$pause_s"
-done
-"$bin/quintet" ctl --dir "$folder" kill "$victim" >/dev/null
-ask tcp 'PUT colour red' >/dev/null || [ "$phase" -le 3 ] || fail "the write after the crash got no answer"
-sleep "$pause_s"
-"$bin/quintet" ctl --dir "$folder" stop >/dev/null
+}
+
+# Only a majority protocol writes while a replica is down.
+put_after_crash() {
+  if [ "$phase" -ge 4 ]; then
+    must_succeed tcp "PUT colour $1"
+  else
+    ask tcp "PUT colour $1" >/dev/null || true
+    sleep "$pause_s"
+  fi
+}
+
+must_succeed tcp 'PUT colour blue'
+must_succeed udp 'GET colour'
+must_succeed tcp 'DELETE colour'
+if [ "$phase" -eq 4 ]; then
+  ctl kill "$victim" acceptor
+  must_succeed tcp 'PUT colour green'
+fi
+ctl kill "$victim"
+put_after_crash red
+if [ "$phase" -ge 3 ]; then
+  ctl restart "$victim"
+  sleep "$catch_up_s"
+  dead=$asked
+  ctl kill "$dead"
+  [ "$phase" -ge 4 ] || asked=$victim
+  for ((tries = 0; asked == dead; ++tries)); do
+    [ "$tries" -lt $((5 * timeout_s)) ] || fail "it has no new leader"
+    sleep "$pause_s"
+    asked=$(last_leader)
+  done
+  sleep "$pause_s"
+  put_after_crash yellow
+fi
+if [ "$phase" -eq 3 ]; then
+  ctl restart "$dead"
+  sleep "$catch_up_s"
+  asked=$dead
+  must_succeed tcp 'PUT colour yellow'
+fi
+ctl stop
 wait "$cluster" || fail "the cluster ended with exit status $?"
 "$bin/quintet" trace --steps "$folder"
