@@ -21,7 +21,7 @@ include(cmake/package_targets.cmake)
 quintet_embed(quintet_lib_logs tools/logs/pages/page_text.cc.in)
 
 # Their private names would collide in a unity build.
-find_files(alone GLOB tools/backup/backup_command.cc tools/watch/watch_command.cc tools/bench/*_calls.cc)
+find_files(alone GLOB tests/claims/truth.cc tools/backup/backup_command.cc tools/watch/watch_command.cc tools/bench/*_calls.cc)
 set_source_files_properties(${alone} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 if(lua_libraries)
   target_compile_definitions(quintet_lib_commands PRIVATE QUINTET_HAS_LUA_LIBRARIES)

@@ -107,6 +107,8 @@ quintet_library(playground HAS tools/playground/ USES two_phase_sim paxos_sim ra
 quintet_library(checks HAS tests/checks/ USES core)
 quintet_program(layout_check tests/checks/layout_check_main.cc USES checks process)
 quintet_program(trivial_sim tests/checks/trivial_sim_main.cc USES sim process)
+quintet_library(claims HAS tests/claims/ USES two_phase_sim paxos_sim raft_sim steps OPTIONAL)
+quintet_program(claims_sim tests/claims/claims_main.cc USES claims)
 
 quintet_library(bench HAS tools/bench/ USES load)
 quintet_program(bench_asio_echo tools/bench/bench_asio_echo_main.cc USES bench)

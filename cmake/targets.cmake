@@ -76,7 +76,8 @@ endfunction()
 
 # Gives each source to its library, and makes the libraries' targets.
 function(quintet_add_libraries)
-  find_files(unowned GLOB_RECURSE common/*.cc phase?_*/*.cc replica_server/*.cc quintet/*.cc tools/*.cc tests/checks/*.cc)
+  find_files(unowned GLOB_RECURSE common/*.cc phase?_*/*.cc replica_server/*.cc quintet/*.cc tools/*.cc tests/checks/*.cc
+    tests/claims/*.cc)
   list(FILTER unowned EXCLUDE REGEX "_(main|test)\\.cc$")
   get_property(paths GLOBAL PROPERTY quintet_paths)
   list(SORT paths ORDER DESCENDING)  # so a path comes before its beginnings

@@ -104,6 +104,13 @@ seeds(phase3_commands_wait_die_more deep 71 20 phase3_sim --commands --conflict 
 seeds(phase4_operated_apart deep 1 40 phase4_sim --operated --apart)
 seeds(phase4_operated_lease deep 1 40 phase4_sim --operated --reads lease)
 
+# Each claim of the steps of a simulated run, against the simulator's own state.
+foreach(phase 3 4 5)
+  seeds(claims_phase${phase} "" 1 20 claims_sim --phase ${phase})
+endforeach()
+seeds(claims_wait_die "" 1 10 claims_sim --phase 3 --conflict wait-die)
+seeds(claims_without_leader "" 1 10 claims_sim --phase 4 --leader none)
+
 # Runs that are too rare, or too long, to be drawn from a seed.
 function(scenario phase name count)
   seeds(phase${phase}_${name} "" 1 ${count} phase${phase}_sim --scenario tests/scenarios/${name}.scn ${ARGN})

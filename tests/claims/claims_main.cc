@@ -1,0 +1,147 @@
+// claims_sim: tells simulated runs as `quintet run` would, and compares each claim with what has
+// really happened.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+
+#include "common/host/flags.h"
+#include "common/host/process/standard_output.h"
+#include "common/sim/interrupts.h"
+#include "common/sim/swarm.h"
+#include "phase3_2pc/replica/choices.h"
+#include "phase3_2pc/sim/sim_protocol.h"
+#include "phase4_paxos/sim/sim_protocol.h"
+#include "phase5_raft/sim/sim_protocol.h"
+#include "tests/claims/claim_checks.h"
+#include "tests/claims/watched_run.h"
+#include "tools/logs/steps/scene_text.h"
+
+namespace kv::claims {
+namespace {
+
+struct Options {
+  std::uint32_t phase = 4;
+  std::uint64_t seed = 1;
+  std::uint64_t seeds = 1;
+  two_phase::Choices two_phase{};
+  std::string leader = "one";
+  bool prints_log = false;
+};
+
+std::unique_ptr<sim::Protocol> make_protocol(const Options& options) {
+  if (options.phase == 3) {
+    two_phase::TwoPhaseOptions two_phase = options_of(options.two_phase);
+    two_phase.note_level = Level::debug;
+    return make_simulated_two_phase(two_phase, false);
+  }
+  paxos::PaxosOptions paxos = paxos::simulated_options();
+  paxos.note_level = Level::debug;
+  paxos.watch_durability = true;
+  paxos.leadership = options.leader == "none" ? paxos::Leadership::none : paxos.leadership;
+  return options.phase == 4 ? make_simulated_paxos(paxos, false, false)
+                            : raft::make_simulated_raft(Level::debug, false);
+}
+
+/// The faults of the protocol's own simulator. Its load is cut down and spread over their time,
+/// since a scene takes far longer than its operation.
+sim::Scenario scenario_of(std::uint32_t phase, std::uint64_t seed) {
+  using Roles = std::vector<std::string_view>;
+  sim::Scenario scenario =
+      sim::draw_scenario({.name = "claims",
+                          .context = "",
+                          .cluster_sizes = {1, 3, 3, 4, 5, 5, 5, 7},
+                          .roles = phase == 3   ? Roles{"coordinator", "participant"}
+                                   : phase == 4 ? Roles{"proposer", "acceptor", "learner", "all"}
+                                                : Roles{"raft"},
+                          .survives_wiped_disk = phase != 3},
+                         seed);
+  Duration faults_end = std::chrono::milliseconds{100};
+  for (const sim::Fault& fault : scenario.faults) {
+    faults_end = std::max(faults_end, fault.at + fault.lasts.value_or(Duration{}));
+  }
+  sim::Load& load = scenario.load;
+  load.clients = std::min(load.clients, 6U);
+  load.keys = std::min(load.keys, 4U);
+  load.operations = std::min(load.operations, 120U);
+  load.think.high = std::max<Duration>(load.think.high, faults_end * load.clients / 60);
+  return scenario;
+}
+
+/// How often each kind of claim was checked.
+using Tally = std::map<logs::Fact, std::uint64_t>;
+
+bool holds(const Options& options, std::uint64_t seed, Tally& tally) {
+  const std::unique_ptr<sim::Protocol> protocol = make_protocol(options);
+  const WatchedRun run =
+      watch_run(*protocol, options.phase, scenario_of(options.phase, seed), seed);
+  for (const logs::TimedLine& line :
+       options.prints_log ? run.lines : std::vector<logs::TimedLine>{}) {
+    fmt::print("{}\n", line.text);
+  }
+  std::vector<logs::Scene> scenes;
+  read_scenes(run.lines, logs::SceneReader{true}, [&](const logs::Scene& scene) {
+    scenes.push_back(scene);
+    for (const logs::Claim& claim : scene.claims) {
+      ++tally[claim.fact];
+    }
+  });
+  std::optional<Untruth> found = find_false_claim(scenes, run.truth);
+  found = found ? found : find_untold_event(scenes, run.truth);
+  if (run.violation) {
+    found = {run.violation->invariant, run.violation->detail};
+  }
+  if (found) {
+    fmt::print(
+        "broken: {}\n  seed {}, {}\n{}", found->rule, seed, found->detail,
+        found->scene == nullptr ? "" : found->scene->op + " " + terminal_text(*found->scene));
+  }
+  return !found;
+}
+
+int run_seeds(const Options& options) {
+  Tally tally;
+  std::uint64_t broken = 0;
+  for (std::uint64_t number = 0; number < options.seeds; ++number) {
+    broken += holds(options, options.seed + number, tally) ? 0 : 1;
+  }
+  std::uint64_t claims = 0;
+  for (const auto& [fact, count] : tally) {
+    claims += count;
+  }
+  using enum logs::Fact;
+  fmt::print(
+      "{} claims. Among them: {} groups, {} repetitions, {} adoptions, {} chosen unnoticed, {} "
+      "deletions, {} step-downs, {} split votes, {} aborts of blocked participants, {} malformed "
+      "packets\n{} passed, {} failed\n",
+      claims, tally[shares], tally[repetition], tally[adopts], tally[unnoticed], tally[truncates],
+      tally[steps_down], tally[split_vote], tally[aborts_at_last], tally[malformed],
+      options.seeds - broken, broken);
+  return broken == 0 ? 0 : 1;
+}
+
+}  // namespace
+}  // namespace kv::claims
+
+int main(int argc, char** argv) {
+  kv::sim::end_program_at_signals();
+  kv::claims::Options options;
+  kv::host::Flags flags{"claims_sim", "Checks that the steps of simulated runs are true."};
+  flags.add("--phase", options.phase, {.least = 3, .most = 5}, "which protocol");
+  flags.add("--seed", options.seed, {}, "the first seed");
+  flags.add("--seeds", options.seeds, {.least = 1}, "how many");
+  kv::two_phase::add_choices(flags, options.two_phase);
+  flags.add_choice("--leader", options.leader, {"one", "none"}, "of Paxos");
+  flags.add_switch("--print-log", options.prints_log, "prints the log of each run");
+  flags.finally([&options]() -> std::string {
+    const bool is_usual =
+        options.two_phase.conflict == "home" && options.two_phase.presumed == "abort";
+    return options.phase != 4 && options.leader != "one" ? "--leader is for phase 4"
+           : options.phase != 3 && !is_usual ? "--conflict and --presumed are for phase 3"
+                                             : "";
+  });
+  if (const auto exit_code = flags.parse(argc, argv)) {
+    return *exit_code;
+  }
+  return kv::host::exit_when_printed("claims_sim", kv::claims::run_seeds(options), 2);
+}

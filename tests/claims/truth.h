@@ -1,0 +1,121 @@
+// What has really happened in a simulated run: from its replicas, disks and network, and never from
+// its log.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "common/sim/checker/operation.h"
+#include "common/sim/protocol.h"
+#include "tools/logs/steps/scene.h"
+
+namespace kv::claims {
+
+using logs::Micros;
+
+/// The time that a simulator's log has for the start of its run.
+inline constexpr Micros run_start = 946'684'800'000'000;
+
+/// What a message says. One of two-phase commit has an item for each transaction.
+struct Item {
+  logs::MessageKind kind = logs::MessageKind::other;
+  std::string round{};
+  std::vector<std::pair<std::uint64_t, std::uint64_t>> places{};  // from first to last
+  std::uint64_t chosen = 0;
+  logs::Reason reason = logs::Reason::unknown;
+  std::pair<std::uint64_t, std::uint64_t> log_end{};  // term and index that a request of Raft names
+  bool counts = true;                                 // false: its sender's disk may not vote
+
+  bool has(std::uint64_t place) const;
+};
+
+struct Sent {
+  Micros at = 0;
+  std::uint32_t from = 0;
+  std::uint32_t to = 0;
+  std::vector<Item> items;
+  std::optional<Micros> arrived_at{};
+};
+
+struct NodeState {
+  bool is_up = false;
+  std::set<logs::Role> dead_roles{};
+  bool is_waiting = false;  // its roles start when it may vote
+  bool leads = false;
+  bool is_candidate = false;
+  std::string round{};
+  std::uint64_t applied = 0;
+  std::uint64_t truncations = 0;
+  std::size_t in_doubt = 0;
+  std::pair<std::uint64_t, std::uint64_t> log_end{};
+
+  bool operator==(const NodeState&) const = default;
+};
+
+/// A slot with its ballot, a log index with its term, or 0 with a transaction.
+using Place = std::pair<std::uint64_t, std::string>;
+
+/// A slot's value, an entry, or a transaction.
+struct Proposal {
+  std::vector<std::string> operations{};  // the ID of each command; empty for one without
+  Bytes bytes{};
+  Micros at = 0;
+};
+
+enum class Record : std::uint8_t { entry, vote, prepared, decided, committed, aborted };
+/// The place of a vote is its candidate and term.
+using RecordOfNode = std::tuple<std::uint32_t, Record, Place>;
+
+/// An operation as its client has seen it.
+struct Call {
+  sim::Operation operation;
+  logs::Interval when;  // it ends at INT64_MAX if its outcome is unknown
+};
+
+struct Truth {
+  std::uint32_t phase = 0;
+  std::uint32_t nodes = 0;
+  bool is_leaderless = false;
+  std::map<std::uint64_t, Sent> sent{};  // by number
+  std::map<std::uint32_t, std::vector<std::pair<Micros, NodeState>>> states{};
+  std::map<RecordOfNode, Micros> written{};
+  std::map<RecordOfNode, Micros> durable{};
+  std::map<Place, Proposal> proposals{};
+  std::map<Place, std::string> leaders_entries{};  // Raft: the term of each entry of each leader
+  std::map<std::pair<Micros, logs::NodeLinks::value_type>, bool> cuts{};  // whether it begins
+  std::vector<Call> history{};
+  std::multimap<std::string, std::size_t> calls{};  // by ID: places in the history
+  std::uint64_t damaged_frames = 0;
+
+  bool is_majority(std::size_t count) const { return 2 * count > nodes; }
+  /// Whether the node is in such a state at some moment of that time.
+  template <typename Fits>
+  bool was(std::uint32_t node, const logs::Interval& when, Fits fits) const {
+    const auto& all = states.at(node);
+    for (std::size_t i = 0; i < all.size() && all[i].first <= when.end; ++i) {
+      if ((i + 1 == all.size() || all[i + 1].first >= when.begin) && fits(all[i].second)) {
+        return true;
+      }
+    }
+    return false;
+  }
+  bool has_written(std::uint32_t node, Record kind, const Place& place, Micros by) const;
+  bool has_on_disk(std::uint32_t node, Record kind, const Place& place, Micros by) const;
+  /// What counts for the slot or index that this leader decides on.
+  Place place_decided(std::uint64_t place, const std::string& round) const;
+};
+
+/// Reads the bytes and replicas of one protocol.
+struct Decoder {
+  std::vector<Item> (*items_in)(ByteView message, Micros at, Truth& truth);
+  std::vector<std::pair<Record, Place>> (*facts_in)(ByteView record, Micros at, Truth& truth);
+  NodeState (*state_of)(const Replica& replica, Truth& truth);
+};
+Decoder decoder_of(std::uint32_t phase);
+
+}  // namespace kv::claims
