@@ -383,11 +383,10 @@ void RpcServer::Impl::forget(LoopContext& context, ServerConnection& connection,
   if (!why.empty()) {
     ++dropped;
     const Level level = why == secret_unknown ? Level::warn : Level::info;
-    notice(level, wire::LogFields{}
-                      .add("event", "rpc_dropped")
-                      .add("from", connection.caller().address)
-                      .add("why", why)
-                      .text());
+    wire::LogFields fields;
+    fields.add("event", "rpc_dropped").add("from", connection.caller().address).add("why", why);
+    notice(level,
+           (connection.got_malformed_bytes() ? fields.add("malformed", "yes") : fields).text());
   }
   // The connection is our caller, so a later task destroys it.
   asio::post(context.loop, [kept = std::move(found->second)] {});

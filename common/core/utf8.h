@@ -59,12 +59,23 @@ constexpr std::size_t printable_utf8_length(std::string_view text) {
   return control || separator ? 0 : length;
 }
 
+/// Whether `text` begins with a character that reverses the text behind it on the screen.
+constexpr bool begins_with_reversal(std::string_view text) {
+  const std::string_view first = text.substr(0, 3);
+  const auto is_within = [first](std::string_view start, unsigned least, unsigned most) {
+    return first.size() == 3 && first.starts_with(start) &&
+           static_cast<unsigned char>(first[2]) >= least &&
+           static_cast<unsigned char>(first[2]) <= most;
+  };
+  return is_within("\xe2\x80", 0xaa, 0xae) || is_within("\xe2\x81", 0xa6, 0xa9);
+}
+
 /// Any bytes as text for people. Each byte that is not printable UTF-8 becomes \xNN.
 inline std::string escaped(std::string_view bytes) {
   constexpr std::string_view digits = "0123456789abcdef";
   std::string text;
   while (!bytes.empty()) {
-    const std::size_t length = printable_utf8_length(bytes);
+    const std::size_t length = begins_with_reversal(bytes) ? 0 : printable_utf8_length(bytes);
     const auto code = static_cast<unsigned char>(bytes.front());
     text += length > 0 ? std::string{bytes.substr(0, length)}
                        : std::string{'\\', 'x', digits[code >> 4], digits[code & 15]};

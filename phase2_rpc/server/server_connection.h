@@ -82,6 +82,7 @@ class ServerConnection final : public std::enable_shared_from_this<ServerConnect
   const Caller& caller() const { return path_->caller; }
   /// Whether its first call has shown that it is not a replica's.
   bool is_of_a_client() const { return has_called_ && !is_replica_; }
+  bool got_malformed_bytes() const { return core_.got_malformed_bytes(); }
 
   void start();
   /// Call it about ten times a second.

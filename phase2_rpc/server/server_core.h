@@ -124,6 +124,7 @@ class ServerCore {
   /// Calls that were refused here, without on_call().
   std::uint64_t calls_refused() const { return calls_refused_; }
   const std::string& why() const { return why_; }
+  bool got_malformed_bytes() const { return !stream_.why().empty(); }
 
   // Names of release 0.3.0.
   static constexpr std::size_t stranger_payload_bytes_max = unauthenticated_payload_bytes_max;

@@ -96,10 +96,11 @@ bool SceneCheck::has_led(std::uint32_t node, const std::string& round, Micros by
 /// Whether that place has the scene's operation, or one without an ID.
 bool SceneCheck::is_proposed(const Place& place) const {
   const auto found = truth_.proposals.find(place);
-  return found != truth_.proposals.end() &&
-         std::ranges::any_of(found->second.operations, [this](const std::string& id) {
-           return id == scene_.op || id.empty();
-         });
+  return scene_.op.empty() ||
+         (found != truth_.proposals.end() &&
+          std::ranges::any_of(found->second.operations, [this](const std::string& id) {
+            return id == scene_.op || id.empty();
+          }));
 }
 
 /// A replica that has applied the place may have it only in a snapshot.
@@ -136,7 +137,7 @@ Broken SceneCheck::check_role(std::uint32_t node, Role role, const Claim& claim)
   const bool is_now =
       claim.fact == Fact::request || claim.fact == Fact::resend || claim.fact == Fact::answer ||
       claim.fact == Fact::read || claim.fact == Fact::silent || claim.fact == Fact::apply ||
-      claim.fact == Fact::repetition ||
+      claim.fact == Fact::repetition || claim.fact == Fact::skips ||
       (claim.message >= MessageKind::pre_vote && claim.message <= MessageKind::vote_refused) ||
       (claim.message == MessageKind::append_refused && node == claim.from);
   if (is_now) {
@@ -225,7 +226,7 @@ Broken SceneCheck::check_message(const Claim& claim) const {
   }
   const bool proposes =
       claim.message == MessageKind::accept || claim.message == MessageKind::vote_request;
-  if (proposes && !scene_.op.empty() && !is_proposed({claim.last, claim.round})) {
+  if (proposes && !is_proposed({claim.last, claim.round})) {
     return "a_proposal_has_its_operation";
   }
   const Broken fate = check_fate(claim);

@@ -165,6 +165,7 @@ std::vector<Item> items_of_paxos(ByteView message, Micros at, Truth& truth) {
   }
   const std::map<Kind, MessageKind> others{{Kind::forward, MessageKind::forward},
                                            {Kind::read_ask, MessageKind::read_query},
+                                           {Kind::long_promise, MessageKind::long_promise},
                                            {Kind::learn, MessageKind::learn},
                                            {Kind::learned, MessageKind::learned},
                                            {Kind::snapshot_ask, MessageKind::snapshot_ask},

@@ -209,7 +209,7 @@ void Demands::of_text() {
     const std::string text = steps.of(scene);
     for (std::string_view rest = text; !rest.empty();) {
       const std::string_view line = logs::take_item(rest, '\n');
-      demand(!line.ends_with(": append_entries") || line.starts_with("  leader") ||
+      demand(line.find(": append_entries") == line.npos || line.starts_with("  leader") ||
                  line.starts_with("    "),
              "only_a_leader_sends_entries", 0, scene.at, &scene);
     }

@@ -97,6 +97,13 @@ BOOST_AUTO_TEST_CASE(an_earlier_release_tells_that_it_adopts_but_not_what) {
   BOOST_TEST(times_in(text, "earlier ballots") == 1, text);
 }
 
+BOOST_AUTO_TEST_CASE(a_key_cannot_control_the_terminal_or_reverse_its_text) {
+  const std::string text = narrated(with_client(
+      "", {R"(phase=2 event=request op=c.1 verb=get key="\u001b\u00ff\u00e2\u0080\u00ae")",
+           put_answered}));
+  BOOST_TEST(text.starts_with(R"(GET \x1b\xff\xe2\x80\xae )"), text);
+}
+
 BOOST_AUTO_TEST_CASE(long_and_wide_values_fit_each_terminal) {
   std::string value(150, 'x');
   for (int i = 0; i < 30; ++i) {

@@ -401,8 +401,8 @@ void FaultPlayer::heal_one_by_one(const Active& active) {
           [this, link, fault = active.fault, how = active.how, heals = heals_] {
             if (heals == heals_) {  // otherwise the link was healed since, and perhaps cut again
               --links_healing_;
-              cluster_.links()->heal(link, how);
               cluster_.note(Level::info, sim::fault_fields("link_healed", fault, {}, {link}));
+              cluster_.links()->heal(link, how);
             }
           });
   }
@@ -490,19 +490,17 @@ void FaultPlayer::restarted(NodeId node) {
   });
 }
 
+/// The log has the end of a fault before anything that follows from it.
 Result<> FaultPlayer::resume(NodeId node) {
-  Result<> resumed = cluster_.resume(node);
-  if (resumed) {
-    const auto over =
-        std::stable_partition(in_force_.begin(), in_force_.end(), [node](const auto& each) {
-          return each->node != node || each->fault.kind != FaultKind::pause;
-        });
-    for (auto each = over; each != in_force_.end(); ++each) {
-      note("fault_ends", **each, {});  // in the words in which it began
-    }
-    in_force_.erase(over, in_force_.end());
+  const auto over =
+      std::stable_partition(in_force_.begin(), in_force_.end(), [node](const auto& each) {
+        return each->node != node || each->fault.kind != FaultKind::pause;
+      });
+  for (auto each = over; each != in_force_.end(); ++each) {
+    note("fault_ends", **each, {});  // in the words in which it began
   }
-  return resumed;
+  in_force_.erase(over, in_force_.end());
+  return cluster_.resume(node);
 }
 
 bool FaultPlayer::heal() {
@@ -515,8 +513,8 @@ bool FaultPlayer::heal() {
   weathers_.clear();
   links_healing_ = 0;
   ++heals_;
-  cluster_.links()->heal_all();
   cluster_.note(Level::warn, "event=healed");
+  cluster_.links()->heal_all();
   return had_faults;
 }
 

@@ -251,9 +251,11 @@ void ClusterState::on_simulated_step(const Step& step, Changes& out) {
 void ClusterState::on_role(const Step& step, bool dies, Changes& out) {
   const Role role = role_named(field_of(step, "role"));
   Node& node = nodes_[step.node];
-  const bool is_random =
-      dies ? field_of(step, "by") == "chance" && node.dead_by_chance.insert(role).second
-           : node.dead_by_chance.erase(role) > 0;
+  const bool ends_leader =
+      leads(step.node) && !run_.is_leaderless && (role == Role::proposer || role == Role::raft);
+  const bool is_random = dies ? field_of(step, "by") == "chance" && !ends_leader &&
+                                    node.dead_by_chance.insert(role).second
+                              : node.dead_by_chance.erase(role) > 0;
   out.push_back({.kind = dies ? Changed::role_died : Changed::role_born,
                  .node = step.node,
                  .role = role,

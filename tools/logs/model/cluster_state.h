@@ -57,7 +57,7 @@ struct Change {
   NodeLinks links{};
   std::string text{};
   bool ends_by_itself = false;  // it needs no command
-  bool is_random = false;       // a role's failure by --fail
+  bool is_random = false;       // a role's failure by --fail, unless it ends a leader
 };
 
 /// Whether writes are possible, and if not, why.

@@ -43,7 +43,7 @@ const MessageType& message_type(std::uint32_t phase, std::string_view name) {
       {4, "prepare", prepare, Topic::election, proposer, acceptor},
       {4, "promise", promise, Topic::election, acceptor, proposer},
       {4, "refused", refused, Topic::election, acceptor, proposer},
-      {4, "long_promise", other, Topic::election},
+      {4, "long_promise", long_promise, Topic::election},
       {4, "learn", learn, Topic::catch_up, learner, learner},
       {4, "learned", learned, Topic::catch_up, learner, learner},
       {4, "snapshot_ask", snapshot_ask, Topic::catch_up, learner, learner},

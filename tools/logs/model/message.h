@@ -35,6 +35,7 @@ enum class MessageKind : std::uint8_t {
   // Paxos:
   prepare,
   promise,
+  long_promise,
   refused,
   accept,
   accepted,

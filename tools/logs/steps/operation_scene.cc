@@ -14,6 +14,8 @@
 namespace kv::logs {
 namespace {
 
+constexpr std::size_t value_bytes_max = 256;  // as in the logs of clients
+
 std::string in_capitals(std::string_view word) {
   std::string text = as_typed(word);
   std::ranges::transform(text, text.begin(),
@@ -215,7 +217,8 @@ void OperationScene::add_answer(const Step& answer) {
       std::ranges::count_if(answers_, has_result) == 1 && !operation_.was_answered) {
     claim.fate = Fate::received;
     claim.text = text_in(end_->rest, "why");
-    if (const auto value = find_field(end_->rest, "value")) {
+    if (const auto value = find_field(end_->rest, "value");
+        value && unquoted(*value).size() <= value_bytes_max) {
       claim.value = unquoted(*value);
     }
   }

@@ -283,7 +283,7 @@ void find_roles(const ClusterState& cluster, Scene& scene) {
     if (node == 0 || role != Role::replica) {
       role = node == 0 ? Role::client : role;
     } else if (known) {
-      role = *known;
+      role = scene.phase == 4 && known == Role::candidate ? Role::proposer : *known;
     } else if (scene.lead != 0 && scene.phase == 3) {
       role = node == scene.lead ? Role::coordinator : Role::participant;
     } else if (scene.lead != 0 && (scene.is_usual || (scene.is_leaderless && node == scene.lead))) {

@@ -251,9 +251,8 @@ void ClaimFinder::add_learners(const std::vector<Attempt>& attempts) {
       claim.cost = news->kind == MessageKind::heartbeat && news->heartbeat == 0 ? 1 : 0;
     }
     if (const std::string_view skipped = field_of(step, "skipped"); !skipped.empty()) {
-      if (skipped == "repetition" && step.at <= steps_.at_server.end &&
-          repeated.insert(place).second) {
-        add(Fact::repetition, step.at, step.node,
+      if (step.at <= steps_.at_server.end && repeated.insert(place).second) {
+        add(skipped == "repetition" ? Fact::repetition : Fact::skips, step.at, step.node,
             scene_.phase == 4 ? Role::learner : Role::replica);
       }
     } else if (!decides && !attempts.empty() && told.insert(step.node).second) {

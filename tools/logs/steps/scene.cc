@@ -17,7 +17,7 @@ bool has_all(const NodeSet& nodes, const NodeSet& part) {
 
 bool can_join(const SceneRow& row, const SceneRow& other) {
   if (row.name != other.name || row.facts != other.facts || row.remark != other.remark ||
-      row.round != other.round || row.is_late != other.is_late) {
+      row.round != other.round || row.attempt != other.attempt || row.is_late != other.is_late) {
     return false;
   }
   const bool leaves_with_it = other.at - row.at < broadcast_time_max || has_all(row.to, other.to);

@@ -28,11 +28,12 @@ enum class Fact : std::uint8_t {
   erase,
   read,
   repetition,  // it does not execute the write, because it knows its ID
+  skips,       // the same, because its ID is too old, or was another request's
   answer,
   gives_up,      // the client stops waiting
   takes_effect,  // it executes a write whose client has no OK
-  malformed,     // it drops `count` bytes
-  ignores,       // an answer, or an RPC connection
+  malformed,     // it drops `count` bytes; 0: the rest of a connection
+  ignores,       // an answer
   // All protocols:
   shares,    // `count` commands are in that place
   own_copy,  // the leader has the entry too
@@ -113,6 +114,7 @@ struct SceneRow {
   std::string remark{};        // what the step means
   std::string_view source{};   // the rule's place in its paper
   std::string round{};         // its ballot, term or transaction
+  std::uint32_t attempt = 0;   // from 1 on, if its operation has several
   bool is_late = false;        // then the terminal says that instead of the remark
   std::uint32_t messages = 0;  // between replicas
   std::uint32_t resent = 0;    // of those

@@ -94,7 +94,7 @@ void SceneReader::read(const Step& step) {
   if (step.author == Author::server && !log_.cluster().is_stopping()) {
     // Without a leader, a ballot is in the scene of the operation that waits for it.
     if (step.id != Event::adopt || !log_.facts().is_leaderless || !is_asked(step.node)) {
-      side_.add(step, log_);
+      side_.add(step, log_, operation_runs(step.at));
     }
   }
   tell_news(step);
@@ -141,7 +141,8 @@ void SceneReader::read_server(const Step& step) {
     read_execution(step);
   } else if (step.id == Event::send) {
     read_message(step);
-  } else if (step.id == Event::malformed || step.id == Event::rpc_dropped) {
+  } else if (step.id == Event::malformed ||
+             (step.id == Event::rpc_dropped && field_of(step, "malformed") == "yes")) {
     tell_dropped(step);
   } else {
     read_addresses(step);
@@ -197,12 +198,10 @@ void SceneReader::read_execution(const Step& step) {
 
 void SceneReader::read_message(const Step& step) {
   const std::optional<Message> message = log_.message_with_reason(step);
-  const bool operation_runs = !open_.empty() || step.at <= operations_ran_until_ + delay ||
-                              log_.has_gap(0, {step.at - delay, step.at});
   // Without a leader, ballots are idle traffic unless an operation waits for them.
   if (message && !log_.cluster().is_stopping() &&
       !(log_.facts().is_leaderless && message->topic == StepTopic::election)) {
-    side_.add(*message, operation_runs);
+    side_.add(*message, operation_runs(step.at));
   }
 }
 
@@ -218,6 +217,10 @@ void SceneReader::read_addresses(const Step& step) {
       }
     }
   }
+}
+
+bool SceneReader::operation_runs(Micros at) const {
+  return !open_.empty() || at <= operations_ran_until_ + delay || log_.has_gap(0, {at - delay, at});
 }
 
 bool SceneReader::is_asked(std::uint32_t node) const {
@@ -259,8 +262,8 @@ void SceneReader::tell_dropped(const Step& step) {
     ++hidden_drops_;
     return;
   }
-  Claim claim =
-      claim_of(step.id == Event::malformed ? Fact::malformed : Fact::ignores, step, Role::replica);
+  Claim claim = claim_of(step.id == Event::unsolicited ? Fact::ignores : Fact::malformed, step,
+                         Role::replica);
   claim.count = static_cast<std::uint32_t>(number_in(step, "bytes"));
   claim.text = text_in(step.rest, "why");
   tell(Scene::Kind::notice, std::move(claim));

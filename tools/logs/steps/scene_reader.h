@@ -85,6 +85,7 @@ class SceneReader {
   void read_execution(const Step& step);
   void read_message(const Step& step);
   void read_addresses(const Step& step);
+  bool operation_runs(Micros at) const;
   bool is_asked(std::uint32_t node) const;
   void tell_news(const Step& step);
   void tell_dropped(const Step& step);

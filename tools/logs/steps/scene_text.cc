@@ -56,12 +56,12 @@ std::string terminal_row(const SceneRow& row, std::uint32_t phase, const Columns
   const std::string copies =
       row.resent == 0 || row.to.empty() ? "" : fmt::format(" ({} sent again)", row.resent);
   std::string words = joined_by_colon(row.facts, row.is_late ? "late" : row.remark) + copies;
-  if (row.name.starts_with("VALUE ") && words.empty()) {
-    return wrapped(std::move(line), row.name, columns.name, columns.end);
-  }
   std::string text;
-  if (columns_of(line) + columns_of(row.name) >= columns.end) {
+  if (row.name.starts_with("VALUE ") && columns_of(line + row.name) >= columns.remark) {
     text = wrapped(std::exchange(line, {}), row.name, columns.name, columns.end);
+    if (words.empty()) {
+      return text;
+    }
   } else {
     line += row.name;
   }
@@ -166,7 +166,7 @@ std::string StepsText::letter_of(std::uint32_t node) const {
   return rank < 26 ? std::string(1, static_cast<char>('A' + rank)) : std::to_string(node);
 }
 
-/// "leader", "leader B", "followers B C". Only the first leader or coordinator needs no letter.
+/// "leader", "leader B", "followers B C". The first leader needs no letter while it leads.
 std::string StepsText::names_of(const NodeSet& nodes, Role role) const {
   if (nodes.contains(0) || phase_ <= 2) {
     return nodes.contains(0) ? "client" : "server";
@@ -176,7 +176,7 @@ std::string StepsText::names_of(const NodeSet& nodes, Role role) const {
                    : role == Role::leader   ? name_of(Role::proposer)
                    : role == Role::follower ? name_of(Role::replica)
                                             : name_of(role)};
-  if (leads && nodes == NodeSet{first_lead_}) {
+  if (leads && nodes == NodeSet{first_lead_} && lead_ == first_lead_) {
     return text;
   }
   std::set<std::string> letters;
@@ -245,7 +245,9 @@ std::vector<StepsText::Line> StepsText::joined_lines_of(const Scene& scene) cons
   std::vector<Line> lines;
   for (const SceneRow& row : rows) {
     const std::string to = row.to.empty() ? "" : " → " + names_of(row.to, row.receiver);
-    lines.push_back({names_of(row.from, row.sender) + to, row.name, with_roles(row.remark, scene)});
+    lines.push_back({names_of(row.from, row.sender) + to,
+                     row.name + (row.attempt == 0 ? "" : fmt::format(" (try {})", row.attempt)),
+                     with_roles(row.remark, scene)});
   }
   return lines;
 }

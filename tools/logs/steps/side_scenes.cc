@@ -16,12 +16,22 @@ bool has_fact(const Scene& scene, Fact fact) {
   return std::ranges::find(scene.claims, fact, &Claim::fact) != scene.claims.end();
 }
 
+/// There can be any number of these. All other claims are rare, and always told.
+bool is_routine(const Claim& claim) {
+  return claim.fact == Fact::message || claim.fact == Fact::decision || claim.fact == Fact::abort;
+}
+
 std::string title_of_side_scene(const Scene& scene, StepTopic topic) {
   if (has_fact(scene, Fact::commits_at_last) || has_fact(scene, Fact::aborts_at_last)) {
     return "a blocked transaction ends";
   }
+  const bool elects = std::ranges::any_of(scene.claims, [](const Claim& each) {
+    return each.fact == Fact::wins || each.fact == Fact::adopts || each.fact == Fact::split_vote ||
+           each.message == MessageKind::prepare || each.message == MessageKind::pre_vote ||
+           each.message == MessageKind::request_vote;
+  });
   return has_fact(scene, Fact::blocked)      ? "a transaction is blocked"
-         : topic == StepTopic::election      ? "an election"
+         : elects                            ? "an election"
          : has_fact(scene, Fact::steps_down) ? "a leader steps down"
          : topic == StepTopic::members       ? "the replicas agree on who is a member"
          : topic == StepTopic::catch_up || has_fact(scene, Fact::truncates)
@@ -55,7 +65,7 @@ void SideScenes::add(Claim claim, StepTopic topic) {
   last_at_ = claim.at;
   topic_ = std::min(topic_, topic);
   claim.cost = 0;
-  if (claim.fact == Fact::message &&
+  if (is_routine(claim) &&
       (topic <= StepTopic::members ? ++election_messages_ > election_messages_max
                                    : ++other_messages_ > other_messages_max)) {
     ++open_->left_out;
@@ -78,7 +88,7 @@ void SideScenes::add(const Message& message, bool operation_runs) {
   }
 }
 
-void SideScenes::add(const Step& step, const RunLog& log) {
+void SideScenes::add(const Step& step, const RunLog& log, bool operation_runs) {
   const bool steps_down = (step.id == Event::step_down || step.id == Event::follow) &&
                           log.cluster().leads(step.node) && !log.facts().is_leaderless;
   if (steps_down || step.id == Event::adopt || step.id == Event::truncate) {
@@ -89,6 +99,10 @@ void SideScenes::add(const Step& step, const RunLog& log) {
     add_victory(step, log.facts());
   } else if (step.id == Event::started || step.id == Event::start) {
     sent_.clear();  // that node gets its messages anew
+  } else if (step.phase == 3 && step.duty == Duty::decides && open_ && !operation_runs) {
+    const bool commits = field_of(step, "decision") == "commit";
+    add(claim_of(commits ? Fact::decision : Fact::abort, step, Role::coordinator),
+        StepTopic::operation);
   } else if (step.phase == 3) {
     add_doubt(step);
   }
@@ -150,7 +164,7 @@ std::optional<Scene> SideScenes::take(Micros now) {
   bool is_news = false;
   for (const Claim& claim : scene->claims) {
     const bool is_new_kind = kinds_shown_.emplace(claim.message, claim.reason, claim.name).second;
-    is_news = is_news || is_new_kind || claim.fact != Fact::message;
+    is_news = is_news || is_new_kind || !is_routine(claim);
   }
   if (!is_news) {
     return std::nullopt;

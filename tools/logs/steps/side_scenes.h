@@ -34,7 +34,7 @@ class SideScenes {
   /// `operation_runs`: then messages for writes are in an operation's scene.
   void add(const Message& message, bool operation_runs);
   /// Call it before `log` sees this step of a server.
-  void add(const Step& step, const RunLog& log);
+  void add(const Step& step, const RunLog& log, bool operation_runs);
 
   /// The scene that has ended by then, unless it has only messages of kinds that were shown since
   /// forget(). So an election that nobody can win is shown once.

@@ -4,8 +4,6 @@
 
 #include <algorithm>
 #include <array>
-#include <ranges>
-#include <set>
 #include <utility>
 #include <variant>
 
@@ -52,6 +50,7 @@ constexpr StepWords all_words[] = {
     {3, Fact::read, "read", "from its own memory: it has voted on every write"},
     {0, Fact::read, "read", "from its own memory"},
     {0, Fact::repetition, "repetition", "it was done earlier, so it is not executed again"},
+    {0, Fact::skips, "not executed", "its ID is too old, or was used for another request"},
     {0, Fact::answer, "", "too late: its client has stopped waiting", "", Fate::abandoned},
     {0, Fact::answer, "", "a line on the same connection", "", {}, {}, "tcp"},
     {0, Fact::answer, "", "a datagram to the sender's address", "", {}, {}, "udp"},
@@ -106,7 +105,8 @@ constexpr StepWords all_words[] = {
     {4, Sent::prepare, "prepare", "ignore lower ballots from now", "Paxos 2.2, phase 1 (a)"},
     {4, Sent::promise, "promise", "with what they have accepted", "Paxos 2.2, phase 1 (b)"},
     {4, Sent::refused, "refused", "it has promised a higher ballot", "", {}, Reason::higher_round},
-    {4, Sent::refused, "refused", "it takes no part in this ballot now"},
+    {4, Sent::refused, "refused", "it still follows another leader"},
+    {4, Sent::long_promise, "long_promise", "wait: a promise with many bytes is on its way"},
     {4, Fact::wins, "wins", "a majority has promised"},
     {4, Fact::adopts, "adopts", "it must propose the value of an earlier ballot again",
      "Paxos 2.2, P2c"},
@@ -115,7 +115,7 @@ constexpr StepWords all_words[] = {
     {4, Sent::accepted, "accepted", "they know of no higher ballot", "Paxos 2.2, phase 2 (b)"},
     {4, Fact::decision, "chosen", "a majority has accepted the value", "Paxos 2.2"},
     {4, Fact::unnoticed, "chosen",
-     "a majority has accepted the value, but its proposer has not learned that"},
+     "a majority has accepted the value, though its proposer does not see that in this ballot"},
     {4, Fact::news, "chosen", "", "Paxos 2.3"},
     {4, Fact::apply, "apply", "a later message says that it is chosen", "Paxos 2.3"},
     {4, Fact::shares, "group", "they share one slot, and are applied in turn"},
@@ -228,7 +228,7 @@ constexpr StepWords all_words[] = {
     {0, Fact::silent, "no answer", "a majority is enough", "", Fate::enough},
     {0, Fact::silent, "no answer", "the others are too few", "", Fate::too_few},
     {0, Fact::silent, "no answer"},
-    {0, Fact::failed, "failed", "it answers nothing until it restarts"},
+    {0, Fact::failed, "failed", "down for now; it answers again after its restart"},
     {0, Fact::steps_down, "steps down", "no majority answers it", "", {}, Reason::no_majority},
     {0, Fact::steps_down, "steps down", "its own disk hangs", "", {}, Reason::own_disk_hangs},
     {0, Fact::steps_down, "steps down", "it is no member any more", "", {}, Reason::no_member},
@@ -286,6 +286,7 @@ std::string facts_of_message(const Claim& claim, const Scene& scene) {
     case Sent::vote_request:
     case Sent::prepare:
     case Sent::promise:
+    case Sent::refused:
     case Sent::pre_vote:
     case Sent::request_vote:
       return round_text(claim, scene);
@@ -322,6 +323,7 @@ std::string facts_of(const Claim& claim, const Scene& scene) {
       return "key " + escaped_word(claim.text);
     case Fact::news:
     case Fact::repetition:
+    case Fact::skips:
     case Fact::truncates:
       return place_text(claim, scene);
     case Fact::stub:
@@ -359,8 +361,39 @@ SceneRow row_of(const Claim& claim, const Scene& scene) {
     row.name += claim.value ? " " + as_typed(*claim.value) : " …";
   } else if ((claim.fact == Fact::answer || claim.fact == Fact::gives_up) && !claim.text.empty()) {
     row.remark = escaped(claim.text);
+  } else if (claim.fact == Fact::answer && claim.name == "CONFLICT" && row.remark.empty()) {
+    row.remark = "the comparison has failed, so nothing has changed";
   }
   return row;
+}
+
+/// A slot or log index, or a transaction.
+using Try = std::pair<std::uint64_t, std::string_view>;
+
+/// Empty for a claim that is about none, or about a range.
+Try try_of(const Claim& claim, const Scene& scene) {
+  if (scene.phase == 3) {
+    return {0, claim.fact == Fact::blocked ? std::string_view{} : claim.round};
+  }
+  const bool is_about_one = claim.fact != Fact::apply && claim.fact != Fact::truncates &&
+                            claim.message != Sent::read_grant &&
+                            claim.message != Sent::append_refused &&
+                            claim.message != Sent::confirmed && claim.message != Sent::heartbeat &&
+                            (claim.message != Sent::append_entries || claim.first == claim.last);
+  return {is_about_one ? claim.last : 0, {}};
+}
+
+/// In their order. An operation may need several.
+std::vector<Try> tries_in(const Scene& scene) {
+  std::vector<Try> tries;
+  for (const Claim& claim : scene.claims) {
+    const Try each = try_of(claim, scene);
+    const bool is_aside = claim.message == Sent::append_entries || claim.fact == Fact::adopts;
+    if (each != Try{} && !is_aside && std::ranges::find(tries, each) == tries.end()) {
+      tries.push_back(each);
+    }
+  }
+  return tries;
 }
 
 }  // namespace
@@ -370,31 +403,22 @@ std::string as_typed(std::string_view bytes) {
 }
 
 std::vector<SceneRow> rows_of(const Scene& scene) {
-  const auto is_about_place = [](const Claim& claim) {
-    return claim.last != 0 && (claim.fact == Fact::decision || claim.fact == Fact::unnoticed ||
-                               claim.fact == Fact::own_copy || claim.fact == Fact::silent ||
-                               claim.message == Sent::accepted || claim.message == Sent::appended);
-  };
-  std::set<std::uint64_t> places;
-  std::set<std::string_view> transactions;
-  for (const Claim& claim : scene.claims) {
-    if (claim.message == Sent::vote_request) {
-      transactions.insert(claim.round);
-    }
-  }
-  for (const Claim& claim : scene.claims | std::views::filter(is_about_place)) {
-    places.insert(claim.last);
-  }
+  const std::vector<Try> tries = tries_in(scene);
   std::vector<SceneRow> rows;
   for (const Claim& claim : scene.claims) {
     SceneRow row = row_of(claim, scene);
-    // Within one attempt, these are about the same place as the row before.
-    if (is_about_place(claim) && (places.size() > 1 || scene.kind != Scene::Kind::operation)) {
-      row.facts =
-          place_text({.last = claim.last}, scene) + (row.facts.empty() ? "" : ", ") + row.facts;
-    }
-    if (row.is_late && transactions.size() > 1) {
-      row.facts = round_text(claim, scene);
+    const auto own = std::ranges::find(tries, try_of(claim, scene));
+    // Within one try, most rows are about the same place as the row before.
+    if (own != tries.end() && (tries.size() > 1 || scene.kind != Scene::Kind::operation)) {
+      const std::string about =
+          scene.phase == 3 ? round_text(claim, scene) : place_text({.last = claim.last}, scene);
+      const bool is_said = row.facts.find(scene.phase == 3   ? "transaction "
+                                          : scene.phase == 4 ? "slot "
+                                                             : "index ") != std::string::npos;
+      row.facts = is_said ? row.facts : about + (row.facts.empty() ? "" : ", ") + row.facts;
+      row.attempt = scene.kind == Scene::Kind::operation
+                        ? static_cast<std::uint32_t>(own - tries.begin()) + 1
+                        : 0;
     }
     add_row(rows, std::move(row));
   }
@@ -411,11 +435,11 @@ std::string sentence_of(const Claim& claim) {
       return fmt::format("{} {} now, although its client has no OK", claim.text,
                          claim.fate == Fate::conditional ? "is executed" : "takes effect");
     case Fact::malformed:
-      return fmt::format("{} gets a malformed packet of {} byte{}, and {}{}", who, claim.count,
-                         claim.count == 1 ? "" : "s",
+      return fmt::format("{} gets a malformed packet{}, and {}{}", who,
+                         claim.count < 2 ? "" : fmt::format(" of {} bytes", claim.count),
                          claim.from == 0 ? "ignores it" : "executes nothing of it", why);
     default:
-      return who + (claim.from == 0 ? " ignores an answer" : " drops an RPC connection") + why;
+      return who + " ignores an answer" + why;
   }
 }
 

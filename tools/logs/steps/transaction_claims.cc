@@ -71,9 +71,15 @@ void ClaimFinder::add_transaction(const Step& begin) {
       Claim& claim = add(claim_of(item));
       claim.fact = Fact::inquires;
       claim.to.reset();
+    } else if (item.kind == MessageKind::ack) {
+      const bool has_arrived = std::ranges::any_of(items, [&item](const Message& copy) {
+        return copy.kind == item.kind && copy.from == item.from && copy.arrived_at;
+      });
+      Claim& claim = add(claim_of(item));
+      claim.on_disk = is_on_disk(item, Duty::applies);
+      claim.fate = has_arrived ? Fate::untold : Fate::lost;
     } else {
-      add(claim_of(item)).on_disk =
-          item.kind == MessageKind::ack && is_on_disk(item, Duty::applies);
+      add(claim_of(item));
     }
     if (item.kind == MessageKind::vote_request) {
       if (asked.empty()) {  // --presumed commit has a record before Prepare

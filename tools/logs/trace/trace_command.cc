@@ -25,6 +25,7 @@
 #include "tools/logs/slow_operations.h"
 #include "tools/logs/steps/scene_reader.h"
 #include "tools/logs/steps/scene_text.h"
+#include "tools/logs/steps/wrapping.h"
 #include "tools/logs/trace/trace.h"
 #include "tools/logs/trace/trace_arrows.h"
 #include "tools/logs/trace/trace_page.h"
@@ -256,7 +257,7 @@ int print_steps(const std::vector<std::string>& folders) {
     const char* gap = any ? "\n" : "";
     const auto print = [&](const logs::Scene& scene) {
       if (const std::string lines = text.of(scene); !lines.empty()) {
-        std::printf("%s%s", std::exchange(gap, ""), lines.c_str());
+        std::printf("%s%s", std::exchange(gap, ""), logs::fitted(lines).c_str());
         any = true;
       }
     };
@@ -286,8 +287,9 @@ int trace_command(int argc, const char* const* argv) {
       [&search](std::string_view text) { return read_interval(text, search.within); },
       "only operations that were unfinished between these times after the first request: 2s 3s");
   bool steps = false;
-  flags.add_switch("--steps", steps,
-                   "instead of --op: print the whole run as its steps.txt has it");
+  flags.add_switch(
+      "--steps", steps,
+      "instead of --op: print the run as its steps.txt has it; of many operations, a sample");
   flags.add("--html", html, "draw it as a space-time diagram, to be opened in a browser", "FILE");
   flags.add_rest("DIR", folders, "folders of logs");
   flags.finally([&] {
