@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <cctype>
-#include <ranges>
 
 #include "tools/logs/log_lines.h"
 #include "tools/logs/steps/step_words.h"
@@ -54,7 +53,8 @@ class SceneCheck {
   const Item* item_of(const Claim& claim) const;
   template <typename Fits>
   bool has_sent(std::uint32_t from, Fits fits) const {
-    return std::ranges::any_of(truth_.sent | std::views::values, [&](const Sent& sent) {
+    return std::ranges::any_of(truth_.sent, [&](const auto& each) {
+      const Sent& sent = each.second;
       return sent.from == from &&
              std::ranges::any_of(sent.items, [&](const Item& item) { return fits(sent, item); });
     });
@@ -327,8 +327,11 @@ Broken SceneCheck::check_silence(const Claim& claim) const {
                      : votes && sent.arrived_at.value_or(INT64_MAX) < claim.at);
     });
   };
-  const auto others = std::ranges::count_if(std::views::iota(1U, truth_.nodes + 1), has_answered);
-  if (claim.fate == Fate::too_few && truth_.is_majority(static_cast<std::size_t>(others))) {
+  std::size_t others = 0;
+  for (std::uint32_t node = 1; node <= truth_.nodes; ++node) {
+    others += has_answered(node) ? 1 : 0;
+  }
+  if (claim.fate == Fate::too_few && truth_.is_majority(others)) {
     return "too_few_are_no_majority";
   }
   return unless(!has_answered(claim.from), "who_is_silent_has_not_answered");

@@ -2,7 +2,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <ranges>
 
 #include "tests/claims/claim_checks.h"
 #include "tools/logs/log_lines.h"
@@ -104,14 +103,15 @@ void Demands::of_adoptions() {
   }
   for (const auto& each : truth_.proposals) {
     const auto& [place, proposal] = each;
-    const auto reports = [&each](const Sent& sent) {
+    const auto reports = [&each](const auto& numbered) {
+      const Sent& sent = numbered.second;
       return sent.arrived_at.value_or(INT64_MAX) < each.second.at && !sent.items.empty() &&
              sent.items.front().kind == MessageKind::promise &&
              sent.items.front().round == each.first.second &&
              sent.items.front().has(each.first.first);
     };
     if (firsts.at({place.first, proposal.bytes}) < proposal.at && !proposal.bytes.empty() &&
-        std::ranges::any_of(truth_.sent | std::views::values, reports)) {
+        std::ranges::any_of(truth_.sent, reports)) {
       demand(is_told(Fact::adopts,
                      [&each](const Claim& claim) {
                        return Place{claim.last, claim.round} == each.first;
@@ -135,8 +135,11 @@ void Demands::of_terms() {
   }
   for (const auto& [term, nodes] : candidates) {
     const auto next = candidates.upper_bound(term);
-    const Micros next_at =
-        next == candidates.end() ? 0 : std::ranges::min(next->second | std::views::values);
+    const Micros next_at = next == candidates.end()
+                               ? 0
+                               : std::ranges::min_element(next->second, {}, [](const auto& each) {
+                                   return each.second;
+                                 })->second;
     const auto count =
         std::ranges::count_if(nodes, [next_at](const auto& each) { return each.second < next_at; });
     if (count > 1 && !won.contains(term)) {

@@ -279,7 +279,8 @@ def test_the_usual_write_went_straight_to_the_leader(box, paxos):
     near = Run(box, "close_up/phase4_paxos", 4)
     for i in range(9):
         op = near.ask(1000 + 20 * i, "put", f"key{i}", took=1 + i)
-        near.server(1000.5 + 20 * i, f"in_slot op={op} slot={i + 1} ballot=1.1.1" if i < 3 else f"forwarded op={op} to=2")
+        step = f"in_slot op={op} slot={i + 1} ballot=1.1.1" if i < 3 else f"forwarded op={op} to=2"
+        near.server(1000.5 + 20 * i, step)
         near.server(1000.6 + 20 * i, f"apply op={op} slot={i + 1}")
     assert [each["words"].split()[1] for each in report_of(box, paxos, near)[1]["near"] if each["usual"]] == ["key1"]
 
