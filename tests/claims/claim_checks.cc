@@ -522,7 +522,8 @@ Broken SceneCheck::check_change(const logs::Change& change) const {
                 "links_are_cut_as_told");
 }
 
-/// No write begins and succeeds between "writes stop" and the next such sentence.
+/// After "writes stop", no write begins and succeeds under the same faults. One that lasts from one
+/// fault to the next may collect a part of its votes under each.
 bool has_write_within(const logs::Interval& when, const Truth& truth) {
   return std::ranges::any_of(truth.history, [&when](const Call& call) {
     return call.operation.verb == Verb::put && call.operation.result == Status::ok &&
@@ -534,6 +535,7 @@ bool has_write_within(const logs::Interval& when, const Truth& truth) {
 
 std::optional<Untruth> find_false_claim(std::span<const Scene> scenes, const Truth& truth) {
   const Scene* stop = nullptr;
+  Micros changed_at = 0;
   for (const Scene& scene : scenes) {
     const SceneCheck check{scene, truth};
     if (const Broken rule =
@@ -551,9 +553,11 @@ std::optional<Untruth> find_false_claim(std::span<const Scene> scenes, const Tru
                        &scene};
       }
     }
-    if (stop != nullptr && (scene.availability || &scene == &scenes.back()) &&
-        has_write_within({stop->at, scene.at}, truth)) {
-      return Untruth{"no_write_succeeds_while_writes_stop", "a later PUT got OK", stop};
+    if (scene.change || scene.availability || &scene == &scenes.back()) {
+      if (stop != nullptr && has_write_within({changed_at, scene.at}, truth)) {
+        return Untruth{"no_write_succeeds_while_writes_stop", "a later PUT got OK", stop};
+      }
+      changed_at = scene.at;
     }
     if (scene.availability) {
       stop = scene.availability->stops_all_writes() ? &scene : nullptr;
