@@ -55,6 +55,10 @@ class ClientFrontend {
   bool has_leader(Instant now) const {
     return leader_.node != 0 && now - heard_at_ < options_.election_max;
   }
+  /// Whether a command finds a proposer. Without a leader, idle proposers are silent.
+  bool has_proposer(Instant now) const {
+    return options_.leadership == Leadership::none ? ready() : has_leader(now);
+  }
   /// The last known leader, and the round in which it leads.
   NodeId leader() const { return {leader_.node}; }
   std::uint64_t round() const { return leader_.round; }

@@ -87,7 +87,7 @@ class PaxosReplica : public Replica, public Roles, public Members {
   const Gauges& gauges() const { return gauges_; }
   /// Whether a write would succeed, as far as this replica knows: there is a leader, and it can
   /// answer.
-  bool serves() const { return !refuses() && learner_ && frontend_.has_leader(now_); }
+  bool serves() const { return !refuses() && learner_ && frontend_.has_proposer(now_); }
 
   /// Whether this disk may have an acceptor. Without one, the replica proposes and forwards
   /// nothing.
