@@ -81,7 +81,7 @@ class Play:
         client = self.client(transport, "--timeout", "300ms")
         client.type("GET c\n")
         self.run.block("GET c")
-        self.run.ctl("pause", 1)
+        self.run.pause(1)
         client.type(f"PUT {key} {value}\n")
         self.run.terminal.take(r"^  client +(timeout|lost) ")
         self.run.ctl("resume", 1)

@@ -193,7 +193,7 @@ def test_a_reply_that_is_lost_is_not_told_as_a_vote(box):
 
 def test_two_phase_commit_shows_the_vote_that_is_missing(box):
     run = Run(box, 3)
-    run.ctl("pause", 5)
+    run.pause(5)
     box.at_end.callback(run.ctl, "resume", 5)
     box.run(box.program("tcp_client"), run.nodes[4].addresses["tcp"], "--no-demo", input="PUT colour blue\n",
             status=None)

@@ -4,6 +4,7 @@ import subprocess
 
 from harness.clients import Endpoints
 from harness.logs import Log
+from harness.process import wait_until_stopped
 from harness.waiting import eventually
 
 FOLDERS = {1: "phase1_sockets", 2: "phase2_rpc", 3: "phase3_2pc", 4: "phase4_paxos", 5: "phase5_raft"}
@@ -52,6 +53,11 @@ class Run:
 
     def ctl(self, *words):
         self.box.quintet("ctl", "--dir", self.folder, *words)
+
+    def pause(self, node):
+        """Returns when every thread of the server has stopped."""
+        self.ctl("pause", node)
+        wait_until_stopped(int(re.search(rf"^node {node} .* pid=(\d+)", self.terminal.text, re.M)[1]))
 
     def server_lines(self):
         return [line for path in sorted(self.folder.glob("logs/server-*.log")) for line in Log(path).lines]

@@ -101,7 +101,9 @@ BOOST_AUTO_TEST_CASE(a_key_cannot_control_the_terminal_or_reverse_its_text) {
   const std::string text = narrated(with_client(
       "", {R"(phase=2 event=request op=c.1 verb=get key="\u001b\u00ff\u00e2\u0080\u00ae")",
            put_answered}));
-  BOOST_TEST(text.starts_with(R"(GET \x1b\xff\xe2\x80\xae )"), text);
+  BOOST_TEST(text.starts_with(R"(GET \x1b\xff\xe2\x80\xae)"
+                              "\n"),
+             text);
 }
 
 BOOST_AUTO_TEST_CASE(long_and_wide_values_fit_each_terminal) {
