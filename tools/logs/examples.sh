@@ -19,7 +19,7 @@ for name in phase1_sockets phase2_rpc phase3_2pc phase4_paxos phase5_raft; do
   # From the first client to the last answer, and with the acceptor that fails.
   mapfile -t asked < <(grep -l ' event=request .* key=colour' "$run"/logs/server-*.log)
   { cat "${asked[@]}"; grep -h ' event=role_died ' "$run"/logs/server-*.log || true; } |
-    sort -s -k1,1 | uniq |
+    sort -s -k1,1 | uniq | sed "s|$run/||g" |
     sed -nE '/ event=(connected|request) /,$p' | tac | sed -n '/ event=answer /,$p' | tac \
     >"$examples/$name/server.log"
 done
