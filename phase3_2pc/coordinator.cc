@@ -65,11 +65,30 @@ void Coordinator::close_if_all_voted(Entry& entry) {
   // The coordinator's own vote is Yes, or it would not have begun the transaction.
   if (entry.votes.has_all(participants())) {
     entry.state = State::voted;
-    voted_.push_back(entry.id().sequence);  // decide_commit() takes it from here
+    voted_.push_back(entry.id().sequence);  // record_commits() takes it from here
   }
 }
 
 // --- phase 2: decide, and announce the decision --------------------------------------------------
+
+/// At the end of a turn, all transactions that have their votes share one write to the disk.
+void Coordinator::record_commits(Effects& out) {
+  if (voted_.empty()) {
+    return;
+  }
+  ++last_flush_;
+  for (const std::uint64_t sequence : voted_) {
+    Entry& entry = entry_at(sequence);
+    decide_commit(entry);
+    // The store changes before the commit point, so that a snapshot has all that the records so far
+    // have. The keys stay locked until announce_commit(), so nobody reads the change earlier.
+    participant_.apply_own(entry.ticket, entry.transaction);
+    report_decided(entry, out);
+    persisting_.push_back({last_flush_, sequence});
+  }
+  voted_.clear();
+  outbox_.tell_self_when_durable({boot_, last_flush_});  // arrives at on_durable()
+}
 
 void Coordinator::decide_commit(Entry& entry) {
   check(entry.state == State::voted && !entry.commit);  // AC2: it decides only once
@@ -77,12 +96,12 @@ void Coordinator::decide_commit(Entry& entry) {
   entry.state = State::persisting;
   entry.commit = true;
   // Rule C4 (7.4, Recovery): write a commit record to the DT log. The transaction is committed at
-  // the moment when this record is on disk. Then announce_commit() continues.
+  // the moment when this record is on disk. Then on_durable() continues.
   outbox_.record(RecordKind::decided, entry.transaction);
 }
 
-/// Rule C5 (7.4, Recovery): send COMMIT only after the commit record is on disk. So this function
-/// runs when the disk has confirmed the record. The client's answer waits for that too.
+/// Rule C5 (7.4, Recovery): send COMMIT only after the commit record is on disk. The client's
+/// answer waits for that too.
 ///
 /// Why must the commit record come first? Suppose that coordinator 1 sent COMMIT at once:
 ///
@@ -90,6 +109,24 @@ void Coordinator::decide_commit(Entry& entry) {
 ///   2. Site 1 crashes before the record reaches its disk.
 ///   3. Site 1 restarts, finds no commit record, and decides Abort.
 ///   4. Participant 3 asks site 1, and aborts. Sites 2 and 3 now disagree, against AC1.
+std::optional<Ticket> Coordinator::on_durable(Instant now, const Durable& durable, Effects& out) {
+  // An earlier boot of this role has asked for the message.
+  if (durable.boot != boot_) {
+    return std::nullopt;
+  }
+  boot_durable_ = true;  // the boot number is this boot's first record
+  // The oldest commit record is not on disk yet.
+  if (persisting_.empty() || persisting_.front().flush > durable.flush) {
+    return std::nullopt;
+  }
+  Entry& entry = entry_at(persisting_.front().sequence);
+  persisting_.pop_front();
+  const Ticket ticket = entry.ticket;
+  report_commit(entry.id());
+  announce_commit(now, entry, out);
+  return ticket;
+}
+
 void Coordinator::announce_commit(Instant now, Entry& entry, Effects& out) {
   check(entry.state == State::persisting && entry.commit);
   check(entry.votes.has_all(participants()));  // AC3
@@ -144,7 +181,25 @@ void Coordinator::on_ack(NodeId from, const TxnId& txn) {
 
 // --- timeout actions -----------------------------------------------------------------------------
 
-/// The coordinator's timer calls this function again and again while it waits for votes (step 3).
+std::optional<Aborted> Coordinator::tick(Instant now, Effects& out) {
+  while (const auto sequence = resender_.next_due(now)) {
+    Entry* const entry = find({self_, boot_, *sequence});
+    if (entry != nullptr && entry->state == State::voting) {
+      if (auto aborted = abort_if_late(now, *entry, out)) {
+        return aborted;
+      }
+      // There is still time. The VOTE-REQ or its vote may be lost, so the VOTE-REQ is sent again.
+      repeat_prepare(now, *entry);
+    } else if (entry != nullptr && entry->state == State::announcing) {
+      // Acknowledgements are missing. The decision is final, so the coordinator can only repeat it.
+      resender_.repeat_decision(now, {entry->id(), entry->commit}, entry->acks, entry->attempts);
+    }
+  }
+  // The decisions that recovery found in the DT log are repeated in the same way (rule C9).
+  resender_.repeat_recovered(now, recovered_, !presumes_commit());
+  return std::nullopt;
+}
+
 std::optional<Aborted> Coordinator::abort_if_late(Instant now, Entry& entry, Effects& out) {
   check(entry.state == State::voting);
   check(!entry.votes.has_all(participants()));  // AC4: it gives up only if a vote is missing

@@ -217,10 +217,12 @@ class Coordinator {
   /// Requires that the transaction is decided, or unknown.
   bool is_committed(const TxnId& txn);
   void start_timer(Instant now, Entry& entry);
+  void repeat_prepare(Instant now, Entry& entry);
   std::optional<AbortReason> overdue_vote(Instant now, const Entry& entry);
   // These write log lines, count, and inform the simulator's checks.
   void report_vote(Instant now, const Entry& entry, NodeId from, VoteValue vote,
                    Effects& out) const;
+  void report_decided(Entry& entry, Effects& out);
   void report_commit(const TxnId& txn) const;
   Aborted report_abort(Entry& entry, AbortReason reason, Effects& out);
 

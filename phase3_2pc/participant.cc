@@ -18,8 +18,44 @@ void Participant::on_prepare(Instant now, Transaction&& transaction, Effects& ou
     return;
   }
   // Step 2: the participant votes Yes only if it can commit whatever happens. So it first locks the
-  // transaction's keys, and then calls cast_vote(). If it can't get the locks, it votes No.
+  // transaction's keys.
   request_locks(now, std::move(transaction), out);
+}
+
+/// The transaction gets its locks, or waits for them. If it may not wait, it "dies": the vote is
+/// No.
+void Participant::request_locks(Instant now, Transaction&& transaction, Effects& out) {
+  const TxnId txn = transaction.id;
+  auto held = std::make_unique<Held>(std::move(transaction));
+  held->since = now;
+  LockChanges changes;
+  const LockTable::Verdict verdict = locks_.take(held->claim, changes);
+  if (verdict == LockTable::Verdict::dies) {
+    return send_vote(txn, VoteValue::busy);
+  }
+  Held& kept = *held_.emplace(txn, std::move(held)).first->second;
+  if (verdict == LockTable::Verdict::granted) {
+    cast_vote(now, kept, out);
+  }
+  apply_lock_changes(now, changes, out);
+}
+
+/// When one transaction releases its keys, the next one gets them, and others may have to die.
+void Participant::apply_lock_changes(Instant now, LockChanges& changes, Effects& out) {
+  for (const Claim* claim : changes.died) {
+    const TxnId txn = claim->txn;
+    send_vote(txn, VoteValue::busy);
+    held_.erase(txn);
+  }
+  for (const Claim* claim : changes.granted) {
+    if (claim->own()) {
+      own_.on_granted(claim->ticket);
+    } else if (Held* const held = find(claim->txn)) {
+      cast_vote(now, *held, out);
+    }
+  }
+  changes.died.clear();
+  changes.granted.clear();
 }
 
 /// `held` is a transaction that has reached this site, and is not decided here yet.
@@ -38,7 +74,7 @@ void Participant::cast_vote(Instant now, Held& held, Effects& out) {
   // all that a commit needs, even after a crash. The Outbox holds the vote until it is on disk.
   outbox_.record(RecordKind::prepared, held.transaction);
   send_vote(txn, VoteValue::yes);
-  // The uncertainty period begins. If the decision does not come in time, ask() continues.
+  // The uncertainty period begins. If the decision does not come in time, on_timeout() continues.
   become_uncertain(held);
   start_timer(now, held);
 }

@@ -194,9 +194,12 @@ class Participant {
   struct Head;
 
   // The book's steps:
+  void request_locks(Instant now, Transaction&& transaction, Effects& out);
+  void apply_lock_changes(Instant now, LockChanges& changes, Effects& out);
   void cast_vote(Instant now, Held& held, Effects& out);
   void send_vote(const TxnId& txn, VoteValue value) { outbox_.vote(txn.coordinator, {txn, value}); }
   void decide(Instant now, Held& held, bool commit, Effects& out);
+  void on_timeout(Instant now, Held& held, Effects& out);
   void ask(const Held& held);
   void recover_yes(Transaction&& transaction);
   void recover_decision(const TxnId& txn, bool commit);
@@ -213,12 +216,9 @@ class Participant {
   bool presumes_commit() const { return options_.presumed == Presumed::commit; }
 
   // In participant/locking.cc:
-  /// Votes no if the transaction may not wait for its locks (wait-die).
-  void request_locks(Instant now, Transaction&& transaction, Effects& out);
   void become_uncertain(Held& held);
   /// Releases the locks of a transaction that is decided or was not promised, and forgets it.
   void release_locks(Instant now, const TxnId& txn, Effects& out);
-  void apply_lock_changes(Instant now, LockChanges& changes, Effects& out);
   Held& lock_recovered(Transaction&& transaction);
   void unlock_recovered(const TxnId& txn);
   Held* find(const TxnId& txn);
@@ -228,7 +228,9 @@ class Participant {
   // In participant/inquiry_timers.cc:
   void start_timer(Instant now, Held& held);
   void time_out_recovered(Instant now, Held& held);
-  bool admit_timeout(Instant now, Held& held, Effects& out);
+  Held* next_timeout(Instant now);
+  bool count_timeout(Instant now, Held& held, Effects& out);
+  void expire_reads(Instant now, Effects& out);
 
   // In participant/reads.cc and participant/membership.cc:
   void mark_undecided(const Reply& reply) const;

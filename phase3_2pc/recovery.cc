@@ -1,6 +1,6 @@
 // How a site recovers from a crash: see "Recovery" in section 7.4 of the book (Bernstein,
-// Hadzilacos and Goodman). The site reads its DT log, oldest record first, and calls one of these
-// functions for each record. A decision's record settles an earlier start-2PC or yes record.
+// Hadzilacos and Goodman). The site reads its DT log, oldest record first, and calls recover() for
+// each record. A decision's record settles an earlier start-2PC or yes record.
 #include "common/core/check.h"
 #include "phase3_2pc/coordinator.h"
 #include "phase3_2pc/participant.h"
@@ -11,6 +11,31 @@ namespace kv::two_phase {
 
 // Rule C9: a transaction with a commit record is committed, and any other is aborted. Participants
 // may have missed a decision, so the coordinator's tick() sends each one in `recovered_` again.
+
+/// One record lists all transactions of one flush.
+void Coordinator::recover(RecordKind kind, ByteView body) {
+  check(entries_.empty());  // no transaction begins before the DT log is read
+  if (kind == RecordKind::collecting) {
+    for (const TxnId& txn : items_of<TxnId>(body)) {
+      recover_start(txn);
+    }
+  } else if (kind == RecordKind::decided) {
+    for (const Transaction& transaction : items_of<Transaction>(body)) {
+      advance_clock(transaction.age.clock);
+      recover_commit(transaction.id);
+    }
+  } else if (kind == RecordKind::ended) {
+    for (const TxnId& txn : items_of<TxnId>(body)) {
+      recovered_.erase(txn);  // all participants had acknowledged the decision
+    }
+  } else if (kind == RecordKind::booted) {
+    const auto booted = wire::decode<Booted>(body);
+    check(booted.has_value());
+    boot_ = std::max(boot_, booted->boot);
+  } else if (kind == RecordKind::configured) {
+    recovered_.clear();  // see forget_all()
+  }
+}
 
 /// A start-2PC record: this site was the coordinator. It decides Abort, unless a commit record
 /// follows. That is safe, because it can't have sent COMMIT without that record (rule C5).
@@ -29,6 +54,29 @@ void Coordinator::recover_commit(const TxnId& txn) {
 
 // Rule P8: a participant recovers independently, unless it has a yes record without a decision. A
 // transaction without any record is aborted: the participant can't have voted Yes (rule P2).
+
+/// One record lists all transactions of one flush.
+void Participant::recover(RecordKind kind, ByteView body) {
+  if (kind == RecordKind::prepared) {
+    for (Transaction& transaction : items_of<Transaction>(body)) {
+      recover_yes(std::move(transaction));
+    }
+  } else if (kind == RecordKind::committed || kind == RecordKind::aborted ||
+             kind == RecordKind::refused) {
+    for (const TxnId& txn : items_of<TxnId>(body)) {
+      recover_decision(txn, kind == RecordKind::committed);
+    }
+  } else if (kind == RecordKind::decided) {
+    // This site's own coordinator committed these, so the site applies their changes again.
+    for (const Transaction& transaction : items_of<Transaction>(body)) {
+      witness_.committed(transaction.id);  // the coordinator may not know it yet
+      state_->apply(transaction);
+      witness_.touched(self_, transaction);
+    }
+  } else {
+    recover_members(kind, body);
+  }
+}
 
 /// A yes record: the participant is uncertain, unless a commit or abort record follows. The
 /// transaction may still commit, so it locks its keys again before any other one can.

@@ -25,13 +25,34 @@ namespace kv::two_phase {
 
 // --- the initiator -------------------------------------------------------------------------------
 
-/// The participant has timed out while it waits for COMMIT or ABORT. It asks again and again, so it
-/// reaches a decision when the failures are repaired (AC5).
+void Participant::tick(Instant now, Effects& out) {
+  while (Held* const held = next_timeout(now)) {
+    on_timeout(now, *held, out);
+  }
+  expire_reads(now, out);
+}
+
+/// The participant has timed out while it waits for COMMIT or ABORT.
+void Participant::on_timeout(Instant now, Held& held, Effects& out) {
+  check(held.is_uncertain());
+  // The coordinator's messages say which transactions it has finished. It finished this one without
+  // this site's acknowledgement, so the decision is the presumed one (rule C8).
+  if (coordinators_.is_before_mark(held.transaction.id)) {
+    return decide(now, held, presumes_commit(), out);
+  }
+  // Rule P5: an uncertain participant never decides alone. It asks again and again, so it reaches a
+  // decision when the failures are repaired (AC5).
+  start_timer(now, held);
+  if (count_timeout(now, held, out)) {
+    ask(held);
+  }
+}
+
 void Participant::ask(const Held& held) {
   check(held.is_uncertain());
   check(held.claim.holds);  // it keeps its locks, however long it is blocked
-  // Rule P5: an uncertain participant never decides alone. It sends DECISION-REQ to the
-  // coordinator, which is never uncertain. The answer arrives at on_decision().
+  // DECISION-REQ goes to the coordinator, which is never uncertain. The answer arrives at
+  // on_decision().
   const TxnId txn = held.transaction.id;
   outbox_.inquire(txn.coordinator, txn);
   // Rule P6: if the coordinator is silent, send DECISION-REQ to the other participants too.

@@ -5,6 +5,7 @@
 #include "phase4_paxos/acceptor.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "common/core/check.h"
 
@@ -29,8 +30,19 @@ void Acceptor::on_prepare(Instant now, NodeId from, const Prepare& prepare, Role
     persist(prepare, output);  // 2.5: the promise goes to stable storage
   }
   check(promised_ == prepare.ballot);  // the response is a promise for exactly this ballot
-  // 2.5: the response leaves when the promise is stored. It has the proposals from collect().
   respond(now, from, prepare, output);
+}
+
+/// 2.5: the response leaves when the promise is stored.
+void Acceptor::respond(Instant now, NodeId to, const Prepare& prepare, RoleOutput& output) {
+  if (is_on_its_way(now, to, prepare, output)) {  // extension
+    return;
+  }
+  const Part part = part_from(prepare.from);  // extension: a long response goes in parts
+  Promise promise{.ballot = promised_, .from = prepare.from};
+  promise.accepted = collect(part.first, part.end);
+  promise.next = part.next;
+  send_promise(now, to, std::move(promise), output);
 }
 
 /// 2.2, phase 1 (b): the response has the highest-numbered proposal that the acceptor has accepted,
@@ -61,7 +73,7 @@ void Acceptor::raise(const Ballot& ballot) {
 bool Acceptor::on_accept(Instant now, const Accept& accept, const Value& value, ByteView record,
                          RoleOutput& output) {
   // 2.2: an acceptor can ignore any request without compromising safety.
-  if (!admit_accept(now, accept, output)) {  // extension
+  if (!admit_accept(accept)) {  // extension
     return false;
   }
   // 2.2, P1a: the acceptor keeps its promise.
@@ -69,6 +81,7 @@ bool Acceptor::on_accept(Instant now, const Accept& accept, const Value& value, 
     refuse(accept.ballot, output);
     return false;
   }
+  hear_accept(now, accept, output);  // extension
   // 2.1: messages can be duplicated. A repeated Accept only gets the response again.
   if (!has_accepted(accept)) {
     // The paper leaves this out: accepting also raises the promise, or a late lower Accept could
@@ -78,13 +91,44 @@ bool Acceptor::on_accept(Instant now, const Accept& accept, const Value& value, 
     check(promised_ == accept.ballot);  // from now on, P1a refuses every lower ballot
     persist(accept, record, output);    // 2.5: the proposal goes to stable storage
   }
-  // 2.3: the response goes to the distinguished learner, which is the proposer. 2.5: it leaves when
-  // the proposal is stored.
   respond(accept);
   return true;
 }
 
+/// The response waits for flush(), so that one message reports many slots.
+void Acceptor::respond(const Accept& accept) {
+  if (unreported_ballot_ != accept.ballot) {
+    unreported_slots_.clear();  // their proposer was replaced
+    unreported_ballot_ = accept.ballot;
+  }
+  unreported_slots_.push_back(accept.slot);
+}
+
+/// 2.3: the response goes to the distinguished learner, which is the proposer. 2.5: it leaves when
+/// the proposals are stored.
+void Acceptor::flush(RoleOutput& output) {
+  if (unreported_slots_.empty()) {
+    return;
+  }
+  const Accepted accepted{.ballot = unreported_ballot_,
+                          .slots = unreported_ranges(),
+                          .boots = boots_,
+                          .incarnation = incarnation_};
+  send_when_stored(node_of(accepted.ballot), pack(accepted), output);
+  report_stored(unreported_slots_, output);  // extension
+  unreported_slots_.clear();
+}
+
 // --- stable storage (2.5) ------------------------------------------------------------------------
+
+/// 2.5: the acceptor records its intended response before it sends it.
+void Acceptor::send_when_stored(NodeId to, Bytes message, RoleOutput& output) const {
+  if (durable()) {
+    output.send_after_sync(to, std::move(message));
+  } else {
+    output.send_before_sync(to, std::move(message));
+  }
+}
 
 // 2.2, the end: an acceptor must remember its promise and its accepted proposals, even if it fails
 // and restarts. An example with acceptors A, B and C shows why:

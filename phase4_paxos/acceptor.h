@@ -103,19 +103,28 @@ class Acceptor final : public Role {
     Slot from;
     Instant sent_at;
   };
+  struct Part {  // of a long response: the slots from `first` to before `end`
+    Slot first;
+    Slot end;
+    Slot next;  // where the next part begins; 0: this is the last
+  };
   struct Entry {
     Ballot ballot;
     Value value;  // null: nothing accepted
   };
 
   // The paper: acceptor.cc
+  void respond(Instant now, NodeId to, const Prepare& prepare, RoleOutput& output);
   std::vector<Proposal> collect(Slot first, Slot end) const;
   void refuse(const Ballot& ballot, RoleOutput& output) const;
   void raise(const Ballot& ballot);
+  void respond(const Accept& accept);
+  void send_when_stored(NodeId to, Bytes message, RoleOutput& output) const;
 
   // Admission, heartbeats and a lost memory: roles/acceptor_role.cc
   bool admit_prepare(Instant now, const Prepare& prepare) const;
-  bool admit_accept(Instant now, const Accept& accept, RoleOutput& output);
+  bool admit_accept(const Accept& accept) const;
+  void hear_accept(Instant now, const Accept& accept, RoleOutput& output);
   void hear_leader(Instant now, const Ballot& ballot);
   void on_link_signal(Instant now, NodeId from, const wire::LinkSignal& signal);
   bool recovers(Instant now, NodeId from, ByteView message, RoleOutput& output);
@@ -130,11 +139,11 @@ class Acceptor final : public Role {
   // Records, responses and log lines: roles/acceptor_replies.cc
   void persist(const Prepare& prepare, RoleOutput& output) const;
   void persist(const Accept& accept, ByteView record, RoleOutput& output) const;
-  void respond(Instant now, NodeId to, const Prepare& prepare, RoleOutput& output);
-  void respond(const Accept& accept);
-  Slot collect_part(Slot from, std::vector<Proposal>& accepted) const;
+  bool is_on_its_way(Instant now, NodeId to, const Prepare& prepare, RoleOutput& output);
+  Part part_from(Slot from) const;
+  void send_promise(Instant now, NodeId to, Promise promise, RoleOutput& output);
+  std::vector<SlotRange> unreported_ranges();
   void report_stored(const std::vector<Slot>& slots, RoleOutput& output);
-  void send_when_stored(NodeId to, Bytes message, RoleOutput& output) const;
 
   const PaxosOptions& options_;
 

@@ -8,14 +8,35 @@
 #include <optional>
 
 #include "common/core/check.h"
+#include "common/core/varint.h"
 #include "phase4_paxos/replica/command_batch.h"
 
 namespace kv::paxos {
 
 // --- what is chosen (2.3) ------------------------------------------------------------------------
 
-/// The acceptor on the same server has accepted this proposal. The learner keeps it until it knows
-/// whether it is chosen.
+/// The acceptor beside this learner has accepted a proposal. The same message says which earlier
+/// slots are chosen.
+void Learner::on_accept(Instant now, const Accept& accept, const Value& value, RoleOutput& output) {
+  if (admit_accept(accept, *value)) {  // extension
+    store(accept.slot, accept.ballot, value);
+  }
+  on_chosen(accept.ballot, accept.chosen);
+  apply_chosen(&output);
+  // 2.3: a learner can miss a chosen value. The paper runs a new proposal to learn it. We ask
+  // another learner.
+  schedule_catch_up(now, accept.ballot);
+}
+
+/// The leader says which slots are chosen, without a new proposal.
+void Learner::on_heartbeat(Instant now, const Heartbeat& heartbeat, RoleOutput& output) {
+  on_chosen(heartbeat.ballot, heartbeat.chosen);
+  apply_chosen(&output);
+  divergence_.compare(heartbeat.at, heartbeat.checksum, log_, output);  // extension
+  schedule_catch_up(now, heartbeat.ballot);
+}
+
+/// The learner keeps an accepted proposal until it knows whether it is chosen.
 void Learner::store(Slot slot, const Ballot& ballot, const Value& value) {
   check(value != nullptr);
   SlotLog::Entry* const entry = log_.open(slot);
@@ -56,6 +77,19 @@ void Learner::on_chosen(const Ballot& ballot, Slot chosen) {
 
 // --- the state machine (section 3) ---------------------------------------------------------------
 
+/// Applies nothing while the learner reads its snapshot, or after its log has diverged.
+void Learner::apply_chosen(RoleOutput* output) {
+  if (is_restoring_ || diverged()) {
+    return;
+  }
+  while (!diverged() && apply_next(output)) {
+  }
+  drop_old();  // extension, as is the rest
+  if (output != nullptr) {
+    divergence_.compare_deferred(log_, *output);
+  }
+}
+
 /// Section 3: all servers execute the same commands in the same order. So a chosen value waits for
 /// all slots before it: if 136 is still open, 138 cannot be executed.
 bool Learner::apply_next(RoleOutput* output) {
@@ -64,14 +98,31 @@ bool Learner::apply_next(RoleOutput* output) {
     return false;
   }
   check(log_[slot].value != nullptr);  // a slot is marked as chosen only with its value
-  // Section 3: a no-op leaves the state unchanged. Other values go to the state machine, and may
-  // call reconfigure().
+  // Section 3: a no-op leaves the state unchanged.
   if (const Bytes& value = *log_[slot].value; value != no_op) {
     execute(slot, value, output);
   }
   mark_applied(slot);
   check(applied() == slot);  // no slot is skipped, and none is applied twice
   return true;
+}
+
+/// A value has the leader's time, and then batches of clients' commands or a change of members.
+/// execute_batch() gives each command to the state machine, and its reply to the client's replica.
+void Learner::execute(Slot slot, const Bytes& value, RoleOutput* output) {
+  ByteView rest = value;
+  const auto time = read_time(rest);
+  if (!time) {
+    return;  // the value is malformed, and every learner skips it
+  }
+  entry_.time = *time;
+  while (const auto batch = read_string(rest)) {
+    if (const auto change = unpack_change(*batch)) {
+      reconfigure(slot, *change, output);
+    } else {
+      execute_batch(slot, *batch, output);
+    }
+  }
 }
 
 /// Section 3, the end: the set of servers is part of the state, and an ordinary command changes it.

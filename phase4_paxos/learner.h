@@ -145,12 +145,12 @@ class Learner final : public Role {
   // The paper, in learner.cc. `output` is null while it reads its records.
   void store(Slot slot, const Ballot& ballot, const Value& value);
   void on_chosen(const Ballot& ballot, Slot chosen);
+  void apply_chosen(RoleOutput* output);
   bool apply_next(RoleOutput* output);  // false if the next slot is not chosen yet
+  void execute(Slot slot, const Bytes& value, RoleOutput* output);
   void reconfigure(Slot slot, const Reconfigure& change, RoleOutput* output);
 
   // Batches and bookkeeping, in roles/learner_role.cc:
-  void apply_chosen(RoleOutput* output);
-  void execute(Slot slot, const Bytes& value, RoleOutput* output);
   void execute_batch(Slot slot, ByteView batch, RoleOutput* output);
   void mark_applied(Slot slot);
   void after_reconfigure(Slot slot, bool took_effect, RoleOutput* output);

@@ -132,6 +132,14 @@ void Proposer::lead(Instant now, RoleOutput& output) {
 
 // --- phase 2 -------------------------------------------------------------------------------------
 
+/// Section 3: clients send their commands to the leader. The next tick() proposes them.
+void Proposer::on_forward(NodeId from, ByteView batch) {
+  // A follower drops the batch. The frontend sends it again, to the leader of that time.
+  if (stage_ != Stage::following || is_leaderless()) {
+    queue_.add(from, batch);
+  }
+}
+
 /// Section 3: a new leader first completes the slots that earlier leaders left open. If phase 1
 /// reports 135 and 138 to 140, it proposes those again, and no-ops in 136 and 137.
 void Proposer::propose_adopted(Instant now, RoleOutput& output) {
@@ -257,7 +265,7 @@ void Proposer::tick(Instant now, RoleOutput& output) {
       follow(now, "it is no member any more", output);
     }
   } else if (leading()) {
-    tick_as_leader(now, output);  // calls propose_adopted() and propose_queued()
+    tick_as_leader(now, output);
   } else if (now >= phase1_.give_up_at) {
     // 2.2, the end: a proposer can abandon a ballot at any time, and try a greater one later.
     follow(now, "no majority promises", output);
@@ -266,6 +274,20 @@ void Proposer::tick(Instant now, RoleOutput& output) {
     phase1_.resend_at = now + options_.resend_after;
     send_prepares(output);
   }
+}
+
+void Proposer::tick_as_leader(Instant now, RoleOutput& output) {
+  // A leader that is no longer a voter continues until everything that it decides is chosen, and
+  // tells the others.
+  if (!learner_.configurations().has(self_, chosen() + 1)) {
+    send_heartbeat(now, output);
+    return follow(now, "it is no member any more", output);
+  }
+  const std::uint64_t round = heartbeats_.round();
+  begin_reads(now, output);  // extension
+  propose_adopted(now, output);
+  propose_queued(now, output);
+  keep_leading(now, round, output);  // extension: heartbeats, and Accepts that may be lost
 }
 
 /// 2.4: only the distinguished proposer issues proposals. The others follow it while they hear it.
@@ -295,16 +317,20 @@ void Proposer::on_leader(Instant now, const Ballot& ballot, Slot chosen, RoleOut
 
 /// 2.2, the end: an acceptor informs the proposer that it has promised a greater ballot.
 void Proposer::on_refused(Instant now, NodeId from, const Refused& refused, RoleOutput& output) {
+  now_ = now;
   // 2.4: to succeed, the next ballot has to exceed the one that this acceptor has promised.
   round_seen_ = std::max(round_seen_, refused.promised.round);
-  if (!admit_refused(now, from, refused, output)) {  // extension
-    return;
-  }
   // The acceptor refused an earlier ballot.
   if (refused.ballot != ballot_) {
     return;
   }
-  check(refused.promised > ballot_);  // this acceptor will accept nothing more from this ballot
+  // The acceptor has promised nothing greater, so this ballot can still succeed.
+  if (refused.promised <= ballot_) {
+    return;
+  }
+  if (defend_ballot(now, from, output)) {  // extension
+    return;
+  }
   // 2.2, the end: the proposer abandons its ballot when it learns of a greater one.
   if (stage_ != Stage::following) {
     follow(now, "refused", output);

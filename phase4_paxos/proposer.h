@@ -139,13 +139,14 @@ class Proposer final : public Role {
 
   // One proposer leads:
   bool may_campaign() const;
+  void tick_as_leader(Instant now, RoleOutput& output);
   void follow(Instant now, const char* why, RoleOutput& output);
 
   // --- fetching replies, and which of them count: roles/proposer_replies.cc ---
 
   VoterSet admit_promise(Instant now, NodeId from, const Promise& promise);
   VoterSet admit_accepted(Instant now, NodeId from, const Accepted& accepted, RoleOutput& output);
-  bool admit_refused(Instant now, NodeId from, const Refused& refused, RoleOutput& output);
+  bool defend_ballot(Instant now, NodeId refuser, RoleOutput& output);
   bool is_crash_consistent(std::size_t voter, const Boots& boots);
 
   VoterSet select_acceptors_to_ask();
@@ -174,7 +175,7 @@ class Proposer final : public Role {
   bool must_fill() const;
 
   void start_heartbeats(Instant now, RoleOutput& output);
-  void tick_as_leader(Instant now, RoleOutput& output);
+  void keep_leading(Instant now, std::uint64_t round, RoleOutput& output);
   void send_heartbeat(Instant now, RoleOutput& output);
   void send_chosen_notices(RoleOutput& output);
   Heartbeat chosen_notice() const;

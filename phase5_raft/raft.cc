@@ -2,6 +2,7 @@
 //
 // The files in this folder follow Ongaro and Ousterhout's paper, and "Raft 5.1" cites its sections.
 // On a first reading, skip each call named admit(), track_…() or note_…(). Those lead to beyond/.
+// An admit() only decides whether the rules see a message.
 //
 // The code has shorter names for some things in the paper:
 //
@@ -25,13 +26,12 @@ void Raft::start(Instant now, Effects& out) {
 void Raft::tick(Instant now, Effects& out) {
   now_ = now;
   if (leads()) {
-    track_leadership(now, out);
+    tick_as_leader(now, out);
   } else if (now >= election_due_at()) {
     // Figure 2, followers and candidates: if the election timeout elapses, start an election.
-    ask_for_pre_votes(now, out);  // Thesis 9.6: it calls campaign() only if it could win.
-  } else if (now >= candidacy_.ask_again_at()) {
-    // Raft 5.1: servers retry RPCs if they do not receive a response in a timely manner.
-    candidacy_.ask(now, membership(), out);
+    ask_for_pre_votes(now, out);
+  } else {
+    track_candidacy(now, out);
   }
   // Raft 5.1: the leader replicates its log. Followers are passive, and only respond.
   if (leads()) {
@@ -39,6 +39,20 @@ void Raft::tick(Instant now, Effects& out) {
   } else {
     send_pending_reply(out);
   }
+}
+
+/// A leader that can't commit gives way, so that its clients turn to another server.
+void Raft::tick_as_leader(Instant now, Effects& out) {
+  if (now >= leader_disk_.hangs_at()) {
+    return step_down(now, "own_disk_hangs", out);
+  }
+  // Thesis 6.2: a leader steps down if an election timeout elapses without a successful round of
+  // heartbeats to a majority of its cluster.
+  if (now - followers_.quorum_heard(membership(), now) >= current_timeout()) {
+    return step_down(now, "no_majority", out);
+  }
+  track_leadership(now, out);
+  send_due_snapshot(now, out);
 }
 
 /// Figure 2, all servers: if commitIndex > lastApplied, increment lastApplied, and apply

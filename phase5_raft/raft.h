@@ -285,6 +285,7 @@ class Raft {
   HeartbeatRounds rounds_;  // the heartbeats that a majority has answered (Raft 8)
 
   // raft.cc:
+  void tick_as_leader(Instant now, Effects& out);
   void adopt_term(Term term);
   void persist_hard_state(Effects& out) const;
   void become_follower(Instant now, Term term, Effects& out);
@@ -293,9 +294,12 @@ class Raft {
 
   // raft_election.cc:
   void reset_election_timer(Instant now);
+  void ask_for_pre_votes(Instant now, Effects& out);
+  void count_pre_vote(Instant now, NodeId from, const Vote& vote, Effects& out);
   void campaign(Instant now, bool transfer, Effects& out);
   bool has_majority_of_votes() const;
   void become_leader(Instant now, Effects& out);
+  void answer_pre_vote(Instant now, NodeId from, const RequestVote& request, Effects& out);
   bool has_current_leader(Instant now) const;
   bool may_vote_for(NodeId candidate, const RequestVote& request) const;
   bool up_to_date(const RequestVote& request) const;
@@ -306,13 +310,16 @@ class Raft {
   void delete_entries_after(Index index);
   void append_to_log(ByteView entries);
   void advance_commit(Index commit);
+  void send_pending_reply(Effects& out);
   void reply_success(Effects& out) const;
   void reply_false(NodeId to, const AppendEntries& append, Effects& out) const;
 
   // raft_replication.cc:
   void replicate(Instant now, Effects& out);
+  bool persist_proposals(Instant now, Effects& out);
   void replicate_to(Instant now, Follower& follower, Effects& out);
   AppendEntries append_entries_after(Index previous) const;
+  void on_own_entries_stored(Instant now, Index match, Effects& out);
   void on_matched(Instant now, Follower& follower, Index match, Effects& out);
   void on_rejected(Follower& follower, const Appended& rejection);
   void commit_by_counting(Instant now, Effects& out);
@@ -323,8 +330,9 @@ class Raft {
   void update_followers(Instant now);
 
   // raft_snapshot.cc:
-  void discard_entries_through(Index index);
+  void send_due_snapshot(Instant now, Effects& out);
   void send_snapshot(Instant now, NodeId to, Effects& out);
+  bool store_chunk(const InstallSnapshot& install, Effects& out);
   StateSnapshots::Taken take_chunk(const InstallSnapshot& install);
 
   // raft_reads.cc:
@@ -333,13 +341,15 @@ class Raft {
 
   // --- beyond the paper --------------------------------------------------------------------------
   //
-  // admit() handles what the paper lacks, and returns whether its rules should see the message.
+  // admit() returns whether the paper's rules should see the message.
   // track_…() keeps the state below up to date. note_…() writes a log event.
 
-  // beyond/pre_vote.cc:
-  void ask_for_pre_votes(Instant now, Effects& out);
-  bool admit(Instant now, NodeId from, const Vote& vote, Effects& out);
-  bool admit(Instant now, NodeId from, const RequestVote& request, Effects& out);
+  // beyond/vote_checks.cc:
+  bool admit(NodeId from, const Vote& vote) const;
+  bool admit(Instant now, const RequestVote& request) const;
+  bool is_bound_by_lease(Instant now, const RequestVote& request) const;
+  void track_election_timeout();
+  void track_pre_vote(Instant now, const RequestVote& request, bool granted);
 
   // beyond/timeouts.cc:
   bool term_has_committed() const { return log_.term_at(commit_) == term_; }
@@ -348,6 +358,7 @@ class Raft {
   bool may_campaign() const;
   Instant election_due_at() const;
   void track_leadership(Instant now, Effects& out);
+  void track_candidacy(Instant now, Effects& out);
 
   // beyond/lifecycle.cc:
   void track_start(Instant now, Effects& out);
@@ -359,26 +370,24 @@ class Raft {
   // beyond/pipelining.cc:
   void track_proposal(Instant now, std::size_t clients);
   bool rpcs_are_due(Instant now) const;
-  bool persist_proposals(Instant now, Effects& out);
   void check_leader_disk() const;
   void track_round_start(Instant now, bool has_new_entries);
   bool window_is_open(Instant now, const Follower& follower, bool heartbeat_due) const;
   const Bytes& encode_with_entries(Instant now, const AppendEntries& head, Follower& follower);
   Bytes heartbeat_for(Instant now, Follower& follower);
-  bool admit(Instant now, NodeId from, const Appended& reply, Effects& out);
+  bool admit(NodeId from, const Appended& reply) const;
+  static void track_reply(Instant now, Follower& follower, const Appended& reply);
+  bool track_lost_entries(const Follower& follower, const Appended& rejection, Effects& out) const;
   void track_match(Instant now, Effects& out);
   void track_commit(Instant now, Effects& out);
 
   // beyond/follower_input.cc:
   static bool well_formed(ByteView entries);
   bool admit(Instant now, const AppendEntries& append, Effects& out);
-  bool track_append(const AppendEntries& latest, Effects& out);
-  void send_pending_reply(Effects& out);
+  bool track_early_entries(Effects& out);
 
   // beyond/snapshot_pacing.cc:
-  void pace_snapshots(Instant now, Effects& out);
   bool admit(Instant now, const InstallSnapshot& install);
-  bool store_chunk(const InstallSnapshot& install, Effects& out);
   void send_next_chunks(Instant now, NodeId from, const Installed& reply, Effects& out);
 
   // beyond/member_checks.cc:
@@ -394,6 +403,7 @@ class Raft {
 
   // beyond/log_events.cc:
   wire::LogFields event(const char* name) const;
+  void note_pre_candidate(Effects& out) const;
   void note_candidate(Effects& out) const;
   void note_vote(NodeId candidate, const RequestVote& request, bool granted, Effects& out) const;
   void note_refusal(NodeId leader, const AppendEntries& append, Effects& out) const;

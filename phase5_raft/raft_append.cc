@@ -1,5 +1,6 @@
 // Raft 5.3: log replication at the follower, which receives the AppendEntries RPC.
 #include <algorithm>
+#include <utility>
 
 #include "common/core/check.h"
 #include "common/wire/fields.h"
@@ -25,14 +26,16 @@ void Raft::on(Instant now, NodeId from, const AppendEntries& append, Effects& ou
   }
   // Figure 2, AppendEntries 3 and 4: delete conflicting entries, and append the new ones.
   store_entries(append.previous, append.entries, out);
-  if (!track_append(append, out)) {
+  if (!track_early_entries(out)) {
     return;
   }
   // Figure 2, AppendEntries 5: commitIndex = min(leaderCommit, index of last new entry). Later
   // entries may be left from another leader, so leaderCommit says nothing about them. An RPC can be
   // late, so last_new_entry_ is the highest such index of this term.
   advance_commit(std::min(append.commit, last_new_entry_));
-  // The next tick() replies true, by reply_success().
+  // The next tick() replies true, by send_pending_reply(). Round 0 asks for no reply.
+  round_seen_ = std::max(round_seen_, append.round);
+  reply_pending_ = reply_pending_ || append.round > 0;
 }
 
 /// Raft 5.3, the consistency check. By the Log Matching Property, the logs are then identical up to
@@ -107,6 +110,14 @@ void Raft::advance_commit(Index commit) {
 }
 
 // --- the reply -----------------------------------------------------------------------------------
+
+/// One reply answers all messages since the last tick().
+void Raft::send_pending_reply(Effects& out) {
+  if (std::exchange(reply_pending_, false)) {
+    tell_if_stopping(out);
+    reply_success(out);
+  }
+}
 
 /// Tells the leader how far the logs match. The leader counts this reply towards a commit, so it
 /// leaves only after the entries are durable.

@@ -1,4 +1,5 @@
-// Raft 5.2 and 5.4.1: leader election, and the RequestVote RPC.
+// Raft 5.2 and 5.4.1: leader election, and the RequestVote RPC. A round of pre-votes comes first
+// (Ongaro's thesis, 9.6), so that a server that was cut off does not depose a leader that works.
 #include "common/core/check.h"
 #include "phase5_raft/raft.h"
 
@@ -13,6 +14,34 @@ void Raft::reset_election_timer(Instant now) {
 }
 
 // --- the candidate -------------------------------------------------------------------------------
+
+/// In Raft 5.2, a timeout starts an election at once. Here the server first asks in its old term.
+///
+/// The requests wait for our disk, although they have no record. A server whose disk hangs must not
+/// lead, so it must not ask for votes.
+void Raft::ask_for_pre_votes(Instant now, Effects& out) {
+  track_election_timeout();
+  reset_election_timer(now);
+  role_ = Role::pre_candidate;
+  leader_ = {};
+  const RequestVote request{
+      .term = term_ + 1, .last_index = log_.last(), .last_term = log_.last_term(), .pre = true};
+  candidacy_.request_votes(now, request, membership(), out);
+  note_pre_candidate(out);
+}
+
+/// Thesis 9.6: a candidate only increments its term if it first learns from a majority that they
+/// would be willing to grant it their votes.
+void Raft::count_pre_vote(Instant now, NodeId from, const Vote& vote, Effects& out) {
+  // It answers an earlier round of pre-votes.
+  if (role_ != Role::pre_candidate || vote.term != term_ + 1) {
+    return;
+  }
+  candidacy_.add_vote(from);
+  if (has_majority_of_votes()) {
+    campaign(now, /*transfer=*/false, out);
+  }
+}
 
 /// Figure 2, candidates: on conversion to candidate, increment currentTerm, vote for self, reset
 /// the election timer, and send RequestVote RPCs to all other servers.
@@ -30,14 +59,18 @@ void Raft::campaign(Instant now, bool transfer, Effects& out) {
 }
 
 void Raft::on(Instant now, NodeId from, const Vote& vote, Effects& out) {
-  if (!admit(now, from, vote, out)) {
+  now_ = now;
+  if (!admit(from, vote)) {
     return;
+  }
+  if (vote.pre && vote.granted) {
+    return count_pre_vote(now, from, vote, out);
   }
   // Raft 5.1: if a candidate discovers that its term is out of date, it reverts to follower state.
   if (!vote.granted && vote.term > term_) {
     return become_follower(now, vote.term, out);
   }
-  // This voter has refused, so the candidate need not retry the RPC.
+  // This voter has refused.
   if (!vote.granted) {
     return candidacy_.add_refusal(from);
   }
@@ -81,8 +114,12 @@ void Raft::become_leader(Instant now, Effects& out) {
 // --- the voter -----------------------------------------------------------------------------------
 
 void Raft::on(Instant now, NodeId from, const RequestVote& request, Effects& out) {
-  if (!admit(now, from, request, out)) {
+  now_ = now;
+  if (!admit(now, request)) {
     return;
+  }
+  if (request.pre) {
+    return answer_pre_vote(now, from, request, out);
   }
   // Raft 6: servers disregard RequestVote RPCs when they believe a current leader exists. They
   // neither update their term nor grant their vote, so a removed server can't depose the leader.
@@ -107,6 +144,20 @@ void Raft::on(Instant now, NodeId from, const RequestVote& request, Effects& out
   }
   note_vote(from, request, granted, out);
   out.send_after_sync(from, encode_reply(Vote{.term = term_, .granted = granted}));
+}
+
+/// Thesis 9.6: the voter says whether it would grant the vote. Its term and vote don't change.
+void Raft::answer_pre_vote(Instant now, NodeId from, const RequestVote& request, Effects& out) {
+  // Thesis 4.2.3: a server that hears a leader ignores a request for a pre-vote too.
+  const bool ignored = is_bound_by_lease(now, request) ||
+                       (!request.transfer && request.term > term_ && has_current_leader(now));
+  const bool granted = !ignored && request.term > term_ && up_to_date(request);
+  track_pre_vote(now, request, granted);
+  if (!ignored) {
+    note_vote(from, request, granted, out);
+    const Vote vote{.term = granted ? request.term : term_, .granted = granted, .pre = true};
+    out.send_after_sync(from, encode_reply(vote));
+  }
 }
 
 /// Raft 6: a server believes in a leader for the minimum election timeout after hearing from it.

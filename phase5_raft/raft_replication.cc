@@ -35,6 +35,27 @@ void Raft::replicate(Instant now, Effects& out) {
   send_pending_ = false;
 }
 
+/// Writes the leader's new entries to stable storage, and returns whether there were any. The
+/// leader acknowledges them to itself when they are durable, just as a follower would.
+///
+/// Thesis 10.2.1: AppendEntries does not wait for this write, so a commit waits for one sync and
+/// not for two in a row. That is safe because an entry is committed by a majority of disks, and the
+/// leader counts its own only after the sync.
+bool Raft::persist_proposals(Instant now, Effects& out) {
+  if (leader_disk_.recorded() >= log_.last()) {
+    return false;
+  }
+  leader_disk_.record(now, log_, commit_, out);
+  check(leader_disk_.recorded() == log_.last());
+  const Appended own{.term = term_,
+                     .round = rounds_.current(),
+                     .matched = true,
+                     .match = log_.last(),
+                     .disk = disks_.own()};
+  out.send_after_sync(self_, encode_message(own));
+  return true;
+}
+
 void Raft::replicate_to(Instant now, Follower& follower, Effects& out) {
   Progress& progress = follower.progress;  // It holds nextIndex and matchIndex.
   const bool heartbeat_due = now >= followers_.heartbeat_at(follower);
@@ -72,7 +93,8 @@ AppendEntries Raft::append_entries_after(Index previous) const {
 // --- the followers' replies ----------------------------------------------------------------------
 
 void Raft::on(Instant now, NodeId from, const Appended& reply, Effects& out) {
-  if (!admit(now, from, reply, out)) {
+  now_ = now;
+  if (!admit(from, reply)) {
     return;
   }
   // Raft 5.1: if a leader discovers that its term is out of date, it reverts to follower state.
@@ -87,16 +109,34 @@ void Raft::on(Instant now, NodeId from, const Appended& reply, Effects& out) {
   if (!leads()) {
     return;
   }
+  if (from == self_) {
+    return on_own_entries_stored(now, reply.match, out);
+  }
   // Raft 6: the sender has left the configuration.
   Follower* const follower = followers_.find(from);
   if (follower == nullptr) {
     return;
   }
-  if (!reply.matched) {
-    return on_rejected(*follower, reply);
+  track_reply(now, *follower, reply);
+  // Raft 8: each reply also answers a round of heartbeats, for which reads may wait.
+  if (reply.round > follower->round) {
+    follower->round = reply.round;
+    count_rounds();
   }
-  on_matched(now, *follower, reply.match, out);
-  track_match(now, out);
+  if (reply.matched) {
+    on_matched(now, *follower, reply.match, out);
+    track_match(now, out);
+  } else if (!track_lost_entries(*follower, reply, out)) {
+    on_rejected(*follower, reply);
+  }
+}
+
+/// The leader's own disk has the entries, so the leader now counts towards their majority.
+void Raft::on_own_entries_stored(Instant now, Index match, Effects& out) {
+  note_match(self_, leader_disk_.durable(), match, out);
+  leader_disk_.on_durable(now, match);
+  commit_by_counting(now, out);
+  send_commit_notices(now, out);
 }
 
 /// Figure 2, leaders: if successful, update nextIndex and matchIndex for the follower.

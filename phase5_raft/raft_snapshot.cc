@@ -31,18 +31,24 @@ void Raft::restore(const Saved& saved) {
   configurations_.reset(saved.applied, saved.membership);
 }
 
-/// Raft 7: once a server completes writing a snapshot, it may delete the entries that it covers.
-/// That rule is for the disk. This function frees only memory, which needs no snapshot.
-void Raft::discard_entries_through(Index index) {
-  check(index <= applied_);
-  log_.drop_through(index);
-}
-
 // --- the leader ----------------------------------------------------------------------------------
 
+/// An open snapshot costs memory. So the leader sends one at a time, and only to a follower that it
+/// has heard recently. The other followers continue to get entries.
+void Raft::send_due_snapshot(Instant now, Effects& out) {
+  if (snapshot_sender_.sending()) {
+    return snapshot_sender_.tick(now, followers_, rounds_.next(), out);
+  }
+  const auto behind = std::ranges::find_if(followers_, [&](const Follower& each) {
+    return each.progress.state() == Progress::State::snapshot && followers_.heard_lately(each, now);
+  });
+  if (behind != followers_.end() && snapshot_sender_.can_begin()) {
+    send_snapshot(now, behind->id, out);
+  }
+}
+
 /// Raft 7: the leader uses InstallSnapshot to send snapshots to followers that are too far behind.
-/// The sender splits the state into chunks, and sends them in order. At each tick(),
-/// pace_snapshots() looks for such a follower, and calls this.
+/// The sender splits the state into chunks, and sends them in order.
 void Raft::send_snapshot(Instant now, NodeId to, Effects& out) {
   check(leads());
   snapshot_sender_.begin(now, to,
@@ -83,11 +89,23 @@ void Raft::on(Instant now, NodeId from, const InstallSnapshot& install, Effects&
     snapshot_receiver_.drop();
     reply.done = true;
   } else if (snapshot_receiver_.admit(install)) {
-    reply.done = store_chunk(install, out);  // It calls take_chunk(), and persists the chunk.
+    reply.done = store_chunk(install, out);
   }
   // The reply names the offset of the chunk that the follower needs next.
   reply.next = snapshot_receiver_.acknowledge(now, from, install.snapshot);
   out.send_after_sync(from, encode_reply(reply));
+}
+
+/// Takes and persists the chunk, unless it is damaged. Returns whether it completed the snapshot.
+bool Raft::store_chunk(const InstallSnapshot& install, Effects& out) {
+  check(!leads() && install.last_index > commit_);
+  const StateSnapshots::Taken taken = take_chunk(install);
+  if (taken == StateSnapshots::Taken::damaged) {
+    note_bad_message("image_damaged", out);
+    return false;
+  }
+  out.records.push_back(encode_record(install));
+  return taken == StateSnapshots::Taken::complete;
 }
 
 StateSnapshots::Taken Raft::take_chunk(const InstallSnapshot& install) {

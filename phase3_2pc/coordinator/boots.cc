@@ -19,31 +19,6 @@ void Coordinator::start(Instant now, std::uint64_t boot_above) {
   resender_.start(now);
 }
 
-/// Passes a record to its rule in recovery.cc. One record lists all transactions of one flush.
-void Coordinator::recover(RecordKind kind, ByteView body) {
-  check(entries_.empty());  // no transaction begins before the DT log is read
-  if (kind == RecordKind::collecting) {
-    for (const TxnId& txn : items_of<TxnId>(body)) {
-      recover_start(txn);
-    }
-  } else if (kind == RecordKind::decided) {
-    for (const Transaction& transaction : items_of<Transaction>(body)) {
-      advance_clock(transaction.age.clock);
-      recover_commit(transaction.id);
-    }
-  } else if (kind == RecordKind::ended) {
-    for (const TxnId& txn : items_of<TxnId>(body)) {
-      recovered_.erase(txn);  // all participants had acknowledged the decision
-    }
-  } else if (kind == RecordKind::booted) {
-    const auto booted = wire::decode<Booted>(body);
-    check(booted.has_value());
-    boot_ = std::max(boot_, booted->boot);
-  } else if (kind == RecordKind::configured) {
-    recovered_.clear();  // see forget_all()
-  }
-}
-
 void Coordinator::repeat_commit_unless_presumed(const TxnId& txn) {
   if (presumes_commit()) {
     recovered_.erase(txn);  // its start-2PC record had put it there, as an abort

@@ -1,5 +1,4 @@
-// The coordinator's table of transactions: how entries are added, found, timed and forgotten, and
-// how their commits share one record.
+// The coordinator's table of transactions: how entries are added, found, timed and forgotten.
 #include <algorithm>
 
 #include "common/core/check.h"
@@ -99,46 +98,6 @@ void Coordinator::forget_all() {
   resender_.clear();
 }
 
-// --- group commit --------------------------------------------------------------------------------
-
-void Coordinator::record_commits(Effects& out) {
-  if (voted_.empty()) {
-    return;
-  }
-  ++last_flush_;
-  for (const std::uint64_t sequence : voted_) {
-    Entry& entry = entry_at(sequence);
-    decide_commit(entry);
-    --undecided_;
-    // The store changes before the commit point, so that a snapshot has all that the records so far
-    // have. The keys stay locked until announce_commit(), so nobody reads the change earlier.
-    participant_.apply_own(entry.ticket, entry.transaction);
-    note_decision(out, options_.note_level, entry.transaction, true);
-    entry.transaction.parts = {};  // the record and the participants have the changes
-    persisting_.push_back({last_flush_, sequence});
-  }
-  voted_.clear();
-  outbox_.tell_self_when_durable({boot_, last_flush_});  // arrives at on_durable()
-}
-
-std::optional<Ticket> Coordinator::on_durable(Instant now, const Durable& durable, Effects& out) {
-  // An earlier boot of this role has asked for the message.
-  if (durable.boot != boot_) {
-    return std::nullopt;
-  }
-  boot_durable_ = true;  // the boot number is this boot's first record
-  // Rule C5: a commit waits until the flush with its record is on disk.
-  if (persisting_.empty() || persisting_.front().flush > durable.flush) {
-    return std::nullopt;
-  }
-  Entry& entry = entry_at(persisting_.front().sequence);
-  persisting_.pop_front();
-  const Ticket ticket = entry.ticket;
-  report_commit(entry.id());
-  announce_commit(now, entry, out);
-  return ticket;
-}
-
 // --- timers --------------------------------------------------------------------------------------
 
 void Coordinator::start_timer(Instant now, Entry& entry) {
@@ -146,28 +105,14 @@ void Coordinator::start_timer(Instant now, Entry& entry) {
   resender_.schedule(now, entry.id().sequence);
 }
 
-std::optional<Aborted> Coordinator::tick(Instant now, Effects& out) {
-  while (const auto sequence = resender_.next_due(now)) {
-    Entry* const entry = find({self_, boot_, *sequence});
-    if (entry != nullptr && entry->state == State::voting) {
-      if (auto aborted = abort_if_late(now, *entry, out)) {
-        return aborted;
-      }
-      // There is still time. The Prepare or its vote may be lost, so the Prepare is sent again.
-      resender_.repeat_prepare(now, entry->transaction, entry->votes, entry->attempts,
-                               participant_.locks().own_bytes());
-      if (now >= next_heartbeat_at_) {
-        next_heartbeat_at_ = now + options_.resend_after;
-        owes_heartbeat_ = true;  // see take_heartbeat()
-      }
-    } else if (entry != nullptr && entry->state == State::announcing) {
-      // Acknowledgements are missing. The decision is final, so the coordinator can only repeat it.
-      resender_.repeat_decision(now, {entry->id(), entry->commit}, entry->acks, entry->attempts);
-    }
+/// The heartbeat keeps the participants from asking each other: see take_heartbeat().
+void Coordinator::repeat_prepare(Instant now, Entry& entry) {
+  resender_.repeat_prepare(now, entry.transaction, entry.votes, entry.attempts,
+                           participant_.locks().own_bytes());
+  if (now >= next_heartbeat_at_) {
+    next_heartbeat_at_ = now + options_.resend_after;
+    owes_heartbeat_ = true;
   }
-  // The decisions that recovery found in the DT log are repeated in the same way (rule C9).
-  resender_.repeat_recovered(now, recovered_, !presumes_commit());
-  return std::nullopt;
 }
 
 /// A slow link or a busy replica extends the timeout for votes.
@@ -200,6 +145,13 @@ void Coordinator::report_vote(Instant now, const Entry& entry, NodeId from, Vote
   votes.add(from, participants());
   const Duration took = votes.has_all(participants()) ? now - entry.begun : Duration{};
   note_vote(out, options_.note_level, entry.transaction, from, true, took);
+}
+
+/// The entry gives up its changes, since the record and the participants have them.
+void Coordinator::report_decided(Entry& entry, Effects& out) {
+  --undecided_;
+  note_decision(out, options_.note_level, entry.transaction, true);
+  entry.transaction.parts = {};
 }
 
 void Coordinator::report_commit(const TxnId& txn) const {

@@ -1,22 +1,25 @@
 // The participant's timers: when an uncertain participant asks for the decision, and how often.
 #include <algorithm>
 
-#include "common/core/check.h"
 #include "phase3_2pc/participant.h"
 #include "phase3_2pc/replica/notes.h"
 
 namespace kv::two_phase {
 
-void Participant::tick(Instant now, Effects& out) {
+/// Returns a transaction whose wait for the decision has timed out, or null.
+Participant::Held* Participant::next_timeout(Instant now) {
   // The timer of a decided transaction is removed early, so that it causes no wake-up.
   while (!ask_dues_.empty() && (ask_dues_.front().at <= now || !holds(ask_dues_.front().txn))) {
     const AskDue due = ask_dues_.front();
     ask_dues_.pop_front();
-    Held* const held = find(due.txn);
-    if (held != nullptr && held->ask_at == due.at && admit_timeout(now, *held, out)) {
-      ask(*held);
+    if (Held* const held = find(due.txn); held != nullptr && held->ask_at == due.at) {
+      return held;
     }
   }
+  return nullptr;
+}
+
+void Participant::expire_reads(Instant now, Effects& out) {
   reads_.give_up(outbox_.slack().passed(now), out);
   if (now >= thaws_at_) {
     thaws_at_ = now + thaw_interval;
@@ -43,21 +46,12 @@ void Participant::time_out_recovered(Instant now, Held& held) {
   ask_dues_.push_back({now, held.transaction.id});
 }
 
-/// True if this timeout sends an inquiry. After false, `held` may be decided and gone.
-bool Participant::admit_timeout(Instant now, Held& held, Effects& out) {
-  check(held.is_uncertain());
-  const TxnId txn = held.transaction.id;
-  // The coordinator's mark is an answer: it has all acknowledgements that it needs, and this
-  // replica has given none. So the decision is the presumed one.
-  if (coordinators_.is_before_mark(txn)) {
-    decide(now, held, presumes_commit(), out);
-    return false;
-  }
-  start_timer(now, held);
+/// Returns whether this timeout sends an inquiry.
+bool Participant::count_timeout(Instant now, Held& held, Effects& out) {
   // A live coordinator may wait for a vote over a slow link. If that participant were asked before
   // its Prepare has arrived, it would refuse the transaction (rule P7). So this timeout is not
   // counted, and only the coordinator is asked.
-  const auto alive = alive_at_.find(txn.coordinator);
+  const auto alive = alive_at_.find(held.transaction.id.coordinator);
   const bool is_live = alive != alive_at_.end() && now - alive->second < 2 * options_.inquire_after;
   if (held.timeouts == timeouts_before_doubt && is_live) {
     return true;

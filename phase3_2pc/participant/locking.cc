@@ -1,5 +1,4 @@
-// The transactions that a participant holds, and their locks. When one transaction releases its
-// keys, the next one gets them and is voted on.
+// The transactions that a participant holds, and their locks.
 #include <algorithm>
 
 #include "common/core/check.h"
@@ -20,22 +19,6 @@ Participant::Participant(NodeId self, const TwoPhaseOptions& options, Forwards& 
       reads_(options) {}
 
 // --- transactions of other coordinators ----------------------------------------------------------
-
-void Participant::request_locks(Instant now, Transaction&& transaction, Effects& out) {
-  const TxnId txn = transaction.id;
-  auto held = std::make_unique<Held>(std::move(transaction));
-  held->since = now;
-  LockChanges changes;
-  const LockTable::Verdict verdict = locks_.take(held->claim, changes);
-  if (verdict == LockTable::Verdict::dies) {
-    return send_vote(txn, VoteValue::busy);
-  }
-  Held& kept = *held_.emplace(txn, std::move(held)).first->second;
-  if (verdict == LockTable::Verdict::granted) {
-    cast_vote(now, kept, out);
-  }
-  apply_lock_changes(now, changes, out);
-}
 
 void Participant::become_uncertain(Held& held) {
   held.claim.prepared = true;
@@ -63,24 +46,6 @@ void Participant::release_locks(Instant now, const TxnId& txn, Effects& out) {
   locks_.release(held->claim, changes);
   witness_.touched(self_, held->claim.keys);
   apply_lock_changes(now, changes, out);
-}
-
-/// Votes on the transactions that have got their locks, and votes no on those that must die.
-void Participant::apply_lock_changes(Instant now, LockChanges& changes, Effects& out) {
-  for (const Claim* claim : changes.died) {
-    const TxnId txn = claim->txn;
-    send_vote(txn, VoteValue::busy);
-    held_.erase(txn);
-  }
-  for (const Claim* claim : changes.granted) {
-    if (claim->own()) {
-      own_.on_granted(claim->ticket);
-    } else if (Held* const held = find(claim->txn)) {
-      cast_vote(now, *held, out);
-    }
-  }
-  changes.died.clear();
-  changes.granted.clear();
 }
 
 void Participant::catch_up(Instant now, Effects& out) {

@@ -82,27 +82,4 @@ std::size_t Participant::commit_promised() {
   return promised.size();
 }
 
-/// Passes a record to its rule in recovery.cc. One record lists all transactions of one flush.
-void Participant::recover(RecordKind kind, ByteView body) {
-  if (kind == RecordKind::prepared) {
-    for (Transaction& transaction : items_of<Transaction>(body)) {
-      recover_yes(std::move(transaction));
-    }
-  } else if (kind == RecordKind::committed || kind == RecordKind::aborted ||
-             kind == RecordKind::refused) {
-    for (const TxnId& txn : items_of<TxnId>(body)) {
-      recover_decision(txn, kind == RecordKind::committed);
-    }
-  } else if (kind == RecordKind::decided) {
-    // This site's own coordinator committed these, so the site applies their changes again.
-    for (const Transaction& transaction : items_of<Transaction>(body)) {
-      witness_.committed(transaction.id);  // the coordinator may not know it yet
-      state_->apply(transaction);
-      witness_.touched(self_, transaction);
-    }
-  } else {
-    recover_members(kind, body);
-  }
-}
-
 }  // namespace kv::two_phase

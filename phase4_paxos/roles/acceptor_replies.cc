@@ -1,5 +1,5 @@
-// Writes the acceptor's records and sends its responses: long Promises in parts, and one Accepted
-// for many slots. An acceptor without stable storage records nothing, and responds at once.
+// Writes the acceptor's records, and shapes its responses: long Promises in parts, and one Accepted
+// for many slots. An acceptor without stable storage records nothing.
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -40,28 +40,27 @@ void Acceptor::persist(const Accept& accept, ByteView record, RoleOutput& output
   }
 }
 
-/// Paxos Made Simple, 2.5: the acceptor records its intended response before it sends it.
-void Acceptor::send_when_stored(NodeId to, Bytes message, RoleOutput& output) const {
-  if (durable()) {
-    output.send_after_sync(to, std::move(message));
-  } else {
-    output.send_before_sync(to, std::move(message));
-  }
-}
-
 // --- responses -----------------------------------------------------------------------------------
 
-/// Sends the Promise, or its next part. A LongPromise goes ahead of a long message.
-void Acceptor::respond(Instant now, NodeId to, const Prepare& prepare, RoleOutput& output) {
-  // This response is still on its way. Copies of a long Promise would fill the link, and every
-  // later ballot would time out behind them.
+/// Copies of a long Promise would fill the link, and every later ballot would time out behind them.
+bool Acceptor::is_on_its_way(Instant now, NodeId to, const Prepare& prepare, RoleOutput& output) {
   const auto last = long_answers_.find(to);
-  if (last != long_answers_.end() && prepare.from <= last->second.from &&
-      !links_.has_passed(now, to, last->second.sent_at, output.sends())) {
-    return;
+  return last != long_answers_.end() && prepare.from <= last->second.from &&
+         !links_.has_passed(now, to, last->second.sent_at, output.sends());
+}
+
+/// The slots from `from` on whose values have about `reply_bytes_max`.
+Acceptor::Part Acceptor::part_from(Slot from) const {
+  const Slot first = std::max(from, floor_ + 1);
+  Slot end = first;
+  for (std::size_t bytes = 0; end < end_slot() && bytes < reply_bytes_max; end = end + 1) {
+    bytes += stored(end).value ? stored(end).value->size() : 0;
   }
-  Promise promise{.ballot = promised_, .from = prepare.from};
-  promise.next = collect_part(prepare.from, promise.accepted);
+  return {.first = first, .end = end, .next = end < end_slot() ? end : Slot{}};
+}
+
+/// Adds the fields that the paper lacks. A LongPromise goes ahead of a long message.
+void Acceptor::send_promise(Instant now, NodeId to, Promise promise, RoleOutput& output) {
   promise.floor = floor_;
   promise.boots = boots_;
   promise.incarnation = incarnation_;
@@ -78,43 +77,17 @@ void Acceptor::respond(Instant now, NodeId to, const Prepare& prepare, RoleOutpu
   report_stored({}, output);
 }
 
-/// Collects about `reply_bytes_max`. Returns the slot where the next part begins, or 0 at the end.
-Slot Acceptor::collect_part(Slot from, std::vector<Proposal>& accepted) const {
-  const Slot first = std::max(from, floor_ + 1);
-  Slot end = first;
-  for (std::size_t bytes = 0; end < end_slot() && bytes < reply_bytes_max; end = end + 1) {
-    bytes += stored(end).value ? stored(end).value->size() : 0;
-  }
-  accepted = collect(first, end);
-  return end < end_slot() ? end : Slot{};
-}
-
-/// The response waits for flush(), so that one message reports many slots.
-void Acceptor::respond(const Accept& accept) {
-  if (unreported_ballot_ != accept.ballot) {
-    unreported_slots_.clear();  // their proposer was replaced
-    unreported_ballot_ = accept.ballot;
-  }
-  unreported_slots_.push_back(accept.slot);
-}
-
-void Acceptor::flush(RoleOutput& output) {
-  if (unreported_slots_.empty()) {
-    return;
-  }
+std::vector<SlotRange> Acceptor::unreported_ranges() {
   std::ranges::sort(unreported_slots_);
-  Accepted accepted{
-      .ballot = unreported_ballot_, .slots = {}, .boots = boots_, .incarnation = incarnation_};
+  std::vector<SlotRange> ranges;
   for (const Slot slot : unreported_slots_) {
-    if (!accepted.slots.empty() && slot <= accepted.slots.back().last + 1) {
-      accepted.slots.back().last = slot;
+    if (!ranges.empty() && slot <= ranges.back().last + 1) {
+      ranges.back().last = slot;
     } else {
-      accepted.slots.push_back({slot, slot});
+      ranges.push_back({slot, slot});
     }
   }
-  send_when_stored(node_of(unreported_ballot_), pack(accepted), output);
-  report_stored(unreported_slots_, output);
-  unreported_slots_.clear();
+  return ranges;
 }
 
 /// Tells the simulator's invariants when the promise and these acceptances are durable.

@@ -73,13 +73,12 @@ bool Acceptor::admit_prepare(Instant now, const Prepare& prepare) const {
 }
 
 /// False if the learner here is too far behind. The other acceptors must choose the value then.
-bool Acceptor::admit_accept(Instant now, const Accept& accept, RoleOutput& output) {
-  if (accept.ballot < promised_) {
-    return true;  // on_accept() refuses it
-  }
-  if (accept.slot.value > floor_.value + options_.slots_ahead_max) {
-    return false;
-  }
+bool Acceptor::admit_accept(const Accept& accept) const {
+  return accept.ballot < promised_ ||  // on_accept() refuses it
+         accept.slot.value <= floor_.value + options_.slots_ahead_max;
+}
+
+void Acceptor::hear_accept(Instant now, const Accept& accept, RoleOutput& output) {
   hear_leader(now, accept.ballot);
   // A forgotten slot stores no proposal, but the Accept still counts as a promise.
   if (accept.slot <= floor_ && accept.ballot > promised_) {
@@ -88,7 +87,6 @@ bool Acceptor::admit_accept(Instant now, const Accept& accept, RoleOutput& outpu
       output.record(pack(Promised{promised_}));
     }
   }
-  return true;
 }
 
 // --- the slots above the floor -------------------------------------------------------------------
@@ -200,7 +198,9 @@ void Acceptor::on_recover_ask(NodeId from, const RecoverAsk& ask, RoleOutput& ou
   }
   RecoverTell tell{
       .boot = ask.boot, .from = ask.from, .floor = floor_, .promised = promised_, .boots = boots_};
-  tell.next = collect_part(ask.from, tell.accepted);
+  const Part part = part_from(ask.from);
+  tell.accepted = collect(part.first, part.end);
+  tell.next = part.next;
   output.send_before_sync(from, pack(tell));
 }
 

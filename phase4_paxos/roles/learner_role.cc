@@ -58,27 +58,6 @@ void Learner::receive(Instant now, NodeId from, ByteView message, RoleOutput& ou
   report(output);
 }
 
-/// The acceptor beside this learner has accepted a proposal. The same message says which earlier
-/// slots are chosen.
-void Learner::on_accept(Instant now, const Accept& accept, const Value& value, RoleOutput& output) {
-  if (admit_accept(accept, *value)) {
-    store(accept.slot, accept.ballot, value);
-  }
-  on_chosen(accept.ballot, accept.chosen);
-  apply_chosen(&output);
-  // 2.3: a learner can miss a chosen value. The paper runs a new proposal to learn it. We ask
-  // another learner.
-  schedule_catch_up(now, accept.ballot);
-}
-
-/// The leader says which slots are chosen, without a new proposal.
-void Learner::on_heartbeat(Instant now, const Heartbeat& heartbeat, RoleOutput& output) {
-  on_chosen(heartbeat.ballot, heartbeat.chosen);
-  apply_chosen(&output);
-  divergence_.compare(heartbeat.at, heartbeat.checksum, log_, output);
-  schedule_catch_up(now, heartbeat.ballot);
-}
-
 void Learner::tick(Instant now, RoleOutput& output) {
   server_.expire(now);
   client_.tick(now, applied(), configurations(), links_, random_, output);
@@ -107,35 +86,6 @@ void Learner::on_read_now(const ReadNow& reads, RoleOutput& output) {
 
 // A chosen value has batches of commands (replica/command_batch.h). A batch takes effect once,
 // however many slots have it.
-
-/// Applies nothing while the learner reads its snapshot, or after its log has diverged.
-void Learner::apply_chosen(RoleOutput* output) {
-  if (is_restoring_ || diverged()) {
-    return;
-  }
-  while (!diverged() && apply_next(output)) {
-  }
-  drop_old();
-  if (output != nullptr) {
-    divergence_.compare_deferred(log_, *output);
-  }
-}
-
-void Learner::execute(Slot slot, const Bytes& value, RoleOutput* output) {
-  ByteView rest = value;
-  const auto time = read_time(rest);
-  if (!time) {
-    return;  // the value is malformed, and every learner skips it
-  }
-  entry_.time = *time;
-  while (const auto batch = read_string(rest)) {
-    if (const auto change = unpack_change(*batch)) {
-      reconfigure(slot, *change, output);
-    } else {
-      execute_batch(slot, *batch, output);
-    }
-  }
-}
 
 void Learner::execute_batch(Slot slot, ByteView batch, RoleOutput* output) {
   ByteView commands = batch;

@@ -44,17 +44,9 @@ VoterSet Proposer::admit_accepted(Instant now, NodeId from, const Accepted& acce
   return acceptor;
 }
 
-/// Returns false if the current ballot continues in spite of this refusal.
-bool Proposer::admit_refused(Instant now, NodeId from, const Refused& refused, RoleOutput& output) {
-  now_ = now;
-  if (refused.ballot != ballot_) {
-    return true;  // on_refused() drops it
-  }
-  // The acceptor has promised nothing greater, so this ballot can still succeed.
-  if (refused.promised <= ballot_) {
-    return false;
-  }
-  pipeline_.refused_by(from);
+/// An acceptor has promised a greater ballot. Returns true if this one continues in spite of that.
+bool Proposer::defend_ballot(Instant now, NodeId refuser, RoleOutput& output) {
+  pipeline_.refused_by(refuser);
   // A leader first asks the majority. If that still follows, the leader wins a greater ballot, and
   // so gets this acceptor back: see on_confirmed(). Otherwise check_leadership() ends its ballot.
   const bool defends = leading() && !is_leaderless();
@@ -62,7 +54,7 @@ bool Proposer::admit_refused(Instant now, NodeId from, const Refused& refused, R
     challenge_ = heartbeats_.next_round();
     send_heartbeat(now, output);
   }
-  return !defends;
+  return defends;
 }
 
 // --- fetching promises ---------------------------------------------------------------------------

@@ -175,13 +175,6 @@ void Proposer::give_up(Instant now, RoleOutput& output) {
 
 // --- batches -------------------------------------------------------------------------------------
 
-void Proposer::on_forward(NodeId from, ByteView batch) {
-  // A follower drops the batch. The frontend sends it again, to the leader of that time.
-  if (stage_ != Stage::following || is_leaderless()) {
-    queue_.add(from, batch);
-  }
-}
-
 /// When the waiting commands should get a slot; `never` if none wait, or the pipeline is full.
 Instant Proposer::commands_due_at() const {
   const bool has_value = !queue_.empty() || reconfiguration_.has_change();
@@ -238,17 +231,8 @@ void Proposer::start_heartbeats(Instant now, RoleOutput& output) {
   send_heartbeat(now, output);
 }
 
-void Proposer::tick_as_leader(Instant now, RoleOutput& output) {
-  // A leader that is no longer a voter continues until everything that it decides is chosen, and
-  // tells the others.
-  if (!learner_.configurations().has(self_, chosen() + 1)) {
-    send_heartbeat(now, output);
-    return follow(now, "it is no member any more", output);
-  }
-  const std::uint64_t round = heartbeats_.round();
-  begin_reads(now, output);
-  propose_adopted(now, output);
-  propose_queued(now, output);
+/// `round` is the round of heartbeats at the beginning of this tick.
+void Proposer::keep_leading(Instant now, std::uint64_t round, RoleOutput& output) {
   while (must_fill()) {
     propose(now, no_op, output);
   }

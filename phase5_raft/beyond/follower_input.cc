@@ -1,8 +1,7 @@
 // Screens the leader's AppendEntries before the rules of figure 2 see them. A follower drops
-// malformed entries, keeps messages that overtook others, and answers several messages at once.
+// malformed entries, and keeps messages that overtook others.
 #include <algorithm>
 #include <optional>
-#include <utility>
 
 #include "common/wire/fields.h"
 #include "phase5_raft/raft.h"
@@ -47,9 +46,8 @@ bool Raft::admit(Instant now, const AppendEntries& append, Effects& out) {
   return true;
 }
 
-/// Stores the waiting messages that fit the log after `latest`, and schedules one reply to all.
-/// Returns false, without a reply, if one of them is malformed.
-bool Raft::track_append(const AppendEntries& latest, Effects& out) {
+/// Stores the waiting messages that fit the log now. Returns false if one of them is malformed.
+bool Raft::track_early_entries(Effects& out) {
   while (const std::optional<AppendEntries> append = early_.take(log_.last())) {
     if (!has_previous(*append)) {
       continue;
@@ -60,17 +58,7 @@ bool Raft::track_append(const AppendEntries& latest, Effects& out) {
     }
     store_entries(append->previous, append->entries, out);
   }
-  round_seen_ = std::max(round_seen_, latest.round);
-  reply_pending_ = reply_pending_ || latest.round > 0;  // Round 0 needs no reply.
   return true;
-}
-
-/// One reply answers all messages since the last tick().
-void Raft::send_pending_reply(Effects& out) {
-  if (std::exchange(reply_pending_, false)) {
-    tell_if_stopping(out);
-    reply_success(out);
-  }
 }
 
 }  // namespace kv::raft

@@ -10,6 +10,10 @@ wire::LogFields Raft::event(const char* name) const {
   return fields;
 }
 
+void Raft::note_pre_candidate(Effects& out) const {
+  note(out, Level::info, event("pre_candidate").add("last", log_.last().value));
+}
+
 void Raft::note_candidate(Effects& out) const {
   note(out, Level::info,
        event("candidate").add("last", log_.last().value).add("last_term", log_.last_term().value));

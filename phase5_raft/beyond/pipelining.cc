@@ -28,27 +28,6 @@ bool Raft::rpcs_are_due(Instant now) const {
          (send_pending_ && !leader_disk_.gathers(now, log_.last()));
 }
 
-/// Writes the leader's new entries to stable storage, and returns whether there were any. The
-/// leader acknowledges them to itself when they are durable, just as a follower would.
-///
-/// Thesis 10.2.1: AppendEntries does not wait for this write, so a commit waits for one sync and
-/// not for two in a row. That is safe because an entry is committed by a majority of disks, and the
-/// leader counts its own only after the sync.
-bool Raft::persist_proposals(Instant now, Effects& out) {
-  if (leader_disk_.recorded() >= log_.last()) {
-    return false;
-  }
-  leader_disk_.record(now, log_, commit_, out);
-  check(leader_disk_.recorded() == log_.last());
-  const Appended own{.term = term_,
-                     .round = rounds_.current(),
-                     .matched = true,
-                     .match = log_.last(),
-                     .disk = disks_.own()};
-  out.send_after_sync(self_, encode_message(own));
-  return true;
-}
-
 /// A leader's disk may vote, and holds a prefix of its log.
 void Raft::check_leader_disk() const {
   check(!leads() || disks_.may_vote());
@@ -105,40 +84,29 @@ Bytes Raft::heartbeat_for(Instant now, Follower& follower) {
       .bytes;
 }
 
-/// Drops the reply of a wrong disk or of an old copy of a disk. A reply of this term is also a sign
-/// of life, and confirms a round. The leader's reply to itself ends here.
-bool Raft::admit(Instant now, NodeId from, const Appended& reply, Effects& out) {
-  now_ = now;
-  if (from != self_ && !membership().accepts_disk(from, reply.disk)) {
+/// Drops the reply of a wrong disk.
+bool Raft::admit(NodeId from, const Appended& reply) const {
+  return from == self_ || membership().accepts_disk(from, reply.disk);
+}
+
+/// A reply of this term is a sign of life.
+void Raft::track_reply(Instant now, Follower& follower, const Appended& reply) {
+  follower.heard = now;
+  follower.unanswered = 0;
+  follower.silent = reply.silent;
+}
+
+/// If the follower has acknowledged more entries than it has now, its disk is an old copy. Then
+/// this tells it so, and returns true.
+bool Raft::track_lost_entries(const Follower& follower, const Appended& rejection,
+                              Effects& out) const {
+  if (rejection.disk == 0 || !follower.progress.shows_lost_entries(rejection)) {
     return false;
   }
-  // The leader's own disk has the entries, so the leader now counts towards their majority.
-  if (from == self_ && reply.term == term_ && leads()) {
-    note_match(self_, leader_disk_.durable(), reply.match, out);
-    leader_disk_.on_durable(now, reply.match);
-    commit_by_counting(now, out);
-    send_commit_notices(now, out);
-    return false;
-  }
-  Follower* const follower = followers_.find(from);  // Only a leader has followers.
-  if (follower == nullptr || reply.term != term_) {
-    return true;
-  }
-  follower->heard = now;
-  follower->unanswered = 0;
-  follower->silent = reply.silent;
-  if (reply.round > follower->round) {
-    follower->round = reply.round;
-    count_rounds();
-  }
-  // The follower has acknowledged more entries than it has now, so its disk is an old copy.
-  if (!reply.matched && reply.disk != 0 && follower->progress.shows_lost_entries(reply)) {
-    AppendEntries report = append_entries_after(commit_);
-    report.disk = reply.disk;
-    report.acknowledged = follower->progress.match();
-    out.send_before_sync(from, encode_message(report));
-    return false;
-  }
+  AppendEntries report = append_entries_after(commit_);
+  report.disk = rejection.disk;
+  report.acknowledged = follower.progress.match();
+  out.send_before_sync(follower.id, encode_message(report));
   return true;
 }
 

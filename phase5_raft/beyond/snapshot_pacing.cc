@@ -1,4 +1,4 @@
-// Decides how much log stays in memory, when a follower gets its snapshot, and which chunks count.
+// Decides how much log stays in memory, and which chunks of a snapshot count.
 #include <algorithm>
 
 #include "common/core/check.h"
@@ -6,6 +6,8 @@
 
 namespace kv::raft {
 
+/// Raft 7: once a server completes writing a snapshot, it may delete the entries that it covers.
+/// That rule is for the disk. This function frees only memory, which needs no snapshot.
 void Raft::trim_log(std::size_t bytes_kept, std::size_t bytes_for_catch_up) {
   if (log_.bytes() <= 2 * bytes_kept) {
     return;
@@ -18,24 +20,11 @@ void Raft::trim_log(std::size_t bytes_kept, std::size_t bytes_for_catch_up) {
     ++through;
     bytes -= log_.bytes_at(through);
   }
-  discard_entries_through(through);
+  check(through <= applied_);
+  log_.drop_through(through);
   // If the limit was not reached, all followers are within the log that is kept anyway.
   for (Follower& each : followers_) {
     each.catches_up = each.catches_up && each.progress.match() >= through && through == limit;
-  }
-}
-
-/// An open snapshot costs memory. So the leader sends one at a time, and only to a follower that it
-/// has heard recently. The other followers continue to get entries.
-void Raft::pace_snapshots(Instant now, Effects& out) {
-  if (snapshot_sender_.sending()) {
-    return snapshot_sender_.tick(now, followers_, rounds_.next(), out);
-  }
-  const auto behind = std::ranges::find_if(followers_, [&](const Follower& each) {
-    return each.progress.state() == Progress::State::snapshot && followers_.heard_lately(each, now);
-  });
-  if (behind != followers_.end() && snapshot_sender_.can_begin()) {
-    send_snapshot(now, behind->id, out);
   }
 }
 
@@ -49,18 +38,6 @@ bool Raft::admit(Instant now, const InstallSnapshot& install) {
     commit_heard_ = std::max(commit_heard_, install.last_index);
   }
   return true;
-}
-
-/// Takes and persists the chunk, unless it is damaged. Returns whether it completed the snapshot.
-bool Raft::store_chunk(const InstallSnapshot& install, Effects& out) {
-  check(!leads() && install.last_index > commit_);
-  const StateSnapshots::Taken taken = take_chunk(install);
-  if (taken == StateSnapshots::Taken::damaged) {
-    note_bad_message("image_damaged", out);
-    return false;
-  }
-  out.records.push_back(encode_record(install));
-  return taken == StateSnapshots::Taken::complete;
 }
 
 /// Only a reply of this term counts, from a follower with the right disk.

@@ -29,19 +29,17 @@ Instant Raft::election_due_at() const {
   return std::min(early_election_at_, election_at_ + delay);
 }
 
-/// Steps down if the leader can't commit. Otherwise it continues a transfer and a snapshot.
 void Raft::track_leadership(Instant now, Effects& out) {
-  if (now >= leader_disk_.hangs_at()) {
-    return step_down(now, "own_disk_hangs", out);
-  }
-  // Thesis 6.2: a leader steps down if an election timeout elapses without a successful round of
-  // heartbeats to a majority of its cluster.
-  if (now - followers_.quorum_heard(membership(), now) >= current_timeout()) {
-    return step_down(now, "no_majority", out);
-  }
   send_pending_ = send_pending_ || (tuning_ != nullptr && now >= tuning_->send_again_at(now));
   transfer_.advance(now, term_, log_.last(), followers_, out);
-  pace_snapshots(now, out);
+}
+
+/// Only the CS3700 replica repeats a request for a vote: see RaftOptions::ask_votes_again_after.
+/// The store's replicas wait for the next election.
+void Raft::track_candidacy(Instant now, Effects& out) {
+  if (now >= candidacy_.ask_again_at()) {
+    candidacy_.ask(now, membership(), out);
+  }
 }
 
 Instant Raft::wake_at() const {

@@ -1,0 +1,38 @@
+// Keeps votes away from the rules of raft_election.cc if a disk may have forgotten its earlier
+// ones, or if a lease binds the voter.
+#include "phase5_raft/beyond/tuning.h"
+#include "phase5_raft/raft.h"
+
+namespace kv::raft {
+
+/// Drops the vote of a wrong disk.
+bool Raft::admit(NodeId from, const Vote& vote) const {
+  return from == self_ || membership().accepts_disk(from, vote.disk);
+}
+
+/// Drops the request if this disk may have forgotten an earlier vote, or if a lease forbids a vote.
+bool Raft::admit(Instant now, const RequestVote& request) const {
+  return disks_.may_vote() && (request.pre || !is_bound_by_lease(now, request));
+}
+
+/// A lease binds this member to its leader, unless that leader asked for the election.
+bool Raft::is_bound_by_lease(Instant now, const RequestVote& request) const {
+  return !request.transfer && tuning_ != nullptr && tuning_->bound_by_lease(now);
+}
+
+void Raft::track_election_timeout() {
+  if (options_.ask_votes_again_after > Duration{}) {
+    backoff_.begin_election();
+  }
+  reply_pending_ = false;
+}
+
+void Raft::track_pre_vote(Instant now, const RequestVote& request, bool granted) {
+  if (granted) {
+    early_election_at_ = never;  // A second candidate could split the vote.
+  } else if (tuning_ != nullptr) {
+    tuning_->on_pre_vote_withheld(now, request);
+  }
+}
+
+}  // namespace kv::raft
