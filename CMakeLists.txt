@@ -19,6 +19,7 @@ include(cmake/package_targets.cmake)
 
 # The HTML, CSS and JavaScript of the report and of a trace.
 quintet_embed(quintet_lib_logs tools/logs/pages/page_text.cc.in)
+quintet_embed_lessons(quintet_lib_lessons)
 
 # Their private names would collide in a unity build.
 find_files(alone GLOB tests/claims/truth.cc tools/backup/backup_command.cc tools/watch/watch_command.cc tools/bench/*_calls.cc)

@@ -18,7 +18,7 @@ build = flock $(BUILD)/build.lock cmake --build $(root)/$(BUILD) --parallel $(jo
 .PHONY: all programs tests quick_tests help setup clean test test_deep unit_test e2e_test demo run bench compare fuzz fuzz_short fuzzers lint \
         format peers phase1_sockets phase2_rpc phase3_2pc phase4_paxos phase5_raft soak bench_journal \
         bench_sim bench_pages sim_soak mutants chaos upgrade lives no_election install package playground playground_test gateway \
-        judge judge_trials log_examples fresh container_test FORCE
+        judge judge_trials lesson log_examples fresh container_test FORCE
 
 all: $(BUILD)/build.ninja compile_commands.json ## builds everything into build/
 	@$(build) all
@@ -101,6 +101,11 @@ run: $(if $(phase),$(BUILD)/build.ninja) ## PHASE=1 to 5: builds it, starts it, 
 	@$(stand_in)
 	@exec $(BUILD)/bin/quintet_run run --phase $(phase) $(FLAGS)
 
+# Only the command line counts, since some systems have NAME in their environment.
+lesson: export LESSON := $(if $(filter command,$(origin NAME)),$(NAME))
+lesson: ## lists the lessons; NAME=figure-8 plays one, and BREAK=1 plays it without its rule
+	@MAKE='$(MAKE)' tools/lessons/make_lesson.sh $(BUILD) "$$LESSON" '$(BREAK)'
+
 # The programs that `make demo` and `make chaos` start.
 cluster_programs = $(CLIENTS) phase1_server phase2_server phase3_server phase4_server phase5_server
 
@@ -113,6 +118,7 @@ demo: $(BUILD)/build.ninja ## installs what is missing, builds, runs every phase
 log_examples: $(BUILD)/build.ninja ## writes logs/examples/ anew
 	@$(build) $(cluster_programs) quintet
 	@QUINTET_BIN=$(BUILD)/bin tools/logs/examples.sh
+	@tools/lessons/examples.sh
 
 gateway: $(BUILD)/build.ninja ## installs gRPC and etcd, and builds the optional program behind `quintet gateway`
 	@tools/setup.sh gateway

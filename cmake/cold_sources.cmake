@@ -14,7 +14,7 @@ endif()
 set(cold_paths common/client/ phase1_sockets/client/ phase2_rpc/client/rpc_client_main
   common/host/flags common/host/process/help_page common/host/process/reload_requests common/host/process/server_flags
   common/host/process/start_failure common/host/sockets/certificate_ common/host/disk/directory_owner
-  tools/cluster/ tools/remote/ tools/logs/steps/ tools/logs/trace/
+  tools/cluster/ tools/remote/ tools/lessons/ tools/playground/ tools/logs/steps/ tools/logs/trace/
   tools/logs/compare/close_up tools/logs/compare/compare_command tools/logs/compare/compare_table
   tools/logs/compare/report tools/logs/compare/run_words)
 # Among those, what the load generator's requests pass through.

@@ -41,7 +41,7 @@ quintet_library(rpc_console HAS phase2_rpc/client/rpc_transport USES rpc console
 quintet_library(rpc_server USES rpc net
   HAS phase2_rpc/server/ phase2_rpc/rpc_server phase2_rpc/dispatcher phase2_rpc/answer_table phase2_rpc/kv_skeleton
       phase2_rpc/work_pool)
-quintet_library(service_program HAS phase2_rpc/service_program USES rpc_server front_door)
+quintet_library(service_program HAS phase2_rpc/service_program phase2_rpc/server/lock_log USES rpc_server front_door)
 quintet_program(rpc_client phase2_rpc/client/rpc_client_main.cc USES rpc_console)
 quintet_program(phase2_server phase2_rpc/server_main.cc USES service_program)
 
@@ -91,7 +91,25 @@ quintet_library(maelstrom HAS tools/maelstrom/ USES kv)
 quintet_library(judge HAS tools/judge/ USES cluster logs maelstrom interrupts)
 quintet_library(gateway_flags HAS tools/gateway/settings USES service_program)
 quintet_library(gateway HAS tools/gateway/ USES gateway_flags)
-quintet_program(quintet tools/quintet_main.cc USES subcommands load replay backup copy watch judge gateway_flags)
+quintet_library(view HAS tools/playground/view tools/playground/json USES sim)
+quintet_library(two_phase_view HAS tools/playground/two_phase_view USES view two_phase_sim)
+quintet_library(paxos_view HAS tools/playground/paxos_view USES view paxos_sim)
+quintet_library(raft_view HAS tools/playground/raft_view USES view raft_sim)
+quintet_library(lessons HAS tools/lessons/ USES steps checker)
+quintet_library(socket_stage HAS tools/lessons/sockets/ USES lessons console)
+quintet_library(simulated_lesson HAS tools/lessons/simulated/ USES lessons view)
+quintet_library(udp_lesson HAS tools/lessons/sockets/udp_ USES socket_stage front_door)
+quintet_library(rpc_lesson HAS tools/lessons/sockets/rpc_ USES socket_stage service_program rpc_console)
+quintet_library(two_phase_lesson HAS tools/lessons/simulated/two_phase_ USES simulated_lesson two_phase_view)
+quintet_library(paxos_lesson HAS tools/lessons/simulated/paxos_ USES simulated_lesson paxos_view)
+quintet_library(raft_lesson HAS tools/lessons/simulated/raft_ USES simulated_lesson raft_view)
+quintet_program(quintet tools/quintet_main.cc USES subcommands load replay backup copy watch judge gateway_flags
+  udp_lesson rpc_lesson two_phase_lesson paxos_lesson raft_lesson)
+quintet_program(quintet_lesson1 tools/lessons/phase1_lesson_main.cc USES subcommands udp_lesson)
+quintet_program(quintet_lesson2 tools/lessons/phase2_lesson_main.cc USES subcommands rpc_lesson)
+quintet_program(quintet_lesson3 tools/lessons/phase3_lesson_main.cc USES subcommands two_phase_lesson)
+quintet_program(quintet_lesson4 tools/lessons/phase4_lesson_main.cc USES subcommands paxos_lesson)
+quintet_program(quintet_lesson5 tools/lessons/phase5_lesson_main.cc USES subcommands raft_lesson)
 quintet_program(quintet_run tools/quintet_run_main.cc USES subcommands cluster)
 quintet_program(quintet_load tools/quintet_load_main.cc USES subcommands load)
 quintet_program(quintet_logs tools/quintet_logs_main.cc USES subcommands logs)
@@ -101,7 +119,7 @@ quintet_library(etcd HAS tools/gateway/grpc/ USES gateway OPTIONAL)
 quintet_program(etcd_gateway tools/gateway/grpc/etcd_gateway_main.cc USES etcd OPTIONAL)
 
 # For the tests. tools/playground/build.mk builds the page.
-quintet_library(playground HAS tools/playground/ USES two_phase_sim paxos_sim raft_sim OPTIONAL)
+quintet_library(playground HAS tools/playground/ USES two_phase_view paxos_view raft_view OPTIONAL)
 
 # --- checks and benchmarks -----------------------------------------------------------------------
 quintet_library(checks HAS tests/checks/ USES core)

@@ -8,7 +8,8 @@ store_view_test|bench_command_test|node_callbacks_test|fault_proxy_test|load_[a-
   list(FILTER sources EXCLUDE REGEX "^(phase5_raft|tools/gateway|transcripts)/")
   library_targets(tested node service_program rpc_console cluster load sim)
 else()
-  library_targets(tested node rpc_console replay backup copy watch judge gateway bench playground commands_sim cs3700 checks)
+  library_targets(tested node rpc_console replay backup copy watch judge gateway bench playground commands_sim cs3700 checks
+    two_phase_lesson paxos_lesson raft_lesson)
 endif()
 
 # Boost.Test's macros take three times as long to compile when optimized. The tested code is in the

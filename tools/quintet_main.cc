@@ -17,6 +17,7 @@
 #include "tools/copy/copy_command.h"
 #include "tools/gateway/settings.h"
 #include "tools/judge/judge_command.h"
+#include "tools/lessons/lesson_command.h"
 #include "tools/load/bench_command.h"
 #include "tools/logs/compare/check_command.h"
 #include "tools/logs/compare/compare_command.h"
@@ -43,11 +44,22 @@ int gateway_command(int argc, const char* const* argv) {
   return EXIT_FAILURE;
 }
 
+int lesson_command(int argc, const char* const* argv) {
+  namespace lessons = kv::lessons;
+  return lessons::lesson_command({{1, lessons::play_sockets},
+                                  {2, lessons::play_rpc},
+                                  {3, lessons::play_two_phase},
+                                  {4, lessons::play_paxos},
+                                  {5, lessons::play_raft}},
+                                 argc, argv);
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
   namespace tools = kv::tools;
   return tools::run_subcommand({{"run", tools::run_command},
+                                {"lesson", lesson_command},
                                 {"cluster", tools::cluster_command},
                                 {"ctl", tools::ctl_command},
                                 {"watch", tools::watch_command},

@@ -17,7 +17,7 @@ packages_of() {
       echo "redis-tools python3-redis libmemcached-tools python3-pymemcache nodejs npm xz-utils iproute2"
       ;;
     test_deep)
-      echo "dpkg-dev file netcat-openbsd pkg-config procps redis-server memcached haproxy prometheus"
+      echo "dpkg-dev file netcat-openbsd pkg-config procps patch redis-server memcached haproxy prometheus"
       echo "systemd logrotate docker-compose python3-yaml busybox-static curl iptables valgrind"
       echo "python3-django-redis python3-tooz php-cli php-redis php-symfony-lock nutcracker php-predis ruby-redis"
       ;;
@@ -28,6 +28,7 @@ packages_of() {
       echo "libgrpc++-dev libprotobuf-dev protobuf-compiler-grpc libthrift-dev thrift-compiler"
       echo "libcapnp-dev capnproto"
       ;;
+    lesson) echo "python3 patch" ;;
     pytest) echo "python3-pytest" ;;
     chaos) echo "iptables iproute2 e2fsprogs" ;;
     soak) echo "openssl python3 python3-redis" ;;
@@ -40,7 +41,7 @@ packages_of() {
       echo "podman buildah runc netavark aardvark-dns iptables iproute2 catatonit docker-compose python3-pytest"
       ;;
     *)
-      echo "setup: '$1' is not a set: take build, test, test_deep, package, gateway, bench, bench_rpc, pytest, chaos, soak, lint, fuzz, playground, playground_test, fresh or container_test" >&2
+      echo "setup: '$1' is not a set: take build, test, test_deep, package, gateway, bench, bench_rpc, lesson, pytest, chaos, soak, lint, fuzz, playground, playground_test, fresh or container_test" >&2
       exit 2
       ;;
   esac

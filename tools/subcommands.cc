@@ -31,6 +31,7 @@ constexpr std::string_view for_data = "Data of a cluster";
 constexpr std::array subcommands = {
     Subcommand{for_course, "run", "runs a phase on the usual ports, and says what to type next", 1,
                true},
+    Subcommand{for_course, "lesson", "plays a moment at which a rule matters, and explains it"},
     Subcommand{for_course, "ctl",
                "shows and changes a running cluster; injects faults into a local one"},
     Subcommand{for_course, "compare", "compares the logs of several runs"},

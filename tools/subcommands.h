@@ -1,7 +1,7 @@
 // The subcommands of `quintet`: their list, and the choice of one by the command line.
 //
-// `quintet` links them all. quintet_run, quintet_logs and quintet_load link a few each, so that
-// `make run`, `make compare` and `make demo` compile less.
+// `quintet` links them all. quintet_run, quintet_logs, quintet_load and quintet_lessonN link a few
+// each, so that `make run`, `make compare`, `make demo` and `make lesson` compile less.
 #pragma once
 
 #include <initializer_list>

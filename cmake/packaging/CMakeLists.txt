@@ -64,7 +64,8 @@ install(FILES ../../deploy/alerts.yml ../../deploy/haproxy.cfg ../../deploy/nutc
 install(FILES ../../examples/maelstrom_node/node.py DESTINATION ${manual}/examples/maelstrom_node OPTIONAL)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/tests/transcripts DESTINATION ${manual}/tests FILES_MATCHING PATTERN *.txt)
 foreach(page README.md CONTRIBUTING.md LICENSE phase1_sockets/README.md phase2_rpc/README.md phase3_2pc/README.md
-    phase4_paxos/README.md phase5_raft/README.md tests/phase5_raft/RULES.md tests/scenarios/README.md logs/README.md)
+    phase4_paxos/README.md phase5_raft/README.md tests/phase5_raft/RULES.md tests/scenarios/README.md logs/README.md
+    tools/lessons/README.md)
   cmake_path(GET page PARENT_PATH folder)
   # OPTIONAL: a container is built without logs/.
   install(FILES ${PROJECT_SOURCE_DIR}/${page} DESTINATION ${manual}/${folder} OPTIONAL)

@@ -31,7 +31,6 @@ RaftReplicaOptions options_for(std::uint64_t seed, Level note_level) {
   options.image_patience = milliseconds{800};
   options.ask_again_after = milliseconds{40};
   options.request_patience = milliseconds{1500};
-  options.append_bytes_max = 8 * 1024;
   options.in_flight_bytes_max = 32 * 1024;
   options.in_flight_max = 8;
   options.log_bytes_kept = 8 * 1024;
@@ -109,8 +108,8 @@ class RuledReplica final : public RaftReplica {
 
 class RaftSimulation final : public sim::OperatedProtocol {
  public:
-  RaftSimulation(Level note_level, bool operated)
-      : OperatedProtocol(operated), note_level_(note_level) {}
+  RaftSimulation(Level note_level, bool operated, std::size_t append_bytes_max)
+      : OperatedProtocol(operated), note_level_(note_level), append_bytes_max_(append_bytes_max) {}
 
   std::unique_ptr<Replica> make(NodeId self, std::uint32_t nodes, std::uint64_t seed) override {
     raft_nodes_.erase(self.value);
@@ -118,6 +117,7 @@ class RaftSimulation final : public sim::OperatedProtocol {
     copies_.restart(self);
     const Flags flags = flags_of(self, nodes, seed);
     RaftReplicaOptions options = options_for(flags.seed, note_level_);
+    options.append_bytes_max = append_bytes_max_;
     options.feature_level_max = flags.feature_level_max;
     if (operated()) {
       return std::make_unique<RuledReplica>(self, flags.nodes, with_drawn_limits(options));
@@ -204,6 +204,7 @@ class RaftSimulation final : public sim::OperatedProtocol {
   }
 
   Level note_level_;
+  std::size_t append_bytes_max_;
   std::map<std::uint32_t, const RaftNode*> raft_nodes_;
   sim::OlderCopies copies_;
   std::vector<bool> silent_;  // may not take part yet, or never will on its new disk
@@ -213,8 +214,9 @@ class RaftSimulation final : public sim::OperatedProtocol {
 
 }  // namespace
 
-std::unique_ptr<sim::Protocol> make_simulated_raft(Level note_level, bool operated) {
-  return std::make_unique<RaftSimulation>(note_level, operated);
+std::unique_ptr<sim::Protocol> make_simulated_raft(Level note_level, bool operated,
+                                                   std::size_t append_bytes_max) {
+  return std::make_unique<RaftSimulation>(note_level, operated, append_bytes_max);
 }
 
 }  // namespace kv::raft

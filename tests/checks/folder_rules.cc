@@ -51,8 +51,13 @@ constexpr FolderRule folder_rules[] = {
      "common/core common/kv common/wire common/host replica_server phase3_2pc/server "
      "phase4_paxos/server phase5_raft/server"},
     {"tools", "common/host common/sim",
-     "tools/backup tools/cluster tools/copy tools/gateway tools/judge tools/load tools/logs "
-     "tools/watch"},
+     "tools/backup tools/cluster tools/copy tools/gateway tools/judge tools/lessons tools/load "
+     "tools/logs tools/watch"},
+    {"tools/lessons", "common/core common/wire common/host common/sim tools/logs", "tools"},
+    {"tools/lessons/simulated", "common/sim tools/lessons tools/playground"},
+    {"tools/lessons/sockets",
+     "common/core common/wire common/host common/client common/service phase1_sockets phase2_rpc "
+     "tools/lessons"},
     {"tools/gateway", "common/core common/kv common/wire common/host phase2_rpc"},
     {"tools/remote", "common/core common/kv common/wire common/host phase2_rpc replica_server"},
     {"tools/backup",

@@ -6,8 +6,8 @@
 namespace kv::tools {
 namespace {
 
-/// What the programs of `make run` and `make compare` must do without. A library also stands for
-/// all that use it: without `store` there is no journal, no protocol and no Lua.
+/// What the programs of `make run`, `make compare` and `make lesson` must do without. A library
+/// also stands for all that use it: without `store` there is no journal, no protocol and no Lua.
 struct SmallProgram {
   std::string_view name;
   std::string_view without;  // separated by spaces
@@ -24,6 +24,11 @@ constexpr SmallProgram small_programs[] = {
     {"phase5_server", "two_phase paxos console scenario checker"},
     {"quintet_run", "store rpc_server console checker logs"},
     {"quintet_logs", "store net rpc console"},
+    {"quintet_lesson1", "storage rpc logs"},
+    {"quintet_lesson2", "storage logs"},
+    {"quintet_lesson3", "paxos raft net rpc console logs"},
+    {"quintet_lesson4", "two_phase raft net rpc console logs"},
+    {"quintet_lesson5", "two_phase paxos net rpc console logs"},
 };
 
 /// A line of CMake without its comment, and with blanks for its brackets.

@@ -4,18 +4,14 @@
 A patch begins with `bug: WHAT IT DOES` and `found by: COMMAND`, a program in build/bin/ with its arguments. For a
 simulator, the seed that found the bug must pass without it.
 
-The tree is only read. The patch is applied to copies of its files. The objects that depend on them are compiled again,
-without optimization, and linked with the remaining ones of build/ into a copy of the program.
+The tree is only read: tools/lessons/patched_copy.py builds a copy of the program.
 
 It prints a row of a table for each bug. The last line is `N passed, N failed`. It exits with 1 if a bug was not found,
 or a patch does not fit.
 """
 import argparse
-import json
 import os
 import re
-import shlex
-import shutil
 import signal
 import subprocess
 import sys
@@ -23,7 +19,10 @@ import tempfile
 from functools import cache
 from pathlib import Path
 
-BUILD = Path("build")
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "tools/lessons"))
+from patched_copy import BUILD, NotBuilt, build_copy  # noqa: E402
+
 COMMAND_SECONDS_MAX = 300
 
 
@@ -37,92 +36,12 @@ class Bug:
         self.patch = patch
         self.description = re.search(r"^bug: (.*)", text, re.MULTILINE)[1]
         self.command = re.search(r"^found by: (.*)", text, re.MULTILINE)[1].split()
-        self.files = re.findall(r"^\+\+\+ b/(\S+)", text, re.MULTILINE)
 
-
-def run(words, folder=".", timeout=None):
-    return subprocess.run(words, cwd=folder, timeout=timeout, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, text=True, errors="replace")
-
-
-def step(failure, words, folder):
-    done = run(words, folder)
-    if done.returncode != 0:
-        raise Missed(f"{failure}: {(re.findall('.*error:.*', done.stdout) or [done.stdout.strip()])[0]}")
-    return done.stdout
-
-
-# --- a program with a bug ------------------------------------------------------------------------
-
-def ninja(*words):
-    return subprocess.check_output(["ninja", "-C", BUILD, "-t", *words], text=True)
-
-
-@cache
-def in_tree(path):
-    """The path from the root of the tree, for one that the build names."""
-    return os.path.relpath((BUILD / path).resolve())
-
-
-@cache
-def inputs_of_objects():
-    """The files that the compiler read, for each object in build/."""
-    blocks = (block.splitlines() for block in ninja("deps").split("\n\n") if block.strip())
-    return {lines[0].split(": #deps")[0]: {in_tree(line.strip()) for line in lines[1:]} for lines in blocks}
-
-
-@cache
-def compile_commands():
-    commands = (shlex.split(entry["command"]) for entry in json.loads((BUILD / "compile_commands.json").read_text()))
-    return {words[words.index("-o") + 1]: words for words in commands}
-
-
-def compile_again(target, bug, scratch, output):
-    """Compiles an object of build/ with the patched files in `scratch`."""
-    def patched(path):
-        return str(scratch / in_tree(path)) if in_tree(path) in bug.files else path
-
-    compiler, *flags, _, _, _, source = compile_commands()[target]  # it ends with -o OBJECT -c SOURCE
-    if "/Unity/" in source:
-        members = re.findall(r'^#include "(.*)"', Path(source).read_text(), re.MULTILINE)
-        source = output.with_suffix(".cc")
-        source.write_text("".join(f'#include "{patched(member)}"\n' for member in members))
-    step("DOES NOT COMPILE", [compiler, f"-I{scratch}", *flags, f"-fmacro-prefix-map={scratch}/=", "-O0", "-g0", "-w",
-                              "-o", output, "-c", patched(str(source))], BUILD)
-
-
-def build_with(bug, scratch):
-    """Returns the path of the bug's program, with the bug."""
-    for file in bug.files:
-        (scratch / file).parent.mkdir(parents=True, exist_ok=True)
-        if Path(file).exists():
-            shutil.copy(file, scratch / file)
-    step("THE PATCH DOES NOT FIT", ["patch", "--silent", "--batch", "--forward", "--fuzz=0", "--strip=1", "--input",
-                                    bug.patch.resolve()], scratch)
-    program = os.path.relpath(bug.command[0], BUILD)
-    *earlier, last = ninja("commands", program).splitlines()
-    used = re.findall(r" -o (\S+\.o) ", "\n".join(earlier))
-    targets = [target for target in used if not inputs_of_objects().get(target, set()).isdisjoint(bug.files)]
-    if not targets:
-        raise Missed(f"NOT PLANTED: {bug.command[0]} contains none of the patch's files")
-    objects = [scratch / f"{number}.o" for number in range(len(targets))]
-    for target, output in zip(targets, objects):
-        compile_again(target, bug, scratch, output)
-
-    # The new objects stand before the libraries, so the linker has no use for the old ones in there.
-    link = [word for word in shlex.split(last.split(" && ")[1]) if word not in targets]
-    planted = scratch / Path(program).name
-    at = link.index("-o")
-    link[at:at + 2] = [*objects, "-Wl,--strip-debug", "-o", planted]
-    step("DOES NOT LINK", link, BUILD)
-    return planted
-
-
-# --- one bug -------------------------------------------------------------------------------------
 
 def play(command):
     try:
-        return run(command, timeout=COMMAND_SECONDS_MAX)
+        return subprocess.run(command, timeout=COMMAND_SECONDS_MAX, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT, text=True, errors="replace")
     except subprocess.TimeoutExpired:
         raise Missed(f"NOT FOUND: the command did not end within {COMMAND_SECONDS_MAX} s") from None
 
@@ -155,8 +74,9 @@ def find(bug, program):
 def is_found(bug):
     try:
         with tempfile.TemporaryDirectory(prefix="mutant-", dir=BUILD) as scratch:
-            found, (finding, seeds) = True, find(bug, build_with(bug, Path(scratch).resolve()))
-    except Missed as missed:
+            program = build_copy(Path(bug.command[0]), bug.patch, Path(scratch).resolve())
+            found, (finding, seeds) = True, find(bug, program)
+    except (Missed, NotBuilt) as missed:
         found, finding, seeds = False, str(missed).splitlines()[0], "-"
     print(f"| {bug.patch.stem} | {bug.description} | {finding} | {seeds} |", flush=True)
     return found

@@ -4,6 +4,8 @@ A block that begins with ```sh has commands, one a line. pages_test.py types the
 `<!-- not run: why -->` stands before the block. A comment that begins with `prints` says what the output has, up to a
 semicolon; one that begins with `fails` says that the exit status is not 0. `the first terminal shows`, at the
 beginning of a comment or after a semicolon, says what the block's server prints because of the command.
+
+A line `<!-- command 2: COMMENT -->` after a block takes the place of that command's own comment. Readers don't see it.
 """
 import dataclasses
 import pathlib
@@ -47,6 +49,9 @@ def blocks_of(page):
         elif fence:
             is_excused = re.fullmatch(r"\s*<!-- not run: .+ -->", before)
             blocks.append(Block(number, fence[1], fence[1] == "sh" and not is_excused, [], section))
+        elif hidden := re.fullmatch(r"<!-- command (\d+): (.+) -->", line):
+            commands, index = blocks[-1].lines, int(hidden[1]) - 1
+            commands[index] = f"{claims_of(commands[index])[0]} # {hidden[2]}"
         elif line.startswith("#"):
             section = line.lstrip("# ")
         before = line

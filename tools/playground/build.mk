@@ -19,12 +19,16 @@ compile := $(if $(shell command -v ccache),ccache) clang++-19 --target=wasm32-wa
   -I$(out)/one_thread -I. -isystem $(out)/include
 
 parts := $(addprefix tools/playground/page/,page.html page.css)
-scripts := $(patsubst %,tools/playground/page/%.js,elements module protocols scenario recording session pace operations reasons stage details stories main)
+scripts := $(patsubst %,tools/playground/page/%.js,elements module protocols scenario recording session pace operations reasons stage details stories tale main)
 
 $(page): $(out)/module.wasm $(parts) $(scripts) tools/playground/put_together.sh
 	@tools/playground/put_together.sh $(out)/module.wasm $(parts) $(scripts) > $@.new
 	@mv $@.new $@
 	@echo "$@: $$(($$(wc -c < $@) / 1024)) KiB, opens in any browser"
+
+tools/playground/page/stories.js: $(wildcard phase?_*/lessons/*.lesson) | $(out)/include
+	@tools/playground/stories.sh > $(out)/stories.js
+	@cmp -s $(out)/stories.js $@ || cp $(out)/stories.js $@
 
 $(out)/module.wasm: $(objects)
 	@clang++-19 --target=wasm32-wasi -mexec-model=reactor -fno-exceptions -Wl,--strip-all,--gc-sections \

@@ -4,6 +4,7 @@
 #include "phase4_paxos/messages.h"
 #include "phase4_paxos/replica/command_batch.h"
 #include "phase4_paxos/replica/paxos_replica.h"
+#include "phase4_paxos/sim/sim_protocol.h"
 #include "tools/playground/view.h"
 
 namespace kv::paxos {
@@ -245,6 +246,24 @@ void PaxosView::message(NodeId, NodeId, ByteView bytes, JsonObject& out) {
 
 }  // namespace kv::paxos
 
-std::unique_ptr<kv::playground::View> kv::playground::make_paxos_view() {
-  return std::make_unique<paxos::PaxosView>();
+kv::playground::ShownProtocol kv::playground::shown_paxos(std::string_view flags,
+                                                          Level note_level) {
+  const auto accept = [&flags](std::string_view flag) {
+    const bool is_next = flags.starts_with(flag);
+    flags.remove_prefix(is_next ? std::min(flag.size() + 1, flags.size()) : 0);
+    return is_next;
+  };
+  using enum paxos::AcceptorMemory;
+  paxos::PaxosOptions options = paxos::simulated_options();
+  options.note_level = note_level;
+  options.leadership = accept("--leader none") ? paxos::Leadership::none : options.leadership;
+  options.acceptor = accept("--acceptor ask-majority") ? ask_majority
+                     : accept("--acceptor diskless")   ? diskless
+                     : accept("--acceptor amnesia")    ? amnesia
+                                                       : durable;
+  options.watch_durability = options.acceptor == durable;
+  if (!flags.empty()) {
+    return {};
+  }
+  return {make_simulated_paxos(options, false, false), std::make_unique<paxos::PaxosView>()};
 }

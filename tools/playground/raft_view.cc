@@ -7,6 +7,7 @@
 #include "phase5_raft/messages.h"
 #include "phase5_raft/replica/log_command.h"
 #include "phase5_raft/replica/raft_replica.h"
+#include "phase5_raft/sim/sim_protocol.h"
 #include "tools/playground/view.h"
 
 namespace kv::raft {
@@ -150,6 +151,11 @@ class RaftView final : public playground::View {
 
 }  // namespace kv::raft
 
-std::unique_ptr<kv::playground::View> kv::playground::make_raft_view() {
-  return std::make_unique<raft::RaftView>();
+kv::playground::ShownProtocol kv::playground::shown_raft(std::string_view flags, Level note_level) {
+  if (!flags.empty() && flags != "--append-bytes-max 1") {
+    return {};
+  }
+  const std::size_t append_bytes_max = flags.empty() ? raft::simulated_append_bytes_max : 1;
+  return {raft::make_simulated_raft(note_level, false, append_bytes_max),
+          std::make_unique<raft::RaftView>()};
 }

@@ -8,56 +8,19 @@
 
 #include "common/sim/scenario_text.h"
 #include "common/wire/link_signal.h"
-#include "phase3_2pc/replica/choices.h"
-#include "phase3_2pc/sim/sim_protocol.h"
-#include "phase4_paxos/sim/sim_protocol.h"
-#include "phase5_raft/sim/sim_protocol.h"
 
 namespace kv::playground {
 namespace {
 
-struct Made {
-  std::unique_ptr<sim::Protocol> protocol;
-  std::unique_ptr<View> view;
-};
-
-/// The flags that the page offers, as phase4_sim takes them. Nothing if there is another one.
-std::optional<paxos::PaxosOptions> paxos_options(std::string_view flags) {
-  paxos::PaxosOptions options = paxos::simulated_options();
-  const auto accept = [&flags](std::string_view flag) {
-    const bool is_next = flags.starts_with(flag);
-    flags.remove_prefix(is_next ? flag.size() : 0);
-    return is_next;
-  };
-  if (accept(" --leader none")) {
-    options.leadership = paxos::Leadership::none;
-  }
-  if (accept(" --acceptor ask-majority")) {
-    options.acceptor = paxos::AcceptorMemory::ask_majority;
-  } else if (accept(" --acceptor diskless")) {
-    options.acceptor = paxos::AcceptorMemory::diskless;
-  }
-  options.watch_durability = options.acceptor == paxos::AcceptorMemory::durable;
-  return flags.empty() ? std::optional{options} : std::nullopt;
-}
-
 /// Empty if the page does not offer this program with these flags.
-Made make_protocol(std::string_view program) {
+ShownProtocol make_protocol(std::string_view program) {
   const std::size_t end = std::min(program.find(' '), program.size());
   const std::string_view name = program.substr(0, end);
-  const std::string_view flags = program.substr(end);
-  if (name == "phase3_sim" && flags.empty()) {
-    return {two_phase::make_simulated_two_phase(two_phase::options_of({}), false),
-            make_two_phase_view()};
-  }
-  if (name == "phase5_sim" && flags.empty()) {
-    return {raft::make_simulated_raft(Level::info, false), make_raft_view()};
-  }
-  const auto paxos = name == "phase4_sim" ? paxos_options(flags) : std::nullopt;
-  if (!paxos) {
-    return {};
-  }
-  return {paxos::make_simulated_paxos(*paxos, false, false), make_paxos_view()};
+  const std::string_view flags = program.substr(std::min(end + 1, program.size()));
+  return name == "phase3_sim"                    ? shown_two_phase(flags, Level::info)
+         : name == "phase4_sim"                  ? shown_paxos(flags, Level::error)
+         : name == "phase5_sim" && flags.empty() ? shown_raft(flags, Level::info)
+                                                 : ShownProtocol{};
 }
 
 std::string text_of(const sim::ScenarioError& error) {
@@ -97,7 +60,7 @@ class Run::Watched final : public sim::Protocol {
 
 Result<std::unique_ptr<Run>> Run::make(std::string_view program, std::string_view scenario,
                                        std::uint64_t seed) {
-  Made made = make_protocol(program);
+  ShownProtocol made = make_protocol(program);
   if (made.protocol == nullptr) {
     return Error{"there is no '" + std::string{program} + "' here"};
   }

@@ -2,7 +2,9 @@
 #include "common/core/transformed.h"
 #include "common/wire/fields.h"
 #include "phase3_2pc/messages.h"
+#include "phase3_2pc/replica/choices.h"
 #include "phase3_2pc/replica/two_phase_replica.h"
+#include "phase3_2pc/sim/sim_protocol.h"
 #include "tools/playground/view.h"
 
 namespace kv::two_phase {
@@ -135,6 +137,12 @@ class TwoPhaseView final : public playground::View {
 
 }  // namespace kv::two_phase
 
-std::unique_ptr<kv::playground::View> kv::playground::make_two_phase_view() {
-  return std::make_unique<two_phase::TwoPhaseView>();
+kv::playground::ShownProtocol kv::playground::shown_two_phase(std::string_view flags,
+                                                              Level note_level) {
+  if (!flags.empty()) {
+    return {};
+  }
+  two_phase::TwoPhaseOptions options = two_phase::options_of({});
+  options.note_level = note_level;
+  return {make_simulated_two_phase(options, false), std::make_unique<two_phase::TwoPhaseView>()};
 }

@@ -1,16 +1,19 @@
-// Describes a protocol's replicas and messages for the page.
+// Describes a protocol's replicas and messages for the page and the lessons.
 #pragma once
 
 #include <cstddef>
 #include <memory>
 #include <set>
 #include <string>
+#include <string_view>
 
 #include "common/core/bytes.h"
 #include "common/core/ids.h"
+#include "common/core/level.h"
 #include "common/core/time.h"
 #include "common/kv/command.h"
 #include "common/kv/replica.h"
+#include "common/sim/protocol.h"
 #include "tools/playground/json.h"
 
 namespace kv::playground {
@@ -36,9 +39,17 @@ class View {
   virtual void message(NodeId from, NodeId to, ByteView message, JsonObject& out) = 0;
 };
 
-std::unique_ptr<View> make_two_phase_view();
-std::unique_ptr<View> make_paxos_view();
-std::unique_ptr<View> make_raft_view();
+/// A protocol for the simulator, with its view. Both are null if a flag is not offered.
+struct ShownProtocol {
+  std::unique_ptr<sim::Protocol> protocol;
+  std::unique_ptr<View> view;
+};
+/// It takes no flags.
+ShownProtocol shown_two_phase(std::string_view flags, Level note_level);
+/// It takes `--leader none` and then `--acceptor MODE`, as phase4_sim does.
+ShownProtocol shown_paxos(std::string_view flags, Level note_level);
+/// With `--append-bytes-max 1`, each entry travels in a message of its own.
+ShownProtocol shown_raft(std::string_view flags, Level note_level);
 
 /// "colour = blue", "delete colour".
 std::string text_of(const Command& command);

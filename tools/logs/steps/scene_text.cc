@@ -140,6 +140,14 @@ std::string cost_text(const Scene& scene) {
   return counted(scene.messages, "message") + " between replicas, " + counted(scene.syncs, "sync");
 }
 
+std::string rows_text(const std::vector<SceneRow>& rows, std::uint32_t phase, std::size_t width) {
+  std::string text;
+  for (const SceneRow& row : rows) {
+    text += terminal_row(row, phase, columns_within(width));
+  }
+  return text;
+}
+
 std::string terminal_text(const Scene& scene, std::size_t width) {
   const Columns columns = columns_within(width == 0 ? terminal_columns_max : width);
   if (!scene.has_rows()) {

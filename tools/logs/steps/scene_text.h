@@ -17,6 +17,9 @@ inline constexpr std::string_view steps_file_name = "steps.txt";
 /// of terminal_columns(). With 0 the lines have at most 100 columns, but a title is never broken.
 std::string terminal_text(const Scene& scene, std::size_t width = 0);
 
+/// The same for rows alone.
+std::string rows_text(const std::vector<SceneRow>& rows, std::uint32_t phase, std::size_t width);
+
 /// "8 messages between replicas, 5 syncs"
 std::string cost_text(const Scene& scene);
 

@@ -184,3 +184,37 @@ function readLink(text) {
   const look = Math.min(readTime(link.get("look") ?? "") ?? (story ? 0 : calmFrom), endOfTime);
   return { setup, actions, look, story, leftOut };
 }
+
+/** The words after `from`, `part` or `result`, as a Cue of tale.js. */
+function readCue(words) {
+  const fields = [...words.matchAll(/(\w+)=(?:"([^"]*)"|(\S+))/g)].map(([, name, quoted, plain]) => [name, quoted ?? (/^\d+$/.test(plain) ? Number(plain) : plain)]);
+  const ms = Number(/ ([+-][\d.]+)ms$/.exec(words)?.[1] ?? 0);
+  return { fields: Object.fromEntries(fields), isMessage: /^(maybe )?sent /.test(words), isOptional: words.startsWith("maybe "), ms };
+}
+
+/** A Story of tale.js, from a lesson's file without the lesson itself. tools/lessons/README.md describes the text. */
+function readStory(name, file) {
+  const story = { name, setup: {}, run: [], parts: [] };
+  let end;
+  for (const [, word, rest, indented] of file.matchAll(/^(\w+) ?(.*)((?:\n .*)*)/gm)) {
+    const text = indented.trim().replace(/\s*\n\s*/g, " ");
+    const directives = {
+      nodes: () => (story.setup.nodes = Number(rest)),
+      seed: () => (story.setup.seed = Number(rest)),
+      flags: () => (story.setup.paxos = rest),
+      protocol: () => (story.setup.show = rest),
+      at: () => story.run.push(rest),
+      end: () => (end = readTime(rest) / 1000),
+      story: () => Object.assign(story, { number: Number.parseInt(rest), title: rest.replace(/^\d+ /, "") }),
+      from: () => (story.from = readCue(rest)),
+      part: () => story.parts.push([rest ? readCue(rest) : end, text]),
+      result: () => Object.assign(story, { end: text, endsAt: rest ? readCue(rest) : undefined }),
+      task: () => (story.task = text),
+    };
+    if (!Object.hasOwn(directives, word)) {
+      throw new Error(`${name}.lesson: '${word}' is no directive of a story`);
+    }
+    directives[word]();
+  }
+  return story;
+}

@@ -1,0 +1,151 @@
+"""What each lesson claims, and whether logs/examples/ has what it prints. `make log_examples` writes those anew."""
+import re
+
+import pytest
+
+from harness.programs import ROOT, run
+
+FILES = {file.stem: file for file in ROOT.glob("phase?_*/lessons/*.lesson")}
+
+# The rows that a lesson's sentences rely on, in their order, with single blanks. Those after `!` must not be there.
+CLAIMS = {
+    "lost-reply": ["server store PUT colour blue", "VALUE blue", "server store PUT colour red",
+                   "resend PUT colour blue", "server repetition PUT colour blue", "OK to PUT colour blue", "VALUE red"],
+    "timed-out-call": ["client timeout PUT colour blue", "NOT_FOUND", "server store PUT colour blue", "too late",
+                       "VALUE blue", "client timeout PUT colour red", "VALUE blue", "!store PUT colour red"],
+    "two-threads": ["server lock PUT colour blue", "server worker PUT colour red", "server store PUT colour blue",
+                    "server lock PUT colour red", "had to wait", "server store PUT colour red", "VALUE red"],
+    "dead-node": ["1 2 3 5 → 4 vote yes", "4 decide commit", "OK to PUT colour blue", "3 down", "1 2 5 → 4 vote yes",
+                  "3 no vote", "4 decide abort", "1 → client VALUE blue", "!OK to PUT colour red"],
+    "coordinator-dies": ["1 2 3 5 → 4 vote yes", "4 decide commit", "4 down", "1 2 3 5 blocked",
+                         "│ 1 2 3 5 colour nothing", "client → 1 request GET", "4 up again", "4 → 1 2 3 5 commit",
+                         "1 → client VALUE blue", "│ 1 2 3 4 5 - colour = blue"],
+    "adopted-value": ["2 → 1 accepted", "OK to PUT colour blue", "1 down", "│ 2 colour = blue nothing", "2 → 3 promise",
+                      "3 adopts slot", "OK to PUT size big", "VALUE blue"],
+    "duel": ["1 → 2 3 4 5 prepare", "3 → 1 2 4 5 prepare", *["1 gives up", "3 gives up"] * 2, "OK to PUT", "OK to PUT"],
+    "no-disk": ["2 → 1 accepted", "OK to PUT colour blue", "2 acceptor down", "2 new acceptor",
+                "│ 2 colour = blue nothing", "2 → 3 promise", "3 adopts slot", "VALUE blue"],
+    "split-vote": ["1 down", "2 3 resumed", "request_vote term 2", "request_vote term 2", "vote no", "vote no",
+                   "2 3 split vote term 2", "wins term 3", "!wins term 2"],
+    "leader-cut-off": ["OK to PUT colour blue", "wins term 2", "OK to PUT colour green",
+                       "│ 5 (leads) blue (1) * red (1) -", "client → 5 request GET", "heartbeat it has not arrived",
+                       "5 steps down", "5 deletes index 3", "ABORTED to PUT colour red", "VALUE green", "!red (1) *"],
+    "short-log": ["1 commit index 2", "OK to PUT colour blue", "1 down", "│ 3 - nothing", "3 → 2 pre_vote",
+                  "2 → 3 pre_vote no its own log is newer", "2 wins term 2", "VALUE blue", "!3 wins"],
+    "figure-8": ["2 → 1 appended index 2", "1 down", "5 wins term 2", "│ 5 (down) empty (2)", "1 wins term 3",
+                 "3 → 1 appended index 2", "│ 1 (leads) blue (1) empty (3) nothing", "│ 2 blue (1) empty (3)",
+                 "│ 3 blue (1) -", "5 wins term 4", "deletes index 2", "NOT_FOUND", "!blue (1) *", "!1 commit"],
+}
+
+LOST_WRITE = "PUT colour blue got OK; GET colour got NOT_FOUND"
+TWO_VALUES = ["has `colour = blue` as chosen", "has `size = big`", LOST_WRITE, "two values are chosen"]
+DAMAGES = {
+    "lost-reply": ["PUT colour red got OK; GET colour got blue", "a newer value is overwritten"],
+    "coordinator-dies": ["node 1 stores nothing, but node 4 stores colour = blue", "some commit, and some abort"],
+    "adopted-value": TWO_VALUES,
+    "no-disk": TWO_VALUES,
+    "leader-cut-off": ["PUT colour green got OK; GET colour got blue", "a client reads an old value"],
+    "short-log": [LOST_WRITE, "an acknowledged write is lost"],
+    "figure-8": ["index 2, node 1 has `colour = blue (1)` as committed", "has `empty (2)`",
+                 "a committed entry is replaced"],
+}
+
+# The files in which a student reads the papers' rules, and the headers that declare their functions.
+RULES = {"phase3_2pc": "coordinator.h participant.h", "phase4_paxos": "acceptor.h proposer.h learner.h",
+         "phase5_raft": "raft.h"}
+
+
+def make(*words, **how):
+    return run("make", "--no-print-directory", "-C", ROOT, "lesson", *words,
+               env={"MAKEFLAGS": None, "MAKELEVEL": None, "NAME": "a machine's name"}, **how)
+
+
+def assert_claims(text, claims):
+    rest = words = " ".join(text.split())
+    for claim in claims:
+        if claim.startswith("!"):
+            assert claim[1:] not in words, text
+        else:
+            assert claim in rest, f"{claim!r} is missing, or too early:\n{text}"
+            rest = rest[rest.index(claim) + len(claim):]
+
+
+def assert_is_example(text, name, suffix=""):
+    def without_chance(lines):
+        return re.sub(r"worker-\d", "worker", lines)
+
+    assert len(text.splitlines()) <= 80 and max(map(len, text.splitlines())) <= 80, text
+    example = ROOT / "logs/examples" / FILES[name].parts[-3] / f"lesson-{name}{suffix}.txt"
+    assert without_chance(text) == without_chance(example.read_text())
+
+
+@pytest.mark.real_time
+@pytest.mark.parametrize("name", CLAIMS)
+def test_a_lesson_shows_what_it_claims(box, name):
+    text = box.quintet("lesson", name).out
+    assert_claims(text, [*CLAIMS[name], "Answer:"])
+    assert_is_example(text, name)
+    function, file = re.search(r"^answer (\S+) (\S+)", FILES[name].read_text(), re.M).groups()
+    assert f" {function}(" in (ROOT / file).read_text()
+
+
+@pytest.mark.deep
+@pytest.mark.timeout(1200)
+@pytest.mark.parametrize("name", DAMAGES)
+def test_without_its_rule_a_lesson_ends_in_its_damage(name):
+    text = make(f"NAME={name}", "BREAK=1", timeout_s=1200).out
+    assert_claims(text, ["Here the runs part", "Without the rule:", "Damage:", *DAMAGES[name], "!Answer:"])
+    assert_is_example(text, name, "-broken")
+
+
+@pytest.mark.deep
+@pytest.mark.timeout(1200)
+@pytest.mark.parametrize("edit, shown", [("s/^  if (log_.term_at(counted) != term_) {/  if (false) {/", "check failed"),
+                                         ("s/^  return request.last_index >= log_.last();/  return true;/", "Damage:")])
+def test_a_rule_that_is_edited_by_hand_shows_the_damage_or_its_check(box, edit, shown):
+    name, file = ("short-log", "raft_election.cc") if shown == "Damage:" else ("figure-8", "raft_replication.cc")
+    box.write("edited.cc", run("sed", edit, ROOT / "phase5_raft" / file).out)
+    labels = [word for side in "ab" for word in ("--label", f"{side}/phase5_raft/{file}")]
+    box.write("edit.patch", run("diff", "-u", *labels, ROOT / "phase5_raft" / file, box / "edited.cc", status=1).out)
+    run(ROOT / "tools/lessons/patched_copy.py", "build/bin/quintet_lesson5", box / "edit.patch", box / "copy", cwd=ROOT,
+        timeout_s=1200)
+    played = box.run(box / "copy/quintet_lesson5", "lesson", name, status=1)
+    assert shown in played.text and "Answer:" not in played.text
+
+
+def test_make_and_the_program_list_the_same_lessons(box):
+    listed = box.quintet("lesson").out
+    assert [line.split()[1] for line in listed.splitlines()] == list(CLAIMS)
+    assert make().out.startswith(listed)
+    assert {name for name, file in FILES.items() if "\ndamage\n" in file.read_text()} == set(DAMAGES)
+    assert [name for name in CLAIMS if f"`{name}`" not in (ROOT / "docs/COURSE.md").read_text()] == []
+
+
+@pytest.mark.parametrize("words, why", [(["NAME=figure-9"], "is no lesson"), (["NAME=election"], "is no lesson"),
+                                        (["BREAK=1"], "which lesson"), (["NAME=duel", "BREAK=1"], "no rule to remove"),
+                                        (["NAME=duel", "BREAK=yes"], "1 or 0")])
+def test_make_refuses_before_it_builds(words, why):
+    assert why in make(*words, status=2).err
+
+
+def test_the_program_refuses_what_it_cannot_play(box):
+    assert "is no lesson" in box.quintet("lesson", "figure-9", status=2).complaint()
+    assert "one lesson" in box.quintet("lesson", "duel", "no-disk", status=2).complaint()
+    box.write("with.txt", box.quintet("lesson", "figure-8").out)
+    assert "still has the rule" in box.quintet("lesson", "figure-8", "--without-rule", "with.txt", status=1).complaint()
+    assert "not the output" in box.quintet("lesson", "no-disk", "--without-rule", "with.txt", status=1).complaint()
+
+
+def test_the_playground_has_the_stories_of_the_lessons_files():
+    assert run("tools/playground/stories.sh", cwd=ROOT).out == (ROOT / "tools/playground/page/stories.js").read_text()
+
+
+@pytest.mark.parametrize("phase", RULES)
+def test_each_private_function_of_the_rules_has_a_caller_among_them(phase):
+    """So a reader follows the control flow without leaving these files."""
+    sources = [file for file in (ROOT / phase).glob("*.cc") if file.name != "server_main.cc"]
+    code = re.sub(r"//.*", "", "".join(file.read_text() for file in sources))
+    private = "".join((ROOT / phase / header).read_text().split("\n private:")[-1] for header in RULES[phase].split())
+    defined = set(re.findall(r"^\S.* (?:Coordinator|Participant|Acceptor|Proposer|Learner|Raft)::(\w+)\(", code, re.M))
+    assert len(defined) > 20
+    assert [name for name in defined if f" {name}(" in private and not re.search(rf"(?<![:\w]){name}\(", code)] == []

@@ -1,0 +1,79 @@
+// tests/e2e/lessons_test.py checks what each lesson says.
+#include "tools/lessons/lesson.h"
+
+#include <boost/test/unit_test.hpp>
+
+#include "tools/lessons/lesson_text.h"
+#include "tools/lessons/replica_states.h"
+
+namespace kv::lessons {
+namespace {
+
+std::string mistake_in(std::string_view text) {
+  const Result<Lesson> lesson = read_lesson({"phase5_raft/lessons/x.lesson", text});
+  const Result<LessonRun> run = lesson ? play_raft(*lesson) : Result<LessonRun>{lesson.error()};
+  return run ? "" : run.error().message;
+}
+
+/// How many of the lesson's sentences the run has reached, and what its clients got.
+std::string course_of(const Lesson& lesson) {
+  const auto play = lesson.phase == 3 ? play_two_phase : lesson.phase == 4 ? play_paxos : play_raft;
+  const Result<LessonRun> run = play(lesson);
+  BOOST_REQUIRE(run.has_value());
+  BOOST_TEST(damage_in(*run, lesson.phase).empty());
+  const std::string steps = steps_text(lesson, *run);
+  std::string course = steps.find("split vote") == std::string::npos ? "" : "split; ";
+  for (const Section& section : lesson.sections) {
+    course += steps.find(section.text.substr(0, 40)) == std::string::npos ? "untold; " : "told; ";
+  }
+  std::vector<sim::Operation> history = run->history;
+  std::ranges::sort(history, {}, &sim::Operation::call);
+  for (const sim::Operation& operation : history) {
+    course.append(operation.value).append(" ").append(name_of(operation.result)).append("; ");
+  }
+  return course;
+}
+
+}  // namespace
+
+BOOST_AUTO_TEST_SUITE(tools_lessons)
+
+BOOST_AUTO_TEST_CASE(a_mistake_in_a_file_is_named_with_its_line) {
+  const std::string file = "phase5_raft/lessons/x.lesson:";
+  BOOST_TEST(mistake_in("nodes 3\n\nsya event=crash\n").starts_with(file + "3: 'sya'"));
+  BOOST_TEST(mistake_in("nodes 3\n  text\n").starts_with(file + "2: only"));
+  BOOST_TEST(mistake_in("lesson Why?\n").starts_with(file + "1: say"));
+  BOOST_TEST(mistake_in("lesson 1 Why?\n  So.\nat 1s crush 1\n").starts_with(file + "3: 'crush'"));
+  BOOST_TEST(mistake_in("flags --fast\n").ends_with("can't have the flags '--fast'"));
+}
+
+BOOST_AUTO_TEST_CASE(line_ends_make_no_difference_and_the_story_is_left_out) {
+  const Result<Lesson> lesson =
+      read_lesson({"phase4_paxos/lessons/x.lesson",
+                   "nodes 3\r\nlesson 2 Why?\r\n  One\r\n  two.\r\nstory 1 T\r\nend 1s\r\n"});
+  BOOST_REQUIRE(lesson.has_value());
+  BOOST_TEST(lesson->question == "Why?");
+  BOOST_TEST(lesson->introduction == "One two.");
+  BOOST_TEST(lesson->scenario == "nodes 3\n\n\n\n\n\n");
+}
+
+BOOST_AUTO_TEST_CASE(a_lesson_needs_no_lucky_seed) {
+  const Result<std::vector<Lesson>> lessons = all_lessons();
+  BOOST_REQUIRE(lessons.has_value());
+  for (Lesson lesson : *lessons) {
+    if (lesson.phase <= 2 || lesson.name == "duel") {
+      continue;
+    }
+    const std::string course = course_of(lesson);
+    BOOST_TEST(course.find("untold") == std::string::npos, lesson.name);
+    for (lesson.seed = 10; lesson.seed < 14; ++lesson.seed) {
+      BOOST_TEST_CONTEXT(lesson.name << ", seed " << lesson.seed) {
+        BOOST_TEST(course_of(lesson) == course);
+      }
+    }
+  }
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+
+}  // namespace kv::lessons

@@ -1,0 +1,50 @@
+#!/bin/sh
+# make_lesson.sh BUILD NAME BREAK: the work of `make lesson`, in the root of the tree. Standard output has only the lesson.
+set -eu
+build=$1 name=$2 breaks=$3
+
+fail() {
+  echo "make lesson: $*" >&2
+  exit 2
+}
+
+# As `quintet lesson` does, but without a build.
+list() {
+  grep -H '^lesson ' phase?_*/lessons/*.lesson | sed -E 's|^phase(.)[^:]*/([^:]*)\.lesson:lesson ([0-9]+)|\3 \1 \2|' | sort -n |
+    while read -r _ phase lesson question; do printf '%s %-17s%s\n' "$phase" "$lesson" "$question"; done
+}
+
+case $breaks in
+  '' | 0) breaks= ;;
+  1) [ -n "$name" ] || fail "say which lesson to break: make lesson NAME=figure-8 BREAK=1" ;;
+  *) fail "BREAK is 1 or 0" ;;
+esac
+if [ -z "$name" ]; then
+  list
+  printf '\nThe number is the phase. To play one: make lesson NAME=figure-8\n'
+  exit
+fi
+phase=$(list | LESSON=$name awk '$2 == ENVIRON["LESSON"] { print $1 }')
+[ -n "$phase" ] || fail "'$name' is no lesson. There are: $(list | cut -d ' ' -f 2 | xargs)"
+file=$(echo "phase$phase"_*/lessons/"$name.lesson")
+[ -z "$breaks" ] || grep -q '^damage' "$file" || fail "$name has no rule to remove. These have one:" \
+  "$(grep -l '^damage' phase?_*/lessons/*.lesson | sed 's|.*/||; s|\.lesson||' | xargs)"
+
+program=$build/bin/quintet_lesson$phase
+"$MAKE" --no-print-directory "$program" >&2
+[ -n "$breaks" ] || exec "$program" lesson "$name"
+
+[ "$build" = build ] || fail "BREAK=1 takes the usual MODE"
+folder=build/lessons/$name patch=${file%.lesson}.patch copy=$program
+mkdir -p "$folder"
+"$program" lesson "$name" >"$folder/with_rule.txt" ||
+  fail "the lesson goes wrong even with its rule. If you have edited the rule, leave BREAK=1 out"
+if [ -f "$patch" ]; then
+  copy=$folder/${program##*/}
+  if [ ! -x "$copy" ] || [ -n "$(find "$program" -newer "$copy")" ]; then
+    echo "Building a copy without the rule in $folder/ ..." >&2
+    tools/setup.sh lesson >&2
+    tools/lessons/patched_copy.py "$program" "$patch" "$folder"
+  fi
+fi
+exec "$copy" lesson "$name" --without-rule "$folder/with_rule.txt"

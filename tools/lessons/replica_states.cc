@@ -1,0 +1,202 @@
+#include "tools/lessons/replica_states.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "common/core/joined.h"
+#include "common/core/transformed.h"
+#include "common/sim/checker/linearizability.h"
+#include "tools/logs/steps/wrapping.h"
+
+namespace kv::lessons {
+namespace {
+
+using Row = std::vector<std::string>;
+using States = std::map<std::uint32_t, ReplicaState>;
+
+States states_before(const LessonRun& run, logs::Micros before) {
+  States states;
+  for (const StateChange& change : run.changes) {
+    if (change.at < before) {
+      states[change.node] = change.state;
+    }
+  }
+  return states;
+}
+
+std::string place_name(std::uint32_t phase, std::uint64_t place) {
+  return fmt::format("{} {}", phase == 4 ? "slot" : "index", place);
+}
+
+const char* final_word(std::uint32_t phase) {
+  return phase == 4 ? "chosen" : "committed";
+}
+
+std::string text_of(const LogEntry& entry) {
+  const bool is_empty = entry.text == "new leader" || entry.text == "nothing";
+  return (is_empty ? "empty" : entry.text) +
+         (entry.term == 0 ? "" : fmt::format(" ({})", entry.term));
+}
+
+std::string store_text(const ReplicaState& state) {
+  const auto text_of_item = [](const auto& item) { return item.first + " = " + item.second; };
+  return state.store.empty() ? "nothing" : joined(transformed(state.store, text_of_item), ", ");
+}
+
+// --- pictures ------------------------------------------------------------------------------------
+
+/// The entries in which a new cluster agrees on its members are no part of any lesson.
+std::set<std::uint64_t> places_in(const States& states) {
+  std::set<std::uint64_t> places;
+  for (const auto& [node, state] : states) {
+    for (const auto& [place, entry] : state.log) {
+      if (entry.text != "members") {
+        places.insert(place);
+      }
+    }
+  }
+  return places;
+}
+
+/// If all operations have the same key, the entries show only their values.
+void shorten_entries(const LessonRun& run, States& states) {
+  const std::string key = run.history.empty() ? "" : run.history.front().key;
+  if (std::cmp_less(std::ranges::count(run.history, key, &sim::Operation::key),
+                    run.history.size())) {
+    return;
+  }
+  const std::string beginning = key + " = ";
+  for (auto& [node, state] : states) {
+    for (auto& [place, entry] : state.log) {
+      entry.text.erase(0, entry.text.starts_with(beginning) ? beginning.size() : 0);
+    }
+  }
+}
+
+Row row_of(const ReplicaState& state, std::uint32_t phase, const std::set<std::uint64_t>& places) {
+  Row row{!state.is_up ? " (down)" : state.leads && phase == 5 ? " (leads)" : ""};
+  for (const std::uint64_t place : places) {
+    const auto entry = state.log.find(place);
+    row.push_back(entry == state.log.end()
+                      ? "-"
+                      : text_of(entry->second) + (entry->second.is_final ? " *" : ""));
+  }
+  if (phase == 3) {
+    row.push_back(state.locked.empty() ? "-" : joined(state.locked, ", "));
+  }
+  row.push_back(store_text(state));
+  return row;
+}
+
+std::string table_of(const std::vector<Row>& rows) {
+  std::vector<std::string> lines(rows.size(), "  │");
+  for (std::size_t column = 0; column < rows.front().size(); ++column) {
+    const std::size_t begin =
+        std::ranges::max(transformed(lines, logs::columns_of)) + (column == 0 ? 1 : 2);
+    for (std::size_t row = 0; row < rows.size(); ++row) {
+      logs::pad_to(begin, lines[row]);
+      lines[row] += rows[row][column];
+    }
+  }
+  return joined(lines, "\n") + "\n";
+}
+
+// --- damage --------------------------------------------------------------------------------------
+
+std::string two_final_entries(const LessonRun& run, std::uint32_t phase) {
+  std::map<std::uint64_t, std::pair<std::uint32_t, LogEntry>> finals;
+  for (const StateChange& change : run.changes) {
+    for (const auto& [place, entry] : change.state.log) {
+      if (!entry.is_final) {
+        continue;
+      }
+      const auto& [node, first] = finals.try_emplace(place, change.node, entry).first->second;
+      if (first != entry) {
+        return fmt::format("In {}, node {} has `{}` as {}, and later node {} has `{}`.",
+                           place_name(phase, place), node, text_of(first), final_word(phase),
+                           change.node, text_of(entry));
+      }
+    }
+  }
+  return {};
+}
+
+/// A replica may lag, so only those count that are up, and have no lock and the same log.
+std::string two_stores(const LessonRun& run) {
+  const States states = states_before(run, INT64_MAX);
+  for (const auto& [node, state] : states) {
+    for (const auto& [other_node, other] : states) {
+      if (state.is_up && other.is_up && state.locked.empty() && other.locked.empty() &&
+          state.log == other.log && state.store != other.store) {
+        return fmt::format("In the end node {} stores {}, but node {} stores {}.", node,
+                           store_text(state), other_node, store_text(other));
+      }
+    }
+  }
+  return {};
+}
+
+/// The checker counts a write as unknown if its answer is not needed for the proof.
+std::string answered_text(const sim::Operation& operation) {
+  if (operation.verb == Verb::get) {
+    return fmt::format("GET {} got {}", operation.key,
+                       operation.result == Status::ok ? operation.value : "NOT_FOUND");
+  }
+  return fmt::format("PUT {} {} {}", operation.key, operation.value,
+                     is_unknown(operation) ? "was sent" : "got OK");
+}
+
+std::string impossible_answers(const LessonRun& run) {
+  const sim::CheckResult result = sim::check_history(run.history);
+  return result.verdict != sim::Verdict::not_linearizable
+             ? ""
+             : "No single store could give these answers, in this order: " +
+                   joined(transformed(result.piece, answered_text), "; ") + ".";
+}
+
+}  // namespace
+
+std::string picture_of(const LessonRun& run, std::uint32_t phase, logs::Micros before) {
+  States states = states_before(run, before);
+  shorten_entries(run, states);
+  const std::set<std::uint64_t> places = places_in(states);
+  std::vector<Row> rows;
+  std::vector<std::vector<std::uint32_t>> nodes;  // of each row
+  for (const auto& [node, state] : states) {
+    const Row row = row_of(state, phase, places);
+    const auto index = static_cast<std::size_t>(std::ranges::find(rows, row) - rows.begin());
+    if (index == rows.size()) {
+      rows.push_back(row);
+      nodes.emplace_back();
+    }
+    nodes[index].push_back(node);
+  }
+  for (std::size_t row = 0; row < rows.size(); ++row) {
+    rows[row].front().insert(0, joined(nodes[row], " "));
+  }
+  Row head{"node"};
+  for (const std::uint64_t place : places) {
+    head.push_back(place_name(phase, place));
+  }
+  if (phase == 3) {
+    head.emplace_back("locked");
+  }
+  head.emplace_back("store");
+  rows.insert(rows.begin(), std::move(head));
+  return table_of(rows);
+}
+
+std::vector<std::string> damage_in(const LessonRun& run, std::uint32_t phase) {
+  std::vector<std::string> found{two_final_entries(run, phase), two_stores(run),
+                                 impossible_answers(run)};
+  std::erase(found, "");
+  if (!run.broken_invariant.empty()) {
+    found.push_back("The simulator's check `" + run.broken_invariant + "` has failed.");
+  }
+  return found;
+}
+
+}  // namespace kv::lessons

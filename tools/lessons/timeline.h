@@ -1,0 +1,52 @@
+// The steps of a whole run in the order of their times. `quintet run` tells each operation apart,
+// but a lesson is about how they overlap.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "tools/logs/steps/scene_reader.h"
+
+namespace kv::lessons {
+
+inline constexpr std::size_t columns_max = 80;
+
+class Timeline {
+ public:
+  /// `lines` must outlive it.
+  Timeline(const std::vector<logs::TimedLine>& lines, std::uint32_t phase);
+  Timeline(std::vector<logs::TimedLine>&&, std::uint32_t) = delete;
+
+  /// The time of the first line from `from` on that has all these fields.
+  std::optional<logs::Micros> find(std::string_view fields, logs::Micros from) const;
+
+  /// The rows of the steps with these names, from `begin` to before `end`. The name `client` stands
+  /// for all requests and answers, and `fault` for nodes and roles that stop or return. A message
+  /// that does not arrive has a name such as `lost heartbeat`.
+  std::string text_of(logs::Micros begin, logs::Micros end,
+                      const std::vector<std::string>& names) const;
+
+ private:
+  struct NamedRow {
+    std::string name;
+    int rank = 0;
+    logs::SceneRow row;
+  };
+
+  void add_scene(const logs::Scene& scene);
+  void add_decisions(logs::RunLog& log);
+  void add_messages();
+  void add_claim(const logs::Claim& claim, const std::string& operation);
+
+  const std::vector<logs::TimedLine>& lines_;
+  logs::Scene run_;  // has what all claims have in common
+  std::vector<NamedRow> rows_;
+};
+
+/// Whether a log line has all these fields, which are separated by blanks.
+bool has_fields(std::string_view line, std::string_view fields);
+
+}  // namespace kv::lessons
