@@ -8,6 +8,14 @@
 //   COMMIT, ABORT  decision        commit      decided (coordinator), committed (participant)
 //   DECISION-REQ   inquire         abort       aborted (after a YES), refused (by rule P7)
 //
+// The comments also cite the book's conditions for atomic commitment:
+//
+//   AC1  All sites that decide reach the same decision.
+//   AC2  A site never reverses its decision.
+//   AC3  The decision is Commit only if all have voted Yes.
+//   AC4  If all vote Yes and nothing fails, the decision is Commit.
+//   AC5  When all failures are repaired, every site decides in the end.
+//
 // The book's recovery decides Abort when it finds no commit record. So our coordinator writes no
 // abort record, and forgets an Abort at once. coordinator.h describes the opposite choice.
 //

@@ -13,7 +13,8 @@ namespace kv::two_phase {
 // brings the transaction itself, so there is nothing to abort before it arrives.
 void Participant::on_prepare(Instant now, Transaction&& transaction, Effects& out) {
   check(transaction.id.coordinator != self_);  // a coordinator sends itself no VOTE-REQ
-  // A participant votes only once, and not after it has decided (AC2).
+  // A participant votes only once, and not after it has decided (AC2). If a VOTE-REQ is repeated
+  // after its YES, needs_vote() repeats that YES.
   if (!needs_vote(transaction)) {
     return;
   }
@@ -63,7 +64,7 @@ void Participant::cast_vote(Instant now, Held& held, Effects& out) {
   check(held.claim.holds);      // it has its locks
   check(!held.is_uncertain());  // it has not voted Yes before
   const TxnId txn = held.transaction.id;
-  const VoteValue vote = choose_vote(now, held, out);
+  const VoteValue vote = choose_vote(now, held, out);  // Yes, unless its disk is full, for example
   // Rule P1 (step 2): a participant that votes No decides Abort at once, and stops. It needs no
   // record, because recovery aborts a transaction without a yes record (rule P8).
   if (vote != VoteValue::yes) {

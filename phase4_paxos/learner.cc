@@ -5,7 +5,7 @@
 // Calls marked "extension" leave the paper. You can skip them on a first reading.
 #include "phase4_paxos/learner.h"
 
-#include <optional>
+#include <algorithm>
 
 #include "common/core/check.h"
 #include "common/core/varint.h"
@@ -59,13 +59,18 @@ void Learner::store(Slot slot, const Ballot& ballot, const Value& value) {
 /// 2.3: the acceptors respond to one distinguished learner, which informs the others. Here it is
 /// the leader of `ballot`, and says that all slots up to `chosen` are chosen.
 void Learner::on_chosen(const Ballot& ballot, Slot chosen) {
-  const std::optional<Slot> first_new = admit_chosen(ballot, chosen);  // extension
-  // 2.1: messages can be delayed and duplicated. This one brings no news.
-  if (!first_new) {
+  // 2.1: messages can be delayed. This one comes from an earlier leader.
+  if (ballot < chosen_.ballot) {
     return;
   }
+  // 2.1: messages can be duplicated. This leader has said as much before.
+  if (ballot == chosen_.ballot && chosen <= chosen_.slot) {
+    return;
+  }
+  hear_chosen(ballot, chosen);  // extension
+  const Slot known = ballot == chosen_.ballot ? std::max(chosen_.slot, applied()) : applied();
   chosen_ = {ballot, chosen};
-  for (Slot slot = *first_new; slot <= chosen && slot < log_.end(); slot = slot + 1) {
+  for (Slot slot = known + 1; slot <= chosen && slot < log_.end(); slot = slot + 1) {
     SlotLog::Entry& entry = log_[slot];
     // 2.2: the chosen value is the one of this ballot's proposal. An accepted proposal of another
     // ballot may have lost. 2.3: a learner that lacks the chosen value must ask for it.

@@ -157,7 +157,7 @@ class Learner final : public Role {
 
   // Catching up and snapshots, in roles/learner_role.cc:
   bool admit_accept(const Accept& accept, const Bytes& value);
-  std::optional<Slot> admit_chosen(const Ballot& ballot, Slot chosen);
+  void hear_chosen(const Ballot& ballot, Slot chosen);
   void schedule_catch_up(Instant now, const Ballot& leader);
   void store_chosen(const Learned& learned);
   void on_link_signal(Instant now, NodeId from, const wire::LinkSignal& signal, RoleOutput& output);

@@ -2,7 +2,7 @@
 //
 // The files in this folder follow Ongaro and Ousterhout's paper, and "Raft 5.1" cites its sections.
 // On a first reading, skip each call named admit(), track_…() or note_…(). Those lead to beyond/.
-// An admit() only decides whether the rules see a message.
+// An admit() runs no rule: it lets a message pass, drops it, or holds it back.
 //
 // The code has shorter names for some things in the paper:
 //

@@ -307,6 +307,7 @@ class Raft {
   // raft_append.cc:
   bool has_previous(const AppendEntries& append) const;
   void store_entries(Index previous, ByteView entries, Effects& out);
+  bool store_early_entries(Effects& out);
   void delete_entries_after(Index index);
   void append_to_log(ByteView entries);
   void advance_commit(Index commit);
@@ -384,7 +385,6 @@ class Raft {
   // beyond/follower_input.cc:
   static bool well_formed(ByteView entries);
   bool admit(Instant now, const AppendEntries& append, Effects& out);
-  bool track_early_entries(Effects& out);
 
   // beyond/snapshot_pacing.cc:
   bool admit(Instant now, const InstallSnapshot& install);

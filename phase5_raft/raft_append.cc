@@ -1,5 +1,6 @@
 // Raft 5.3: log replication at the follower, which receives the AppendEntries RPC.
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "common/core/check.h"
@@ -26,7 +27,7 @@ void Raft::on(Instant now, NodeId from, const AppendEntries& append, Effects& ou
   }
   // Figure 2, AppendEntries 3 and 4: delete conflicting entries, and append the new ones.
   store_entries(append.previous, append.entries, out);
-  if (!track_early_entries(out)) {
+  if (!store_early_entries(out)) {
     return;
   }
   // Figure 2, AppendEntries 5: commitIndex = min(leaderCommit, index of last new entry). Later
@@ -74,6 +75,23 @@ void Raft::store_entries(Index previous, ByteView entries, Effects& out) {
   out.records.push_back(encode_record(
       EntriesRecord{.previous = previous, .commit = commit_, .entries = Bytes{entries}}));
   note_append(out);
+}
+
+/// The paper refuses a message that has overtaken others. admit() holds it back instead, and it
+/// takes steps 2 to 4 here when the log has reached it. Returns false if such a message is
+/// malformed.
+bool Raft::store_early_entries(Effects& out) {
+  while (const std::optional<AppendEntries> append = early_.take(log_.last())) {
+    if (!has_previous(*append)) {
+      continue;
+    }
+    if (!well_formed(append->entries)) {
+      note_bad_message("malformed", out);
+      return false;
+    }
+    store_entries(append->previous, append->entries, out);
+  }
+  return true;
 }
 
 /// Raft 6: a server uses the latest configuration in its log, so a deleted one no longer applies.

@@ -7,6 +7,7 @@
 namespace kv::raft {
 
 /// Figure 2, leaders: if a command is received from a client, append an entry to the local log.
+/// RaftNode::request() takes the client's command, and passes it on to the leader.
 Index Raft::propose(Instant now, EntryKind kind, ByteView payload, std::size_t clients) {
   check(leads());
   track_proposal(now, clients);

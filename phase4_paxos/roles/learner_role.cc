@@ -143,21 +143,12 @@ bool Learner::admit_accept(const Accept& accept, const Bytes& value) {
   return accept.slot <= applied() + options_.slots_ahead_max;
 }
 
-/// Returns the first slot of which the leader's notice can bring news, or nothing if it is stale.
-std::optional<Slot> Learner::admit_chosen(const Ballot& ballot, Slot chosen) {
-  // The notice comes from an earlier leader.
-  if (ballot < chosen_.ballot) {
-    return std::nullopt;
-  }
-  // This leader has said as much before.
-  if (ballot == chosen_.ballot && chosen <= chosen_.slot) {
-    return std::nullopt;
-  }
+/// `chosen_` still has the notice before this one.
+void Learner::hear_chosen(const Ballot& ballot, Slot chosen) {
   if (ballot != chosen_.ballot) {
     reports_.on_new_leader(chosen_.slot);
   }
   client_.on_chosen(chosen);
-  return (ballot == chosen_.ballot ? std::max(chosen_.slot, applied()) : applied()) + 1;
 }
 
 void Learner::schedule_catch_up(Instant now, const Ballot& leader) {

@@ -46,19 +46,4 @@ bool Raft::admit(Instant now, const AppendEntries& append, Effects& out) {
   return true;
 }
 
-/// Stores the waiting messages that fit the log now. Returns false if one of them is malformed.
-bool Raft::track_early_entries(Effects& out) {
-  while (const std::optional<AppendEntries> append = early_.take(log_.last())) {
-    if (!has_previous(*append)) {
-      continue;
-    }
-    if (!well_formed(append->entries)) {
-      note_bad_message("malformed", out);
-      return false;
-    }
-    store_entries(append->previous, append->entries, out);
-  }
-  return true;
-}
-
 }  // namespace kv::raft
