@@ -102,9 +102,10 @@ run: $(if $(phase),$(BUILD)/build.ninja) ## PHASE=1 to 5: builds it, starts it, 
 	@exec $(BUILD)/bin/quintet_run run --phase $(phase) $(FLAGS)
 
 # Only the command line counts, since some systems have NAME in their environment.
-lesson: export LESSON := $(if $(filter command,$(origin NAME)),$(NAME))
+lesson: export LESSON_NAME := $(if $(filter command,$(origin NAME)),$(value NAME))
+lesson: export LESSON_BREAK := $(value BREAK)
 lesson: ## lists the lessons; NAME=figure-8 plays one, and BREAK=1 plays it without its rule
-	@MAKE='$(MAKE)' tools/lessons/make_lesson.sh $(BUILD) "$$LESSON" '$(BREAK)'
+	@MAKE='$(MAKE)' tools/lessons/make_lesson.sh $(BUILD)
 
 # The programs that `make demo` and `make chaos` start.
 cluster_programs = $(CLIENTS) phase1_server phase2_server phase3_server phase4_server phase5_server

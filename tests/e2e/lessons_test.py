@@ -21,10 +21,10 @@ CLAIMS = {
                          "│ 1 2 3 5 colour nothing", "client → 1 request GET", "4 up again", "4 → 1 2 3 5 commit",
                          "1 → client VALUE blue", "│ 1 2 3 4 5 - colour = blue"],
     "adopted-value": ["2 → 1 accepted", "OK to PUT colour blue", "1 down", "│ 2 colour = blue nothing", "2 → 3 promise",
-                      "3 adopts slot", "OK to PUT size big", "VALUE blue"],
+                      "3 adopts slot 2: colour = blue", "OK to PUT size big", "VALUE blue"],
     "duel": ["1 → 2 3 4 5 prepare", "3 → 1 2 4 5 prepare", *["1 gives up", "3 gives up"] * 2, "OK to PUT", "OK to PUT"],
     "no-disk": ["2 → 1 accepted", "OK to PUT colour blue", "2 acceptor down", "2 new acceptor",
-                "│ 2 colour = blue nothing", "2 → 3 promise", "3 adopts slot", "VALUE blue"],
+                "│ 2 colour = blue nothing", "promise it has accepted colour = blue", "3 adopts", "VALUE blue"],
     "split-vote": ["1 down", "2 3 resumed", "request_vote term 2", "request_vote term 2", "vote no", "vote no",
                    "2 3 split vote term 2", "wins term 3", "!wins term 2"],
     "leader-cut-off": ["OK to PUT colour blue", "wins term 2", "OK to PUT colour green",
@@ -33,8 +33,9 @@ CLAIMS = {
     "short-log": ["1 commit index 2", "OK to PUT colour blue", "1 down", "│ 3 - nothing", "3 → 2 pre_vote",
                   "2 → 3 pre_vote no its own log is newer", "2 wins term 2", "VALUE blue", "!3 wins"],
     "figure-8": ["2 → 1 appended index 2", "1 down", "5 wins term 2", "│ 5 (down) empty (2)", "1 wins term 3",
-                 "3 → 1 appended index 2", "│ 1 (leads) blue (1) empty (3) nothing", "│ 2 blue (1) empty (3)",
-                 "│ 3 blue (1) -", "5 wins term 4", "deletes index 2", "NOT_FOUND", "!blue (1) *", "!1 commit"],
+                 "1 → 3 append_entries index 2: blue (1)", "3 → 1 appended index 2",
+                 "│ 1 (leads) blue (1) empty (3) nothing", "│ 2 blue (1) empty (3)",
+                 "│ 3 blue (1) -", "5 wins term 4", "deletes index 2", "NOT_FOUND", "!blue (1) *", "!1 commit index"],
 }
 
 LOST_WRITE = "PUT colour blue got OK; GET colour got NOT_FOUND"
@@ -94,7 +95,7 @@ def test_a_lesson_shows_what_it_claims(box, name):
 @pytest.mark.parametrize("name", DAMAGES)
 def test_without_its_rule_a_lesson_ends_in_its_damage(name):
     text = make(f"NAME={name}", "BREAK=1", timeout_s=1200).out
-    assert_claims(text, ["Here the runs part", "Without the rule:", "Damage:", *DAMAGES[name], "!Answer:"])
+    assert_claims(text, ["Here the two runs differ", "Without the rule:", "Damage:", *DAMAGES[name], "!Answer:"])
     assert_is_example(text, name, "-broken")
 
 
@@ -115,7 +116,7 @@ def test_a_rule_that_is_edited_by_hand_shows_the_damage_or_its_check(box, edit, 
 
 def test_make_and_the_program_list_the_same_lessons(box):
     listed = box.quintet("lesson").out
-    assert [line.split()[1] for line in listed.splitlines()] == list(CLAIMS)
+    assert [line.split()[1] for line in listed.splitlines()[:-2]] == list(CLAIMS)
     assert make().out.startswith(listed)
     assert {name for name, file in FILES.items() if "\ndamage\n" in file.read_text()} == set(DAMAGES)
     assert [name for name in CLAIMS if f"`{name}`" not in (ROOT / "docs/COURSE.md").read_text()] == []
@@ -132,7 +133,8 @@ def test_the_program_refuses_what_it_cannot_play(box):
     assert "is no lesson" in box.quintet("lesson", "figure-9", status=2).complaint()
     assert "one lesson" in box.quintet("lesson", "duel", "no-disk", status=2).complaint()
     box.write("with.txt", box.quintet("lesson", "figure-8").out)
-    assert "still has the rule" in box.quintet("lesson", "figure-8", "--without-rule", "with.txt", status=1).complaint()
+    intact = box.quintet("lesson", "figure-8", "--without-rule", "with.txt", status=1)
+    assert "may still have the rule" in intact.complaint()
     assert "not the output" in box.quintet("lesson", "no-disk", "--without-rule", "with.txt", status=1).complaint()
 
 

@@ -46,7 +46,7 @@ Result<> LessonReader::read_line(std::string_view line) {
     return read_directive(words);
   }
   if (text_ == nullptr) {
-    return Error{"only lesson, say, answer and damage have indented text"};
+    return Error{"only lesson, say, answer, damage and without have indented text"};
   }
   text_->append(text_->empty() ? "" : " ").append(words);
   return {};
@@ -67,6 +67,7 @@ Result<> LessonReader::read_directive(std::string_view line) {
     lesson_.flags = rest;
   } else if (word == "without") {
     lesson_.unsafe_flags = rest;
+    text_ = &lesson_.unsafe_text;
   } else if (word == "do") {
     const std::string_view verb = take_item(rest, ' ');
     lesson_.actions.push_back({std::string{verb}, std::string{rest}});

@@ -54,6 +54,7 @@ struct Lesson {
 
   std::string damage;        // what happens without the rule; empty: it can't be removed
   std::string unsafe_flags;  // replace `flags`, where no patch removes the rule
+  std::string unsafe_text;
   std::string patch;
 };
 

@@ -25,8 +25,8 @@ int fail(const std::string& why, int status = EXIT_FAILURE) {
 /// A student who edits a rule may trip a check(), which has printed its place by now.
 void explain_abort(int /*signal*/) {
   constexpr std::string_view text =
-      "The run has stopped there. A check() states what the rules guarantee, so a rule is "
-      "broken.\n";
+      "The run has stopped. A check() is an assertion of what the rules guarantee.\n"
+      "If you have changed a rule, that line shows what has gone wrong first.\n";
   [[maybe_unused]] const ssize_t written = ::write(STDERR_FILENO, text.data(), text.size());
   ::_exit(EXIT_FAILURE);
 }
@@ -41,9 +41,12 @@ int play(const Player& player, const Lesson& lesson) {
     return fail(run.error().message);
   }
   const std::vector<std::string> damage = damage_in(*run, lesson.phase);
-  fmt::print("{}{}", steps_text(lesson, *run),
-             damage.empty() ? answer_text(lesson) : damage_text(lesson, damage));
-  return damage.empty() ? EXIT_SUCCESS : EXIT_FAILURE;
+  const ToldSteps steps = steps_text(lesson, *run);
+  fmt::print("{}{}", steps.text,
+             !damage.empty()     ? damage_text(lesson, damage)
+             : steps.is_complete ? answer_text(lesson)
+                                 : derailed_text(lesson));
+  return damage.empty() && steps.is_complete ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
 int play_without_rule(const Player& player, Lesson lesson, const std::string& file) {
@@ -62,13 +65,14 @@ int play_without_rule(const Player& player, Lesson lesson, const std::string& fi
     return fail(run.error().message);
   }
   const std::vector<std::string> damage = damage_in(*run, lesson.phase);
-  const std::string steps = parted_text(steps_text(lesson, *run), with_rule);
+  const std::string steps = parted_text(steps_text(lesson, *run).text, with_rule);
   if (damage.empty() || steps.empty()) {
-    return fail("this program still has the rule. `make lesson NAME=" + lesson.name +
-                " BREAK=1` builds a copy without it");
+    return fail(
+        "the run has no damage, so this program may still have the rule. `make lesson NAME=" +
+        lesson.name + " BREAK=1` builds a copy without it");
   }
-  fmt::print("{}{}{}{}", question_text(lesson), removal_text(lesson), steps,
-             damage_text(lesson, damage));
+  fmt::print("{}{}{}{}{}", question_text(lesson), introduction_text(lesson), removal_text(lesson),
+             steps, damage_text(lesson, damage));
   return EXIT_SUCCESS;
 }
 

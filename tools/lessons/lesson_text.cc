@@ -42,7 +42,7 @@ std::string list_text(const std::vector<Lesson>& lessons) {
   for (const Lesson& lesson : lessons) {
     text += fmt::format("{} {:<17}{}\n", lesson.phase, lesson.name, lesson.question);
   }
-  return text;
+  return text + "\nThe number is the phase.\n";
 }
 
 std::string question_text(const Lesson& lesson) {
@@ -56,7 +56,7 @@ std::string introduction_text(const Lesson& lesson) {
 /// A patch may begin with sentences, and ends with its files.
 std::string removal_text(const Lesson& lesson) {
   if (lesson.patch.empty()) {
-    return "\n" + lines_of("This run has the simulator's unsafe mode: " + lesson.unsafe_flags);
+    return "\n" + lines_of(lesson.unsafe_text);
   }
   std::string_view rest = lesson.patch;
   std::string text = "\n" + lines_of(take_item(rest, '\n'));
@@ -71,13 +71,15 @@ std::string removal_text(const Lesson& lesson) {
   return text;
 }
 
-std::string steps_text(const Lesson& lesson, const LessonRun& run) {
-  const Timeline timeline{run.lines, lesson.phase};
+ToldSteps steps_text(const Lesson& lesson, const LessonRun& run) {
+  const Timeline timeline{run, lesson.phase};
   std::vector<std::pair<logs::Micros, const Section*>> begun;
   for (const Section& section : lesson.sections) {
-    if (const auto at = timeline.find(section.cue, begun.empty() ? 0 : begun.back().first + 1)) {
-      begun.emplace_back(*at, &section);
+    const auto at = timeline.find(section.cue, begun.empty() ? 0 : begun.back().first + 1);
+    if (!at) {
+      break;
     }
+    begun.emplace_back(*at, &section);
   }
   std::string text;
   for (std::size_t i = 0; i < begun.size(); ++i) {
@@ -86,7 +88,7 @@ std::string steps_text(const Lesson& lesson, const LessonRun& run) {
     text += "\n" + lines_of(section->text) + timeline.text_of(begin, end, section->shown);
     text += section->ends_with_picture ? picture_of(run, lesson.phase, end) : "";
   }
-  return text;
+  return {.text = std::move(text), .is_complete = begun.size() == lesson.sections.size()};
 }
 
 std::string parted_text(std::string_view steps, std::string_view with_rule) {
@@ -100,10 +102,10 @@ std::string parted_text(std::string_view steps, std::string_view with_rule) {
                                   : row.starts_with("  ") && !is_picture(row)
                                       ? "the next step is:\n"
                                       : "";
-      return fmt::format("{}>>> Here the runs part. With the rule, {}>>> Without the rule:\n{}",
-                         common,
-                         instead.empty() ? "no step follows here.\n" : instead + std::string{row},
-                         steps.substr(common.size()));
+      return fmt::format(
+          "{}>>> Here the two runs differ. With the rule, {}>>> Without the rule:\n{}", common,
+          instead.empty() ? "no step follows here.\n" : instead + std::string{row},
+          steps.substr(common.size()));
     }
   }
   return {};
@@ -113,6 +115,14 @@ std::string answer_text(const Lesson& lesson) {
   const std::string command = "make lesson NAME=" + lesson.name + " BREAK=1";
   return "\n" + lines_of("Answer: " + lesson.answer) + rule_text(lesson) +
          (lesson.damage.empty() ? "" : "`" + command + "` plays this without the rule.\n");
+}
+
+std::string derailed_text(const Lesson& lesson) {
+  return "\n" +
+         lines_of(
+             "The run has ended before the lesson's next step came. So the sentences above may "
+             "not be true of it. If you have changed the code, this is what your change does.") +
+         rule_text(lesson);
 }
 
 std::string damage_text(const Lesson& lesson, const std::vector<std::string>& damage) {

@@ -1,7 +1,8 @@
 #!/bin/sh
-# make_lesson.sh BUILD NAME BREAK: the work of `make lesson`, in the root of the tree. Standard output has only the lesson.
+# make_lesson.sh BUILD: the work of `make lesson`, in the root of the tree. Standard output has only the lesson.
+# Settings: MAKE, LESSON_NAME, LESSON_BREAK.
 set -eu
-build=$1 name=$2 breaks=$3
+build=$1 name=$LESSON_NAME breaks=$LESSON_BREAK
 
 fail() {
   echo "make lesson: $*" >&2
@@ -20,11 +21,10 @@ case $breaks in
   *) fail "BREAK is 1 or 0" ;;
 esac
 if [ -z "$name" ]; then
-  list
-  printf '\nThe number is the phase. To play one: make lesson NAME=figure-8\n'
+  printf '%s\n\nThe number is the phase.\nTo play one: make lesson NAME=figure-8\n' "$(list)"
   exit
 fi
-phase=$(list | LESSON=$name awk '$2 == ENVIRON["LESSON"] { print $1 }')
+phase=$(list | awk '$2 == ENVIRON["LESSON_NAME"] { print $1 }')
 [ -n "$phase" ] || fail "'$name' is no lesson. There are: $(list | cut -d ' ' -f 2 | xargs)"
 file=$(echo "phase$phase"_*/lessons/"$name.lesson")
 [ -z "$breaks" ] || grep -q '^damage' "$file" || fail "$name has no rule to remove. These have one:" \
@@ -44,6 +44,8 @@ if [ -f "$patch" ]; then
   if [ ! -x "$copy" ] || [ -n "$(find "$program" -newer "$copy")" ]; then
     echo "Building a copy without the rule in $folder/ ..." >&2
     tools/setup.sh lesson >&2
+    patch --dry-run --silent --batch --forward --fuzz=0 --strip=1 --input "$patch" >/dev/null ||
+      fail "you have changed the lines that $patch removes. Undo that, or leave BREAK=1 out"
     tools/lessons/patched_copy.py "$program" "$patch" "$folder"
   fi
 fi

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cctype>
 #include <set>
 #include <utility>
 
@@ -115,9 +116,9 @@ std::string two_final_entries(const LessonRun& run, std::uint32_t phase) {
       }
       const auto& [node, first] = finals.try_emplace(place, change.node, entry).first->second;
       if (first != entry) {
-        return fmt::format("In {}, node {} has `{}` as {}, and later node {} has `{}`.",
+        return fmt::format("In {}, node {} has `{}` as {}, and later node {} has `{}` as {}.",
                            place_name(phase, place), node, text_of(first), final_word(phase),
-                           change.node, text_of(entry));
+                           change.node, text_of(entry), final_word(phase));
       }
     }
   }
@@ -139,22 +140,31 @@ std::string two_stores(const LessonRun& run) {
   return {};
 }
 
-/// The checker counts a write as unknown if its answer is not needed for the proof.
 std::string answered_text(const sim::Operation& operation) {
-  if (operation.verb == Verb::get) {
-    return fmt::format("GET {} got {}", operation.key,
-                       operation.result == Status::ok ? operation.value : "NOT_FOUND");
+  const bool has_value = operation.verb == Verb::get && operation.result == Status::ok;
+  std::string verb{name_of(operation.verb)};
+  std::string result{is_unknown(operation) ? "no answer" : name_of(operation.result)};
+  std::ranges::transform(verb, verb.begin(), ::toupper);
+  if (!is_unknown(operation)) {
+    std::ranges::transform(result, result.begin(), ::toupper);
   }
-  return fmt::format("PUT {} {} {}", operation.key, operation.value,
-                     is_unknown(operation) ? "was sent" : "got OK");
+  return fmt::format("{} {}{} got {}", verb, operation.key,
+                     operation.verb == Verb::put ? " " + operation.value : "",
+                     has_value ? operation.value : result);
 }
 
+/// The checker's piece leaves out answers that its proof does not need, so the history has the
+/// words.
 std::string impossible_answers(const LessonRun& run) {
   const sim::CheckResult result = sim::check_history(run.history);
+  const auto text_of_own = [&run](const sim::Operation& operation) {
+    const auto own = std::ranges::find(run.history, operation.client, &sim::Operation::client);
+    return answered_text(own == run.history.end() ? operation : *own);
+  };
   return result.verdict != sim::Verdict::not_linearizable
              ? ""
-             : "No single store could give these answers, in this order: " +
-                   joined(transformed(result.piece, answered_text), "; ") + ".";
+             : "No single store could give these answers: " +
+                   joined(transformed(result.piece, text_of_own), "; ") + ".";
 }
 
 }  // namespace
@@ -187,6 +197,32 @@ std::string picture_of(const LessonRun& run, std::uint32_t phase, logs::Micros b
   head.emplace_back("store");
   rows.insert(rows.begin(), std::move(head));
   return table_of(rows);
+}
+
+std::string entries_text(const LessonRun& run, std::uint32_t node, logs::Micros before,
+                         std::uint64_t first, std::uint64_t last) {
+  States states = states_before(run, before);
+  shorten_entries(run, states);
+  std::vector<std::string> texts;
+  for (std::uint64_t place = first; place <= last; ++place) {
+    const auto entry = states[node].log.find(place);
+    if (entry == states[node].log.end()) {
+      return {};
+    }
+    texts.push_back(text_of(entry->second));
+  }
+  return joined(texts, ", ");
+}
+
+std::string open_entries_text(const LessonRun& run, std::uint32_t node, logs::Micros before) {
+  States states = states_before(run, before);
+  std::vector<std::string> texts;
+  for (const auto& [place, entry] : states[node].log) {
+    if (!entry.is_final) {
+      texts.push_back(text_of(entry));
+    }
+  }
+  return joined(texts, ", ");
 }
 
 std::vector<std::string> damage_in(const LessonRun& run, std::uint32_t phase) {

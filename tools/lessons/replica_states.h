@@ -12,6 +12,13 @@ namespace kv::lessons {
 /// A table of the logs, locks and stores just before that time. Equal replicas share a row.
 std::string picture_of(const LessonRun& run, std::uint32_t phase, logs::Micros before);
 
+/// "blue (1)", "colour = blue": the entries from `first` to `last` in that node's log just before
+/// that time. Empty if one is missing.
+std::string entries_text(const LessonRun& run, std::uint32_t node, logs::Micros before,
+                         std::uint64_t first, std::uint64_t last);
+/// The same for all entries of which the node does not know that they are final.
+std::string open_entries_text(const LessonRun& run, std::uint32_t node, logs::Micros before);
+
 /// A sentence for each kind of damage. Empty if the run is sound.
 std::vector<std::string> damage_in(const LessonRun& run, std::uint32_t phase);
 

@@ -6,6 +6,7 @@
 #include <tuple>
 #include <utility>
 
+#include "tools/lessons/replica_states.h"
 #include "tools/logs/steps/scene_text.h"
 #include "tools/logs/steps/step_words.h"
 
@@ -24,10 +25,17 @@ bool is_found_in_log(Fact fact) {
   return fact == Fact::message || fact == Fact::decision || fact == Fact::abort;
 }
 
-/// Remarks about transports would hide the lesson. Two others would be untrue without the rules.
+/// Remarks about transports would hide the lesson. Others would be untrue without the rules,
+/// or in the order of time.
 std::string remark_of(const logs::Claim& claim, const std::string& usual) {
   if (claim.fact == Fact::aborts_at_last) {
     return "drop the write, and unlock the key";
+  }
+  if (claim.fact == Fact::store || claim.fact == Fact::read) {
+    return {};
+  }
+  if (claim.message == logs::MessageKind::vote_granted) {
+    return "a node has one vote in a term";
   }
   if (claim.fact == Fact::truncates) {
     return "in conflict with the leader's log";
@@ -89,11 +97,11 @@ bool has_fields(std::string_view line, std::string_view fields) {
   return true;
 }
 
-Timeline::Timeline(const std::vector<logs::TimedLine>& lines, std::uint32_t phase)
-    : lines_(lines), run_{.phase = phase, .title = {}} {
+Timeline::Timeline(const LessonRun& run, std::uint32_t phase)
+    : run_(run), common_{.phase = phase, .title = {}} {
   // Then each row names its slot or index. Transactions follow each other, and need no name.
-  run_.kind = phase > 3 ? logs::Scene::Kind::messages : logs::Scene::Kind::operation;
-  read_scenes(lines, logs::SceneReader{/*shows_all=*/true},
+  common_.kind = phase > 3 ? logs::Scene::Kind::messages : logs::Scene::Kind::operation;
+  read_scenes(run.lines, logs::SceneReader{/*shows_all=*/true},
               [this](const logs::Scene& scene) { add_scene(scene); });
   add_messages();
   std::ranges::stable_sort(rows_, {}, [](const NamedRow& each) {
@@ -102,7 +110,7 @@ Timeline::Timeline(const std::vector<logs::TimedLine>& lines, std::uint32_t phas
 }
 
 void Timeline::add_scene(const logs::Scene& scene) {
-  run_.is_leaderless = scene.is_leaderless;
+  common_.is_leaderless = scene.is_leaderless;
   if (std::string name = scene.change ? name_of(*scene.change) : ""; !name.empty()) {
     rows_.push_back({"fault",
                      rank_of(Fact::failed),
@@ -110,7 +118,7 @@ void Timeline::add_scene(const logs::Scene& scene) {
   }
   for (const logs::Claim& claim : scene.has_rows() ? scene.claims : std::vector<logs::Claim>{}) {
     if (!is_found_in_log(claim.fact)) {
-      add_claim(claim, scene.kind == logs::Scene::Kind::operation ? scene.title : "");
+      add_claim(claim, scene.kind == logs::Scene::Kind::operation ? &scene : nullptr);
     }
   }
 }
@@ -127,7 +135,7 @@ void Timeline::add_decisions(logs::RunLog& log) {
       logs::Claim claim = claim_of(aborts ? Fact::abort : Fact::decision, step, logs::Role::leader);
       claim.last = place_in(type_of(step), step.rest).value_or(0);
       claim.first = std::exchange(decided[step.node], claim.last) + 1;
-      add_claim(claim, "");
+      add_claim(claim);
     }
   }
 }
@@ -135,7 +143,7 @@ void Timeline::add_decisions(logs::RunLog& log) {
 /// A message that arrives stands once, however often it is repeated.
 void Timeline::add_messages() {
   logs::RunLog log;
-  for (const logs::TimedLine& line : lines_) {
+  for (const logs::TimedLine& line : run_.lines) {
     log.add(line.text);
   }
   add_decisions(log);
@@ -150,7 +158,7 @@ void Timeline::add_messages() {
         (each.round.empty() ||
          !seen.contains({each.from, each.to, each.kind, each.round, each.places.last}));
     if (is_news || !each.arrived_at) {
-      add_claim(claim, "");
+      add_claim(claim);
     }
     if (each.arrived_at) {
       seen.emplace(each.from, each.to, each.kind, each.round, each.places.last);
@@ -159,8 +167,8 @@ void Timeline::add_messages() {
 }
 
 /// Operations overlap, so the steps of a client or of a single server name theirs.
-void Timeline::add_claim(const logs::Claim& claim, const std::string& operation) {
-  logs::Scene scene = run_;
+void Timeline::add_claim(const logs::Claim& claim, const logs::Scene* operation) {
+  logs::Scene scene = common_;
   scene.claims = {claim};
   logs::SceneRow row = rows_of(scene).front();
   if (claim.fact == Fact::decision && claim.first < claim.last) {  // "slot 3" becomes "slot 2 to 3"
@@ -168,23 +176,48 @@ void Timeline::add_claim(const logs::Claim& claim, const std::string& operation)
   }
   row.messages = 0;
   row.is_late = false;
-  if (is_with_client(claim.fact) || run_.phase <= 2) {
-    const bool has_own = !row.facts.empty() && !is_with_client(claim.fact);
-    row.facts = operation + (has_own ? ", " + row.facts : "");
+  if (operation != nullptr && (is_with_client(claim.fact) || common_.phase <= 2)) {
+    const bool has_id =
+        common_.phase == 1 && (claim.fact == Fact::request || claim.fact == Fact::resend);
+    const std::string own = has_id                       ? "ID " + operation->op
+                            : is_with_client(claim.fact) ? ""
+                                                         : row.facts;
+    row.facts = (claim.fact == Fact::answer ? "to " : "") + operation->title +
+                (own.empty() ? "" : ", " + own);
   }
-  row.facts = claim.fact == Fact::answer ? "to " + operation : row.facts;
   row.remark = remark_of(claim, row.remark);
+  name_values(claim, row);
   std::string name = is_with_client(claim.fact)       ? "client"
                      : claim.fate == logs::Fate::lost ? "lost " + row.name
                                                       : row.name;
-  rows_.push_back({std::move(name), rank_of(claim.fact), std::move(row)});
+  const int rank = rank_of(claim.fact) + (claim.fate == logs::Fate::lost ? 1 : 0);
+  rows_.push_back({std::move(name), rank, std::move(row)});
+}
+
+/// A log line has no values, but the sender's own log has them. Its own acceptor gets a proposal a
+/// moment after the line.
+void Timeline::name_values(const logs::Claim& claim, logs::SceneRow& row) const {
+  using enum logs::MessageKind;
+  constexpr logs::Micros moment = 1000;
+  const std::string entries =
+      entries_text(run_, claim.from, claim.at + moment, claim.first, claim.last);
+  if (claim.message == promise && claim.fate != logs::Fate::lost) {
+    const std::string accepted = open_entries_text(run_, claim.from, claim.at);
+    row.remark.clear();
+    row.facts = accepted.empty() ? "it reports no value" : "it has accepted " + accepted;
+  } else if ((claim.message == append_entries || claim.message == accept ||
+              claim.fact == Fact::adopts) &&
+             claim.fate != logs::Fate::lost && !entries.empty()) {
+    row.remark.clear();
+    row.facts = row.facts.substr(0, row.facts.find(',')) + ": " + entries;
+  }
 }
 
 std::optional<logs::Micros> Timeline::find(std::string_view fields, logs::Micros from) const {
-  const auto found = std::ranges::find_if(lines_, [&](const logs::TimedLine& line) {
+  const auto found = std::ranges::find_if(run_.lines, [&](const logs::TimedLine& line) {
     return line.at >= from && has_fields(line.text, fields);
   });
-  return found == lines_.end() ? std::nullopt : std::optional{found->at};
+  return found == run_.lines.end() ? std::nullopt : std::optional{found->at};
 }
 
 std::string Timeline::text_of(logs::Micros begin, logs::Micros end,
@@ -203,7 +236,7 @@ std::string Timeline::text_of(logs::Micros begin, logs::Micros end,
     }
   }
   rows.insert(rows.end(), last.begin(), last.end());
-  return logs::rows_text(rows, run_.phase, columns_max);
+  return logs::rows_text(rows, common_.phase, columns_max);
 }
 
 }  // namespace kv::lessons

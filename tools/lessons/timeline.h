@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "tools/logs/steps/scene_reader.h"
+#include "tools/lessons/lesson_run.h"
 
 namespace kv::lessons {
 
@@ -16,9 +16,9 @@ inline constexpr std::size_t columns_max = 80;
 
 class Timeline {
  public:
-  /// `lines` must outlive it.
-  Timeline(const std::vector<logs::TimedLine>& lines, std::uint32_t phase);
-  Timeline(std::vector<logs::TimedLine>&&, std::uint32_t) = delete;
+  /// `run` must outlive it.
+  Timeline(const LessonRun& run, std::uint32_t phase);
+  Timeline(LessonRun&&, std::uint32_t) = delete;
 
   /// The time of the first line from `from` on that has all these fields.
   std::optional<logs::Micros> find(std::string_view fields, logs::Micros from) const;
@@ -39,10 +39,11 @@ class Timeline {
   void add_scene(const logs::Scene& scene);
   void add_decisions(logs::RunLog& log);
   void add_messages();
-  void add_claim(const logs::Claim& claim, const std::string& operation);
+  void add_claim(const logs::Claim& claim, const logs::Scene* operation = nullptr);
+  void name_values(const logs::Claim& claim, logs::SceneRow& row) const;
 
-  const std::vector<logs::TimedLine>& lines_;
-  logs::Scene run_;  // has what all claims have in common
+  const LessonRun& run_;
+  logs::Scene common_;  // has what all claims have in common
   std::vector<NamedRow> rows_;
 };
 

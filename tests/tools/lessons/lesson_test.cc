@@ -15,17 +15,15 @@ std::string mistake_in(std::string_view text) {
   return run ? "" : run.error().message;
 }
 
-/// How many of the lesson's sentences the run has reached, and what its clients got.
+/// What the clients of a run got. It must reach all sentences without damage.
 std::string course_of(const Lesson& lesson) {
   const auto play = lesson.phase == 3 ? play_two_phase : lesson.phase == 4 ? play_paxos : play_raft;
   const Result<LessonRun> run = play(lesson);
   BOOST_REQUIRE(run.has_value());
   BOOST_TEST(damage_in(*run, lesson.phase).empty());
-  const std::string steps = steps_text(lesson, *run);
-  std::string course = steps.find("split vote") == std::string::npos ? "" : "split; ";
-  for (const Section& section : lesson.sections) {
-    course += steps.find(section.text.substr(0, 40)) == std::string::npos ? "untold; " : "told; ";
-  }
+  const ToldSteps steps = steps_text(lesson, *run);
+  BOOST_TEST(steps.is_complete);
+  std::string course = steps.text.find("split vote") == std::string::npos ? "" : "split; ";
   std::vector<sim::Operation> history = run->history;
   std::ranges::sort(history, {}, &sim::Operation::call);
   for (const sim::Operation& operation : history) {
@@ -57,6 +55,16 @@ BOOST_AUTO_TEST_CASE(line_ends_make_no_difference_and_the_story_is_left_out) {
   BOOST_TEST(lesson->scenario == "nodes 3\n\n\n\n\n\n");
 }
 
+BOOST_AUTO_TEST_CASE(a_sentence_whose_cue_never_comes_ends_the_steps) {
+  const Result<Lesson> lesson =
+      read_lesson({"phase5_raft/lessons/x.lesson",
+                   "nodes 3\nend 1s\nlesson 1 Why?\nsay event=leader\n  First.\nsay event=crash\n"
+                   "  Second.\nsay event=send\n  Third.\n"});
+  const ToldSteps steps = steps_text(lesson.value(), play_raft(lesson.value()).value());
+  BOOST_TEST(!steps.is_complete);
+  BOOST_TEST(steps.text == "\nFirst.\n");
+}
+
 BOOST_AUTO_TEST_CASE(a_lesson_needs_no_lucky_seed) {
   const Result<std::vector<Lesson>> lessons = all_lessons();
   BOOST_REQUIRE(lessons.has_value());
@@ -65,7 +73,6 @@ BOOST_AUTO_TEST_CASE(a_lesson_needs_no_lucky_seed) {
       continue;
     }
     const std::string course = course_of(lesson);
-    BOOST_TEST(course.find("untold") == std::string::npos, lesson.name);
     for (lesson.seed = 10; lesson.seed < 14; ++lesson.seed) {
       BOOST_TEST_CONTEXT(lesson.name << ", seed " << lesson.seed) {
         BOOST_TEST(course_of(lesson) == course);

@@ -58,6 +58,7 @@ class RpcLesson {
 
   SocketStage& stage_;
   std::atomic<bool> keeps_next_lock_{false};
+  std::atomic<bool> has_met_{false};  // a thread has waited for the holder
   Signal has_lock_;
   Signal may_unlock_;
   Signal may_continue_;
@@ -197,7 +198,10 @@ Result<> RpcLesson::ask_beside_holder(const std::string& request) {
   holder_.get();
   works = works ? stage_.await("event=answer", calls_ - 1) : works;
   may_continue_.raise();
-  return works ? stage_.await("event=answer", calls_) : works;
+  works = works ? stage_.await("event=answer", calls_) : works;
+  return works && !has_met_.exchange(false)
+             ? Error{"the threads have not met at the lock: is this machine very busy?"}
+             : works;
 }
 
 /// It runs under the lock. A thread that has waited logs after the holder's answer, which the
@@ -207,7 +211,7 @@ void RpcLesson::on_lock(const ShardedStore::LockTaken& taken) {
     return;
   }
   if (taken.has_waited) {
-    may_continue_.wait();
+    has_met_ = may_continue_.wait();
   }
   locks_.write(taken);
   if (keeps_next_lock_.exchange(false)) {
