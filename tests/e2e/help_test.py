@@ -6,8 +6,8 @@ import pytest
 from harness.programs import BIN, ROOT, program, run
 
 COLUMNS_MAX = 100
-SUBCOMMANDS = ["run", "ctl", "compare", "trace", "check", "judge", "cluster", "bench", "replay", "gateway", "watch",
-               "lock", "backup", "restore", "copy"]
+SUBCOMMANDS = ["run", "lesson", "ctl", "compare", "trace", "check", "judge", "cluster", "bench", "replay", "gateway",
+               "watch", "lock", "backup", "restore", "copy"]
 REQUIRED = {"quintet", "tcp_client", "udp_client", "rpc_client", *(f"phase{phase}_sim" for phase in (3, 4, 5)),
             *(f"phase{phase}_server" for phase in range(1, 6))}
 # `tests` has Boost.Test's own flags, and bench_store has none.
@@ -32,6 +32,7 @@ DECLARED_FOR = {
     "tools/copy": ["quintet copy"],
     "tools/gateway": ["quintet gateway"],
     "tools/judge": ["quintet judge"],
+    "tools/lessons": ["quintet lesson"],
     "tools/load": ["quintet bench"],
     "tools/logs": ["quintet compare", "quintet trace", "quintet check"],
     "tools/remote": ["quintet ctl"],
@@ -77,7 +78,7 @@ def test_help_lists_every_flag_that_the_source_declares(place):
 def test_quintet_groups_its_subcommands_and_begins_with_those_of_the_course():
     text = help_of("quintet")
     listed = re.findall(r"^  ([a-z]+) ", text, re.M)
-    assert listed[:4] == ["run", "ctl", "compare", "trace"] and sorted(listed) == sorted(SUBCOMMANDS)
+    assert listed[:5] == ["run", "lesson", "ctl", "compare", "trace"] and sorted(listed) == sorted(SUBCOMMANDS)
     assert len(sections_of(text)) >= 3
 
 
