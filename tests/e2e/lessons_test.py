@@ -90,6 +90,7 @@ def test_a_lesson_shows_what_it_claims(box, name):
     assert f" {function}(" in (ROOT / file).read_text()
 
 
+@pytest.mark.busy
 @pytest.mark.deep
 @pytest.mark.timeout(1200)
 @pytest.mark.parametrize("name", DAMAGES)
