@@ -53,7 +53,7 @@ std::string introduction_text(const Lesson& lesson) {
   return "\n" + lines_of(lesson.introduction);
 }
 
-/// A patch may begin with sentences, and ends with its files.
+/// The patch's first line describes the copy. Its diffs follow.
 std::string removal_text(const Lesson& lesson) {
   if (lesson.patch.empty()) {
     return "\n" + lines_of(lesson.unsafe_text);

@@ -25,8 +25,8 @@ bool is_found_in_log(Fact fact) {
   return fact == Fact::message || fact == Fact::decision || fact == Fact::abort;
 }
 
-/// Remarks about transports would hide the lesson. Others would be untrue without the rules,
-/// or in the order of time.
+/// Replaces the usual remarks that don't suit a lesson: those about transports, those that assume
+/// intact rules, and those that mention a later step.
 std::string remark_of(const logs::Claim& claim, const std::string& usual) {
   if (claim.fact == Fact::aborts_at_last) {
     return "drop the write, and unlock the key";
@@ -99,7 +99,7 @@ bool has_fields(std::string_view line, std::string_view fields) {
 
 Timeline::Timeline(const LessonRun& run, std::uint32_t phase)
     : run_(run), common_{.phase = phase, .title = {}} {
-  // Then each row names its slot or index. Transactions follow each other, and need no name.
+  // In a scene of messages, each row names its slot or index. Phase 3's rows need no such name.
   common_.kind = phase > 3 ? logs::Scene::Kind::messages : logs::Scene::Kind::operation;
   read_scenes(run.lines, logs::SceneReader{/*shows_all=*/true},
               [this](const logs::Scene& scene) { add_scene(scene); });
@@ -140,7 +140,7 @@ void Timeline::add_decisions(logs::RunLog& log) {
   }
 }
 
-/// A message that arrives stands once, however often it is repeated.
+/// A repeated message gets one row. A lost message gets a row of its own.
 void Timeline::add_messages() {
   logs::RunLog log;
   for (const logs::TimedLine& line : run_.lines) {
@@ -166,7 +166,7 @@ void Timeline::add_messages() {
   }
 }
 
-/// Operations overlap, so the steps of a client or of a single server name theirs.
+/// Operations overlap, so a row of a client, or of phases 1 and 2, names its operation.
 void Timeline::add_claim(const logs::Claim& claim, const logs::Scene* operation) {
   logs::Scene scene = common_;
   scene.claims = {claim};
