@@ -148,6 +148,7 @@ void Sessions::save(const Command& command, LogTime now, Status outcome, Revisio
       expire_oldest(table);
     }
     table.by_use.push_back({.client = origin.client});
+    table.name_bytes += origin.client.size();
     found = table.by_name.emplace(table.by_use.back().client, std::prev(table.by_use.end())).first;
   }
   Session& session = *found->second;
@@ -184,6 +185,7 @@ void Sessions::expire_oldest(Table& table) {
   const Session& session = table.by_use.front();
   forget(table, fingerprint_of(session.client));
   table.replies -= session.replies.size();
+  table.name_bytes -= session.client.size();
   table.by_name.erase(session.client);
   table.by_use.pop_front();
 }
@@ -210,8 +212,18 @@ void Sessions::drop_below(Table& table, Session& session, std::uint64_t floor) {
 // --- snapshots: counts, then what they count; sessions and names from the oldest on --------------
 
 void Sessions::encode_to(Bytes& out) const {
+  out.reserve(out.size() + static_cast<std::size_t>(encoded_bytes()));
   encode_table(numbered_, out);
   encode_table(single_, out);
+}
+
+std::uint64_t Sessions::encoded_bytes() const {
+  constexpr std::uint64_t session_bytes = 14;  // the name's length, time, floor, number of replies
+  constexpr std::uint64_t reply_bytes = 15;    // sequence, fingerprint, outcome with revision
+  const std::uint64_t forgotten =
+      numbered_.forgotten_in_order.size() + single_.forgotten_in_order.size();
+  return numbered_.name_bytes + single_.name_bytes + size() * session_bytes +
+         replies() * reply_bytes + forgotten * fixed_bytes;
 }
 
 void Sessions::encode_table(const Table& table, Bytes& out) {
@@ -256,6 +268,7 @@ bool Sessions::decode_table(Table& table, ByteView& bytes) {
       return false;
     }
     table.replies += session.replies.size();
+    table.name_bytes += session.client.size();
   }
   return decode_forgotten(table, bytes);
 }
@@ -308,6 +321,7 @@ void Sessions::clear() {
   for (Table* table : {&numbered_, &single_}) {
     table->by_name.clear();
     table->by_use.clear();
+    table->name_bytes = 0;
     table->forgotten.clear();
     table->forgotten_in_order.clear();
     table->replies = 0;

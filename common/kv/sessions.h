@@ -73,8 +73,10 @@ class Sessions {
   std::size_t size() const { return numbered_.by_use.size() + single_.by_use.size(); }
   std::size_t replies() const { return numbered_.replies + single_.replies; }
 
-  /// Writes everything: at most 3 MiB, in about 5 ms.
+  /// Writes everything. With the default bounds that is at most about 9 MiB.
   void encode_to(Bytes& out) const;
+  /// About how many bytes encode_to() would write, usually a few more. It takes constant time.
+  std::uint64_t encoded_bytes() const;
   /// Reads what encode_to() wrote. False if it is damaged; then the table is empty.
   bool decode(ByteView bytes);
   void clear();
@@ -97,6 +99,7 @@ class Sessions {
     std::list<Session> by_use;  // the session idle longest comes first
     std::unordered_map<std::string_view, Place> by_name;
     std::size_t replies = 0;                       // of all sessions
+    std::size_t name_bytes = 0;                    // of all sessions
     Store forgotten;                               // fingerprints of names
     std::deque<std::uint64_t> forgotten_in_order;  // the oldest comes first
   };

@@ -135,6 +135,11 @@ void StateMachine::read_group(const Command& group, Reply& reply) {
 
 // --- a snapshot out: head, sessions in parts, items, end -----------------------------------------
 
+std::uint64_t StateMachine::snapshot_bytes() const {
+  constexpr std::uint64_t frames_bytes = 96;  // the head, and the frames of four chunks
+  return frames_bytes + sessions_.encoded_bytes() + store_.snapshot_bytes();
+}
+
 void StateMachine::begin_snapshot(std::size_t place) {
   Progress& out = out_[place];
   out = {.part = Part::head, .items = store_.entries()};
@@ -170,12 +175,14 @@ Bytes StateMachine::next_snapshot_piece(std::size_t place) {
     case Part::end:
       break;
   }
+  free_bytes(out.sessions);  // an assignment would keep the memory
   out = {};
   return {};
 }
 
 void StateMachine::end_snapshot(std::size_t place) {
   store_.end_snapshot(place);
+  free_bytes(out_[place].sessions);
   out_[place] = {};
 }
 

@@ -90,10 +90,13 @@ class StateMachine {
   std::size_t size() const { return store_.size(); }
   /// The memory of the items, as in Store. SessionBounds limits the memory of the sessions.
   std::size_t memory_bytes() const { return store_.memory_bytes(); }
+  /// About how many bytes the chunks of a snapshot would have now, with items and sessions. It is
+  /// never much too low; see Store and Sessions. It takes constant time.
+  std::uint64_t snapshot_bytes() const;
   const Sessions& sessions() const { return sessions_; }
 
   /// Freezes a snapshot of the state. An older snapshot in `place` (see Store) is dropped. Copies
-  /// the sessions, in at most about 5 ms; items are copied when they first change.
+  /// the sessions at once. An item is copied only if it changes before its chunk is taken.
   void begin_snapshot(std::size_t place = 0);
   /// The next chunk: about snapshot_piece_bytes_max, or one item if that is longer. Empty after the
   /// last chunk. Changes are allowed in between.

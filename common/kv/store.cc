@@ -18,10 +18,6 @@ constexpr std::size_t cached_bytes = 32 * 1024;
 
 constexpr std::size_t cache_line_bytes = 64;
 
-/// What an entry counts besides its key and value, and what its place in the expiry index counts.
-constexpr std::uint64_t entry_overhead_bytes = 32;
-constexpr std::uint64_t expiry_bytes = 64;
-
 /// A write that finds the store full erases this many expired items, and so does a list.
 constexpr std::size_t swept_at_once_max = 1024;
 
@@ -401,11 +397,13 @@ void Store::write(const HashedKey& key, ByteView value, Revision revision) {
   digest(key, value, revision);
   const std::uint64_t address = address_of(key);
   Subtable& subtable = subtable_of(address);
-  before_change(subtable);
   const Subtable::Slot slot = subtable.find(tag_of(key.hash), key.key);
   std::uint32_t old_pages = 0;
   if (slot == Subtable::nowhere) {
     subtable.insert(tag_of(key.hash), key.key, value, revision);
+    if (any_snapshot_open_) [[unlikely]] {
+      mark_new_entry(subtable, key);
+    }
     count(key, value, true);
     erasures_.thaw(key.hash);
   } else {
@@ -417,6 +415,9 @@ void Store::write(const HashedKey& key, ByteView value, Revision revision) {
       count(key, value, true);
     } else {
       totals_.used_bytes += std::uint64_t{value.size()} - old.size();
+    }
+    if (any_snapshot_open_) [[unlikely]] {
+      save_entry(subtable, slot);
     }
     subtable.overwrite(slot, value, revision);
   }
@@ -441,7 +442,9 @@ bool Store::remove(const HashedKey& key, Revision revision) {
   count(key, subtable.value_at(slot), false);
   erasures_.add(key.hash, revision);
   digest(key, std::nullopt, revision);
-  before_change(subtable);
+  if (any_snapshot_open_) [[unlikely]] {
+    save_entry(subtable, slot);
+  }
   subtable.erase(slot);
   join_if_sparse(address);
   remove_pages(key.key, 0, pages, revision);
@@ -527,7 +530,7 @@ void Store::flush(std::uint32_t spaces, Revision revision) {
 void Store::flush_subtable(std::uint64_t address, std::uint32_t spaces, Revision revision) {
   const Changing changing{*this};
   const std::unique_ptr<Subtable> old{&subtable_of(address)};
-  before_change(*old);
+  save_entries(*old);
   auto kept = std::make_unique<Subtable>(old->depth(), subtable_bytes_);
   kept->images = old->images;
   for (Subtable::Slot slot = old->occupied_from(0); slot != Subtable::nowhere;
@@ -579,16 +582,6 @@ Totals Store::totals() {
   Totals totals = totals_;
   totals.memory_bytes = memory_bytes();
   return totals;
-}
-
-std::size_t Store::memory_bytes() const {
-  std::size_t saved = 0;
-  for (const Image& image : images_) {
-    saved += image.saved.size();
-  }
-  return sizeof(Store) + subtable_bytes_ + directory_.capacity() * sizeof(void*) +
-         saved * sizeof(Saved) + expiry_.size() * static_cast<std::size_t>(expiry_bytes) +
-         erasures_.memory_bytes();
 }
 
 std::uint64_t Store::hash_of_key(ByteView key) const {

@@ -5,8 +5,8 @@
 // entries of a database lie together. The first bits of the address choose a subtable
 // (common/kv/items/subtable.h). A full subtable splits, and two sparse neighbours merge. So each
 // step touches one subtable (at most a thousand items or 128 KiB), except when the directory
-// doubles, which takes 256 bytes for each subtable. A snapshot shows the subtables as they were
-// when it began: before a subtable changes that the snapshot still needs, it is copied.
+// doubles, which takes 256 bytes for each subtable. A snapshot shows the entries as they were
+// when it began: before an entry changes that the snapshot still needs, it is copied.
 //
 // The store keeps what belongs to items: their revisions, an index of their expiry times, and the
 // counts of each database (stored_key.h). execute.h says what commands do with them.
@@ -183,19 +183,21 @@ class Store : public Items {
   /// Bytes requested from the allocator, an open snapshot included. The allocator's own overhead is
   /// not counted (8 to 16 bytes for each 4 KiB).
   std::size_t memory_bytes() const;
+  /// About how many bytes the chunks of a snapshot would have now. It is at most 1 % too low. It is
+  /// up to 10 bytes an entry too high if most entries share a revision. It takes constant time.
+  std::uint64_t snapshot_bytes() const;
 
   /// Freezes a snapshot of all items. Each of snapshots_open_max places can have one, so that none
   /// waits for another. The last place is BackupSource's. An older snapshot in `place` is dropped.
   ///
-  /// Freezing costs nothing. Until the last chunk is taken, the first change to a subtable copies
-  /// it (10 to 50 us; long values are shared, not copied), and the copy is kept until its chunk is
-  /// taken. Copied subtables are taken first. So a caller that takes a chunk (three subtables)
-  /// every N changes keeps at most N copies; one that takes no chunks may end up with a copy of
-  /// everything.
+  /// Freezing costs nothing. The first change to an entry that is in no chunk yet copies that entry
+  /// (a long value is shared, not copied). New keys cost nothing. The next chunks take the copies
+  /// first, and free them. So copies pile up only while entries change faster than chunks are
+  /// taken.
   void begin_snapshot(std::size_t place = 0);
-  /// Replaces `out` with the next items: about `bytes_max` bytes of whole items, at least one item,
-  /// unless the next `subtables_passed_max` subtables have nothing new. False when the snapshot is
-  /// complete.
+  /// Replaces `out` with the next items: about `bytes_max` bytes of whole items, or one longer
+  /// item. A call visits at most `subtables_passed_max` subtables, so a chunk may be short or even
+  /// empty. False when the snapshot is complete.
   bool next_snapshot_piece(Bytes& out, std::size_t bytes_max, std::size_t place = 0);
   void end_snapshot(std::size_t place = 0);
   bool snapshot_open(std::size_t place = 0) const { return images_[place].open; }
@@ -208,19 +210,21 @@ class Store : public Items {
   static constexpr unsigned space_bits = 5;  // of an address
   static constexpr unsigned depth_max = space_bits + 24;
   static constexpr std::size_t swept_for_a_write = 2;
-  static constexpr std::size_t subtables_passed_max = 4096;
+  static constexpr std::size_t subtables_passed_max = 256;
   static constexpr std::size_t scan_entries_max = 8 * subtable_items_max;
+  /// What an entry counts besides its key and value, and what its place in the expiry index counts.
+  static constexpr std::uint64_t entry_overhead_bytes = 32;
+  static constexpr std::uint64_t expiry_bytes = 64;
 
-  /// A subtable as it was when the snapshot began, and how much of it was written.
+  /// Old versions of entries, which a snapshot has yet to write.
   struct Saved {
     std::unique_ptr<Subtable> subtable;
-    Subtable::Slot next;
+    bool is_sealed = false;  // it takes no more entries
   };
   struct Image {
     bool open = false;
     std::uint64_t number = 0;  // rises with each snapshot in this place
     std::uint64_t cursor = 0;  // items with lower addresses are in `saved` or were written
-    bool cursor_at_end = false;
     std::deque<Saved> saved;
     Bytes state;  // what the store knows besides its entries, until it is written
   };
@@ -312,9 +316,12 @@ class Store : public Items {
   void save_for_views(const HashedKey& key);
   void lose_views();
 
-  void before_change(Subtable& subtable);
-  void save(Subtable& subtable, std::size_t place);
-  bool save_next(std::size_t place);
+  // What open snapshots need when the store changes. See store_snapshot.cc.
+  void save_entry(Subtable& subtable, Subtable::Slot slot);
+  void save_entries(Subtable& subtable);
+  void mark_new_entry(Subtable& subtable, const HashedKey& key);
+  void drop_stale_marks(Subtable& subtable) const;
+
   void split_while_overfull(std::uint64_t address);
   void split(std::uint64_t address);
   void join_if_sparse(std::uint64_t address);

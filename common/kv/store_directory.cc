@@ -68,8 +68,8 @@ bool Store::join(std::uint64_t address) {
       low->entry_bytes() + high->entry_bytes() > subtable_entry_bytes_max / 3) {
     return false;
   }
-  before_change(*low);
-  before_change(*high);
+  drop_stale_marks(*low);
+  drop_stale_marks(*high);
   const std::unique_ptr<Subtable> old_low{low};
   const std::unique_ptr<Subtable> old_high{high};
   auto joined = std::make_unique<Subtable>(low->depth() - 1, subtable_bytes_);

@@ -1,5 +1,11 @@
 // The store's snapshots. backup/snapshot_piece.h has the format of their pieces.
+//
+// A snapshot walks through the live subtables, and writes each entry that lacks its mark. An entry
+// gets the mark when the snapshot writes it, when its old version is saved, or when its key is new.
+// So the snapshot has each entry of its beginning once. Marks move with their entries, so splits
+// and merges save nothing.
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 #include "common/core/varint.h"
@@ -26,7 +32,58 @@ std::optional<SkippedRevisions> skipped_in(ByteView rest) {
   return from && to && rest.empty() ? std::optional{SkippedRevisions{*from, *to}} : std::nullopt;
 }
 
+/// Fills one piece of the snapshot in `place`.
+struct PieceWriter {
+  Bytes& out;
+  std::size_t bytes_max;
+  std::size_t place;
+  Revision revision = oldest_revision;  // of the last entry
+
+  /// Writes and marks the unmarked entries. False if the piece is full before their end.
+  bool write(Subtable& subtable) {
+    for (Subtable::Slot slot = subtable.unmarked_from(0, place); slot != Subtable::nowhere;
+         slot = subtable.unmarked_from(slot + 1, place)) {
+      const ByteView key = subtable.key_at(slot);
+      const ByteView value = subtable.value_at(slot);
+      if (!out.empty() &&
+          out.size() + key.size() + value.size() + 2 * varint_bytes_max > bytes_max) {
+        return false;
+      }
+      if (const Revision own = subtable.revision_at(slot); std::exchange(revision, own) != own) {
+        out.push_back(0);
+        write_varint(out, own);
+      }
+      write_string(out, key);
+      write_string(out, value);
+      subtable.mark(slot, place);
+    }
+    return true;
+  }
+};
+
 }  // namespace
+
+std::size_t Store::memory_bytes() const {
+  std::size_t saved = 0;
+  for (const Image& image : images_) {
+    saved += image.saved.size();
+  }
+  return sizeof(Store) + subtable_bytes_ + directory_.capacity() * sizeof(void*) +
+         saved * sizeof(Saved) + expiry_.size() * static_cast<std::size_t>(expiry_bytes) +
+         erasures_.memory_bytes();
+}
+
+std::uint64_t Store::snapshot_bytes() const {
+  constexpr std::uint64_t states_bytes = 128;  // with the few long distances between erasures
+  constexpr std::uint64_t lengths_bytes = 2;   // of a short key and a short value
+  // One byte precedes each revision: a 0 for an entry, a distance for an erasure.
+  const std::uint64_t revision_bytes =
+      1 + (static_cast<std::uint64_t>(std::bit_width(revision_)) + 6) / 7;
+  const std::uint64_t keys_and_values =
+      totals_.used_bytes - entries_ * entry_overhead_bytes - expiry_.size() * expiry_bytes;
+  return states_bytes + keys_and_values + entries_ * (lengths_bytes + revision_bytes) +
+         erasures_.raised_cells() * revision_bytes;
+}
 
 void Store::begin_snapshot(std::size_t place) {
   Image& image = images_[place];
@@ -60,32 +117,27 @@ bool Store::next_snapshot_piece(Bytes& out, std::size_t bytes_max, std::size_t p
     return false;
   }
   out += std::exchange(image.state, {});
-  for (Revision revision = oldest_revision;;) {
-    if (image.saved.empty() && !save_next(place)) {
-      if (image.cursor_at_end) {
-        end_snapshot(place);
-      }
-      return image.open || !out.empty();
+  PieceWriter writer{.out = out, .bytes_max = bytes_max, .place = place};
+  for (; !image.saved.empty(); image.saved.pop_front()) {
+    image.saved.front().is_sealed = true;  // more entries would delay freeing the written ones
+    if (!writer.write(*image.saved.front().subtable)) {
+      return true;
     }
-    auto& [subtable, next] = image.saved.front();
-    for (Subtable::Slot slot = subtable->occupied_from(next); slot != Subtable::nowhere;
-         slot = subtable->occupied_from(slot + 1)) {
-      const ByteView key = subtable->key_at(slot);
-      const ByteView value = subtable->value_at(slot);
-      if (!out.empty() &&
-          out.size() + key.size() + value.size() + 2 * varint_bytes_max > bytes_max) {
-        next = slot;
-        return true;
-      }
-      if (const Revision own = subtable->revision_at(slot); std::exchange(revision, own) != own) {
-        out.push_back(0);
-        write_varint(out, own);
-      }
-      write_string(out, key);
-      write_string(out, value);
-    }
-    image.saved.pop_front();
   }
+  for (std::size_t passed = 0; passed < subtables_passed_max; ++passed) {
+    Subtable& subtable = subtable_of(image.cursor);
+    drop_stale_marks(subtable);
+    if (!writer.write(subtable)) {
+      return true;
+    }
+    // The next subtable begins where this one's addresses end. After the last one, this is 0 again.
+    image.cursor = (image.cursor | UINT64_MAX >> subtable.depth()) + 1;
+    if (image.cursor == 0) {
+      end_snapshot(place);
+      return !out.empty();
+    }
+  }
+  return true;
 }
 
 bool Store::restore_piece(ByteView piece) {
@@ -119,45 +171,58 @@ bool Store::restore_state(ByteView state) {
   return erasures_.decode(state);
 }
 
-/// Called before every change of a subtable: open snapshots keep its old content.
-void Store::before_change(Subtable& subtable) {
-  if (any_snapshot_open_) [[unlikely]] {
-    for (std::size_t place = 0; place < images_.size(); ++place) {
-      save(subtable, place);
+/// Call it before an entry is overwritten or erased.
+void Store::save_entry(Subtable& subtable, Subtable::Slot slot) {
+  drop_stale_marks(subtable);
+  for (std::size_t place = 0; place < images_.size(); ++place) {
+    if (!images_[place].open || subtable.is_marked(slot, place)) {
+      continue;
     }
+    std::deque<Saved>& saved = images_[place].saved;
+    if (saved.empty() || saved.back().is_sealed || saved.back().subtable->overfull()) {
+      saved.push_back({.subtable = std::make_unique<Subtable>(0U, subtable_bytes_)});
+    }
+    subtable.copy_entry(slot, *saved.back().subtable);
+    subtable.mark(slot, place);
   }
 }
 
-/// Does nothing if the snapshot has that subtable already.
-void Store::save(Subtable& subtable, std::size_t place) {
-  Image& image = images_[place];
-  if (!image.open || subtable.images[place] == image.number) {
-    return;
-  }
-  subtable.images[place] = image.number;
-  if (subtable.items() > 0) {
-    auto copy = std::make_unique<Subtable>(subtable.depth(), subtable_bytes_);
-    subtable.copy_all(*copy);
-    image.saved.push_back({std::move(copy), 0});
+/// As save_entry() for each entry, but faster. A flush calls it before it frees the subtable.
+void Store::save_entries(Subtable& subtable) {
+  drop_stale_marks(subtable);
+  for (std::size_t place = 0; place < images_.size(); ++place) {
+    if (!images_[place].open || subtable.unmarked_from(0, place) == Subtable::nowhere) {
+      continue;
+    }
+    auto copy = std::make_unique<Subtable>(0U, subtable_bytes_);
+    copy->reserve(subtable.items());
+    for (Subtable::Slot slot = subtable.unmarked_from(0, place); slot != Subtable::nowhere;
+         slot = subtable.unmarked_from(slot + 1, place)) {
+      subtable.copy_entry(slot, *copy);
+      subtable.mark(slot, place);
+    }
+    images_[place].saved.push_back({.subtable = std::move(copy)});
   }
 }
 
-/// Saves the next subtable that is not saved yet. False at the end, or after a long search.
-bool Store::save_next(std::size_t place) {
-  Image& image = images_[place];
-  for (std::size_t passed = 0; passed < subtables_passed_max && !image.cursor_at_end; ++passed) {
-    Subtable& subtable = subtable_of(image.cursor);
-    const unsigned depth = subtable.depth();
-    // The next subtable begins where this one's addresses end. After the last one, this is 0 again.
-    const std::uint64_t width = depth == 0 ? 0 : std::uint64_t{1} << (64 - depth);
-    image.cursor = (image.cursor & ~(width - 1)) + width;
-    image.cursor_at_end = image.cursor == 0;
-    save(subtable, place);
-    if (!image.saved.empty()) {
-      return true;
+/// Call it after an entry is inserted. The marks of closed places are stale, and do no harm.
+void Store::mark_new_entry(Subtable& subtable, const HashedKey& key) {
+  drop_stale_marks(subtable);
+  const Subtable::Slot slot = subtable.find(tag_of(key.hash), key.key);
+  for (std::size_t place = 0; place < images_.size(); ++place) {
+    subtable.mark(slot, place);
+  }
+}
+
+/// Call it before marks are used. It removes those of earlier snapshots, so that a snapshot can
+/// begin and end without visiting every subtable.
+void Store::drop_stale_marks(Subtable& subtable) const {
+  for (std::size_t place = 0; place < images_.size(); ++place) {
+    if (const Image& image = images_[place]; image.open && subtable.images[place] != image.number) {
+      subtable.clear_marks(place);
+      subtable.images[place] = image.number;
     }
   }
-  return false;
 }
 
 }  // namespace kv

@@ -26,6 +26,7 @@ class Erasures {
   static Erasures of_all_keys(Revision revision) {
     Erasures erasures;
     erasures.cells_.assign(cell_count, revision);
+    erasures.raised_ = revision > oldest_revision ? cell_count : 0;
     return erasures;
   }
 
@@ -36,6 +37,7 @@ class Erasures {
     thaw(hash);
     cells_.resize(cell_count, oldest_revision);
     for (const std::size_t cell : cells_of(hash)) {
+      raised_ += cells_[cell] == oldest_revision ? 1 : 0;
       cells_[cell] = std::max(cells_[cell], revision);
     }
   }
@@ -64,6 +66,8 @@ class Erasures {
   std::size_t frozen() const { return frozen_.size(); }
 
   std::size_t memory_bytes() const { return cells_.size() * sizeof(Revision); }
+  /// How many cells encode_to() writes.
+  std::size_t raised_cells() const { return raised_; }
 
   /// The cells that were raised: the distance from the one before, and the revision.
   void encode_to(Bytes& out) const {
@@ -78,6 +82,7 @@ class Erasures {
 
   bool decode(ByteView bytes) {
     cells_.assign(bytes.empty() ? 0 : cell_count, oldest_revision);
+    raised_ = 0;
     for (std::uint64_t cell = 0; !bytes.empty();) {
       const std::uint64_t distance = read_varint(bytes).value_or(cell_count);
       const Revision revision = read_varint(bytes).value_or(0);
@@ -85,6 +90,7 @@ class Erasures {
         return false;
       }
       cell += distance;
+      ++raised_;
       cells_[static_cast<std::size_t>(cell)] = revision;
     }
     return true;
@@ -106,6 +112,7 @@ class Erasures {
   }
 
   std::vector<Revision> cells_;  // empty until the first erasure
+  std::size_t raised_ = 0;
   std::unordered_map<std::uint64_t, Frozen> frozen_;
 };
 

@@ -4,6 +4,7 @@
 #include <bit>
 #include <cstring>
 #include <new>
+#include <span>
 
 #include "common/core/check.h"
 #include "common/core/sixteen.h"
@@ -304,7 +305,7 @@ void Subtable::overwrite(Slot slot, ByteView value, Revision revision) {
     std::memcpy(at(place), entry.begin, head);
     write_value(at(place) + head, value);
     drop_entry(entry);
-    group.places[slot % group_slots] = place;
+    group.places[slot % group_slots] = place | (group.places[slot % group_slots] & all_marks);
   }
   compact_if_sparse();
 }
@@ -344,7 +345,9 @@ void Subtable::copy_entry(Slot slot, Subtable& other) const {
     ++outside->sharers;
     ++other.values_outside_;
   }
-  other.occupy(groups_[slot / group_slots].tags[slot % group_slots], place);
+  const Group& group = groups_[slot / group_slots];
+  const std::size_t lane = slot % group_slots;
+  other.occupy(group.tags[lane], place | (group.places[lane] & all_marks));
 }
 
 void Subtable::copy_all(Subtable& other) const {
@@ -361,6 +364,30 @@ void Subtable::reserve(std::size_t items) {
     // erased entries.
     lay_out((wanted + wanted / 5) / group_slots_used_max + 1);
   }
+}
+
+bool Subtable::is_marked(Slot slot, std::size_t snapshot) const {
+  return (groups_[slot / group_slots].places[slot % group_slots] & first_mark << snapshot) != 0;
+}
+
+void Subtable::mark(Slot slot, std::size_t snapshot) {
+  groups_[slot / group_slots].places[slot % group_slots] |= first_mark << snapshot;
+}
+
+void Subtable::clear_marks(std::size_t snapshot) {
+  for (Group& group : std::span{groups_.get(), group_count_}) {
+    for (std::uint32_t& place : group.places) {
+      place &= ~(first_mark << snapshot);
+    }
+  }
+}
+
+Subtable::Slot Subtable::unmarked_from(Slot slot, std::size_t snapshot) const {
+  slot = occupied_from(slot);
+  while (slot != nowhere && is_marked(slot, snapshot)) {
+    slot = occupied_from(slot + 1);
+  }
+  return slot;
 }
 
 Subtable::Entry Subtable::entry_at(Slot slot) const {
@@ -385,7 +412,7 @@ void Subtable::occupy(Tag tag, std::uint32_t place) {
 /// Reserves room for an entry and returns its place. The unused end of a chunk counts as dead.
 std::uint32_t Subtable::append(std::size_t bytes) {
   if (chunks_.empty() || last_chunk_used_ + bytes > chunk_bytes) {
-    check(chunks_.size() < (1U << 20));
+    check(chunks_.size() < (1U << (32 - chunk_shift)));
     const auto capacity = static_cast<std::ptrdiff_t>(chunks_.capacity());
     const std::size_t fresh = std::max(bytes, chunk_bytes);
     chunks_.push_back(std::make_unique_for_overwrite<char[]>(fresh));
@@ -395,7 +422,7 @@ std::uint32_t Subtable::append(std::size_t bytes) {
     count_memory(static_cast<std::ptrdiff_t>(fresh) +
                  grown * static_cast<std::ptrdiff_t>(sizeof(void*)));
   }
-  const std::size_t place = ((chunks_.size() - 1) << 12) | last_chunk_used_;
+  const std::size_t place = ((chunks_.size() - 1) << chunk_shift) | last_chunk_used_;
   last_chunk_used_ = static_cast<std::uint32_t>(std::min(last_chunk_used_ + bytes, chunk_bytes));
   live_bytes_ += bytes;
   return static_cast<std::uint32_t>(place);

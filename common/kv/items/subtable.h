@@ -9,6 +9,9 @@
 // says that two bytes of length follow, or that the value is outside: in a reference-counted
 // allocation whose address follows.
 //
+// A slot also has one mark for each place of a snapshot. The mark says that the snapshot no longer
+// needs this entry. A new entry has no marks. An entry keeps them when it is overwritten or copied.
+//
 // Only Store uses it. Subtables are small, so each step here is short.
 #pragma once
 
@@ -73,6 +76,13 @@ class Subtable {
   /// Makes room for `items` more entries, so that the slots are rearranged once.
   void reserve(std::size_t items);
 
+  /// `snapshot` is a place below snapshots_open_max. These calls keep all slots valid.
+  bool is_marked(Slot slot, std::size_t snapshot) const;
+  void mark(Slot slot, std::size_t snapshot);
+  void clear_marks(std::size_t snapshot);
+  /// As occupied_from(), but it skips marked entries.
+  Slot unmarked_from(Slot slot, std::size_t snapshot) const;
+
   std::size_t items() const { return items_; }
   std::size_t entry_bytes() const { return live_bytes_; }
   bool overfull() const {
@@ -81,7 +91,7 @@ class Subtable {
   /// The number of leading hash bits that all its keys share.
   unsigned depth() const { return depth_; }
 
-  /// For each place: the last snapshot that already has this subtable's content.
+  /// For each place: the number of the snapshot that the marks belong to.
   std::array<std::uint64_t, snapshots_open_max> images{};
 
  private:
@@ -89,10 +99,14 @@ class Subtable {
   static constexpr std::size_t group_slots_used_max = 7;
   static constexpr std::size_t chunk_bytes = 4080;  // with the allocator's overhead: one page. A
                                                     // longer entry has a chunk of its own
+  static constexpr unsigned offset_bits = 12;
+  static constexpr unsigned chunk_shift = offset_bits + snapshots_open_max;
+  static constexpr std::uint32_t first_mark = 1U << offset_bits;
+  static constexpr std::uint32_t all_marks = (1U << chunk_shift) - first_mark;
 
   struct Group {
     std::array<Tag, group_slots> tags{};              // 0: empty, 1: erased, else a key's tag
-    std::array<std::uint32_t, group_slots> places{};  // chunk number, then 12 bits of offset
+    std::array<std::uint32_t, group_slots> places{};  // chunk number, marks, offset
 
     bool has_empty() const;
   };
@@ -108,7 +122,9 @@ class Subtable {
   Entry entry_at(Slot slot) const;
   void occupy(Tag tag, std::uint32_t place);
   std::uint32_t append(std::size_t bytes);
-  char* at(std::uint32_t place) const { return chunks_[place >> 12].get() + (place & 0xfff); }
+  char* at(std::uint32_t place) const {
+    return chunks_[place >> chunk_shift].get() + (place & (first_mark - 1));
+  }
   void write_value(char* to, ByteView value);
   void lay_out(std::size_t groups);
   void drop_entry(const Entry& entry);
