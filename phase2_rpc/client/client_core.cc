@@ -80,6 +80,10 @@ void ClientCore::append_request(Instant now, const OutgoingCall& call, std::uint
 
 void ClientCore::swap_output(Bytes& empty) {
   check(empty.empty());
+  if (output_.size() == header_bytes && calls_.size() == 0) {  // an idle connection's ping or pong
+    free_bytes(empty);
+    output_.shrink_to_fit();
+  }
   output_.swap(empty);
   taken_bytes_before_ = std::exchange(taken_bytes_, taken_bytes_ + empty.size());
 }
@@ -117,6 +121,9 @@ bool ClientCore::feed(Instant now, ByteView bytes) {
 }
 
 void ClientCore::on_frame(const Frame& frame) {
+  if (frame.header.type != FrameType::answer) {
+    free_bytes(answered_.body);  // an idle connection gets only pings and pongs
+  }
   switch (frame.header.type) {
     case FrameType::answer:
       on_answer(frame);

@@ -140,6 +140,12 @@ void ServerConnection::on_read(error_code error, std::size_t count) {
   if (stage_ == Stage::closed) {
     return;
   }
+  if (error == asio::error::operation_aborted) {  // by shrink()
+    reading_ = false;
+    input_ = std::vector<char>(input_bytes_least);
+    read();
+    return;
+  }
   if (error) {
     error == asio::error::eof ? on_input_end() : on_socket_error(error.message());
     return;
@@ -326,15 +332,19 @@ void ServerConnection::check_client(Instant now) {
   }
 }
 
-/// Frees buffers after a burst, when they were not needed for a while.
+/// Frees buffers after a burst, when only short frames such as heartbeats came for a while.
 void ServerConnection::shrink(Instant now) {
   if (now - shrunk_at_ < shrink_interval || write_blocked_) {
     return;
   }
   shrunk_at_ = now;
-  if (std::exchange(last_read_bytes_, 0) == 0 && !core_.has_output()) {
+  if (std::exchange(last_read_bytes_, 0) < input_bytes_least && !core_.has_output()) {
     stream_.release_buffers();
     core_.release_buffers();
+    if (input_.size() > input_bytes_least) {
+      error_code ignored;       // the next interval tries again
+      socket_.cancel(ignored);  // the waiting read uses the buffer
+    }
   }
 }
 

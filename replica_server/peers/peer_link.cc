@@ -260,6 +260,13 @@ void PeerLink::look_after(Instant now) {
     }
     if (core_->tick(now)) {
       write_locked();
+      // A catch-up leaves two large buffers: the stream's and the core's.
+      if (!waits_until_writable_ && failed_.empty() && !core_->has_output() &&
+          stream_->send(*core_) == SocketStream::Sent::all) {
+        stream_->release_buffers();
+        Bytes released;
+        core_->swap_output(released);
+      }
       next = std::min({core_->wake_at(), poll_at_, now + options_.unacknowledged_max / 4});
     } else {
       failed_ = core_->why();

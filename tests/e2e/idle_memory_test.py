@@ -1,10 +1,24 @@
 """Idle replicas and idle connections give back the memory that they needed earlier."""
 import pytest
 
+from harness import resp, rpc
+from harness.certificates import make_certificate
 from harness.cluster import Cluster
 from harness.process import memory_kib
 from harness.server import start_server
 from harness.waiting import eventually
+
+VALUE = b"x" * 1_000_000
+RPC_GET, RPC_PUT = 16, 17
+RPC_PONG = 6
+# For each port: a long request, and one with a long answer.
+WRITE_AND_READ = {
+    "tcp": b"PUT k %b\nGET k\n" % VALUE,
+    "resp": resp.encode("SET", "k", VALUE) + resp.encode("GET", "k"),
+    "memcache": b"set k 0 0 1000000\r\n%b\r\nget k\r\n" % VALUE,
+    "rpc": rpc.frame(rpc.HELLO, bytes(5)) + rpc.frame(rpc.REQUEST, b"\1k\xc0\x84\x3d%b\0" % VALUE, RPC_PUT, 1)
+    + rpc.frame(rpc.REQUEST, b"\1k", RPC_GET, 2),
+}
 
 
 @pytest.mark.parametrize("phase", [3, 4, 5])
@@ -19,3 +33,33 @@ def test_idle_connections_hold_nothing_of_the_megabyte_that_each_wrote(box):
     for _ in range(60):
         assert box.keep(server.resp()).ask("SET", "k", b"0" * 1_000_000) == ("+", b"OK")
     eventually(lambda: memory_kib(server.pid), lambda kib: kib < 20_000)
+
+
+@pytest.mark.deep
+@pytest.mark.parametrize("port, has_tls", [("rpc", False), *((port, True) for port in WRITE_AND_READ)])
+def test_an_idle_connection_keeps_little_of_a_long_request_and_a_long_answer(box, port, has_tls):
+    connections, kib_each_max = 200, 70 if has_tls else 40
+    certificate = make_certificate(box)
+    flags = {**certificate.flags, "tls_ports": "tcp,resp,memcache"} if has_tls else {}
+    tls = certificate.context() if has_tls else None
+    # With this setting, malloc() gives large blocks back at once.
+    server = start_server(box, 5, udp="off", resp=0, memcache=0, env={"MALLOC_MMAP_THRESHOLD_": 32768}, **flags)
+    for _ in range(20):  # fills the history of changes
+        eventually(lambda: server.ask("PUT k " + VALUE.decode(), tls=tls) == "OK")
+    before, links = memory_kib(server.pid), []
+
+    def keep_alive():
+        for link in links if port == "rpc" else []:
+            link.sendall(rpc.frame(RPC_PONG, b""))
+
+    def kib_each():
+        keep_alive()
+        return (memory_kib(server.pid) - before) / connections
+
+    for _ in range(connections):
+        links.append(link := box.keep(server.connect(port, tls=tls)))
+        link.sendall(WRITE_AND_READ[port])
+        assert box.keep(link.makefile("rb")).read(len(VALUE)).endswith(b"xxx")
+        if len(links) % 10 == 0:
+            keep_alive()
+    eventually(kib_each, lambda kib: kib < kib_each_max)

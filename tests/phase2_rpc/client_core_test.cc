@@ -26,6 +26,22 @@ BOOST_AUTO_TEST_CASE(a_call_ends_with_its_answer) {
   BOOST_TEST(pair.client.calls_in_flight() == 0);
 }
 
+BOOST_AUTO_TEST_CASE(an_idle_connection_frees_its_output_buffers_at_a_ping) {
+  constexpr std::size_t long_bytes = 100'000;
+  CorePair pair;
+  BOOST_REQUIRE(pair.exchange());
+  Bytes buffer;
+  buffer.reserve(long_bytes);
+  pair.client.swap_output(buffer);
+  buffer.reserve(long_bytes);
+  BOOST_REQUIRE(pair.client.tick(pair.client.wake_at()));
+  pair.client.swap_output(buffer);
+  BOOST_TEST(buffer.capacity() < long_bytes);
+  buffer.clear();
+  pair.client.swap_output(buffer);
+  BOOST_TEST(buffer.capacity() < long_bytes);
+}
+
 BOOST_AUTO_TEST_CASE(answers_may_come_in_any_order) {
   CorePair pair;
   for (int i = 0; i < 100; ++i) {

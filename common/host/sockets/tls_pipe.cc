@@ -1,5 +1,6 @@
 #include "common/host/sockets/tls_pipe.h"
 
+#include <openssl/buffer.h>
 #include <openssl/err.h>
 
 #include <utility>
@@ -8,6 +9,33 @@
 #include "common/host/sockets/tls.h"
 
 namespace kv::host {
+namespace {
+
+constexpr std::size_t tls_record_bytes_max = std::size_t{16} * 1024;
+/// What an idle connection keeps of the buffer of each direction.
+constexpr std::size_t bio_kept_bytes_max = std::size_t{4} * 1024;
+
+/// A memory BIO never shrinks by itself.
+void shrink_if_empty(BIO* bio) {
+  BUF_MEM* buffer = nullptr;
+  BIO_get_mem_ptr(bio, &buffer);
+  if (buffer->length == 0 && buffer->max > bio_kept_bytes_max) {
+    BUF_MEM* const empty = BUF_MEM_new();
+    check(empty != nullptr);
+    BIO_set_mem_buf(bio, empty, BIO_CLOSE);
+  }
+}
+
+void move_pending(BIO* bio, Bytes& out) {
+  const std::size_t count = BIO_ctrl_pending(bio);
+  if (count > 0) {
+    const std::size_t before = out.size();
+    out.resize(before + count);
+    check(BIO_read(bio, out.data() + before, static_cast<int>(count)) == static_cast<int>(count));
+  }
+}
+
+}  // namespace
 
 TlsPipe::TlsPipe(boost::asio::ssl::context& context, TlsSide side, std::string_view dialed)
     : ssl_(new_tls_connection(context, dialed)),
@@ -15,6 +43,7 @@ TlsPipe::TlsPipe(boost::asio::ssl::context& context, TlsSide side, std::string_v
       to_network_(BIO_new(BIO_s_mem())) {
   check(ssl_ != nullptr && from_network_ != nullptr && to_network_ != nullptr);
   SSL_set_bio(ssl_.get(), from_network_, to_network_);
+  SSL_set_mode(ssl_.get(), SSL_MODE_RELEASE_BUFFERS);
   if (side == TlsSide::server) {
     SSL_set_accept_state(ssl_.get());
   } else {
@@ -31,7 +60,16 @@ Result<> TlsPipe::decrypt(ByteView arrived, Bytes& plain) {
 }
 
 Result<> TlsPipe::encrypt(ByteView plain, Bytes& out) {
-  const bool sealed = plain.empty() || (established() && seal(plain));
+  bool sealed = plain.empty() || established();
+  if (plain.size() > tls_record_bytes_max) {
+    constexpr std::size_t overhead_divisor = 64;  // the records' headers and tags need less
+    out.reserve(out.size() + plain.size() + plain.size() / overhead_divisor);
+  }
+  // One record at a time, so that the BIO never holds a copy of a long answer.
+  for (std::size_t at = 0; sealed && at < plain.size(); at += tls_record_bytes_max) {
+    sealed = seal(plain.substr(at, tls_record_bytes_max));
+    move_pending(to_network_, out);
+  }
   take_output(out);
   if (!sealed) {
     return Error{why_.empty() ? "TLS: the handshake is not done" : why_};
@@ -50,12 +88,12 @@ bool TlsPipe::feed(ByteView arrived, Bytes& plain) {
   if (!established() && !shake_hands()) {
     return false;
   }
-  constexpr std::size_t record_bytes_max = 16 * 1024;
-  char record[record_bytes_max];
+  char record[tls_record_bytes_max];
   while (established()) {
     ERR_clear_error();
     const int count = SSL_read(ssl_.get(), record, sizeof record);
     if (count <= 0) {
+      shrink_if_empty(from_network_);
       return fail(count);
     }
     plain.append(record, static_cast<std::size_t>(count));
@@ -90,14 +128,8 @@ void TlsPipe::end_output() {
 }
 
 void TlsPipe::take_output(Bytes& out) {
-  const std::size_t count = BIO_ctrl_pending(to_network_);
-  if (count > 0) {
-    const std::size_t before = out.size();
-    out.resize(before + count);
-    // Not BIO_reset(), which each time clears as much memory as the buffer ever used.
-    check(BIO_read(to_network_, out.data() + before, static_cast<int>(count)) ==
-          static_cast<int>(count));
-  }
+  move_pending(to_network_, out);
+  shrink_if_empty(to_network_);
 }
 
 bool TlsPipe::shake_hands() {
