@@ -74,7 +74,7 @@ install(CODE "set(sources [=[${PROJECT_SOURCE_DIR}]=])" CODE "set(manual ${manua
   CODE [[include("${sources}/cmake/packaging/manual_links.cmake")]])
 
 # The units name the programs where they are installed.
-find_files(units GLOB ../../deploy/*.service)
+find_files(units GLOB ../../deploy/*.service ../../deploy/*.timer)
 install(CODE "set(units ${units})" CODE "set(here [=[${CMAKE_CURRENT_SOURCE_DIR}]=])" CODE [[
   foreach(unit ${units})
     cmake_path(GET unit FILENAME name)

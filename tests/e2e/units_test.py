@@ -60,7 +60,7 @@ class Unit:
         assert self.server.stop(timeout_s=int(self.settings["TimeoutStopSec"].removesuffix("s"))) == 0
 
 
-def rotate_logs(box, unit):
+def rotate_logs(box, unit, command=("logrotate", "--force")):
     """Its `systemctl` signals the server, if a pattern that it is given has the unit's name."""
     systemctl = box.write("systemctl", f"""case $1 in
         kill) case {unit.name}.service in $3) kill -s ${{2#--signal=}} {unit.server.pid};; esac;;
@@ -69,7 +69,7 @@ def rotate_logs(box, unit):
     text = (DEPLOY / "logrotate.conf").read_text().replace("/var/log", str(box / "var/log"))
     text = text.replace("su quintet quintet", f"su {getpass.getuser()} {grp.getgrgid(os.getgid()).gr_name}")
     config = box.write("logrotate.conf", text.replace("systemctl", f"sh {systemctl}"), mode=0o644)
-    box.run("logrotate", "--force", "--state", box / "state", config)
+    box.run(*command, "--state", box / "state", config)
 
 
 def log_survives_rotation(box, unit, name):
@@ -90,11 +90,11 @@ def flags(box):
 
 
 def test_the_units_are_valid_and_can_be_enabled(box):
-    for unit in DEPLOY.glob("*.service"):
+    for unit in DEPLOY.glob("quintet*"):
         box.write(f"etc/systemd/system/{unit.name}", installed(unit.name), mode=0o644)
     folder = box / "etc/systemd/system"
     enabled = ["quintet@3.service", "quintet@4.service", "quintet@5.service", "quintet-phase1.service"]
-    paths = [folder / name for name in [*enabled, "quintet-found@5.service"]]
+    paths = [folder / name for name in [*enabled, "quintet-found@5.service", "quintet-logrotate.timer"]]
     assert "quintet" not in box.run("systemd-analyze", "verify", "--man=no", *paths).err
     box.run("systemctl", "--root", box.folder, "enable", *enabled)
     assert sorted(os.listdir(folder / "multi-user.target.wants")) == sorted(enabled)
@@ -160,3 +160,19 @@ def test_a_refused_reload_fails_with_its_reason(box, name, flags):
 def test_a_wrong_flag_is_not_tried_again(box, name):
     unit = Unit(box, name, "QUINTET_FLAGS=--wrong")
     unit.run(status=int(unit.settings["RestartPreventExitStatus"]))
+
+
+@pytest.mark.parametrize("name, log", [("quintet-phase1", "server.log"), ("quintet@5", "phase5.log")])
+def test_an_hourly_check_rotates_a_log_only_if_it_is_large(box, name, log, flags):
+    unit = Unit(box, name, "QUINTET_TCP=0\nQUINTET_UDP=off\nQUINTET_FLAGS=" + (flags if "@" in name else ""))
+    assert "quintet-logrotate.timer" in unit.words("Wants")
+    assert "\nOnCalendar=hourly\n" in installed("quintet-logrotate.timer")
+    *command, config = Unit(box, "quintet-logrotate", "").words("ExecStart")
+    assert config == "/etc/logrotate.d/quintet"
+    unit.start()
+    path = box / "var/log/quintet" / log
+    for size_mib in 99, 101:
+        os.truncate(path, size_mib << 20)
+        rotate_logs(box, unit, command)
+        assert path.with_suffix(".log.1").exists() == (size_mib > 100)
+    eventually(path.exists)

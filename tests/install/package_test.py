@@ -63,6 +63,11 @@ def test_it_rotates_the_logs_by_a_file_that_an_upgrade_leaves_as_you_changed_it(
     assert run("dpkg-deb", "--info", package, "conffiles").out.split() == ["/etc/logrotate.d/quintet"]
 
 
+@pytest.mark.parametrize("name", ["quintet-logrotate.timer", "quintet-logrotate.service"])
+def test_it_brings_the_hourly_check_of_the_logs(usr, name):
+    assert (usr / "lib/systemd/system" / name).read_bytes() == (ROOT / "deploy" / name).read_bytes()
+
+
 @pytest.mark.parametrize("name", ["alerts.yml", "haproxy.cfg"])
 def test_it_brings_the_files_for_other_tools(usr, name):
     assert (usr / "share/quintet" / name).read_bytes() == (ROOT / "deploy" / name).read_bytes()
