@@ -31,6 +31,7 @@
 #include "replica_server/diagnosis.h"
 #include "replica_server/flag_mistakes.h"
 #include "replica_server/founding.h"
+#include "replica_server/health/startup_pages.h"
 #include "replica_server/member_methods.h"
 #include "replica_server/peers/peer_transport.h"
 #include "replica_server/peers/peer_watch.h"
@@ -395,6 +396,7 @@ Result<> ReplicaServer::Parts::open_replica() {
   transport->know(server.peers);
   make_watch();
   clock.set_members(founders);
+  const StartupPages pages{server, *credentials};
   auto started = host::ReplicaHost::start(
       program.make({.self = server.node,
                     .nodes = founders,

@@ -94,6 +94,10 @@ HttpPage page_for(const HttpRequest& request, const HttpPages& pages) {
   if (request.method != "GET" && request.method != "HEAD") {
     return {http_bad_method, "only GET and HEAD\n"};
   }
+  if ((request.path == "/metrics" && !pages.metrics) ||
+      (request.path == "/status" && !pages.status)) {
+    return {"503 Service Unavailable", "the server is starting\n"};
+  }
   if (request.path == "/metrics") {
     return {http_ok, pages.metrics(), "text/plain; version=0.0.4; charset=utf-8"};
   }

@@ -3,9 +3,11 @@ import time
 
 import pytest
 
+from harness.certificates import make_certificate
 from harness.disks import TroubledDisks
 from harness.health import becomes_healthy, becomes_unhealthy, leader_first, start_healthy
 from harness.links import Links
+from harness.server import Server, server_words
 from harness.waiting import becomes, eventually
 
 pytestmark = pytest.mark.deep
@@ -176,3 +178,27 @@ def test_a_node_that_is_not_added_says_so(box, replicas):
     start_healthy(replicas)
     replicas.rpc[4] = box.free_address()
     becomes_unhealthy(replicas.start(4, http=0, join=True), "no member")
+
+
+@pytest.mark.parametrize("phase, has_tls", [(3, False), (4, False), (5, False), (5, True)])
+def test_a_replica_is_live_but_not_healthy_while_it_opens_its_data(box, phase, has_tls):
+    flags, tls = {"http": box.free_address(), "sync": "always"}, None
+    if has_tls:
+        certificate = make_certificate(box)
+        flags.update(certificate.flags, tls_ports="http")
+        tls = certificate.context()
+    disks = TroubledDisks(box.folder)
+    environment = disks.environment(1)
+    disks.set(1, "hung")
+    server = box.start(*server_words(box, phase, **flags), kind=Server, env=environment)
+    server.read_addresses(f"http={flags['http']}")
+    eventually((box / "data").exists)
+    assert server.page("/livez", tls=tls) == (200, "ok\n")
+    for path in "/healthz", "/metrics", "/status":
+        status, body = server.page(path, tls=tls)
+        assert status == 503 and "is starting" in body
+    assert server.out.text == ""
+    with server.connect("http"):  # a silent client does not delay the start
+        disks.set(1, "")
+        server.wait_until_ready()
+    becomes(lambda: server.page("/healthz", tls=tls), (200, "ok\n"))

@@ -1,0 +1,31 @@
+// Answers at --http while a replica loads its data, so that no supervisor restarts it meanwhile.
+// /livez is 200. /healthz, /metrics and /status are 503.
+#pragma once
+
+#include <memory>
+#include <thread>
+
+#include "common/host/process/server_flags.h"
+#include "common/host/sockets/credentials.h"
+#include "common/net/event_loop.h"
+#include "phase1_sockets/admin/http_server.h"
+
+namespace kv::rpc {
+
+/// It has its own thread. Destroy it before the front door opens the same port.
+class StartupPages {
+ public:
+  /// Does nothing if the kernel picks the port, because only the `ready` line names that one. Also
+  /// does nothing if the port can't be opened: the front door reports that.
+  StartupPages(const host::ServerFlags& server, const host::Credentials& credentials);
+  StartupPages(const StartupPages&) = delete;
+  StartupPages& operator=(const StartupPages&) = delete;
+  ~StartupPages();
+
+ private:
+  std::unique_ptr<sockets::EventLoop> loop_;
+  std::unique_ptr<sockets::HttpServer> http_;
+  std::thread thread_;
+};
+
+}  // namespace kv::rpc
