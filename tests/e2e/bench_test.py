@@ -49,6 +49,8 @@ GROUPS = {
                   "phase 5, least turns to an equal share N"]),
     "gateway": (0, ["skipped etcd:"]),
     "backup": (3, ["backup, s N N N", "restore of 3 and their start, s N N N", "catch-up of a new member, s N N N"]),
+    "lifetime": (5, ["p99.9 across a snapshot, ms N", "Restart, large / small N", "| Raft, ratio of the two | N",
+                     "skipped etcd:"]),
     "rpc": (3, ["asio N", "pool N", "asleep N", "ours N", "skipped the RPC peers:"]),
     "pipelines": (5, ["Processor time, us a command ours baseline redis", "ours / redis, INCR",
                       "ours / baseline, HSET", "Redis is faster at"]),

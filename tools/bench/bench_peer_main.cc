@@ -1,6 +1,6 @@
 // Puts the load of `quintet bench` on etcd, ZooKeeper or replicas of Redis, and prints the same
-// numbers. Clients run in a closed loop with one call each, over our own connections, which cost
-// less than the official libraries. Values that are read are compared with those that were written.
+// numbers. Clients have one call each under way, over our own connections, which cost less than
+// the official libraries. Values that are read are compared with those that were written.
 #include <sys/epoll.h>
 #include <sys/socket.h>
 
@@ -9,7 +9,9 @@
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <deque>
 #include <memory>
+#include <numeric>
 #include <string>
 #include <type_traits>
 #include <unordered_map>
@@ -48,6 +50,8 @@ struct Plan {
   std::uint64_t seconds = 5;
   std::uint64_t requests_max = UINT64_MAX;
   std::uint64_t wait_for = 0;  // resp: replicas
+  std::uint64_t rate = 0;      // calls a second; 0: a closed loop
+  std::uint64_t seed = 1;
   bool no_fill = false;
 };
 
@@ -124,46 +128,59 @@ class PeerLoad {
 
   Outcome play(std::uint64_t most, Moment end, bool filling) {
     outcome_ = {};
-    left_ = most;
-    end_ = end;
     filling_ = filling;
     const Moment begun = Clock::now();
     const double used = processor_seconds();
-    for (std::uint64_t i = 0; i < clients_.size(); ++i) {
-      start(i, begun);
-    }
-    for (const auto& link : links_) {
-      send_all(*link);
-    }
-    while (under_way_ > 0) {
+    pacer_ = Pacer{{begun, end, most, filling ? 0 : plan_.rate}};
+    answered_at_ = begun;
+    idle_.resize(clients_.size());
+    std::iota(idle_.begin(), idle_.end(), std::uint64_t{0});
+    start_due();
+    while (under_way_ > 0 || !pacer_.is_over(Clock::now())) {
       wait();
+      if (pacer_.is_open_loop()) {
+        start_due();
+      }
     }
     outcome_.seconds = seconds_between(begun, Clock::now());
     outcome_.busy = (processor_seconds() - used) / outcome_.seconds;
     return outcome_;
   }
 
-  void start(std::uint64_t index, Moment now) {
-    if (left_ == 0 || now >= end_) {
-      return;
+  void start_due() {
+    const Moment now = Clock::now();
+    while (!idle_.empty() && start(idle_.front(), now)) {
+      idle_.pop_front();
     }
-    --left_;
+    for (const auto& link : links_) {
+      send_all(*link);
+    }
+  }
+
+  /// Returns false if no call is due.
+  bool start(std::uint64_t index, Moment now) {
+    const Pacer::Leave leave = pacer_.take(now, 1);
+    if (leave.count == 0) {
+      return false;
+    }
     Client& client = clients_[index];
-    client.key = filling_ ? left_ : random_.below(plan_.keys);
+    client.key = filling_ ? plan_.keys - 1 - leave.first : random_.below(plan_.keys);
     client.gets = !filling_ && random_.below(100) < plan_.gets_percent;
-    client.begun = now;
+    client.begun = leave.due;
     Calls& calls = client.link->calls;
     const std::string key = Workload::key(client.key);
     const auto stream = client.gets ? calls.get(key) : calls.put(key, value(client.key));
     client.link->callers.emplace(stream, index);
     ++under_way_;
+    return true;
   }
 
   void wait() {
     std::array<epoll_event, 256> events;
+    const auto pause = pacer_.is_open_loop() ? std::chrono::milliseconds{1} : timeout;
     const int count = epoll_wait(epoll_.number(), events.data(), static_cast<int>(events.size()),
-                                 static_cast<int>(std::chrono::milliseconds{timeout}.count()));
-    if (count == 0 || (count < 0 && errno != EINTR)) {
+                                 static_cast<int>(pause.count()));
+    if ((count == 0 && Clock::now() - answered_at_ >= timeout) || (count < 0 && errno != EINTR)) {
       give_up("no answer for " + std::to_string(timeout.count()) + " s");
     }
     for (int i = 0; i < count; ++i) {
@@ -200,7 +217,10 @@ class PeerLoad {
       ++outcome_.ops;
       outcome_.latency.record(now - client.begun);
     }
-    start(caller.mapped(), now);
+    answered_at_ = now;
+    if (!start(caller.mapped(), now)) {
+      idle_.push_back(caller.mapped());
+    }
   }
 
   void send_all(Link& link) {
@@ -223,10 +243,11 @@ class PeerLoad {
   std::vector<Client> clients_;
   std::vector<typename Calls::Answer> answers_;
   std::array<char, 64 * 1024> buffer_{};
-  kv::Random random_{1};
+  kv::Random random_{plan_.seed};
   Outcome outcome_;
-  std::uint64_t left_ = 0;
-  Moment end_;
+  Pacer pacer_{Pacer::Plan{}};
+  std::deque<std::uint64_t> idle_;  // the clients without a call
+  Moment answered_at_;
   bool filling_ = false;
   std::uint64_t under_way_ = 0;
 };
@@ -267,6 +288,9 @@ int main(int argc, char** argv) {
   flags.add("--keys", plan.keys, {1, 1'000'000}, "different keys, drawn evenly");
   flags.add("--seconds", plan.seconds, {1, 3600}, "how long to run");
   flags.add("--ops", plan.requests_max, {1, UINT64_MAX}, "end after that many, if that is sooner");
+  flags.add("--rate", plan.rate, {0, 1'000'000},
+            "calls a second, with latency from when each was due; 0: as fast as they are answered");
+  flags.add("--seed", plan.seed, {}, "of the keys drawn");
   flags.add_switch("--no-fill", plan.no_fill, "don't write every key once at the beginning");
   flags.finally([&plan] {
     return std::string{plan.wait_for > 0 && plan.dialect != "resp" ? "--wait: only with resp" : ""};

@@ -16,8 +16,8 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from benchmarks import (backup, baseline, clients, commands, counts, durable, failover, gateway, machine, memory,
-                        pages, pipelines, replicas, rpc, sentinel, sockets, syncs, wait, watch)
+from benchmarks import (backup, baseline, clients, commands, counts, durable, failover, gateway, lifetime, machine,
+                        memory, pages, pipelines, replicas, rpc, sentinel, sockets, syncs, wait, watch)
 from benchmarks.bench import QUICK, ROOT, Bench, Settings
 from benchmarks.processes import Failure
 
@@ -38,6 +38,7 @@ GROUPS: dict[str, Callable[[Bench], None]] = {
     "sentinel": sentinel.sentinel,
     "commands": commands.commands,
     "backup": backup.backup,
+    "lifetime": lifetime.lifetime,
     "counts": counts.counts,
     "syncs": syncs.syncs,
     "durable": durable.durable,
@@ -88,7 +89,7 @@ def parse_flags() -> argparse.Namespace:
          help="our programs (build/bin); the RPC peers are in DIR/../peers, and the data goes to DIR/../bench")
     flag("--baseline", type=Path, metavar="DIR",
          help="the programs of another version, whose servers take turns with ours in the groups counts, syncs, "
-              "durable, pipelines and baseline")
+              "durable, lifetime, pipelines and baseline")
     flag("--quick", action="store_true", help="tiny times and sizes: shows that all runs, but the figures mean nothing")
     flag("--publish", action="store_true",
          help="waits for a quiet machine, measures every group, and writes the figures into the docs and the README")

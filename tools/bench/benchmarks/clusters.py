@@ -152,12 +152,12 @@ class Quintet(Cluster):
         self.is_baseline = is_baseline
 
     def counters(self) -> dict[str, float]:
-        metrics = "".join(_http_get(member.ports.extra, "/metrics") for member in self.members)
+        metrics = "".join(http_get(member.ports.extra, "/metrics") for member in self.members)
         return {**super().counters(), "messages": _sum_of(metrics, "quintet_messages_sent_total"),
                 "syncs": _sum_of(metrics, "quintet_syncs_total")}
 
     def feature_level(self) -> float:
-        return _sum_of(_http_get(self.members[0].ports.extra, "/metrics"), r"quintet_feature_level\b")
+        return _sum_of(http_get(self.members[0].ports.extra, "/metrics"), r"quintet_feature_level\b")
 
     def _prepare(self, node: int, ports: dict[int, Ports], data: Path) -> Command:
         own = ports[node]
@@ -183,7 +183,7 @@ class Quintet(Cluster):
         return _line_client(self, seconds)
 
     def _leads(self, member: Member) -> bool:
-        return '"plays_leader": 1' in _http_get(member.ports.extra, "/status")
+        return '"plays_leader": 1' in http_get(member.ports.extra, "/status")
 
 
 class QuintetByResp(Quintet):
@@ -240,7 +240,7 @@ class Etcd(Cluster):
                 "--seconds", math.ceil(seconds)]
 
     def _leads(self, member: Member) -> bool:
-        return _sum_of(_http_get(member.ports.client, "/metrics"), "etcd_server_is_leader") == 1
+        return _sum_of(http_get(member.ports.client, "/metrics"), "etcd_server_is_leader") == 1
 
 
 class ZooKeeper(Cluster):
@@ -337,7 +337,7 @@ def _ask(port: int, request: str) -> str:
         return answer.read()
 
 
-def _http_get(port: int, path: str) -> str:
+def http_get(port: int, path: str) -> str:
     return _ask(port, f"GET {path} HTTP/1.0\r\nHost: {HOST}\r\n\r\n")
 
 

@@ -36,7 +36,7 @@ def describe(bench: Bench) -> None:
     say("Machine", f"{_processor()}, {len(bench.cores)} cores, Linux {os.uname().release.partition('-')[0]}")
     say("Versions", f"Quintet {run([bench.program('quintet'), '--version']).split()[1]} ({_commit(bench)})")
     if bench.baseline:
-        say("Baseline", f"Quintet {run([bench.program('quintet', is_baseline=True), '--version']).split()[1]}")
+        say("Baseline", f"Quintet {run([bench.program('phase5_server', is_baseline=True), '--version']).split()[1]}")
     if not REDIS.missing():
         say("Versions", run([REDIS_SERVER, "--version"]).partition(" sha=")[0].replace("server v=", "").strip())
     if not MEMCACHED.missing():

@@ -45,7 +45,7 @@ def _headlines(report: Report) -> str:
         return f"{float(f'{value:.2g}'):g}"
 
     page = PAGES[1]
-    return _markdown([
+    return markdown([
         ["What was measured", "Quintet beside its peer"],
         [f"[Pipelined requests]({page}#pipelined-requests), one server on one core, in its own protocol",
          f"{ratio('pipelined', 'ours')} times the rate of Redis"],
@@ -80,7 +80,7 @@ def _table(report: Report, table: Table) -> str:
     notes += [f"**{peer} is ahead of Quintet** where its figure is bold." for peer in sorted(ahead)]
     if any("†" in cell for cells in grid for cell in cells):
         notes.append("† The client's core was the limit.")
-    text = _markdown(grid if len(table.systems) <= SYSTEM_COLUMNS_MAX else [list(column) for column in zip(*grid)])
+    text = markdown(grid if len(table.systems) <= SYSTEM_COLUMNS_MAX else [list(column) for column in zip(*grid)])
     return f"{text}\n\n{' '.join(notes)}".rstrip()
 
 
@@ -117,6 +117,6 @@ def _cell(report: Report, row: Row, system: str, values: Sequence[float], is_bes
     return f"{text} †" if median(busy) > LOAD_BUSY_MAX and not row.per else text
 
 
-def _markdown(grid: Sequence[Sequence[str]]) -> str:
+def markdown(grid: Sequence[Sequence[str]]) -> str:
     head, *rows = (f"| {' | '.join(cells)} |" for cells in grid)
     return "\n".join([head, "|---" * len(grid[0]) + "|", *rows])
