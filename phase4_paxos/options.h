@@ -104,6 +104,8 @@ struct PaxosOptions {
 
   /// For simulations: the acceptor reports to itself what has become durable.
   bool watch_durability = false;
+  /// The size of a Learned: about this at most, or one value.
+  std::size_t learned_bytes_max = 1024 * 1024;
 };
 
 /// The part of a lease that a leader uses, counted from its request. It allows for one clock at 95
@@ -111,7 +113,7 @@ struct PaxosOptions {
 inline Duration lease_of(Duration grant) {
   return grant / 10 * 9;
 }
-/// The size of a Promise or Learned: about this at most, or one value.
+/// The size of a Promise: about this at most, or one value.
 inline constexpr std::size_t reply_bytes_max = 1024 * 1024;
 /// How many chunks of a snapshot may be under way.
 inline constexpr std::uint64_t chunk_window = 8;

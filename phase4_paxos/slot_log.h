@@ -31,6 +31,14 @@ class SlotLog {
   Slot end() const { return kept_from_ + entries_.size(); }
   /// Of the applied values that it keeps.
   std::size_t applied_bytes() const { return applied_bytes_; }
+  /// Of the values after applied(). It visits each of them.
+  std::size_t unapplied_bytes() const {
+    std::size_t bytes = 0;
+    for (Slot slot = applied_ + 1; slot < end(); slot = slot + 1) {
+      bytes += (*this)[slot].value ? (*this)[slot].value->size() : 0;
+    }
+    return bytes;
+  }
 
   /// `slot` must be from kept_from() to before end().
   Entry& operator[](Slot slot) { return entries_[slot - kept_from_]; }

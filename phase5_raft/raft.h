@@ -230,7 +230,10 @@ class Raft {
   // Snapshots on their way:
 
   bool sending_snapshot() const { return snapshot_sender_.sending(); }
-  bool receiving_snapshot(Instant now) const { return snapshot_receiver_.receiving(now); }
+  /// A snapshot that entries have overtaken does not count: it will never be installed.
+  bool receiving_snapshot(Instant now) const {
+    return snapshot_receiver_.receiving(now) && snapshot_receiver_.last_index() > commit_;
+  }
   /// The owner's local snapshot waits for the one that is being received. No other may be received
   /// before it.
   void defer_incoming_snapshots() { snapshot_receiver_.defer_new(true); }

@@ -27,7 +27,30 @@ bool names_others(const host::ServerFlags& server) {
       server.peers, [&server](const host::Peer& peer) { return peer.node != server.node; });
 }
 
+void declare_snapshots(host::Flags& flags, ReplicaFlags& target) {
+  target.uses_snapshot_rule = true;
+  const auto read = [&target](std::string_view text) {
+    target.uses_snapshot_rule = text == "auto";
+    target.snapshot_every = ReplicaFlags{}.snapshot_every;
+    return target.uses_snapshot_rule ? "" : host::read_bytes(text, target.snapshot_every);
+  };
+  flags.add_value(
+      "--snapshot-every", "BYTES", "auto", read,
+      "bytes of journal between two snapshots; auto follows the store's size and the free space");
+  flags.finally([&]() -> std::string {
+    return target.snapshot_every.value == 0
+               ? "--snapshot-every: 0 would be a snapshot after each record; say 1MiB, 256MiB …"
+               : "";
+  });
+}
+
 }  // namespace
+
+std::optional<host::SnapshotRule> snapshot_rule_of(const ReplicaFlags& flags) {
+  const bool is_fixed =
+      !flags.uses_snapshot_rule || flags.snapshot_every != ReplicaFlags{}.snapshot_every;
+  return is_fixed ? std::nullopt : std::optional{host::SnapshotRule{}};
+}
 
 std::string why_unsafe_with_peers(const ReplicaFlags& flags) {
   return flags.server.security.tls.client_certificates_optional && flags.secret_file.empty()
@@ -51,12 +74,7 @@ void declare(host::Flags& flags, const ReplicaProgram& program, ReplicaFlags& ta
   flags.add("--connections-max", target.connections_max, {.least = 1},
             "connections at once, of TCP and of RPC; more are refused");
   flags.topic("Cluster and disk");
-  flags.add("--snapshot-every", target.snapshot_every, "bytes of journal between two snapshots");
-  flags.finally([&]() -> std::string {
-    return target.snapshot_every.value == 0
-               ? "--snapshot-every: 0 would be a snapshot after each record; say 1MiB, 256MiB …"
-               : "";
-  });
+  declare_snapshots(flags, target);
   flags.topic("Limits and timeouts");
   flags.add("--answer-timeout", target.answer_patience,
             "until a request that is not answered gets UNKNOWN or UNAVAILABLE");

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 
 #include "common/core/time.h"
@@ -31,7 +32,13 @@ struct ReplicaFlags {
   std::function<void(const std::string& line)> on_advice;
   /// As ReplicaHost::Options::fatal.
   std::function<void(const std::string& why)> on_disk_failure = host::die_of_disk;
+  /// `--snapshot-every auto`, which declare() makes the default. It counts only while
+  /// `snapshot_every` keeps its own default.
+  bool uses_snapshot_rule = false;
 };
+
+/// Returns nothing if the flags ask for a fixed interval.
+std::optional<host::SnapshotRule> snapshot_rule_of(const ReplicaFlags& flags);
 
 /// Why a replica with these flags must have no peers. Empty if it may.
 std::string why_unsafe_with_peers(const ReplicaFlags& flags);

@@ -471,7 +471,8 @@ host::ReplicaHost::Options ReplicaServer::Parts::host_options(Random& chance) {
       .on_members = std::bind_front(&Parts::on_members, this),
       .outage_known_after = watch->judges_after(),
       .history_bytes = server.history_max.value,
-      .gives_views = true};
+      .gives_views = true,
+      .snapshot_rule = snapshot_rule_of(flags)};
 }
 
 RpcServer::Options ReplicaServer::Parts::rpc_options() const {

@@ -137,6 +137,12 @@ std::string read_duration(std::string_view text, Duration& duration) {
   return {};
 }
 
+std::string read_bytes(std::string_view text, ByteCount& bytes) {
+  return read_with_unit(text, byte_units, bytes.value)
+             ? ""
+             : in_quotes(text) + " is no number of bytes: write 4096, 64KiB, 16MiB or 2GiB";
+}
+
 std::string read_number(std::string_view text, Range range, std::uint64_t& number) {
   std::uint64_t read = 0;
   const char* end = text.data() + text.size();
@@ -318,11 +324,7 @@ void Flags::add(const std::string& name, Duration& target, const std::string& he
 }
 
 void Flags::add(const std::string& name, ByteCount& target, const std::string& help) {
-  const auto reader = [&target](std::string_view text) {
-    return read_with_unit(text, byte_units, target.value)
-               ? ""
-               : in_quotes(text) + " is no number of bytes: write 4096, 64KiB, 16MiB or 2GiB";
-  };
+  const auto reader = [&target](std::string_view text) { return read_bytes(text, target); };
   add_value(name, "BYTES", with_unit(target.value, byte_units), reader, help);
 }
 

@@ -63,6 +63,7 @@ struct Range {
 // Parsers for single values. They return the empty string, or the error; then the target is
 // unchanged.
 std::string read_duration(std::string_view text, Duration& duration);  // 250us, 500ms, 2s, 1m, 1h
+std::string read_bytes(std::string_view text, ByteCount& bytes);
 std::string read_number(std::string_view text, Range range, std::uint64_t& number);
 std::string read_role_failures(std::string_view text, std::vector<RoleFailure>& failures);
 std::string read_peers(std::string_view text, std::vector<Peer>& peers);

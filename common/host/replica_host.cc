@@ -21,6 +21,9 @@ constexpr std::size_t snapshot_chunks_waiting_max = 4;
 Result<std::unique_ptr<ReplicaHost>> ReplicaHost::start(std::unique_ptr<Replica> replica,
                                                         Disk& disk, PeerTransport& transport,
                                                         Log& log, Options options) {
+  if (const auto& rule = options.snapshot_rule; rule && !rule->is_valid()) {
+    return Error{"snapshot_rule: it needs 64 KiB to 1 TiB of journal, some work, and 1 ms to idle"};
+  }
   std::unique_ptr<Driver> driver;
   const auto started = try_start([&]() -> Result<> {
     driver = std::make_unique<Driver>(std::move(replica), transport, log, std::move(options));
@@ -106,9 +109,12 @@ Result<> ReplicaHost::Driver::open_directory(Disk& disk) {
 }
 
 HostCore::Options ReplicaHost::Driver::core_options() {
-  const auto is_due = [this](const JournalGrowth& growth) {
-    return growth.disk_bytes >= options_.snapshot_every_bytes;
-  };
+  std::function<bool(const JournalGrowth&)> is_due;
+  if (!options_.snapshot_rule) {
+    is_due = [this](const JournalGrowth& growth) {
+      return growth.disk_bytes >= options_.snapshot_every_bytes;
+    };
+  }
   return {.self = options_.self,
           .request_timeout = options_.patience,
           .drain_timeout = options_.drain_patience,
@@ -119,7 +125,8 @@ HostCore::Options ReplicaHost::Driver::core_options() {
                         .late = options_.snapshot_late},
           .link_signals = transport_.carries_link_signals(),
           .subscribers = &subscribers_,
-          .first_stream = static_cast<std::uint64_t>(wall_now().time_since_epoch().count())};
+          .first_stream = static_cast<std::uint64_t>(wall_now().time_since_epoch().count()),
+          .snapshot_rule = options_.snapshot_rule};
 }
 
 Result<> ReplicaHost::Driver::recover(Disk& disk) {

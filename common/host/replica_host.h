@@ -14,6 +14,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -29,6 +30,7 @@
 #include "common/host/peer_transport.h"
 #include "common/host/replica_counts.h"
 #include "common/host_core/host_driver.h"
+#include "common/host_core/snapshot_rule.h"
 #include "common/kv/changes/change_feed.h"
 #include "common/kv/members/members.h"
 #include "common/kv/replica.h"
@@ -97,6 +99,9 @@ class ReplicaHost : public Service {
     /// Set it if the Replica answers reads by Store::read() and passes on Reply::view. Scripts then
     /// read its store directly.
     bool gives_views = false;
+    /// If set, snapshots and disk space follow the size of the state, and `snapshot_every_bytes`
+    /// does not count. See Replica::footprint().
+    std::optional<SnapshotRule> snapshot_rule{};
   };
 
   /// Loads the newest good snapshot and the journal after it, then starts. It fails if

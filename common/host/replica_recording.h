@@ -75,6 +75,8 @@ class RecordingReplica final : public Replica, public Roles, public Members {
   Instant wake_at() const override { return inner_->wake_at(); }
   bool begin_snapshot() override;
   Bytes next_snapshot_piece() override;
+  std::optional<Footprint> footprint() const override { return inner_->footprint(); }
+  Bytes neutral_record() const override { return inner_->neutral_record(); }
   void check_invariants() const override { inner_->check_invariants(); }
   bool answers_need_records() const override { return inner_->answers_need_records(); }
   bool takes_groups() const override { return inner_->takes_groups(); }

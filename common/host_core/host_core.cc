@@ -21,6 +21,21 @@ bool awaits_feature_level(const Members* members, const OpenRequests& open) {
   return members != nullptr && members->awaits_feature_level() && !open.refuses();
 }
 
+void log_dropped(HostDriver& driver, std::uint64_t messages, const char* why) {
+  if (messages > 0) {
+    driver.note(Level::warn, wire::LogFields{}
+                                 .add("event", "dropped_messages")
+                                 .add("count", messages)
+                                 .add("why", why)
+                                 .text());
+  }
+}
+
+bool needs_disk(const WaitingRequest& request) {
+  return request.change ? request.change->verb != MemberVerb::resign
+                        : changes_something(request.command.verb);
+}
+
 }  // namespace
 
 HostCore::HostCore(Replica& replica, storage::Journal& journal, storage::SnapshotWriter& snapshots,
@@ -44,6 +59,11 @@ HostCore::HostCore(Replica& replica, storage::Journal& journal, storage::Snapsho
   if (options.subscribers != nullptr) {
     subscribers_.emplace(*options.subscribers, options.self, options.first_stream);
   }
+  if (options.snapshot_rule) {
+    check(!options.snapshots.is_due);
+    keeper_.emplace(*options.snapshot_rule, options.self, replica, journal, snapshot_files_,
+                    snapshots_);
+  }
 }
 
 void HostCore::start() {
@@ -63,6 +83,7 @@ InputUsed HostCore::turn(TurnInput& input, Pace pace) {
   restart_roles(pace);
 
   // 2. Deliver the input. The Replica collects its effects in effects_.
+  signal_new_segment();
   deliver_busy_signals();
   deliver_messages();
   open_.check_outage();
@@ -78,7 +99,8 @@ InputUsed HostCore::turn(TurnInput& input, Pace pace) {
   exchange_subscribers();
   used_.request_bytes += open_.expire_deferred(now_);
   open_.expire(now_);
-  snapshots_.advance(now_, may_begin_snapshot());
+  forget_expired_writes();
+  keep_disk();
   if (options_.link_signals) {
     busy_signals_.end_turn(driver_.now() - now_);
   }
@@ -95,15 +117,16 @@ Instant HostCore::due() const {
   const bool awaits_outage = !open_.empty() && driver_.may_be_in_outage();
   return std::min({stop_by_, open_.due(), snapshots_.due(now_, may_begin_snapshot()),
                    input_paused() ? never : replica_.wake_at(),
-                   takes_requests() ? blocked_writes_.due() : never,
+                   takes_writes() ? blocked_writes_.due() : never, keeper_ ? keeper_->due() : never,
                    subscribers_ ? subscribers_->due() : never,
                    awaits_outage ? now_ + options_.outage_ask_again : never});
 }
 
 bool HostCore::has_input() const {
   return !own_messages_.empty() || !messages_.empty() || busy_signals_.are_due() ||
-         open_.has_resubmissions() || (!requests_.empty() && disk_space_ != Space::wait) ||
-         (open_.has_deferred() && !awaits_feature_level(members_, open_));
+         open_.has_resubmissions() || !requests_.empty() ||
+         (!writes_awaiting_disk_.empty() && takes_writes()) ||
+         (open_.has_deferred() && takes_writes() && !awaits_feature_level(members_, open_));
 }
 
 bool HostCore::drained() const {
@@ -112,8 +135,10 @@ bool HostCore::drained() const {
 
 std::size_t HostCore::requests_waiting() const {
   std::size_t commands = 0;
-  for (const WaitingRequest& request : requests_) {
-    commands += commands_in(request.command);
+  for (const auto* const queue : {&writes_awaiting_disk_, &requests_}) {
+    for (const WaitingRequest& request : *queue) {
+      commands += commands_in(request.command);
+    }
   }
   return commands;
 }
@@ -124,13 +149,7 @@ void HostCore::take_input(TurnInput& input) {
   if (input.stopping && !stopping()) {
     stop_by_ = now_ + options_.drain_timeout;
   }
-  if (input.messages_dropped > 0) {
-    driver_.note(Level::warn, wire::LogFields{}
-                                  .add("event", "dropped_messages")
-                                  .add("count", input.messages_dropped)
-                                  .add("why", "this replica is behind")
-                                  .text());
-  }
+  log_dropped(driver_, input.messages_dropped, "this replica is behind");
   for (PeerMessage& message : input.messages) {
     busy_signals_.on_message(message);
     // Counting subscribers needs no disk, so this continues while the input is paused.
@@ -189,6 +208,22 @@ void HostCore::deliver_busy_signals() {
   }
 }
 
+/// A new segment makes records wait for several syncs. After each one, the Replica and its peers
+/// learn that this disk works, so that nobody takes it for hung.
+void HostCore::signal_new_segment() {
+  if (withheld_.empty() || !options_.link_signals || input_paused()) {
+    return;
+  }
+  const std::uint64_t syncs = journal_.segment_syncs();
+  const Duration waited = now_ - withheld_.front().since;
+  if (std::exchange(segment_syncs_seen_, syncs) == syncs || waited < busy_after) {
+    return;
+  }
+  const Bytes signal = wire::encode_link_signal(wire::LinkSignal::busy(waited));
+  send_to_peers(signal);
+  own_messages_.push_back(signal);
+}
+
 void HostCore::deliver_messages() {
   if (input_paused()) {
     return;
@@ -197,15 +232,21 @@ void HostCore::deliver_messages() {
     replica_.receive(now_, options_.self, own_messages_.front(), effects_);
     driver_.see_call();
   }
+  std::uint64_t dropped = 0;
   for (std::size_t bytes = 0; !messages_.empty() && bytes < options_.turn_bytes_max;) {
     const PeerMessage& message = messages_.front();
-    driver_.see_message(message);
-    replica_.receive(now_, message.from, message.bytes, effects_);
-    driver_.see_call();
+    if (!keeper_ || keeper_->admit(now_, message.bytes)) {
+      driver_.see_message(message);
+      replica_.receive(now_, message.from, message.bytes, effects_);
+      driver_.see_call();
+    } else {
+      ++dropped;
+    }
     used_.message_bytes += message.bytes.size();
     bytes += message.bytes.size() + 1;
     messages_.pop_front();
   }
+  log_dropped(driver_, dropped, "the disk runs short, and a snapshot must come first");
 }
 
 Stamp HostCore::stamp_now() {
@@ -214,15 +255,24 @@ Stamp HostCore::stamp_now() {
   return stamp;
 }
 
-/// Requests wait while the disk is behind. With no space at all they don't, because they are
-/// refused.
+/// With no space at all, requests don't wait, because they are refused.
 bool HostCore::takes_requests() const {
-  return disk_space_ == Space::none || (!input_paused() && disk_space_ != Space::wait);
+  return disk_space_ == Space::none || !input_paused();
+}
+
+bool HostCore::takes_writes() const {
+  const bool is_held =
+      disk_space_ == Space::free && keeper_ && keeper_->holds_writes() && !open_.refuses();
+  return takes_requests() && disk_space_ != Space::wait && !is_held;
 }
 
 /// Delivers the waiting requests in order, up to the limits of one turn.
 void HostCore::deliver_requests() {
-  if (open_.has_deferred() && !awaits_feature_level(members_, open_)) {
+  const bool writes_wait = !takes_writes();
+  for (; !writes_wait && !writes_awaiting_disk_.empty(); writes_awaiting_disk_.pop_back()) {
+    requests_.push_front(std::move(writes_awaiting_disk_.back()));
+  }
+  if (!writes_wait && open_.has_deferred() && !awaits_feature_level(members_, open_)) {
     open_.release_deferred(requests_);
   }
   const bool has_requests = !requests_.empty() || blocked_writes_.due() <= now_;
@@ -239,7 +289,7 @@ void HostCore::deliver_requests() {
   for (std::size_t count = 0; count < options_.turn_requests_max && bytes < options_.turn_bytes_max;
        ++count) {
     // A write that waited for a script arrived earlier, so it goes first.
-    if (std::optional<WaitingRequest> write = blocked_writes_.release(now_)) {
+    if (auto write = writes_wait ? std::nullopt : blocked_writes_.release(now_)) {
       bytes += write->bytes();
       deliver_request(*write, stamp);
       continue;
@@ -248,6 +298,11 @@ void HostCore::deliver_requests() {
       break;
     }
     WaitingRequest& request = requests_.front();
+    if (writes_wait && needs_disk(request)) {
+      writes_awaiting_disk_.push_back(std::move(request));
+      requests_.pop_front();
+      continue;
+    }
     if (is_group(request.command.verb) && (defers || !may_stay_grouped(request.command, stamp))) {
       split_first_request();
       continue;
@@ -262,6 +317,14 @@ void HostCore::deliver_requests() {
     requests_.pop_front();
   }
   used_.request_bytes += bytes;
+}
+
+/// They are answered, and must not keep the input's byte budget from the reads.
+void HostCore::forget_expired_writes() {
+  while (!writes_awaiting_disk_.empty() && !open_.has(writes_awaiting_disk_.front().id)) {
+    used_.request_bytes += writes_awaiting_disk_.front().bytes();
+    writes_awaiting_disk_.pop_front();
+  }
 }
 
 /// A group stays together only if the host would treat all its commands alike.
@@ -319,10 +382,8 @@ void HostCore::resubmit_requests() {
 
 /// Passes one request to the Replica, unless the host must refuse it.
 void HostCore::deliver_request(WaitingRequest& request, const Stamp& stamp) {
-  const bool writes = request.change ? request.change->verb != MemberVerb::resign
-                                     : changes_something(request.command.verb);
   // A full disk refuses writes. Once the reserve is used up too, it refuses everything.
-  if (disk_space_ == Space::none || (writes && disk_space_ == Space::full)) {
+  if (disk_space_ == Space::none || (disk_space_ == Space::full && needs_disk(request))) {
     return open_.answer(request.id,
                         {.status = Status::unavailable, .why = journal_.why_no_space()});
   }
@@ -428,12 +489,28 @@ void HostCore::announce_watchers() {
     return;
   }
   announces_watchers_at_ = now_ + wire::watched_for / 4;
-  for (const Member& member : members_->members().members) {
+  send_to_peers(wire::encode_link_signal({.event = wire::LinkEvent::watched}));
+}
+
+void HostCore::send_to_peers(const Bytes& signal) {
+  const MemberList list = members_ != nullptr ? members_->members() : MemberList{};
+  for (const Member& member : list.members) {
     if (member.node != options_.self) {
-      effects_.send_before_sync(member.node,
-                                wire::encode_link_signal({.event = wire::LinkEvent::watched}));
+      effects_.send_before_sync(member.node, signal);
     }
   }
+}
+
+void HostCore::keep_disk() {
+  using Host = DiskKeeper::Host;
+  const Host host = may_begin_snapshot()                       ? Host::ready
+                    : stopping() || !roles_to_restart_.empty() ? Host::awaits_records
+                                                               : Host::lacks_role;
+  if (Bytes record = keeper_ ? keeper_->advance(now_, host) : Bytes{}; !record.empty()) {
+    effects_.records.push_back(std::move(record));
+    apply_effects();
+  }
+  snapshots_.advance(now_, may_begin_snapshot());
 }
 
 void HostCore::exchange_subscribers() {

@@ -9,6 +9,7 @@
 // batch. So a single command is never delayed, and many commands share one sync. A message from the
 // Replica to itself is input for the next turn.
 //
+// While the journal waits for its next segment, clients' writes wait too, and reads pass them.
 // When the disk is full, the host refuses writes, and everything else continues. If messages from
 // peers then use up the journal's reserve, the host refuses all requests.
 #pragma once
@@ -27,6 +28,7 @@
 #include "common/core/time.h"
 #include "common/host_core/blocked_writes.h"
 #include "common/host_core/busy_time.h"
+#include "common/host_core/disk_keeper.h"
 #include "common/host_core/host_driver.h"
 #include "common/host_core/input_queue.h"
 #include "common/host_core/open_requests.h"
@@ -59,14 +61,15 @@ class HostCore {
     /// The subscribers of this process's front door, or null if it has none. They must outlive the
     /// core. Call turn() when they change.
     SubscriberCounts* subscribers = nullptr;
-    std::uint64_t first_stream = 0;  // see SubscriberExchange
+    std::uint64_t first_stream = 0;               // see SubscriberExchange
+    std::optional<SnapshotRule> snapshot_rule{};  // set either this or `snapshots.is_due`
   };
   struct Recovery {
     std::uint64_t snapshot_record = 0;  // the first record that the snapshot does not cover
     std::uint64_t records = 0;          // the number of records after the snapshot
     std::uint64_t torn_bytes = 0;       // these were dropped, and never acknowledged
   };
-  /// Only a turn with `any` may restart a role, because a restart reads the whole journal and waits
+  /// Only a turn with `any` may restart a role, because a restart reads from the disk and waits
   /// for the journal's thread.
   enum class Pace : bool { quick, any };
 
@@ -141,10 +144,13 @@ class HostCore {
   void take_input(TurnInput& input);
   void check_disk_space();
   void deliver_busy_signals();
+  void signal_new_segment();
   void deliver_messages();
   Stamp stamp_now();
   bool takes_requests() const;
+  bool takes_writes() const;
   void deliver_requests();
+  void forget_expired_writes();
   bool may_stay_grouped(const Command& group, const Stamp& stamp) const;
   void split_first_request();
   void deliver_request(WaitingRequest& request, const Stamp& stamp);
@@ -152,6 +158,8 @@ class HostCore {
   void deliver_tick();
   void report_members();
   void announce_watchers();
+  void send_to_peers(const Bytes& signal);
+  void keep_disk();
   void exchange_subscribers();
   void apply_effects();
   void send_messages(std::vector<Send>& sends);
@@ -182,6 +190,7 @@ class HostCore {
   Roles* roles_;
   OpenRequests open_;
   SnapshotTaker snapshots_;
+  std::optional<DiskKeeper> keeper_;
   LocalBusySignals busy_signals_{options_.self};
   std::optional<SubscriberExchange> subscribers_;
   /// Subscriber counts bypass the Replica and its effects.
@@ -193,12 +202,14 @@ class HostCore {
   std::deque<Bytes> own_messages_;  // the Replica sent these to itself
   std::deque<PeerMessage> messages_;
   std::deque<WaitingRequest> requests_;
+  std::deque<WaitingRequest> writes_awaiting_disk_;  // they arrived before requests_
   BlockedWrites blocked_writes_;
   InputUsed used_;
   Effects effects_;
   std::deque<WithheldEffects> withheld_;
   Space disk_space_ = Space::free;
   bool backlogged_ = false;
+  std::uint64_t segment_syncs_seen_ = 0;
   std::optional<std::uint64_t> reported_members_version_;  // the driver has this version
   std::map<std::string, int> dead_roles_;      // counts each role's kills that still last
   std::vector<std::string> roles_to_restart_;  // these wait until the disk is idle

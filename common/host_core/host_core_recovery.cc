@@ -29,6 +29,9 @@ Result<HostCore::Recovery> HostCore::recover() {
   if (!read) {
     return read.error();
   }
+  if (keeper_) {  // a crash may have come before the journal was freed
+    journal_.truncate_before(snapshot_files_.needed_from());
+  }
   return Recovery{.snapshot_record = *from,
                   .records = journal_.next_record() - *from,
                   .torn_bytes = read->torn_bytes};
@@ -90,6 +93,9 @@ void HostCore::restart_role(const std::string& role) {
   const Result<std::uint64_t> from = restore_snapshot(restore);
   if (const auto read = from ? journal_.read(*from, recover) : Result<>{from.error()}; !read) {
     return driver_.fail(read.error().message);  // the role must not run without its promises
+  }
+  if (keeper_) {
+    keeper_->count_replay();
   }
   now_ = driver_.now();
   roles_->start_role(role, now_, effects_);

@@ -30,6 +30,9 @@ void SnapshotTaker::advance(Instant now, bool may_begin) {
   if (const auto outcome = stage_ == Stage::finishing ? writer_.outcome() : std::nullopt) {
     end(now, *outcome);
   }
+  if (const auto outcome = drops() ? writer_.outcome() : std::nullopt) {
+    end_drop(now, *outcome);
+  }
 }
 
 Instant SnapshotTaker::due(Instant now, bool may_begin) const {
@@ -57,6 +60,7 @@ void SnapshotTaker::begin(Instant now) {
   batches_before_ = journal_.syncs();
   record_bytes_ = snapshot_bytes_ = 0;
   deferred_since_.reset();
+  is_wanted_ = has_dropped_ = false;
   writer_.begin(record_);
 }
 
@@ -100,6 +104,28 @@ void SnapshotTaker::end(Instant now, const Result<>& outcome) {
                    .add("record", record_)
                    .add("why", failed_ ? outcome.error().message : "done")
                    .text());
+}
+
+void SnapshotTaker::drop() {
+  check(idle());
+  stage_ = Stage::dropping;
+  writer_.drop();
+}
+
+void SnapshotTaker::end_drop(Instant now, const Result<>& outcome) {
+  stage_ = Stage::idle;
+  if (outcome) {
+    has_dropped_ = true;
+  } else {
+    drops_from_ = now + options_.retry;
+  }
+  driver_.note(
+      outcome ? Level::warn : Level::error,
+      wire::LogFields{}
+          .add("event", outcome ? "snapshot_dropped" : "snapshot_kept")
+          .add("why", outcome ? "the disk runs short, and the other files hold all its data"
+                              : outcome.error().message)
+          .text());
 }
 
 }  // namespace kv::host

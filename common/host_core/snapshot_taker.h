@@ -1,4 +1,4 @@
-// Decides when a Replica takes a snapshot, and passes one chunk to the disk in each turn.
+// Takes a Replica's snapshots: it passes one chunk to the disk in each turn.
 #pragma once
 
 #include <chrono>
@@ -26,7 +26,7 @@ struct JournalGrowth {
 class SnapshotTaker {
  public:
   struct Options {
-    std::function<bool(const JournalGrowth&)> is_due;
+    std::function<bool(const JournalGrowth&)> is_due;  // if it is empty, want() decides
     Duration retry{};      // the pause after a snapshot found no disk space
     Duration ask_again{};  // the pause after the Replica could not begin a snapshot
     Duration late{};       // the interval of warnings while the Replica can't begin one
@@ -46,19 +46,36 @@ class SnapshotTaker {
   Instant due(Instant now, bool may_begin) const;
   bool idle() const { return stage_ == Stage::idle; }
 
+  // For a DiskKeeper.
+
+  /// Says whether to begin a snapshot. That holds until one has begun.
+  void want(bool is_wanted) { is_wanted_ = is_wanted; }
+  /// See SnapshotWriter::drop(). Call it only while idle().
+  void drop();
+  bool drops() const { return stage_ == Stage::dropping; }
+  bool may_drop(Instant now) const { return now >= drops_from_; }
+  /// The first record that the open snapshot does not cover.
+  std::uint64_t record() const { return record_; }
+  JournalGrowth growth() const;
+  bool is_deferred() const { return deferred_since_.has_value(); }
+  bool backs_off(Instant now) const { return failed_ && !is_deferred() && now < not_before_; }
+  bool owes_snapshot() const { return failed_ || has_dropped_ || is_deferred(); }
+
   // Names of release 0.3.0.
   void count_piece(ByteView chunk) { count_chunk(chunk); }
   void go_on(Instant now, bool may_begin) { advance(now, may_begin); }
 
  private:
-  enum class Stage : std::uint8_t { idle, pulling, awaiting_records, finishing };
+  enum class Stage : std::uint8_t { idle, pulling, awaiting_records, finishing, dropping };
 
-  JournalGrowth growth() const;
-  bool wanted() const { return failed_ || options_.is_due(growth()); }
+  bool wanted() const {
+    return options_.is_due ? failed_ || options_.is_due(growth()) : is_wanted_;
+  }
   void begin(Instant now);
   void defer(Instant now);
   void pull_chunk();
   void end(Instant now, const Result<>& outcome);
+  void end_drop(Instant now, const Result<>& outcome);
 
   Replica& replica_;
   storage::Journal& journal_;
@@ -71,7 +88,10 @@ class SnapshotTaker {
   std::uint64_t batches_before_ = 0;
   std::uint64_t record_bytes_ = 0;
   std::uint64_t snapshot_bytes_ = 0;
+  bool is_wanted_ = false;
   bool failed_ = false;
+  bool has_dropped_ = false;
+  Instant drops_from_{};
   Instant not_before_{};
   std::optional<Instant> deferred_since_;  // restarts with each warning
 };

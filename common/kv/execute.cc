@@ -300,6 +300,7 @@ std::uint64_t Executor::run_requests(const Program& program, const Shortcuts* sh
     answer_.clear();
     commands::run_request(request_, items, words_, answer_);
     work += budget.counts_all_work() ? budget.work() : 0;
+    work_ += budget.work();
     if (items.has_listed_after_writes() ||
         (!budget.is_refused() && commands::is_out_of_turn(items, program.attempt))) {
       items.take_back();
@@ -331,6 +332,7 @@ Reply Executor::run_program(const Command& command, const Shortcuts* shortcuts) 
   const std::uint64_t done = !program->is_guarded ? run_requests(*program, shortcuts)
                              : run_guarded(items, *program, budget, answers_) ? 1
                                                                               : 0;
+  work_ += budget.work() + budget.nested_work();
   // The workspace may have the earlier time of the program's run.
   const bool has_run_time =
       program->run_ms != 0 && command.stamp.feature_level > first_feature_level;
@@ -350,6 +352,7 @@ Reply Executor::run_program(const Command& command, const Shortcuts* shortcuts) 
 }
 
 Plan Executor::execute(const Command& command, const Basis& basis, const Shortcuts* shortcuts) {
+  work_ = 0;
   if (command.verb == Verb::ping || command.verb == Verb::scan) {
     return {.reply = command.verb == Verb::scan ? run_scan(command, items_, basis) : Reply{},
             .changes = {}};

@@ -43,6 +43,8 @@ class Executor {
 
   /// The plan has only the changes that took no shortcut.
   Plan execute(const Command& command, const Basis& basis, const Shortcuts* shortcuts = nullptr);
+  /// The units of commands::Budget that the last command's program has spent.
+  std::uint64_t work() const { return work_; }
   /// See Workspace::restart().
   void want_notices(bool wants) { wants_notices_ = wants; }
 
@@ -55,6 +57,7 @@ class Executor {
   Items& items_;
   commands::Workspace workspace_;
   bool wants_notices_ = true;
+  std::uint64_t work_ = 0;
   Request request_;
   std::vector<ByteView> words_;
   Bytes answer_;

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -99,6 +100,16 @@ struct Effects {
   }
 };
 
+/// What a Replica's state costs to store, and to rebuild from records.
+struct Footprint {
+  std::uint64_t state_bytes = 0;      // about the size of a snapshot of the applied state
+  std::uint64_t unapplied_bytes = 0;  // log entries that a snapshot would hold too
+  std::uint64_t waiting_bytes = 0;    // clients' writes that may all become such entries at once
+  /// Counts the work of applying records, also in recover(), in units of about 3 ns. It may begin
+  /// anew when the state is replaced.
+  std::uint64_t work = 0;
+};
+
 /// One copy of the store with its protocol. Use it from one thread at a time.
 ///
 /// After a start, the host calls restore() for each chunk of the newest snapshot, if there is one;
@@ -139,6 +150,12 @@ class Replica {
   /// Returns the snapshot's next chunk, of at most about snapshot_piece_bytes_max. The result is
   /// empty after the last chunk. Other calls may come in between, and don't change the snapshot.
   virtual Bytes next_snapshot_piece() = 0;
+  /// For host::SnapshotRule, which calls it in each turn. Nothing means unknown: then the last
+  /// result counts, or else the size of the last snapshot.
+  virtual std::optional<Footprint> footprint() const { return std::nullopt; }
+  /// Returns a record that changes nothing if it is appended now, or an empty result. With it, an
+  /// idle replica can take two snapshots at different records, and free its journal.
+  virtual Bytes neutral_record() const { return {}; }
 
   /// Stops the process if an invariant of the protocol is broken.
   virtual void check_invariants() const = 0;

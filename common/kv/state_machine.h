@@ -93,6 +93,8 @@ class StateMachine {
   /// About how many bytes the chunks of a snapshot would have now, with items and sessions. It is
   /// never much too low; see Store and Sessions. It takes constant time.
   std::uint64_t snapshot_bytes() const;
+  /// See Store::work().
+  std::uint64_t work() const { return store_.work(); }
   const Sessions& sessions() const { return sessions_; }
 
   /// Freezes a snapshot of the state. An older snapshot in `place` (see Store) is dropped. Copies

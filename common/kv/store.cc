@@ -213,6 +213,7 @@ ReplyView Store::apply_planned(const Command& command) {
             return apply_in_place(request, now.now_ms, answers);
           }};
   Plan plan = executor_->execute(command, now, commits_early ? &shortcuts : nullptr);
+  work_ += writes ? work_of_a_write + executor_->work() : 0;
   if (!plan.changes.empty() && !writes && !clock_) {
     return {.status = Status::aborted, .value = {}, .why = why_time_is_needed};
   }
@@ -395,6 +396,7 @@ void Store::write(const HashedKey& key, ByteView value, Revision revision) {
   const Changing changing{*this};
   changing.save(key);
   digest(key, value, revision);
+  work_ += work_of_a_write + value.size() / 8;
   const std::uint64_t address = address_of(key);
   Subtable& subtable = subtable_of(address);
   const Subtable::Slot slot = subtable.find(tag_of(key.hash), key.key);

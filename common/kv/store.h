@@ -186,6 +186,9 @@ class Store : public Items {
   /// About how many bytes the chunks of a snapshot would have now. It is at most 1 % too low. It is
   /// up to 10 bytes an entry too high if most entries share a revision. It takes constant time.
   std::uint64_t snapshot_bytes() const;
+  /// What it would take to execute all writes so far again, in units of commands::Budget. It is an
+  /// estimate, and not part of the state.
+  std::uint64_t work() const { return work_; }
 
   /// Freezes a snapshot of all items. Each of snapshots_open_max places can have one, so that none
   /// waits for another. The last place is BackupSource's. An older snapshot in `place` is dropped.
@@ -210,6 +213,7 @@ class Store : public Items {
   static constexpr unsigned space_bits = 5;  // of an address
   static constexpr unsigned depth_max = space_bits + 24;
   static constexpr std::size_t swept_for_a_write = 2;
+  static constexpr std::uint64_t work_of_a_write = 200;  // and one unit for 8 bytes of its value
   static constexpr std::size_t subtables_passed_max = 256;
   static constexpr std::size_t scan_entries_max = 8 * subtable_items_max;
   /// What an entry counts besides its key and value, and what its place in the expiry index counts.
@@ -342,6 +346,7 @@ class Store : public Items {
   std::size_t early_writes_ = 0;         // of the current command, before its end
   std::optional<std::uint64_t> digest_;  // during apply_with_digest()
 
+  std::uint64_t work_ = 0;
   Clock clock_;
   std::uint64_t memory_max_ = 0;
   std::uint64_t used_elsewhere_ = 0;

@@ -147,6 +147,7 @@ bool Store::restore_piece(ByteView piece) {
       piece,
       [this](ByteView key, ByteView value, Revision revision) {
         write(hashed(key), value, revision);
+        work_ = 0;
       },
       [this](ByteView state) { return restore_state(state); });
 }

@@ -166,7 +166,9 @@ void Clients::draw_command(Client& client) {
   }
   command.verb = draw - load.deletes < load.puts ? Verb::put : Verb::compare_and_set;
   command.value.assign(client.name).append(1, '.').append(std::to_string(client.sequence + 1));
-  if (command.value.size() < load.value_bytes) {
+  const bool shrinks =
+      load.shrinks_every > 0 && world_.counts.operations / load.shrinks_every % 2 == 1;
+  if (!shrinks && command.value.size() < load.value_bytes) {
     command.value.resize(load.value_bytes, '.');
   }
   command.expected = last_seen_[client.key];

@@ -13,6 +13,9 @@ void JournalingReplica::restore(ByteView snapshot_piece) {
 
 void JournalingReplica::recover(ByteView record) {
   check(!restoring_);
+  if (record == neutral_record()) {
+    return;
+  }
   const auto entry = wire::decode<Entry>(record);
   check(entry.has_value());
   Reply reply;  // the client has the reply, or will retry

@@ -22,6 +22,11 @@ class JournalingReplica final : public Replica {
     return true;
   }
   Bytes next_snapshot_piece() override { return machine_.next_snapshot_piece(); }
+  std::optional<Footprint> footprint() const override {
+    return Footprint{.state_bytes = machine_.snapshot_bytes(), .work = machine_.work()};
+  }
+  /// No entry is a single byte.
+  Bytes neutral_record() const override { return "-"; }
   void check_invariants() const override;
 
   /// Records applied since the first start, and the checksum of all of them.

@@ -49,6 +49,10 @@ class Protocol {
   /// this level.
   virtual void note_at_least(Level) {}
 
+  /// The disks have a server's sizes, divided by this. Replicas that are made from now on should
+  /// divide the sizes of their messages too.
+  virtual void scale_down(std::size_t /*factor*/) {}
+
   /// What the log must say so that its steps can be told: "acceptor diskless, leader none".
   virtual std::string choices() const { return {}; }
 

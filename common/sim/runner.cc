@@ -21,6 +21,7 @@
 #include "common/sim/checker/history.h"
 #include "common/sim/coverage.h"
 #include "common/sim/interrupts.h"
+#include "common/sim/machine/volumes.h"
 #include "common/sim/note_files.h"
 #include "common/sim/operator/restore_drill.h"
 #include "common/sim/scenario/shrink.h"
@@ -134,7 +135,7 @@ Scenario Runner::draw(std::uint64_t seed) const {
     scenario.expect.successes_after.reset();
     scenario.expect.answers_within = std::chrono::seconds{30};
   }
-  return scenario;
+  return options_.volumes ? on_volumes(scenario, seed) : scenario;
 }
 
 bool Runner::load_scenario() {
@@ -285,7 +286,7 @@ void Runner::tell_broken(const Scenario& scenario, std::uint64_t seed, const Rep
   tell("broken: {}\n  seed {}, at {:.6f} s, after {} steps\n  {}\n", report.invariant, seed,
        static_cast<double>(report.progress.now.time_since_epoch().count()) / 1e6,
        report.progress.steps, report.detail);
-  tell("repeat: {} --seed {}{}{}\n", options_.program, seed,
+  tell("repeat: {}{} --seed {}{}{}\n", options_.program, options_.volumes ? " --volumes" : "", seed,
        options_.scenario.empty() ? "" : " --scenario ", options_.scenario);
   if (options_.shrink_runs_max > 0) {
     tell_shrunk(scenario, seed, report);

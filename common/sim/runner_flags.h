@@ -1,6 +1,8 @@
 // The flags that all phaseN_sim programs share.
 #pragma once
 
+#include <string>
+
 #include "common/sim/runner.h"
 
 namespace kv::sim {
@@ -15,6 +17,13 @@ void add_runner_flags(auto& flags, RunnerOptions& options) {
   flags.add("--shrink", options.shrink_runs_max, {}, "how many runs a failure may take to shrink");
   flags.add_switch("--reach-all", options.reach_all,
                    "fails if no seed reaches one of the limits and rare branches that are counted");
+  flags.add_switch(
+      "--volumes", options.volumes,
+      "the store grows, churns and shrinks on small volumes, with the servers' rule for snapshots");
+  flags.finally([&options]() -> std::string {
+    return options.volumes && !options.scenario.empty() ? "--volumes: a scenario sets its own disks"
+                                                        : "";
+  });
 }
 
 }  // namespace kv::sim

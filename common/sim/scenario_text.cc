@@ -148,6 +148,8 @@ void Parser::parse_directive() {
     parse_settings<DiskSpec>(scenario_.disk);
     if (scenario_.disk.segment_bytes < 4096) {
       fail("segment_bytes: at least 4096");
+    } else if (scenario_.disk.snapshot_least != 0 && scenario_.disk.snapshot_least < 65536) {
+      fail("snapshot_least: 0, or at least 65536");
     }
   } else if (word == "host") {
     parse_host();

@@ -7,6 +7,7 @@
 #include "common/kv/members/members.h"
 #include "common/sim/checker/linearizability.h"
 #include "common/sim/checker/proof.h"
+#include "common/sim/machine/volumes.h"
 #include "common/sim/operator/drivers.h"
 #include "common/sim/scenario/scenario_values.h"
 #include "common/wire/introduction.h"
@@ -49,6 +50,10 @@ Simulator::Simulator(Protocol& protocol, Scenario scenario, std::uint64_t seed, 
   if (has_triggers(scenario_)) {
     check(scenario_.ends.has_value());
     protocol.note_at_least(Triggers::level_least);
+  }
+  if (const std::uint32_t least = scenario_.disk.snapshot_least; least > 0) {
+    const auto factor = static_cast<std::size_t>(host::SnapshotRule{}.journal_bytes_least / least);
+    protocol.scale_down(std::max<std::size_t>(factor, 1));
   }
   world_.trace({0}, Level::debug,
                wire::LogFields{}
@@ -182,6 +187,9 @@ Outcome Simulator::run() {
         [this](const Fault& fault) { return fault.at > *scenario_.ends || !fault.when.empty(); }));
     world_.counts.operations_left_out += static_cast<std::uint64_t>(std::ranges::count_if(
         scenario_.asked, [](const Asked& asked) { return !asked.when.empty(); }));
+  }
+  if (scenario_.disk.volume_bytes > 0 && !scenario_.ends) {
+    judge_volumes();
   }
   if (!violation() && scenario_.expect.linearizable) {
     judge_history();
@@ -361,6 +369,25 @@ void Simulator::demand_answers(bool serves) {
                   .add("serves", serves ? "yes" : "no")
                   .text());
   clients_.calm(serves, scenario_.expect.answers_within);
+}
+
+/// A node may still be catching up when the clients end. So it gets a second rest.
+void Simulator::judge_volumes() {
+  const auto goes_on = [this] { return !violation() && !(operated_ && operated_->is_void()); };
+  std::optional<Violation> wrong;
+  for (int rests = 0; rests == 0 || (rests == 1 && wrong); ++rests) {
+    const Instant end = now() + volumes_rest;
+    while (const std::optional<Event> event = goes_on() ? world_.next(end) : std::nullopt) {
+      step(*event);
+    }
+    wrong.reset();
+    for (const auto& each : nodes_) {
+      wrong = wrong ? wrong : each->judge_volume();
+    }
+  }
+  if (wrong && goes_on()) {
+    world_.fail(wrong->invariant, wrong->detail);
+  }
 }
 
 void Simulator::judge_history() {

@@ -118,6 +118,7 @@ class Simulator {
   std::uint32_t nodes_up() const;
   void check_cluster(NodeId stepped);
   void check_leader();
+  void judge_volumes();
   void judge_history();
 
   NodeId resolve(const std::string& who);

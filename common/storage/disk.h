@@ -8,6 +8,7 @@
 #include <cerrno>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <system_error>
 #include <vector>
@@ -44,11 +45,15 @@ class File {
     const std::error_code error = sync();
     return error ? error : read_at(offset, count, out);
   }
-  /// Allocates the first `bytes` bytes of an empty file, and makes it that long. On file systems
+  /// Allocates the first `bytes` bytes of the file, and extends it with zeros. On file systems
   /// that write to new blocks every time (zfs; btrfs and xfs after a reflink copy), later writes
   /// can still run out of space.
   virtual std::error_code reserve(std::uint64_t bytes) = 0;
   virtual std::error_code size(std::uint64_t& bytes) const = 0;
+  /// Cuts off the file's end, or appends zeros that take no space.
+  virtual std::error_code resize(std::uint64_t /*bytes*/) {
+    return std::make_error_code(std::errc::not_supported);
+  }
 };
 
 /// Locks a directory for this process while the object exists.
@@ -84,6 +89,10 @@ class Disk {
   virtual std::error_code sync_directory(const std::string& path) = 0;
   /// Null if another process has the lock, or the file at `path` can't be created.
   virtual std::unique_ptr<DirectoryLock> lock(const std::string& path) = 0;
+  /// The free space of the directory's volume; nothing if it is unknown.
+  virtual std::optional<std::uint64_t> free_bytes(const std::string& /*directory*/) {
+    return std::nullopt;
+  }
 };
 
 /// True if the error only means that the disk is full.

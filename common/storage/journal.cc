@@ -28,7 +28,9 @@ Journal::Journal(JournalFiles files, Limits limits, DiskDriver& driver)
     : limits_(limits),
       driver_(driver),
       files_(std::move(files)),
-      spare_bytes_(files_.sizes().bytes_after(files_.segments().back().header.bytes)) {}
+      spare_bytes_(files_.sizes().bytes_after(files_.segments().back().header.bytes)),
+      plan_{.segment_bytes = files_.sizes().bytes_max(),
+            .reusable_bytes_max = files_.sizes().bytes_max()} {}
 
 Result<JournalFiles::Recovery> Journal::recover(std::uint64_t from,
                                                 const JournalFiles::OnRecord& on_record) {
@@ -52,7 +54,7 @@ Result<> Journal::read(std::uint64_t from, const JournalFiles::OnRecord& on_reco
   SegmentList segments;
   {
     const DiskDriver::Guard guard{driver_};
-    check(durable_ == next_record_ && from <= durable_);
+    check(!being_read_ && from <= durable_);
     range = {.from = from, .until = durable_, .last_bytes = used_bytes_};
     segments = files_.segments();
     being_read_ = true;
@@ -129,18 +131,29 @@ Journal::Space Journal::space() const {
   const DiskDriver::Guard guard{driver_};
   const std::uint64_t left = space_left_locked();
   const bool tight = left < limits_.segment_bytes / 4;
-  if (no_write_ || (no_spare_ && tight && writer_needs_spare_)) {
+  const bool lacks_spare = no_spare_ || quota_denies_spare_locked();
+  const bool space_comes = plan_.space_comes && (!no_spare_ || is_full(no_spare_));
+  const bool is_stuck = lacks_spare && !space_comes;
+  if (no_write_ || (is_stuck && tight && writer_needs_spare_)) {
     return Space::none;
   }
   // When records become durable, some space looks free for a moment. So the disk counts as full
   // until there is a new spare.
-  was_full_ = no_spare_ && (tight || was_full_);
+  was_full_ = lacks_spare && (was_full_ || (is_stuck && tight));
   if (was_full_) {
     return Space::full;
   }
-  // A small journal is always tight, so requests wait only below a quarter of a spare.
-  const bool awaits_spare = tight && left < spare_bytes_ / 4;
-  return awaits_spare || pending_bytes_ >= limits_.queue_bytes_max ? Space::wait : Space::free;
+  // A small journal is always tight, so writes wait only below a quarter of a spare.
+  awaits_spare_ = tight && (lacks_spare || left < spare_bytes_ / 4);
+  const bool is_behind = pending_bytes_ >= limits_.queue_bytes_max;
+  return awaits_spare_ || is_behind || plan_.trims ? Space::wait : Space::free;
+}
+
+/// At the quota the queue stays short, because its records may become urgent, and exceed the quota.
+bool Journal::backlogged() const {
+  const DiskDriver::Guard guard{driver_};
+  return pending_bytes_ >= limits_.queue_bytes_max ||
+         (pending_bytes_ >= bytes_left_ + plan_.segment_bytes / 2 && quota_denies_spare_locked());
 }
 
 std::string Journal::why_no_space() const {
@@ -154,7 +167,7 @@ std::string Journal::why_no_space() const {
 
 DiskStep Journal::write() {
   DiskStep step = take_batch();
-  if (step == DiskStep::done && !files_.writer().fits(batch_)) {
+  if (step == DiskStep::done && (ends_segment_ || !files_.writer().fits(batch_))) {
     step = begin_segment();
   }
   if (step != DiskStep::done) {
@@ -164,7 +177,8 @@ DiskStep Journal::write() {
   return written ? DiskStep::done : after_failure(written.error());
 }
 
-/// Takes as many records as fit into half the spare. A retry takes the same records again.
+/// Takes as many records as fit into half the spare. A retry writes the same batch to the same
+/// place, because any other batch could leave blocks of the failed one behind it.
 DiskStep Journal::take_batch() {
   const DiskDriver::Guard guard{driver_};
   if (unsynced_.empty()) {
@@ -175,6 +189,10 @@ DiskStep Journal::take_batch() {
     writer_idles_ = true;
     return dead_ || records_end_ ? DiskStep::ended : DiskStep::idle;
   }
+  if (!batch_.empty()) {
+    return DiskStep::done;
+  }
+  ends_segment_ = ends_segment_locked();
   const std::uint64_t bytes_max =
       std::min<std::uint64_t>(wire::journal_batch_bytes_max, usable_bytes(spare_bytes_)) / 2;
   batch_ = next_batch(unsynced_, static_cast<std::size_t>(bytes_max));
@@ -185,15 +203,22 @@ DiskStep Journal::begin_segment() {
   if (!next_segment_) {
     const DiskStep step = take_spare();
     if (!next_segment_) {
+      ends_segment_ = false;
       return step;
     }
   }
-  const auto begun = files_.writer().begin_segment(*next_segment_, batch_);
+  const auto begun = files_.writer().begin_segment(*next_segment_, batch_, [this] {
+    const DiskDriver::Guard guard{driver_};
+    ++segment_syncs_;  // the host sees it before any timeout, and with each heartbeat
+  });
   if (!begun) {
     return after_failure(begun.error());
   }
   next_segment_.reset();
+  ends_segment_ = false;
   const DiskDriver::Guard guard{driver_};
+  next_segment_bytes_ = 0;
+  ++usage_version_;
   files_.segments().add(*begun);
   publish_position_locked();
   return DiskStep::done;
@@ -204,14 +229,19 @@ DiskStep Journal::take_spare() {
   {
     const DiskDriver::Guard guard{driver_};
     next_segment_ = std::exchange(spare_, std::nullopt);
-    writer_needs_spare_ = !next_segment_;
-    if (writer_needs_spare_) {
+    const bool has_asked = writer_needs_spare_;
+    writer_needs_spare_ = !next_segment_ && !files_.writer().fits(batch_);
+    if (next_segment_) {
+      next_segment_bytes_ = segment_bytes_for(*next_segment_, batch_);
+      spare_bytes_ = planned_spare_bytes_locked();
+    } else if (!writer_needs_spare_) {
+      return DiskStep::done;  // the plan has changed, so the long segment takes this batch too
+    } else if (has_asked || !quota_denies_spare_locked()) {  // only at the quota does that job idle
       return records_end_ && no_spare_ ? DiskStep::ended : DiskStep::idle;
     }
-    spare_bytes_ = files_.sizes().bytes_after(segment_bytes_for(*next_segment_, batch_));
   }
   driver_.wake(DiskJob::segments);
-  return DiskStep::done;
+  return next_segment_ ? DiskStep::done : DiskStep::idle;
 }
 
 DiskStep Journal::sync() {
@@ -232,6 +262,7 @@ DiskStep Journal::sync() {
     check(bytes <= pending_bytes_);
     pending_bytes_ -= bytes;
     publish_position_locked();
+    usage_version_ += files_.bookmark(segment.next_place()) ? 1 : 0;
     check(durable_ <= next_record_);  // only appended records become durable
     if (unsynced_.empty()) {
       written_.swap(taken_);
@@ -266,74 +297,6 @@ void Journal::publish_position_locked() {
   durable_ = files_.writer().synced_records();
 }
 
-// --- DiskJob::segments ---------------------------------------------------------------------------
-
-DiskStep Journal::prepare_segments() {
-  SegmentFile* old = nullptr;
-  bool records_wait = false;
-  {
-    const DiskDriver::Guard guard{driver_};
-    if (dead_ || segments_end_) {
-      return DiskStep::ended;
-    }
-    if (freed_.empty() && spare_) {
-      return DiskStep::idle;
-    }
-    // Other threads only append to the deque, which leaves its first element in place.
-    old = freed_.empty() ? nullptr : &freed_.front();
-    records_wait = writer_needs_spare_ && !spare_ && !no_spare_;
-  }
-  // A snapshot can free many segments. Waiting records get their spare first, unless the spare
-  // needs the disk space of those segments.
-  if (old != nullptr && records_wait && make_spare()) {
-    return DiskStep::done;
-  }
-  const Result<> done = old != nullptr ? free_segment(*old) : make_spare();
-  if (done) {
-    return DiskStep::done;
-  }
-  if (!may_pass(done.error().code)) {
-    return die(done.error());
-  }
-  publish_spare(done.error());
-  return DiskStep::retry;
-}
-
-Result<> Journal::free_segment(SegmentFile& old) {
-  Result<> freed = files_.spares().free(old);
-  if (freed) {
-    const DiskDriver::Guard guard{driver_};
-    freed_.pop_front();
-  }
-  return freed;
-}
-
-Result<> Journal::make_spare() {
-  Result<Spare> made = files_.spares().make(locked(spare_bytes_));
-  if (!made) {
-    return made.error();
-  }
-  publish_spare(std::move(made));
-  return {};
-}
-
-/// Passes a new spare to DiskJob::records, or the reason why there is none.
-void Journal::publish_spare(Result<Spare> spare) {
-  bool awaited = false;
-  {
-    const DiskDriver::Guard guard{driver_};
-    if (spare) {
-      spare_ = std::move(*spare);
-    }
-    no_spare_ = spare_ ? std::error_code{} : spare.error().code;
-    awaited = writer_needs_spare_;
-  }
-  if (awaited) {
-    driver_.wake(DiskJob::records);
-  }
-  driver_.tell_progress(false);
-}
-
 // --- the end -------------------------------------------------------------------------------------
 
 /// Reports the first error only.
@@ -350,19 +313,28 @@ DiskStep Journal::die(const Error& error) {
 }
 
 void Journal::end(DiskJob job) {
+  bool is_urgent = false;
   {
     const DiskDriver::Guard guard{driver_};
     (job == DiskJob::records ? records_end_ : segments_end_) = true;
+    is_urgent = job == DiskJob::records && needs_spare_urgently_locked();
+  }
+  if (is_urgent) {
+    driver_.wake(DiskJob::segments);
   }
   driver_.wake(job);
 }
 
 /// A second call marks nothing.
 void Journal::close_files() {
-  if (std::exchange(recovered_, false) && !dead_ && pending_bytes_ == 0) {
-    if (const Result<> marked = mark_orderly_stop(); !marked && !may_pass(marked.error().code)) {
-      die(marked.error());
+  const auto die_unless_passing = [this](const Result<>& done) {
+    if (!done && !may_pass(done.error().code)) {
+      die(done.error());
     }
+  };
+  if (std::exchange(recovered_, false) && !dead_) {
+    die_unless_passing(pending_bytes_ == 0 ? mark_orderly_stop() : Result<>{});
+    die_unless_passing(files_.restore_lengths());
   }
   files_.close();
 }

@@ -13,6 +13,9 @@
 // The reserve is the rest of the last segment, and one spare segment. It grows with the segments
 // (segment_sizes.h). If no spare can be made, the disk counts as full once less than a quarter of
 // Limits::segment_bytes is left. So a small journal refuses writes as soon as a spare fails.
+//
+// Without a plan (journal_plan.h), the journal takes the space that it needs, and keeps one freed
+// segment for reuse.
 #pragma once
 
 #include <cstdint>
@@ -37,7 +40,7 @@ class Journal {
   /// Says what the host may append now.
   enum class Space : std::uint8_t {
     free,  // anything
-    wait,  // no new client requests for a moment: the disk is behind
+    wait,  // no new client writes for a moment: the disk is behind, or is being freed
     full,  // no client writes: the disk has no space, or is read-only for now
     none,  // nothing: even accepted records have no space, so nothing becomes durable
   };
@@ -60,8 +63,8 @@ class Journal {
   /// in the journal. Then don't use what was read.
   Result<JournalFiles::Recovery> recover(std::uint64_t from,
                                          const JournalFiles::OnRecord& on_record);
-  /// Reads every record from number `from` on again, in order. Call it only while all records are
-  /// durable. It fails if the disk does, or if the records are missing (damaged or truncated).
+  /// Reads the durable records from number `from` on again, in order, on any one thread at a time.
+  /// It fails if the disk does, or if the records are missing (damaged or truncated).
   Result<> read(std::uint64_t from, const JournalFiles::OnRecord& on_record);
 
   /// Appends records in order, and empties `records`. Each has at most wire::record_bytes_max
@@ -70,6 +73,15 @@ class Journal {
   /// Declares that a snapshot covers the records below `record`. The journal soon deletes or reuses
   /// the segments that hold only such records. Any thread may call it.
   void truncate_before(std::uint64_t record);
+
+  /// The plan holds until the next one.
+  void follow(JournalPlan plan);
+  /// Has the volume's free space measured soon. Until then, usage() returns nothing.
+  void measure();
+  /// Call measure() first. JournalUsage::bytes_before refers to `record`.
+  std::optional<JournalUsage> usage(std::uint64_t record) const;
+  /// It rises when usage() has changed notably.
+  std::uint64_t usage_version() const { return locked(usage_version_); }
 
   std::uint64_t id() const { return files_.id(); }
   /// The number of the oldest record that is still there.
@@ -82,11 +94,13 @@ class Journal {
   std::uint64_t bytes_written() const { return locked(bytes_written_); }
   /// How many batches were synced.
   std::uint64_t syncs() const { return locked(syncs_); }
+  /// How many other syncs the batches have waited for, to begin new segments.
+  std::uint64_t segment_syncs() const { return locked(segment_syncs_); }
   Space space() const;
   /// Says why has_space() is false, for example `the disk is full`. Call it only then.
   std::string why_no_space() const;
-  /// True if the queue for the disk has reached queue_bytes_max. Then don't append anything.
-  bool backlogged() const { return locked(pending_bytes_) >= limits_.queue_bytes_max; }
+  /// True if the queue for the disk is full. Then don't append anything.
+  bool backlogged() const;
 
   // --- the driver's steps ---
 
@@ -96,7 +110,7 @@ class Journal {
   DiskStep sync();
   /// How many records the batch between write() and sync() has.
   std::size_t batch_records() const { return batch_.size(); }
-  /// DiskJob::segments: frees an old segment, or creates the next one.
+  /// DiskJob::segments: frees an old segment, creates the next one, or follows the plan.
   DiskStep prepare_segments();
 
   /// Ends a job. DiskJob::records first writes everything, unless the disk is full or has failed.
@@ -110,6 +124,18 @@ class Journal {
   Space room() const { return space(); }
 
  private:
+  /// The next step of DiskJob::segments.
+  enum class Chore : std::uint8_t {
+    none,
+    end,
+    measure,
+    make_spare_first,  // although old segments may wait to be freed
+    make_spare,
+    remove_excess,
+    free_segment,
+    trim_segment,
+  };
+
   /// Called by sync() before it reports that the batch is durable.
   virtual void on_synced() {}
 
@@ -119,18 +145,34 @@ class Journal {
     return shared;
   }
 
+  // journal.cc
   DiskStep take_batch();
   DiskStep take_spare();
   DiskStep begin_segment();
   DiskStep after_failure(const Error& error);
-  Result<> free_segment(SegmentFile& old);
-  Result<> make_spare();
-  void publish_spare(Result<Spare> spare);
   Result<> mark_orderly_stop();
   DiskStep die(const Error& error);
   void publish_position_locked();
   void free_old_locked();
   std::uint64_t space_left_locked() const;
+
+  // journal_segments.cc
+  Chore next_chore();
+  Result<> carry_out(Chore chore);
+  void measure_capacity();
+  SegmentFile* first_freed();
+  Result<> free_segment();
+  Result<> trim_segment();
+  Result<> make_spare();
+  bool is_spare_late() const;
+  void publish_spare(Result<Spare> spare);
+  std::uint64_t spare_files_bytes_locked() const;
+  std::uint64_t quota_left_locked() const;
+  std::uint64_t planned_spare_bytes_locked() const;
+  bool quota_denies_spare_locked() const;
+  bool needs_spare_urgently_locked() const;
+  bool ends_segment_locked() const;
+  bool is_too_long_locked(std::uint64_t bytes) const { return bytes > 2 * plan_.segment_bytes; }
 
   const Limits limits_;
   DiskDriver& driver_;
@@ -141,6 +183,7 @@ class Journal {
   std::span<const Bytes> unsynced_;    // the part of taken_ that is not durable yet
   std::span<const Bytes> batch_;       // the part of unsynced_ that is being written
   std::optional<Spare> next_segment_;  // taken, but not begun yet
+  bool ends_segment_ = false;          // batch_ begins a new segment, even if it fits
 
   // The driver's lock guards files_.segments() and everything below.
   std::vector<Bytes> queue_;
@@ -151,6 +194,7 @@ class Journal {
   std::uint64_t next_record_ = 0;
   std::uint64_t durable_ = 0;
   std::uint64_t syncs_ = 0;
+  std::uint64_t segment_syncs_ = 0;
   std::uint64_t bytes_written_ = 0;
   std::uint64_t used_bytes_ = 0;  // of the last segment
   std::uint64_t bytes_left_ = 0;
@@ -158,10 +202,18 @@ class Journal {
   std::uint64_t unneeded_ = 0;  // records below this number can be deleted
   bool being_read_ = false;     // read() is running, so no segment may be freed
   std::optional<Spare> spare_;
-  std::uint64_t spare_bytes_;      // the spare's length, also before it exists
-  std::error_code no_spare_;       // why there is no spare, while that is retried
-  std::error_code no_write_;       // why a write failed, while that is retried
-  mutable bool was_full_ = false;  // the last call of space() found the disk full
+  std::uint64_t spare_bytes_;          // the spare's length, also before it exists
+  std::error_code no_spare_;           // why there is no spare, while that is retried
+  std::error_code no_write_;           // why a write failed, while that is retried
+  mutable bool was_full_ = false;      // the last call of space() found the disk full
+  mutable bool awaits_spare_ = false;  // the last call of space() made writes wait for the spare
+  JournalPlan plan_;
+  std::uint64_t next_segment_bytes_ = 0;  // the length of next_segment_
+  std::uint64_t unlisted_bytes_ = 0;      // the files that files_.spares() keeps or makes
+  std::uint64_t capacity_bytes_ = 0;
+  std::uint64_t measurements_wanted_ = 0;
+  std::uint64_t measurements_done_ = 0;
+  std::uint64_t usage_version_ = 0;
   bool writer_idles_ = true;
   bool writer_needs_spare_ = false;  // the writer waits for a spare segment
   bool recovered_ = false;

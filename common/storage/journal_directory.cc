@@ -20,7 +20,8 @@ std::string JournalDirectory::segment_path(std::uint64_t first_block) const {
   return fmt::format("{}/{}{:016x}", path_, segment_prefix, first_block);
 }
 
-std::error_code JournalDirectory::fill_with_zeros(File& file, std::uint64_t bytes) const {
+std::error_code JournalDirectory::fill_with_zeros(File& file, std::uint64_t bytes,
+                                                  const std::function<bool()>& is_late) const {
   // The buffer is static, because this thread may start while the node is running out of memory.
   static char buffer[256 * 1024];
   const ByteView zeros{buffer, sizeof buffer};
@@ -30,6 +31,9 @@ std::error_code JournalDirectory::fill_with_zeros(File& file, std::uint64_t byte
     error = file.write_at(at, zeros.substr(0, count));
     if (!error) {
       error = sync(file);  // sync in small steps, because the appends share the disk
+    }
+    if (is_late && is_late()) {
+      break;
     }
   }
   return error;

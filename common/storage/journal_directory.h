@@ -2,10 +2,12 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <system_error>
 #include <utility>
+#include <vector>
 
 #include "common/core/result.h"
 #include "common/storage/disk.h"
@@ -27,7 +29,16 @@ bool is_name_of_spare(std::string_view name);
 struct SegmentFile {
   std::string path;
   wire::SegmentHeader header;
+  std::uint64_t trimmed_bytes = 0;  // so much of its end takes no space
+  /// Where some of its batches begin, in order. A reader can start at each of them.
+  std::vector<wire::JournalPlace> bookmarks{};
 
+  std::uint64_t file_bytes() const { return header.bytes - trimmed_bytes; }
+  /// Where in the file the batch at `place` begins. Only for the current format.
+  std::uint64_t offset_of(const wire::JournalPlace& place) const {
+    return wire::journal_unit_bytes +
+           (place.block - header.start.block) * wire::journal_block_bytes;
+  }
   /// A segment of an older format is read, but not continued or reused.
   bool has_current_format() const { return header.version == wire::SegmentHeader{}.version; }
 };
@@ -51,7 +62,9 @@ class JournalDirectory {
   }
 
   /// Allocates `bytes` of `file` and writes zeros to them, so that later syncs only write data.
-  std::error_code fill_with_zeros(File& file, std::uint64_t bytes) const;
+  /// Once `is_late` returns true, it leaves the rest unwritten. That part reads as zeros too.
+  std::error_code fill_with_zeros(File& file, std::uint64_t bytes,
+                                  const std::function<bool()>& is_late = {}) const;
 
  private:
   Disk& disk_;

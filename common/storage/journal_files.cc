@@ -21,18 +21,31 @@ Error damage(const std::string& path, std::uint64_t offset, std::string_view wha
                   path, offset, what)};
 }
 
-/// Reads up to `bytes_max` from the beginning of the file.
-Result<Bytes> read_beginning(Disk& disk, const std::string& path, std::uint64_t bytes_max) {
+/// Reads the segment's header and length.
+Result<SegmentFile> find_segment(const JournalDirectory& directory, const std::string& path) {
   std::unique_ptr<File> file;
-  Bytes content;
-  auto error = disk.open(path, Disk::Open::read, file);
-  if (!error) {
-    error = file->read_at(0, static_cast<std::size_t>(bytes_max), content);
-  }
+  std::uint64_t bytes = 0;
+  Bytes block;
+  auto error = directory.disk().open(path, Disk::Open::read, file);
+  error = error ? error : file->size(bytes);
+  error = error ? error : file->read_at(0, wire::journal_block_bytes, block);
   if (error) {
     return journal_error("read", path, error);
   }
-  return content;
+  const auto header = wire::decode_segment_header(block);
+  if (!header || directory.segment_path(header->start.block) != path) {
+    return damage(path, 0, header ? "belongs under another name" : header.error().message);
+  }
+  return SegmentFile{.path = path,
+                     .header = *header,
+                     .trimmed_bytes = header->bytes - std::min(header->bytes, bytes)};
+}
+
+/// The last unit of a segment whose batches end at `place`.
+Bytes marker_at(const wire::JournalPlace& place) {
+  Bytes marker(wire::journal_unit_bytes, '\0');
+  wire::write_journal_turn(marker.data(), place);
+  return marker;
 }
 
 /// Reads the headers of the segments among `names`, and removes the spares of earlier runs.
@@ -48,18 +61,14 @@ Result<SegmentList> find_segments(const JournalDirectory& directory, const Names
     if (!name.starts_with(segment_prefix)) {
       continue;
     }
-    const auto block = read_beginning(directory.disk(), path, wire::journal_block_bytes);
-    if (!block) {
-      return block.error();
+    auto segment = find_segment(directory, path);
+    if (!segment) {
+      return segment.error();
     }
-    const auto header = wire::decode_segment_header(*block);
-    if (!header || directory.segment_path(header->start.block) != path) {
-      return damage(path, 0, header ? "belongs under another name" : header.error().message);
-    }
-    if (!segments.empty() && header->journal != segments.front().header.journal) {
+    if (!segments.empty() && segment->header.journal != segments.front().header.journal) {
       return damage(path, 0, "belongs to another journal");
     }
-    segments.add({path, *header});
+    segments.add(std::move(*segment));
   }
   return segments;
 }
@@ -177,8 +186,8 @@ Result<JournalFiles::Recovery> JournalFiles::recover(std::uint64_t from,
                     fmt::format("does not follow the segment before it, which ends at record {}",
                                 place.record));
     }
-    const auto end =
-        recover_segment(segment, &segment == &needed.back(), from, on_record, recovery);
+    const SegmentFile* const next = &segment == &needed.back() ? nullptr : &segment + 1;
+    const auto end = recover_segment(segment, next, from, on_record, recovery);
     if (!end) {
       return end.error();
     }
@@ -193,8 +202,8 @@ Result<JournalFiles::Recovery> JournalFiles::recover(std::uint64_t from,
   return recovery;
 }
 
-Result<wire::SegmentEnd> JournalFiles::recover_segment(const SegmentFile& segment, bool last,
-                                                       std::uint64_t from,
+Result<wire::SegmentEnd> JournalFiles::recover_segment(const SegmentFile& segment,
+                                                       const SegmentFile* next, std::uint64_t from,
                                                        const OnRecord& on_record,
                                                        Recovery& recovery) {
   std::unique_ptr<File> file;
@@ -206,10 +215,17 @@ Result<wire::SegmentEnd> JournalFiles::recover_segment(const SegmentFile& segmen
   if (error) {
     return journal_error("read", segment.path, error);
   }
+  const bool last = next == nullptr;
+  if (!last && segment.trimmed_bytes > 0 && content.ends_with(marker_at(next->header.start))) {
+    content.resize(static_cast<std::size_t>(segment.header.bytes));  // see trim()
+  }
   wire::SegmentReader reader{content};
   std::uint64_t record = segment.header.start.record;
   std::optional<std::uint64_t> begin;  // of the batches that were passed on
   while (const auto body = reader.next()) {
+    if (record == reader.batch_place().record) {
+      bookmark(reader.batch_place());
+    }
     if (record++ >= from) {
       begin = begin.value_or(reader.batch_offset());
       on_record(*body);
@@ -278,21 +294,81 @@ Result<> JournalFiles::read(const SegmentList& segments, Range range,
   return read_segment(needed.back(), range, on_record);
 }
 
+/// Reads one part between bookmarks at a time. Each part gets a header, so that SegmentReader
+/// accepts it.
 Result<> JournalFiles::read_segment(const SegmentFile& segment, Range range,
                                     const OnRecord& on_record) const {
-  const auto content = read_beginning(directory_.disk(), segment.path, range.last_bytes);
-  if (!content) {
-    return content.error();
+  std::unique_ptr<File> file;
+  if (const auto error = directory_.disk().open(segment.path, Disk::Open::read, file)) {
+    return journal_error("read", segment.path, error);
   }
-  wire::SegmentReader reader{*content, wire::SegmentReader::Extent::beginning};
-  for (std::uint64_t record = segment.header.start.record; record < range.until; ++record) {
-    const auto body = reader.next();
-    if (!body) {
-      return damage(segment.path, reader.end().offset,
-                    fmt::format("ends before record {}", range.until));
+  const std::vector<wire::JournalPlace>& bookmarks = segment.bookmarks;
+  Bytes content;
+  for (std::size_t i = 0; i <= bookmarks.size(); ++i) {
+    const bool is_last = i == bookmarks.size();
+    const wire::JournalPlace& start = i == 0 ? segment.header.start : bookmarks[i - 1];
+    const std::uint64_t until = is_last ? range.until : std::min(range.until, bookmarks[i].record);
+    if (until <= std::max(range.from, start.record)) {
+      continue;
     }
-    if (record >= range.from) {
-      on_record(*body);
+    const std::uint64_t begin = segment.offset_of(start) - wire::journal_unit_bytes;
+    const std::uint64_t end = is_last ? range.last_bytes : segment.offset_of(bookmarks[i]);
+    if (const auto error = file->read_at(begin, static_cast<std::size_t>(end - begin), content)) {
+      return journal_error("read", segment.path, error);
+    }
+    if (i > 0) {
+      content.replace(
+          0, wire::journal_unit_bytes,
+          wire::encode_segment_header({.journal = id_, .bytes = end - begin, .start = start}));
+    }
+    wire::SegmentReader reader{content, wire::SegmentReader::Extent::beginning};
+    for (std::uint64_t record = start.record; record < until; ++record) {
+      const auto body = reader.next();
+      if (!body) {
+        return damage(segment.path, begin + reader.end().offset,
+                      fmt::format("ends before record {}", range.until));
+      }
+      if (record >= range.from) {
+        on_record(*body);
+      }
+    }
+  }
+  return {};
+}
+
+// --- trimming ------------------------------------------------------------------------------------
+
+/// The header keeps its length, because a loss of power could wipe it during a write. So the end
+/// becomes a hole, which older releases read too. On a file system without holes the file stays
+/// short. Recovery accepts that only because it ends with the marker.
+Result<> JournalFiles::trim(const SegmentFile& segment, const wire::JournalPlace& end) const {
+  std::unique_ptr<File> file;
+  Bytes unit;
+  auto error = directory_.disk().open(segment.path, Disk::Open::write, file);
+  error = error ? error : file->read_synced(segment.offset_of(end), wire::journal_unit_bytes, unit);
+  if (!error && unit == marker_at(end)) {
+    error = file->resize(segment.file_bytes());
+    const std::uint64_t free = free_bytes();
+    const bool has_hole = !error && !file->resize(segment.header.bytes) &&
+                          free_bytes() + segment.trimmed_bytes / 2 > free;
+    error = error || has_hole ? error : file->resize(segment.file_bytes());
+    error = error ? error : directory_.sync(*file);
+  }
+  return error == std::errc::not_supported ? Result<>{}
+                                           : journal_result("trim", segment.path, error);
+}
+
+Result<> JournalFiles::restore_lengths() const {
+  for (const SegmentFile& segment : segments_.all()) {
+    if (segment.trimmed_bytes == 0) {
+      continue;
+    }
+    std::unique_ptr<File> file;
+    auto error = directory_.disk().open(segment.path, Disk::Open::write, file);
+    error = error ? error : file->resize(segment.header.bytes);
+    error = error ? error : directory_.sync(*file);
+    if (error && error != std::errc::not_supported) {
+      return journal_error("extend", segment.path, error);
     }
   }
   return {};

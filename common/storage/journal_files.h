@@ -4,6 +4,7 @@
 // and its parts do the I/O. storage::Journal decides when.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -13,6 +14,7 @@
 #include "common/core/bytes.h"
 #include "common/core/result.h"
 #include "common/storage/journal_directory.h"
+#include "common/storage/journal_plan.h"
 #include "common/storage/segment_list.h"
 #include "common/storage/segment_sizes.h"
 #include "common/storage/segment_writer.h"
@@ -61,6 +63,20 @@ class JournalFiles {
   /// of them may be freed meanwhile.
   Result<> read(const SegmentList& segments, Range range, const OnRecord& on_record) const;
 
+  /// A batch begins at `place`. Returns true if read() can start there from now on.
+  bool bookmark(const wire::JournalPlace& place) {
+    return segments_.bookmark(place, sizes_.bytes_max() / bookmarks_in_segment_max);
+  }
+
+  /// Frees the space beyond SegmentFile::file_bytes(), if the batches end at `end` with a marker.
+  Result<> trim(const SegmentFile& segment, const wire::JournalPlace& end) const;
+  /// Gives trimmed files that stayed short their length again. Older releases demand it.
+  Result<> restore_lengths() const;
+  std::uint64_t free_bytes() const {
+    return std::min(directory_.disk().free_bytes(directory_.path()).value_or(unlimited_bytes),
+                    unlimited_bytes);
+  }
+
   /// Closes the last segment and unlocks the directory.
   void close();
 
@@ -72,11 +88,13 @@ class JournalFiles {
   SpareSegments& spares() { return spares_; }
 
  private:
+  static constexpr std::uint64_t bookmarks_in_segment_max = 128;
+
   JournalFiles(const JournalDirectory& directory, const Options& options, SegmentList segments,
                std::unique_ptr<DirectoryLock> lock);
 
   Result<> begin_first_segment();
-  Result<wire::SegmentEnd> recover_segment(const SegmentFile& segment, bool last,
+  Result<wire::SegmentEnd> recover_segment(const SegmentFile& segment, const SegmentFile* next,
                                            std::uint64_t from, const OnRecord& on_record,
                                            Recovery& recovery);
   std::error_code make_end_durable(File& file, const SegmentFile& segment, ByteView content,

@@ -1,7 +1,8 @@
 // How long the segments of a journal are: they begin small, and double up to a limit.
 //
-// A server's segments have 320 KiB, then 1.25, 2.5, 5, 10 and 20 MiB, and from then on 32 MiB.
-// A length follows from the one before, so a restart continues with the same lengths.
+// A server's segments have 320 KiB, then 1.25, 2.5, 5, 10 and 20 MiB, and from then on 32 MiB,
+// unless its JournalPlan asks for less. A length follows from the one before, so a restart
+// continues with the same lengths.
 #pragma once
 
 #include <algorithm>

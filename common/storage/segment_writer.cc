@@ -48,7 +48,8 @@ bool SegmentWriter::fits(std::span<const Bytes> batch) const {
   return wire::journal_batch_bytes(batch) <= bytes_left();
 }
 
-Result<SegmentFile> SegmentWriter::begin_segment(Spare& spare, std::span<const Bytes> batch) {
+Result<SegmentFile> SegmentWriter::begin_segment(Spare& spare, std::span<const Bytes> batch,
+                                                 const std::function<void()>& on_sync) {
   const SegmentFile next{
       .path = directory_.segment_path(place_.block),
       .header = {
@@ -58,16 +59,19 @@ Result<SegmentFile> SegmentWriter::begin_segment(Spare& spare, std::span<const B
     if (const auto named = name_segment(spare, next); !named) {
       return named.error();
     }
+    on_sync();
   }
   if (const auto error = directory_.sync_names()) {
     return journal_error("sync", directory_.path(), error);
   }
+  on_sync();
   const bool replaces = segment_.path == next.path;  // that one was empty, and too short or old
   if (const auto error = file_ && !replaces
                              ? mark_that_another_follows(directory_, *file_, segment_, place_)
                              : std::error_code{}) {
     return journal_error("write", segment_.path, error);
   }
+  on_sync();
   segment_ = next;
   file_ = std::move(spare.file);
   offset_ = journal_unit_bytes;
@@ -77,7 +81,7 @@ Result<SegmentFile> SegmentWriter::begin_segment(Spare& spare, std::span<const B
 Result<> SegmentWriter::name_segment(Spare& spare, const SegmentFile& next) {
   std::error_code error;
   if (spare.bytes < next.header.bytes) {
-    error = directory_.fill_with_zeros(*spare.file, next.header.bytes);
+    error = spare.file->reserve(next.header.bytes);  // the batch fills it at once
   }
   if (!error) {
     error = spare.file->write_at(0, wire::encode_segment_header(next.header));

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <new>
 #include <span>
@@ -38,7 +39,9 @@ class SegmentWriter {
   bool fits(std::span<const Bytes> batch) const;
   /// Makes `spare` the next segment, and longer if `batch` needs that. Call it only after the sync
   /// of the last batch: the existence of a segment proves that the one before is complete.
-  Result<SegmentFile> begin_segment(Spare& spare, std::span<const Bytes> batch);
+  /// It takes three syncs, and calls `on_sync` after each.
+  Result<SegmentFile> begin_segment(
+      Spare& spare, std::span<const Bytes> batch, const std::function<void()>& on_sync = [] {});
 
   /// Writes a batch that fits, after the last one that was synced.
   Result<> write(std::span<const Bytes> batch);
@@ -46,6 +49,7 @@ class SegmentWriter {
 
   /// All records below this number are synced.
   std::uint64_t synced_records() const { return place_.record; }
+  const wire::JournalPlace& next_place() const { return place_; }
   /// How much of the segment is synced, and how much is left for batches.
   std::uint64_t used_bytes() const { return offset_; }
   std::uint64_t bytes_left() const;

@@ -130,6 +130,13 @@ std::string SnapshotFiles::path_of(std::uint64_t record) const {
   return fmt::format("{}/{}{:016x}", directory_, prefix, record);
 }
 
+/// Returns 0 for a file that can't be opened. read() reports that if the file is needed.
+std::uint64_t SnapshotFiles::length_of(const std::string& path) const {
+  std::unique_ptr<File> file;
+  std::uint64_t bytes = 0;
+  return disk_.open(path, Disk::Open::read, file) || file->size(bytes) ? 0 : bytes;
+}
+
 Result<> SnapshotFiles::find() {
   kept_.clear();
   std::vector<std::string> names;
@@ -150,7 +157,7 @@ Result<> SnapshotFiles::find() {
     const char* const end = name.data() + name.size();
     const auto parsed = std::from_chars(name.data() + prefix.size(), end, record, 16);
     if (parsed.ec == std::errc{} && parsed.ptr == end && path_of(record) == path) {
-      kept_.insert(kept_.begin(), {record, path});
+      kept_.insert(kept_.begin(), {record, path, length_of(path)});
     }
   }
   return {};
@@ -257,7 +264,7 @@ std::error_code SnapshotFiles::finish() {
     unneeded_.push_back(path);  // its name may not be durable, so it does not count
     return error;
   }
-  kept_.insert(kept_.begin(), {record_, path});
+  kept_.insert(kept_.begin(), {record_, path, offset_ + chunk_head_bytes});
   return remove_old();
 }
 

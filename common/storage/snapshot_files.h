@@ -37,6 +37,7 @@ class SnapshotFiles {
   struct Kept {
     std::uint64_t record = 0;  // the first record that it does not cover
     std::string path;
+    std::uint64_t bytes = 0;
   };
 
   /// Manages the snapshots that belong to the journal with this ID. The directory must exist.
@@ -71,8 +72,12 @@ class SnapshotFiles {
   Verdict read(const Kept& snapshot, const std::function<void(ByteView)>& on_chunk,
                std::string& why) const;
 
-  /// Ignores a damaged snapshot from now on. The next finish() removes it.
+  /// Ignores a damaged or redundant snapshot from now on. The next finish() removes it.
   void forget(const Kept& snapshot);
+
+  /// True if a damaged or surplus file takes space. remove_old() removes those, as finish() does.
+  bool has_old() const { return !unneeded_.empty() || kept_.size() > kept_max; }
+  std::error_code remove_old();
 
   /// To write a snapshot: begin(), add() for each chunk (none is empty), finish(). After an error
   /// only begin() may follow. After errors that may_pass() nothing has changed.
@@ -84,7 +89,7 @@ class SnapshotFiles {
  private:
   std::string path_of(std::uint64_t record) const;
   std::error_code end_unless_good(std::error_code error);
-  std::error_code remove_old();
+  std::uint64_t length_of(const std::string& path) const;
 
   Disk& disk_;
   std::string directory_;

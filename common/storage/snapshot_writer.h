@@ -31,11 +31,14 @@ class SnapshotWriter {
   void add(Bytes chunk);
   /// Call it when all chunks are added, and all records before the snapshot are durable.
   void finish();
+  /// Frees space, instead of writing a snapshot. It removes damaged and surplus snapshots, or else
+  /// the newest one. That one stays unless the older files prove to be intact.
+  void drop();
   /// Returns nothing while the snapshot is being written. An error means that the writer gave up,
   /// because a resource such as disk space ran out.
   std::optional<Result<>> outcome() const;
 
-  /// DiskJob::snapshot: runs the next queued begin(), add() or finish() on the disk.
+  /// DiskJob::snapshot: runs the next queued call on the disk.
   DiskStep write();
   /// True if the next write() makes the snapshot durable.
   bool finishes_next() const;
@@ -47,13 +50,16 @@ class SnapshotWriter {
 
  private:
   struct Task {
-    enum class Kind : std::uint8_t { begin, chunk, finish } kind = Kind::begin;
+    enum class Kind : std::uint8_t { begin, chunk, finish, drop } kind = Kind::begin;
     std::uint64_t record = 0;
     Bytes chunk;
   };
 
+  void start(Task first);
   void enqueue(Task task);
-  std::error_code execute(const Task& task);
+  Result<> execute(const Task& task);
+  Result<> drop_redundant();
+  Result<> outcome_of(std::error_code error);
 
   SnapshotFiles& files_;
   Journal& journal_;
@@ -63,7 +69,7 @@ class SnapshotWriter {
   // The driver's lock guards everything below.
   std::deque<Task> tasks_;
   bool writing_ = false;
-  std::error_code given_up_;
+  Result<> outcome_;
   bool ends_ = false;
 };
 

@@ -2,8 +2,10 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "common/core/result.h"
 #include "common/storage/journal_directory.h"
@@ -20,21 +22,43 @@ struct Spare {
 /// Use it from one thread at a time. Repeat a call after an error that may_pass().
 class SpareSegments {
  public:
-  /// Only segments of `reused_bytes` are used again.
+  /// Until set_limits(), it keeps one freed segment of about `reused_bytes`.
   SpareSegments(JournalDirectory directory, std::uint64_t reused_bytes);
 
-  Result<Spare> make(std::uint64_t bytes);
-  /// Makes a spare of `reused_bytes`.
+  /// It keeps `kept_bytes_max` of freed segments. Each is over 2/3 of `reused_bytes` long, and at
+  /// most twice as long.
+  void set_limits(std::uint64_t reused_bytes, std::uint64_t kept_bytes_max);
+
+  /// Reuses a freed segment, or else makes a file of `bytes`. See fill_with_zeros() for `is_late`.
+  Result<Spare> make(std::uint64_t bytes, const std::function<bool()>& is_late = {});
   Result<Spare> make() { return make(reused_bytes_); }
   /// Keeps the file for a later make(), or removes it. Nobody may be reading it.
   Result<> free(SegmentFile& segment);
+  /// The spare was not used. This call does no I/O.
+  void take_back(const Spare& spare) { kept_.push_back({spare.path, spare.bytes}); }
+
+  std::uint64_t kept_bytes() const;
+  bool has_reusable() const { return find(true) != kept_.end(); }
+  /// True if it keeps files outside its limits. Each remove_excess() then removes one.
+  bool has_excess() const { return find(false) != kept_.end() || kept_bytes() > kept_bytes_max_; }
+  Result<> remove_excess();
 
  private:
+  struct Kept {
+    std::string path;
+    std::uint64_t bytes = 0;
+  };
+
+  bool is_reusable(std::uint64_t bytes) const {
+    return 3 * bytes > 2 * reused_bytes_ && bytes <= 2 * reused_bytes_;
+  }
+  std::vector<Kept>::const_iterator find(bool reusable) const;
   std::string next_path() const;
 
   JournalDirectory directory_;
   std::uint64_t reused_bytes_;
-  std::string reusable_;  // the path of a freed segment
+  std::uint64_t kept_bytes_max_;
+  std::vector<Kept> kept_;
   std::uint64_t paths_used_ = 0;
 };
 

@@ -259,6 +259,7 @@ bool SegmentReader::read_batch() {
   records_left_ = count;
   batch_at_ = batch_head_bytes;
   last_batch_ = first;
+  batch_place_ = place_;
   next_block_ += blocks;
   place_ = {.record = place_.record + count,
             .block = place_.block + blocks,

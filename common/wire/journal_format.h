@@ -2,7 +2,7 @@
 // share this code.
 //
 // A journal is a sequence of records, numbered 0, 1, 2 …, in segments. A segment is a file of fixed
-// length that is created, filled with zeros and synced before its first use. It consists of blocks
+// length that is allocated and synced before its first use, and reads as zeros. It has blocks
 // of 512 bytes, each with a checksum. Eight blocks form a unit of 4096 bytes, the most that disks
 // write atomically. A disk that loses power while it writes a unit may lose the whole unit, so a
 // unit never holds two things: the header has the first unit, and each batch fills whole units. A
@@ -35,7 +35,7 @@
 //   - Anything else can't come from a crash. The disk changed a block, or a valid block has another
 //     chain, so acknowledged batches before it are missing. This is damage. Nothing may be dropped.
 // So one flipped bit anywhere refuses the segment, also in padding, header and last batch. A file
-// that is shorter than its header says is damaged too.
+// that is shorter than its header says is damaged too, unless JournalFiles::trim() has cut it.
 //
 // One case can't be detected: a disk loses acknowledged blocks at the very end and returns zeros,
 // ones or old content, and the journal was not closed. An empty batch at an orderly stop excludes
@@ -142,6 +142,7 @@ class SegmentReader {
 
   /// The offset of the batch with the last returned record.
   std::size_t batch_offset() const { return last_batch_ * journal_block_bytes; }
+  const JournalPlace& batch_place() const { return batch_place_; }
 
   /// The verdict on the rest. Call it after next() returned nothing.
   const SegmentEnd& end() const;
@@ -164,6 +165,7 @@ class SegmentReader {
   std::size_t next_block_ = 0;  // position in the file
   std::size_t last_batch_ = 0;
   JournalPlace place_;
+  JournalPlace batch_place_;
   Bytes batch_;  // the current batch without the heads of its blocks
   std::size_t batch_at_ = 0;
   std::uint32_t records_left_ = 0;

@@ -75,6 +75,11 @@ class CommittedState {
   std::uint64_t checksum() const { return checksum_; }
   std::size_t size() const { return store_.size(); }
   std::size_t memory_bytes() const { return store_.memory_bytes(); }
+  /// For the Footprint.
+  std::uint64_t snapshot_bytes() const {
+    return store_.snapshot_bytes() + outcomes_.encoded_bytes();
+  }
+  std::uint64_t work() const { return store_.work(); }
   const Outcomes& outcomes() const { return outcomes_; }
 
   /// Freezes the items. Everything else is appended to `rest` at once.

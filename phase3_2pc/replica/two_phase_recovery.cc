@@ -102,6 +102,19 @@ Bytes TwoPhaseReplica::next_snapshot_piece() {
   return chunk;
 }
 
+std::optional<Footprint> TwoPhaseReplica::footprint() const {
+  if (!alive_.participant) {
+    return std::nullopt;
+  }
+  const CommittedState& state = participant_.state();
+  return Footprint{.state_bytes = state.snapshot_bytes(), .work = state.work()};
+}
+
+/// An empty list of disks.
+Bytes TwoPhaseReplica::neutral_record() const {
+  return is_halted() ? Bytes{} : encode_as(RecordKind::met, ListRecord<KnownDisk>{});
+}
+
 bool TwoPhaseReplica::open_snapshot() {
   if (!alive_.coordinator || !alive_.participant || !outbox_.empty()) {
     return false;
@@ -129,7 +142,7 @@ Bytes TwoPhaseReplica::next_chunk() {
     head_out_done_ = std::min(head_out_.size(), head_out_done_ + chunk_body_bytes_max);
     if (head_out_done_ == head_out_.size()) {
       next_chunk_ = Chunk::items;
-      head_out_ = {};
+      free_bytes(head_out_);
     }
     return chunk;
   }

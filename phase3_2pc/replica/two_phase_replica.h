@@ -59,6 +59,8 @@ class TwoPhaseReplica : public Replica, public Roles, public Members {
   Instant wake_at() const override;
   bool begin_snapshot() override;
   Bytes next_snapshot_piece() override;
+  std::optional<Footprint> footprint() const override;
+  Bytes neutral_record() const override;
   void check_invariants() const override;
   MessageLabel label_of(ByteView message) const override;
   std::string log_fields_of(ByteView message) const override;

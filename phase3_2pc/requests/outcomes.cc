@@ -212,6 +212,14 @@ bool Outcomes::decode(ByteView bytes) {
   return true;
 }
 
+std::uint64_t Outcomes::encoded_bytes() const {
+  constexpr std::uint64_t client_bytes = 64;
+  constexpr std::uint64_t reply_bytes = 20;
+  constexpr std::uint64_t forgotten_bytes = 14;
+  return clients() * client_bytes + (numbered_.replies + single_.replies) * reply_bytes +
+         (numbered_.forgotten.size() + single_.forgotten.size()) * forgotten_bytes;
+}
+
 void Outcomes::clear() {
   numbered_ = {};
   single_ = {};

@@ -53,6 +53,8 @@ class Outcomes {
   std::uint64_t checksum() const;
 
   void encode_to(Bytes& out) const;
+  /// Estimates the length of that.
+  std::uint64_t encoded_bytes() const;
   bool decode(ByteView bytes);
   void clear();
 

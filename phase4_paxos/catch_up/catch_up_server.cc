@@ -25,7 +25,7 @@ void CatchUpServer::send_values(Instant now, NodeId to, const Learn& learn, cons
   const bool quick = goes_on && now - reader.answered_at < election_min_ / 2;
   reader = {.from = learn.from,
             .asked_at = now,
-            .bytes = quick ? std::min(2 * reader.bytes, reply_bytes_max) : Reader{}.bytes,
+            .bytes = std::min(quick ? 2 * reader.bytes : Reader{}.bytes, learned_bytes_max_),
             .answered_at = now};
   Learned learned{
       .first = learn.from, .values = {}, .kept_from = log.kept_from(), .applied = log.applied()};

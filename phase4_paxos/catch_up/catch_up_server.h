@@ -23,7 +23,10 @@ namespace kv::paxos {
 class CatchUpServer {
  public:
   CatchUpServer(NodeId self, const PaxosOptions& options)
-      : self_(self), timeout_(options.image_patience), election_min_(options.election_min) {}
+      : self_(self),
+        timeout_(options.image_patience),
+        election_min_(options.election_min),
+        learned_bytes_max_(options.learned_bytes_max) {}
 
   void send_values(Instant now, NodeId to, const Learn& learn, const SlotLog& log,
                    wire::LinkMonitor& links, RoleOutput& output);
@@ -58,6 +61,7 @@ class CatchUpServer {
   NodeId self_;
   Duration timeout_;
   Duration election_min_;
+  std::size_t learned_bytes_max_;
   std::map<NodeId, Reader> readers_;
   std::unique_ptr<OutgoingSnapshot> snapshot_;
 };

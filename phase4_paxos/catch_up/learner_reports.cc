@@ -38,7 +38,7 @@ void LearnerReports::send(const SlotLog& log, const AppliedState& state,
     told_voters_ = configurations;
   }
   record_applied(log.applied(), configurations, output);
-  if (was_reset_ || was_asked_ || took_chunk_ || divergence.diverged() ||
+  if (was_reset_ || was_asked_ || took_chunk_ || has_grown_ || divergence.diverged() ||
       log.applied() != told_applied_) {
     const Progress progress{
         .applied = log.applied(),
@@ -50,10 +50,14 @@ void LearnerReports::send(const SlotLog& log, const AppliedState& state,
         .members = configurations.known() ? configurations.latest().number : 0,
         .feature_level = divergence.feature_level(),
         .store_bytes = state.machine->memory_bytes(),
-        .store_items = state.machine->size()};
+        .store_items = state.machine->size(),
+        .snapshot_bytes = state.machine->snapshot_bytes(),
+        .unapplied_bytes = log.unapplied_bytes(),
+        .work = state.machine->work()};
     output.send_before_sync(self_, pack(progress));
+    untold_bytes_ = 0;
   }
-  was_reset_ = was_asked_ = took_chunk_ = false;
+  was_reset_ = was_asked_ = took_chunk_ = has_grown_ = false;
   told_applied_ = log.applied();
 }
 

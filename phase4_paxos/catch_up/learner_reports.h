@@ -35,6 +35,12 @@ class LearnerReports {
   void on_ask() { was_asked_ = true; }
   /// A chunk of a peer's snapshot is progress too.
   void on_chunk() { took_chunk_ = true; }
+  /// Counts a received value. After `untold_bytes_max`, a report is due even if nothing was
+  /// applied.
+  void on_value(std::size_t bytes, std::size_t untold_bytes_max) {
+    untold_bytes_ += bytes;
+    has_grown_ = untold_bytes_ > untold_bytes_max;
+  }
   /// Another ballot leads. The last leader had reported all up to `chosen` as chosen.
   void on_new_leader(Slot chosen) { inherited_ = std::max(inherited_, chosen); }
 
@@ -55,6 +61,8 @@ class LearnerReports {
   std::vector<Replied> replies_;
   bool was_reset_ = false;
   bool was_asked_ = false;
+  std::size_t untold_bytes_ = 0;
+  bool has_grown_ = false;
   bool took_chunk_ = false;
 
   // In the last one:

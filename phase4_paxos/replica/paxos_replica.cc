@@ -154,6 +154,9 @@ void PaxosReplica::on_progress(const Progress& progress) {
     applied_ = progress.applied;
     gauges_.store_bytes = progress.store_bytes;
     gauges_.store_items = progress.store_items;
+    footprint_ = {.state_bytes = progress.snapshot_bytes,
+                  .unapplied_bytes = progress.unapplied_bytes,
+                  .work = progress.work};
     frontend_.on_progress(applied_, output_);
   }
 }

@@ -45,6 +45,8 @@ class PaxosReplica : public Replica, public Roles, public Members {
   Instant wake_at() const override;
   bool begin_snapshot() override;
   Bytes next_snapshot_piece() override;
+  std::optional<Footprint> footprint() const override { return footprint_; }
+  Bytes neutral_record() const override;
   void check_invariants() const override;
   /// Only chosen values are applied, and a majority of the acceptors has recorded them.
   bool answers_need_records() const override { return false; }
@@ -208,6 +210,7 @@ class PaxosReplica : public Replica, public Roles, public Members {
   Recovering recovering_;                       // roles; before start() all of them
   Slot applied_;                                // as the learner last reported
   bool diverged_ = false;
+  std::optional<Footprint> footprint_;  // as last reported by the learner
   Gauges gauges_;
 
   // The running snapshot. Its learner stays until the end, even if the role crashes.

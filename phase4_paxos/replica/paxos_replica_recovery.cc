@@ -372,6 +372,11 @@ bool PaxosReplica::begin_snapshot() {
   return true;
 }
 
+/// A start takes the highest boot number that it reads.
+Bytes PaxosReplica::neutral_record() const {
+  return diverged_ ? Bytes{} : pack(Booted{last_boot_});
+}
+
 /// The snapshot covers slot 1. So a learner that begins empty finds no value for it, and takes a
 /// snapshot.
 void PaxosReplica::write_first_snapshot(const RestoredState& state, const OnPiece& on_piece) {

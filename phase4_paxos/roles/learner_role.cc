@@ -140,6 +140,7 @@ void Learner::after_reconfigure(Slot slot, bool took_effect, RoleOutput* output)
 /// False if the slot is too far ahead to keep. The learner fetches its value later.
 bool Learner::admit_accept(const Accept& accept, const Bytes& value) {
   client_.on_value(value.size());
+  reports_.on_value(value.size(), options_.learned_bytes_max);
   return accept.slot <= applied() + options_.slots_ahead_max;
 }
 

@@ -38,6 +38,9 @@ struct Progress {
   FeatureLevel feature_level = first_feature_level;  // the highest that the learner has met
   std::uint64_t store_bytes = 0;                     // for metrics
   std::uint64_t store_items = 0;
+  std::uint64_t snapshot_bytes = 0;  // for the Footprint
+  std::uint64_t unapplied_bytes = 0;
+  std::uint64_t work = 0;
 
   static void fields(auto& self, auto& visit) {
     visit("applied", self.applied.value);
@@ -50,6 +53,9 @@ struct Progress {
     visit("feature_level", self.feature_level);
     visit("store_bytes", self.store_bytes);
     visit("store_items", self.store_items);
+    visit("snapshot_bytes", self.snapshot_bytes);
+    visit("unapplied_bytes", self.unapplied_bytes);
+    visit("work", self.work);
   }
 };
 

@@ -59,6 +59,14 @@ class PaxosSimulation final : public sim::OperatedProtocol {
            (options_.leadership == Leadership::none ? ", leader none" : ", leader one");
   }
 
+  void scale_down(std::size_t factor) override {
+    for (std::size_t* const bytes :
+         {&options_.pipeline_bytes, &options_.slot_bytes, &options_.batch_bytes,
+          &options_.handed_in_bytes_max, &options_.log_bytes_worth, &options_.learned_bytes_max}) {
+      *bytes /= factor;
+    }
+  }
+
   void note_at_least(Level level) override {
     options_.note_level = std::min(options_.note_level, level);
   }

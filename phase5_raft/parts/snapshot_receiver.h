@@ -24,6 +24,8 @@ class SnapshotReceiver {
   bool can_receive() const { return state_ != nullptr; }
   /// A snapshot is incomplete, and has made progress within the timeout.
   bool receiving(Instant now) const { return incoming_ && now - incoming_->progress < timeout_; }
+  /// The last entry that the incomplete snapshot covers.
+  Index last_index() const { return incoming_ ? incoming_->last_index : Index{}; }
 
   /// Returns whether this chunk is the next one. The first chunk of another snapshot drops the
   /// current one.

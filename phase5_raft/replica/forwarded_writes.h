@@ -44,6 +44,7 @@ class ForwardedWrites {
   /// Returns how many writes are not yet answered.
   std::size_t open() const { return open_; }
   bool is_full() const;
+  std::size_t bytes() const { return bytes_; }
   bool has_unsent() const { return unsent_ > 0; }
   /// Returns whether a leader that proposes this write now could overtake one that is held here.
   bool would_overtake(const Command& write) const { return open_ > 0 && is_ordered(write); }

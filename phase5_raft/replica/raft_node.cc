@@ -165,6 +165,18 @@ Bytes RaftNode::next_snapshot_piece() {
   return chunk;
 }
 
+Footprint RaftNode::footprint() const {
+  return {.state_bytes = machine_->snapshot_bytes(),
+          .unapplied_bytes = raft_.log().bytes_behind(applied_),
+          .waiting_bytes = forwarded_.bytes(),
+          .work = machine_->work()};
+}
+
+/// It repeats the term and the vote. A halted node may not have read the latest ones.
+Bytes RaftNode::neutral_record() const {
+  return diverged_ ? Bytes{} : encode_record(raft_.saved().hard);
+}
+
 // --- backups -------------------------------------------------------------------------------------
 
 /// The snapshot covers entry 1, so a follower that begins empty gets the snapshot and not only the

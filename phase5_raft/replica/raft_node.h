@@ -48,6 +48,8 @@ class RaftNode final : private StateSnapshots {
   Instant wake_at() const;
   bool begin_snapshot();
   Bytes next_snapshot_piece();
+  Footprint footprint() const;
+  Bytes neutral_record() const;
   bool snapshot_open() const { return snapshot_open_; }
   void check_invariants() const;
 

@@ -68,6 +68,10 @@ Bytes RaftReplica::next_snapshot_piece() {
   return chunk;
 }
 
+std::optional<Footprint> RaftReplica::footprint() const {
+  return node_ ? std::optional{node_->footprint()} : std::nullopt;
+}
+
 void RaftReplica::check_invariants() const {
   if (node_) {
     node_->check_invariants();

@@ -26,6 +26,8 @@ class RaftReplica : public Replica, public Roles, public Members {
   Instant wake_at() const override { return node_ ? node_->wake_at() : never; }
   bool begin_snapshot() override;
   Bytes next_snapshot_piece() override;
+  std::optional<Footprint> footprint() const override;
+  Bytes neutral_record() const override { return node_ ? node_->neutral_record() : Bytes{}; }
   void check_invariants() const override;
   /// Only committed entries are applied, and a majority has them on disk.
   bool answers_need_records() const override { return false; }

@@ -118,12 +118,17 @@ class RaftSimulation final : public sim::OperatedProtocol {
     const Flags flags = flags_of(self, nodes, seed);
     RaftReplicaOptions options = options_for(flags.seed, note_level_);
     options.append_bytes_max = append_bytes_max_;
+    options.forward_bytes_max /= scale_;
+    options.forwarded_bytes_max /= scale_;
+    options.early_bytes_max /= scale_;
     options.feature_level_max = flags.feature_level_max;
     if (operated()) {
       return std::make_unique<RuledReplica>(self, flags.nodes, with_drawn_limits(options));
     }
     return std::make_unique<RaftReplica>(self, flags.nodes, options);
   }
+
+  void scale_down(std::size_t factor) override { scale_ = factor; }
 
   void write_first_snapshot(const RestoredState& state, const OnPiece& on_piece) override {
     RaftNode::write_first_snapshot(state, on_piece);
@@ -205,6 +210,7 @@ class RaftSimulation final : public sim::OperatedProtocol {
 
   Level note_level_;
   std::size_t append_bytes_max_;
+  std::size_t scale_ = 1;
   std::map<std::uint32_t, const RaftNode*> raft_nodes_;
   sim::OlderCopies copies_;
   std::vector<bool> silent_;  // may not take part yet, or never will on its new disk

@@ -51,6 +51,7 @@ class Run::Watched final : public sim::Protocol {
     return protocol_->serves_with(up, nodes);
   }
   bool may_lose_disk(NodeId node) override { return protocol_->may_lose_disk(node); }
+  void scale_down(std::size_t factor) override { protocol_->scale_down(factor); }
   void note_at_least(Level level) override { protocol_->note_at_least(level); }
 
  private:

@@ -5,6 +5,7 @@
 #include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -99,6 +100,11 @@ class SystemFile final : public File {
     }
     bytes = static_cast<std::uint64_t>(status.st_size);
     return {};
+  }
+
+  std::error_code resize(std::uint64_t bytes) override {
+    return ::ftruncate(descriptor_.number(), static_cast<off_t>(bytes)) == 0 ? std::error_code{}
+                                                                             : last_error();
   }
 
  private:
@@ -225,8 +231,24 @@ std::error_code SystemDisk::rename(const std::string& from, const std::string& t
   return std::rename(from.c_str(), to.c_str()) == 0 ? std::error_code{} : last_error();
 }
 
+/// A file system that frees a large file at once delays the journal's syncs by hundreds of
+/// milliseconds. So the file shrinks in steps, once it durably has no name. If a step fails,
+/// closing the file frees the rest.
 std::error_code SystemDisk::remove(const std::string& path) {
-  return ::unlink(path.c_str()) == 0 ? std::error_code{} : last_error();
+  constexpr off_t step_bytes = off_t{4} * 1024 * 1024;
+  constexpr off_t large_bytes = 8 * step_bytes;
+  const Descriptor file{::open(path.c_str(), O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC)};
+  if (::unlink(path.c_str()) != 0) {
+    return last_error();
+  }
+  struct stat status {};
+  bool shrinks = file.open() && ::fstat(file.number(), &status) == 0 && status.st_nlink == 0 &&
+                 status.st_size > large_bytes &&
+                 !sync_directory(std::filesystem::path{path}.parent_path());
+  for (off_t left = status.st_size - step_bytes; shrinks && left > 0; left -= step_bytes) {
+    shrinks = ::ftruncate(file.number(), left) == 0 && ::fdatasync(file.number()) == 0;
+  }
+  return {};
 }
 
 std::error_code SystemDisk::sync_directory(const std::string& path) {
@@ -241,6 +263,15 @@ std::unique_ptr<DirectoryLock> SystemDisk::lock(const std::string& path) {
   auto lock =
       std::make_unique<SystemLock>(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0644));
   return lock->take() ? std::move(lock) : nullptr;
+}
+
+/// Some shared folders report a size of 0.
+std::optional<std::uint64_t> SystemDisk::free_bytes(const std::string& directory) {
+  struct statvfs volume {};
+  if (::statvfs(directory.c_str(), &volume) != 0 || volume.f_blocks == 0) {
+    return std::nullopt;
+  }
+  return std::uint64_t{volume.f_bavail} * volume.f_frsize;
 }
 
 void die_of_disk(const std::string& what) {

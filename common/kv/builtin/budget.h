@@ -82,6 +82,9 @@ class Budget {
   const char* refusal() const { return refusal_; }
   /// The units spent so far.
   std::uint64_t work() const { return work_; }
+  /// The units that parts of the request have spent from budgets of their own.
+  std::uint64_t nested_work() const { return nested_work_; }
+  void count_nested(const Budget& nested) { nested_work_ += nested.work_; }
   FeatureLevel feature_level() const { return level_; }
   /// From level 2 on. Only then may a command choose a cheaper way that spends other units.
   bool counts_all_work() const { return level_ > first_feature_level; }
@@ -96,6 +99,7 @@ class Budget {
   FeatureLevel level_ = first_feature_level;
   std::uint64_t work_max_ = work_max;
   std::uint64_t work_ = 0;
+  std::uint64_t nested_work_ = 0;
   std::int64_t pattern_work_left_ = work_max;
   std::size_t read_bytes_ = 0;
   std::size_t held_bytes_ = 0;

@@ -83,6 +83,7 @@ void replay_writes(Program& program, Workspace& items) {
   Budget budget{level};
   run.begin(budget);
   run_recording(program.requests, run);
+  items.budget().count_nested(budget);
   if (!run.end()) {
     items.budget().refuse(budget.refusal());
     return;

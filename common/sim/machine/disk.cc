@@ -37,6 +37,20 @@ void Disk::sync(const FileRef& file) {
   file->unsynced.clear();
 }
 
+void Disk::resize(const FileRef& file, std::size_t length) {
+  sync(file);
+  file->seen.length = length;
+  file->seen.bytes.resize(std::min(file->seen.bytes.size(), length));
+}
+
+std::uint64_t Disk::used_bytes() const {
+  std::uint64_t bytes = 0;
+  for (const auto& [name, file] : folder_) {
+    bytes += length(file);
+  }
+  return bytes;
+}
+
 void Disk::rename(const std::string& from, const std::string& to) {
   change({.removed = from, .added = to, .file = folder_.at(from)});
 }

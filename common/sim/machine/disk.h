@@ -37,6 +37,8 @@ class Disk {
   static Bytes read(const FileRef& file, std::size_t offset, std::size_t count);
   static void write(const FileRef& file, std::size_t offset, ByteView bytes, std::size_t zeros);
   void sync(const FileRef& file);
+  /// Syncs the file, and durably cuts off its end or appends zeros.
+  void resize(const FileRef& file, std::size_t length);
 
   /// Creates the file if necessary. `offset` is at most its length. Zeros after the bytes, as in a
   /// preallocated file, cost nothing.
@@ -49,6 +51,7 @@ class Disk {
   bool holds(const std::string& name) const { return folder_.contains(name); }
   ByteView read(const std::string& name);  // valid until the next write to it
   std::vector<std::string> names(std::string_view prefix = {}) const;  // sorted
+  std::uint64_t used_bytes() const;                                    // the lengths of all files
 
   /// The process or the machine ends: decides for each unsynced sector whether it was written.
   void crash(Random& random);

@@ -1,5 +1,6 @@
 #include "common/sim/machine/mounted_disk.h"
 
+#include <algorithm>
 #include <cstring>
 #include <utility>
 
@@ -18,11 +19,11 @@ std::error_code no_such_file() {
 }  // namespace
 
 template <typename Change>
-std::error_code MountedDisk::with_power(Change change, bool grows) {
+std::error_code MountedDisk::with_power(Change change, std::uint64_t new_bytes) {
   if (lost_power()) {
     return std::make_error_code(std::errc::io_error);
   }
-  if (read_only_ || (full_ && grows)) {
+  if (read_only_ || (new_bytes > 0 && new_bytes > free_bytes({}).value_or(UINT64_MAX))) {
     return std::make_error_code(read_only_ ? std::errc::read_only_file_system
                                            : std::errc::no_space_on_device);
   }
@@ -42,7 +43,8 @@ class MountedDisk::OpenFile final : public storage::File {
     const auto write = [&] {
       sim::Disk::write(file_, static_cast<std::size_t>(offset), bytes.substr(zeros), zeros);
     };
-    return owner_.with_power(write, offset + bytes.size() > sim::Disk::length(file_));
+    const std::uint64_t length = sim::Disk::length(file_);
+    return owner_.with_power(write, std::max(length, offset + bytes.size()) - length);
   }
 
   std::error_code read_at(std::uint64_t offset, std::size_t count, Bytes& out) override {
@@ -57,12 +59,16 @@ class MountedDisk::OpenFile final : public storage::File {
   std::error_code reserve(std::uint64_t bytes) override {
     const std::size_t length = sim::Disk::length(file_);
     const std::size_t more = bytes > length ? static_cast<std::size_t>(bytes) - length : 0;
-    return owner_.with_power([&] { sim::Disk::write(file_, length, {}, more); }, more > 0);
+    return owner_.with_power([&] { sim::Disk::write(file_, length, {}, more); }, more);
   }
 
   std::error_code size(std::uint64_t& bytes) const override {
     bytes = sim::Disk::length(file_);
     return {};
+  }
+
+  std::error_code resize(std::uint64_t bytes) override {
+    return owner_.with_power([&] { owner_.disk_.resize(file_, static_cast<std::size_t>(bytes)); });
   }
 
  private:
@@ -105,6 +111,13 @@ std::error_code MountedDisk::sync_directory(const std::string& /*path*/) {
 /// One process at a time runs on a simulated disk.
 std::unique_ptr<storage::DirectoryLock> MountedDisk::lock(const std::string& /*path*/) {
   return std::make_unique<storage::DirectoryLock>();
+}
+
+std::optional<std::uint64_t> MountedDisk::free_bytes(const std::string& /*directory*/) {
+  if (!full_ && volume_bytes_ == 0) {
+    return std::nullopt;
+  }
+  return full_ ? 0 : volume_bytes_ - std::min(volume_bytes_, disk_.used_bytes());
 }
 
 }  // namespace kv::sim

@@ -27,6 +27,8 @@ class MountedDisk final : public storage::Disk {
   bool lost_power() const { return changes_left_ == 0; }
   /// No file can grow. Space that a file has stays usable.
   void set_full(bool full) { full_ = full; }
+  /// Limits the lengths of all files together; 0: no limit.
+  void set_volume_bytes(std::uint64_t bytes) { volume_bytes_ = bytes; }
   /// Nothing can be changed or synced.
   void set_read_only(bool read_only) { read_only_ = read_only; }
 
@@ -38,15 +40,17 @@ class MountedDisk final : public storage::Disk {
   std::error_code remove(const std::string& path) override;
   std::error_code sync_directory(const std::string& path) override;
   std::unique_ptr<storage::DirectoryLock> lock(const std::string& path) override;
+  std::optional<std::uint64_t> free_bytes(const std::string& directory) override;
 
  private:
   class OpenFile;
 
   template <typename Change>
-  std::error_code with_power(Change change, bool grows = false);
+  std::error_code with_power(Change change, std::uint64_t new_bytes = 0);
 
   sim::Disk& disk_;
   std::optional<std::uint64_t> changes_left_;
+  std::uint64_t volume_bytes_ = 0;
   bool full_ = false;
   bool read_only_ = false;
 };

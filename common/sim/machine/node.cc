@@ -28,7 +28,9 @@ Node::Node(World& world, Protocol& protocol, const Scenario& scenario, NodeId se
       protocol_(protocol),
       scenario_(scenario),
       self_(self),
-      random_(world.random_for("node", self.value)) {}
+      random_(world.random_for("node", self.value)) {
+  mounted_.set_volume_bytes(scenario.disk.volume_bytes);
+}
 
 void Node::handle(const Event& event) {
   if (event.kind == EventKind::message) {

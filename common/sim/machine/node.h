@@ -77,6 +77,8 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   bool refused() const { return refused_; }
   const Replica* replica() const { return up() ? process_->replica.get() : nullptr; }
   bool plays(std::string_view role) const;
+  /// Call it after a rest: see volumes.h.
+  std::optional<Violation> judge_volume() const;
   NodeId id() const { return self_; }
   /// Returns how long it takes until this node's clock shows `local`.
   Duration until(Instant local) const;
@@ -209,6 +211,7 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   Share clock_rate_ = percent(100);
   Instant clock_anchor_{};  // when this node's clock showed local_anchor_
   Instant local_anchor_{};
+  bool was_filled_ = false;  // by a fault, so it may have dropped a snapshot
   bool refused_ = false;
   bool awaits_disk_ = false;  // its start failed, because the disk is full or read-only
   bool disk_waited_ = false;  // it has told others that it waits to become a member

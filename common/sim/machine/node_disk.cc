@@ -1,8 +1,11 @@
 // The disk of a node in virtual time: it takes the steps of the journal and of snapshots as events,
 // and cuts the power during them.
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "common/sim/machine/node.h"
+#include "common/sim/machine/volumes.h"
 
 namespace kv::sim {
 namespace {
@@ -20,11 +23,30 @@ void Node::set_disk(DiskState state, std::uint32_t factor) {
   disk_state_ = state;
   disk_factor_ = state == DiskState::slow ? factor : 1;
   mounted_.set_full(state == DiskState::full);
+  was_filled_ = was_filled_ || state == DiskState::full;
   mounted_.set_read_only(state == DiskState::read_only);
   if (awaits_disk_ && !held_down()) {
     start();  // as a supervisor would
   }
   continue_held_jobs();
+}
+
+std::optional<Violation> Node::judge_volume() const {
+  if (!up() || paused() || busy() || disk_state_ != DiskState::healthy) {
+    return std::nullopt;
+  }
+  const std::optional<Footprint> footprint = process_->replica->footprint();
+  const std::uint64_t state = footprint ? footprint->state_bytes + footprint->unapplied_bytes : 0;
+  const std::string detail = fmt::format("node {} has {} bytes of files for a state of {} bytes",
+                                         self_.value, disk_.used_bytes(), state);
+  if (process_->journal->space() != storage::Journal::Space::free) {
+    return Violation{"no_volume_stays_full", detail};
+  }
+  const std::optional<host::SnapshotRule> rule = snapshot_rule_of(scenario_.disk);
+  if (rule && footprint && disk_.used_bytes() > rule->idle_bytes_max(state)) {
+    return Violation{"an_idle_node_gives_its_disk_back", detail};
+  }
+  return std::nullopt;
 }
 
 /// A batch is written as soon as the turn has ended. The other steps take a drawn time.

@@ -5,6 +5,7 @@
 #include "common/core/check.h"
 #include "common/sim/machine/connections.h"
 #include "common/sim/machine/node.h"
+#include "common/sim/machine/volumes.h"
 #include "common/sim/scenario/scenario_values.h"
 #include "common/wire/logfmt.h"
 
@@ -140,15 +141,16 @@ Result<host::HostCore::Recovery> Node::recover() {
 host::HostCore::Options Node::core_options() {
   // Not the size on the disk: most of that is padding here. And a large snapshot is only worthwhile
   // after many changes.
-  const auto is_due =
+  const std::function<bool(const host::JournalGrowth&)> is_due =
       [after = std::uint64_t{scenario_.disk.snapshot_after}](const host::JournalGrowth& growth) {
         return after > 0 && growth.record_bytes + growth.batches * wire::journal_block_bytes >=
                                 std::max(after, growth.snapshot_bytes);
       };
+  const std::optional<host::SnapshotRule> rule = snapshot_rule_of(scenario_.disk);
   return {.self = self_,
           .request_timeout = scenario_.host.timeout,
           .outage_ask_again = milliseconds{50},
-          .snapshots = {.is_due = is_due,
+          .snapshots = {.is_due = rule ? nullptr : is_due,
                         .retry = milliseconds{500},
                         .ask_again = random_.between(milliseconds{1}, milliseconds{20}),
                         .late = snapshot_late},
@@ -156,7 +158,8 @@ host::HostCore::Options Node::core_options() {
           .turn_bytes_max = scenario_.host.turn_bytes,
           .link_signals = dynamic_cast<const Members*>(process_->replica.get()) != nullptr,
           .subscribers = process_->subscribers.get(),
-          .first_stream = boot_ << 32};
+          .first_stream = boot_ << 32,
+          .snapshot_rule = rule};
 }
 
 void Node::refuse(const Error& error) {
@@ -165,9 +168,11 @@ void Node::refuse(const Error& error) {
   refused_ = !awaits_disk_;
   world_.counts.refused_starts += refused_ ? 1 : 0;
   const std::set<std::string>& rotten = disk_.rotten();
+  const bool may_lack_older = was_filled_ && scenario_.disk.snapshot_least > 0;
   if (refused_ && rotten.empty()) {
     world_.fail("what_a_crash_leaves_is_recovered", error.message);
-  } else if (refused_ && rotten.size() == 1 && is_snapshot_file(*rotten.begin())) {
+  } else if (refused_ && rotten.size() == 1 && is_snapshot_file(*rotten.begin()) &&
+             !may_lack_older) {
     world_.fail("one_damaged_snapshot_costs_nothing", error.message);
   }
   end_process();

@@ -60,6 +60,8 @@ struct Load {
                   // value seen before
   std::uint32_t after = 0;  // operations of each client after the last fault; 0: the rest
   Share reuses;  // of the writes after an unknown outcome: by mistake they have the same ID
+  /// Not 0: after so many operations, as many write only short values, and so on in turns.
+  std::uint32_t shrinks_every = 0;
 
   bool operator==(const Load&) const = default;
   static void fields(auto& self, auto& visit) {
@@ -78,6 +80,7 @@ struct Load {
     visit("batches", self.batches);
     visit("after", self.after);
     visit("reuses", self.reuses);
+    visit("shrinks_every", self.shrinks_every);
   }
 };
 
@@ -107,6 +110,9 @@ struct DiskSpec {
   std::uint32_t snapshot_after = 256 * 1024;  // bytes of journal since the last one; 0: never
   Span snapshot_piece{std::chrono::microseconds{20}, std::chrono::microseconds{500}};
   std::uint32_t first_segment_bytes = 0;  // segments grow from this to segment_bytes; 0: no growth
+  /// Not 0: the servers' rule replaces snapshot_after, with this as its least interval.
+  std::uint32_t snapshot_least = 0;
+  std::uint32_t volume_bytes = 0;  // of all files together; 0: unlimited
 
   bool operator==(const DiskSpec&) const = default;
   static void fields(auto& self, auto& visit) {
@@ -115,6 +121,8 @@ struct DiskSpec {
     visit("snapshot_after", self.snapshot_after);
     visit("snapshot_piece", self.snapshot_piece);
     visit("first_segment_bytes", self.first_segment_bytes);
+    visit("snapshot_least", self.snapshot_least);
+    visit("volume_bytes", self.volume_bytes);
   }
 };
 

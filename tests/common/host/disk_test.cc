@@ -73,6 +73,21 @@ BOOST_AUTO_TEST_CASE(a_file_whose_directory_was_deleted_can_not_be_written_or_sy
   BOOST_TEST((file->sync() == std::errc::no_such_file_or_directory));
 }
 
+BOOST_AUTO_TEST_CASE(a_large_file_shrinks_only_when_its_last_name_is_removed) {
+  constexpr std::uint64_t large_bytes = 40 << 20;
+  const TemporaryDirectory directory;
+  SystemDisk disk;
+  std::unique_ptr<File> file;
+  BOOST_REQUIRE(!disk.open(directory.path + "/file", Disk::Open::create, file));
+  BOOST_REQUIRE(!file->resize(large_bytes));
+  std::filesystem::create_hard_link(directory.path + "/file", directory.path + "/copy");
+  std::uint64_t bytes = 0;
+  BOOST_TEST((!disk.remove(directory.path + "/file") && !file->size(bytes)));
+  BOOST_TEST(bytes == large_bytes);
+  BOOST_TEST((!disk.remove(directory.path + "/copy") && !file->size(bytes)));
+  BOOST_TEST(bytes < large_bytes / 2);
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 }  // namespace kv::host

@@ -1,0 +1,86 @@
+// The rule by which a replica's disk follows the size of its state: when a snapshot is due, and
+// how snapshots and journal share the volume. It is a pure function. DiskKeeper carries it out.
+//
+// A replica keeps two snapshots, and the journal since the older one. So it takes *two* new
+// snapshots to free today's journal, and the rule must begin them while both still fit.
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+
+#include "common/core/ids.h"
+#include "common/core/time.h"
+#include "common/storage/journal_plan.h"
+
+namespace kv::host {
+
+/// The defaults are a server's. The simulator scales them down.
+struct SnapshotRule {
+  /// A snapshot is due after twice the state's size in journal, and at least so much. All other
+  /// sizes of the rule are multiples or fractions of it.
+  std::uint64_t journal_bytes_least = std::uint64_t{8} * 1024 * 1024;
+  /// It is also due after so much Footprint::work, about 2 s, and more for a larger state.
+  std::uint64_t work_least = 600'000'000;
+  /// After this time without a record, the replica gives back the space that it does not need.
+  Duration idle_after = std::chrono::seconds{10};
+
+  bool is_valid() const {
+    return journal_bytes_least >= 1 << 16 && journal_bytes_least <= std::uint64_t{1} << 40 &&
+           work_least > 0 && idle_after >= std::chrono::milliseconds{1};
+  }
+
+  // The formulas of docs/operations/capacity.md.
+
+  /// On a volume of this size, a state that never exceeds `state_bytes` can be written for ever.
+  /// `request_bytes` is the longest write. Snapshots also hold the writes that are under way.
+  std::uint64_t volume_bytes_enough(std::uint64_t state_bytes, std::uint64_t request_bytes) const {
+    return 6 * state_bytes + 11 * std::max(journal_bytes_least, 8 * request_bytes);
+  }
+  /// The most that the files of an idle replica take.
+  std::uint64_t idle_bytes_max(std::uint64_t state_bytes) const {
+    return 6 * state_bytes + 6 * journal_bytes_least;
+  }
+};
+
+/// Makes a threshold 5 to 25 % higher, so that the replicas don't all reach it at once.
+template <typename Amount>
+Amount staggered(Amount threshold, NodeId node) {
+  return threshold + threshold / 20 * (1 + node.value % 5);
+}
+
+/// What the rule needs to know. No snapshot is being written.
+struct DiskFacts {
+  NodeId node;
+  std::uint64_t state_bytes = 0;      // see Footprint
+  std::uint64_t unapplied_bytes = 0;  // see Footprint
+  std::uint64_t surplus_bytes = 0;    // what the last snapshot had beyond its state
+  std::uint64_t replay_bytes = 0;     // the journal since the last snapshot
+  std::uint64_t replay_work = 0;
+  std::uint64_t snapshot_bytes = 0;  // of all snapshot files
+  std::uint64_t newest_snapshot_bytes = 0;
+  storage::JournalUsage journal;  // its `bytes_before` refers to the newest snapshot
+  bool is_idle = false;
+  bool owes_snapshot = false;  // the last one failed, was put off, or was dropped
+  bool can_snapshot = true;    // a new one would cover more records than the newest
+  bool can_drop = false;       // see SnapshotWriter::drop()
+  bool has_old_files = false;  // see SnapshotFiles::has_old()
+};
+
+struct DiskDecision {
+  enum class Step : std::uint8_t {
+    none,
+    await_space,  // a snapshot is due, and fits once the journal has followed its plan
+    snapshot,
+    drop_snapshot,
+  };
+
+  Step step = Step::none;
+  storage::JournalPlan journal;
+  /// With more unapplied entries, the next snapshots might not fit.
+  std::uint64_t unapplied_bytes_max = UINT64_MAX;
+};
+
+DiskDecision decide(const SnapshotRule& rule, const DiskFacts& facts);
+
+}  // namespace kv::host

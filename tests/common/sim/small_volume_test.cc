@@ -1,0 +1,356 @@
+// The snapshot rule on volumes that are too small for the simulator's random runs, and on volumes
+// that a fixed interval has filled. All sizes are a server's, divided by 64.
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include <boost/test/unit_test.hpp>
+
+#include "common/host_core/host_core.h"
+#include "common/sim/journaling_protocol.h"
+#include "common/sim/journaling_replica.h"
+#include "common/sim/machine/mounted_disk.h"
+#include "common/sim/simulator.h"
+
+namespace kv::small_volume {
+namespace {
+
+using storage::DiskStep;
+
+constexpr std::uint64_t scaled_mib = 16 * 1024;
+constexpr std::size_t long_value = 15'000;  // its batch has one scaled MiB
+constexpr host::SnapshotRule scaled_rule{.journal_bytes_least = 8 * scaled_mib};
+
+/// One replica on a simulated volume. It takes the steps of its disk in turns.
+struct Host final : host::HostDriver, storage::DiskDriver {
+  struct Process {
+    Process(Host& host, storage::JournalFiles opened, const host::HostCore::Options& options)
+        : journal(std::move(opened), {32 * scaled_mib, 16 * scaled_mib}, host),
+          files(host.mounted, "d", journal.id()),
+          writer(files, journal, host, 1),
+          core(replica, journal, writer, host, options) {}
+
+    sim::JournalingReplica replica;
+    storage::Journal journal;
+    storage::SnapshotFiles files;
+    storage::SnapshotWriter writer;
+    host::HostCore core;
+  };
+
+  /// Without a rule it takes no snapshot.
+  explicit Host(std::uint64_t volume_mib,
+                std::optional<host::SnapshotRule> first_rule = scaled_rule)
+      : rule(first_rule) {
+    mounted.set_volume_bytes(volume_mib * scaled_mib);
+    restart();
+  }
+
+  Instant now() const override { return time; }
+  void note(Level /*level*/, std::string_view fields) override { log.append(fields) += '\n'; }
+  void send(std::vector<Send>& /*sends*/) override {}
+  void answer(RequestId id, const Reply& reply, const Service::Done& /*done*/) override {
+    replies[id.value] = reply;
+  }
+  bool may_be_in_outage() const override { return false; }
+  host::Outage outage() override { return {}; }
+  void fail(const std::string& why) override { BOOST_TEST(mounted.lost_power(), why); }
+  void see_snapshot(host::SnapshotEvent event) override {
+    snapshots += event == host::SnapshotEvent::taken ? 1 : 0;
+  }
+  void wake(storage::DiskJob /*job*/) override {}
+  void tell_progress(bool /*at_rest*/) override {}
+
+  /// Cuts the power first.
+  void restart() {
+    mounted.lose_power_after(0);
+    process.reset();
+    mounted.restore_power();
+    disk.crash(random);
+    auto files =
+        storage::JournalFiles::open({mounted, "d", storage::Sync::always},
+                                    {.segment_bytes = 32 * scaled_mib, .first_segment_bytes = 0});
+    BOOST_REQUIRE(files.has_value());
+    host::HostCore::Options options{.self = {1},
+                                    .request_timeout = std::chrono::seconds{5},
+                                    .snapshots = {.retry = std::chrono::seconds{10}},
+                                    .snapshot_rule = rule};
+    if (!rule) {
+      options.snapshots.is_due = [](const host::JournalGrowth&) { return false; };
+    }
+    process = std::make_unique<Process>(*this, std::move(*files), options);
+    const auto recovery = process->core.recover();
+    BOOST_REQUIRE_MESSAGE(recovery.has_value(), (recovery ? "" : recovery.error().message));
+    replayed = recovery->records;
+    process->core.start();
+  }
+
+  void step(Duration length = std::chrono::milliseconds{1}) {
+    time += length;
+    process->core.turn(input, host::HostCore::Pace::any);
+    input = {};
+    if (process->journal.write() == DiskStep::done) {
+      process->journal.sync();
+    }
+    if (makes_segments) {
+      process->journal.prepare_segments();
+    }
+    process->writer.write();
+  }
+  /// 30 s pass.
+  void rest() {
+    for (int steps = 0; steps < 600 && !mounted.lost_power(); ++steps) {
+      step(std::chrono::milliseconds{50});
+    }
+  }
+  std::uint64_t submit(Command command) {
+    input.requests.push_back(
+        {.command = std::move(command), .submitted = time, .id = {++requests}});
+    return requests;
+  }
+  Reply ask(Command command) {
+    const std::uint64_t id = submit(std::move(command));
+    while (!replies.contains(id)) {
+      step();
+    }
+    return replies.extract(id).mapped();
+  }
+  /// Writes the keys in turns. Returns how many writes succeed before the first refusal.
+  int write(int count, int keys, std::size_t bytes = long_value) {
+    for (int done = 0; done < count; ++done) {
+      const Command put{.verb = Verb::put,
+                        .key = std::to_string(done % keys),
+                        .value = Bytes(bytes, static_cast<char>('a' + requests % 26))};
+      if (ask(put).status != Status::ok) {
+        return done;
+      }
+      acknowledged[put.key] = put.value;
+    }
+    return count;
+  }
+  bool has_all() {
+    return std::ranges::all_of(acknowledged, [this](const auto& item) {
+      return ask({.verb = Verb::get, .key = item.first}).value == item.second;
+    });
+  }
+  void damage(const std::string& file, std::size_t offset) {
+    disk.write(file, offset, "damage");
+    disk.sync(file);
+  }
+  /// Another program takes all free space but so much.
+  void leave_free(std::uint64_t bytes) { mounted.set_volume_bytes(disk.used_bytes() + bytes); }
+  bool logged(const char* text) const { return log.find(text) != std::string::npos; }
+
+  std::optional<host::SnapshotRule> rule;
+  Random random{1};
+  sim::Disk disk;
+  sim::MountedDisk mounted{disk};
+  Instant time = Instant{} + std::chrono::hours{1};
+  host::TurnInput input;
+  std::uint64_t requests = 0;
+  std::map<std::uint64_t, Reply> replies;
+  std::map<std::string, Bytes> acknowledged;
+  std::string log;
+  int snapshots = 0;
+  std::uint64_t replayed = 0;
+  bool makes_segments = true;
+  std::unique_ptr<Process> process;
+};
+
+/// No snapshot of its one key fits into the free space.
+void fill_as_release_0_4(Host& host) {
+  BOOST_REQUIRE(host.write(100, 1) < 100);
+  host.leave_free(3 * wire::journal_unit_bytes);
+  host.rule = scaled_rule;
+  host.restart();
+}
+
+bool has_short_segment(Host& host) {
+  return std::ranges::any_of(host.disk.names("d/segment-"), [&host](const std::string& name) {
+    const ByteView content = host.disk.read(name);
+    return wire::decode_segment_header(content.substr(0, wire::journal_block_bytes))->bytes !=
+           content.size();
+  });
+}
+
+}  // namespace
+
+BOOST_AUTO_TEST_SUITE(sim_small_volume)
+
+BOOST_AUTO_TEST_CASE(
+    the_simulator_finds_that_a_fixed_interval_fills_a_volume_and_the_rule_does_not) {
+  sim::Scenario scenario{.load = {.operations = 900, .keys = 1, .value_bytes = long_value},
+                         .disk = {.segment_bytes = 32 * scaled_mib,
+                                  .snapshot_after = 256 * scaled_mib,
+                                  .first_segment_bytes = scaled_mib,
+                                  .volume_bytes = 200 * scaled_mib}};
+  const auto broken = [&scenario] {
+    sim::JournalingProtocol protocol;
+    return sim::Simulator{protocol, scenario, 1}
+        .run()
+        .violation.value_or(sim::Violation{})
+        .invariant;
+  };
+  BOOST_TEST(broken() == "every_client_is_answered_after_the_last_fault");
+  scenario.disk.snapshot_least = scaled_rule.journal_bytes_least;
+  BOOST_TEST(broken() == "");
+}
+
+BOOST_AUTO_TEST_CASE(no_write_is_refused_on_a_volume_of_four_times_the_store_and_a_little) {
+  for (const int keys : {1, 10, 60}) {
+    Host host{static_cast<std::uint64_t>(4 * keys + 30)};
+    BOOST_TEST(host.write(600, keys) == 600, keys << " keys");
+    host.restart();
+    BOOST_TEST(host.has_all());
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_volume_takes_as_many_new_keys_as_without_snapshots) {
+  for (const std::uint64_t volume_mib : {50, 80, 110, 174, 220}) {
+    const int without = Host{volume_mib, std::nullopt}.write(300, 300);
+    BOOST_TEST(Host{volume_mib}.write(300, 300) >= without, volume_mib << " MiB");
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_filled_volume_takes_writes_again_wherever_the_power_fails) {
+  bool was_cut = true;
+  for (std::uint64_t changes = 0; was_cut; ++changes) {
+    Host host{90, std::nullopt};
+    fill_as_release_0_4(host);
+    host.random = Random{changes};
+    host.mounted.lose_power_after(changes);
+    host.rest();
+    was_cut = host.mounted.lost_power();
+    host.restart();
+    host.rest();
+    BOOST_TEST(host.has_all(), changes);
+    BOOST_TEST(host.write(20, 1) == 20, changes);
+    BOOST_TEST(!has_short_segment(host));
+  }
+}
+
+BOOST_AUTO_TEST_CASE(an_orderly_stop_gives_trimmed_segments_their_length_again) {
+  Host host{90, std::nullopt};
+  fill_as_release_0_4(host);
+  for (int steps = 0; !has_short_segment(host); ++steps) {
+    BOOST_REQUIRE(steps < 100);
+    host.step();
+  }
+  host.process->journal.close_files();
+  BOOST_TEST(!has_short_segment(host));
+  host.restart();
+  host.rest();
+  BOOST_TEST(host.has_all());
+}
+
+BOOST_AUTO_TEST_CASE(a_shrunk_store_gives_its_disk_back_and_survives_a_damaged_snapshot) {
+  Host host{2000};
+  BOOST_REQUIRE(host.write(150, 150) == 150);
+  BOOST_TEST(host.snapshots == 0);
+  BOOST_REQUIRE(host.write(150, 150, 1) == 150);
+  host.rest();
+  BOOST_TEST(host.disk.used_bytes() <= scaled_rule.idle_bytes_max(0));
+  BOOST_TEST(host.disk.names("d/spare-").size() == 1U);
+
+  const int snapshots = host.snapshots;
+  host.rest();
+  BOOST_TEST(host.snapshots == snapshots);
+  host.damage(host.disk.names("d/snapshot-").back(), 50);
+  host.restart();
+  BOOST_TEST((host.logged("event=snapshot_damaged") && host.has_all()));
+}
+
+BOOST_AUTO_TEST_CASE(the_newest_snapshot_makes_way_for_writes_only_if_the_older_files_are_intact) {
+  for (const std::string damaged : {"", "snapshot", "segment"}) {
+    Host host{2000};
+    BOOST_REQUIRE(host.write(200, 40) == 200);
+    BOOST_REQUIRE(host.snapshots == 2);
+    if (!damaged.empty()) {
+      host.damage(host.disk.names("d/" + damaged).at(damaged == "segment" ? 2 : 0), 5000);
+    }
+    host.restart();  // which removes the spares
+    host.leave_free(0);
+    host.rest();
+    BOOST_TEST(host.logged(damaged == "segment" ? "event=snapshot_kept" : "event=snapshot_dropped"),
+               damaged);
+    host.restart();
+    BOOST_TEST(host.has_all());
+  }
+}
+
+BOOST_AUTO_TEST_CASE(work_makes_a_snapshot_due_although_the_journal_is_short) {
+  Host host{2000, host::SnapshotRule{.work_least = 5000}};
+  BOOST_REQUIRE(host.write(300, 1, 1) == 300);
+  host.restart();
+  BOOST_TEST(host.replayed < 50U);
+  BOOST_TEST(host.snapshots < 15);
+}
+
+BOOST_AUTO_TEST_CASE(a_store_that_churns_makes_no_new_files_for_its_journal) {
+  Host host{2000};
+  BOOST_REQUIRE(host.write(600, 40) == 600);
+  std::set<sim::Disk::FileRef> files;
+  for (int round = 0; round < 15; ++round) {
+    BOOST_REQUIRE(host.write(40, 40) == 40);
+    for (const std::string& name : host.disk.names("d/segment-")) {
+      files.insert(host.disk.open(name));
+    }
+  }
+  BOOST_TEST(files.size() < 35U);  // the writes have filled 85 segments
+}
+
+BOOST_AUTO_TEST_CASE(reads_pass_the_writes_that_wait_for_a_segment) {
+  Host host{2000};
+  host.rest();
+  host.makes_segments = false;
+  while (host.process->journal.space() == storage::Journal::Space::free) {
+    BOOST_REQUIRE(host.write(1, 1, 1) == 1);
+  }
+  host.submit({.verb = Verb::put, .key = "0", .value = "first"});
+  host.submit({.verb = Verb::put, .key = "0", .value = "second"});
+  BOOST_TEST((host.has_all() && host.replies.empty()));
+  host.makes_segments = true;
+  host.rest();
+  BOOST_TEST(host.ask({.verb = Verb::get, .key = "0"}).value == "second");
+}
+
+BOOST_AUTO_TEST_CASE(a_role_reads_the_journal_from_its_record_on_and_not_from_the_segments_start) {
+  for (const bool restarts : {false, true}) {
+    Host host{2000, std::nullopt};
+    BOOST_REQUIRE(host.write(35, 1) == 35);
+    if (restarts) {
+      host.restart();
+    }
+    host.damage(host.disk.names("d/segment-").back(), 5000);
+    int records = 0;
+    const auto count = [&records](ByteView) { ++records; };
+    BOOST_TEST(host.process->journal.read(32, count).has_value());
+    BOOST_TEST(records == 3);
+    BOOST_TEST(!host.process->journal.read(0, count).has_value());
+  }
+}
+
+BOOST_AUTO_TEST_CASE(five_replicas_begin_their_snapshots_one_after_another) {
+  constexpr std::uint64_t state = 100 << 20;
+  std::set<std::uint64_t> intervals;
+  for (std::uint32_t node = 1; node <= 5; ++node) {
+    host::DiskFacts facts{.node = {node},
+                          .state_bytes = state,
+                          .journal = {.capacity_bytes = storage::unlimited_bytes}};
+    while (host::decide({}, facts).step != host::DiskDecision::Step::snapshot) {
+      facts.replay_bytes += state / 20;
+    }
+    intervals.insert(facts.replay_bytes);
+  }
+  BOOST_TEST(intervals.size() == 5U);
+  BOOST_TEST((*intervals.begin() >= 2 * state && *intervals.rbegin() <= 5 * state / 2));
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+
+}  // namespace kv::small_volume
