@@ -32,7 +32,7 @@ USUAL_ATTEMPTS = 5
 ETCD_SNAPSHOT_WRITES = 100_000  # the default of etcd 3.4
 STEP_TIMEOUT_S = 600
 POLL_S = 0.005
-SAMPLE_S = 0.05
+SAMPLE_S = 0.25
 
 COSTS = {"memory_mb": "Peak memory, MB", "disk_mb": "Peak disk space, MB", "written_mb": "Written for the fill, MB",
          "restart_ms": "Restart, ms"}
