@@ -14,10 +14,12 @@ import threading
 
 import pytest
 
+from harness.disks import LARGE_VALUE, SmallDisk
 from harness.load import Load
 from harness.members import ADD, Ctl, change
 from harness.programs import BIN, program, run
 from harness.resp import Error, plain
+from harness.server import start_server
 from harness.waiting import eventually
 
 OLD_BIN = os.environ["QUINTET_OLD_BIN"]
@@ -255,3 +257,28 @@ def test_a_cluster_with_an_old_founder_stays_at_the_old_level_and_can_go_back(re
         replicas.start_all(programs=programs)
         replicas.works()
         assert ctl.all_healthy(*NODES)["feature_level"] == OLD
+
+
+@pytest.mark.parametrize("phase", [3, 4, 5])
+def test_a_volume_that_the_release_has_filled_is_freed_and_the_release_reads_the_new_files(box, phase):
+    def overwrite(server, times):
+        return all(server.ask(f"PUT large {LARGE_VALUE}") == "OK" for _ in range(times))
+
+    SmallDisk(box, "data", mib=200).skip_unless_mounted()
+    old = start_server(box, phase, programs=OLD_BIN)
+    old.comes_to_answer("PUT small 1", "OK$")
+    assert not overwrite(old, 200)
+    old.kill()
+
+    # First the journal has the record between two snapshots of an idle replica. Then it has reused segments.
+    for writes in 0, 60:
+        new = start_server(box, phase)
+        eventually(lambda: len(list(box.folder.glob("data/segment-*"))) < 4, what="the journal is not freed")
+        new.comes_to_answer(f"PUT small {writes}", "OK$")
+        assert overwrite(new, writes)
+        assert new.stop() == 0
+        max(box.folder.glob("data/snapshot-*")).unlink()
+        old = start_server(box, phase, programs=OLD_BIN)
+        old.comes_to_answer("GET small", f"VALUE {writes}$")
+        assert old.ask("GET large") == f"VALUE {LARGE_VALUE}"
+        old.kill()

@@ -1,5 +1,6 @@
 /* A disk in trouble, for a server that is started with this in LD_PRELOAD: while the file that
-   TROUBLE names begins with `hung` no sync ends; with `slow`, each takes 50 ms longer. */
+   TROUBLE names begins with `hung` no sync ends; with `slow`, each takes 50 ms longer, and with
+   `very slow` 300 ms. */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <fcntl.h>
@@ -9,6 +10,7 @@
 
 static const int look_again_ms = 2;
 static const int slower_ms = 50;
+static const int much_slower_ms = 300;
 
 static char trouble(void) {
   char first = 0;
@@ -26,6 +28,8 @@ static int synced_late(const char* name, int file) {
   int (*const sync_file)(int) = (int (*)(int))dlsym(RTLD_NEXT, name);
   if (trouble() == 's') {
     poll(NULL, 0, slower_ms);
+  } else if (trouble() == 'v') {
+    poll(NULL, 0, much_slower_ms);
   }
   while (trouble() == 'h') {
     poll(NULL, 0, look_again_ms);

@@ -23,7 +23,7 @@ class TroubledDisks:
         return {"LD_PRELOAD": str(self.library), "TROUBLE": str(self.folder / f"trouble.{node}")}
 
     def set(self, node, trouble):
-        """`slow`, `hung` or `no`."""
+        """`slow`, `very slow`, `hung` or `no`."""
         (self.folder / f"trouble.{node}").write_text(trouble)
 
 
@@ -43,8 +43,8 @@ class Mount:
 
 
 class SmallDisk(Mount):
-    def __init__(self, box, name):
-        super().__init__(box, name, "-t", "tmpfs", "-o", "size=80m", "tmpfs")
+    def __init__(self, box, name, mib=80):
+        super().__init__(box, name, "-t", "tmpfs", "-o", f"size={mib}m", "tmpfs")
 
     def enlarge(self):
         run("mount", "-o", "remount,size=300m", self.folder)

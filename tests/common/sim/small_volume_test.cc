@@ -211,7 +211,7 @@ BOOST_AUTO_TEST_CASE(no_write_is_refused_on_a_volume_of_four_times_the_store_and
 }
 
 BOOST_AUTO_TEST_CASE(a_volume_takes_as_many_new_keys_as_without_snapshots) {
-  for (const std::uint64_t volume_mib : {50, 80, 110, 174, 220}) {
+  for (const std::uint64_t volume_mib : {50U, 80U, 110U, 174U, 220U}) {
     const int without = Host{volume_mib, std::nullopt}.write(300, 300);
     BOOST_TEST(Host{volume_mib}.write(300, 300) >= without, volume_mib << " MiB");
   }
