@@ -6,6 +6,8 @@ namespace kv::paxos {
 namespace {
 
 constexpr std::size_t snapshot_asks_max = 6;  // without an answer: about three seconds
+/// A peer sends one snapshot at a time, and is silent to other requests meanwhile.
+constexpr std::size_t first_chunk_asks_max = 2;
 
 }  // namespace
 
@@ -37,12 +39,14 @@ void CatchUpClient::tick(Instant now, Slot applied, const Configurations& config
     return;
   }
   if (snapshot_) {
-    if (!is_snapshot_needless(applied) && attempts_++ < snapshot_asks_max) {
+    const bool has_begun = snapshot_->id != 0;
+    if (!is_snapshot_needless(applied) &&
+        attempts_++ < (has_begun ? snapshot_asks_max : first_chunk_asks_max)) {
       snapshot_->asked = snapshot_->next;
       return ask_for_chunks(now, snapshot_->next + 1, Leaves::at_once, output);
     }
+    attempts_ = snapshot_->from == leader_ ? 1 : 0;  // see whom_to_ask()
     snapshot_.reset();
-    attempts_ = 0;
   }
   if (applied >= chosen_) {
     ask_at_ = never;

@@ -43,7 +43,9 @@ class ElectionTimer {
   Instant turn(Slot applied) const { return lags(applied) ? never : succeed_at_; }
 
  private:
-  static constexpr std::uint64_t lagging_slots = 1024;
+  /// A leader that lags can't answer its own clients. It also records the values that it adopts,
+  /// and no snapshot frees them until it has caught up.
+  static constexpr std::uint64_t lagging_slots = 16;
 
   bool lags(Slot applied) const { return chosen_ > applied + lagging_slots; }
 

@@ -198,6 +198,20 @@ BOOST_AUTO_TEST_CASE(a_leader_that_joined_in_the_missing_slots_is_asked_more_tha
   BOOST_TEST(std::ranges::count(said_by_second.effects.sends, three, &Send::to) > 1);
 }
 
+BOOST_AUTO_TEST_CASE(while_the_leader_sends_no_snapshot_another_peer_is_soon_asked) {
+  Learner late{two, {one, two, three}, options, 2};
+  late.on_heartbeat(now, {.ballot = ballot(1, 1), .chosen = {9}}, said_by_second.output);
+  const Bytes gone = pack(Learned{.first = {1}, .kept_from = {5}, .applied = {9}});
+  while (now < at(10'000) && !said_by_second.to<Learn>(three)) {
+    said_by_second.clear();
+    late.tick(now = late.wake_at(), said_by_second.output);
+    if (said_by_second.to<Learn>(one)) {
+      late.receive(now, one, gone, said_by_second.output);
+    }
+  }
+  BOOST_TEST((now < at(0) + options.image_patience));
+}
+
 BOOST_AUTO_TEST_CASE(a_senders_own_snapshots_and_transfers_do_not_wait_for_each_other) {
   choose(100, long_value);
   BOOST_TEST(first.begin_snapshot());

@@ -62,6 +62,14 @@ struct World {
 
 BOOST_FIXTURE_TEST_SUITE(phase4_proposer, World)
 
+BOOST_AUTO_TEST_CASE(while_its_learner_lags_the_others_start_their_ballots_first) {
+  const Heartbeat heartbeat{.ballot = ballot(1, 2), .chosen = {40}};
+  proposer.receive(at(0), two, pack(heartbeat), said.output);
+  BOOST_TEST((proposer.wake_at() > at(0) + options.election_max));
+  proposer.receive(at(1), one, pack(Progress{.applied = {39}}), said.output);
+  BOOST_TEST((proposer.wake_at() <= at(0) + options.election_max));
+}
+
 BOOST_AUTO_TEST_CASE(it_is_silent_until_the_number_of_its_boot_is_durable) {
   Proposer young{one, Configurations{{one, two, three}}, options, 9, 42};
   young.start(at(0));
