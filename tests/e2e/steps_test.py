@@ -207,6 +207,7 @@ def test_an_election_shows_its_messages(box, phase, asks, answers):
     run = Run(box, phase)
     first = run.lead()
     run.type(first, "PUT colour blue")
+    assert run.lead() == first
     run.ctl("kill", first)
     election = run.terminal.take("is the leader")
     assert f"node {first} is down" in election

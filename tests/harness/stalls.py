@@ -1,4 +1,6 @@
-"""Measures whether the machine stands still while a test runs."""
+"""Measures whether the machine, or the disk of the sandboxes, stands still while a test runs."""
+import os
+import tempfile
 import threading
 import time
 
@@ -7,7 +9,7 @@ LOOK_EVERY_S = 0.02
 
 
 class StallWatch:
-    """After its `with`, `longest_s` is the longest time for which a sleeping thread woke too late."""
+    """After its `with`, `longest_s` is the longest time that a thread needed to wake and to sync one byte."""
 
     def __init__(self):
         self.longest_s = 0
@@ -24,8 +26,11 @@ class StallWatch:
 
     def watch(self, looked_at):
         is_last_look = False
-        while not is_last_look:
-            is_last_look = self.is_over.wait(LOOK_EVERY_S)
-            now = time.monotonic()
-            self.longest_s = max(self.longest_s, now - looked_at - LOOK_EVERY_S)
-            looked_at = now
+        with tempfile.TemporaryFile() as file:
+            while not is_last_look:
+                is_last_look = self.is_over.wait(LOOK_EVERY_S)
+                os.pwrite(file.fileno(), b"x", 0)
+                os.fdatasync(file.fileno())
+                now = time.monotonic()
+                self.longest_s = max(self.longest_s, now - looked_at - LOOK_EVERY_S)
+                looked_at = now
