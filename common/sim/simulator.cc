@@ -371,11 +371,14 @@ void Simulator::demand_answers(bool serves) {
   clients_.calm(serves, scenario_.expect.answers_within);
 }
 
-/// A node may still be catching up when the clients end. So it gets a second rest.
+/// A node may still be catching up when the clients end. So it gets a second rest, and more while
+/// records are written.
 void Simulator::judge_volumes() {
+  constexpr int rests_max = 6;
   const auto goes_on = [this] { return !violation() && !(operated_ && operated_->is_void()); };
   std::optional<Violation> wrong;
-  for (int rests = 0; rests == 0 || (rests == 1 && wrong); ++rests) {
+  for (int rests = 1; rests <= rests_max; ++rests) {
+    const std::uint64_t records = counts().records;
     const Instant end = now() + volumes_rest;
     while (const std::optional<Event> event = goes_on() ? world_.next(end) : std::nullopt) {
       step(*event);
@@ -383,6 +386,9 @@ void Simulator::judge_volumes() {
     wrong.reset();
     for (const auto& each : nodes_) {
       wrong = wrong ? wrong : each->judge_volume();
+    }
+    if (!wrong || (rests > 1 && counts().records == records)) {
+      break;
     }
   }
   if (wrong && goes_on()) {
