@@ -45,7 +45,7 @@ void CatchUpClient::tick(Instant now, Slot applied, const Configurations& config
       snapshot_->asked = snapshot_->next;
       return ask_for_chunks(now, snapshot_->next + 1, Leaves::at_once, output);
     }
-    attempts_ = snapshot_->from == leader_ ? 1 : 0;  // see whom_to_ask()
+    attempts_ = is_snapshot_needless(applied) ? 0 : 1;  // after a silent peer, it asks the next
     snapshot_.reset();
   }
   if (applied >= chosen_) {
@@ -58,7 +58,7 @@ void CatchUpClient::tick(Instant now, Slot applied, const Configurations& config
   }
 }
 
-/// The learner asks the leader first, and then any other peer.
+/// The learner asks the leader first, and then the peers in turn: only one may have the values.
 NodeId CatchUpClient::whom_to_ask(const Configurations& configurations, Random& random) {
   if (attempts_++ == 0 && leader_ != self_ && leader_.value != 0) {
     return leader_;
@@ -67,11 +67,15 @@ NodeId CatchUpClient::whom_to_ask(const Configurations& configurations, Random& 
   if (leader_.value != 0 && std::ranges::find(peers, leader_) == peers.end()) {
     peers.push_back(leader_);  // the leader joined in the missing slots
   }
+  std::erase(peers, self_);
   if (peers.empty()) {
     return self_;
   }
-  const NodeId any = peers[random.below(peers.size())];
-  return any == self_ ? peers[random.below(peers.size())] : any;
+  const auto last = std::ranges::find(peers, awaited_);
+  if (last == peers.end()) {
+    return peers[random.below(peers.size())];
+  }
+  return last + 1 == peers.end() ? peers.front() : *(last + 1);
 }
 
 void CatchUpClient::ask(Instant now, NodeId whom, Bytes question, Leaves leaves,

@@ -198,6 +198,16 @@ BOOST_AUTO_TEST_CASE(a_leader_that_joined_in_the_missing_slots_is_asked_more_tha
   BOOST_TEST(std::ranges::count(said_by_second.effects.sends, three, &Send::to) > 1);
 }
 
+BOOST_AUTO_TEST_CASE(silent_peers_are_asked_in_turn) {
+  Learner late{two, {one, two, three, {4}}, options, 2};
+  late.on_heartbeat(now, {.ballot = ballot(1, 3), .chosen = {9}}, said_by_second.output);
+  for (const NodeId next : {three, NodeId{4}, one, three, NodeId{4}, one}) {
+    said_by_second.clear();
+    late.tick(late.wake_at(), said_by_second.output);
+    BOOST_TEST(said_by_second.to<Learn>(next).has_value());
+  }
+}
+
 BOOST_AUTO_TEST_CASE(while_the_leader_sends_no_snapshot_another_peer_is_soon_asked) {
   Learner late{two, {one, two, three}, options, 2};
   late.on_heartbeat(now, {.ballot = ballot(1, 1), .chosen = {9}}, said_by_second.output);
