@@ -156,6 +156,10 @@ DiskFacts DiskKeeper::facts(Instant now, const storage::JournalUsage& usage) con
                   .can_snapshot = has_record && idle_snapshots_ < idle_snapshots_max,
                   .can_drop = (has_older || files_.has_old()) && taker_.may_drop(now),
                   .has_old_files = files_.has_old()};
+  // The role that applies entries is dead. When it returns, they may all wait behind a gap.
+  if (host_ == Host::lacks_role && has_footprint_ && !replica_.footprint()) {
+    facts.unapplied_bytes = growth.disk_bytes;
+  }
   if (has_footprint_ && state_bytes_before_) {
     facts.surplus_bytes =
         growth.snapshot_bytes - std::min(growth.snapshot_bytes, *state_bytes_before_);

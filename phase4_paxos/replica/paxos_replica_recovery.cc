@@ -258,6 +258,7 @@ void PaxosReplica::kill_role(std::string_view role) {
     learner_.reset();
     recovering_.learner.reset();
     applied_ = {};
+    footprint_.reset();
   }
 }
 
