@@ -32,7 +32,9 @@ void declare_snapshots(host::Flags& flags, ReplicaFlags& target) {
   const auto read = [&target](std::string_view text) {
     target.uses_snapshot_rule = text == "auto";
     target.snapshot_every = ReplicaFlags{}.snapshot_every;
-    return target.uses_snapshot_rule ? "" : host::read_bytes(text, target.snapshot_every);
+    const std::string error =
+        target.uses_snapshot_rule ? "" : host::read_bytes(text, target.snapshot_every);
+    return error.empty() ? error : error + ", or auto";
   };
   flags.add_value(
       "--snapshot-every", "BYTES", "auto", read,
