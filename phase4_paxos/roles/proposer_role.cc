@@ -296,7 +296,7 @@ void Proposer::on_confirmed(Instant now, NodeId from, const Confirmed& confirmed
   }
 }
 
-/// The leader steps down without a majority. It runs phase 1 again if its learner is stuck.
+/// The leader steps down without a majority. It also ends its ballot if its learner is stuck.
 void Proposer::check_leadership(Instant now, RoleOutput& output) {
   const Instant since = election_.heard_at();
   const VoterSet alive = acceptors_.alive(now, since, heartbeats_.round(), links_);
@@ -310,6 +310,12 @@ void Proposer::check_leadership(Instant now, RoleOutput& output) {
   if (learner_.applied() >= chosen()) {
     learner_.restart_timer(now);
   } else if (learner_.stalled_for(now) > 4 * options_.election_max) {
+    if (phase1_.floor > learner_.applied() && !is_leaderless()) {
+      // Phase 1 would only record the later values once more. Another replica is further, and gets
+      // the time to win.
+      follow(now, "its learner lags", output);
+      return election_.heard_leader(now + 2 * options_.election_max);
+    }
     // A value is chosen that no learner knows any more. Phase 1 finds it.
     prepare(now, output);
   }

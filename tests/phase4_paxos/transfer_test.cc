@@ -228,6 +228,29 @@ BOOST_AUTO_TEST_CASE(a_successor_that_is_stopped_before_it_has_won_is_replaced) 
   BOOST_TEST((group.leader().value != 0 && group.leader() != successor));
 }
 
+BOOST_AUTO_TEST_CASE(a_leader_whose_learner_stays_below_an_acceptors_floor_lets_another_lead) {
+  const PaxosOptions defaults;
+  Proposer laggard{one, Configurations{{one, two, three}}, defaults, 1, 42};
+  Said sent{one};
+  int ms = 1000;
+  laggard.start(at(0));
+  laggard.on_booted(1);
+  laggard.tick(at(ms), sent.output);
+  const Ballot won = laggard.ballot();
+  laggard.on_promise(at(ms), two, {.ballot = won, .from = {1}, .floor = {3}}, sent.output);
+  laggard.on_promise(at(ms), one, {.ballot = won, .from = {1}}, sent.output);
+  while (laggard.leading() && ms < 9000) {
+    sent.clear();
+    laggard.tick(at(ms += 50), sent.output);
+    if (const auto heartbeat = sent.to<Heartbeat>(two)) {
+      laggard.on_confirmed(at(ms), one, {won, heartbeat->round}, sent.output);
+      laggard.on_confirmed(at(ms), two, {won, heartbeat->round}, sent.output);
+    }
+  }
+  BOOST_TEST(!sent.to<Prepare>(two).has_value());
+  BOOST_TEST((laggard.wake_at() > at(ms) + 2 * defaults.election_max));
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 }  // namespace kv::paxos
