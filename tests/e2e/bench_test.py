@@ -26,6 +26,7 @@ RUN = ROOT / "tools/bench/run.py"
 PEERS = ("redis-server", "redis-benchmark", "redis-cli", "memcached", "env", "node", "ruby", "php")
 TOOLS = ("cc", "as", "ld", "valgrind", "vgdb")  # of the groups counts and syncs
 GROUPS_AT_ONCE = 4  # clusters mostly wait for their elections
+RUNS_ALONE = "sentinel"  # beside three other groups, node-redis can take over 30 s to load and connect
 RUN_TIMEOUT_S = 300
 
 # For each group: how many goals it judges, and rows that it prints. N stands for a number.
@@ -144,7 +145,9 @@ def outputs(request, machine):
     selected = [item.callspec.params["group"] for item in request.session.items
                 if item.function is test_a_group_prints_its_rows]
     with concurrent.futures.ThreadPoolExecutor(GROUPS_AT_ONCE) as pool:
-        yield {group: pool.submit(output_of_group, group) for group in selected}
+        alone = {group: pool.submit(output_of_group, group) for group in selected if group == RUNS_ALONE}
+        concurrent.futures.wait(alone.values())
+        yield alone | {group: pool.submit(output_of_group, group) for group in selected if group != RUNS_ALONE}
         pool.shutdown(cancel_futures=True)
 
 
