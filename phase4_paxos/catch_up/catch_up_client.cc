@@ -58,7 +58,7 @@ void CatchUpClient::tick(Instant now, Slot applied, const Configurations& config
   }
 }
 
-/// The learner asks the leader first, and then the peers in turn: only one may have the values.
+/// The learner asks the leader first, and then each peer in turn. Perhaps only one has the values.
 NodeId CatchUpClient::whom_to_ask(const Configurations& configurations, Random& random) {
   if (attempts_++ == 0 && leader_ != self_ && leader_.value != 0) {
     return leader_;

@@ -219,6 +219,7 @@ BOOST_AUTO_TEST_CASE(while_the_leader_sends_no_snapshot_another_peer_is_soon_ask
       late.receive(now, one, gone, said_by_second.output);
     }
   }
+  // The learner does not wait until the leader's transfer to another peer times out.
   BOOST_TEST((now < at(0) + options.image_patience));
 }
 
