@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <cctype>
+#include <map>
+#include <utility>
 
 #include "tools/logs/log_lines.h"
 #include "tools/logs/steps/step_words.h"
@@ -36,10 +38,25 @@ std::string in_upper_case(std::string_view word) {
   return text;
 }
 
+/// The items of all messages, by sender and round. A duel has too many to search for each claim.
+using ItemsByRound =
+    std::multimap<std::pair<std::uint32_t, std::string>, std::pair<const Sent*, const Item*>>;
+
+ItemsByRound items_by_round(const Truth& truth) {
+  ItemsByRound items;
+  for (const auto& [number, sent] : truth.sent) {
+    for (const Item& item : sent.items) {
+      items.insert({{sent.from, item.round}, {&sent, &item}});
+    }
+  }
+  return items;
+}
+
 /// Checks the claims of one scene.
 class SceneCheck {
  public:
-  SceneCheck(const Scene& scene, const Truth& truth) : scene_(scene), truth_(truth) {}
+  SceneCheck(const Scene& scene, const Truth& truth, const ItemsByRound& items)
+      : scene_(scene), truth_(truth), items_(items) {}
 
   Broken check_title() const;
   Broken check(const Claim& claim) const;
@@ -59,6 +76,13 @@ class SceneCheck {
              std::ranges::any_of(sent.items, [&](const Item& item) { return fits(sent, item); });
     });
   }
+  template <typename Fits>
+  bool has_sent(std::uint32_t from, const std::string& round, Fits fits) const {
+    const auto [first, end] = items_.equal_range({from, round});
+    return std::any_of(first, end, [&](const auto& each) {
+      return fits(*each.second.first, *each.second.second);
+    });
+  }
 
   Broken check_role(std::uint32_t node, Role role, const Claim& claim) const;
   Broken check_message(const Claim& claim) const;
@@ -74,6 +98,7 @@ class SceneCheck {
 
   const Scene& scene_;
   const Truth& truth_;
+  const ItemsByRound& items_;
 };
 
 /// The latest one with the scene's ID.
@@ -246,9 +271,8 @@ Broken SceneCheck::check_fate(const Claim& claim) const {
   if (claim.fate != Fate::late || decision == scene_.claims.end()) {
     return nullptr;
   }
-  const bool was_heard = has_sent(claim.from, [&](const Sent& copy, const Item& item) {
-    return item.kind == claim.message && item.round == claim.round && item.counts &&
-           (claim.last == 0 || item.has(claim.last)) &&
+  const bool was_heard = has_sent(claim.from, claim.round, [&](const Sent& copy, const Item& item) {
+    return item.kind == claim.message && item.counts && (claim.last == 0 || item.has(claim.last)) &&
            copy.arrived_at.value_or(INT64_MAX) < decision->at;
   });
   const bool needs_all = truth_.phase == 3 && decision->fact == Fact::decision;
@@ -319,10 +343,10 @@ Broken SceneCheck::check_silence(const Claim& claim) const {
     return "who_is_silent_was_asked";
   }
   const auto has_answered = [&](std::uint32_t node) {
-    return has_sent(node, [&](const Sent& sent, const Item& item) {
+    return has_sent(node, claim.round, [&](const Sent& sent, const Item& item) {
       const bool agrees = item.kind == MessageKind::accepted || item.kind == MessageKind::appended;
       const bool votes = item.kind == MessageKind::vote_yes || item.kind == MessageKind::vote_no;
-      return item.round == claim.round && sent.to == request->from &&
+      return sent.to == request->from &&
              (agrees ? claim.last != 0 && item.has(claim.last) && sent.at <= claim.at
                      : votes && sent.arrived_at.value_or(INT64_MAX) < claim.at);
     });
@@ -536,8 +560,9 @@ bool has_write_within(const logs::Interval& when, const Truth& truth) {
 std::optional<Untruth> find_false_claim(std::span<const Scene> scenes, const Truth& truth) {
   const Scene* stop = nullptr;
   Micros changed_at = 0;
+  const ItemsByRound items = items_by_round(truth);
   for (const Scene& scene : scenes) {
-    const SceneCheck check{scene, truth};
+    const SceneCheck check{scene, truth, items};
     if (const Broken rule =
             scene.change ? check.check_change(*scene.change) : check.check_title()) {
       return Untruth{rule, "its title", &scene};
