@@ -7,6 +7,7 @@
 #include "common/core/ids.h"
 #include "common/core/level.h"
 #include "common/core/time.h"
+#include "common/core/turn_budget.h"
 #include "common/kv/members/feature_level.h"
 #include "common/kv/store.h"
 #include "phase3_2pc/locks/lock_table.h"
@@ -60,8 +61,8 @@ struct TwoPhaseOptions {
   Duration farewell = std::chrono::seconds{2};  // how long removed nodes are still told about it
 
   // These timeouts are below the two seconds that our clients wait, so that they get a definite
-  // answer. A slow link or a busy replica extends these timeouts and the one for votes: see
-  // TimeoutSlack.
+  // answer. A slow link, a slow disk or a busy replica extends these timeouts and the one for
+  // votes: see TimeoutSlack.
   /// The timeout of an update with all its retries.
   Duration request_patience = std::chrono::milliseconds{1500};
   Duration turn_min = std::chrono::milliseconds{150};  // how much of it must be left to begin
@@ -85,6 +86,10 @@ struct TwoPhaseOptions {
       std::chrono::milliseconds{5};  // with a slower link, no round is shared
   Duration shared_step_timeout = std::chrono::milliseconds{100};
   Duration sharing_pause = std::chrono::seconds{1};  // after such a timeout
+
+  /// Of reads, and of planning updates: see TurnBudget.
+  std::uint64_t turn_work_max = turn_work_default;
+  Duration queued_read_timeout = std::chrono::seconds{4};  // while a read waits for its turn
 };
 
 }  // namespace kv::two_phase

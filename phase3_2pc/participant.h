@@ -139,6 +139,8 @@ class Participant {
 
   void take_changes(Effects& out) { state_->take_changes(out.changes); }
   const CommittedState& state() const { return *state_; }
+  std::optional<DataDigest> continue_digest() { return state_->continue_digest(); }
+  void end_digest() { state_->end_digest(); }
   const LockTable& locks() const { return locks_; }
   bool holds(const TxnId& txn) const { return held_.contains(txn); }
   /// Counts the transactions that are promised and not decided.

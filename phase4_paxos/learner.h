@@ -34,6 +34,7 @@
 #include "phase4_paxos/messages.h"
 #include "phase4_paxos/options.h"
 #include "phase4_paxos/replica/configuration.h"
+#include "phase4_paxos/roles/learner_reads.h"
 #include "phase4_paxos/roles/local_messages.h"
 #include "phase4_paxos/roles/role.h"
 #include "phase4_paxos/roles/role_output.h"
@@ -71,8 +72,9 @@ class Learner final : public Role {
   /// Everything up to `slot` is chosen: learn it.
   void catch_up_to(Instant now, Slot slot);
   /// Answers if everything up to that slot is applied; otherwise does nothing.
-  void on_read_now(const ReadNow& reads, RoleOutput& output);
+  void on_read_now(Instant now, ReadNow reads, RoleOutput& output);
   void on_ask() { reports_.on_ask(); }
+  void on_verdict(DataVerdict verdict);
   /// Report the replies for batches of that boot, from number `first` on, to the frontend.
   void answer_for(std::uint64_t boot, std::uint64_t first) { reports_.answer_for(boot, first); }
   /// Sends the replies and the progress since the last report to the other parts.
@@ -128,6 +130,10 @@ class Learner final : public Role {
   }
   void check_invariants() const override { log_.check_invariants(); }
 
+  // The form of release 0.4.0, which lacks the time.
+  void on_read_now(const ReadNow& reads, RoleOutput& output) {
+    on_read_now(Instant{}, reads, output);
+  }
   // Names of release 0.3.0.
   void reach(Instant now, Slot slot) { catch_up_to(now, slot); }
 
@@ -153,6 +159,7 @@ class Learner final : public Role {
   // Batches and bookkeeping, in roles/learner_role.cc:
   void execute_batch(Slot slot, ByteView batch, RoleOutput* output);
   void mark_applied(Slot slot);
+  void answer_reads(Instant now, RoleOutput& output);
   void after_reconfigure(Slot slot, bool took_effect, RoleOutput* output);
 
   // Catching up and snapshots, in roles/learner_role.cc:
@@ -183,6 +190,7 @@ class Learner final : public Role {
   wire::LinkMonitor links_;
   DivergenceCheck divergence_;
   LearnerReports reports_;
+  LearnerReads reads_;
   OwnSnapshot own_snapshot_;
 };
 

@@ -6,6 +6,7 @@
 
 #include "common/core/level.h"
 #include "common/core/time.h"
+#include "common/core/turn_budget.h"
 #include "common/kv/members/feature_level.h"
 #include "common/kv/sessions.h"
 
@@ -106,6 +107,7 @@ struct PaxosOptions {
   bool watch_durability = false;
   /// The size of a Learned: about this at most, or one value.
   std::size_t learned_bytes_max = 1024 * 1024;
+  std::uint64_t turn_work_max = turn_work_default;  // of reads: see TurnBudget
 };
 
 /// The part of a lease that a leader uses, counted from its request. It allows for one clock at 95

@@ -48,7 +48,7 @@ void Raft::tick_as_leader(Instant now, Effects& out) {
   }
   // Thesis 6.2: a leader steps down if an election timeout elapses without a successful round of
   // heartbeats to a majority of its cluster.
-  if (now - followers_.quorum_heard(membership(), now) >= current_timeout()) {
+  if (now - followers_.quorum_heard(membership(), now) >= quorum_timeout()) {
     return step_down(now, "no_majority", out);
   }
   track_leadership(now, out);

@@ -230,6 +230,8 @@ class Raft {
   // Snapshots on their way:
 
   bool sending_snapshot() const { return snapshot_sender_.sending(); }
+  /// While the owner's state is in doubt, no follower gets it.
+  void withhold_snapshots(bool withholds) { snapshot_sender_.withhold(withholds); }
   /// A snapshot that entries have overtaken does not count: it will never be installed.
   bool receiving_snapshot(Instant now) const {
     return snapshot_receiver_.receiving(now) && snapshot_receiver_.last_index() > commit_;
@@ -358,6 +360,7 @@ class Raft {
   // beyond/timeouts.cc:
   bool term_has_committed() const { return log_.term_at(commit_) == term_; }
   Duration current_timeout() const;
+  Duration quorum_timeout() const;
   Duration election_timeout_min() const { return current_timeout() * backoff_.retry_factor(); }
   bool may_campaign() const;
   Instant election_due_at() const;
@@ -382,7 +385,7 @@ class Raft {
   bool admit(NodeId from, const Appended& reply) const;
   static void track_reply(Instant now, Follower& follower, const Appended& reply);
   bool track_lost_entries(const Follower& follower, const Appended& rejection, Effects& out) const;
-  void track_match(Instant now, Effects& out);
+  void track_match(Instant now, Index match, Effects& out);
   void track_commit(Instant now, Effects& out);
 
   // beyond/follower_input.cc:
@@ -438,6 +441,7 @@ class Raft {
   std::uint64_t round_seen_ = 0;
   bool reply_pending_ = false;
   bool is_stopping_ = false;
+  bool awaits_election_ = false;  // a candidate may be waiting for disks
   ElectionBackoff backoff_;
   ReorderBuffer early_;
   AppendEncoder encoder_;

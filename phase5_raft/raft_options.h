@@ -16,7 +16,7 @@ struct RaftOptions {
   Duration heartbeat_every = std::chrono::milliseconds{50};
   /// A follower waits between this time and twice this time before it asks for votes. A leader
   /// steps down after this time without a majority, or without its own disk. After terms that
-  /// committed nothing, both wait longer: see ElectionBackoff.
+  /// committed nothing, both wait longer: see ElectionBackoff. Slow disks add some of their syncs.
   Duration election_timeout = std::chrono::milliseconds{400};
   /// A candidate repeats its question after this time to voters that have not answered, then after
   /// twice the time, four times in all (Raft 5.1). 0: it waits for the next election.

@@ -126,7 +126,7 @@ void Raft::on(Instant now, NodeId from, const Appended& reply, Effects& out) {
   }
   if (reply.matched) {
     on_matched(now, *follower, reply.match, out);
-    track_match(now, out);
+    track_match(now, reply.match, out);
   } else if (!track_lost_entries(*follower, reply, out)) {
     on_rejected(*follower, reply);
   }

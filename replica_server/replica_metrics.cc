@@ -32,6 +32,11 @@ void add_work(const host::ReplicaHost& host, std::vector<Metric>& page) {
   add(page, Kind::counter, "record_bytes_total", "Their bytes", counts.record_bytes.read());
   add(page, Kind::counter, "syncs_total", "Batches of records made durable", host.syncs());
   host.sync_times().append_to(page);
+  page.push_back({.kind = Kind::gauge,
+                  .name = "slow_sync_seconds",
+                  .help = "The median of the last three syncs, if it is above 0.1 s; otherwise 0",
+                  .label = {},
+                  .value = std::chrono::duration<double>{host.ailments().usual_sync}.count()});
   add(page, Kind::counter, "snapshots_total", "Snapshots finished", counts.snapshots.read());
   add(page, Kind::counter, "messages_dropped_total",
       "Peers' messages dropped because the inbox was full", counts.messages_dropped.read());

@@ -108,7 +108,7 @@ Result<> ReplicaHost::Driver::open_directory(Disk& disk) {
   return {};
 }
 
-HostCore::Options ReplicaHost::Driver::core_options() {
+HostCore::Options ReplicaHost::Driver::core_options(Disk& disk) {
   std::function<bool(const JournalGrowth&)> is_due;
   if (!options_.snapshot_rule) {
     is_due = [this](const JournalGrowth& growth) {
@@ -126,7 +126,9 @@ HostCore::Options ReplicaHost::Driver::core_options() {
           .link_signals = transport_.carries_link_signals(),
           .subscribers = &subscribers_,
           .first_stream = static_cast<std::uint64_t>(wall_now().time_since_epoch().count()),
-          .snapshot_rule = options_.snapshot_rule};
+          .snapshot_rule = options_.snapshot_rule,
+          .watches_syncs = true,
+          .audit = {.disk = &disk, .directory = options_.directory}};
 }
 
 Result<> ReplicaHost::Driver::recover(Disk& disk) {
@@ -134,8 +136,8 @@ Result<> ReplicaHost::Driver::recover(Disk& disk) {
     return opened;
   }
   HostDriver& driver = *this;
-  core_ =
-      std::make_unique<HostCore>(*replica_, *journal_, *snapshot_writer_, driver, core_options());
+  core_ = std::make_unique<HostCore>(*replica_, *journal_, *snapshot_writer_, driver,
+                                     core_options(disk));
   const auto recovery = core_->recover();
   if (!recovery) {
     return recovery.error();
@@ -266,7 +268,13 @@ ReplicaHost::DiskState ReplicaHost::Driver::disk_state() const {
   const std::uint64_t durable = journal_->durable_records();
   return {.why_no_space = Journal::has_space(journal_->space()) ? "" : journal_->why_no_space(),
           .durable_records = durable,
-          .records_wait = durable < appended};
+          .records_wait = durable < appended,
+          .segment_syncs = journal_->segment_syncs()};
+}
+
+Ailments ReplicaHost::Driver::ailments() const {
+  const MutexLock lock{ailments_mutex_};
+  return ailments_;
 }
 
 }  // namespace kv::host

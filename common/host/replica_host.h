@@ -163,8 +163,10 @@ class ReplicaHost : public Service {
     std::string why_no_space;  // empty if the disk has space
     std::uint64_t durable_records = 0;
     bool records_wait = false;
+    std::uint64_t segment_syncs = 0;  // records have waited for these too
   };
   virtual DiskState disk_state() const = 0;
+  virtual Ailments ailments() const = 0;
   /// The last value of Options::gauges[number], about a second old at most.
   virtual double gauge(std::size_t number) const = 0;
 

@@ -356,7 +356,12 @@ void ReplicaHost::Driver::publish_state(Instant now) {
   counts_.requests_open.set(core_->requests_open());
   counts_.requests_waiting.set(core_->requests_waiting());
   counts_.batches_withheld.set(core_->batches_withheld());
-  const bool serving = !options_.serving || options_.serving(*replica_);
+  if (const Ailments ailments = core_->ailments(); ailments != known_ailments_) {
+    const MutexLock lock{ailments_mutex_};
+    ailments_ = known_ailments_ = ailments;
+  }
+  const bool serving =
+      known_ailments_.why_distrusted.empty() && (!options_.serving || options_.serving(*replica_));
   if (serving != serving_.load(std::memory_order_relaxed)) {
     serving_.store(serving, std::memory_order_relaxed);
   }

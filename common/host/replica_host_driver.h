@@ -64,6 +64,7 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   std::uint64_t syncs() const override { return journal_->syncs(); }
   const SyncTimes& sync_times() const override { return journal_->sync_times(); }
   DiskState disk_state() const override;
+  Ailments ailments() const override;
   double gauge(std::size_t number) const override { return gauges_[number].load(); }
 
  private:
@@ -94,7 +95,7 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   void see_snapshot(SnapshotEvent event) override;
 
   Result<> open_directory(Disk& disk);
-  HostCore::Options core_options();
+  HostCore::Options core_options(Disk& disk);
   void add(const Command& command, Done done, ReplicaInbox::Wake wake);
   void add(WaitingRequest request, ReplicaInbox::Wake wake);
   void add(const RoleRequest& request);
@@ -154,6 +155,8 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   std::atomic<std::size_t> probes_open_{0};
   mutable Mutex member_list_mutex_;
   MemberList member_list_ QUINTET_GUARDED_BY(member_list_mutex_);  // updated now and then
+  mutable Mutex ailments_mutex_;
+  Ailments ailments_ QUINTET_GUARDED_BY(ailments_mutex_);
   mutable Mutex roles_mutex_;
   std::vector<RoleState> role_states_ QUINTET_GUARDED_BY(roles_mutex_);
   std::vector<RoleRequest> role_requests_ QUINTET_GUARDED_BY(roles_mutex_);
@@ -162,6 +165,7 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   // Only the worker uses these (see ReplicaInbox).
   std::unique_ptr<HostCore> core_;
   TurnInput input_;
+  Ailments known_ailments_;     // equals ailments_
   std::vector<Send> outgoing_;  // the messages of this turn
   std::vector<WaitingRequest> early_writes_;
   std::optional<Instant> holds_writes_until_;  // empty once the writes are released

@@ -26,9 +26,10 @@ enum class CallKind : std::uint8_t {
   start_role,
   change_members,
   see_room,
+  see_verdict,
 };
 constexpr CallKind last_of(CallKind) {
-  return CallKind::see_room;
+  return CallKind::see_verdict;
 }
 
 constexpr std::string_view name_of(CallKind kind) {
@@ -36,14 +37,14 @@ constexpr std::string_view name_of(CallKind kind) {
       "restore",        "recover",      "start",          "receive",
       "request",        "tick",         "begin_snapshot", "next_snapshot_piece",
       "kill_role",      "restore_role", "recover_role",   "start_role",
-      "change_members", "see_room"};
+      "change_members", "see_room",     "see_verdict"};
   return names[static_cast<std::size_t>(kind)];
 }
 
 struct RecordedCall {
   CallKind kind = CallKind::tick;
   Instant now{};
-  std::uint64_t number = 0;  // the sender of a message, a request's ID, or whether there is space
+  std::uint64_t number = 0;  // a sender, a request's ID, a verdict, or whether there is space
   Bytes bytes;               // a chunk, a record, a message
   std::string role;
   Command command;
@@ -138,6 +139,10 @@ std::uint64_t perform(const RecordedCall& call, Replica& replica, Effects& out) 
     case CallKind::start_role:
       roles->start_role(call.role, call.now, out);
       break;
+    case CallKind::see_verdict:
+      dynamic_cast<Audited&>(replica).see_verdict(call.now, static_cast<DataVerdict>(call.number),
+                                                  out);
+      break;
     case CallKind::change_members: {
       auto* const members = dynamic_cast<Members*>(&replica);
       check(members != nullptr);
@@ -206,6 +211,7 @@ RecordingReplica::RecordingReplica(std::unique_ptr<Replica> inner, RecordingSink
     : inner_(std::move(inner)),
       roles_(dynamic_cast<Roles*>(inner_.get())),
       members_(dynamic_cast<Members*>(inner_.get())),
+      audited_(dynamic_cast<Audited*>(inner_.get())),
       sink_(std::move(sink)) {
   check(inner_ != nullptr);
 }
@@ -241,6 +247,22 @@ void RecordingReplica::tick(Instant now, Effects& out) {
 void RecordingReplica::see_room(bool has_room) {
   recorded({.kind = CallKind::see_room, .number = has_room ? 1U : 0U}, sink_,
            [&] { inner_->see_room(has_room); });
+}
+
+std::vector<DataDigest> RecordingReplica::digests() const {
+  return audited_ != nullptr ? audited_->digests() : std::vector<DataDigest>{};
+}
+
+Suspicion RecordingReplica::suspicion() const {
+  return audited_ != nullptr ? audited_->suspicion() : Suspicion{};
+}
+
+void RecordingReplica::see_verdict(Instant now, DataVerdict verdict, Effects& out) {
+  if (audited_ != nullptr) {
+    const auto number = static_cast<std::uint64_t>(verdict);
+    recorded({.kind = CallKind::see_verdict, .now = now, .number = number}, sink_, out,
+             [&] { audited_->see_verdict(now, verdict, out); });
+  }
 }
 
 bool RecordingReplica::begin_snapshot() {

@@ -18,6 +18,7 @@
 #include "common/core/ids.h"
 #include "common/core/time.h"
 #include "common/kv/command.h"
+#include "common/kv/members/audited.h"
 #include "common/kv/members/members.h"
 #include "common/kv/replica.h"
 #include "common/kv/roles.h"
@@ -59,7 +60,7 @@ void write_head(const RecordingHead& head, const RecordingSink& sink);
 
 /// Records each call and passes it on to another Replica. Queries (wake_at, plays …) change nothing
 /// and are not recorded.
-class RecordingReplica final : public Replica, public Roles, public Members {
+class RecordingReplica final : public Replica, public Roles, public Members, public Audited {
  public:
   RecordingReplica(std::unique_ptr<Replica> inner, RecordingSink sink);
 
@@ -100,10 +101,15 @@ class RecordingReplica final : public Replica, public Roles, public Members {
   bool awaits_feature_level() const override { return members_->awaits_feature_level(); }
   void change_members(Instant now, RequestId id, const MemberChange& change, Effects& out) override;
 
+  std::vector<DataDigest> digests() const override;
+  Suspicion suspicion() const override;
+  void see_verdict(Instant now, DataVerdict verdict, Effects& out) override;
+
  private:
   std::unique_ptr<Replica> inner_;
   Roles* roles_;      // the same object, if it has roles …
-  Members* members_;  // … or members
+  Members* members_;  // … or members …
+  Audited* audited_;  // … or digests
   RecordingSink sink_;
 };
 

@@ -51,6 +51,14 @@ Instant DiskKeeper::due() const {
   return taker_was_busy_ ? Instant{} : is_measuring_ ? never : measures_at_;
 }
 
+void DiskKeeper::suspend() {
+  decision_ = {.journal = {.segment_bytes = decision_.journal.segment_bytes,
+                           .reusable_bytes_max = storage::unlimited_bytes}};
+  exceeds_quota_ = false;
+  usage_version_.reset();  // so advance() measures first
+  journal_.follow(decision_.journal);
+}
+
 Duration DiskKeeper::pause() const {
   return rule_.idle_after / measurements_until_idle;
 }

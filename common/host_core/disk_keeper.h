@@ -34,6 +34,9 @@ class DiskKeeper {
   Bytes advance(Instant now, Host host);
   /// Returns when advance() is due, unless the disk reports progress earlier.
   Instant due() const;
+  /// Call it in the place of advance(). Meanwhile the journal takes the space that it needs, and
+  /// keeps all its files.
+  void suspend();
 
   /// A role has replayed the journal. That counts like new records, so that repeated restarts lead
   /// to a snapshot.

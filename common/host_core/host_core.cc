@@ -50,6 +50,7 @@ HostCore::HostCore(Replica& replica, storage::Journal& journal, storage::Snapsho
       replica_orders_writes_(replica.orders_writes()),
       members_(dynamic_cast<Members*>(&replica)),
       roles_(dynamic_cast<Roles*>(&replica)),
+      audited_(dynamic_cast<Audited*>(&replica)),
       open_(driver, options.request_timeout),
       snapshots_(replica, journal, snapshots, driver, options.snapshots) {
   check(options.self != NodeId{});
@@ -71,6 +72,7 @@ void HostCore::start() {
   replica_.start(now_, effects_);
   driver_.see_call();
   report_members();
+  audit_data();
 }
 
 InputUsed HostCore::turn(TurnInput& input, Pace pace) {
@@ -86,11 +88,13 @@ InputUsed HostCore::turn(TurnInput& input, Pace pace) {
   signal_new_segment();
   deliver_busy_signals();
   deliver_messages();
-  open_.check_outage();
+  audit_data();
+  open_.check_outage(audit_refusal());
   resubmit_requests();
   deliver_requests();
   deliver_tick();
   announce_watchers();
+  watch_syncs();
 
   // 3. Append the records, and send what need not wait for their sync.
   apply_effects();
@@ -115,16 +119,16 @@ Instant HostCore::due() const {
     return now_;
   }
   const bool awaits_outage = !open_.empty() && driver_.may_be_in_outage();
-  return std::min({stop_by_, open_.due(), snapshots_.due(now_, may_begin_snapshot()),
-                   input_paused() ? never : replica_.wake_at(),
-                   takes_writes() ? blocked_writes_.due() : never, keeper_ ? keeper_->due() : never,
+  return std::min({stop_by_, open_.due(), disk_work_due(), slow_disks_.due(),
+                   audit_ ? audit_->due() : never, input_paused() ? never : replica_.wake_at(),
+                   takes_writes() ? blocked_writes_.due() : never,
                    subscribers_ ? subscribers_->due() : never,
                    awaits_outage ? now_ + options_.outage_ask_again : never});
 }
 
 bool HostCore::has_input() const {
   return !own_messages_.empty() || !messages_.empty() || busy_signals_.are_due() ||
-         open_.has_resubmissions() || !requests_.empty() ||
+         ((open_.has_resubmissions() || !requests_.empty()) && !audit_holds_requests()) ||
          (!writes_awaiting_disk_.empty() && takes_writes()) ||
          (open_.has_deferred() && takes_writes() && !awaits_feature_level(members_, open_));
 }
@@ -152,9 +156,7 @@ void HostCore::take_input(TurnInput& input) {
   log_dropped(driver_, input.messages_dropped, "this replica is behind");
   for (PeerMessage& message : input.messages) {
     busy_signals_.on_message(message);
-    // Counting subscribers needs no disk, so this continues while the input is paused.
-    if (members_ != nullptr && subscribers_ &&
-        subscribers_->receive(now_, message.from, message.bytes, subscriber_sends_)) {
+    if (take_host_message(message)) {
       driver_.see_message(message);
       used_.message_bytes += message.bytes.size();
     } else {
@@ -195,35 +197,6 @@ void HostCore::check_disk_space() {
                    .text());
 }
 
-/// Tells the Replica that its last turn was long. It must learn that before its tick, or it would
-/// blame its peers for the silence.
-void HostCore::deliver_busy_signals() {
-  if (!busy_signals_.are_due() || input_paused()) {
-    return;
-  }
-  const std::uint64_t durable = journal_.durable_records();
-  for (const PeerMessage& signal : busy_signals_.take(durable, durable < journal_.next_record())) {
-    replica_.receive(now_, signal.from, signal.bytes, effects_);
-    driver_.see_call();
-  }
-}
-
-/// A new segment makes records wait for several syncs. After each one, the Replica and its peers
-/// learn that this disk works, so that nobody takes it for hung.
-void HostCore::signal_new_segment() {
-  if (withheld_.empty() || !options_.link_signals || input_paused()) {
-    return;
-  }
-  const std::uint64_t syncs = journal_.segment_syncs();
-  const Duration waited = now_ - withheld_.front().since;
-  if (std::exchange(segment_syncs_seen_, syncs) == syncs || waited < busy_after) {
-    return;
-  }
-  const Bytes signal = wire::encode_link_signal(wire::LinkSignal::busy(waited));
-  send_to_peers(signal);
-  own_messages_.push_back(signal);
-}
-
 void HostCore::deliver_messages() {
   if (input_paused()) {
     return;
@@ -257,7 +230,7 @@ Stamp HostCore::stamp_now() {
 
 /// With no space at all, requests don't wait, because they are refused.
 bool HostCore::takes_requests() const {
-  return disk_space_ == Space::none || !input_paused();
+  return disk_space_ == Space::none || (!input_paused() && !audit_holds_requests());
 }
 
 bool HostCore::takes_writes() const {
@@ -362,7 +335,7 @@ void HostCore::split_first_request() {
 /// command that had no time gets a new stamp. A read that found an expired item becomes a write,
 /// which erases the item before the client learns that it is gone.
 void HostCore::resubmit_requests() {
-  if (!open_.has_resubmissions() || input_paused()) {
+  if (!open_.has_resubmissions() || input_paused() || audit_holds_requests()) {
     return;
   }
   const Stamp stamp = stamp_now();
@@ -386,6 +359,10 @@ void HostCore::deliver_request(WaitingRequest& request, const Stamp& stamp) {
   if (disk_space_ == Space::none || (disk_space_ == Space::full && needs_disk(request))) {
     return open_.answer(request.id,
                         {.status = Status::unavailable, .why = journal_.why_no_space()});
+  }
+  // Nobody waits for a read after its deadline. The end of this turn answers it.
+  if (request.submitted + options_.request_timeout <= now_ && !needs_disk(request)) {
+    return;
   }
   // The request may have timed out already, or an outage may refuse it.
   if (!open_.admit(request)) {
@@ -479,6 +456,9 @@ void HostCore::report_members() {
     if (subscribers_) {
       subscribers_->meet(list);
     }
+    if (audit_) {
+      audit_->meet(list);
+    }
   }
 }
 
@@ -501,7 +481,12 @@ void HostCore::send_to_peers(const Bytes& signal) {
   }
 }
 
+/// A distrusted replica keeps its files, because they may be older than the damage. A snapshot that
+/// has begun stays unfinished meanwhile.
 void HostCore::keep_disk() {
+  if (is_distrusted()) {
+    return keeper_ ? keeper_->suspend() : void();
+  }
   using Host = DiskKeeper::Host;
   const Host host = may_begin_snapshot()                       ? Host::ready
                     : stopping() || !roles_to_restart_.empty() ? Host::awaits_records
@@ -511,6 +496,13 @@ void HostCore::keep_disk() {
     apply_effects();
   }
   snapshots_.advance(now_, may_begin_snapshot());
+}
+
+Instant HostCore::disk_work_due() const {
+  if (is_distrusted()) {
+    return never;
+  }
+  return std::min(snapshots_.due(now_, may_begin_snapshot()), keeper_ ? keeper_->due() : never);
 }
 
 void HostCore::exchange_subscribers() {

@@ -26,6 +26,8 @@
 #include "common/core/ids.h"
 #include "common/core/result.h"
 #include "common/core/time.h"
+#include "common/host_core/ailments/data_audit.h"
+#include "common/host_core/ailments/slow_disks.h"
 #include "common/host_core/blocked_writes.h"
 #include "common/host_core/busy_time.h"
 #include "common/host_core/disk_keeper.h"
@@ -63,6 +65,14 @@ class HostCore {
     SubscriberCounts* subscribers = nullptr;
     std::uint64_t first_stream = 0;               // see SubscriberExchange
     std::optional<SnapshotRule> snapshot_rule{};  // set either this or `snapshots.is_due`
+    bool watches_syncs = false;                   // see SlowDisks; it needs `link_signals`
+    /// For a Replica that is Audited: see DataAudit.
+    struct Audit {
+      storage::Disk* disk = nullptr;  // null: nothing is compared. It must outlive the core
+      std::string directory{};        // for the marks
+      Duration interval = audit_interval;
+    };
+    Audit audit{};
   };
   struct Recovery {
     std::uint64_t snapshot_record = 0;  // the first record that the snapshot does not cover
@@ -120,6 +130,8 @@ class HostCore {
   /// members() is null if the Replica's members can't change. roles() is null if it has no roles.
   Members* members() const { return members_; }
   Roles* roles() const { return roles_; }
+  DataVerdict verdict() const { return audit_ ? audit_->verdict() : DataVerdict::sound; }
+  Ailments ailments() const;
   std::size_t requests_open() const { return open_.size(); }
   std::size_t requests_waiting() const;
   /// Returns how many turns have effects that wait for a sync.
@@ -143,8 +155,6 @@ class HostCore {
   bool has_input() const;
   void take_input(TurnInput& input);
   void check_disk_space();
-  void deliver_busy_signals();
-  void signal_new_segment();
   void deliver_messages();
   Stamp stamp_now();
   bool takes_requests() const;
@@ -160,6 +170,7 @@ class HostCore {
   void announce_watchers();
   void send_to_peers(const Bytes& signal);
   void keep_disk();
+  Instant disk_work_due() const;
   void exchange_subscribers();
   void apply_effects();
   void send_messages(std::vector<Send>& sends);
@@ -170,6 +181,18 @@ class HostCore {
   bool may_begin_snapshot() const {
     return !stopping() && dead_roles_.empty() && roles_to_restart_.empty();
   }
+
+  // host_core_ailments.cc
+  bool take_host_message(const PeerMessage& message);
+  void deliver_busy_signals();
+  void signal_new_segment();
+  void watch_syncs();
+  Result<> recover_audit();
+  void audit_data();
+  void store_audit(const AuditMarks& marks);
+  bool is_distrusted() const { return verdict() >= DataVerdict::disputed; }
+  bool audit_holds_requests() const { return audit_ && audit_->holds_requests(); }
+  std::string_view audit_refusal() const { return audit_ ? audit_->refusal() : std::string_view{}; }
 
   // host_core_recovery.cc
   Result<std::uint64_t> restore_snapshot(const storage::JournalFiles::OnRecord& on_chunk);
@@ -188,10 +211,16 @@ class HostCore {
   Members* members_;
   std::optional<RequestId> resignation_;  // the request to resign; a stop does not wait for it
   Roles* roles_;
+  Audited* audited_;
   OpenRequests open_;
   SnapshotTaker snapshots_;
   std::optional<DiskKeeper> keeper_;
   LocalBusySignals busy_signals_{options_.self};
+  SlowDisks slow_disks_;
+  std::optional<DataAudit> audit_;
+  std::optional<DataVerdict> told_verdict_;  // the Replica has it
+  AuditMarks stored_marks_;
+  bool marks_have_failed_ = false;
   std::optional<SubscriberExchange> subscribers_;
   /// Subscriber counts bypass the Replica and its effects.
   std::vector<Send> subscriber_sends_;

@@ -11,6 +11,9 @@
 namespace kv::host {
 
 Result<HostCore::Recovery> HostCore::recover() {
+  if (const Result<> marks = recover_audit(); !marks) {
+    return marks.error();
+  }
   if (const Result<> found = snapshot_files_.find(); !found) {
     return found.error();
   }
@@ -29,7 +32,7 @@ Result<HostCore::Recovery> HostCore::recover() {
   if (!read) {
     return read.error();
   }
-  if (keeper_) {  // a crash may have come before the journal was freed
+  if (keeper_ && !is_distrusted()) {  // a crash may have come before the journal was freed
     journal_.truncate_before(snapshot_files_.needed_from());
   }
   return Recovery{.snapshot_record = *from,

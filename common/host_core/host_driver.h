@@ -24,6 +24,16 @@ struct Outage {
   bool refuses = false;  // false: the Replica still answers, and `why` is added to its refusals
 };
 
+/// What troubles a replica that runs.
+struct Ailments {
+  std::string why_distrusted{};  // its data is disputed or damaged, so it serves nobody; or empty
+  Duration usual_sync{};         // of its own disk; 0 if that is fast
+  Duration disk_delay{};         // how long the slowest member's syncs take now; 0 if all are fast
+  bool writes_fail = false;      // during that delay, its last writes have failed
+
+  bool operator==(const Ailments&) const = default;
+};
+
 enum class SnapshotEvent : std::uint8_t {
   deferred,  // the Replica could not begin one
   taken,

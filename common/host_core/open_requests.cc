@@ -136,6 +136,9 @@ void OpenRequests::answer(RequestId id, const Reply& reply) {
 
 void OpenRequests::finish(Table::iterator request, const Reply& reply) {
   auto open = open_.extract(request);
+  if (open.mapped().kind == Kind::write) {
+    failed_writes_ = reply.status >= Status::aborted ? failed_writes_ + 1 : 0;
+  }
   if (open.mapped().requesters.empty()) {
     send_answer(open.key(), reply, open.mapped().done);
   } else {
@@ -208,8 +211,11 @@ std::size_t OpenRequests::expire_deferred(Instant now) {
   return bytes;
 }
 
-void OpenRequests::check_outage() {
+void OpenRequests::check_outage(std::string_view refusal) {
   outage_ = !open_.empty() && driver_.may_be_in_outage() ? driver_.outage() : Outage{};
+  if (!refusal.empty()) {
+    outage_ = {.why = std::string{refusal}, .refuses = true};
+  }
   if (!outage_.refuses) {
     return;
   }

@@ -10,6 +10,7 @@
 #include <deque>
 #include <optional>
 #include <span>
+#include <string_view>
 #include <unordered_map>
 #include <utility>
 #include <vector>
@@ -61,7 +62,8 @@ class OpenRequests {
 
   /// Fails the open requests at once during an outage. The protocol would keep them for seconds,
   /// and clients would give up before they learn the reason. Call it once a turn, before admit().
-  void check_outage();
+  /// If the host has its own reason to serve nobody, `refusal` counts as an outage.
+  void check_outage(std::string_view refusal = {});
   /// True if admit() refuses all reads and writes in this turn.
   bool refuses() const { return outage_.refuses; }
   /// Answers the requests that have timed out at `now`.
@@ -75,6 +77,9 @@ class OpenRequests {
   bool has(RequestId id) const { return open_.contains(id); }
   /// Returns how many requests were answered since the last call.
   std::size_t take_answered() { return std::exchange(answered_, 0); }
+  /// Returns how many writes in a row have failed. A group counts as one.
+  std::size_t failed_writes() const { return failed_writes_; }
+  void forget_failed_writes() { failed_writes_ = 0; }
 
   // Names of release 0.3.0.
   void keep(RequestId id, Command&& command) { keep_for_resubmission(id, std::move(command)); }
@@ -113,6 +118,7 @@ class OpenRequests {
   Outage outage_;  // the result of this turn's check_outage()
   std::size_t size_ = 0;
   std::size_t answered_ = 0;
+  std::size_t failed_writes_ = 0;
   Reply grouped_reply_;  // reused, to avoid allocations
 };
 

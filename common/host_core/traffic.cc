@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/wire/digest_report.h"
 #include "common/wire/introduction.h"
 #include "common/wire/link_signal.h"
 #include "common/wire/logfmt.h"
@@ -10,6 +11,9 @@
 
 namespace kv::host {
 namespace {
+
+/// These reports have no reply, and never serve a read.
+constexpr MessageLabel digests_label{.name = "digests", .purpose = MessagePurpose::idle};
 
 std::string message_line(wire::LogFields fields, const Replica* replica, ByteView message) {
   fields.add("bytes", message.size());
@@ -30,6 +34,9 @@ bool may_be_idle(MessagePurpose purpose) {
 MessageLabel label_of(const Replica* replica, ByteView message) {
   if (message.starts_with(wire::subscriber_message_tag)) {
     return {.name = "subscribers", .purpose = MessagePurpose::idle};
+  }
+  if (message.starts_with(wire::digest_report_tag)) {
+    return digests_label;
   }
   if (message.starts_with(wire::link_signal_tag)) {
     return {.name = "link_signal", .purpose = MessagePurpose::idle};
@@ -53,6 +60,9 @@ std::string receive_line(const Replica* replica, std::uint64_t msg, NodeId from,
 }
 
 Traffic::Message Traffic::send(NodeId to, const MessageLabel& label) {
+  if (label.name == digests_label.name) {
+    return {.purpose = label.purpose, .is_idle = true};
+  }
   Peer& receiver = peer(to);
   const MessagePurpose purpose = purpose_of(label, receiver.out, receiver.in);
   const bool owed_reply = receiver.owes_reply;
@@ -73,6 +83,9 @@ Traffic::Message Traffic::send(NodeId to, const MessageLabel& label) {
 }
 
 Traffic::Message Traffic::receive(NodeId from, const MessageLabel& label, bool asks_for_client) {
+  if (label.name == digests_label.name) {
+    return {.purpose = label.purpose, .is_idle = true};
+  }
   Peer& sender = peer(from);
   const MessagePurpose purpose = purpose_of(label, sender.in, sender.out);
   if (purpose == MessagePurpose::read_query && asks_for_client) {

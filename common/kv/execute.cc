@@ -226,13 +226,14 @@ bool run_guarded(Workspace& items, Program& program, Budget& budget, Bytes& answ
   return items.end();
 }
 
-Reply run_scan(const Command& command, Items& items, const Basis& basis) {
+Reply run_scan(const Command& command, Items& items, const Basis& basis, std::uint64_t& work) {
   Scan scan = scan_of(command).value_or(Scan{});
   scan.now_ms = scan.which == Scan::Which::due ? basis.now_ms : scan.now_ms;
   scan.keys_most = std::min<std::uint64_t>(scan.keys_most, scan_keys_max);
   Budget budget{basis.feature_level};
   Listing listing;
   items.list(scan, budget, listing);
+  work += budget.work();
   const Totals totals = items.totals();
   const std::uint64_t count = scan.which == Scan::Which::due
                                   ? std::reduce(totals.expiring.begin(), totals.expiring.end())
@@ -354,7 +355,7 @@ Reply Executor::run_program(const Command& command, const Shortcuts* shortcuts) 
 Plan Executor::execute(const Command& command, const Basis& basis, const Shortcuts* shortcuts) {
   work_ = 0;
   if (command.verb == Verb::ping || command.verb == Verb::scan) {
-    return {.reply = command.verb == Verb::scan ? run_scan(command, items_, basis) : Reply{},
+    return {.reply = command.verb == Verb::scan ? run_scan(command, items_, basis, work_) : Reply{},
             .changes = {}};
   }
   workspace_.restart(basis, wants_notices_);

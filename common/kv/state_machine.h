@@ -96,6 +96,7 @@ class StateMachine {
   /// See Store::work().
   std::uint64_t work() const { return store_.work(); }
   const Sessions& sessions() const { return sessions_; }
+  const Store& store() const { return store_; }
 
   /// Freezes a snapshot of the state. An older snapshot in `place` (see Store) is dropped. Copies
   /// the sessions at once. An item is copied only if it changes before its chunk is taken.

@@ -214,6 +214,7 @@ ReplyView Store::apply_planned(const Command& command) {
           }};
   Plan plan = executor_->execute(command, now, commits_early ? &shortcuts : nullptr);
   work_ += writes ? work_of_a_write + executor_->work() : 0;
+  read_work_ += writes ? 0 : executor_->work();
   if (!plan.changes.empty() && !writes && !clock_) {
     return {.status = Status::aborted, .value = {}, .why = why_time_is_needed};
   }

@@ -189,6 +189,8 @@ class Store : public Items {
   /// What it would take to execute all writes so far again, in units of commands::Budget. It is an
   /// estimate, and not part of the state.
   std::uint64_t work() const { return work_; }
+  /// The work of all reads so far, in the same units. It is not part of the state either.
+  std::uint64_t read_work() const { return read_work_; }
 
   /// Freezes a snapshot of all items. Each of snapshots_open_max places can have one, so that none
   /// waits for another. The last place is BackupSource's. An older snapshot in `place` is dropped.
@@ -347,6 +349,7 @@ class Store : public Items {
   std::optional<std::uint64_t> digest_;  // during apply_with_digest()
 
   std::uint64_t work_ = 0;
+  std::uint64_t read_work_ = 0;
   Clock clock_;
   std::uint64_t memory_max_ = 0;
   std::uint64_t used_elsewhere_ = 0;

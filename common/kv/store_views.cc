@@ -1,5 +1,6 @@
 // The store's part in its views: views/store_view.h.
 #include "common/core/check.h"
+#include "common/kv/builtin/budget.h"
 #include "common/kv/program.h"
 #include "common/kv/store.h"
 #include "common/kv/views/store_view.h"
@@ -9,7 +10,9 @@ namespace kv {
 void Store::read(const Command& command, Reply& reply) {
   check(!changes_something(command.verb));
   if (!asks_for_view(command)) {
-    return apply(command, reply);
+    apply(command, reply);
+    read_work_ += reply.value.size() / commands::Budget::bytes_in_work;
+    return;
   }
   const Basis now = basis(command.stamp);
   if (now.now_ms == Stamp::time_unknown) {

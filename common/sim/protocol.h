@@ -16,6 +16,10 @@
 #include "common/sim/guests.h"
 #include "common/sim/world.h"
 
+namespace kv {
+class Store;
+}  // namespace kv
+
 namespace kv::sim {
 
 /// Exists for one run, so it may remember what it saw.
@@ -52,6 +56,13 @@ class Protocol {
   /// The disks have a server's sizes, divided by this. Replicas that are made from now on should
   /// divide the sizes of their messages too.
   virtual void scale_down(std::size_t /*factor*/) {}
+
+  /// Replicas that are made from now on must have a server's timeouts, and keep as much of the log.
+  virtual void use_default_timeouts() {}
+  /// Reads take virtual time. A turn of those replicas has time for this much work: see TurnBudget.
+  virtual void limit_turn_work(std::uint64_t /*work*/) {}
+  /// For the faults `burst` and `damage`. They are skipped if this returns null.
+  virtual const Store* store_of(const Replica&) const { return nullptr; }
 
   /// What the log must say so that its steps can be told: "acceptor diskless, leader none".
   virtual std::string choices() const { return {}; }

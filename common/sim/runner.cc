@@ -21,6 +21,7 @@
 #include "common/sim/checker/history.h"
 #include "common/sim/coverage.h"
 #include "common/sim/interrupts.h"
+#include "common/sim/machine/ailments.h"
 #include "common/sim/machine/volumes.h"
 #include "common/sim/note_files.h"
 #include "common/sim/operator/restore_drill.h"
@@ -134,6 +135,10 @@ Scenario Runner::draw(std::uint64_t seed) const {
       std::ranges::count(scenario.faults, FaultKind::slow, &Fault::kind) > 0 && make_()->guests) {
     scenario.expect.successes_after.reset();
     scenario.expect.answers_within = std::chrono::seconds{30};
+  }
+  if (options_.ailing) {
+    const bool has_further_load = traits_.members_change || options_.restores || make_()->guests;
+    return has_further_load ? with_audit(scenario) : with_ailments(scenario, traits_, seed);
   }
   return options_.volumes ? on_volumes(scenario, seed) : scenario;
 }
@@ -286,7 +291,8 @@ void Runner::tell_broken(const Scenario& scenario, std::uint64_t seed, const Rep
   tell("broken: {}\n  seed {}, at {:.6f} s, after {} steps\n  {}\n", report.invariant, seed,
        static_cast<double>(report.progress.now.time_since_epoch().count()) / 1e6,
        report.progress.steps, report.detail);
-  tell("repeat: {}{} --seed {}{}{}\n", options_.program, options_.volumes ? " --volumes" : "", seed,
+  const char* const mode = options_.volumes ? " --volumes" : options_.ailing ? " --ailing" : "";
+  tell("repeat: {}{} --seed {}{}{}\n", options_.program, mode, seed,
        options_.scenario.empty() ? "" : " --scenario ", options_.scenario);
   if (options_.shrink_runs_max > 0) {
     tell_shrunk(scenario, seed, report);

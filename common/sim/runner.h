@@ -28,6 +28,7 @@ struct RunnerOptions {
   bool reach_all = false;  // fail if no run reaches one of ProtocolTraits::branches
   bool restores = false;   // each run is a RestoreDrill; only for an OperatedProtocol
   bool volumes = false;    // see machine/volumes.h
+  bool ailing = false;     // see machine/ailments.h
 };
 
 using MakeProtocol = std::function<std::unique_ptr<Protocol>()>;

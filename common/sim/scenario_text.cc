@@ -153,10 +153,12 @@ void Parser::parse_directive() {
     }
   } else if (word == "host") {
     parse_host();
+  } else if (word == "default_timeouts") {
+    scenario_.has_default_timeouts = true;
   } else {
-    fail(
-        "'" + word +
-        "' is no directive; there are scenario, nodes, load, network, disk, host, at, end, expect");
+    fail("'" + word +
+         "' is no directive; there are scenario, nodes, load, network, disk, host, at, end, "
+         "expect, default_timeouts");
   }
 }
 
@@ -169,6 +171,10 @@ void Parser::parse_host() {
     fail("the limits of a host are above 0");
   } else if (host.outages > percent(100)) {
     fail("outages: at most 100%");
+  } else if (host.compares_every != Duration{} &&
+             (host.compares_every < std::chrono::milliseconds{10} ||
+              host.compares_every > std::chrono::milliseconds{500})) {
+    fail("compares_every: 0, or 10ms to 500ms");
   }
 }
 
@@ -262,7 +268,7 @@ void Parser::parse_fault(Fault fault) {
   if (!failed() && !read(kind, fault.kind)) {
     return fail("'" + std::string{kind} +
                 "' is no fault; there are crash, pause, clock, cut, partition, slow, storm, disk, "
-                "kill, busy");
+                "kill, busy, burst, damage");
   }
   parse_fault_words(fault);
   parse_settings<FaultSettings>(fault);
@@ -276,6 +282,8 @@ void Parser::parse_fault_words(Fault& fault) {
     case FaultKind::pause:
     case FaultKind::clock:
     case FaultKind::busy:
+    case FaultKind::burst:
+    case FaultKind::damage:
       fault.who = take("a node");
       return;
     case FaultKind::cut:
@@ -423,6 +431,8 @@ void Parser::check_fault(const Fault& fault) {
     fail("a clock's rate is 1% to 1000%");
   } else if (fault.kind == FaultKind::disk && (fault.factor < 1 || fault.factor > 100'000)) {
     fail("a disk's factor is 1 to 100000");
+  } else if (fault.reads > asked_max) {
+    fail("reads: up to " + std::to_string(asked_max));
   } else if (fault.refusals > percent(100)) {
     fail("refusals: at most 100%");
   }

@@ -135,7 +135,7 @@ std::string format_scenario(const Scenario& scenario) {
     out += "\nhost";
     append_settings<HostSpec>(out, scenario.host);
   }
-  out += '\n';
+  out += scenario.has_default_timeouts ? "\ndefault_timeouts\n" : "\n";
   for (const Fault& fault : scenario.faults) {
     append_fault(out, fault);
   }

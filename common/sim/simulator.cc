@@ -4,9 +4,12 @@
 #include <utility>
 
 #include "common/core/check.h"
+#include "common/core/quorum.h"
+#include "common/kv/builtin/budget.h"
 #include "common/kv/members/members.h"
 #include "common/sim/checker/linearizability.h"
 #include "common/sim/checker/proof.h"
+#include "common/sim/machine/ailments.h"
 #include "common/sim/machine/volumes.h"
 #include "common/sim/operator/drivers.h"
 #include "common/sim/scenario/scenario_values.h"
@@ -55,6 +58,7 @@ Simulator::Simulator(Protocol& protocol, Scenario scenario, std::uint64_t seed, 
     const auto factor = static_cast<std::size_t>(host::SnapshotRule{}.journal_bytes_least / least);
     protocol.scale_down(std::max<std::size_t>(factor, 1));
   }
+  prepare_ailments();
   world_.trace({0}, Level::debug,
                wire::LogFields{}
                    .add("event", "simulated")
@@ -84,6 +88,21 @@ Simulator::Simulator(Protocol& protocol, Scenario scenario, std::uint64_t seed, 
 }
 
 Simulator::~Simulator() = default;
+
+void Simulator::prepare_ailments() {
+  if (scenario_.has_default_timeouts) {
+    protocol_.use_default_timeouts();
+  }
+  if (const Duration read_kib = scenario_.host.read_kib; read_kib > Duration{}) {
+    constexpr Duration turn = std::chrono::milliseconds{6};  // as turn_work_default
+    const auto bytes = static_cast<std::uint64_t>(1024 * turn / read_kib);
+    protocol_.limit_turn_work(1 + bytes / commands::Budget::bytes_in_work);
+  }
+  // Only a command with a stamp adds its result to the checksum.
+  if (std::ranges::count(scenario_.faults, FaultKind::damage, &Fault::kind) > 0) {
+    world_.stamp = [] { return Stamp{.now_ms = 1'000'000}; };
+  }
+}
 
 void Simulator::call_operator(std::uint64_t seed) {
   auto* const protocol = dynamic_cast<OperatedProtocol*>(&protocol_);
@@ -229,6 +248,9 @@ void Simulator::step(const Event& event) {
   if (event.target == guest_client) {
     return protocol_.guests->handle(event);
   }
+  if (event.target == ailing_client) {
+    return world_.tells.give(event.item);
+  }
   switch (event.kind) {
     case EventKind::message:
     case EventKind::request:
@@ -299,7 +321,10 @@ void Simulator::check_cluster(NodeId stepped) {
       (operated_ && (operated_->is_void() || !operated_->has_one_cluster()))) {
     return;
   }
-  if (auto violation = protocol_.check(replicas_, stepped)) {
+  if (!has_damage_ && node(stepped).verdict() != DataVerdict::sound) {
+    world_.fail("sound_replicas_raise_no_alarm", "node " + std::to_string(stepped.value));
+  }
+  if (auto violation = has_damage_ ? std::nullopt : protocol_.check(replicas_, stepped)) {
     world_.fail(violation->invariant, std::move(violation->detail));
   }
   check_leader();
@@ -342,8 +367,10 @@ void Simulator::connect(NodeId one, NodeId other) {
 // --- the end -------------------------------------------------------------------------------------
 
 std::uint32_t Simulator::nodes_up() const {
-  return static_cast<std::uint32_t>(std::ranges::count_if(
-      nodes_, [](const auto& each) { return each->up() && !each->held_down() && !each->busy(); }));
+  return static_cast<std::uint32_t>(std::ranges::count_if(nodes_, [](const auto& each) {
+    return each->up() && !each->held_down() && !each->busy() && !each->is_damaged() &&
+           each->verdict() != DataVerdict::damaged;
+  }));
 }
 
 /// Clients can demand answers: after the operator's repair, or now if enough nodes remain.
@@ -393,6 +420,26 @@ void Simulator::judge_volumes() {
   }
   if (wrong && goes_on()) {
     world_.fail(wrong->invariant, wrong->detail);
+  }
+}
+
+/// The nodes that run must have their verdicts by now. A restart may have undone the damage.
+void Simulator::judge_damage() {
+  const auto runs = [](const auto& each) { return each->up() && !each->paused(); };
+  const auto sound = static_cast<std::size_t>(std::ranges::count_if(
+      nodes_, [&](const auto& each) { return runs(each) && !each->is_damaged(); }));
+  const bool is_tie =
+      sound < majority(nodes_.size()) && std::ranges::any_of(nodes_, &Node::is_damaged);
+  for (const auto& each : nodes_) {
+    const std::string name = "node " + std::to_string(each->id().value);
+    if (!runs(each)) {
+      continue;
+    }
+    if (is_tie != (each->verdict() == DataVerdict::disputed)) {
+      world_.fail(is_tie ? "in_a_tie_nobody_serves" : "a_majority_ends_a_dispute", name);
+    } else if (!is_tie && each->is_damaged() && each->verdict() != DataVerdict::damaged) {
+      world_.fail("the_majority_stops_a_damaged_replica", name);
+    }
   }
 }
 

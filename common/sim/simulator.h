@@ -101,6 +101,7 @@ class Simulator {
   void step_node(const Event& event);
   void begin_fault(std::uint32_t index);
   void begin_node_fault(std::uint32_t index, Active& active);
+  void skip_unless(bool has_struck, const Fault& fault, Active& active);
   DiskDamage damage_of(const Fault& fault, NodeId node) const;
   void find_links(const Fault& fault, Active& active);
   void begin_link_fault(std::uint32_t index, Active& active);
@@ -118,6 +119,8 @@ class Simulator {
   std::uint32_t nodes_up() const;
   void check_cluster(NodeId stepped);
   void check_leader();
+  void prepare_ailments();
+  void judge_damage();
   void judge_volumes();
   void judge_history();
 
@@ -137,7 +140,8 @@ class Simulator {
   std::vector<const Replica*> replicas_;
   std::vector<Active> active_;
   std::vector<Healing> healing_;
-  NodeId lasting_leader_;  // see Expectations::same_leader_after
+  NodeId lasting_leader_;    // see Expectations::same_leader_after
+  bool has_damage_ = false;  // from then on, the protocol's own invariants don't hold
   bool ended_ = false;
 };
 

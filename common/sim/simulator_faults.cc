@@ -36,6 +36,8 @@ void Simulator::begin_fault(std::uint32_t index) {
     case FaultKind::disk:
     case FaultKind::kill:
     case FaultKind::busy:
+    case FaultKind::burst:
+    case FaultKind::damage:
       begin_node_fault(index, active);
       return check_cluster(active.node);
     case FaultKind::cut:
@@ -66,14 +68,23 @@ void Simulator::begin_node_fault(std::uint32_t index, Active& active) {
     case FaultKind::disk:
       return victim.set_disk(fault.state, fault.factor);
     case FaultKind::kill:
-      if (!victim.kill_role(fault.role)) {
-        active.skipped = true;  // there is no such role
-        ++world_.counts.faults_skipped;
-        note_fault("fault_skipped", fault, active);
-      }
+      return skip_unless(victim.kill_role(fault.role), fault, active);
+    case FaultKind::burst:
+      return skip_unless(victim.begin_burst(fault.reads), fault, active);
+    case FaultKind::damage:
+      skip_unless(victim.damage(), fault, active);
+      has_damage_ = has_damage_ || !active.skipped;
       return;
     default:
       check(false);
+  }
+}
+
+void Simulator::skip_unless(bool has_struck, const Fault& fault, Active& active) {
+  if (!has_struck) {
+    active.skipped = true;
+    ++world_.counts.faults_skipped;
+    note_fault("fault_skipped", fault, active);
   }
 }
 
@@ -131,6 +142,8 @@ void Simulator::end_fault(std::uint32_t index) {
     case FaultKind::disk:
     case FaultKind::kill:
     case FaultKind::busy:
+    case FaultKind::burst:
+    case FaultKind::damage:
       end_node_fault(index, active);
       return check_cluster(active.node);
     case FaultKind::cut:
@@ -169,6 +182,10 @@ void Simulator::end_node_fault(std::uint32_t index, const Active& active) {
       return victim.set_disk(DiskState::healthy, 1);
     case FaultKind::kill:
       return victim.start_role(fault.role);
+    case FaultKind::burst:
+      return;
+    case FaultKind::damage:
+      return judge_damage();
     default:
       check(false);
   }

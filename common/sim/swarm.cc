@@ -260,7 +260,9 @@ Fault Swarm::draw_fault() {
       fault.role = protocol_.roles[random_.below(protocol_.roles.size())];
       break;
     case FaultKind::busy:
-      check(false);  // draw_delays() draws these
+    case FaultKind::burst:
+    case FaultKind::damage:
+      check(false);  // draw_delays() and with_ailments() draw these
   }
   return fault;
 }

@@ -22,15 +22,16 @@ inline constexpr Duration arriving_interval = std::chrono::milliseconds{20};
 inline constexpr Duration watched_for = std::chrono::seconds{1};
 
 enum class LinkEvent : std::uint8_t {
-  arriving,   // from this replica's transport: a part of the peer's message has arrived
-  receiving,  // the answer to `arriving`: a part of your message has arrived
-  probe,      // follows earlier messages on the link
-  echo,       // the answer to `probe`
-  refused,    // from this replica's transport: the link broke, and the peer's port refuses another
-  watched,    // clients wait for changes at the peer: tell it of each commit at once
+  arriving,    // from this replica's transport: a part of the peer's message has arrived
+  receiving,   // the answer to `arriving`: a part of your message has arrived
+  probe,       // follows earlier messages on the link
+  echo,        // the answer to `probe`
+  refused,     // from this replica's transport: the link broke, and the peer's port refuses another
+  watched,     // clients wait for changes at the peer: tell it of each commit at once
+  slow_disks,  // syncs take long: see host_core/ailments/slow_disks.h
 };
 constexpr LinkEvent last_of(LinkEvent) {
-  return LinkEvent::watched;
+  return LinkEvent::slow_disks;
 }
 
 struct LinkSignal {
@@ -44,6 +45,14 @@ struct LinkSignal {
   /// The length of a busy() signal; 0 for all others.
   Duration busy_for() const {
     return event == LinkEvent::arriving ? std::max(probed_at - Instant{}, Duration{}) : Duration{};
+  }
+  /// Syncs take up to `delay`; 0 if they are fast again. A Replica gets it only from its own host.
+  static LinkSignal slow_disks(Duration delay) {
+    return {LinkEvent::slow_disks, Instant{} + delay};
+  }
+  /// The delay of a slow_disks() signal; nothing for all others.
+  std::optional<Duration> disk_delay() const {
+    return event == LinkEvent::slow_disks ? std::optional{probed_at - Instant{}} : std::nullopt;
   }
   /// Whether it shows that bytes of a long message move, in either direction.
   bool shows_transfer() const {

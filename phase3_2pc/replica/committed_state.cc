@@ -6,6 +6,7 @@
 #include "common/core/check.h"
 #include "common/core/hash.h"
 #include "common/core/progress_mark.h"
+#include "common/kv/backup/snapshot_piece.h"
 #include "common/kv/execute.h"
 #include "common/kv/items/item.h"
 #include "common/kv/program.h"
@@ -18,6 +19,8 @@ namespace {
 constexpr std::size_t kept_bytes_least = 1024;
 /// apply() frees the memory of longer changes.
 constexpr std::size_t reused_changes_bytes_max = 4096;
+/// The place of the store's snapshot that a digest reads.
+constexpr std::size_t digest_place = 1;
 
 std::size_t bytes_of(const std::vector<Part>& parts) {
   constexpr std::size_t overhead_bytes = 32;
@@ -74,7 +77,9 @@ CommittedState::Plan CommittedState::plan(const Command& command) {
     plan.reply = {.status = Status::aborted, .value = {}, .why = why_time_is_needed};
     return plan;
   }
-  auto [reply, changes] = execute(command, store_, store_.basis(stamp_for_execution(command)));
+  Executor executor{store_};
+  auto [reply, changes] = executor.execute(command, store_.basis(stamp_for_execution(command)));
+  plan_work_ += executor.work();
   plan.reply = std::move(reply);
   plan.outcome = plan.reply.status;
   // Even if nothing changes, a retry could come late, when its comparison holds. So if there can be
@@ -247,6 +252,29 @@ std::uint64_t CommittedState::checksum_of_item(ByteView key, ByteView value) {
   return hash_of(value, hash_of(key));
 }
 
+std::optional<DataDigest> CommittedState::continue_digest() {
+  if (!open_digest_) {
+    open_digest_ = {applied_, checksum_};
+    store_.begin_snapshot(digest_place);
+  }
+  Bytes items;
+  if (!store_.next_snapshot_piece(items, snapshot_piece_bytes_max, digest_place)) {
+    return std::exchange(open_digest_, std::nullopt);
+  }
+  std::uint64_t& sum = open_digest_->checksum;
+  const auto add = [&sum](ByteView key, ByteView value, Revision) {
+    sum += hash_of(key, checksum_of_item(key, value));
+  };
+  const bool is_whole = read_snapshot_piece(items, add, [](ByteView) { return true; });
+  sum += is_whole ? 0 : 1;  // an invalid item is damage too
+  return std::nullopt;
+}
+
+void CommittedState::end_digest() {
+  store_.end_snapshot(digest_place);
+  open_digest_.reset();
+}
+
 // --- snapshots -----------------------------------------------------------------------------------
 
 struct CommittedState::Totals {
@@ -282,6 +310,7 @@ bool CommittedState::restore_rest(ByteView rest) {
 void CommittedState::clear() {
   store_.clear();
   outcomes_.clear();
+  open_digest_.reset();
   applied_ = checksum_ = 0;
 }
 

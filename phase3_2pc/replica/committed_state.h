@@ -13,6 +13,7 @@
 
 #include "common/core/bytes.h"
 #include "common/kv/command.h"
+#include "common/kv/members/audited.h"
 #include "common/kv/store.h"
 #include "phase3_2pc/locks/lock_table.h"
 #include "phase3_2pc/messages.h"
@@ -81,6 +82,16 @@ class CommittedState {
   }
   std::uint64_t work() const { return store_.work(); }
   const Outcomes& outcomes() const { return outcomes_; }
+  const Store& store() const { return store_; }
+  /// The work of all reads and plans so far, as in Store::read_work().
+  std::uint64_t command_work() const { return store_.read_work() + plan_work_; }
+
+  // The checksum follows the changes, so it misses damage in memory. A digest reads all items.
+
+  /// Reads the next items. The first call freezes the state, and the last returns its digest.
+  std::optional<DataDigest> continue_digest();
+  bool has_open_digest() const { return open_digest_.has_value(); }
+  void end_digest();
 
   /// Freezes the items. Everything else is appended to `rest` at once.
   void begin_snapshot(Bytes& rest);
@@ -115,6 +126,8 @@ class CommittedState {
   Changes changes_;  // only for apply(): its strings keep their capacity
   std::uint64_t applied_ = 0;
   std::uint64_t checksum_ = 0;
+  std::uint64_t plan_work_ = 0;
+  std::optional<DataDigest> open_digest_;
   std::size_t frozen_keys_max_ = frozen_keys_usual;
 };
 

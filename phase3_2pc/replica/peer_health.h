@@ -72,11 +72,13 @@ class PeerHealth {
       full_.insert(node);
     }
   }
+  /// Syncs take up to this time, and a heartbeat may wait for two of them.
+  void set_disk_delay(Duration delay) { disk_delay_ = delay; }
   /// The peer has missed a timeout. It counts as silent until its next message.
   void suspect(NodeId peer) { silent_.insert(peer); }
   void tick(Instant now) {
     for (const auto& [peer, at] : heard_) {
-      if (now - at >= silence_) {
+      if (now - at >= silence_ + 2 * disk_delay_) {
         silent_.insert(peer);
       }
     }
@@ -98,6 +100,7 @@ class PeerHealth {
 
  private:
   Duration silence_;
+  Duration disk_delay_{};
   std::map<NodeId, Instant> heard_;
   std::set<NodeId> silent_;
   std::set<NodeId> full_;

@@ -1,8 +1,8 @@
 // How much longer than their timeouts requests and transactions may wait.
 //
-// A write needs every replica. So one slow link, or one busy replica, delays all writes, and an
-// abort would only repeat the delay. The slack is 0 while all links are fast and no replica is
-// busy. A replica that is dead, paused or cut off adds none. Use it from one thread.
+// A write needs every replica. So one slow link, slow disk or busy replica delays all writes, and
+// an abort would only repeat the delay. The slack is 0 while all links and disks are fast and no
+// replica is busy. A replica that is dead, paused or cut off adds none. Use it from one thread.
 #pragma once
 
 #include <algorithm>
@@ -25,7 +25,7 @@ class TimeoutSlack {
   /// A measurement is valid for this long.
   static constexpr Duration valid_for = std::chrono::milliseconds{1500};
 
-  /// This replica has measured its link to `peer`.
+  /// This replica has measured its link to `peer`. A slow sync counts as a round trip to itself.
   void on_round_trip(Instant now, NodeId peer, Duration length) {
     measured_[peer] = {now, length};
     tick(now);

@@ -270,7 +270,8 @@ void TwoPhaseReplica::on_lease(Instant now, NodeId from, MessageKind kind,
 void TwoPhaseReplica::advance_member_changes(Instant now, Effects& out) {
   const bool live = !killed_.coordinator && !killed_.participant;
   const auto set_paused = [&] {
-    const bool paused = changes_.pauses_transactions() || !processes_.are_told(outbox_.peers());
+    const bool paused =
+        changes_.pauses_transactions() || !processes_.are_told(outbox_.peers()) || compares_data();
     scheduler_.set_paused(paused);
     if (alive_.participant) {
       participant_.set_paused(now, paused, out);
@@ -330,7 +331,8 @@ void TwoPhaseReplica::adopt(Instant now, const Configured& configured, Effects& 
 // --- a newcomer's snapshot -----------------------------------------------------------------------
 
 void TwoPhaseReplica::continue_transfer(Instant now) {
-  const auto newcomer = changes_.needs_snapshot(now);
+  const auto newcomer =
+      verdict_ == DataVerdict::disputed ? std::nullopt : changes_.needs_snapshot(now);
   if (snapshot_sender_.sends() && (!newcomer || newcomer->change != snapshot_sender_.change())) {
     end_transfer();
   }

@@ -256,6 +256,7 @@ void TwoPhaseReplica::kill_role(std::string_view role) {
   } else if (role == participant_role && !std::exchange(killed_.participant, true)) {
     alive_.participant = false;
     participant_.die();
+    digest_.reset();
     snapshot_receiver_ = {};  // a transfer must begin again
     received_head_.clear();
     changes_.set_received_snapshot({});

@@ -122,6 +122,10 @@ void TwoPhaseReplica::receive(Instant now, NodeId from, ByteView message, Effect
 }
 
 void TwoPhaseReplica::on_link_signal(Instant now, NodeId from, const wire::LinkSignal& signal) {
+  if (const auto delay = signal.disk_delay()) {
+    peer_health_.set_disk_delay(*delay);
+    return outbox_.slack().on_round_trip(now, self_, *delay);
+  }
   if (signal.busy_for() > Duration{}) {
     outbox_.slack().on_busy(now, signal.busy_for());
   }
@@ -258,6 +262,9 @@ void TwoPhaseReplica::on_vote(Instant now, NodeId from, const Vote& vote, Effect
     return;
   }
   if (const auto aborted = coordinator_.on_vote(now, from, vote, out)) {
+    if (aborted->vote == VoteValue::diverged) {
+      suspect(from);
+    }
     scheduler_.on_abort(now, *aborted, out);
   }
 }
@@ -302,6 +309,7 @@ void TwoPhaseReplica::on_heartbeat(Instant now, NodeId from, const Heartbeat& he
   const CommittedState& state = participant_.state();
   const bool comparable = heartbeat.applied == state.applied() && participant_.prepared() == 0;
   if (comparable && heartbeat.checksum != state.checksum() && alarm_due(now, from)) {
+    suspect(from);
     note(out, options_.note_level, Level::error, participant_role, "divergence",
          [&](wire::LogFields& fields) {
            fields.add("from", from.value).add("applied", heartbeat.applied);
@@ -358,6 +366,33 @@ void TwoPhaseReplica::note_malformed(NodeId from, Effects& out) const {
        [&](wire::LogFields& fields) { fields.add("from", from.value); });
 }
 
+// --- different data ------------------------------------------------------------------------------
+
+std::vector<DataDigest> TwoPhaseReplica::digests() const {
+  return digest_ ? std::vector{*digest_} : std::vector<DataDigest>{};
+}
+
+void TwoPhaseReplica::see_verdict(Instant /*now*/, DataVerdict verdict, Effects& /*out*/) {
+  if (std::exchange(verdict_, verdict) != verdict && !is_out()) {
+    heartbeat_at_ = Instant{};  // that tick pauses or resumes the transactions
+  }
+  if (!compares_data()) {
+    digest_.reset();
+    participant_.end_digest();
+  }
+}
+
+/// A digest begins only while nothing is undecided here. Then replicas with equally many
+/// transactions have the same ones. The pause brings all replicas to the same number.
+bool TwoPhaseReplica::is_digest_due() const {
+  if (!compares_data() || !alive_.participant || !alive_.coordinator || !takes_part()) {
+    return false;
+  }
+  const CommittedState& state = participant_.state();
+  const bool is_settled = participant_.prepared() == 0 && coordinator_.persisting() == 0;
+  return state.has_open_digest() || (is_settled && (!digest_ || digest_->index != state.applied()));
+}
+
 // --- time ----------------------------------------------------------------------------------------
 
 void TwoPhaseReplica::tick(Instant now, Effects& out) {
@@ -371,6 +406,10 @@ void TwoPhaseReplica::tick(Instant now, Effects& out) {
   advance_member_changes(now, out);
   lease_.set_time(now);
   lease_.count_grants(changes_.now(), changes_.pending());
+  if (is_digest_due()) {
+    digest_ = participant_.continue_digest();
+  }
+  resume_queued_reads(now, out);
   resume_early_requests(now, out);
   replies_.tick(now, out);
   participant_.tick(now, out);
@@ -460,14 +499,15 @@ Instant TwoPhaseReplica::wake_at() const {
   }
   const bool undated = outbox_.has_later() && later_at_ == never;  // flush() sets the time
   const bool early_can_resume = !early_.empty() && !must_wait(early_.front().command);
-  if (!outbox_.empty() || undated || !notes_.empty() || early_can_resume) {
+  if (!outbox_.empty() || undated || !notes_.empty() || early_can_resume || is_digest_due()) {
     return Instant{};
   }
   const Instant early = early_.empty() ? never : outbox_.slack().extended(early_.front().deadline);
   const Instant renews = identity_.may_vote() ? lease_.renew_at() : never;
-  const Instant at = std::min({early, renews, heartbeat_at_, later_at_, participant_.wake_at(),
-                               forwards_.wake_at(), identity_.wake_at(), changes_.wake_at(),
-                               replies_.wake_at(), rounds_.wake_at(), snapshot_sender_.wake_at()});
+  const Instant at =
+      std::min({early, renews, heartbeat_at_, later_at_, participant_.wake_at(),
+                forwards_.wake_at(), identity_.wake_at(), changes_.wake_at(), replies_.wake_at(),
+                rounds_.wake_at(), snapshot_sender_.wake_at(), read_budget_.wake_at()});
   return alive_.coordinator ? std::min({at, scheduler_.wake_at(), coordinator_.wake_at()}) : at;
 }
 

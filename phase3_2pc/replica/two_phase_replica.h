@@ -20,7 +20,9 @@
 #include <vector>
 
 #include "common/core/random.h"
+#include "common/core/turn_budget.h"
 #include "common/kv/backup/restored_state.h"
+#include "common/kv/members/audited.h"
 #include "common/kv/members/disk_identity.h"
 #include "common/kv/members/members.h"
 #include "common/kv/replica.h"
@@ -43,7 +45,7 @@
 
 namespace kv::two_phase {
 
-class TwoPhaseReplica : public Replica, public Roles, public Members {
+class TwoPhaseReplica : public Replica, public Roles, public Members, public Audited {
  public:
   /// `members` are the founders, the same list at each replica. If `self` is not among them, it
   /// asks them to let it join; then the list may be empty. Later changes come from the records.
@@ -81,6 +83,12 @@ class TwoPhaseReplica : public Replica, public Roles, public Members {
   /// Call it before start(). See DiskIdentity.
   void set_address(const std::string& address) { identity_.set_address(address); }
 
+  std::vector<DataDigest> digests() const override;
+  Suspicion suspicion() const override { return suspicion_; }
+  void see_verdict(Instant now, DataVerdict verdict, Effects& out) override;
+  /// Whether the replicas compare all their data. Meanwhile no transaction begins.
+  bool compares_data() const { return verdict_ != DataVerdict::sound; }
+
   /// Passes on the snapshot with which a founder of a restored cluster starts.
   static void write_first_snapshot(const RestoredState& state, const OnPiece& on_piece);
   /// Takes the place of start() in the backup of a stopped replica: see Participant. Returns
@@ -117,7 +125,7 @@ class TwoPhaseReplica : public Replica, public Roles, public Members {
     bool coordinator;
     bool participant;
   };
-  struct Early {  // a request that waits until this replica takes part, or has a lease
+  struct Early {  // a request that waits until this replica takes part, has a lease, or has time
     Instant deadline;
     RequestId id;
     Command command;
@@ -137,6 +145,8 @@ class TwoPhaseReplica : public Replica, public Roles, public Members {
   void on_inquiry(Instant now, NodeId from, const TxnId& txn, Effects& out);
   void on_heartbeat(Instant now, NodeId from, const Heartbeat& heartbeat, Effects& out);
   void update(Instant now, RequestId id, const Command& command, Effects& out);
+  void execute(Instant now, RequestId id, const Command& command, Effects& out);
+  void resume_queued_reads(Instant now, Effects& out);
   void refuse_early(RequestId id, Effects& out) const;
   void resume_early_requests(Instant now, Effects& out);
   void recover_members(RecordKind kind, ByteView record);
@@ -164,8 +174,13 @@ class TwoPhaseReplica : public Replica, public Roles, public Members {
   Heartbeat heartbeat() const;
   /// Whether this replica waits for a member list that names its disk.
   bool is_out() const { return identity_.standing() == DiskStanding::waiting; }
-  /// Whether the data has a feature level that this program lacks. Then the replica does nothing.
-  bool is_halted() const { return identity_.has_too_new_data(); }
+  /// Whether the data has a feature level that this program lacks, or is damaged. Then the replica
+  /// does nothing.
+  bool is_halted() const {
+    return identity_.has_too_new_data() || verdict_ == DataVerdict::damaged;
+  }
+  void suspect(NodeId peer) { suspicion_ = {suspicion_.number + 1, peer}; }
+  bool is_digest_due() const;
   bool can_take(const Command& command) const;
   bool must_wait(const Command& command) const { return !can_take(command) && !is_out(); }
   std::vector<NodeId> peers() const;
@@ -204,6 +219,11 @@ class TwoPhaseReplica : public Replica, public Roles, public Members {
   bool heard_ = false;              // a peer with `tells` has answered since the start
   std::map<NodeId, Instant> alarmed_at_;
   std::deque<Early> early_;
+  TurnBudget read_budget_{options_.turn_work_max};
+  std::deque<Early> queued_reads_;  // they wait for that budget
+  DataVerdict verdict_ = DataVerdict::sound;
+  Suspicion suspicion_;
+  std::optional<DataDigest> digest_;  // only while compares_data()
   Instant heartbeat_at_ = never;
   Instant later_at_ = never;  // when records that are not urgent leave
 

@@ -59,6 +59,29 @@ void TwoPhaseReplica::request(Instant now, RequestId id, const Command& command,
   if (is_halted()) {
     return refuse_early(id, out);
   }
+  if (changes_something(command.verb) || read_budget_.has_left()) {
+    execute(now, id, command, out);
+  } else if (queued_reads_.size() < options_.reads_waiting_max) {
+    queued_reads_.push_back({now + options_.queued_read_timeout, id, command});
+  } else {
+    out.answers.push_back({id, {Status::unavailable, {}, "too many reads wait"}});
+  }
+}
+
+/// It ends only with an empty queue or an empty budget, so no new read overtakes a queued one.
+void TwoPhaseReplica::resume_queued_reads(Instant now, Effects& out) {
+  read_budget_.tick(now, !queued_reads_.empty());
+  for (; !queued_reads_.empty() && read_budget_.has_left(); queued_reads_.pop_front()) {
+    const Early& read = queued_reads_.front();
+    if (now >= read.deadline) {
+      out.answers.push_back({read.id, {Status::unavailable, {}, why_reads_are_late}});
+    } else {
+      execute(now, read.id, read.command, out);
+    }
+  }
+}
+
+void TwoPhaseReplica::execute(Instant now, RequestId id, const Command& command, Effects& out) {
   participant_.catch_up(now, out);
   lease_.set_time(now);
   if (!can_take(command)) {
@@ -79,7 +102,9 @@ void TwoPhaseReplica::request(Instant now, RequestId id, const Command& command,
     out.answers.push_back({id, {Status::unavailable, {}, "the participant is down"}});
     return;
   }
+  const std::uint64_t work = participant_.state().command_work();
   participant_.read(now, id, command, out);
+  read_budget_.spend(now, participant_.state().command_work() - work);
 }
 
 /// The lease is needed when a request arrives. If the answer comes later, it still shows a state
@@ -90,7 +115,9 @@ bool TwoPhaseReplica::can_take(const Command& command) const {
 
 void TwoPhaseReplica::refuse_early(RequestId id, Effects& out) const {
   std::string why = "some replicas have not answered yet";
-  if (is_halted()) {
+  if (verdict_ == DataVerdict::damaged) {
+    why = "this replica's state differs from the others'";
+  } else if (is_halted()) {
     why = why_too_old(feature_level(), options_.feature_level_max);
   } else if (is_out()) {
     why =

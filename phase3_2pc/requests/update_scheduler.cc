@@ -32,7 +32,8 @@ UpdateScheduler::UpdateScheduler(NodeId self, const TwoPhaseOptions& options, Ot
       outbox_(others.outbox),
       random_(options.seed),
       pending_(options, others.replies),
-      gathering_(options.gather_for) {}
+      gathering_(options.gather_for),
+      budget_(options.turn_work_max) {}
 
 // --- an update comes in --------------------------------------------------------------------------
 
@@ -109,14 +110,16 @@ Instant UpdateScheduler::next_round_at() const {
 
 void UpdateScheduler::begin_round(Instant now, Effects& out) {
   const std::uint64_t first = coordinator_.next_sequence();
-  while (may_begin()) {
+  while (may_begin() && budget_.has_left()) {
     if (ready_.empty()) {
       std::ranges::copy(participant_.take_granted(), std::back_inserter(ready_));
     }
     const Ticket ticket = ready_.front();
     ready_.pop_front();
     if (PendingUpdate* update = pending_.find(ticket)) {
+      const std::uint64_t work = participant_.state().command_work();
       begin(now, *update, out);
+      budget_.spend(now, participant_.state().command_work() - work);
     } else {
       participant_.release(now, ticket, out);
     }
@@ -249,6 +252,7 @@ void UpdateScheduler::retry_later(Instant now, PendingUpdate& update, const Abor
 // --- time ----------------------------------------------------------------------------------------
 
 void UpdateScheduler::tick(Instant now, Effects& out) {
+  budget_.tick(now, may_begin());
   retry_due(now, out);
   while (PendingUpdate* late = pending_.next_expired(outbox_.slack().passed(now), out)) {
     participant_.release(now, late->ticket, out);
@@ -278,7 +282,7 @@ Instant UpdateScheduler::wake_at() const {
   if (abandons_) {
     return Instant{};
   }
-  return std::min({may_begin() ? next_round_at() : never,
+  return std::min({may_begin() && budget_.has_left() ? next_round_at() : budget_.wake_at(),
                    outbox_.slack().extended(pending_.wake_at()),
                    retries_.empty() ? never : retries_.begin()->first});
 }

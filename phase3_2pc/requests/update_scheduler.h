@@ -23,6 +23,7 @@
 #include "common/core/ids.h"
 #include "common/core/random.h"
 #include "common/core/time.h"
+#include "common/core/turn_budget.h"
 #include "common/kv/command.h"
 #include "common/kv/replica.h"
 #include "phase3_2pc/coordinator.h"
@@ -126,6 +127,7 @@ class UpdateScheduler {
   std::uint64_t round_first_ = 0;           // the first sequence of the newest round
   std::uint64_t round_size_ = 0;            // its transactions; 0 when all are decided
   Gathering gathering_;
+  TurnBudget budget_;  // of planning
   bool shares_rounds_ = false;
   bool participant_lost_ = false;
   bool abandons_ = false;  // abort everything undecided at the next flush()

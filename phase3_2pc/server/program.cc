@@ -80,8 +80,9 @@ rpc::ReplicaProgress progress_of(const Replica& replica) {
 /// An update needs every replica.
 bool can_serve(const Replica& replica) {
   const TwoPhaseReplica& mine = the(replica);
-  return mine.serves() && mine.coordinator_runs() && mine.participant_runs() &&
-         mine.peer_health().silent().empty() && mine.peer_health().full().empty();
+  return mine.serves() && !mine.compares_data() && mine.coordinator_runs() &&
+         mine.participant_runs() && mine.peer_health().silent().empty() &&
+         mine.peer_health().full().empty();
 }
 
 }  // namespace

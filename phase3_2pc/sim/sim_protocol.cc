@@ -64,6 +64,11 @@ class TwoPhaseSimulation final : public sim::OperatedProtocol, public Witness {
     });
   }
 
+  void limit_turn_work(std::uint64_t work) override { options_.turn_work_max = work; }
+  const Store* store_of(const Replica& replica) const override {
+    return &static_cast<const TwoPhaseReplica&>(replica).participant().state().store();
+  }
+
   bool serves_with(std::uint32_t up, std::uint32_t nodes) const override { return up == nodes; }
 
   std::optional<sim::Violation> check(std::span<const Replica* const> replicas,

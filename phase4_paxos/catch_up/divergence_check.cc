@@ -17,7 +17,7 @@ void DivergenceCheck::compare(Slot at, std::uint64_t checksum, const SlotLog& lo
   if (deferred_ && deferred_->at <= log.applied()) {
     deferred_.reset();
   }
-  if (!log.keeps(at) || diverged_) {
+  if (!log.keeps(at) || diverged_ || verdict_) {
     return;
   }
   const std::uint64_t ours = log[at].checksum;

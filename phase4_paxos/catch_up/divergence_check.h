@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "common/kv/members/audited.h"
 #include "common/kv/members/feature_level.h"
 #include "phase4_paxos/ballot.h"
 #include "phase4_paxos/replica/configuration.h"
@@ -28,7 +29,12 @@ class DivergenceCheck {
   /// Returns false if the learner must stop because of these configurations' feature level.
   bool check_feature_level(const Configurations& configurations);
 
+  /// From now on the majority decides, and compare() stops nobody: see Audited.
+  void see_verdict(DataVerdict verdict) { verdict_ = verdict; }
+
   bool diverged() const { return diverged_; }
+  /// Whether other learners may get this state.
+  bool is_trusted() const { return !diverged_ && verdict_ < DataVerdict::disputed; }
   /// The highest level in any configuration so far.
   FeatureLevel feature_level() const { return feature_level_; }
 
@@ -44,6 +50,7 @@ class DivergenceCheck {
   FeatureLevel supported_;
   FeatureLevel feature_level_ = first_feature_level;
   std::optional<Deferred> deferred_;
+  std::optional<DataVerdict> verdict_;
   bool diverged_ = false;
 };
 

@@ -1,5 +1,7 @@
 #include "phase4_paxos/catch_up/learner_reports.h"
 
+#include <utility>
+
 #include "common/core/hash.h"
 
 namespace kv::paxos {
@@ -53,7 +55,8 @@ void LearnerReports::send(const SlotLog& log, const AppliedState& state,
         .store_items = state.machine->size(),
         .snapshot_bytes = state.machine->snapshot_bytes(),
         .unapplied_bytes = log.unapplied_bytes(),
-        .work = state.machine->work()};
+        .work = state.machine->work(),
+        .passed = std::exchange(passed_, {})};
     output.send_before_sync(self_, pack(progress));
     untold_bytes_ = 0;
   }

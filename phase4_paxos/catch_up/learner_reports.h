@@ -8,6 +8,7 @@
 
 #include "common/core/bytes.h"
 #include "common/core/ids.h"
+#include "common/kv/members/digest_ladder.h"
 #include "phase4_paxos/ballot.h"
 #include "phase4_paxos/catch_up/applied_state.h"
 #include "phase4_paxos/catch_up/divergence_check.h"
@@ -30,7 +31,15 @@ class LearnerReports {
   Replied* replies_for(const BatchId& id, ByteView batch);
 
   /// The learner has restarted, or has installed a peer's snapshot.
-  void on_reset() { was_reset_ = true; }
+  void on_reset() {
+    was_reset_ = true;
+    passed_.clear();
+  }
+  void on_applied(const DataDigest& digest) {
+    if (digest.index % DigestLadder::first_step == 0) {
+      passed_.push_back(digest);
+    }
+  }
   /// A part that has started asks how far the learner is.
   void on_ask() { was_asked_ = true; }
   /// A chunk of a peer's snapshot is progress too.
@@ -59,6 +68,7 @@ class LearnerReports {
 
   // For the next report:
   std::vector<Replied> replies_;
+  std::vector<DataDigest> passed_;
   bool was_reset_ = false;
   bool was_asked_ = false;
   std::size_t untold_bytes_ = 0;

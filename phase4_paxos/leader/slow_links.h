@@ -1,4 +1,4 @@
-// What a proposer knows about slow links, and how much longer its timeouts must be on them.
+// What a proposer knows about slow links and disks, and how much longer its timeouts must be.
 //
 // Timeouts double with each ballot that fails on slow links, until they are long enough. A link
 // counts as slow if long messages moved, or a Promise came too late. Other failures don't count:
@@ -32,14 +32,28 @@ class SlowLinks {
 
   /// A Promise came after its ballot had failed.
   void on_late_promise() { are_slow_ = true; }
-  void on_failed_ballot() { failures_ += std::exchange(are_slow_, false) ? 1 : 0; }
+  void on_failed_ballot() {
+    failures_ += std::exchange(are_slow_, false) ? 1 : 0;
+    is_contested_ = true;
+  }
   void on_working_leader() {
     failures_ = 0;
+    is_contested_ = false;
     are_slow_ = false;
   }
   Duration stretched(Duration timeout) const {
     const std::uint32_t unusual = std::max(failures_, failures_usual) - failures_usual;
     return timeout * (1 << std::min(unusual, doublings_max));
+  }
+
+  /// The members' syncs take up to this time: see wire::LinkSignal::slow_disks().
+  void set_disk_delay(Duration delay) { disk_delay_ = delay; }
+  /// How long phase 1 may wait for disks: two syncs at the other acceptors, then two at its own.
+  Duration phase1_syncs() const { return 4 * disk_delay_; }
+  /// After a failed ballot, the winner gets that time too. Heartbeats need no disk, so a dead
+  /// leader is noticed at the usual time.
+  Duration election_timeout(Duration timeout) const {
+    return stretched(timeout) + (is_contested_ ? phase1_syncs() : Duration{});
   }
 
  private:
@@ -50,6 +64,8 @@ class SlowLinks {
   std::set<NodeId> long_promises_;  // announced, and not here yet
   bool are_slow_ = false;           // seen since the last failed ballot or working leader
   std::uint32_t failures_ = 0;      // ballots that failed on slow links, since a leader worked
+  bool is_contested_ = false;       // any ballot has failed since then
+  Duration disk_delay_{};
 };
 
 }  // namespace kv::paxos

@@ -64,6 +64,7 @@ enum class Kind : std::uint8_t {
   change_told,
   written,
   complete,
+  verdict,
   // The disks of replicas and members, in all protocols: common/wire/introduction.h.
   introduction = 0xff,
   // The state of a link, in all protocols: common/wire/link_signal.h.
@@ -109,7 +110,7 @@ inline std::optional<Kind> kind_of(ByteView message) {
   }
   const auto kind = static_cast<Kind>(message[0]);
   const bool known = (kind >= Kind::prepare && kind <= Kind::hand_over) ||
-                     (kind >= Kind::ask && kind <= Kind::complete) || kind >= Kind::link_signal;
+                     (kind >= Kind::ask && kind <= Kind::verdict) || kind >= Kind::link_signal;
   return known ? std::optional{kind} : std::nullopt;
 }
 

@@ -291,8 +291,8 @@ void ClientFrontend::give_up(Instant oldest, const char* why_here, const char* w
   }
   drop_closed();
   const auto refuse_reads = [&](const Reads& reads) {
-    for (const Read& read : reads.reads) {
-      output.answer(read.request, refusal(Status::unavailable, why_away));
+    for (std::size_t i = reads.done; i < reads.reads.size(); ++i) {
+      output.answer(reads.reads[i].request, refusal(Status::unavailable, why_away));
     }
   };
   if (!reads_.reads.empty() && reads_.since <= oldest) {
@@ -426,6 +426,8 @@ void ClientFrontend::pass_reads_to_learner(RoleOutput& output) {
     }
     reads.handed = true;
     ReadNow now{.number = reads.number, .slot = reads.slot, .commands = {}};
+    // The learner ends a little earlier, so that a group gets the replies that it has by then.
+    now.deadline = reads.since + options_.command_patience / 16 * 15;
     for (const Read& read : reads.reads) {
       now.commands.push_back(read.command);
       if (asks_for_view(read.command)) {
@@ -438,16 +440,22 @@ void ClientFrontend::pass_reads_to_learner(RoleOutput& output) {
 
 void ClientFrontend::on_read_done(const ReadDone& done, RoleOutput& output) {
   const auto found = std::ranges::find(answered_, done.number, &Reads::number);
-  if (found == answered_.end() || found->reads.size() != done.replies.size()) {
+  if (found == answered_.end() || done.first > found->done ||
+      done.first + done.replies.size() > found->reads.size()) {
     return;  // these reads were answered in an earlier boot, or given up
   }
   has_open_slot_ = done.has_open_slot;
-  for (std::size_t i = 0; i < done.replies.size(); ++i) {
-    if (!asks_for_view(found->reads[i].command)) {
-      output.answer(found->reads[i].request, done.replies[i]);
+  // After a reset, the learner begins with the first read again.
+  for (; found->done < done.first + done.replies.size(); ++found->done) {
+    const Read& read = found->reads[found->done];
+    const Reply& reply = done.replies[found->done - done.first];
+    if (!asks_for_view(read.command) || reply.status == Status::unavailable) {
+      output.answer(read.request, reply);
     }
   }
-  answered_.erase(found);
+  if (found->done == found->reads.size()) {
+    answered_.erase(found);
+  }
 }
 
 }  // namespace kv::paxos

@@ -113,6 +113,7 @@ class ClientFrontend {
     std::uint64_t number = 0;  // of the ReadAsk
     Slot slot;                 // the leader's answer, once it has come
     bool handed = false;       // passed to the learner
+    std::size_t done = 0;      // so many of the reads have their answers
   };
 
   /// Operations with a client's ID, and the first request for each. The key is the client, the

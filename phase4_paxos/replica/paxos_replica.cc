@@ -120,6 +120,7 @@ void PaxosReplica::receive_at_home(Instant now, NodeId from, ByteView message) {
   } else if (const auto done = unpack<ReadDone>(message)) {
     frontend_.on_read_done(*done, output_);
   } else if (const auto reset = unpack_with_body<LearnerReset>(message)) {
+    digests_ = {};
     frontend_.on_learner_reset(reset->second, output_);
     leave_if_older_copy();
   } else if (const auto booted = unpack<Booted>(message)) {
@@ -157,8 +158,18 @@ void PaxosReplica::on_progress(const Progress& progress) {
     footprint_ = {.state_bytes = progress.snapshot_bytes,
                   .unapplied_bytes = progress.unapplied_bytes,
                   .work = progress.work};
+    for (const DataDigest& passed : progress.passed) {
+      digests_.add(passed);
+    }
+    digests_.add({applied_.value, progress.checksum});
     frontend_.on_progress(applied_, output_);
   }
+}
+
+void PaxosReplica::see_verdict(Instant now, DataVerdict verdict, Effects& out) {
+  verdict_ = verdict;
+  diverged_ = diverged_ || verdict == DataVerdict::damaged;
+  receive(now, self_, pack(Judged{verdict}), out);
 }
 
 // --- requests and time ---------------------------------------------------------------------------

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "common/core/random.h"
+#include "common/kv/members/digest_ladder.h"
 #include "common/kv/members/members.h"
 #include "common/kv/replica.h"
 #include "common/kv/roles.h"
@@ -30,7 +31,7 @@
 
 namespace kv::paxos {
 
-class PaxosReplica : public Replica, public Roles, public Members {
+class PaxosReplica : public Replica, public Roles, public Members, public Audited {
  public:
   /// `members` are the founders, if `self` is among them; otherwise the nodes to ask. Records take
   /// precedence. At most voters_max.
@@ -71,6 +72,9 @@ class PaxosReplica : public Replica, public Roles, public Members {
   bool awaits_feature_level() const override;
   /// Call it before start(). See DiskIdentity.
   void set_address(const std::string& address) { disk_.identity().set_address(address); }
+
+  std::vector<DataDigest> digests() const override { return digests_.all(); }
+  void see_verdict(Instant now, DataVerdict verdict, Effects& out) override;
 
   /// Passes on the snapshot with which a founder of a restored cluster starts.
   static void write_first_snapshot(const RestoredState& state, const OnPiece& on_piece);
@@ -211,6 +215,8 @@ class PaxosReplica : public Replica, public Roles, public Members {
   Slot applied_;                                // as the learner last reported
   bool diverged_ = false;
   std::optional<Footprint> footprint_;  // as last reported by the learner
+  DigestLadder digests_;                // the same
+  std::optional<DataVerdict> verdict_;
   Gauges gauges_;
 
   // The running snapshot. Its learner stays until the end, even if the role crashes.

@@ -103,8 +103,9 @@ void PaxosReplica::ask_to_join(Instant now) {
 // --- for an operator -----------------------------------------------------------------------------
 
 MemberList PaxosReplica::members() const {
-  MemberList list{.leader = frontend_.has_leader(now_) ? frontend_.leader() : NodeId{},
-                  .members = {}};
+  MemberList list{
+      .leader = !diverged_ && frontend_.has_leader(now_) ? frontend_.leader() : NodeId{},
+      .members = {}};
   const auto add = [&list](const Member& member) {
     const auto at = std::ranges::lower_bound(list.members, member.node, {}, &Member::node);
     if (at == list.members.end() || at->node != member.node) {

@@ -198,6 +198,9 @@ void PaxosReplica::start_acceptor(std::uint64_t boot) {
 void PaxosReplica::start_learner(Instant now) {
   learner_ = std::move(recovering_.learner);
   learner_->answer_for(frontend_boot_, frontend_.first_open());
+  if (verdict_) {
+    learner_->on_verdict(*verdict_);
+  }
   learner_->start(now);
   learner_->report(output_);
 }
@@ -225,7 +228,7 @@ bool is_or_all(std::string_view role, std::string_view name) {
 
 bool PaxosReplica::plays(std::string_view role) const {
   if (role == "leader") {
-    return proposer_ && proposer_->leading();
+    return !diverged_ && proposer_ && proposer_->leading();
   }
   return (role == "proposer" && proposer_) || (role == "acceptor" && acceptor_) ||
          (role == "learner" && learner_);

@@ -8,7 +8,6 @@
 #include "common/core/check.h"
 #include "common/core/varint.h"
 #include "common/kv/groups/command_group.h"
-#include "common/kv/program.h"
 #include "common/wire/logfmt.h"
 #include "phase4_paxos/learner.h"
 #include "phase4_paxos/replica/command_batch.h"
@@ -25,7 +24,8 @@ Learner::Learner(NodeId self, const std::vector<NodeId>& members, const PaxosOpt
       client_(self, members, options),
       server_(self, options),
       divergence_(options.feature_level_max),
-      reports_(self) {
+      reports_(self),
+      reads_(options.turn_work_max) {
   if (std::ranges::find(members, self) != members.end()) {
     state_.configurations = Configurations{members};
   }
@@ -36,8 +36,8 @@ void Learner::receive(Instant now, NodeId from, ByteView message, RoleOutput& ou
     on_heartbeat(now, *heartbeat, output);
   } else if (const auto written = unpack_with_body<Written>(message)) {
     on_accept(now, written->first, std::make_shared<const Bytes>(written->second), output);
-  } else if (const auto reads = unpack<ReadNow>(message)) {
-    on_read_now(*reads, output);
+  } else if (auto reads = unpack<ReadNow>(message)) {
+    on_read_now(now, std::move(*reads), output);
   } else if (const auto learn = unpack<Learn>(message)) {
     on_learn(now, from, *learn, output);
   } else if (const auto learned = unpack<Learned>(message)) {
@@ -52,6 +52,8 @@ void Learner::receive(Instant now, NodeId from, ByteView message, RoleOutput& ou
     catch_up_to(now, asked->slot);
   } else if (const auto whom = unpack<AnswerFor>(message)) {
     answer_for(whom->boot, whom->first);
+  } else if (const auto judged = unpack<Judged>(message)) {
+    on_verdict(judged->verdict);
   } else if (const auto signal = wire::link_signal_in(message)) {
     on_link_signal(now, from, *signal, output);
   }
@@ -61,25 +63,33 @@ void Learner::receive(Instant now, NodeId from, ByteView message, RoleOutput& ou
 void Learner::tick(Instant now, RoleOutput& output) {
   server_.expire(now);
   client_.tick(now, applied(), configurations(), links_, random_, output);
+  reads_.tick(now);
+  answer_reads(now, output);
 }
 
 Instant Learner::wake_at() const {
-  return std::min(server_.wake_at(), client_.wake_at());
+  return std::min({server_.wake_at(), client_.wake_at(), reads_.wake_at()});
 }
 
-void Learner::on_read_now(const ReadNow& reads, RoleOutput& output) {
+void Learner::on_read_now(Instant now, ReadNow reads, RoleOutput& output) {
   if (applied() < reads.slot || diverged()) {
     return;  // the request was for an earlier boot; the frontend will ask this one again
   }
-  ReadDone done{.number = reads.number, .replies = {}, .has_open_slot = log_.end() > applied() + 1};
-  auto viewer = reads.viewers.begin();
-  for (const Command& command : reads.commands) {
-    state_.machine->read(command, done.replies.emplace_back());
-    if (viewer != reads.viewers.end() && asks_for_view(command)) {
-      output.answer(RequestId{*viewer++}, std::exchange(done.replies.back(), {}));
-    }
+  reads_.add(std::move(reads));
+  answer_reads(now, output);
+}
+
+void Learner::answer_reads(Instant now, RoleOutput& output) {
+  if (!diverged()) {
+    reads_.answer(now, *state_.machine, log_.end() > applied() + 1, output);
   }
-  output.send_before_sync(self_, pack(done));
+}
+
+void Learner::on_verdict(DataVerdict verdict) {
+  divergence_.see_verdict(verdict);
+  if (!divergence_.is_trusted()) {
+    server_.drop_snapshot();
+  }
 }
 
 // --- executing a value ---------------------------------------------------------------------------
@@ -118,6 +128,9 @@ void Learner::execute_batch(Slot slot, ByteView batch, RoleOutput* output) {
 
 void Learner::mark_applied(Slot slot) {
   log_.mark_applied(checksum());
+  if (has_started_) {
+    reports_.on_applied({slot.value, checksum()});
+  }
   state_.configurations.forget(slot);
   client_.on_applied();
 }
@@ -243,7 +256,7 @@ void Learner::on_learn(Instant now, NodeId from, const Learn& learn, RoleOutput&
 
 void Learner::on_snapshot_ask(Instant now, NodeId from, const SnapshotAsk& ask,
                               RoleOutput& output) {
-  if (!diverged() && configurations().known()) {
+  if (divergence_.is_trusted() && configurations().known()) {
     server_.send_chunks(now, from, ask, applied(), state_, random_, output);
   }
 }

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "common/kv/command.h"
+#include "common/kv/members/audited.h"
 #include "common/kv/members/member_rules.h"
 #include "common/kv/members/members.h"
 #include "phase4_paxos/messages.h"
@@ -41,6 +42,7 @@ struct Progress {
   std::uint64_t snapshot_bytes = 0;  // for the Footprint
   std::uint64_t unapplied_bytes = 0;
   std::uint64_t work = 0;
+  std::vector<DataDigest> passed{};  // since the last report, for a DigestLadder
 
   static void fields(auto& self, auto& visit) {
     visit("applied", self.applied.value);
@@ -56,6 +58,9 @@ struct Progress {
     visit("snapshot_bytes", self.snapshot_bytes);
     visit("unapplied_bytes", self.unapplied_bytes);
     visit("work", self.work);
+    if (!ends_here(self, self.passed.empty())) {
+      visit("passed", self.passed);
+    }
   }
 };
 
@@ -70,6 +75,14 @@ struct VotersChanged {
     visit("applied", self.applied.value);
     Configurations::fields(self.configurations, visit);
   }
+};
+
+/// The replica passes its host's verdict to the learner: see Audited.
+struct Judged {
+  static constexpr Kind kind = Kind::verdict;
+  DataVerdict verdict = DataVerdict::sound;
+
+  static void fields(auto& self, auto& visit) { visit("verdict", self.verdict); }
 };
 
 /// The acceptor tells a learner on another thread that this Accept is recorded.
@@ -185,29 +198,33 @@ struct ReadNow {
   /// The request IDs of the reads that ask for a view of the store. A view fits in no message, so
   /// the learner answers them itself.
   std::vector<std::uint64_t> viewers{};
+  std::optional<Instant> deadline{};  // the learner refuses the reads that are left then
 
   static void fields(auto& self, auto& visit) {
     visit("number", self.number);
     visit("slot", self.slot.value);
     visit("commands", self.commands);
-    if (!ends_here(self, self.viewers.empty())) {
+    if (!ends_here(self, self.viewers.empty() && !self.deadline)) {
       visit("viewers", self.viewers);
+      visit("deadline", self.deadline);
     }
   }
 };
 
-/// The learner answers the ReadNow with this number.
+/// The learner answers the ReadNow with this number. Costly reads are answered in parts.
 struct ReadDone {
   static constexpr Kind kind = Kind::read_done;
   std::uint64_t number = 0;
   std::vector<Reply> replies;
   bool has_open_slot = false;  // the learner has a proposal that it could not apply yet
+  std::uint64_t first = 0;     // the place of the first reply among the reads
 
   static void fields(auto& self, auto& visit) {
     visit("number", self.number);
     visit("replies", self.replies);
-    if (!ends_here(self, !self.has_open_slot)) {
+    if (!ends_here(self, !self.has_open_slot && self.first == 0)) {
       visit("has_open_slot", self.has_open_slot);
+      visit("first", self.first);
     }
   }
 };

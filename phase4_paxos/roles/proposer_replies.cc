@@ -117,7 +117,7 @@ void Proposer::await_long_promise(Instant now, RoleOutput& output) {
 
 /// A Promise, or its next part, is on its way.
 void Proposer::extend_ballot(Instant now) {
-  phase1_.give_up_at = now + links_.stretched(2 * options_.election_min);
+  phase1_.give_up_at = now + links_.stretched(2 * options_.election_min) + links_.phase1_syncs();
 }
 
 // --- acceptors without stable storage ------------------------------------------------------------

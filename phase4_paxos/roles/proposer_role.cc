@@ -89,7 +89,7 @@ Instant Proposer::wake_at() const {
       }
       return std::min(
           {transfer_.resume_at(), election_.turn(learner_.applied()),
-           election_.heard_at() + links_.stretched(election_.timeout(learner_.applied()))});
+           election_.heard_at() + links_.election_timeout(election_.timeout(learner_.applied()))});
     case Stage::preparing:
       return voters_have_changed() ? now_ : std::min(phase1_.give_up_at, phase1_.resend_at);
     case Stage::leading: {
@@ -116,7 +116,7 @@ void Proposer::on_progress(Instant now, const Progress& progress) {
 void Proposer::begin_ballot(Instant now, RoleOutput& output) {
   phase1_.ask_from.assign(quorums_.voters().size(), phase1_.from);
   phase1_.resend_at = now + options_.resend_after;
-  phase1_.give_up_at = now + links_.stretched(options_.election_min);
+  phase1_.give_up_at = now + links_.stretched(options_.election_min) + links_.phase1_syncs();
   if (transfer_.resume_at() != never) {
     note_transfer("transfer_aborted", Level::warn, output);
     transfer_.end_wait();
@@ -387,6 +387,14 @@ LeaderState Proposer::leader_state() const {
 void Proposer::on_link_signal(Instant now, NodeId from, const wire::LinkSignal& signal,
                               RoleOutput& output) {
   now_ = now;
+  if (const auto delay = signal.disk_delay()) {
+    const Duration before = links_.phase1_syncs();
+    links_.set_disk_delay(*delay);
+    if (stage_ == Stage::preparing) {
+      phase1_.give_up_at += links_.phase1_syncs() - before;
+    }
+    return;
+  }
   if (from == self_ && signal.busy_for() > Duration{}) {
     return on_replica_busy(now);
   }

@@ -8,7 +8,7 @@ namespace {
 /// Whether only the parts of one replica send this kind to each other.
 bool is_local(Kind kind) {
   return kind == Kind::booted || kind == Kind::stored || kind == Kind::applied ||
-         (kind >= Kind::ask && kind <= Kind::complete);
+         (kind >= Kind::ask && kind <= Kind::verdict);
 }
 
 Parts row_of(Kind kind) {
@@ -48,6 +48,7 @@ Parts row_of(Kind kind) {
     case Kind::read_now:
     case Kind::answer_for:
     case Kind::written:
+    case Kind::verdict:
       return {.learner = true};
     case Kind::voters_changed:
       return {.home = true, .proposer = true};

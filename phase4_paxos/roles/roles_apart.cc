@@ -121,13 +121,18 @@ Instant RolesApart::wake_at() const {
 
 bool RolesApart::plays(std::string_view role) const {
   if (role == "leader") {
-    return leads();
+    return !stopped() && leads();
   }
   return std::ranges::any_of(parts, [&](Part part) { return role == name_of(part) && runs(part); });
 }
 
 void RolesApart::start_role(std::string_view role, Instant now, Effects& out) {
   PaxosReplica::start_role(role, now, out);
+  settle();
+}
+
+void RolesApart::see_verdict(Instant now, DataVerdict verdict, Effects& out) {
+  PaxosReplica::see_verdict(now, verdict, out);
   settle();
 }
 

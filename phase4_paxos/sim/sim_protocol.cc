@@ -67,6 +67,17 @@ class PaxosSimulation final : public sim::OperatedProtocol {
     }
   }
 
+  void use_default_timeouts() override {
+    options_.log_slots_max = PaxosOptions{}.log_slots_max;
+    options_.slots_ahead_max = PaxosOptions{}.slots_ahead_max;
+    options_.mark_after = servers_mark_after;
+  }
+  void limit_turn_work(std::uint64_t work) override { options_.turn_work_max = work; }
+  const Store* store_of(const Replica& replica) const override {
+    const Learner* const learner = dynamic_cast<const PaxosReplica&>(replica).learner();
+    return learner != nullptr ? &learner->machine().store() : nullptr;
+  }
+
   void note_at_least(Level level) override {
     options_.note_level = std::min(options_.note_level, level);
   }

@@ -51,6 +51,7 @@ void Raft::track_start(Instant now, Effects& out) {
 
 void Raft::track_end_of_term() {
   backoff_.end_term(term_has_committed());
+  awaits_election_ = true;
   round_seen_ = 0;
   reply_pending_ = false;
   early_.clear();
@@ -60,6 +61,7 @@ void Raft::track_end_of_term() {
 void Raft::track_leader(Instant now, NodeId leader, Role was, Effects& out) {
   heard_at_ = now;
   backoff_.hear_leader();
+  awaits_election_ = false;
   if (leader != leader_) {
     note(out, Level::info, event("follower").add("leader", leader.value).add("was", name_of(was)));
   }
@@ -72,6 +74,7 @@ void Raft::track_election_won(Instant now, Effects& out) {
   commit_progress_ = now;
   rounds_ = {};
   membership_done_ = {};
+  awaits_election_ = false;
   note(out, Level::info,
        event("leader")
            .add("votes", candidacy_.votes())

@@ -111,7 +111,8 @@ bool Raft::track_lost_entries(const Follower& follower, const Appended& rejectio
 }
 
 /// A follower has more of the log. Its watchers, or a transfer of leadership, may wait for that.
-void Raft::track_match(Instant now, Effects& out) {
+void Raft::track_match(Instant now, Index match, Effects& out) {
+  leader_disk_.on_stored_elsewhere(now, std::min(match, leader_disk_.recorded()));
   send_commit_notices(now, out);
   transfer_.advance(now, term_, log_.last(), followers_, out);
 }

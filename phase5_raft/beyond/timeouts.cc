@@ -1,5 +1,6 @@
 // Decides when an election starts, when a leader gives up, and when the owner must call tick().
-// The transport's signals about slow links, closed ports and busy replicas move these timeouts.
+// The transport's signals about slow links, closed ports, busy replicas and slow disks move these
+// timeouts.
 #include <algorithm>
 
 #include "common/core/successor.h"
@@ -14,6 +15,11 @@ Duration Raft::current_timeout() const {
   return options_.election_timeout * (factor == 1 || term_has_committed() ? 1 : factor);
 }
 
+/// A follower's reply waits for its running sync, and for the next one.
+Duration Raft::quorum_timeout() const {
+  return current_timeout() + 2 * leader_disk_.disk_delay();
+}
+
 /// Thesis 4.2.2: a server that is not part of its own latest configuration should still start new
 /// elections, as it might still be needed until the new entry is committed. The others may lack
 /// that entry, and then need this server's vote.
@@ -26,7 +32,10 @@ Instant Raft::election_due_at() const {
     return never;
   }
   const Duration delay = tuning_ == nullptr ? Duration{} : tuning_->election_delay();
-  return std::min(early_election_at_, election_at_ + delay);
+  // The candidate waits for up to two syncs, and then the voters do. Heartbeats need no disk, so a
+  // dead leader is noticed at the usual time.
+  const Duration syncs = awaits_election_ ? 4 * leader_disk_.disk_delay() : Duration{};
+  return std::min(early_election_at_, election_at_ + delay + syncs);
 }
 
 void Raft::track_leadership(Instant now, Effects& out) {
@@ -49,7 +58,7 @@ Instant Raft::wake_at() const {
   if (rounds_.wanted() || (send_pending_ && !leader_disk_.gathers(now_, log_.last()))) {
     return now_;
   }
-  Instant at = std::min({followers_.quorum_heard(membership(), now_) + current_timeout(),
+  Instant at = std::min({followers_.quorum_heard(membership(), now_) + quorum_timeout(),
                          tuning_ == nullptr ? never : tuning_->send_again_at(now_),
                          leader_disk_.hangs_at(), transfer_.deadline()});
   if (send_pending_) {
@@ -63,6 +72,9 @@ Instant Raft::wake_at() const {
 
 void Raft::on(Instant now, NodeId from, const wire::LinkSignal& signal, Effects& out) {
   now_ = now;
+  if (const auto delay = signal.disk_delay()) {
+    return leader_disk_.set_disk_delay(*delay);
+  }
   // This replica was busy, so its disk is not to blame for the wait.
   if (from == self_) {
     return leader_disk_.restart_timeout(now);

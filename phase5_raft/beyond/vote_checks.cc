@@ -25,11 +25,16 @@ void Raft::track_election_timeout() {
     backoff_.begin_election();
   }
   reply_pending_ = false;
+  awaits_election_ = false;
 }
 
 void Raft::track_pre_vote(Instant now, const RequestVote& request, bool granted) {
   if (granted) {
     early_election_at_ = never;  // A second candidate could split the vote.
+    awaits_election_ = true;
+    if (leader_disk_.disk_delay() > Duration{}) {
+      reset_election_timer(now);
+    }
   } else if (tuning_ != nullptr) {
     tuning_->on_pre_vote_withheld(now, request);
   }

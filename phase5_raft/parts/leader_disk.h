@@ -28,6 +28,7 @@ class LeaderDisk {
   void begin_term(Index last) {
     durable_ = recorded_ = last;
     clients_waiting_ = 0;
+    stored_elsewhere_ = {};
   }
   /// `clients` is the number of clients that wait for a new entry.
   void on_proposal(std::size_t clients) { clients_waiting_ += clients; }
@@ -45,9 +46,6 @@ class LeaderDisk {
   void record(Instant now, const RaftLog& log, Index commit, Effects& out) {
     gathering_.left(now);
     clients_recorded_ = std::exchange(clients_waiting_, 0);
-    if (durable_ == recorded_) {
-      progress_at_ = now;
-    }
     while (recorded_ < log.last()) {
       EntriesRecord record{.previous = recorded_, .commit = commit, .entries = {}};
       recorded_ = log.copy_to(record.entries, recorded_ + 1, record_bytes_max_);
@@ -58,7 +56,19 @@ class LeaderDisk {
   void on_durable(Instant now, Index index) {
     durable_ = std::max(durable_, index);
     progress_at_ = now;
+    allowance_ = 2 * disk_delay_;
   }
+  /// A follower's disk has the entries up to `index`.
+  void on_stored_elsewhere(Instant now, Index index) {
+    if (!is_overtaken()) {
+      progress_at_ = now;
+      allowance_ = 2 * disk_delay_;
+    }
+    stored_elsewhere_ = std::max(stored_elsewhere_, index);
+  }
+  /// The members' syncs take up to this time: see wire::LinkSignal::slow_disks().
+  void set_disk_delay(Duration delay) { disk_delay_ = delay; }
+  Duration disk_delay() const { return disk_delay_; }
   /// The replica was busy until now. Its records may have waited for that, and not for the disk.
   void restart_timeout(Instant now) { progress_at_ = now; }
   /// The commit index rises to `commit`.
@@ -68,17 +78,24 @@ class LeaderDisk {
     }
   }
 
-  /// Returns when the disk counts as hanging: records have waited for an election timeout, and
-  /// nothing has become durable.
-  Instant hangs_at() const { return durable_ < recorded_ ? progress_at_ + timeout_ : never; }
+  /// Returns when the disk counts as hanging: a follower's disk has been ahead for an election
+  /// timeout, and nothing has become durable here. If all disks wait, another leader would not
+  /// help.
+  Instant hangs_at() const { return is_overtaken() ? progress_at_ + timeout_ + allowance_ : never; }
 
  private:
+  bool is_overtaken() const { return durable_ < stored_elsewhere_; }
+
   const std::size_t record_bytes_max_;
   const Duration timeout_;
   Gathering gathering_;
   Index recorded_;
   Index durable_;
+  Index stored_elsewhere_;
   Instant progress_at_{};
+  Duration disk_delay_{};
+  /// For slow disks. It is fixed when the wait begins, so a hanging sync does not excuse itself.
+  Duration allowance_{};
   std::size_t clients_recorded_ = 0;  // of the last record
   std::size_t clients_waiting_ = 0;   // of the entries after it
 };

@@ -29,7 +29,7 @@ class SnapshotSender {
         timeout_(options.image_patience) {}
 
   bool sending() const { return outgoing_.has_value(); }
-  bool can_begin() const { return state_ != nullptr && !outgoing_; }
+  bool can_begin() const { return state_ != nullptr && !withholds_ && !outgoing_; }
 
   /// Freezes the applied state and sends its first chunks. `head` has all fields except the chunk
   /// and its number.
@@ -42,6 +42,13 @@ class SnapshotSender {
   /// Bytes of a long message have moved to or from this follower.
   void on_bytes_moved(Instant now, const Follower& follower);
   void end();
+  /// Ends the running transfer too.
+  void withhold(bool withholds) {
+    withholds_ = withholds;
+    if (withholds) {
+      end();
+    }
+  }
 
   /// Returns how far the applied log may be dropped. A follower needs the entries after its
   /// snapshot until it has caught up. Without them it would need snapshot after snapshot.
@@ -66,6 +73,7 @@ class SnapshotSender {
   const Duration resend_after_;
   const Duration timeout_;
   std::optional<Outgoing> outgoing_;
+  bool withholds_ = false;
 };
 
 }  // namespace kv::raft

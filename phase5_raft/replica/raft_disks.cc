@@ -112,7 +112,7 @@ void RaftNode::check_disk_identity(Instant now, Effects& out) {
 // --- members -------------------------------------------------------------------------------------
 
 MemberList RaftNode::members() const {
-  MemberList list{.leader = raft_.leader(), .members = {}};
+  MemberList list{.leader = diverged_ ? NodeId{} : raft_.leader(), .members = {}};
   for (const NodeId node : raft_.reachable()) {
     const MemberFacts* const facts = raft_.facts_of(node);
     list.members.push_back({.node = node,

@@ -110,6 +110,7 @@ void RaftNode::start(Instant now, Effects& out) {
   seen_term_ = raft_.term();
   // --seed may be the same as before.
   boot_ ^= static_cast<std::uint64_t>(now.time_since_epoch().count());
+  digests_.add({applied_.value, machine_->checksum()});
   reads_.start(boot_);
   forwarded_.start(boot_);
   start_disk(now, out);
@@ -117,7 +118,7 @@ void RaftNode::start(Instant now, Effects& out) {
 
 bool RaftNode::begin_snapshot() {
   const RaftLog& log = raft_.log();
-  if (identity_.has_too_new_data()) {
+  if (diverged_) {
     return false;
   }
   if (raft_.receiving_snapshot(now_)) {
@@ -244,6 +245,8 @@ void RaftNode::install(Index last) {
   applied_ = last;
   // A request that waits for an entry up to here would wait forever, truncated or not.
   installed_ = true;
+  digests_ = {};
+  digests_.add({applied_.value, machine_->checksum()});
   samples_.clear();
   leader_sample_.reset();
 }
@@ -393,7 +396,7 @@ void RaftNode::after_step(Instant now, Effects& out) {
     seen_leader_ = raft_.leader();
     on_new_leader(now);
   }
-  reads_.after_step(*machine_, applied_, out);
+  reads_.after_step(now, *machine_, applied_, out);
   reads_.pace(now);
   update_members(now, out);
 }
@@ -433,7 +436,7 @@ void RaftNode::answer(RequestId id, Status status, const char* why, Effects& out
 void RaftNode::refuse_as_diverged(RequestId id, Effects& out) {
   const std::string why = identity_.has_too_new_data()
                               ? why_too_old(identity_.feature_level(), options_.feature_level_max)
-                              : "this replica's state differs from the leader's";
+                              : "this replica's state differs from the others'";
   answer(id, Status::unavailable, why.c_str(), out);
 }
 
@@ -447,7 +450,14 @@ void RaftNode::change_members(Instant now, RequestId id, const MemberChange& cha
 
 // --- divergence ----------------------------------------------------------------------------------
 
+void RaftNode::see_verdict(DataVerdict verdict) {
+  verdict_ = verdict;
+  diverged_ = diverged_ || verdict == DataVerdict::damaged;
+  raft_.withhold_snapshots(verdict >= DataVerdict::disputed);
+}
+
 void RaftNode::sample() {
+  digests_.add({applied_.value, machine_->checksum()});
   if (applied_.value % options_.sample_every == 0) {
     samples_.push_back({applied_, machine_->checksum()});
     if (samples_.size() > samples_max) {
@@ -458,9 +468,9 @@ void RaftNode::sample() {
 }
 
 /// Compares the leader's checksum after that entry with ours. The logs are equal, so the states
-/// must be too.
+/// must be too. From feature level 3 on, the host asks the majority instead.
 void RaftNode::compare(const Sample& said, Effects& out) {
-  if (said.index == compared_) {
+  if (verdict_ || said.index == compared_) {
     return;
   }
   if (said.index > applied_) {

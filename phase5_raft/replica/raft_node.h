@@ -19,6 +19,7 @@
 
 #include <boost/unordered/unordered_flat_map.hpp>
 
+#include "common/kv/members/digest_ladder.h"
 #include "common/kv/members/disk_identity.h"
 #include "common/kv/members/members.h"
 #include "common/kv/replica.h"
@@ -59,6 +60,10 @@ class RaftNode final : private StateSnapshots {
   void change_members(Instant now, RequestId id, const MemberChange& change, Effects& out);
   void set_address(const std::string& address) { identity_.set_address(address); }
 
+  // As in kv::Audited:
+  std::vector<DataDigest> digests() const { return digests_.all(); }
+  void see_verdict(DataVerdict verdict);
+
   /// Produces the snapshot with which a founder of a restored cluster starts.
   static void write_first_snapshot(const RestoredState& state, const OnPiece& on_piece);
   /// A backup of a stopped replica calls this instead of start(). It applies the rest of the log as
@@ -71,7 +76,7 @@ class RaftNode final : private StateSnapshots {
   Raft& raft() { return raft_; }
   Index applied() const { return applied_; }
   const DiskIdentity& identity() const { return identity_; }
-  /// Returns whether this replica has halted, because its state differs from the leader's or its
+  /// Returns whether this replica has halted, because its state differs from the others' or its
   /// log is too new for this program.
   bool diverged() const { return diverged_; }
   std::uint64_t checksum() const { return machine_->checksum(); }
@@ -223,6 +228,8 @@ class RaftNode final : private StateSnapshots {
   std::uint64_t newest_ = 0;  // the version of the newest known list, as in the last members()
   bool may_complete_ = true;  // the member list may lack something that is known
 
+  DigestLadder digests_;
+  std::optional<DataVerdict> verdict_;  // without one, only the leader's samples are compared
   std::deque<Sample> samples_;
   std::optional<Sample> leader_sample_;  // for an index that is not yet applied here
   Index compared_;

@@ -78,10 +78,21 @@ void RaftReplica::check_invariants() const {
   }
 }
 
+std::vector<DataDigest> RaftReplica::digests() const {
+  return node_ ? node_->digests() : std::vector<DataDigest>{};
+}
+
+void RaftReplica::see_verdict(Instant /*now*/, DataVerdict verdict, Effects& /*out*/) {
+  verdict_ = verdict;
+  if (node_) {
+    node_->see_verdict(verdict);
+  }
+}
+
 // --- roles ---------------------------------------------------------------------------------------
 
 bool RaftReplica::plays(std::string_view role) const {
-  if (!node_) {
+  if (!node_ || verdict_ == DataVerdict::damaged) {
     return false;
   }
   const Role now = node_->raft().role();
@@ -153,6 +164,9 @@ void RaftReplica::start_role(std::string_view role, Instant now, Effects& out) {
   end_node();  // the role may still be running
   node_ = std::move(recovering_);
   node_->start(now, out);
+  if (verdict_) {
+    node_->see_verdict(*verdict_);
+  }
 }
 
 }  // namespace kv::raft

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "common/core/random.h"
+#include "common/kv/members/audited.h"
 #include "common/kv/members/members.h"
 #include "common/kv/replica.h"
 #include "common/kv/roles.h"
@@ -13,7 +14,7 @@
 
 namespace kv::raft {
 
-class RaftReplica : public Replica, public Roles, public Members {
+class RaftReplica : public Replica, public Roles, public Members, public Audited {
  public:
   RaftReplica(NodeId self, std::vector<NodeId> members, RaftReplicaOptions options);
 
@@ -52,6 +53,9 @@ class RaftReplica : public Replica, public Roles, public Members {
   /// The host calls this before start(). See DiskIdentity.
   void set_address(const std::string& address);
 
+  std::vector<DataDigest> digests() const override;
+  void see_verdict(Instant now, DataVerdict verdict, Effects& out) override;
+
   /// Returns null while the role is down.
   const RaftNode* raft_node() const { return node_.get(); }
   RaftNode* raft_node() { return node_.get(); }
@@ -68,6 +72,7 @@ class RaftReplica : public Replica, public Roles, public Members {
   Random seeds_;  // for the nodes
   std::unique_ptr<RaftNode> node_;
   std::uint64_t restarts_ = 0;
+  std::optional<DataVerdict> verdict_;    // it outlasts the role
   MemberList last_members_;               // while the role is down
   std::unique_ptr<RaftNode> recovering_;  // being recovered
   std::unique_ptr<RaftNode> snapshot_;    // crashed, but a snapshot of it is being taken

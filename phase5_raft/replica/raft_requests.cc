@@ -318,11 +318,13 @@ void RaftNode::apply_one(const EntryView& entry, Effects& out) {
   }
 }
 
+/// A forwarder takes a long reply from its own log, and also one that a disputed state has given.
 void RaftNode::send_result(const Waiting& waiting, Reply&& reply, Effects& out) {
   if (waiting.from.value == 0) {
     out.answers.push_back(
         {RequestId{waiting.number}, reply_after(waiting.repeated, std::move(reply))});
-  } else if (reply.value.size() <= waiting.commands * forwarded_value_bytes_max) {
+  } else if (verdict_ != DataVerdict::disputed &&
+             reply.value.size() <= waiting.commands * forwarded_value_bytes_max) {
     reply_to(waiting.from, {.number = waiting.number, .not_taken = 0, .reply = std::move(reply)},
              waiting.boot);
   }

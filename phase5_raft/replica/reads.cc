@@ -44,6 +44,7 @@ void Reads::begin_query(Instant now) {
 }
 
 void Reads::tick(Instant now, Effects& out) {
+  reader_.tick(now, !ready_.empty());
   if (flush_ && now >= due(now)) {
     flush_ = false;
     flush(now, out);
@@ -149,7 +150,7 @@ void Reads::on(NodeId from, const ReadGrant& granted, Effects& out) {
   raft_.learn_commit(granted.term, granted.index);
 }
 
-void Reads::after_step(StateMachine& machine, Index applied, Effects& out) {
+void Reads::after_step(Instant now, StateMachine& machine, Index applied, Effects& out) {
   if (raft_.knows_commit() != knew_commit_) {
     knew_commit_ = raft_.knows_commit();
     flush_ = flush_ || !fresh_.empty() || !queries_.empty();
@@ -158,16 +159,30 @@ void Reads::after_step(StateMachine& machine, Index applied, Effects& out) {
     grant(std::move(confirming_.front()), out);
     confirming_.pop_front();
   }
-  std::erase_if(granted_, [&](const Batch& batch) {
+  std::erase_if(granted_, [&](Batch& batch) {
     if (batch.index > applied) {
       return false;
     }
-    for (const Read& each : batch.reads) {
-      machine.read(each.command, out.answers.emplace_back(Answer{each.request, {}}).reply);
-    }
-    waiting_ -= batch.reads.size();
+    ready_.push_back(std::move(batch));
     return true;
   });
+  answer_ready(now, machine, out);
+}
+
+/// A read that waits sees a later state. That is linearizable too, since it has no answer yet.
+void Reads::answer_ready(Instant now, StateMachine& machine, Effects& out) {
+  for (; !ready_.empty(); ready_.pop_front(), answered_ = 0) {
+    for (const std::vector<Read>& reads = ready_.front().reads; answered_ < reads.size();
+         ++answered_) {
+      const Read& read = reads[answered_];
+      Reply reply;
+      if (!reader_.read(now, read.until, machine, read.command, reply)) {
+        return;
+      }
+      out.answers.push_back({read.request, std::move(reply)});
+      --waiting_;
+    }
+  }
 }
 
 // --- time ----------------------------------------------------------------------------------------

@@ -2,9 +2,11 @@
 //
 // The leader notes its commit index, makes sure that it still leads, and tells the asking replica.
 // That replica answers the read when it has applied everything up to this index. All reads of a
-// turn share one query and one round of heartbeats.
+// turn share one query and one round of heartbeats. Costly reads take several turns: see
+// PacedReader.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -15,6 +17,7 @@
 #include "common/kv/command.h"
 #include "common/kv/replica.h"
 #include "common/kv/state_machine.h"
+#include "common/kv/views/paced_reader.h"
 #include "phase5_raft/messages.h"
 #include "phase5_raft/raft.h"
 #include "phase5_raft/replica/replica_options.h"
@@ -24,7 +27,10 @@ namespace kv::raft {
 class Reads {
  public:
   Reads(Raft& raft, const RaftReplicaOptions& options)
-      : raft_(raft), options_(options), gathering_(options.gather) {}
+      : raft_(raft),
+        options_(options),
+        gathering_(options.gather),
+        reader_(options.turn_work_max) {}
   /// `boot` is drawn at each start, so that queries differ from those of earlier boots.
   void start(std::uint64_t boot) { boot_ = boot; }
 
@@ -39,16 +45,23 @@ class Reads {
   /// Queries leave with the next tick(), or when the wait for the previous query ends.
   void want_flush() { flush_ = true; }
   void tick(Instant now, Effects& out);
-  Instant wake_at(Instant now) const { return flush_ ? due(now) : never; }
+  Instant wake_at(Instant now) const {
+    return std::min(flush_ ? due(now) : never, reader_.wake_at());
+  }
 
   /// The owner calls this after after_step(). It notices that the last query has been answered.
   void pace(Instant now);
   /// Answers what the last step of Raft has confirmed or applied.
-  void after_step(StateMachine& machine, Index applied, Effects& out);
+  void after_step(Instant now, StateMachine& machine, Index applied, Effects& out);
   /// Asks the new leader. Reads with a grant keep it.
   void on_new_leader();
   /// Repeats lost queries and ends late reads. Returns whether there is a query to send.
   bool sweep(Instant now, Effects& out);
+
+  // The form of release 0.4.0, which lacks the time.
+  void after_step(StateMachine& machine, Index applied, Effects& out) {
+    after_step(Instant{}, machine, applied, out);
+  }
 
  private:
   struct Read {
@@ -76,11 +89,13 @@ class Reads {
                 Effects& out) const;
   void ask_leader(std::uint64_t number, Effects& out) const;
   void grant(Batch&& batch, Effects& out);
+  void answer_ready(Instant now, StateMachine& machine, Effects& out);
   void drop_expired(std::vector<Read>& reads, Instant now, Effects& out);
 
   Raft& raft_;
   const RaftReplicaOptions& options_;
   Gathering gathering_;
+  PacedReader reader_;
   std::size_t last_askers_ = 0;  // of the last query, until it has its answer
   std::uint64_t boot_ = 0;
   bool flush_ = false;
@@ -92,6 +107,8 @@ class Reads {
   std::deque<Batch> confirming_;  // a leader's, sorted by round
   std::deque<Batch> asked_;       // a follower's, sorted by number
   std::vector<Batch> granted_;    // these wait until the log is applied
+  std::deque<Batch> ready_;       // these wait for their turn
+  std::size_t answered_ = 0;      // of the first ready batch
   std::uint64_t next_query_ = 1;
   std::size_t waiting_ = 0;
 };

@@ -6,6 +6,7 @@
 #include <cstdint>
 
 #include "common/core/time.h"
+#include "common/core/turn_budget.h"
 #include "common/kv/members/disk_identity.h"
 #include "common/kv/state_machine.h"
 #include "phase5_raft/raft.h"
@@ -33,13 +34,14 @@ struct RaftReplicaOptions : RaftOptions {
   std::size_t log_bytes_worth = 2 * 1024 * 1024;
   /// A local snapshot must wait while more log than this is not applied.
   std::size_t snapshot_tail_bytes_max = 64 * 1024 * 1024;
-  std::uint64_t sample_every = 128;  // entries between two checksums that are compared
+  std::uint64_t sample_every = 128;  // entries between two checksums in heartbeats
   DiskIdentity::Options disks{.silent_at_start = std::chrono::milliseconds{400}};
   SessionBounds sessions;
   FeatureLevel feature_level_max = newest_feature_level;  // the highest that it supports
   /// The leader announces at once that the first member list is committed, without waiting for a
   /// heartbeat. Servers need that, because they hold their clients' commands until then.
   bool tells_first_commit = false;
+  std::uint64_t turn_work_max = turn_work_default;  // of reads: see TurnBudget
 };
 
 }  // namespace kv::raft

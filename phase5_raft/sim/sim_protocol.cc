@@ -21,10 +21,8 @@ namespace {
 using std::chrono::milliseconds;
 
 /// Short times and small limits, because a run lasts seconds.
-RaftReplicaOptions options_for(std::uint64_t seed, Level note_level) {
+RaftReplicaOptions short_options() {
   RaftReplicaOptions options;
-  options.seed = seed;
-  options.note_level = note_level;
   options.heartbeat_every = milliseconds{20};
   options.election_timeout = milliseconds{150};
   options.image_resend_after = milliseconds{100};
@@ -116,7 +114,9 @@ class RaftSimulation final : public sim::OperatedProtocol {
     silent_.resize(nodes);
     copies_.restart(self);
     const Flags flags = flags_of(self, nodes, seed);
-    RaftReplicaOptions options = options_for(flags.seed, note_level_);
+    RaftReplicaOptions options = options_;
+    options.seed = flags.seed;
+    options.note_level = note_level_;
     options.append_bytes_max = append_bytes_max_;
     options.forward_bytes_max /= scale_;
     options.forwarded_bytes_max /= scale_;
@@ -129,6 +129,15 @@ class RaftSimulation final : public sim::OperatedProtocol {
   }
 
   void scale_down(std::size_t factor) override { scale_ = factor; }
+  void use_default_timeouts() override {
+    options_ = RaftReplicaOptions();
+    options_.disks.mark_after = servers_mark_after;
+  }
+  void limit_turn_work(std::uint64_t work) override { options_.turn_work_max = work; }
+  const Store* store_of(const Replica& replica) const override {
+    const RaftNode* const raft_node = static_cast<const RaftReplica&>(replica).raft_node();
+    return raft_node != nullptr ? &raft_node->machine().store() : nullptr;
+  }
 
   void write_first_snapshot(const RestoredState& state, const OnPiece& on_piece) override {
     RaftNode::write_first_snapshot(state, on_piece);
@@ -208,6 +217,7 @@ class RaftSimulation final : public sim::OperatedProtocol {
     return std::nullopt;
   }
 
+  RaftReplicaOptions options_ = short_options();
   Level note_level_;
   std::size_t append_bytes_max_;
   std::size_t scale_ = 1;

@@ -30,8 +30,8 @@ class HealthHistory {
 
   /// What the host has counted since its start.
   struct Counts {
-    std::uint64_t served = 0;  // reads and writes; it may be too low for a moment
-    std::uint64_t durable_records = 0;
+    std::uint64_t served = 0;           // reads and writes; it may be too low for a moment
+    std::uint64_t durable_records = 0;  // and any other progress of the disk
     bool records_wait = false;
   };
   struct Summary {

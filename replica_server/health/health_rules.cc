@@ -5,10 +5,15 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/core/turn_budget.h"
+
 namespace kv::rpc {
 namespace {
 
 using Offer = ServerHealth::Offer;
+
+/// Long turns excuse a silence until requests time out.
+constexpr Duration busy_silence_max = std::chrono::seconds{5};
 
 std::int64_t milliseconds_in(Duration time) {
   return std::chrono::duration_cast<std::chrono::milliseconds>(time).count();
@@ -23,12 +28,16 @@ class HealthJudge {
     ServerHealth health{.why = why_blocked(), .other_voters = other_voters()};
     // If the whole cluster is slow, or all disks are full, a client gains nothing by moving.
     const bool others_serve = has_healthy_peer(setup_, signs_.members, signs_.contacts, signs_.now);
-    health.is_out = is_no_member() || has_lost_quorum() || (is_long_silent() && others_serve);
+    health.is_out = is_no_member() || !signs_.ailments.why_distrusted.empty() ||
+                    has_lost_quorum() || (is_long_silent() && others_serve);
     health.offer = health.is_out || !has_round_trip() ? Offer::nothing : offer(health.why.empty());
     health.dismisses_clients = health.is_out || (!signs_.why_no_space.empty() && others_serve &&
                                                  setup_.quorum == Quorum::majority);
     if (health.why.empty()) {
       health.why = why_unconfirmed();
+    }
+    if (health.why.empty()) {
+      health.why = why_requests_fail();
     }
     return health;
   }
@@ -36,7 +45,8 @@ class HealthJudge {
   /// The journal's thread may be the one that works on a long turn.
   bool disk_hangs() const {
     const Duration stall = signs_.history.disk_stall;
-    return std::min(stall, since_stall(signs_.contacts.own_stall_at)) >= recent_max(setup_);
+    return std::min(stall, since_stall(signs_.contacts.own_stall_at)) >=
+           recent_max(setup_) + 2 * signs_.ailments.usual_sync;
   }
 
  private:
@@ -44,12 +54,17 @@ class HealthJudge {
     return at == Instant{} ? Duration::max() : signs_.now - at;
   }
 
-  /// The time without a round trip, while no replica was in a long turn. Without probes it is
-  /// unknown, and counts as 0.
-  Duration silence() const {
+  /// Without probes it is unknown, and counts as 0.
+  Duration since_round_trip() const {
     const HealthHistory::Summary& history = signs_.history;
-    const Duration all = signs_.now - history.round_trip_at.value_or(history.awake_since);
-    return setup_.probes ? std::min(all, since_stall(signs_.contacts.any_stall_at)) : Duration{};
+    return setup_.probes ? signs_.now - history.round_trip_at.value_or(history.awake_since)
+                         : Duration{};
+  }
+
+  /// The part of that time that neither a long turn nor a slow disk explains.
+  Duration silence() const {
+    return std::min(since_round_trip() - 2 * signs_.ailments.disk_delay,
+                    since_stall(signs_.contacts.any_stall_at));
   }
 
   bool has_round_trip() const {
@@ -63,7 +78,14 @@ class HealthJudge {
     return !signs_.outage.why.empty() && !serves_anyway;
   }
 
-  bool is_long_silent() const { return silence() >= 2 * recent_max(setup_); }
+  /// A probe may wait behind costly reads until their deadline. That sends no client away.
+  bool is_long_silent() const {
+    const std::string& failure = signs_.history.probe_failure;
+    const bool may_be_swamped = signs_.serving && signs_.outage.why.empty() &&
+                                (failure.empty() || failure == why_reads_are_late);
+    return silence() >=
+           std::max(2 * recent_max(setup_), may_be_swamped ? busy_silence_max : Duration{});
+  }
 
   /// Peers are silent too while all replicas work on one long command. Then the protocol still
   /// serves, and the host refuses nothing.
@@ -85,6 +107,9 @@ class HealthJudge {
 
   /// A cause that is known, and that no election ends.
   std::string why_blocked() const {
+    if (!signs_.ailments.why_distrusted.empty()) {
+      return signs_.ailments.why_distrusted;
+    }
     if (is_in_outage()) {
       return signs_.outage.why;
     }
@@ -115,12 +140,26 @@ class HealthJudge {
     } else if (signs_.lag_entries > 0) {
       why = fmt::format("this replica is behind by {} entries", signs_.lag_entries);
     } else if (signs_.history.round_trip_at) {
-      why = fmt::format("no round trip to a majority for {} ms", milliseconds_in(silence()));
+      why =
+          fmt::format("no round trip to a majority for {} ms", milliseconds_in(since_round_trip()));
     } else {
       why = "no round trip to a majority since this process started or resumed";
     }
     const std::string& failure = signs_.history.probe_failure;
     return failure.empty() ? why : why + "; a read failed: " + failure;
+  }
+
+  /// The replica keeps its clients in these cases, because the others may be no better.
+  std::string why_requests_fail() const {
+    if (since_round_trip() >= busy_silence_max) {
+      return fmt::format("a replica is too busy: no request has ended for {} ms",
+                         milliseconds_in(since_round_trip()));
+    }
+    if (signs_.ailments.writes_fail) {
+      return fmt::format("writes fail while a disk is slow: a sync takes {} ms",
+                         milliseconds_in(signs_.ailments.disk_delay));
+    }
+    return {};
   }
 
   /// After a recent round trip.

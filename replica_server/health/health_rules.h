@@ -26,10 +26,12 @@ struct HealthSigns {
   PeerContacts contacts;
   HealthHistory::Summary history;
   std::uint64_t lag_entries = 0;
+  host::Ailments ailments{};
 };
 
 /// A round trip is recent for so long, and a disk hangs after so long without progress. A replica
-/// is out after twice that time without a round trip, if another replica is healthy.
+/// is out after twice that time without a round trip, if another replica is healthy. Slow disks add
+/// two of their syncs to each of these times.
 constexpr Duration recent_max(const ReplicaSetup& setup) {
   return setup.silence_max * 3 / 2;
 }

@@ -55,7 +55,7 @@ void HealthWatch::probe() {
   {
     const MutexLock lock{mutex_};
     history_.look(now, {.served = served_by(sources_.host.counts()),
-                        .durable_records = disk.durable_records,
+                        .durable_records = disk.durable_records + disk.segment_syncs,
                         .records_wait = disk.records_wait});
     if (!setup().probes || !history_.begin_probe(now)) {
       return;
@@ -72,6 +72,7 @@ HealthSigns HealthWatch::signs() const {
   signs.stopping = stopping_;
   signs.serving = sources_.host.healthy();
   signs.why_no_space = sources_.host.disk_state().why_no_space;
+  signs.ailments = sources_.host.ailments();
   signs.members = sources_.host.members();
   signs.outage = sources_.peers.outage(signs.members);
   signs.contacts = sources_.transport.contacts();

@@ -42,6 +42,10 @@ void PeerWatch::look(const host::ReplicaHost& host) {
   if (guard_.has_stopped()) {
     return tell_if_new({"disk", "second_cluster", guard_.why()});
   }
+  if (const std::string why = host.ailments().why_distrusted; !why.empty()) {
+    return tell_if_new({"data", why, why});
+  }
+  tell_if_new({"data", "", "the dispute about this replica's data has ended"});
   const Instant now = host::run_now();
   if (now - looked_at_.load() >= pause_least) {
     judges_from_ = std::max(judges_from_.load(), now + resume_grace);

@@ -62,7 +62,7 @@ constexpr FolderRule folder_rules[] = {
     {"tools/remote", "common/core common/kv common/wire common/host phase2_rpc replica_server"},
     {"tools/backup",
      "common/core common/kv common/wire common/storage common/host phase2_rpc replica_server "
-     "phase3_2pc phase4_paxos phase5_raft tools/remote"},
+     "phase3_2pc phase4_paxos phase5_raft tools/remote common/host_core"},
     {"tools/cluster",
      "common/core common/kv common/wire common/host common/net common/sim phase1_sockets "
      "phase2_rpc replica_server tools/logs tools/remote"},

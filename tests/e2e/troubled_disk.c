@@ -1,6 +1,6 @@
 /* A disk in trouble, for a server that is started with this in LD_PRELOAD: while the file that
    TROUBLE names begins with `hung` no sync ends; with `slow`, each takes 50 ms longer, and with
-   `very slow` 300 ms. */
+   `very slow` 300 ms. A number in the file is that delay in ms. */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <fcntl.h>
@@ -12,26 +12,32 @@ static const int look_again_ms = 2;
 static const int slower_ms = 50;
 static const int much_slower_ms = 300;
 
-static char trouble(void) {
-  char first = 0;
+struct Trouble {
+  char text[8];
+};
+
+static struct Trouble trouble(void) {
+  struct Trouble found = {{0}};
   const int file = open(getenv("TROUBLE"), O_RDONLY | O_CLOEXEC);
   if (file >= 0) {
-    if (read(file, &first, 1) != 1) {
-      first = 0;
+    if (read(file, found.text, sizeof found.text - 1) < 0) {
+      found.text[0] = 0;
     }
     close(file);
   }
-  return first;
+  return found;
 }
 
 static int synced_late(const char* name, int file) {
   int (*const sync_file)(int) = (int (*)(int))dlsym(RTLD_NEXT, name);
-  if (trouble() == 's') {
+  if (trouble().text[0] == 's') {
     poll(NULL, 0, slower_ms);
-  } else if (trouble() == 'v') {
+  } else if (trouble().text[0] == 'v') {
     poll(NULL, 0, much_slower_ms);
+  } else {
+    poll(NULL, 0, atoi(trouble().text));
   }
-  while (trouble() == 'h') {
+  while (trouble().text[0] == 'h') {
     poll(NULL, 0, look_again_ms);
   }
   return sync_file(file);

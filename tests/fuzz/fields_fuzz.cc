@@ -5,6 +5,7 @@
 
 #include "common/core/check.h"
 #include "common/kv/command.h"
+#include "common/wire/digest_report.h"
 #include "common/wire/fields.h"
 #include "common/wire/subscriber_message.h"
 
@@ -46,6 +47,7 @@ void run(ByteView bytes) {
   check_round_trip<Command>(bytes);
   check_round_trip<Reply>(bytes);
   check_round_trip<SubscriberMessage>(bytes);
+  check_round_trip<DigestReport>(bytes);
   check_round_trip<EveryKind>(bytes);
 }
 

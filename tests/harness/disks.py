@@ -23,8 +23,8 @@ class TroubledDisks:
         return {"LD_PRELOAD": str(self.library), "TROUBLE": str(self.folder / f"trouble.{node}")}
 
     def set(self, node, trouble):
-        """`slow`, `very slow`, `hung` or `no`."""
-        (self.folder / f"trouble.{node}").write_text(trouble)
+        """`slow`, `very slow`, `hung`, `no`, or the delay of each sync in ms."""
+        (self.folder / f"trouble.{node}").write_text(str(trouble))
 
 
 class Mount:

@@ -2,6 +2,8 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include "common/core/turn_budget.h"
+
 namespace kv::rpc {
 BOOST_AUTO_TEST_SUITE(replica_server_health)
 
@@ -61,7 +63,7 @@ const Reply probe_timeout{.status = Status::unavailable, .why = "too late"};
 
 BOOST_FIXTURE_TEST_CASE(a_long_turn_of_any_replica_is_no_silence, WatchedNode) {
   probe_reply = probe_timeout;
-  run(5s);
+  run(4s);
   report(2, PeerTrouble::none);
   BOOST_TEST(health().is_out);
   signs.contacts.any_stall_at = signs.now;
@@ -70,6 +72,35 @@ BOOST_FIXTURE_TEST_CASE(a_long_turn_of_any_replica_is_no_silence, WatchedNode) {
   run(5s);
   report(2, PeerTrouble::none);
   BOOST_TEST(health().is_out);
+}
+
+BOOST_FIXTURE_TEST_CASE(long_turns_in_which_no_request_ends_are_unhealthy, WatchedNode) {
+  probe_reply = probe_timeout;
+  run(5s);
+  signs.contacts.any_stall_at = signs.now;
+  BOOST_TEST(health().why.starts_with("a replica is too busy"));
+  BOOST_TEST(!health().is_out);
+}
+
+BOOST_FIXTURE_TEST_CASE(one_burst_of_reads_sends_no_client_away, WatchedNode) {
+  probe_reply = {.status = Status::unavailable, .why = why_reads_are_late};
+  for (const bool lasts : {false, true}) {
+    run(4s);
+    report(2, PeerTrouble::none);
+    BOOST_TEST((!health().why.empty() && health().is_out == lasts));
+  }
+}
+
+BOOST_FIXTURE_TEST_CASE(slow_disks_are_healthy_until_writes_fail, WatchedNode) {
+  signs.ailments = {.usual_sync = 1s, .disk_delay = 1s};
+  probe_reply = probe_timeout;
+  counts.records_wait = true;
+  run(2s);
+  BOOST_TEST(health().why.empty());
+  signs.ailments.writes_fail = true;
+  BOOST_TEST(health().why.starts_with("writes fail while a disk is slow"));
+  run(2s);
+  BOOST_TEST(health().why.starts_with("the disk hangs"));
 }
 
 BOOST_FIXTURE_TEST_CASE(a_known_leader_is_not_enough_without_round_trips, WatchedNode) {

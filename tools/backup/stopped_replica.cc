@@ -16,6 +16,7 @@
 #include "common/host/disk/directory_owner.h"
 #include "common/host/disk/file_system_errors.h"
 #include "common/host/process/descriptor.h"
+#include "common/host_core/ailments/audit_marks.h"
 #include "common/kv/members/member_rules.h"
 #include "common/storage/journal_files.h"
 #include "common/storage/snapshot_files.h"
@@ -245,7 +246,19 @@ Result<FrozenStore> freeze_stopped(const std::string& directory) {
   if (!owner) {
     return owner.error();
   }
+  const Result<host::AuditMarks> marks = host::read_marks(disk, directory);
+  if (!marks) {
+    return marks.error();
+  }
+  if (marks->is_damaged) {
+    return Error{directory +
+                 " is marked as damaged, because its data differed from the majority's: take the "
+                 "backup from another replica"};
+  }
   std::vector<std::string> remarks;
+  if (!marks->disputes.empty()) {
+    remarks.emplace_back("This replica's data was disputed when it stopped, so it may be damaged");
+  }
   const Recover recover = [&](Replica& replica) {
     return recover_from(disk, directory, replica, remarks);
   };

@@ -108,6 +108,19 @@ std::string table_of(const ClusterView& view) {
   return text;
 }
 
+std::string remark_on_disk(const MemberView& member, const ClusterView& view) {
+  const double seconds = metric_of(*member.probe.status, "slow_sync_seconds").value_or(0);
+  if (seconds <= 0) {
+    return {};
+  }
+  const bool is_raft = view.phase == static_cast<std::uint32_t>(host::Phase::raft);
+  const char* const timeouts = is_raft ? "--election-timeout" : "--election-min and --election-max";
+  return fmt::format(
+      "the disk of {} is slow: a sync takes {:.0f} ms. Put its --data on a faster disk{}\n",
+      node_text(member.node), 1000 * seconds,
+      view.has_leaders() ? fmt::format(". If leaders keep changing, raise {}", timeouts) : "");
+}
+
 std::string remarks_on(const MemberView& member, const ClusterView& view) {
   const std::string node = node_text(member.node);
   std::string text;
@@ -129,6 +142,7 @@ std::string remarks_on(const MemberView& member, const ClusterView& view) {
   } else if (const std::string trouble = trouble_of(member); !trouble.empty()) {
     text = fmt::format("{} is unhealthy: {}\n", node, trouble);
   }
+  text += remark_on_disk(member, view);
   for (const DeadRole& role : dead_roles_of(*member.probe.status)) {
     text += fmt::format("the {} of {} is down\n", role.name, node);
   }

@@ -170,7 +170,7 @@ void Node::begin_busy(Duration command) {
 }
 
 void Node::end_busy() {
-  check(busy());
+  check(busy_faults_ > 0);
   if (--busy_faults_ == 0 && up()) {
     plan_run();
   }
@@ -242,6 +242,8 @@ void Node::finish_event() {
   if (const std::optional<Armed> struck = process.struck) {
     return crash(*struck);
   }
+  charge_reads();
+  check_verdict();
   plan_wake();
 }
 
@@ -428,6 +430,9 @@ void Node::see_effects(const Effects& effects) {
 void Node::see_snapshot(host::SnapshotEvent event) {
   world_.counts.snapshots += event == host::SnapshotEvent::taken ? 1 : 0;
   world_.counts.snapshots_put_off += event == host::SnapshotEvent::deferred ? 1 : 0;
+  if (event == host::SnapshotEvent::taken && verdict() >= DataVerdict::disputed) {
+    world_.fail("a_distrusted_replica_takes_no_snapshot", "node " + std::to_string(self_.value));
+  }
   if (event == host::SnapshotEvent::damaged && disk_.rotten().empty()) {
     world_.fail("what_a_crash_leaves_is_recovered", "a snapshot is damaged");
   }

@@ -68,10 +68,13 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   void set_disk(DiskState state, std::uint32_t factor);
   bool kill_role(const std::string& role);
   void start_role(const std::string& role);
+  // These two return false if the node lacks the value that they need: see ailments.h.
+  bool begin_burst(std::uint32_t reads);
+  bool damage();
 
   bool up() const { return process_ != nullptr; }
   bool paused() const { return pauses_ > 0; }
-  bool busy() const { return busy_faults_ > 0; }
+  bool busy() const { return busy_faults_ > 0 || (up() && world_.now() < process_->reads_until); }
   bool held_down() const { return !held_down_by_.empty(); }
   /// True if the node has reported that its disk is damaged. It then does not serve.
   bool refused() const { return refused_; }
@@ -79,6 +82,9 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   bool plays(std::string_view role) const;
   /// Call it after a rest: see volumes.h.
   std::optional<Violation> judge_volume() const;
+  /// True while its store has the value that damage() made.
+  bool is_damaged() const;
+  DataVerdict verdict() const;
   NodeId id() const { return self_; }
   /// Returns how long it takes until this node's clock shows `local`.
   Duration until(Instant local) const;
@@ -112,6 +118,8 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
     Instant command_began_at{};
     bool runs_long_turn = false;
     host::WorkMeter meter;
+    std::uint64_t read_work = 0;  // of its store, at the last turn
+    Instant reads_until{};        // by the world's clock
 
     bool run_planned = false;
     bool monitor_planned = false;  // a reading of `meter` is scheduled
@@ -178,6 +186,13 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   void write_snapshot();
   void note_writes() const;
 
+  // node_ailments.cc: costly reads and damaged memory.
+  const Store* store() const;
+  std::optional<ByteView> ailing_value() const;
+  void ask_and_hang_up(Command command);
+  void charge_reads();
+  void check_verdict();
+
   // node_restart.cc: starts and crashes.
   Result<storage::JournalFiles> open_journal(std::uint64_t first_record);
   Result<host::HostCore::Recovery> recover();
@@ -215,6 +230,9 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   bool refused_ = false;
   bool awaits_disk_ = false;  // its start failed, because the disk is full or read-only
   bool disk_waited_ = false;  // it has told others that it waits to become a member
+  std::uint64_t hung_up_requests_ = 0;
+  std::optional<Bytes> damaged_value_;
+  bool was_marked_ = false;  // as damaged, on this disk
   std::unique_ptr<Process> process_;
 };
 

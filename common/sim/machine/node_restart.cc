@@ -37,6 +37,17 @@ bool may_be_rolled_back(const Scenario& scenario, NodeId node) {
   });
 }
 
+/// In other runs, watching the syncs would only add empty turns.
+bool may_have_slow_syncs(const Scenario& scenario) {
+  const auto is_slow = [&](std::uint32_t factor) {
+    return scenario.disk.sync.high * factor > host::SlowDisks::fast_sync_max;
+  };
+  return is_slow(1) || std::ranges::any_of(scenario.faults, [&](const Fault& fault) {
+           return fault.kind == FaultKind::disk &&
+                  (fault.state != DiskState::slow || is_slow(fault.factor));
+         });
+}
+
 }  // namespace
 
 // --- the start -----------------------------------------------------------------------------------
@@ -147,6 +158,7 @@ host::HostCore::Options Node::core_options() {
                                 std::max(after, growth.snapshot_bytes);
       };
   const std::optional<host::SnapshotRule> rule = snapshot_rule_of(scenario_.disk);
+  const Duration compares_every = scenario_.host.compares_every;
   return {.self = self_,
           .request_timeout = scenario_.host.timeout,
           .outage_ask_again = milliseconds{50},
@@ -159,7 +171,11 @@ host::HostCore::Options Node::core_options() {
           .link_signals = dynamic_cast<const Members*>(process_->replica.get()) != nullptr,
           .subscribers = process_->subscribers.get(),
           .first_stream = boot_ << 32,
-          .snapshot_rule = rule};
+          .snapshot_rule = rule,
+          .watches_syncs = compares_every > Duration{} || may_have_slow_syncs(scenario_),
+          .audit = {.disk = compares_every > Duration{} ? &mounted_ : nullptr,
+                    .directory = data_directory,
+                    .interval = compares_every}};
 }
 
 void Node::refuse(const Error& error) {
@@ -234,6 +250,7 @@ void Node::crash(const Armed& armed) {
       }
     }
   }
+  was_marked_ = was_marked_ && armed.damage == DiskDamage::none;
   disk_waited_ = disk_waited_ && armed.damage == DiskDamage::none;
   if (armed.damage == DiskDamage::rot) {
     note_event(Level::warn, "disk_rot", "file", disk_.rot(random_));

@@ -36,8 +36,9 @@ bool has_triggers(const Scenario& scenario) {
 }
 
 std::string_view name_of(FaultKind kind) {
-  static constexpr std::array<std::string_view, 10> names{
-      "crash", "pause", "clock", "cut", "partition", "slow", "storm", "disk", "kill", "busy"};
+  static constexpr std::array<std::string_view, 12> names{"crash",     "pause", "clock", "cut",
+                                                          "partition", "slow",  "storm", "disk",
+                                                          "kill",      "busy",  "burst", "damage"};
   return pick(names, kind);
 }
 

@@ -137,6 +137,8 @@ struct HostSpec {
   Share outages;  // of its turns: it believes that replicas are missing
   /// Not 0: it reads its clients' sockets only so often. So their requests arrive together.
   Duration reads_every{};
+  Duration compares_every{};  // how often it compares its data with the others'; 0: never
+  Duration read_kib{};        // how long a turn takes for each KiB that its reads return
 
   bool operator==(const HostSpec&) const = default;
   static void fields(auto& self, auto& visit) {
@@ -148,6 +150,8 @@ struct HostSpec {
     visit("timeout", self.timeout);
     visit("outages", self.outages);
     visit("reads_every", self.reads_every);
+    visit("compares_every", self.compares_every);
+    visit("read_kib", self.read_kib);
   }
 };
 
@@ -162,9 +166,11 @@ enum class FaultKind : std::uint8_t {
   disk,       // slow, hung, full or read-only
   kill,       // one role of a node ends; it restarts after the fault
   busy,       // the node's next turn lasts until the fault ends: long commands, or a hung thread
+  burst,      // many clients send the node one read of a long value each, and hang up
+  damage,     // a bit of a value flips in its memory, and the next write depends on that value
 };
 constexpr FaultKind last_of(FaultKind) {
-  return FaultKind::busy;
+  return FaultKind::damage;
 }
 
 /// Where in its work a process dies. Except for `now`, it continues until the node reaches that
@@ -250,7 +256,8 @@ struct Fault {
   /// crash, cut, partition: of the nodes that lose a link, so many find that the port at its other
   /// end refuses connections. The others only hear nothing.
   Share refusals{};
-  Duration command{};  // busy: how long each command of the turn takes; 0: there is only one
+  Duration command{};         // busy: how long each command of the turn takes; 0: there is only one
+  std::uint32_t reads = 600;  // burst
 
   bool operator==(const Fault&) const = default;
 };
@@ -297,6 +304,7 @@ struct Scenario {
   std::optional<Duration> ends;
   Expectations expect;
   HostSpec host;
+  bool has_default_timeouts = false;  // the protocol has a server's, and keeps as much of its log
 
   bool operator==(const Scenario&) const = default;
 };

@@ -96,6 +96,10 @@ struct FaultSettings {
       case FaultKind::busy:
         visit("command", fault.command);
         return;
+      case FaultKind::burst:
+        visit("reads", fault.reads);
+        return;
+      case FaultKind::damage:
       case FaultKind::pause:
       case FaultKind::kill:
         return;

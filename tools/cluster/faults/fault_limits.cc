@@ -21,8 +21,11 @@ Result<> possible_for_processes(const Fault& fault, bool can_repeat) {
   if (fault.kind == FaultKind::clock) {
     return Error{"the clock of a real process is the machine's"};
   }
-  if (fault.kind == FaultKind::busy) {
+  if (fault.kind == FaultKind::busy || fault.kind == FaultKind::burst) {
     return Error{"only its commands make a real process busy"};
+  }
+  if (fault.kind == FaultKind::damage) {
+    return Error{"the memory of a real process is not changed"};
   }
   if (fault.kind == FaultKind::disk) {
     return Error{"the disk of a real process is the machine's"};

@@ -68,6 +68,7 @@ const MessageType& message_type(std::uint32_t phase, std::string_view name) {
       {0, "link_signal", other, Topic::idle},
       {0, "introduction", other, Topic::idle},
       {0, "subscribers", other, Topic::idle},
+      {0, "digests", other, Topic::idle},
   };
   static constexpr MessageType unknown;
   const auto* const found = std::ranges::find_if(types, [&](const MessageType& each) {

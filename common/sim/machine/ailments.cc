@@ -1,0 +1,153 @@
+#include "common/sim/machine/ailments.h"
+
+#include <string>
+#include <utility>
+
+#include "common/core/random.h"
+#include "common/host_core/ailments/data_audit.h"
+#include "common/storage/segment_sizes.h"
+#include "common/wire/checksum.h"
+
+namespace kv::sim {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+class AilmentDraws {
+ public:
+  AilmentDraws(const Scenario& drawn, const ProtocolTraits& protocol, Random& random)
+      : elects_(protocol.elects_leader),
+        random_(random),
+        scenario_{.title = drawn.title, .nodes = drawn.nodes, .disk = drawn.disk} {
+    scenario_.has_default_timeouts = true;
+    // Writes wait while a segment is nearly full, and the shortest ones always are.
+    scenario_.disk.segment_bytes = storage::SegmentSizes::first_bytes_default;
+    scenario_.disk.first_segment_bytes = 0;
+    Load& load = scenario_.load;
+    load.think = {milliseconds{10}, milliseconds{200}};
+    load.timeout = load.patience = scenario_.host.timeout + seconds{1};
+    load.after = 5;
+  }
+
+  /// The disks of all nodes, or of some, are as slow as the manual allows.
+  Scenario slow_disks() {
+    scenario_.disk.sync = {random_.between(Duration{500}, Duration{1000}), milliseconds{1}};
+    const auto factor = static_cast<std::uint32_t>(
+        random_.chance(0.5) ? slowest_sync_ms() : random_.between(100, slowest_sync_ms()));
+    const bool are_all_slow = random_.chance(0.7);
+    for (std::uint32_t node = 1; node <= scenario_.nodes; ++node) {
+      if (are_all_slow || random_.chance(0.5)) {
+        add(FaultKind::disk, std::to_string(node), begins, seconds{20}).factor = factor;
+      }
+    }
+    // Without a leader, writes of one key would wait for each other's syncs.
+    scenario_.load.keys = elects_ ? 5 : 100'000;
+    Expectations& expect = scenario_.expect;
+    if (elects_ && scenario_.nodes >= 3 && random_.chance(0.4)) {
+      replace_leader();
+    } else if (elects_ && !are_all_slow) {
+      expect.successes_after = begins + seconds{8};  // a slow leader may give way first
+    } else {
+      expect.successes_after = begins;
+    }
+    return scenario_;
+  }
+
+  /// Writes must succeed during the burst, and reads after its deadline.
+  Scenario burst() {
+    constexpr std::uint32_t value_kib = 16;
+    put_value(value_kib * 1024);
+    scenario_.host.read_kib = random_.between(milliseconds{5}, milliseconds{100}) / value_kib;
+    add(FaultKind::burst, victim(), begins, seconds{5}).reads =
+        static_cast<std::uint32_t>(random_.between(100, 900));
+    scenario_.load.gets = 0;
+    scenario_.load.keys = elects_ ? 5 : 100'000;
+    scenario_.expect.successes_after = begins;
+    if (elects_) {
+      scenario_.expect.same_leader_after = begins;
+    }
+    return scenario_;
+  }
+
+  /// Simulator::judge_damage() runs when the fault ends.
+  Scenario damage() {
+    put_value(0);
+    scenario_.load.timeout = milliseconds{500};
+    if (random_.chance(0.4)) {
+      scenario_.load.operations = 3;  // no more writes come
+    } else if (random_.chance(0.1)) {
+      scenario_.load.think = {{}, milliseconds{2}};
+      scenario_.load.operations = 10'000;
+    }
+    scenario_.weather.loss = elects_ && random_.chance(0.3) ? percent(1) : Share{};
+    const std::string last = std::to_string(scenario_.nodes);
+    const std::uint64_t percentile = random_.below(100);
+    if (percentile < 30 && elects_) {  // a tie, until the missing nodes return
+      for (std::uint32_t node = 1; node <= (scenario_.nodes - 1) / 2; ++node) {
+        add(FaultKind::pause, std::to_string(node), begins - milliseconds{500}, seconds{6});
+      }
+      add(FaultKind::damage, last, begins + seconds{1}, seconds{random_.chance(0.5) ? 4 : 9});
+    } else if (percentile < 60) {  // it restarts, before or after the verdict
+      add(FaultKind::damage, last, begins, seconds{6});
+      const Duration later = random_.between(milliseconds{50}, milliseconds{1000});
+      add(FaultKind::crash, last, begins + later, milliseconds{200});
+    } else {
+      scenario_.nodes = random_.chance(0.1) ? 2 : scenario_.nodes;
+      add(FaultKind::damage, victim(), begins, seconds{3});
+    }
+    return scenario_;
+  }
+
+ private:
+  /// By then the cluster is founded, and has its leader.
+  static constexpr Duration begins = seconds{4};
+
+  std::uint64_t slowest_sync_ms() const { return elects_ ? 1000 : 450; }
+  std::string victim() { return elects_ && random_.chance(0.6) ? "leader" : "any"; }
+  Fault& add(FaultKind kind, std::string who, Duration at, Duration lasts) {
+    return scenario_.faults.emplace_back(
+        Fault{.kind = kind, .at = at, .lasts = lasts, .who = std::move(who)});
+  }
+  void put_value(std::uint32_t bytes) {
+    scenario_.asked.push_back({.at = begins - seconds{1},
+                               .who = "any",
+                               .verb = Verb::put,
+                               .key = std::string{ailing_key},
+                               .value = "sound",
+                               .padded_bytes = bytes});
+  }
+  /// The leader ends for good, and the disks stay slow.
+  void replace_leader() {
+    const Duration at = begins + random_.between(milliseconds{0}, milliseconds{5000});
+    add(FaultKind::crash, "leader", at, {}).refusals = percent(random_.chance(0.5) ? 100 : 0);
+    for (Fault& fault : scenario_.faults) {
+      fault.lasts.reset();
+    }
+    scenario_.expect.answers_within = seconds{20};
+  }
+
+  const bool elects_;
+  Random& random_;
+  Scenario scenario_;
+};
+
+}  // namespace
+
+Scenario with_audit(Scenario scenario) {
+  scenario.host.compares_every = host::audit_interval;
+  return scenario;
+}
+
+Scenario with_ailments(const Scenario& scenario, const ProtocolTraits& protocol,
+                       std::uint64_t seed) {
+  Random random{wire::checksum("ailments", seed)};
+  AilmentDraws draws{scenario, protocol, random};
+  const std::uint64_t percentile = protocol.survives_delays ? random.below(100) : 100;
+  return with_audit(percentile < 30                         ? draws.slow_disks()
+                    : percentile < 45                       ? draws.burst()
+                    : percentile < 80 && scenario.nodes > 1 ? draws.damage()
+                                                            : scenario);
+}
+
+}  // namespace kv::sim

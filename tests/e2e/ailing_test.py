@@ -1,0 +1,179 @@
+"""A replica that is slow, swamped or damaged does not stop the others: docs/operations/ailing.md."""
+import pathlib
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from harness import resp
+from harness.disks import TroubledDisks
+from harness.health import becomes_healthy, becomes_unhealthy, leader_first, start_healthy
+from harness.members import Ctl
+from harness.waiting import becomes, eventually
+
+pytestmark = pytest.mark.deep
+every_phase = pytest.mark.parametrize("phase", [3, 4, 5])
+
+NUMBER = 7315908264
+
+
+def start_on_troubled_disks(box, replicas):
+    disks = TroubledDisks(box.folder)
+    start_healthy(replicas, sync="always", env=disks.environment("all"))
+    replicas.works()
+    return disks
+
+
+@pytest.mark.real_time
+@pytest.mark.parametrize("phase, sync_ms, flag",
+                         [(3, 450, "--data"), (4, 1000, "--election-min"), (5, 1000, "--election-timeout")])
+def test_slow_disks_make_a_cluster_slow_and_status_names_them(box, replicas, sync_ms, flag):
+    start_on_troubled_disks(box, replicas).set("all", sync_ms)
+
+    def use(node):
+        for value in "abc":
+            assert replicas[node].ask(f"PUT k{node} {value}") == "OK"
+        assert replicas[node].call("GET", f"k{node}") == "c"
+
+    with ThreadPoolExecutor() as pool:
+        clients = [pool.submit(use, node) for node in replicas]
+
+        def have_ended():
+            assert [replica.page("/healthz").body for replica in replicas.values()] == ["ok\n"] * 3
+            return all(client.done() for client in clients)
+
+        eventually(have_ended)
+    for client in clients:
+        client.result()
+    status = Ctl(replicas.servers).run("status", status=0).out
+    assert "the disk of node 2 is slow" in status and flag in status
+
+
+@pytest.mark.parametrize("phase", [3])
+def test_a_replica_whose_writes_fail_on_slow_disks_is_unhealthy(box, replicas):
+    disks = start_on_troubled_disks(box, replicas)
+    disks.set("all", 1400)
+    for _ in range(8):
+        box.keep(replicas[1].talk()).send("PUT k v")
+    becomes_unhealthy(replicas[1], "writes fail while a disk is slow")
+    disks.set("all", "no")
+    replicas.works()
+    becomes_healthy(*replicas.values())
+
+
+@pytest.mark.real_time
+@every_phase
+def test_writes_pass_a_burst_of_costly_reads_and_late_reads_are_dropped(box, replicas):
+    start_healthy(replicas)
+    swamped = replicas[leader_first(replicas)[0]]
+    for first in range(0, 100_000, 10_000):
+        for key in "ab":
+            assert swamped.call("SADD", key, *range(first, first + 10_000)) == 10_000
+    readers = [box.keep(swamped.resp()) for _ in range(800)]
+    for reader in readers:
+        reader.send("SDIFF", "a", "b")
+    for node in list(replicas) * 2:
+        assert replicas[node].ask(f"PUT k{node} v") == "OK"
+    answers = [resp.plain(reader.read()) for reader in readers]
+    assert [] in answers and any("too busy with other reads" in answer for answer in answers)
+    becomes(lambda: swamped.call("SCARD", "a"), 100_000)
+
+
+def flip_a_bit(server, text):
+    """Changes each copy of the text in the server's memory."""
+    server.pause()
+    try:
+        memory = open(f"/proc/{server.pid}/mem", "r+b", buffering=0)
+    except PermissionError:
+        pytest.skip("this machine does not let a test write to its server's memory")
+    with memory:
+        for line in pathlib.Path(f"/proc/{server.pid}/maps").read_text().splitlines():
+            span, mode = line.split()[:2]
+            begin, end = (int(each, 16) for each in span.split("-"))
+            if mode == "rw-p":
+                memory.seek(begin)
+                content, at = memory.read(end - begin), -1
+                while (at := content.find(text, at + 1)) >= 0:
+                    memory.seek(begin + at)
+                    memory.write(bytes([text[0] ^ 2]))
+    server.resume()
+
+
+def start_with_number(replicas):
+    start_healthy(replicas, sync="always")
+    replicas[1].comes_to_answer(f"PUT n {NUMBER}", "OK$")
+    replicas.works()
+    for replica in replicas.values():
+        replica.comes_to_answer("GET n", f".*{NUMBER}")
+
+
+def damage(replica):
+    """One write depends on the damaged value, and no other follows."""
+    flip_a_bit(replica, str(NUMBER).encode())
+    replica.comes_to_answer("PUT it works", "OK$")
+    replica.call("INCR", "n")
+
+
+def have_the_right_number(replicas, nodes):
+    """Phase 3 has refused the increment."""
+    for node in nodes:
+        replicas[node].comes_to_answer("GET n", f".*{NUMBER + (replicas.phase != 3)}")
+
+
+@pytest.mark.real_time
+@every_phase
+def test_the_majority_stops_a_damaged_replica_until_it_is_replaced(box, replicas, phase):
+    start_with_number(replicas)
+    odd, *sound = leader_first(replicas)
+    damage(replicas[odd])
+    becomes_unhealthy(replicas[odd], f"quintet ctl replace {odd}")
+    assert replicas[odd].ask("GET n").startswith("UNAVAILABLE this replica is damaged")
+    have_the_right_number(replicas, sound)
+    for node in sound:
+        if phase == 3:
+            becomes_unhealthy(replicas[node])
+        else:
+            replicas[node].comes_to_answer("PUT goes on", "OK$")
+
+    becomes_unhealthy(replicas.start(odd, http=0), "this replica is damaged")
+    assert replicas[odd].ask("GET n").startswith("UNAVAILABLE this replica is damaged")
+    assert f"node {odd} is unhealthy: this replica is damaged" in Ctl(replicas.servers).run("status").out
+    assert replicas[odd].stop() == 0
+    assert "marked as damaged" in box.quintet("backup", "--data", f"data{odd}", "file", status=1).err
+
+    (box / f"data{odd}").rename(box / "damaged_data")
+    replicas.start(odd, http=0, join=True)
+    Ctl(replicas.rpc[sound[0]]).does("replace", odd)
+    replicas.works()
+    have_the_right_number(replicas, replicas)
+    becomes_healthy(*replicas.values())
+
+
+@pytest.mark.real_time
+@pytest.mark.parametrize("phase", [4, 5])
+def test_in_a_tie_nobody_serves_until_the_missing_replica_decides(box, replicas):
+    start_with_number(replicas)
+    odd, sound, missing = leader_first(replicas)
+    replicas[missing].kill()
+    damage(replicas[odd])
+    for node in odd, sound:
+        becomes_unhealthy(replicas[node], "disputed")
+    assert "disputed" in replicas.start(sound, http=0, sync="always").ask("GET n")
+    assert not list(box.folder.glob("data*/damaged"))
+
+    replicas.start(missing, http=0, sync="always")
+    becomes_unhealthy(replicas[odd], "this replica is damaged")
+    have_the_right_number(replicas, [sound, missing])
+    assert not list(box.folder.glob(f"data{sound}/disputed*"))
+
+
+@pytest.mark.real_time
+@every_phase
+def test_a_restart_that_undoes_the_damage_ends_a_tie_of_two(replicas):
+    del replicas.rpc[3]
+    start_with_number(replicas)
+    damage(replicas[1])
+    for node in replicas:
+        becomes_unhealthy(replicas[node], "disputed")
+    replicas.start(1, http=0, sync="always")
+    have_the_right_number(replicas, replicas)
+    replicas.works()
