@@ -5,6 +5,7 @@
 
 #include "common/commands/fetched_items.h"
 #include "common/commands/items/viewed_items.h"
+#include "common/core/turn_budget.h"
 #include "common/kv/store.h"
 #include "common/kv/store/replay.h"
 
@@ -129,6 +130,7 @@ void Runner::abandon() {
       job->on_end({});
     }
   };
+  queued_.clear();
   for (const Group& group : std::exchange(groups_, {})) {
     fail(group.jobs, Status::unknown);
   }
@@ -255,7 +257,7 @@ bool Runner::go_on(Place group) {
     } else if (group->attempts.has_failed() || !service_.try_now(group->command, reply)) {
       // After a failure it lets the loop serve others, since it may wait for one of them.
       service_.gather(group->command, [this, group](const Reply& late) {
-        loop_.post([this, group, late] { resume(group, late); });
+        loop_.post([this, group, late] { on_reply(group, late); });
       });
       return false;
     }
@@ -264,6 +266,30 @@ bool Runner::go_on(Place group) {
     }
   }
   return true;
+}
+
+/// A burst of scripts gets its views at once. Between their runs, the loop must serve its sockets.
+void Runner::on_reply(Place group, const Reply& reply) {
+  if (!reply.view || work_ < turn_work_default) {
+    return resume(group, reply);
+  }
+  if (queued_.empty()) {
+    loop_.post([this] { resume_queued(); });
+  }
+  queued_.emplace_back(group, reply);
+}
+
+void Runner::resume_queued() {
+  for (work_ = 0; !queued_.empty() && work_ < turn_work_default; queued_.pop_front()) {
+    auto& [group, reply] = queued_.front();
+    if (loop_.now() - group->jobs.front()->began > job_time_max) {
+      reply = {.status = too_late.status, .why = std::string{too_late.why}};
+    }
+    resume(group, reply);
+  }
+  if (!queued_.empty()) {
+    loop_.post([this] { resume_queued(); });
+  }
 }
 
 void Runner::resume(Place group, const Reply& reply) {
@@ -315,6 +341,7 @@ std::optional<Changes> Runner::run_jobs(Group& group) {
       postpone(group, i + 1);
     }
   }
+  work_ += work;
   group.items->end_run();
   return items.misses() ? std::nullopt : std::optional{items.take_changes()};
 }

@@ -17,11 +17,13 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <list>
 #include <memory>
 #include <optional>
 #include <span>
+#include <utility>
 #include <vector>
 
 #include "common/commands/attempts.h"
@@ -113,6 +115,8 @@ class Runner {
   void plan_command(Group& group, Program program) const;
   bool hear(Group& group, const ReplyView& reply, const std::shared_ptr<StoreView>& view);
   bool hear_refusal(Group& group, const ReplyView& reply);
+  void on_reply(Place group, const Reply& reply);
+  void resume_queued();
   void resume(Place group, const Reply& reply);
 
   std::uint64_t& writer_like(const Job& job) { return writers_[job.script % writers_.size()]; }
@@ -121,6 +125,9 @@ class Runner {
   const Loop loop_;
   Random random_;
   std::list<Group> groups_;
+  /// These groups have their views, and wait for a later turn of the loop.
+  std::deque<std::pair<Place, Reply>> queued_;
+  std::uint64_t work_ = 0;  // of all runs since the last such turn began
   JobLines lines_;
   JobClock clock_;
   /// Scripts that wrote in their last run. They enter their line at once, which saves a run.
