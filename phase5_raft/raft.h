@@ -355,7 +355,7 @@ class Raft {
   bool admit(Instant now, const RequestVote& request) const;
   bool is_bound_by_lease(Instant now, const RequestVote& request) const;
   void track_election_timeout();
-  void track_pre_vote(Instant now, const RequestVote& request, bool granted);
+  void track_pre_vote(Instant now, NodeId from, const RequestVote& request, bool granted);
 
   // beyond/timeouts.cc:
   bool term_has_committed() const { return log_.term_at(commit_) == term_; }

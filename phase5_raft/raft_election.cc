@@ -152,7 +152,7 @@ void Raft::answer_pre_vote(Instant now, NodeId from, const RequestVote& request,
   const bool ignored = is_bound_by_lease(now, request) ||
                        (!request.transfer && request.term > term_ && has_current_leader(now));
   const bool granted = !ignored && request.term > term_ && up_to_date(request);
-  track_pre_vote(now, request, granted);
+  track_pre_vote(now, from, request, granted);
   if (!ignored) {
     note_vote(from, request, granted, out);
     const Vote vote{.term = granted ? request.term : term_, .granted = granted, .pre = true};

@@ -157,7 +157,7 @@ void Proposer::end_ballot(Instant now, const char* why, RoleOutput& output) {
       queue_.add_again(unpack_with_body<Accept>(open.accept)->second, self_);
     }
     reads_.abandon_round();
-    back_off_.on_lost_ballot(now, random_);
+    back_off_.on_lost_ballot(now + links_.phase1_syncs(), random_);  // the winner needs its syncs
   } else {
     queue_.clear();
     reads_.clear();

@@ -28,12 +28,14 @@ void Raft::track_election_timeout() {
   awaits_election_ = false;
 }
 
-void Raft::track_pre_vote(Instant now, const RequestVote& request, bool granted) {
+void Raft::track_pre_vote(Instant now, NodeId from, const RequestVote& request, bool granted) {
   if (granted) {
     early_election_at_ = never;  // A second candidate could split the vote.
     awaits_election_ = true;
     if (leader_disk_.disk_delay() > Duration{}) {
       reset_election_timer(now);
+      // Requests wait for slow disks, and then leave together. The lower node goes first.
+      role_ = role_ == Role::pre_candidate && from < self_ ? Role::follower : role_;
     }
   } else if (tuning_ != nullptr) {
     tuning_->on_pre_vote_withheld(now, request);
