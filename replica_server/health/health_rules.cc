@@ -135,8 +135,9 @@ class HealthJudge {
     }
     std::string why;
     if (!signs_.serving) {
-      why = setup_.quorum == Quorum::majority ? "no leader is known"
-                                              : "a replica is not ready, or a role is down";
+      why = setup_.quorum == Quorum::majority
+                ? "no leader is known"
+                : "a replica is not ready, or a role is down, or data differs";
     } else if (signs_.lag_entries > 0) {
       why = fmt::format("this replica is behind by {} entries", signs_.lag_entries);
     } else if (signs_.history.round_trip_at) {

@@ -48,6 +48,15 @@ def test_slow_disks_make_a_cluster_slow_and_status_names_them(box, replicas, syn
     assert "the disk of node 2 is slow" in status and flag in status
 
 
+@pytest.mark.real_time
+@pytest.mark.parametrize("phase", [4])
+def test_proposers_without_a_leader_give_each_other_the_time_for_slow_syncs(box, replicas):
+    replicas.flags["leader"] = "none"
+    start_on_troubled_disks(box, replicas).set("all", 450)
+    with ThreadPoolExecutor() as pool:
+        assert "OK" in pool.map(lambda replica: replica.ask("PUT k v"), replicas.values())
+
+
 @pytest.mark.parametrize("phase", [3])
 def test_a_replica_whose_writes_fail_on_slow_disks_is_unhealthy(box, replicas):
     disks = start_on_troubled_disks(box, replicas)
@@ -61,8 +70,10 @@ def test_a_replica_whose_writes_fail_on_slow_disks_is_unhealthy(box, replicas):
 
 
 @pytest.mark.real_time
-@every_phase
-def test_writes_pass_a_burst_of_costly_reads_and_late_reads_are_dropped(box, replicas):
+@pytest.mark.parametrize("phase, read, refusal", [
+    *((phase, ["SDIFF", "a", "b"], "too busy with other reads") for phase in (3, 4, 5)),
+    (5, ["EVAL_RO", "for i = 1, 3 do redis.call('SDIFF', 'a', 'b') end return {}", 0], "it has waited 10 s")])
+def test_writes_pass_a_burst_of_costly_reads_and_late_reads_are_dropped(box, replicas, read, refusal):
     start_healthy(replicas)
     swamped = replicas[leader_first(replicas)[0]]
     for first in range(0, 100_000, 10_000):
@@ -70,11 +81,11 @@ def test_writes_pass_a_burst_of_costly_reads_and_late_reads_are_dropped(box, rep
             assert swamped.call("SADD", key, *range(first, first + 10_000)) == 10_000
     readers = [box.keep(swamped.resp()) for _ in range(800)]
     for reader in readers:
-        reader.send("SDIFF", "a", "b")
+        reader.send(*read)
     for node in list(replicas) * 2:
         assert replicas[node].ask(f"PUT k{node} v") == "OK"
     answers = [resp.plain(reader.read()) for reader in readers]
-    assert [] in answers and any("too busy with other reads" in answer for answer in answers)
+    assert [] in answers and any(refusal in answer for answer in answers)
     becomes(lambda: swamped.call("SCARD", "a"), 100_000)
 
 
@@ -146,6 +157,27 @@ def test_the_majority_stops_a_damaged_replica_until_it_is_replaced(box, replicas
     replicas.works()
     have_the_right_number(replicas, replicas)
     becomes_healthy(*replicas.values())
+
+
+@pytest.mark.real_time
+@pytest.mark.parametrize("phase", [3])
+def test_two_damaged_replicas_of_phase_3_are_removed_before_they_are_added(box, replicas):
+    replicas.rpc.update({node: box.free_address() for node in (4, 5)})
+    start_with_number(replicas)
+    flip_a_bit(replicas[2], str(NUMBER).encode())
+    damage(replicas[1])
+    for node in 1, 2:
+        becomes_unhealthy(replicas[node], "this replica is damaged")
+    for node in 1, 2:
+        replicas[node].stop()
+    ctl = Ctl(replicas.rpc[3])
+    for node in 1, 2:
+        ctl.run("remove", node)
+    for node in 1, 2:
+        replicas.start(node, data=f"new{node}", join=True)
+        ctl.does("add", node, replicas.rpc[node])
+    replicas.works()
+    have_the_right_number(replicas, replicas)
 
 
 @pytest.mark.real_time

@@ -66,7 +66,7 @@ BOOST_FIXTURE_TEST_CASE(a_dispute_outlasts_silence_and_older_agreement, AuditedN
   hear(2, theirs);
   BOOST_TEST((is(DataVerdict::disputed) && audit.holds_requests()));
   now += DataAudit::report_valid_for;
-  for (const std::uint32_t node : {2, 3, 4}) {
+  for (const std::uint32_t node : {2U, 3U, 4U}) {
     hear(node, {.index = 8, .checksum = 1});
   }
   BOOST_TEST((is(DataVerdict::disputed) && !audit.holds_requests()));
@@ -112,7 +112,7 @@ BOOST_AUTO_TEST_CASE(marks_are_read_back_and_other_files_are_none) {
 }
 
 BOOST_AUTO_TEST_CASE(ladders_share_a_digest_about_as_old_as_their_distance) {
-  for (const std::uint64_t distance : {1, 15, 17, 100, 5000}) {
+  for (const std::uint64_t distance : {1U, 15U, 17U, 100U, 5000U}) {
     DigestLadder behind;
     DigestLadder ahead;
     constexpr std::uint64_t last = 54'321;
