@@ -394,6 +394,7 @@ class Raft {
 
   // beyond/snapshot_pacing.cc:
   bool admit(Instant now, const InstallSnapshot& install);
+  void track_withheld_snapshot(Instant now, Effects& out);
   void send_next_chunks(Instant now, NodeId from, const Installed& reply, Effects& out);
 
   // beyond/member_checks.cc:
@@ -437,6 +438,7 @@ class Raft {
   Instant heard_at_{};  // when a leader was last heard, or the time of the start
   Instant early_election_at_ = never;  // set after the leader's process has ended
   Instant commit_progress_{};          // when commit_ last rose, or everything was committed
+  Instant gives_way_at_ = never;       // see track_withheld_snapshot()
   Index commit_heard_;
   std::uint64_t round_seen_ = 0;
   bool reply_pending_ = false;

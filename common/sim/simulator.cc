@@ -321,7 +321,7 @@ void Simulator::check_cluster(NodeId stepped) {
       (operated_ && (operated_->is_void() || !operated_->has_one_cluster()))) {
     return;
   }
-  if (!has_damage_ && node(stepped).verdict() != DataVerdict::sound) {
+  if (!has_damage_ && node(stepped).verdict() >= DataVerdict::questioned) {
     world_.fail("sound_replicas_raise_no_alarm", "node " + std::to_string(stepped.value));
   }
   if (auto violation = has_damage_ ? std::nullopt : protocol_.check(replicas_, stepped)) {

@@ -330,6 +330,7 @@ void TwoPhaseReplica::adopt(Instant now, const Configured& configured, Effects& 
 
 // --- a newcomer's snapshot -----------------------------------------------------------------------
 
+/// An unconfirmed replica may send, since the new list needs equal checksums at all members.
 void TwoPhaseReplica::continue_transfer(Instant now) {
   const auto newcomer =
       verdict_ == DataVerdict::disputed ? std::nullopt : changes_.needs_snapshot(now);

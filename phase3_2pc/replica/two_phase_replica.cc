@@ -373,7 +373,9 @@ std::vector<DataDigest> TwoPhaseReplica::digests() const {
 }
 
 void TwoPhaseReplica::see_verdict(Instant /*now*/, DataVerdict verdict, Effects& /*out*/) {
-  if (std::exchange(verdict_, verdict) != verdict && !is_out()) {
+  const bool compared = compares_data();
+  verdict_ = verdict;
+  if (compares_data() != compared && !is_out()) {
     heartbeat_at_ = Instant{};  // that tick pauses or resumes the transactions
   }
   if (!compares_data()) {

@@ -87,7 +87,7 @@ class TwoPhaseReplica : public Replica, public Roles, public Members, public Aud
   Suspicion suspicion() const override { return suspicion_; }
   void see_verdict(Instant now, DataVerdict verdict, Effects& out) override;
   /// Whether the replicas compare all their data. Meanwhile no transaction begins.
-  bool compares_data() const { return verdict_ != DataVerdict::sound; }
+  bool compares_data() const { return verdict_ >= DataVerdict::questioned; }
 
   /// Passes on the snapshot with which a founder of a restored cluster starts.
   static void write_first_snapshot(const RestoredState& state, const OnPiece& on_piece);

@@ -34,7 +34,7 @@ class DivergenceCheck {
 
   bool diverged() const { return diverged_; }
   /// Whether other learners may get this state.
-  bool is_trusted() const { return !diverged_ && verdict_ < DataVerdict::disputed; }
+  bool is_trusted() const { return !diverged_ && (!verdict_ || may_give_snapshots(*verdict_)); }
   /// The highest level in any configuration so far.
   FeatureLevel feature_level() const { return feature_level_; }
 

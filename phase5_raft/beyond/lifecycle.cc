@@ -85,6 +85,7 @@ void Raft::track_election_won(Instant now, Effects& out) {
 
 void Raft::track_step_down(const char* why, Effects& out) {
   transfer_.cancel();
+  gives_way_at_ = never;
   snapshot_sender_.end();
   rounds_.end();
   send_pending_ = false;

@@ -40,6 +40,23 @@ bool Raft::admit(Instant now, const InstallSnapshot& install) {
   return true;
 }
 
+/// A follower needs a snapshot that this leader must withhold. Another leader may still have the
+/// entries that it lacks, so this one gives way after a while.
+void Raft::track_withheld_snapshot(Instant now, Effects& out) {
+  constexpr int timeouts_max = 5;
+  const auto waits = [&](const Follower& each) {
+    return each.progress.state() == Progress::State::snapshot && followers_.heard_lately(each, now);
+  };
+  if (!snapshot_sender_.withholds() || std::ranges::none_of(followers_, waits)) {
+    gives_way_at_ = never;
+  } else if (gives_way_at_ == never) {
+    gives_way_at_ = now + timeouts_max * options_.election_timeout;
+  } else if (now >= gives_way_at_) {
+    gives_way_at_ = never;  // If the transfer is refused, the wait begins again.
+    static_cast<void>(transfer(now, {}, out));
+  }
+}
+
 /// Only a reply of this term counts, from a follower with the right disk.
 void Raft::send_next_chunks(Instant now, NodeId from, const Installed& reply, Effects& out) {
   Follower* const follower = followers_.find(from);  // Only a leader has followers.

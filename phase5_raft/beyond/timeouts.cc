@@ -40,6 +40,7 @@ Instant Raft::election_due_at() const {
 
 void Raft::track_leadership(Instant now, Effects& out) {
   send_pending_ = send_pending_ || (tuning_ != nullptr && now >= tuning_->send_again_at(now));
+  track_withheld_snapshot(now, out);
   transfer_.advance(now, term_, log_.last(), followers_, out);
 }
 

@@ -42,6 +42,7 @@ class SnapshotSender {
   /// Bytes of a long message have moved to or from this follower.
   void on_bytes_moved(Instant now, const Follower& follower);
   void end();
+  bool withholds() const { return withholds_; }
   /// Ends the running transfer too.
   void withhold(bool withholds) {
     withholds_ = withholds;

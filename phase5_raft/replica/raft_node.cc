@@ -453,7 +453,7 @@ void RaftNode::change_members(Instant now, RequestId id, const MemberChange& cha
 void RaftNode::see_verdict(DataVerdict verdict) {
   verdict_ = verdict;
   diverged_ = diverged_ || verdict == DataVerdict::damaged;
-  raft_.withhold_snapshots(verdict >= DataVerdict::disputed);
+  raft_.withhold_snapshots(!may_give_snapshots(verdict));
 }
 
 void RaftNode::sample() {

@@ -102,6 +102,7 @@ void DataAudit::compare(Instant now, const std::vector<DataDigest>& own, Effects
     for (auto& [node, voter] : voters_) {
       voter.is_outvoted = voter.differs_at && (voter.is_outvoted || confirmed >= voter.differs_at);
     }
+    unconfirmed_until_ = std::min(unconfirmed_until_, confirmed ? now : now + unconfirmed_max);
     judge(now, out);
   }
   if (now >= reports_at_) {
@@ -185,11 +186,12 @@ void DataAudit::judge(Instant now, Effects& out) {
       disputes.push_back({node, voter.disk, *voter.differs_at});
     }
   }
-  const DataVerdict verdict = marks_.is_damaged    ? DataVerdict::damaged
-                              : !disputes.empty()  ? DataVerdict::disputed
-                              : now < asked_until_ ? DataVerdict::questioned
-                                                   : DataVerdict::sound;
-  if (std::exchange(verdict_, verdict) != verdict) {
+  const DataVerdict verdict = marks_.is_damaged          ? DataVerdict::damaged
+                              : !disputes.empty()        ? DataVerdict::disputed
+                              : now < asked_until_       ? DataVerdict::questioned
+                              : now < unconfirmed_until_ ? DataVerdict::unconfirmed
+                                                         : DataVerdict::sound;
+  if (std::exchange(verdict_, verdict) != verdict && verdict >= DataVerdict::questioned) {
     verdict_at_ = reports_at_ = now;
   }
   if (verdict != DataVerdict::disputed || now < verdict_at_ + grace) {
@@ -208,7 +210,7 @@ void DataAudit::judge(Instant now, Effects& out) {
 }
 
 void DataAudit::send_reports(const std::vector<DataDigest>& own, Effects& out) const {
-  if (own.empty() && verdict_ == DataVerdict::sound) {
+  if (own.empty() && verdict_ < DataVerdict::questioned) {
     return;
   }
   wire::DigestReport report{.cluster = cluster_, .disk = disk_, .is_damaged = marks_.is_damaged};

@@ -7,6 +7,8 @@
 //    index or a later one. So a tie marks nobody.
 // 3. A difference ends when the two agree again, as after a restart that replays the journal. It
 //    also ends when the other one is damaged, removed or replaced.
+// 4. After a start, a replica is unconfirmed until a majority shares its digest. That majority may
+//    need its snapshot first, so the wait has a limit.
 //
 // The class does no I/O, and is told the time. Use it from one thread.
 #pragma once
@@ -35,6 +37,7 @@ class DataAudit {
   /// A majority usually decides within a round trip. So a dispute's requests wait for this time,
   /// before they are refused and the dispute is stored.
   static constexpr Duration grace = std::chrono::seconds{1};
+  static constexpr Duration unconfirmed_max = std::chrono::seconds{2};
   static constexpr Duration report_valid_for = std::chrono::seconds{2};
 
   DataAudit(NodeId self, Duration interval, const AuditMarks& stored);
@@ -87,9 +90,10 @@ class DataAudit {
 
   AuditMarks marks_;
   std::string refusal_;
-  DataVerdict verdict_ = DataVerdict::sound;
+  DataVerdict verdict_ = DataVerdict::unconfirmed;
   Instant verdict_at_ = Instant::min();
   Instant asked_until_{};
+  Instant unconfirmed_until_ = never;
   Instant compares_at_{};
   Instant reports_at_{};
 };

@@ -25,14 +25,20 @@ struct DataDigest {
 
 enum class DataVerdict : std::uint8_t {
   sound,
-  questioned,  // its data is trusted, and its digest is needed to judge another replica
-  /// It differs from a voter, and no majority has decided. It must give no snapshot and no reply to
-  /// a peer. It still replicates, so that more replicas can catch up and decide.
+  unconfirmed,  // it has just started, perhaps from damaged files. It serves its clients
+  questioned,   // its data is trusted, and its digest is needed to judge another replica
+  /// It differs from a voter, and no majority has decided. It must give no reply to a peer.
+  /// It still replicates, so that more replicas can catch up and decide.
   disputed,
   damaged,  // a majority has other data. It must take part in nothing, for good
 };
 constexpr DataVerdict last_of(DataVerdict) {
   return DataVerdict::damaged;
+}
+
+/// A peer that took a damaged snapshot would vote for the damage.
+constexpr bool may_give_snapshots(DataVerdict verdict) {
+  return verdict == DataVerdict::sound || verdict == DataVerdict::questioned;
 }
 
 /// The protocol itself has found that a peer's data differs.
@@ -47,7 +53,7 @@ class Audited {
   virtual ~Audited() = default;
 
   /// Returns some recent digests, the newest first. A protocol that reports suspicions need not
-  /// have any while it is `sound`.
+  /// have any before it is `questioned`.
   virtual std::vector<DataDigest> digests() const = 0;
   /// Returns the last one. The host calls this in each turn.
   virtual Suspicion suspicion() const { return {}; }

@@ -92,6 +92,10 @@ class AilmentDraws {
       add(FaultKind::damage, last, begins, seconds{6});
       const Duration later = random_.between(milliseconds{50}, milliseconds{1000});
       add(FaultKind::crash, last, begins + later, milliseconds{200});
+      if (elects_ && random_.chance(0.5)) {  // and a laggard may ask it for its snapshot
+        add(FaultKind::partition, "1", begins - milliseconds{500}, milliseconds{700} + later)
+            .shape = Shape::alone;
+      }
     } else {
       scenario_.nodes = random_.chance(0.1) ? 2 : scenario_.nodes;
       add(FaultKind::damage, victim(), begins, seconds{3});

@@ -232,7 +232,8 @@ class Node final : private host::HostDriver, private storage::DiskDriver {
   bool disk_waited_ = false;  // it has told others that it waits to become a member
   std::uint64_t hung_up_requests_ = 0;
   std::optional<Bytes> damaged_value_;
-  bool was_marked_ = false;  // as damaged, on this disk
+  std::optional<Command> dependent_write_;  // on that value
+  bool was_marked_ = false;                 // as damaged, on this disk
   std::unique_ptr<Process> process_;
 };
 

@@ -64,6 +64,7 @@ bool Node::damage() {
                   .first_outstanding = hung_up_requests_ + 1};
   const_cast<char&>(value.back()) ^= 2;
   damaged_value_ = value;
+  dependent_write_ = write;
   ask_and_hang_up(std::move(write));
   return true;
 }

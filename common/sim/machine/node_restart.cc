@@ -106,6 +106,9 @@ void Node::start() {
   world_.see_process(self_, process_->subscribers);
   world_.see_host(self_, &*process_->core);
   process_->core->start();
+  if (dependent_write_) {  // a crash may have lost it, and no digest sees the damage without it
+    ask_and_hang_up(*dependent_write_);
+  }
   take_turn();
 }
 

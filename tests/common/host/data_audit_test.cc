@@ -59,6 +59,9 @@ BOOST_FIXTURE_TEST_CASE(learners_and_foreign_disks_have_no_say, AuditedNode) {
   hear(2, theirs);
   audit.on_report(now, {3}, {.cluster = audited_cluster, .disk = 33, .digests = {theirs}});
   audit.on_report(now, {4}, {.cluster = 1, .disk = 4, .digests = {theirs}});
+  BOOST_TEST(is(DataVerdict::unconfirmed));
+  hear(3, ours);
+  hear(4, ours);
   BOOST_TEST(is(DataVerdict::sound));
 }
 
@@ -81,7 +84,7 @@ BOOST_FIXTURE_TEST_CASE(a_dispute_ends_when_the_other_disk_is_replaced, AuditedN
   BOOST_TEST(is(DataVerdict::disputed));
   members.introduction.list.members[1].disk = 22;
   audit.meet(members);
-  now += DataAudit::grace;
+  now += DataAudit::unconfirmed_max;
   BOOST_TEST(is(DataVerdict::sound));
 }
 
