@@ -16,8 +16,8 @@ class PacedReader {
  public:
   explicit PacedReader(std::uint64_t turn_work_max) : budget_(turn_work_max) {}
 
-  /// Sets `reply`, and returns true. From `deadline` on, it refuses what it has not executed yet.
-  /// It returns false if the budget is used up. Then the next call must have the same command.
+  /// Returns true when `reply` is complete. After `deadline`, the remaining reads are refused.
+  /// Returns false if the budget is used up. The caller must then pass the same command again.
   [[nodiscard]] bool read(Instant now, Instant deadline, StateMachine& machine,
                           const Command& command, Reply& reply);
 
