@@ -8,6 +8,7 @@
 #include <fstream>
 #include <functional>
 #include <future>
+#include <latch>
 #include <mutex>
 #include <optional>
 #include <semaphore>
@@ -399,10 +400,13 @@ BOOST_AUTO_TEST_CASE(what_is_gathered_is_carried_out_when_it_is_begun) {
   Running running{disk};
   BOOST_REQUIRE(running.start());
   std::promise<Reply> last;
+  std::latch unanswered{1000};
   for (int round = 0; round < 1000; ++round) {  // on whichever thread works just then
-    running.host->gather(put("k", std::to_string(round)), [](const Reply&) {});
+    running.host->gather(put("k", std::to_string(round)),
+                         [&](const Reply&) { unanswered.count_down(); });
     running.host->begin();
   }
+  unanswered.wait();  // a read may pass writes that wait for the next segment: see Service::Order
   running.host->gather(get("k"), [&](const Reply& reply) { last.set_value(reply); });
   running.host->begin();
   BOOST_TEST(last.get_future().get().value == "999");
