@@ -57,6 +57,46 @@ void pay_for_coding(Workspace& items, std::size_t slots) {
   return pass_varint(rest);
 }
 
+/// The lengths of a slot's parts. Most slots have those of the slot before. To confirm that is much
+/// faster than to decode them, because the processor need not wait for one slot to find the next.
+class SlotShape {
+ public:
+  /// The slot is what `from` has before `rest`.
+  [[gnu::always_inline]] SlotShape(ByteView from, ByteView entry, ByteView rest)
+      : length_(from.front()) {
+    const std::size_t bytes = from.size() - rest.size();
+    const std::size_t number_bytes = bytes - 1 - entry.size();
+    if (std::endian::native == std::endian::little && entry.data() == from.data() + 1 &&
+        bytes >= sizeof tops_ && number_bytes < sizeof tops_) {
+      bytes_ = bytes;
+      mask_ = 0x8080808080808080 & ~(UINT64_MAX >> (8 * number_bytes));
+      tops_ = tops_in(from);
+    }
+  }
+
+  /// Passes the first slot of `rest` if it has this shape.
+  template <bool HasNumbers>
+  [[gnu::always_inline]] bool pass(ByteView& rest) const {
+    if (rest.size() < bytes_ || rest.front() != length_ || (HasNumbers && tops_in(rest) != tops_)) {
+      return false;
+    }
+    rest.remove_prefix(bytes_);
+    return true;
+  }
+
+ private:
+  [[gnu::always_inline]] std::uint64_t tops_in(ByteView slot) const {
+    std::uint64_t last_eight = 0;
+    std::memcpy(&last_eight, slot.data() + bytes_ - sizeof last_eight, sizeof last_eight);
+    return last_eight & mask_;
+  }
+
+  char length_;                   // of the entry
+  std::size_t bytes_ = SIZE_MAX;  // no slot matches an unusual one
+  std::uint64_t mask_ = 0;
+  std::uint64_t tops_ = 0;  // the top bits of the numbers' bytes, which say where each one ends
+};
+
 /// The first number in [from, to) for which `is_before` is false.
 std::size_t first_not(std::size_t from, std::size_t to, auto is_before) {
   while (from < to) {
@@ -76,24 +116,27 @@ std::size_t first_not(std::size_t from, std::size_t to, auto is_before) {
 
 template <bool IsBranch>
 void PageTree::Node::read_slots() {
-  constexpr std::size_t usual_slots_max = 96;
-  places.resize(usual_slots_max);
+  places.resize(usual_slots_max, boost::container::default_init);
   Place* place = places.data();
   const Place* last = place + usual_slots_max;
   const char* const begin = stored.data();
   std::size_t sum = 0;
-  for (ByteView rest = stored.substr(first_offset), entry;
-       take_string(rest, entry) && (!IsBranch || pass_two_varints(rest));) {
-    if (place == last) [[unlikely]] {
-      const std::size_t slots = places.size();
-      places.resize(2 * slots);
-      place = places.data() + slots;
-      last = place + slots;
-    }
-    *place++ = {static_cast<std::size_t>(rest.data() - begin), 0};
-    sum += entry.size();
+  ByteView entry;
+  for (ByteView rest = stored.substr(first_offset), slot = rest;
+       take_string(rest, entry) && (!IsBranch || pass_two_varints(rest)); slot = rest) {
+    const SlotShape shape{slot, entry, rest};
+    do {
+      if (place == last) [[unlikely]] {
+        const std::size_t slots = places.size();
+        places.resize(2 * slots, boost::container::default_init);
+        place = places.data() + slots;
+        last = place + slots;
+      }
+      *place++ = {static_cast<std::size_t>(rest.data() - begin), 0};
+      sum += entry.size();
+    } while (shape.pass<IsBranch>(rest));
   }
-  places.resize(static_cast<std::size_t>(place - places.data()));
+  places.resize(static_cast<std::size_t>(place - places.data()), boost::container::default_init);
   entry_bytes = sum;
 }
 
@@ -181,7 +224,7 @@ bool PageTree::Node::is_overfull() const {
 
 /// `by` can be negative, modulo the range of its type.
 void PageTree::Node::move_ends(std::size_t from, std::size_t by) {
-  for (Place& place : std::span{places}.subspan(from)) {
+  for (Place& place : std::span{places.data(), size()}.subspan(from)) {
     place.end += static_cast<std::uint32_t>(by);
   }
 }
@@ -226,6 +269,19 @@ void PageTree::Node::set_entries(std::size_t slot, std::uint64_t count) {
   }
 }
 
+/// The count is the slot's last varint. Mostly only its first byte changes.
+void PageTree::Node::add_entries(std::size_t slot, int gained) {
+  char* first = edited.data() + places[slot].end - 1;
+  while (static_cast<std::uint8_t>(first[-1]) >= 0x80) {
+    --first;
+  }
+  if (const int low_bits = (*first & 0x7f) + gained; low_bits >= 0 && low_bits < 0x80) [[likely]] {
+    *first = static_cast<char>(*first + gained);
+  } else {
+    set_entries(slot, slot_at(slot).entries + static_cast<std::uint64_t>(gained));
+  }
+}
+
 void PageTree::Node::append(const Node& other, std::size_t from) {
   const std::size_t first = size();
   for (std::size_t slot = from; slot < other.size(); ++slot) {
@@ -260,8 +316,6 @@ void PageTree::visit(const Node& node) {
 
 /// Returns Node::Place::child.
 std::uint32_t PageTree::add_child(std::unique_ptr<Node> node) {
-  constexpr std::size_t usual_nodes_max = 16;
-  children_.reserve(usual_nodes_max);
   children_.push_back(std::move(node));
   return static_cast<std::uint32_t>(children_.size());
 }
@@ -269,7 +323,7 @@ std::uint32_t PageTree::add_child(std::unique_ptr<Node> node) {
 PageTree::Node& PageTree::child_of(Node& branch, std::size_t slot) {
   std::uint32_t& child = branch.places[slot].child;
   if (child == 0) {
-    auto node = std::make_unique<Node>();
+    auto node = std::make_unique_for_overwrite<Node>();
     node->page = branch.slot_at(slot).page;
     node->read(items_.page(key_, node->page));
     pay_for_coding(items_, node->size());
@@ -375,7 +429,7 @@ int PageTree::change(Node& node, ByteView entry, Change what) {
   std::size_t slot = node.slot_for(entry);
   Node& child = child_of(node, slot);
   const int gained = change(child, entry, what);
-  node.set_entries(slot, node.slot_at(slot).entries + static_cast<std::uint64_t>(gained));
+  node.add_entries(slot, gained);
   if (what == Change::erase && child.is_sparse() && node.size() > 1) {
     slot = std::min(slot, node.size() - 2);
     merge(node, slot);

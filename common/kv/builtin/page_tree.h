@@ -20,6 +20,8 @@
 #include <optional>
 #include <vector>
 
+#include <boost/container/small_vector.hpp>
+
 #include "common/core/bytes.h"
 #include "common/kv/builtin/workspace.h"
 
@@ -49,6 +51,9 @@ class PageTree {
   void write(ItemKind kind);
 
  private:
+  static constexpr std::size_t usual_slots_max = 96;
+  static constexpr std::size_t usual_nodes_max = 16;
+
   struct Slot {
     ByteView entry;
     std::uint32_t page = 0;
@@ -56,7 +61,7 @@ class PageTree {
   };
   struct Node {
     struct Place {
-      Place() {}  // without zeros, since read() sets them all
+      Place() = default;
       Place(std::size_t its_end, std::uint32_t its_child)
           : end(static_cast<std::uint32_t>(its_end)), child(its_child) {}
 
@@ -69,8 +74,8 @@ class PageTree {
     bool is_changed = false;  // then `edited` has its content
     ByteView stored;
     Bytes edited;
-    std::size_t first_offset = 1;  // behind the level
-    std::vector<Place> places;     // one for each slot
+    std::size_t first_offset = 1;                                   // behind the level
+    boost::container::small_vector<Place, usual_slots_max> places;  // one for each slot
     std::size_t entry_bytes = 0;
 
     /// A page that is damaged, or has no slot, gives an empty leaf.
@@ -99,6 +104,7 @@ class PageTree {
     void insert(std::size_t slot, const Slot& value, std::uint32_t child = 0);
     void erase(std::size_t slot);
     void set_entries(std::size_t slot, std::uint64_t entries);
+    void add_entries(std::size_t slot, int gained);
     /// Appends the slots of `other` from this one on.
     void append(const Node& other, std::size_t from);
     void truncate(std::size_t slots);
@@ -125,9 +131,10 @@ class PageTree {
   std::uint64_t bytes_ = 0;
   std::uint64_t first_free_ = 0;  // its number + 1; 0: none
   Node root_;
-  std::vector<std::unique_ptr<Node>> children_;  // all other nodes that are loaded
-  std::vector<std::uint32_t> freed_;             // by this command; not in the list yet
-  std::forward_list<Bytes> returned_;            // copies of entries of edited nodes
+  /// All other nodes that are loaded.
+  boost::container::small_vector<std::unique_ptr<Node>, usual_nodes_max> children_;
+  std::vector<std::uint32_t> freed_;   // by this command; not in the list yet
+  std::forward_list<Bytes> returned_;  // copies of entries of edited nodes
 };
 
 }  // namespace kv::commands

@@ -103,12 +103,18 @@ void copy_bytes(char* to, ByteView from) {
 struct Subtable::Outside {
   std::uint32_t sharers;
   std::uint32_t bytes;
+  std::uint32_t capacity;
 
   char* begin() { return reinterpret_cast<char*>(this + 1); }
-  std::size_t memory_bytes() const { return sizeof(Outside) + bytes; }
+  std::size_t memory_bytes() const { return sizeof(Outside) + capacity; }
+  /// A page of a collection changes its size a little with most writes. It keeps its memory then.
+  bool suits(std::size_t size) const {
+    return size > inline_value_bytes_max && size <= capacity && size >= capacity - capacity / 8;
+  }
   static Outside* make(ByteView value) {
     void* memory = ::operator new(sizeof(Outside) + value.size());
-    auto* made = new (memory) Outside{1, static_cast<std::uint32_t>(value.size())};
+    const auto size = static_cast<std::uint32_t>(value.size());
+    auto* made = new (memory) Outside{1, size, size};
     copy_bytes(made->begin(), value);
     return made;
   }
@@ -288,7 +294,8 @@ void Subtable::overwrite(Slot slot, ByteView value, Revision revision) {
   const std::size_t head = stored_key_bytes(entry.key().size());
   const std::size_t now = entry.value_stored_bytes();
   const std::size_t then = stored_bytes(value.size());
-  if (outside != nullptr && outside->sharers == 1 && outside->bytes == value.size()) {
+  if (outside != nullptr && outside->sharers == 1 && outside->suits(value.size())) {
+    outside->bytes = static_cast<std::uint32_t>(value.size());
     std::memmove(outside->begin(), value.data(), value.size());
     return;
   }

@@ -505,6 +505,18 @@ BOOST_AUTO_TEST_CASE(to_expect_keys_changes_nothing_whatever_they_are) {
   BOOST_TEST(store.size() == names.size());
 }
 
+BOOST_AUTO_TEST_CASE(a_long_value_keeps_its_memory_only_while_its_size_is_near) {
+  Store store;
+  store.put("k", Bytes(2000, 'a'));
+  const std::size_t before = store.memory_bytes();
+  for (const std::size_t size : {1900U, 1990U, 1000U, 2001U, 520U, 510U}) {
+    const Bytes value(size, static_cast<char>(size));
+    store.put("k", value);
+    BOOST_TEST((store.get("k") == value));
+    BOOST_TEST((store.memory_bytes() == before) == (size == 1900 || size == 1990));
+  }
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 }  // namespace kv
