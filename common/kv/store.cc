@@ -13,11 +13,6 @@
 namespace kv {
 namespace {
 
-/// A store up to this size is in the nearest caches anyway.
-constexpr std::size_t cached_bytes = 32 * 1024;
-
-constexpr std::size_t cache_line_bytes = 64;
-
 /// A write that finds the store full erases this many expired items, and so does a list.
 constexpr std::size_t swept_at_once_max = 1024;
 
@@ -204,6 +199,7 @@ ReplyView Store::apply_planned(const Command& command) {
   // request costs depends on the changes that its workspace holds.
   const bool commits_early =
       writes && now.now_ms > Stamp::time_unknown && now.feature_level > first_feature_level;
+  expect_requests(first_attempt_requests(command));
   early_writes_ = 0;
   executor_->want_notices(recorder_ || !clock_);
   const Executor::Shortcuts shortcuts{
@@ -307,34 +303,6 @@ void Store::commit(const Changes& changes, const Observer& observer) {
 }
 
 // --- single keys ---------------------------------------------------------------------------------
-
-void Store::expect(std::span<HashedKey> keys) const {
-  for (HashedKey& key : keys) {
-    key.hash = hash_of_key(key.key);
-  }
-  if (keys.size() < 2 || subtable_bytes_ < cached_bytes) {
-    return;
-  }
-  constexpr std::size_t at_once = 32;
-  std::array<const Subtable*, at_once> subtables;
-  while (!keys.empty()) {
-    const std::span<HashedKey> some = keys.first(std::min(keys.size(), at_once));
-    keys = keys.subspan(some.size());
-    for (std::size_t i = 0; i < some.size(); ++i) {
-      subtables[i] = &subtable_of(address_of(some[i]));
-      __builtin_prefetch(subtables[i]);
-    }
-    for (std::size_t i = 0; i < some.size(); ++i) {
-      __builtin_prefetch(subtables[i]->group_of(tag_of(some[i].hash)));
-    }
-    for (std::size_t i = 0; i < some.size(); ++i) {
-      if (const char* entry = subtables[i]->likely_entry(tag_of(some[i].hash)); entry != nullptr) {
-        __builtin_prefetch(entry);
-        __builtin_prefetch(entry + cache_line_bytes);
-      }
-    }
-  }
-}
 
 [[gnu::flatten]] std::optional<ByteView> Store::get(const HashedKey& key) const {
   const Subtable& subtable = subtable_of(address_of(key));

@@ -114,7 +114,7 @@ class Store : public Items {
   }
   bool has_expired_in(unsigned database, std::uint64_t now_ms) const override {
     const ExpiryIndex::Ends& ends = expiry_.of(database);
-    return !ends.empty() && ends.begin()->ms <= now_ms;
+    return !ends.empty() && ends.first().ms <= now_ms;
   }
   Totals totals() override;
   /// record(), commit() and sweep_after().
@@ -283,6 +283,7 @@ class Store : public Items {
   ReplyView apply_unstamped(const Command& command);
   bool apply_plain(const Command& command, ReplyView& reply);
   ReplyView apply_planned(const Command& command);
+  void expect_requests(ByteView requests) const;
   Basis basis_of_write(const Stamp& stamp);
   void commit_request(const RequestChanges& request);
   std::size_t apply_in_place(const Request& request, std::uint64_t now_ms, Bytes& answers);

@@ -68,12 +68,13 @@ std::uint64_t Store::count_items(const Spaces& spaces, const Scan& scan,
     return items;
   }
   for (const unsigned space : spaces) {
-    for (const ExpiryIndex::End& end : expiry_.of(space)) {
+    expiry_.of(space).visit_while([&](const ExpiryIndex::End& end) {
       if (end.ms > scan.now_ms || !budget.spend(work_of_a_place)) {
-        break;
+        return false;
       }
       items -= end.is_item && (is_any || space == scan.database) ? 1 : 0;
-    }
+      return true;
+    });
   }
   return items;
 }
@@ -83,12 +84,13 @@ void Store::list_expired(const Scan& scan, Bytes& page) const {
   std::vector<ExpiryIndex::End> due;
   for (unsigned space = 0; space < key_spaces; ++space) {
     const std::size_t before = due.size();
-    for (const ExpiryIndex::End& end : expiry_.of(space)) {
+    expiry_.of(space).visit_while([&](const ExpiryIndex::End& end) {
       if (end.ms > until_ms || due.size() - before == scan.keys_most) {
-        break;
+        return false;
       }
       due.push_back(end);
-    }
+      return true;
+    });
   }
   std::ranges::sort(due);
   for (std::size_t i = 0; i < due.size() && i < scan.keys_most && page.size() < scan_page_bytes_max;

@@ -69,7 +69,7 @@ std::size_t Store::memory_bytes() const {
     saved += image.saved.size();
   }
   return sizeof(Store) + subtable_bytes_ + directory_.capacity() * sizeof(void*) +
-         saved * sizeof(Saved) + expiry_.size() * static_cast<std::size_t>(expiry_bytes) +
+         saved * sizeof(Saved) + expiry_.size() * SortedEnds::bytes_of_an_end +
          erasures_.memory_bytes();
 }
 

@@ -6,35 +6,27 @@
 #include <bit>
 #include <cstddef>
 #include <cstdint>
-#include <set>
 #include <vector>
 
+#include "common/kv/items/sorted_ends.h"
 #include "common/kv/items/stored_key.h"
 
 namespace kv {
 
 class ExpiryIndex {
  public:
-  struct End {
-    std::uint64_t ms = UINT64_MAX;
-    std::uint64_t hash = 0;  // of the key
-    unsigned space = 0;
-    bool is_item = true;
-
-    auto operator<=>(const End&) const = default;
-  };
-  using Ends = std::multiset<End>;
+  using End = SortedEnds::End;
+  using Ends = SortedEnds;
 
   void add(const End& end) {
     spaces_.resize(key_spaces);
-    Ends& ends = spaces_[end.space];
-    ends.emplace_hint(ends.end(), end);
+    spaces_[end.space].add(end);
     used_ |= 1U << end.space;
     ++size_;
   }
   void remove(const End& end) {
     Ends& ends = spaces_[end.space];
-    ends.erase(ends.find(end));
+    ends.remove(end);
     used_ &= ~(ends.empty() ? 1U << end.space : 0);
     --size_;
   }
@@ -50,15 +42,13 @@ class ExpiryIndex {
   End first() const {
     End found;
     for (std::uint32_t rest = used_; rest != 0; rest &= rest - 1) {
-      found = std::min(found, *spaces_[static_cast<std::size_t>(std::countr_zero(rest))].begin());
+      found = std::min(found, spaces_[static_cast<std::size_t>(std::countr_zero(rest))].first());
     }
     return found;
   }
   /// The earliest time in the space that is later than `ms`; UINT64_MAX if there is none.
   std::uint64_t first_after(unsigned space, std::uint64_t ms) const {
-    const Ends& ends = of(space);
-    const auto found = ends.upper_bound({.ms = ms, .hash = UINT64_MAX, .space = key_spaces});
-    return found == ends.end() ? UINT64_MAX : found->ms;
+    return of(space).first_after(ms);
   }
 
  private:
