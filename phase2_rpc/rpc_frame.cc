@@ -85,9 +85,19 @@ Result<FrameHeader> read_header(ByteView bytes) {
   return header;
 }
 
+/// Each growth copies what has arrived, so partial_ grows in large steps. It does not trust the
+/// header alone, or a few bytes could claim megabytes.
+void FrameStream::make_room(std::size_t arrived, std::size_t frame_bytes) {
+  constexpr std::size_t growth = 16;
+  if (arrived > partial_.capacity()) {
+    partial_.reserve(std::min(frame_bytes, growth * arrived));
+  }
+}
+
 void FrameStream::top_up(ByteView& bytes, std::size_t size) {
   const std::size_t missing = size - std::min(size, partial_.size());
   const ByteView taken = bytes.substr(0, missing);
+  make_room(partial_.size() + taken.size(), size);
   partial_.append(taken);
   bytes.remove_prefix(taken.size());
 }

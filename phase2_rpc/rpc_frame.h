@@ -110,6 +110,7 @@ class FrameStream {
     }
     while (const std::size_t needed = whole_frame_bytes(bytes)) {
       if (needed > bytes.size()) {
+        make_room(bytes.size(), needed);
         break;
       }
       if (!may_continue()) {
@@ -134,6 +135,7 @@ class FrameStream {
  private:
   /// Moves bytes from the front of `bytes` until partial_ has `size` of them.
   void top_up(ByteView& bytes, std::size_t size);
+  void make_room(std::size_t arrived, std::size_t frame_bytes);
 
   /// Returns the length of the frame at the front of `bytes`, or 0 if its header is incomplete or
   /// invalid. An invalid header sets why_.

@@ -209,6 +209,15 @@ using Record = std::variant<HardState, EntriesRecord, InstallSnapshot, DiskRecor
 std::optional<Record> decode_record(ByteView bytes);
 Bytes encode_record(const Record& record);
 
+// These copy the entries once, from where they are. They ignore `head.entries`.
+
+class RaftLog;
+
+Bytes encode_record(const EntriesRecord& head, ByteView entries);
+/// With the log's entries after `head.previous`, up to `last`.
+Bytes encode_record(const EntriesRecord& head, const RaftLog& log, Index last);
+Bytes encode_message(const AppendEntries& head, const RaftLog& log, Index last);
+
 // Names of release 0.3.0.
 using Met = DiskRecord;
 

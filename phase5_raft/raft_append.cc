@@ -72,8 +72,7 @@ void Raft::store_entries(Index previous, ByteView entries, Effects& out) {
   // Figure 2, AppendEntries 4: append any new entries not already in the log.
   append_to_log(entries);
   // Figure 2: the log is updated on stable storage before responding to RPCs.
-  out.records.push_back(encode_record(
-      EntriesRecord{.previous = previous, .commit = commit_, .entries = Bytes{entries}}));
+  out.records.push_back(encode_record({.previous = previous, .commit = commit_}, entries));
   note_append(out);
 }
 

@@ -62,6 +62,8 @@ class RaftLog {
   /// Appends encoded entries from `from` on to `out`: about `bytes_max`, and at least one. Returns
   /// the last copied index. The log must hold `from`.
   Index copy_to(Bytes& out, Index from, std::size_t bytes_max) const;
+  /// Returns the last index that copy_to() would copy.
+  Index last_within(Index from, std::size_t bytes_max) const;
 
   /// Returns the highest index up to `index` whose term is at most `term`, or base() if the log
   /// holds none. Raft 5.3: leader and follower use it to find where their logs differ, a term at a

@@ -53,6 +53,11 @@ class FieldWriter {
   }
 
  private:
+  /// After a long string, the output has this much free room. Otherwise the next field would make
+  /// it grow, which copies the string again.
+  static constexpr std::size_t later_fields_bytes = 64;
+  static constexpr std::size_t long_string_bytes = 1024;
+
   /// Returns how many bytes it wrote.
   static std::size_t put_varint(char* at, std::uint64_t value) {
     std::size_t count = 0;
@@ -93,6 +98,9 @@ class FieldWriter {
 
   void write(std::string_view value) {
     write_varint(value.size());
+    if (value.size() >= long_string_bytes) [[unlikely]] {
+      out_.reserve(out_.size() + value.size() + later_fields_bytes);
+    }
     if (!value.empty()) {
       out_.append(value);
     }

@@ -19,8 +19,9 @@ ClientCore::ClientCore(const Options& options, Instant now)
   append_frame(output_, {.type = FrameType::hello}, {}, wire::encode(hello));
 }
 
-std::optional<CallResult> ClientCore::refusal_of(const OutgoingCall& call) const {
-  const std::size_t bytes = call.metadata.size() + call.body.size();
+std::optional<CallResult> ClientCore::refusal_of(const OutgoingCall& call,
+                                                 std::size_t more_bytes) const {
+  const std::size_t bytes = call.metadata.size() + call.body.size() + more_bytes;
   if (bytes > payload_bytes_max || call.metadata.size() > metadata_bytes_max) {
     return failure(Code::invalid_argument, Executed::no, "the request is larger than a frame");
   }
@@ -53,12 +54,23 @@ std::optional<CallId> ClientCore::start(Instant now, const OutgoingCall& call, D
 }
 
 bool ClientCore::notify(Instant now, const OutgoingCall& call, CallResult& refusal) {
-  if (auto refused = refusal_of(call)) {
+  const auto append_nothing = [](Bytes&) {};
+  return notify(now, call, 0, append_nothing, refusal);
+}
+
+bool ClientCore::notify(Instant now, const OutgoingCall& call, std::size_t more_bytes,
+                        const std::function<void(Bytes&)>& append, CallResult& refusal) {
+  if (auto refused = refusal_of(call, more_bytes)) {
     refusal = std::move(*refused);
     return false;
   }
-  append_request(now, call, frame_one_way, 0);
-  one_way_bytes_ += call.metadata.size() + call.body.size();
+  const std::size_t bytes = call.metadata.size() + call.body.size() + more_bytes;
+  const std::size_t end = output_.size() + header_bytes + bytes;
+  output_.reserve(end + header_bytes);  // a ping may follow
+  append_request(now, call, frame_one_way, 0, more_bytes);
+  append(output_);
+  check(output_.size() == end);
+  one_way_bytes_ += bytes;
   if (one_way_bytes_ >= one_way_bytes_a_ping) {
     one_way_bytes_ = 0;
     append_control(FrameType::ping, 0);
@@ -66,16 +78,23 @@ bool ClientCore::notify(Instant now, const OutgoingCall& call, CallResult& refus
   return true;
 }
 
+/// refusal_of() has checked the lengths.
 void ClientCore::append_request(Instant now, const OutgoingCall& call, std::uint8_t flags,
-                                CallId id) {
-  append_frame(
+                                CallId id, std::size_t more_bytes) {
+  const std::size_t bytes = call.metadata.size() + call.body.size() + more_bytes;
+  append_header(
       output_,
-      {.type = FrameType::request,
+      {.payload_bytes = static_cast<std::uint32_t>(bytes),
+       .type = FrameType::request,
        .flags = call.idempotent ? static_cast<std::uint8_t>(flags | frame_idempotent) : flags,
        .method = call.method,
+       .metadata_bytes = static_cast<std::uint16_t>(call.metadata.size()),
        .patience_us = timeout_us(now, call.deadline),
-       .id = id},
-      call.metadata, call.body);
+       .id = id});
+  if (!call.metadata.empty()) {
+    output_.append(call.metadata);
+  }
+  output_.append(call.body);
 }
 
 void ClientCore::swap_output(Bytes& empty) {

@@ -61,6 +61,9 @@ class ClientCore {
   /// false where start() would refuse. After each one_way_bytes_a_ping bytes of such calls it sends
   /// a ping, so that a server which processes them is heard.
   bool notify(Instant now, const OutgoingCall& call, CallResult& refusal);
+  /// The same, and it saves a copy: `append` adds the last `more_bytes` of the body to the output.
+  bool notify(Instant now, const OutgoingCall& call, std::size_t more_bytes,
+              const std::function<void(Bytes&)>& append, CallResult& refusal);
 
   /// Ends the call as cancelled, and tells the server. Returns false if it had ended before.
   bool cancel(CallId id);
@@ -110,8 +113,9 @@ class ClientCore {
   void on_hello(const Frame& frame);
   void on_answer(const Frame& frame);
   void append_control(FrameType type, CallId id);
-  void append_request(Instant now, const OutgoingCall& call, std::uint8_t flags, CallId id);
-  std::optional<CallResult> refusal_of(const OutgoingCall& call) const;
+  void append_request(Instant now, const OutgoingCall& call, std::uint8_t flags, CallId id,
+                      std::size_t more_bytes = 0);
+  std::optional<CallResult> refusal_of(const OutgoingCall& call, std::size_t more_bytes = 0) const;
 
   Options options_;
   FrameStream stream_;

@@ -116,6 +116,9 @@ void Learner::execute_batch(Slot slot, ByteView batch, RoleOutput* output) {
   const bool notes = output != nullptr && output->notes(Level::debug);
   while (read_command(commands, entry_.command)) {
     state_.machine->apply(entry_, reply_, replied != nullptr || notes ? SIZE_MAX : 0);
+    if (output != nullptr && entry_.command.value.size() >= ChangeRecorder::long_value_bytes) {
+      state_.machine->take_changes(output->changes());
+    }
     if (notes) {
       note_applied(entry_.command, reply_, slot, machine(), *output);
     }

@@ -42,16 +42,18 @@ void RolesApart::receive(Instant now, NodeId from, ByteView message, Effects& ou
   if (stopped() || is_too_early_for(from, message)) {
     return;
   }
-  if (const Letter for_home = hand_to_roles(from, message); for_home.message) {
+  if (const Letter for_home = hand_to_roles(from, Bytes{message}); for_home.message) {
     PaxosReplica::receive(now, from, *for_home.message, out);
     settle();
   }
 }
 
 /// Returns the letter for the home part of the replica; without a message if there is none.
-RolesApart::Letter RolesApart::hand_to_roles(NodeId from, ByteView message) {
+RolesApart::Letter RolesApart::hand_to_roles(NodeId from, Bytes bytes) {
+  const auto shared = std::make_shared<const Bytes>(std::move(bytes));
+  const ByteView message = *shared;
   Parts receivers = receivers_of(message, from == self());
-  Letter letter{from, std::make_shared<const Bytes>(message)};
+  Letter letter{from, shared};
   if (receivers.acceptor) {
     // What the learner has applied matters only for the answer to the next message.
     const bool can_wait = kind_of(message) == Kind::progress || kind_of(message) == Kind::applied;
@@ -76,8 +78,8 @@ RolesApart::Letter RolesApart::hand_to_roles(NodeId from, ByteView message) {
 }
 
 void RolesApart::deliver_local(RoleOutput& output) {
-  while (const auto message = output.next_local()) {
-    if (Letter for_home = hand_to_roles(self(), *message); for_home.message) {
+  while (auto message = output.next_local()) {
+    if (Letter for_home = hand_to_roles(self(), std::move(*message)); for_home.message) {
       deliver_home(std::move(for_home));
     }
   }
@@ -92,8 +94,8 @@ void RolesApart::settle() {
       begin(part, *role);
     }
   }
-  for (const Bytes& message : std::exchange(sent_from_home_, {})) {
-    hand_to_roles(self(), message);
+  for (Bytes& message : std::exchange(sent_from_home_, {})) {
+    hand_to_roles(self(), std::move(message));
   }
 }
 

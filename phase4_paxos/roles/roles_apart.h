@@ -71,7 +71,7 @@ class RolesApart : public PaxosReplica {
 
  private:
   void pass_on(Bytes message) override { sent_from_home_.push_back(std::move(message)); }
-  Letter hand_to_roles(NodeId from, ByteView message);
+  Letter hand_to_roles(NodeId from, Bytes bytes);
   void settle();
 
   std::vector<Bytes> sent_from_home_;  // to roles that may be about to start

@@ -50,10 +50,9 @@ class AppendEncoder {
     append.round = content == Content::quiet_entries ? 0 : round_;
     append.sampled = sampled_;
     append.checksum = checksum_;
-    encoded_.last = content == Content::heartbeat
-                        ? previous
-                        : log.copy_to(append.entries, previous + 1, bytes_max_);
-    encoded_.bytes = encode_message(std::move(append));
+    encoded_.last =
+        content == Content::heartbeat ? previous : log.last_within(previous + 1, bytes_max_);
+    encoded_.bytes = encode_message(append, log, encoded_.last);
     previous_ = previous;
     content_ = content;
     return encoded_;

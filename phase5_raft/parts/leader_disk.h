@@ -47,9 +47,9 @@ class LeaderDisk {
     gathering_.left(now);
     clients_recorded_ = std::exchange(clients_waiting_, 0);
     while (recorded_ < log.last()) {
-      EntriesRecord record{.previous = recorded_, .commit = commit, .entries = {}};
-      recorded_ = log.copy_to(record.entries, recorded_ + 1, record_bytes_max_);
-      out.records.push_back(encode_record(record));
+      const EntriesRecord record{.previous = recorded_, .commit = commit, .entries = {}};
+      recorded_ = log.last_within(recorded_ + 1, record_bytes_max_);
+      out.records.push_back(encode_record(record, log, recorded_));
     }
   }
 

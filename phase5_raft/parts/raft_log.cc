@@ -176,6 +176,14 @@ Index RaftLog::copy_to(Bytes& out, Index from, std::size_t bytes_max) const {
   return base_ + next;
 }
 
+Index RaftLog::last_within(Index from, std::size_t bytes_max) const {
+  const auto first = places_.begin() + static_cast<std::ptrdiff_t>(offset_of(from));
+  const auto end = std::partition_point(first + 1, places_.end(), [&](const Place& place) {
+    return place.start + place.bytes - first->start <= bytes_max;
+  });
+  return base_ + static_cast<std::uint64_t>(end - places_.begin());
+}
+
 Index RaftLog::last_up_to(Index index, Term term) const {
   if (index <= base_) {
     return base_;

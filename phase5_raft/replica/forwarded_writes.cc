@@ -132,11 +132,12 @@ void ForwardedWrites::forward(Instant now, NodeId leader, Term term, Effects& ou
   forwarded_to_ = leader;
   forwarded_in_ = term;
   std::size_t on_their_way = forwarded_bytes(now);
-  Forward forward{.term = term, .boot = boot_, .sequence = 0, .commands = {}};
+  Message message = Forward{.term = term, .boot = boot_, .sequence = 0, .commands = {}};
+  auto& forward = std::get<Forward>(message);
   std::size_t bytes = 0;
   const auto send = [&] {
     forward.sequence = next_sequence_++;
-    out.send_before_sync(leader, encode_message(forward));
+    out.send_before_sync(leader, encode_message(message));
     forward.commands.clear();
     bytes = 0;
   };

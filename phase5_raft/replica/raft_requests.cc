@@ -253,6 +253,9 @@ void RaftNode::apply_committed(Effects& out) {
     ++applied_;
     apply_one(*entry, out);
     sample();
+    if (entry->payload.size() >= ChangeRecorder::long_value_bytes && now_ != Instant{}) {
+      machine_->take_changes(out.changes);
+    }
   }
   free_if_long(reply_);
   resolve_earlier_terms(out);

@@ -6,6 +6,7 @@
 #include <atomic>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -17,6 +18,7 @@
 #include "common/core/random.h"
 #include "common/host/sockets/send_progress.h"
 #include "common/kv/members/disk_identity.h"
+#include "common/wire/frame.h"
 #include "common/wire/link_signal.h"
 #include "phase2_rpc/client/client_core.h"
 #include "phase2_rpc/retry.h"
@@ -43,7 +45,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   bool ready() const { return ready_; }
   PeerContact contact() const;
 
-  /// Adds a message for the next flush().
+  /// Adds a message for the next flush(). Its bytes must live until then.
   void gather(ByteView message, std::uint64_t msg);
   void flush();
   /// Sends a short message at once, without those that were gathered.
@@ -59,7 +61,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
  private:
   enum class State : std::uint8_t { idle, connecting, greeting, up };
 
-  bool send_frames(ByteView frames);
+  bool send_frames(std::span<const wire::Frame> frames, std::size_t bytes);
 
   // On the loop's thread, without the lock:
   void on_dialed(Result<Dialer::Connected> dialed);
@@ -90,8 +92,8 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   const PeerNotice notice_;
 
   // For the sending thread only:
-  Bytes batch_;
-  std::uint64_t batch_messages_ = 0;
+  std::vector<wire::Frame> batch_;
+  std::size_t batch_bytes_ = 0;  // with their headers
 
   // For the loop's thread only:
   boost::asio::steady_timer timer_;

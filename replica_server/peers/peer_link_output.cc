@@ -1,6 +1,4 @@
 // How a link batches and writes messages, on the sending thread.
-#include <algorithm>
-
 #include <boost/asio/post.hpp>
 
 #include "common/host/clock.h"
@@ -10,13 +8,6 @@
 #include "replica_server/peers/peer_messages.h"
 
 namespace kv::rpc {
-namespace {
-
-/// A catch-up makes the buffer large. It is freed once a batch needs only a small part of it.
-constexpr std::size_t batch_bytes_kept = std::size_t{128} * 1024;
-constexpr std::size_t batch_shrink_factor = 16;
-
-}  // namespace
 
 static_assert(peer_message_bytes_max + wire::frame_header_bytes <= payload_bytes_max);
 static_assert(peer_message_bytes_max <= wire::frame_body_bytes_max);
@@ -31,46 +22,44 @@ void PeerLink::gather(ByteView message, std::uint64_t msg) {
                               .text());
     return;
   }
-  if (batch_.size() + message.size() + wire::frame_header_bytes > peer_batch_bytes_usual) {
+  const std::size_t bytes = wire::frame_header_bytes + message.size();
+  if (batch_bytes_ + bytes > peer_batch_bytes_usual) {
     flush();
   }
-  wire::append_frame(batch_,
-                     {.from = options_.self, .to = peer_.node, .msg = msg, .body = message});
-  ++batch_messages_;
+  batch_.push_back({.from = options_.self, .to = peer_.node, .msg = msg, .body = message});
+  batch_bytes_ += bytes;
 }
 
 void PeerLink::flush() {
-  if (batch_messages_ == 0) {
-    return;
-  }
-  if (!send_frames(batch_)) {
-    dropped_ += batch_messages_;
-  }
-  if (batch_.capacity() > std::max(batch_bytes_kept, batch_shrink_factor * batch_.size())) {
-    free_bytes(batch_);
+  if (!batch_.empty() && !send_frames(batch_, batch_bytes_)) {
+    dropped_ += batch_.size();
   }
   batch_.clear();
-  batch_messages_ = 0;
+  batch_bytes_ = 0;
 }
 
 void PeerLink::send_alone(ByteView message) {
-  Bytes frame;
-  wire::append_frame(frame, {.from = options_.self, .to = peer_.node, .msg = 0, .body = message});
-  if (!send_frames(frame)) {
+  const wire::Frame frame{.from = options_.self, .to = peer_.node, .msg = 0, .body = message};
+  if (!send_frames({&frame, 1}, wire::frame_header_bytes + message.size())) {
     ++dropped_;
   }
 }
 
 /// Returns false if there is no connection, or its queue is full.
-bool PeerLink::send_frames(ByteView frames) {
+bool PeerLink::send_frames(std::span<const wire::Frame> frames, std::size_t bytes) {
   if (!ready_) {
     return false;
   }
+  const auto append = [frames](Bytes& out) {
+    for (const wire::Frame& frame : frames) {
+      wire::append_frame(out, frame);
+    }
+  };
   const MutexLock lock{mutex_};
   CallResult refusal;
   if (!ready_ ||
-      !core_->notify(host::run_now(),
-                     {.method = peer_messages_method, .metadata = {}, .body = frames}, refusal)) {
+      !core_->notify(host::run_now(), {.method = peer_messages_method, .metadata = {}, .body = {}},
+                     bytes, append, refusal)) {
     return false;
   }
   write_locked();

@@ -98,10 +98,10 @@ class RpcPeerTransport::Links {
       }
       ++msg;
     }
-    sends.clear();
     for (const auto& link : links_) {
       link->flush();
     }
+    sends.clear();
     if (diverts) {
       intake_.flush();
     }

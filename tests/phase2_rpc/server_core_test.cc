@@ -37,6 +37,17 @@ BOOST_AUTO_TEST_CASE(a_one_way_call_is_told_and_not_answered) {
   BOOST_TEST(pair.server.calls_in_flight() == 0U);
 }
 
+BOOST_AUTO_TEST_CASE(the_appended_part_of_a_body_arrives_and_counts_against_the_limit) {
+  CorePair pair;
+  const OutgoingCall call{.method = 20, .metadata = {}, .body = "f"};
+  const auto append = [](Bytes& out) { out += "yi"; };
+  BOOST_TEST(!pair.client.notify(pair.now, call, payload_bytes_max, append, pair.refusal));
+  BOOST_TEST(pair.client.notify(pair.now, call, 2, append, pair.refusal));
+  BOOST_REQUIRE(pair.exchange());
+  BOOST_REQUIRE(pair.calls.calls.size() == 1);
+  BOOST_TEST(pair.calls.calls[0].body == "fyi");
+}
+
 BOOST_AUTO_TEST_CASE(a_one_way_call_is_in_flight_until_it_has_ended) {
   CorePair pair{{}, {.calls_in_flight_max = 2, .bytes_in_flight_max = 10}};
   const auto notify = [&](ByteView body) {

@@ -206,8 +206,10 @@ void ChangeRecorder::take(std::vector<ChangeBatch>& out) {
   if (changes_.empty() && begins_after_ == 0 && turns_.empty()) {
     return;
   }
-  // A copy has no spare capacity, and the feed keeps it for long.
-  out.push_back({.changes = changes_,
+  // The feed keeps them for long, so they must have little spare capacity. A copy has none.
+  const bool moves = changes_.capacity() > kept_changes_bytes_max &&
+                     changes_.capacity() - changes_.size() < changes_.size() / 16;
+  out.push_back({.changes = moves ? std::exchange(changes_, {}) : Bytes{changes_},
                  .highest = highest_,
                  .begins_after = std::exchange(begins_after_, 0),
                  .order = order_,

@@ -20,6 +20,9 @@ class ChangeRecorder {
   /// Beyond it, the values of keys are dropped. If that is not enough, the changes so far are
   /// dropped. The next batch says so.
   static constexpr std::size_t bytes_max = 32 * 1024 * 1024;
+  /// Take the changes right after a value of this size. Then it is copied once, and not again
+  /// whenever their buffer grows.
+  static constexpr std::size_t long_value_bytes = 64 * 1024;
 
   /// The store is at `revision`.
   ChangeRecorder(ChangeOrder order, Revision revision)
