@@ -26,6 +26,7 @@ namespace kv::host {
 namespace {
 
 constexpr Duration complaint_interval = std::chrono::minutes{1};
+constexpr std::size_t queue_batches_wanted = 64;
 constexpr std::size_t batch_room = 4096;  // for the line that completes a batch
 
 // So long before the deadline of the process, a slow reader gets no more lines, and then not even
@@ -358,7 +359,11 @@ void Log::hand_over(char* batch, std::size_t bytes, std::uint64_t lines) {
 // --- LogWriter -----------------------------------------------------------------------------------
 
 LogWriter::LogWriter(Log& log)
-    : log_{log}, batch_(batch_bytes + batch_room, '\0'), used_{sizeof(BatchHead)} {
+    : log_{log},
+      full_bytes_{std::clamp(log.options_.pending_bytes_max / queue_batches_wanted, batch_bytes,
+                             batch_bytes_max)},
+      batch_(batch_bytes + batch_room, '\0'),
+      used_{sizeof(BatchHead)} {
   for (const Level level : {Level::debug, Level::info, Level::warn, Level::error}) {
     std::string& text = after_time_[static_cast<std::size_t>(level)];
     text = " " + std::string{name_of(level)} + " ";
@@ -406,7 +411,7 @@ void LogWriter::end(Level level, const char* fields_end) {
     batch_[used_++] = '\n';
   }
   ++lines_;
-  if (used_ >= batch_bytes || level == Level::error) {
+  if (used_ >= full_bytes_ || level == Level::error) {
     flush();
   }
 }
@@ -422,7 +427,7 @@ void LogWriter::flush() {
   }
   lines_ = 0;
   used_ = sizeof(BatchHead);
-  if (batch_.size() > 4 * batch_bytes) {
+  if (batch_.size() > 2 * batch_bytes_max) {
     std::string(batch_bytes + batch_room, '\0').swap(batch_);  // after a huge line
   }
 }

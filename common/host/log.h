@@ -116,7 +116,7 @@ class LogWriter {
   bool wants_idle_traffic() const { return log_.wants_idle_traffic(); }
 
   /// Adds a line if the log wants its level. `fields` are in logfmt. A line of level error is
-  /// passed on at once, others when batch_bytes are full or at flush().
+  /// passed on at once, others when the batch is full or at flush().
   void write(Level level, std::string_view fields);
 
   /// The same without a copy, for a level that the log wants. Write at most `room` bytes of fields
@@ -130,10 +130,13 @@ class LogWriter {
   bool holds_lines() const { return lines_ > 0; }
 
   static constexpr std::size_t batch_bytes = std::size_t{32} * 1024;
+  /// Each batch costs two thread switches. So a log with a large queue takes longer batches.
+  static constexpr std::size_t batch_bytes_max = 4 * batch_bytes;
   static constexpr Duration flush_interval = std::chrono::milliseconds{20};
 
  private:
   Log& log_;
+  const std::size_t full_bytes_;  // of a batch
   TimeStamp stamp_;
   std::string after_time_[4];  // for each level: " info phase=1 node=2 "
   std::string batch_;          // a BatchHead, lines up to used_, and free space

@@ -36,10 +36,11 @@ class RequestLog::LineWriter {
     return *this;
   }
   LineWriter& text(std::string_view words) {
-    if (!words.empty()) {
-      std::memcpy(at_, words.data(), words.size());
-      at_ += words.size();
+    if (!copy_ends<2>(words) && !copy_ends<8>(words) && !copy_ends<4>(words) &&
+        !copy_ends<16>(words)) {
+      words.copy(at_, words.size());
     }
+    at_ += words.size();
     return *this;
   }
   LineWriter& number(std::uint64_t value) {
@@ -66,6 +67,17 @@ class RequestLog::LineWriter {
   const char* at() const { return at_; }
 
  private:
+  /// Copies the first and the last `size` bytes, if these cover the words. That needs no call.
+  template <std::size_t size>
+  bool copy_ends(std::string_view words) {
+    if (words.size() < size || words.size() > 2 * size) {
+      return false;
+    }
+    std::memcpy(at_, words.data(), size);
+    std::memcpy(at_ + words.size() - size, words.data() + words.size() - size, size);
+    return true;
+  }
+
   char* at_;
   std::string& quoted_;  // a buffer for functions that append to a string
 };
@@ -82,7 +94,8 @@ Instant RequestLog::read_clock() {
   return now_;
 }
 
-void RequestLog::request(const LoggedClient& client, std::uint64_t number, const Command& command) {
+[[gnu::flatten]] void RequestLog::request(const LoggedClient& client, std::uint64_t number,
+                                          const Command& command) {
   LineWriter line = begin(Level::info, client.address.size() + quoted_bytes_max(command.key));
   const char* const op = line.text("event=request op=").at();
   line.id(client, number, command.origin);
@@ -101,8 +114,9 @@ void RequestLog::request(const LoggedClient& client, std::uint64_t number, const
   end(Level::info, line);
 }
 
-void RequestLog::answer(const LoggedClient& client, std::uint64_t number, const Command& command,
-                        const ReplyView& reply, Instant asked_at) {
+[[gnu::flatten]] void RequestLog::answer(const LoggedClient& client, std::uint64_t number,
+                                         const Command& command, const ReplyView& reply,
+                                         Instant asked_at) {
   const Duration took = read_clock() - asked_at;
   LineWriter line = begin(Level::info, client.address.size());
   line.text("event=answer op=").id(client, number, command.origin);

@@ -137,7 +137,7 @@ BOOST_AUTO_TEST_CASE(a_log_that_cannot_be_opened_anew_goes_on_in_the_old_file) {
 BOOST_AUTO_TEST_CASE(a_line_written_in_place_is_as_any_other_however_long) {
   const Folder folder;
   const auto log = open_log({.path = folder.file("a.log"), .context = "phase=1"});
-  const std::string longest(3 * LogWriter::batch_bytes, 'x');
+  const std::string longest(3 * LogWriter::batch_bytes_max, 'x');
   {
     LogWriter writer{*log};
     for (const std::string& fields : {std::string{"event=a"}, longest, std::string{"event=b"}}) {
