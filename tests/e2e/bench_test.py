@@ -31,21 +31,23 @@ RUN_TIMEOUT_S = 300
 
 # For each group: how many goals it judges, and rows that it prints. N stands for a number.
 GROUPS = {
-    "counts": (2, ["instructions N N N", "- protocol N N N", "- apply N N N N N", "allocations N N N",
+    "counts": (3, ["instructions N N N", "- protocol N N N", "- apply N N N N N", "allocations N N N",
                    "system calls N N N", "phase 5, read N"]),
-    "replicas": (15, ["64 clients, linearizable reads N N N N N -", "phase 5* / bare*, p50 of one client N",
-                      "after N writes N N N N", "five at once N",
-                      "skipped etcd: etcd is missing", "skipped ZooKeeper:"]),
+    "replicas": (2, ["64 clients, linearizable reads N N N N N -", "phase 5* / bare*, p50 of one client N",
+                     "after N writes N N N N", "five at once N",
+                     "skipped etcd: etcd is missing", "skipped ZooKeeper:"]),
     "wait": (6, ["256 clients N N N", "256 clients 0 0 0", "phase 5 / redis, writes/s, 64 clients N"]),
     "sentinel": (12, ["freeze of the leader its own client N N the other clients N N",
                       "phase 5: the longest of all, ms N", "lost disk of a follower N N N N N",
                       "phase 4: Predis, ms N"]),
     "commands": (33, ["a one-line script, to Redis N", "phase 5: pipelined SET EX, to SET N",
                       "phase 4: round trips of 40 pipelined scripts N"]),
-    "durable": (10, ["at feature level N N N -", "phase 5 / bare, 256 clients N", "phase 3 / phase 5, 64 clients N",
-                     "phase 5 / redis, -P 64 N", "the most while 256 clients write N N", "skipped etcd:"]),
+    "durable": (6, ["at feature level N N N -", "phase 5 / bare, 256 clients N", "phase 3 / phase 5, 64 clients N",
+                    "phase 5 / redis, -P 64 N", "the most while 256 clients write N N", "skipped etcd:"]),
+    "writes": (0, ["64 bytes N N N", "100 KiB N N N", "skipped etcd:"]),
+    "paced": (0, ["1000 a second, 0 busy N N N", "6000 a second, 2 busy N N N"]),
     "syncs": (8, ["read, median N N", "write, mean N N", "phase 5, a read, 100 writes a second N"]),
-    "failover": (0, ["phase 4 N ms", "phase 5 N ms", "skipped etcd:"]),
+    "failover": (0, ["From kill -9", "From SIGSTOP", "phase 4 N ms", "phase 5 N ms", "skipped etcd:"]),
     "watch": (8, ["the same at a follower, us N N", "hand-overs of a lock a second N N", "skipped etcd:",
                   "phase 5, least turns to an equal share N"]),
     "gateway": (0, ["skipped etcd:"]),
@@ -56,15 +58,16 @@ GROUPS = {
     "pipelines": (5, ["Processor time, us a command ours baseline redis", "ours / redis, INCR",
                       "ours / baseline, HSET", "Redis is faster at"]),
     "baseline": (6, ["Baseline: Quintet", "Phase 2, rpc,", "baseline N", "ours / baseline N"]),
-    "tcp": (4, ["ours N", "echo N", "redis N", "memcached N", "ours / memcached N"]),
+    "tcp": (6, ["ours N", "quiet N", "echo N", "redis N", "memcached N", "ours / memcached N"]),
     "udp": (1, ["ours+ids N", "ours with IDs / memcached N", "ours / echo N"]),
     "clients": (5, ["redis-benchmark -t get -P 16", "ours / redis N", "ours / memcached N"]),
     "latency": (2, ["ours / echo, median latency N", "ours / echo, mean latency N"]),
-    "log": (1, ["ours_logging N", "lines written N", "lines dropped N"]),
-    "memory": (2, ["ours N bytes an item", "redis N bytes an item", "memcached N bytes an item"]),
+    "log": (1, ["quiet N", "ours lines written", "baseline lines written", "ours / baseline N"]),
+    "memory": (4, ["Memory, N items that expire:",
+                   "ours N bytes an item", "redis N bytes an item", "memcached N bytes an item"]),
     "connections": (2, ["memcached N bytes a connection", "as fast as they come: N a second"]),
 }
-WITH_BASELINE = ("pipelines", "baseline")  # the same programs stand in for the other version
+WITH_BASELINE = ("pipelines", "log", "baseline")  # the same programs stand in for the other version
 PRINT_KEPT = """
 from benchmarks.report import Report
 keep = Report.keep
@@ -74,7 +77,7 @@ def print_and_keep(report, figure, system, values):
 Report.keep = print_and_keep
 """
 BUSY_MACHINE = "import os; os.getloadavg = lambda: (3.0, 3.0, 3.0); run.machine.QUIET_WAIT_S = 0"
-SKIPPED_SYSTEMS = {"etcd", "gateway", "zookeeper", "grpc", "thrift", "thrift_pool", "capnp"}
+SKIPPED_SYSTEMS = {"etcd", "etcd_quick", "gateway", "zookeeper", "grpc", "thrift", "thrift_pool", "capnp"}
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -167,7 +170,7 @@ def test_a_group_prints_its_rows(outputs, tables, group):
 
 def test_a_peer_that_is_not_installed_gives_status_1_after_the_other_rows():
     output = output_of("--groups", "tcp,commands", peers=(), status=1)
-    assert "ours / echo" in output and "ours / redis" not in output, output
+    assert "quiet / echo" in output and "ours / redis" not in output, output
     assert "skipped: Redis, memcached, redis-benchmark\nbench: the run is not complete" in output, output
 
 
@@ -182,8 +185,10 @@ def published(box, tables):
     run.judge("writes", 4, report.at_least(5))
     for figure, system in figures_of(tables, size=5000):
         run.figures[figure][system] = [1000] if figure.startswith("memory.") else [1000, 1000, 1000]
-    run.figures["replicas.w64.ops_per_s"]["phase 5"] = [25360, 26800, 24100]
+    run.figures["writes.small"]["phase 5"] = [25360, 26800, 24100]
     run.figures["memory.5000.bytes"]["ours"] = [762]
+    run.figures["memory.5000.expiring"]["ours"] = [843]
+    run.figures["failover.freeze"]["phase 5"] = [470, 470, 470]
     run.figures["pipelines.zadd"]["redis"] = [3, 4, 2]
     run.figures["tcp.16.generator_busy"]["ours"] = [1, 1, 1]
     for page in pages.PAGES:
@@ -225,13 +230,14 @@ def test_the_page_says_where_a_peer_is_ahead_and_where_the_client_was_the_limit(
 
 def test_each_claim_of_the_readme_is_a_ratio_and_links_to_a_section_with_a_chart(published, box):
     claims = places_in(published[0])["headlines"]
-    assert "Raft 25 times" in claims and "76 % of Redis's" in claims and "25,360" not in claims, claims
+    assert "1 and 25 times" in claims and "76 % of Redis's; 84 % if" in claims and "25,360" not in claims, claims
+    assert "100 and 47 % if it falls silent" in claims, claims
     sections = {text.partition("\n")[0].lower().replace(" ", "-"): text for text in published[1].split("\n## ")}
     whiskers = []
     for anchor in re.findall(r"BENCHMARKS.md#([\w-]+)", claims):
         [chart] = re.findall(r"\((charts/\w+.svg)\)", sections[anchor])
         whiskers.append(len(xml.etree.ElementTree.parse(box / "docs" / chart).findall("{*}path")))
-    assert whiskers == [4, 0, 5, 3]  # memory is measured once
+    assert whiskers == [5, 0, 4, 4]  # memory is measured once
 
 
 def test_a_busy_machine_gives_a_warning():

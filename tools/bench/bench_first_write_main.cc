@@ -42,6 +42,7 @@ struct Plan {
   std::string dialect = "line";
   kv::load::Target target;
   std::uint64_t victim = 0;
+  bool freezes = false;
   kv::Duration timeout = 100ms;
 };
 
@@ -110,7 +111,8 @@ class FirstWrite {
   /// The time since the kill.
   kv::load::Nanoseconds await() {
     begun_ = Clock::now();
-    if (plan_.victim != 0 && kill(static_cast<pid_t>(plan_.victim), SIGKILL) != 0) {
+    if (plan_.victim != 0 &&
+        kill(static_cast<pid_t>(plan_.victim), plan_.freezes ? SIGSTOP : SIGKILL) != 0) {
       give_up(kv::load::errno_text("cannot kill " + std::to_string(plan_.victim)));
     }
     std::vector<std::jthread> askers;
@@ -154,6 +156,7 @@ int main(int argc, char** argv) {
                         "Kills a server, and measures when another one has executed a write."};
   flags.add_choice("--dialect", plan.dialect, {"line", "etcd"}, "how they are asked");
   flags.add("--kill", plan.victim, {0, INT32_MAX}, "the process to kill; 0: none");
+  flags.add_switch("--freeze", plan.freezes, "send it SIGSTOP instead of SIGKILL");
   flags.add("--patience", plan.timeout, "after this time a write without an answer is sent again");
   flags.add_positional("ADDRESSES", plan.target.endpoints, "who stays");
   if (const auto exit_code = flags.parse(argc, argv)) {

@@ -283,7 +283,7 @@ int main(int argc, char** argv) {
   flags.add("--clients", plan.clients, {1, clients_most}, "each with one call under way");
   flags.add("--connections", plan.connections, {0, clients_most},
             "which the clients share, spread over the addresses; 0: one a client");
-  flags.add("--value", plan.value_bytes, {1, 1024}, "bytes of each value");
+  flags.add("--value", plan.value_bytes, {1, 1 << 20}, "bytes of each value");
   flags.add("--gets", plan.gets_percent, {0, 100}, "percent of linearizable reads");
   flags.add("--keys", plan.keys, {1, 1'000'000}, "different keys, drawn evenly");
   flags.add("--seconds", plan.seconds, {1, 3600}, "how long to run");

@@ -1,5 +1,6 @@
 #include "tools/bench/etcd_calls.h"
 
+#include <algorithm>
 #include <optional>
 
 #include "common/core/check.h"
@@ -24,6 +25,8 @@ constexpr std::uint32_t window_max = 0x7fff'ffff;
 constexpr std::uint32_t window_initial = 65'535;
 constexpr std::size_t credit_bytes =
     1 << 30;  // how much is received before the server gets more credit
+constexpr std::int64_t data_bytes_max = 16'384;  // of a frame
+constexpr std::size_t setting_bytes = 6;
 constexpr std::uint16_t setting_initial_window = 4;
 
 constexpr std::size_t grpc_prefix_bytes = 5;
@@ -213,15 +216,43 @@ void EtcdCalls::append_headers(Stream stream, std::string_view path) {
   append_frame(output_, type_headers, flag_end_headers, stream, block);
 }
 
-/// A stream may have 64 KiB and only one message, so only the connection's window matters.
+/// RFC 9113, 6.9: DATA needs room in the window of the connection, and in that of its stream.
 void EtcdCalls::send_held() {
-  while (!held_.empty() && window_ >= static_cast<std::int64_t>(held_.front().data.size())) {
-    const Held& next = held_.front();
-    window_ -= static_cast<std::int64_t>(next.data.size());
-    append_frame(output_, type_data, next.stream == watch_ ? 0 : flag_end_stream, next.stream,
-                 next.data);
-    held_.pop_front();
+  for (Held& held : held_) {
+    while (held.sent < held.data.size()) {
+      const std::int64_t room = std::min({window_, stream_window_ + held.credit, data_bytes_max});
+      if (room <= 0) {
+        break;
+      }
+      const ByteView part = ByteView{held.data}.substr(held.sent, static_cast<std::size_t>(room));
+      held.sent += part.size();
+      held.credit -= std::ssize(part);
+      window_ -= std::ssize(part);
+      const bool ends = held.sent == held.data.size() && held.stream != watch_;
+      append_frame(output_, type_data, ends ? flag_end_stream : 0, held.stream, part);
+    }
   }
+  std::erase_if(held_, [](const Held& held) { return held.sent == held.data.size(); });
+}
+
+void EtcdCalls::on_settings(ByteView settings) {
+  for (; settings.size() >= setting_bytes; settings.remove_prefix(setting_bytes)) {
+    if (read_number(settings.substr(0, 2)) == setting_initial_window) {
+      stream_window_ = read_number(settings.substr(2, 4));
+    }
+  }
+  append_frame(output_, type_settings, flag_ack, 0, {});
+  send_held();
+}
+
+void EtcdCalls::on_window_update(Stream stream, std::uint32_t bytes) {
+  if (stream == 0) {
+    window_ += bytes;
+  } else if (const auto held = std::ranges::find(held_, stream, &Held::stream);
+             held != held_.end()) {
+    held->credit += bytes;
+  }
+  send_held();
 }
 
 bool EtcdCalls::receive(ByteView bytes, std::vector<Answer>& answers) {
@@ -260,7 +291,7 @@ bool EtcdCalls::on_frame(const Frame& frame, std::vector<Answer>& answers) {
       return true;
     case type_settings:
       if ((frame.flags & flag_ack) == 0) {
-        append_frame(output_, type_settings, flag_ack, 0, {});
+        on_settings(frame.payload);
       }
       return true;
     case type_ping:
@@ -269,9 +300,8 @@ bool EtcdCalls::on_frame(const Frame& frame, std::vector<Answer>& answers) {
       }
       return true;
     case type_window_update:
-      if (frame.stream == 0 && frame.payload.size() == 4) {
-        window_ += read_number(frame.payload) & window_max;
-        send_held();
+      if (frame.payload.size() == 4) {
+        on_window_update(frame.stream, read_number(frame.payload) & window_max);
       }
       return true;
     case type_go_away:

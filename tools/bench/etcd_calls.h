@@ -54,6 +54,8 @@ class EtcdCalls {
   Stream call(std::string_view path, const Bytes& message);
   void append_headers(Stream stream, std::string_view path);
   void send_held();
+  void on_settings(ByteView settings);
+  void on_window_update(Stream stream, std::uint32_t bytes);
   bool on_frame(const Frame& frame, std::vector<Answer>& answers);
   bool on_data(const Frame& frame, std::vector<Answer>& answers);
   void end(Stream stream, std::vector<Answer>& answers);
@@ -62,6 +64,8 @@ class EtcdCalls {
   struct Held {
     Stream stream;
     Bytes data;
+    std::size_t sent = 0;
+    std::int64_t credit = 0;  // the stream's window, beyond stream_window_
   };
 
   Bytes authority_;
@@ -70,10 +74,11 @@ class EtcdCalls {
   Stream next_stream_ = 1;
   Stream watch_ = 0;
   std::unordered_map<Stream, Bytes>
-      under_way_;                 // open calls, with the received part of each answer
-  std::int64_t window_ = 65'535;  // how many bytes of DATA the server accepts now
-  std::deque<Held> held_;         // DATA that must wait
-  std::size_t uncredited_ = 0;    // received bytes of DATA that are not acknowledged
+      under_way_;                        // open calls, with the received part of each answer
+  std::int64_t window_ = 65'535;         // how many bytes of DATA the server accepts now
+  std::int64_t stream_window_ = 65'535;  // the same for a new stream
+  std::deque<Held> held_;                // DATA that must wait
+  std::size_t uncredited_ = 0;           // received bytes of DATA that are not acknowledged
 };
 
 /// The value of the first pair in an etcdserverpb.RangeResponse. Empty if there is none, or the

@@ -16,10 +16,11 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from benchmarks import (backup, baseline, clients, commands, counts, durable, failover, gateway, lifetime, machine,
-                        memory, pages, pipelines, replicas, rpc, sentinel, sockets, syncs, wait, watch)
+from benchmarks import (backup, baseline, clients, commands, counts, defaults, durable, failover, gateway, lifetime,
+                        machine, memory, pages, pipelines, replicas, rpc, sentinel, sockets, syncs, wait, watch)
 from benchmarks.bench import QUICK, ROOT, Bench, Settings
 from benchmarks.processes import Failure
+from benchmarks.tables import PUBLISHED_GROUPS
 
 GROUPS: dict[str, Callable[[Bench], None]] = {
     "tcp": sockets.tcp,
@@ -30,6 +31,8 @@ GROUPS: dict[str, Callable[[Bench], None]] = {
     "memory": memory.items,
     "connections": memory.connections,
     "rpc": rpc.rpc,
+    "writes": defaults.writes,
+    "paced": defaults.paced,
     "replicas": replicas.replicas,
     "wait": wait.wait,
     "failover": failover.failover,
@@ -89,10 +92,10 @@ def parse_flags() -> argparse.Namespace:
          help="our programs (build/bin); the RPC peers are in DIR/../peers, and the data goes to DIR/../bench")
     flag("--baseline", type=Path, metavar="DIR",
          help="the programs of another version, whose servers take turns with ours in the groups counts, syncs, "
-              "durable, lifetime, pipelines and baseline")
+              "durable, writes, paced, failover, log, memory, lifetime, pipelines and baseline")
     flag("--quick", action="store_true", help="tiny times and sizes: shows that all runs, but the figures mean nothing")
     flag("--publish", action="store_true",
-         help="waits for a quiet machine, measures every group, and writes the figures into the docs and the README")
+         help="waits for a quiet machine, measures all that the docs and the README show, and writes it there")
     flags = parser.parse_args()
     if flags.publish and (flags.quick or flags.baseline or set(flags.groups) != set(GROUPS)):
         parser.error("--publish takes one whole run of this version: leave out --quick, --groups and --baseline")
@@ -130,7 +133,7 @@ def main() -> None:
         bench = Bench(flags.programs.absolute(), settings_of(flags), flags.baseline and flags.baseline.absolute())
         if flags.publish:
             machine.wait_until_quiet(bench.report)
-        run(bench, flags.groups)
+        run(bench, [group for group in flags.groups if group in PUBLISHED_GROUPS or not flags.publish])
         if flags.publish:
             pages.publish(bench.report, ROOT)
     except (Failure, OSError) as failure:

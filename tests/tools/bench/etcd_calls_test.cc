@@ -80,6 +80,21 @@ BOOST_AUTO_TEST_CASE(what_the_server_has_no_room_for_waits_until_it_has) {
   BOOST_TEST(calls.output().size() > value.size());
 }
 
+BOOST_AUTO_TEST_CASE(a_long_value_also_waits_for_the_window_of_its_stream) {
+  const Bytes more{"\x00\x10\x00\x00", 4};
+  for (const Bytes& widens : {frame(8, 0, 1, more), frame(4, 0, 0, Bytes{'\0', '\4'} + more)}) {
+    EtcdCalls calls{"localhost:1"};
+    const Bytes value(100'000, 'v');
+    calls.put("k", value);
+    std::vector<EtcdCalls::Answer> answers;
+    BOOST_TEST(calls.receive(frame(8, 0, 0, more), answers));
+    BOOST_TEST(calls.output().size() < 66'000U);
+    BOOST_TEST(calls.receive(widens, answers));
+    BOOST_TEST(calls.output().size() > value.size());
+    BOOST_TEST(calls.output().find(Bytes(16'385, 'v')) == Bytes::npos);  // the limit of a frame
+  }
+}
+
 BOOST_AUTO_TEST_CASE(a_server_that_goes_away_ends_the_connection) {
   EtcdCalls calls{"localhost:1"};
   std::vector<EtcdCalls::Answer> answers;

@@ -5,7 +5,7 @@ from xml.sax.saxutils import escape
 from .rounds import spread
 from .tables import NAMES, OURS
 
-WIDTH, LABEL_WIDTH, BAR_WIDTH_MAX, LINE_HEIGHT = 640, 110, 430, 30
+WIDTH, LABEL_WIDTH, BAR_WIDTH_MAX, LINE_HEIGHT = 720, 220, 410, 30
 OUR_COLOUR, OTHER_COLOUR = "#5b9bd5", "#c3cad4"
 
 
@@ -19,7 +19,8 @@ def chart(title: str, note: str, values: Mapping[str, Sequence[float]], digits: 
     for line, (system, rounds) in enumerate(values.items(), 2):
         y = line * LINE_HEIGHT + 12
         middle, least, most = (round(LABEL_WIDTH + scale * value) for value in spread(rounds))
-        parts += [f'<text x="{LABEL_WIDTH - 8}" y="{y + 5}" text-anchor="end">{escape(NAMES[system])}</text>',
+        label = NAMES[system].replace("`", "")
+        parts += [f'<text x="{LABEL_WIDTH - 8}" y="{y + 5}" text-anchor="end">{escape(label)}</text>',
                   f'<rect x="{LABEL_WIDTH}" y="{y - 10}" width="{middle - LABEL_WIDTH}" height="20" '
                   f'fill="{OUR_COLOUR if system in OURS else OTHER_COLOUR}"/>',
                   f'<text x="{most + 8}" y="{y + 5}">{spread(rounds)[0]:,.{digits}f}</text>']

@@ -12,6 +12,7 @@ from pathlib import Path
 from .bench import HOST, Bench, Peer
 from .machine import package_version
 from .processes import WAIT_TIMEOUT_S, Command, Failure, Process
+from .rounds import Rounds
 from .servers import REDIS_SERVER, START_ATTEMPTS, log_of, ready_line, say_retry
 
 REPLICAS = 5
@@ -19,6 +20,9 @@ ROLE_THREADS = "phase 4+"  # the name of Paxos with a thread for each role
 ZOOKEEPER_JAR = "/usr/share/java/zookeeper.jar"
 WRITE_ATTEMPTS = 100
 WRITE_RETRY_S = 0.2
+GROWTH_WRITES = 3072  # 48 MiB, after which a small store's journal reuses segments of their full length
+GROWTH_VALUE_BYTES = 16 * 1024
+GROWTH_KEYS = 64
 
 ETCD = Peer("etcd", ("etcd",))
 ZOOKEEPER = Peer("ZooKeeper", (ZOOKEEPER_JAR, "java"))
@@ -77,10 +81,14 @@ class Cluster(abc.ABC):
         place = self.members.index(self.leader() or self.members[0])
         self.members = self.members[place:] + self.members[:place]
 
-    def load(self, clients: int, gets_percent: int, seconds: float, *flags: str | int) -> dict[str, float]:
+    def load(self, clients: int, gets_percent: int, seconds: float, *flags: str | int,
+             keys: int = 0) -> dict[str, float]:
         """Closed-loop clients, spread over all members."""
         return self.bench.measure([*self._client(clients, seconds), "--clients", clients, "--gets", gets_percent,
-                                   "--keys", self.bench.settings.keys, *flags])
+                                   "--keys", keys or self.bench.settings.keys, *flags])
+
+    def grow_segments(self) -> None:
+        """Only Quintet's journal begins with small segments. Fill the keys after this."""
 
     def counters(self) -> dict[str, float]:
         """What all members have used so far."""
@@ -137,7 +145,7 @@ class Cluster(abc.ABC):
 
 
 class Quintet(Cluster):
-    """Phase 2 is one server without a disk. Paxos has all roles on one thread, as the other systems have."""
+    """Phase 2 is one server without a disk. Like the other systems it logs no requests, and Paxos has one thread."""
     dialect = "line"
 
     def __init__(self, bench: Bench, phase: int, syncs: bool = True, size: int = REPLICAS,
@@ -147,7 +155,7 @@ class Quintet(Cluster):
         super().__init__(bench, name, size if phase > 2 else 1)
         self.phase = phase
         self.syncs = syncs
-        self.colocates = phase == 4 and not role_threads
+        self.tuning: Command = ["--log-level", "warn", *(["--colocate"] if phase == 4 and not role_threads else [])]
         self.launcher = launcher
         self.is_baseline = is_baseline
 
@@ -155,6 +163,10 @@ class Quintet(Cluster):
         metrics = "".join(http_get(member.ports.extra, "/metrics") for member in self.members)
         return {**super().counters(), "messages": _sum_of(metrics, "quintet_messages_sent_total"),
                 "syncs": _sum_of(metrics, "quintet_syncs_total")}
+
+    def grow_segments(self) -> None:
+        self.load(8, 0, WAIT_TIMEOUT_S, "--no-fill", "--value", GROWTH_VALUE_BYTES,
+                  "--ops", self.bench.settings.scaled_count(GROWTH_WRITES), keys=GROWTH_KEYS)
 
     def feature_level(self) -> float:
         return _sum_of(http_get(self.members[0].ports.extra, "/metrics"), r"quintet_feature_level\b")
@@ -164,12 +176,11 @@ class Quintet(Cluster):
         command: Command = [self.bench.program(f"phase{self.phase}_server", self.is_baseline), "--rpc", own.peer]
         if self.phase > 2:
             peers = ",".join(f"{other}={HOST}:{each.peer}" for other, each in ports.items())
-            colocate = ["--colocate"] if self.colocates else []
-            command = [*command, "--node", node, "--data", data, "--peers", peers, *colocate]
+            command = [*command, "--node", node, "--data", data, "--peers", peers]
             self.bench.processes.run([*command, "--found"])
             command = [*command, "--join", *([] if self.syncs else ["--sync", "never"])]
         return [*self.launcher, *command, *self._client_flags(own.client), "--udp", "off", "--http", own.extra,
-                "--log", log_of(self.bench, str(node)), "--log-level", "warn"]
+                "--log", log_of(self.bench, str(node)), *self.tuning]
 
     def _client_flags(self, port: int) -> Command:
         return ["--tcp", port]
@@ -184,6 +195,14 @@ class Quintet(Cluster):
 
     def _leads(self, member: Member) -> bool:
         return '"plays_leader": 1' in http_get(member.ports.extra, "/status")
+
+
+class DefaultQuintet(Quintet):
+    """Its flags only name ports and files."""
+
+    def __init__(self, bench: Bench, phase: int, size: int = REPLICAS, is_baseline: bool = False) -> None:
+        super().__init__(bench, phase, size=size, is_baseline=is_baseline)
+        self.tuning = []
 
 
 class QuintetByResp(Quintet):
@@ -226,17 +245,21 @@ class Bare(Cluster):
 class Etcd(Cluster):
     dialect = "etcd"
 
+    def __init__(self, bench: Bench, name: str, size: int = REPLICAS, tuning: Command = ()) -> None:
+        super().__init__(bench, name, size)
+        self.tuning = tuning
+
     def _prepare(self, node: int, ports: dict[int, Ports], data: Path) -> Command:
         client_url, peer_url = f"http://{HOST}:{ports[node].client}", f"http://{HOST}:{ports[node].peer}"
         members = ",".join(f"n{other}=http://{HOST}:{each.peer}" for other, each in ports.items())
         return ["etcd", "--name", f"n{node}", "--data-dir", data, "--log-level", "error",
                 "--listen-client-urls", client_url, "--advertise-client-urls", client_url,
                 "--listen-peer-urls", peer_url, "--initial-advertise-peer-urls", peer_url,
-                "--initial-cluster", members, "--initial-cluster-state", "new"]
+                "--initial-cluster", members, "--initial-cluster-state", "new", *self.tuning]
 
     def _client(self, clients: int, seconds: float) -> Command:
         """The clients share one connection to each member, which is fastest for etcd."""
-        return [self.bench.program("bench_peer"), self.addresses(), "--connections", min(clients, REPLICAS),
+        return [self.bench.program("bench_peer"), self.addresses(), "--connections", min(clients, self.size),
                 "--seconds", math.ceil(seconds)]
 
     def _leads(self, member: Member) -> bool:
@@ -304,12 +327,25 @@ def our_clusters(bench: Bench, *phases: int, syncs: bool = True) -> list[Cluster
             if bench.has(Peer(phase_name(phase), (str(bench.programs / f"phase{phase}_server"),)), remedy="make")]
 
 
-def etcd_cluster(bench: Bench) -> list[Cluster]:
+def default_clusters(bench: Bench, *phases: int, size: int = REPLICAS) -> list[Cluster]:
+    """Each is followed by the baseline's, if the run has one."""
+    return [DefaultQuintet(bench, phase, size, is_baseline) for phase in phases for is_baseline in bench.versions()]
+
+
+def show_beside_baseline(bench: Bench, rounds: Rounds, rows: dict[str, str]) -> None:
+    """`rows` has the words for each figure."""
+    for phase in (3, 4, 5):
+        for figure, words in rows.items():
+            bench.report.show_pairs(f"phase {phase} / baseline, {words}",
+                                    rounds.ratios(phase_name(phase), phase_name(phase, is_baseline=True), figure))
+
+
+def etcd_cluster(bench: Bench, size: int = REPLICAS) -> list[Cluster]:
     """Prints its version. Empty if it is not installed."""
     if not bench.has(ETCD):
         return []
     bench.report.fact("Versions", f"etcd {bench.processes.run(['etcd', '--version']).split()[2]}")
-    return [Etcd(bench, "etcd")]
+    return [Etcd(bench, "etcd", size)]
 
 
 def zookeeper_cluster(bench: Bench) -> list[Cluster]:

@@ -50,7 +50,7 @@ Load = Callable[[Case, int], int]  # gets how many operations to make, and retur
 WRITE = Case("write", 4000, 15_000)
 READ = Case("read", 8000, 7000, gets_percent=100)
 SYSTEMS = [
-    System("five replicas", 5, [WRITE, READ, Case("one client", 50, clients=1)]),
+    System("five replicas", 5, [WRITE, READ, Case("one client", 50, 140_000, clients=1)]),
     System("five replicas", 4, [WRITE, READ]),
     System("five replicas", 3, [Case("write", 2000, 60_000)]),
     System("three replicas, pipelined", 5, [Case("SET", 8000, redis_test="set")]),
@@ -72,7 +72,7 @@ def counts(bench: Bench) -> None:
             goals += [(f"phase {system.phase}, {case.name}", figures.median(case.name, "instructions"),
                        at_most(case.instructions_max)) for case in system.cases
                       if case.instructions_max and not is_baseline]
-    bench.report.heading("Instructions of five replicas, 64 clients")
+    bench.report.heading("Instructions of five replicas")
     for words, instructions, goal in goals:
         bench.report.judge(words, instructions, goal, digits=0)
 

@@ -6,7 +6,8 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 
 from .bench import Bench
-from .clusters import Bare, Cluster, DurableRedis, Quintet, QuintetByResp, etcd_cluster, phase_name
+from .clusters import (Bare, Cluster, DurableRedis, Quintet, QuintetByResp, etcd_cluster, phase_name,
+                       show_beside_baseline)
 from .redis_load import one_turn
 from .report import at_least, at_most
 from .rounds import Rounds
@@ -34,6 +35,7 @@ def _beside_bare(bench: Bench) -> None:
     for _ in range(bench.settings.rounds):
         for cluster in clusters:
             with cluster.running():
+                cluster.grow_segments()
                 _writes_a_second(cluster, CLIENTS[0], bench.settings.scaled_seconds(FILL_S))
                 rounds.add(cluster.name, {str(clients): _writes_a_second(cluster, clients, bench.settings.seconds,
                                                                          "--no-fill") for clients in CLIENTS})
@@ -45,9 +47,9 @@ def _beside_bare(bench: Bench) -> None:
     report.heading("Writes a second, as ratios")
     for figure, words in rows.items():
         for name in map(phase_name, (4, 5)):
-            report.judge(f"{name} / bare, {words}", rounds.ratio(name, "bare", figure), at_least(0.8))
+            report.show(f"{name} / bare, {words}", rounds.ratio(name, "bare", figure))
         report.judge(f"phase 3 / phase 5, {words}", rounds.ratio(phase_name(3), phase_name(5), figure), at_least(0.5))
-    _show_beside_baseline(bench, rounds, rows)
+    show_beside_baseline(bench, rounds, rows)
 
 
 def _writes_a_second(cluster: Cluster, clients: int, seconds: float, *flags: str) -> float:
@@ -65,6 +67,7 @@ def _beside_redis(bench: Bench) -> None:
     for _ in range(bench.settings.rounds):
         for cluster in clusters:
             with cluster.running():
+                cluster.grow_segments()
                 leader = cluster.leader() or cluster.members[0]
                 for depth in DEPTHS:
                     figures = one_turn(bench, leader.process, leader.ports.client, ["-t", "set", "-P", depth])
@@ -76,14 +79,7 @@ def _beside_redis(bench: Bench) -> None:
     for figure, words in rows.items():
         for name in map(phase_name, (4, 5)):
             report.judge(f"{name} / redis, {words}", rounds.ratio(name, "redis", figure), at_least(1.1))
-    _show_beside_baseline(bench, rounds, rows)
-
-
-def _show_beside_baseline(bench: Bench, rounds: Rounds, rows: dict[str, str]) -> None:
-    for phase in (3, 4, 5):
-        for figure, words in rows.items():
-            ratio = rounds.ratio(phase_name(phase), phase_name(phase, is_baseline=True), figure)
-            bench.report.show(f"phase {phase} / baseline, {words}", ratio)
+    show_beside_baseline(bench, rounds, rows)
 
 
 def _memory(bench: Bench) -> None:

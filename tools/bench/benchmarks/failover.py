@@ -1,40 +1,53 @@
-"""The group `failover`: the time from the leader's crash to the next write, beside etcd."""
+"""The group `failover`: the time from the leader's crash or silence to the next write, beside etcd."""
+import os
+import signal
 import time
 
 from .bench import Bench
-from .clusters import Cluster, Member, etcd_cluster, our_clusters, phase_name
-from .processes import Failure
+from .clusters import Cluster, Etcd, Member, default_clusters, etcd_cluster, phase_name, show_beside_baseline
+from .processes import Command, Failure
 from .report import at_most
 from .rounds import Rounds, spread
 
 FAILOVERS = 5
 LEADER_ATTEMPTS = 50
 LEADER_RETRY_S = 0.1
+# A dead process's port refuses connections. A frozen process is as silent as a machine without power.
+FAULTS = {"kill": "kill -9", "freeze": "SIGSTOP"}
+RAFTS_TIMEOUTS: Command = ["--election-timeout", 400, "--heartbeat-interval", 50]
 
 
 def failover(bench: Bench) -> None:
-    clusters = our_clusters(bench, 4, 5) + etcd_cluster(bench)
+    clusters = default_clusters(bench, 4, 5)
+    if etcd := etcd_cluster(bench):
+        clusters += [*etcd, Etcd(bench, "etcd_quick", tuning=RAFTS_TIMEOUTS)]
     count, rounds = bench.settings.scaled_count(FAILOVERS), Rounds()
     for _ in range(count):
         for cluster in clusters:
-            rounds.add(cluster.name, _kill_leader(bench, cluster))
-    bench.report.heading(f"From kill -9 of the leader to the first write, {count} times (no other load)")
-    for cluster in clusters:
-        median, least, most = spread(rounds.values(cluster.name, "first_write_ms"))
-        bench.report.row(cluster.name, f"{median:7.0f} ms  ({least:.0f} ... {most:.0f})")
+            rounds.add(cluster.name, {fault: _fail_leader(bench, cluster, fault) for fault in FAULTS})
+    for fault, words in FAULTS.items():
+        bench.report.heading(f"From {words} of the leader to the first write, {count} times (no other load)")
+        for cluster in clusters:
+            median, least, most = spread(rounds.values(cluster.name, fault))
+            bench.report.row(cluster.name, f"{median:7.0f} ms  ({least:.0f} ... {most:.0f})")
     bench.report.keep_all(rounds)
+    bench.report.heading("Failover, as ratios")
     for name in map(phase_name, (4, 5)):
-        bench.report.judge(f"{name} / etcd, failover", rounds.ratio(name, "etcd", "first_write_ms"), at_most(0.05))
+        bench.report.judge(f"{name} / etcd, kill -9", rounds.ratio(name, "etcd", "kill"), at_most(0.05))
+        bench.report.show(f"{name} / etcd, SIGSTOP", rounds.ratio(name, "etcd", "freeze"))
+    show_beside_baseline(bench, rounds, FAULTS)
 
 
-def _kill_leader(bench: Bench, cluster: Cluster) -> dict[str, float]:
-    """bench_first_write sends the signal itself, so that its clock starts at the crash."""
+def _fail_leader(bench: Bench, cluster: Cluster, fault: str) -> float:
+    """bench_first_write sends the signal itself, so that its clock starts at the fault."""
     with cluster.running():
         leader = _wait_for_leader(cluster)
         cluster.members.remove(leader)
-        figures = cluster.first_write("--kill", leader.process.pid)
+        figures = cluster.first_write("--kill", leader.process.pid, *(["--freeze"] if fault == "freeze" else []))
+        if leader.process.is_running():
+            os.kill(leader.process.pid, signal.SIGKILL)  # a frozen process does not act on SIGTERM
         bench.processes.stop(leader.process)  # its end is no failure
-        return figures
+        return figures["first_write_ms"]
 
 
 def _wait_for_leader(cluster: Cluster) -> Member:

@@ -1,17 +1,26 @@
 """The groups `memory` and `connections`: the bytes for an item and for an idle connection, and a flood of accepts."""
+import functools
 import json
 import resource
+import socket
 import time
 from collections.abc import Callable
 
-from .bench import Bench
-from .processes import Failure
+from .bench import HOST, Bench
+from .processes import WAIT_TIMEOUT_S, Failure
 from .report import at_most
 from .rounds import Rounds, quotient
-from .servers import CONNECTIONS_MAX, Server, installed, start_echo, start_memcached, start_ours, start_redis
+from .servers import (CONNECTIONS_MAX, Server, installed, start_default, start_echo, start_memcached, start_ours,
+                      start_redis)
 
 SETTLE_S = 2  # after the fill, a server may still move and free memory
 READ_BACK_S = 1
+WRITES_AT_ONCE = 1000
+VALUE = "v" * 64
+# For each listener: a write of an item that expires, and its answer. Redis keeps more memory for an inline command.
+EXPIRING_WRITES = {
+    "resp": (f"*5\r\n$3\r\nSET\r\n$16\r\nkey:{{:012}}\r\n$64\r\n{VALUE}\r\n$2\r\nEX\r\n$4\r\n3600\r\n", b"+OK\r\n"),
+    "memcache": (f"set key:{{:012}} 0 3600 64\r\n{VALUE}\r\n", b"STORED\r\n")}
 IDLE_CONNECTIONS = 10_000
 IDLE_S = 2
 SPARE_FILES = 100
@@ -19,33 +28,51 @@ ACCEPTS = 100_000
 
 
 def items(bench: Bench) -> None:
-    starts: list[Callable[[Bench], Server | None]] = [start_ours, start_redis, start_memcached]
+    starts: list[Callable[[Bench], Server | None]] = [
+        *(functools.partial(start_default, is_baseline=each) for each in bench.versions()),
+        start_redis, start_memcached]
     for count in bench.settings.items:
-        bench.report.heading(f"Memory, {count} items: 16-byte keys, 64-byte values (growth of resident memory)")
-        rounds = Rounds()
-        for start in starts:
-            with bench.scope():
-                if server := start(bench):
-                    rounds.add(server.name, {"bytes": _bytes_per_item(bench, server, count)})
-        for peer in ("redis", "memcached"):
-            bench.report.judge(f"ours / {peer}", rounds.ratio("ours", peer, "bytes"), at_most(0.999))
-        bench.report.command(f"quintet bench --target line://… --keys {count} --fill-only")
+        for figure, words, fill, goal in (("bytes", "items", _fill, 0.999),
+                                          ("expiring", "items that expire", _fill_expiring, 0.85)):
+            bench.report.heading(f"Memory, {count} {words}: 16-byte keys, 64-byte values (growth of resident memory)")
+            rounds = Rounds()
+            for start in starts:
+                with bench.scope():
+                    if server := start(bench):
+                        rounds.add(server.name, {figure: _bytes_per_item(bench, server, count, fill)})
+            bench.report.keep_all(rounds, f"{count}.")
+            bench.report.judge("ours / redis", rounds.ratio("ours", "redis", figure), at_most(goal))
+            bench.report.judge("ours / memcached", rounds.ratio("ours", "memcached", figure), at_most(0.999))
 
 
-def _bytes_per_item(bench: Bench, server: Server, count: int) -> float:
-    """Fills an empty server, and checks that it kept the items."""
+def _bytes_per_item(bench: Bench, server: Server, count: int, fill: Callable[[Bench, Server, int], None]) -> float:
     before = server.process.resident_bytes()
-    bench.load(server.target(), "--keys", count, "--fill-only")
+    fill(bench, server, count)
     time.sleep(bench.settings.scaled_seconds(SETTLE_S))
     after = server.process.resident_bytes()
+    each = (after - before) / count
+    bench.report.row(server.name, f"{each:12.1f} bytes an item  ({after / 2**20:.1f} MiB resident)")
+    return each
+
+
+def _fill(bench: Bench, server: Server, count: int) -> None:
+    """It also checks that the server has kept the items."""
+    bench.load(server.target(), "--keys", count, "--fill-only")
     reads = bench.load(server.target(), "--keys", count, "--no-fill", "--gets", 100, "--depth", 16,
                        "--seconds", bench.settings.scaled_seconds(READ_BACK_S))
     if reads["errors"]:
         raise Failure(f"{server.name} lost items: {json.dumps(reads)}")
-    each = (after - before) / count
-    bench.report.row(server.name, f"{each:12.1f} bytes an item  ({after / 2**20:.1f} MiB resident)")
-    bench.report.keep(f"{count}.bytes", server.name, [each])
-    return each
+
+
+def _fill_expiring(_: Bench, server: Server, count: int) -> None:
+    listener = "resp" if "resp" in server.addresses else "memcache"
+    write, answer = EXPIRING_WRITES[listener]
+    with socket.create_connection((HOST, server.port(listener)), WAIT_TIMEOUT_S) as link, link.makefile("rb") as lines:
+        for first in range(0, count, WRITES_AT_ONCE):
+            keys = range(first, min(count, first + WRITES_AT_ONCE))
+            link.sendall("".join(map(write.format, keys)).encode())
+            if lines.read(len(answer) * len(keys)) != answer * len(keys):
+                raise Failure(f"{server.name} refused an item that expires")
 
 
 def connections(bench: Bench) -> None:

@@ -12,7 +12,7 @@ from .charts import chart
 from .comparison import LOAD_BUSY_MAX
 from .report import Report
 from .rounds import median, quotients, spread
-from .tables import CLAIMS, NAMES, OURS, PEERS, REFERENCES, TABLES, Row, Table
+from .tables import CLAIMS, CONSENSUS, NAMES, OURS, PEERS, REFERENCES, TABLES, Row, Table
 
 PAGES = ("README.md", "docs/BENCHMARKS.md")
 PLACE = re.compile(r"^(<!-- make bench: (\S+) -->\n).*?^(<!-- end -->)$", re.MULTILINE | re.DOTALL)
@@ -38,23 +38,31 @@ def _facts(report: Report) -> str:
 
 
 def _headlines(report: Report) -> str:
-    def ratio(claim: str, system: str, factor: int = 1) -> str:
+    def ratio(claim: str, figure: str, system: str, factor: int = 1) -> str:
         """With two significant digits."""
         table = CLAIMS[claim]
-        value = factor * median(_values(report, table, _for_each_size(report, table.rows[1])[0])[system])
+        [row] = [row for row in table.rows if row.per and row.figure.endswith(figure)]
+        value = factor * median(_values(report, table, _for_each_size(report, row)[0])[system])
         return f"{float(f'{value:.2g}'):g}"
+
+    def both(claim: str, figure: str, factor: int = 1) -> str:
+        return " and ".join(ratio(claim, figure, system, factor) for system in CONSENSUS)
 
     page = PAGES[1]
     return markdown([
-        ["What was measured", "Quintet beside its peer"],
-        [f"[Pipelined requests]({page}#pipelined-requests), one server on one core, in its own protocol",
-         f"{ratio('pipelined', 'ours')} times the rate of Redis"],
-        [f"[Memory for a small item]({page}#memory-for-an-item)", f"{ratio('memory', 'ours', 100)} % of Redis's"],
-        [f"[Durable writes]({page}#durable-writes), five replicas on one machine",
-         f"Paxos has {ratio('writes', 'phase 4')} times the rate of etcd, Raft {ratio('writes', 'phase 5')} times"],
-        [f"[Failover]({page}#failover), from the leader's crash to the next write",
-         f"Paxos takes {ratio('failover', 'phase 4', 100)} % of etcd's time, "
-         f"Raft {ratio('failover', 'phase 5', 100)} %"]])
+        ["Measured with default flags, unless the row names one", "Quintet beside its peer"],
+        [f"[Pipelined requests]({page}#pipelined-requests), one core and `--threads 1`, in its own protocol",
+         f"{ratio('pipelined', 'ops_per_s', 'ours')} times the rate of Redis, while it logs each request; "
+         f"{ratio('pipelined', 'ops_per_s', 'quiet')} times with `--log-level warn`"],
+        [f"[Memory for a small item]({page}#memory-for-an-item), with `--threads 1`",
+         f"{ratio('memory', 'bytes', 'ours', 100)} % of Redis's; "
+         f"{ratio('memory', 'expiring', 'ours', 100)} % if the item expires"],
+        [f"[Durable writes]({page}#durable-writes) of Paxos and Raft, three replicas on one machine",
+         f"{both('writes', 'small')} times the rate of etcd with values of 64 bytes; "
+         f"{both('writes', 'large')} times with 100 KiB"],
+        [f"[Failover]({page}#failover) of Paxos and Raft, until the next write",
+         f"{both('failover', 'kill', 100)} % of etcd's time if the leader's process is killed; "
+         f"{both('failover', 'freeze', 100)} % if it falls silent, because their timeouts are shorter"]])
 
 
 def _chart(report: Report, table: Table) -> str:

@@ -8,7 +8,7 @@ from .report import at_least
 from .rounds import Rounds
 from .servers import REDIS_TOOLS, installed, start_ours_by_resp, start_redis
 
-GOALS = {"set": 1, "incr": 1, "hset": 0.7, "sadd": 0.7, "zadd": 0.4}
+GOALS = {"set": 1, "incr": 1, "hset": 0.8, "sadd": 0.8, "zadd": 0.5}
 
 
 def pipelines(bench: Bench) -> None:
@@ -33,7 +33,7 @@ def pipelines(bench: Bench) -> None:
     for test, ratio in ratios.items():
         report.judge(f"ours / redis, {test.upper()}", ratio, at_least(GOALS[test]))
     for test in TESTS:
-        report.show(f"ours / baseline, {test.upper()}", rounds.ratio("baseline", "ours", test))
+        report.show_pairs(f"ours / baseline, {test.upper()}", rounds.ratios("baseline", "ours", test))
     if "redis" in rounds:
         report.words("Redis is faster at", ", ".join(test.upper() for test, ratio in ratios.items()
                                                      if ratio is not None and ratio < 1) or "none")

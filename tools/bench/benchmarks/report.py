@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Literal
 
-from .rounds import Rounds
+from .rounds import Rounds, spread
 
 
 @dataclass(frozen=True)
@@ -66,6 +66,11 @@ class Report:
     def show(self, words: str, value: float | None, digits: int = 3) -> None:
         if value is not None:
             self.line(f"  {words:<44} {value:.{digits}f}")
+
+    def show_pairs(self, words: str, ratios: Sequence[float]) -> None:
+        if ratios:
+            median, least, most = spread(ratios)
+            self.words(words, f"{median:<8.3f} ({least:.3f} ... {most:.3f})")
 
     def judge(self, words: str, value: float | None, goal: Goal, digits: int = 3) -> None:
         """Judges the value as it is printed, so that the verdict agrees with the row."""

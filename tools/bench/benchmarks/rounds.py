@@ -52,8 +52,13 @@ class Rounds:
     def median(self, system: str, figure: str) -> float:
         return median(self.values(system, figure))
 
+    def ratios(self, system: str, other: str, figure: str) -> list[float]:
+        """One for each round. Empty if one of the two was skipped."""
+        if system not in self or other not in self:
+            return []
+        return quotients(self.values(system, figure), self.values(other, figure))
+
     def ratio(self, system: str, other: str, figure: str) -> float | None:
         """None if one of the two was skipped."""
-        if system not in self or other not in self:
-            return None
-        return paired_ratio(self.values(system, figure), self.values(other, figure))
+        ratios = self.ratios(system, other, figure)
+        return median(ratios) if ratios else None

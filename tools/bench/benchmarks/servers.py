@@ -58,10 +58,18 @@ def log_of(bench: Bench, name: str) -> Path:
     return bench.folder / f"{name}.log"
 
 
-def start_ours(bench: Bench, *flags: str | int, name: str = "ours", log_level: str = "warn") -> Server:
-    """Phase 1, with one thread."""
+def start_ours(bench: Bench, *flags: str | int, name: str = "ours") -> Server:
+    """Phase 1, with one thread and without the request log."""
     command: Command = [bench.program("phase1_server"), "--tcp", 0, "--udp", 0, "--threads", 1,
-                        "--log", log_of(bench, name), "--log-level", log_level, *flags]
+                        "--log", log_of(bench, name), "--log-level", "warn", *flags]
+    return start_server(bench, name, command, "line")
+
+
+def start_default(bench: Bench, is_baseline: bool = False) -> Server:
+    """Phase 1. It has one thread for its one core, and otherwise default flags. So it logs each request."""
+    name = "baseline" if is_baseline else "ours"
+    command: Command = [bench.program("phase1_server", is_baseline), "--tcp", 0, "--udp", 0, "--resp", 0,
+                        "--threads", 1, "--log", log_of(bench, name)]
     return start_server(bench, name, command, "line")
 
 

@@ -5,20 +5,23 @@ from pathlib import Path
 from .bench import Bench
 from .comparison import Case, Load, compare
 from .report import at_least, at_most
-from .servers import installed, log_of, start_echo, start_memcached, start_ours, start_redis
+from .rounds import quotient
+from .servers import installed, log_of, start_default, start_echo, start_memcached, start_ours, start_redis
 
 CLIENTS = 50
 LATENCY_TURN_S = 1
 
 
 def tcp(bench: Bench) -> None:
-    servers = installed(start_ours(bench), start_echo(bench), start_redis(bench), start_memcached(bench))
+    servers = installed(start_default(bench), start_ours(bench, name="quiet"), start_echo(bench), start_redis(bench),
+                        start_memcached(bench))
     cases = [Case(server) for server in servers]
-    for depth, words, echo_goal, redis_goal in ((1, "one request each in flight", 0.97, 1.12),
-                                                (16, "16 deep", 0.85, 1.6)):
+    for depth, words, echo_goal, redis_goal, logging_goal in ((1, "one request each in flight", 0.97, 1.12, 1),
+                                                              (16, "16 deep", 0.85, 1.6, 1.5)):
         rounds = compare(bench, f"TCP, {CLIENTS} connections, {words}", "ops_per_s", cases, Load(CLIENTS, depth))
-        bench.report.judge("ours / echo", rounds.ratio("ours", "echo", "ops_per_s"), at_least(echo_goal))
-        bench.report.judge("ours / redis", rounds.ratio("ours", "redis", "ops_per_s"), at_least(redis_goal))
+        bench.report.judge("quiet / echo", rounds.ratio("quiet", "echo", "ops_per_s"), at_least(echo_goal))
+        bench.report.judge("quiet / redis", rounds.ratio("quiet", "redis", "ops_per_s"), at_least(redis_goal))
+        bench.report.judge("ours / redis", rounds.ratio("ours", "redis", "ops_per_s"), at_least(logging_goal))
         bench.report.show("ours / memcached", rounds.ratio("ours", "memcached", "ops_per_s"))
         bench.report.keep_all(rounds, f"{depth}.")
 
@@ -53,19 +56,21 @@ def log(bench: Bench) -> None:
 
 
 def _cost_of_logging(bench: Bench, depth: int) -> None:
-    silent, logging = start_ours(bench), start_ours(bench, name="ours_logging", log_level="info")
+    logging = [start_default(bench, is_baseline) for is_baseline in bench.versions()]
+    cases = [Case(server) for server in (*logging, start_ours(bench, name="quiet"))]
     title = f"TCP, {CLIENTS} connections, {depth} deep, each request and answer logged to a file"
-    rounds = compare(bench, title, "ops_per_s", [Case(silent), Case(logging)], Load(CLIENTS, depth))
-    bench.report.keep_all(rounds, f"{depth}.")
-    ratio = rounds.ratio(logging.name, silent.name, "ops_per_s")
+    rounds = compare(bench, title, "ops_per_s", cases, Load(CLIENTS, depth))
+    ratio = rounds.ratio("ours", "quiet", "ops_per_s")
     if depth == 1:
         bench.report.judge("logging / not logging", ratio, at_least(0.6))
     else:
         bench.report.show("logging / not logging", ratio)
-    bench.processes.stop(logging.process)  # completes the log
-    written, dropped = _count_lines(log_of(bench, logging.name))
-    bench.report.show("lines written", written, digits=0)
-    bench.report.show("lines dropped", dropped, digits=0)
+    bench.report.show_pairs("ours / baseline", rounds.ratios("ours", "baseline", "ops_per_s"))
+    for server in logging:
+        bench.processes.stop(server.process)  # completes the log
+        written, dropped = _count_lines(log_of(bench, server.name))
+        bench.report.row(server.name, f"lines written {written}, dropped {dropped}")
+        bench.report.keep(f"{depth}.dropped", server.name, [quotient(dropped, written + dropped)])
 
 
 def _count_lines(path: Path) -> tuple[int, int]:

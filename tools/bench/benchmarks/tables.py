@@ -6,12 +6,13 @@ from .sentinel import CASES, OTHER_LIBRARIES
 
 # The page's name for each system of the groups. A reference is no store, so it never counts as the best.
 OURS = {"ours": "Quintet", "phase 3": "2PC", "phase 4": "Paxos", "phase 5": "Raft", "gateway": "Quintet's gateway",
-        "ours+ids": "Quintet with request IDs", "ours_logging": "Quintet with the request log",
+        "ours+ids": "Quintet with request IDs", "quiet": "Quintet with `--log-level warn`",
         "asleep": "Quintet with `--spin 0s`", "pool": "Quintet with `--handlers pool`",
         "phase 2": "One server, no disk", "phase 4+": "Paxos, a thread for each role",
         "phase 3*": "2PC", "phase 4*": "Paxos", "phase 5*": "Raft"}
 PEERS = {"redis": "Redis", "memcached": "memcached", "etcd": "etcd", "zookeeper": "ZooKeeper", "grpc": "gRPC",
-         "thrift": "Thrift", "thrift_pool": "Thrift with a thread pool", "capnp": "Cap'n Proto"}
+         "thrift": "Thrift", "thrift_pool": "Thrift with a thread pool", "capnp": "Cap'n Proto",
+         "etcd_quick": "etcd with Raft's timeouts"}
 REFERENCES = {"echo": "Echo", "asio": "Asio echo", "bare": "Minimal replication", "bare*": "Minimal replication"}
 NAMES = OURS | PEERS | REFERENCES
 
@@ -46,27 +47,32 @@ def _latencies(words: str, load: str) -> list[Row]:
 
 
 SERVERS, BESIDE_REDIS = ("ours", "redis", "memcached", "echo"), ("ours", "redis")
+TCP_SERVERS = ("ours", "quiet", *SERVERS[1:])
 CONSENSUS = ("phase 4", "phase 5")
 PROTOCOLS = (*CONSENSUS, "phase 3")
 CLUSTERS = (*PROTOCOLS, "etcd", "zookeeper")
 WRITES = "replicas.w{}.ops_per_s"
 
-# The README's claims. Each has a chart of its first row, and its second row is the README's ratio.
+# The README's claims. Each has a chart of its first row, and its rows of ratios are the README's.
 CLAIMS = {
-    "pipelined": Table("Pipelined GETs and PUTs", SERVERS, [
+    "pipelined": Table("Pipelined GETs and PUTs", TCP_SERVERS, [
         Row("Requests a second", "tcp.16.ops_per_s"), Row("Ratio to Redis", "tcp.16.ops_per_s", 2, per="redis")]),
     "memory": Table("Memory for an item", SERVERS[:3], [
         Row("Bytes, with {} items stored", "memory.{}.bytes", 1),
-        Row("Ratio to Redis", "memory.{}.bytes", 2, per="redis")]),
-    "writes": Table("Durable writes a second", CLUSTERS, [
-        Row("64 clients", WRITES.format(64)), Row("64 clients, ratio to etcd", WRITES.format(64), 2, per="etcd"),
-        *_by_clients(WRITES, (1, 16, 256))]),
-    "failover": Table("From the leader's crash to the next write", (*CONSENSUS, "etcd"), [
-        Row("Milliseconds", "failover.first_write_ms"),
-        Row("Ratio to etcd", "failover.first_write_ms", 3, per="etcd")]),
+        Row("Ratio to Redis", "memory.{}.bytes", 2, per="redis"),
+        Row("Bytes, with {} items that expire", "memory.{}.expiring", 1),
+        Row("Ratio to Redis", "memory.{}.expiring", 2, per="redis")]),
+    "writes": Table("Durable writes a second", (*PROTOCOLS, "etcd"), [
+        Row("Values of 64 bytes", "writes.small"), Row("Ratio to etcd", "writes.small", 2, per="etcd"),
+        Row("Values of 100 KiB", "writes.large"), Row("Ratio to etcd", "writes.large", 2, per="etcd")]),
+    "failover": Table("Until the next write", (*CONSENSUS, "etcd", "etcd_quick"), [
+        Row("A silent leader, ms", "failover.freeze"), Row("Ratio to etcd", "failover.freeze", 2, per="etcd"),
+        Row("A killed leader, ms", "failover.kill"), Row("Ratio to etcd", "failover.kill", 3, per="etcd")]),
 }
 
 TABLES = CLAIMS | {
+    "five_writes": Table("Durable writes a second", CLUSTERS, [
+        *_by_clients(WRITES, (1, 16, 64, 256)), Row("64 clients, ratio to etcd", WRITES.format(64), 2, per="etcd")]),
     "reads": Table("Reads a second", CLUSTERS, _by_clients("replicas.r{}.ops_per_s", [64])),
     "latency": Table("Latency, ms", CLUSTERS, [
         *_latencies("Write, 1 client", "replicas.w1"), *_latencies("Write, 64 clients", "replicas.w64"),
@@ -104,12 +110,12 @@ TABLES = CLAIMS | {
     "gateway": Table("", ("gateway", "etcd"), [
         Row("Writes a second, 64 clients", "gateway.ops_per_s"),
         Row("Median latency, 1 client, µs", "gateway.p50_us")]),
-    "tcp": Table("Requests a second", SERVERS, [Row("TCP", "tcp.1.ops_per_s")]),
+    "tcp": Table("Requests a second", TCP_SERVERS, [Row("TCP", "tcp.1.ops_per_s")]),
     "udp": Table("Requests a second", ("ours", "ours+ids", "memcached", "echo"), [Row("UDP", "udp.ops_per_s")]),
     "round_trip": Table("Median latency, µs", ("ours", "echo"), [Row("1 client", "latency.p50_us", 1)]),
     "connections": Table("Memory, bytes", SERVERS, [Row("An idle connection", "connections.bytes")]),
-    "log": Table("Requests a second", ("ours", "ours_logging"), [
-        Row(f"{depth} in flight", f"log.{depth}.ops_per_s") for depth in (1, 16)]),
+    "log": Table("Log lines dropped, %", ("ours",), [
+        Row(f"{depth} in flight", f"log.{depth}.dropped", 1, factor=100) for depth in (1, 16)]),
     "resp": Table("Requests a second", BESIDE_REDIS, [
         *(Row(f"{words}, {depth} in flight", f"clients.{load}.{depth}.ops_per_s") for depth in (1, 16)
           for load, words in (("resp", "GET and SET by `quintet bench`"), ("get", "GET"), ("set", "SET"))),
@@ -122,3 +128,5 @@ TABLES = CLAIMS | {
         Row("Calls a second, 1 connection", "rpc.1.ops_per_s"), Row("Calls a second, 8 connections", "rpc.8.ops_per_s"),
         Row("Median latency of a single call, µs", "rpc.single.p50_us")]),
 }
+
+PUBLISHED_GROUPS = {row.figure.partition(".")[0] for table in TABLES.values() for row in table.rows}

@@ -21,6 +21,7 @@ def wait(bench: Bench) -> None:
     for _ in range(bench.settings.rounds):
         for cluster in clusters:
             with cluster.running():
+                cluster.grow_segments()
                 cluster.put_leader_first()
                 for clients in CLIENTS:
                     figures = cluster.load(clients, 0, bench.settings.seconds, *limit)
