@@ -11,6 +11,7 @@
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <fstream>
 #include <string>
 #include <thread>
 #include <vector>
@@ -103,6 +104,17 @@ Descriptor open_socket(const SocketAddress& address, kv::Duration timeout) {
   return socket;
 }
 
+/// SIGSTOP takes effect only when the process's main thread runs. Until then the others can serve.
+void await_stop(std::uint64_t process) {
+  const std::string path = "/proc/" + std::to_string(process) + "/stat";
+  const auto deadline = Clock::now() + give_up_after;
+  for (std::string line; line.find(") T ") == std::string::npos; std::this_thread::sleep_for(1ms)) {
+    if (!std::getline(std::ifstream{path}, line) || Clock::now() > deadline) {
+      give_up("process " + std::to_string(process) + " has not stopped");
+    }
+  }
+}
+
 class FirstWrite {
  public:
   FirstWrite(const Plan& plan, std::vector<SocketAddress> addresses)
@@ -114,6 +126,9 @@ class FirstWrite {
     if (plan_.victim != 0 &&
         kill(static_cast<pid_t>(plan_.victim), plan_.freezes ? SIGSTOP : SIGKILL) != 0) {
       give_up(kv::load::errno_text("cannot kill " + std::to_string(plan_.victim)));
+    }
+    if (plan_.freezes) {
+      await_stop(plan_.victim);
     }
     std::vector<std::jthread> askers;
     for (unsigned i = 0; i < askers_per_server; ++i) {
