@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from harness.demo import start_demo, table_of
+from harness.demo import DEMO_TIMEOUT_S, start_demo, table_of
 from harness.logs import Log
 from harness.needs import needs
 from harness.waiting import becomes
@@ -33,7 +33,7 @@ def processes_in(folder):
 def test_etcd_gets_the_same_faults_and_the_last_row(box):
     needs("etcd")
     box.program("etcd_gateway")
-    demo = start_demo(box, "1 etcd", 8, SCENARIO).finish(timeout_s=120)
+    demo = start_demo(box, "1 etcd", 8, SCENARIO).finish(timeout_s=DEMO_TIMEOUT_S)
     last_row = table_of(demo)[-1]
     assert (last_row[0], last_row[-1]) == ("etcd", "yes")
 

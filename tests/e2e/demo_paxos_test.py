@@ -3,14 +3,14 @@ import re
 
 import pytest
 
-from harness.demo import last_screen_of, start_demo, table_of
+from harness.demo import DEMO_TIMEOUT_S, last_screen_of, start_demo, table_of
 
 pytestmark = [pytest.mark.deep, pytest.mark.busy]
 
 
 def test_the_demo_shows_failing_acceptors_in_a_run_of_their_own(box):
     process = start_demo(box, "4", 2, "nodes 5\nat 300ms for 1s crash follower\n")
-    demo, printed = process.finish(timeout_s=180), process.out
+    demo, printed = process.finish(timeout_s=DEMO_TIMEOUT_S), process.out
     assert printed.count(r"fault at 300ms crash follower \(node [1-5]\)$")
     assert printed.count("^  the acceptor of node [1-5] fails$")
     assert printed.count("Acceptor threads failed .* Every answer was right")

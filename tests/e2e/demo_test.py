@@ -2,7 +2,7 @@
 import re
 import signal
 
-from harness.demo import start_demo, table_of
+from harness.demo import DEMO_TIMEOUT_S, start_demo, table_of
 from harness.load import check
 from harness.logs import Log
 from harness.process import thread_states
@@ -17,7 +17,7 @@ WITHOUT_WRITES = 10  # its column
 
 def test_the_demo_runs_clients_load_and_faults_and_compares_the_phases(box):
     process = start_demo(box, "1 2", 1, SCENARIO)
-    demo, printed = process.finish(), process.out
+    demo, printed = process.finish(timeout_s=DEMO_TIMEOUT_S), process.out
     assert printed.count("^[a-z]*_client *23 operations, 23 answered$") == 5
     assert printed.count("^[0-9:.]{15} +(request|answer) ") == 24, \
         "three operations of both clients of phase 1 stand side by side in both logs"

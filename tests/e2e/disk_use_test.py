@@ -4,7 +4,7 @@ import signal
 import pytest
 
 from harness.cluster import Cluster
-from harness.demo import start_demo
+from harness.demo import DEMO_TIMEOUT_S, start_demo
 from harness.disks import LARGE_VALUE, SmallDisk, fill
 from harness.logs import Log
 from harness.server import start_server
@@ -53,7 +53,7 @@ def test_a_small_store_on_a_full_disk_finishes_a_long_write_refuses_the_next_and
 def test_the_demo_keeps_its_logs_and_removes_only_the_data_that_it_made(box):
     box.write("logs/phase4_paxos/data/node1/owner", "of a run by hand")
     box.write("logs/phase5_raft/data/node1/owner", "of another phase")
-    start_demo(box, "4", 1, SCENARIO).finish()
+    start_demo(box, "4", 1, SCENARIO).finish(timeout_s=DEMO_TIMEOUT_S)
 
     logs = box / "logs"
     assert sorted(data_folders(logs)) == ["before/phase4_paxos/data", "phase5_raft/data"]

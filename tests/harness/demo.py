@@ -3,6 +3,8 @@ import re
 
 from harness.programs import ROOT
 
+DEMO_TIMEOUT_S = 180  # phase 4 alone starts four clusters, which takes 20 s on an idle machine
+
 
 def start_demo(box, phases, seconds, scenario):
     """Returns the Process. Its logs go to box / "logs"."""
