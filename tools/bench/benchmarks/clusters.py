@@ -87,6 +87,13 @@ class Cluster(abc.ABC):
         return self.bench.measure([*self._client(clients, seconds), "--clients", clients, "--gets", gets_percent,
                                    "--keys", keys or self.bench.settings.keys, *flags])
 
+    def write(self, clients: int, seconds: float, *flags: str | int, keys: int = 0) -> dict[str, float]:
+        """A load without reads. If any write fails, the report says so."""
+        figures = self.load(clients, 0, seconds, *flags, keys=keys)
+        if figures["errors"]:
+            self.bench.report.row(self.name, f"errors with {clients} clients: {figures['errors']:.0f}")
+        return figures
+
     def grow_segments(self) -> None:
         """Only Quintet's journal begins with small segments. Fill the keys after this."""
 

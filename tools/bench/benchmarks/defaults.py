@@ -73,7 +73,4 @@ def _median_us(bench: Bench, cluster: Cluster, busy_processes: int, rate: int) -
 
 
 def _measure(cluster: Cluster, clients: int, *flags: str | int, keys: int = 0) -> dict[str, float]:
-    figures = cluster.load(clients, 0, cluster.bench.settings.seconds, "--no-fill", *flags, keys=keys)
-    if figures["errors"]:
-        cluster.bench.report.row(cluster.name, f"errors with {clients} clients: {figures['errors']:.0f}")
-    return figures
+    return cluster.write(clients, cluster.bench.settings.seconds, "--no-fill", *flags, keys=keys)

@@ -36,9 +36,10 @@ def _beside_bare(bench: Bench) -> None:
         for cluster in clusters:
             with cluster.running():
                 cluster.grow_segments()
-                _writes_a_second(cluster, CLIENTS[0], bench.settings.scaled_seconds(FILL_S))
-                rounds.add(cluster.name, {str(clients): _writes_a_second(cluster, clients, bench.settings.seconds,
-                                                                         "--no-fill") for clients in CLIENTS})
+                cluster.write(CLIENTS[0], bench.settings.scaled_seconds(FILL_S))
+                for clients in CLIENTS:
+                    figures = cluster.write(clients, bench.settings.seconds, "--no-fill")
+                    rounds.add(cluster.name, {str(clients): figures["ops_per_s"]})
                 if isinstance(cluster, Quintet):
                     rounds.add(cluster.name, {"level": cluster.feature_level()})
     report = bench.report
@@ -50,13 +51,6 @@ def _beside_bare(bench: Bench) -> None:
             report.show(f"{name} / bare, {words}", rounds.ratio(name, "bare", figure))
         report.judge(f"phase 3 / phase 5, {words}", rounds.ratio(phase_name(3), phase_name(5), figure), at_least(0.5))
     show_beside_baseline(bench, rounds, rows)
-
-
-def _writes_a_second(cluster: Cluster, clients: int, seconds: float, *flags: str) -> float:
-    figures = cluster.load(clients, 0, seconds, *flags)
-    if figures["errors"]:
-        cluster.bench.report.row(cluster.name, f"errors with {clients} clients: {figures['errors']:.0f}")
-    return figures["ops_per_s"]
 
 
 def _beside_redis(bench: Bench) -> None:
@@ -108,7 +102,7 @@ def _most_resident_mib(cluster: Cluster, seconds: float) -> float:
     with ThreadPoolExecutor(1) as pool:
         sampling = pool.submit(sample)
         try:
-            _writes_a_second(cluster, CLIENTS[-1], seconds)
+            cluster.write(CLIENTS[-1], seconds)
         finally:
             has_ended.set()
         sampling.result()
