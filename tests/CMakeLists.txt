@@ -50,6 +50,9 @@ endforeach()
 # tests/run gives CTest three slots a core, so that tests which mostly wait can overlap. PROCESSORS counts slots.
 set(one_core 3)
 set(two_cores 6)
+# CTest starts the highest COST first. With this one, a long test runs beside the sanitizers' many short suites, and not
+# alone at the end.
+set(before_suites 1)
 
 # CTest reads the suites from build/bin/tests and the sanitizers' programs when it starts.
 configure_file(suites.cmake.in suites.cmake @ONLY)
@@ -183,10 +186,11 @@ set(python tests/needs git,python3 python3 -B)
 check(pages.names pages ${python} tests/pages/names_test.py)
 check(pages.names_with_benchmarks "pages;deep" ${python} tests/pages/names_test.py)
 check(pages.clone "pages;deep" ${python} tests/pages/desk.py)
-set_tests_properties(pages.clone PROPERTIES FIXTURES_SETUP fresh_clone)
+set_tests_properties(pages.clone PROPERTIES FIXTURES_SETUP fresh_clone COST ${before_suites})
 foreach(name by_hand pages)
   check(pages.${name} "pages;deep" ${python} tests/pages/${name}_test.py)
-  set_tests_properties(pages.${name} PROPERTIES FIXTURES_REQUIRED fresh_clone RUN_SERIAL ON TIMEOUT 1500)
+  set_tests_properties(pages.${name} PROPERTIES FIXTURES_REQUIRED fresh_clone RESOURCE_LOCK usual_ports
+    COST ${before_suites} TIMEOUT 1500)
 endforeach()
 
 # The page "Run a cluster on five machines", for Paxos and Raft at once.
@@ -211,8 +215,9 @@ endforeach()
 # Each builds a program with Quintet installed in another way.
 foreach(way package fetch find_package pkg_config)
   check_with_pytest(install.${way} "install;deep" tests/install/${way}_test.py)
-  set_tests_properties(install.${way} PROPERTIES PROCESSORS ${two_cores} TIMEOUT 1500)
+  set_tests_properties(install.${way} PROPERTIES COST ${before_suites} TIMEOUT 1500)
 endforeach()
+set_tests_properties(install.fetch PROPERTIES PROCESSORS ${two_cores})  # it compiles all of Quintet
 set_tests_properties(install.package install.find_package install.pkg_config PROPERTIES RESOURCE_LOCK make)  # each runs make in build/
 
 # The page in a headless browser, alone: it measures times.
