@@ -50,8 +50,8 @@ endforeach()
 # tests/run gives CTest three slots a core, so that tests which mostly wait can overlap. PROCESSORS counts slots.
 set(one_core 3)
 set(two_cores 6)
-# CTest starts the highest COST first. With this one, a long test runs beside the sanitizers' many short suites, and not
-# alone at the end.
+# CTest starts the highest COST first. The sanitizers' many short suites have none. So a long test with this COST runs
+# beside them, and not alone at the end.
 set(before_suites 1)
 
 # CTest reads the suites from build/bin/tests and the sanitizers' programs when it starts.

@@ -3,7 +3,7 @@ import re
 
 from harness.programs import ROOT
 
-DEMO_TIMEOUT_S = 180  # phase 4 alone starts four clusters, which takes 20 s on an idle machine
+DEMO_TIMEOUT_S = 180  # beside other tests, phase 4's demo can take more than 30 s
 
 
 def start_demo(box, phases, seconds, scenario):
