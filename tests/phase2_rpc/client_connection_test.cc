@@ -54,12 +54,12 @@ BOOST_AUTO_TEST_CASE(a_server_that_says_good_bye_answers_what_it_was_asked_and_t
 
 BOOST_AUTO_TEST_CASE(another_address_of_a_name_is_tried_if_nobody_speaks_at_the_first) {
   boost::asio::io_context loop;
-  tcp::acceptor frozen{loop, {boost::asio::ip::make_address("127.0.0.1"), 0}};
-  const std::uint16_t port = frozen.local_endpoint().port();
+  const HeldPort port;
+  const tcp::acceptor frozen{loop, {boost::asio::ip::make_address("127.0.0.1"), port.number()}};
   auto options = on_free_port();
-  options.listen = {.host = "127.0.0.2", .port = port};
+  options.listen = port.endpoint("127.0.0.2");
   World world{options};
-  const host::Endpoint name{.host = name_of_two_addresses, .port = port};
+  const host::Endpoint name = port.endpoint(name_of_two_addresses);
   for (const auto& servers : {std::vector{name}, std::vector{name, nobody}}) {
     RpcClient client{{.servers = servers, .connect_patience = 50ms}, ignore};
     const auto answered = client.call_and_wait(echo, Text{"x"}, {}, 30s);

@@ -110,7 +110,8 @@ BOOST_AUTO_TEST_CASE(a_server_with_too_few_descriptors_says_so) {
 
 BOOST_AUTO_TEST_CASE(a_server_without_threads_says_so_and_frees_its_port) {
   TextService service;
-  RpcServer first{on_free_port(2), service.dispatcher, ignore};
+  const HeldPort port;
+  RpcServer first{{.listen = port.endpoint(), .threads = 2}, service.dispatcher, ignore};
   {
     const NoThreads none;
     BOOST_TEST(first.start().starts_with("cannot start a thread for RPC: "));
@@ -121,14 +122,14 @@ BOOST_AUTO_TEST_CASE(a_server_without_threads_says_so_and_frees_its_port) {
 BOOST_AUTO_TEST_CASE(a_client_gets_to_every_address_of_a_name_whose_addresses_rotate) {
   for (const auto& [silent, serving] :
        {std::pair{"127.0.0.1", "127.0.0.2"}, {"127.0.0.2", "127.0.0.1"}}) {
-    World world{{.listen = {.host = serving, .port = 0}}};
-    const std::uint16_t port = world.server->address().port;
-    RpcServer frozen{{.listen = {.host = silent, .port = port}}, world.service.dispatcher, ignore};
+    const HeldPort port;
+    World world{{.listen = port.endpoint(serving)}};
+    RpcServer frozen{{.listen = port.endpoint(silent)}, world.service.dispatcher, ignore};
     BOOST_REQUIRE_EQUAL(frozen.bind(), "");
     for (int clients = 0; clients < 2; ++clients) {  // their first answers differ in order
-      RpcClient client{{.servers = {{.host = name_of_rotating_addresses, .port = port}},
-                        .connect_patience = 50ms},
-                       ignore};
+      RpcClient client{
+          {.servers = {port.endpoint(name_of_rotating_addresses)}, .connect_patience = 50ms},
+          ignore};
       BOOST_TEST(client.call_and_wait(echo, Text{}, {}, 30s).answer.has_value());
     }
   }

@@ -26,11 +26,12 @@ constexpr int boots = 6;
 /// some calls.
 void restart_under_load(const host::TlsFiles& tls) {
   texts::TextService service;
+  const HeldPort port;
   auto options = on_free_port(2);
+  options.listen = port.endpoint();
   options.tls = tls;
   auto server = std::make_unique<RpcServer>(options, service.dispatcher, ignore);
   BOOST_REQUIRE_EQUAL(server->start(), "");
-  options.listen = server->address();
   std::atomic<int> answered{0};
   std::atomic<int> ended{0};
   std::atomic<int> begun{0};

@@ -17,6 +17,7 @@
 #include "phase2_rpc/rpc_client.h"
 #include "phase2_rpc/rpc_server.h"
 #include "phase2_rpc/work_pool.h"
+#include "tests/held_port.h"
 
 namespace kv::rpc::texts {
 
@@ -80,12 +81,16 @@ inline RpcServer::Options on_free_port(std::size_t threads = 1) {
 
 /// The service behind a server on a free port.
 struct World {
-  explicit World(const RpcServer::Options& options = on_free_port())
-      : server(std::make_unique<RpcServer>(options, service.dispatcher, ignore)) {
+  explicit World(RpcServer::Options options = on_free_port()) {
+    if (options.listen == on_free_port().listen) {
+      options.listen = port.endpoint();
+    }
+    server = std::make_unique<RpcServer>(options, service.dispatcher, ignore);
     BOOST_REQUIRE_EQUAL(server->start(), "");
   }
   RpcClient::Options to_server() const { return {.servers = {server->address()}}; }
 
+  HeldPort port;  // so that a test can restart the server
   TextService service;
   std::unique_ptr<RpcServer> server;
 };

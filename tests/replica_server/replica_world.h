@@ -1,8 +1,6 @@
 // Replica servers in one process, on real sockets, with their own folders.
 #pragma once
 
-#include <sys/socket.h>
-
 #include <filesystem>
 #include <fstream>
 #include <functional>
@@ -15,29 +13,12 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/host/process/descriptor.h"
 #include "replica_server/replica_server.h"
+#include "tests/held_port.h"
 #include "tests/must.h"
 #include "tests/phase1_sockets/socket_client.h"
 
 namespace kv::rpc {
-
-/// A port that no other program gets, and on which a server can still listen.
-class HeldPort {
- public:
-  HeldPort() : socket_(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
-    const int yes = 1;
-    ::setsockopt(socket_.number(), SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
-    const auto addresses = must(host::resolve({}, SOCK_STREAM, host::Purpose::listen));
-    BOOST_REQUIRE(::bind(socket_.number(), addresses.front().get(), addresses.front().length) == 0);
-  }
-  host::Endpoint endpoint() const {
-    return {.host = "127.0.0.1", .port = host::address_of(socket_.number()).port()};
-  }
-
- private:
-  host::Descriptor socket_;
-};
 
 struct ReplicaWorld {
   using Make = std::function<std::unique_ptr<Replica>(const ReplicaSettings&)>;
