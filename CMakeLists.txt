@@ -24,8 +24,10 @@ quintet_embed_lessons(quintet_lib_lessons)
 # Their private names would collide in a unity build.
 find_files(alone GLOB tests/claims/truth.cc tools/backup/backup_command.cc tools/watch/watch_command.cc tools/bench/*_calls.cc)
 set_source_files_properties(${alone} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+# Each is one unit, so that the compiler inlines the table into the store, and the workspace into the commands.
+set_target_properties(quintet_lib_store quintet_lib_key_commands PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 if(lua_libraries)
-  target_compile_definitions(quintet_lib_commands PRIVATE QUINTET_HAS_LUA_LIBRARIES)
+  target_compile_definitions(quintet_lib_dialects PRIVATE QUINTET_HAS_LUA_LIBRARIES)
 endif()
 
 # `--version` names the commit. After a commit only this file is compiled again. QUINTET_COMMIT=… is
@@ -39,7 +41,7 @@ if(EXISTS ${PROJECT_SOURCE_DIR}/.git)
     set(commit ${CMAKE_MATCH_2})
   endif()
 endif()
-set_source_files_properties(common/host/process/version.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON
+set_source_files_properties(common/os/process/version.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON
   COMPILE_DEFINITIONS "QUINTET_VERSION=\"${PROJECT_VERSION}\";QUINTET_COMMIT=\"${commit}\"")
 
 if(PROJECT_IS_TOP_LEVEL)

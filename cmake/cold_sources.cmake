@@ -11,9 +11,9 @@ else()
 endif()
 
 # Beginnings of paths.
-set(cold_paths common/client/ phase1_sockets/client/ phase2_rpc/client/rpc_client_main
-  common/host/flags common/host/process/help_page common/host/process/reload_requests common/host/process/server_flags
-  common/host/process/start_failure common/host/sockets/certificate_ common/host/disk/directory_owner
+set(cold_paths common/client/ phase1_sockets/client/ phase2_rpc/console/rpc_client_main
+  common/os/flags common/os/process/help_page common/os/process/reload_requests common/os/process/server_flags
+  common/os/process/start_failure common/os/sockets/certificate_ common/os/disk/directory_owner
   tools/cluster/ tools/remote/ tools/lessons/ tools/playground/ tools/logs/steps/ tools/logs/trace/
   tools/logs/compare/close_up tools/logs/compare/compare_command tools/logs/compare/compare_table
   tools/logs/compare/report tools/logs/compare/run_words)

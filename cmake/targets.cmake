@@ -30,7 +30,7 @@ function(library_targets variable)
   set(${variable} ${targets} PARENT_SCOPE)
 endfunction()
 
-# quintet_library(NAME HAS PATH... [USES NAME...] [FAST] [OPTIONAL]): quintet_add_libraries() makes its target.
+# quintet_library(NAME HAS FOLDER... [USES NAME...] [FAST] [OPTIONAL]): quintet_add_libraries() makes its target.
 # FAST: it is on the path of a request. OPTIONAL: it is built only for a target that needs it, and not installed.
 function(quintet_library name)
   cmake_parse_arguments(PARSE_ARGV 1 arg "FAST;OPTIONAL" "" "HAS;USES")
@@ -38,6 +38,9 @@ function(quintet_library name)
   set_property(GLOBAL APPEND PROPERTY quintet_paths ${arg_HAS})
   set_property(GLOBAL PROPERTY quintet_arguments_of_${name} ${ARGN})
   foreach(path ${arg_HAS})
+    if(NOT path MATCHES /$ OR NOT IS_DIRECTORY ${PROJECT_SOURCE_DIR}/${path})
+      message(FATAL_ERROR "The library ${name} has ${path}. Name a whole folder, with a slash at its end.")
+    endif()
     set_property(GLOBAL PROPERTY quintet_owner_of_${path} ${name})
   endforeach()
 endfunction()
@@ -80,7 +83,7 @@ function(quintet_add_libraries)
     tests/claims/*.cc)
   list(FILTER unowned EXCLUDE REGEX "_(main|test)\\.cc$")
   get_property(paths GLOBAL PROPERTY quintet_paths)
-  list(SORT paths ORDER DESCENDING)  # so a path comes before its beginnings
+  list(SORT paths ORDER DESCENDING)  # so a folder comes before those around it
   foreach(path ${paths})
     get_property(name GLOBAL PROPERTY quintet_owner_of_${path})
     set(matching ${unowned})

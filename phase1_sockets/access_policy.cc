@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "common/host/clock.h"
+#include "common/os/clock.h"
 #include "common/wire/logfmt.h"
 
 namespace kv::sockets {

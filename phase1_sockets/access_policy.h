@@ -11,12 +11,12 @@
 #include <utility>
 #include <vector>
 
-#include "common/commands/command_table.h"
 #include "common/core/mutex.h"
 #include "common/core/result.h"
-#include "common/host/log.h"
-#include "common/host/metric.h"
-#include "common/host/sockets/credentials.h"
+#include "common/dialects/command_table.h"
+#include "common/os/log.h"
+#include "common/os/metric.h"
+#include "common/os/sockets/credentials.h"
 #include "phase1_sockets/tcp_server.h"
 
 namespace kv::sockets {

@@ -5,15 +5,15 @@
 
 #include "common/core/check.h"
 #include "common/core/transformed.h"
-#include "common/host/process/thread_name.h"
-#include "common/host/process/version.h"
+#include "common/os/net/listen.h"
+#include "common/os/process/thread_name.h"
+#include "common/os/process/version.h"
 #include "common/wire/logfmt.h"
 #include "phase1_sockets/admin/common_metrics.h"
 #include "phase1_sockets/admin/http_server.h"
 #include "phase1_sockets/admin/redis_info.h"
 #include "phase1_sockets/admin/status_pages.h"
 #include "phase1_sockets/dialects/memcache_udp.h"
-#include "phase1_sockets/listen.h"
 
 namespace kv::sockets {
 namespace {

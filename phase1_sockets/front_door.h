@@ -19,16 +19,16 @@
 #include <utility>
 #include <vector>
 
-#include "common/commands/command_table.h"
 #include "common/core/result.h"
 #include "common/core/time.h"
-#include "common/host/log.h"
-#include "common/host/metric.h"
-#include "common/host/process/server_flags.h"
-#include "common/host/sockets/address.h"
+#include "common/dialects/command_table.h"
 #include "common/kv/server_health.h"
 #include "common/kv/service.h"
-#include "common/service/expiry_sweeper.h"
+#include "common/os/log.h"
+#include "common/os/metric.h"
+#include "common/os/process/server_flags.h"
+#include "common/os/sockets/address.h"
+#include "common/store/service/expiry_sweeper.h"
 #include "phase1_sockets/access_policy.h"
 #include "phase1_sockets/tcp_server.h"
 #include "phase1_sockets/udp_server.h"
@@ -54,8 +54,8 @@ struct FrontDoorOptions {
   TcpLimits tcp_limits;
   bool udp_legacy = false;
   std::size_t udp_answer_bytes_max = 0;  // 0: datagram_bytes_max on loopback, else 1400
-  /// The fields named `patience` are timeouts. common/net/deadlines.h describes the first four, and
-  /// stop() the last.
+  /// The fields named `patience` are timeouts. common/os/net/deadlines.h describes the first four,
+  /// and stop() the last.
   Duration request_patience = std::chrono::seconds{30};
   Duration progress_patience = std::chrono::seconds{30};
   Duration idle_patience{};  // zero: no limit

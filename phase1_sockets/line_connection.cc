@@ -1,6 +1,6 @@
 #include "phase1_sockets/line_connection.h"
 
-#include "common/host/process/this_thread.h"
+#include "common/os/process/this_thread.h"
 
 namespace kv::sockets {
 

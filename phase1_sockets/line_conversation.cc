@@ -7,7 +7,7 @@
 #include "common/core/check.h"
 #include "common/core/hash.h"
 #include "common/kv/items/item.h"
-#include "common/wire/dialects/line_answers.h"
+#include "common/wire/text/line_answers.h"
 
 namespace kv::sockets {
 

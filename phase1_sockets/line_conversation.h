@@ -8,7 +8,7 @@
 // missing, its answer goes directly into the output, without a queue or a copy of the command. The
 // conversation stores only waiting requests and a partial one. Otherwise it allocates no memory.
 //
-// Most requests are plain gets and puts (common/wire/dialects/line_ahead.h). If only this thread
+// Most requests are plain gets and puts (common/wire/text/line_ahead.h). If only this thread
 // uses the store and the log does not want single requests, they take a shortcut: from the input
 // directly to the store, and from there to the output.
 //
@@ -36,10 +36,10 @@
 #include "common/core/time.h"
 #include "common/kv/command.h"
 #include "common/kv/service.h"
-#include "common/kv/store.h"
-#include "common/wire/dialects/legacy.h"
-#include "common/wire/dialects/line.h"
-#include "common/wire/dialects/line_ahead.h"
+#include "common/store/store.h"
+#include "common/wire/text/legacy.h"
+#include "common/wire/text/line.h"
+#include "common/wire/text/line_ahead.h"
 #include "phase1_sockets/dialects/open_batch.h"
 
 namespace kv::sockets {

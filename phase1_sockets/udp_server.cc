@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "common/core/check.h"
-#include "common/host/process/this_thread.h"
+#include "common/os/process/this_thread.h"
 
 namespace kv::sockets {
 

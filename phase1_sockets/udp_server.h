@@ -16,7 +16,7 @@
 #include <string>
 #include <vector>
 
-#include "common/net/datagram_source.h"
+#include "common/os/net/datagram_source.h"
 #include "phase1_sockets/loop/loop_context.h"
 
 namespace kv::sockets {

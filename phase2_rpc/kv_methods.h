@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
-#include "common/kv/changes/watch.h"
 #include "common/kv/command.h"
 #include "common/kv/program.h"
+#include "common/store/changes/watch.h"
 #include "phase2_rpc/method.h"
 
 namespace kv::rpc {

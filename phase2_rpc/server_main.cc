@@ -2,12 +2,12 @@
 #include <functional>
 #include <memory>
 
-#include "common/host/process/before_main.h"
-#include "common/host/process/server_process.h"
-#include "common/service/backend.h"
+#include "common/os/process/before_main.h"
+#include "common/os/process/server_process.h"
+#include "common/store/service/backend.h"
 #include "common/wire/hop_fields.h"
-#include "phase2_rpc/server/lock_log.h"
-#include "phase2_rpc/service_program.h"
+#include "phase2_rpc/program/lock_log.h"
+#include "phase2_rpc/program/service_program.h"
 
 int main(int argc, char** argv) {
   using namespace kv;

@@ -5,7 +5,7 @@
 //   termination.cc   rule C8: the answer to an uncertain participant
 //   recovery.cc      rule C9: the restart from the DT log
 //
-// The folder coordinator/ has the bookkeeping, which a first reading can skip.
+// The folder roles/ has the bookkeeping, which a first reading can skip.
 //
 // Presumed abort is the default: a transaction that the coordinator does not know was aborted. So
 // an abort needs no record and no acknowledgement. Presumed commit is the opposite: commits need no
@@ -201,7 +201,7 @@ class Coordinator {
   const std::vector<NodeId>& participants() const { return outbox_.peers(); }
   bool presumes_commit() const { return options_.presumed == Presumed::commit; }
 
-  // In coordinator/transaction_table.cc:
+  // In roles/coordinator_table.cc:
   Entry& add_entry(Instant now, Ticket ticket, Transaction&& transaction, Instant deadline);
   void record_start_if_needed(const TxnId& txn);
   bool forget_if_presumed(Entry& entry);
@@ -226,7 +226,7 @@ class Coordinator {
   void report_commit(const TxnId& txn) const;
   Aborted report_abort(Entry& entry, AbortReason reason, Effects& out);
 
-  // About boots, in coordinator/boots.cc:
+  // About boots, in roles/coordinator_boots.cc:
   /// Whether this boot or an earlier one can have begun the transaction.
   bool is_own(const TxnId& txn) const { return txn.coordinator == self_ && txn.boot <= boot_; }
   void repeat_commit_unless_presumed(const TxnId& txn);

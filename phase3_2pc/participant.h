@@ -5,7 +5,7 @@
 //   termination.cc   rules P5 to P7: the cooperative termination protocol
 //   recovery.cc      rule P8: the restart from the DT log
 //
-// The folder participant/ has the locks, timers, reads and snapshots, which a first reading can
+// The folder roles/ has the locks, timers, reads and snapshots, which a first reading can
 // skip.
 //
 // A yes vote is a promise. From then on the participant is uncertain, and never decides alone. The
@@ -206,7 +206,7 @@ class Participant {
   void recover_yes(Transaction&& transaction);
   void recover_decision(const TxnId& txn, bool commit);
 
-  // In participant/admission.cc:
+  // In roles/participant_admission.cc:
   bool needs_vote(const Transaction& transaction);
   VoteValue choose_vote(Instant now, Held& held, Effects& out);
   bool is_overtaken(const Transaction& transaction);
@@ -217,7 +217,7 @@ class Participant {
   void report_outcome(Instant now, const Held& held, bool commit, Effects& out);
   bool presumes_commit() const { return options_.presumed == Presumed::commit; }
 
-  // In participant/locking.cc:
+  // In roles/participant_locking.cc:
   void become_uncertain(Held& held);
   /// Releases the locks of a transaction that is decided or was not promised, and forgets it.
   void release_locks(Instant now, const TxnId& txn, Effects& out);
@@ -227,14 +227,14 @@ class Participant {
   std::vector<TxnId> all_held() const;
   std::vector<TxnId> held_of(const std::vector<NodeId>& coordinators) const;
 
-  // In participant/inquiry_timers.cc:
+  // In roles/participant_timers.cc:
   void start_timer(Instant now, Held& held);
   void time_out_recovered(Instant now, Held& held);
   Held* next_timeout(Instant now);
   bool count_timeout(Instant now, Held& held, Effects& out);
   void expire_reads(Instant now, Effects& out);
 
-  // In participant/reads.cc and participant/membership.cc:
+  // In roles/participant_reads.cc and roles/participant_membership.cc:
   void mark_undecided(const Reply& reply) const;
   void recover_members(RecordKind kind, ByteView body);
 

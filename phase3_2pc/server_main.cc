@@ -1,5 +1,5 @@
 // phase3_server: one replica of the store, by two-phase commit.
-#include "common/host/process/before_main.h"
+#include "common/os/process/before_main.h"
 #include "phase3_2pc/server/program.h"
 #include "replica_server/replica_server.h"
 

@@ -17,7 +17,7 @@
 
 #include "common/core/bytes.h"
 #include "common/core/time.h"
-#include "common/wire/link_monitor.h"
+#include "common/replica/links/link_monitor.h"
 #include "phase4_paxos/ballot.h"
 #include "phase4_paxos/catch_up/acceptor_recovery.h"
 #include "phase4_paxos/leader/leadership_transfer.h"

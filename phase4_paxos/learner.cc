@@ -9,7 +9,7 @@
 
 #include "common/core/check.h"
 #include "common/core/varint.h"
-#include "phase4_paxos/replica/command_batch.h"
+#include "phase4_paxos/requests/command_batch.h"
 
 namespace kv::paxos {
 

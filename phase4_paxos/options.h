@@ -7,8 +7,8 @@
 #include "common/core/level.h"
 #include "common/core/time.h"
 #include "common/core/turn_budget.h"
-#include "common/kv/members/feature_level.h"
-#include "common/kv/sessions.h"
+#include "common/kv/feature_level.h"
+#include "common/store/sessions.h"
 
 namespace kv::paxos {
 

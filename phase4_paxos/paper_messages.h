@@ -61,7 +61,7 @@ struct Promise {
   Slot floor;  // extension: slots up to here are chosen and not listed
   std::vector<Proposal> accepted;
   Boots boots;                    // extension
-  std::uint64_t incarnation = 0;  // extension: see Voter in replica/configuration.h
+  std::uint64_t incarnation = 0;  // extension: see Voter in members/configuration.h
 
   static void fields(auto& self, auto& visit) {
     Ballot::fields(self.ballot, visit);

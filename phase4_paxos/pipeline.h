@@ -13,7 +13,7 @@
 #include "common/core/bytes.h"
 #include "common/core/ids.h"
 #include "common/core/time.h"
-#include "common/wire/link_monitor.h"
+#include "common/replica/links/link_monitor.h"
 #include "phase4_paxos/ballot.h"
 #include "phase4_paxos/messages.h"
 #include "phase4_paxos/quorums.h"

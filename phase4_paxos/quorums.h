@@ -11,7 +11,7 @@
 
 #include "common/core/ids.h"
 #include "phase4_paxos/ballot.h"
-#include "phase4_paxos/replica/configuration.h"
+#include "phase4_paxos/members/configuration.h"
 
 namespace kv::paxos {
 

@@ -1,5 +1,5 @@
 // phase4_server: one replica of the store, by Multi-Paxos.
-#include "common/host/process/before_main.h"
+#include "common/os/process/before_main.h"
 #include "phase4_paxos/server/program.h"
 #include "replica_server/replica_server.h"
 

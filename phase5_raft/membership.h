@@ -14,7 +14,7 @@
 
 #include "common/core/ids.h"
 #include "common/core/quorum.h"
-#include "common/kv/members/disk_identity.h"
+#include "common/replica/members/disk_identity.h"
 
 namespace kv::raft {
 

@@ -12,9 +12,9 @@
 //   Confirm          leader → follower      for reads: am I still the leader?
 //   Confirmed        follower → leader      the answer, which does not wait for the disk
 //
-// There are also introductions (common/wire/introduction.h), which tell a replica's disk. Answers
-// have the disk too, because a promise of one disk does not count for another disk of the same
-// node.
+// There are also introductions (common/replica/members/introduction.h), which tell a replica's
+// disk. Answers have the disk too, because a promise of one disk does not count for another disk of
+// the same node.
 #pragma once
 
 #include <cstdint>
@@ -25,7 +25,7 @@
 #include "common/core/bytes.h"
 #include "common/core/ids.h"
 #include "common/kv/command.h"
-#include "common/kv/members/disk_identity.h"
+#include "common/replica/members/disk_identity.h"
 #include "phase5_raft/ids.h"
 #include "phase5_raft/membership.h"
 #include "phase5_raft/paper_messages.h"

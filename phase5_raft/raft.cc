@@ -1,7 +1,7 @@
 // Raft 5.1: terms, and the three roles of figure 4.
 //
 // The files in this folder follow Ongaro and Ousterhout's paper, and "Raft 5.1" cites its sections.
-// On a first reading, skip each call named admit(), track_…() or note_…(). Those lead to beyond/.
+// On a first reading, skip each call named admit(), track_…() or note_…(). Those lead to roles/.
 // An admit() runs no rule: it lets a message pass, drops it, or holds it back.
 //
 // The code has shorter names for some things in the paper:

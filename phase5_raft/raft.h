@@ -13,8 +13,8 @@
 //   raft_snapshot.cc     7            InstallSnapshot
 //   raft_reads.cc        8            read-only operations
 //
-// beyond/ has the methods that the paper lacks, one topic a file. parts/ has the classes that Raft
-// owns. In both halves of the class, public and private, the paper comes first.
+// roles/ has the methods that the paper lacks, one topic a file. Other folders have the classes
+// that Raft owns. In both halves of the class, public and private, the paper comes first.
 #pragma once
 
 #include <algorithm>
@@ -31,21 +31,21 @@
 #include "common/kv/replica.h"
 #include "common/wire/link_signal.h"
 #include "common/wire/logfmt.h"
+#include "phase5_raft/catch_up/reorder_buffer.h"
+#include "phase5_raft/catch_up/snapshot_receiver.h"
+#include "phase5_raft/catch_up/snapshot_sender.h"
+#include "phase5_raft/catch_up/state_snapshots.h"
+#include "phase5_raft/leader/append_encoder.h"
+#include "phase5_raft/leader/candidacy.h"
+#include "phase5_raft/leader/election_backoff.h"
+#include "phase5_raft/leader/followers.h"
+#include "phase5_raft/leader/heartbeat_rounds.h"
+#include "phase5_raft/leader/leader_disk.h"
+#include "phase5_raft/leader/leadership_transfer.h"
+#include "phase5_raft/members/configurations.h"
+#include "phase5_raft/members/known_disks.h"
 #include "phase5_raft/membership.h"
 #include "phase5_raft/messages.h"
-#include "phase5_raft/parts/append_encoder.h"
-#include "phase5_raft/parts/candidacy.h"
-#include "phase5_raft/parts/configurations.h"
-#include "phase5_raft/parts/election_backoff.h"
-#include "phase5_raft/parts/followers.h"
-#include "phase5_raft/parts/heartbeat_rounds.h"
-#include "phase5_raft/parts/known_disks.h"
-#include "phase5_raft/parts/leader_disk.h"
-#include "phase5_raft/parts/leadership_transfer.h"
-#include "phase5_raft/parts/reorder_buffer.h"
-#include "phase5_raft/parts/snapshot_receiver.h"
-#include "phase5_raft/parts/snapshot_sender.h"
-#include "phase5_raft/parts/state_snapshots.h"
 #include "phase5_raft/raft_log.h"
 #include "phase5_raft/raft_options.h"
 
@@ -350,14 +350,14 @@ class Raft {
   // admit() returns whether the paper's rules should see the message.
   // track_…() keeps the state below up to date. note_…() writes a log event.
 
-  // beyond/vote_checks.cc:
+  // roles/vote_checks.cc:
   bool admit(NodeId from, const Vote& vote) const;
   bool admit(Instant now, const RequestVote& request) const;
   bool is_bound_by_lease(Instant now, const RequestVote& request) const;
   void track_election_timeout();
   void track_pre_vote(Instant now, NodeId from, const RequestVote& request, bool granted);
 
-  // beyond/timeouts.cc:
+  // roles/timeouts.cc:
   bool term_has_committed() const { return log_.term_at(commit_) == term_; }
   Duration current_timeout() const;
   Duration quorum_timeout() const;
@@ -367,14 +367,14 @@ class Raft {
   void track_leadership(Instant now, Effects& out);
   void track_candidacy(Instant now, Effects& out);
 
-  // beyond/lifecycle.cc:
+  // roles/lifecycle.cc:
   void track_start(Instant now, Effects& out);
   void track_end_of_term();
   void track_leader(Instant now, NodeId leader, Role was, Effects& out);
   void track_election_won(Instant now, Effects& out);
   void track_step_down(const char* why, Effects& out);
 
-  // beyond/pipelining.cc:
+  // roles/pipelining.cc:
   void track_proposal(Instant now, std::size_t clients);
   bool rpcs_are_due(Instant now) const;
   void check_leader_disk() const;
@@ -388,27 +388,27 @@ class Raft {
   void track_match(Instant now, Index match, Effects& out);
   void track_commit(Instant now, Effects& out);
 
-  // beyond/follower_input.cc:
+  // roles/follower_input.cc:
   static bool well_formed(ByteView entries);
   bool admit(Instant now, const AppendEntries& append, Effects& out);
 
-  // beyond/snapshot_pacing.cc:
+  // roles/snapshot_pacing.cc:
   bool admit(Instant now, const InstallSnapshot& install);
   void track_withheld_snapshot(Instant now, Effects& out);
   void send_next_chunks(Instant now, NodeId from, const Installed& reply, Effects& out);
 
-  // beyond/member_checks.cc:
+  // roles/member_checks.cc:
   const char* refusal_of_change(const Membership& next) const;
   void track_configuration(Membership& next, Effects& out) const;
   bool propose_completed_member_list(Instant now);
 
-  // beyond/notices.cc and beyond/transfer.cc:
+  // roles/notices.cc and roles/transfer.cc:
   void send_commit_notices(Instant now, Effects& out);
   void track_removal(Effects& out) const;
   bool read_needs_heartbeat(const Follower& follower, Effects& out) const;
   void tell_if_stopping(Effects& out) const;
 
-  // beyond/log_events.cc:
+  // roles/log_events.cc:
   wire::LogFields event(const char* name) const;
   void note_pre_candidate(Effects& out) const;
   void note_candidate(Effects& out) const;
@@ -452,7 +452,7 @@ class Raft {
   SnapshotReceiver snapshot_receiver_;
   KnownDisks disks_;
   friend class Tuning;
-  Tuning* tuning_ = nullptr;  // see beyond/tuning.h
+  Tuning* tuning_ = nullptr;  // see roles/tuning.h
 };
 
 }  // namespace kv::raft

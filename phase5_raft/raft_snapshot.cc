@@ -7,7 +7,7 @@
 #include <optional>
 
 #include "common/core/check.h"
-#include "common/kv/members/fresh_id.h"
+#include "common/replica/members/fresh_id.h"
 #include "phase5_raft/raft.h"
 
 namespace kv::raft {

@@ -1,5 +1,5 @@
 // phase5_server: one replica of the store, by Raft.
-#include "common/host/process/before_main.h"
+#include "common/os/process/before_main.h"
 #include "phase5_raft/server/program.h"
 #include "replica_server/replica_server.h"
 

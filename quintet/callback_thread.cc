@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "common/core/mutex.h"
-#include "common/host/process/blocked_signals.h"
-#include "common/host/process/thread_name.h"
+#include "common/os/process/blocked_signals.h"
+#include "common/os/process/thread_name.h"
 
 namespace quintet {
 namespace {

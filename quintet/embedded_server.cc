@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "common/core/transformed.h"
-#include "common/host/process/standard_output.h"
-#include "common/host/process/start_failure.h"
+#include "common/os/process/standard_output.h"
+#include "common/os/process/start_failure.h"
 #include "quintet/server_settings.h"
 
 namespace quintet {

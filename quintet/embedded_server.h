@@ -17,9 +17,9 @@
 
 #include "common/core/mutex.h"
 #include "common/core/result.h"
-#include "common/kv/changes/watch.h"
 #include "common/kv/command.h"
-#include "common/kv/members/members.h"
+#include "common/replica/members/members.h"
+#include "common/store/changes/watch.h"
 #include "quintet/callback_thread.h"
 #include "quintet/options.h"
 #include "replica_server/replica_server.h"

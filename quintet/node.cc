@@ -3,9 +3,9 @@
 
 #include <utility>
 
-#include "common/host/sockets/address.h"
 #include "common/kv/program.h"
 #include "common/kv/scan.h"
+#include "common/os/sockets/address.h"
 #include "quintet/embedded_server.h"
 #include "quintet/server_settings.h"
 

@@ -13,7 +13,7 @@
 #include <optional>
 #include <string>
 
-#include "common/kv/changes/resuming_watch.h"
+#include "common/store/changes/resuming_watch.h"
 
 namespace quintet {
 

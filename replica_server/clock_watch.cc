@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "common/core/quorum.h"
-#include "common/host/clock.h"
+#include "common/os/clock.h"
 #include "common/wire/logfmt.h"
 
 namespace kv::rpc {

@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "common/core/mutex.h"
-#include "common/kv/members/cluster_clock.h"
-#include "common/kv/members/members.h"
+#include "common/replica/members/cluster_clock.h"
+#include "common/replica/members/members.h"
 #include "replica_server/peers/peer_options.h"
 
 namespace kv::rpc {

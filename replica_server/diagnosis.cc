@@ -10,7 +10,7 @@
 #include "common/core/joined.h"
 #include "common/core/quorum.h"
 #include "common/core/transformed.h"
-#include "common/kv/members/descent.h"
+#include "common/replica/members/descent.h"
 #include "common/wire/logfmt.h"
 
 namespace kv::rpc {

@@ -9,8 +9,8 @@
 #include "common/core/ids.h"
 #include "common/core/result.h"
 #include "common/core/time.h"
-#include "common/host/replica_host.h"
-#include "common/kv/members/members.h"
+#include "common/replica/members/members.h"
+#include "common/replica/threads/replica_host.h"
 #include "replica_server/peers/peer_contact.h"
 #include "replica_server/replica_program.h"
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "common/host/process/server_flags.h"
+#include "common/os/process/server_flags.h"
 
 namespace kv::rpc {
 

@@ -1,10 +1,10 @@
 // Serves the RPC methods members.change and members.list.
 #pragma once
 
-#include "common/host/replica_host.h"
-#include "phase2_rpc/dispatcher.h"
+#include "common/replica/threads/replica_host.h"
+#include "phase2_rpc/server/dispatcher.h"
 #include "phase2_rpc/server/server_methods.h"
-#include "replica_server/admin/operator_methods.h"
+#include "replica_server/operator/operator_methods.h"
 
 namespace kv::rpc {
 

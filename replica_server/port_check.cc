@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "phase1_sockets/listen.h"
+#include "common/os/net/listen.h"
 #include "replica_server/flag_mistakes.h"
 
 namespace kv::rpc {

@@ -3,8 +3,8 @@
 #pragma once
 
 #include "common/core/result.h"
-#include "common/host/process/server_flags.h"
-#include "phase2_rpc/rpc_server.h"
+#include "common/os/process/server_flags.h"
+#include "phase2_rpc/server/rpc_server.h"
 
 namespace kv::rpc {
 

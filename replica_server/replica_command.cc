@@ -3,13 +3,13 @@
 
 #include <string>
 
-#include "common/host/process/reload_requests.h"
-#include "common/host/process/server_process.h"
-#include "common/host/process/signal_watch.h"
-#include "common/host/process/standard_output.h"
-#include "common/host/process/start_failure.h"
-#include "replica_server/founding.h"
+#include "common/os/process/reload_requests.h"
+#include "common/os/process/server_process.h"
+#include "common/os/process/signal_watch.h"
+#include "common/os/process/standard_output.h"
+#include "common/os/process/start_failure.h"
 #include "replica_server/health/heap_trimmer.h"
+#include "replica_server/operator/founding.h"
 #include "replica_server/replica_recorder.h"
 #include "replica_server/replica_server.h"
 #include "replica_server/replica_server_parts.h"

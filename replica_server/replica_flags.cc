@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "common/core/joined.h"
-#include "common/host/disk/directory_owner.h"
+#include "common/os/disk/directory_owner.h"
 #include "replica_server/flag_mistakes.h"
 
 namespace kv::rpc {

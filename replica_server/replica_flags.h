@@ -8,9 +8,9 @@
 #include <string>
 
 #include "common/core/time.h"
-#include "common/host/flags.h"
-#include "common/host/process/server_flags.h"
-#include "common/host/replica_host.h"
+#include "common/os/flags.h"
+#include "common/os/process/server_flags.h"
+#include "common/replica/threads/replica_host.h"
 #include "replica_server/replica_program.h"
 
 namespace kv::rpc {

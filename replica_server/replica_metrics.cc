@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "replica_server/admin/operator_methods.h"
+#include "replica_server/operator/operator_methods.h"
 
 namespace kv::rpc {
 namespace {

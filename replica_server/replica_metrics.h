@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "common/core/ids.h"
-#include "common/host/metric.h"
-#include "common/host/peer_transport.h"
-#include "common/host/replica_host.h"
+#include "common/os/metric.h"
+#include "common/replica/threads/peer_transport.h"
+#include "common/replica/threads/replica_host.h"
 
 namespace kv::rpc {
 

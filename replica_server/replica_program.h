@@ -10,9 +10,9 @@
 #include "common/core/ids.h"
 #include "common/core/level.h"
 #include "common/core/time.h"
-#include "common/host/process/server_flags.h"
-#include "common/host/replica_host.h"
 #include "common/kv/replica.h"
+#include "common/os/process/server_flags.h"
+#include "common/replica/threads/replica_host.h"
 
 namespace kv::rpc {
 

@@ -10,11 +10,11 @@
 #include <filesystem>
 #include <utility>
 
-#include "common/host/clock.h"
-#include "common/host/disk/whole_file.h"
-#include "common/host/process/descriptor.h"
-#include "common/host/process/standard_output.h"
-#include "common/host/replica_recording.h"
+#include "common/os/clock.h"
+#include "common/os/disk/whole_file.h"
+#include "common/os/process/descriptor.h"
+#include "common/os/process/standard_output.h"
+#include "common/replica/threads/replica_recording.h"
 
 namespace kv::rpc {
 namespace {

@@ -20,10 +20,10 @@
 
 #include "common/core/ids.h"
 #include "common/core/result.h"
-#include "common/host/process/server_flags.h"
-#include "common/host/replica_host.h"
-#include "common/host/sockets/address.h"
-#include "common/kv/changes/watch.h"
+#include "common/os/process/server_flags.h"
+#include "common/os/sockets/address.h"
+#include "common/replica/threads/replica_host.h"
+#include "common/store/changes/watch.h"
 #include "replica_server/replica_flags.h"
 #include "replica_server/replica_program.h"
 

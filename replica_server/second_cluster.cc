@@ -5,9 +5,9 @@
 #include <sstream>
 #include <utility>
 
-#include "common/host/disk/directory_owner.h"
-#include "common/host/flags.h"
-#include "common/host/sockets/address.h"
+#include "common/os/disk/directory_owner.h"
+#include "common/os/flags.h"
+#include "common/os/sockets/address.h"
 
 namespace kv::rpc {
 namespace {

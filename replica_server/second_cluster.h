@@ -15,8 +15,8 @@
 
 #include "common/core/ids.h"
 #include "common/core/mutex.h"
-#include "common/host/disk/disk.h"
-#include "common/kv/members/disk_identity.h"
+#include "common/os/disk/disk.h"
+#include "common/replica/members/disk_identity.h"
 
 namespace kv::rpc {
 

@@ -3,12 +3,13 @@
 find_files(sources GLOB_RECURSE *_test.cc test_*.cc)
 if(mode STREQUAL tsan)
   # Only tests with threads. The others can't have races, and would be many times slower.
-  list(FILTER sources INCLUDE REGEX "^common/(client|host|service)/|^phase[12]_|^replica_server|sharded_store_test|role_threads_test|\
+  list(FILTER sources INCLUDE REGEX "^common/(client|os|replica|storage|store/service)/|^phase[12]_|^replica_server|sharded_store_test|role_threads_test|\
 store_view_test|bench_command_test|node_callbacks_test|fault_proxy_test|load_[a-z_]*_test|(^|/)test_")
-  list(FILTER sources EXCLUDE REGEX "^(phase5_raft|tools/gateway|transcripts)/")
+  list(FILTER sources EXCLUDE REGEX "^(common/replica/members|phase5_raft|tools/gateway|transcripts)/|\
+journal_format_test|link_monitor_test")
   library_targets(tested node service_program rpc_console cluster load sim)
 else()
-  library_targets(tested node rpc_console replay backup copy watch judge gateway bench playground commands_sim cs3700 checks
+  library_targets(tested node rpc_console replay backup copy watch judge gateway bench playground dialects_sim cs3700 checks
     two_phase_lesson paxos_lesson raft_lesson)
 endif()
 

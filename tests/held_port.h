@@ -9,8 +9,8 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/host/process/descriptor.h"
-#include "common/host/sockets/address.h"
+#include "common/os/process/descriptor.h"
+#include "common/os/sockets/address.h"
 #include "tests/must.h"
 
 namespace kv::rpc {

@@ -7,15 +7,15 @@
 #include <string>
 #include <vector>
 
-#include "common/host/process/standard_output.h"
+#include "common/os/process/standard_output.h"
 #include "tools/backup/backup_command.h"
 #include "tools/backup/restore_command.h"
 #include "tools/cluster/cluster_command.h"
 #include "tools/cluster/control/ctl_command.h"
 #include "tools/cluster/own_folder.h"
-#include "tools/cluster/replay_command.h"
+#include "tools/cluster/replay/replay_command.h"
 #include "tools/copy/copy_command.h"
-#include "tools/gateway/settings.h"
+#include "tools/gateway/flags/settings.h"
 #include "tools/judge/judge_command.h"
 #include "tools/lessons/lesson_command.h"
 #include "tools/load/bench_command.h"

@@ -6,11 +6,11 @@
 #include <cstdlib>
 #include <string>
 
-#include "common/host/process/server_process.h"
-#include "common/host/process/standard_output.h"
-#include "common/host/process/start_failure.h"
-#include "common/host/process/version.h"
-#include "common/sim/interrupts.h"
+#include "common/os/process/interrupts.h"
+#include "common/os/process/server_process.h"
+#include "common/os/process/standard_output.h"
+#include "common/os/process/start_failure.h"
+#include "common/os/process/version.h"
 
 namespace kv::tools {
 namespace {

@@ -7,8 +7,8 @@
 #include "common/client/wording.h"
 #include "common/core/check.h"
 #include "common/kv/session_expiry.h"
-#include "common/wire/dialects/line.h"
 #include "common/wire/logfmt.h"
+#include "common/wire/text/line.h"
 
 namespace kv::client {
 namespace {

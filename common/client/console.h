@@ -21,7 +21,7 @@
 #include "common/client/transport.h"
 #include "common/core/time.h"
 #include "common/kv/command.h"
-#include "common/wire/dialects/line.h"
+#include "common/wire/text/line.h"
 
 namespace kv::client {
 

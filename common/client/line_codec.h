@@ -9,7 +9,7 @@
 #include "common/core/bytes.h"
 #include "common/core/result.h"
 #include "common/kv/command.h"
-#include "common/wire/dialects/line.h"
+#include "common/wire/text/line.h"
 
 namespace kv::client {
 

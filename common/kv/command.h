@@ -8,7 +8,7 @@
 #include <type_traits>
 #include <vector>
 
-#include "common/kv/members/feature_level.h"
+#include "common/kv/feature_level.h"
 
 namespace kv {
 
@@ -62,7 +62,7 @@ enum class Verb : std::uint8_t {
   view,    // `value` is a program that only reads: see program.h
   update,  // any program
   backup,  // a read that no client's dialect has: see backup/backup_source.h
-  // `value` has several commands. Only a replica's host makes them: see groups/command_group.h
+  // `value` has several commands. Only a replica's host makes them: see kv/command_group.h
   read_group,
   write_group,
 };

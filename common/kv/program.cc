@@ -5,7 +5,7 @@
 #include "common/core/buffered_append.h"
 #include "common/core/hash.h"
 #include "common/core/varint.h"
-#include "common/kv/changes/change.h"
+#include "common/kv/change.h"
 #include "common/kv/items/page_bytes.h"
 
 namespace kv {

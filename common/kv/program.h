@@ -1,13 +1,13 @@
 // A program is the value of Verb::view and Verb::update. It takes effect at one moment. There are
 // two kinds:
 // - Requests of Redis's and memcached's clients, as their words. The store executes them in order
-//   (builtin/call.h), and formats their answers.
-// - Questions and writes, for what runs at a front door: scripts (common/commands/runner.h).
+//   (commands/call.h), and formats their answers.
+// - Questions and writes, for what runs at a front door: scripts (common/dialects/runner.h).
 //   The writes happen only if the guarding questions still have the same answers.
 //
 // A guarded program can lose to faster writers again and again. So it may ask for its turn: when it
 // fails, it marks its keys for turn_ms. Younger programs that would write them fail meanwhile, and
-// hosts hold back other writes (common/host_core/blocked_writes.h).
+// hosts hold back other writes (common/replica/loop/blocked_writes.h).
 //
 // docs/PROTOCOL.md has the bytes.
 #pragma once
@@ -86,7 +86,7 @@ struct Question {
 struct Program {
   Attempt attempt;
   bool is_guarded = false;
-  /// Each with its length. In a guarded program, they give its writes: see store/replay.h.
+  /// Each with its length. In a guarded program, they give its writes: see commands/replay.h.
   ByteView requests;
   std::vector<Question> questions;
   /// Only `flushed`, `events` and `writes`. Their revisions are those of a workspace that began at

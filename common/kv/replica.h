@@ -17,7 +17,7 @@
 #include "common/core/ids.h"
 #include "common/core/level.h"
 #include "common/core/time.h"
-#include "common/kv/changes/change.h"
+#include "common/kv/change.h"
 #include "common/kv/command.h"
 
 namespace kv {
@@ -166,7 +166,7 @@ class Replica {
   /// durable. Then they may only report what is already durable at a quorum, or that nothing was
   /// done.
   virtual bool answers_need_records() const { return true; }
-  /// If this is true, request() also gets groups (groups/command_group.h), from feature level 2 on.
+  /// If this is true, request() also gets groups (kv/command_group.h), from feature level 2 on.
   virtual bool takes_groups() const { return false; }
   /// If this is true, ordered writes take effect in the order of their request() calls: see
   /// is_ordered(). Only a write that is answered `unknown` may take effect later.

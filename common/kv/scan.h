@@ -30,7 +30,7 @@ struct Scan {
   enum class Which : std::uint8_t { all, alive, over, due };
   /// As `database`: the stored keys of the items of all databases.
   static constexpr unsigned every_database = UINT8_MAX;
-  /// As `keys_most`: all keys that match `pattern` (builtin/glob.h), in one page and in any order.
+  /// As `keys_most`: all keys that match `pattern` (commands/glob.h), in one page and in any order.
   static constexpr std::uint64_t every_key = UINT64_MAX;
   /// As `keys_most`: a page of keys that match `pattern`. Unless it is full, it passes 1/256 of the
   /// store. So the scan ends however fast other keys come. Release 0.3.0 ignores the pattern.

@@ -13,9 +13,9 @@
 #include <string>
 #include <vector>
 
+#include "common/checker/history.h"
 #include "common/core/random.h"
 #include "common/kv/command.h"
-#include "common/sim/checker/history.h"
 #include "common/sim/scenario/scenario.h"
 #include "common/sim/world.h"
 

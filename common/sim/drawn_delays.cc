@@ -4,7 +4,7 @@
 #include <string>
 
 #include "common/core/random.h"
-#include "common/host_core/busy_time.h"
+#include "common/replica/loop/busy_time.h"
 #include "common/wire/checksum.h"
 
 namespace kv::sim {

@@ -1,13 +1,13 @@
-// Further clients of a run, which the simulator does not know: common/commands_sim. They share the
+// Further clients of a run, which the simulator does not know: common/sim/dialects. They share the
 // faults of the scenario's own clients, and must leave their keys alone.
 #pragma once
 
 #include <cstdint>
 #include <optional>
 
-#include "common/kv/backup/restored_state.h"
 #include "common/sim/scenario/scenario.h"
 #include "common/sim/world.h"
+#include "common/store/backup/restored_state.h"
 
 namespace kv::sim {
 

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "common/kv/replica.h"
-#include "common/kv/state_machine.h"
+#include "common/store/state_machine.h"
 
 namespace kv::sim {
 

@@ -11,10 +11,10 @@
 #include <vector>
 
 #include "common/core/ids.h"
-#include "common/kv/backup/restored_state.h"
 #include "common/kv/replica.h"
 #include "common/sim/guests.h"
 #include "common/sim/world.h"
+#include "common/store/backup/restored_state.h"
 
 namespace kv {
 class Store;

@@ -17,16 +17,16 @@
 
 #include <boost/interprocess/anonymous_shared_memory.hpp>
 
+#include "common/checker/history.h"
 #include "common/core/check.h"
-#include "common/sim/checker/history.h"
+#include "common/os/process/interrupts.h"
 #include "common/sim/coverage.h"
-#include "common/sim/interrupts.h"
 #include "common/sim/machine/ailments.h"
 #include "common/sim/machine/volumes.h"
 #include "common/sim/note_files.h"
 #include "common/sim/operator/restore_drill.h"
-#include "common/sim/scenario/shrink.h"
-#include "common/sim/scenario_text.h"
+#include "common/sim/scenario/scenario_text.h"
+#include "common/sim/shrink.h"
 #include "common/sim/simulator.h"
 #include "common/sim/swarm.h"
 #include "common/wire/text_encoding.h"

@@ -3,17 +3,17 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/checker/linearizability.h"
+#include "common/checker/proof.h"
 #include "common/core/check.h"
 #include "common/core/quorum.h"
-#include "common/kv/builtin/budget.h"
-#include "common/kv/members/members.h"
-#include "common/sim/checker/linearizability.h"
-#include "common/sim/checker/proof.h"
+#include "common/kv/items/budget.h"
+#include "common/replica/members/introduction.h"
+#include "common/replica/members/members.h"
 #include "common/sim/machine/ailments.h"
 #include "common/sim/machine/volumes.h"
 #include "common/sim/operator/drivers.h"
 #include "common/sim/scenario/scenario_values.h"
-#include "common/wire/introduction.h"
 #include "common/wire/logfmt.h"
 
 namespace kv::sim {

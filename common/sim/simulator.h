@@ -16,7 +16,7 @@
 #include "common/sim/operator/excuse.h"
 #include "common/sim/protocol.h"
 #include "common/sim/scenario/scenario.h"
-#include "common/sim/scenario/triggers.h"
+#include "common/sim/triggers.h"
 #include "common/sim/world.h"
 
 namespace kv::sim {

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "common/core/check.h"
-#include "common/host_core/traffic.h"
+#include "common/replica/loop/traffic.h"
 #include "common/wire/checksum.h"
 #include "common/wire/frame.h"
 #include "common/wire/link_signal.h"

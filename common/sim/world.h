@@ -17,13 +17,13 @@
 #include "common/core/check.h"
 #include "common/core/level.h"
 #include "common/core/random.h"
-#include "common/kv/changes/subscriber_counts.h"
 #include "common/kv/command.h"
-#include "common/kv/members/members.h"
 #include "common/kv/replica.h"
+#include "common/replica/members/members.h"
 #include "common/sim/event_queue.h"
-#include "common/sim/machine/network.h"
+#include "common/sim/scenario/network.h"
 #include "common/sim/scenario/scenario.h"
+#include "common/store/changes/subscriber_counts.h"
 
 namespace kv::host {
 class HostCore;

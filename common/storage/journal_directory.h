@@ -9,9 +9,9 @@
 #include <utility>
 #include <vector>
 
+#include "common/core/disk.h"
 #include "common/core/result.h"
-#include "common/storage/disk.h"
-#include "common/wire/journal_format.h"
+#include "common/storage/journal_format.h"
 
 namespace kv::storage {
 

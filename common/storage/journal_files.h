@@ -1,6 +1,6 @@
 // Finds or creates the files of a journal, checks them after a crash, and reads them.
 //
-// common/wire/journal_format.h defines the bytes and the rules for the journal's end. This class
+// common/storage/journal_format.h defines the bytes and the rules for the journal's end. This class
 // and its parts do the I/O. storage::Journal decides when.
 #pragma once
 

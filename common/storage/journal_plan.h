@@ -1,5 +1,5 @@
 // How a journal shares its volume with snapshots. The journal reports what it uses, and its owner
-// tells it what it may use. common/host_core/snapshot_rule.h makes the plans.
+// tells it what it may use. common/replica/loop/snapshot_rule.h makes the plans.
 #pragma once
 
 #include <cstdint>

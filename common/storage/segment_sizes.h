@@ -8,7 +8,7 @@
 #include <algorithm>
 #include <cstdint>
 
-#include "common/wire/journal_format.h"
+#include "common/storage/journal_format.h"
 
 namespace kv::storage {
 

@@ -14,8 +14,8 @@
 #include "common/core/bytes.h"
 #include "common/core/result.h"
 #include "common/storage/journal_directory.h"
+#include "common/storage/journal_format.h"
 #include "common/storage/spare_segments.h"
-#include "common/wire/journal_format.h"
 
 namespace kv::storage {
 

@@ -21,8 +21,8 @@
 #include <vector>
 
 #include "common/core/bytes.h"
+#include "common/core/disk.h"
 #include "common/core/result.h"
-#include "common/storage/disk.h"
 
 namespace kv::storage {
 

@@ -8,8 +8,8 @@
 #include "common/core/ids.h"
 #include "common/kv/command.h"
 #include "common/kv/replica.h"
-#include "common/wire/dialects/line.h"
 #include "common/wire/logfmt.h"
+#include "common/wire/text/line.h"
 
 namespace kv::wire {
 

@@ -28,7 +28,7 @@ enum class LinkEvent : std::uint8_t {
   echo,        // the answer to `probe`
   refused,     // from this replica's transport: the link broke, and the peer's port refuses another
   watched,     // clients wait for changes at the peer: tell it of each commit at once
-  slow_disks,  // syncs take long: see host_core/ailments/slow_disks.h
+  slow_disks,  // syncs take long: see loop/ailments/slow_disks.h
 };
 constexpr LinkEvent last_of(LinkEvent) {
   return LinkEvent::slow_disks;

@@ -5,7 +5,7 @@
 #include <cstring>
 
 #include "common/core/utf8.h"
-#include "common/wire/dialects/eight_bytes.h"
+#include "common/wire/text/eight_bytes.h"
 
 namespace kv::wire {
 namespace {

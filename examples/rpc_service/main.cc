@@ -2,9 +2,9 @@
 #include <cstdio>
 #include <map>
 
-#include "common/host/clock.h"
-#include "phase2_rpc/rpc_client.h"
-#include "phase2_rpc/rpc_server.h"
+#include "common/os/clock.h"
+#include "phase2_rpc/client/rpc_client.h"
+#include "phase2_rpc/server/rpc_server.h"
 
 namespace rpc = kv::rpc;
 

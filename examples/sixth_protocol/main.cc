@@ -1,5 +1,5 @@
 // Your own protocol (primary_backup.h) in the simulator: `sixth_protocol --seed 1 --seeds 100`.
-#include "common/host/flags.h"
+#include "common/os/flags.h"
 #include "common/sim/runner.h"
 #include "common/sim/runner_flags.h"
 #include "primary_backup_simulation.h"

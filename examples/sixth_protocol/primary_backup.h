@@ -9,7 +9,7 @@
 
 #include "common/core/check.h"
 #include "common/kv/replica.h"
-#include "common/kv/state_machine.h"
+#include "common/store/state_machine.h"
 #include "common/wire/fields.h"
 
 namespace kv::example {

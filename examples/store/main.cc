@@ -2,7 +2,7 @@
 #include <cstdio>
 #include <string>
 
-#include "common/kv/store.h"
+#include "common/store/store.h"
 
 int main() {
   kv::Store store;

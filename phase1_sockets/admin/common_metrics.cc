@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <string_view>
 
-#include "common/host/disk/sync_times.h"
+#include "common/os/disk/sync_times.h"
 
 namespace kv::sockets {
 

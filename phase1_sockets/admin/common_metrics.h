@@ -4,7 +4,7 @@
 
 #include <vector>
 
-#include "common/host/metric.h"
+#include "common/os/metric.h"
 
 namespace kv::sockets {
 

@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "common/net/event_loop.h"
+#include "common/os/net/event_loop.h"
 
 namespace kv::sockets {
 namespace {

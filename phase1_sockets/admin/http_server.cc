@@ -12,12 +12,12 @@
 #include <vector>
 
 #include "common/core/check.h"
-#include "common/host/clock.h"
-#include "common/host/process/descriptor.h"
-#include "common/host/sockets/tls_pipe.h"
-#include "common/net/event_loop.h"
-#include "common/net/tcp_peer.h"
-#include "phase1_sockets/listen.h"
+#include "common/os/clock.h"
+#include "common/os/net/event_loop.h"
+#include "common/os/net/listen.h"
+#include "common/os/net/tcp_peer.h"
+#include "common/os/process/descriptor.h"
+#include "common/os/sockets/tls_pipe.h"
 
 namespace kv::sockets {
 namespace {

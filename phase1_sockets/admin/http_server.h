@@ -13,8 +13,8 @@
 
 #include "common/core/result.h"
 #include "common/core/time.h"
-#include "common/host/sockets/address.h"
-#include "common/host/sockets/tls.h"
+#include "common/os/sockets/address.h"
+#include "common/os/sockets/tls.h"
 #include "phase1_sockets/admin/http_answer.h"
 
 struct event_base;

@@ -9,9 +9,9 @@
 #include <fstream>
 #include <utility>
 
-#include "common/commands/command_table.h"
-#include "common/commands/script.h"
-#include "common/host/clock.h"
+#include "common/dialects/command_table.h"
+#include "common/dialects/script.h"
+#include "common/os/clock.h"
 
 namespace kv::sockets {
 namespace {

@@ -7,7 +7,7 @@
 #include <functional>
 #include <iterator>
 
-#include "common/host/json_object.h"
+#include "common/os/json_object.h"
 
 namespace kv::sockets {
 namespace {

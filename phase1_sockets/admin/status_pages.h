@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "common/host/metric.h"
+#include "common/os/metric.h"
 #include "phase1_sockets/loop/counters.h"
 
 namespace kv::sockets {

@@ -10,7 +10,7 @@
 #include "common/client/transport.h"
 #include "common/core/bytes.h"
 #include "common/kv/command.h"
-#include "common/wire/dialects/line.h"
+#include "common/wire/text/line.h"
 
 namespace kv::sockets {
 

@@ -7,7 +7,7 @@
 #include <system_error>
 
 #include "common/core/check.h"
-#include "common/host/clock.h"
+#include "common/os/clock.h"
 #include "phase1_sockets/client/call_deadline.h"
 
 namespace kv::sockets {

@@ -10,7 +10,7 @@
 #include <thread>
 
 #include "common/core/time.h"
-#include "common/host/process/descriptor.h"
+#include "common/os/process/descriptor.h"
 
 namespace kv::sockets {
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "common/client/end_signal.h"
-#include "common/host/clock.h"
+#include "common/os/clock.h"
 
 namespace kv::sockets {
 

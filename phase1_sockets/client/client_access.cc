@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "common/host/disk/secret_file.h"
+#include "common/os/disk/secret_file.h"
 
 namespace kv::sockets {
 

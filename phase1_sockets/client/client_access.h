@@ -5,9 +5,9 @@
 #include <string>
 
 #include "common/core/result.h"
-#include "common/host/flags.h"
-#include "common/host/sockets/address.h"
-#include "common/host/sockets/tls.h"
+#include "common/os/flags.h"
+#include "common/os/sockets/address.h"
+#include "common/os/sockets/tls.h"
 
 namespace kv::sockets {
 

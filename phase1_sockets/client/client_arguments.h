@@ -5,8 +5,8 @@
 #include <string_view>
 #include <vector>
 
-#include "common/host/flags.h"
-#include "common/host/sockets/address.h"
+#include "common/os/flags.h"
+#include "common/os/sockets/address.h"
 
 namespace kv::sockets {
 

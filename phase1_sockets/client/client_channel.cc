@@ -11,7 +11,7 @@
 
 #include "common/core/secret_text.h"
 #include "common/core/utf8.h"
-#include "common/wire/dialects/line.h"
+#include "common/wire/text/line.h"
 #include "phase1_sockets/client/client_socket.h"
 
 namespace kv::sockets {

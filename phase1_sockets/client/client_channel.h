@@ -17,7 +17,7 @@
 
 #include "common/core/bytes.h"
 #include "common/core/result.h"
-#include "common/host/sockets/tls_pipe.h"
+#include "common/os/sockets/tls_pipe.h"
 #include "phase1_sockets/client/client_access.h"
 
 namespace kv::sockets {

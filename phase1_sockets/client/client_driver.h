@@ -15,8 +15,8 @@
 #include "common/client/line_codec.h"
 #include "common/core/bytes.h"
 #include "common/core/result.h"
-#include "common/host/sockets/address.h"
 #include "common/kv/command.h"
+#include "common/os/sockets/address.h"
 #include "phase1_sockets/client/client_channel.h"
 #include "phase1_sockets/client/client_socket.h"
 

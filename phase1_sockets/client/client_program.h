@@ -11,9 +11,9 @@
 #include "common/client/failover.h"
 #include "common/client/transport.h"
 #include "common/core/result.h"
-#include "common/host/clock.h"
-#include "common/host/flags.h"
-#include "common/host/sockets/address.h"
+#include "common/os/clock.h"
+#include "common/os/flags.h"
+#include "common/os/sockets/address.h"
 #include "phase1_sockets/client/client_arguments.h"
 #include "phase1_sockets/client/server_addresses.h"
 

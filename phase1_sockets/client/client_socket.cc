@@ -8,7 +8,7 @@
 #include <cerrno>
 #include <system_error>
 
-#include "common/host/sockets/self_connection.h"
+#include "common/os/sockets/self_connection.h"
 
 namespace kv::sockets {
 

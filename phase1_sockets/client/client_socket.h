@@ -6,8 +6,8 @@
 
 #include "common/core/result.h"
 #include "common/core/time.h"
-#include "common/host/process/descriptor.h"
-#include "common/host/sockets/address.h"
+#include "common/os/process/descriptor.h"
+#include "common/os/sockets/address.h"
 #include "phase1_sockets/client/call_deadline.h"
 
 namespace kv::sockets {

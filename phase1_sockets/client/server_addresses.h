@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "common/host/sockets/address.h"
+#include "common/os/sockets/address.h"
 #include "phase1_sockets/client/call_deadline.h"
 
 namespace kv::sockets {

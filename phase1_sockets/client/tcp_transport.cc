@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "common/client/advice.h"
-#include "common/host/clock.h"
+#include "common/os/clock.h"
 #include "common/wire/logfmt.h"
 
 namespace kv::sockets {

@@ -11,8 +11,8 @@
 
 #include "common/client/transport.h"
 #include "common/core/result.h"
-#include "common/host/sockets/address.h"
-#include "common/wire/dialects/line.h"
+#include "common/os/sockets/address.h"
+#include "common/wire/text/line.h"
 #include "phase1_sockets/client/answer_filter.h"
 #include "phase1_sockets/client/call_deadline.h"
 #include "phase1_sockets/client/client_driver.h"

@@ -8,9 +8,9 @@
 #include <utility>
 
 #include "common/client/advice.h"
-#include "common/host/clock.h"
-#include "common/wire/dialects/line.h"
+#include "common/os/clock.h"
 #include "common/wire/logfmt.h"
+#include "common/wire/text/line.h"
 
 namespace kv::sockets {
 

@@ -11,7 +11,7 @@
 
 #include "common/client/transport.h"
 #include "common/core/result.h"
-#include "common/host/sockets/address.h"
+#include "common/os/sockets/address.h"
 #include "phase1_sockets/client/answer_filter.h"
 #include "phase1_sockets/client/call_deadline.h"
 #include "phase1_sockets/client/client_driver.h"

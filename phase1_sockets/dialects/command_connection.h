@@ -1,11 +1,11 @@
-// A connection that speaks Redis's or memcached's protocol (common/commands).
+// A connection that speaks Redis's or memcached's protocol (common/dialects).
 #pragma once
 
 #include <memory>
 #include <string>
 
-#include "common/commands/client_list.h"
-#include "common/commands/conversation.h"
+#include "common/dialects/client_list.h"
+#include "common/dialects/conversation.h"
 #include "phase1_sockets/connection.h"
 
 namespace kv::sockets {

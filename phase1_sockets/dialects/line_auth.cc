@@ -1,7 +1,7 @@
 // How a LineConversation admits its client: it refuses HTTP, and asks for the password.
 #include <optional>
 
-#include "common/wire/dialects/http_request_line.h"
+#include "common/wire/text/http_request_line.h"
 #include "phase1_sockets/line_conversation.h"
 
 namespace kv::sockets {

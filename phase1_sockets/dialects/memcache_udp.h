@@ -14,8 +14,8 @@
 #include <list>
 #include <memory>
 
-#include "common/commands/memcache_conversation.h"
-#include "common/net/datagram_source.h"
+#include "common/dialects/memcache_conversation.h"
+#include "common/os/net/datagram_source.h"
 #include "phase1_sockets/loop/loop_context.h"
 
 namespace kv::sockets {

@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "common/kv/command.h"
-#include "common/wire/dialects/line.h"
+#include "common/wire/text/line.h"
 
 namespace kv::sockets {
 

@@ -4,9 +4,9 @@
 #include <array>
 #include <cstdint>
 
-#include "common/host/counter.h"
 #include "common/kv/command.h"
-#include "common/net/deadlines.h"
+#include "common/os/counter.h"
+#include "common/os/net/deadlines.h"
 
 namespace kv::sockets {
 

@@ -11,13 +11,13 @@
 #include <memory>
 #include <utility>
 
-#include "common/commands/runner.h"
 #include "common/core/bytes.h"
-#include "common/host/clock.h"
-#include "common/host/process/server_process.h"
+#include "common/dialects/runner.h"
 #include "common/kv/service.h"
-#include "common/net/deadlines.h"
-#include "common/net/event_loop.h"
+#include "common/os/clock.h"
+#include "common/os/net/deadlines.h"
+#include "common/os/net/event_loop.h"
+#include "common/os/process/server_process.h"
 #include "phase1_sockets/line_conversation.h"
 #include "phase1_sockets/loop/counters.h"
 #include "phase1_sockets/loop/request_log.h"

@@ -4,10 +4,10 @@
 #include <cstring>
 #include <string>
 
-#include "common/host/clock.h"
-#include "common/host/process/this_thread.h"
-#include "common/wire/dialects/line.h"
+#include "common/os/clock.h"
+#include "common/os/process/this_thread.h"
 #include "common/wire/logfmt.h"
+#include "common/wire/text/line.h"
 
 namespace kv::sockets {
 namespace {

@@ -12,9 +12,9 @@
 #include <string_view>
 
 #include "common/core/time.h"
-#include "common/host/log.h"
 #include "common/kv/command.h"
-#include "common/net/event_loop.h"
+#include "common/os/log.h"
+#include "common/os/net/event_loop.h"
 
 namespace kv::sockets {
 

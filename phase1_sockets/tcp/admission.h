@@ -5,7 +5,7 @@
 #include <atomic>
 #include <string_view>
 
-#include "common/host/sockets/address.h"
+#include "common/os/sockets/address.h"
 #include "phase1_sockets/loop/loop_context.h"
 
 namespace kv::sockets {

@@ -1,14 +1,14 @@
 // Closes a connection in steps, so that the client loses no answer.
 //
 // If input meets a closed socket, the kernel sends a reset, which can destroy our last answers on
-// their way (common/net/tcp_peer.h). So the connection first stops executing requests. Then it
+// their way (common/os/net/tcp_peer.h). So the connection first stops executing requests. Then it
 // sends all answers and its FIN, and drops input until the client closes.
 #pragma once
 
 #include <algorithm>
 #include <string_view>
 
-#include "common/net/deadlines.h"
+#include "common/os/net/deadlines.h"
 
 namespace kv::sockets {
 

@@ -7,8 +7,8 @@
 #include <string>
 #include <string_view>
 
-#include "common/host/sockets/tls.h"
-#include "common/net/tcp_peer.h"
+#include "common/os/net/tcp_peer.h"
+#include "common/os/sockets/tls.h"
 #include "phase1_sockets/loop/loop_context.h"
 
 namespace kv::sockets {

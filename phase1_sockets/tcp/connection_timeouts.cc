@@ -1,7 +1,7 @@
 #include "phase1_sockets/tcp/connection_timeouts.h"
 
 #include "common/core/check.h"
-#include "common/host/sockets/send_progress.h"
+#include "common/os/sockets/send_progress.h"
 #include "phase1_sockets/connection.h"
 
 namespace kv::sockets {

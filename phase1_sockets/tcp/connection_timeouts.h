@@ -1,12 +1,12 @@
 // Chooses the timeout that applies to a connection, and acts when it expires.
 //
 // Only one timeout runs at a time. For example, we don't expect a client to complete a request
-// while it does not take its output. common/net/deadlines.h lists the timeouts.
+// while it does not take its output. common/os/net/deadlines.h lists the timeouts.
 #pragma once
 
 #include <optional>
 
-#include "common/net/deadlines.h"
+#include "common/os/net/deadlines.h"
 
 namespace kv::sockets {
 

@@ -1,7 +1,7 @@
 // Decrypts the input of one connection, and encrypts its answers.
 #pragma once
 
-#include "common/host/sockets/tls_pipe.h"
+#include "common/os/sockets/tls_pipe.h"
 
 namespace kv::sockets {
 

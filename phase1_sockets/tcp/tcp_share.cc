@@ -2,9 +2,9 @@
 
 #include <utility>
 
-#include "common/commands/memcache_conversation.h"
-#include "common/commands/resp_conversation.h"
 #include "common/core/check.h"
+#include "common/dialects/memcache_conversation.h"
+#include "common/dialects/resp_conversation.h"
 #include "phase1_sockets/dialects/command_connection.h"
 #include "phase1_sockets/line_connection.h"
 

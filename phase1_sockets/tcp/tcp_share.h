@@ -5,7 +5,7 @@
 #include <functional>
 #include <memory>
 
-#include "common/commands/command_table.h"
+#include "common/dialects/command_table.h"
 #include "phase1_sockets/connection.h"
 #include "phase1_sockets/tcp/admission.h"
 

@@ -3,7 +3,7 @@
 #include <tuple>
 #include <utility>
 
-#include "common/host/clock.h"
+#include "common/os/clock.h"
 #include "phase2_rpc/client/rpc_client_stub.h"
 
 namespace kv::rpc {

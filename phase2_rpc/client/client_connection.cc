@@ -9,7 +9,7 @@
 #include <boost/asio/buffer.hpp>
 
 #include "common/core/check.h"
-#include "common/host/clock.h"
+#include "common/os/clock.h"
 #include "phase2_rpc/client/rpc_client_stub.h"
 
 namespace kv::rpc {

@@ -28,7 +28,7 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 
-#include "common/host/sockets/send_progress.h"
+#include "common/os/sockets/send_progress.h"
 #include "phase2_rpc/client/pending_call.h"
 #include "phase2_rpc/transport/loop_runner.h"
 #include "phase2_rpc/transport/socket_stream.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/host/clock.h"
+#include "common/os/clock.h"
 #include "common/wire/logfmt.h"
 #include "phase2_rpc/transport/cluster_secret.h"
 

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "common/core/check.h"
-#include "phase2_rpc/rpc_client.h"
+#include "phase2_rpc/client/rpc_client.h"
 
 namespace kv::rpc {
 

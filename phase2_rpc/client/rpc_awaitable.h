@@ -23,7 +23,7 @@
 #include <boost/asio/post.hpp>
 #include <boost/asio/use_awaitable.hpp>
 
-#include "phase2_rpc/rpc_client.h"
+#include "phase2_rpc/client/rpc_client.h"
 
 namespace kv::rpc {
 

@@ -21,7 +21,7 @@
 #include "phase2_rpc/client/call_inbox.h"
 #include "phase2_rpc/client/connector.h"
 #include "phase2_rpc/client/pending_call.h"
-#include "phase2_rpc/rpc_client.h"
+#include "phase2_rpc/client/rpc_client.h"
 
 namespace kv::rpc {
 

@@ -3,12 +3,12 @@
 #include <functional>
 
 #include "common/core/number_text.h"
-#include "common/host/clock.h"
-#include "common/host/process/this_thread.h"
 #include "common/kv/command.h"
-#include "common/wire/dialects/line.h"
+#include "common/os/clock.h"
+#include "common/os/process/this_thread.h"
 #include "common/wire/fields.h"
 #include "common/wire/logfmt.h"
+#include "common/wire/text/line.h"
 
 namespace kv::rpc {
 namespace {

@@ -19,8 +19,8 @@
 
 #include "common/core/level.h"
 #include "common/core/mutex.h"
-#include "common/host/log.h"
-#include "phase2_rpc/dispatcher.h"
+#include "common/os/log.h"
+#include "phase2_rpc/server/dispatcher.h"
 
 namespace kv::rpc {
 

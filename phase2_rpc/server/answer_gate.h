@@ -15,7 +15,7 @@
 #include <boost/unordered/unordered_flat_set.hpp>
 
 #include "common/core/mutex.h"
-#include "phase2_rpc/dispatcher.h"
+#include "phase2_rpc/server/dispatcher.h"
 
 namespace kv::rpc {
 

@@ -13,7 +13,7 @@
 #include <boost/asio/post.hpp>
 
 #include "common/core/time.h"
-#include "common/host/clock.h"
+#include "common/os/clock.h"
 
 namespace kv::rpc {
 

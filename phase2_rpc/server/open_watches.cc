@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <system_error>
 
-#include "common/host/clock.h"
-#include "common/host/process/blocked_signals.h"
-#include "common/host/process/thread_name.h"
+#include "common/os/clock.h"
+#include "common/os/process/blocked_signals.h"
+#include "common/os/process/thread_name.h"
 
 namespace kv::rpc {
 namespace {

@@ -17,7 +17,7 @@
 
 #include "common/core/mutex.h"
 #include "common/core/time.h"
-#include "common/kv/changes/watch.h"
+#include "common/store/changes/watch.h"
 
 namespace kv::rpc {
 

@@ -4,9 +4,9 @@
 
 #include <vector>
 
-#include "common/host/metric.h"
-#include "phase2_rpc/dispatcher.h"
-#include "phase2_rpc/rpc_server.h"
+#include "common/os/metric.h"
+#include "phase2_rpc/server/dispatcher.h"
+#include "phase2_rpc/server/rpc_server.h"
 
 namespace kv::rpc {
 

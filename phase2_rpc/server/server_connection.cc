@@ -9,8 +9,8 @@
 #include <boost/asio/buffer.hpp>
 #include <boost/asio/post.hpp>
 
-#include "common/host/clock.h"
-#include "common/net/tcp_peer.h"
+#include "common/os/clock.h"
+#include "common/os/net/tcp_peer.h"
 
 namespace kv::rpc {
 

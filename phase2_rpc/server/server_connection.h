@@ -19,10 +19,10 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 
-#include "common/host/sockets/send_progress.h"
-#include "phase2_rpc/dispatcher.h"
+#include "common/os/sockets/send_progress.h"
 #include "phase2_rpc/server/answer_gate.h"
 #include "phase2_rpc/server/client_scheduler.h"
+#include "phase2_rpc/server/dispatcher.h"
 #include "phase2_rpc/server/server_core.h"
 #include "phase2_rpc/transport/loop_runner.h"
 #include "phase2_rpc/transport/socket_stream.h"

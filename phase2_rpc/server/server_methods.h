@@ -3,7 +3,7 @@
 
 #include <functional>
 
-#include "phase2_rpc/dispatcher.h"
+#include "phase2_rpc/server/dispatcher.h"
 #include "phase2_rpc/standard_methods.h"
 
 namespace kv::rpc {

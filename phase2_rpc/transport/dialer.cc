@@ -9,7 +9,7 @@
 #include <boost/asio/steady_timer.hpp>
 
 #include "common/core/check.h"
-#include "common/host/sockets/self_connection.h"
+#include "common/os/sockets/self_connection.h"
 #include "phase2_rpc/transport/open_socket.h"
 
 namespace kv::rpc {

@@ -15,7 +15,7 @@
 
 #include "common/core/result.h"
 #include "common/core/time.h"
-#include "common/host/sockets/address.h"
+#include "common/os/sockets/address.h"
 #include "phase2_rpc/transport/name_lookup.h"
 
 namespace kv::rpc {

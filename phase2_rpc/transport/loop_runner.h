@@ -14,7 +14,7 @@
 #include <boost/asio/io_context.hpp>
 
 #include "common/core/time.h"
-#include "common/host/clock.h"
+#include "common/os/clock.h"
 #include "phase2_rpc/transport/spin.h"
 
 namespace kv::rpc {

@@ -9,7 +9,7 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 
-#include "common/host/sockets/address.h"
+#include "common/os/sockets/address.h"
 
 namespace kv::rpc {
 

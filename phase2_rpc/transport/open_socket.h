@@ -7,7 +7,7 @@
 
 #include <boost/asio/ip/tcp.hpp>
 
-#include "common/host/process/descriptor.h"
+#include "common/os/process/descriptor.h"
 
 namespace kv::rpc {
 

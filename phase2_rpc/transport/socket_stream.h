@@ -12,7 +12,7 @@
 #include <string_view>
 
 #include "common/core/bytes.h"
-#include "common/host/sockets/tls_pipe.h"
+#include "common/os/sockets/tls_pipe.h"
 
 namespace kv::rpc {
 

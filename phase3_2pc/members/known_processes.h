@@ -1,8 +1,8 @@
 // Remembers the last process of each member, to recognise older copies of a disk.
 //
 // Each start of a member is a process. It tells every other member its number, its ID and its
-// history (common/kv/members/start_history.h), and each records it before it answers. Until all
-// have answered, the process promises nothing. If a disk is restored to an earlier state, its
+// history (common/replica/members/start_history.h), and each records it before it answers. Until
+// all have answered, the process promises nothing. If a disk is restored to an earlier state, its
 // history lacks the process that the others know.
 #pragma once
 
@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "common/core/ids.h"
-#include "common/kv/members/start_history.h"
+#include "common/replica/members/start_history.h"
 #include "phase3_2pc/messages.h"
 
 namespace kv::two_phase {

@@ -7,8 +7,8 @@
 #include "common/core/hash.h"
 #include "common/core/quorum.h"
 #include "common/core/random.h"
-#include "common/kv/members/fresh_id.h"
-#include "common/wire/introduction.h"
+#include "common/replica/members/fresh_id.h"
+#include "common/replica/members/introduction.h"
 #include "phase3_2pc/replica/notes.h"
 
 namespace kv::two_phase {

@@ -38,10 +38,10 @@
 
 #include "common/core/ids.h"
 #include "common/core/time.h"
-#include "common/kv/members/disk_identity.h"
-#include "common/kv/members/members.h"
-#include "common/kv/members/pending_change.h"
 #include "common/kv/replica.h"
+#include "common/replica/members/disk_identity.h"
+#include "common/replica/members/members.h"
+#include "common/replica/members/pending_change.h"
 #include "phase3_2pc/coordinator.h"
 #include "phase3_2pc/members/known_processes.h"
 #include "phase3_2pc/messages.h"

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "common/core/time.h"
-#include "common/kv/members/disk_identity.h"
+#include "common/replica/members/disk_identity.h"
 #include "phase3_2pc/messages/envelope.h"
 
 namespace kv::two_phase {

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "common/kv/members/disk_identity.h"
+#include "common/replica/members/disk_identity.h"
 #include "phase3_2pc/messages/transaction.h"
 
 namespace kv::two_phase {

@@ -6,11 +6,11 @@
 #include "common/core/check.h"
 #include "common/core/hash.h"
 #include "common/core/progress_mark.h"
-#include "common/kv/backup/snapshot_piece.h"
-#include "common/kv/execute.h"
 #include "common/kv/items/item.h"
 #include "common/kv/program.h"
-#include "common/kv/sessions.h"
+#include "common/store/backup/snapshot_piece.h"
+#include "common/store/commands/execute.h"
+#include "common/store/sessions.h"
 
 namespace kv::two_phase {
 namespace {

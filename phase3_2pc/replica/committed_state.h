@@ -13,8 +13,8 @@
 
 #include "common/core/bytes.h"
 #include "common/kv/command.h"
-#include "common/kv/members/audited.h"
-#include "common/kv/store.h"
+#include "common/replica/members/audited.h"
+#include "common/store/store.h"
 #include "phase3_2pc/locks/lock_table.h"
 #include "phase3_2pc/messages.h"
 #include "phase3_2pc/requests/outcomes.h"

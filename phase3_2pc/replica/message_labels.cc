@@ -2,8 +2,8 @@
 #include <array>
 #include <string>
 
-#include "common/wire/dialects/line.h"
 #include "common/wire/logfmt.h"
+#include "common/wire/text/line.h"
 #include "phase3_2pc/messages.h"
 #include "phase3_2pc/replica/two_phase_replica.h"
 

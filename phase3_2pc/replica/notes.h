@@ -6,8 +6,8 @@
 #include "common/core/ids.h"
 #include "common/core/slow_wait.h"
 #include "common/kv/replica.h"
-#include "common/wire/dialects/line.h"
 #include "common/wire/logfmt.h"
+#include "common/wire/text/line.h"
 #include "phase3_2pc/messages.h"
 
 namespace kv::two_phase {

@@ -14,7 +14,7 @@
 
 #include "common/core/ids.h"
 #include "common/kv/replica.h"
-#include "common/wire/link_monitor.h"
+#include "common/replica/links/link_monitor.h"
 #include "phase3_2pc/messages.h"
 #include "phase3_2pc/replica/timeout_slack.h"
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "common/core/check.h"
-#include "common/kv/members/fresh_id.h"
-#include "common/wire/introduction.h"
+#include "common/replica/members/fresh_id.h"
+#include "common/replica/members/introduction.h"
 #include "phase3_2pc/replica/notes.h"
 #include "phase3_2pc/replica/two_phase_replica.h"
 

@@ -3,9 +3,9 @@
 
 #include "common/core/hash.h"
 #include "common/kv/command_bytes.h"
-#include "common/kv/members/member_rules.h"
 #include "common/kv/program.h"
-#include "common/kv/store.h"
+#include "common/replica/members/member_rules.h"
+#include "common/store/store.h"
 #include "phase3_2pc/replica/two_phase_replica.h"
 
 namespace kv::two_phase {

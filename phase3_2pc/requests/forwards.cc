@@ -5,8 +5,8 @@
 
 #include "common/core/check.h"
 #include "common/kv/command_bytes.h"
-#include "common/kv/members/member_rules.h"
 #include "common/kv/session_expiry.h"
+#include "common/replica/members/member_rules.h"
 #include "common/wire/hop_fields.h"
 
 namespace kv::two_phase {

@@ -4,8 +4,8 @@
 
 #include "common/core/check.h"
 #include "common/core/hash.h"
-#include "common/kv/sessions.h"
-#include "common/kv/store.h"
+#include "common/store/sessions.h"
+#include "common/store/store.h"
 #include "common/wire/fields.h"
 
 namespace kv::two_phase {

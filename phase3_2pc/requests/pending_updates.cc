@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "common/core/hash.h"
-#include "common/kv/sessions.h"
+#include "common/store/sessions.h"
 
 namespace kv::two_phase {
 namespace {

@@ -24,7 +24,7 @@
 
 #include "common/core/ids.h"
 #include "common/core/time.h"
-#include "common/kv/members/disk_identity.h"
+#include "common/replica/members/disk_identity.h"
 #include "phase3_2pc/messages.h"
 #include "phase3_2pc/options.h"
 #include "phase3_2pc/replica/outbox.h"

@@ -7,8 +7,8 @@
 
 #include "common/core/check.h"
 #include "common/kv/program.h"
-#include "common/kv/sessions.h"
-#include "common/kv/store.h"
+#include "common/store/sessions.h"
+#include "common/store/store.h"
 #include "common/wire/fields.h"
 #include "phase3_2pc/replica/notes.h"
 

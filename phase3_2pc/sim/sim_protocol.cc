@@ -6,9 +6,9 @@
 #include <unordered_map>
 
 #include "common/core/hash.h"
-#include "common/kv/backup/snapshot_piece.h"
 #include "common/sim/machine/older_copies.h"
 #include "common/sim/operator/operated_protocol.h"
+#include "common/store/backup/snapshot_piece.h"
 #include "phase3_2pc/replica/two_phase_replica.h"
 
 namespace kv::two_phase {

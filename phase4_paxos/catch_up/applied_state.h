@@ -5,9 +5,9 @@
 #include <memory>
 
 #include "common/core/bytes.h"
-#include "common/kv/state_machine.h"
-#include "phase4_paxos/replica/command_batch.h"
-#include "phase4_paxos/replica/configuration.h"
+#include "common/store/state_machine.h"
+#include "phase4_paxos/members/configuration.h"
+#include "phase4_paxos/requests/command_batch.h"
 
 namespace kv::paxos {
 

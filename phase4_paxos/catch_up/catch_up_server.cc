@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <utility>
 
-#include "common/kv/members/fresh_id.h"
+#include "common/replica/members/fresh_id.h"
 #include "common/wire/logfmt.h"
 
 namespace kv::paxos {

@@ -9,7 +9,7 @@
 #include "common/core/ids.h"
 #include "common/core/random.h"
 #include "common/core/time.h"
-#include "common/wire/link_monitor.h"
+#include "common/replica/links/link_monitor.h"
 #include "phase4_paxos/ballot.h"
 #include "phase4_paxos/catch_up/applied_state.h"
 #include "phase4_paxos/catch_up/snapshot_transfer.h"

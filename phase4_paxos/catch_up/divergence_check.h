@@ -7,10 +7,10 @@
 #include <cstdint>
 #include <optional>
 
-#include "common/kv/members/audited.h"
-#include "common/kv/members/feature_level.h"
+#include "common/kv/feature_level.h"
+#include "common/replica/members/audited.h"
 #include "phase4_paxos/ballot.h"
-#include "phase4_paxos/replica/configuration.h"
+#include "phase4_paxos/members/configuration.h"
 #include "phase4_paxos/roles/role_output.h"
 #include "phase4_paxos/slot_log.h"
 

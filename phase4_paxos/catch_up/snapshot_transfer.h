@@ -11,7 +11,7 @@
 #include "common/core/bytes.h"
 #include "common/core/ids.h"
 #include "common/core/time.h"
-#include "common/kv/state_machine.h"
+#include "common/store/state_machine.h"
 #include "phase4_paxos/ballot.h"
 #include "phase4_paxos/catch_up/applied_state.h"
 

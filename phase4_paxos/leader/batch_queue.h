@@ -11,11 +11,11 @@
 #include "common/core/gathering.h"
 #include "common/core/ids.h"
 #include "common/core/time.h"
-#include "common/kv/state_machine.h"
+#include "common/store/state_machine.h"
 #include "phase4_paxos/options.h"
 #include "phase4_paxos/pipeline.h"
 #include "phase4_paxos/quorums.h"
-#include "phase4_paxos/replica/command_batch.h"
+#include "phase4_paxos/requests/command_batch.h"
 
 namespace kv::paxos {
 

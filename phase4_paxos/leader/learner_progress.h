@@ -8,7 +8,7 @@
 
 #include "common/core/time.h"
 #include "phase4_paxos/ballot.h"
-#include "phase4_paxos/replica/configuration.h"
+#include "phase4_paxos/members/configuration.h"
 #include "phase4_paxos/roles/local_messages.h"
 
 namespace kv::paxos {

@@ -12,7 +12,7 @@
 
 #include "common/core/ids.h"
 #include "common/core/time.h"
-#include "common/wire/link_monitor.h"
+#include "common/replica/links/link_monitor.h"
 
 namespace kv::paxos {
 

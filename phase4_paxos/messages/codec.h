@@ -65,7 +65,7 @@ enum class Kind : std::uint8_t {
   written,
   complete,
   verdict,
-  // The disks of replicas and members, in all protocols: common/wire/introduction.h.
+  // The disks of replicas and members, in all protocols: common/replica/members/introduction.h.
   introduction = 0xff,
   // The state of a link, in all protocols: common/wire/link_signal.h.
   link_signal = 0xfe,

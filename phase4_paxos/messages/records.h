@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "phase4_paxos/ballot.h"
+#include "phase4_paxos/members/configuration.h"
 #include "phase4_paxos/messages/codec.h"
 #include "phase4_paxos/paper_messages.h"
-#include "phase4_paxos/replica/configuration.h"
 
 namespace kv::paxos {
 

@@ -6,9 +6,9 @@
 #include "common/core/varint.h"
 #include "common/wire/logfmt.h"
 #include "phase4_paxos/messages.h"
-#include "phase4_paxos/replica/command_batch.h"
-#include "phase4_paxos/replica/operation_notes.h"
 #include "phase4_paxos/replica/paxos_replica.h"
+#include "phase4_paxos/requests/command_batch.h"
+#include "phase4_paxos/requests/operation_notes.h"
 
 namespace kv::paxos {
 namespace {

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "common/core/check.h"
-#include "common/wire/introduction.h"
-#include "common/wire/link_monitor.h"
+#include "common/replica/links/link_monitor.h"
+#include "common/replica/members/introduction.h"
 #include "phase4_paxos/messages.h"
 
 namespace kv::paxos {

@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/kv/members/fresh_id.h"
+#include "common/replica/members/fresh_id.h"
 #include "phase4_paxos/replica/paxos_replica.h"
 
 namespace kv::paxos {

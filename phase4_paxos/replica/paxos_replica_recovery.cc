@@ -5,7 +5,7 @@
 
 #include "common/core/check.h"
 #include "common/core/hash.h"
-#include "common/kv/members/fresh_id.h"
+#include "common/replica/members/fresh_id.h"
 #include "phase4_paxos/messages.h"
 #include "phase4_paxos/replica/paxos_replica.h"
 

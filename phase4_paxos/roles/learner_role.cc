@@ -7,11 +7,11 @@
 
 #include "common/core/check.h"
 #include "common/core/varint.h"
-#include "common/kv/groups/command_group.h"
+#include "common/kv/command_group.h"
 #include "common/wire/logfmt.h"
 #include "phase4_paxos/learner.h"
-#include "phase4_paxos/replica/command_batch.h"
-#include "phase4_paxos/replica/operation_notes.h"
+#include "phase4_paxos/requests/command_batch.h"
+#include "phase4_paxos/requests/operation_notes.h"
 
 namespace kv::paxos {
 
@@ -94,7 +94,7 @@ void Learner::on_verdict(DataVerdict verdict) {
 
 // --- executing a value ---------------------------------------------------------------------------
 
-// A chosen value has batches of commands (replica/command_batch.h). A batch takes effect once,
+// A chosen value has batches of commands (requests/command_batch.h). A batch takes effect once,
 // however many slots have it.
 
 void Learner::execute_batch(Slot slot, ByteView batch, RoleOutput* output) {

@@ -12,9 +12,9 @@
 #include <vector>
 
 #include "common/kv/command.h"
-#include "common/kv/members/audited.h"
-#include "common/kv/members/member_rules.h"
-#include "common/kv/members/members.h"
+#include "common/replica/members/audited.h"
+#include "common/replica/members/member_rules.h"
+#include "common/replica/members/members.h"
 #include "phase4_paxos/messages.h"
 
 namespace kv::paxos {

@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "phase4_paxos/proposer.h"
-#include "phase4_paxos/replica/operation_notes.h"
+#include "phase4_paxos/requests/operation_notes.h"
 
 namespace kv::paxos {
 

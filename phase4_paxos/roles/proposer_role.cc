@@ -10,7 +10,7 @@
 #include "common/core/varint.h"
 #include "common/wire/logfmt.h"
 #include "phase4_paxos/proposer.h"
-#include "phase4_paxos/replica/operation_notes.h"
+#include "phase4_paxos/requests/operation_notes.h"
 
 namespace kv::paxos {
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "phase4_paxos/replica/paxos_replica.h"
-#include "phase4_paxos/roles/role_threads.h"
+#include "phase4_paxos/threads/role_threads.h"
 #include "replica_server/health/progress_gauges.h"
 
 namespace {

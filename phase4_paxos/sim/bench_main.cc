@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "common/core/check.h"
-#include "common/host/flags.h"
+#include "common/os/flags.h"
 #include "phase4_paxos/replica/paxos_replica.h"
 
 namespace {

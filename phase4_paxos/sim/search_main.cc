@@ -5,8 +5,8 @@
 #include <ctime>
 #include <string>
 
-#include "common/host/flags.h"
-#include "common/sim/interrupts.h"
+#include "common/os/flags.h"
+#include "common/os/process/interrupts.h"
 #include "phase4_paxos/sim/search.h"
 
 int main(int argc, char** argv) {

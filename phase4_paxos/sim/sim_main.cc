@@ -2,11 +2,11 @@
 #include <string>
 #include <vector>
 
-#include "common/commands_sim/resp_clients.h"
-#include "common/host/flags.h"
-#include "common/host/process/standard_output.h"
+#include "common/os/flags.h"
+#include "common/os/process/interrupts.h"
+#include "common/os/process/standard_output.h"
 #include "common/sim/coverage.h"
-#include "common/sim/interrupts.h"
+#include "common/sim/dialects/resp_clients.h"
 #include "common/sim/operator/restore_drill.h"
 #include "common/sim/runner.h"
 #include "common/sim/runner_flags.h"

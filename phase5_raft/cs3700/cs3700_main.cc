@@ -18,10 +18,10 @@
 #include <string_view>
 #include <vector>
 
-#include "common/host/clock.h"
-#include "common/host/process/standard_output.h"
-#include "common/host/process/start_failure.h"
-#include "common/host/process/version.h"
+#include "common/os/clock.h"
+#include "common/os/process/standard_output.h"
+#include "common/os/process/start_failure.h"
+#include "common/os/process/version.h"
 #include "phase5_raft/cs3700/cs3700_replica.h"
 
 namespace kv::raft {

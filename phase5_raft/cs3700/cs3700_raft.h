@@ -13,8 +13,8 @@
 #include <cstdint>
 #include <deque>
 
-#include "phase5_raft/beyond/tuning.h"
 #include "phase5_raft/raft.h"
+#include "phase5_raft/roles/tuning.h"
 
 namespace kv::raft {
 

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "common/core/check.h"
-#include "common/kv/members/fresh_id.h"
-#include "common/wire/introduction.h"
+#include "common/replica/members/fresh_id.h"
+#include "common/replica/members/introduction.h"
 #include "phase5_raft/replica/raft_node.h"
 
 namespace kv::raft {

@@ -3,12 +3,12 @@
 #include <algorithm>
 
 #include "common/core/check.h"
-#include "common/kv/groups/command_group.h"
-#include "common/wire/dialects/line.h"
+#include "common/kv/command_group.h"
+#include "common/replica/links/link_monitor.h"
+#include "common/replica/members/introduction.h"
 #include "common/wire/hop_fields.h"
-#include "common/wire/introduction.h"
-#include "common/wire/link_monitor.h"
-#include "phase5_raft/replica/log_command.h"
+#include "common/wire/text/line.h"
+#include "phase5_raft/requests/log_command.h"
 
 namespace kv::raft {
 namespace {

@@ -19,16 +19,16 @@
 
 #include <boost/unordered/unordered_flat_map.hpp>
 
-#include "common/kv/members/digest_ladder.h"
-#include "common/kv/members/disk_identity.h"
-#include "common/kv/members/members.h"
 #include "common/kv/replica.h"
-#include "common/kv/state_machine.h"
+#include "common/replica/members/digest_ladder.h"
+#include "common/replica/members/disk_identity.h"
+#include "common/replica/members/members.h"
+#include "common/store/state_machine.h"
+#include "phase5_raft/members/member_changes.h"
 #include "phase5_raft/raft.h"
-#include "phase5_raft/replica/forwarded_writes.h"
-#include "phase5_raft/replica/member_changes.h"
-#include "phase5_raft/replica/reads.h"
 #include "phase5_raft/replica/replica_options.h"
+#include "phase5_raft/requests/forwarded_writes.h"
+#include "phase5_raft/requests/reads.h"
 
 namespace kv::raft {
 

@@ -6,10 +6,10 @@
 #include <vector>
 
 #include "common/core/random.h"
-#include "common/kv/members/audited.h"
-#include "common/kv/members/members.h"
 #include "common/kv/replica.h"
 #include "common/kv/roles.h"
+#include "common/replica/members/audited.h"
+#include "common/replica/members/members.h"
 #include "phase5_raft/replica/raft_node.h"
 
 namespace kv::raft {

@@ -4,11 +4,11 @@
 
 #include "common/core/check.h"
 #include "common/core/hash.h"
-#include "common/kv/execute.h"
-#include "common/kv/groups/command_group.h"
+#include "common/kv/command_group.h"
 #include "common/kv/session_expiry.h"
-#include "phase5_raft/replica/log_command.h"
+#include "common/store/commands/execute.h"
 #include "phase5_raft/replica/raft_node.h"
+#include "phase5_raft/requests/log_command.h"
 
 namespace kv::raft {
 namespace {

@@ -7,8 +7,8 @@
 
 #include "common/core/time.h"
 #include "common/core/turn_budget.h"
-#include "common/kv/members/disk_identity.h"
-#include "common/kv/state_machine.h"
+#include "common/replica/members/disk_identity.h"
+#include "common/store/state_machine.h"
 #include "phase5_raft/raft.h"
 
 namespace kv::raft {

@@ -3,7 +3,7 @@
 #include <functional>
 #include <utility>
 
-#include "replica_server/admin/operator_methods.h"
+#include "replica_server/operator/operator_methods.h"
 
 namespace kv::rpc {
 

@@ -1,8 +1,8 @@
 // Serves the RPC method roles.change.
 #pragma once
 
-#include "common/host/replica_host.h"
-#include "phase2_rpc/dispatcher.h"
+#include "common/replica/threads/replica_host.h"
+#include "phase2_rpc/server/dispatcher.h"
 
 namespace kv::rpc {
 

@@ -4,8 +4,8 @@
 
 #include <utility>
 
-#include "common/host/clock.h"
-#include "common/host/process/version.h"
+#include "common/os/clock.h"
+#include "common/os/process/version.h"
 
 namespace kv::rpc {
 namespace {

@@ -5,11 +5,11 @@
 #include <string>
 #include <vector>
 
-#include "common/host/metric.h"
-#include "common/host/replica_host.h"
-#include "phase2_rpc/dispatcher.h"
+#include "common/os/metric.h"
+#include "common/replica/threads/replica_host.h"
+#include "phase2_rpc/server/dispatcher.h"
 #include "phase2_rpc/server/server_methods.h"
-#include "replica_server/admin/operator_methods.h"
+#include "replica_server/operator/operator_methods.h"
 #include "replica_server/replica_flags.h"
 
 namespace kv::rpc {

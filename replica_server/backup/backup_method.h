@@ -4,12 +4,12 @@
 #include <cstdint>
 #include <string>
 
-#include "common/host/replica_host.h"
-#include "common/kv/backup/backup_source.h"
 #include "common/kv/command.h"
-#include "common/kv/members/feature_level.h"
-#include "phase2_rpc/dispatcher.h"
+#include "common/kv/feature_level.h"
+#include "common/replica/threads/replica_host.h"
+#include "common/store/backup/backup_source.h"
 #include "phase2_rpc/method.h"
+#include "phase2_rpc/server/dispatcher.h"
 
 namespace kv::rpc {
 

@@ -4,7 +4,7 @@
 
 #include <system_error>
 
-#include "common/host/disk/directory_owner.h"
+#include "common/os/disk/directory_owner.h"
 
 namespace kv::rpc {
 

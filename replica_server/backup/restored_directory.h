@@ -1,12 +1,12 @@
-// What `quintet restore` notes in a data directory. common/kv/members/descent.h has the rules that
-// follow from it.
+// What `quintet restore` notes in a data directory. common/replica/members/descent.h has the rules
+// that follow from it.
 #pragma once
 
 #include <string>
 
 #include "common/core/result.h"
-#include "common/host/disk/disk.h"
-#include "common/kv/members/descent.h"
+#include "common/os/disk/disk.h"
+#include "common/replica/members/descent.h"
 
 namespace kv::rpc {
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "common/host/metric.h"
+#include "common/os/metric.h"
 #include "replica_server/health/ticker.h"
 
 namespace kv::rpc {

@@ -6,9 +6,9 @@
 #include <string>
 
 #include "common/core/time.h"
-#include "common/host/replica_host.h"
-#include "common/kv/members/members.h"
 #include "common/kv/server_health.h"
+#include "common/replica/members/members.h"
+#include "common/replica/threads/replica_host.h"
 #include "replica_server/diagnosis.h"
 #include "replica_server/health/health_history.h"
 #include "replica_server/peers/peer_contact.h"

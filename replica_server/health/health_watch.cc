@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "common/host/clock.h"
+#include "common/os/clock.h"
 #include "common/wire/logfmt.h"
 
 namespace kv::rpc {

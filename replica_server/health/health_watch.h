@@ -9,8 +9,8 @@
 #include <utility>
 
 #include "common/core/mutex.h"
-#include "common/host/replica_host.h"
 #include "common/kv/server_health.h"
+#include "common/replica/threads/replica_host.h"
 #include "phase1_sockets/front_door.h"
 #include "replica_server/health/health_history.h"
 #include "replica_server/health/health_rules.h"

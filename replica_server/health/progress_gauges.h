@@ -4,8 +4,8 @@
 #include <cstdint>
 #include <vector>
 
-#include "common/host/replica_host.h"
 #include "common/kv/replica.h"
+#include "common/replica/threads/replica_host.h"
 
 namespace kv::rpc {
 

@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "common/core/transformed.h"
-#include "common/host/sockets/address.h"
+#include "common/os/sockets/address.h"
 
 namespace kv::rpc {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "common/host/process/thread_name.h"
+#include "common/os/process/thread_name.h"
 
 namespace kv::rpc {
 

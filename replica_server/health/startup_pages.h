@@ -5,9 +5,9 @@
 #include <memory>
 #include <thread>
 
-#include "common/host/process/server_flags.h"
-#include "common/host/sockets/credentials.h"
-#include "common/net/event_loop.h"
+#include "common/os/net/event_loop.h"
+#include "common/os/process/server_flags.h"
+#include "common/os/sockets/credentials.h"
 #include "phase1_sockets/admin/http_server.h"
 
 namespace kv::rpc {

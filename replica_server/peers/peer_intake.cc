@@ -5,10 +5,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/host/clock.h"
-#include "common/kv/members/descent.h"
+#include "common/os/clock.h"
+#include "common/replica/members/descent.h"
+#include "common/replica/members/introduction.h"
 #include "common/wire/frame.h"
-#include "common/wire/introduction.h"
 #include "common/wire/logfmt.h"
 #include "phase2_rpc/transport/cluster_secret.h"
 

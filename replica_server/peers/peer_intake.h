@@ -9,10 +9,10 @@
 #include <vector>
 
 #include "common/core/mutex.h"
-#include "common/host/peer_transport.h"
-#include "common/kv/members/peer_table.h"
+#include "common/replica/members/peer_table.h"
+#include "common/replica/threads/peer_transport.h"
 #include "common/wire/link_signal.h"
-#include "phase2_rpc/dispatcher.h"
+#include "phase2_rpc/server/dispatcher.h"
 #include "replica_server/peers/peer_contact.h"
 #include "replica_server/peers/peer_messages.h"
 #include "replica_server/peers/peer_options.h"

@@ -6,7 +6,7 @@
 
 #include <boost/asio/buffer.hpp>
 
-#include "common/host/clock.h"
+#include "common/os/clock.h"
 #include "common/wire/fields.h"
 #include "common/wire/logfmt.h"
 #include "phase2_rpc/transport/cluster_secret.h"

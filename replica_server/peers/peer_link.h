@@ -16,8 +16,8 @@
 
 #include "common/core/mutex.h"
 #include "common/core/random.h"
-#include "common/host/sockets/send_progress.h"
-#include "common/kv/members/disk_identity.h"
+#include "common/os/sockets/send_progress.h"
+#include "common/replica/members/disk_identity.h"
 #include "common/wire/frame.h"
 #include "common/wire/link_signal.h"
 #include "phase2_rpc/client/client_core.h"

@@ -1,7 +1,7 @@
 // How a link batches and writes messages, on the sending thread.
 #include <boost/asio/post.hpp>
 
-#include "common/host/clock.h"
+#include "common/os/clock.h"
 #include "common/wire/frame.h"
 #include "common/wire/logfmt.h"
 #include "replica_server/peers/peer_link.h"

@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "common/core/ids.h"
-#include "common/kv/members/cluster_clock.h"
-#include "common/kv/members/disk_identity.h"
 #include "common/kv/replica.h"
+#include "common/replica/members/cluster_clock.h"
+#include "common/replica/members/disk_identity.h"
 #include "phase2_rpc/method.h"
 #include "replica_server/peers/peer_contact.h"
 #include "replica_server/peers/peer_versions.h"

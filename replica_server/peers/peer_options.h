@@ -11,9 +11,9 @@
 #include "common/core/ids.h"
 #include "common/core/level.h"
 #include "common/core/time.h"
-#include "common/host/flags.h"
-#include "common/kv/members/cluster_clock.h"
-#include "common/kv/members/disk_identity.h"
+#include "common/os/flags.h"
+#include "common/replica/members/cluster_clock.h"
+#include "common/replica/members/disk_identity.h"
 #include "phase2_rpc/transport/keep_alive.h"
 #include "replica_server/peers/peer_contact.h"
 

@@ -9,7 +9,7 @@
 #include <boost/asio/steady_timer.hpp>
 
 #include "common/core/mutex.h"
-#include "common/host/process/thread_name.h"
+#include "common/os/process/thread_name.h"
 #include "replica_server/peers/peer_intake.h"
 #include "replica_server/peers/peer_link.h"
 

@@ -6,15 +6,16 @@
 // The RPC server's threads receive messages from peers, a batch at a time.
 //
 // An unreachable peer is tried again forever, with pauses below retry_max. Meanwhile messages for
-// it go back over its own connection, or are dropped. common/kv/members/peer_table.h has the rules.
+// it go back over its own connection, or are dropped. common/replica/members/peer_table.h has the
+// rules.
 #pragma once
 
 #include <memory>
 #include <vector>
 
-#include "common/host/flags.h"
-#include "common/host/peer_transport.h"
-#include "phase2_rpc/dispatcher.h"
+#include "common/os/flags.h"
+#include "common/replica/threads/peer_transport.h"
+#include "phase2_rpc/server/dispatcher.h"
 #include "replica_server/peers/peer_contact.h"
 #include "replica_server/peers/peer_options.h"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/host/clock.h"
+#include "common/os/clock.h"
 
 namespace kv::rpc {
 

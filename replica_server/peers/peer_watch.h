@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "common/host/replica_host.h"
+#include "common/replica/threads/replica_host.h"
 #include "replica_server/diagnosis.h"
 #include "replica_server/health/health_history.h"
 #include "replica_server/health/ticker.h"

@@ -1,5 +1,5 @@
 // Holds the messages that go back over connections which peers opened
-// (common/kv/members/peer_table.h).
+// (common/replica/members/peer_table.h).
 //
 // An RPC server can only answer. So the peer keeps a `peer.poll` call open, and its answer carries
 // the messages. Any thread may call every method.
@@ -12,10 +12,10 @@
 #include <vector>
 
 #include "common/core/mutex.h"
-#include "common/kv/members/cluster_clock.h"
-#include "common/kv/members/peer_table.h"
+#include "common/replica/members/cluster_clock.h"
+#include "common/replica/members/peer_table.h"
 #include "common/wire/frame.h"
-#include "phase2_rpc/dispatcher.h"
+#include "phase2_rpc/server/dispatcher.h"
 #include "replica_server/peers/peer_contact.h"
 
 namespace kv::rpc {

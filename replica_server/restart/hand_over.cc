@@ -5,8 +5,8 @@
 #include <memory>
 
 #include "common/core/quorum.h"
-#include "common/host/clock.h"
-#include "common/kv/members/member_rules.h"
+#include "common/os/clock.h"
+#include "common/replica/members/member_rules.h"
 
 namespace kv::rpc {
 namespace {

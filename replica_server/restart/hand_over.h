@@ -6,7 +6,7 @@
 #include "common/core/ids.h"
 #include "common/core/result.h"
 #include "common/core/time.h"
-#include "common/host/replica_host.h"
+#include "common/replica/threads/replica_host.h"
 
 namespace kv::rpc {
 

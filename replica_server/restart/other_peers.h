@@ -8,9 +8,9 @@
 #include <string>
 
 #include "common/core/result.h"
-#include "common/host/process/server_flags.h"
-#include "common/kv/members/members.h"
-#include "replica_server/founding.h"
+#include "common/os/process/server_flags.h"
+#include "common/replica/members/members.h"
+#include "replica_server/operator/founding.h"
 
 namespace kv::rpc {
 

@@ -7,6 +7,7 @@ namespace kv::tools {
 namespace {
 
 /// What the files of a folder may include besides their own folder; names are separated by spaces.
+/// These lists leave out "common/".
 struct FolderRule {
   std::string_view folder;
   std::string_view includes;
@@ -16,70 +17,57 @@ struct FolderRule {
 
 constexpr FolderRule folder_rules[] = {
     {"common/core", "", "", true},
-    {"common/kv", "common/core", "", true},
-    {"common/wire", "common/core common/kv", "", true},
-    {"common/storage", "common/core common/wire", "", true},
-    {"common/host_core", "common/core common/kv common/wire common/storage", "", true},
-    {"common/host", "common/core common/kv common/wire common/storage common/host_core"},
-    {"common/sim", "common/core common/kv common/wire common/storage common/host_core", "", true},
-    {"common/client", "common/core common/kv common/wire"},
-    {"common/commands", "common/core common/kv common/wire"},
-    {"common/commands_sim", "common/core common/kv common/host_core common/sim common/commands", "",
-     true},
-    {"common/net", "common/core common/host"},
-    {"common/service", "common/core common/kv common/host common/net"},
-    {"phase1_sockets",
-     "common/core common/kv common/wire common/host common/net common/service common/client "
-     "common/commands"},
-    {"phase2_rpc", "common/core common/kv common/wire common/host common/net common/client",
-     "common/service phase1_sockets"},
-    {"replica_server",
-     "common/core common/kv common/wire common/host common/net phase1_sockets phase2_rpc"},
-    {"phase3_2pc", "common/core common/kv common/wire",
-     "common/host common/sim common/commands_sim", true},
-    {"phase4_paxos", "common/core common/kv common/wire",
-     "common/host common/sim common/commands_sim", true},
-    {"phase5_raft", "common/core common/kv common/wire",
-     "common/host common/sim common/commands_sim", true},
-    {"phase3_2pc/server", "common/core common/kv common/host replica_server phase3_2pc"},
-    {"phase4_paxos/server", "common/core common/kv common/host replica_server phase4_paxos"},
-    {"phase5_raft/server", "common/core common/kv common/host replica_server phase5_raft"},
-    {"phase5_raft/cs3700", "common/core common/kv common/wire phase5_raft", "common/host", true},
-    {"tools/playground",
-     "common/core common/kv common/wire common/sim phase3_2pc phase4_paxos phase5_raft", "", true},
+    {"common/kv", "core", "", true},
+    {"common/wire", "core kv", "", true},
+    {"common/client", "core kv wire"},
+    {"common/store", "core kv wire", "", true},
+    {"common/store/service", "core kv store os replica"},
+    {"common/dialects", "core kv wire store"},
+    {"common/storage", "core kv wire store", "", true},
+    {"common/os", "core kv wire"},
+    {"common/replica", "core kv wire", "", true},
+    {"common/replica/loop", "core kv wire store storage replica", "", true},
+    {"common/replica/threads", "core kv wire store storage os replica replica/loop"},
+    {"common/checker", "core kv wire", "", true},
+    {"common/sim", "core kv wire store storage replica replica/loop checker", "os", true},
+    {"common/sim/dialects", "core kv store dialects replica replica/loop sim", "", true},
+    {"phase1_sockets", "core kv wire client store store/service dialects os"},
+    {"phase2_rpc", "core kv wire client store os", "store/service phase1_sockets"},
+    {"replica_server", "core kv wire store os replica replica/threads phase1_sockets phase2_rpc"},
+    {"phase3_2pc", "core kv wire store replica", "os sim sim/dialects", true},
+    {"phase4_paxos", "core kv wire store replica", "os replica/threads sim sim/dialects", true},
+    {"phase5_raft", "core kv wire store replica", "os sim sim/dialects", true},
+    {"phase3_2pc/server", "core kv os replica_server phase3_2pc"},
+    {"phase4_paxos/server", "core kv os replica_server phase4_paxos"},
+    {"phase5_raft/server", "core kv os replica_server phase5_raft"},
+    {"phase5_raft/cs3700", "core kv wire phase5_raft", "os", true},
+    {"tools/playground", "core kv wire replica sim phase3_2pc phase4_paxos phase5_raft", "", true},
     {"quintet",
-     "common/core common/kv common/wire common/host replica_server phase3_2pc/server "
-     "phase4_paxos/server phase5_raft/server"},
-    {"tools", "common/host common/sim",
-     "tools/backup tools/cluster tools/copy tools/gateway tools/judge tools/lessons tools/load "
-     "tools/logs tools/watch"},
-    {"tools/lessons", "common/core common/wire common/host common/sim tools/logs", "tools"},
-    {"tools/lessons/simulated", "common/sim tools/lessons tools/playground"},
-    {"tools/lessons/sockets",
-     "common/core common/wire common/host common/client common/service phase1_sockets phase2_rpc "
-     "tools/lessons"},
-    {"tools/gateway", "common/core common/kv common/wire common/host phase2_rpc"},
-    {"tools/remote", "common/core common/kv common/wire common/host phase2_rpc replica_server"},
+     "core kv wire store os replica replica_server phase3_2pc/server phase4_paxos/server "
+     "phase5_raft/server"},
+    {"tools", "os sim",
+     "tools/lessons tools/gateway tools/backup tools/cluster tools/copy tools/watch tools/load "
+     "tools/logs tools/judge"},
+    {"tools/lessons",
+     "core wire client store/service os checker sim phase1_sockets phase2_rpc tools/playground "
+     "tools/logs",
+     "tools"},
+    {"tools/gateway", "core kv wire store os phase2_rpc"},
+    {"tools/remote", "core kv wire os replica phase2_rpc replica_server"},
     {"tools/backup",
-     "common/core common/kv common/wire common/storage common/host phase2_rpc replica_server "
-     "phase3_2pc phase4_paxos phase5_raft tools/remote common/host_core"},
+     "core kv wire store storage os replica replica/loop phase2_rpc replica_server phase3_2pc "
+     "phase4_paxos phase5_raft tools/remote"},
     {"tools/cluster",
-     "common/core common/kv common/wire common/host common/net common/sim phase1_sockets "
-     "phase2_rpc replica_server tools/logs tools/remote"},
-    {"tools/copy", "common/core common/kv common/wire common/host"},
-    {"tools/watch", "common/core common/kv common/wire common/host phase2_rpc tools/remote"},
-    {"tools/load",
-     "common/core common/kv common/wire common/host common/sim common/client phase1_sockets "
-     "phase2_rpc"},
-    {"tools/logs", "common/core common/kv common/wire common/host common/sim tools/load"},
-    {"tools/maelstrom", "common/core common/kv",
-     "common/host phase4_paxos/server phase5_raft/server"},
-    {"tools/judge",
-     "common/core common/wire common/host common/net common/sim tools/cluster tools/logs "
-     "tools/maelstrom"},
-    {"tools/bench",
-     "common/core common/kv common/wire common/host common/sim tools/load tools/watch"},
-    {"tests/checks", "common/host common/sim"},
+     "core kv wire os replica/threads sim phase1_sockets phase2_rpc replica_server tools/remote "
+     "tools/logs"},
+    {"tools/copy", "core kv wire store os"},
+    {"tools/watch", "core kv wire store os phase2_rpc tools/remote"},
+    {"tools/load", "core kv wire client os checker sim phase1_sockets phase2_rpc"},
+    {"tools/logs", "core kv wire os checker sim tools/load"},
+    {"tools/maelstrom", "core kv", "os phase4_paxos/server phase5_raft/server"},
+    {"tools/judge", "core wire os checker sim tools/cluster tools/logs tools/maelstrom"},
+    {"tools/bench", "core kv wire os sim tools/watch tools/load", "store replica/threads"},
+    {"tests/checks", "os sim"},
 };
 
 /// The rule of the innermost folder around `path` that has one; null if none has.
@@ -95,29 +83,29 @@ const FolderRule* rule_of(std::string_view path) {
 }
 
 bool has_folder(std::string_view folders, std::string_view folder) {
+  folder.remove_prefix(is_in(folder, "common") ? folder.find('/') + 1 : 0);
   return (" " + std::string{folders} + " ").find(" " + std::string{folder} + " ") !=
          std::string::npos;
 }
 
-/// Where a protocol meets threads, disks or faults: programs, and the threads of Paxos's roles.
+/// Where a protocol meets threads, disks or faults: programs, the threads of Paxos's roles, and the
+/// runner of seeds.
 bool is_wiring(std::string_view path) {
-  return path.ends_with("_main.cc") || path.starts_with("phase4_paxos/roles/role_threads.") ||
-         path == "phase2_rpc/service_program.cc";
+  return path.ends_with("_main.cc") || is_in(path, "phase4_paxos/threads") ||
+         is_in(path, "phase2_rpc/program") || path.starts_with("common/sim/runner.");
 }
 
 /// Files of pure folders that are not pure themselves.
 constexpr std::string_view impure_files[] = {
-    "common/core/mutex.",           // only for impure code
-    "common/core/progress_mark.",   // one thread counts its commands, and another reads that
-    "common/host_core/busy_time.",  // the same
-    "common/kv/sharded_store.",     // has a lock for each shard
-    "common/kv/views/",             // a script reads them on another thread
-    "common/kv/changes/awaited_reply.",
-    "common/kv/changes/change_feed.",  // where the store's thread meets those of the watchers
-    "common/kv/changes/watch.",
-    "common/kv/changes/subscriber_counts.",
-    "common/sim/runner.",      // runs worlds in processes
-    "common/sim/interrupts.",  // takes their signals
+    "common/core/mutex.",              // only for impure code
+    "common/core/progress_mark.",      // one thread counts its commands, and another reads that
+    "common/replica/loop/busy_time.",  // the same
+    "common/store/sharded_store.",     // has a lock for each shard
+    "common/store/views/",             // a script reads them on another thread
+    "common/store/changes/awaited_reply.",
+    "common/store/changes/change_feed.",  // where the store's thread meets those of the watchers
+    "common/store/changes/watch.",
+    "common/store/changes/subscriber_counts.",
     "common/sim/note_files.",  // writes notes
 };
 
@@ -136,10 +124,7 @@ bool may_include(std::string_view path, std::string_view target) {
   if (is_in(path, "tests") && (!is_in(path, "tests/checks") || path.ends_with("_test.cc"))) {
     return to != nullptr || target.starts_with("tests/") || target.starts_with("examples/");
   }
-  if (is_in(path, "phase2_rpc") && target == "phase1_sockets/listen.h") {
-    return true;  // all ports listen in the same way
-  }
-  if (is_in(path, "common/commands_sim") && target == "phase1_sockets/line_conversation.h") {
+  if (is_in(path, "common/sim/dialects") && target == "phase1_sockets/line_conversation.h") {
     return true;  // it has no socket
   }
   if (path.ends_with("/server_main.cc") && to != nullptr && to->folder.ends_with("/server")) {

@@ -5,7 +5,7 @@
 #include <filesystem>
 #include <fstream>
 
-#include "common/host/flags.h"
+#include "common/os/flags.h"
 #include "tests/checks/layout_check.h"
 #include "tests/checks/library_rules.h"
 

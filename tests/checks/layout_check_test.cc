@@ -28,12 +28,13 @@ BOOST_AUTO_TEST_SUITE(tools_layout_check)
 BOOST_AUTO_TEST_CASE(a_clean_tree_has_no_findings) {
   const std::vector<SourceFile> tree = {
       {"common/core/time.h", clean_header},
-      {"common/kv/store.cc", including("common/core/time.h") + including("common/kv/store.h")},
-      {"common/host/log.cc", "#include <thread>\n" + including("common/wire/dialects/line.h")},
+      {"common/store/store.cc",
+       including("common/core/time.h") + including("common/store/store.h")},
+      {"common/os/log.cc", "#include <thread>\n" + including("common/wire/text/line.h")},
       {"phase3_2pc/participant.h", clean_header + including("common/kv/replica.h")},
-      {"phase3_2pc/sim/sim_main.cc", "#include <thread>\n" + including("common/host/log.h")},
-      {"phase4_paxos/roles/role_threads.h",
-       clean_header + "#include <mutex>\n" + including("common/host/log.h")},
+      {"phase3_2pc/sim/sim_main.cc", "#include <thread>\n" + including("common/os/log.h")},
+      {"phase4_paxos/threads/role_threads.h",
+       clean_header + "#include <mutex>\n" + including("common/os/log.h")},
       {"phase2_rpc/server_main.cc", including("phase1_sockets/tcp_server.h")},
       {"replica_server/replica_server.cc", including("phase1_sockets/tcp_server.h")},
       {"quintet/node.cc",
@@ -60,24 +61,26 @@ BOOST_AUTO_TEST_CASE(a_finding_is_one_line_that_says_where_what_which_rule_and_w
 
 BOOST_AUTO_TEST_CASE(each_arrow_that_is_not_drawn_is_found) {
   const std::pair<const char*, const char*> forbidden[] = {
-      {"common/core/a.cc", "common/kv/store.h"},
-      {"common/kv/a.cc", "common/wire/dialects/line.h"},
-      {"common/wire/a.cc", "common/host/log.h"},
-      {"common/host/a.cc", "common/sim/simulator.h"},
-      {"common/sim/a.cc", "common/host/log.h"},
-      {"common/client/a.cc", "common/host/log.h"},
-      {"common/host/a.cc", "phase1_sockets/tcp_server.h"},
+      {"common/core/a.cc", "common/store/store.h"},
+      {"common/kv/a.cc", "common/wire/text/line.h"},
+      {"common/kv/a.cc", "common/store/store.h"},
+      {"phase5_raft/a.cc", "common/replica/loop/host_core.h"},
+      {"common/wire/a.cc", "common/os/log.h"},
+      {"common/os/a.cc", "common/sim/simulator.h"},
+      {"common/sim/a.cc", "common/os/log.h"},
+      {"common/client/a.cc", "common/os/log.h"},
+      {"common/os/a.cc", "phase1_sockets/tcp_server.h"},
       {"common/core/a.cc", "tests/checks/layout_check.h"},
-      {"phase1_sockets/a.cc", "phase2_rpc/rpc_server.h"},
-      {"phase1_sockets/server_main.cc", "phase2_rpc/rpc_server.h"},
+      {"phase1_sockets/a.cc", "phase2_rpc/server/rpc_server.h"},
+      {"phase1_sockets/server_main.cc", "phase2_rpc/server/rpc_server.h"},
       {"phase2_rpc/a.cc", "phase1_sockets/tcp_server.h"},
       {"phase2_rpc/a.cc", "replica_server/peers/peer_transport.h"},
       {"replica_server/a.cc", "common/sim/simulator.h"},
       {"phase2_rpc/server_main.cc", "phase3_2pc/messages.h"},
-      {"phase3_2pc/a.cc", "common/host/log.h"},
+      {"phase3_2pc/a.cc", "common/os/log.h"},
       {"phase3_2pc/a.cc", "common/sim/simulator.h"},
-      {"phase3_2pc/sim/sim_protocol.cc", "common/host/log.h"},
-      {"phase4_paxos/a.cc", "phase2_rpc/rpc_client.h"},
+      {"phase3_2pc/sim/sim_protocol.cc", "common/os/log.h"},
+      {"phase4_paxos/a.cc", "phase2_rpc/client/rpc_client.h"},
       {"phase4_paxos/a.cc", "phase5_raft/raft.h"},
       {"phase3_2pc/server_main.cc", "phase4_paxos/acceptor.h"},
       {"phase5_raft/role_threads.cc", "phase3_2pc/messages.h"},
@@ -93,7 +96,7 @@ BOOST_AUTO_TEST_CASE(each_arrow_that_is_not_drawn_is_found) {
       {"phase5_raft/a.cc", "phase5_raft/server/program.h"},
       {"phase5_raft/server_main.cc", "phase4_paxos/server/program.h"},
       {"phase2_rpc/server_main.cc", "replica_server/replica_server.h"},
-      {"common/net/a.cc", "common/service/backend.h"},
+      {"common/os/net/a.cc", "common/store/service/backend.h"},
   };
   for (const auto& [from, to] : forbidden) {
     BOOST_TEST(broken(from, "\n" + including(to)) == "include_arrow:2", from << " to " << to);
@@ -103,15 +106,16 @@ BOOST_AUTO_TEST_CASE(each_arrow_that_is_not_drawn_is_found) {
 BOOST_AUTO_TEST_CASE(a_file_includes_only_headers_of_the_libraries_that_its_own_uses) {
   const SourceFile table{"cmake/libraries.cmake",
                          "quintet_library(core HAS common/core/)  # USES store\n"
-                         "quintet_library(kv HAS common/kv/ USES core FAST)\n"
-                         "quintet_library(store USES kv\n  HAS common/kv/store)\n"};
-  const std::string includes = including("common/core/time.h") + including("common/kv/store.h");
-  BOOST_TEST(check_layout({table, {"common/kv/store_scan.cc", includes}}).empty());
+                         "quintet_library(changes HAS common/store/changes/ USES core FAST)\n"
+                         "quintet_library(store USES changes\n  HAS common/store/)\n"};
+  const std::string includes = including("common/core/time.h") + including("common/store/store.h");
+  BOOST_TEST(check_layout({table, {"common/store/store_scan.cc", includes}}).empty());
 
-  const auto findings = check_layout({table, {"common/kv/scan.cc", includes}});
+  const auto findings = check_layout({table, {"common/store/changes/a.cc", includes}});
   BOOST_TEST_REQUIRE(findings.size() == 1U);
   BOOST_TEST(to_text(findings[0]) ==
-             "common/kv/scan.cc:2: includes common/kv/store.h [library_arrow]: kv does not use the "
+             "common/store/changes/a.cc:2: includes common/store/store.h [library_arrow]: changes "
+             "does not use the "
              "library store: see cmake/libraries.cmake");
 }
 
@@ -223,9 +227,9 @@ BOOST_AUTO_TEST_CASE(each_impure_word_is_found) {
 BOOST_AUTO_TEST_CASE(impurity_is_no_fault_where_it_belongs) {
   const std::string code = "#include <thread>\nstd::mutex m;\nauto t = steady_clock::now();\n";
   for (const char* path :
-       {"common/host/a.cc", "common/client/a.cc", "common/kv/sharded_store.cc",
+       {"common/os/a.cc", "common/client/a.cc", "common/store/sharded_store.cc",
         "common/sim/runner.cc", "phase1_sockets/a.cc", "phase2_rpc/a.cc",
-        "phase5_raft/cs3700/cs3700_main.cc", "phase4_paxos/roles/role_threads.cc", "tools/a.cc",
+        "phase5_raft/cs3700/cs3700_main.cc", "phase4_paxos/threads/role_threads.cc", "tools/a.cc",
         "tests/common/kv/a_test.cc"}) {
     BOOST_TEST(broken(path, code).empty(), path);
   }
@@ -253,7 +257,7 @@ BOOST_AUTO_TEST_CASE(code_keeps_its_lines_and_columns_when_prose_is_taken_out) {
 
 BOOST_AUTO_TEST_CASE(a_junk_drawer_is_found_by_its_name_in_common_alone) {
   for (const char* path :
-       {"common/util/a.cc", "common/core/string_utils.cc", "common/host/helper.cc",
+       {"common/util/a.cc", "common/core/string_utils.cc", "common/os/helper.cc",
         "common/kv/lock_manager.cc", "common/wire/misc.cc", "common/sim/base.cc"}) {
     BOOST_TEST(broken(path, "").find("no_junk_drawer:1") != std::string::npos, path);
   }

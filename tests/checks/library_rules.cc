@@ -66,7 +66,7 @@ LibraryTable::LibraryTable(std::string_view text) {
 }
 
 std::string LibraryTable::owner_of(std::string_view path) const {
-  // Of two beginnings that match, the longer one sorts last.
+  // Of two folders around it, the inner one sorts last.
   const auto owner = std::find_if(owners_.rbegin(), owners_.rend(), [path](const auto& each) {
     return path.starts_with(each.first);
   });

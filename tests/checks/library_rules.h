@@ -39,7 +39,7 @@ class LibraryTable {
   };
 
   std::map<std::string, Target, std::less<>> targets_;
-  std::map<std::string, std::string> owners_;  // by the beginning of a path
+  std::map<std::string, std::string> owners_;  // by folder, or by a program's main
 };
 
 }  // namespace kv::tools

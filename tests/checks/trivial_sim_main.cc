@@ -1,8 +1,8 @@
 // The simulator with the simplest protocol. A failure here is a fault of the host, the journal or
 // the simulator itself.
-#include "common/host/flags.h"
-#include "common/host/process/standard_output.h"
-#include "common/sim/interrupts.h"
+#include "common/os/flags.h"
+#include "common/os/process/interrupts.h"
+#include "common/os/process/standard_output.h"
 #include "common/sim/journaling_protocol.h"
 #include "common/sim/runner.h"
 #include "common/sim/runner_flags.h"

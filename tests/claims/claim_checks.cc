@@ -7,7 +7,7 @@
 #include <map>
 #include <utility>
 
-#include "tools/logs/log_lines.h"
+#include "tools/logs/files/log_lines.h"
 #include "tools/logs/steps/step_words.h"
 
 namespace kv::claims {

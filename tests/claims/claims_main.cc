@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <map>
 
-#include "common/host/flags.h"
-#include "common/host/process/standard_output.h"
-#include "common/sim/interrupts.h"
+#include "common/os/flags.h"
+#include "common/os/process/interrupts.h"
+#include "common/os/process/standard_output.h"
 #include "common/sim/swarm.h"
 #include "phase3_2pc/replica/choices.h"
 #include "phase3_2pc/sim/sim_protocol.h"

@@ -4,14 +4,14 @@
 #include <variant>
 
 #include "common/core/varint.h"
-#include "common/kv/groups/command_group.h"
-#include "common/wire/dialects/line.h"
+#include "common/kv/command_group.h"
+#include "common/wire/text/line.h"
 #include "phase3_2pc/messages.h"
 #include "phase3_2pc/replica/two_phase_replica.h"
-#include "phase4_paxos/replica/command_batch.h"
 #include "phase4_paxos/replica/paxos_replica.h"
-#include "phase5_raft/replica/log_command.h"
+#include "phase4_paxos/requests/command_batch.h"
 #include "phase5_raft/replica/raft_replica.h"
+#include "phase5_raft/requests/log_command.h"
 
 namespace kv::claims {
 namespace {

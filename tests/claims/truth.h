@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "common/sim/checker/operation.h"
+#include "common/checker/operation.h"
 #include "common/sim/protocol.h"
 #include "tools/logs/steps/scene.h"
 

@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "tests/claims/claim_checks.h"
-#include "tools/logs/log_lines.h"
+#include "tools/logs/files/log_lines.h"
 #include "tools/logs/steps/scene_text.h"
 #include "tools/logs/steps/side_scenes.h"
 #include "tools/logs/steps/wrapping.h"

@@ -6,7 +6,7 @@
 
 #include "common/sim/note_files.h"
 #include "common/sim/simulator.h"
-#include "tools/logs/log_lines.h"
+#include "tools/logs/files/log_lines.h"
 
 namespace kv::claims {
 namespace {

@@ -24,10 +24,10 @@
 #include <boost/test/unit_test.hpp>
 
 #include "common/kv/service.h"
-#include "common/service/deduplicator.h"
-#include "common/wire/dialects/legacy.h"
-#include "common/wire/dialects/line.h"
+#include "common/store/service/deduplicator.h"
 #include "common/wire/fields.h"
+#include "common/wire/text/legacy.h"
+#include "common/wire/text/line.h"
 
 namespace kv {
 namespace {

@@ -7,7 +7,7 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "tests/common/commands/command_world.h"
+#include "tests/common/dialects/command_world.h"
 
 namespace kv::commands {
 BOOST_AUTO_TEST_SUITE(docs_redis)

@@ -16,8 +16,8 @@ COMMANDS = sorted(REQUIRED | BUILT) + [f"quintet {name}" for name in SUBCOMMANDS
 FLAGS_WITHOUT_TOPICS_MAX = 12  # with --help and --version
 # For each file or folder that declares flags: the commands that list them, together.
 DECLARED_FOR = {
-    "common/host/process/server_flags.cc": ["phase2_server", "phase3_server"],
-    "common/host/sockets/tls.cc": ["phase1_server"],
+    "common/os/process/server_flags.cc": ["phase2_server", "phase3_server"],
+    "common/os/sockets/tls.cc": ["phase1_server"],
     "common/sim/runner_flags.h": ["phase5_sim"],
     "phase1_sockets/server_main.cc": ["phase1_server"],
     "phase1_sockets/client": ["tcp_client"],

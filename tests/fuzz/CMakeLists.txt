@@ -4,11 +4,11 @@ if(mode STREQUAL fuzz)
   # Of the larger libraries only these files: an instrumented build is slow.
   set(decoders phase1_sockets/line_conversation.cc phase1_sockets/dialects/open_batch.cc phase1_sockets/dialects/line_auth.cc
     phase2_rpc/rpc_frame.cc phase2_rpc/client/client_core.cc phase2_rpc/server/server_core.cc
-    tools/copy/resp_client_codec.cc common/sim/checker/edn.cc common/sim/checker/jepsen_history.cc
-    common/sim/checker/register_values.cc common/wire/journal_format.cc common/wire/backup_format.cc)
+    tools/copy/resp_client_codec.cc common/checker/edn.cc common/checker/jepsen_history.cc
+    common/checker/register_values.cc common/storage/journal_format.cc common/storage/backup_format.cc)
   list(TRANSFORM decoders PREPEND ${PROJECT_SOURCE_DIR}/)
   add_library(fuzzed STATIC EXCLUDE_FROM_ALL ${decoders})
-  target_link_libraries(fuzzed PUBLIC quintet_lib_commands -fsanitize=fuzzer)
+  target_link_libraries(fuzzed PUBLIC quintet_lib_dialects -fsanitize=fuzzer)
 else()
   add_library(fuzzed STATIC EXCLUDE_FROM_ALL replay_main.cc)
   target_link_libraries(fuzzed PUBLIC test_settings)

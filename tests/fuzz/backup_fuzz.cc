@@ -7,8 +7,8 @@
 #include <cstdint>
 
 #include "common/core/check.h"
-#include "common/kv/store.h"
-#include "common/wire/backup_format.h"
+#include "common/storage/backup_format.h"
+#include "common/store/store.h"
 
 namespace kv::wire {
 namespace {

@@ -7,10 +7,10 @@
 #include <sstream>
 #include <string>
 
-#include "common/commands/memcache_conversation.h"
 #include "common/core/check.h"
 #include "common/core/random.h"
-#include "tests/common/commands/command_world.h"
+#include "common/dialects/memcache_conversation.h"
+#include "tests/common/dialects/command_world.h"
 
 namespace kv::commands {
 namespace {

@@ -5,9 +5,9 @@
 
 #include "common/core/check.h"
 #include "common/kv/command.h"
-#include "common/wire/digest_report.h"
+#include "common/replica/loop/ailments/digest_report.h"
+#include "common/replica/loop/subscriber_message.h"
 #include "common/wire/fields.h"
-#include "common/wire/subscriber_message.h"
 
 namespace kv::wire {
 namespace {

@@ -4,9 +4,9 @@
 #include <cstdint>
 #include <tuple>
 
+#include "common/checker/jepsen_history.h"
 #include "common/core/bytes.h"
 #include "common/core/check.h"
-#include "common/sim/checker/jepsen_history.h"
 
 namespace kv::sim {
 namespace {

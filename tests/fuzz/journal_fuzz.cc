@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "common/core/check.h"
-#include "common/wire/journal_format.h"
+#include "common/storage/journal_format.h"
 
 namespace kv::wire {
 namespace {

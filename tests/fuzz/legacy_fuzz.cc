@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "common/core/check.h"
-#include "common/wire/dialects/legacy.h"
+#include "common/wire/text/legacy.h"
 
 namespace kv::wire {
 namespace {

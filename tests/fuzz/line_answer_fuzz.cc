@@ -3,7 +3,7 @@
 #include <cstdint>
 
 #include "common/core/check.h"
-#include "common/wire/dialects/line.h"
+#include "common/wire/text/line.h"
 
 namespace kv::wire {
 namespace {

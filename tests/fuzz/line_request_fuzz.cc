@@ -4,8 +4,8 @@
 #include <cstdint>
 
 #include "common/core/check.h"
-#include "common/wire/dialects/line.h"
-#include "common/wire/dialects/line_ahead.h"
+#include "common/wire/text/line.h"
+#include "common/wire/text/line_ahead.h"
 
 namespace kv::wire {
 namespace {

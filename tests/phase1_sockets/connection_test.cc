@@ -11,7 +11,7 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "phase1_sockets/listen.h"
+#include "common/os/net/listen.h"
 #include "tests/eventually.h"
 #include "tests/must.h"
 #include "tests/phase1_sockets/door_world.h"

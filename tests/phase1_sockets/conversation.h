@@ -9,7 +9,7 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/wire/dialects/legacy.h"
+#include "common/wire/text/legacy.h"
 #include "phase1_sockets/line_conversation.h"
 
 namespace kv::sockets {

@@ -17,8 +17,8 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/service/deduplicator.h"
-#include "common/service/store_service.h"
+#include "common/store/service/deduplicator.h"
+#include "common/store/service/store_service.h"
 #include "phase1_sockets/admin/status_pages.h"
 #include "phase1_sockets/front_door.h"
 #include "tests/must.h"

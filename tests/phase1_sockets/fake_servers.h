@@ -18,7 +18,7 @@
 
 #include "common/client/transport.h"
 #include "common/core/check.h"
-#include "common/host/sockets/address.h"
+#include "common/os/sockets/address.h"
 
 namespace kv::test {
 

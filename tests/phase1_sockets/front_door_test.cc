@@ -11,8 +11,8 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include "common/os/net/listen.h"
 #include "phase1_sockets/admin/http_server.h"
-#include "phase1_sockets/listen.h"
 #include "tests/phase1_sockets/door_world.h"
 #include "tests/phase1_sockets/socket_client.h"
 #include "tests/skip.h"

@@ -6,7 +6,7 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/kv/sharded_store.h"
+#include "common/store/sharded_store.h"
 #include "phase1_sockets/line_conversation.h"
 
 namespace kv::sockets {

@@ -12,8 +12,8 @@
 #include <string_view>
 
 #include "common/core/check.h"
-#include "common/host/sockets/address.h"
-#include "common/net/event_loop.h"
+#include "common/os/net/event_loop.h"
+#include "common/os/sockets/address.h"
 
 namespace kv::sockets {
 

@@ -15,8 +15,8 @@
 #include <boost/test/unit_test.hpp>
 
 #include "common/core/random.h"
-#include "common/wire/dialects/legacy.h"
-#include "common/wire/dialects/line.h"
+#include "common/wire/text/legacy.h"
+#include "common/wire/text/line.h"
 #include "tests/eventually.h"
 #include "tests/must.h"
 #include "tests/phase1_sockets/door_world.h"

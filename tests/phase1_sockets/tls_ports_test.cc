@@ -5,8 +5,8 @@
 #include <boost/asio/ssl/context.hpp>
 #include <boost/test/unit_test.hpp>
 
-#include "common/host/sockets/tls_pipe.h"
-#include "tests/common/host/certificates.h"
+#include "common/os/sockets/tls_pipe.h"
+#include "tests/common/os/certificates.h"
 #include "tests/must.h"
 #include "tests/phase1_sockets/door_world.h"
 #include "tests/phase1_sockets/socket_client.h"

@@ -4,7 +4,7 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/wire/dialects/line.h"
+#include "common/wire/text/line.h"
 #include "phase1_sockets/client/udp_transport.h"
 #include "tests/phase1_sockets/fake_servers.h"
 

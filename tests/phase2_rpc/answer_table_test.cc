@@ -1,4 +1,4 @@
-#include "phase2_rpc/answer_table.h"
+#include "phase2_rpc/server/answer_table.h"
 
 #include <atomic>
 #include <optional>

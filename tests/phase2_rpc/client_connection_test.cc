@@ -10,7 +10,7 @@
 #include <boost/asio/write.hpp>
 #include <boost/test/unit_test.hpp>
 
-#include "phase2_rpc/rpc_client.h"
+#include "phase2_rpc/client/rpc_client.h"
 #include "tests/eventually.h"
 #include "tests/phase2_rpc/held_names.h"
 #include "tests/phase2_rpc/rpc_world.h"

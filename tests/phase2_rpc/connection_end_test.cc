@@ -9,9 +9,9 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/host/process/descriptor.h"
-#include "common/host/sockets/tls_pipe.h"
-#include "tests/common/host/certificates.h"
+#include "common/os/process/descriptor.h"
+#include "common/os/sockets/tls_pipe.h"
+#include "tests/common/os/certificates.h"
 #include "tests/eventually.h"
 #include "tests/must.h"
 #include "tests/phase2_rpc/rpc_world.h"

@@ -1,4 +1,4 @@
-#include "phase2_rpc/dispatcher.h"
+#include "phase2_rpc/server/dispatcher.h"
 
 #include <deque>
 #include <map>

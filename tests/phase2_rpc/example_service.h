@@ -6,9 +6,9 @@
 #include <optional>
 #include <string>
 
-#include "phase2_rpc/dispatcher.h"
+#include "phase2_rpc/client/rpc_client.h"
 #include "phase2_rpc/method.h"
-#include "phase2_rpc/rpc_client.h"
+#include "phase2_rpc/server/dispatcher.h"
 
 namespace kv::rpc {
 

@@ -1,5 +1,5 @@
 // The store's methods over RPC, in memory: the Service gets what the stub was asked for.
-#include "phase2_rpc/kv_skeleton.h"
+#include "phase2_rpc/server/kv_skeleton.h"
 
 #include <malloc.h>
 
@@ -8,8 +8,8 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/kv/store.h"
-#include "phase2_rpc/client/rpc_transport.h"
+#include "common/store/store.h"
+#include "phase2_rpc/console/rpc_transport.h"
 #include "phase2_rpc/kv_methods.h"
 #include "phase2_rpc/server/server_methods.h"
 #include "tests/phase2_rpc/memory_link.h"

@@ -4,7 +4,7 @@
 #include <memory>
 
 #include "phase2_rpc/client/client_core.h"
-#include "phase2_rpc/dispatcher.h"
+#include "phase2_rpc/server/dispatcher.h"
 #include "phase2_rpc/server/server_core.h"
 
 namespace kv::rpc {

@@ -4,7 +4,7 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "phase2_rpc/rpc_client.h"
+#include "phase2_rpc/client/rpc_client.h"
 #include "tests/phase2_rpc/held_names.h"
 #include "tests/phase2_rpc/rpc_world.h"
 #include "tests/replica_server/peer_world.h"

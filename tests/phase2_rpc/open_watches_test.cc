@@ -7,7 +7,7 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/service/store_service.h"
+#include "common/store/service/store_service.h"
 
 namespace kv::rpc {
 namespace {

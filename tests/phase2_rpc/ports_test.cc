@@ -10,8 +10,8 @@
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/test/unit_test.hpp>
 
-#include "common/host/process/descriptor.h"
-#include "common/host/sockets/self_connection.h"
+#include "common/os/process/descriptor.h"
+#include "common/os/sockets/self_connection.h"
 #include "tests/eventually.h"
 #include "tests/phase2_rpc/held_names.h"
 #include "tests/phase2_rpc/rpc_world.h"

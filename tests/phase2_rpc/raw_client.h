@@ -13,7 +13,7 @@
 
 #include "common/wire/fields.h"
 #include "phase2_rpc/rpc_frame.h"
-#include "phase2_rpc/rpc_server.h"
+#include "phase2_rpc/server/rpc_server.h"
 
 namespace kv::rpc {
 

@@ -6,8 +6,8 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/host/clock.h"
-#include "phase2_rpc/rpc_server.h"
+#include "common/os/clock.h"
+#include "phase2_rpc/server/rpc_server.h"
 #include "tests/phase2_rpc/example_service.h"
 
 namespace kv::rpc {

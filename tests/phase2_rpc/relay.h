@@ -12,7 +12,7 @@
 #include <boost/asio/write.hpp>
 #include <boost/test/unit_test.hpp>
 
-#include "common/host/sockets/address.h"
+#include "common/os/sockets/address.h"
 #include "phase2_rpc/rpc_frame.h"
 #include "tests/eventually.h"
 

@@ -7,8 +7,8 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "phase2_rpc/rpc_client.h"
-#include "tests/common/host/certificates.h"
+#include "phase2_rpc/client/rpc_client.h"
+#include "tests/common/os/certificates.h"
 #include "tests/eventually.h"
 #include "tests/phase2_rpc/rpc_world.h"
 

@@ -1,5 +1,5 @@
 // What an RpcClient promises its callers, whatever its servers do.
-#include "phase2_rpc/rpc_client.h"
+#include "phase2_rpc/client/rpc_client.h"
 
 #include <array>
 #include <atomic>

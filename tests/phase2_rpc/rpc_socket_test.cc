@@ -9,7 +9,7 @@
 #include <boost/test/unit_test.hpp>
 
 #include "phase2_rpc/client/rpc_awaitable.h"
-#include "phase2_rpc/rpc_client.h"
+#include "phase2_rpc/client/rpc_client.h"
 #include "tests/eventually.h"
 #include "tests/phase2_rpc/memory_link.h"
 #include "tests/phase2_rpc/relay.h"

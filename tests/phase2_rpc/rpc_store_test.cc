@@ -11,18 +11,18 @@
 #include <boost/asio/write.hpp>
 #include <boost/test/unit_test.hpp>
 
+#include "common/checker/linearizability.h"
 #include "common/core/random.h"
-#include "common/host/clock.h"
-#include "common/kv/sharded_store.h"
-#include "common/service/deduplicator.h"
-#include "common/service/store_service.h"
-#include "common/sim/checker/linearizability.h"
+#include "common/os/clock.h"
+#include "common/store/service/deduplicator.h"
+#include "common/store/service/store_service.h"
+#include "common/store/sharded_store.h"
+#include "phase2_rpc/client/rpc_client.h"
 #include "phase2_rpc/kv_methods.h"
-#include "phase2_rpc/kv_skeleton.h"
-#include "phase2_rpc/rpc_client.h"
-#include "phase2_rpc/rpc_server.h"
+#include "phase2_rpc/server/kv_skeleton.h"
+#include "phase2_rpc/server/rpc_server.h"
 #include "phase2_rpc/server/server_methods.h"
-#include "phase2_rpc/work_pool.h"
+#include "phase2_rpc/server/work_pool.h"
 #include "tests/phase2_rpc/relay.h"
 
 namespace kv::rpc {

@@ -1,4 +1,4 @@
-#include "phase2_rpc/client/rpc_transport.h"
+#include "phase2_rpc/console/rpc_transport.h"
 
 #include <future>
 

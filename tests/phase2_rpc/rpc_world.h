@@ -11,12 +11,12 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/host/clock.h"
-#include "phase2_rpc/dispatcher.h"
+#include "common/os/clock.h"
+#include "phase2_rpc/client/rpc_client.h"
 #include "phase2_rpc/method.h"
-#include "phase2_rpc/rpc_client.h"
-#include "phase2_rpc/rpc_server.h"
-#include "phase2_rpc/work_pool.h"
+#include "phase2_rpc/server/dispatcher.h"
+#include "phase2_rpc/server/rpc_server.h"
+#include "phase2_rpc/server/work_pool.h"
 #include "tests/held_port.h"
 
 namespace kv::rpc::texts {

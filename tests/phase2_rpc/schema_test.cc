@@ -3,8 +3,8 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "phase2_rpc/dispatcher.h"
-#include "phase2_rpc/rpc_client.h"
+#include "phase2_rpc/client/rpc_client.h"
+#include "phase2_rpc/server/dispatcher.h"
 #include "tests/phase2_rpc/memory_link.h"
 
 namespace kv::rpc {

@@ -11,7 +11,7 @@
 #include <boost/test/unit_test.hpp>
 
 #include "common/wire/fields.h"
-#include "phase2_rpc/rpc_client.h"
+#include "phase2_rpc/client/rpc_client.h"
 #include "phase2_rpc/rpc_frame.h"
 #include "tests/eventually.h"
 

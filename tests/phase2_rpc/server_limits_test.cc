@@ -5,10 +5,10 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/host/clock.h"
-#include "phase2_rpc/dispatcher.h"
-#include "phase2_rpc/rpc_server.h"
-#include "phase2_rpc/work_pool.h"
+#include "common/os/clock.h"
+#include "phase2_rpc/server/dispatcher.h"
+#include "phase2_rpc/server/rpc_server.h"
+#include "phase2_rpc/server/work_pool.h"
 #include "tests/eventually.h"
 #include "tests/phase2_rpc/raw_client.h"
 

@@ -4,10 +4,10 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/host/clock.h"
-#include "phase2_rpc/dispatcher.h"
-#include "phase2_rpc/rpc_client.h"
-#include "phase2_rpc/rpc_server.h"
+#include "common/os/clock.h"
+#include "phase2_rpc/client/rpc_client.h"
+#include "phase2_rpc/server/dispatcher.h"
+#include "phase2_rpc/server/rpc_server.h"
 #include "phase2_rpc/server/server_methods.h"
 #include "tests/eventually.h"
 #include "tests/phase2_rpc/raw_client.h"

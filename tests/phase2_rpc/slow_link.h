@@ -13,7 +13,7 @@
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/write.hpp>
 
-#include "common/host/sockets/address.h"
+#include "common/os/sockets/address.h"
 
 namespace kv::rpc {
 

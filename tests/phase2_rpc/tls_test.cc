@@ -1,6 +1,6 @@
 // Mutual TLS between real sockets: who is accepted, who is not, and one clear line for each
 // refusal.
-#include "common/host/sockets/tls.h"
+#include "common/os/sockets/tls.h"
 
 #include <condition_variable>
 #include <filesystem>
@@ -16,13 +16,13 @@
 #include <boost/asio/write.hpp>
 #include <boost/test/unit_test.hpp>
 
-#include "common/host/clock.h"
-#include "common/host/disk/whole_file.h"
-#include "phase2_rpc/dispatcher.h"
-#include "phase2_rpc/rpc_client.h"
-#include "phase2_rpc/rpc_server.h"
+#include "common/os/clock.h"
+#include "common/os/disk/whole_file.h"
+#include "phase2_rpc/client/rpc_client.h"
+#include "phase2_rpc/server/dispatcher.h"
+#include "phase2_rpc/server/rpc_server.h"
 #include "phase2_rpc/server/server_methods.h"
-#include "tests/common/host/certificates.h"
+#include "tests/common/os/certificates.h"
 #include "tests/must.h"
 
 namespace kv::rpc {

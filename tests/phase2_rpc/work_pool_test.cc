@@ -1,4 +1,4 @@
-#include "phase2_rpc/work_pool.h"
+#include "phase2_rpc/server/work_pool.h"
 
 #include <atomic>
 #include <condition_variable>

@@ -5,7 +5,7 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/commands_sim/position_trials.h"
+#include "common/sim/dialects/position_trials.h"
 #include "tests/phase3_2pc/cluster.h"
 
 namespace kv::two_phase {

@@ -11,7 +11,7 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/wire/introduction.h"
+#include "common/replica/members/introduction.h"
 #include "phase3_2pc/replica/two_phase_replica.h"
 #include "tests/common/kv/replica_cluster.h"
 

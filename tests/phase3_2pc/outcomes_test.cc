@@ -5,7 +5,7 @@
 #include <boost/test/unit_test.hpp>
 
 #include "common/core/random.h"
-#include "common/kv/sessions.h"
+#include "common/store/sessions.h"
 
 namespace kv::two_phase {
 namespace {

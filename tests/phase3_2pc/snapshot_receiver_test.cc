@@ -1,4 +1,4 @@
-#include "phase3_2pc/members/snapshot_receiver.h"
+#include "phase3_2pc/catch_up/snapshot_receiver.h"
 
 #include <string>
 #include <vector>

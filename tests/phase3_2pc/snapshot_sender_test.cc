@@ -1,4 +1,4 @@
-#include "phase3_2pc/members/snapshot_sender.h"
+#include "phase3_2pc/catch_up/snapshot_sender.h"
 
 #include <chrono>
 #include <deque>
@@ -6,7 +6,7 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "phase3_2pc/members/snapshot_receiver.h"
+#include "phase3_2pc/catch_up/snapshot_receiver.h"
 
 namespace kv::two_phase {
 BOOST_AUTO_TEST_SUITE(phase3_snapshot_sender)

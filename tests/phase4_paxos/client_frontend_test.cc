@@ -1,4 +1,4 @@
-#include "phase4_paxos/replica/client_frontend.h"
+#include "phase4_paxos/requests/client_frontend.h"
 
 #include <boost/test/unit_test.hpp>
 

@@ -1,4 +1,4 @@
-#include "phase4_paxos/replica/command_batch.h"
+#include "phase4_paxos/requests/command_batch.h"
 
 #include <boost/test/unit_test.hpp>
 

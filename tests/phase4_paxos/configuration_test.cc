@@ -1,4 +1,4 @@
-#include "phase4_paxos/replica/configuration.h"
+#include "phase4_paxos/members/configuration.h"
 
 #include <boost/test/unit_test.hpp>
 

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "phase4_paxos/messages.h"
-#include "phase4_paxos/replica/command_batch.h"
+#include "phase4_paxos/requests/command_batch.h"
 
 namespace kv::paxos {
 

@@ -1,10 +1,10 @@
 // An operator's request at the frontend, and what a proposer does with it.
-#include "phase4_paxos/replica/member_requests.h"
+#include "phase4_paxos/members/member_requests.h"
 
 #include <boost/test/unit_test.hpp>
 
+#include "phase4_paxos/members/own_disk.h"
 #include "phase4_paxos/proposer.h"
-#include "phase4_paxos/replica/own_disk.h"
 #include "tests/phase4_paxos/role_step.h"
 
 namespace kv::paxos {

@@ -1,4 +1,4 @@
-#include "phase4_paxos/replica/own_disk.h"
+#include "phase4_paxos/members/own_disk.h"
 
 #include <boost/test/unit_test.hpp>
 

@@ -5,7 +5,7 @@
 #include <sstream>
 #include <variant>
 
-#include "common/sim/scenario_text.h"
+#include "common/sim/scenario/scenario_text.h"
 #include "common/sim/simulator.h"
 #include "tests/phase4_paxos/paxos_protocol.h"
 

@@ -1,7 +1,7 @@
 // Restarts of a replica and of its roles, as its host sees them.
 #include <boost/test/unit_test.hpp>
 
-#include "common/wire/introduction.h"
+#include "common/replica/members/introduction.h"
 #include "phase4_paxos/replica/paxos_replica.h"
 #include "phase4_paxos/sim/late_roles.h"
 #include "tests/common/kv/replica_cluster.h"

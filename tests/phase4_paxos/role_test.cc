@@ -11,7 +11,7 @@
 #include "phase4_paxos/acceptor.h"
 #include "phase4_paxos/learner.h"
 #include "phase4_paxos/proposer.h"
-#include "phase4_paxos/replica/command_batch.h"
+#include "phase4_paxos/requests/command_batch.h"
 #include "tests/phase4_paxos/role_step.h"
 
 namespace kv::paxos {

@@ -1,5 +1,5 @@
 // Roles on their own threads, under real hosts: what the simulator's LateRoles can't show.
-#include "phase4_paxos/roles/role_threads.h"
+#include "phase4_paxos/threads/role_threads.h"
 
 #include <algorithm>
 #include <array>
@@ -13,11 +13,11 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/host/memory_transport.h"
-#include "common/host/replica_host.h"
+#include "common/replica/threads/memory_transport.h"
+#include "common/replica/threads/replica_host.h"
 #include "phase4_paxos/messages.h"
 #include "phase4_paxos/roles/local_messages.h"
-#include "tests/common/host/memory_disk.h"
+#include "tests/common/storage/memory_disk.h"
 #include "tests/eventually.h"
 
 namespace kv::paxos {

@@ -4,7 +4,7 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/sim/scenario_text.h"
+#include "common/sim/scenario/scenario_text.h"
 #include "common/sim/simulator.h"
 #include "common/sim/swarm.h"
 #include "tests/phase4_paxos/paxos_protocol.h"

@@ -1,5 +1,5 @@
 // An operator changes the members: kv::Members in Raft.
-#include "common/kv/members/members.h"
+#include "common/replica/members/members.h"
 
 #include <boost/test/unit_test.hpp>
 

@@ -1,8 +1,8 @@
 // Transcripts that show Raft's messages, in the form of those of 2PC and Paxos.
 #include <boost/test/unit_test.hpp>
 
-#include "phase5_raft/replica/log_command.h"
 #include "phase5_raft/replica/raft_replica.h"
+#include "phase5_raft/requests/log_command.h"
 #include "tests/transcripts/test_player.h"
 
 namespace kv::raft {

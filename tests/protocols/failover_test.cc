@@ -7,7 +7,7 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/sim/scenario_text.h"
+#include "common/sim/scenario/scenario_text.h"
 #include "common/sim/simulator.h"
 #include "phase5_raft/sim/sim_protocol.h"
 #include "tests/phase4_paxos/paxos_protocol.h"

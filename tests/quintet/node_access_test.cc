@@ -4,9 +4,9 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "phase2_rpc/rpc_client.h"
+#include "phase2_rpc/client/rpc_client.h"
 #include "phase2_rpc/server/server_methods.h"
-#include "tests/common/host/certificates.h"
+#include "tests/common/os/certificates.h"
 #include "tests/quintet/nodes.h"
 
 namespace quintet {

@@ -8,7 +8,7 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/host/process/descriptor.h"
+#include "common/os/process/descriptor.h"
 #include "quintet/node.h"
 
 namespace quintet {

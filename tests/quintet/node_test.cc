@@ -8,7 +8,7 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "tests/common/host/certificates.h"
+#include "tests/common/os/certificates.h"
 #include "tests/eventually.h"
 #include "tests/must.h"
 #include "tests/quintet/nodes.h"

@@ -6,8 +6,8 @@
 
 #include "common/core/hash.h"
 #include "phase3_2pc/requests/forwards.h"
-#include "phase4_paxos/replica/client_frontend.h"
-#include "phase5_raft/replica/forwarded_writes.h"
+#include "phase4_paxos/requests/client_frontend.h"
+#include "phase5_raft/requests/forwarded_writes.h"
 #include "tests/phase4_paxos/role_step.h"
 
 namespace kv {

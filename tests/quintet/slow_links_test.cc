@@ -5,7 +5,7 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/sim/scenario_text.h"
+#include "common/sim/scenario/scenario_text.h"
 #include "common/sim/simulator.h"
 #include "phase3_2pc/sim/sim_protocol.h"
 #include "phase4_paxos/sim/sim_protocol.h"

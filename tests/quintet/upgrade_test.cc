@@ -5,7 +5,7 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/sim/checker/linearizability.h"
+#include "common/checker/linearizability.h"
 #include "common/sim/simulator.h"
 #include "phase3_2pc/replica/two_phase_replica.h"
 #include "phase4_paxos/replica/paxos_replica.h"

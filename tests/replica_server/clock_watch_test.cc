@@ -2,7 +2,7 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/host/clock.h"
+#include "common/os/clock.h"
 
 namespace kv::rpc {
 namespace {

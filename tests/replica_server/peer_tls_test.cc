@@ -3,11 +3,11 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/host/log.h"
+#include "common/os/log.h"
 #include "examples/sixth_protocol/primary_backup.h"
+#include "phase2_rpc/client/rpc_client.h"
 #include "phase2_rpc/kv_methods.h"
-#include "phase2_rpc/rpc_client.h"
-#include "tests/common/host/certificates.h"
+#include "tests/common/os/certificates.h"
 #include "tests/replica_server/peer_world.h"
 #include "tests/replica_server/replica_world.h"
 

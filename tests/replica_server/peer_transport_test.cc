@@ -11,9 +11,9 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/wire/introduction.h"
-#include "phase2_rpc/rpc_client.h"
-#include "phase2_rpc/rpc_server.h"
+#include "common/replica/members/introduction.h"
+#include "phase2_rpc/client/rpc_client.h"
+#include "phase2_rpc/server/rpc_server.h"
 #include "replica_server/peers/peer_messages.h"
 #include "tests/replica_server/peer_world.h"
 

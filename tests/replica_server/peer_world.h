@@ -10,10 +10,10 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/host/clock.h"
-#include "common/host/sockets/tls.h"
+#include "common/os/clock.h"
+#include "common/os/sockets/tls.h"
 #include "common/wire/frame.h"
-#include "phase2_rpc/rpc_server.h"
+#include "phase2_rpc/server/rpc_server.h"
 #include "replica_server/peers/peer_transport.h"
 #include "tests/eventually.h"
 #include "tests/must.h"

@@ -7,8 +7,8 @@
 
 #include "common/sim/journaling_replica.h"
 #include "examples/sixth_protocol/primary_backup.h"
+#include "phase2_rpc/client/rpc_client.h"
 #include "phase2_rpc/kv_methods.h"
-#include "phase2_rpc/rpc_client.h"
 #include "replica_server/member_methods.h"
 #include "tests/eventually.h"
 #include "tests/replica_server/replica_world.h"

@@ -8,9 +8,9 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/host/flags.h"
-#include "common/wire/dialects/line.h"
+#include "common/os/flags.h"
 #include "common/wire/logfmt.h"
+#include "common/wire/text/line.h"
 #include "tests/common/kv/replica_cluster.h"
 
 namespace kv::test {

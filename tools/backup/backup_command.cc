@@ -8,8 +8,8 @@
 #include <string>
 #include <string_view>
 
-#include "common/host/flags.h"
-#include "common/host/process/standard_output.h"
+#include "common/os/flags.h"
+#include "common/os/process/standard_output.h"
 #include "tools/backup/backup_file.h"
 #include "tools/backup/running_replica.h"
 #include "tools/backup/stopped_replica.h"

@@ -10,7 +10,7 @@
 #include <string_view>
 #include <system_error>
 
-#include "common/host/disk/disk.h"
+#include "common/os/disk/disk.h"
 #include "tools/remote/cluster_view.h"
 
 namespace kv::backup {

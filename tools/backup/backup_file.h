@@ -8,7 +8,7 @@
 
 #include "common/core/result.h"
 #include "common/kv/command.h"
-#include "common/wire/backup_format.h"
+#include "common/storage/backup_format.h"
 #include "tools/backup/new_file.h"
 
 namespace kv::backup {

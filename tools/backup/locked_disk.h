@@ -6,7 +6,7 @@
 #include <system_error>
 #include <vector>
 
-#include "common/host/disk/disk.h"
+#include "common/os/disk/disk.h"
 
 namespace kv::backup {
 

@@ -11,7 +11,7 @@
 #include <system_error>
 #include <utility>
 
-#include "common/host/disk/disk.h"
+#include "common/os/disk/disk.h"
 
 namespace kv::backup {
 namespace {

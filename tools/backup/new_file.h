@@ -7,7 +7,7 @@
 
 #include "common/core/bytes.h"
 #include "common/core/result.h"
-#include "common/host/process/descriptor.h"
+#include "common/os/process/descriptor.h"
 
 namespace kv::backup {
 

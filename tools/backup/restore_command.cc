@@ -8,11 +8,11 @@
 #include <string>
 #include <vector>
 
-#include "common/host/clock.h"
-#include "common/host/flags.h"
-#include "common/host/process/standard_output.h"
-#include "common/kv/backup/restored_state.h"
-#include "replica_server/founding.h"
+#include "common/os/clock.h"
+#include "common/os/flags.h"
+#include "common/os/process/standard_output.h"
+#include "common/store/backup/restored_state.h"
+#include "replica_server/operator/founding.h"
 #include "replica_server/replica_flags.h"
 #include "tools/backup/backup_file.h"
 #include "tools/backup/restored_founder.h"

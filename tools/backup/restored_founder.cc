@@ -8,16 +8,16 @@
 #include <optional>
 #include <system_error>
 
-#include "common/host/disk/directory_owner.h"
-#include "common/host/disk/file_system_errors.h"
-#include "common/host/process/server_process.h"
+#include "common/os/disk/directory_owner.h"
+#include "common/os/disk/file_system_errors.h"
+#include "common/os/process/server_process.h"
 #include "common/storage/journal_files.h"
 #include "common/storage/snapshot_files.h"
 #include "phase3_2pc/replica/two_phase_replica.h"
 #include "phase4_paxos/replica/paxos_replica.h"
 #include "phase5_raft/replica/raft_node.h"
 #include "replica_server/backup/restored_directory.h"
-#include "replica_server/founding.h"
+#include "replica_server/operator/founding.h"
 #include "replica_server/replica_flags.h"
 #include "replica_server/second_cluster.h"
 #include "tools/backup/backup_file.h"

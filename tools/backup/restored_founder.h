@@ -13,7 +13,7 @@
 #include "common/core/ids.h"
 #include "common/core/result.h"
 #include "common/kv/command.h"
-#include "common/wire/backup_format.h"
+#include "common/storage/backup_format.h"
 
 namespace kv::backup {
 

@@ -13,8 +13,8 @@
 
 #include "common/core/joined.h"
 #include "common/core/transformed.h"
-#include "common/host/clock.h"
-#include "common/host/process/server_process.h"
+#include "common/os/clock.h"
+#include "common/os/process/server_process.h"
 #include "replica_server/backup/backup_method.h"
 #include "tools/remote/remote_flags.h"
 

@@ -3,7 +3,7 @@
 
 #include "common/core/result.h"
 #include "common/core/time.h"
-#include "phase2_rpc/rpc_client.h"
+#include "phase2_rpc/client/rpc_client.h"
 #include "tools/backup/backup_file.h"
 
 namespace kv::backup {

@@ -12,12 +12,12 @@
 #include <utility>
 #include <vector>
 
-#include "common/host/clock.h"
-#include "common/host/disk/directory_owner.h"
-#include "common/host/disk/file_system_errors.h"
-#include "common/host/process/descriptor.h"
-#include "common/host_core/ailments/audit_marks.h"
-#include "common/kv/members/member_rules.h"
+#include "common/os/clock.h"
+#include "common/os/disk/directory_owner.h"
+#include "common/os/disk/file_system_errors.h"
+#include "common/os/process/descriptor.h"
+#include "common/replica/loop/ailments/audit_marks.h"
+#include "common/replica/members/member_rules.h"
 #include "common/storage/journal_files.h"
 #include "common/storage/snapshot_files.h"
 #include "phase3_2pc/replica/choices.h"
@@ -25,7 +25,7 @@
 #include "phase4_paxos/replica/paxos_replica.h"
 #include "phase5_raft/replica/raft_replica.h"
 #include "replica_server/backup/restored_directory.h"
-#include "replica_server/founding.h"
+#include "replica_server/operator/founding.h"
 #include "replica_server/second_cluster.h"
 #include "tools/backup/locked_disk.h"
 

@@ -10,9 +10,9 @@
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/write.hpp>
 
-#include "common/host/flags.h"
+#include "common/os/flags.h"
 #include "tools/bench/peers/closed_loop.h"
-#include "tools/load/load_histogram.h"
+#include "tools/load/histogram/load_histogram.h"
 
 namespace {
 

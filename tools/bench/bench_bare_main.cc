@@ -22,8 +22,8 @@
 
 #include "common/core/bytes.h"
 #include "common/core/quorum.h"
-#include "common/host/disk/disk.h"
-#include "common/host/flags.h"
+#include "common/os/disk/disk.h"
+#include "common/os/flags.h"
 #include "tools/bench/give_up.h"
 #include "tools/load/clients/load_socket.h"
 

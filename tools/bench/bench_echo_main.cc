@@ -17,7 +17,7 @@
 #include <string>
 
 #include "common/core/result.h"
-#include "common/host/flags.h"
+#include "common/os/flags.h"
 
 namespace {
 

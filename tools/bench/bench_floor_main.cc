@@ -16,13 +16,13 @@
 #include <vector>
 
 #include "common/core/bytes.h"
-#include "common/host/disk/disk.h"
-#include "common/host/flags.h"
-#include "common/host/json_object.h"
-#include "common/host/process/descriptor.h"
+#include "common/os/disk/disk.h"
+#include "common/os/flags.h"
+#include "common/os/json_object.h"
+#include "common/os/process/descriptor.h"
 #include "tools/bench/give_up.h"
 #include "tools/load/clients/load_socket.h"
-#include "tools/load/load_histogram.h"
+#include "tools/load/histogram/load_histogram.h"
 #include "tools/load/load_pacer.h"
 
 namespace {

@@ -12,9 +12,9 @@
 #include <vector>
 
 #include "common/core/mutex.h"
-#include "common/host/disk/disk.h"
-#include "common/host/disk/journal.h"
-#include "common/host/flags.h"
+#include "common/os/disk/disk.h"
+#include "common/os/flags.h"
+#include "common/replica/threads/journal.h"
 #include "tools/bench/give_up.h"
 
 namespace {

@@ -18,9 +18,9 @@
 #include <vector>
 
 #include "common/core/random.h"
-#include "common/host/flags.h"
-#include "common/host/json_object.h"
-#include "common/host/process/server_process.h"
+#include "common/os/flags.h"
+#include "common/os/json_object.h"
+#include "common/os/process/server_process.h"
 #include "tools/bench/etcd_calls.h"
 #include "tools/bench/give_up.h"
 #include "tools/bench/resp_calls.h"

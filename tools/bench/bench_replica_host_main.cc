@@ -14,12 +14,12 @@
 
 #include "common/core/check.h"
 #include "common/core/random.h"
-#include "common/host/disk/disk.h"
-#include "common/host/flags.h"
-#include "common/host/log.h"
-#include "common/host/memory_transport.h"
-#include "common/host/replica_host.h"
-#include "common/kv/store.h"
+#include "common/os/disk/disk.h"
+#include "common/os/flags.h"
+#include "common/os/log.h"
+#include "common/replica/threads/memory_transport.h"
+#include "common/replica/threads/replica_host.h"
+#include "common/store/store.h"
 #include "common/wire/fields.h"
 #include "tools/bench/give_up.h"
 

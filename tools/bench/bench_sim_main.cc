@@ -6,8 +6,8 @@
 #include <cstdio>
 #include <cstdlib>
 
-#include "common/host/flags.h"
-#include "common/host/json_object.h"
+#include "common/os/flags.h"
+#include "common/os/json_object.h"
 #include "common/sim/journaling_protocol.h"
 #include "common/sim/simulator.h"
 #include "tools/load/load_pacer.h"

@@ -13,7 +13,7 @@
 #include <string>
 
 #include "common/core/random.h"
-#include "common/kv/store.h"
+#include "common/store/store.h"
 
 namespace kv {
 namespace {

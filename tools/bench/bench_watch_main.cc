@@ -14,9 +14,9 @@
 #include <thread>
 #include <vector>
 
-#include "common/host/clock.h"
-#include "common/host/flags.h"
-#include "common/host/json_object.h"
+#include "common/os/clock.h"
+#include "common/os/flags.h"
+#include "common/os/json_object.h"
 #include "tools/bench/etcd_calls.h"
 #include "tools/bench/give_up.h"
 #include "tools/load/clients/load_socket.h"

@@ -8,10 +8,10 @@
 #include "common/core/check.h"
 #include "common/core/joined.h"
 #include "common/core/transformed.h"
-#include "common/host/disk/directory_owner.h"
-#include "common/host/sockets/address.h"
+#include "common/os/disk/directory_owner.h"
+#include "common/os/sockets/address.h"
 #include "common/wire/logfmt.h"
-#include "replica_server/founding.h"
+#include "replica_server/operator/founding.h"
 #include "tools/cluster/etcd_replica.h"
 
 namespace kv::cluster {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "common/core/result.h"
-#include "common/host/log.h"
+#include "common/os/log.h"
 #include "tools/cluster/cluster_plan.h"
 #include "tools/cluster/faults/fault_proxy.h"
 #include "tools/cluster/process_guard.h"

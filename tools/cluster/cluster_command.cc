@@ -9,11 +9,11 @@
 #include <functional>
 #include <thread>
 
-#include "common/host/flags.h"
-#include "common/host/log.h"
-#include "common/host/process/server_process.h"
-#include "common/host/process/signal_watch.h"
-#include "common/host/process/standard_output.h"
+#include "common/os/flags.h"
+#include "common/os/log.h"
+#include "common/os/process/server_process.h"
+#include "common/os/process/signal_watch.h"
+#include "common/os/process/standard_output.h"
 #include "tools/cluster/by_hand.h"
 #include "tools/cluster/cluster.h"
 #include "tools/cluster/control/control_commands.h"

@@ -14,8 +14,8 @@
 
 #include "common/core/ids.h"
 #include "common/core/result.h"
-#include "common/host/process/descriptor.h"
-#include "common/host/process/server_flags.h"
+#include "common/os/process/descriptor.h"
+#include "common/os/process/server_flags.h"
 
 namespace kv::cluster {
 

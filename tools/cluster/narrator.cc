@@ -10,7 +10,7 @@
 #include <filesystem>
 #include <utility>
 
-#include "common/host/clock.h"
+#include "common/os/clock.h"
 #include "tools/logs/steps/wrapping.h"
 
 namespace kv::cluster {

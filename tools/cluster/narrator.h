@@ -13,7 +13,7 @@
 
 #include "common/core/mutex.h"
 #include "common/core/time.h"
-#include "common/host/process/descriptor.h"
+#include "common/os/process/descriptor.h"
 #include "tools/cluster/cluster_plan.h"
 #include "tools/logs/steps/scene_reader.h"
 #include "tools/logs/steps/scene_text.h"

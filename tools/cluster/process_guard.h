@@ -11,7 +11,7 @@
 #include <string>
 
 #include "common/core/result.h"
-#include "common/host/process/descriptor.h"
+#include "common/os/process/descriptor.h"
 
 namespace kv::cluster {
 

@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "common/core/check.h"
-#include "common/host/clock.h"
-#include "common/host/sockets/address.h"
+#include "common/os/clock.h"
+#include "common/os/sockets/address.h"
 
 namespace kv::cluster {
 namespace {

@@ -4,7 +4,7 @@
 #include <functional>
 #include <string>
 
-#include "common/net/event_loop.h"
+#include "common/os/net/event_loop.h"
 #include "tools/cluster/replica_process.h"
 
 namespace kv::cluster {

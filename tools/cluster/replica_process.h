@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "common/core/result.h"
-#include "common/host/process/descriptor.h"
-#include "common/net/event_loop.h"
+#include "common/os/net/event_loop.h"
+#include "common/os/process/descriptor.h"
 #include "tools/cluster/process_guard.h"
 
 namespace kv::cluster {

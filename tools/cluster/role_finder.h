@@ -12,7 +12,7 @@
 #include <string_view>
 
 #include "common/core/ids.h"
-#include "common/net/event_loop.h"
+#include "common/os/net/event_loop.h"
 #include "tools/cluster/cluster.h"
 
 namespace kv::cluster {

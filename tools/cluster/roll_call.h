@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "common/core/ids.h"
-#include "common/net/event_loop.h"
+#include "common/os/net/event_loop.h"
 #include "tools/cluster/replica_process.h"
 
 namespace kv::cluster {

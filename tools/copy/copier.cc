@@ -7,8 +7,8 @@
 #include <string>
 #include <utility>
 
-#include "common/host/process/server_process.h"
 #include "common/kv/command.h"
+#include "common/os/process/server_process.h"
 #include "tools/copy/page_copier.h"
 #include "tools/copy/safe_text.h"
 

@@ -8,10 +8,10 @@
 #include <utility>
 
 #include "common/core/secret_text.h"
-#include "common/host/clock.h"
-#include "common/host/disk/secret_file.h"
-#include "common/host/flags.h"
-#include "common/host/process/standard_output.h"
+#include "common/os/clock.h"
+#include "common/os/disk/secret_file.h"
+#include "common/os/flags.h"
+#include "common/os/process/standard_output.h"
 #include "tools/copy/copier.h"
 
 namespace kv::tools {

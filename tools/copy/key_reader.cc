@@ -5,8 +5,8 @@
 #include <algorithm>
 
 #include "common/core/transformed.h"
-#include "common/kv/builtin/sorted_set.h"
 #include "common/kv/command.h"
+#include "common/store/commands/collections/sorted_set.h"
 #include "tools/copy/safe_text.h"
 
 namespace kv::copy {

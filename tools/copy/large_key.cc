@@ -8,8 +8,8 @@
 #include <string>
 
 #include "common/core/hash.h"
-#include "common/kv/builtin/budget.h"
-#include "common/kv/builtin/sorted_set.h"
+#include "common/kv/items/budget.h"
+#include "common/store/commands/collections/sorted_set.h"
 #include "tools/copy/key_writer.h"
 
 namespace kv::copy {

@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "common/core/result.h"
-#include "common/host/sockets/address.h"
+#include "common/os/sockets/address.h"
 
 namespace kv::copy {
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "common/core/number_text.h"
-#include "common/kv/builtin/resp_writer.h"
+#include "common/wire/text/resp_writer.h"
 
 namespace kv::copy {
 

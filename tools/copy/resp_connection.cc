@@ -11,7 +11,7 @@
 #include <string>
 #include <utility>
 
-#include "common/host/clock.h"
+#include "common/os/clock.h"
 #include "tools/copy/safe_text.h"
 
 namespace kv::copy {

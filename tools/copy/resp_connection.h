@@ -6,10 +6,10 @@
 #include "common/core/bytes.h"
 #include "common/core/result.h"
 #include "common/core/time.h"
-#include "common/host/process/descriptor.h"
-#include "common/host/sockets/address.h"
-#include "common/host/sockets/tls.h"
-#include "common/host/sockets/tls_pipe.h"
+#include "common/os/process/descriptor.h"
+#include "common/os/sockets/address.h"
+#include "common/os/sockets/tls.h"
+#include "common/os/sockets/tls_pipe.h"
 #include "tools/copy/resp_client_codec.h"
 
 namespace kv::copy {

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "common/core/number_text.h"
-#include "common/host/clock.h"
+#include "common/os/clock.h"
 #include "tools/copy/safe_text.h"
 
 namespace kv::copy {

@@ -9,7 +9,7 @@
 
 #include "common/core/result.h"
 #include "common/core/time.h"
-#include "common/host/sockets/tls.h"
+#include "common/os/sockets/tls.h"
 #include "tools/copy/redis_url.h"
 #include "tools/copy/resp_connection.h"
 

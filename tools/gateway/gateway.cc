@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/kv/execute.h"
-#include "common/kv/store.h"
+#include "common/store/commands/execute.h"
+#include "common/store/store.h"
 #include "tools/gateway/one_call.h"
 #include "tools/gateway/quota.h"
 

@@ -4,9 +4,9 @@
 #include <map>
 #include <utility>
 
-#include "common/kv/changes/change.h"
-#include "common/kv/execute.h"
+#include "common/kv/change.h"
 #include "common/kv/program.h"
+#include "common/store/commands/execute.h"
 #include "tools/gateway/commit.h"
 
 namespace kv::etcd {

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "common/core/varint.h"
-#include "common/kv/builtin/glob.h"
+#include "common/store/commands/glob.h"
 
 namespace kv::etcd {
 namespace {

@@ -18,9 +18,9 @@
 #include <utility>
 #include <vector>
 
+#include "common/checker/operation.h"
 #include "common/core/ids.h"
 #include "common/core/random.h"
-#include "common/sim/checker/operation.h"
 #include "tools/maelstrom/message.h"
 
 namespace kv::judge {

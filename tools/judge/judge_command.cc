@@ -12,12 +12,12 @@
 #include <span>
 #include <variant>
 
-#include "common/host/disk/file_system_errors.h"
-#include "common/host/disk/whole_file.h"
-#include "common/host/flags.h"
-#include "common/host/process/server_process.h"
-#include "common/host/process/standard_output.h"
-#include "common/sim/scenario_text.h"
+#include "common/os/disk/file_system_errors.h"
+#include "common/os/disk/whole_file.h"
+#include "common/os/flags.h"
+#include "common/os/process/server_process.h"
+#include "common/os/process/standard_output.h"
+#include "common/sim/scenario/scenario_text.h"
 #include "common/wire/text_encoding.h"
 #include "tools/cluster/find_program.h"
 #include "tools/judge/judged_run.h"

@@ -5,9 +5,9 @@
 #include <optional>
 #include <utility>
 
-#include "common/host/clock.h"
-#include "common/sim/checker/linearizability.h"
-#include "common/sim/interrupts.h"
+#include "common/checker/linearizability.h"
+#include "common/os/clock.h"
+#include "common/os/process/interrupts.h"
 #include "common/wire/logfmt.h"
 #include "tools/cluster/faults/fault_player.h"
 #include "tools/judge/diagnosis/scenario_words.h"

@@ -12,7 +12,7 @@
 #include <fstream>
 #include <utility>
 
-#include "common/host/clock.h"
+#include "common/os/clock.h"
 #include "common/wire/logfmt.h"
 #include "tools/judge/diagnosis/json_break.h"
 #include "tools/judge/excerpt.h"

@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include "common/host/log.h"
+#include "common/os/log.h"
 #include "tools/cluster/faults/fault_target.h"
 #include "tools/cluster/replica_process.h"
 #include "tools/judge/diagnosis/error_file.h"

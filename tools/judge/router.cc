@@ -5,7 +5,7 @@
 #include <iterator>
 #include <utility>
 
-#include "common/host/clock.h"
+#include "common/os/clock.h"
 
 namespace kv::judge {
 

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "common/net/event_loop.h"
+#include "common/os/net/event_loop.h"
 #include "tools/cluster/faults/fault_target.h"
 
 namespace kv::judge {

@@ -10,9 +10,9 @@
 #include <tuple>
 #include <vector>
 
-#include "common/host/clock.h"
-#include "common/host/log.h"
-#include "common/sim/checker/history.h"
+#include "common/checker/history.h"
+#include "common/os/clock.h"
+#include "common/os/log.h"
 #include "common/wire/logfmt.h"
 #include "tools/judge/excerpt.h"
 #include "tools/judge/names.h"

@@ -4,9 +4,9 @@
 
 #include <algorithm>
 
+#include "common/checker/linearizability.h"
+#include "common/checker/proof.h"
 #include "common/core/transformed.h"
-#include "common/sim/checker/linearizability.h"
-#include "common/sim/checker/proof.h"
 #include "tools/judge/excerpt.h"
 #include "tools/judge/names.h"
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "common/sim/checker/key_search.h"
+#include "common/checker/key_search.h"
 #include "tools/judge/record.h"
 
 namespace kv::judge {

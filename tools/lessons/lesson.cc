@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "common/wire/text_encoding.h"
-#include "tools/logs/log_lines.h"
+#include "tools/logs/files/log_lines.h"
 
 namespace kv::lessons {
 namespace {

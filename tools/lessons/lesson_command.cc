@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "common/host/flags.h"
-#include "common/host/process/standard_output.h"
+#include "common/os/flags.h"
+#include "common/os/process/standard_output.h"
 #include "tools/lessons/lesson_text.h"
 #include "tools/lessons/replica_states.h"
 

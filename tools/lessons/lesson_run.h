@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "common/checker/operation.h"
 #include "common/core/result.h"
-#include "common/sim/checker/operation.h"
 #include "tools/lessons/lesson.h"
 #include "tools/logs/steps/scene_reader.h"
 

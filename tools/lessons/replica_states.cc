@@ -7,9 +7,9 @@
 #include <set>
 #include <utility>
 
+#include "common/checker/linearizability.h"
 #include "common/core/joined.h"
 #include "common/core/transformed.h"
-#include "common/sim/checker/linearizability.h"
 #include "tools/logs/steps/wrapping.h"
 
 namespace kv::lessons {

@@ -8,11 +8,11 @@
 #include <optional>
 #include <utility>
 
-#include "common/host/flags.h"
-#include "common/host/json_object.h"
-#include "common/host/process/server_process.h"
 #include "common/kv/command.h"
-#include "common/sim/interrupts.h"
+#include "common/os/flags.h"
+#include "common/os/json_object.h"
+#include "common/os/process/interrupts.h"
+#include "common/os/process/server_process.h"
 #include "tools/load/clients/load_connections.h"
 #include "tools/load/clients/load_udp.h"
 #include "tools/load/load_process.h"

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "common/core/utf8.h"
-#include "common/wire/dialects/line.h"
+#include "common/wire/text/line.h"
 
 namespace kv::load {
 namespace {

@@ -5,9 +5,9 @@
 #include <string>
 
 #include "common/core/bytes.h"
-#include "common/host/json_object.h"
 #include "common/kv/command.h"
-#include "tools/load/load_histogram.h"
+#include "common/os/json_object.h"
+#include "tools/load/histogram/load_histogram.h"
 #include "tools/load/load_target.h"
 
 namespace kv::load {

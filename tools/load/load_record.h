@@ -20,7 +20,7 @@
 #include <vector>
 
 #include "common/core/result.h"
-#include "common/sim/interrupts.h"
+#include "common/os/process/interrupts.h"
 #include "phase1_sockets/client/client_driver.h"
 #include "tools/load/clients/load_attempts.h"
 #include "tools/load/clients/load_socket.h"

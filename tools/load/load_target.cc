@@ -7,7 +7,7 @@
 
 #include "common/core/joined.h"
 #include "common/core/transformed.h"
-#include "common/host/flags.h"
+#include "common/os/flags.h"
 
 namespace kv::load {
 namespace {

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "common/host/sockets/address.h"
+#include "common/os/sockets/address.h"
 
 namespace kv::load {
 

@@ -10,9 +10,9 @@
 #include <cstdint>
 #include <string>
 
+#include "common/checker/history.h"
 #include "common/core/random.h"
-#include "common/sim/checker/history.h"
-#include "common/wire/dialects/line.h"
+#include "common/wire/text/line.h"
 #include "tools/load/load_keys.h"
 
 namespace kv::load {

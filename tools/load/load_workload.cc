@@ -8,7 +8,7 @@
 
 #include "common/core/check.h"
 #include "common/kv/session_expiry.h"
-#include "common/wire/dialects/line.h"
+#include "common/wire/text/line.h"
 
 namespace kv::load {
 namespace {

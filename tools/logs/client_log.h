@@ -9,9 +9,9 @@
 #include <string_view>
 #include <unordered_map>
 
-#include "common/sim/checker/history.h"
+#include "common/checker/history.h"
 #include "tools/logs/compare_stats.h"
-#include "tools/logs/log_lines.h"
+#include "tools/logs/files/log_lines.h"
 #include "tools/logs/model/event.h"
 
 namespace kv::logs {

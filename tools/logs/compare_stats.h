@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "common/kv/command.h"
-#include "tools/load/load_histogram.h"
-#include "tools/logs/log_time.h"
+#include "tools/load/histogram/load_histogram.h"
+#include "tools/logs/files/log_time.h"
 
 namespace kv::logs {
 

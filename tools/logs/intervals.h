@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "tools/logs/log_time.h"
+#include "tools/logs/files/log_time.h"
 
 namespace kv::logs {
 

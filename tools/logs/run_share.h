@@ -9,7 +9,7 @@
 #include <boost/unordered/unordered_flat_map.hpp>
 
 #include "tools/logs/compare_stats.h"
-#include "tools/logs/log_files.h"
+#include "tools/logs/files/log_files.h"
 #include "tools/logs/slow_operations.h"
 
 namespace kv::logs {

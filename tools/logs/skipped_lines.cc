@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "tools/logs/files/log_lines.h"
 #include "tools/logs/intervals.h"
-#include "tools/logs/log_lines.h"
 
 namespace kv::logs {
 

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "tools/logs/log_time.h"
+#include "tools/logs/files/log_time.h"
 #include "tools/logs/model/event.h"
 
 namespace kv::logs {

@@ -13,8 +13,8 @@
 
 #include "common/core/mutex.h"
 #include "common/core/random.h"
-#include "common/host/process/server_process.h"
-#include "common/host/process/standard_output.h"
+#include "common/os/process/server_process.h"
+#include "common/os/process/standard_output.h"
 #include "phase4_paxos/server/program.h"
 #include "phase5_raft/server/program.h"
 #include "tools/maelstrom/message.h"

@@ -6,11 +6,13 @@ page := build/playground.html
 headers := /usr/include
 
 # Each folder is compiled as one source with its subfolders, without the files that need threads, processes or a disk.
-folders := common/kv common/wire common/storage common/host_core common/sim phase3_2pc phase4_paxos phase5_raft tools/playground
+folders := common/kv common/wire common/store common/storage common/replica common/checker common/sim \
+  phase3_2pc phase4_paxos phase5_raft tools/playground
 left_out := $(addprefix %/,sharded_store.cc change_feed.cc watch.cc resuming_watch.cc \
   runner.cc note_files.cc history.cc plain_history.cc swarm.cc shrink.cc \
-  interrupts.cc role_threads.cc search.cc server/program.cc) phase5_raft/cs3700/%
-sources_of = $(filter-out %_main.cc $(left_out),$(wildcard $1/*.cc $1/*/*.cc)) $(wildcard $1/module_main.cc)
+  search.cc server/program.cc) \
+  $(addsuffix /%,common/store/service common/replica/threads common/sim/dialects phase4_paxos/threads phase5_raft/cs3700)
+sources_of = $(filter-out %_main.cc $(left_out),$(wildcard $1/*.cc $1/*/*.cc $1/*/*/*.cc)) $(wildcard $1/module_main.cc)
 name_of = $(subst /,_,$1)
 objects := $(foreach folder,$(folders),$(out)/$(call name_of,$(folder)).o)
 

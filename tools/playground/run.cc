@@ -6,7 +6,7 @@
 #include <utility>
 #include <variant>
 
-#include "common/sim/scenario_text.h"
+#include "common/sim/scenario/scenario_text.h"
 #include "common/wire/link_signal.h"
 
 namespace kv::playground {

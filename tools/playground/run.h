@@ -17,7 +17,7 @@
 #include "common/core/result.h"
 #include "common/sim/protocol.h"
 #include "common/sim/simulator.h"
-#include "tools/playground/view.h"
+#include "tools/playground/views/view.h"
 
 namespace kv::playground {
 

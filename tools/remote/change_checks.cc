@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "common/core/joined.h"
-#include "common/kv/members/member_rules.h"
+#include "common/replica/members/member_rules.h"
 
 namespace kv::remote {
 namespace {

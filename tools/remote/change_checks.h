@@ -11,7 +11,7 @@
 
 #include "common/core/ids.h"
 #include "common/core/time.h"
-#include "common/kv/members/members.h"
+#include "common/replica/members/members.h"
 #include "tools/remote/cluster_view.h"
 
 namespace kv::remote {

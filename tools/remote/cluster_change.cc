@@ -7,7 +7,7 @@
 #include <string_view>
 #include <utility>
 
-#include "common/kv/members/member_rules.h"
+#include "common/replica/members/member_rules.h"
 
 namespace kv::remote {
 namespace {

@@ -5,9 +5,9 @@
 #include <optional>
 #include <utility>
 
-#include "common/host/clock.h"
-#include "common/host/process/start_failure.h"
-#include "replica_server/admin/operator_methods.h"
+#include "common/os/clock.h"
+#include "common/os/process/start_failure.h"
+#include "replica_server/operator/operator_methods.h"
 
 namespace kv::remote {
 namespace {

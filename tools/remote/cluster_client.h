@@ -11,7 +11,7 @@
 #include "common/core/result.h"
 #include "common/core/time.h"
 #include "common/kv/command.h"
-#include "common/kv/members/members.h"
+#include "common/replica/members/members.h"
 #include "tools/remote/cluster_view.h"
 #include "tools/remote/remote_flags.h"
 

@@ -12,7 +12,7 @@
 #include "common/core/quorum.h"
 #include "common/core/transformed.h"
 #include "common/core/utf8.h"
-#include "common/kv/members/member_rules.h"
+#include "common/replica/members/member_rules.h"
 
 namespace kv::remote {
 namespace {

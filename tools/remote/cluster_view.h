@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "common/core/result.h"
-#include "common/host/process/server_flags.h"
-#include "replica_server/admin/operator_methods.h"
+#include "common/os/process/server_flags.h"
+#include "replica_server/operator/operator_methods.h"
 
 namespace kv::remote {
 

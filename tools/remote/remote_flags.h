@@ -6,10 +6,10 @@
 #include <vector>
 
 #include "common/core/result.h"
-#include "common/host/flags.h"
-#include "common/host/sockets/address.h"
-#include "common/host/sockets/tls.h"
-#include "phase2_rpc/rpc_client.h"
+#include "common/os/flags.h"
+#include "common/os/sockets/address.h"
+#include "common/os/sockets/tls.h"
+#include "phase2_rpc/client/rpc_client.h"
 
 namespace kv::remote {
 

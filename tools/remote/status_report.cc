@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "common/core/transformed.h"
-#include "common/host/json_object.h"
-#include "common/kv/members/member_rules.h"
+#include "common/os/json_object.h"
+#include "common/replica/members/member_rules.h"
 #include "tools/remote/change_checks.h"
 
 namespace kv::remote {

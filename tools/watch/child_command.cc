@@ -16,9 +16,9 @@
 #include <sstream>
 
 #include "common/core/transformed.h"
-#include "common/host/clock.h"
-#include "common/host/process/descriptor.h"
-#include "common/host/process/standard_output.h"
+#include "common/os/clock.h"
+#include "common/os/process/descriptor.h"
+#include "common/os/process/standard_output.h"
 
 namespace kv::tools {
 namespace {

@@ -10,9 +10,9 @@
 #include <string>
 #include <vector>
 
-#include "common/host/clock.h"
-#include "common/host/process/server_process.h"
-#include "common/host/process/standard_output.h"
+#include "common/os/clock.h"
+#include "common/os/process/server_process.h"
+#include "common/os/process/standard_output.h"
 #include "tools/remote/cluster_view.h"
 #include "tools/watch/child_command.h"
 #include "tools/watch/store_lock.h"

@@ -9,8 +9,8 @@
 #include <string_view>
 #include <unordered_set>
 
-#include "common/host/clock.h"
-#include "common/host/process/server_process.h"
+#include "common/os/clock.h"
+#include "common/os/process/server_process.h"
 
 namespace kv::tools {
 namespace {

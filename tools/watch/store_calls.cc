@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/host/clock.h"
-#include "common/host/process/server_flags.h"
-#include "common/host/process/server_process.h"
+#include "common/os/clock.h"
+#include "common/os/process/server_flags.h"
+#include "common/os/process/server_process.h"
 
 namespace kv::tools {
 

@@ -14,8 +14,8 @@
 #include <vector>
 
 #include "common/core/result.h"
+#include "phase2_rpc/client/rpc_client.h"
 #include "phase2_rpc/kv_methods.h"
-#include "phase2_rpc/rpc_client.h"
 #include "tools/remote/remote_flags.h"
 
 namespace kv::tools {

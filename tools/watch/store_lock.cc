@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <thread>
 
-#include "common/host/clock.h"
+#include "common/os/clock.h"
 #include "tools/watch/lock_queue.h"
 
 namespace kv::tools {

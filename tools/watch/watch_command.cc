@@ -8,9 +8,9 @@
 #include <thread>
 #include <vector>
 
-#include "common/host/clock.h"
-#include "common/host/process/standard_output.h"
-#include "common/kv/changes/resuming_watch.h"
+#include "common/os/clock.h"
+#include "common/os/process/standard_output.h"
+#include "common/store/changes/resuming_watch.h"
 #include "common/wire/logfmt.h"
 #include "tools/remote/cluster_view.h"
 #include "tools/watch/store_calls.h"

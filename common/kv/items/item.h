@@ -27,9 +27,9 @@ inline constexpr std::size_t stored_bytes_max = head_bytes_max + value_bytes_max
 /// What clients can do with a value.
 enum class ItemKind : std::uint8_t {
   string,
-  hash,        // Redis's: builtin/hash.h
+  hash,        // Redis's: collections/hash.h
   set,         // the same, with empty values
-  sorted_set,  // builtin/sorted_set.h
+  sorted_set,  // collections/sorted_set.h
 };
 constexpr ItemKind last_of(ItemKind) {
   return ItemKind::sorted_set;

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "common/core/bytes.h"
-#include "common/kv/builtin/budget.h"
 #include "common/kv/command.h"
+#include "common/kv/items/budget.h"
 #include "common/kv/items/epoch.h"
 #include "common/kv/items/stored_key.h"
 #include "common/kv/scan.h"
@@ -115,7 +115,7 @@ struct Changes {
   bool erases_expired = false;          // everything that has expired at now_ms
   std::uint32_t flushed = 0;            // see all_databases
   std::vector<Write> writes;            // sorted by key
-  /// What watchers need besides `writes` (changes/change.h): values that a later request has
+  /// What watchers need besides `writes` (kv/change.h): values that a later request has
   /// replaced, flushes, messages and notices. After a notice without a name, each write of its
   /// revision is a `set` or a `del`. The same holds if there are no events.
   Bytes events{};

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "common/core/random.h"
-#include "common/host_core/ailments/data_audit.h"
+#include "common/replica/loop/ailments/data_audit.h"
 #include "common/storage/segment_sizes.h"
 #include "common/wire/checksum.h"
 

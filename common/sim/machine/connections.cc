@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/kv/members/descent.h"
-#include "common/wire/introduction.h"
+#include "common/replica/members/descent.h"
+#include "common/replica/members/introduction.h"
 #include "common/wire/logfmt.h"
 
 namespace kv::sim {

@@ -16,8 +16,8 @@
 #include <string>
 #include <vector>
 
-#include "common/kv/members/members.h"
-#include "common/kv/members/peer_table.h"
+#include "common/replica/members/members.h"
+#include "common/replica/members/peer_table.h"
 #include "common/sim/world.h"
 
 namespace kv::sim {

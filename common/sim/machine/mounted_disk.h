@@ -11,8 +11,8 @@
 #include <system_error>
 #include <vector>
 
+#include "common/core/disk.h"
 #include "common/sim/machine/disk.h"
-#include "common/storage/disk.h"
 
 namespace kv::sim {
 

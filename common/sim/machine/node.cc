@@ -3,14 +3,14 @@
 #include <utility>
 
 #include "common/core/check.h"
-#include "common/host_core/traffic.h"
-#include "common/kv/groups/command_group.h"
+#include "common/kv/command_group.h"
+#include "common/replica/loop/traffic.h"
+#include "common/replica/members/introduction.h"
 #include "common/sim/machine/connections.h"
-#include "common/wire/dialects/line.h"
 #include "common/wire/frame.h"
-#include "common/wire/introduction.h"
 #include "common/wire/link_signal.h"
 #include "common/wire/logfmt.h"
+#include "common/wire/text/line.h"
 
 namespace kv::sim {
 namespace {
@@ -320,8 +320,8 @@ bool Node::dies_releasing() {
   return process_->struck.has_value();
 }
 
-/// Rule 4 of common/kv/members/disk_identity.h. Only a message that waited for the records shows
-/// the disk.
+/// Rule 4 of common/replica/members/disk_identity.h. Only a message that waited for the records
+/// shows the disk.
 void Node::check_standing(const Send& send) {
   const auto said = send.after_records ? wire::introduction_in(send.message) : std::nullopt;
   if (said && said->standing == DiskStanding::waiting) {

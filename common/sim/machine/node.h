@@ -16,10 +16,10 @@
 
 #include <boost/unordered/unordered_flat_set.hpp>
 
-#include "common/host_core/busy_time.h"
-#include "common/host_core/host_core.h"
 #include "common/kv/replica.h"
 #include "common/kv/roles.h"
+#include "common/replica/loop/busy_time.h"
+#include "common/replica/loop/host_core.h"
 #include "common/sim/machine/disk.h"
 #include "common/sim/machine/mounted_disk.h"
 #include "common/sim/machine/record_ledger.h"

@@ -1,10 +1,10 @@
 // What bursts of reads and damaged memory do to a node: see ailments.h.
 #include <utility>
 
-#include "common/kv/builtin/budget.h"
-#include "common/kv/store.h"
+#include "common/kv/items/budget.h"
 #include "common/sim/machine/ailments.h"
 #include "common/sim/machine/node.h"
+#include "common/store/store.h"
 
 namespace kv::sim {
 

@@ -1,5 +1,5 @@
-// Checks rule 5 of common/kv/members/disk_identity.h. A replica that has met a disk never accepts
-// an older copy of it, and a disk that lost nothing is never taken for a copy.
+// Checks rule 5 of common/replica/members/disk_identity.h. A replica that has met a disk never
+// accepts an older copy of it, and a disk that lost nothing is never taken for a copy.
 #pragma once
 
 #include <cstdint>
@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "common/core/ids.h"
-#include "common/kv/members/disk_identity.h"
+#include "common/replica/members/disk_identity.h"
 #include "common/sim/world.h"
 
 namespace kv::sim {

@@ -9,7 +9,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "common/host_core/snapshot_rule.h"
+#include "common/replica/loop/snapshot_rule.h"
 #include "common/sim/scenario/scenario.h"
 
 namespace kv::sim {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "common/core/quorum.h"
-#include "common/kv/members/members.h"
+#include "common/replica/members/members.h"
 
 namespace kv::sim {
 namespace {

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "common/kv/members/disk_identity.h"
+#include "common/replica/members/disk_identity.h"
 #include "common/sim/protocol.h"
 
 namespace kv::sim {

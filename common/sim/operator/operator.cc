@@ -4,7 +4,7 @@
 #include <iterator>
 #include <utility>
 
-#include "common/kv/members/member_rules.h"
+#include "common/replica/members/member_rules.h"
 
 namespace kv::sim {
 namespace {

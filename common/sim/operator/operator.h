@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "common/core/random.h"
-#include "common/kv/members/members.h"
+#include "common/replica/members/members.h"
 #include "common/sim/operator/operator_habits.h"
 
 namespace kv::sim {

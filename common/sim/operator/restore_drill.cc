@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "common/core/quorum.h"
-#include "common/kv/members/descent.h"
-#include "common/kv/members/member_rules.h"
-#include "common/kv/store.h"
+#include "common/replica/members/descent.h"
+#include "common/replica/members/member_rules.h"
+#include "common/store/store.h"
 #include "common/wire/logfmt.h"
 
 namespace kv::sim {

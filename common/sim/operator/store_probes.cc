@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/kv/members/member_rules.h"
+#include "common/replica/members/member_rules.h"
 #include "common/sim/operator/operator_driver.h"
 
 namespace kv::sim {

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "common/core/ids.h"
-#include "common/sim/machine/network.h"
+#include "common/sim/scenario/network.h"
 #include "common/sim/scenario/scenario.h"
 
 namespace kv::sim {

@@ -1,4 +1,4 @@
-#include "common/kv/groups/command_group.h"
+#include "common/kv/command_group.h"
 
 #include <string>
 #include <vector>
@@ -7,7 +7,7 @@
 
 #include "common/core/random.h"
 #include "common/kv/session_expiry.h"
-#include "common/kv/state_machine.h"
+#include "common/store/state_machine.h"
 
 namespace kv {
 namespace {

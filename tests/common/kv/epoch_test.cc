@@ -6,8 +6,8 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/kv/backup/snapshot_piece.h"
-#include "common/kv/store.h"
+#include "common/store/backup/snapshot_piece.h"
+#include "common/store/store.h"
 
 namespace kv {
 BOOST_AUTO_TEST_SUITE(store_epoch)

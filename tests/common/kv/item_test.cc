@@ -4,8 +4,8 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/kv/sessions.h"
-#include "common/kv/store.h"
+#include "common/store/sessions.h"
+#include "common/store/store.h"
 
 namespace kv {
 BOOST_AUTO_TEST_SUITE(kv_item)

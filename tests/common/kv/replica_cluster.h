@@ -29,8 +29,8 @@
 
 #include "common/core/check.h"
 #include "common/core/random.h"
-#include "common/kv/members/members.h"
 #include "common/kv/replica.h"
+#include "common/replica/members/members.h"
 
 namespace kv::test {
 

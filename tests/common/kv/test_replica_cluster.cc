@@ -2,7 +2,7 @@
 #include <stdexcept>
 
 #include "common/kv/roles.h"
-#include "common/wire/introduction.h"
+#include "common/replica/members/introduction.h"
 #include "tests/common/kv/replica_cluster.h"
 
 namespace kv::test {

@@ -7,7 +7,7 @@
 
 #include "common/core/check.h"
 #include "common/sim/journaling_replica.h"
-#include "common/sim/scenario_text.h"
+#include "common/sim/scenario/scenario_text.h"
 #include "common/sim/simulator.h"
 
 namespace kv {

@@ -8,7 +8,7 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/host/disk/whole_file.h"
+#include "common/os/disk/whole_file.h"
 #include "common/sim/machine/record_ledger.h"
 #include "common/storage/journal.h"
 #include "common/storage/snapshot_files.h"

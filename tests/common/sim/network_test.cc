@@ -1,4 +1,4 @@
-#include "common/sim/machine/network.h"
+#include "common/sim/scenario/network.h"
 
 #include <algorithm>
 #include <set>

@@ -6,7 +6,7 @@
 
 #include "common/sim/coverage.h"
 #include "common/sim/operator/operator_habits.h"
-#include "common/sim/scenario_text.h"
+#include "common/sim/scenario/scenario_text.h"
 #include "common/sim/simulator.h"
 #include "phase5_raft/sim/sim_protocol.h"
 

@@ -1,6 +1,6 @@
 #include <boost/test/unit_test.hpp>
 
-#include "common/sim/scenario_text.h"
+#include "common/sim/scenario/scenario_text.h"
 #include "common/sim/simulator.h"
 #include "common/sim/swarm.h"
 #include "examples/sixth_protocol/primary_backup_simulation.h"

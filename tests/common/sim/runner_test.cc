@@ -8,11 +8,11 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include "common/checker/history.h"
 #include "common/core/check.h"
-#include "common/sim/checker/history.h"
-#include "common/sim/interrupts.h"
+#include "common/os/process/interrupts.h"
 #include "common/sim/journaling_protocol.h"
-#include "common/sim/scenario_text.h"
+#include "common/sim/scenario/scenario_text.h"
 
 namespace kv {
 BOOST_AUTO_TEST_SUITE(sim_runner)

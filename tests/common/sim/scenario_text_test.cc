@@ -1,9 +1,9 @@
-#include "common/sim/scenario_text.h"
+#include "common/sim/scenario/scenario_text.h"
 
 #include <boost/test/unit_test.hpp>
 
 #include "common/sim/swarm.h"
-#include "common/wire/dialects/line.h"
+#include "common/wire/text/line.h"
 
 namespace kv {
 namespace {

@@ -7,7 +7,7 @@
 #include <boost/test/unit_test.hpp>
 
 #include "common/sim/journaling_protocol.h"
-#include "common/sim/scenario_text.h"
+#include "common/sim/scenario/scenario_text.h"
 #include "common/sim/simulator.h"
 
 namespace kv {

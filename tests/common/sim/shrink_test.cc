@@ -1,4 +1,4 @@
-#include "common/sim/scenario/shrink.h"
+#include "common/sim/shrink.h"
 
 #include <algorithm>
 

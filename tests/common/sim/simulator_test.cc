@@ -8,7 +8,7 @@
 
 #include "common/sim/journaling_protocol.h"
 #include "common/sim/note_files.h"
-#include "common/sim/scenario_text.h"
+#include "common/sim/scenario/scenario_text.h"
 #include "common/sim/swarm.h"
 #include "phase5_raft/sim/sim_protocol.h"
 

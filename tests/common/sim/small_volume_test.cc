@@ -12,7 +12,7 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/host_core/host_core.h"
+#include "common/replica/loop/host_core.h"
 #include "common/sim/journaling_protocol.h"
 #include "common/sim/journaling_replica.h"
 #include "common/sim/machine/mounted_disk.h"

@@ -1,11 +1,11 @@
-#include "common/sim/scenario/triggers.h"
+#include "common/sim/triggers.h"
 
 #include <string>
 #include <vector>
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/sim/scenario_text.h"
+#include "common/sim/scenario/scenario_text.h"
 #include "common/sim/simulator.h"
 #include "phase4_paxos/sim/sim_protocol.h"
 #include "phase5_raft/sim/sim_protocol.h"

@@ -1,4 +1,4 @@
-#include "common/wire/dialects/legacy.h"
+#include "common/wire/text/legacy.h"
 
 #include <string>
 

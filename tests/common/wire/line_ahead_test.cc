@@ -1,4 +1,4 @@
-#include "common/wire/dialects/line_ahead.h"
+#include "common/wire/text/line_ahead.h"
 
 #include <fmt/format.h>
 
@@ -7,7 +7,7 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/wire/dialects/line_answers.h"
+#include "common/wire/text/line_answers.h"
 
 namespace kv::wire {
 BOOST_AUTO_TEST_SUITE(wire_line_ahead)

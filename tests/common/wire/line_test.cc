@@ -1,4 +1,4 @@
-#include "common/wire/dialects/line.h"
+#include "common/wire/text/line.h"
 
 #include <string>
 

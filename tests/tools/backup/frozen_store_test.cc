@@ -4,10 +4,10 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/kv/backup/backup_source.h"
-#include "common/kv/backup/restored_state.h"
-#include "common/kv/store.h"
-#include "common/wire/backup_format.h"
+#include "common/storage/backup_format.h"
+#include "common/store/backup/backup_source.h"
+#include "common/store/backup/restored_state.h"
+#include "common/store/store.h"
 #include "tests/must.h"
 
 namespace kv {

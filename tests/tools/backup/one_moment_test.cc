@@ -13,8 +13,8 @@
 #include <boost/test/unit_test.hpp>
 
 #include "common/core/random.h"
-#include "common/kv/backup/backup_source.h"
-#include "common/kv/backup/snapshot_piece.h"
+#include "common/store/backup/backup_source.h"
+#include "common/store/backup/snapshot_piece.h"
 #include "phase3_2pc/replica/two_phase_replica.h"
 #include "phase4_paxos/replica/paxos_replica.h"
 #include "phase5_raft/replica/raft_replica.h"

@@ -12,8 +12,8 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/host/sockets/address.h"
-#include "phase1_sockets/listen.h"
+#include "common/os/net/listen.h"
+#include "common/os/sockets/address.h"
 #include "tests/must.h"
 
 namespace kv::cluster {

@@ -6,8 +6,8 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/kv/store.h"
-#include "common/sim/checker/linearizability.h"
+#include "common/checker/linearizability.h"
+#include "common/store/store.h"
 #include "tests/tools/gateway/gateway_world.h"
 
 namespace kv::etcd {

@@ -3,7 +3,7 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/sim/scenario_text.h"
+#include "common/sim/scenario/scenario_text.h"
 #include "tools/judge/rounds.h"
 #include "tools/judge/services.h"
 #include "tools/judge/verdict.h"

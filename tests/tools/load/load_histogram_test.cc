@@ -1,4 +1,4 @@
-#include "tools/load/load_histogram.h"
+#include "tools/load/histogram/load_histogram.h"
 
 #include <algorithm>
 #include <cmath>

@@ -13,7 +13,7 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/sim/checker/linearizability.h"
+#include "common/checker/linearizability.h"
 #include "tests/tools/load/connected_load.h"
 #include "tests/tools/load/test_server.h"
 #include "tools/load/clients/load_run.h"

@@ -8,12 +8,12 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "common/host/clock.h"
-#include "common/host/process/descriptor.h"
-#include "common/kv/sharded_store.h"
-#include "common/service/store_service.h"
-#include "phase2_rpc/kv_skeleton.h"
-#include "phase2_rpc/rpc_server.h"
+#include "common/os/clock.h"
+#include "common/os/process/descriptor.h"
+#include "common/store/service/store_service.h"
+#include "common/store/sharded_store.h"
+#include "phase2_rpc/server/kv_skeleton.h"
+#include "phase2_rpc/server/rpc_server.h"
 #include "phase2_rpc/server/server_methods.h"
 #include "tests/phase1_sockets/fake_servers.h"
 #include "tests/tools/load/connected_load.h"

@@ -13,7 +13,7 @@
 #include <boost/test/unit_test.hpp>
 
 #include "tests/tools/logs/history_files.h"
-#include "tools/logs/log_lines.h"
+#include "tools/logs/files/log_lines.h"
 
 namespace kv::tools {
 namespace {

@@ -15,12 +15,12 @@
 #include <boost/test/unit_test.hpp>
 
 #include "common/sim/note_files.h"
-#include "common/sim/scenario_text.h"
+#include "common/sim/scenario/scenario_text.h"
 #include "common/sim/simulator.h"
 #include "phase3_2pc/sim/sim_protocol.h"
 #include "phase4_paxos/sim/sim_protocol.h"
 #include "phase5_raft/sim/sim_protocol.h"
-#include "tools/logs/log_files.h"
+#include "tools/logs/files/log_files.h"
 #include "tools/logs/steps/scene_reader.h"
 #include "tools/logs/steps/scene_text.h"
 #include "tools/logs/steps/step_words.h"

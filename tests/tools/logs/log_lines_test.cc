@@ -1,5 +1,5 @@
 // Lines of logs of any length, and what they mean.
-#include "tools/logs/log_lines.h"
+#include "tools/logs/files/log_lines.h"
 
 #include <unistd.h>
 

@@ -14,7 +14,7 @@
 
 #include "common/kv/names.h"
 #include "common/sim/note_files.h"
-#include "common/sim/scenario_text.h"
+#include "common/sim/scenario/scenario_text.h"
 #include "common/sim/simulator.h"
 #include "phase3_2pc/sim/sim_protocol.h"
 #include "phase4_paxos/sim/sim_protocol.h"

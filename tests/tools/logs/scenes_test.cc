@@ -3,7 +3,7 @@
 
 #include <boost/test/unit_test.hpp>
 
-#include "tools/logs/log_lines.h"
+#include "tools/logs/files/log_lines.h"
 #include "tools/logs/steps/scene_reader.h"
 #include "tools/logs/steps/scene_text.h"
 #include "tools/logs/steps/wrapping.h"

@@ -6,7 +6,7 @@
 #include <boost/json.hpp>
 #include <boost/test/unit_test.hpp>
 
-#include "common/sim/scenario_text.h"
+#include "common/sim/scenario/scenario_text.h"
 #include "phase3_2pc/replica/choices.h"
 #include "phase3_2pc/sim/sim_protocol.h"
 #include "phase4_paxos/sim/sim_protocol.h"

@@ -10,7 +10,7 @@
 #include <variant>
 
 #include "common/core/joined.h"
-#include "common/sim/scenario_text.h"
+#include "common/sim/scenario/scenario_text.h"
 #include "common/wire/text_encoding.h"
 #include "tools/cluster/control/cluster_status.h"
 #include "tools/logs/steps/link_words.h"

@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "common/core/result.h"
-#include "common/net/event_loop.h"
+#include "common/os/net/event_loop.h"
 
 namespace kv::cluster {
 

@@ -12,9 +12,9 @@
 #include <vector>
 
 #include "common/core/joined.h"
-#include "common/host/disk/whole_file.h"
-#include "common/host/flags.h"
-#include "common/host/process/standard_output.h"
+#include "common/os/disk/whole_file.h"
+#include "common/os/flags.h"
+#include "common/os/process/standard_output.h"
 #include "tools/cluster/by_hand.h"
 #include "tools/cluster/control/control_server.h"
 #include "tools/cluster/control/ctl_words.h"

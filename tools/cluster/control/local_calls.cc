@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "common/host/process/start_failure.h"
+#include "common/os/process/start_failure.h"
 
 namespace kv::cluster {
 namespace {

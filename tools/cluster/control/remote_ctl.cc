@@ -7,7 +7,7 @@
 
 #include "common/core/joined.h"
 #include "common/core/transformed.h"
-#include "common/host/process/standard_output.h"
+#include "common/os/process/standard_output.h"
 #include "tools/cluster/cluster_plan.h"
 #include "tools/cluster/control/ctl_words.h"
 #include "tools/remote/cluster_change.h"

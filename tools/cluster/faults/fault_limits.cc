@@ -2,7 +2,7 @@
 
 #include <string_view>
 
-#include "common/sim/machine/network.h"
+#include "common/sim/scenario/network.h"
 
 namespace kv::cluster {
 

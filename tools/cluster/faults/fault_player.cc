@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/host/clock.h"
-#include "common/sim/machine/network.h"
+#include "common/os/clock.h"
 #include "common/sim/scenario/fault_fields.h"
-#include "common/sim/scenario_text.h"
+#include "common/sim/scenario/network.h"
+#include "common/sim/scenario/scenario_text.h"
 #include "common/wire/logfmt.h"
 #include "tools/cluster/faults/fault_limits.h"
 #include "tools/logs/steps/link_words.h"

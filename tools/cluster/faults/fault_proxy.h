@@ -23,9 +23,9 @@
 
 #include "common/core/random.h"
 #include "common/core/result.h"
-#include "common/host/sockets/address.h"
-#include "common/net/event_loop.h"
-#include "common/sim/machine/network.h"
+#include "common/os/net/event_loop.h"
+#include "common/os/sockets/address.h"
+#include "common/sim/scenario/network.h"
 #include "tools/cluster/faults/fault_target.h"
 
 namespace kv::cluster {

@@ -8,7 +8,7 @@
 #include <cerrno>
 
 #include "common/core/check.h"
-#include "common/host/clock.h"
+#include "common/os/clock.h"
 
 namespace kv::cluster {
 namespace {

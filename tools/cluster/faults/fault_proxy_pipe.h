@@ -5,7 +5,7 @@
 
 #include "common/core/bytes.h"
 #include "common/core/time.h"
-#include "common/host/process/descriptor.h"
+#include "common/os/process/descriptor.h"
 #include "tools/cluster/faults/fault_proxy.h"
 
 namespace kv::cluster {

@@ -9,7 +9,7 @@
 #include "common/core/ids.h"
 #include "common/core/level.h"
 #include "common/core/result.h"
-#include "common/sim/machine/network.h"
+#include "common/sim/scenario/network.h"
 
 namespace kv::cluster {
 

@@ -11,15 +11,15 @@
 #include <vector>
 
 #include "common/core/mutex.h"
-#include "common/host/disk/whole_file.h"
-#include "common/host/process/before_main.h"
-#include "common/host/process/server_process.h"
-#include "common/host/process/standard_output.h"
 #include "common/kv/command_bytes.h"
+#include "common/os/disk/whole_file.h"
+#include "common/os/process/before_main.h"
+#include "common/os/process/server_process.h"
+#include "common/os/process/standard_output.h"
 #include "common/wire/logfmt.h"
+#include "tools/gateway/flags/settings.h"
 #include "tools/gateway/gateway.h"
 #include "tools/gateway/grpc/members.h"
-#include "tools/gateway/settings.h"
 #include "tools/gateway/write_probe.h"
 
 namespace kv::etcd {

@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "common/host/clock.h"
-#include "common/host/sockets/address.h"
+#include "common/os/clock.h"
+#include "common/os/sockets/address.h"
 #include "tools/gateway/grpc/call_queue.h"
 #include "tools/gateway/grpc/codec.h"
 

@@ -8,7 +8,7 @@
 #include <boost/json/parse.hpp>
 
 #include "common/sim/note_files.h"
-#include "common/sim/scenario_text.h"
+#include "common/sim/scenario/scenario_text.h"
 #include "common/sim/simulator.h"
 
 namespace kv::lessons {

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "tools/lessons/lesson_run.h"
-#include "tools/playground/view.h"
+#include "tools/playground/views/view.h"
 
 namespace kv::lessons {
 

@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "common/client/console.h"
-#include "common/host/clock.h"
+#include "common/os/clock.h"
 #include "tools/lessons/timeline.h"
 
 namespace kv::lessons {

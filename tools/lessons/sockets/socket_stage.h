@@ -11,9 +11,9 @@
 
 #include "common/client/transport.h"
 #include "common/core/mutex.h"
-#include "common/host/log.h"
-#include "common/host/process/descriptor.h"
-#include "common/host/sockets/address.h"
+#include "common/os/log.h"
+#include "common/os/process/descriptor.h"
+#include "common/os/sockets/address.h"
 #include "tools/lessons/lesson_run.h"
 
 namespace kv::lessons {

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "phase2_rpc/client/rpc_transport.h"
+#include "phase2_rpc/console/rpc_transport.h"
 
 namespace kv::load {
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "common/client/transport.h"
-#include "phase2_rpc/rpc_client.h"
+#include "phase2_rpc/client/rpc_client.h"
 #include "tools/load/load_plan.h"
 
 namespace kv::load {

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "common/sim/interrupts.h"
+#include "common/os/process/interrupts.h"
 #include "tools/load/clients/load_dialect.h"
 #include "tools/load/clients/load_socket.h"
 #include "tools/load/load_pacer.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/sim/interrupts.h"
+#include "common/os/process/interrupts.h"
 
 namespace kv::load {
 namespace {

@@ -7,7 +7,7 @@
 #include <boost/asio/steady_timer.hpp>
 
 #include "common/kv/session_expiry.h"
-#include "common/sim/interrupts.h"
+#include "common/os/process/interrupts.h"
 #include "phase2_rpc/standard_methods.h"
 
 namespace kv::load {

@@ -12,8 +12,8 @@
 #include "common/core/random.h"
 #include "common/core/result.h"
 #include "common/kv/command.h"
+#include "phase2_rpc/client/rpc_client.h"
 #include "phase2_rpc/kv_methods.h"
-#include "phase2_rpc/rpc_client.h"
 #include "tools/load/load_pacer.h"
 #include "tools/load/load_plan.h"
 

@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "common/core/result.h"
-#include "common/host/process/descriptor.h"
-#include "common/host/sockets/address.h"
+#include "common/os/process/descriptor.h"
+#include "common/os/sockets/address.h"
 #include "phase1_sockets/client/client_socket.h"
 #include "tools/load/load_target.h"
 

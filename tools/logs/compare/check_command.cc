@@ -7,8 +7,8 @@
 #include <system_error>
 
 #include "common/core/result.h"
-#include "common/host/flags.h"
-#include "common/host/process/standard_output.h"
+#include "common/os/flags.h"
+#include "common/os/process/standard_output.h"
 #include "tools/logs/compare/compare_group.h"
 
 namespace kv::tools {

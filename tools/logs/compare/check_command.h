@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "common/sim/checker/linearizability.h"
+#include "common/checker/linearizability.h"
 
 namespace kv::tools {
 

@@ -7,7 +7,7 @@
 #include "common/core/hash.h"
 #include "common/kv/names.h"
 #include "tools/logs/client_log.h"
-#include "tools/logs/log_lines.h"
+#include "tools/logs/files/log_lines.h"
 
 namespace kv::logs {
 namespace {

@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "common/kv/names.h"
+#include "tools/logs/files/log_files.h"
 #include "tools/logs/intervals.h"
-#include "tools/logs/log_files.h"
 #include "tools/logs/trace/causes.h"
 
 namespace kv::logs {

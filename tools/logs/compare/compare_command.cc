@@ -10,12 +10,12 @@
 #include <thread>
 
 #include "common/core/transformed.h"
-#include "common/host/flags.h"
+#include "common/os/flags.h"
 #include "tools/logs/compare/compare_table.h"
 #include "tools/logs/compare/report.h"
 #include "tools/logs/compare/run_finder.h"
 #include "tools/logs/compare/run_words.h"
-#include "tools/logs/log_files.h"
+#include "tools/logs/files/log_files.h"
 #include "tools/logs/steps/usual_operations.h"
 
 namespace kv::tools {

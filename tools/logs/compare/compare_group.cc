@@ -9,9 +9,9 @@
 #include <system_error>
 #include <utility>
 
+#include "common/checker/plain_history.h"
 #include "common/core/utf8.h"
 #include "common/kv/names.h"
-#include "common/sim/checker/plain_history.h"
 #include "tools/logs/model/step.h"
 
 namespace kv::logs {

@@ -15,14 +15,14 @@
 #include <utility>
 #include <vector>
 
+#include "common/checker/history.h"
+#include "common/checker/jepsen_history.h"
 #include "common/core/result.h"
-#include "common/sim/checker/history.h"
-#include "common/sim/checker/jepsen_history.h"
 #include "tools/logs/client_log.h"
 #include "tools/logs/compare/judged_history.h"
 #include "tools/logs/compare/server_totals.h"
 #include "tools/logs/compare_stats.h"
-#include "tools/logs/log_lines.h"
+#include "tools/logs/files/log_lines.h"
 #include "tools/logs/run_share.h"
 #include "tools/logs/seen_lines.h"
 #include "tools/logs/skipped_lines.h"

@@ -14,10 +14,10 @@
 #include <unordered_set>
 #include <vector>
 
-#include "common/sim/checker/history.h"
-#include "common/sim/checker/linearizability.h"
-#include "common/sim/checker/proof.h"
-#include "tools/logs/log_time.h"
+#include "common/checker/history.h"
+#include "common/checker/linearizability.h"
+#include "common/checker/proof.h"
+#include "tools/logs/files/log_time.h"
 
 namespace kv::logs {
 

@@ -6,8 +6,8 @@
 #include <iterator>
 #include <numeric>
 
+#include "tools/logs/files/log_lines.h"
 #include "tools/logs/intervals.h"
-#include "tools/logs/log_lines.h"
 
 namespace kv::logs {
 namespace {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "tools/logs/files/log_lines.h"
 #include "tools/logs/intervals.h"
-#include "tools/logs/log_lines.h"
 
 namespace kv::logs {
 namespace {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "common/core/quorum.h"
-#include "tools/logs/log_lines.h"
+#include "tools/logs/files/log_lines.h"
 
 namespace kv::logs {
 namespace {

@@ -6,7 +6,7 @@
 
 #include <boost/unordered/unordered_flat_map.hpp>
 
-#include "tools/logs/log_lines.h"
+#include "tools/logs/files/log_lines.h"
 
 namespace kv::logs {
 namespace {

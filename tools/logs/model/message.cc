@@ -5,7 +5,7 @@
 #include <tuple>
 #include <utility>
 
-#include "tools/logs/log_lines.h"
+#include "tools/logs/files/log_lines.h"
 
 namespace kv::logs {
 namespace {

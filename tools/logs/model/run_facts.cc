@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "tools/logs/log_lines.h"
+#include "tools/logs/files/log_lines.h"
 
 namespace kv::logs {
 

@@ -10,7 +10,7 @@
 #include <tuple>
 #include <vector>
 
-#include "tools/logs/log_lines.h"
+#include "tools/logs/files/log_lines.h"
 #include "tools/logs/model/cluster_state.h"
 #include "tools/logs/model/message.h"
 #include "tools/logs/model/run_facts.h"

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "tools/logs/log_time.h"
+#include "tools/logs/files/log_time.h"
 #include "tools/logs/model/event_table.h"
 
 namespace kv::logs {

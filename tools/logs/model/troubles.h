@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "tools/logs/log_time.h"
+#include "tools/logs/files/log_time.h"
 #include "tools/logs/model/fault.h"
 
 namespace kv::logs {

@@ -8,7 +8,7 @@
 #include "common/core/quorum.h"
 #include "common/core/transformed.h"
 #include "common/core/utf8.h"
-#include "tools/logs/log_lines.h"
+#include "tools/logs/files/log_lines.h"
 #include "tools/logs/steps/link_words.h"
 
 namespace kv::logs {

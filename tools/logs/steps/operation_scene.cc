@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "tools/logs/log_lines.h"
+#include "tools/logs/files/log_lines.h"
 #include "tools/logs/steps/protocol_claims.h"
 #include "tools/logs/steps/step_words.h"
 

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "tools/logs/log_time.h"
+#include "tools/logs/files/log_time.h"
 #include "tools/logs/model/cluster_state.h"
 #include "tools/logs/model/message.h"
 

@@ -8,7 +8,7 @@
 #include <tuple>
 #include <utility>
 
-#include "tools/logs/log_lines.h"
+#include "tools/logs/files/log_lines.h"
 #include "tools/logs/steps/operation_scene.h"
 #include "tools/logs/steps/step_words.h"
 

@@ -6,7 +6,7 @@
 #include <algorithm>
 
 #include "common/core/utf8.h"
-#include "tools/logs/log_lines.h"
+#include "tools/logs/files/log_lines.h"
 
 namespace kv::logs {
 namespace {

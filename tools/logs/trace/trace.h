@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "common/core/result.h"
-#include "tools/logs/log_lines.h"
-#include "tools/logs/log_time.h"
+#include "tools/logs/files/log_lines.h"
+#include "tools/logs/files/log_time.h"
 #include "tools/logs/model/step.h"
 #include "tools/logs/seen_lines.h"
 

@@ -17,11 +17,11 @@
 
 #include "common/core/result.h"
 #include "common/core/utf8.h"
-#include "common/host/flags.h"
+#include "common/os/flags.h"
 #include "tools/logs/compare/close_up.h"
 #include "tools/logs/compare/compare_command.h"
 #include "tools/logs/compare/run_finder.h"
-#include "tools/logs/log_files.h"
+#include "tools/logs/files/log_files.h"
 #include "tools/logs/slow_operations.h"
 #include "tools/logs/steps/scene_reader.h"
 #include "tools/logs/steps/scene_text.h"

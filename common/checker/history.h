@@ -1,0 +1,33 @@
+// The history of a run: the operations, their times and their results. One line of JSON for each
+// operation, as `quintet check` reads it. logs/README.md is normative.
+//
+//   {"client":7,"op":"put","key":"a","value":"1","call":12,"return":34,"result":"ok"}
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "common/checker/operation.h"
+#include "common/core/bytes.h"
+#include "common/core/result.h"
+
+namespace kv::sim {
+
+/// Appends `operation` as one line with its LF.
+void append_json(Bytes& out, const Operation& operation);
+
+/// Parses one line into `operation`, whose memory it reuses. An error names the wrong field and
+/// what would be right.
+Result<> read_operation(ByteView line, Operation& operation);
+inline bool read_operation(ByteView line, Operation& operation, std::string& why) {
+  return read_operation(line, operation).succeeded(why);
+}
+
+/// Parses all lines of `text` and appends them to `history`. Empty lines are skipped. An error has
+/// the number of the line.
+Result<> read_history(ByteView text, std::vector<Operation>& history);
+inline bool read_history(ByteView text, std::vector<Operation>& history, std::string& why) {
+  return read_history(text, history).succeeded(why);
+}
+
+}  // namespace kv::sim

@@ -1,0 +1,51 @@
+// A conversation in memcached's text protocol, its meta commands included.
+#pragma once
+
+#include "common/dialects/command_table.h"
+#include "common/dialects/conversation.h"
+#include "common/dialects/parsers/memcache.h"
+#include "common/store/commands/memcache_commands.h"
+
+namespace kv::commands {
+
+class MemcacheConversation final : public Conversation {
+ public:
+  /// `server` outlives this. With a password the first command must be a `set` of any key, whose
+  /// data is a user's name, a blank and the password, as memcached itself has it.
+  explicit MemcacheConversation(const Server& server)
+      : server_(server), trusted_(server.password.empty()) {}
+
+  /// Of an incomplete request before the password.
+  static constexpr std::size_t stranger_bytes_max = 66 * 1024;
+
+  bool is_stranger() const override { return !trusted_; }
+
+ private:
+  Found look(ByteView bytes, Bytes& out) override;
+  std::size_t request_bytes() const override { return reader_.bytes(); }
+  void next_request() override;
+  bool is_builtin(ByteView bytes) override;
+  bool append_builtin(ByteView bytes, Bytes& out) override;
+  void run(ByteView bytes, Workspace& items, Bytes& out, Owner& owner) override;
+  void done() override;
+  void fail(const ReplyView& reply, Bytes& out) override;
+  bool read_short(ByteView bytes, wire::ShortRequest& request) const override;
+  void answer_short(const wire::ShortRequest& request, std::optional<ByteView> found,
+                    Bytes& out) override;
+  bool shows_flags() const override { return true; }
+
+  void run_own(MemcacheCall& call);
+  void refuse_value(Workspace& items, Bytes& out);
+  void let_in(const std::vector<ByteView>& words, ByteView data, Bytes& out);
+
+  const Server& server_;
+  wire::MemcacheReader reader_;
+  wire::MemcacheReader::Found found_ = wire::MemcacheReader::Found::partial;
+  std::vector<ByteView> words_;  // kept for its capacity
+  bool trusted_;
+  bool is_silent_ = false;  // the request of this job has `noreply`
+  bool leaves_ = false;
+  bool is_first_ = true;
+};
+
+}  // namespace kv::commands

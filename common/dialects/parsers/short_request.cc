@@ -1,0 +1,100 @@
+#include "common/dialects/parsers/short_request.h"
+
+#include "common/dialects/parsers/memcache.h"
+#include "common/wire/text/line_scan.h"
+
+namespace kv::wire {
+namespace {
+
+constexpr std::size_t crlf_bytes = 2;
+
+/// A word behind its length.
+bool take_word(ByteView& bytes, ByteView& word) {
+  std::size_t length = 0;
+  const std::size_t head = short_head_bytes(bytes, '$', length);
+  if (head == 0 || bytes.size() < head + length + crlf_bytes) {
+    return false;
+  }
+  word = {bytes.data() + head, length};
+  bytes.remove_prefix(head + length + crlf_bytes);
+  return true;
+}
+
+}  // namespace
+
+std::size_t short_head_bytes(ByteView bytes, char kind, std::size_t& number) {
+  constexpr std::size_t digits_max = 6;
+  const auto digit_at = [bytes](std::size_t at) { return static_cast<unsigned>(bytes[at]) - '0'; };
+  if (bytes.size() < 4 || bytes[0] != kind || digit_at(1) > 9) {
+    return 0;
+  }
+  std::size_t value = digit_at(1);
+  std::size_t at = 2;
+  for (; at < bytes.size() && bytes[at] != '\r'; ++at) {  // most heads have one digit, and end here
+    if (value == 0 || at > digits_max || digit_at(at) > 9) {
+      return 0;
+    }
+    value = 10 * value + digit_at(at);
+  }
+  if (at + 1 >= bytes.size() || bytes[at + 1] != '\n') {
+    return 0;
+  }
+  number = value;
+  return at + 2;
+}
+
+bool read_short_resp(ByteView bytes, ShortRequest& request) {
+  constexpr std::size_t name_at = ByteView{"*2\r\n$3\r\n"}.size();
+  constexpr std::size_t key_at = name_at + 3 + crlf_bytes;
+  if (bytes.size() < key_at) {
+    return false;
+  }
+  const auto is_named = [bytes](const char(&name)[4]) {  // in any letter case
+    return (bytes[name_at] | 0x20) == name[0] && (bytes[name_at + 1] | 0x20) == name[1] &&
+           (bytes[name_at + 2] | 0x20) == name[2];
+  };
+  request.value = {};
+  request.gets = begins_with(bytes, "*2\r\n$3\r\n") && is_named("get");
+  if (!request.gets && !(begins_with(bytes, "*3\r\n$3\r\n") && is_named("set"))) {
+    return false;
+  }
+  ByteView rest = bytes.substr(key_at);
+  if (!take_word(rest, request.key) || (!request.gets && !take_word(rest, request.value))) {
+    return false;
+  }
+  request.bytes = bytes.size() - rest.size();
+  return true;
+}
+
+bool read_short_memcache(ByteView bytes, ShortRequest& request) {
+  constexpr std::size_t verb_bytes = 4;
+  constexpr std::size_t flags_and_time_bytes = 4;
+  request.value = {};
+  request.gets = begins_with(bytes, "get ");
+  if (!request.gets && !begins_with(bytes, "set ")) {
+    return false;
+  }
+  ByteView rest = bytes.substr(verb_bytes);
+  request.key = rest.substr(0, key_length(rest.substr(0, memcache_key_bytes_max + 1)));
+  rest.remove_prefix(request.key.size());
+  if (request.key.empty() || request.key.size() > memcache_key_bytes_max) {
+    return false;
+  }
+  if (!request.gets) {
+    if (!begins_with(rest, " 0 0")) {
+      return false;
+    }
+    rest.remove_prefix(flags_and_time_bytes);
+    std::size_t length = 0;
+    const std::size_t head = short_head_bytes(rest, ' ', length);
+    if (head == 0 || rest.size() < head + length) {
+      return false;
+    }
+    request.value = rest.substr(head, length);
+    rest.remove_prefix(head + length);
+  }
+  request.bytes = bytes.size() - rest.size() + crlf_bytes;
+  return begins_with(rest, "\r\n");
+}
+
+}  // namespace kv::wire

@@ -1,0 +1,498 @@
+#include "common/os/flags.h"
+
+#include <algorithm>
+#include <charconv>
+#include <cstdio>
+#include <span>
+#include <sstream>
+#include <utility>
+
+#include <CLI/CLI.hpp>
+
+#include "common/core/check.h"
+#include "common/core/joined.h"
+#include "common/os/process/help_page.h"
+#include "common/os/process/standard_output.h"
+#include "common/os/process/version.h"
+
+namespace kv::host {
+namespace {
+
+std::string in_quotes(std::string_view text) {
+  return "'" + std::string{text} + "'";
+}
+
+struct Unit {
+  std::string_view name;
+  std::uint64_t factor;
+};
+
+constexpr Unit duration_units[] = {
+    {"us", 1}, {"ms", 1'000}, {"s", 1'000'000}, {"m", 60'000'000}, {"h", 3'600'000'000}};
+constexpr Unit byte_units[] = {{"", 1},
+                               {"B", 1},
+                               {"KiB", std::uint64_t{1} << 10},
+                               {"MiB", std::uint64_t{1} << 20},
+                               {"GiB", std::uint64_t{1} << 30}};
+
+// Enough for every deadline, and small enough that sums of a few can't overflow.
+constexpr std::uint64_t duration_max_us = std::uint64_t{3'600'000'000} * 24 * 365;
+
+/// Parses a whole number with one of `units`, and returns their product.
+bool read_with_unit(std::string_view text, std::span<const Unit> units, std::uint64_t& product) {
+  std::uint64_t number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (error != std::errc{}) {
+    return false;
+  }
+  const std::string_view name{end, static_cast<std::size_t>(text.data() + text.size() - end)};
+  const auto unit = std::ranges::find(units, name, &Unit::name);
+  return unit != units.end() && !__builtin_mul_overflow(number, unit->factor, &product);
+}
+
+std::string with_unit(std::uint64_t value, std::span<const Unit> units) {
+  const Unit* best = &units.front();
+  for (const Unit& unit : units) {
+    if (value % unit.factor == 0 && value >= unit.factor) {
+      best = &unit;
+    }
+  }
+  return std::to_string(value / best->factor) + std::string{best->name};
+}
+
+/// Calls `take` for each part between commas, without blanks around it, until one is invalid.
+std::string for_each_part(std::string_view text,
+                          const std::function<std::string(std::string_view)>& take) {
+  while (true) {
+    const auto comma = text.find(',');
+    std::string_view part = text.substr(0, comma);
+    part.remove_prefix(std::min(part.find_first_not_of(' '), part.size()));
+    part = part.substr(0, part.find_last_not_of(' ') + 1);
+    std::string why = part.empty() ? "there is an empty part between commas" : take(part);
+    if (!why.empty() || comma == std::string_view::npos) {
+      return why;
+    }
+    text.remove_prefix(comma + 1);
+  }
+}
+
+std::string read_role_failure(std::string_view text, RoleFailure& failure) {
+  const auto equals = text.find('=');
+  const auto colon = text.find(':', equals == std::string_view::npos ? 0 : equals);
+  if (equals == std::string_view::npos || colon == std::string_view::npos) {
+    return in_quotes(text) + " should be ROLE=UP:DOWN, say acceptor=5s:1s, or none";
+  }
+  failure.role = text.substr(0, equals);
+  if (std::ranges::find(role_names, failure.role) == std::end(role_names)) {
+    return in_quotes(failure.role) + " is no role";
+  }
+  std::string why = read_duration(text.substr(equals + 1, colon - equals - 1), failure.up);
+  if (why.empty()) {
+    why = read_duration(text.substr(colon + 1), failure.down);
+  }
+  if (why.empty() && (failure.up == Duration::zero() || failure.down == Duration::zero())) {
+    why = "a mean time of 0 in " + in_quotes(text);
+  }
+  return why;
+}
+
+/// An endpoint to connect to.
+std::string read_reachable(std::string_view text, Endpoint& endpoint) {
+  if (text.find("://") != std::string_view::npos) {
+    return in_quotes(text) + " is a URL: give only HOST:PORT";
+  }
+  Endpoint read;
+  std::string why = read_endpoint(text, read);
+  if (why.empty() && (read.off || read.port == 0)) {
+    why = in_quotes(text) + " is nothing to connect to";
+  }
+  if (why.empty()) {
+    endpoint = std::move(read);
+  }
+  return why;
+}
+
+std::string read_peer(std::string_view text, Peer& peer) {
+  const auto equals = text.find('=');
+  if (equals == std::string_view::npos) {
+    return in_quotes(text) + " should be NODE=HOST:PORT";
+  }
+  std::uint64_t node = 0;
+  std::string why = read_number(text.substr(0, equals), {.least = 1, .most = UINT32_MAX}, node);
+  peer.node.value = static_cast<std::uint32_t>(node);
+  return why.empty() ? read_reachable(text.substr(equals + 1), peer.rpc) : why;
+}
+
+}  // namespace
+
+std::string read_duration(std::string_view text, Duration& duration) {
+  std::uint64_t us = 0;
+  if (!read_with_unit(text, duration_units, us)) {
+    return in_quotes(text) + " is no duration: write 250us, 500ms, 2s, 1m or 1h";
+  }
+  if (us > duration_max_us) {
+    return in_quotes(text) + " is out of range, 0 to a year";
+  }
+  duration = Duration{static_cast<Duration::rep>(us)};
+  return {};
+}
+
+std::string read_bytes(std::string_view text, ByteCount& bytes) {
+  return read_with_unit(text, byte_units, bytes.value)
+             ? ""
+             : in_quotes(text) + " is no number of bytes: write 4096, 64KiB, 16MiB or 2GiB";
+}
+
+std::string read_number(std::string_view text, Range range, std::uint64_t& number) {
+  std::uint64_t read = 0;
+  const char* end = text.data() + text.size();
+  const auto result = std::from_chars(text.data(), end, read);
+  if (result.ptr != end || result.ec == std::errc::invalid_argument) {
+    return in_quotes(text) + " is not an integer";
+  }
+  if (result.ec != std::errc{} || read < range.least || read > range.most) {
+    return std::string{text} + " is out of range, " + std::to_string(range.least) + " to " +
+           std::to_string(range.most);
+  }
+  number = read;
+  return {};
+}
+
+std::string read_role_failures(std::string_view text, std::vector<RoleFailure>& failures) {
+  if (text == "none") {
+    failures.clear();
+    return {};
+  }
+  std::vector<RoleFailure> read;
+  std::string why = for_each_part(text, [&](std::string_view part) {
+    RoleFailure failure;
+    std::string wrong = read_role_failure(part, failure);
+    if (wrong.empty() && std::ranges::find(read, failure.role, &RoleFailure::role) != read.end()) {
+      wrong = "role " + failure.role + " is there twice";
+    }
+    read.push_back(std::move(failure));
+    return wrong;
+  });
+  if (why.empty()) {
+    failures = std::move(read);
+  }
+  return why;
+}
+
+std::string read_peers(std::string_view text, std::vector<Peer>& peers) {
+  std::vector<Peer> read;
+  std::string why = for_each_part(text, [&](std::string_view part) {
+    Peer peer;
+    std::string wrong = read_peer(part, peer);
+    if (wrong.empty() && std::ranges::find(read, peer.node, &Peer::node) != read.end()) {
+      wrong = "node " + std::to_string(peer.node.value) +
+              " is there twice: give each replica its own number";
+    }
+    if (wrong.empty() && std::ranges::find(read, peer.rpc, &Peer::rpc) != read.end()) {
+      wrong = "address " + to_text(peer.rpc) + " is there twice: give each replica its own port";
+    }
+    read.push_back(std::move(peer));
+    return wrong;
+  });
+  if (why.empty()) {
+    peers = std::move(read);
+  }
+  return why;
+}
+
+std::string read_endpoints(std::string_view text, std::vector<Endpoint>& endpoints) {
+  std::vector<Endpoint> read;
+  std::string why = for_each_part(
+      text, [&](std::string_view part) { return read_reachable(part, read.emplace_back()); });
+  if (why.empty()) {
+    endpoints = std::move(read);
+  }
+  return why;
+}
+
+struct Flags::Parser {
+  Parser(std::string name, std::string purpose)
+      : program{std::move(name)}, app{"", program}, page{program, std::move(purpose)} {
+    app.allow_extras();  // CLI11 would only stop; our message names the problem
+    app.formatter_fn(
+        [this](const CLI::App*, const std::string&, CLI::AppFormatMode) { return page.text(); });
+    app.set_help_flag("-h,--help");
+    app.set_version_flag("--version", version_line(program));
+  }
+
+  CLI::Option* add(const std::string& name, const std::string& shape, const Reader& reader) {
+    const auto take = [name, shape, reader](const std::string& text) {
+      if (const std::string why = reader(text); !why.empty()) {
+        throw CLI::ValidationError(name.starts_with('-') ? name : shape, why);
+      }
+    };
+    return app.add_option_function<std::string>(name, take)->type_name(shape);
+  }
+
+  void add_required(const std::string& shape, const Reader& reader, const std::string& help) {
+    add(shape, shape, reader)->required();
+    page.add_argument(shape, shape, help);
+  }
+
+  /// A declared flag, and whether it needs a value.
+  bool is_flag(std::string_view argument) const { return find(argument) != nullptr; }
+  bool wants_value(std::string_view argument) const {
+    const CLI::Option* const option = find(argument);
+    return option != nullptr && option->get_items_expected_min() > 0;
+  }
+  const CLI::Option* find(std::string_view argument) const {
+    const std::string name{argument.substr(0, argument.find('='))};
+    return name.starts_with('-') ? app.get_option_no_throw(name) : nullptr;
+  }
+
+  /// If a value is missing (`--log $UNSET --legacy`) or empty (`--log= --legacy`), CLI11 would use
+  /// the next flag as the value. Returns the empty string or the error.
+  std::string give_each_its_value(std::vector<std::string>& arguments) const {
+    for (std::size_t i = 0; i < arguments.size() && arguments[i] != "--"; ++i) {
+      const std::string flag = arguments[i];
+      if (!wants_value(flag)) {
+        continue;
+      }
+      if (flag.ends_with('=') && flag.find('=') + 1 == flag.size()) {
+        arguments[i].pop_back();
+        arguments.insert(arguments.begin() + static_cast<std::ptrdiff_t>(++i), "");
+      } else if (flag.find('=') == std::string::npos && ++i < arguments.size() &&
+                 is_flag(arguments[i])) {
+        return flag + ": its value is missing, " + arguments[i] + " is the next flag";
+      }
+    }
+    return {};
+  }
+
+  /// The first unknown argument; empty if there is none.
+  std::string surplus() const {
+    for (const std::string& extra : app.remaining()) {
+      if (extra.size() > 1 && extra.starts_with('-')) {
+        return "there is no flag " + extra.substr(0, extra.find('='));
+      }
+    }
+    const auto extras = app.remaining();
+    return extras.empty() ? "" : "argument " + in_quotes(extras.front()) + " is one too many";
+  }
+
+  std::string program;
+  CLI::App app;
+  HelpPage page;
+  std::vector<std::function<std::string()>> steps;
+};
+
+Flags::Flags(std::string program, std::string purpose)
+    : parser_{std::make_unique<Parser>(std::move(program), std::move(purpose))} {}
+
+Flags::~Flags() = default;
+
+void Flags::add_value(const std::string& name, const std::string& shape, const std::string& initial,
+                      const Reader& reader, const std::string& help) {
+  parser_->add(name, shape, reader)->multi_option_policy(CLI::MultiOptionPolicy::TakeLast);
+  parser_->page.add_flag(name, initial.empty() ? shape : shape + "=" + initial, help);
+}
+
+void Flags::topic(const std::string& heading) {
+  parser_->page.set_topic(heading);
+}
+
+void Flags::show_first(const std::vector<std::string>& names) {
+  for (const std::string& name : names) {
+    parser_->page.show_first(name);
+  }
+}
+
+void Flags::add(const std::string& name, std::string& target, const std::string& help,
+                const std::string& shape) {
+  const auto reader = [&target](std::string_view text) {
+    target = text;
+    return std::string{text.empty() ? "its value is empty: leave the flag out to go without" : ""};
+  };
+  add_value(name, shape, target, reader, help);
+}
+
+void Flags::add(const std::string& name, Endpoint& target, const std::string& help) {
+  const auto reader = [&target](std::string_view text) { return read_endpoint(text, target); };
+  add_value(name, "[HOST:]PORT", to_text(target), reader, help);
+}
+
+void Flags::add(const std::string& name, Duration& target, const std::string& help) {
+  check(target >= Duration::zero());
+  const auto reader = [&target](std::string_view text) { return read_duration(text, target); };
+  const auto us = static_cast<std::uint64_t>(target.count());
+  add_value(name, "TIME", with_unit(us, duration_units), reader, help);
+}
+
+void Flags::add(const std::string& name, ByteCount& target, const std::string& help) {
+  const auto reader = [&target](std::string_view text) { return read_bytes(text, target); };
+  add_value(name, "BYTES", with_unit(target.value, byte_units), reader, help);
+}
+
+void Flags::add(const std::string& name, Level& target, const std::string& help) {
+  const auto reader = [&target](std::string_view text) {
+    for (const Level known : {Level::debug, Level::info, Level::warn, Level::error}) {
+      if (text == name_of(known)) {
+        target = known;
+        return std::string{};
+      }
+    }
+    return in_quotes(text) + " is no level: take debug, info, warn or error";
+  };
+  add_value(name, "debug|info|warn|error", std::string{name_of(target)}, reader, help);
+}
+
+void Flags::add(const std::string& name, std::uint64_t& target, Range range,
+                const std::string& help) {
+  check(range.least <= target && target <= range.most);
+  const auto reader = [&target, range](std::string_view text) {
+    return read_number(text, range, target);
+  };
+  add_value(name, "N", std::to_string(target), reader, help);
+}
+
+void Flags::add(const std::string& name, std::uint32_t& target, Range range,
+                const std::string& help) {
+  range.most = std::min<std::uint64_t>(range.most, UINT32_MAX);
+  check(range.least <= target && target <= range.most);
+  const auto reader = [&target, range](std::string_view text) {
+    std::uint64_t number = target;
+    std::string why = read_number(text, range, number);
+    target = static_cast<std::uint32_t>(number);
+    return why;
+  };
+  add_value(name, "N", std::to_string(target), reader, help);
+}
+
+void Flags::add(const std::string& name, std::optional<std::uint64_t>& target,
+                const std::string& help) {
+  const auto reader = [&target](std::string_view text) {
+    std::uint64_t number = 0;
+    std::string why = read_number(text, {}, number);
+    if (why.empty()) {
+      target = number;
+    }
+    return why;
+  };
+  add_value(name, "N", target ? std::to_string(*target) : "", reader, help);
+}
+
+void Flags::add(const std::string& name, std::vector<RoleFailure>& target,
+                const std::string& help) {
+  const auto reader = [&target](std::string_view text) { return read_role_failures(text, target); };
+  add_value(name, "ROLE=UP:DOWN,...", "", reader, help);
+}
+
+void Flags::add(const std::string& name, std::vector<Peer>& target, const std::string& help) {
+  const auto reader = [&target](std::string_view text) { return read_peers(text, target); };
+  add_value(name, "1=HOST:PORT,...", "", reader, help);
+}
+
+void Flags::add_switch(const std::string& name, bool& target, const std::string& help) {
+  parser_->app.add_flag_callback(name, [&target] { target = true; });
+  parser_->page.add_flag(name, {}, help);
+}
+
+void Flags::add_choice(const std::string& name, std::string& target, std::vector<std::string> words,
+                       const std::string& help) {
+  check(std::ranges::find(words, target) != words.end());
+  const std::string shape = joined(words, "|");
+  const auto reader = [&target, words = std::move(words), shape](std::string_view text) {
+    if (std::ranges::find(words, text) == words.end()) {
+      return in_quotes(text) + " is none of " + shape;
+    }
+    target = text;
+    return std::string{};
+  };
+  add_value(name, shape, target, reader, help);
+}
+
+void Flags::add_positional(const std::string& shape, std::string& target, const std::string& help) {
+  const auto reader = [&target](std::string_view text) {
+    target = text;
+    return std::string{text.empty() ? "is empty" : ""};
+  };
+  parser_->add_required(shape, reader, help);
+}
+
+void Flags::add_positional(const std::string& shape, Endpoint& target, const std::string& help) {
+  const auto reader = [&target](std::string_view text) { return read_reachable(text, target); };
+  parser_->add_required(shape, reader, help);
+}
+
+void Flags::add_positional(const std::string& shape, std::vector<Endpoint>& target,
+                           const std::string& help) {
+  const auto reader = [&target](std::string_view text) { return read_endpoints(text, target); };
+  parser_->add_required(shape, reader, help);
+}
+
+void Flags::add_port(const std::string& shape, std::uint16_t& target, const std::string& help) {
+  const auto reader = [&target](std::string_view text) {
+    std::uint64_t port = target;
+    std::string why = read_number(text, {.least = 1, .most = 65535}, port);
+    target = static_cast<std::uint16_t>(port);
+    return why;
+  };
+  parser_->add_required(shape, reader, help);
+}
+
+void Flags::add_rest(const std::string& shape, std::vector<std::string>& target,
+                     const std::string& help) {
+  parser_->app.add_option(shape, target)->type_name(shape);
+  parser_->page.add_argument(shape, "[" + shape + "...]", help);
+}
+
+void Flags::refuse(const std::string& name, const std::string& why) {
+  parser_->app.get_option(name)->check([why](const std::string&) { return why; });
+  parser_->page.hide(name);
+}
+
+void Flags::finally(std::function<std::string()> step) {
+  parser_->steps.push_back(std::move(step));
+}
+
+std::optional<int> Flags::parse(std::vector<std::string> arguments, std::string& output,
+                                std::string& error) {
+  std::string why = parser_->give_each_its_value(arguments);
+  std::ranges::reverse(arguments);  // CLI11 reads them from the back
+  try {
+    if (why.empty()) {
+      parser_->app.parse(std::move(arguments));
+      why = parser_->surplus();
+    }
+  } catch (const CLI::Success& asked) {
+    std::ostringstream text;
+    parser_->app.exit(asked, text, text);
+    output = text.str();
+    return 0;
+  } catch (const CLI::ParseError& wrong) {
+    why = wrong.what();
+    if (const std::string extra = parser_->surplus(); extra.starts_with("there is no flag")) {
+      why = extra;  // the missing argument may be this misspelt one
+    }
+  }
+  for (const auto& step : parser_->steps) {
+    why = why.empty() ? step() : why;
+  }
+  if (why.empty()) {
+    return std::nullopt;
+  }
+  error = parser_->program + ": " + why + " (see --help)";
+  std::ranges::replace_if(
+      error, [](char byte) { return byte >= 0 && byte < ' '; }, '?');
+  error += '\n';
+  return exit_wrong_flag;
+}
+
+std::optional<int> Flags::parse(int argc, const char* const* argv) {
+  std::string output;
+  std::string error;
+  const auto exit_code = parse({argv + 1, argv + argc}, output, error);
+  if (const auto printed = print_now(output); !printed) {
+    std::fprintf(stderr, "%s: %s\n", parser_->program.c_str(), printed.error().message.c_str());
+    return exit_output_lost;
+  }
+  std::fputs(error.c_str(), stderr);
+  return exit_code;
+}
+
+}  // namespace kv::host

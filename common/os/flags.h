@@ -1,0 +1,146 @@
+// The command line. A program declares its flags with defaults and help texts. This class parses
+// them, and handles --help, --version and errors.
+//
+//   host::Flags flags{"tcp_client", "Talks the line protocol over TCP."};
+//   std::string server;
+//   Duration timeout = std::chrono::seconds{2};
+//   flags.add_positional("HOST", server, "the server's name or address");
+//   flags.add("--timeout", timeout, "how long to wait for each answer");
+//   if (const auto exit_code = flags.parse(argc, argv)) {
+//     return *exit_code;
+//   }
+//
+// A target's value at its declaration is the default, and --help shows it. Targets must outlive
+// parse(). If a flag is repeated, the last one counts. `--flag value` and `--flag=value` are the
+// same. An empty value is an error, since it mostly comes from an unset shell variable. So is a
+// value that looks like a flag; write `--flag=--other` if you mean it.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/core/ids.h"
+#include "common/core/level.h"
+#include "common/core/time.h"
+#include "common/os/sockets/address.h"
+
+namespace kv::host {
+
+/// A number of bytes: `4096`, `64KiB`, `16MiB`, `2GiB`.
+struct ByteCount {
+  std::uint64_t value = 0;
+  bool operator==(const ByteCount&) const = default;
+};
+
+/// A role that crashes and restarts at random. Both times are means of exponential distributions.
+struct RoleFailure {
+  std::string role;  // one of role_names
+  Duration up{};
+  Duration down{};
+  bool operator==(const RoleFailure&) const = default;
+};
+
+/// What --fail accepts before the `=`.
+inline constexpr std::string_view role_names[] = {
+    "acceptor", "proposer", "learner", "coordinator", "participant", "raft", "all"};
+
+struct Peer {
+  NodeId node;
+  Endpoint rpc;
+  bool operator==(const Peer&) const = default;
+};
+
+struct Range {
+  std::uint64_t least = 0;
+  std::uint64_t most = UINT64_MAX;
+};
+
+// Parsers for single values. They return the empty string, or the error; then the target is
+// unchanged.
+std::string read_duration(std::string_view text, Duration& duration);  // 250us, 500ms, 2s, 1m, 1h
+std::string read_bytes(std::string_view text, ByteCount& bytes);
+std::string read_number(std::string_view text, Range range, std::uint64_t& number);
+std::string read_role_failures(std::string_view text, std::vector<RoleFailure>& failures);
+std::string read_peers(std::string_view text, std::vector<Peer>& peers);
+std::string read_endpoints(std::string_view text, std::vector<Endpoint>& endpoints);
+
+class Flags {
+ public:
+  /// Parses a value into its target. Returns the empty string or the error.
+  using Reader = std::function<std::string(std::string_view text)>;
+
+  Flags(std::string program, std::string purpose);
+  Flags(const Flags&) = delete;
+  Flags& operator=(const Flags&) = delete;
+  ~Flags();
+
+  void add(const std::string& name, std::string& target, const std::string& help,
+           const std::string& shape = "TEXT");
+  void add(const std::string& name, Endpoint& target, const std::string& help);
+  void add(const std::string& name, Duration& target, const std::string& help);
+  void add(const std::string& name, ByteCount& target, const std::string& help);
+  void add(const std::string& name, Level& target, const std::string& help);
+  void add(const std::string& name, std::uint64_t& target, Range range, const std::string& help);
+  void add(const std::string& name, std::uint32_t& target, Range range, const std::string& help);
+  void add(const std::string& name, std::optional<std::uint64_t>& target, const std::string& help);
+  void add(const std::string& name, std::vector<RoleFailure>& target, const std::string& help);
+  void add(const std::string& name, std::vector<Peer>& target, const std::string& help);
+
+  /// A flag without a value. The target becomes true if the flag is there.
+  void add_switch(const std::string& name, bool& target, const std::string& help);
+
+  /// One of `words`. The target holds the default, which must be one of them.
+  void add_choice(const std::string& name, std::string& target, std::vector<std::string> words,
+                  const std::string& help);
+
+  /// For all other types. `initial` is the default as --help shows it.
+  void add_value(const std::string& name, const std::string& shape, const std::string& initial,
+                 const Reader& reader, const std::string& help);
+
+  /// --help lists the flags that are declared from now on under this heading. A heading may come
+  /// again. Headings stand in the order of their first use.
+  void topic(const std::string& heading);
+  /// --help lists these declared flags before all topics, in this order. It adds to earlier calls.
+  void show_first(const std::vector<std::string>& names);
+
+  /// For a flag that came with a shared group: --help omits it, and its use is this error.
+  void refuse(const std::string& name, const std::string& why);
+
+  // Required arguments without a name, in this order.
+  void add_positional(const std::string& shape, std::string& target, const std::string& help);
+  void add_positional(const std::string& shape, Endpoint& target, const std::string& help);
+  void add_positional(const std::string& shape, std::vector<Endpoint>& target,
+                      const std::string& help);
+  void add_port(const std::string& shape, std::uint16_t& target, const std::string& help);
+
+  /// Any number of further arguments, after all others.
+  void add_rest(const std::string& shape, std::vector<std::string>& target,
+                const std::string& help);
+
+  /// Adds a step that runs after all flags are parsed, in the order of declaration. It can set
+  /// defaults that depend on other flags, and refuse combinations by returning the reason.
+  void finally(std::function<std::string()> step);
+
+  /// Nothing if the program should continue. Otherwise its exit status: 0 after --help and
+  /// --version (1 if the text could not be written), 2 after an error, which is one line on
+  /// standard error.
+  std::optional<int> parse(int argc, const char* const* argv);
+
+  /// The same, but it writes to `output` and `error`. `arguments` has no program name.
+  std::optional<int> parse(std::vector<std::string> arguments, std::string& output,
+                           std::string& error);
+
+  static constexpr int exit_wrong_flag = 2;
+  static constexpr int exit_output_lost = 1;  // of --help or --version
+
+ private:
+  struct Parser;  // CLI11, compiled once
+  std::unique_ptr<Parser> parser_;
+};
+
+}  // namespace kv::host

@@ -1,0 +1,435 @@
+#include "common/os/log.h"
+
+#include <pthread.h>
+#include <spdlog/async.h>
+#include <spdlog/async_logger.h>
+#include <spdlog/sinks/base_sink.h>
+
+#include <algorithm>
+#include <condition_variable>
+#include <csignal>
+#include <cstring>
+#include <new>
+#include <optional>
+#include <utility>
+
+#include "common/core/check.h"
+#include "common/core/mutex.h"
+#include "common/os/clock.h"
+#include "common/os/log_file.h"
+#include "common/os/log_sample.h"
+#include "common/os/process/signal_watch.h"
+#include "common/os/process/standard_output.h"
+#include "common/wire/logfmt.h"
+
+namespace kv::host {
+namespace {
+
+constexpr Duration complaint_interval = std::chrono::minutes{1};
+constexpr std::size_t queue_batches_wanted = 64;
+constexpr std::size_t batch_room = 4096;  // for the line that completes a batch
+
+// So long before the deadline of the process, a slow reader gets no more lines, and then not even
+// the count of those that were dropped.
+constexpr Duration lines_end_early = std::chrono::milliseconds{1000};
+constexpr Duration notice_ends_early = std::chrono::milliseconds{200};
+
+constexpr Duration close_look_interval = std::chrono::milliseconds{50};
+constexpr Duration held_write_timeout_min = std::chrono::seconds{1};
+
+/// The header of each message from a writer to the sink.
+struct BatchHead {
+  std::uint64_t dropped_before = 0;  // lines to report before the batch
+  bool is_last = false;              // from close()
+};
+
+void put_digits(char* at, int digits, std::int64_t value) {
+  auto rest = static_cast<std::uint32_t>(value);  // dividing it costs half as much
+  for (int i = digits - 1; i >= 0; --i) {
+    at[i] = static_cast<char>('0' + rest % 10);
+    rest /= 10;
+  }
+}
+
+/// The writing thread blocks all signals. A pipe without a reader is then an error of write(), and
+/// other threads handle SIGTERM.
+void block_signals() {
+  sigset_t all;
+  sigfillset(&all);
+  pthread_sigmask(SIG_SETMASK, &all, nullptr);
+}
+
+std::uint64_t lines_in(std::string_view text) {
+  return static_cast<std::uint64_t>(std::ranges::count(text, '\n'));
+}
+
+}  // namespace
+
+// --- TimeStamp -----------------------------------------------------------------------------------
+
+void TimeStamp::renew(std::time_t second) {
+  std::tm utc{};
+  gmtime_r(&second, &utc);
+  put_digits(text_, 4, utc.tm_year + 1900);
+  put_digits(text_ + 5, 2, utc.tm_mon + 1);
+  put_digits(text_ + 8, 2, utc.tm_mday);
+  put_digits(text_ + 11, 2, utc.tm_hour);
+  put_digits(text_ + 14, 2, utc.tm_min);
+  put_digits(text_ + 17, 2, utc.tm_sec);
+  second_ = second;
+}
+
+std::string_view TimeStamp::of(WallTime time) {
+  if (time == time_) {
+    return {text_, bytes};
+  }
+  time_ = time;
+  const auto since_1970 = time.time_since_epoch();
+  const auto second = std::chrono::floor<std::chrono::seconds>(since_1970);
+  if (second.count() != second_) {
+    renew(second.count());
+  }
+  put_digits(text_ + 20, 6, (since_1970 - second).count());
+  return {text_, bytes};
+}
+
+// --- the sink: one thread, which writes ----------------------------------------------------------
+
+/// Runs on spdlog's thread, except where another rule is given.
+struct Log::Sink : spdlog::sinks::base_sink<spdlog::details::null_mutex> {
+  explicit Sink(const Options& from)
+      : options{from},
+        after_time{" warn " + options.context + (options.context.empty() ? "" : " ")} {}
+  Sink(const Sink&) = delete;
+  Sink& operator=(const Sink&) = delete;
+
+  void sink_it_(const spdlog::details::log_msg& message) override {
+    if (reopen_wanted.exchange(false)) {
+      reopen();
+    }
+    const std::string_view payload{message.payload.data(), message.payload.size()};
+    BatchHead head;
+    std::memcpy(&head, payload.data(), sizeof head);
+    if (head.is_last) {
+      return finish();
+    }
+    report(head.dropped_before);
+    const std::string_view lines = payload.substr(sizeof head);
+    const std::size_t written = write(lines, lines_end_early);
+    count_dropped(lines_in(lines.substr(written)));
+    bytes_pending -= payload.size();
+    if (--batches_pending == 0 && written == lines.size()) {
+      report(unreported.exchange(0));  // an idle server has no next batch
+    }
+  }
+  void flush_() override {}
+
+  void reopen() {
+    if (const auto opened = file.open(options.path, options.for_owner_alone); !opened) {
+      print_warning({"log: ", opened.error().message, "; continuing in the old file"});
+    }
+  }
+
+  /// Writes how many lines were dropped. If that fails, they count as unreported again.
+  void report(std::uint64_t count, Duration ends_early = lines_end_early) {
+    if (count == 0) {
+      return;
+    }
+    std::string line{stamp.of(wall_now())};
+    line += after_time;
+    line += wire::LogFields{}.add("event", "dropped_lines").add("count", count).text();
+    line += '\n';
+    if (write(line, ends_early) < line.size()) {
+      unreported += count;
+    }
+  }
+
+  void finish() {
+    report(unreported.exchange(0), notice_ends_early);
+    if (unreported > 0) {
+      print_warning(
+          {"log: ", std::to_string(unreported), " lines are missing at the end of ", options.path});
+    }
+    const MutexLock lock{finish_mutex};
+    finished = true;
+    finish_came.notify_all();
+  }
+
+  /// Returns how many bytes were written: all, unless there was an error, which it has reported.
+  std::size_t write(std::string_view lines, Duration ends_early) {
+    const auto gives_up = [this, ends_early](bool has_room, bool within_line) {
+      const Instant closing = closing_since;
+      const Instant now = run_now();
+      const Instant deadline = process_deadline();
+      return (deadline != never &&
+              now >= deadline - (within_line ? notice_ends_early : ends_early)) ||
+             (!has_room && closing != never &&
+              now - std::max(file.last_progress(), closing) >= options.close_patience);
+    };
+    const char* why = "";
+    const std::size_t written = file.write(lines, gives_up, why);
+    if (written < lines.size()) {
+      complain(why);
+    }
+    return written;
+  }
+
+  void complain(const char* why) {
+    const Instant now = run_now();
+    if (complained && now - *complained < complaint_interval) {
+      return;
+    }
+    complained = now;
+    print_warning(
+        {"log: cannot write ", options.path, ": ", why, "; lines are dropped and counted"});
+  }
+
+  /// For the thread that closes. False if the writing thread is stuck in a write. That happens with
+  /// a blocking standard error: poll() promises space for a byte, not for a line.
+  bool await_finish() {
+    const Duration timeout = std::max(options.close_patience, held_write_timeout_min);
+    MutexLock lock{finish_mutex};
+    while (!finish_came.wait_for(lock, close_look_interval,
+                                 [this]() QUINTET_REQUIRES(finish_mutex) { return finished; })) {
+      const Instant held = file.held_since();
+      if (held != never && run_now() - std::max(held, closing_since.load()) >= timeout) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  /// From any thread.
+  void count_dropped(std::uint64_t lines) {
+    dropped += lines;
+    unreported += lines;
+  }
+
+  const Options options;
+  const std::string after_time;
+  LogFile file;
+  std::atomic<bool> reopen_wanted{false};
+
+  std::atomic<std::size_t> bytes_pending{0};
+  std::atomic<std::size_t> batches_pending{0};
+  std::atomic<std::uint64_t> dropped{0};
+  std::atomic<std::uint64_t> unreported{0};   // dropped and not reported in the log yet
+  std::atomic<Instant> closing_since{never};  // the time of close()
+
+  Mutex finish_mutex;
+  std::condition_variable finish_came;
+  bool finished QUINTET_GUARDED_BY(finish_mutex) = false;
+  const Queue* abandoned = nullptr;  // stays until the process ends, with its thread and this sink
+
+  TimeStamp stamp;
+  std::optional<Instant> complained;
+};
+
+/// spdlog's part: a ring of batches and the thread that empties it. The ring is larger than
+/// pending_batches_max. So it is never full, and adding never waits.
+struct Log::Queue {
+  explicit Queue(const std::shared_ptr<Sink>& sink)
+      : pool{std::make_shared<spdlog::details::thread_pool>(pending_batches_max + 3, 1,
+                                                            block_signals)},
+        logger{std::make_shared<spdlog::async_logger>("log", sink, pool)} {
+    // This only happens if there is no memory, which ends the process.
+    logger->set_error_handler([](const std::string&) { throw std::bad_alloc{}; });
+  }
+
+  std::shared_ptr<spdlog::details::thread_pool> pool;  // its destructor empties the ring
+  std::shared_ptr<spdlog::async_logger> logger;
+};
+
+/// The lines of all writers, in one order. Thread-safe.
+class Log::SharedBatch {
+ public:
+  explicit SharedBatch(Log& log) : log_{log}, batch_(sizeof(BatchHead), '\0') {}
+
+  /// The line gets its time here, under the lock.
+  void add(Level level, std::string_view fields) {
+    const MutexLock lock{mutex_};
+    const WallTime now = wall_now();
+    const LogSample::Choice choice =
+        log_.options_.steps ? sample_.choose(now, level, fields) : LogSample::Choice{};
+    for (const std::string& notice : choice.notices) {
+      append(now, Level::info, notice);
+    }
+    if (choice.keeps) {
+      append(now, level, fields);
+    }
+    if (batch_.size() >= LogWriter::batch_bytes) {
+      hand_over();
+    }
+  }
+
+  void flush() {
+    const MutexLock lock{mutex_};
+    hand_over();
+  }
+
+ private:
+  void append(WallTime time, Level level, std::string_view fields) QUINTET_REQUIRES(mutex_) {
+    const std::string& context = log_.options_.context;
+    batch_.append(stamp_.of(time)).append(" ").append(name_of(level)).append(" ");
+    batch_.append(context).append(context.empty() ? "" : " ").append(fields).append("\n");
+    ++lines_;
+  }
+
+  void hand_over() QUINTET_REQUIRES(mutex_) {
+    if (lines_ > 0) {
+      log_.hand_over(batch_.data(), batch_.size(), std::exchange(lines_, 0));
+      batch_.resize(sizeof(BatchHead));
+    }
+  }
+
+  Log& log_;
+  Mutex mutex_;
+  TimeStamp stamp_ QUINTET_GUARDED_BY(mutex_);
+  LogSample sample_ QUINTET_GUARDED_BY(mutex_);
+  std::string batch_ QUINTET_GUARDED_BY(mutex_);  // a BatchHead, then lines
+  std::uint64_t lines_ QUINTET_GUARDED_BY(mutex_) = 0;
+};
+
+// --- Log -----------------------------------------------------------------------------------------
+
+Result<std::unique_ptr<Log>> Log::open(const Options& options) {
+  auto sink = std::make_shared<Sink>(options);
+  if (const auto opened = sink->file.open(options.path, options.for_owner_alone); !opened) {
+    return opened.error();
+  }
+  return std::unique_ptr<Log>{new Log{options, std::move(sink)}};
+}
+
+Log::Log(Options options, std::shared_ptr<Sink> sink)
+    : options_{std::move(options)},
+      sink_{std::move(sink)},
+      queue_{new Queue{sink_}},
+      shared_{wants(Level::debug) ? std::make_unique<SharedBatch>(*this) : nullptr} {}
+
+Log::~Log() {
+  close();
+}
+
+void Log::close() {
+  if (!queue_) {
+    return;
+  }
+  sink_->closing_since = run_now();
+  const BatchHead last{.is_last = true};
+  queue_->logger->log(spdlog::level::info,
+                      spdlog::string_view_t{reinterpret_cast<const char*>(&last), sizeof last});
+  if (sink_->await_finish()) {
+    queue_.reset();
+  } else {
+    sink_->abandoned = queue_.release();  // its destructor would wait for the thread
+  }
+}
+
+void Log::reopen() {
+  sink_->reopen_wanted = true;
+  // Wakes the writing thread. If there is no buffer space for this message, that thread is awake.
+  char nothing[sizeof(BatchHead)];
+  hand_over(nothing, sizeof nothing, 0);
+}
+
+std::uint64_t Log::lines_dropped() const {
+  return sink_->dropped;
+}
+
+std::size_t Log::bytes_pending() const {
+  return sink_->bytes_pending;
+}
+
+void Log::hand_over(char* batch, std::size_t bytes, std::uint64_t lines) {
+  check(queue_ != nullptr);
+  Sink& sink = *sink_;
+  const bool bytes_fit = sink.bytes_pending.fetch_add(bytes) + bytes <= options_.pending_bytes_max;
+  const bool one_more_fits = sink.batches_pending.fetch_add(1) < pending_batches_max;
+  if (!bytes_fit || !one_more_fits) {
+    sink.bytes_pending -= bytes;
+    --sink.batches_pending;
+    sink.count_dropped(lines);
+    return;
+  }
+  const BatchHead head{.dropped_before = sink.unreported.exchange(0)};
+  std::memcpy(batch, &head, sizeof head);
+  queue_->logger->log(spdlog::level::info, spdlog::string_view_t{batch, bytes});
+}
+
+// --- LogWriter -----------------------------------------------------------------------------------
+
+LogWriter::LogWriter(Log& log)
+    : log_{log},
+      full_bytes_{std::clamp(log.options_.pending_bytes_max / queue_batches_wanted, batch_bytes,
+                             batch_bytes_max)},
+      batch_(batch_bytes + batch_room, '\0'),
+      used_{sizeof(BatchHead)} {
+  for (const Level level : {Level::debug, Level::info, Level::warn, Level::error}) {
+    std::string& text = after_time_[static_cast<std::size_t>(level)];
+    text = " " + std::string{name_of(level)} + " ";
+    if (!log.options_.context.empty()) {
+      text += log.options_.context + " ";
+    }
+  }
+}
+
+LogWriter::~LogWriter() {
+  flush();
+}
+
+void LogWriter::write(Level level, std::string_view fields) {
+  if (!wants(level)) {
+    return;
+  }
+  char* const at = begin(level, wall_now(), fields.size());
+  if (!fields.empty()) {
+    std::memcpy(at, fields.data(), fields.size());
+  }
+  end(level, at + fields.size());
+}
+
+char* LogWriter::begin(Level level, WallTime time, std::size_t room) {
+  const std::string& after_time = after_time_[static_cast<std::size_t>(level)];
+  const std::size_t needed = used_ + TimeStamp::bytes + after_time.size() + room + 1;
+  if (needed > batch_.size()) [[unlikely]] {
+    batch_.resize(needed);
+  }
+  char* const at = batch_.data() + used_;
+  std::memcpy(at, stamp_.of(time).data(), TimeStamp::bytes);
+  after_time.copy(at + TimeStamp::bytes, after_time.size());
+  return at + TimeStamp::bytes + after_time.size();
+}
+
+void LogWriter::end(Level level, const char* fields_end) {
+  if (log_.shared_) [[unlikely]] {
+    const std::size_t head_bytes =
+        TimeStamp::bytes + after_time_[static_cast<std::size_t>(level)].size();
+    log_.shared_->add(level, {batch_.data() + used_ + head_bytes, fields_end});
+  } else {
+    used_ = static_cast<std::size_t>(fields_end - batch_.data());
+    check(used_ < batch_.size());
+    batch_[used_++] = '\n';
+  }
+  ++lines_;
+  if (used_ >= full_bytes_ || level == Level::error) {
+    flush();
+  }
+}
+
+void LogWriter::flush() {
+  if (lines_ == 0) {
+    return;
+  }
+  if (log_.shared_) {
+    log_.shared_->flush();
+  } else {
+    log_.hand_over(batch_.data(), used_, lines_);
+  }
+  lines_ = 0;
+  used_ = sizeof(BatchHead);
+  if (batch_.size() > 2 * batch_bytes_max) {
+    std::string(batch_bytes + batch_room, '\0').swap(batch_);  // after a huge line
+  }
+}
+
+}  // namespace kv::host

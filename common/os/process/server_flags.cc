@@ -1,0 +1,306 @@
+#include "common/os/process/server_flags.h"
+
+#include <algorithm>
+#include <memory>
+#include <thread>
+
+#include "common/core/check.h"
+#include "common/os/disk/directory_owner.h"
+#include "common/os/sockets/announced_address.h"
+
+namespace kv::host {
+namespace {
+
+constexpr std::uint32_t threads_max = 1024;
+
+void add_log_flags(Flags& flags, Phase phase, ServerFlags& target) {
+  const std::string folder{folder_of(phase)};
+  flags.add_value(
+      "--log", "FILE", "logs/" + folder + "/server-N.log",
+      [&target](std::string_view text) {
+        target.log = text;
+        return std::string{text.empty() ? "is empty" : ""};
+      },
+      "where requests and answers are logged, except those of --resp and --memcache; - is standard "
+      "error");
+  flags.add("--log-level", target.log_level, "the least level that is logged");
+  flags.add_switch("--log-steps", target.log_steps,
+                   "the level debug without idle traffic; under load it logs only a sample");
+  flags.finally([&target, folder] {
+    target.log_level = target.log_steps ? Level::debug : target.log_level;
+    if (target.log.empty()) {
+      target.log = "logs/" + folder + "/server-" + std::to_string(target.node.value) + ".log";
+    }
+    return std::string{};
+  });
+}
+
+/// What ServerFlags does not show: whether a flag was there.
+struct GivenAccessFlags {
+  bool udp = false;
+  std::string password_file;
+  std::string client_certificates;
+};
+
+std::string settle_password(const GivenAccessFlags& given, ServerFlags& target) {
+  if (given.password_file.empty()) {
+    return {};
+  }
+  if (!target.password_file.empty()) {
+    return "--password-file guards the ports of --requirepass-file too: give only one of them";
+  }
+  if (given.udp && !target.udp.off) {
+    return "--udp: a datagram can't give the password of --password-file: leave --udp out";
+  }
+  target.password_file = given.password_file;
+  target.password_guards_all = true;
+  target.udp = endpoint_off;
+  return {};
+}
+
+std::string settle_tls(const GivenAccessFlags& given, ServerFlags& target) {
+  TlsFiles& tls = target.security.tls;
+  const bool has_all = !tls.certificate.empty() && !tls.key.empty() && !tls.authority.empty();
+  std::string needs_all = "TLS needs all of --tls-cert, --tls-key and --tls-ca";
+  if (!has_all && (tls.wanted() || !tls.name.empty())) {
+    return needs_all;
+  }
+  if (!has_all && (target.tls_ports.tcp || target.tls_ports.http)) {  // the others are the default
+    return "--tls-ports: " + needs_all;
+  }
+  if (!has_all && !given.client_certificates.empty()) {
+    return "--tls-client-certs: " + needs_all;
+  }
+  tls.client_certificates_optional = given.client_certificates == "optional";
+  return tls.client_certificates_optional && !target.password_guards_all
+             ? "--tls-client-certs optional would let everybody in: give --password-file too"
+             : "";
+}
+
+void add_access_flags(Flags& flags, const std::shared_ptr<GivenAccessFlags>& given,
+                      ServerFlags& target) {
+  flags.add("--password-file", given->password_file,
+            "clients of every port with keys must give the password in this file; closes UDP",
+            "FILE");
+  flags.add("--requirepass-file", target.password_file,
+            "clients of --resp and --memcache must give the password in this file", "FILE");
+  flags.finally([given, &target] { return settle_password(*given, target); });
+  flags.finally([given, &target] { return settle_tls(*given, target); });
+  add_security_flags(flags, target.security);
+  add_tls_ports_flag(flags, target.tls_ports);
+  flags.add_value(
+      "--tls-client-certs", "required|optional", "required",
+      [given](std::string_view text) {
+        given->client_certificates = text;
+        return text == "required" || text == "optional"
+                   ? ""
+                   : "'" + std::string{text} + "' is not required or optional";
+      },
+      "optional: with --password-file, clients need no certificate");
+}
+
+void add_announce_flag(Flags& flags, ServerFlags& target) {
+  flags.add_value(
+      "--announce", "HOST[:PORT]", "the address that the client has reached",
+      [&target](std::string_view text) {
+        const Result<Endpoint> address = read_announced_address(text);
+        target.announce = address ? *address : endpoint_off;
+        return address ? std::string{} : address.error().message;
+      },
+      "where Sentinel's discovery sends the clients of --resp");
+  flags.finally([&target]() -> std::string {
+    return !target.announce.off && target.resp.off ? "--announce: needs --resp" : "";
+  });
+}
+
+void add_replica_flags(Flags& flags, Phase phase, const std::vector<std::string>& roles,
+                       ServerFlags& target) {
+  flags.topic("Cluster and disk");
+  flags.add("--node", target.node.value, {.least = 1}, "this replica's number");
+  flags.add("--peers", target.peers, "the RPC addresses of all replicas, this one among them");
+  if (phase >= Phase::two_phase) {
+    flags.add_switch("--join", target.joins,
+                     "on an empty disk this replica founds nothing: it waits until it is added to "
+                     "its peers' cluster");
+    flags.add("--routes", target.routes, "addresses of other replicas for this replica only");
+  }
+  flags.add("--data", target.data, "journal and snapshots; by default data/phaseN/nodeN", "DIR");
+  flags.add_choice("--sync", target.sync, {"always", "never"},
+                   "never: a crash of the machine can lose data");
+  std::string known;
+  for (const std::string& role : roles) {
+    known += role + ", ";
+  }
+  flags.add("--fail", target.failures,
+            "a role stops after a random time (mean UP) and restarts after another (mean DOWN); "
+            "roles: " +
+                known + "all. With none, no role fails");
+  flags.finally([&target, phase]() -> std::string {
+    const std::string node = std::to_string(target.node.value);
+    if (target.data.empty()) {
+      target.data = "data/phase" + std::to_string(static_cast<int>(phase)) + "/node" + node;
+    }
+    const bool named =
+        std::ranges::find(target.peers, target.node, &Peer::node) != target.peers.end();
+    // A replica that founds nothing can tell the others its --rpc address itself.
+    const bool is_optional = (target.joins || has_owner(target.data)) && target.rpc.port != 0;
+    if (!target.peers.empty() && !named && !is_optional) {
+      return "--peers: does not name --node " + node + ": add " + node +
+             "=HOST:PORT, or give this replica's number with --node";
+    }
+    return std::string{};
+  });
+}
+
+void show_common_server_flags(Flags& flags, Phase phase) {
+  flags.show_first({"--tcp", "--udp"});
+  if (phase >= Phase::rpc) {
+    flags.show_first({"--rpc"});
+  }
+  if (phase >= Phase::two_phase) {
+    flags.show_first({"--node", "--peers", "--data", "--fail"});
+  }
+  flags.show_first({"--log", "--log-level", "--log-steps"});
+  if (phase <= Phase::rpc) {
+    flags.show_first({"--threads"});
+  }
+}
+
+}  // namespace
+
+std::string_view folder_of(Phase phase) {
+  switch (phase) {
+    case Phase::sockets:
+      return "phase1_sockets";
+    case Phase::rpc:
+      return "phase2_rpc";
+    case Phase::two_phase:
+      return "phase3_2pc";
+    case Phase::paxos:
+      return "phase4_paxos";
+    case Phase::raft:
+      return "phase5_raft";
+  }
+  check(false);
+  return {};
+}
+
+void add_server_flags(Flags& flags, Phase phase, ServerFlags& target,
+                      const std::vector<std::string>& roles) {
+  target.threads = std::clamp(std::thread::hardware_concurrency(), 1U, threads_max);
+  flags.add("--tcp", target.tcp, "the line protocol over TCP; off closes it, 0 takes a free port");
+  const auto given = std::make_shared<GivenAccessFlags>();
+  flags.add_value(
+      "--udp", "[HOST:]PORT", to_text(target.udp),
+      [given, &target](std::string_view text) {
+        given->udp = true;
+        return read_endpoint(text, target.udp);
+      },
+      "the line protocol over UDP; off closes it, 0 takes a free port");
+  if (phase >= Phase::rpc) {
+    flags.add("--rpc", target.rpc,
+              phase == Phase::rpc ? "RPC for clients" : "RPC for clients and peers");
+  } else {
+    target.rpc = endpoint_off;
+  }
+  flags.topic("Other ports");
+  flags.add("--resp", target.resp, "Redis's protocol over TCP; 0 takes a free port");
+  add_announce_flag(flags, target);
+  flags.add("--memcache", target.memcache, "memcached's text protocol; 0 takes a free port");
+  flags.topic("Passwords and TLS");
+  add_access_flags(flags, given, target);
+  flags.finally([&target, phase]() -> std::string {
+    const bool all_off = target.tcp.off && target.udp.off && target.rpc.off && target.resp.off &&
+                         target.memcache.off;
+    return !all_off ? ""
+                    : std::string{"--tcp, --udp"} + (phase >= Phase::rpc ? ", --rpc" : "") +
+                          ": all are off, so no client could connect";
+  });
+  flags.add_value(
+      "--reload", "PID", "",
+      [&target](std::string_view text) {
+        std::uint64_t pid = 0;
+        std::string why = read_number(text, {.least = 1, .most = INT32_MAX}, pid);
+        target.reload_pid = static_cast<std::uint32_t>(pid);
+        return why;
+      },
+      "instead of serving: sends SIGHUP to that server, waits, and fails if it refuses its files");
+  flags.topic("Limits and timeouts");
+  flags.add("--memory-max", target.memory_max,
+            "of the store: beyond it writes are refused, and deletes go on; 0: no limit");
+  flags.add("--history-max", target.history_max,
+            "of the latest changes, for watchers and subscribers that are behind");
+  flags.topic("Other ports");
+  flags.add_value(
+      "--notify-keyspace-events", "LETTERS", "",
+      [&target](std::string_view text) {
+        const std::optional<NoticeChoice> choice = NoticeChoice::of(text);
+        target.notices = choice.value_or(target.notices);
+        return std::string{choice ? "" : NoticeChoice::rule};
+      },
+      "as in Redis: what its subscribers learn about keys; KEA is all");
+  flags.add("--http", target.http, "/metrics, /status, /healthz and /livez");
+  if (phase <= Phase::rpc) {
+    flags.add("--threads", target.threads, {.least = 1, .most = threads_max},
+              phase == Phase::sockets ? "event loops"
+                                      : "threads for RPC, for the other ports, and in the pool");
+  }
+  flags.topic("Debugging");
+  add_log_flags(flags, phase, target);
+  flags.add("--seed", target.seed, "every random choice; by default drawn, and logged");
+  if (phase >= Phase::two_phase) {
+    add_replica_flags(flags, phase, roles, target);
+  }
+  flags.topic({});
+  show_common_server_flags(flags, phase);
+}
+
+CredentialFiles credential_files_of(const ServerFlags& flags) {
+  const TlsPorts& tls = flags.tls_ports;
+  bool is_on_loopback = true;
+  for (const Endpoint& port : {flags.tcp, flags.http, flags.resp, flags.memcache, flags.rpc}) {
+    is_on_loopback = is_on_loopback && (port.off || port.host == "localhost" ||
+                                        port.host == "127.0.0.1" || port.host == "::1");
+  }
+  return {.tls = flags.security.tls,
+          .password = flags.password_file,
+          .password_guards_all = flags.password_guards_all,
+          .has_tls_port = !flags.rpc.off || (tls.tcp && !flags.tcp.off) ||
+                          (tls.http && !flags.http.off) || (tls.resp && !flags.resp.off) ||
+                          (tls.memcache && !flags.memcache.off),
+          .announced_host = flags.announce.off ? "" : flags.announce.host,
+          .is_on_loopback = is_on_loopback};
+}
+
+std::vector<std::string> open_port_warnings(const ServerFlags& flags) {
+  struct Port {
+    std::string flag;
+    bool is_off;
+    bool takes_requirepass;
+    bool takes_tls;
+  };
+  const Port ports[] = {{"--tcp", flags.tcp.off, false, flags.tls_ports.tcp},
+                        {"--udp", flags.udp.off, false, false},
+                        {"--rpc", flags.rpc.off, false, true},
+                        {"--resp", flags.resp.off, true, flags.tls_ports.resp},
+                        {"--memcache", flags.memcache.off, true, flags.tls_ports.memcache}};
+  const bool has_password = !flags.password_file.empty();
+  std::vector<std::string> warnings;
+  for (const Port& port : ports) {
+    if (port.is_off || flags.password_guards_all) {
+      continue;
+    }
+    if (has_password && !port.takes_requirepass) {
+      warnings.push_back(port.flag +
+                         " serves keys without the password of --requirepass-file. "
+                         "--password-file guards every port");
+    } else if (!has_password && flags.security.tls.wanted() && !port.takes_tls) {
+      warnings.push_back(port.flag + " serves keys without TLS or a password: say " + port.flag +
+                         " off, or give --password-file" +
+                         (port.flag == "--udp" ? "" : ", or name it in --tls-ports"));
+    }
+  }
+  return warnings;
+}
+
+}  // namespace kv::host

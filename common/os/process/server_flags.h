@@ -1,0 +1,73 @@
+// The flags that all servers share. Each phase adds its own.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "common/kv/change.h"
+#include "common/os/flags.h"
+#include "common/os/sockets/credentials.h"
+#include "common/os/sockets/tls.h"
+
+namespace kv::host {
+
+enum class Phase : std::uint8_t { sockets = 1, rpc, two_phase, paxos, raft };
+
+/// The phase's folder, which is also the name of its log folder: "phase1_sockets".
+std::string_view folder_of(Phase phase);
+
+/// The values of a server's flags. Fields without a flag in this phase keep their defaults.
+struct ServerFlags {
+  Endpoint tcp{.host = "127.0.0.1", .port = 1111, .off = false};
+  Endpoint udp{.host = "127.0.0.1", .port = 5555, .off = false};
+  Endpoint http = endpoint_off;
+  Endpoint resp = endpoint_off;
+  Endpoint memcache = endpoint_off;
+  std::string password_file;  // of their clients; empty: nobody need give one
+  Security security;
+  TlsPorts tls_ports;
+  ByteCount memory_max;  // of the store; 0: no limit
+  std::string log;       // "-" is standard error
+  Level log_level = Level::info;
+  std::optional<std::uint64_t> seed;  // nothing: draw one and log it
+
+  std::uint32_t threads = 1;  // phases 1 and 2; the default is the number of cores
+
+  Endpoint rpc{.host = "127.0.0.1", .port = 7111, .off = false};  // off in phase 1
+
+  // From phase 3 on:
+  NodeId node{1};
+  std::vector<Peer> peers;  // empty: only this replica
+  bool joins = false;       // this node is not a founder of the cluster
+  std::vector<Peer> routes;
+  std::string data;
+  std::string sync = "always";  // or "never"
+  std::vector<RoleFailure> failures;
+
+  /// `password_file` is from --password-file, not from --requirepass-file.
+  bool password_guards_all = false;
+
+  Endpoint announce = endpoint_off;  // port 0: the one that the client has reached
+
+  ByteCount history_max{history_bytes_default};
+  NoticeChoice notices{};
+
+  bool log_steps = false;  // see Log::Options::steps; then `log_level` is debug
+
+  std::uint32_t reload_pid = 0;  // not 0: call request_reload() instead of serving
+};
+
+/// Declares the flags of `phase`. After parse(), `log` and `data` are set, and --peers includes
+/// --node. --help of --fail lists `roles` and `all`.
+void add_server_flags(Flags& flags, Phase phase, ServerFlags& target,
+                      const std::vector<std::string>& roles = {});
+
+/// The files that these flags name. A replica adds its secret.
+CredentialFiles credential_files_of(const ServerFlags& flags);
+
+/// A warning for each port that serves keys without the password or the certificate that the flags
+/// require at another port.
+std::vector<std::string> open_port_warnings(const ServerFlags& flags);
+
+}  // namespace kv::host

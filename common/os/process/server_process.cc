@@ -1,0 +1,106 @@
+#include "common/os/process/server_process.h"
+
+#include <fcntl.h>
+#include <malloc.h>
+#include <sys/resource.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <random>
+
+#include "common/os/process/descriptor.h"
+#include "common/os/process/start_failure.h"
+
+namespace kv::host {
+namespace {
+
+constexpr rlim_t address_bytes_for_each_arena = rlim_t{1024} * 1024 * 1024;
+constexpr rlim_t arenas_max = 1024;
+
+void fill_standard_descriptors(int flags) {
+  for (int number = 0; number <= 2; ++number) {
+    if (::fcntl(number, F_GETFD) < 0 && errno == EBADF) {
+      ::open("/dev/null", flags);  // gets the lowest free number, which is this one
+    }
+  }
+}
+
+/// malloc() reserves 64 MiB of addresses for a thread when that first allocates. Under `ulimit -v`
+/// this could take what was left at `ready`.
+void fit_arenas_to_limit() {
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_AS, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY) {
+    const rlim_t arenas = limit.rlim_cur / address_bytes_for_each_arena;
+    ::mallopt(M_ARENA_MAX, static_cast<int>(std::clamp<rlim_t>(arenas, 1, arenas_max)));
+  }
+}
+
+}  // namespace
+
+bool is_ignored(int signal) {
+  struct sigaction now {};
+  return ::sigaction(signal, nullptr, &now) == 0 && now.sa_handler == SIG_IGN;
+}
+
+bool has_terminal() {
+  return Descriptor{::open("/dev/tty", O_RDONLY | O_NOCTTY | O_CLOEXEC)}.open();
+}
+
+EndSignals::EndSignals(bool takes_ignored_hangup)
+    : hangup_ends_(has_terminal() && !is_ignored(SIGHUP)) {
+  std::signal(SIGPIPE, SIG_IGN);
+  sigemptyset(&signals_);
+  sigaddset(&signals_, SIGTERM);
+  sigaddset(&signals_, SIGINT);
+  if (takes_ignored_hangup || !is_ignored(SIGHUP)) {
+    sigaddset(&signals_, SIGHUP);  // Linux keeps a blocked signal, even an ignored one
+  }
+  ::pthread_sigmask(SIG_BLOCK, &signals_, nullptr);
+}
+
+int EndSignals::wait(const std::function<void()>& reopen_log) const {
+  for (;;) {
+    int signal = 0;
+    ::sigwait(&signals_, &signal);
+    if (ends(signal)) {
+      return signal;
+    }
+    reopen_log();
+  }
+}
+
+void open_standard_descriptors() {
+  fill_standard_descriptors(O_RDWR);
+}
+
+void reserve_standard_descriptors() {
+  fill_standard_descriptors(O_RDONLY);
+}
+
+void prepare_server_process(const std::string& program) {
+  exit_when_resources_lack(program);
+  open_standard_descriptors();
+  raise_descriptor_limit();
+  fit_arenas_to_limit();
+  std::signal(SIGPIPE, SIG_IGN);
+  std::signal(SIGXFSZ, SIG_IGN);  // beyond `ulimit -f`, write() reports an error
+  std::signal(SIGTTOU, SIG_IGN);  // after `stty tostop`, printing would stop a background process
+}
+
+void raise_descriptor_limit() {
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur < limit.rlim_max) {
+    limit.rlim_cur = limit.rlim_max;
+    ::setrlimit(RLIMIT_NOFILE, &limit);
+  }
+}
+
+std::uint64_t seed_or_drawn(const std::optional<std::uint64_t>& given) {
+  if (given) {
+    return *given;
+  }
+  std::random_device chance;
+  return std::uint64_t{chance()} << 32 | chance();
+}
+
+}  // namespace kv::host

@@ -1,0 +1,74 @@
+#include "common/replica/loop/ailments/slow_disks.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace kv::host {
+namespace {
+
+constexpr Duration sync_look_interval = SlowDisks::fast_sync_max / 2;
+/// Messages get lost, and roles restart.
+constexpr Duration delay_repeats_after = std::chrono::milliseconds{500};
+/// A slow sync counts for so many times its length. That covers an election.
+constexpr int slow_sync_lives = 6;
+
+}  // namespace
+
+void SlowDisks::look(Instant now, std::uint64_t progress, bool records_wait) {
+  // A longer gap was a long turn, or a pause of the process. The disk is not to blame for that.
+  const Duration passed = std::min(now - std::exchange(looked_at_, now), fast_sync_max);
+  waited_ += std::exchange(records_wait_, records_wait) ? passed : Duration{};
+  if (now >= recent_.valid_until) {
+    recent_ = {};
+  }
+  if (std::exchange(progress_, progress) != progress) {
+    end_sync();
+  }
+  std::erase_if(reported_, [now](const auto& each) { return now >= each.second.valid_until; });
+}
+
+void SlowDisks::end_sync() {
+  const Duration took = waited_ > fast_sync_max ? waited_ : Duration{};
+  if (!hangs() && took > recent_.length / 2) {
+    recent_ = {took, looked_at_ + slow_sync_lives * took};
+  }
+  last_syncs_ = {took, last_syncs_[0], last_syncs_[1]};
+  const auto [shorter, longer] = std::minmax(last_syncs_[1], last_syncs_[2]);
+  usual_sync_ = std::clamp(took, shorter, longer);
+  waited_ = {};
+}
+
+void SlowDisks::on_report(Instant now, NodeId from, Duration delay) {
+  reported_[from] = {std::min(delay, delay_max), now + 3 * delay_repeats_after};
+}
+
+Instant SlowDisks::due() const {
+  const bool is_calm =
+      !records_wait_ && reported_.empty() && peers_.delay + replica_.delay == Duration{};
+  return is_calm ? never : looked_at_ + sync_look_interval;
+}
+
+Duration SlowDisks::own_delay() const {
+  const Duration running = waited_ > fast_sync_max ? waited_ : Duration{};
+  return hangs() ? Duration{} : std::min(std::max(running, recent_.length), delay_max);
+}
+
+Duration SlowDisks::delay() const {
+  Duration longest = own_delay();
+  for (const auto& [node, report] : reported_) {
+    longest = std::max(longest, report.length);
+  }
+  return longest;
+}
+
+std::optional<Duration> SlowDisks::Told::take(Instant now, Duration current) {
+  const Duration pause = current != delay ? sync_look_interval : delay_repeats_after;
+  if (current + delay == Duration{} || now < at + pause) {
+    return std::nullopt;
+  }
+  at = now;
+  delay = current;
+  return delay;
+}
+
+}  // namespace kv::host

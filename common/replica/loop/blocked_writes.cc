@@ -1,0 +1,88 @@
+#include "common/replica/loop/blocked_writes.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/kv/items/stored_key.h"
+#include "common/kv/program.h"
+
+namespace kv::host {
+namespace {
+
+bool is_plain_write(const WaitingRequest& request) {
+  const Verb verb = request.command.verb;
+  return !request.change && changes_something(verb) && verb != Verb::update;
+}
+
+}  // namespace
+
+void BlockedWrites::take_reservations(std::vector<ChangeBatch>& batches, Instant now) {
+  bool has_reservations = false;
+  for (ChangeBatch& batch : batches) {
+    for (TurnChange& change : std::exchange(batch.turns, {})) {
+      Reservation& reservation = reservations_[std::move(change.key)];
+      if (reservation.holder != change.holder) {
+        reservation = {.holder = change.holder, .since = now, .until = {}};
+      }
+      reservation.until = now + std::chrono::milliseconds{std::min(change.lives_ms, long_turn_ms)};
+      has_reservations = true;
+    }
+  }
+  std::erase_if(reservations_, [now](const auto& each) { return each.second.until <= now; });
+  if (has_reservations) {
+    std::erase_if(batches, [](const ChangeBatch& batch) {
+      return batch.changes.empty() && batch.begins_after == 0;
+    });
+  }
+}
+
+void BlockedWrites::wait_behind(const WaitingRequest& request, const OpenRequests& open) {
+  if (is_plain_write(request)) {
+    open_ = &open;
+    awaited_ = request.id;
+  }
+}
+
+bool BlockedWrites::hold(WaitingRequest& request, Instant now) {
+  if (!may_hold() || !is_plain_write(request)) {
+    return false;
+  }
+  // A write whose keys are free may pass, unless it would overtake a blocked write.
+  if (writes_.empty() && !is_paused() && free_at(request) <= now) {
+    return false;
+  }
+  writes_.push_back(std::move(request));
+  return true;
+}
+
+std::optional<WaitingRequest> BlockedWrites::release(Instant now) {
+  if (due() > now) {
+    return std::nullopt;
+  }
+  WaitingRequest write = std::move(writes_.front());
+  writes_.pop_front();
+  return write;
+}
+
+Instant BlockedWrites::free_at(const WaitingRequest& write) const {
+  Instant until{};
+  const auto wait_for = [&](ByteView key) {
+    const auto reservation = reservations_.find(key);
+    if (reservation != reservations_.end() && reservation->second.since <= write.submitted) {
+      until = std::max(until, reservation->second.until);
+    }
+  };
+  wait_for({});                              // a reservation of the empty key covers all keys
+  if (write.command.verb == Verb::expire) {  // it advances the store's time
+    return std::min(until, write.submitted + wait_max);
+  }
+  if (write.command.verb != Verb::batch) {
+    wait_for(item_key(0, write.command.key));
+  }
+  for (const Write& part : write.command.writes) {
+    wait_for(item_key(0, part.key));
+  }
+  return std::min(until, write.submitted + wait_max);
+}
+
+}  // namespace kv::host

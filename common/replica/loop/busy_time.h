@@ -1,0 +1,90 @@
+// Distinguishes a busy replica from a dead one. All protocols use the same two rules:
+//
+//  - While a turn is long, another thread sends wire::LinkSignal::busy() to the peers. WorkMeter
+//    tells it when. The signals stop when one command has run for hang_after.
+//  - After a long turn, the replica itself receives that signal on behalf of each peer, because
+//    their messages may still be unread. It also receives one on behalf of its own disk.
+//    LocalBusySignals makes these signals.
+//
+// A signal only delays timeouts. It has no term, ballot or round, so it confirms no read and renews
+// no lease. The replica's clock runs on.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "common/core/ids.h"
+#include "common/core/time.h"
+#include "common/replica/loop/input_queue.h"
+
+namespace kv::host {
+
+/// A turn counts as long after this time. The signals repeat at the same interval.
+inline constexpr Duration busy_after = std::chrono::milliseconds{40};
+/// A thread hangs if it begins no new command for so long.
+inline constexpr Duration hang_after = std::chrono::seconds{10};
+
+/// Shows a monitoring thread how long the current turn has lasted. The working thread only stores
+/// to atomics, and each turn may run on a different thread.
+class WorkMeter {
+ public:
+  /// Meters a turn on the calling thread, with the commands that it begins: see mark_progress().
+  class Turn {
+   public:
+    Turn(WorkMeter& meter, Instant now);
+    Turn(const Turn&) = delete;
+    Turn& operator=(const Turn&) = delete;
+    ~Turn();
+
+   private:
+    WorkMeter& meter_;
+  };
+
+  /// The simulator calls these instead of using a Turn, because its turns take virtual time.
+  void begin(Instant now) { began_.store(now, std::memory_order_relaxed); }
+  void begin_command() { commands_.fetch_add(1, std::memory_order_relaxed); }
+  void end() { began_.store(never, std::memory_order_relaxed); }
+
+  enum class State : std::uint8_t { free, busy, hung };
+  struct Reading {
+    State state = State::free;
+    Duration length{};  // the age of the current turn; 0 between turns
+    Instant next{};     // when to read again
+  };
+  /// Only for the watching thread.
+  Reading read(Instant now);
+
+ private:
+  std::atomic<Instant> began_{never};
+  std::atomic<std::uint64_t> commands_{0};
+
+  // Only for the watching thread.
+  std::uint64_t commands_seen_ = 0;
+  Instant progress_at_{};
+};
+
+/// Makes the signals that a replica receives after its own long turn. It is not thread-safe.
+class LocalBusySignals {
+ public:
+  explicit LocalBusySignals(NodeId self) : self_(self) {}
+
+  /// Notes that the sender is alive.
+  void on_message(const PeerMessage& message);
+  void end_turn(Duration length) { total_ = length >= busy_after ? total_ + length : total_; }
+  bool are_due() const { return total_ > Duration{}; }
+  /// Returns the signals for the long turns since the last call. A peer gets a signal only if it
+  /// sent a message since its last signal. The local disk gets one only if it made progress. So a
+  /// series of long turns hides neither a dead peer nor a hung disk.
+  std::vector<PeerMessage> take(std::uint64_t durable_records, bool records_wait);
+
+ private:
+  const NodeId self_;
+  Duration total_{};                         // the length of the long turns since take()
+  std::vector<NodeId> heard_;                // the peers that sent a message since take()
+  std::optional<std::uint64_t> stalled_at_;  // the durable count at take(), if records waited
+};
+
+}  // namespace kv::host

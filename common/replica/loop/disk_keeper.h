@@ -1,0 +1,99 @@
+// Keeps a replica's disk as the SnapshotRule says. It gathers the facts, and passes the decision on
+// to the journal and the SnapshotTaker. It does no I/O itself.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "common/core/bytes.h"
+#include "common/core/ids.h"
+#include "common/core/time.h"
+#include "common/kv/replica.h"
+#include "common/replica/loop/snapshot_rule.h"
+#include "common/replica/loop/snapshot_taker.h"
+#include "common/storage/journal.h"
+#include "common/storage/snapshot_files.h"
+
+namespace kv::host {
+
+class DiskKeeper {
+ public:
+  /// Whether the host lets a snapshot begin.
+  enum class Host : std::uint8_t {
+    ready,
+    awaits_records,  // no: it stops, or restarts a role, and all records must become durable
+    lacks_role,      // no, and that may last
+  };
+
+  /// Make it before the journal recovers. All arguments except `rule` must outlive it.
+  DiskKeeper(const SnapshotRule& rule, NodeId self, Replica& replica, storage::Journal& journal,
+             storage::SnapshotFiles& files, SnapshotTaker& taker);
+
+  /// Call it once a turn, before SnapshotTaker::advance(). If the result is not empty, append it to
+  /// the journal in between.
+  Bytes advance(Instant now, Host host);
+  /// Returns when advance() is due, unless the disk reports progress earlier.
+  Instant due() const;
+  /// Call it in the place of advance(). Meanwhile the journal takes the space that it needs, and
+  /// keeps all its files.
+  void suspend();
+
+  /// A role has replayed the journal. That counts like new records, so that repeated restarts lead
+  /// to a snapshot.
+  void count_replay() { ++replays_; }
+  /// True if clients' writes must wait, so that the peers' writes need not be dropped.
+  bool holds_writes() const {
+    return footprint_.unapplied_bytes + footprint_.waiting_bytes >
+           decision_.unapplied_bytes_max / 2;
+  }
+  /// False if the host must drop this message of a peer, as a network may. Writes must not take the
+  /// next snapshot's space while they can't be applied, or while the Replica puts that snapshot
+  /// off.
+  bool admit(Instant now, ByteView message);
+
+ private:
+  /// Two snapshots free the journal. A third is needed if the first began before a long segment
+  /// ended.
+  static constexpr int idle_snapshots_max = 3;
+
+  Duration pause() const;
+  void watch_replica(Instant now);
+  void follow_taker();
+  Bytes review(Instant now, Host host, const storage::JournalUsage& usage);
+  DiskFacts facts(Instant now, const storage::JournalUsage& usage) const;
+  storage::SnapshotFiles::Kept newest() const;
+  Bytes neutral_record();
+
+  const SnapshotRule rule_;
+  const NodeId self_;
+  const Replica& replica_;
+  storage::Journal& journal_;
+  const storage::SnapshotFiles& files_;
+  SnapshotTaker& taker_;
+
+  Footprint footprint_;  // the last one
+  bool has_footprint_ = false;
+  DiskDecision decision_;
+  Host host_ = Host::ready;                     // at that decision
+  std::optional<std::uint64_t> usage_version_;  // after the last turn
+  bool taker_was_busy_ = false;
+  bool is_measuring_ = false;  // no decision has followed the last Journal::measure()
+  Instant measures_at_{};
+
+  // For admit():
+  bool exceeds_quota_ = false;  // and no snapshot has begun
+  std::optional<Instant> drops_since_;
+  Instant admits_one_at_{};
+
+  std::optional<std::uint64_t> next_record_;  // after the last turn
+  Instant written_at_{};                      // when the Replica last made a record
+  int idle_snapshots_ = 0;                    // taken since then
+
+  // Since the last snapshot began:
+  std::optional<std::uint64_t> state_bytes_before_;
+  std::uint64_t work_ = 0;
+  std::uint64_t replays_ = 0;
+  std::uint64_t deferred_write_bytes_ = 0;  // see admit()
+};
+
+}  // namespace kv::host

@@ -1,0 +1,115 @@
+// Recovers state from the disk: the whole Replica when it starts, or one role after it was killed.
+//
+// A role restarts before a turn delivers its input, while no write to the disk is in flight. So the
+// newest snapshot and the later records contain everything that the role wrote.
+#include <utility>
+
+#include "common/core/check.h"
+#include "common/replica/loop/host_core.h"
+#include "common/wire/logfmt.h"
+
+namespace kv::host {
+
+Result<HostCore::Recovery> HostCore::recover() {
+  if (const Result<> marks = recover_audit(); !marks) {
+    return marks.error();
+  }
+  if (const Result<> found = snapshot_files_.find(); !found) {
+    return found.error();
+  }
+  const auto from = restore_snapshot([this](ByteView chunk) {
+    snapshots_.count_chunk(chunk);
+    replica_.restore(chunk);
+  });
+  if (!from) {
+    return from.error();
+  }
+  const auto read = journal_.recover(*from, [this](ByteView record) {
+    snapshots_.count_record(record);
+    driver_.see_recovered(record);
+    replica_.recover(record);
+  });
+  if (!read) {
+    return read.error();
+  }
+  if (keeper_ && !is_distrusted()) {  // a crash may have come before the journal was freed
+    journal_.truncate_before(snapshot_files_.needed_from());
+  }
+  return Recovery{.snapshot_record = *from,
+                  .records = journal_.next_record() - *from,
+                  .torn_bytes = read->torn_bytes};
+}
+
+/// Falls back to an older snapshot if the newest one is damaged. The journal then checks that its
+/// records reach back far enough.
+Result<std::uint64_t> HostCore::restore_snapshot(const storage::JournalFiles::OnRecord& on_chunk) {
+  return snapshot_files_.restore(on_chunk, [this](const std::string& why) {
+    driver_.note(Level::error,
+                 wire::LogFields{}.add("event", "snapshot_damaged").add("why", why).text());
+    driver_.see_snapshot(SnapshotEvent::damaged);
+  });
+}
+
+void HostCore::kill_role(const std::string& role, bool by_chance) {
+  check(roles_ != nullptr);
+  if (dead_roles_[role]++ > 0 || std::erase(roles_to_restart_, role) > 0) {
+    return;  // the role is down already
+  }
+  roles_->kill_role(role);
+  wire::LogFields fields;
+  fields.add("event", "role_died").add("role", role);
+  driver_.note(Level::warn, (by_chance ? fields.add("by", "chance") : fields).text());
+}
+
+void HostCore::revive_role(const std::string& role) {
+  const auto dead = dead_roles_.find(role);
+  if (dead != dead_roles_.end() && --dead->second == 0) {
+    dead_roles_.erase(dead);
+    roles_to_restart_.push_back(role);
+  }
+}
+
+/// Restarts at most one revived role. Until the disk is idle enough for that, the input pauses.
+void HostCore::restart_roles(Pace pace) {
+  if (!roles_to_restart_.empty() && !effects_.empty()) {
+    apply_effects();  // the restarted role must find these records in the journal
+  }
+  if (pace == Pace::any && may_restart_role()) {
+    const std::string role = std::move(roles_to_restart_.front());
+    roles_to_restart_.erase(roles_to_restart_.begin());
+    restart_role(role);
+    apply_effects();
+  }
+  awaits_role_restart_ = !roles_to_restart_.empty() && snapshots_.idle();
+}
+
+bool HostCore::may_restart_role() const {
+  return !roles_to_restart_.empty() && snapshots_.idle() &&
+         journal_.durable_records() == journal_.next_record();
+}
+
+void HostCore::restart_role(const std::string& role) {
+  check(roles_ != nullptr);
+  const Instant begun = driver_.now();
+  const auto restore = [&](ByteView chunk) { roles_->restore_role(role, chunk); };
+  const auto recover = [&](ByteView record) { roles_->recover_role(role, record); };
+  const Result<std::uint64_t> from = restore_snapshot(restore);
+  if (const auto read = from ? journal_.read(*from, recover) : Result<>{from.error()}; !read) {
+    return driver_.fail(read.error().message);  // the role must not run without its promises
+  }
+  if (keeper_) {
+    keeper_->count_replay();
+  }
+  now_ = driver_.now();
+  roles_->start_role(role, now_, effects_);
+  driver_.see_call();
+  driver_.note(Level::warn, wire::LogFields{}
+                                .add("event", "role_born")
+                                .add("role", role)
+                                .add("snapshot_record", *from)
+                                .add("records", journal_.next_record() - *from)
+                                .add("us", (now_ - begun).count())
+                                .text());
+}
+
+}  // namespace kv::host

@@ -1,0 +1,87 @@
+// What a HostCore needs from the world: a clock, a log, and connections to peers and clients.
+// ReplicaHost has the real ones, sim::Node the simulated ones.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/core/bytes.h"
+#include "common/core/ids.h"
+#include "common/core/level.h"
+#include "common/core/time.h"
+#include "common/kv/replica.h"
+#include "common/replica/loop/input_queue.h"
+#include "common/replica/members/members.h"
+
+namespace kv::host {
+
+/// Describes a state in which too many replicas are unreachable.
+struct Outage {
+  std::string why;       // names the replicas and the remedy; empty if enough replicas answer
+  bool refuses = false;  // false: the Replica still answers, and `why` is added to its refusals
+};
+
+/// What troubles a replica that runs.
+struct Ailments {
+  std::string why_distrusted{};  // its data is disputed or damaged, so it serves nobody; or empty
+  Duration usual_sync{};         // of its own disk; 0 if that is fast
+  Duration disk_delay{};         // how long the slowest member's syncs take now; 0 if all are fast
+  bool writes_fail = false;      // during that delay, its last writes have failed
+
+  bool operator==(const Ailments&) const = default;
+};
+
+enum class SnapshotEvent : std::uint8_t {
+  deferred,  // the Replica could not begin one
+  taken,
+  damaged,  // a recovery skipped it
+};
+
+/// The core calls the driver only from inside its own calls. The driver must not call back.
+class HostDriver {
+ public:
+  HostDriver() = default;
+  HostDriver(const HostDriver&) = delete;
+  HostDriver& operator=(const HostDriver&) = delete;
+  virtual ~HostDriver() = default;
+
+  virtual Instant now() const = 0;
+  /// Returns the stamp for the commands of this turn. A stamp without a time leaves them unchanged.
+  virtual Stamp stamp() { return {}; }
+  /// Logs a line. `fields` are in logfmt.
+  virtual void note(Level level, std::string_view fields) = 0;
+  /// Sends messages to peers, at best effort. The driver may move them out of `sends`.
+  virtual void send(std::vector<Send>& sends) = 0;
+  /// Answers a request. The core calls it exactly once for each, with that request's `done`.
+  virtual void answer(RequestId id, const Reply& reply, const Service::Done& done) = 0;
+  /// Publishes changes to watchers, just before the answers of the same turn. The driver may move
+  /// them out of `changes`.
+  virtual void publish(std::vector<ChangeBatch>& /*changes*/) {}
+  /// True if a client has waited for changes since the last call.
+  virtual bool is_watched() { return false; }
+  /// Reports a new member list. This call comes before any message to a new member.
+  virtual void meet(const MemberList& /*members*/) {}
+  /// False if the Replica believes that it can serve. Then outage() only explains failed requests.
+  virtual bool may_be_in_outage() const = 0;
+  virtual Outage outage() = 0;
+  /// The disk has failed, so the replica must stop.
+  virtual void fail(const std::string& why) = 0;
+
+  // --- for counts, traces and checks ---
+
+  /// The core calls these just before it delivers the argument to the Replica.
+  virtual void see_recovered(ByteView /*record*/) {}
+  virtual void see_message(const PeerMessage& /*message*/) {}
+  virtual void see_request(const WaitingRequest& /*request*/) {}
+  virtual void see_group(const Command& /*group*/, std::span<const Requester> /*requesters*/) {}
+  /// A call of the running Replica has returned.
+  virtual void see_call() {}
+  /// Shows the effects of a turn before the core applies them.
+  virtual void see_effects(const Effects& /*effects*/) {}
+  virtual void see_snapshot(SnapshotEvent /*event*/) {}
+};
+
+}  // namespace kv::host

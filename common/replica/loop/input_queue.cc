@@ -1,0 +1,110 @@
+#include "common/replica/loop/input_queue.h"
+
+#include <utility>
+
+#include "common/core/check.h"
+#include "common/kv/command_bytes.h"
+#include "common/kv/command_group.h"
+
+namespace kv::host {
+namespace {
+
+/// Changes of members have extra places in the queue. Otherwise the clients that wait for a dead
+/// member could keep out the request that removes it.
+constexpr std::size_t places_for_changes = 8;
+constexpr std::size_t requesters_reserved = 16;
+
+void make_group(WaitingRequest& request) {
+  request.grouped_bytes = bytes_of(request.command);
+  request.requesters.reserve(requesters_reserved);
+  request.requesters.push_back({request.id, std::exchange(request.done, nullptr)});
+  request.command = begin_group(request.command);
+}
+
+}  // namespace
+
+std::size_t WaitingRequest::bytes() const {
+  return is_group(command.verb) ? grouped_bytes : bytes_of(command);
+}
+
+const char* InputQueue::refusal(std::size_t bytes, bool is_change) const {
+  if (waiting_.stopping) {
+    return "this replica is stopping";
+  }
+  if (requests_open_ >= limits_.requests_max + (is_change ? places_for_changes : 0)) {
+    return "too many requests wait for an answer";
+  }
+  if (request_bytes_ + bytes > limits_.request_bytes_max && request_bytes_ > 0 && !is_change) {
+    return "too many bytes of requests wait";
+  }
+  return nullptr;
+}
+
+const char* InputQueue::add(WaitingRequest& request) {
+  const std::size_t bytes = bytes_of(request.command);
+  if (const char* const why = refusal(bytes, request.change != nullptr)) {
+    return why;
+  }
+  ++requests_open_;
+  request_bytes_ += bytes;
+  if (!request.change) {
+    last_like(request.command) = waiting_.requests.size();
+  }
+  waiting_.requests.push_back(std::move(request));
+  return nullptr;
+}
+
+bool InputQueue::join(const Command& command, Requester& requester) {
+  const std::optional<std::size_t> place = last_like(command);
+  if (!allows_groups_ || !may_be_grouped(command)) {
+    return false;
+  }
+  // Only the last read or write can take the command, so that writes keep their order.
+  if (!place || !may_join(waiting_.requests[*place].command, command)) {
+    return false;
+  }
+  // If the queue is full, add() gives the reason.
+  const std::size_t bytes = bytes_of(command);
+  if (refusal(bytes, false) != nullptr) {
+    return false;
+  }
+  WaitingRequest& last = waiting_.requests[*place];
+  if (!is_group(last.command.verb)) {
+    make_group(last);
+  }
+  add_to_group(last.command, command);
+  last.requesters.push_back(std::move(requester));
+  last.grouped_bytes += bytes;
+  ++requests_open_;
+  request_bytes_ += bytes;
+  return true;
+}
+
+void InputQueue::add(PeerMessage message) {
+  if (message_bytes_ + message.bytes.size() > limits_.message_bytes_max && message_bytes_ > 0) {
+    ++waiting_.messages_dropped;
+    return;
+  }
+  message_bytes_ += message.bytes.size();
+  waiting_.messages.push_back(std::move(message));
+}
+
+void InputQueue::take(TurnInput& input) {
+  input.requests.clear();
+  input.messages.clear();
+  std::swap(input, waiting_);
+  waiting_.stopping = input.stopping;
+  waiting_.messages_dropped = 0;
+  last_read_.reset();
+  last_write_.reset();
+}
+
+void InputQueue::release_budget(const InputUsed& used) {
+  check(used.answered <= requests_open_ && used.request_bytes <= request_bytes_ &&
+        used.message_bytes <= message_bytes_);
+  requests_open_ -= used.answered;
+  request_bytes_ -= used.request_bytes;
+  message_bytes_ -= used.message_bytes;
+}
+
+}  // namespace kv::host

@@ -1,0 +1,115 @@
+// A bounded queue of the requests and messages that wait for a Replica's next turn.
+//
+// Short commands that wait together become groups (common/kv/command_group.h): reads join
+// reads, and writes join writes. Writes keep their order. A single command stays unchanged.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "common/core/bytes.h"
+#include "common/core/ids.h"
+#include "common/core/time.h"
+#include "common/kv/command.h"
+#include "common/kv/service.h"
+#include "common/replica/members/members.h"
+
+namespace kv::host {
+
+struct PeerMessage {
+  NodeId from;
+  std::uint64_t msg = 0;  // the sender's number for it: `msg` in the log lines of both ends
+  Bytes bytes;
+};
+
+/// The receiver of the reply to one command of a group.
+struct Requester {
+  RequestId id;
+  Service::Done done;
+};
+
+struct WaitingRequest {
+  Command command;
+  Service::Done done;
+  Instant submitted;
+  std::unique_ptr<const MemberChange> change;  // if set, the request is this and not `command`
+  RequestId id{};                              // the driver sets it before the turn
+
+  // A group has the time and the ID of its first command, and no `done`.
+  std::vector<Requester> requesters{};
+  std::size_t grouped_bytes = 0;  // the sum of its commands' bytes before grouping
+
+  /// Returns how much the request counts against InputQueue::Limits::request_bytes_max.
+  std::size_t bytes() const;
+};
+
+/// The input of one turn.
+struct TurnInput {
+  std::vector<WaitingRequest> requests;
+  std::vector<PeerMessage> messages;
+  std::uint64_t messages_dropped = 0;
+  bool stopping = false;
+};
+
+/// What a turn has consumed: the requests that it answered, and the bytes that it delivered to the
+/// Replica or dropped.
+struct InputUsed {
+  std::size_t answered = 0;
+  std::size_t request_bytes = 0;
+  std::size_t message_bytes = 0;
+};
+
+/// Use it from one thread at a time.
+class InputQueue {
+ public:
+  /// A single request or message always fits, even if it exceeds a byte limit.
+  struct Limits {
+    std::size_t requests_max;       // requests that are accepted and not answered
+    std::size_t request_bytes_max;  // bytes that wait for delivery to the Replica
+    std::size_t message_bytes_max;  // the same for peers' messages; the excess is dropped
+  };
+
+  explicit InputQueue(Limits limits) : limits_(limits) {}
+
+  /// Returns null if it accepts the request. Otherwise it returns why, and leaves `request` alone.
+  const char* add(WaitingRequest& request);
+  /// Tries to group the command with a waiting request. On success it takes `requester`. If it
+  /// returns false, add() the command.
+  bool join(const Command& command, Requester& requester);
+  /// join() returns false until groups are allowed. See HostCore::takes_groups().
+  void allow_groups(bool allows) { allows_groups_ = allows; }
+  void add(PeerMessage message);
+  void set_message_bytes_max(std::size_t bytes) { limits_.message_bytes_max = bytes; }
+  /// Refuses all further requests.
+  void stop() { waiting_.stopping = true; }
+
+  bool stopping() const { return waiting_.stopping; }
+  bool empty() const { return waiting_.requests.empty() && waiting_.messages.empty(); }
+
+  /// Moves all waiting input into `input`. It counts against the limits until release_budget().
+  void take(TurnInput& input);
+  void release_budget(const InputUsed& used);
+
+  // Names of release 0.3.0.
+  void make_room(const InputUsed& used) { release_budget(used); }
+
+ private:
+  const char* refusal(std::size_t bytes, bool is_change) const;
+  std::optional<std::size_t>& last_like(const Command& command) {
+    return changes_something(command.verb) ? last_write_ : last_read_;
+  }
+
+  Limits limits_;
+  bool allows_groups_ = false;
+  TurnInput waiting_;
+  std::optional<std::size_t> last_read_;  // positions in waiting_.requests
+  std::optional<std::size_t> last_write_;
+  std::size_t requests_open_ = 0;
+  std::size_t request_bytes_ = 0;
+  std::size_t message_bytes_ = 0;
+};
+
+}  // namespace kv::host

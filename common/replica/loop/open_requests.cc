@@ -1,0 +1,247 @@
+#include "common/replica/loop/open_requests.h"
+
+#include <algorithm>
+#include <iterator>
+
+#include "common/core/check.h"
+#include "common/kv/command_group.h"
+#include "common/kv/session_expiry.h"
+
+namespace kv::host {
+namespace {
+
+bool needs_time(const Reply& reply) {
+  return reply.status == Status::aborted && reply.why == why_time_is_needed;
+}
+
+Command command_at(const Command& group, std::size_t place) {
+  Command command;
+  GroupReader reader{group, command};
+  for (std::size_t i = 0; i <= place; ++i) {
+    check(reader.next());
+  }
+  return command;
+}
+
+}  // namespace
+
+void OpenRequests::add(WaitingRequest& request) {
+  Kind kind = Kind::other;
+  if (!request.change && request.command.verb != Verb::ping) {
+    kind = changes_something(request.command.verb) ? Kind::write : Kind::read;
+  }
+  const auto [place, is_new] = open_.try_emplace(request.id);
+  check(is_new);
+  Open& open = place->second;
+  open.done = std::move(request.done);
+  open.kind = kind;
+  open.requesters = std::move(request.requesters);
+  open.deadline = request.submitted + timeout_;
+  deadlines_.emplace_back(open.deadline, request.id);
+  size_ += commands_in(request.command);
+}
+
+std::vector<WaitingRequest> OpenRequests::split(const WaitingRequest& group) {
+  std::vector<WaitingRequest> requests;
+  auto open = open_.extract(group.id);
+  if (open.empty()) {
+    return requests;
+  }
+  for_each_command(group.command, [&](const Command& command) {
+    Requester& requester = open.mapped().requesters.at(requests.size());
+    open_single(open.mapped(), requester);
+    requests.push_back({.command = command, .submitted = group.submitted, .id = requester.id});
+  });
+  return requests;
+}
+
+bool OpenRequests::has_retry(const Command& group) const {
+  bool found = false;
+  if (group.verb == Verb::write_group && !group.origin.client.empty()) {
+    for_each_command(group, [&](const Command& each) {
+      found = found || delivered_writes_.has_recently(each.origin);
+    });
+  }
+  return found;
+}
+
+/// Opens a request for one command of a group. The group must have left the table.
+OpenRequests::Open& OpenRequests::open_single(const Open& group, Requester& requester) {
+  const auto later = std::ranges::upper_bound(deadlines_, group.deadline, {},
+                                              &std::pair<Instant, RequestId>::first);
+  deadlines_.emplace(later, group.deadline, requester.id);
+  const auto [place, is_new] = open_.try_emplace(requester.id);
+  check(is_new);
+  place->second = {.done = std::move(requester.done),
+                   .kind = group.kind,
+                   .delivered = group.delivered,
+                   .began_in_outage = group.began_in_outage,
+                   .deadline = group.deadline};
+  return place->second;
+}
+
+bool OpenRequests::admit(const WaitingRequest& request) {
+  const auto found = open_.find(request.id);
+  if (found == open_.end()) {
+    return false;  // the request has timed out
+  }
+  Open& open = found->second;
+  const Origin& origin = request.command.origin;
+  if (outage_.refuses && open.kind != Kind::other) {
+    // If the protocol received an earlier attempt of this write, that attempt may take effect.
+    const bool may_be_done = open.kind == Kind::write && delivered_writes_.may_have(origin);
+    finish(found,
+           {.status = may_be_done ? Status::unknown : Status::unavailable, .why = outage_.why});
+    return false;
+  }
+  if (open.kind == Kind::write && !origin.client.empty()) {
+    for_each_command(request.command,
+                     [this](const Command& each) { delivered_writes_.add(each.origin); });
+  }
+  open.delivered = true;
+  open.began_in_outage = !outage_.why.empty();
+  return true;
+}
+
+void OpenRequests::keep_for_resubmission(RequestId id, Command&& command) {
+  const bool reads =
+      command.verb == Verb::get || command.verb == Verb::view || command.verb == Verb::read_group;
+  if (command.stamp.now_ms == Stamp::time_unknown || (reads && command.stamp.now_ms != 0)) {
+    if (const auto found = open_.find(id); found != open_.end()) {
+      found->second.command = std::move(command);
+    }
+  }
+}
+
+void OpenRequests::answer(RequestId id, const Reply& reply) {
+  const auto found = open_.find(id);
+  if (found == open_.end()) {
+    return;
+  }
+  Open& open = found->second;
+  if (needs_time(reply) && open.command && open.requesters.empty()) {
+    // Another attempt of a write with an ID may still be in flight.
+    open.is_repeated = open.kind == Kind::read || !open.command->origin.client.empty();
+    resubmissions_.emplace_back(id, *std::exchange(open.command, std::nullopt));
+    return;
+  }
+  std::optional<Reply> changed = with_outage_reason(open, reply);
+  if (reply.status >= Status::aborted && (open.is_repeated || needs_time(reply))) [[unlikely]] {
+    changed = changed.value_or(reply);
+    const bool may_be_done = open.is_repeated && open.kind == Kind::write;
+    changed->status = may_be_done ? Status::unknown : Status::unavailable;
+  }
+  finish(found, changed ? *changed : reply);
+}
+
+void OpenRequests::finish(Table::iterator request, const Reply& reply) {
+  auto open = open_.extract(request);
+  if (open.mapped().kind == Kind::write) {
+    failed_writes_ = reply.status >= Status::aborted ? failed_writes_ + 1 : 0;
+  }
+  if (open.mapped().requesters.empty()) {
+    send_answer(open.key(), reply, open.mapped().done);
+  } else {
+    finish_group(open.mapped(), reply);
+  }
+}
+
+void OpenRequests::finish_group(Open& group, const Reply& reply) {
+  ByteView replies = reply.value;
+  Reply& own = grouped_reply_;
+  for (std::size_t i = 0; i < group.requesters.size(); ++i) {
+    Requester& requester = group.requesters[i];
+    if (reply.status != Status::ok) {
+      send_answer(requester.id, reply, requester.done);
+    } else if (!take_reply(replies, own)) {
+      replies = {};
+      send_answer(requester.id, {.status = Status::unknown, .why = "its reply is damaged"},
+                  requester.done);
+    } else if (own.status < Status::aborted) [[likely]] {
+      send_answer(requester.id, own, requester.done);
+    } else {  // treat it like a single command: resubmit it, or add the outage's reason
+      Open& open = open_single(group, requester);
+      if (group.command) {
+        open.command = command_at(*group.command, i);
+      }
+      answer(requester.id, reply_after(reply.why == why_expired_at_repeat, own));
+    }
+  }
+  free_if_long(own);
+}
+
+void OpenRequests::send_answer(RequestId id, const Reply& reply, const Service::Done& done) {
+  check(size_ > 0);  // each request is answered once
+  --size_;
+  ++answered_;
+  driver_.answer(id, reply, done);
+}
+
+/// Adds the missing replicas to the protocol's refusal. Returns nothing if no replica is missing.
+std::optional<Reply> OpenRequests::with_outage_reason(const Open& request,
+                                                      const Reply& reply) const {
+  const bool failed = reply.status == Status::aborted || reply.status == Status::unavailable ||
+                      reply.status == Status::unknown;
+  if (!failed || request.kind == Kind::other) {
+    return std::nullopt;
+  }
+  const Outage outage = driver_.outage();
+  if (outage.why.empty()) {
+    return std::nullopt;
+  }
+  // A client retries at once after `aborted`, which is useless during an outage.
+  const bool retry_is_useless = request.began_in_outage && reply.status == Status::aborted;
+  return Reply{.status = retry_is_useless ? Status::unavailable : reply.status,
+               .why = reply.why + "; " + outage.why};
+}
+
+void OpenRequests::release_deferred(std::deque<WaitingRequest>& waiting) {
+  std::ranges::move(waiting, std::back_inserter(deferred_));
+  waiting = std::exchange(deferred_, {});
+}
+
+std::size_t OpenRequests::expire_deferred(Instant now) {
+  std::size_t bytes = 0;
+  for (; !deferred_.empty() && deferred_.front().submitted + timeout_ <= now;
+       deferred_.pop_front()) {
+    bytes += deferred_.front().bytes();
+    answer(deferred_.front().id,
+           {.status = Status::unavailable, .why = "the founders have not agreed yet"});
+  }
+  return bytes;
+}
+
+void OpenRequests::check_outage(std::string_view refusal) {
+  outage_ = !open_.empty() && driver_.may_be_in_outage() ? driver_.outage() : Outage{};
+  if (!refusal.empty()) {
+    outage_ = {.why = std::string{refusal}, .refuses = true};
+  }
+  if (!outage_.refuses) {
+    return;
+  }
+  for (const auto& [deadline, id] : deadlines_) {
+    const auto found = open_.find(id);
+    if (found != open_.end() && found->second.delivered && found->second.kind != Kind::other) {
+      const bool writes = found->second.kind == Kind::write;  // the protocol may still execute it
+      finish(found, {.status = writes ? Status::unknown : Status::unavailable, .why = outage_.why});
+    }
+  }
+}
+
+void OpenRequests::expire(Instant now) {
+  for (; !deadlines_.empty(); deadlines_.pop_front()) {
+    const auto& [deadline, id] = deadlines_.front();
+    const auto found = open_.find(id);
+    if (found == open_.end()) {
+      continue;
+    }
+    if (deadline > now) {
+      return;
+    }
+    const bool delivered = found->second.delivered;
+    answer(id, {.status = delivered ? Status::unknown : Status::unavailable,
+                .why = delivered ? "no answer in time" : "this replica is too busy"});
+  }
+}
+
+}  // namespace kv::host

@@ -1,0 +1,131 @@
+#include "common/replica/loop/snapshot_taker.h"
+
+#include <utility>
+
+#include "common/wire/logfmt.h"
+
+namespace kv::host {
+
+SnapshotTaker::SnapshotTaker(Replica& replica, storage::Journal& journal,
+                             storage::SnapshotWriter& writer, HostDriver& driver, Options options)
+    : replica_(replica),
+      journal_(journal),
+      writer_(writer),
+      driver_(driver),
+      options_(std::move(options)) {}
+
+void SnapshotTaker::advance(Instant now, bool may_begin) {
+  if (stage_ == Stage::idle && may_begin && now >= not_before_ && wanted()) {
+    return begin(now);
+  }
+  if (stage_ == Stage::pulling && writer_.wants_chunk()) {
+    pull_chunk();
+  }
+  // The snapshot waits for the records that it covers. Otherwise a crash could leave a journal that
+  // ends before the snapshot.
+  if (stage_ == Stage::awaiting_records && journal_.durable_records() >= record_) {
+    writer_.finish();
+    stage_ = Stage::finishing;
+  }
+  if (const auto outcome = stage_ == Stage::finishing ? writer_.outcome() : std::nullopt) {
+    end(now, *outcome);
+  }
+  if (const auto outcome = drops() ? writer_.outcome() : std::nullopt) {
+    end_drop(now, *outcome);
+  }
+}
+
+Instant SnapshotTaker::due(Instant now, bool may_begin) const {
+  if (stage_ == Stage::pulling && writer_.wants_chunk()) {
+    return now;
+  }
+  return stage_ == Stage::idle && may_begin && wanted() ? not_before_ : never;
+}
+
+JournalGrowth SnapshotTaker::growth() const {
+  return {.disk_bytes = journal_.bytes_written() - disk_bytes_before_,
+          .record_bytes = record_bytes_,
+          .batches = journal_.syncs() - batches_before_,
+          .snapshot_bytes = snapshot_bytes_};
+}
+
+void SnapshotTaker::begin(Instant now) {
+  check(idle());  // a Replica has one open snapshot at most
+  if (!replica_.begin_snapshot()) {
+    return defer(now);
+  }
+  stage_ = Stage::pulling;
+  record_ = journal_.next_record();
+  disk_bytes_before_ = journal_.bytes_written();
+  batches_before_ = journal_.syncs();
+  record_bytes_ = snapshot_bytes_ = 0;
+  deferred_since_.reset();
+  is_wanted_ = has_dropped_ = false;
+  writer_.begin(record_);
+}
+
+void SnapshotTaker::defer(Instant now) {
+  driver_.see_snapshot(SnapshotEvent::deferred);
+  not_before_ = now + options_.ask_again;
+  const Instant since = deferred_since_.value_or(now);
+  const bool late = now - since >= options_.late;
+  deferred_since_ = late ? now : since;
+  if (late) {
+    driver_.note(Level::warn,
+                 wire::LogFields{}
+                     .add("event", "snapshot_late")
+                     .add("bytes", growth().disk_bytes)
+                     .add("why", "the replica can't take one now; the journal grows meanwhile")
+                     .text());
+  }
+}
+
+void SnapshotTaker::pull_chunk() {
+  Bytes chunk = replica_.next_snapshot_piece();
+  if (chunk.empty()) {
+    stage_ = Stage::awaiting_records;
+    return;
+  }
+  count_chunk(chunk);
+  writer_.add(std::move(chunk));
+}
+
+void SnapshotTaker::end(Instant now, const Result<>& outcome) {
+  stage_ = Stage::idle;
+  failed_ = !outcome;
+  if (failed_) {
+    not_before_ = now + options_.retry;
+  } else {
+    driver_.see_snapshot(SnapshotEvent::taken);
+  }
+  driver_.note(failed_ ? Level::error : Level::info,
+               wire::LogFields{}
+                   .add("event", failed_ ? "no_snapshot" : "snapshot")
+                   .add("record", record_)
+                   .add("why", failed_ ? outcome.error().message : "done")
+                   .text());
+}
+
+void SnapshotTaker::drop() {
+  check(idle());
+  stage_ = Stage::dropping;
+  writer_.drop();
+}
+
+void SnapshotTaker::end_drop(Instant now, const Result<>& outcome) {
+  stage_ = Stage::idle;
+  if (outcome) {
+    has_dropped_ = true;
+  } else {
+    drops_from_ = now + options_.retry;
+  }
+  driver_.note(
+      outcome ? Level::warn : Level::error,
+      wire::LogFields{}
+          .add("event", outcome ? "snapshot_dropped" : "snapshot_kept")
+          .add("why", outcome ? "the disk runs short, and the other files hold all its data"
+                              : outcome.error().message)
+          .text());
+}
+
+}  // namespace kv::host

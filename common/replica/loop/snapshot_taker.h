@@ -1,0 +1,99 @@
+// Takes a Replica's snapshots: it passes one chunk to the disk in each turn.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <optional>
+
+#include "common/core/result.h"
+#include "common/core/time.h"
+#include "common/kv/replica.h"
+#include "common/replica/loop/host_driver.h"
+#include "common/storage/journal.h"
+#include "common/storage/snapshot_writer.h"
+
+namespace kv::host {
+
+/// How much the journal has grown since the last snapshot began.
+struct JournalGrowth {
+  std::uint64_t disk_bytes = 0;    // with headers and padding
+  std::uint64_t record_bytes = 0;  // without them
+  std::uint64_t batches = 0;
+  std::uint64_t snapshot_bytes = 0;  // the size of that snapshot
+};
+
+class SnapshotTaker {
+ public:
+  struct Options {
+    std::function<bool(const JournalGrowth&)> is_due;  // if it is empty, want() decides
+    Duration retry{};      // the pause after a snapshot found no disk space
+    Duration ask_again{};  // the pause after the Replica could not begin a snapshot
+    Duration late{};       // the interval of warnings while the Replica can't begin one
+  };
+
+  /// All arguments except `options` must outlive this object.
+  SnapshotTaker(Replica& replica, storage::Journal& journal, storage::SnapshotWriter& writer,
+                HostDriver& driver, Options options);
+
+  /// Call these for everything that is recovered or appended.
+  void count_record(ByteView record) { record_bytes_ += record.size(); }
+  void count_chunk(ByteView chunk) { snapshot_bytes_ += chunk.size(); }
+
+  /// Takes the snapshot's next step. Call it once a turn, after the turn's records are appended.
+  void advance(Instant now, bool may_begin);
+  /// Returns when advance() is due, unless the disk reports progress earlier.
+  Instant due(Instant now, bool may_begin) const;
+  bool idle() const { return stage_ == Stage::idle; }
+
+  // For a DiskKeeper.
+
+  /// Says whether to begin a snapshot. That holds until one has begun.
+  void want(bool is_wanted) { is_wanted_ = is_wanted; }
+  /// See SnapshotWriter::drop(). Call it only while idle().
+  void drop();
+  bool drops() const { return stage_ == Stage::dropping; }
+  bool may_drop(Instant now) const { return now >= drops_from_; }
+  /// The first record that the open snapshot does not cover.
+  std::uint64_t record() const { return record_; }
+  JournalGrowth growth() const;
+  bool is_deferred() const { return deferred_since_.has_value(); }
+  bool backs_off(Instant now) const { return failed_ && !is_deferred() && now < not_before_; }
+  bool owes_snapshot() const { return failed_ || has_dropped_ || is_deferred(); }
+
+  // Names of release 0.3.0.
+  void count_piece(ByteView chunk) { count_chunk(chunk); }
+  void go_on(Instant now, bool may_begin) { advance(now, may_begin); }
+
+ private:
+  enum class Stage : std::uint8_t { idle, pulling, awaiting_records, finishing, dropping };
+
+  bool wanted() const {
+    return options_.is_due ? failed_ || options_.is_due(growth()) : is_wanted_;
+  }
+  void begin(Instant now);
+  void defer(Instant now);
+  void pull_chunk();
+  void end(Instant now, const Result<>& outcome);
+  void end_drop(Instant now, const Result<>& outcome);
+
+  Replica& replica_;
+  storage::Journal& journal_;
+  storage::SnapshotWriter& writer_;
+  HostDriver& driver_;
+  const Options options_;
+  Stage stage_ = Stage::idle;
+  std::uint64_t record_ = 0;  // the first record that the snapshot does not cover
+  std::uint64_t disk_bytes_before_ = 0;
+  std::uint64_t batches_before_ = 0;
+  std::uint64_t record_bytes_ = 0;
+  std::uint64_t snapshot_bytes_ = 0;
+  bool is_wanted_ = false;
+  bool failed_ = false;
+  bool has_dropped_ = false;
+  Instant drops_from_{};
+  Instant not_before_{};
+  std::optional<Instant> deferred_since_;  // restarts with each warning
+};
+
+}  // namespace kv::host

@@ -1,0 +1,61 @@
+// The message by which replicas tell each other their counts of subscribers, in all protocols.
+// common/replica/loop/subscriber_exchange.h has the rules.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "common/core/bytes.h"
+#include "common/core/ids.h"
+#include "common/store/changes/subscriber_counts.h"
+#include "common/wire/fields.h"
+
+namespace kv::wire {
+
+/// The first byte of a link signal, and a number that is no event. So protocols lose no tag.
+inline constexpr ByteView subscriber_message_tag = "\xfe\x7f";
+
+/// An update, or the answer to one. An answer repeats `stream`, `number` and `after`.
+struct SubscriberMessage {
+  NodeId from{};
+  NodeId to{};  // another replica passes it on
+  bool answers = false;
+  std::uint64_t stream = 0;  // rises whenever the sender of updates begins at version 0 again
+  std::uint64_t number = 0;  // rises with each update
+  std::uint64_t after = 0;
+  /// An update has the counts that changed after `after`, up to this version. An answer: the
+  /// version that its sender has now.
+  std::uint64_t version = 0;
+  std::uint64_t first_stream = 0;  // an answer: of its sender's process
+  std::vector<SubscriberCount> counts{};
+
+  bool operator==(const SubscriberMessage&) const = default;
+  static void fields(auto& self, auto& visit) {
+    visit("from", self.from.value);
+    visit("to", self.to.value);
+    visit("answers", self.answers);
+    visit("stream", self.stream);
+    visit("number", self.number);
+    visit("after", self.after);
+    visit("version", self.version);
+    visit("first_stream", self.first_stream);
+    visit("counts", self.counts);
+  }
+};
+
+inline Bytes encode_subscriber_message(const SubscriberMessage& message) {
+  Bytes bytes{subscriber_message_tag};
+  encode_to(message, bytes);
+  return bytes;
+}
+
+/// Nothing if `bytes` are another message, or damaged.
+inline std::optional<SubscriberMessage> subscriber_message_in(ByteView bytes) {
+  if (!bytes.starts_with(subscriber_message_tag)) {
+    return std::nullopt;
+  }
+  return decode<SubscriberMessage>(bytes.substr(subscriber_message_tag.size()));
+}
+
+}  // namespace kv::wire

@@ -1,0 +1,581 @@
+#include "common/replica/members/disk_identity.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/core/check.h"
+#include "common/core/quorum.h"
+
+namespace kv {
+namespace {
+
+/// A waiting disk asks this many times less often, since only a member list can end its wait.
+constexpr int waiting_interval_factor = 3;
+
+constexpr std::string_view lost_disk =
+    "the disk is empty or an older copy, and the cluster knows this node with another: what that "
+    "one promised is lost. Bring its data directory back, or let this disk in as a new member: "
+    "quintet ctl remove, then add";
+constexpr std::string_view unknown_disk =
+    "too few of the founders have their first disks to say whether this node had another one "
+    "before this. Let it in as a new member: quintet ctl remove, then add";
+constexpr std::string_view removed =
+    "the cluster does without this disk: its node was removed, or let in with another one. To take "
+    "the node in: quintet ctl add";
+constexpr std::string_view waits = "it is no member yet: quintet ctl add";
+
+std::string log_line(std::string_view event, NodeId by, std::string_view why) {
+  std::string line = "event=" + std::string{event};
+  if (by.value != 0) {
+    line += " by=" + std::to_string(by.value);
+  }
+  return line + " why=\"" + std::string{why} + "\"";  // no reason has a quote or a backslash
+}
+
+}  // namespace
+
+const DiskOfMember* DisksOfCluster::find(NodeId node) const {
+  const auto found = std::ranges::find(members, node, &DiskOfMember::node);
+  return found == members.end() ? nullptr : &*found;
+}
+
+const char* refusal_between(NodeId one, const Introduction& introduction_of_one, NodeId other,
+                            const Introduction& introduction_of_other) {
+  const std::uint64_t first = introduction_of_one.list.cluster;
+  const std::uint64_t second = introduction_of_other.list.cluster;
+  if (introduction_of_one.disk == 0 || introduction_of_other.disk == 0 || first == second) {
+    return nullptr;
+  }
+  if (first != 0 && second != 0) {
+    return "they belong to different clusters";
+  }
+  const DisksOfCluster& list = first != 0 ? introduction_of_one.list : introduction_of_other.list;
+  const Introduction& stranger = first != 0 ? introduction_of_other : introduction_of_one;
+  if (stranger.standing == DiskStanding::waiting) {
+    return nullptr;  // it may join any cluster, and accepts only lists with its disk
+  }
+  const DiskOfMember* const member = list.find(first != 0 ? other : one);
+  const bool fits = member != nullptr && (member->disk == 0 || member->disk == stranger.disk);
+  return fits ? nullptr : "one belongs to a cluster that does not know the other's disk";
+}
+
+DiskIdentity::DiskIdentity(NodeId self, std::vector<NodeId> founders, Options options)
+    : self_(self), founders_(std::move(founders)), options_(options) {
+  check(self.value != 0);
+  own_.node = self;
+  own_.feature_level_max = options.feature_level_max;
+  own_.heard = never;  // so it counts as a reply to every question
+}
+
+// --- the start -----------------------------------------------------------------------------------
+
+void DiskIdentity::recover(const DiskNote& note) {
+  starts_[note.node] = note.start;
+  if (note.disk != 0) {
+    disks_[note.node] = note.disk;
+  }
+  if (note.node == self_) {
+    standing_ = note.speaks   ? DiskStanding::member
+                : note.waited ? DiskStanding::waiting
+                              : DiskStanding::founding;
+    waited_ = note.waited;
+    since_ = note.since;
+    history_ = note.history;
+    own_.founding_level = note.founding_level;
+  }
+}
+
+void DiskIdentity::start(Instant now, std::uint64_t fresh, const DisksOfCluster& list,
+                         IdentityOutput& output) {
+  check(fresh != 0);
+  const bool is_new = disks_.try_emplace(self_, fresh).second;
+  own_.disk = disk();
+  if (standing_ == DiskStanding::founding && !is_founder(self_)) {
+    standing_ = DiskStanding::waiting;
+    waited_ = true;
+  }
+  const FeatureLevel offered = own_.founding_level;
+  const bool is_empty_founder = is_new && !has_data_ && !waited_;
+  own_.founding_level =
+      std::min(is_empty_founder ? newest_feature_level : offered, options_.feature_level_max);
+  DiskStart& own = starts_[self_];
+  if (compares_starts()) {
+    history_.add(own);
+  }
+  own = {.disk = disk(), .number = own.disk == disk() ? own.number + 1 : 1, .id = fresh};
+  if (is_new || compares_starts() || own_.founding_level != offered) {
+    record_own(output);
+  }
+  learn(list, output);
+  if (is_member() && (!compares_starts() || others().empty())) {
+    return;
+  }
+  silent_until_ = is_member() ? now + options_.silent_at_start : Instant{};
+  ask_at_ = now;
+  founds_at_ = now + options_.listen;
+  if (standing_ == DiskStanding::waiting) {
+    output.note(Level::info, log_line("waits", {}, waits));
+  }
+}
+
+void DiskIdentity::record_own(IdentityOutput& output) const {
+  output.record(note_of(self_));
+}
+
+// --- what the replicated state says --------------------------------------------------------------
+
+bool DiskIdentity::names_this_disk(const DisksOfCluster& list) const {
+  const DiskOfMember* const member = list.find(self_);
+  return member != nullptr && member->disk == disk();
+}
+
+// When a member is removed, since_ becomes the version of the list without it. The replica's own
+// state may still have an older list that names the disk, and that one must not end the wait.
+void DiskIdentity::learn(const DisksOfCluster& list, IdentityOutput& output) {
+  if (list.cluster == 0 || (list.cluster == list_.cluster && list.version <= list_.version)) {
+    return;
+  }
+  list_ = list;
+  const DiskOfMember* const member = list_.find(self_);
+  if (names_this_disk(list_)) {
+    if (!is_member() && list_.version >= since_) {
+      become_member(list_.version, output);
+    }
+  } else if (is_member() && list_.version > since_ && (member == nullptr || member->disk != 0)) {
+    since_ = list_.version;
+    begin_waiting(removed, {}, output);
+  }
+}
+
+// --- what others say -----------------------------------------------------------------------------
+
+void DiskIdentity::on_introduction(Instant now, NodeId from, const Introduction& introduction,
+                                   IdentityOutput& output) {
+  if (introduction.disk == 0 || from == self_) {
+    return;
+  }
+  has_heard_member_ = has_heard_member_ || introduction.standing == DiskStanding::member;
+  on_announcement(now, from, introduction);
+  on_member_list(from, introduction, output);
+  remember_start(from, introduction, output);
+  if (introduction.answers) {
+    on_answer(now, from, introduction, output);
+    compare_start(from, introduction, output);
+  }
+  if (introduction.asks) {
+    answer(from, introduction, output);
+  } else if (!introduction.answers && is_member() && compares_starts() &&
+             !compared_.contains(from)) {
+    output.send(from, question());  // the sender was down when this member started
+  }
+}
+
+void DiskIdentity::on_announcement(Instant now, NodeId from, const Introduction& introduction) {
+  const bool applies = introduction.standing == DiskStanding::waiting;
+  (applies ? announced_ : applicants_).forget(from, introduction.disk);
+  (applies ? applicants_ : announced_)
+      .hear({.node = from,
+             .disk = introduction.disk,
+             .feature_level_max = introduction.feature_level_max,
+             .address = introduction.address,
+             .heard = now,
+             .founding_level = introduction.founding_level});
+}
+
+void DiskIdentity::on_member_list(NodeId from, const Introduction& introduction,
+                                  IdentityOutput& output) {
+  const DisksOfCluster& list = introduction.list;
+  if (list.cluster == 0 || (list_.cluster != 0 && list.cluster != list_.cluster)) {
+    return;
+  }
+  const DiskOfMember* const member = list.find(self_);
+  const bool names_it = names_this_disk(list);
+  if (list.version > heard_.version || (names_it && list.cluster != heard_.cluster)) {
+    heard_ = list;
+  }
+  switch (standing_) {
+    case DiskStanding::waiting:
+      expected_ = expected_ || (names_it && list.version >= since_);
+      if (!names_it && member != nullptr && member->disk != 0) {
+        log_refusal(lost_disk, from, output);
+      }
+      return;
+    case DiskStanding::founding:
+      if (names_it) {
+        note_members(from, introduction, output);
+        become_member(0, output);  // this very disk founded the cluster
+      } else if (member != nullptr && member->disk != 0) {
+        begin_waiting(lost_disk, from, output);
+      } else if (member == nullptr && is_founder(from)) {
+        begin_waiting(removed, from, output);
+      }
+      return;
+    case DiskStanding::member:
+      // The members may have changed while this replica was away, and it is always safe to stop
+      // voting. A replica without its own list believes only a founder on the disk that it
+      // recorded, because any other sender may belong to another cluster.
+      if ((list_.cluster != 0 || first_disk_of(from) == introduction.disk) &&
+          list.version > std::max(list_.version, since_) && !names_it &&
+          (member == nullptr || member->disk != 0)) {
+        since_ = list.version;
+        begin_waiting(removed, from, output);
+      }
+      return;
+  }
+}
+
+void DiskIdentity::answer(NodeId from, const Introduction& asked, IdentityOutput& output) {
+  const DiskOfMember* const member = list_.find(from);
+  Introduction told = introduction();
+  told.answers = true;
+  told.start = own_start();
+  told.history = history_;
+  told.known = start_of(from);
+  if (member != nullptr && member->disk != 0) {
+    told.noted = member->disk;
+  } else if (may_vouch() && is_founder(from) && (member != nullptr || list_.cluster == 0)) {
+    const auto known = disks_.find(from);
+    if (known != disks_.end()) {
+      told.noted = known->second;
+    } else if (asked.standing == DiskStanding::founding) {
+      disks_[from] = told.noted = asked.disk;
+      output.record(note_of(from));
+    }
+  }
+  output.send(from, told);
+}
+
+void DiskIdentity::on_answer(Instant now, NodeId from, const Introduction& answer,
+                             IdentityOutput& output) {
+  if (standing_ != DiskStanding::founding || !is_founder(from)) {
+    return;
+  }
+  if (answer.noted == disk()) {
+    cannot_vouch_.erase(from);
+    vouchers_.insert(from);
+    note_members(from, answer, output);
+    return become_member_if_vouched_for(now, output);
+  }
+  if (answer.noted != 0) {
+    return begin_waiting(lost_disk, from, output);
+  }
+  // Only a member could end a wait. While there is none, the founding must stay possible.
+  if (is_of_an_empty_disk(answer) && !has_heard_member_) {
+    return;
+  }
+  if (!vouchers_.contains(from)) {
+    cannot_vouch_.insert(from);
+  }
+  if (founders_.size() - 1 - cannot_vouch_.size() < vouchers_needed()) {
+    begin_waiting(unknown_disk, from, output);
+  }
+}
+
+// --- starts --------------------------------------------------------------------------------------
+
+void DiskIdentity::remember_start(NodeId of, const Introduction& introduction,
+                                  IdentityOutput& output) {
+  const DiskStart& start = introduction.start;
+  const DiskOfMember* const member = list_.find(of);
+  const bool is_members = member != nullptr && member->disk != 0
+                              ? member->disk == start.disk
+                              : introduction.standing == DiskStanding::member;
+  if (start.number == 0 || !is_members) {
+    return;
+  }
+  DiskStart& known = starts_[of];
+  if (known.disk != start.disk || (known != start && introduction.history.includes(known, start))) {
+    known = start;
+    output.record(note_of(of));
+  }
+}
+
+// A waiting disk may be a copy too: from before the list that accepted it.
+void DiskIdentity::compare_start(NodeId with, const Introduction& answer, IdentityOutput& output) {
+  const DiskStart own = own_start();
+  const DiskStart& known = answer.known;
+  if (known.disk == own.disk && !history_.includes(known, own)) {
+    is_older_copy_ = true;
+    return;
+  }
+  if ((known.disk == own.disk && known.number == own.number) || answer.start.number == 0) {
+    compared_.insert(with);
+  }
+  if (std::ranges::all_of(others(), [this](NodeId node) { return compared_.contains(node); })) {
+    silent_until_ = {};
+    if (is_member() && history_.trim()) {
+      record_own(output);
+    }
+  }
+}
+
+void DiskIdentity::raise_mark(IdentityOutput& output) {
+  mark_at_ = never;
+  const std::vector<NodeId> nodes = others();
+  if (!is_member() || nodes.empty()) {
+    return;
+  }
+  ++starts_[self_].mark;
+  record_own(output);
+  for (const NodeId node : nodes) {
+    output.send(node, question());
+  }
+}
+
+/// Returns number 0 if this protocol does not compare starts. Put the result only into messages
+/// that wait for the sync: a start that others know must be on the disk.
+DiskStart DiskIdentity::own_start() const {
+  return compares_starts() ? start_of(self_) : DiskStart{};
+}
+
+DiskStart DiskIdentity::start_of(NodeId node) const {
+  const auto known = starts_.find(node);
+  return known == starts_.end() ? DiskStart{} : known->second;
+}
+
+/// The other members; before there is a list, the other founders.
+std::vector<NodeId> DiskIdentity::others() const {
+  std::vector<NodeId> nodes = list_.cluster == 0 ? founders_ : std::vector<NodeId>{};
+  for (const DiskOfMember& member : list_.members) {
+    nodes.push_back(member.node);
+  }
+  std::erase(nodes, self_);
+  return nodes;
+}
+
+// --- the first disks of founders -----------------------------------------------------------------
+
+/// A founder remembers all first disks only while it runs on its own first disk.
+bool DiskIdentity::may_vouch() const {
+  return is_founder(self_) && !waited_;
+}
+
+/// Members don't ask to be recorded. So a late founder records their disks when one of them accepts
+/// it. Otherwise it could carry its promises to them into the next cluster that is restored with
+/// these founders.
+void DiskIdentity::note_members(NodeId from, const Introduction& accepted, IdentityOutput& output) {
+  const auto note = [&](NodeId node, std::uint64_t disk) {
+    if (disk != 0 && is_founder(node) && disks_.try_emplace(node, disk).second) {
+      output.record(note_of(node));
+    }
+  };
+  if (accepted.standing == DiskStanding::member) {
+    note(from, accepted.disk);
+  }
+  for (const DiskOfMember& member : accepted.list.members) {
+    note(member.node, accepted.list.cluster == 0 ? 0 : member.disk);
+  }
+}
+
+/// `disk` is 0 if the list does not name it yet. A founder that has not been heard may be of any
+/// version.
+FeatureLevel DiskIdentity::offer_of(NodeId node, std::uint64_t disk) const {
+  const Announcement* const said = node == self_ ? &own_ : announced_.last_of(node);
+  const bool counts = is_founder(node) && said != nullptr && (disk == 0 || disk == said->disk);
+  return counts ? said->founding_level : first_feature_level;
+}
+
+bool DiskIdentity::is_founder(NodeId node) const {
+  return std::ranges::find(founders_, node) != founders_.end();
+}
+
+/// Any two sets of this many other founders overlap in one, which has recorded the first disk.
+std::size_t DiskIdentity::vouchers_needed() const {
+  const std::size_t others = founders_.size() - 1;
+  return others == 0 || options_.all_founders ? others : majority(others);
+}
+
+// --- to vote, or to wait -------------------------------------------------------------------------
+
+void DiskIdentity::become_member_if_vouched_for(Instant now, IdentityOutput& output) {
+  if (standing_ == DiskStanding::founding && vouchers_.size() >= vouchers_needed() &&
+      now >= founds_at_) {
+    become_member(0, output);
+  }
+}
+
+void DiskIdentity::become_member(std::uint64_t since, IdentityOutput& output) {
+  check(since >= since_);  // rule 4: no older list ends a wait
+  standing_ = DiskStanding::member;
+  since_ = since;
+  expected_ = false;
+  ask_at_ = never;
+  record_own(output);
+}
+
+void DiskIdentity::begin_waiting(std::string_view why, NodeId by, IdentityOutput& output) {
+  const bool left = is_member() && why == removed;
+  standing_ = DiskStanding::waiting;
+  waited_ = true;
+  own_.founding_level = first_feature_level;
+  vouchers_.clear();  // so that the disk asks them again, now as an applicant
+  silent_until_ = {};
+  expected_ = false;
+  ask_at_ = ask_at_ == never ? Instant{} : ask_at_;
+  record_own(output);
+  if (left) {
+    output.note(Level::warn, log_line("removed", by, why));
+  } else {
+    log_refusal(why, by, output);
+  }
+}
+
+void DiskIdentity::log_refusal(std::string_view why, NodeId by, IdentityOutput& output) {
+  if (!std::exchange(refusal_logged_, true)) {
+    output.note(Level::error, log_line("refused", by, why));
+  }
+}
+
+void DiskIdentity::disown(std::uint64_t fresh, std::string_view why, IdentityOutput& output) {
+  check(fresh != 0 && fresh != disk());
+  disks_[self_] = starts_[self_].disk = own_.disk = fresh;
+  since_ = 0;
+  is_older_copy_ = false;
+  begin_waiting(why.empty() ? lost_disk : why, self_, output);
+}
+
+void DiskIdentity::tick(Instant now, IdentityOutput& output) {
+  if (now >= mark_at_) {
+    raise_mark(output);
+  }
+  become_member_if_vouched_for(now, output);
+  silent_until_ = now < silent_until_ ? silent_until_ : Instant{};
+  if (may_vote() || now < ask_at_) {
+    return;
+  }
+  ask_at_ =
+      now + options_.ask_every * (standing_ == DiskStanding::waiting ? waiting_interval_factor : 1);
+  for (const NodeId node : nodes_to_ask()) {
+    output.send(node, question());
+  }
+}
+
+Introduction DiskIdentity::question() const {
+  Introduction question = introduction();
+  question.asks = true;
+  question.start = own_start();
+  question.history = history_;
+  return question;
+}
+
+/// The founders that have not vouched, and all other known members. A member that has just started
+/// asks those that have not answered.
+std::vector<NodeId> DiskIdentity::nodes_to_ask() const {
+  if (is_member()) {
+    std::vector<NodeId> nodes = others();
+    std::erase_if(nodes, [this](NodeId node) { return compared_.contains(node); });
+    return nodes;
+  }
+  std::vector<NodeId> nodes = founders_;
+  for (const DiskOfMember& member : newest_list().members) {
+    if (!is_founder(member.node)) {
+      nodes.push_back(member.node);
+    }
+  }
+  std::erase_if(nodes, [this](NodeId node) { return node == self_ || vouchers_.contains(node); });
+  return nodes;
+}
+
+Instant DiskIdentity::wake_at() const {
+  if (is_member()) {
+    return may_vote() ? mark_at_ : std::min(silent_until_, ask_at_);
+  }
+  const bool listens = standing_ == DiskStanding::founding && vouchers_.size() >= vouchers_needed();
+  return listens ? std::min(founds_at_, ask_at_) : ask_at_;
+}
+
+// --- questions -----------------------------------------------------------------------------------
+
+std::uint64_t DiskIdentity::disk() const {
+  const auto own = disks_.find(self_);
+  check(own != disks_.end());
+  return own->second;
+}
+
+std::uint64_t DiskIdentity::first_disk_of(NodeId node) const {
+  const auto known = disks_.find(node);
+  return known == disks_.end() || node == self_ ? 0 : known->second;
+}
+
+const DisksOfCluster& DiskIdentity::newest_list() const {
+  const bool same = list_.cluster == 0 || heard_.cluster == list_.cluster;
+  return same && heard_.version > list_.version ? heard_ : list_;
+}
+
+Introduction DiskIdentity::introduction() const {
+  return {.disk = has_too_new_data() ? own_.disk : disk(),
+          .standing = standing_,
+          .list = list_,
+          .feature_level_max = own_.feature_level_max,
+          .address = own_.address,
+          .founding_level = own_.founding_level};
+}
+
+Introduction DiskIdentity::introduction_with_founders() const {
+  Introduction own = introduction();
+  if (own.list.cluster == 0) {
+    for (const NodeId founder : founders_) {
+      own.list.members.push_back({.node = founder, .disk = first_disk_of(founder), .address = {}});
+    }
+  }
+  return own;
+}
+
+const Announcement* DiskIdentity::announcement_of(NodeId node, std::uint64_t disk) const {
+  if (node == self_) {
+    return disk == own_.disk ? &own_ : nullptr;
+  }
+  const Announcement* const said = announced_.last_of(node, disk);
+  return said != nullptr ? said : applicants_.last_of(node, disk);
+}
+
+std::string_view DiskIdentity::address_of(NodeId node, std::uint64_t disk) const {
+  const Announcement* const said = announcement_of(node, disk);
+  return said == nullptr ? std::string_view{} : said->address;
+}
+
+bool DiskIdentity::see_feature_level(FeatureLevel level) {
+  data_level_ = std::max(data_level_, level);
+  return has_too_new_data();
+}
+
+// A founder without its own list may have heard the list of another cluster.
+FeatureLevel DiskIdentity::feature_level() const {
+  const bool believes_others = list_.cluster != 0 || standing_ == DiskStanding::waiting;
+  const FeatureLevel needed =
+      std::max(data_level_, (believes_others ? newest_list() : list_).feature_level);
+  return supports(needed) ? list_.feature_level : needed;
+}
+
+bool DiskIdentity::awaits_feature_level() const {
+  return list_.cluster == 0 && standing_ != DiskStanding::waiting && !has_too_new_data() &&
+         std::max(own_.founding_level, data_level_) > first_feature_level;
+}
+
+DiskNote DiskIdentity::note_of(NodeId node) const {
+  const auto disk = disks_.find(node);
+  const bool own = node == self_;
+  return {.node = node,
+          .disk = disk == disks_.end() ? 0 : disk->second,
+          .start = start_of(node),
+          .speaks = own && is_member(),
+          .waited = own && waited_,
+          .since = own ? since_ : 0,
+          .history = own ? history_ : StartHistory{},
+          .founding_level = own ? own_.founding_level : first_feature_level};
+}
+
+std::vector<DiskNote> DiskIdentity::notes() const {
+  std::vector<DiskNote> notes;
+  for (const auto& [node, disk] : disks_) {
+    notes.push_back(note_of(node));
+  }
+  for (const auto& [node, start] : starts_) {
+    if (!disks_.contains(node)) {
+      notes.push_back(note_of(node));
+    }
+  }
+  return notes;
+}
+
+}  // namespace kv

@@ -1,0 +1,379 @@
+#include "common/replica/members/peer_table.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/replica/members/descent.h"
+
+namespace kv {
+namespace {
+
+constexpr const char* joins_another_cluster = "another cluster has begun to add the new replica";
+constexpr const char* of_another_founding = "they belong to different clusters";
+constexpr const char* of_another_restore = "they are of different restores";
+constexpr const char* no_peer = "it is not one of this replica's peers";
+constexpr const char* not_the_listed_disk = "the member list has another disk for that node";
+constexpr const char* not_the_invited_disk = "that node is being added at another address";
+constexpr const char* no_hello = "the connection has no accepted hello";
+
+bool has_address(const std::vector<std::string>& addresses, const std::string& address) {
+  return std::ranges::find(addresses, address) != addresses.end();
+}
+
+std::string address_in(const PeerTable::Addresses& addresses, NodeId node) {
+  const auto found = addresses.find(node);
+  return found == addresses.end() ? std::string{} : found->second;
+}
+
+}  // namespace
+
+// --- the cluster and its list --------------------------------------------------------------------
+
+void PeerTable::meet(const MemberList& members) {
+  const auto addresses = [this](const std::vector<Member>& some) {
+    Addresses all;
+    for (const Member& member : some) {
+      all[member.node] = member.address;
+    }
+    all.erase(self_);
+    return all;
+  };
+  members_ = addresses(members.members);
+  invited_ = addresses(members.invited);
+  const auto own = std::ranges::find(members.members, self_, &Member::node);
+  listed_at_ = own == members.members.end() ? std::string{} : own->address;
+  own_ = members.introduction;
+  learn(own_.list);
+}
+
+/// 0: not known.
+std::uint64_t PeerTable::cluster() const {
+  return own_.list.cluster != 0 ? own_.list.cluster : joins_.value_or(0);
+}
+
+bool PeerTable::awaits_invitation() const {
+  if (own_.disk == 0 || own_.standing != DiskStanding::waiting || cluster() != 0) {
+    return false;
+  }
+  // An invitation without a cluster's ID does not count once a process with an ID is there.
+  const auto has_id = [](const Process& process) { return process.introduction.list.cluster != 0; };
+  return !joins_ ||
+         std::ranges::any_of(links_, [&](const auto& each) { return has_id(each.second); }) ||
+         std::ranges::any_of(callers_,
+                             [&](const auto& each) { return has_id(each.second.process); });
+}
+
+/// The first cluster wins, because some of its data may be here already.
+void PeerTable::join(std::uint64_t cluster) {
+  if (own_.standing == DiskStanding::waiting && this->cluster() == 0) {
+    joins_ = cluster;
+  }
+}
+
+/// Lists are committed, so any process of the cluster may bring one.
+void PeerTable::learn(const DisksOfCluster& list) {
+  if (list.cluster == 0) {
+    return;
+  }
+  if (const DiskOfMember* const own = list.find(self_); own != nullptr && own->disk == own_.disk) {
+    join(list.cluster);
+  }
+  if (list.cluster == cluster() &&
+      (newest_.cluster != list.cluster || list.version > newest_.version)) {
+    newest_ = list;
+  }
+}
+
+/// 0: the list does not have the node, or does not know its disk.
+std::uint64_t PeerTable::listed_disk(NodeId node) const {
+  const DiskOfMember* const member = newest_.cluster == cluster() ? newest_.find(node) : nullptr;
+  return member == nullptr ? 0 : member->disk;
+}
+
+bool PeerTable::is_listed(const Process& process) const {
+  const Introduction& its = process.introduction;
+  return its.disk != 0 && its.disk == listed_disk(process.node) &&
+         (its.list.cluster == 0 || its.list.cluster == cluster());
+}
+
+/// Only before the first list: this replica has noted another disk as the first one of that node.
+bool PeerTable::has_met_another_disk(const Process& process) const {
+  const DiskOfMember* const met = own_.list.find(process.node);
+  return own_.list.cluster == 0 && met != nullptr && met->disk != 0 &&
+         met->disk != process.introduction.disk;
+}
+
+// --- who is refused ------------------------------------------------------------------------------
+
+const char* PeerTable::refusal_of_cluster(const Process& process) const {
+  if (own_.list.cluster == 0 && cluster() != 0 && process.introduction.list.cluster != cluster() &&
+      !is_listed(process)) {
+    return joins_another_cluster;
+  }
+  const Introduction& its = process.introduction;
+  if (is_restored_ && has_met_other_disks(self_, own_, process.node, its)) {
+    return of_another_restore;
+  }
+  if (its.list.cluster == 0 && own_.standing != DiskStanding::waiting &&
+      its.standing == DiskStanding::member && has_met_another_disk(process)) {
+    return of_another_founding;
+  }
+  return refusal_between(process.node, its, self_, own_);
+}
+
+bool PeerTable::reaches_listed_disk(NodeId node) const {
+  const auto link = links_.find(node);
+  return (link != links_.end() && is_listed(link->second)) ||
+         std::ranges::any_of(callers_, [&](const auto& each) {
+           const Caller& caller = each.second;
+           return caller.returns && caller.process.node == node && is_listed(caller.process);
+         });
+}
+
+const char* PeerTable::refusal_of_link(const Process& callee) const {
+  if (const char* const why = refusal_of_cluster(callee); why != nullptr || is_listed(callee)) {
+    return why;
+  }
+  if (invited_.contains(callee.node)) {
+    return invites(callee.node, callee.address) ? nullptr : not_the_invited_disk;
+  }
+  // The link must not stay here if the listed disk may be at its next address.
+  const bool tries_next = listed_disk(callee.node) != 0 && addresses_of(callee.node).size() > 1;
+  return tries_next || reaches_listed_disk(callee.node) ? not_the_listed_disk : nullptr;
+}
+
+const char* PeerTable::refusal_of_caller(const Process& caller) const {
+  if (const char* const why = refusal_of_cluster(caller); why != nullptr || is_listed(caller)) {
+    return why;
+  }
+  const Introduction& its = caller.introduction;
+  if (invited_.contains(caller.node) && uses_link(caller.node) &&
+      links_.at(caller.node).introduction.disk == its.disk) {
+    return nullptr;
+  }
+  if (!address_in(invited_, caller.node).empty()) {
+    return not_the_invited_disk;
+  }
+  if (reaches_listed_disk(caller.node)) {
+    return not_the_listed_disk;
+  }
+  // A member of this cluster may have joined or left without this replica's knowledge.
+  const bool is_guest =
+      cluster() != 0 && its.list.cluster == cluster() && its.standing != DiskStanding::waiting;
+  const bool is_waiting = own_.disk != 0 && own_.standing == DiskStanding::waiting;
+  return members_.contains(caller.node) || is_guest || is_waiting ? nullptr : no_peer;
+}
+
+/// A refused process may still bring a newer list, or show that this disk must wait. But the
+/// replica must not take it for the disk that it should add.
+PeerTable::Verdict PeerTable::verdict(const Process& process, const char* refusal) const {
+  if (refusal == nullptr) {
+    return {};
+  }
+  if (refusal == joins_another_cluster || refusal == of_another_restore ||
+      invited_.contains(process.node)) {
+    return {.refusal = refusal, .introduces = false};
+  }
+  const DisksOfCluster& list = process.introduction.list;
+  const bool is_newer = list.cluster != 0 && list.version > own_.list.version;
+  return {.refusal = refusal, .introduces = is_newer || refusal_of_cluster(process) != nullptr};
+}
+
+// --- callers -------------------------------------------------------------------------------------
+
+PeerTable::Verdict PeerTable::on_hello(Instant now, Connection connection, NodeId node,
+                                       const Introduction& introduction,
+                                       const std::string& address) {
+  callers_.erase(connection);
+  learn(introduction.list);
+  const Process caller{.node = node, .introduction = introduction, .address = address};
+  if (const char* const why = refusal_of_caller(caller)) {
+    return verdict(caller, why);
+  }
+  if (callers_.size() >= callers_max) {
+    callers_.erase(
+        std::ranges::min_element(callers_, {}, [](const auto& each) { return each.second.heard; }));
+  }
+  callers_[connection] = {.process = caller, .heard = now};
+  store_address(connection, caller);
+  return {};
+}
+
+const char* PeerTable::on_poll(Instant now, Connection connection, const Introduction& introduction,
+                               bool invites) {
+  const auto found = callers_.find(connection);
+  if (found == callers_.end()) {
+    return no_hello;
+  }
+  Caller& caller = found->second;
+  caller.process.introduction = introduction;
+  caller.heard = now;
+  if (invites) {
+    join(introduction.list.cluster);
+  }
+  learn(introduction.list);
+  if (const char* const why = refusal_of_caller(caller.process)) {
+    callers_.erase(found);
+    return why;
+  }
+  caller.returns = needs_return_path(caller.process);
+  store_address(connection, caller.process);
+  return nullptr;
+}
+
+void PeerTable::on_bytes(Instant now, Connection connection) {
+  if (const auto caller = callers_.find(connection); caller != callers_.end()) {
+    caller->second.heard = now;
+  }
+}
+
+void PeerTable::tick(Instant now) {
+  for (auto& [connection, caller] : callers_) {
+    caller.returns = caller.returns && now - caller.heard < return_path_timeout;
+  }
+}
+
+bool PeerTable::hears(Connection connection, NodeId node) const {
+  const auto caller = callers_.find(connection);
+  return caller != callers_.end() && caller->second.process.node == node &&
+         refusal_of_caller(caller->second.process) == nullptr;
+}
+
+// --- where messages go ---------------------------------------------------------------------------
+
+PeerTable::Verdict PeerTable::on_welcome(NodeId node, const std::string& address,
+                                         const Introduction& introduction) {
+  links_.erase(node);
+  learn(introduction.list);
+  const Process callee{.node = node, .introduction = introduction, .address = address};
+  const char* const why = refusal_of_link(callee);
+  if (why == nullptr) {
+    links_[node] = callee;
+    for (auto& [connection, caller] : callers_) {
+      caller.returns = caller.returns && needs_return_path(caller.process);
+    }
+  }
+  return verdict(callee, why);
+}
+
+void PeerTable::on_link_lost(NodeId node) {
+  if (const auto link = links_.extract(node)) {
+    lost_[node] = {.address = link.mapped().address};
+  }
+}
+
+bool PeerTable::on_refused(NodeId node, const std::string& address) {
+  const auto lost = lost_.find(node);
+  if (lost == lost_.end() || lost->second.address != address ||
+      lost->second.refusals_told == refusals_told_max || return_path(node)) {
+    return false;
+  }
+  ++lost->second.refusals_told;
+  return true;
+}
+
+bool PeerTable::uses_link(NodeId node) const {
+  const auto link = links_.find(node);
+  return link != links_.end() && refusal_of_link(link->second) == nullptr;
+}
+
+bool PeerTable::needs_return_path(const Process& caller) const {
+  const Introduction& its = caller.introduction;
+  if (its.disk != 0 && its.standing == DiskStanding::founding && !has_met_another_disk(caller)) {
+    return false;
+  }
+  return !uses_link(caller.node) || (is_listed(caller) && !is_listed(links_.at(caller.node)) &&
+                                     !invited_.contains(caller.node));
+}
+
+std::optional<PeerTable::Connection> PeerTable::return_path(NodeId node) const {
+  std::optional<Connection> latest;  // earlier connections are mostly dead
+  for (const auto& [connection, caller] : callers_) {
+    if (caller.returns && hears(connection, node) && needs_return_path(caller.process)) {
+      latest = connection;
+    }
+  }
+  return latest;
+}
+
+bool PeerTable::is_return_path(Connection connection) const {
+  const auto caller = callers_.find(connection);
+  return caller != callers_.end() && caller->second.returns &&
+         return_path(caller->second.process.node) == connection;
+}
+
+Instant PeerTable::polled_at(NodeId node) const {
+  const std::optional<Connection> path = return_path(node);
+  return path ? callers_.at(*path).heard : Instant{};
+}
+
+bool PeerTable::uses_only_links() const {
+  return !awaits_invitation() &&
+         std::ranges::none_of(callers_, [](const auto& each) { return each.second.returns; }) &&
+         std::ranges::all_of(links_, [this](const auto& each) { return uses_link(each.first); });
+}
+
+// --- addresses -----------------------------------------------------------------------------------
+
+/// Two processes have the same disk if one runs on a copy. The later connection wins, so that their
+/// polls do not move the link back and forth.
+void PeerTable::store_address(Connection connection, const Process& caller) {
+  if (!is_listed(caller) || caller.address.empty()) {
+    return;
+  }
+  StoredAddress& stored = stored_[caller.node];
+  const auto earlier = callers_.find(stored.connection);
+  if (connection >= stored.connection || earlier == callers_.end() ||
+      !is_listed(earlier->second.process)) {
+    stored = {
+        .disk = caller.introduction.disk, .connection = connection, .address = caller.address};
+  }
+}
+
+std::vector<std::string> PeerTable::addresses_of(NodeId node) const {
+  for (const Addresses* const alone : {&routes_, &invited_}) {
+    if (const std::string address = address_in(*alone, node); !address.empty()) {
+      return {address};
+    }
+  }
+  std::vector<std::string> addresses;
+  const auto add = [&addresses](const std::string& address) {
+    if (!address.empty() && !has_address(addresses, address)) {
+      addresses.push_back(address);
+    }
+  };
+  const auto stored = stored_.find(node);
+  if (stored != stored_.end() && stored->second.disk == listed_disk(node)) {
+    add(stored->second.address);
+  }
+  // All members may have moved together, and another cluster may have their old addresses.
+  const std::string own_flag = address_in(flags_, self_);
+  const bool has_moved = !own_flag.empty() && !listed_at_.empty() && own_flag != listed_at_;
+  if (!has_moved || !flags_.contains(node)) {
+    add(address_in(members_, node));
+  }
+  add(address_in(flags_, node));
+  if (addresses.empty() && invited_.contains(node)) {
+    // The operator gave no address, and nobody has one. Only the new node can tell it.
+    for (const auto& [connection, caller] : callers_) {
+      add(caller.process.node == node ? caller.process.address : std::string{});
+    }
+  }
+  return addresses;
+}
+
+std::map<NodeId, std::vector<std::string>> PeerTable::dials() const {
+  std::map<NodeId, std::vector<std::string>> dials;
+  for (const auto& [node, address] : members_) {
+    if (std::vector<std::string> addresses = addresses_of(node); !addresses.empty()) {
+      dials[node] = std::move(addresses);
+    }
+  }
+  return dials;
+}
+
+bool PeerTable::invites(NodeId node, const std::string& address) const {
+  return invited_.contains(node) && has_address(addresses_of(node), address);
+}
+
+}  // namespace kv

@@ -1,0 +1,85 @@
+// Runs the journal (common/storage/journal.h) on two threads. One creates segments, and the other
+// appends and syncs.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "common/core/bytes.h"
+#include "common/core/result.h"
+#include "common/core/time.h"
+#include "common/os/disk/disk.h"
+#include "common/os/disk/sync_times.h"
+#include "common/replica/threads/disk_threads.h"
+#include "common/storage/journal.h"
+#include "common/storage/journal_directory.h"
+
+namespace kv::host {
+
+class Journal final : public storage::Journal {
+ public:
+  using Sync = storage::Sync;
+
+  struct Options {
+    std::string directory;                           // created if missing
+    std::uint64_t id = 1;                            // the ID for a new journal; draw it at random
+    std::uint64_t segment_bytes = 32 * 1024 * 1024;  // segments grow to this length
+    /// When this many bytes wait, space() is `wait`. The limit is soft: append() never refuses.
+    std::size_t queue_bytes_max = 16 * 1024 * 1024;
+    Sync sync = Sync::always;
+    /// How often to retry after space or descriptors ran out.
+    Duration full_retry = std::chrono::seconds{1};
+    /// The names, or prefixes of names, of files that exist only if there was a journal.
+    std::vector<std::string> companions;
+    /// Called on the journal's threads when durable_records() or space() may have changed. It must
+    /// not call the journal.
+    std::function<void()> on_progress = [] {};
+    /// If set, the writer's thread calls this instead of on_progress when all records are durable.
+    /// It may call append() and the queries, so the caller can continue without a thread switch.
+    std::function<void()> on_rest;
+    /// Called at most once, on any of the journal's threads. If it returns, nothing further
+    /// becomes durable.
+    std::function<void(const std::string&)> fatal = die_of_disk;
+  };
+
+  /// Locks the directory and finds the journal, or creates one. It fails if another process has the
+  /// directory, the journal is damaged, or only its companions are there.
+  static Result<std::unique_ptr<Journal>> open(Disk& disk, Options options);
+  static std::unique_ptr<Journal> open(Disk& disk, Options options, std::string& why);
+
+  Journal(const Journal&) = delete;
+  Journal& operator=(const Journal&) = delete;
+  ~Journal() override { close(); }
+
+  using storage::Journal::read;
+  using storage::Journal::recover;
+  bool recover(std::uint64_t from, const std::function<void(ByteView)>& on_record,
+               std::string& why) {
+    return recover(from, on_record).succeeded(why);
+  }
+  bool read(std::uint64_t from, const std::function<void(ByteView)>& on_record, std::string& why) {
+    return read(from, on_record).succeeded(why);
+  }
+
+  /// Waits until everything is durable (unless the disk is full or has failed), and marks an
+  /// orderly stop.
+  void close();
+
+  /// Any thread may call this.
+  const SyncTimes& sync_times() const { return sync_times_; }
+
+ private:
+  Journal(storage::JournalFiles files, const Options& options,
+          std::unique_ptr<DiskThreads> threads);
+
+  void on_synced() override;
+
+  std::unique_ptr<DiskThreads> threads_;
+  Instant batch_began_{};  // only for the writer's thread
+  SyncTimes sync_times_;
+};
+
+}  // namespace kv::host

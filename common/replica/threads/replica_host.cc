@@ -1,0 +1,280 @@
+#include "common/replica/threads/replica_host.h"
+
+#include <functional>
+#include <utility>
+
+#include "common/kv/command_bytes.h"
+#include "common/kv/command_group.h"
+#include "common/os/disk/file_system_errors.h"
+#include "common/os/process/start_failure.h"
+#include "common/os/process/thread_name.h"
+#include "common/replica/threads/replica_host_driver.h"
+#include "common/wire/logfmt.h"
+
+namespace kv::host {
+namespace {
+
+constexpr std::size_t snapshot_chunks_waiting_max = 4;
+
+}  // namespace
+
+Result<std::unique_ptr<ReplicaHost>> ReplicaHost::start(std::unique_ptr<Replica> replica,
+                                                        Disk& disk, PeerTransport& transport,
+                                                        Log& log, Options options) {
+  if (const auto& rule = options.snapshot_rule; rule && !rule->is_valid()) {
+    return Error{"snapshot_rule: it needs 64 KiB to 1 TiB of journal, some work, and 1 ms to idle"};
+  }
+  std::unique_ptr<Driver> driver;
+  const auto started = try_start([&]() -> Result<> {
+    driver = std::make_unique<Driver>(std::move(replica), transport, log, std::move(options));
+    if (auto prepared = driver->prepare_failures(); !prepared) {
+      return prepared;
+    }
+    if (auto recovered = driver->recover(disk); !recovered) {
+      return recovered;
+    }
+    driver->start();
+    return {};
+  });
+  if (!started) {
+    return started.error();
+  }
+  return std::unique_ptr<ReplicaHost>{std::move(driver)};
+}
+
+// --- start and stop ------------------------------------------------------------------------------
+
+ReplicaHost::Driver::Driver(std::unique_ptr<Replica> replica, PeerTransport& transport, Log& log,
+                            Options options)
+    : replica_(std::move(replica)),
+      transport_(transport),
+      options_(std::move(options)),
+      inbox_({options_.requests_max, options_.request_bytes_max, options_.message_bytes_max}),
+      snapshot_thread_({.on_progress = [this] { inbox_.request_turn(); },
+                        .fatal = std::bind_front(&Driver::fail, this)}),
+      gauges_(options_.gauges.size()),
+      writer_(log) {
+  for (const std::string& role : options_.roles) {
+    role_states_.push_back({.name = role});
+  }
+}
+
+Result<> ReplicaHost::Driver::prepare_failures() {
+  if (options_.failures.empty()) {
+    return {};
+  }
+  const auto* const roles = dynamic_cast<const Roles*>(replica_.get());
+  std::vector<std::string> wanted = options_.roles;
+  for (const RoleFailure& failure : options_.failures) {
+    if (failure.role != RoleFailures::all_roles) {
+      wanted.push_back(failure.role);
+    }
+  }
+  for (const std::string& role : wanted) {
+    if (roles == nullptr || !roles->has_role(role)) {
+      return Error{"this replica has no role " + role + " that could fail"};
+    }
+  }
+  failures_.emplace(options_.failures, options_.failure_seed, run_now());
+  next_failure_ = failures_->next();
+  return {};
+}
+
+Result<> ReplicaHost::Driver::open_directory(Disk& disk) {
+  auto opened = Journal::open(disk, {.directory = options_.directory,
+                                     .id = options_.journal_id,
+                                     .segment_bytes = options_.segment_bytes,
+                                     .sync = options_.sync,
+                                     .full_retry = options_.full_retry,
+                                     .companions = {std::string{storage::SnapshotFiles::prefix},
+                                                    "owner", "founders", "choices"},
+                                     .on_progress = [this] { inbox_.request_turn(); },
+                                     .on_rest = [this] { on_progress(); },
+                                     .fatal = std::bind_front(&Driver::fail, this)});
+  if (!opened) {
+    const Result<> locks = ensure_locks_work(options_.directory + "/lock");
+    return locks ? opened.error() : locks.error();
+  }
+  journal_ = std::move(*opened);
+  if (auto claimed = claim_directory(disk, options_.directory, options_.claims); !claimed) {
+    return claimed;
+  }
+  snapshot_files_ =
+      std::make_unique<storage::SnapshotFiles>(disk, options_.directory, journal_->id());
+  snapshot_writer_ = std::make_unique<storage::SnapshotWriter>(
+      *snapshot_files_, *journal_, snapshot_thread_, snapshot_chunks_waiting_max);
+  snapshot_thread_.start(storage::DiskJob::snapshot, "snapshot",
+                         [this] { return snapshot_writer_->write(); });
+  return {};
+}
+
+HostCore::Options ReplicaHost::Driver::core_options(Disk& disk) {
+  std::function<bool(const JournalGrowth&)> is_due;
+  if (!options_.snapshot_rule) {
+    is_due = [this](const JournalGrowth& growth) {
+      return growth.disk_bytes >= options_.snapshot_every_bytes;
+    };
+  }
+  return {.self = options_.self,
+          .request_timeout = options_.patience,
+          .drain_timeout = options_.drain_patience,
+          .outage_ask_again = options_.outage_ask_again,
+          .snapshots = {.is_due = is_due,
+                        .retry = options_.snapshot_retry,
+                        .ask_again = options_.snapshot_ask_again,
+                        .late = options_.snapshot_late},
+          .link_signals = transport_.carries_link_signals(),
+          .subscribers = &subscribers_,
+          .first_stream = static_cast<std::uint64_t>(wall_now().time_since_epoch().count()),
+          .snapshot_rule = options_.snapshot_rule,
+          .watches_syncs = true,
+          .audit = {.disk = &disk, .directory = options_.directory}};
+}
+
+Result<> ReplicaHost::Driver::recover(Disk& disk) {
+  if (auto opened = open_directory(disk); !opened) {
+    return opened;
+  }
+  HostDriver& driver = *this;
+  core_ = std::make_unique<HostCore>(*replica_, *journal_, *snapshot_writer_, driver,
+                                     core_options(disk));
+  const auto recovery = core_->recover();
+  if (!recovery) {
+    return recovery.error();
+  }
+  note(Level::info, wire::LogFields{}
+                        .add("event", "recovered")
+                        .add("snapshot_record", recovery->snapshot_record)
+                        .add("records", recovery->records)
+                        .text());
+  if (options_.sync == Journal::Sync::never) {
+    note(Level::warn, wire::LogFields{}
+                          .add("event", "no_sync")
+                          .add("why", "with --sync never nothing survives a crash of the machine")
+                          .text());
+  }
+  return {};
+}
+
+void ReplicaHost::Driver::start() {
+  threaded_ = dynamic_cast<Threaded*>(replica_.get());
+  if (threaded_ != nullptr) {
+    threaded_->tell_news([this] { on_progress(); });
+  }
+  // Message numbers begin at the wall clock's microseconds. So they differ between runs, unless a
+  // run sends more than one message a microsecond.
+  next_msg_ = static_cast<std::uint64_t>(wall_now().time_since_epoch().count());
+  holds_writes_until_ = run_now() + options_.outage_known_after;
+  // The core starts before the transport, because a connection begins with both clusters' IDs.
+  core_->start();
+  thread_ = std::thread{[this] {
+    name_this_thread("protocol");
+    run();
+  }};
+  if (transport_.lends_threads()) {
+    transport_.start([this](std::vector<PeerMessage>& messages) { on_messages(messages); });
+  } else {
+    transport_.start([this](std::vector<PeerMessage>& messages) { inbox_.add(messages); });
+  }
+  if (transport_.carries_link_signals()) {
+    busy_thread_ = std::thread{[this] {
+      name_this_thread("busy");
+      monitor_turns();
+    }};
+  }
+}
+
+void ReplicaHost::Driver::stop() {
+  inbox_.stop();
+  const bool was_running = thread_.joinable();
+  if (was_running) {
+    thread_.join();
+  }
+  if (busy_thread_.joinable()) {
+    {
+      const MutexLock lock{busy_mutex_};
+      busy_thread_ends_ = true;
+    }
+    busy_thread_wakes_.notify_one();
+    busy_thread_.join();
+  }
+  if (was_running) {
+    transport_.stop();
+  }
+  if (threaded_ != nullptr) {
+    threaded_->stop_threads();
+  }
+  if (snapshot_writer_) {
+    snapshot_writer_->end();
+    snapshot_thread_.join(storage::DiskJob::snapshot);
+  }
+  if (journal_) {
+    journal_->close();
+  }
+}
+
+// --- the front door ------------------------------------------------------------------------------
+
+void ReplicaHost::Driver::add(const Command& command, Done done, ReplicaInbox::Wake wake) {
+  if (is_group(command.verb)) [[unlikely]] {
+    return done({.status = Status::bad_request, .why = "only a replica's host groups commands"});
+  }
+  Requester requester{.id = {}, .done = std::move(done)};
+  if (!makes_groups_.load(std::memory_order_relaxed) || !inbox_.join(command, requester, wake)) {
+    add({command, std::move(requester.done), run_now(), nullptr}, wake);
+  }
+}
+
+void ReplicaHost::Driver::add(WaitingRequest request, ReplicaInbox::Wake wake) {
+  if (bytes_of(request.command) > command_bytes_max) {
+    return request.done({.status = Status::bad_request, .why = "the command is too long"});
+  }
+  if (const char* const why = inbox_.add(request, wake)) {
+    counts_.refused.fetch_add(1, std::memory_order_relaxed);
+    request.done({.status = Status::unavailable, .why = why});
+  }
+}
+
+void ReplicaHost::Driver::probe(Done done) {
+  ++probes_open_;
+  submit({.verb = Verb::get, .key = std::string{health_probe_key}},
+         [this, done = std::move(done)](const Reply& reply) {
+           --probes_open_;
+           done(reply);
+         });
+}
+
+void ReplicaHost::Driver::change_members(const MemberChange& change, Done done) {
+  if (core_->members() == nullptr) {
+    return done({.status = Status::bad_request,
+                 .why = "the members of this cluster cannot change: they are those of --peers"});
+  }
+  WaitingRequest request{
+      {}, std::move(done), run_now(), std::make_unique<const MemberChange>(change)};
+  add(std::move(request), ReplicaInbox::Wake::now);
+}
+
+MemberList ReplicaHost::Driver::members() const {
+  const MutexLock lock{member_list_mutex_};
+  return member_list_;
+}
+
+bool ReplicaHost::Driver::healthy() const {
+  return serving_ && !inbox_.stopping() && Journal::has_space(journal_->space());
+}
+
+ReplicaHost::DiskState ReplicaHost::Driver::disk_state() const {
+  const std::uint64_t appended = journal_->next_record();
+  const std::uint64_t durable = journal_->durable_records();
+  return {.why_no_space = Journal::has_space(journal_->space()) ? "" : journal_->why_no_space(),
+          .durable_records = durable,
+          .records_wait = durable < appended,
+          .segment_syncs = journal_->segment_syncs()};
+}
+
+Ailments ReplicaHost::Driver::ailments() const {
+  const MutexLock lock{ailments_mutex_};
+  return ailments_;
+}
+
+}  // namespace kv::host

@@ -1,0 +1,178 @@
+// Runs a Replica on real threads, disks and sockets. The front door uses it as its Service.
+//
+// It drives a HostCore, which works in turns: iterations of its main loop. One thread at a time
+// runs a turn. A thread that brings requests, peers' messages or a finished sync runs the turn
+// itself, unless another thread is already working. The host's own thread runs the turns that
+// timers cause, and those that may take long.
+//
+// The host refuses a command at once if it can't accept it, and gives the reason. It answers every
+// accepted command within the request timeout, Options::patience. A command that times out gets
+// `unknown` if the Replica has received it, and `unavailable` otherwise. During an Outage, requests
+// fail at once, with `unknown` if the Replica ever received that write.
+// common/replica/loop/host_core.h describes what happens when the disk is full.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "common/core/ids.h"
+#include "common/core/result.h"
+#include "common/core/time.h"
+#include "common/kv/replica.h"
+#include "common/kv/service.h"
+#include "common/os/disk/directory_owner.h"
+#include "common/os/disk/disk.h"
+#include "common/os/disk/sync_times.h"
+#include "common/os/flags.h"
+#include "common/os/log.h"
+#include "common/replica/loop/host_driver.h"
+#include "common/replica/loop/snapshot_rule.h"
+#include "common/replica/members/members.h"
+#include "common/replica/threads/journal.h"
+#include "common/replica/threads/peer_transport.h"
+#include "common/replica/threads/replica_counts.h"
+#include "common/store/changes/change_feed.h"
+
+namespace kv::host {
+
+/// A number that shows the state of a Replica.
+struct ReplicaGauge {
+  std::string name;  // for example `in_doubt`
+  std::string help;
+  std::function<double(const Replica&)> read;  // called on the protocol's thread
+  /// True: read after each step, so `read` must be cheap. False: read once a second.
+  bool always_fresh = false;
+};
+
+/// Call start() and stop() from one thread. All other calls: from any thread.
+class ReplicaHost : public Service {
+ public:
+  struct Options {
+    NodeId self{};                 // this replica's node; required
+    DirectoryClaims claims;        // see claim_directory()
+    std::string directory;         // holds the journal and the snapshots
+    std::uint64_t journal_id = 1;  // the ID for a new journal; draw it at random
+    Journal::Sync sync = Journal::Sync::always;
+    std::uint64_t segment_bytes = 32 * 1024 * 1024;     // the journal's files grow to this length
+    Duration patience = std::chrono::seconds{5};        // a request's timeout, from submit() on
+    Duration drain_patience = std::chrono::seconds{5};  // the timeout of stop()
+    std::size_t requests_max = 64 * 1024;               // requests accepted and not answered
+    std::size_t request_bytes_max = 64 * 1024 * 1024;   // bytes that wait for the Replica
+    /// The same limit for peers' messages. The host drops the excess.
+    std::size_t message_bytes_max = 64 * 1024 * 1024;
+    std::uint64_t snapshot_every_bytes = 256 * 1024 * 1024;  // bytes of journal between snapshots
+    Duration snapshot_retry = std::chrono::seconds{10};      // the pause if the disk was full
+    /// The pause after the Replica could not begin a snapshot.
+    Duration snapshot_ask_again = std::chrono::milliseconds{100};
+    /// The interval of warnings while the Replica can't begin a snapshot.
+    Duration snapshot_late = std::chrono::seconds{10};
+    Duration full_retry = std::chrono::seconds{1};  // how often to retry on a full disk
+    std::vector<ReplicaGauge> gauges;
+    /// Returns whether the protocol expects a write to succeed, for example because it has a
+    /// leader. The host calls it during a turn. If it is empty, the Replica always serves.
+    std::function<bool(const Replica&)> serving;
+    /// These say which roles of the Replica (kv::Roles) crash and restart, and how often. `all`
+    /// means all of `roles`. A restarted role knows only what was durable.
+    std::vector<RoleFailure> failures;
+    std::vector<std::string> roles;
+    std::uint64_t failure_seed = 1;
+    /// The host calls this when the disk fails. If it returns, the host stops at once and answers
+    /// all requests.
+    std::function<void(const std::string&)> fatal = die_of_disk;
+    /// The host calls this during a turn: while requests wait and `serving` is false, and when a
+    /// request fails. If it is empty, there is never an outage.
+    std::function<Outage(const MemberList&)> outage;
+    Duration outage_ask_again = std::chrono::milliseconds{50};  // the interval of those calls
+    /// The host calls this during a turn, before it delivers commands. If it is empty, commands get
+    /// this machine's clock and no memory limit.
+    std::function<Stamp()> stamp{};
+    /// The host calls this at the start, and during a turn in which the members have changed.
+    std::function<void(const MemberList&)> on_members{};
+    /// For this long after the start, `outage` may not know of an outage yet. Meanwhile writes wait
+    /// until it reports one or `serving` is true. The Replica has not received them, so they can
+    /// still fail as `unavailable`.
+    Duration outage_known_after{};
+    std::uint64_t history_bytes = history_bytes_default;  // the size of feed(), which is never null
+    /// Set it if the Replica answers reads by Store::read() and passes on Reply::view. Scripts then
+    /// read its store directly.
+    bool gives_views = false;
+    /// If set, snapshots and disk space follow the size of the state, and `snapshot_every_bytes`
+    /// does not count. See Replica::footprint().
+    std::optional<SnapshotRule> snapshot_rule{};
+  };
+
+  /// Loads the newest good snapshot and the journal after it, then starts. It fails if
+  /// acknowledged records may be lost, if the directory is in use, or if `failures` name a role
+  /// that the Replica does not have. Disk, transport and log must outlive the host.
+  static Result<std::unique_ptr<ReplicaHost>> start(std::unique_ptr<Replica> replica, Disk& disk,
+                                                    PeerTransport& transport, Log& log,
+                                                    Options options);
+  static std::unique_ptr<ReplicaHost> start(std::unique_ptr<Replica> replica, Disk& disk,
+                                            PeerTransport& transport, Log& log, Options options,
+                                            std::string& why) {
+    return start(std::move(replica), disk, transport, log, std::move(options)).value_or_why(why);
+  }
+  ~ReplicaHost() override = default;  // calls stop()
+
+  /// Calls `done` on the thread that runs the turn, or during this call if it refuses the command.
+  void submit(const Command& command, Done done) override = 0;
+  /// Like submit(), but it wakes no thread. begin() then runs the turn on the calling thread,
+  /// unless another thread is working.
+  void gather(const Command& command, Done done) override = 0;
+  void begin() override = 0;
+
+  /// Submits a read of a key that clients hardly use. stop() does not wait for its answer, and
+  /// refuses it instead.
+  virtual void probe(Done done) = 0;
+
+  /// Answers like submit(), or with bad_request if the Replica does not implement kv::Members. The
+  /// host passes the new members to the transport.
+  virtual void change_members(const MemberChange& change, Done done) = 0;
+  /// The list is at most about a second old. It is empty if the Replica has no kv::Members.
+  virtual MemberList members() const = 0;
+  /// As Members::feature_level(). It copies the list, so ask only for commands that need a level.
+  FeatureLevel feature_level() const { return members().feature_level; }
+
+  /// Kills one of Options::roles, or `all` that still run. The role stays down until
+  /// restart_role(), regardless of Options::failures. The host answers when the role has ended. It
+  /// answers bad_request if the Replica has no such role, or if the role was killed already.
+  virtual void kill_role(const std::string& role, Done done) = 0;
+  /// Undoes kill_role(), and is answered in the same way. The role starts when its records are
+  /// durable and no failure keeps it down.
+  virtual void restart_role(const std::string& role, Done done) = 0;
+  struct RoleState {
+    std::string name;
+    bool is_killed = false;      // kill_role() has stopped it
+    std::uint32_t failures = 0;  // how many of Options::failures keep it down now
+  };
+  /// Returns the state of each of Options::roles.
+  virtual std::vector<RoleState> roles() const = 0;
+
+  /// Accepts nothing more, answers what was accepted, and waits until all records are durable.
+  /// After Options::drain_patience, the remaining requests time out.
+  virtual void stop() = 0;
+
+  /// Returns the counts since the start. The log has them too, once a second (`event=totals`).
+  virtual const ReplicaCounts& counts() const = 0;
+  virtual std::uint64_t syncs() const = 0;  // of the journal
+  virtual const SyncTimes& sync_times() const = 0;
+  struct DiskState {
+    std::string why_no_space;  // empty if the disk has space
+    std::uint64_t durable_records = 0;
+    bool records_wait = false;
+    std::uint64_t segment_syncs = 0;  // records have waited for these too
+  };
+  virtual DiskState disk_state() const = 0;
+  virtual Ailments ailments() const = 0;
+  /// The last value of Options::gauges[number], about a second old at most.
+  virtual double gauge(std::size_t number) const = 0;
+
+ private:
+  class Driver;
+  ReplicaHost() = default;
+};
+
+}  // namespace kv::host

@@ -1,0 +1,49 @@
+// The schedule of role crashes and restarts for --fail.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/core/random.h"
+#include "common/core/time.h"
+#include "common/os/flags.h"
+
+namespace kv::host {
+
+/// Draws exponential times with the means of --fail. The same seed gives the same schedule.
+class RoleFailures {
+ public:
+  /// As the name of a role: each of them.
+  static constexpr std::string_view all_roles = "all";
+
+  struct Event {
+    Instant at;
+    std::string role;
+    bool dies = false;  // false: it restarts
+
+    bool operator==(const Event&) const = default;
+  };
+
+  /// All roles run at `start`. Each role has its own random numbers, so adding a role does not
+  /// change the others' times.
+  RoleFailures(const std::vector<RoleFailure>& failures, std::uint64_t seed, Instant start);
+
+  /// The next event, in order; there is always one. Nothing if there are no failures.
+  std::optional<Event> next();
+
+ private:
+  struct Course {
+    RoleFailure failure;
+    Random random;
+    Event next;
+  };
+
+  static void plan(Course& course, bool dies);
+
+  std::vector<Course> courses_;
+};
+
+}  // namespace kv::host

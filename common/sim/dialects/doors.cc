@@ -1,0 +1,283 @@
+#include "common/sim/dialects/doors.h"
+
+#include <utility>
+
+#include "common/core/number_text.h"
+#include "common/replica/loop/host_core.h"
+#include "common/store/changes/change_feed.h"
+#include "common/store/views/store_view.h"
+
+namespace kv::commands_sim {
+namespace {
+
+constexpr Duration utc_at_start = std::chrono::hours{24 * 365 * 50};
+constexpr Duration wrong_max = std::chrono::hours{48};
+constexpr std::uint64_t short_history_bytes = 4096;
+
+}  // namespace
+
+Answer read_answer(ByteView& bytes) {
+  const ByteView line = bytes.substr(1, bytes.find("\r\n") - 1);
+  Answer answer{.kind = bytes.front(), .text = std::string{line}, .elements = {}};
+  bytes.remove_prefix(line.size() + 3);
+  if (answer.kind != '$' && answer.kind != '*') {
+    return answer;
+  }
+  const std::optional<std::size_t> size = wire::integer_of<std::size_t>(line);
+  if (!size) {
+    return {};
+  }
+  if (answer.kind == '$') {
+    answer.text = bytes.substr(0, *size);
+    bytes.remove_prefix(*size + 2);
+  }
+  while (answer.kind == '*' && answer.elements.size() < *size) {
+    answer.elements.push_back(read_answer(bytes));
+  }
+  return answer;
+}
+
+Bytes requests_of(const std::vector<Words>& commands) {
+  Bytes requests;
+  wire::RespWriter writer{requests};
+  for (const Words& words : commands) {
+    writer.array(words.size());
+    for (const std::string& word : words) {
+      writer.bulk(word);
+    }
+  }
+  return requests;
+}
+
+class Doors::Door final : public Service {
+ public:
+  Door(Doors& home, NodeId node, Observer observer = {})
+      : runner(*this,
+               {.post = [&home](std::function<void()> task) { home.after({}, std::move(task)); },
+                .now = [&home] { return home.world_.now(); },
+                .seed = home.random_.next(),
+                .replay_above_bytes = home.random_.chance(0.5) ? 0 : program_bytes_max}),
+        home_(home),
+        node_(node),
+        observer_(std::move(observer)) {}
+
+  void submit(const Command& command, Done done) override {
+    if (observer_) {
+      done = [this, command, then = std::move(done)](const Reply& reply) {
+        observer_(command, reply);
+        then(reply);
+      };
+    }
+    home_.submit(node_, command, std::move(done));
+  }
+  bool gives_views() const override { return true; }
+  FeatureLevel store_level() const override {
+    const host::HostCore* const host = home_.process_of(node_).host;
+    return host != nullptr ? host->feature_level() : first_feature_level;
+  }
+  bool healthy() const override { return true; }
+  ChangeFeed* feed() override { return &feeds_.back(); }
+
+  /// A process begins without history. The clients of the one before lose their connections.
+  void restart() {
+    if (!feeds_.empty()) {
+      feeds_.back().suspend("the process has ended");
+    }
+    feeds_.emplace_back(home_.random_.chance(0.3) ? short_history_bytes : history_bytes_default);
+  }
+
+  commands::Runner runner;
+
+ private:
+  Doors& home_;
+  const NodeId node_;
+  const Observer observer_;
+  std::deque<ChangeFeed> feeds_;
+};
+
+class Doors::Connection final : private commands::Owner {
+ public:
+  Connection(Doors& home, Door& door)
+      : home_(home), door_(door), conversation_(home.server_, {.id = home.connections_.size()}) {}
+
+  void ask(const std::vector<Words>& commands, Then then) {
+    wanted_ = commands.size();
+    then_ = std::move(then);
+    feed(requests_of(commands));
+  }
+
+ private:
+  void feed(ByteView bytes) {
+    conversation_.feed(bytes, output_, *this);
+    for (ByteView rest = output_; !rest.empty();) {
+      answers_.push_back(read_answer(rest));
+    }
+    output_.clear();
+    if (answers_.size() == wanted_) {
+      std::exchange(then_, {})(std::exchange(answers_, {}));
+    }
+  }
+
+  commands::Runner& runner() override { return door_.runner; }
+  Service::Done later() override {
+    return [this](const Reply& reply) {
+      home_.after({}, [this, reply] {
+        conversation_.answer(reply, output_, *this);
+        feed({});
+      });
+    };
+  }
+  bool may_go_on() override { return true; }
+  bool has_room() override { return true; }
+  void malformed(std::size_t) override { check(false); }
+  std::function<void()> waker() override {
+    return [this] { home_.after({}, [this] { feed({}); }); };
+  }
+  void wake_at(Instant at) override {
+    if (std::exchange(wakes_at_, at) != at && at != never) {
+      home_.after(at - home_.world_.now(), [this] { feed({}); });
+    }
+  }
+
+  Doors& home_;
+  Door& door_;
+  commands::RespConversation conversation_;
+  Bytes output_;
+  std::vector<Answer> answers_;
+  std::size_t wanted_ = 0;
+  Then then_;
+  Instant wakes_at_ = never;
+};
+
+Doors::Doors(sim::World& world, std::uint32_t nodes)
+    : world_(world), random_(world.random_for("doors", 0)), wrong_clocks_((nodes - 1) / 2) {
+  std::vector<NodeId> members;
+  for (std::uint32_t node = 1; node <= nodes; ++node) {
+    members.push_back({node});
+    skews_.push_back(random_.between(Duration{}, skew_max));
+    doors_.push_back(std::make_unique<Door>(*this, NodeId{node}));
+    doors_.back()->restart();
+  }
+  clock_.set_members(std::move(members));
+  world.stamp = [this] { return stamp(); };
+  world.see_host = [this](NodeId node, const host::HostCore* host) {
+    processes_[node] = {host, processes_[node].number + 1};
+  };
+  // Nodes that an operator adds have no door.
+  world.publish = [this](NodeId node, bool is_first, std::vector<ChangeBatch>& changes) {
+    if (node.value <= skews_.size()) {
+      Door& door = *doors_[node.value - 1];
+      if (is_first) {
+        door.restart();
+      }
+      door.feed()->add(changes);
+    }
+  };
+  world.is_watched = [this](NodeId node) {
+    return node.value <= skews_.size() && doors_[node.value - 1]->feed()->take_interest();
+  };
+}
+
+Doors::~Doors() = default;
+
+Doors::Connection& Doors::connect(NodeId node) {
+  return *connections_.emplace_back(
+      std::make_unique<Connection>(*this, *doors_.at(node.value - 1)));
+}
+
+Doors::Connection& Doors::connect_alone(NodeId node, Observer observer) {
+  doors_.push_back(std::make_unique<Door>(*this, node, std::move(observer)));
+  doors_.back()->restart();
+  return *connections_.emplace_back(std::make_unique<Connection>(*this, *doors_.back()));
+}
+
+commands::Runner& Doors::runner_of(NodeId node) {
+  return doors_.at(node.value - 1)->runner;
+}
+
+void Doors::ask(Connection& connection, const std::vector<Words>& commands, Then then) {
+  if (winds_down_) {
+    return;
+  }
+  ++asks_open_;
+  const auto has_ended = std::make_shared<bool>(false);
+  after({}, [=, this, &connection, then = std::move(then)] {
+    connection.ask(commands, [=, this](const std::vector<Answer>& answers) {
+      --asks_open_;
+      *has_ended = true;
+      then(answers);
+    });
+  });
+  const Duration limit = commands::Runner::job_time_max + 2 * timeout;
+  after(static_cast<int>(commands.size()) * limit, [=, this, name = commands.back().front()] {
+    if (!*has_ended) {
+      world_.fail("every_request_ends", name + " has no answer");
+    }
+  });
+}
+
+bool Doors::wind_down() {
+  winds_down_ = true;
+  return asks_open_ == 0;
+}
+
+void Doors::after(Duration delay, std::function<void()> task) {
+  tasks_.emplace(++last_task_, std::move(task));
+  world_.after(delay,
+               {.kind = sim::EventKind::issue, .target = sim::guest_client, .item = last_task_});
+}
+
+void Doors::handle(const sim::Event& event) {
+  if (event.kind == sim::EventKind::issue) {
+    return tasks_.extract(event.item).mapped()();
+  }
+  const sim::Told told = std::move(world_.tells[event.item]);
+  world_.tells.give(event.item);
+  finish(told.id.value, told.reply);
+}
+
+/// Every clock reports at once, with a little jitter. Sometimes too few have.
+Stamp Doors::stamp() {
+  if (random_.chance(0.02)) {
+    return {.now_ms = Stamp::time_unknown};
+  }
+  for (std::uint32_t i = 0; i < skews_.size(); ++i) {
+    if (random_.chance(0.05)) {
+      skews_[i] = i < wrong_clocks_ ? random_.between(Duration{}, 2 * wrong_max) - wrong_max
+                                    : random_.between(Duration{}, skew_max);
+    }
+    clock_.hear({i + 1}, {.utc = utc_at_start + world_.now().time_since_epoch() + skews_[i]},
+                world_.now());
+  }
+  return clock_.stamp(world_.now());
+}
+
+void Doors::submit(NodeId node, const Command& command, Service::Done done, std::uint64_t id_bits) {
+  const RequestId id{std::uint64_t{sim::guest_client} << sim::request_client_shift | id_bits |
+                     ++last_request_};
+  open_.emplace(id.value, std::move(done));
+  world_.ask(node, id, command);
+  after(timeout, [this, id] { finish(id.value, {.status = Status::unknown, .why = "no reply"}); });
+  const Program program =
+      command.verb == Verb::update ? program_of(command.value).value_or(Program{}) : Program{};
+  if (program.is_guarded && !program.requests.empty()) {
+    world_.marks.emplace("a script's commands are replayed;");
+  }
+  if (const Attempt& attempt = program.attempt; attempt.id != 0) {
+    world_.marks.emplace(attempt.wants_all_keys      ? "a turn for all keys;"
+                         : attempt.turn_keys.empty() ? "a conflict;"
+                                                     : "a turn;");
+  }
+}
+
+void Doors::finish(std::uint64_t request, const Reply& reply) {
+  has_run_script_ = has_run_script_ || reply.view != nullptr;
+  if (reply.view && reply.view->facts().basis.feature_level == first_feature_level) {
+    has_met_first_level_ = true;
+  }
+  if (const auto done = open_.extract(request)) {
+    done.mapped()(reply);
+  }
+}
+
+}  // namespace kv::commands_sim

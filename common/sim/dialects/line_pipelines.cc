@@ -1,0 +1,167 @@
+#include "common/sim/dialects/line_pipelines.h"
+
+#include <algorithm>
+#include <deque>
+
+#include "common/replica/loop/host_core.h"
+#include "phase1_sockets/line_conversation.h"
+
+namespace kv::commands_sim {
+namespace {
+
+using sockets::LineConversation;
+
+constexpr int line_client_pairs = 3;
+constexpr int requests_of_a_line_client = 30;
+constexpr std::uint64_t line_keys = 3;
+
+}  // namespace
+
+/// One connection to one process.
+class LinePipelines::Client {
+ public:
+  Client(LinePipelines& home, NodeId node, Duration pause_max)
+      : home_(home),
+        node_(node),
+        process_(home.doors_.process_of(node)),
+        pause_max_(pause_max),
+        name_("line" + std::to_string(home.clients_.size())),
+        orders_all_keys_(is_connected() && process_.host->takes_groups() &&
+                         process_.host->feature_level() >= third_feature_level) {}
+
+  /// Sends a request, and plans the next one without waiting for the answer.
+  void send(int requests_left) {
+    Bytes line;
+    wire::append_line_request(line, asked_.emplace_back(draw_request()));
+    feed(line);
+    if (Random& random = home_.random_; requests_left > 1) {
+      const Duration pause =
+          random.chance(0.4) ? Duration{} : random.between(Duration{}, pause_max_);
+      home_.doors_.after(pause, [=, this] { send(requests_left - 1); });
+    }
+  }
+
+  // The conversation calls these.
+  static bool may_go_on() { return true; }
+  static Store* near_store() { return nullptr; }
+  static LineConversation::Shortcut shortcut() { return {}; }
+  static void served(const LineConversation::Served& /*served*/) { check(false); }
+  static void malformed(std::size_t /*bytes*/) { check(false); }
+  void submit(std::uint64_t number, const Command& command) {
+    const auto hear = [this, number](const Reply& reply) {
+      if (conversation_.overtakes(number)) {
+        conversation_.defer(number);
+      } else {
+        conversation_.answer(number, reply, output_);
+      }
+      feed({});
+    };
+    home_.doors_.submit(node_, command, hear, sim::in_process_bit);
+  }
+  void submit_again(std::uint64_t number, const Command& command,
+                    LineConversation::Place /*place*/) {
+    submit(number, command);
+  }
+
+ private:
+  bool is_connected() const {
+    return process_.host != nullptr && home_.doors_.process_of(node_).number == process_.number;
+  }
+
+  /// Reads and writes come in runs, because each kind waits for the other.
+  Command draw_request() {
+    Random& random = home_.random_;
+    reads_ = reads_ != random.chance(reads_ ? 0.2 : 0.1);
+    Command command{.key = "order:" + std::to_string(random.below(line_keys)),
+                    .wants_revision = true};
+    if (!reads_) {
+      command.verb = Verb::put;
+      command.value = std::to_string(++home_.last_request_);
+      command.lives_ms = random.chance(0.2) ? random.between(1, 20) : 0;
+      command.origin = random.chance(0.3) ? Origin{name_, ++last_sequence_} : Origin{};
+    }
+    return command;
+  }
+
+  void feed(ByteView bytes) {
+    if (is_connected()) {
+      conversation_.see_order(process_.host->order());
+      conversation_.feed(bytes, {}, scratch_, output_, *this);
+      conversation_.resubmit_deferred(value_bytes_max, *this);
+    }
+    for (wire::LineAnswer answer; !output_.empty(); asked_.pop_front()) {
+      const std::size_t end = output_.find('\n');
+      check(wire::parse_line_answer(ByteView{output_}.substr(0, end), answer));
+      output_.erase(0, end + 1);
+      judge(asked_.front(), answer.reply);
+    }
+  }
+
+  void judge(const Command& request, const Reply& reply) {
+    const bool writes = request.verb == Verb::put;
+    if (writes && (reply.status == Status::aborted || reply.status == Status::unavailable)) {
+      home_.see_value(request.value, 0);
+    }
+    if (reply.status != Status::ok) {
+      return;
+    }
+    home_.see_value(writes ? request.value : reply.value, reply.revision);
+    Revision& of_key = revisions_[request.key];
+    const Revision before = writes && orders_all_keys_ ? highest_ : of_key;
+    if (reply.revision < before + (writes ? 1 : 0)) {
+      home_.fail(name_ + ": " + std::string{name_of(request.verb)} + " " + request.key +
+                 " has revision " + std::to_string(reply.revision) + " after " +
+                 std::to_string(before));
+    }
+    of_key = reply.revision;
+    highest_ = std::max(highest_, reply.revision);
+    if (writes && conversation_.unanswered() > 0) {
+      home_.world_.marks.emplace("a line client has pipelined;");
+    }
+  }
+
+  LinePipelines& home_;
+  const NodeId node_;
+  const Doors::Process process_;
+  const Duration pause_max_;
+  const std::string name_;
+  const bool orders_all_keys_;
+  LineConversation conversation_;
+  LineConversation::Scratch scratch_;
+  Bytes output_;
+  std::deque<Command> asked_;
+  bool reads_ = false;
+  std::uint64_t last_sequence_ = 0;
+  std::map<std::string, Revision> revisions_;  // the last one of each key
+  Revision highest_ = 0;
+};
+
+/// Clients come in pairs, so that the reads of one meet the writes of the other. A slow pair is
+/// likely to meet a fault, and a fast one has many requests in flight.
+LinePipelines::LinePipelines(sim::World& world, Doors& doors, std::uint32_t nodes,
+                             Duration duration)
+    : world_(world), doors_(doors), random_(world.random_for("lines", 0)) {
+  for (int pair = 0; pair < line_client_pairs; ++pair) {
+    const Duration begin = random_.between(Duration{}, duration);
+    const Duration pause_max =
+        random_.chance(0.5) ? std::chrono::milliseconds{2} : duration / requests_of_a_line_client;
+    const auto connect = [=, this] {
+      const NodeId node{static_cast<std::uint32_t>(random_.between(1, nodes))};
+      clients_.push_back(std::make_unique<Client>(*this, node, pause_max));
+      clients_.back()->send(requests_of_a_line_client);
+    };
+    doors_.after(begin, connect);
+    doors_.after(begin, connect);
+  }
+}
+
+LinePipelines::~LinePipelines() = default;
+
+void LinePipelines::see_value(const std::string& value, Revision revision) {
+  if (const Revision first = revisions_.emplace(value, revision).first->second; first != revision) {
+    fail("the value " + value + " has the revisions " + std::to_string(first) + " and " +
+         std::to_string(revision));
+  }
+}
+
+}  // namespace kv::commands_sim

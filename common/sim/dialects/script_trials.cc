@@ -1,0 +1,95 @@
+#include "common/sim/dialects/script_trials.h"
+
+#include <functional>
+
+#include "common/kv/program.h"
+
+namespace kv::commands_sim {
+namespace {
+
+constexpr int trials = 2;
+constexpr int puts_max = 400;  // for each trial
+/// One barrier, three more for undecided keys, and a few for views that a crash has lost.
+constexpr int reads_max = 7;
+constexpr int losses_max = 20;
+
+/// Follows a chain of 40 keys, each named by the value of the one before, to the key that the puts
+/// change. That one sorts last. With an argument it also writes.
+constexpr const char* chain_script =
+    "local value = redis.call('get', 'trial:z') or '' "
+    "for i = 1, 40 do value = redis.call('get', 'trial:' .. i .. ':' .. value) or value end "
+    "if ARGV[1] then redis.call('set', 'trial:0', value) end return value";
+
+}  // namespace
+
+ScriptTrials::ScriptTrials(sim::World& world, Doors& doors, std::uint32_t nodes, Duration duration)
+    : world_(world),
+      doors_(doors),
+      random_(world.random_for("trials", 0)),
+      nodes_(nodes),
+      duration_(duration),
+      connection_(doors.connect_alone({static_cast<std::uint32_t>(random_.between(1, nodes))},
+                                      std::bind_front(&ScriptTrials::see, this))) {
+  doors_.after(random_.between(Duration{}, duration_ / trials), [this] { begin_trial(); });
+}
+
+void ScriptTrials::begin_trial() {
+  writes_ = random_.chance(0.6);
+  puts_ = reads_ = losses_ = 0;
+  for (std::uint32_t node = 1; node <= nodes_; ++node) {
+    put_on({node}, trials_ended_);
+  }
+  Words words{"EVAL", chain_script, "0"};
+  if (writes_) {
+    words.emplace_back("write");
+  }
+  doors_.ask(connection_, {words}, [this](const std::vector<Answer>& answers) {
+    world_.witness(answers.front().text);
+    if (answers.front().kind != '-' && losses_ > 0) {
+      world_.marks.emplace("a script has passed plain puts;");
+    }
+    if (answers.front().kind == '-' && writes_) {
+      reserved_until_ = world_.now() + std::chrono::milliseconds{long_turn_ms};
+    }
+    if (++trials_ended_ < trials) {
+      doors_.after(random_.between(Duration{}, duration_ / trials), [this] { begin_trial(); });
+    }
+  });
+}
+
+/// One put after another, until the trial ends.
+void ScriptTrials::put_on(NodeId node, int trial) {
+  if (trial == trials_ended_ && ++puts_ <= puts_max) {
+    doors_.submit(node, {.verb = Verb::put, .key = "trial:z", .value = std::to_string(puts_)},
+                  [=, this](const Reply& reply) {
+                    if (reply.status == Status::ok) {
+                      put_on(node, trial);
+                    }
+                  });
+  }
+}
+
+void ScriptTrials::see(const Command& command, const Reply& reply) {
+  if (reply.status != Status::ok) {
+    return;
+  }
+  reads_ = command.verb == Verb::view ? reads_ + 1 : 0;
+  if (reads_ > reads_max) {
+    world_.fail("a_script_reads_its_own_replica",
+                "it has read " + std::to_string(reads_) + " times");
+  }
+  if (writes_ && world_.now() < reserved_until_) {
+    return;
+  }
+  ByteView answers = program_reply_of(reply.value).value_or(ProgramReply{}).answers;
+  for (const Question& guard : program_of(command.value).value_or(Program{}).questions) {
+    const bool has_failed = !read_string(answers).value_or("").empty() && guard.version != 0;
+    losses_ += has_failed && guard.text == "trial:z" ? 1 : 0;
+  }
+  if (losses_ > (writes_ ? losses_max : 0)) {
+    world_.fail(writes_ ? "a_writing_script_gets_its_turn" : "a_reading_script_never_loses",
+                "puts have overtaken it " + std::to_string(losses_) + " times");
+  }
+}
+
+}  // namespace kv::commands_sim

@@ -1,0 +1,133 @@
+#include "common/sim/dialects/serializability.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+
+namespace kv::commands_sim {
+namespace {
+
+using Result = Observed::Result;
+
+class Orders {
+ public:
+  explicit Orders(const std::vector<Observed>& history)
+      : history_(history), took_effect_(history.size()), later_(history.size()) {
+    for (std::size_t i = 0; i < history.size(); ++i) {
+      took_effect_[i] = history[i].result == Result::done;
+    }
+  }
+
+  /// What a single read shows to be wrong. It also learns which unknown transactions happened.
+  std::optional<std::string> check_reads() {
+    for (std::size_t reader = 0; reader < history_.size(); ++reader) {
+      for (const ObjectRead& read : history_[reader].reads) {
+        if (const char* const why = take(read)) {
+          return name_of(reader) + " reads " + read.object + ", which " + why;
+        }
+      }
+    }
+    return std::nullopt;
+  }
+
+  void add_edges() {
+    for (std::size_t one = 0; one < history_.size(); ++one) {
+      for (std::size_t other = 0; other < history_.size(); ++other) {
+        if (one != other && took_effect_[one] && took_effect_[other]) {
+          add_edges(one, other);
+        }
+      }
+    }
+  }
+
+  std::optional<std::string> find_cycle() {
+    std::vector<Mark> marks(history_.size(), Mark::fresh);
+    std::string cycle;
+    for (std::size_t first = 0; first < history_.size() && cycle.empty(); ++first) {
+      walk(first, marks, cycle);
+    }
+    return cycle.empty() ? std::nullopt : std::optional{"each must come before the next:" + cycle};
+  }
+
+ private:
+  enum class Mark : std::uint8_t { fresh, open, closed };
+
+  std::string name_of(std::size_t number) const {
+    return std::to_string(number) + " (" + history_[number].text + ")";
+  }
+
+  bool adds_to(std::size_t number, const std::string& object) const {
+    return number < history_.size() && std::ranges::count(history_[number].adds_to, object) > 0;
+  }
+
+  const char* take(const ObjectRead& read) {
+    if (std::set(read.numbers.begin(), read.numbers.end()).size() != read.numbers.size()) {
+      return "has a transaction twice";
+    }
+    for (std::size_t i = 0; i < read.numbers.size(); ++i) {
+      const std::size_t writer = read.numbers[i];
+      if (!adds_to(writer, read.object) || history_[writer].result == Result::not_done) {
+        return "has a write that was refused, or never asked for";
+      }
+      took_effect_[writer] = true;
+      if (read.is_ordered && i > 0) {
+        later_[read.numbers[i - 1]].emplace(writer, "the order of " + read.object);
+      }
+    }
+    return nullptr;
+  }
+
+  void add_edges(std::size_t one, std::size_t other) {
+    const Observed& first = history_[one];
+    if (first.result == Result::done &&
+        (first.returned < history_[other].call || history_[other].follows == one)) {
+      later_[one].emplace(other, "real time, or the order of a pipeline");
+    }
+    for (const ObjectRead& read : first.reads) {
+      if (!adds_to(other, read.object)) {
+        continue;
+      }
+      if (std::ranges::count(read.numbers, other) > 0) {
+        later_[other].emplace(one, "the next has seen it in " + read.object);
+      } else {
+        later_[one].emplace(other, "it has not seen the next in " + read.object);
+      }
+    }
+  }
+
+  /// Returns the transaction at which a cycle closes, while `cycle` lacks some of its lines.
+  std::optional<std::size_t> walk(std::size_t from, std::vector<Mark>& marks, std::string& cycle) {
+    if (marks[from] != Mark::fresh) {
+      return marks[from] == Mark::open ? std::optional{from} : std::nullopt;
+    }
+    marks[from] = Mark::open;
+    for (const auto& [to, why] : later_[from]) {
+      if (const std::optional<std::size_t> closes_at = walk(to, marks, cycle)) {
+        cycle.insert(0, "\n  " + name_of(from) + ": " + why);
+        return closes_at == from ? std::nullopt : closes_at;
+      }
+      if (!cycle.empty()) {
+        return std::nullopt;
+      }
+    }
+    marks[from] = Mark::closed;
+    return std::nullopt;
+  }
+
+  const std::vector<Observed>& history_;
+  std::vector<bool> took_effect_;
+  std::vector<std::map<std::size_t, std::string>> later_;  // for each: what follows it, and why
+};
+
+}  // namespace
+
+std::optional<std::string> find_anomaly(const std::vector<Observed>& history) {
+  Orders orders{history};
+  if (std::optional<std::string> wrong = orders.check_reads()) {
+    return wrong;
+  }
+  orders.add_edges();
+  return orders.find_cycle();
+}
+
+}  // namespace kv::commands_sim

@@ -1,0 +1,89 @@
+// Clients that subscribe, leave and publish at all replicas. Some stop reading for a while, beside
+// long writes to other keys. Their connections end with their replica's process.
+//
+//   subscribers_get_their_messages      see subscriber_history.h
+//   subscribers_are_counted             always those of the same process, and all others unless a
+//                                       recent fault may hide a replica. One cut link hides none
+//   a_subscriber_is_closed_for_a_reason a gap in its replica's history, or its reads have failed
+#pragma once
+
+#include <cstddef>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "common/sim/dialects/doors.h"
+#include "common/sim/dialects/subscriber_history.h"
+
+namespace kv::commands_sim {
+
+class Subscribers {
+ public:
+  /// All three must outlive it. It begins new steps for about `duration`.
+  Subscribers(sim::World& world, Doors& doors, const sim::Scenario& scenario, Duration duration);
+  Subscribers(const Subscribers&) = delete;
+  Subscribers& operator=(const Subscribers&) = delete;
+  ~Subscribers();
+
+  /// See sim::Guests.
+  bool wind_down();
+  std::optional<std::string> judge() const;
+
+ private:
+  class Socket;
+  struct Process {
+    NodeId node;
+    std::shared_ptr<SubscriberCounts> counts;
+    commands::Server server{};
+    Tick gap_at = 0;  // its feed has begun again
+  };
+  struct Client {
+    Socket* socket = nullptr;
+    std::size_t process = 0;
+    Tick connected = 0;
+    std::vector<Subscribed*> subscriptions{};
+    // The command that waits for its answer:
+    std::string command{};
+    std::vector<Subscribed*> concerned{};
+    Instant asked_at{};
+  };
+
+  Tick tick() { return ++ticks_; }
+  bool is_over() const { return winds_down_ || world_.now() >= until_; }
+  void see_process(NodeId node, std::shared_ptr<SubscriberCounts> counts);
+  std::optional<std::size_t> any_process();
+  Socket& connect(std::size_t process, std::function<void(const Answer&)> on_answer);
+
+  void go_on(Client& client);
+  void subscribe(Client& client);
+  void leave(Client& client, Subscribed& subscribed);
+  void ask(Client& client, const Words& words, std::vector<Subscribed*> concerned);
+  void hear(Client& client, const Answer& answer);
+  void hear_message(Client& client, const Answer& answer);
+  void see_close(Client& client);
+  void disconnect(Client& client);
+
+  void publish();
+  void end_publish(std::size_t number, const SubscriberHistory::Count& count, const Answer& answer);
+  void count(const std::string& channel);
+  void judge_count(const SubscriberHistory::Count& count, const Answer& answer);
+  bool are_counts_certain(Instant since) const;
+
+  sim::World& world_;
+  Doors& doors_;
+  const sim::Scenario& scenario_;
+  Random random_;
+  const Duration step_;
+  const Instant until_;
+  std::deque<Process> processes_;
+  std::vector<std::optional<std::size_t>> running_;  // for each node
+  std::vector<std::unique_ptr<Socket>> sockets_;
+  std::deque<Client> clients_;
+  SubscriberHistory history_;
+  Tick ticks_ = 0;
+  bool winds_down_ = false;
+};
+
+}  // namespace kv::commands_sim

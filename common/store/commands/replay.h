@@ -1,0 +1,33 @@
+// A script's writes as commands, for a commit that would be too long with whole values and pages.
+// This belongs to feature level 3.
+//
+// The front door records the writing commands that a script calls. Under the script's guards, each
+// store runs them again, with the time and the random numbers of the script's run. So SPOP takes
+// the same members, and EXPIRE gives the same end. A hash proves that the writes are the same. Lua
+// and sums of floats run only at the front door.
+#pragma once
+
+#include <cstdint>
+#include <span>
+
+#include "common/core/bytes.h"
+#include "common/kv/program.h"
+#include "common/store/commands/workspace.h"
+
+namespace kv::commands {
+
+inline constexpr const char* why_too_much_is_written =
+    "one request writes at most 4 MiB, with the names of all keys that it has read";
+
+/// Adds a builtin command to Workspace::recording(), unless that is null or too long for a program.
+/// If the command has drawn random numbers, `seed` is the workspace's seed before it.
+void record_command(Workspace& items, std::span<const ByteView> words, std::uint64_t seed = 0);
+
+/// Replaces the items and pages among the writes of one job. `recording` must outlive `program`.
+void replace_writes(Program& program, ByteView recording);
+
+/// Undoes replace_writes(), after the guards have held in `items`. If it can't, the budget of
+/// `items` refuses the request.
+void replay_writes(Program& program, Workspace& items);
+
+}  // namespace kv::commands

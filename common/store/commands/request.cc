@@ -1,0 +1,138 @@
+#include "common/store/commands/request.h"
+
+#include <algorithm>
+
+#include "common/store/commands/call.h"
+#include "common/store/commands/memcache_commands.h"
+
+namespace kv::commands {
+namespace {
+
+/// Leaves the words without the data, and returns that. Nothing if the request is damaged.
+std::optional<ByteView> read_memcache(const Request& request, std::vector<ByteView>& words) {
+  ByteView rest = request.commands;
+  if (!read_words(rest, words) || words.size() < 2) {
+    return std::nullopt;
+  }
+  const ByteView data = words.back();
+  words.pop_back();
+  return data;
+}
+
+void run_memcache(const Request& request, Workspace& items, std::vector<ByteView>& words,
+                  Bytes& answer) {
+  const std::optional<ByteView> data = read_memcache(request, words);
+  if (!data) {
+    return;
+  }
+  const bool has_noreply = is_silent(words);
+  words.resize(words.size() - (has_noreply ? 1 : 0));
+  MemcacheCall call{words, *data, items, answer};
+  call_memcache(call);
+  if (has_noreply) {
+    answer.clear();
+  }
+  items.budget().spend_from_level_2(answer.size() * work_of_an_answer_byte);
+}
+
+void run_resp(const Request& request, Workspace& items, std::vector<ByteView>& words,
+              Bytes& answer) {
+  wire::RespWriter out{answer, static_cast<int>(request.dialect)};
+  if (!std::ranges::all_of(request.watched, [&items](const WatchedKey& watched) {
+        return items.find(watched.key).is_unchanged_since(watched.version);
+      })) {
+    return out.null_array();
+  }
+  if (request.is_multi) {
+    out.array(count_commands(request, words));
+  }
+  for (ByteView rest = request.commands;
+       items.budget().answer(answer.size()) && !rest.empty() && read_words(rest, words);) {
+    const std::size_t bytes_before = answer.size();
+    if (const CommandInfo* const command = builtin_commands().find(words[0])) {
+      Call call{words, items, out};
+      run(*command, call);
+    } else {
+      out.error("ERR unknown command");
+    }
+    items.budget().spend_from_level_2((answer.size() - bytes_before) * work_of_an_answer_byte);
+  }
+}
+
+void add_resp_keys(const std::vector<ByteView>& words, unsigned database,
+                   std::vector<std::string>& keys) {
+  const CommandInfo* const command = builtin_commands().find(words[0]);
+  if (command == nullptr || command->keys == Keys::every) {
+    keys.emplace_back();
+    return;
+  }
+  const auto [first, last, step] = key_places(command->keys);
+  const std::size_t end =
+      last < 0 ? words.size() : std::min(words.size(), static_cast<std::size_t>(last) + 1);
+  for (auto i = static_cast<std::size_t>(first); i < end; i += static_cast<std::size_t>(step)) {
+    keys.push_back(item_key(database, words[i].substr(0, key_bytes_max)));
+  }
+}
+
+}  // namespace
+
+void run_request(const Request& request, Workspace& items, std::vector<ByteView>& words,
+                 Bytes& answer) {
+  (request.dialect == Dialect::memcache ? run_memcache : run_resp)(request, items, words, answer);
+}
+
+void add_keys(const Request& request, std::vector<ByteView>& words,
+              std::vector<std::string>& keys) {
+  if (request.dialect == Dialect::memcache) {
+    if (read_memcache(request, words)) {
+      add_memcache_keys(words, keys);
+    }
+    return;
+  }
+  for (const WatchedKey& watched : request.watched) {
+    keys.emplace_back(watched.key);
+  }
+  for (ByteView rest = request.commands; read_words(rest, words);) {
+    add_resp_keys(words, request.database, keys);
+  }
+}
+
+void append_failure(const Request& request, const ReplyView& reply, Bytes& out) {
+  if (request.dialect != Dialect::memcache) {
+    return append_resp_error(reply, out);
+  }
+  if (std::vector<ByteView> words; !read_memcache(request, words) || !is_silent(words)) {
+    append_memcache_error(reply, out);
+  }
+}
+
+void append_resp_error(const ReplyView& reply, Bytes& out) {
+  wire::RespWriter writer{out};
+  const std::string why{reply.why};
+  switch (reply.status) {
+    case Status::unavailable:
+      return writer.error((why == why_store_is_full ? "OOM " : "CLUSTERDOWN not done: ") + why);
+    case Status::aborted:
+    case Status::conflict:
+      return writer.error("TRYAGAIN not done: " + why);
+    case Status::unknown:
+      return writer.error("UNKNOWN it may have been done or not: " + why);
+    default:
+      return writer.error("ERR " + why);
+  }
+}
+
+void append_memcache_error(const ReplyView& reply, Bytes& out) {
+  if (reply.status == Status::bad_request) {
+    out += "CLIENT_ERROR ";
+  } else if (reply.status == Status::unknown) {
+    out += "SERVER_ERROR it may have been done or not: ";
+  } else if (reply.why == why_store_is_full) {
+    out += "SERVER_ERROR out of memory storing object: ";
+  } else {
+    out += "SERVER_ERROR not done: ";
+  }
+  out.append(reply.why).append("\r\n");
+}
+
+}  // namespace kv::commands

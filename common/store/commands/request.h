@@ -1,0 +1,26 @@
+// One request of a program (program.h), in either dialect. `words` is a buffer of the caller.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "common/core/bytes.h"
+#include "common/kv/command.h"
+#include "common/kv/program.h"
+#include "common/store/commands/workspace.h"
+
+namespace kv::commands {
+
+/// `answer` is empty before.
+void run_request(const Request& request, Workspace& items, std::vector<ByteView>& words,
+                 Bytes& answer);
+
+/// Adds the stored keys that it may use; the empty key for all.
+void add_keys(const Request& request, std::vector<ByteView>& words, std::vector<std::string>& keys);
+
+/// The error for a request that failed, as its client expects it.
+void append_failure(const Request& request, const ReplyView& reply, Bytes& out);
+void append_resp_error(const ReplyView& reply, Bytes& out);
+void append_memcache_error(const ReplyView& reply, Bytes& out);
+
+}  // namespace kv::commands

@@ -1,0 +1,50 @@
+// Makes a local store a cache: --when-full evict. Before a write that would not fit, it erases
+// items that were not used for long.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <utility>
+
+#include "common/core/mutex.h"
+#include "common/kv/service.h"
+#include "common/store/service/key_ages.h"
+
+namespace kv::sockets {
+
+/// It may be used from as many threads at once as the inner service.
+class Evictor final : public Service {
+ public:
+  /// `inner` must be local, and must outlive this object. `used_bytes` returns its size.
+  Evictor(Service& inner, std::uint64_t bytes_max, std::function<std::uint64_t()> used_bytes)
+      : inner_(inner),
+        bytes_max_(bytes_max),
+        used_bytes_(std::move(used_bytes)),
+        ages_(bytes_max) {}
+
+  void submit(const Command& command, Done done) override;
+  bool try_now(const Command& command, ReplyView& reply) override;
+  Alone run_alone(const Work& work) override;
+  void begin() override { inner_.begin(); }
+  ChangeFeed* feed() override { return inner_.feed(); }
+  bool is_local() const override { return true; }
+  bool healthy() const override { return true; }
+  std::uint64_t evicted() const { return evicted_; }
+
+ private:
+  void touch(const Command& command);
+  void evict_for(std::uint64_t bytes);
+  bool has_memory_for(std::uint64_t bytes) const;
+  bool evict_some() QUINTET_REQUIRES(evicting_);
+
+  Service& inner_;
+  const std::uint64_t bytes_max_;
+  const std::function<std::uint64_t()> used_bytes_;
+  KeyAges ages_;
+  Mutex evicting_;
+  std::uint64_t place_ QUINTET_GUARDED_BY(evicting_) = 0;  // where in the store it evicts next
+  std::atomic<std::uint64_t> evicted_{0};
+};
+
+}  // namespace kv::sockets

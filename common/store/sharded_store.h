@@ -1,0 +1,102 @@
+// The store for several threads: keys are divided among several dozen stores, each with its own
+// lock.
+//
+// Callable from any thread. Each command takes effect at one instant between call and return.
+// Watchers need one order of all changes. So while a feed gets them, commands run one at a time.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "common/core/mutex.h"
+#include "common/kv/command.h"
+#include "common/store/changes/change_feed.h"
+#include "common/store/store.h"
+
+namespace kv {
+
+class ShardedStore {
+ public:
+  static constexpr std::size_t shards_max = 256;
+
+  /// 1 to shards_max shards. With about 16 shards a thread, two threads rarely need the same lock.
+  explicit ShardedStore(std::size_t shards = 64,
+                        std::uint64_t hash_seed = Store::default_hash_seed);
+
+  // As in Store. Call them before the first command.
+  void set_clock(const Store::Clock& clock);
+  void set_memory_max(std::uint64_t bytes) { memory_max_ = bytes; }
+
+  struct LockTaken {
+    std::size_t shard = 0;  // from 0
+    std::size_t shards = 0;
+    bool is_ordered = false;  // the command also takes the one lock that orders all changes
+    bool has_waited = false;  // another thread held this lock
+  };
+  using LockObserver = std::function<void(const LockTaken&)>;
+  /// `observer` is called under each shard's lock that a command takes, on the command's thread.
+  /// Call this before the first command.
+  void observe_locks(LockObserver observer) { lock_observer_ = std::move(observer); }
+
+  /// As Store::apply. A command locks all shards that it needs, so it is atomic too.
+  void apply(const Command& command, Reply& reply);
+  /// See Service::run_alone(). It locks all shards, so that `work` sees one moment.
+  void run_alone(const std::function<void(Items&, const Basis&, Changes&)>& work);
+
+  /// From now on `feed` gets all changes. Their revisions are above `revision`. Call it once.
+  void publish_to(ChangeFeed& feed, Revision revision);
+  /// Instead of that, `feed` gets the changes while it needs them (ChangeFeed::run_on_demand()).
+  /// The revisions jump to `first_revision()` when it first does. This call locks no shard.
+  void publish_on_demand(ChangeFeed& feed, std::function<std::uint64_t()> monotonic_ms,
+                         std::function<Revision()> first_revision);
+
+  // Totals over all shards. The shards are read one after another.
+  std::size_t size() const;
+  std::size_t memory_bytes() const;
+  /// Counted only if there is a limit.
+  std::uint64_t used_bytes() const { return used_bytes_; }
+
+ private:
+  static constexpr std::size_t cache_line_bytes = 64;
+
+  struct alignas(cache_line_bytes) Shard {  // no two locks share a cache line
+    mutable Mutex mutex;
+    Store store QUINTET_GUARDED_BY(mutex);
+
+    explicit Shard(std::uint64_t hash_seed) : store{hash_seed} {}
+  };
+
+  class Locked;
+  class InOrder;
+
+  std::size_t number_of(ByteView key) const;
+  bool lock_or_wait(Mutex& mutex) const QUINTET_ACQUIRES(mutex);
+  void report_lock(std::size_t number, bool has_waited) const;
+  void apply_in(std::size_t number, const Command& command, Reply& reply);
+  std::size_t own_bytes() const;
+  void follow_demand();
+  void switch_publishing(ChangeFeed& feed);
+  void begin_publishing(ChangeFeed& feed, const Locked& locked);
+
+  std::uint64_t hash_seed_;
+  std::uint64_t memory_max_ = 0;
+  std::atomic<std::uint64_t> used_bytes_{0};
+  std::vector<std::unique_ptr<Shard>> shards_;
+  LockObserver lock_observer_;
+
+  std::atomic<ChangeFeed*> demand_{nullptr};
+  std::function<Revision()> first_revision_;
+
+  ChangeFeed* feed_ = nullptr;  // set under the locks of all shards
+  Mutex order_;                 // taken after those; it guards the rest
+  std::shared_ptr<ChangeRecorder> recorder_;
+  Revision revision_ = oldest_revision;
+  std::vector<ChangeBatch> batches_;
+};
+
+}  // namespace kv

@@ -1,0 +1,562 @@
+#include "common/store/store.h"
+
+#include <algorithm>
+
+#include "common/core/check.h"
+#include "common/core/hash.h"
+#include "common/core/hash_step.h"
+#include "common/kv/command_bytes.h"
+#include "common/kv/program.h"
+#include "common/store/backup/restored_state.h"
+#include "common/store/commands/execute.h"
+
+namespace kv {
+namespace {
+
+/// A write that finds the store full erases this many expired items, and so does a list.
+constexpr std::size_t swept_at_once_max = 1024;
+
+bool fits(ByteView value) {
+  return value.size() <= value_bytes_max ||
+         (has_head(value) && item_of(value).value.size() <= value_bytes_max);
+}
+
+bool fits(ByteView key, ByteView value) {
+  return !key.empty() && key.size() <= key_bytes_max && fits(value);
+}
+
+/// Whether the totals and the expiry index tell these values of a key apart by their sizes alone.
+bool counts_alike(ByteView key, ByteView one, ByteView other) {
+  const ByteView head = one.substr(0, one.size() - item_of(one).value.size());
+  return !head.empty() && other.starts_with(head) && parts_of(key).space == KeySpace::item;
+}
+
+constexpr const char* why_refused = "key: 1 to 4096 bytes; value: to 1048576 bytes";
+constexpr const char* why_batch_refused = "batch: to 1024 parts and 4194304 bytes";
+static_assert(key_bytes_max == 4096 && value_bytes_max == 1048576);
+static_assert(batch_parts_max == 1024 && batch_bytes_max == 4194304);
+
+/// Why no store can execute the batch, whatever it holds; null if there is no reason.
+const char* refusal_of_batch(const Command& command) {
+  if (command.guards.size() + command.writes.size() > batch_parts_max) {
+    return why_batch_refused;
+  }
+  std::size_t bytes = 0;
+  for (const Guard& guard : command.guards) {
+    bytes += guard.key.size() + guard.value.size();
+    if (!fits(guard.key, guard.value)) {
+      return why_refused;
+    }
+  }
+  for (const Write& write : command.writes) {
+    bytes += write.key.size() + write.value.size();
+    if (!fits(write.key, write.value)) {
+      return why_refused;
+    }
+  }
+  return bytes <= batch_bytes_max ? nullptr : why_batch_refused;
+}
+
+}  // namespace
+
+const char* refusal_of(const Command& command) {
+  switch (command.verb) {
+    case Verb::ping:
+      return nullptr;
+    case Verb::scan:
+      return scan_of(command) ? nullptr : "a malformed scan";
+    case Verb::backup:
+      return backup_step_of(command) ? nullptr : "a malformed step of a backup";
+    case Verb::batch:
+      return refusal_of_batch(command);
+    case Verb::read_group:
+    case Verb::write_group:
+      return "only a replica's host groups commands";
+    case Verb::expire:
+    case Verb::view:
+    case Verb::update:
+      return bytes_of(command) <= command_bytes_max ? nullptr : "the command is too long";
+    case Verb::get:
+    case Verb::erase:
+      return fits(command.key, {}) ? nullptr : why_refused;
+    case Verb::put:
+    case Verb::compare_and_set:
+      return fits(command.key, command.value) ? nullptr : why_refused;
+  }
+  check(false);
+  return nullptr;
+}
+
+Store::Store(std::uint64_t hash_seed) : hash_seed_{hash_seed} {
+  directory_.push_back(std::make_unique<Subtable>(0U, subtable_bytes_).release());
+  subtables_of_depth_[0] = 1;
+}
+
+Store::~Store() {
+  lose_views();
+  free_subtables();
+}
+
+// --- commands ------------------------------------------------------------------------------------
+
+void Store::apply(const Command& command, Reply& reply) {
+  const ReplyView view = apply(command);
+  reply.status = view.status;
+  reply.revision = view.revision;
+  const auto copy = [](std::string& to, std::string_view from) {
+    if (!from.empty() || !to.empty()) {  // most strings are empty, and stay so
+      to.assign(from);
+    }
+  };
+  copy(reply.why, view.why);
+  if (view.value.data() == reply_.value.data()) [[unlikely]] {
+    reply.value = std::move(reply_.value);
+  } else {
+    copy(reply.value, view.value);
+  }
+}
+
+std::uint64_t Store::apply_with_digest(const Command& command, Reply& reply) {
+  if (command.stamp.feature_level > first_feature_level) {
+    digest_ = 0;
+  }
+  apply(command, reply);
+  return std::exchange(digest_, std::nullopt).value_or(0);
+}
+
+/// A shortcut for most gets and puts. If it returns false, nothing has happened.
+[[gnu::always_inline]] inline bool Store::apply_plain(const Command& command, ReplyView& reply) {
+  if (command.wants_revision || is_marked(command.key)) {
+    return false;
+  }
+  if (command.verb == Verb::get) {
+    const std::optional<ByteView> value = get(command.key);
+    reply = {.status = value ? Status::ok : Status::not_found, .value = value.value_or("")};
+    return !has_head(reply.value);
+  }
+  const std::uint64_t limit = clock_ ? memory_max_ : command.stamp.memory_max;
+  if (command.verb != Verb::put || command.lives_ms != 0 || has_head(command.value) ||
+      (limit != 0 && totals_.used_bytes + used_elsewhere_ >= limit)) {
+    return false;
+  }
+  time_ms_ = std::max(time_ms_, command.stamp.now_ms);
+  write_alone(hashed(command.key), command.value, ++revision_);
+  return true;
+}
+
+ReplyView Store::apply(const Command& command) {
+  if (const char* why = refusal_of(command); why != nullptr) [[unlikely]] {
+    return {.status = Status::bad_request, .value = {}, .why = why};
+  }
+  if (command.stamp.now_ms == 0 && !clock_) {
+    return apply_unstamped(command);
+  }
+  if (lacks_epoch(command.stamp) && changes_something(command.verb) && !enter_epoch(command.stamp))
+      [[unlikely]] {
+    return {.status = Status::aborted, .value = {}, .why = why_time_is_needed};
+  }
+  if (ReplyView reply; apply_plain(command, reply)) [[likely]] {
+    return reply;
+  }
+  return apply_planned(command);
+}
+
+/// Follows the rules of 0.2.0, which are needed to replay that release's journals.
+ReplyView Store::apply_unstamped(const Command& command) {
+  switch (command.verb) {
+    case Verb::get: {
+      const std::optional<ByteView> value = get(command.key);
+      return {.status = value ? Status::ok : Status::not_found, .value = value.value_or("")};
+    }
+    case Verb::put:
+      put(command.key, command.value);
+      return {};
+    case Verb::erase:
+      return {.status = erase(command.key)};
+    case Verb::compare_and_set:
+      return {.status = compare_and_set(command.key, command.expected, command.value)};
+    case Verb::batch:
+      return {.status = apply_batch(command, [this](ByteView) -> Store& { return *this; })};
+    default:
+      return apply_planned(command);
+  }
+}
+
+ReplyView Store::apply_planned(const Command& command) {
+  const bool writes = changes_something(command.verb);
+  if (!writes) {  // the stamp of a write may be old, and another replica's
+    backup_.drop_if_idle(*this, command.stamp.now_ms);
+  }
+  if (command.verb == Verb::backup) {
+    reply_ = backup_.serve(*this, command);
+    return reply_;
+  }
+  if (!executor_) {
+    executor_ = std::make_unique<Executor>(*this);
+  }
+  const Basis now = writes ? basis_of_write(stamp_for_execution(command)) : basis(command.stamp);
+  // Without the time, a later request can abort the whole command. At the first level, what a
+  // request costs depends on the changes that its workspace holds.
+  const bool commits_early =
+      writes && now.now_ms > Stamp::time_unknown && now.feature_level > first_feature_level;
+  expect_requests(first_attempt_requests(command));
+  early_writes_ = 0;
+  executor_->want_notices(recorder_ || !clock_);
+  const Executor::Shortcuts shortcuts{
+      .commit = [this](const RequestChanges& request) { commit_request(request); },
+      .write_in_place =
+          [this, &now](const Request& request, Bytes& answers) {
+            return apply_in_place(request, now.now_ms, answers);
+          }};
+  Plan plan = executor_->execute(command, now, commits_early ? &shortcuts : nullptr);
+  work_ += writes ? work_of_a_write + executor_->work() : 0;
+  read_work_ += writes ? 0 : executor_->work();
+  if (!plan.changes.empty() && !writes && !clock_) {
+    return {.status = Status::aborted, .value = {}, .why = why_time_is_needed};
+  }
+  if (!plan.changes.empty()) {
+    carry_out(plan.changes);
+  }
+  sweep(swept_for_a_write * early_writes_);
+  std::swap(reply_, plan.reply);  // an assignment could keep the memory of a long one
+  return reply_;
+}
+
+/// A full store first frees memory, if it can.
+Basis Store::basis_of_write(const Stamp& stamp) {
+  const Basis now = basis(stamp);
+  if (!now.is_full() || !has_expired(now.now_ms)) {
+    return now;
+  }
+  time_ms_ = std::max(time_ms_, now.now_ms);
+  sweep(swept_at_once_max);
+  return basis(stamp);
+}
+
+void Store::run_alone(const std::function<void(Items&, const Basis&, Changes&)>& work) {
+  Changes changes;
+  work(*this, basis_of_write({}), changes);
+  if (!changes.empty()) {
+    carry_out(changes);
+  }
+}
+
+Basis Store::basis(const Stamp& stamp) const {
+  const std::uint64_t now_ms = clock_ ? clock_() : stamp.now_ms;
+  return {.now_ms = now_ms == Stamp::time_unknown ? now_ms : std::max(now_ms, time_ms_),
+          .revision = revision_,
+          .used_bytes = totals_.used_bytes + used_elsewhere_,
+          .memory_max = clock_ ? memory_max_ : stamp.memory_max,
+          .has_turns = totals_.turns > 0,
+          .has_turn_for_all = has_turn_for_all_,
+          .feature_level = clock_ ? newest_feature_level : stamp.feature_level,
+          .skipped = skipped_};
+}
+
+void Store::carry_out(const Changes& changes) {
+  record(changes);
+  commit(changes);
+  sweep_after(changes);
+  if (changes.settles_time) {  // so the next list is usually a read
+    sweep(swept_at_once_max);
+  }
+}
+
+void Store::record(const Changes& changes) {
+  if (recorder_) {
+    recorder_->add(changes, *this);
+  }
+}
+
+void Store::take_changes(std::vector<ChangeBatch>& out, ChangeOrder order) {
+  if (!recorder_) {
+    recorder_ = std::make_shared<ChangeRecorder>(order, revision_);
+  }
+  const std::size_t batches = out.size();
+  recorder_->take(out);
+  if (out.size() > batches) {
+    out.back().skipped = skipped_;
+  }
+}
+
+void Store::commit(const Changes& changes, const Observer& observer) {
+  const Changing changing{*this};
+  observer_ = observer ? &observer : nullptr;
+  time_ms_ = std::max(time_ms_, changes.now_ms);
+  // In phase 3, the store that planned these changes has entered the epoch for all.
+  awaits_epoch_ = awaits_epoch_ && changes.revision <= revision_;
+  see_revision(changes.revision);
+  if (changes.erases_expired) {
+    erase_expired(changes);
+  }
+  if (changes.flushed != 0) {
+    flush(changes.flushed, changes.revision);
+  }
+  for (const Changes::Write& change : changes.writes) {
+    if (change.stored) {
+      write(hashed(change.key), *change.stored, change.revision);
+    } else if (!remove(hashed(change.key), change.revision)) {
+      erasures_.add(hash_of_key(change.key), change.revision);  // it came and went in between
+    }
+  }
+  observer_ = nullptr;
+}
+
+// --- single keys ---------------------------------------------------------------------------------
+
+[[gnu::flatten]] std::optional<ByteView> Store::get(const HashedKey& key) const {
+  const Subtable& subtable = subtable_of(address_of(key));
+  const Subtable::Slot slot = subtable.find(tag_of(key.hash), key.key);
+  if (slot == Subtable::nowhere) {
+    return std::nullopt;
+  }
+  return subtable.value_at(slot);
+}
+
+[[gnu::flatten]] Found Store::find(ByteView key) {
+  const std::uint64_t hash = hash_of_key(key);
+  const Subtable& subtable = subtable_of(address_of({key, hash}));
+  const Subtable::Slot slot = subtable.find(tag_of(hash), key);
+  if (slot == Subtable::nowhere) {
+    return {.stored = std::nullopt, .revision = erasures_.latest(hash)};
+  }
+  return {.stored = subtable.value_at(slot), .revision = subtable.revision_at(slot)};
+}
+
+void Store::put(const HashedKey& key, ByteView value) {
+  check(fits(key.key, value));
+  write_alone(key, value, next_revision());
+}
+
+Status Store::erase(ByteView key) {
+  const Revision revision = next_revision();
+  if (!remove(hashed(key), revision)) {
+    return Status::not_found;
+  }
+  if (recorder_) {
+    recorder_->add_erase(key, revision);
+  }
+  return Status::ok;
+}
+
+Status Store::compare_and_set(ByteView key, ByteView expected, ByteView value) {
+  const HashedKey found = hashed(key);
+  const std::optional<ByteView> old = get(found);
+  if (!old || !matches(*old, expected)) {
+    return old ? Status::conflict : Status::not_found;
+  }
+  put(found, value);
+  return Status::ok;
+}
+
+/// Writes one entry outside of a commit().
+void Store::write_alone(const HashedKey& key, ByteView value, Revision revision) {
+  if (recorder_) {
+    const std::uint64_t now_ms = expiry_.empty() ? 0 : basis().now_ms;
+    if (has_expired(now_ms) && item_of(get(key).value_or("")).is_over(now_ms)) {
+      recorder_->add_expiry(key.key, revision);
+    }
+    recorder_->add_put(key.key, value, revision);
+  }
+  write(key, value, revision);
+}
+
+void Store::write(const HashedKey& key, ByteView value, Revision revision) {
+  const Changing changing{*this};
+  changing.save(key);
+  digest(key, value, revision);
+  work_ += work_of_a_write + value.size() / 8;
+  const std::uint64_t address = address_of(key);
+  Subtable& subtable = subtable_of(address);
+  const Subtable::Slot slot = subtable.find(tag_of(key.hash), key.key);
+  std::uint32_t old_pages = 0;
+  if (slot == Subtable::nowhere) {
+    subtable.insert(tag_of(key.hash), key.key, value, revision);
+    if (any_snapshot_open_) [[unlikely]] {
+      mark_new_entry(subtable, key);
+    }
+    count(key, value, true);
+    erasures_.thaw(key.hash);
+  } else {
+    const ByteView old = subtable.value_at(slot);
+    if (observer_ != nullptr ||
+        ((has_head(old) || has_head(value)) && !counts_alike(key.key, old, value))) [[unlikely]] {
+      old_pages = item_of(old).pages;
+      count(key, old, false);
+      count(key, value, true);
+    } else {
+      totals_.used_bytes += std::uint64_t{value.size()} - old.size();
+    }
+    if (any_snapshot_open_) [[unlikely]] {
+      save_entry(subtable, slot);
+    }
+    subtable.overwrite(slot, value, revision);
+  }
+  if (subtable.overfull()) [[unlikely]] {
+    split_while_overfull(address);
+  }
+  if (old_pages > 0) [[unlikely]] {
+    remove_pages(key.key, item_of(value).pages, old_pages, revision);
+  }
+}
+
+bool Store::remove(const HashedKey& key, Revision revision) {
+  const std::uint64_t address = address_of(key);
+  Subtable& subtable = subtable_of(address);
+  const Subtable::Slot slot = subtable.find(tag_of(key.hash), key.key);
+  if (slot == Subtable::nowhere) {
+    return false;
+  }
+  const Changing changing{*this};
+  changing.save(key);
+  const std::uint32_t pages = item_of(subtable.value_at(slot)).pages;
+  count(key, subtable.value_at(slot), false);
+  erasures_.add(key.hash, revision);
+  digest(key, std::nullopt, revision);
+  if (any_snapshot_open_) [[unlikely]] {
+    save_entry(subtable, slot);
+  }
+  subtable.erase(slot);
+  join_if_sparse(address);
+  remove_pages(key.key, 0, pages, revision);
+  return true;
+}
+
+void Store::remove_pages(ByteView key, std::uint32_t from, std::uint32_t to, Revision revision) {
+  for (std::uint32_t page = from; page < to; ++page) {
+    remove(hashed(page_key(key, page)), revision);
+  }
+}
+
+/// The digest is a sum, because a flush meets the entries in an order that depends on the store's
+/// history.
+[[gnu::always_inline]] inline void Store::digest(const HashedKey& key,
+                                                 std::optional<ByteView> value, Revision revision) {
+  if (digest_) {
+    const std::uint64_t place = hash_step(key.hash, revision);
+    *digest_ += value ? hash_of(*value, place) : place;
+  }
+}
+
+// --- totals and flushes --------------------------------------------------------------------------
+
+void Store::count(const HashedKey& key, ByteView value, bool comes) {
+  const std::uint64_t step = comes ? 1 : ~std::uint64_t{0};
+  const std::uint64_t ends_ms = ends_ms_of(value);
+  const KeyParts parts = parts_of(key.key);
+  const unsigned space = space_of(key.key);
+  entries_ += static_cast<std::size_t>(step);
+  entries_of_space_[space] += static_cast<std::size_t>(step);
+  totals_.used_bytes += step * (entry_overhead_bytes + key.key.size() + value.size() +
+                                (ends_ms != 0 ? expiry_bytes : 0));
+  if (parts.space == KeySpace::item) {
+    totals_.keys[parts.database] += step;
+    totals_.expiring[parts.database] += ends_ms != 0 ? step : 0;
+  }
+  totals_.scripts += parts.space == KeySpace::script ? step : 0;
+  if (parts.space == KeySpace::turn) [[unlikely]] {
+    totals_.turns += step;
+    count_turn(parts.name, value, comes);
+  }
+  if (ends_ms != 0 && comes) {
+    expiry_.add({ends_ms, key.hash, space, parts.space == KeySpace::item});
+  } else if (ends_ms != 0) {
+    expiry_.remove({ends_ms, key.hash, space, parts.space == KeySpace::item});
+  }
+  if (observer_ != nullptr) {
+    (*observer_)(key.key, value, comes);
+  }
+}
+
+void Store::count_turn(ByteView owner, ByteView value, bool comes) {
+  has_turn_for_all_ = owner.empty() ? comes : has_turn_for_all_;
+  if (recorder_) {
+    const Item turn = item_of(value);
+    const bool lives = comes && turn.ends_ms > time_ms_;
+    recorder_->add_turn({.key = Bytes{owner},
+                         .holder = hash_of(turn.value),
+                         .lives_ms = lives ? turn.ends_ms - time_ms_ : 0});
+  }
+}
+
+void Store::flush(std::uint32_t spaces, Revision revision) {
+  std::uint64_t doomed = (spaces & all_scripts) != 0 ? totals_.scripts : 0;
+  for (unsigned database = 0; database < databases; ++database) {
+    doomed += (spaces >> database & 1) * totals_.keys[database];
+  }
+  if (doomed == 0) {
+    return;
+  }
+  for (unsigned space = 0; space < key_spaces; ++space) {
+    // The last space has the scripts, and the turns of all databases.
+    if ((spaces >> space & 1) != 0 || (space == databases && totals_.turns > 0)) {
+      each_subtable(space,
+                    [&](std::uint64_t address) { flush_subtable(address, spaces, revision); });
+      each_subtable(space, [this](std::uint64_t address) { join_if_sparse(address); });
+    }
+  }
+}
+
+/// Rebuilds the subtable from the entries that stay.
+void Store::flush_subtable(std::uint64_t address, std::uint32_t spaces, Revision revision) {
+  const Changing changing{*this};
+  const std::unique_ptr<Subtable> old{&subtable_of(address)};
+  save_entries(*old);
+  auto kept = std::make_unique<Subtable>(old->depth(), subtable_bytes_);
+  kept->images = old->images;
+  for (Subtable::Slot slot = old->occupied_from(0); slot != Subtable::nowhere;
+       slot = old->occupied_from(slot + 1)) {
+    if (is_flushed(old->key_at(slot), spaces)) {
+      const HashedKey key = hashed(old->key_at(slot));
+      changing.save(key);
+      count(key, old->value_at(slot), false);
+      erasures_.add(key.hash, revision);
+      digest(key, std::nullopt, revision);
+    } else {
+      old->copy_entry(slot, *kept);
+    }
+  }
+  const std::size_t span = span_of(old->depth());
+  place(index_of(address) & ~(span - 1), span, kept.release());
+}
+
+void Store::clear() {
+  lose_views();
+  for (std::size_t place = 0; place < images_.size(); ++place) {
+    end_snapshot(place);
+  }
+  free_subtables();
+  entries_ = 0;
+  depth_ = 0;
+  directory_.resize(1);
+  directory_.shrink_to_fit();
+  directory_[0] = std::make_unique<Subtable>(0U, subtable_bytes_).release();
+  subtables_of_depth_ = {1};
+  time_ms_ = 0;
+  revision_ = oldest_revision;
+  awaits_epoch_ = false;
+  skipped_ = {};
+  backup_ = {};
+  totals_ = {};
+  entries_of_space_ = {};
+  has_turn_for_all_ = false;
+  expiry_ = {};
+  erasures_ = {};
+  recorder_.reset();
+}
+
+std::size_t Store::size() const {
+  return static_cast<std::size_t>(totals_.items());
+}
+
+Totals Store::totals() {
+  Totals totals = totals_;
+  totals.memory_bytes = memory_bytes();
+  return totals;
+}
+
+std::uint64_t Store::hash_of_key(ByteView key) const {
+  return hash_of(key, hash_seed_);
+}
+
+}  // namespace kv

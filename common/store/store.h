@@ -1,0 +1,400 @@
+// The store: keys and values in memory. An item with a value of 64 bytes takes less than 110 bytes
+// in all. Only commands about all keys take time in proportion to their database.
+//
+// It uses extendible hashing. A key's address is its space (stored_key.h), then its hash, so the
+// entries of a database lie together. The first bits of the address choose a subtable
+// (common/store/table/subtable.h). A full subtable splits, and two sparse neighbours merge. So each
+// step touches one subtable (at most a thousand items or 128 KiB), except when the directory
+// doubles, which takes 256 bytes for each subtable. A snapshot shows the entries as they were
+// when it began: before an entry changes that the snapshot still needs, it is copied.
+//
+// The store keeps what belongs to items: their revisions, an index of their expiry times, and the
+// counts of each database (stored_key.h). execute.h says what commands do with them.
+//
+// The store is deterministic: the same calls give the same replies, the same order and the same
+// snapshot bytes. Use it from one thread. Other threads can read it through a view
+// (views/store_view.h).
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <set>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include "common/core/bytes.h"
+#include "common/kv/command.h"
+#include "common/kv/items/item.h"
+#include "common/kv/items/items.h"
+#include "common/kv/scan.h"
+#include "common/store/backup/backup_source.h"
+#include "common/store/change_recorder.h"
+#include "common/store/table/erasures.h"
+#include "common/store/table/expiry_index.h"
+#include "common/store/table/subtable.h"
+
+namespace kv {
+
+class Executor;
+class UndoLog;
+struct Request;
+
+/// The reason why the command is invalid for any store: something is too long, or the key is empty.
+/// Null if it is valid.
+const char* refusal_of(const Command& command);
+
+/// A key and its hash in one store. It saves hashing a key again.
+struct HashedKey {
+  ByteView key;
+  std::uint64_t hash = 0;
+};
+
+class Store : public Items {
+ public:
+  /// UTC in milliseconds since 1970.
+  using Clock = std::function<std::uint64_t()>;
+  /// The store calls it for each entry that it adds or removes.
+  using Observer = std::function<void(ByteView key, ByteView value, bool comes)>;
+
+  /// Servers pass a random seed, so that clients can't choose colliding keys. Apart from that the
+  /// seed only changes the order of items in a scan or a snapshot.
+  static constexpr std::uint64_t default_hash_seed = 0x5175696e74657400;
+
+  explicit Store(std::uint64_t hash_seed = default_hash_seed);
+  Store(const Store&) = delete;
+  Store& operator=(const Store&) = delete;
+  ~Store() override;
+
+  /// Call this for a store without replicas. The store then stamps commands itself, and a read
+  /// erases the expired items that it meets.
+  void set_clock(Clock clock) { clock_ = std::move(clock); }
+  /// Sets Stamp::memory_max for such a store. Other stores that share the limit use
+  /// `used_elsewhere` bytes.
+  void set_memory_max(std::uint64_t bytes, std::uint64_t used_elsewhere = 0) {
+    memory_max_ = bytes;
+    used_elsewhere_ = used_elsewhere;
+  }
+
+  /// Executes `command`. The reply's value is valid until the next call that is not const. A batch
+  /// is all or nothing: if a guard fails, the reply is conflict. If a key is empty, or something is
+  /// too long, it is bad_request. In both cases nothing changes. The origin is ignored.
+  ReplyView apply(const Command& command);
+  /// This overload fills a reply of your own. It sets every field of `reply`; its strings keep
+  /// their capacity.
+  void apply(const Command& command, Reply& reply);
+  /// Like apply(), but it returns a hash of the entries that the command has written and erased,
+  /// with their revisions. Stores with equal seeds return equal hashes for equal changes. At the
+  /// first feature level it returns 0.
+  std::uint64_t apply_with_digest(const Command& command, Reply& reply);
+  /// As apply(), for a command that changes nothing. It may ask for a view.
+  void read(const Command& command, Reply& reply);
+  /// See Service::run_alone().
+  void run_alone(const std::function<void(Items&, const Basis&, Changes&)>& work);
+
+  // The steps of apply(), for callers that execute() a command themselves.
+
+  Basis basis(const Stamp& stamp = {}) const;
+  Found find(ByteView key) override;
+  void list(const Scan& scan, commands::Budget& budget, Listing& listing) override {
+    list_at(budget.feature_level(), scan, budget, listing);
+  }
+  /// At the first level a list passes the entries of all databases. That decides its cost, and
+  /// where its pages end.
+  void list_at(FeatureLevel level, const Scan& scan, commands::Budget& budget,
+               Listing& listing) const;
+  bool has_expired(std::uint64_t now_ms) const override {
+    return !expiry_.empty() && expiry_.first().ms <= now_ms;
+  }
+  bool has_expired_in(unsigned database, std::uint64_t now_ms) const override {
+    const ExpiryIndex::Ends& ends = expiry_.of(database);
+    return !ends.empty() && ends.first().ms <= now_ms;
+  }
+  Totals totals() override;
+  /// record(), commit() and sweep_after().
+  void carry_out(const Changes& changes);
+  /// Records the changes for watchers. Call it before commit().
+  void record(const Changes& changes);
+  void commit(const Changes& changes, const Observer& observer = {});
+  /// Erases two expired items for each write of `changes`, so that expiry keeps up with any writer.
+  /// Call it only where all replicas commit in the same order.
+  void sweep_after(const Changes& changes) { sweep(swept_for_a_write * changes.writes.size()); }
+  /// Later revisions will be higher than this one.
+  void see_revision(Revision revision) { revision_ = std::max(revision_, revision); }
+  /// Call it before a write is executed. The first write of a history raises the revision to the
+  /// stamp's time (items/epoch.h). False if the stamp lacks the time for that.
+  bool enter_epoch(const Stamp& stamp);
+
+  // For phase 3, where each replica plans changes, and others overtake them.
+
+  /// Some replica has planned a change with this revision. It may have entered the epoch for all.
+  void see_planned(Revision revision);
+  /// Returns an absent key's revision. Erasures of other keys don't raise it until it is thawed.
+  /// The key's next change does that too.
+  Revision freeze_revision(ByteView key);
+  void thaw_revisions(const std::function<bool(ByteView key)>& is_due);
+  std::size_t frozen_revisions() const { return erasures_.frozen(); }
+
+  /// Appends what has changed since the last call. It records changes from the first call on, and
+  /// again from the first one after clear() or restore_piece().
+  void take_changes(std::vector<ChangeBatch>& out, ChangeOrder order = ChangeOrder::of_all_keys);
+  /// Stores that share one history call this instead of take_changes().
+  void record_in(std::shared_ptr<ChangeRecorder> recorder) { recorder_ = std::move(recorder); }
+  /// The highest revision so far.
+  Revision revision() const { return revision_; }
+
+  /// Where an entry lies, and the first and last address of what a scan of one database has passed
+  /// if its next page begins at `next`.
+  std::uint64_t address_of_key(ByteView key) const { return address_of(hashed(key)); }
+  static std::pair<std::uint64_t, std::uint64_t> addresses_of(const Scan& scan, std::uint64_t next);
+
+  /// Hashes keys that will be used soon, and loads their entries into the CPU caches in parallel.
+  void expect(std::span<HashedKey> keys) const;
+
+  // The single operations, on keys and values in their stored form. They check sizes: key 1 to
+  // key_bytes_max, value up to value_bytes_max without its head (item.h). Arguments must not point
+  // into this store.
+
+  /// Valid until the next change of the store.
+  std::optional<ByteView> get(ByteView key) const { return get(hashed(key)); }
+  std::optional<ByteView> get(const HashedKey& key) const;
+  void put(ByteView key, ByteView value) { put(hashed(key), value); }
+  void put(const HashedKey& key, ByteView value);
+  /// ok or not_found.
+  Status erase(ByteView key);
+  /// ok, conflict (`key` holds something else: see matches()) or not_found.
+  Status compare_and_set(ByteView key, ByteView expected, ByteView value);
+  /// Adds keys to `page`, as scan.h says, and returns where the next page begins. Looks at
+  /// about scan_entries_max entries at most, so a page may be empty and not the last.
+  std::uint64_t scan(const Scan& scan, Bytes& page) const;
+  void clear();
+
+  /// The items of all databases, with the expired ones that are not erased yet.
+  std::size_t size() const;
+  /// The number of all entries, not only items. A snapshot has this many.
+  std::size_t entries() const { return entries_; }
+  std::uint64_t used_bytes() const { return totals_.used_bytes; }
+  /// Bytes requested from the allocator, an open snapshot included. The allocator's own overhead is
+  /// not counted (8 to 16 bytes for each 4 KiB).
+  std::size_t memory_bytes() const;
+  /// About how many bytes the chunks of a snapshot would have now. It is at most 1 % too low. It is
+  /// up to 10 bytes an entry too high if most entries share a revision. It takes constant time.
+  std::uint64_t snapshot_bytes() const;
+  /// What it would take to execute all writes so far again, in units of commands::Budget. It is an
+  /// estimate, and not part of the state.
+  std::uint64_t work() const { return work_; }
+  /// The work of all reads so far, in the same units. It is not part of the state either.
+  std::uint64_t read_work() const { return read_work_; }
+
+  /// Freezes a snapshot of all items. Each of snapshots_open_max places can have one, so that none
+  /// waits for another. The last place is BackupSource's. An older snapshot in `place` is dropped.
+  ///
+  /// Freezing costs nothing. The first change to an entry that is in no chunk yet copies that entry
+  /// (a long value is shared, not copied). New keys cost nothing. The next chunks take the copies
+  /// first, and free them. So copies pile up only while entries change faster than chunks are
+  /// taken.
+  void begin_snapshot(std::size_t place = 0);
+  /// Replaces `out` with the next items: about `bytes_max` bytes of whole items, or one longer
+  /// item. A call visits at most `subtables_passed_max` subtables, so a chunk may be short or even
+  /// empty. False when the snapshot is complete.
+  bool next_snapshot_piece(Bytes& out, std::size_t bytes_max, std::size_t place = 0);
+  void end_snapshot(std::size_t place = 0);
+  bool snapshot_open(std::size_t place = 0) const { return images_[place].open; }
+
+  /// Adds the items of a snapshot chunk. False if the chunk is damaged; some of its items may have
+  /// been added.
+  bool restore_piece(ByteView piece);
+
+ private:
+  static constexpr unsigned space_bits = 5;  // of an address
+  static constexpr unsigned depth_max = space_bits + 24;
+  static constexpr std::size_t swept_for_a_write = 2;
+  static constexpr std::uint64_t work_of_a_write = 200;  // and one unit for 8 bytes of its value
+  static constexpr std::size_t subtables_passed_max = 256;
+  static constexpr std::size_t scan_entries_max = 8 * subtable_items_max;
+  /// What an entry counts besides its key and value, and what its place in the expiry index counts.
+  static constexpr std::uint64_t entry_overhead_bytes = 32;
+  static constexpr std::uint64_t expiry_bytes = 64;
+
+  /// Old versions of entries, which a snapshot has yet to write.
+  struct Saved {
+    std::unique_ptr<Subtable> subtable;
+    bool is_sealed = false;  // it takes no more entries
+  };
+  struct Image {
+    bool open = false;
+    std::uint64_t number = 0;  // rises with each snapshot in this place
+    std::uint64_t cursor = 0;  // items with lower addresses are in `saved` or were written
+    std::deque<Saved> saved;
+    Bytes state;  // what the store knows besides its entries, until it is written
+  };
+
+  /// The store may change while this object lives. Its views wait meanwhile.
+  class Changing {
+   public:
+    explicit Changing(Store& store) : store_(store.undo_log_ ? &store : nullptr) {
+      if (store_ != nullptr) [[unlikely]] {
+        store_->begin_change();
+      }
+    }
+    Changing(const Changing&) = delete;
+    Changing& operator=(const Changing&) = delete;
+    ~Changing() {
+      if (store_ != nullptr) [[unlikely]] {
+        store_->end_change();
+      }
+    }
+    /// Call it before the entry changes.
+    void save(const HashedKey& key) const {
+      if (store_ != nullptr) [[unlikely]] {
+        store_->save_for_views(key);
+      }
+    }
+
+   private:
+    Store* const store_;  // null: it has no views
+  };
+
+  std::uint64_t hash_of_key(ByteView key) const;
+  HashedKey hashed(ByteView key) const { return {.key = key, .hash = hash_of_key(key)}; }
+  static std::uint64_t address_of(unsigned space, std::uint64_t hash) {
+    return std::uint64_t{space} << (64 - space_bits) | hash >> space_bits;
+  }
+  static std::uint64_t address_of(const HashedKey& key) {
+    return address_of(space_of(key.key), key.hash);
+  }
+  std::size_t index_of(std::uint64_t address) const { return address >> 1 >> (63 - depth_); }
+  Subtable& subtable_of(std::uint64_t address) const { return *directory_[index_of(address)]; }
+  /// Calls `visit` with an address of each subtable that has a part of the space.
+  void each_subtable(unsigned space, const std::function<void(std::uint64_t)>& visit) const;
+  /// How many directory entries point to a subtable of this depth.
+  std::size_t span_of(unsigned depth) const { return std::size_t{1} << (depth_ - depth); }
+
+  static Subtable::Tag tag_of(std::uint64_t hash) {  // the bits after those of the directory
+    return std::max(static_cast<Subtable::Tag>(hash), Subtable::first_tag);
+  }
+
+  ReplyView apply_unstamped(const Command& command);
+  bool apply_plain(const Command& command, ReplyView& reply);
+  ReplyView apply_planned(const Command& command);
+  void expect_requests(ByteView requests) const;
+  Basis basis_of_write(const Stamp& stamp);
+  void commit_request(const RequestChanges& request);
+  std::size_t apply_in_place(const Request& request, std::uint64_t now_ms, Bytes& answers);
+  void put_in_place(const HashedKey& key, ByteView value, Notice notice, std::uint64_t now_ms);
+  /// A local store's revisions jump with its first watch instead.
+  bool lacks_epoch(const Stamp& stamp) const {
+    return awaits_epoch_ ||
+           (revision_ < epoch_least && stamp.feature_level > first_feature_level && !clock_);
+  }
+  void jump_to(Revision epoch);
+  Revision next_revision() { return clock_ ? ++revision_ : oldest_revision; }
+  void write_alone(const HashedKey& key, ByteView value, Revision revision);
+  void write(const HashedKey& key, ByteView value, Revision revision);
+  bool remove(const HashedKey& key, Revision revision);
+  void count(const HashedKey& key, ByteView value, bool comes);
+  void count_turn(ByteView owner, ByteView value, bool comes);
+  void remove_pages(ByteView key, std::uint32_t from, std::uint32_t to, Revision revision);
+  ByteView key_of(const ExpiryIndex::End& end) const;
+  void digest(const HashedKey& key, std::optional<ByteView> value, Revision revision);
+  void sweep(std::size_t items_max);
+  void erase_expired(const Changes& changes);
+  void flush(std::uint32_t spaces, Revision revision);
+  void flush_subtable(std::uint64_t address, std::uint32_t spaces, Revision revision);
+
+  using Spaces = std::vector<unsigned>;
+  Spaces spaces_for(FeatureLevel level, const Scan& scan) const;
+  std::uint64_t list_page(const Spaces& spaces, const Scan& scan, commands::Budget& budget,
+                          Bytes& page) const;
+  void list_all(const Spaces& spaces, const Scan& scan, commands::Budget& budget,
+                Bytes& page) const;
+  void list_expired(const Scan& scan, Bytes& page) const;
+  std::uint64_t count_items(const Spaces& spaces, const Scan& scan, commands::Budget& budget) const;
+  bool restore_state(ByteView state);
+
+  void begin_change();
+  void end_change();
+  void save_for_views(const HashedKey& key);
+  void lose_views();
+
+  // What open snapshots need when the store changes. See store_snapshot.cc.
+  void save_entry(Subtable& subtable, Subtable::Slot slot);
+  void save_entries(Subtable& subtable);
+  void mark_new_entry(Subtable& subtable, const HashedKey& key);
+  void drop_stale_marks(Subtable& subtable) const;
+
+  void split_while_overfull(std::uint64_t address);
+  void split(std::uint64_t address);
+  void join_if_sparse(std::uint64_t address);
+  bool join(std::uint64_t address);
+  void double_directory();
+  void halve_directory();
+  void free_subtables();
+  void place(std::size_t first, std::size_t count, Subtable* subtable);
+
+  std::uint64_t hash_seed_;
+  std::size_t entries_ = 0;
+  std::size_t subtable_bytes_ = 0;    // allocated by all subtables
+  unsigned depth_ = 0;                // the directory has 2^depth_ entries
+  std::vector<Subtable*> directory_;  // owned; a subtable has span_of(depth()) entries
+  std::array<std::size_t, depth_max + 1> subtables_of_depth_{};
+  Reply reply_;                          // the last one that needed memory of its own
+  std::unique_ptr<Executor> executor_;   // null until a command needs it
+  std::size_t early_writes_ = 0;         // of the current command, before its end
+  std::optional<std::uint64_t> digest_;  // during apply_with_digest()
+
+  std::uint64_t work_ = 0;
+  std::uint64_t read_work_ = 0;
+  Clock clock_;
+  std::uint64_t memory_max_ = 0;
+  std::uint64_t used_elsewhere_ = 0;
+  std::uint64_t time_ms_ = 0;  // of the latest change
+  Revision revision_ = oldest_revision;
+  bool awaits_epoch_ = false;  // it was restored
+  SkippedRevisions skipped_;
+  Totals totals_;
+  std::array<std::size_t, key_spaces> entries_of_space_{};
+  bool has_turn_for_all_ = false;
+  ExpiryIndex expiry_;
+  Erasures erasures_;
+  const Observer* observer_ = nullptr;        // during commit()
+  std::shared_ptr<ChangeRecorder> recorder_;  // null: nobody takes the changes
+  std::shared_ptr<UndoLog> undo_log_;         // null: no view is open
+  unsigned changes_open_ = 0;                 // how many Changing hold its lock
+
+  bool any_snapshot_open_ = false;
+  std::array<Image, snapshots_open_max> images_;
+  BackupSource backup_;
+};
+
+/// Whether the guard holds if its key has this value, or none.
+inline bool holds(const Guard& guard, const std::optional<ByteView>& value) {
+  return guard.absent ? !value.has_value() : value && matches(*value, guard.value);
+}
+
+/// Executes a batch without a stamp that refusal_of() accepts. Its keys may be in several stores:
+/// `store_of(key)` finds them.
+template <typename StoreOf>
+Status apply_batch(const Command& batch, StoreOf store_of) {
+  for (const Guard& guard : batch.guards) {
+    if (!holds(guard, store_of(guard.key).get(guard.key))) {
+      return Status::conflict;
+    }
+  }
+  for (const Write& write : batch.writes) {
+    if (write.erase) {
+      store_of(write.key).erase(write.key);
+    } else {
+      store_of(write.key).put(write.key, write.value);
+    }
+  }
+  return Status::ok;
+}
+
+}  // namespace kv

@@ -1,0 +1,40 @@
+// How a store's revisions jump to its epoch (items/epoch.h), and how those of absent keys freeze.
+#include <algorithm>
+
+#include "common/store/store.h"
+
+namespace kv {
+
+bool Store::enter_epoch(const Stamp& stamp) {
+  if (lacks_epoch(stamp) && stamp.now_ms > Stamp::time_unknown) {
+    const Revision least = stamp.feature_level > first_feature_level ? epoch_least : 0;
+    jump_to(std::max(epoch_at(stamp.now_ms), least));
+  }
+  return !lacks_epoch(stamp);
+}
+
+void Store::jump_to(Revision epoch) {
+  skipped_ = {.from = revision_, .to = epoch};
+  awaits_epoch_ = false;
+  see_revision(epoch);
+}
+
+void Store::see_planned(Revision revision) {
+  if (awaits_epoch_ ? revision > revision_ : revision_ < epoch_least && revision >= epoch_least) {
+    jump_to(revision);
+  }
+  skipped_.leave_out(revision);
+  see_revision(revision);
+}
+
+Revision Store::freeze_revision(ByteView key) {
+  const Changing changing{*this};
+  return erasures_.freeze(hash_of_key(key), key);
+}
+
+void Store::thaw_revisions(const std::function<bool(ByteView)>& is_due) {
+  const Changing changing{*this};
+  erasures_.thaw_if(is_due);
+}
+
+}  // namespace kv

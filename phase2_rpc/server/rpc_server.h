@@ -1,0 +1,92 @@
+// The RPC server on sockets. Its threads read calls, run short handlers directly, and write all
+// finished answers with one system call.
+//
+// Each thread has its own loop and connections. One of them accepts new connections and distributes
+// them in turn. If a handler answers later, the answer goes to its connection's thread. Replicas of
+// the cluster, and new connections, come before busy clients.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "common/core/level.h"
+#include "common/core/time.h"
+#include "common/os/sockets/address.h"
+#include "common/os/sockets/credentials.h"
+#include "common/os/sockets/tls.h"
+#include "phase2_rpc/server/dispatcher.h"
+#include "phase2_rpc/server/server_core.h"
+
+namespace kv::rpc {
+
+struct ServerCounts {
+  std::uint64_t connections = 0;  // open at present
+  std::uint64_t accepted = 0;
+  std::uint64_t refused = 0;        // above connections_max
+  std::uint64_t dropped = 0;        // invalid data, failed TLS, a wrong secret, or silence
+  std::uint64_t calls_refused = 0;  // by a connection's limits, or while stopping
+  std::uint64_t bytes_in = 0;
+  std::uint64_t bytes_out = 0;
+};
+
+class RpcServer {
+ public:
+  struct Options {
+    host::Endpoint listen;
+    std::size_t threads = 1;
+    Duration spin{};  // each thread's longest spin before a sleep; see spin.h
+    std::size_t connections_max = 10'000;
+    /// Additional connections for replicas of the cluster, so that clients can't keep them out.
+    std::size_t peer_connections_max = 0;
+    /// If so much output waits for a client, the server stops reading from it …
+    std::size_t output_bytes_max = 4 * 1024 * 1024;
+    /// … and closes the connection when the client has read nothing within this timeout.
+    Duration write_patience = std::chrono::seconds{30};
+    /// The timeout from the accept to the end of the client's hello, with TLS.
+    Duration hello_patience = std::chrono::seconds{10};
+    ServerCore::Options core;  // if `memory` has no name, it is valid for this process only
+    host::TlsFiles tls;
+    bool insecure = false;  // allows other machines without TLS
+    std::string secret;     // of the cluster; empty: no caller is trusted
+    /// If set, they take the place of `secret` and of the files in `tls`, and may have a password
+    /// that callers must prove.
+    std::shared_ptr<host::Credentials> credentials = {};
+  };
+  /// Receives log messages on the server's threads. Fields are in logfmt.
+  using Notice = std::function<void(Level level, std::string_view fields)>;
+
+  /// `dispatcher`, and everything that its handlers use, must outlive the server.
+  RpcServer(const Options& options, Dispatcher& dispatcher, Notice notice);
+  RpcServer(const RpcServer&) = delete;
+  RpcServer& operator=(const RpcServer&) = delete;
+  ~RpcServer();  // as stop(0)
+
+  /// Listens at every address of the name, but does not serve yet: new connections wait. Returns
+  /// the empty string, or the reason in one line, such as too few descriptors. Call it once.
+  std::string bind();
+  /// Binds the port if that is not done, and starts to serve. Returns what bind() does. After a
+  /// failure no thread runs, and the port is free.
+  std::string start();
+  host::Endpoint address() const;  // the first one, with its real port
+
+  /// The first step of a replica's stop: refuses new calls of clients, and returns at once. Other
+  /// replicas are still served, because they help to answer the calls that run.
+  void dismiss_clients();
+  /// Accepts no more connections and calls, and returns at once. stop() must follow.
+  void begin_stop();
+  /// Accepts no more connections and calls. Running calls may finish, and clients may take their
+  /// answers, within `timeout`. Returns when all connections are closed. Later answers are dropped
+  /// safely.
+  void stop(Duration timeout);
+
+  ServerCounts counts() const;
+
+ private:
+  struct Impl;
+  std::unique_ptr<Impl> impl_;
+};
+
+}  // namespace kv::rpc

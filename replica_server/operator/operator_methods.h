@@ -1,0 +1,97 @@
+// The RPC methods that `quintet ctl` calls: a replica's status and roles, and the cluster's
+// members.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "common/core/ids.h"
+#include "common/kv/command.h"
+#include "common/replica/members/members.h"
+#include "phase2_rpc/method.h"
+#include "phase2_rpc/standard_methods.h"
+
+namespace kv::rpc {
+
+/// Like the metrics, the disk and the lists can be a second old.
+struct ServerStatus {
+  struct Metric {
+    std::string name;   // with its label: peer_connected{peer="2"}
+    std::string value;  // a decimal number
+
+    static void fields(auto& self, auto& visit) {
+      visit("name", self.name);
+      visit("value", self.value);
+    }
+  };
+  struct Peer {
+    NodeId node;
+    std::string address;
+
+    static void fields(auto& self, auto& visit) {
+      visit("node", self.node.value);
+      visit("address", self.address);
+    }
+  };
+
+  std::string version;
+  NodeId node;
+  std::uint32_t phase = 0;
+  std::string cluster;        // its --cluster
+  std::uint64_t wall_ms = 0;  // its machine's time of day, since 1970
+  std::string why_unhealthy;  // empty: a write could succeed
+  std::vector<Metric> metrics;
+  std::uint64_t disk = 0;
+  DiskStanding standing = DiskStanding::founding;
+  std::string address;       // of its RPC, as it tells the others; empty: it does not know
+  MemberList members;        // as members.list
+  DisksOfCluster committed;  // the newest list on its disk
+  std::vector<Peer> peers;   // its --peers and --routes
+
+  static void fields(auto& self, auto& visit) {
+    visit("version", self.version);
+    visit("node", self.node.value);
+    visit("phase", self.phase);
+    visit("cluster", self.cluster);
+    visit("wall_ms", self.wall_ms);
+    visit("why_unhealthy", self.why_unhealthy);
+    visit("metrics", self.metrics);
+    visit("disk", self.disk);
+    visit("standing", self.standing);
+    visit("address", self.address);
+    visit("members", self.members);
+    visit("committed", self.committed);
+    visit("peers", self.peers);
+  }
+};
+
+inline constexpr Method<Nothing, ServerStatus> server_status{
+    .id = 3, .name = "server.status", .safety = Safety::idempotent};
+
+/// Ends one role of the replica, or restarts it.
+struct RoleChange {
+  std::string role;  // as for --fail
+  bool kills = false;
+
+  static void fields(auto& self, auto& visit) {
+    visit("role", self.role);
+    visit("kills", self.kills);
+  }
+};
+
+/// For the Reply see host::ReplicaHost::kill_role().
+inline constexpr Method<RoleChange, Reply> roles_change{
+    .id = 14, .name = "roles.change", .safety = Safety::never};
+
+/// The values of the metric `role_down`.
+enum class RoleDown : std::uint8_t { no, by_failure, by_operator };
+
+/// For the Reply see kv::Members: programs may retry after `unavailable` and `unknown`; only an
+/// operator retries after `aborted`.
+inline constexpr Method<MemberChange, Reply> members_change{
+    .id = 10, .name = "members.change", .safety = Safety::idempotent};
+inline constexpr Method<Nothing, MemberList> members_list{
+    .id = 11, .name = "members.list", .safety = Safety::idempotent};
+
+}  // namespace kv::rpc

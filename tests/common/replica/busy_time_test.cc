@@ -1,0 +1,92 @@
+#include "common/replica/loop/busy_time.h"
+
+#include <boost/test/unit_test.hpp>
+
+#include "common/core/progress_mark.h"
+#include "common/replica/links/link_monitor.h"
+
+namespace kv::host {
+BOOST_AUTO_TEST_SUITE(host_busy_time)
+
+namespace {
+
+using namespace std::chrono_literals;
+using State = WorkMeter::State;
+using Senders = std::vector<std::uint32_t>;
+
+constexpr Instant turn_began = Instant{} + 1h;
+
+/// Ends a turn of one second, and returns in whose names the replica gets signals.
+Senders signalled(LocalBusySignals& signals, std::uint64_t durable_records, bool records_wait) {
+  signals.end_turn(1s);
+  BOOST_TEST(signals.are_due());
+  Senders senders;
+  for (const PeerMessage& signal : signals.take(durable_records, records_wait)) {
+    BOOST_TEST((wire::link_signal_in(signal.bytes).value().busy_for() == 1s));
+    senders.push_back(signal.from.value);
+  }
+  BOOST_TEST(!signals.are_due());
+  return senders;
+}
+
+}  // namespace
+
+BOOST_AUTO_TEST_CASE(a_turn_is_free_then_busy_then_hung) {
+  WorkMeter meter;
+  BOOST_TEST((meter.read(turn_began).state == State::free));
+  {
+    const WorkMeter::Turn turn{meter, turn_began};
+    const WorkMeter::Reading early = meter.read(turn_began + 1ms);
+    BOOST_TEST((early.state == State::free && early.next == turn_began + busy_after));
+    BOOST_TEST((meter.read(early.next).state == State::busy));
+    BOOST_TEST((meter.read(turn_began + hang_after - 1ms).state == State::busy));
+    BOOST_TEST((meter.read(turn_began + hang_after).state == State::hung));
+  }
+  BOOST_TEST((meter.read(turn_began + 2 * hang_after).state == State::free));
+}
+
+BOOST_AUTO_TEST_CASE(a_turn_that_begins_commands_does_not_hang) {
+  WorkMeter meter;
+  const WorkMeter::Turn turn{meter, turn_began};
+  Instant now = turn_began;
+  for (; now < turn_began + 3 * hang_after; now += 1s) {
+    mark_progress();
+    BOOST_TEST((meter.read(now + 1s).state == State::busy));
+  }
+  BOOST_TEST((meter.read(now + hang_after).state == State::hung));
+}
+
+BOOST_AUTO_TEST_CASE(a_short_turn_needs_no_excuse) {
+  LocalBusySignals signals{{1}};
+  signals.end_turn(busy_after - 1us);
+  BOOST_TEST(!signals.are_due());
+}
+
+BOOST_AUTO_TEST_CASE(long_turns_hide_no_silent_peer) {
+  LocalBusySignals signals{{1}};
+  signals.on_message({.from = {2}, .bytes = "a"});
+  signals.on_message({.from = {3}, .bytes = "b"});
+  BOOST_TEST(signalled(signals, 0, false) == (Senders{1, 2, 3}));
+  signals.on_message({.from = {3}, .bytes = "c"});
+  BOOST_TEST(signalled(signals, 0, false) == (Senders{1, 3}));
+  signals.on_message({.from = {3}, .bytes = "d"});
+  signals.on_message(
+      {.from = {3}, .bytes = wire::encode_link_signal({.event = wire::LinkEvent::refused})});
+  BOOST_TEST(signalled(signals, 0, false) == Senders{1});
+}
+
+BOOST_AUTO_TEST_CASE(long_turns_hide_no_hung_disk) {
+  LocalBusySignals signals{{1}};
+  BOOST_TEST(signalled(signals, 5, true) == Senders{1});
+  BOOST_TEST(signalled(signals, 5, true).empty());
+  BOOST_TEST(signalled(signals, 6, true) == Senders{1});
+}
+
+BOOST_AUTO_TEST_CASE(a_busy_signal_gets_no_answer) {
+  std::vector<Send> sends;
+  wire::answer_link_signal({2}, wire::LinkSignal::busy(1s), sends);
+  BOOST_TEST(sends.empty());
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+}  // namespace kv::host

@@ -1,0 +1,136 @@
+#include "common/replica/loop/ailments/data_audit.h"
+
+#include <boost/test/unit_test.hpp>
+
+#include "common/replica/members/digest_ladder.h"
+#include "common/sim/machine/mounted_disk.h"
+
+namespace kv::host {
+BOOST_AUTO_TEST_SUITE(host_data_audit)
+
+namespace {
+
+constexpr std::uint64_t audited_cluster = 77;
+constexpr DataDigest ours{.index = 9, .checksum = 1};
+constexpr DataDigest theirs{.index = 9, .checksum = 2};
+
+/// Node 1 of five voters. Each disk has its node's number.
+struct AuditedNode {
+  AuditedNode() {
+    members.feature_level = members.introduction.feature_level_max = third_feature_level;
+    members.introduction.standing = DiskStanding::member;
+    members.introduction.list.cluster = audited_cluster;
+    for (std::uint32_t node = 1; node <= 5; ++node) {
+      members.members.push_back({.node = {node}});
+      members.introduction.list.members.push_back({.node = {node}, .disk = node});
+    }
+    audit.meet(members);
+  }
+  void hear(std::uint32_t node, const DataDigest& digest) {
+    audit.on_report(now, {node}, {.cluster = audited_cluster, .disk = node, .digests = {digest}});
+  }
+  bool is(DataVerdict verdict) {
+    audit.compare(now, {ours, {.index = 8, .checksum = 1}}, out);
+    return audit.verdict() == verdict;
+  }
+
+  Instant now{std::chrono::minutes{1}};
+  MemberList members;
+  DataAudit audit{{1}, audit_interval, {}};
+  Effects out;
+};
+
+}  // namespace
+
+BOOST_FIXTURE_TEST_CASE(only_a_majority_of_all_voters_at_one_index_marks_a_replica, AuditedNode) {
+  hear(2, theirs);
+  hear(3, theirs);
+  hear(4, {.index = 8, .checksum = 2});
+  hear(5, {.index = 9, .checksum = 3});
+  BOOST_TEST(is(DataVerdict::disputed));
+  hear(4, theirs);
+  BOOST_TEST(is(DataVerdict::damaged));
+  BOOST_TEST(audit.marks().is_damaged);
+}
+
+BOOST_FIXTURE_TEST_CASE(learners_and_foreign_disks_have_no_say, AuditedNode) {
+  members.members[1].standing = MemberStanding::learner;
+  audit.meet(members);
+  hear(2, theirs);
+  audit.on_report(now, {3}, {.cluster = audited_cluster, .disk = 33, .digests = {theirs}});
+  audit.on_report(now, {4}, {.cluster = 1, .disk = 4, .digests = {theirs}});
+  BOOST_TEST(is(DataVerdict::unconfirmed));
+  hear(3, ours);
+  hear(4, ours);
+  BOOST_TEST(is(DataVerdict::sound));
+}
+
+BOOST_FIXTURE_TEST_CASE(a_dispute_outlasts_silence_and_older_agreement, AuditedNode) {
+  hear(2, theirs);
+  BOOST_TEST((is(DataVerdict::disputed) && audit.holds_requests()));
+  now += DataAudit::report_valid_for;
+  for (const std::uint32_t node : {2U, 3U, 4U}) {
+    hear(node, {.index = 8, .checksum = 1});
+  }
+  BOOST_TEST((is(DataVerdict::disputed) && !audit.holds_requests()));
+  BOOST_TEST(DataAudit({1}, audit_interval, audit.marks()).refusal() == audit.refusal());
+  hear(3, ours);
+  hear(4, ours);
+  BOOST_TEST((is(DataVerdict::questioned) && audit.marks() == AuditMarks{}));
+}
+
+BOOST_FIXTURE_TEST_CASE(a_dispute_ends_when_the_other_disk_is_replaced, AuditedNode) {
+  hear(2, theirs);
+  BOOST_TEST(is(DataVerdict::disputed));
+  members.introduction.list.members[1].disk = 22;
+  audit.meet(members);
+  now += DataAudit::unconfirmed_max;
+  BOOST_TEST(is(DataVerdict::sound));
+}
+
+BOOST_FIXTURE_TEST_CASE(a_voter_passes_on_the_majority_that_it_has_counted, AuditedNode) {
+  audit.on_report(now, {2}, {.cluster = audited_cluster, .disk = 2, .majority = theirs});
+  BOOST_TEST(is(DataVerdict::damaged));
+}
+
+BOOST_FIXTURE_TEST_CASE(nothing_is_compared_below_feature_level_3, AuditedNode) {
+  members.feature_level = 2;
+  audit.meet(members);
+  BOOST_TEST((!audit.is_active() && audit.due() == never));
+}
+
+BOOST_AUTO_TEST_CASE(marks_are_read_back_and_other_files_are_none) {
+  sim::Disk files;
+  sim::MountedDisk disk{files};
+  BOOST_TEST(!disk.make_directory("d"));
+  for (const char* const name : {"d/disputed", "d/disputed-1-2", "d/disputed-1-2-3.old", "d/x"}) {
+    std::unique_ptr<storage::File> file;
+    BOOST_TEST(!disk.open(name, storage::Disk::Open::create, file));
+  }
+  for (const AuditMarks& marks : {AuditMarks{.disputes = {{{2}, UINT64_MAX, 0}, {{3}, 5, 9}}},
+                                  AuditMarks{}, AuditMarks{.is_damaged = true}}) {
+    BOOST_TEST(store_marks(disk, "d", marks).has_value());
+    BOOST_TEST((*read_marks(disk, "d") == marks));
+  }
+}
+
+BOOST_AUTO_TEST_CASE(ladders_share_a_digest_about_as_old_as_their_distance) {
+  for (const std::uint64_t distance : {1U, 15U, 17U, 100U, 5000U}) {
+    DigestLadder behind;
+    DigestLadder ahead;
+    constexpr std::uint64_t last = 54'321;
+    for (std::uint64_t index = 1; index <= last + distance; ++index) {
+      ahead.add({index, index});
+      if (index == last) {
+        behind = ahead;
+      }
+    }
+    const std::vector<DataDigest> older = behind.all();
+    const auto shared = std::ranges::find_first_of(older, ahead.all());
+    BOOST_REQUIRE(shared != older.end());
+    BOOST_TEST(last - shared->index < 4 * distance);
+  }
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+}  // namespace kv::host

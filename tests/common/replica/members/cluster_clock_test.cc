@@ -1,0 +1,80 @@
+#include "common/replica/members/cluster_clock.h"
+
+#include <boost/test/unit_test.hpp>
+
+namespace kv {
+BOOST_AUTO_TEST_SUITE(kv_cluster_clock)
+
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr Duration right = 1000h;
+
+struct World {
+  explicit World(std::uint32_t members) {
+    std::vector<NodeId> nodes;
+    for (std::uint32_t node = 1; node <= members; ++node) {
+      nodes.push_back({node});
+    }
+    clock.set_members(nodes);
+  }
+  void hear(std::uint32_t node, Duration ahead, std::uint64_t memory_max = 0) {
+    clock.hear({node}, {right + now.time_since_epoch() + ahead, memory_max}, now);
+  }
+  bool is_right() const { return clock.utc(now) == right + now.time_since_epoch(); }
+
+  ClusterClock clock;
+  Instant now{};
+};
+
+}  // namespace
+
+BOOST_AUTO_TEST_CASE(a_minority_of_wrong_clocks_changes_nothing) {
+  for (const Duration wrong : {Duration{48h}, Duration{-48h}}) {
+    World world{5};
+    for (std::uint32_t node = 1; node <= 7; ++node) {
+      world.hear(node, node >= 4 ? wrong : Duration{});  // 6 and 7 are no members
+    }
+    BOOST_TEST(world.is_right());
+  }
+}
+
+BOOST_AUTO_TEST_CASE(without_a_majority_of_fresh_reports_the_time_is_unknown) {
+  World world{3};
+  world.hear(1, {});
+  world.hear(2, {});
+  world.now += 11s;
+  world.hear(1, {});
+  BOOST_TEST(world.clock.stamp(world.now).now_ms == Stamp::time_unknown);
+}
+
+BOOST_AUTO_TEST_CASE(a_silent_member_decides_between_two_that_disagree) {
+  for (const Duration wrong : {Duration{48h}, Duration{-48h}}) {
+    World world{3};
+    world.hear(1, {});
+    world.now += 1h;
+    world.hear(2, {});
+    world.hear(3, wrong);
+    BOOST_TEST(world.is_right());
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_late_report_does_not_set_the_time_back) {
+  World world{1};
+  world.hear(1, {});
+  world.now += 500ms;
+  world.hear(1, -400ms);
+  BOOST_TEST(world.is_right());
+}
+
+BOOST_AUTO_TEST_CASE(the_lowest_memory_limit_counts) {
+  World world{3};
+  world.hear(1, {}, 0);
+  world.hear(2, {}, 100);
+  world.hear(3, {}, 200);
+  BOOST_TEST(world.clock.stamp(world.now).memory_max == 100U);
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+}  // namespace kv

@@ -1,0 +1,540 @@
+#include "common/replica/members/disk_identity.h"
+
+#include <deque>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include <boost/test/unit_test.hpp>
+
+#include "common/core/check.h"
+#include "common/core/random.h"
+
+namespace kv {
+BOOST_AUTO_TEST_SUITE(kv_disk_identity)
+
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+/// The part of a replica that concerns disks: its identity, and what is durable of it.
+struct Place final : IdentityOutput {
+  struct Mail {
+    NodeId from;
+    NodeId to;
+    Introduction introduction;
+  };
+
+  Place(NodeId its_node, std::deque<Mail>& its_mail) : node(its_node), mail(its_mail) {}
+
+  void record(const DiskNote& note) override { notes.push_back(note); }
+  void send(NodeId to, const Introduction& introduction) override {
+    mail.push_back({node, to, introduction});
+  }
+  void note(Level, std::string_view fields) override { log += std::string{fields} + "\n"; }
+
+  bool said(const std::string& words) const { return log.find(words) != std::string::npos; }
+
+  NodeId node;
+  std::deque<Mail>& mail;
+  std::vector<DiskNote> notes;
+  std::unique_ptr<DiskIdentity> identity;
+  std::string log;
+};
+
+/// Several of them. Messages take no time.
+class Places {
+ public:
+  explicit Places(DiskIdentity::Options options = {}) : options_(options) {}
+
+  void start(std::uint32_t node, std::vector<NodeId> founders, const DisksOfCluster& list = {}) {
+    auto& place = places_[node];
+    if (!place) {
+      place = std::make_unique<Place>(NodeId{node}, mail_);
+    }
+    place->identity = std::make_unique<DiskIdentity>(NodeId{node}, std::move(founders), options_);
+    for (const DiskNote& note : place->notes) {
+      place->identity->recover(note);
+    }
+    place->identity->start(now_, ++last_disk_, list, *place);
+  }
+  void stop(std::uint32_t node) { places_.at(node)->identity.reset(); }
+  void wipe(std::uint32_t node) {
+    stop(node);
+    places_.at(node)->notes.clear();
+  }
+  /// A connection between them begins.
+  void connect(std::uint32_t one, std::uint32_t other) {
+    mail_.push_back({{one}, {other}, at(one).introduction()});
+    mail_.push_back({{other}, {one}, at(other).introduction()});
+  }
+  void run(Duration span) {
+    for (const Instant end = now_ + span; now_ < end; now_ += milliseconds{10}) {
+      for (auto& [node, place] : places_) {
+        if (place->identity && place->identity->wake_at() <= now_) {
+          place->identity->tick(now_, *place);
+        }
+      }
+      while (!mail_.empty()) {
+        const Place::Mail mail = std::move(mail_.front());
+        mail_.pop_front();
+        const auto to = places_.find(mail.to.value);
+        if (to != places_.end() && to->second->identity) {
+          to->second->identity->on_introduction(now_, mail.from, mail.introduction, *to->second);
+        }
+      }
+    }
+  }
+  void learn(std::uint32_t node, const DisksOfCluster& list) {
+    at(node).learn(list, *places_.at(node));
+  }
+
+  DiskIdentity& at(std::uint32_t node) { return *places_.at(node)->identity; }
+  Place& place(std::uint32_t node) { return *places_.at(node); }
+  void write(std::uint32_t node) { at(node).see_write(now_); }
+  bool may_vote(std::uint32_t node) { return at(node).may_vote(); }
+  DisksOfCluster list_of(std::uint64_t version, const std::vector<std::uint32_t>& nodes) {
+    DisksOfCluster list{.cluster = 77, .version = version, .members = {}};
+    for (const std::uint32_t node : nodes) {
+      list.members.push_back({.node = {node}, .disk = at(node).disk(), .address = {}});
+    }
+    return list;
+  }
+
+ private:
+  DiskIdentity::Options options_;
+  std::deque<Place::Mail> mail_;
+  std::map<std::uint32_t, std::unique_ptr<Place>> places_;
+  std::uint64_t last_disk_ = 100;
+  Instant now_{seconds{1}};
+};
+
+const std::vector<NodeId> one{{1}};
+const std::vector<NodeId> three{{1}, {2}, {3}};
+const std::vector<NodeId> five{{1}, {2}, {3}, {4}, {5}};
+
+}  // namespace
+
+BOOST_AUTO_TEST_CASE(founders_speak_once_enough_others_have_noted_their_disks) {
+  Places places;
+  for (std::uint32_t node = 1; node <= 3; ++node) {
+    places.start(node, five);
+  }
+  places.run(seconds{2});
+  BOOST_TEST(!places.may_vote(1));  // two others are no majority of four
+  places.start(4, five);
+  places.run(seconds{2});
+  for (std::uint32_t node = 1; node <= 4; ++node) {
+    BOOST_TEST(places.may_vote(node));
+  }
+}
+
+BOOST_AUTO_TEST_CASE(where_all_founders_must_agree_one_that_is_missing_holds_the_founding_up) {
+  Places places{{.all_founders = true}};
+  places.start(1, three);
+  places.start(2, three);
+  places.run(seconds{2});
+  BOOST_TEST(!places.may_vote(1));
+  places.start(3, three);
+  places.run(seconds{2});
+  BOOST_TEST(places.may_vote(1));
+}
+
+BOOST_AUTO_TEST_CASE(empty_disks_hold_a_founding_up_only_until_they_are_founders) {
+  Places places;
+  places.start(1, three);
+  places.start(2, {{1}, {3}});
+  places.start(3, {{1}, {2}});
+  places.run(seconds{2});
+  BOOST_TEST((places.at(1).standing() == DiskStanding::founding));
+  BOOST_TEST(places.at(2).first_disk_of({1}) == 0U);
+  for (const std::uint32_t node : {2U, 3U}) {
+    BOOST_TEST(!places.may_vote(1));
+    places.wipe(node);
+    places.start(node, three);
+    places.run(seconds{2});
+  }
+  BOOST_TEST((places.may_vote(1) && places.may_vote(2) && places.may_vote(3)));
+}
+
+BOOST_AUTO_TEST_CASE(a_late_founder_notes_the_disks_of_the_members_that_accept_it) {
+  Places places;
+  for (std::uint32_t node = 1; node <= 4; ++node) {
+    places.start(node, five);
+  }
+  places.run(seconds{2});
+  places.start(5, five);
+  places.run(seconds{2});
+  places.start(5, five);
+  BOOST_TEST(places.may_vote(5));
+  for (std::uint32_t node = 1; node <= 4; ++node) {
+    BOOST_TEST(places.at(5).first_disk_of({node}) == places.at(node).disk());
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_founder_that_lost_its_disk_is_refused_and_stays_so_over_restarts) {
+  Places places;
+  for (std::uint32_t node = 1; node <= 3; ++node) {
+    places.start(node, three);
+  }
+  places.run(seconds{1});
+  places.wipe(1);
+  places.start(1, three);
+  places.run(seconds{1});
+  BOOST_TEST(places.place(1).said("event=refused"));
+  places.stop(2);
+  places.stop(3);
+  places.start(1, three);
+  places.run(seconds{1});
+  BOOST_TEST(!places.may_vote(1));
+  BOOST_TEST((places.at(1).standing() == DiskStanding::waiting));
+}
+
+BOOST_AUTO_TEST_CASE(a_lone_founder_on_an_empty_disk_founds_nothing_while_a_member_objects) {
+  Places places;
+  places.start(1, one);
+  places.run(seconds{1});
+  BOOST_TEST(places.may_vote(1));
+  places.start(2, one);
+  places.start(3, one);
+  const DisksOfCluster list = places.list_of(2, {1, 2, 3});
+  for (std::uint32_t node = 1; node <= 3; ++node) {
+    places.learn(node, list);
+    BOOST_TEST(places.may_vote(node));
+  }
+  places.wipe(1);
+  places.start(1, one);
+  places.connect(3, 1);  // node 1 does not know where node 3 is
+  places.run(seconds{1});
+  BOOST_TEST(!places.may_vote(1));
+  places.start(1, one);
+  places.run(seconds{1});
+  BOOST_TEST(!places.may_vote(1));  // it is recorded
+}
+
+BOOST_AUTO_TEST_CASE(a_founder_that_the_first_list_leaves_out_believes_those_that_it_met) {
+  Places places;
+  for (std::uint32_t node = 1; node <= 3; ++node) {
+    places.start(node, three);
+  }
+  places.run(seconds{1});
+  const DisksOfCluster list = places.list_of(1, {1, 2});
+  Introduction stranger{.disk = 99, .standing = DiskStanding::member, .list = list};
+  places.at(3).on_introduction({}, {1}, stranger, places.place(3));
+  BOOST_TEST(places.may_vote(3));  // that may be another cluster's node 1
+  places.learn(1, list);
+  places.connect(1, 3);
+  places.run(milliseconds{10});
+  BOOST_TEST(!places.may_vote(3));
+  BOOST_TEST(places.place(3).said("event=removed"));
+}
+
+BOOST_AUTO_TEST_CASE(a_disk_that_was_disowned_is_silent_until_a_list_names_its_new_id) {
+  Places places;
+  places.start(1, one);
+  places.run(seconds{1});
+  const DisksOfCluster first = places.list_of(1, {1});
+  places.learn(1, first);
+  places.at(1).disown(5, "an older copy", places.place(1));
+  BOOST_TEST(!places.may_vote(1));
+  places.start(1, one, first);
+  places.run(seconds{1});
+  BOOST_TEST(!places.may_vote(1));
+  BOOST_TEST(places.at(1).disk() == 5U);
+  places.learn(1, places.list_of(2, {1}));
+  BOOST_TEST(places.may_vote(1));
+  BOOST_TEST(places.at(1).since() == 2U);
+}
+
+BOOST_AUTO_TEST_CASE(a_newcomer_speaks_once_its_own_state_says_that_it_is_a_member) {
+  Places places;
+  for (std::uint32_t node = 1; node <= 3; ++node) {
+    places.start(node, three);
+  }
+  places.run(seconds{1});
+  places.start(4, three);
+  places.run(seconds{1});
+  BOOST_TEST(!places.may_vote(4));
+  const DisksOfCluster list = places.list_of(1, {1, 2, 3, 4});
+  places.learn(1, list);
+  places.connect(1, 4);
+  places.run(seconds{1});
+  BOOST_TEST(places.at(4).is_expected());
+  BOOST_TEST(!places.may_vote(4));
+  places.learn(4, list);
+  BOOST_TEST(places.may_vote(4));
+}
+
+BOOST_AUTO_TEST_CASE(a_member_that_was_away_while_it_was_replaced_falls_silent_when_it_hears_so) {
+  Places places;
+  for (std::uint32_t node = 1; node <= 3; ++node) {
+    places.start(node, three);
+  }
+  places.run(seconds{1});
+  const DisksOfCluster before = places.list_of(1, {1, 2, 3});
+  for (std::uint32_t node = 1; node <= 3; ++node) {
+    places.learn(node, before);
+  }
+  const DisksOfCluster after = places.list_of(2, {1, 2});
+  places.learn(1, after);
+  places.connect(1, 3);
+  places.run(seconds{1});
+  BOOST_TEST(!places.may_vote(3));
+  BOOST_TEST(places.place(3).said("event=removed"));
+  BOOST_TEST(places.at(3).newest_list().version == 2U);  // it knows which node to ask
+}
+
+BOOST_AUTO_TEST_CASE(a_replica_of_another_cluster_changes_nothing) {
+  Places places;
+  places.start(1, three);
+  places.start(2, three);
+  places.start(3, three);
+  places.run(seconds{1});
+  places.learn(1, places.list_of(1, {1, 2, 3}));
+  const Introduction stranger{.disk = 9,
+                              .standing = DiskStanding::member,
+                              .asks = true,
+                              .list = {.cluster = 99, .version = 50, .members = {{{1}, 9, {}}}}};
+  places.at(1).on_introduction(Instant{seconds{5}}, {2}, stranger, places.place(1));
+  BOOST_TEST(places.may_vote(1));
+  BOOST_TEST(places.at(1).newest_list().cluster == 77U);
+}
+
+BOOST_AUTO_TEST_CASE(two_replicas_talk_only_if_they_can_be_of_one_cluster) {
+  const DisksOfCluster list{.cluster = 7, .version = 1, .members = {{{1}, 11, {}}, {{2}, 0, {}}}};
+  const Introduction member{.disk = 11, .standing = DiskStanding::member, .list = list};
+  const auto refused = [&](NodeId other, const Introduction& theirs) {
+    const char* const why = refusal_between({1}, member, other, theirs);
+    BOOST_TEST((why == nullptr) == (refusal_between(other, theirs, {1}, member) == nullptr));
+    return why != nullptr;
+  };
+  BOOST_TEST(!refused({3}, {.disk = 0}));  // of an older version: nothing to compare
+  BOOST_TEST(!refused({3}, {.disk = 5, .standing = DiskStanding::member, .list = list}));
+  BOOST_TEST(!refused({3}, {.disk = 5, .standing = DiskStanding::waiting}));
+  BOOST_TEST(!refused({2}, {.disk = 5, .standing = DiskStanding::founding}));  // a late founder
+  BOOST_TEST(refused({1}, {.disk = 5, .standing = DiskStanding::founding}));
+  BOOST_TEST(refused({3}, {.disk = 5, .standing = DiskStanding::founding}));
+  BOOST_TEST(refused({2}, {.disk = 5, .list = {.cluster = 8, .version = 1, .members = {}}}));
+}
+
+/// Random runs of three founders, with one lost disk at a time, and no operator. In the end, no
+/// node has ever spoken on two disks.
+BOOST_AUTO_TEST_CASE(no_node_speaks_on_two_disks_whichever_founders_lose_theirs) {
+  for (std::uint64_t seed = 1; seed <= 200; ++seed) {
+    Random random{seed};
+    Places places;
+    std::map<std::uint32_t, std::uint64_t> spoke;
+    for (std::uint32_t node = 1; node <= 5; ++node) {
+      places.start(node, five);
+    }
+    std::uint32_t lost = 0;
+    for (int step = 0; step < 30; ++step) {
+      places.run(milliseconds{random.below(300)});
+      const auto node = static_cast<std::uint32_t>(1 + random.below(5));
+      const bool may_lose = lost == 0 || lost == node;
+      if (may_lose && random.chance(0.3)) {
+        places.wipe(node);
+        lost = node;
+      }
+      places.start(node, five);
+      for (std::uint32_t each = 1; each <= 5; ++each) {
+        if (places.may_vote(each)) {
+          const auto [known, first] = spoke.try_emplace(each, places.at(each).disk());
+          BOOST_REQUIRE(known->second == places.at(each).disk());
+        }
+      }
+    }
+  }
+}
+
+// --- older copies --------------------------------------------------------------------------------
+
+namespace {
+
+/// Three members that compare their starts.
+struct Compared : Places {
+  Compared() : Places{{.silent_at_start = milliseconds{400}, .mark_after = milliseconds{500}}} {
+    for (std::uint32_t node = 1; node <= 3; ++node) {
+      start(node, three);
+    }
+    run(seconds{1});
+    list = list_of(1, {1, 2, 3});
+    for (std::uint32_t node = 1; node <= 3; ++node) {
+      learn(node, list);
+    }
+  }
+  /// Each run is long enough for the others to answer.
+  void restart(std::uint32_t node, std::size_t times = 1) {
+    for (std::size_t i = 0; i < times; ++i) {
+      place(node).notes = at(node).notes();  // as a snapshot does
+      start(node, three, list);
+      run(milliseconds{10});
+    }
+  }
+  DisksOfCluster list;
+};
+
+}  // namespace
+
+BOOST_FIXTURE_TEST_CASE(a_member_that_starts_speaks_when_all_others_have_answered, Compared) {
+  start(1, three, list);
+  BOOST_TEST(!may_vote(1));
+  run(milliseconds{20});
+  BOOST_TEST(may_vote(1));
+}
+
+BOOST_FIXTURE_TEST_CASE(it_does_not_wait_for_ever_for_one_that_is_down, Compared) {
+  stop(3);
+  start(1, three, list);
+  run(milliseconds{300});
+  BOOST_TEST(!may_vote(1));
+  run(milliseconds{200});
+  BOOST_TEST(may_vote(1));
+}
+
+BOOST_FIXTURE_TEST_CASE(an_older_copy_of_a_disk_is_found_out_by_one_that_knows_a_later_start,
+                        Compared) {
+  const std::vector<DiskNote> copy = place(1).notes;
+  start(1, three, list);
+  run(milliseconds{20});
+  stop(2);
+  stop(3);
+  start(3, three, list);  // it knows that from its own disk
+  place(1).notes = copy;
+  start(1, three, list);
+  run(milliseconds{20});
+  BOOST_TEST(at(1).is_older_copy());
+  BOOST_TEST(!may_vote(1));
+  at(1).disown(9, {}, place(1));
+  BOOST_TEST(!at(1).is_older_copy());
+  run(seconds{1});
+  BOOST_TEST(!may_vote(1));
+}
+
+BOOST_FIXTURE_TEST_CASE(an_older_copy_is_told_so_also_by_one_that_comes_later, Compared) {
+  const std::vector<DiskNote> copy = place(1).notes;
+  start(1, three, list);
+  run(milliseconds{20});
+  stop(2);
+  stop(3);
+  place(1).notes = copy;
+  start(1, three, list);
+  run(seconds{1});
+  BOOST_TEST(may_vote(1));  // nobody could know
+  start(2, three, list);
+  connect(1, 2);
+  run(milliseconds{20});
+  BOOST_TEST(at(1).is_older_copy());
+}
+
+BOOST_AUTO_TEST_CASE(an_older_copy_is_refused_however_often_it_was_started_out_of_reach) {
+  for (const std::size_t starts : {std::size_t{1}, std::size_t{20}, StartHistory::starts_max + 9}) {
+    Compared places;
+    const std::vector<DiskNote> copy = places.place(1).notes;
+    places.restart(1);
+    places.stop(3);
+    places.stop(2);
+    places.place(1).notes = copy;
+    places.start(1, three, places.list);
+    places.restart(1, starts);
+    BOOST_TEST(!places.at(1).is_older_copy());
+    places.start(3, three, places.list);
+    places.connect(1, 3);
+    places.run(milliseconds{20});
+    BOOST_TEST(places.at(1).is_older_copy());
+  }
+}
+
+BOOST_FIXTURE_TEST_CASE(a_disk_is_no_copy_to_a_member_that_missed_many_of_its_starts, Compared) {
+  restart(1, 3);
+  stop(3);
+  restart(1, StartHistory::starts_max + 9);
+  stop(2);
+  restart(1, 2);
+  start(2, three, list);
+  start(3, three, list);
+  restart(1);
+  BOOST_TEST(may_vote(1));
+  BOOST_TEST(!at(1).is_older_copy());
+  BOOST_TEST((place(1).notes.back().history == StartHistory{}));
+}
+
+BOOST_FIXTURE_TEST_CASE(a_copy_from_within_a_run_is_refused_if_the_run_wrote_later, Compared) {
+  restart(1);
+  write(1);
+  run(seconds{1});
+  const std::vector<DiskNote> copy = place(1).notes;
+  write(1);
+  run(seconds{1});
+  BOOST_TEST(!at(1).is_older_copy());
+  place(1).notes = copy;
+  start(1, three, list);
+  run(milliseconds{20});
+  BOOST_TEST(at(1).is_older_copy());
+}
+
+BOOST_FIXTURE_TEST_CASE(a_copy_from_before_a_disk_was_added_is_refused, Compared) {
+  start(4, three);
+  const std::vector<DiskNote> copy = place(4).notes;
+  const DisksOfCluster next = list_of(2, {1, 2, 3, 4});
+  learn(1, next);
+  start(4, three, next);
+  run(milliseconds{20});
+  place(4).notes = copy;
+  start(4, three);
+  run(milliseconds{20});
+  BOOST_TEST(at(4).is_older_copy());
+}
+
+BOOST_FIXTURE_TEST_CASE(a_start_that_did_not_reach_the_disk_accuses_nobody, Compared) {
+  const std::vector<DiskNote> before = place(1).notes;
+  start(1, three, list);
+  at(2).on_introduction({}, {1}, at(1).introduction(),
+                        place(2));  // the host's, which waits for no record
+  place(1).notes = before;
+  start(1, three, list);
+  run(milliseconds{20});
+  BOOST_TEST(may_vote(1));
+}
+
+BOOST_FIXTURE_TEST_CASE(the_next_disk_of_a_node_is_no_older_copy, Compared) {
+  start(1, three, list);
+  run(milliseconds{20});
+  wipe(1);
+  start(1, three);
+  run(seconds{1});
+  BOOST_TEST(!may_vote(1));
+  const DisksOfCluster next = list_of(2, {1, 2, 3});
+  for (std::uint32_t node = 1; node <= 3; ++node) {
+    learn(node, next);
+  }
+  start(1, three, next);
+  run(milliseconds{20});
+  BOOST_TEST(may_vote(1));
+}
+
+BOOST_AUTO_TEST_CASE(a_removed_disk_waits_after_a_restart_until_a_newer_list_names_it) {
+  Places places;
+  for (std::uint32_t node = 1; node <= 3; ++node) {
+    places.start(node, three);
+  }
+  places.run(seconds{2});
+  const DisksOfCluster before = places.list_of(1, {1, 2, 3});
+  places.learn(3, before);
+  places.learn(1, places.list_of(5, {1, 2}));
+  places.connect(1, 3);
+  places.run(seconds{1});
+  BOOST_REQUIRE(!places.may_vote(3));
+  places.start(3, three, before);
+  BOOST_TEST(!places.may_vote(3));
+  places.learn(3, places.list_of(4, {1, 2, 3}));  // its log catches up
+  BOOST_TEST(!places.may_vote(3));
+  places.learn(3, places.list_of(6, {1, 2, 3}));
+  BOOST_TEST(places.may_vote(3));
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+
+}  // namespace kv

@@ -1,0 +1,377 @@
+#include "common/replica/members/peer_table.h"
+
+#include <algorithm>
+#include <set>
+
+#include <boost/test/unit_test.hpp>
+
+#include "common/core/random.h"
+
+namespace kv {
+
+BOOST_AUTO_TEST_SUITE(kv_peer_table)
+
+namespace {
+
+using Texts = std::vector<std::string>;
+
+// In cluster 7, disk 33 has replaced disk 30 as node 3. Cluster 8 has the same numbers.
+DisksOfCluster old_list() {
+  return {.cluster = 7, .version = 1, .members = {{{1}, 10, ""}, {{2}, 20, ""}, {{3}, 30, ""}}};
+}
+DisksOfCluster new_list() {
+  return {.cluster = 7, .version = 2, .members = {{{1}, 10, ""}, {{2}, 20, ""}, {{3}, 33, "new"}}};
+}
+DisksOfCluster foreign_list() {
+  return {.cluster = 8, .version = 9, .members = {{{1}, 81, ""}, {{2}, 82, ""}, {{3}, 83, ""}}};
+}
+
+Introduction member_on(std::uint64_t disk, const DisksOfCluster& list) {
+  return {.disk = disk, .standing = DiskStanding::member, .list = list};
+}
+Introduction waiting_on(std::uint64_t disk, const DisksOfCluster& list = {}) {
+  return {.disk = disk, .standing = DiskStanding::waiting, .list = list};
+}
+
+MemberList members_of(const Introduction& own) {
+  MemberList members{.introduction = own};
+  for (const DiskOfMember& member : own.list.members) {
+    members.members.push_back({.node = member.node, .address = member.address});
+  }
+  return members;
+}
+
+/// A table, and the calls that a transport makes.
+struct TableOfNode {
+  explicit TableOfNode(NodeId self = {1}, const Introduction& own = member_on(10, new_list()))
+      : table(self, {}) {
+    table.meet(members_of(own));
+  }
+  /// A hello and the first poll. 0: refused.
+  PeerTable::Connection call(NodeId node, const Introduction& its, const std::string& address,
+                             bool invites = false) {
+    ++connections;
+    const bool accepted = table.on_hello(now, connections, node, its, address).refusal == nullptr &&
+                          table.on_poll(now, connections, its, invites) == nullptr;
+    return accepted ? connections : 0;
+  }
+  bool dial(NodeId node, const Introduction& its, const std::string& address) {
+    return table.on_welcome(node, address, its).refusal == nullptr;
+  }
+
+  PeerTable table;
+  Instant now = Instant{} + std::chrono::minutes{1};
+  PeerTable::Connection connections = 0;
+};
+
+}  // namespace
+
+BOOST_FIXTURE_TEST_CASE(only_the_listed_disk_changes_the_address_of_its_node, TableOfNode) {
+  table.know({{{3}, "flag"}});
+  call({3}, member_on(30, old_list()), "old");
+  call({3}, waiting_on(99), "empty");
+  call({3}, member_on(83, foreign_list()), "foreign");
+  BOOST_TEST(table.dials()[{3}] == (Texts{"new", "flag"}));
+  call({3}, member_on(33, new_list()), "moved");
+  BOOST_TEST(table.dials()[{3}] == (Texts{"moved", "new", "flag"}));
+}
+
+BOOST_AUTO_TEST_CASE(before_the_first_list_a_member_is_heard_only_on_the_disk_that_was_met) {
+  const DisksOfCluster met{.members = {{{1}, 0, ""}, {{3}, 30, ""}}};
+  TableOfNode one{{1}, member_on(10, met)};
+  BOOST_TEST(one.call({3}, member_on(83, {}), "foreign") == 0U);
+  BOOST_TEST(!one.dial({3}, member_on(83, {}), "foreign"));
+  BOOST_TEST(one.call({3}, member_on(30, {}), "met") != 0U);
+  BOOST_TEST(one.call({3}, waiting_on(99), "empty") != 0U);
+}
+
+BOOST_AUTO_TEST_CASE(a_restored_founder_stops_hearing_a_cluster_when_it_meets_another_restore) {
+  const auto founder_that_met = [](std::uint64_t disk_of_three) {
+    return member_on(10, {.members = {{{1}, 0, ""}, {{2}, 20, ""}, {{3}, disk_of_three, ""}}});
+  };
+  TableOfNode one{{1}, founder_that_met(0)};
+  one.table.see_restored();
+  DisksOfCluster awaits_one = old_list();
+  awaits_one.members.front().disk = 0;
+  const auto two = one.call({2}, member_on(20, awaits_one), "two");
+  BOOST_TEST(one.table.hears(two, {2}));
+  one.table.meet(members_of(founder_that_met(31)));
+  BOOST_TEST(!one.table.hears(two, {2}));
+  BOOST_TEST(one.call({2}, member_on(20, old_list()), "two") != 0U);  // that list has its disk
+}
+
+BOOST_AUTO_TEST_CASE(the_address_of_a_disk_is_dropped_when_the_disk_is_replaced) {
+  TableOfNode one{{1}, member_on(10, old_list())};
+  one.call({3}, member_on(30, old_list()), "old");
+  BOOST_TEST(one.table.dials()[{3}] == Texts{"old"});
+  one.table.meet(members_of(member_on(10, new_list())));
+  BOOST_TEST(one.table.dials()[{3}] == Texts{"new"});
+}
+
+BOOST_FIXTURE_TEST_CASE(another_disk_is_heard_only_while_the_listed_one_is_not_reached,
+                        TableOfNode) {
+  const auto old = call({3}, member_on(30, old_list()), "old");
+  BOOST_TEST(table.hears(old, {3}));
+  BOOST_TEST(dial({3}, member_on(33, new_list()), "new"));
+  BOOST_TEST(!table.hears(old, {3}));
+  BOOST_TEST(!table.return_path({3}));
+  BOOST_TEST(!table.on_hello(now, 9, {3}, waiting_on(99), "empty").introduces);
+}
+
+BOOST_FIXTURE_TEST_CASE(a_link_does_not_stay_at_another_disk_if_it_has_more_addresses,
+                        TableOfNode) {
+  BOOST_TEST(dial({3}, waiting_on(99), "new"));
+  table.know({{{3}, "old"}});
+  BOOST_TEST(!dial({3}, member_on(30, old_list()), "old"));
+}
+
+BOOST_AUTO_TEST_CASE(a_replica_that_missed_a_change_prefers_the_new_disk_to_its_link) {
+  TableOfNode one{{1}, member_on(10, old_list())};
+  BOOST_TEST(one.dial({3}, member_on(30, old_list()), "old"));
+  BOOST_TEST(one.table.uses_only_links());
+  const auto fresh = one.call({3}, member_on(33, new_list()), "new");
+  BOOST_TEST((one.table.return_path({3}) == fresh));
+  BOOST_TEST(!one.table.uses_link({3}));
+}
+
+BOOST_FIXTURE_TEST_CASE(an_unknown_member_is_answered_over_its_connection_while_it_polls,
+                        TableOfNode) {
+  const auto four = call({4}, member_on(40, old_list()), "four");
+  BOOST_TEST((table.return_path({4}) == four));
+  BOOST_TEST(!table.hears(four, {2}));
+  table.tick(now + PeerTable::return_path_timeout);
+  BOOST_TEST(!table.return_path({4}));
+  BOOST_TEST(table.uses_only_links());
+}
+
+BOOST_FIXTURE_TEST_CASE(a_founder_must_be_dialled, TableOfNode) {
+  BOOST_TEST(call({2}, {.disk = 20, .standing = DiskStanding::founding}, "two") != 0U);
+  BOOST_TEST(!table.return_path({2}));
+}
+
+BOOST_AUTO_TEST_CASE(a_founders_second_disk_is_answered_at_any_address_before_there_is_a_list) {
+  TableOfNode one{{1}, member_on(10, {.members = {{{2}, 20, ""}, {{3}, 30, ""}}})};
+  BOOST_TEST(one.call({2}, {.disk = 20, .standing = DiskStanding::founding}, "moved") != 0U);
+  BOOST_TEST(!one.table.return_path({2}));
+  const auto second = one.call({3}, {.disk = 33, .standing = DiskStanding::founding}, "new");
+  BOOST_TEST((one.table.return_path({3}) == second));
+}
+
+BOOST_FIXTURE_TEST_CASE(an_add_takes_only_the_disk_at_the_operators_address, TableOfNode) {
+  MemberList members = members_of(member_on(10, new_list()));
+  members.invited = {{.node = {3}, .address = "given"}};
+  table.meet(members);
+  BOOST_TEST(table.dials()[{3}] == Texts{"given"});
+  BOOST_TEST(!table.invites({3}, "new"));
+  BOOST_TEST(call({3}, waiting_on(30, new_list()), "old") == 0U);
+  BOOST_TEST(!table.on_hello(now, 9, {3}, member_on(83, foreign_list()), "foreign").introduces);
+  BOOST_TEST(dial({3}, waiting_on(99), "given"));
+  BOOST_TEST(call({3}, waiting_on(99), "given") != 0U);
+  BOOST_TEST(call({3}, member_on(33, new_list()), "new") != 0U);
+  BOOST_TEST(table.uses_only_links());
+}
+
+BOOST_FIXTURE_TEST_CASE(an_add_without_an_address_takes_that_of_the_new_node, TableOfNode) {
+  MemberList members = members_of(member_on(10, new_list()));
+  members.members.push_back({.node = {4}});
+  members.invited = {{.node = {4}}};
+  table.meet(members);
+  call({4}, waiting_on(40), "four");
+  BOOST_TEST(table.invites({4}, "four"));
+}
+
+BOOST_AUTO_TEST_CASE(a_new_node_belongs_to_the_first_cluster_that_invites_or_lists_it) {
+  for (const bool listed : {false, true}) {
+    TableOfNode three{{3}, waiting_on(33)};
+    const auto foreign = three.call({1}, member_on(81, foreign_list()), "foreign");
+    BOOST_TEST(three.dial({1}, member_on(81, foreign_list()), "foreign"));
+    BOOST_TEST(three.table.awaits_invitation());
+    const auto ours = three.call({1}, member_on(10, listed ? new_list() : old_list()), "", !listed);
+    BOOST_TEST(!three.table.awaits_invitation());
+    BOOST_TEST(!three.table.hears(foreign, {1}));
+    BOOST_TEST((three.table.return_path({1}) == ours));
+    BOOST_TEST(three.call({2}, member_on(82, foreign_list()), "foreign", true) == 0U);
+  }
+}
+
+BOOST_AUTO_TEST_CASE(an_invitation_before_the_first_list_lets_no_other_cluster_in) {
+  for (const bool dials : {false, true}) {
+    TableOfNode three{{3}, waiting_on(33)};
+    three.call({1}, member_on(10, {}), "one", true);
+    BOOST_TEST(!three.table.awaits_invitation());
+    const Introduction foreign = member_on(82, foreign_list());
+    BOOST_TEST((dials ? three.dial({2}, foreign, "two") : three.call({2}, foreign, "two") != 0));
+    BOOST_TEST(three.table.awaits_invitation());
+    three.call({1}, member_on(10, old_list()), "one", true);
+    BOOST_TEST(!three.table.awaits_invitation());
+    BOOST_TEST(three.call({2}, foreign, "two") == 0U);
+  }
+}
+
+BOOST_FIXTURE_TEST_CASE(the_caller_that_was_silent_longest_makes_room, TableOfNode) {
+  const auto first = call({2}, member_on(20, new_list()), "two");
+  for (std::size_t i = 0; i < PeerTable::callers_max; ++i) {
+    now += Duration{1};
+    table.on_poll(now, first, member_on(20, new_list()), false);
+    call({3}, member_on(33, new_list()), "new");
+  }
+  BOOST_TEST(table.hears(first, {2}));
+  BOOST_TEST(!table.hears(first + 1, {3}));
+}
+
+namespace {
+
+/// Processes call one replica and answer its links in a random order. Three of them claim number 3,
+/// and a second cluster has the same numbers.
+struct CrowdedNetwork : TableOfNode {
+  struct Other {
+    NodeId node;
+    Introduction introduction;
+    std::string address;
+  };
+
+  CrowdedNetwork(std::uint64_t seed, const Introduction& own)
+      : TableOfNode({1}, own), random(seed) {}
+
+  void step() {
+    now += random.between(Duration{}, std::chrono::seconds{1});
+    const Other& other = others[random.below(others.size())];
+    switch (random.below(5)) {
+      case 0:
+        callers[++connections] = &other;
+        table.on_hello(now, connections, other.node, other.introduction, other.address);
+        return;
+      case 1:
+        return poll(connections - random.below(4));
+      case 2:
+        links[other.node] = &other;
+        dial(other.node, other.introduction, other.address);
+        return;
+      case 3:
+        return table.on_link_lost(other.node);
+      default:
+        return table.tick(now);
+    }
+  }
+
+  /// An accepted caller can be answered, and a listed one gets its node's messages itself.
+  void poll(PeerTable::Connection connection) {
+    if (!callers.contains(connection)) {
+      return;
+    }
+    const Other& other = *callers[connection];
+    const bool invites = other.introduction.list.cluster != 0 && random.below(8) == 0;
+    if (table.on_poll(now, connection, other.introduction, invites) != nullptr) {
+      return;
+    }
+    invited = invited || invites;
+    const Other* const receiver = receiver_of(other.node);
+    BOOST_REQUIRE(receiver != nullptr);
+    if (other.introduction.disk == 33 && !table.awaits_invitation()) {
+      BOOST_REQUIRE(receiver == &other);
+      BOOST_REQUIRE(std::ranges::all_of(partners(), [&](const Other* each) {
+        return each->node != other.node || each == &other;
+      }));
+    }
+  }
+
+  const Other* receiver_of(NodeId node) const {
+    const auto path = table.return_path(node);
+    return path ? callers.at(*path) : table.uses_link(node) ? links.at(node) : nullptr;
+  }
+
+  /// The processes with which more than introductions can pass.
+  std::set<const Other*> partners() const {
+    std::set<const Other*> all{receiver_of({2}), receiver_of({3})};
+    all.erase(nullptr);
+    for (const auto& [connection, other] : callers) {
+      if (table.hears(connection, other->node)) {
+        all.insert(other);
+      }
+    }
+    return table.awaits_invitation() ? std::set<const Other*>{} : all;
+  }
+
+  const std::vector<Other> others{{{2}, member_on(20, new_list()), "two"},
+                                  {{3}, member_on(33, new_list()), "new"},
+                                  {{3}, member_on(30, old_list()), "wrong: replaced"},
+                                  {{3}, waiting_on(99), "wrong: empty"},
+                                  {{2}, member_on(82, foreign_list()), "wrong: foreign"},
+                                  {{3}, member_on(83, foreign_list()), "wrong: foreign"}};
+  Random random;
+  std::map<PeerTable::Connection, const Other*> callers;
+  std::map<NodeId, const Other*> links;
+  bool invited = false;
+};
+
+constexpr std::uint64_t crowded_seeds = 100;
+constexpr int crowded_steps = 60;
+
+}  // namespace
+
+BOOST_AUTO_TEST_CASE(no_order_of_calls_leads_a_member_to_another_disk_or_cluster) {
+  for (std::uint64_t seed = 1; seed <= crowded_seeds; ++seed) {
+    BOOST_TEST_INFO_SCOPE("seed " << seed);
+    CrowdedNetwork network{seed, member_on(10, new_list())};
+    for (int step = 0; step < crowded_steps; ++step) {
+      network.step();
+      BOOST_REQUIRE(std::ranges::none_of(network.partners(), [](const auto* other) {
+        return other->introduction.list.cluster == 8;
+      }));
+      for (const auto& [node, addresses] : network.table.dials()) {
+        BOOST_REQUIRE(addresses == Texts{node.value == 2 ? "two" : "new"});
+      }
+    }
+  }
+}
+
+BOOST_AUTO_TEST_CASE(no_order_of_calls_lets_a_new_node_talk_to_two_clusters_or_uninvited) {
+  for (std::uint64_t seed = 1; seed <= crowded_seeds; ++seed) {
+    BOOST_TEST_INFO_SCOPE("seed " << seed);
+    CrowdedNetwork network{seed, waiting_on(11)};
+    std::set<std::uint64_t> clusters;
+    for (int step = 0; step < crowded_steps; ++step) {
+      network.step();
+      for (const auto* const other : network.partners()) {
+        clusters.insert(other->introduction.list.cluster);
+      }
+      BOOST_REQUIRE(clusters.size() <= (network.invited ? 1U : 0U));
+    }
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_replica_that_has_left_its_listed_address_dials_what_its_flags_say) {
+  DisksOfCluster list = new_list();
+  list.members[0].address = "listed";
+  TableOfNode one{{1}, member_on(10, list)};
+  one.table.know({{{1}, "listed"}, {{3}, "flag"}});
+  BOOST_TEST((one.table.dials().at({3}) == Texts{"new", "flag"}));
+  one.table.know({{{1}, "elsewhere"}, {{3}, "flag"}});
+  BOOST_TEST((one.table.dials().at({3}) == Texts{"flag"}));
+  one.table.know({{{1}, "elsewhere"}});
+  BOOST_TEST((one.table.dials().at({3}) == Texts{"new"}));
+}
+
+BOOST_FIXTURE_TEST_CASE(a_refusal_counts_a_few_times_and_only_where_the_last_link_led,
+                        TableOfNode) {
+  BOOST_TEST(!table.on_refused({3}, "new"));
+  BOOST_REQUIRE(dial({3}, member_on(33, new_list()), "new"));
+  table.on_link_lost({3});
+  BOOST_TEST(!table.on_refused({3}, "flag"));
+  for (int told = 0; told < PeerTable::refusals_told_max; ++told) {
+    BOOST_TEST(table.on_refused({3}, "new"));
+    table.on_link_lost({3});  // as after every attempt that fails
+  }
+  BOOST_TEST(!table.on_refused({3}, "new"));
+}
+
+BOOST_FIXTURE_TEST_CASE(a_node_with_a_return_path_lives_whatever_its_port_does, TableOfNode) {
+  BOOST_REQUIRE(dial({3}, member_on(33, new_list()), "new"));
+  table.on_link_lost({3});
+  BOOST_REQUIRE(call({3}, member_on(33, new_list()), "new") != 0U);
+  BOOST_TEST(!table.on_refused({3}, "new"));
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+
+}  // namespace kv

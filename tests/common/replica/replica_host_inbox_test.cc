@@ -1,0 +1,90 @@
+#include "common/replica/threads/replica_host_inbox.h"
+
+#include <vector>
+
+#include <boost/test/unit_test.hpp>
+
+namespace kv::host {
+namespace {
+
+/// An inbox whose protocol thread has ended.
+struct World {
+  World() { end_work(); }
+
+  bool end_work(ReplicaInbox::Batch* more = nullptr) { return inbox.end_work(never, more); }
+
+  void gather(const std::string& key) {
+    WaitingRequest request{
+        {.verb = Verb::get, .key = key}, [](const Reply&) {}, Instant{}, nullptr};
+    BOOST_TEST(inbox.add(request, ReplicaInbox::Wake::later) == nullptr);
+  }
+
+  ReplicaInbox inbox{
+      {.requests_max = 10, .request_bytes_max = 10'000, .message_bytes_max = 10'000}};
+  ReplicaInbox::Batch batch;
+};
+
+}  // namespace
+
+BOOST_AUTO_TEST_SUITE(host_replica_host_inbox)
+
+BOOST_AUTO_TEST_CASE(a_change_of_the_members_gets_in_when_clients_have_taken_all_places) {
+  World world;
+  for (int i = 0; i < 10; ++i) {
+    world.gather("k");
+  }
+  WaitingRequest request{{}, [](const Reply&) {}, Instant{}, nullptr};
+  BOOST_TEST(world.inbox.add(request, ReplicaInbox::Wake::later) != nullptr);
+  request.change = std::make_unique<const MemberChange>();
+  BOOST_TEST(world.inbox.add(request, ReplicaInbox::Wake::later) == nullptr);
+}
+
+BOOST_AUTO_TEST_CASE(the_thread_that_begins_work_gets_all_gathered_requests_in_one_batch) {
+  World world;
+  world.gather("a");
+  world.gather("b");
+  BOOST_REQUIRE(world.inbox.try_begin_work(world.batch));
+  BOOST_REQUIRE(world.batch.requests.size() == 2U);
+  BOOST_TEST(world.batch.requests[0].command.key == "a");
+  BOOST_TEST(world.batch.requests[1].command.key == "b");
+}
+
+BOOST_AUTO_TEST_CASE(nobody_begins_with_nothing) {
+  World world;
+  BOOST_TEST(!world.inbox.try_begin_work(world.batch));
+}
+
+BOOST_AUTO_TEST_CASE(one_works_at_a_time_and_finds_at_its_end_what_others_gathered) {
+  World world;
+  world.gather("a");
+  BOOST_REQUIRE(world.inbox.try_begin_work(world.batch));
+  world.gather("b");
+  ReplicaInbox::Batch others;
+  BOOST_TEST(!world.inbox.try_begin_work(others));
+  BOOST_REQUIRE(world.end_work(&world.batch));
+  BOOST_REQUIRE(world.batch.requests.size() == 1U);
+  BOOST_TEST(world.batch.requests[0].command.key == "b");
+  BOOST_TEST(!world.end_work(&world.batch));
+}
+
+BOOST_AUTO_TEST_CASE(a_message_takes_along_what_was_gathered) {
+  World world;
+  world.gather("a");
+  std::vector<PeerMessage> messages;
+  messages.push_back({.from = {2}, .msg = 1, .bytes = "hello"});
+  BOOST_REQUIRE(world.inbox.add_and_try_begin_work(messages, world.batch));
+  BOOST_TEST(world.batch.requests.size() == 1U);
+  BOOST_TEST(world.batch.messages.size() == 1U);
+}
+
+BOOST_AUTO_TEST_CASE(the_worker_goes_on_with_what_is_due_already) {
+  World world;
+  world.gather("a");
+  BOOST_REQUIRE(world.inbox.try_begin_work(world.batch));
+  BOOST_TEST(world.inbox.end_work(Instant{}, &world.batch));
+  BOOST_TEST(!world.inbox.end_work(Instant{}, nullptr));
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+
+}  // namespace kv::host

@@ -1,0 +1,157 @@
+// What a host answers while too many replicas are missing, and before the first member list.
+#include <atomic>
+#include <semaphore>
+
+#include <boost/test/unit_test.hpp>
+
+#include "tests/common/replica/running_host.h"
+
+namespace kv {
+namespace {
+
+/// Its Replica answers pings, aborts deletes, and keeps all other requests for ever.
+struct HostInOutage {
+  explicit HostInOutage(bool refuses) {
+    auto replica = std::make_unique<ScriptedReplica>();
+    replica->on_request = [this](RequestId id, const Command& command, Effects& out) {
+      if (command.verb == Verb::ping) {
+        out.answers.push_back({id, {}});
+      } else if (command.verb == Verb::erase) {
+        out.answers.push_back({id, {.status = Status::aborted, .why = "the key is busy"}});
+      }
+      given.release();
+    };
+    auto options = running.options();
+    options.patience = std::chrono::hours{1};
+    options.drain_patience = {};
+    options.outage_ask_again = std::chrono::milliseconds{1};
+    options.serving = [](const Replica&) { return false; };
+    options.outage = [this, refuses](const MemberList&) {
+      return missing ? host::Outage{.why = "3 is missing", .refuses = refuses} : host::Outage{};
+    };
+    BOOST_REQUIRE(running.start(std::move(replica), std::move(options)));
+  }
+
+  std::atomic<bool> missing = false;
+  std::counting_semaphore<> given{0};
+  MemoryDisk disk;
+  Running running{disk};
+};
+
+Command numbered_put(std::uint64_t sequence) {
+  return {.verb = Verb::put, .origin = {.client = "c", .sequence = sequence}, .key = "k"};
+}
+
+Reply missing_three(Status status) {
+  return {.status = status, .why = "3 is missing"};
+}
+
+/// A ping ends the founding. It answers with the level of the stamp.
+class FoundingReplica : public ScriptedReplica, public Members {
+ public:
+  void request(Instant, RequestId id, const Command& command, Effects& out) override {
+    is_founded_ = is_founded_ || command.verb == Verb::ping;
+    keys_ += command.key;
+    out.answers.push_back({id, {.value = keys_ + std::to_string(command.stamp.feature_level)}});
+  }
+  MemberList members() const override {
+    return {.members = {}, .feature_level = is_founded_ ? 2U : 1U};
+  }
+  std::uint64_t members_version() const override { return is_founded_ ? 2 : 1; }
+  bool awaits_feature_level() const override { return !is_founded_; }
+  void change_members(Instant, RequestId, const MemberChange&, Effects&) override {}
+
+ private:
+  bool is_founded_ = false;
+  std::string keys_;  // of all requests so far
+};
+
+}  // namespace
+
+BOOST_AUTO_TEST_SUITE(host_replica_host_outage)
+
+BOOST_AUTO_TEST_CASE(new_requests_are_refused_and_never_reach_the_replica) {
+  HostInOutage world{true};
+  world.missing = true;
+  BOOST_TEST((world.running.ask(get("k")) == missing_three(Status::unavailable)));
+  BOOST_TEST((world.running.ask(numbered_put(1)) == missing_three(Status::unavailable)));
+  BOOST_TEST((world.running.ask(numbered_put(1)) == missing_three(Status::unavailable)));
+  BOOST_TEST(!world.given.try_acquire());
+  BOOST_TEST((world.running.ask({.verb = Verb::ping}).status == Status::ok));
+}
+
+BOOST_AUTO_TEST_CASE(a_write_that_the_replica_had_is_unknown_and_so_is_its_retry) {
+  HostInOutage world{true};
+  auto read = world.running.submit(get("k"));
+  auto write = world.running.submit(numbered_put(7));
+  world.given.acquire();
+  world.given.acquire();
+  world.missing = true;
+  BOOST_TEST((read.get() == missing_three(Status::unavailable)));
+  BOOST_TEST((write.get() == missing_three(Status::unknown)));
+  BOOST_TEST((world.running.ask(numbered_put(7)) == missing_three(Status::unknown)));
+  BOOST_TEST((world.running.ask(numbered_put(8)) == missing_three(Status::unavailable)));
+}
+
+BOOST_AUTO_TEST_CASE(the_first_request_after_the_outage_reaches_the_replica) {
+  HostInOutage world{true};
+  const Command erase{.verb = Verb::erase, .key = "k"};
+  world.missing = true;
+  BOOST_TEST(world.running.ask(erase).why == "3 is missing");
+  world.missing = false;
+  BOOST_TEST(world.running.ask(erase).why == "the key is busy");
+}
+
+BOOST_AUTO_TEST_CASE(a_replica_that_answers_itself_has_the_reason_added_to_its_refusals) {
+  HostInOutage world{false};
+  world.missing = true;
+  const Reply reply = world.running.ask({.verb = Verb::erase, .key = "k"});
+  BOOST_TEST(reply.why == "the key is busy; 3 is missing");
+  BOOST_TEST((reply.status == Status::unavailable));
+}
+
+BOOST_AUTO_TEST_CASE(early_commands_keep_their_order_and_get_the_level_of_the_first_list) {
+  MemoryDisk disk;
+  Running running{disk};
+  auto options = running.options();
+  options.patience = std::chrono::hours{1};
+  BOOST_REQUIRE(running.start(std::make_unique<FoundingReplica>(), std::move(options)));
+  auto write = running.submit(put("a", "v"));
+  auto read = running.submit(get("b"));
+  BOOST_TEST(running.ask({.verb = Verb::ping}).value == "1");
+  BOOST_TEST(running.ask(get("c")).value == "abc2");
+  BOOST_TEST(write.get().value == "a2");
+  BOOST_TEST(read.get().value == "ab2");
+}
+
+BOOST_AUTO_TEST_CASE(an_early_command_is_certainly_not_done_when_its_time_is_over) {
+  MemoryDisk disk;
+  Running running{disk};
+  auto options = running.options();
+  options.patience = std::chrono::milliseconds{1};
+  BOOST_REQUIRE(running.start(std::make_unique<FoundingReplica>(), std::move(options)));
+  const Reply reply = running.ask(put("a", "v"));
+  BOOST_TEST((reply.status == Status::unavailable));
+  BOOST_TEST(reply.why == "the founders have not agreed yet");
+}
+
+BOOST_AUTO_TEST_CASE(an_outage_refuses_early_commands_at_once) {
+  MemoryDisk disk;
+  Running running{disk};
+  auto options = running.options();
+  options.patience = std::chrono::hours{1};
+  options.outage_ask_again = std::chrono::milliseconds{1};
+  options.serving = [](const Replica&) { return false; };
+  const auto is_missing = std::make_shared<std::atomic<bool>>(false);
+  options.outage = [is_missing](const MemberList&) {
+    return *is_missing ? host::Outage{.why = "3 is missing", .refuses = true} : host::Outage{};
+  };
+  BOOST_REQUIRE(running.start(std::make_unique<FoundingReplica>(), std::move(options)));
+  auto write = running.submit(put("a", "v"));
+  *is_missing = true;
+  BOOST_TEST((write.get() == Reply{.status = Status::unavailable, .why = "3 is missing"}));
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+
+}  // namespace kv

@@ -1,0 +1,114 @@
+#include "common/replica/loop/traffic.h"
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include <boost/test/unit_test.hpp>
+
+#include "common/core/random.h"
+#include "phase3_2pc/replica/two_phase_replica.h"
+#include "phase4_paxos/replica/paxos_replica.h"
+#include "phase5_raft/replica/raft_replica.h"
+
+namespace kv::host {
+BOOST_AUTO_TEST_SUITE(host_traffic)
+
+namespace {
+
+constexpr NodeId near_peer{2};
+constexpr NodeId far_peer{3};
+constexpr MessageLabel a_heartbeat{"heartbeat", MessagePurpose::idle};
+constexpr MessageLabel a_query{"read_query", MessagePurpose::read_query};
+constexpr MessageLabel a_grant{"read_grant", MessagePurpose::read_grant};
+
+MessagePurpose purpose_of_answer(Traffic& traffic, std::uint64_t index) {
+  return traffic.send(near_peer, {"appended", MessagePurpose::answer, index}).purpose;
+}
+
+}  // namespace
+
+BOOST_AUTO_TEST_CASE(an_answer_is_for_what_it_answers_and_its_repetition_is_idle) {
+  Traffic traffic;
+  traffic.receive(near_peer, {"append_entries", MessagePurpose::control}, false);
+  BOOST_TEST((purpose_of_answer(traffic, 1) == MessagePurpose::control));
+  traffic.receive(near_peer, {"append_entries", MessagePurpose::write}, false);
+  traffic.receive(near_peer, a_heartbeat, false);
+  BOOST_TEST((purpose_of_answer(traffic, 2) == MessagePurpose::write));
+  BOOST_TEST((purpose_of_answer(traffic, 2) == MessagePurpose::idle));
+}
+
+BOOST_AUTO_TEST_CASE(the_grant_for_a_probe_does_not_end_a_later_read_of_a_client) {
+  const auto numbered = [](MessageLabel label, std::uint64_t read) {
+    label.confirms = read;
+    return label;
+  };
+  Traffic traffic;
+  traffic.receive(near_peer, numbered(a_query, 7), false);
+  traffic.receive(near_peer, numbered(a_query, 8), true);
+  traffic.send(near_peer, numbered(a_grant, 7));
+  BOOST_TEST(!traffic.send(far_peer, a_heartbeat).is_idle);
+  BOOST_TEST(!traffic.send(near_peer, numbered(a_grant, 8)).is_idle);
+  BOOST_TEST(traffic.send(far_peer, a_heartbeat).is_idle);
+}
+
+BOOST_AUTO_TEST_CASE(a_follower_marks_its_query_only_while_a_client_waits) {
+  Traffic traffic;
+  BOOST_TEST(traffic.send(near_peer, a_query).is_idle);
+  traffic.begin_read({7});
+  const Traffic::Message query = traffic.send(near_peer, a_query);
+  BOOST_TEST((query.asks_for_client && !query.is_idle));
+  BOOST_TEST(!traffic.receive(near_peer, a_grant, false).is_idle);
+  traffic.end_read({7});
+  BOOST_TEST(!traffic.send(near_peer, a_query).asks_for_client);
+}
+
+BOOST_AUTO_TEST_CASE(a_leader_shows_the_round_of_a_clients_read_with_its_late_replies) {
+  Traffic traffic;
+  BOOST_TEST(traffic.receive(near_peer, a_query, false).is_idle);
+  BOOST_TEST(traffic.send(far_peer, a_heartbeat).is_idle);
+  BOOST_TEST(!traffic.receive(near_peer, a_query, true).is_idle);
+  BOOST_TEST(!traffic.send(far_peer, a_heartbeat).is_idle);
+  BOOST_TEST(!traffic.send(near_peer, a_grant).is_idle);
+  BOOST_TEST(traffic.send(far_peer, a_heartbeat).is_idle);
+  BOOST_TEST(!traffic.receive(far_peer, a_heartbeat, false).is_idle, "to the heartbeat before");
+  BOOST_TEST(!traffic.receive(far_peer, a_heartbeat, false).is_idle);
+  BOOST_TEST(traffic.receive(far_peer, a_heartbeat, false).is_idle);
+}
+
+BOOST_AUTO_TEST_CASE(a_read_that_is_never_granted_does_not_keep_heartbeats_in_the_log) {
+  Traffic traffic;
+  traffic.receive(near_peer, a_query, true);
+  traffic.end_turn(Instant{});
+  BOOST_TEST(!traffic.send(far_peer, a_heartbeat).is_idle);
+  traffic.end_turn(Instant{} + Traffic::read_timeout);
+  BOOST_TEST(traffic.send(far_peer, a_heartbeat).is_idle);
+}
+
+BOOST_AUTO_TEST_CASE(any_bytes_of_a_peer_give_one_line_with_a_name) {
+  const std::vector<NodeId> nodes{{1}, near_peer, far_peer};
+  std::vector<std::unique_ptr<Replica>> replicas;
+  replicas.push_back(
+      std::make_unique<two_phase::TwoPhaseReplica>(nodes[0], nodes, two_phase::TwoPhaseOptions{}));
+  replicas.push_back(std::make_unique<paxos::PaxosReplica>(nodes[0], nodes, paxos::PaxosOptions{}));
+  replicas.push_back(
+      std::make_unique<raft::RaftReplica>(nodes[0], nodes, raft::RaftReplicaOptions{}));
+  Random random{1};
+  for (int round = 0; round < 5000; ++round) {
+    Bytes message;
+    for (std::uint64_t left = random.below(24); left > 0; --left) {
+      message += static_cast<char>(random.below(random.below(4) == 0 ? 256 : 18));
+    }
+    for (const auto& replica : replicas) {
+      const std::string line = receive_line(replica.get(), 1, near_peer, message);
+      if (line.find(" name=") == std::string::npos || line.find('\n') != std::string::npos ||
+          label_of(replica.get(), message).name == MessageLabel{}.name) {
+        BOOST_ERROR(line);
+      }
+    }
+  }
+  BOOST_TEST(receive_line(replicas[0].get(), 1, near_peer, "").ends_with(" name=malformed"));
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+}  // namespace kv::host

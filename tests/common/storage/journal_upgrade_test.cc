@@ -1,0 +1,69 @@
+// A journal of release 0.1.0, in version 1 of the format, is continued in version 2.
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include <boost/test/unit_test.hpp>
+
+#include "common/os/disk/whole_file.h"
+#include "common/replica/threads/journal.h"
+#include "tests/common/storage/memory_disk.h"
+
+namespace kv::host {
+namespace {
+
+class OldJournal {
+ public:
+  OldJournal() {
+    BOOST_REQUIRE(read_whole_file("tests/data/0.1.0/phase5/" + name_, SIZE_MAX, old_).empty());
+    old_.resize(Journal::Options{}.segment_bytes);  // it is stored without the zeros at its end
+    put_old_segment_back();
+  }
+
+  /// Opens the journal, appends `records` and closes it. Returns why it was refused, or nothing.
+  std::string run(std::vector<Bytes> records = {}) {
+    std::string why;
+    const auto journal = Journal::open(disk_, {.directory = "d"}, why);
+    const auto ignore = [](ByteView) {};
+    if (journal && journal->recover(0, ignore, why)) {
+      journal->append(records);
+    }
+    return why;
+  }
+  void put_old_segment_back() { disk_.set_content("d/" + name_, old_); }
+  void lose_new_segment() {
+    std::vector<std::string> names;
+    BOOST_REQUIRE(!disk_.list("d", names));
+    BOOST_REQUIRE(names.at(1).starts_with("segment-"));
+    BOOST_REQUIRE(!disk_.remove("d/" + names.at(1)));
+  }
+
+ private:
+  const std::string name_ = "segment-0000000000000001";
+  Bytes old_;
+  MemoryDisk disk_;
+};
+
+}  // namespace
+
+BOOST_AUTO_TEST_SUITE(host_journal_upgrade)
+
+BOOST_AUTO_TEST_CASE(it_is_refused_without_its_first_new_segment) {
+  OldJournal journal;
+  BOOST_TEST(journal.run({"new"}) == "");
+  journal.lose_new_segment();
+  BOOST_TEST(journal.run().find("those after it are gone") != std::string::npos);
+}
+
+BOOST_AUTO_TEST_CASE(an_old_segment_that_was_continued_without_a_marker_gets_it_at_the_next_start) {
+  OldJournal journal;
+  BOOST_TEST(journal.run({"new"}) == "");
+  journal.put_old_segment_back();
+  BOOST_TEST(journal.run() == "");
+  journal.lose_new_segment();
+  BOOST_TEST(journal.run().find("those after it are gone") != std::string::npos);
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+
+}  // namespace kv::host

@@ -1,0 +1,108 @@
+#include "common/store/service/evictor.h"
+
+#include <string>
+
+#include <boost/test/unit_test.hpp>
+
+#include "common/store/service/store_service.h"
+
+namespace kv::sockets {
+BOOST_AUTO_TEST_SUITE(phase1_evictor)
+
+namespace {
+
+constexpr std::uint64_t bytes_max = 1024 * 1024;
+
+struct World {
+  Status put(int number) {
+    const Command command{
+        .verb = Verb::put, .key = "k" + std::to_string(number), .value = std::string(1'000, 'v')};
+    Reply told;
+    room.submit(command, [&told](const Reply& reply) { told = reply; });
+    return told.status;
+  }
+  Status erase(int number) {
+    ReplyView reply;
+    room.try_now({.verb = Verb::erase, .key = "k" + std::to_string(number)}, reply);
+    return reply.status;
+  }
+
+  Store store;
+  StoreService room{store, bytes_max};
+};
+
+}  // namespace
+
+BOOST_AUTO_TEST_CASE(a_full_store_takes_deletes_and_reads_alone) {
+  World world;
+  int count = 0;
+  while (world.put(count) == Status::ok) {
+    ++count;
+  }
+  BOOST_TEST(world.store.memory_bytes() <= bytes_max + bytes_max / 16);
+  BOOST_TEST(world.store.memory_bytes() > bytes_max / 2);
+  BOOST_TEST(!world.room.healthy());
+  ReplyView reply;
+  BOOST_TEST(world.room.try_now({.verb = Verb::put, .key = "new"}, reply));
+  BOOST_TEST(reply.why == why_store_is_full);
+  BOOST_TEST(world.room.try_now({.verb = Verb::get, .key = "k0"}, reply));
+  BOOST_TEST((reply.status == Status::ok));
+  for (int i = 0; i < count; ++i) {
+    BOOST_TEST((world.erase(i) == Status::ok));
+  }
+  BOOST_TEST(world.room.healthy());
+  BOOST_TEST((world.put(0) == Status::ok));
+}
+
+BOOST_AUTO_TEST_CASE(a_cache_evicts_what_nobody_has_used_for_long) {
+  for (const std::size_t value_bytes : {std::size_t{30}, std::size_t{10'000}}) {
+    World world;
+    StoreService service{world.store};
+    Evictor cache{service, bytes_max, [&world] { return world.store.used_bytes(); }};
+    const auto execute = [&cache](Verb verb, const std::string& key, std::string value = {}) {
+      ReplyView reply;
+      BOOST_REQUIRE(cache.try_now({.verb = verb, .key = key, .value = std::move(value)}, reply));
+      return reply.status;
+    };
+    const int count = static_cast<int>(5 * bytes_max / (value_bytes + 20));
+    int hits = 0;
+    for (int i = 0; i < count; ++i) {
+      BOOST_REQUIRE(execute(Verb::put, "new" + std::to_string(i), std::string(value_bytes, 'v')) ==
+                    Status::ok);
+      const std::string favourite = "used" + std::to_string(i % 20);
+      if (execute(Verb::get, favourite) == Status::ok) {
+        ++hits;
+      } else {
+        execute(Verb::put, favourite, "v");
+      }
+    }
+    BOOST_TEST(hits >= count - 20 - count / 100);
+    BOOST_TEST(world.store.memory_bytes() <= bytes_max);
+    BOOST_TEST(world.store.memory_bytes() > bytes_max / 2);
+    BOOST_TEST(cache.evicted() > 0U);
+    BOOST_TEST(cache.healthy());
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_small_cache_of_many_shards_keeps_the_key_that_is_always_read) {
+  ShardedStore store{60};  // an eviction locks them all, and TSan follows at most 64 locks
+  ShardedStoreService service{store, INT64_MAX};
+  Evictor cache{service, 100'000, [&store] { return store.used_bytes(); }};
+  ReplyView reply;
+  cache.try_now({.verb = Verb::put, .key = "hot"}, reply);
+  for (int i = 0; i < 4'000 && reply.status == Status::ok; ++i) {
+    cache.try_now({.verb = Verb::put, .key = std::to_string(i), .value = Bytes(964, 'v')}, reply);
+    cache.try_now({.verb = Verb::get, .key = "hot"}, reply);
+  }
+  BOOST_TEST((reply.status == Status::ok));
+  BOOST_TEST(cache.evicted() > 3'000U);
+}
+
+BOOST_AUTO_TEST_CASE(without_a_limit_nothing_stands_before_the_store) {
+  World world;
+  BOOST_TEST(world.room.near_store() == nullptr);
+  BOOST_TEST(StoreService{world.store}.near_store() == &world.store);
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+}  // namespace kv::sockets

@@ -1,0 +1,66 @@
+#include "tools/gateway/flags/settings.h"
+
+namespace kv::etcd {
+namespace {
+
+constexpr std::size_t prefix_bytes_max = 256;
+
+void declare(host::Flags& flags, GatewaySettings& settings) {
+  flags.topic("Connection to etcd");
+  flags.add_value(
+      "--etcd", "HOST:PORT,...", "",
+      [&settings](std::string_view text) { return host::read_endpoints(text, settings.members); },
+      "the client addresses of etcd's members; one is enough, but then it must run");
+  flags.add("--etcd-ca", settings.tls.authority, "TLS to etcd: who has signed its certificates",
+            "FILE");
+  flags.add("--etcd-cert", settings.tls.certificate, "the certificate that etcd asks for", "FILE");
+  flags.add("--etcd-key", settings.tls.key, "its key", "FILE");
+  flags.add("--prefix", settings.prefix,
+            "of all keys in etcd; the same at all gateways of a store");
+  flags.add("--timeout", settings.timeout, "how long etcd may take for a request");
+  flags.add("--node", settings.node, {.least = 1},
+            "this gateway's number; its log is logs/etcd/server-NUMBER.log");
+  flags.finally([&settings] {  // before the usual default
+    std::string& log = settings.service.server.log;
+    log = log.empty() ? "logs/etcd/server-" + std::to_string(settings.node) + ".log" : log;
+    return std::string{};
+  });
+  flags.show_first({"--etcd", "--node"});
+  rpc::add_service_flags(flags, settings.service);
+  flags.refuse("--memory-max", "the limit of a gateway is etcd's --quota-backend-bytes");
+  flags.refuse("--history-max", "a gateway has no watches");
+  flags.refuse("--notify-keyspace-events", "a gateway has no watches and no subscriptions");
+}
+
+/// Returns the error, or the empty string.
+std::string check_combination(const GatewaySettings& settings) {
+  const host::TlsFiles& tls = settings.tls;
+  if (settings.members.empty()) {
+    return "--etcd is missing: name etcd's members, as 127.0.0.1:2379";
+  }
+  if (tls.certificate.empty() != tls.key.empty() || (!tls.key.empty() && tls.authority.empty())) {
+    return "--etcd-cert and --etcd-key need each other, and --etcd-ca";
+  }
+  if (!settings.prefix.ends_with('/') || settings.prefix.size() > prefix_bytes_max) {
+    return "--prefix: it must end with a slash, and have at most 256 bytes";
+  }
+  if (settings.timeout < std::chrono::milliseconds{100} ||
+      settings.timeout > std::chrono::minutes{1}) {
+    return "--timeout: 100ms to 1m";
+  }
+  return {};
+}
+
+}  // namespace
+
+std::optional<int> parse_gateway_flags(int argc, const char* const* argv,
+                                       GatewaySettings& settings) {
+  host::Flags flags{gateway_name,
+                    "Serves the clients of all phases from an etcd cluster. It keeps no data "
+                    "itself, so there can be many."};
+  declare(flags, settings);
+  flags.finally([&settings] { return check_combination(settings); });
+  return flags.parse(argc, argv);
+}
+
+}  // namespace kv::etcd

@@ -1,0 +1,130 @@
+#include "tools/logs/files/log_files.h"
+
+#include <algorithm>
+#include <cctype>
+#include <charconv>
+#include <cstdint>
+#include <filesystem>
+#include <optional>
+#include <string_view>
+#include <tuple>
+
+#include "tools/logs/files/log_lines.h"
+
+namespace kv::logs {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr std::string_view log_ending = ".log";
+constexpr std::string_view history_ending = ".jsonl";
+constexpr std::string_view digits = "0123456789";
+
+/// The parts of a file's name: `tcp.log.2.gz` is `tcp`, `.log` and `.2`.
+struct Name {
+  std::string_view stem;
+  std::string_view ending;
+  std::string_view rest;
+};
+
+bool is_rotated(std::string_view rest) {
+  return rest.size() > 1 && (rest.front() == '.' || rest.front() == '-') &&
+         digits.find(rest[1]) != digits.npos &&
+         rest.find_first_not_of("0123456789-_.T", 1) == rest.npos;
+}
+
+/// Its file's name as parts_of() knows it: Windows programs and old disks write CLIENT.LOG.
+std::string plain_name(const fs::path& path) {
+  std::string name = path.filename();
+  std::ranges::transform(name, name.begin(),
+                         [](unsigned char each) { return static_cast<char>(std::tolower(each)); });
+  return name;
+}
+
+std::optional<Name> parts_of(std::string_view name) {
+  Name parts;
+  for (const std::string_view ending : {".gz", ".zst", ".xz", ".bz2"}) {
+    name.remove_suffix(name.ends_with(ending) ? ending.size() : 0);
+  }
+  for (const std::string_view ending : {log_ending, history_ending}) {
+    const std::size_t at = name.rfind(ending);
+    if (at == name.npos) {
+      continue;
+    }
+    parts.stem = name.substr(0, at);
+    parts.ending = ending;
+    parts.rest = name.substr(at + ending.size());
+    if (parts.rest.empty() || std::isalnum(static_cast<unsigned char>(parts.rest.front())) == 0) {
+      return parts;  // not x.logic
+    }
+  }
+  return std::nullopt;
+}
+
+/// Sorts the parts of one log from the oldest on: .3, .2, .1 and then the log itself; dates from
+/// the earliest.
+std::tuple<std::string, std::int64_t, std::string> order_of(const std::string& path) {
+  const fs::path file{path};
+  const std::string name = plain_name(file);
+  const Name parts = parts_of(name).value_or(Name{.stem = name});
+  const std::string rest{parts.rest};
+  const std::string log = file.parent_path() / (std::string{parts.stem}.append(parts.ending));
+  if (!is_rotated(rest)) {
+    return {log, INT64_MAX, rest};
+  }
+  std::int64_t number = 0;
+  const auto [end, failure] = std::from_chars(rest.data() + 1, rest.data() + rest.size(), number);
+  const bool counted =
+      failure == std::errc{} && end == rest.data() + rest.size() && number < 10'000;
+  return {log, counted ? -number : 0, rest};
+}
+
+Files files_below(const std::string& folder, bool any_depth) {
+  Files files;
+  std::error_code failure;
+  std::error_code unknown;
+  constexpr auto options = fs::directory_options::skip_permission_denied;
+  for (fs::recursive_directory_iterator entry{folder, options, failure};
+       !failure && entry != fs::end(entry); entry.increment(failure)) {
+    const fs::path& path = entry->path();
+    if (!any_depth && entry->is_directory(unknown)) {
+      entry.disable_recursion_pending();
+    } else if (entry->is_directory(unknown)) {
+      const fs::directory_iterator opened{path, unknown};  // only to learn whether it can be
+      unknown ? files.missed.push_back(path.string() + ": " + unknown.message()) : void();
+    } else if (parts_of(plain_name(path)) && entry->is_regular_file(unknown)) {
+      if (const Result<> probed = probe_file(path)) {
+        files.readable.push_back(path);
+      } else {
+        files.missed.push_back(probed.error().message);
+      }
+    }
+  }
+  std::ranges::sort(files.readable, {}, order_of);
+  std::ranges::sort(files.missed);
+  return files;
+}
+
+}  // namespace
+
+Files files_in(const std::string& folder) {
+  return files_below(folder, true);
+}
+
+Files files_directly_in(const std::string& folder) {
+  return files_below(folder, false);
+}
+
+std::vector<std::string> logs_in(const std::string& folder) {
+  return logs_among(files_in(folder).readable);
+}
+
+std::vector<std::string> logs_among(std::vector<std::string> files) {
+  std::erase_if(files, [](const std::string& path) {
+    const std::string name = plain_name(path);
+    return parts_of(name).value_or(Name{}).ending != log_ending;
+  });
+  return files;
+}
+
+}  // namespace kv::logs

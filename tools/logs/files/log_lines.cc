@@ -1,0 +1,276 @@
+#include "tools/logs/files/log_lines.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <charconv>
+#include <cstring>
+#include <ctime>
+#include <vector>
+
+#include "common/os/process/descriptor.h"
+#include "common/wire/text_encoding.h"
+
+namespace kv::logs {
+namespace {
+
+constexpr std::size_t piece_bytes = std::size_t{1024} * 1024;
+constexpr std::size_t prefix_bytes_max = 256;  // a path, or a container's name
+constexpr std::size_t stamp_bytes = 27;        // 2026-11-20T12:00:00.123456Z
+
+/// Recognizes gzip, zstd, xz and bzip2 by their first bytes.
+bool is_compressed(std::string_view piece) {
+  return std::ranges::any_of(std::array<std::string_view, 4>{"\x1f\x8b", "\x28\xb5\x2f\xfd",
+                                                             "\xfd"
+                                                             "7zXZ",
+                                                             "BZh"},
+                             [piece](std::string_view magic) { return piece.starts_with(magic); });
+}
+
+/// Splits text that comes in pieces into lines. Only lines across two pieces are copied.
+class LineCutter {
+ public:
+  LineCutter(const std::function<void(std::string_view)>& take, FileTally& tally)
+      : take_(take), tally_(tally) {}
+
+  void add(std::string_view piece) {
+    if (line_end_ == '\0') {
+      const bool old_mac = piece.find('\n') == piece.npos && piece.find('\r') != piece.npos;
+      line_end_ = old_mac ? '\r' : '\n';
+    }
+    while (!piece.empty()) {
+      const std::size_t at = piece.find(line_end_);
+      const std::string_view part = piece.substr(0, at);
+      piece.remove_prefix(std::min(part.size() + 1, piece.size()));
+      if (at != piece.npos && rest_.empty() && !overlong_) {
+        give(part);
+        continue;
+      }
+      keep(part);
+      if (at != piece.npos) {
+        finish();
+      }
+    }
+  }
+
+  /// Call it after the last piece.
+  void end() {
+    tally_.unfinished = !rest_.empty();
+    if (!rest_.empty() || overlong_) {
+      finish();
+    }
+  }
+
+ private:
+  void keep(std::string_view part) {
+    overlong_ = overlong_ || rest_.size() + part.size() > line_bytes_max;
+    overlong_ ? rest_.clear() : void(rest_.append(part));
+  }
+
+  void finish() {
+    overlong_ ? void(++tally_.overlong) : give(rest_);
+    overlong_ = false;
+    rest_.clear();
+  }
+
+  void give(std::string_view line) {
+    ++tally_.lines;
+    take_(line.ends_with('\r') ? line.substr(0, line.size() - 1) : line);
+  }
+
+  const std::function<void(std::string_view)>& take_;
+  FileTally& tally_;
+  char line_end_ = '\0';  // not known yet
+  std::string rest_;      // an incomplete line
+  bool overlong_ = false;
+};
+
+int digit_of(char hex) {
+  return hex >= 'a' ? hex - 'a' + 10 : hex - '0';
+}
+
+/// The text after the first `mark`; empty if there is none.
+std::string_view after_first(char mark, std::string_view text) {
+  const std::size_t at = text.find(mark);
+  return at == std::string_view::npos ? std::string_view{} : text.substr(at + 1);
+}
+
+}  // namespace
+
+Result<> probe_file(const std::string& path) {
+  const host::Descriptor file{::open(path.c_str(), O_RDONLY | O_CLOEXEC)};
+  char first[8];
+  const ssize_t got = file.open() ? ::read(file.number(), first, sizeof first) : -1;
+  if (got < 0) {
+    return Error{path + ": " + std::strerror(errno)};
+  }
+  if (is_compressed({first, static_cast<std::size_t>(got)})) {
+    return Error{path + " is compressed, and was not read: unpack it first"};
+  }
+  return {};
+}
+
+Result<> read_lines(const std::string& path, const std::function<void(std::string_view)>& take,
+                    FileTally& tally) {
+  const host::Descriptor file{::open(path.c_str(), O_RDONLY | O_CLOEXEC)};
+  if (!file.open()) {
+    return Error{path + ": " + std::strerror(errno)};
+  }
+  ::posix_fadvise(file.number(), 0, 0, POSIX_FADV_SEQUENTIAL);
+  std::vector<char> buffer(piece_bytes);
+  wire::TextDecoder decoder;
+  LineCutter lines{take, tally};
+  tally.unfinished = false;
+  bool first = true;
+  while (true) {
+    const ssize_t got = ::read(file.number(), buffer.data(), buffer.size());
+    if (got < 0 && errno == EINTR) {
+      continue;
+    }
+    const std::string_view piece{buffer.data(),
+                                 static_cast<std::size_t>(std::max<ssize_t>(got, 0))};
+    if (got < 0 || (first && is_compressed(piece))) {
+      return Error{path + ": " +
+                   (got < 0 ? std::strerror(errno) : "is compressed: unpack it first")};
+    }
+    if (got == 0) {
+      break;
+    }
+    first = false;
+    tally.bytes += piece.size();
+    lines.add(decoder.decode(piece));
+  }
+  lines.end();
+  return {};
+}
+
+Result<> read_log_lines(const std::string& path, const std::function<void(std::string_view)>& take,
+                        FileTally& tally) {
+  return read_lines(
+      path, [&take](std::string_view line) { take(from_time(line)); }, tally);
+}
+
+std::string_view from_time(std::string_view line) {
+  const auto has_time_at = [line](std::size_t at) {
+    return line[at + 4] == '-' && line[at + 10] == 'T' && line[at + 19] == '.' &&
+           line[at + stamp_bytes - 1] == 'Z';
+  };
+  for (std::size_t at = 0; at + stamp_bytes <= line.size() && at <= prefix_bytes_max; ++at) {
+    if (has_time_at(at)) {
+      return line.substr(at);
+    }
+  }
+  return line;
+}
+
+std::size_t next_line_in(std::string_view line) {
+  constexpr std::string_view context = " phase=";
+  const std::size_t first = line.find(context);
+  const std::size_t second = first == line.npos ? first : line.find(context, first + 1);
+  const std::size_t level = second == line.npos ? 0 : line.rfind(' ', second - 1);
+  if (level < stamp_bytes || !TimeReader{}.read(line.substr(level - stamp_bytes))) {
+    return 0;
+  }
+  const std::size_t begin = level - stamp_bytes;
+  const bool quoted = std::ranges::count(line.substr(0, begin), '"') % 2 == 1 &&
+                      line.find('"', second) != line.npos;
+  return quoted ? 0 : begin;
+}
+
+std::optional<std::int64_t> TimeReader::read(std::string_view line) {
+  constexpr std::size_t second_bytes = 19;  // without the fraction
+  if (line.size() < stamp_bytes || line[second_bytes] != '.' || line[stamp_bytes - 1] != 'Z') {
+    return std::nullopt;
+  }
+  if (second_ < 0 || std::memcmp(line.data(), second_text_, second_bytes) != 0) {
+    std::tm time{};
+    std::memcpy(second_text_, line.data(), second_bytes);
+    const char* const end = ::strptime(second_text_, "%Y-%m-%dT%H:%M:%S", &time);
+    second_ = end == second_text_ + second_bytes ? ::timegm(&time) : -1;
+    if (second_ < 0) {
+      return std::nullopt;
+    }
+  }
+  std::int64_t fraction = 0;
+  for (std::size_t i = second_bytes + 1; i < stamp_bytes - 1; ++i) {
+    if (line[i] < '0' || line[i] > '9') {
+      return std::nullopt;
+    }
+    fraction = fraction * 10 + (line[i] - '0');
+  }
+  return second_ * 1'000'000 + fraction;
+}
+
+std::string_view fields_of(std::string_view line) {
+  return after_first(' ', after_first(' ', line));
+}
+
+std::optional<std::string_view> find_field(std::string_view fields, std::string_view name) {
+  Field field;
+  while (next_field(fields, field)) {
+    if (field.name == name) {
+      return field.value;
+    }
+  }
+  return std::nullopt;
+}
+
+std::string unquoted(std::string_view value) {
+  if (value.size() < 2 || value.front() != '"') {
+    return std::string{value};
+  }
+  value = value.substr(1, value.size() - 2);
+  std::string text;
+  for (std::size_t i = 0; i < value.size(); ++i) {
+    if (value[i] != '\\' || i + 1 == value.size()) {
+      text += value[i];
+      continue;
+    }
+    switch (value[++i]) {
+      case 'n':
+        text += '\n';
+        break;
+      case 'r':
+        text += '\r';
+        break;
+      case 't':
+        text += '\t';
+        break;
+      case 'x':
+        if (i + 2 < value.size()) {
+          text += static_cast<char>(digit_of(value[i + 1]) * 16 + digit_of(value[i + 2]));
+          i += 2;
+        }
+        break;
+      case 'u':  // \u00NN is the byte NN
+        if (i + 4 < value.size()) {
+          text += static_cast<char>(digit_of(value[i + 3]) * 16 + digit_of(value[i + 4]));
+          i += 4;
+        }
+        break;
+      default:
+        text += value[i];
+    }
+  }
+  return text;
+}
+
+std::optional<std::uint64_t> number_of(std::string_view value) {
+  std::uint64_t number = 0;
+  const auto [end, failure] = std::from_chars(value.data(), value.data() + value.size(), number);
+  return failure == std::errc{} && end == value.data() + value.size() ? std::optional{number}
+                                                                      : std::nullopt;
+}
+
+std::string text_in(std::string_view fields, std::string_view name) {
+  return unquoted(find_field(fields, name).value_or(""));
+}
+
+std::uint64_t number_in(std::string_view fields, std::string_view name) {
+  return number_of(find_field(fields, name).value_or("")).value_or(0);
+}
+
+}  // namespace kv::logs
