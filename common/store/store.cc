@@ -13,9 +13,6 @@
 namespace kv {
 namespace {
 
-/// A write that finds the store full erases this many expired items, and so does a list.
-constexpr std::size_t swept_at_once_max = 1024;
-
 bool fits(ByteView value) {
   return value.size() <= value_bytes_max ||
          (has_head(value) && item_of(value).value.size() <= value_bytes_max);
@@ -87,159 +84,13 @@ const char* refusal_of(const Command& command) {
   return nullptr;
 }
 
-Store::Store(std::uint64_t hash_seed) : hash_seed_{hash_seed} {
-  directory_.push_back(std::make_unique<Subtable>(0U, subtable_bytes_).release());
-  subtables_of_depth_[0] = 1;
-}
+Store::Store(std::uint64_t hash_seed) : table_{hash_seed} {}
 
 Store::~Store() {
   lose_views();
-  free_subtables();
 }
 
-// --- commands ------------------------------------------------------------------------------------
-
-void Store::apply(const Command& command, Reply& reply) {
-  const ReplyView view = apply(command);
-  reply.status = view.status;
-  reply.revision = view.revision;
-  const auto copy = [](std::string& to, std::string_view from) {
-    if (!from.empty() || !to.empty()) {  // most strings are empty, and stay so
-      to.assign(from);
-    }
-  };
-  copy(reply.why, view.why);
-  if (view.value.data() == reply_.value.data()) [[unlikely]] {
-    reply.value = std::move(reply_.value);
-  } else {
-    copy(reply.value, view.value);
-  }
-}
-
-std::uint64_t Store::apply_with_digest(const Command& command, Reply& reply) {
-  if (command.stamp.feature_level > first_feature_level) {
-    digest_ = 0;
-  }
-  apply(command, reply);
-  return std::exchange(digest_, std::nullopt).value_or(0);
-}
-
-/// A shortcut for most gets and puts. If it returns false, nothing has happened.
-[[gnu::always_inline]] inline bool Store::apply_plain(const Command& command, ReplyView& reply) {
-  if (command.wants_revision || is_marked(command.key)) {
-    return false;
-  }
-  if (command.verb == Verb::get) {
-    const std::optional<ByteView> value = get(command.key);
-    reply = {.status = value ? Status::ok : Status::not_found, .value = value.value_or("")};
-    return !has_head(reply.value);
-  }
-  const std::uint64_t limit = clock_ ? memory_max_ : command.stamp.memory_max;
-  if (command.verb != Verb::put || command.lives_ms != 0 || has_head(command.value) ||
-      (limit != 0 && totals_.used_bytes + used_elsewhere_ >= limit)) {
-    return false;
-  }
-  time_ms_ = std::max(time_ms_, command.stamp.now_ms);
-  write_alone(hashed(command.key), command.value, ++revision_);
-  return true;
-}
-
-ReplyView Store::apply(const Command& command) {
-  if (const char* why = refusal_of(command); why != nullptr) [[unlikely]] {
-    return {.status = Status::bad_request, .value = {}, .why = why};
-  }
-  if (command.stamp.now_ms == 0 && !clock_) {
-    return apply_unstamped(command);
-  }
-  if (lacks_epoch(command.stamp) && changes_something(command.verb) && !enter_epoch(command.stamp))
-      [[unlikely]] {
-    return {.status = Status::aborted, .value = {}, .why = why_time_is_needed};
-  }
-  if (ReplyView reply; apply_plain(command, reply)) [[likely]] {
-    return reply;
-  }
-  return apply_planned(command);
-}
-
-/// Follows the rules of 0.2.0, which are needed to replay that release's journals.
-ReplyView Store::apply_unstamped(const Command& command) {
-  switch (command.verb) {
-    case Verb::get: {
-      const std::optional<ByteView> value = get(command.key);
-      return {.status = value ? Status::ok : Status::not_found, .value = value.value_or("")};
-    }
-    case Verb::put:
-      put(command.key, command.value);
-      return {};
-    case Verb::erase:
-      return {.status = erase(command.key)};
-    case Verb::compare_and_set:
-      return {.status = compare_and_set(command.key, command.expected, command.value)};
-    case Verb::batch:
-      return {.status = apply_batch(command, [this](ByteView) -> Store& { return *this; })};
-    default:
-      return apply_planned(command);
-  }
-}
-
-ReplyView Store::apply_planned(const Command& command) {
-  const bool writes = changes_something(command.verb);
-  if (!writes) {  // the stamp of a write may be old, and another replica's
-    backup_.drop_if_idle(*this, command.stamp.now_ms);
-  }
-  if (command.verb == Verb::backup) {
-    reply_ = backup_.serve(*this, command);
-    return reply_;
-  }
-  if (!executor_) {
-    executor_ = std::make_unique<Executor>(*this);
-  }
-  const Basis now = writes ? basis_of_write(stamp_for_execution(command)) : basis(command.stamp);
-  // Without the time, a later request can abort the whole command. At the first level, what a
-  // request costs depends on the changes that its workspace holds.
-  const bool commits_early =
-      writes && now.now_ms > Stamp::time_unknown && now.feature_level > first_feature_level;
-  expect_requests(first_attempt_requests(command));
-  early_writes_ = 0;
-  executor_->want_notices(recorder_ || !clock_);
-  const Executor::Shortcuts shortcuts{
-      .commit = [this](const RequestChanges& request) { commit_request(request); },
-      .write_in_place =
-          [this, &now](const Request& request, Bytes& answers) {
-            return apply_in_place(request, now.now_ms, answers);
-          }};
-  Plan plan = executor_->execute(command, now, commits_early ? &shortcuts : nullptr);
-  work_ += writes ? work_of_a_write + executor_->work() : 0;
-  read_work_ += writes ? 0 : executor_->work();
-  if (!plan.changes.empty() && !writes && !clock_) {
-    return {.status = Status::aborted, .value = {}, .why = why_time_is_needed};
-  }
-  if (!plan.changes.empty()) {
-    carry_out(plan.changes);
-  }
-  sweep(swept_for_a_write * early_writes_);
-  std::swap(reply_, plan.reply);  // an assignment could keep the memory of a long one
-  return reply_;
-}
-
-/// A full store first frees memory, if it can.
-Basis Store::basis_of_write(const Stamp& stamp) {
-  const Basis now = basis(stamp);
-  if (!now.is_full() || !has_expired(now.now_ms)) {
-    return now;
-  }
-  time_ms_ = std::max(time_ms_, now.now_ms);
-  sweep(swept_at_once_max);
-  return basis(stamp);
-}
-
-void Store::run_alone(const std::function<void(Items&, const Basis&, Changes&)>& work) {
-  Changes changes;
-  work(*this, basis_of_write({}), changes);
-  if (!changes.empty()) {
-    carry_out(changes);
-  }
-}
+// --- commits -------------------------------------------------------------------------------------
 
 Basis Store::basis(const Stamp& stamp) const {
   const std::uint64_t now_ms = clock_ ? clock_() : stamp.now_ms;
@@ -294,9 +145,10 @@ void Store::commit(const Changes& changes, const Observer& observer) {
   }
   for (const Changes::Write& change : changes.writes) {
     if (change.stored) {
-      write(hashed(change.key), *change.stored, change.revision);
-    } else if (!remove(hashed(change.key), change.revision)) {
-      erasures_.add(hash_of_key(change.key), change.revision);  // it came and went in between
+      write(table_.hashed(change.key), *change.stored, change.revision);
+    } else if (!remove(table_.hashed(change.key), change.revision)) {
+      erasures_.add(table_.hashed(change.key).hash,
+                    change.revision);  // it came and went in between
     }
   }
   observer_ = nullptr;
@@ -305,22 +157,20 @@ void Store::commit(const Changes& changes, const Observer& observer) {
 // --- single keys ---------------------------------------------------------------------------------
 
 [[gnu::flatten]] std::optional<ByteView> Store::get(const HashedKey& key) const {
-  const Subtable& subtable = subtable_of(address_of(key));
-  const Subtable::Slot slot = subtable.find(tag_of(key.hash), key.key);
-  if (slot == Subtable::nowhere) {
+  const EntryTable::Entry entry = table_.find(key);
+  if (!entry.exists()) {
     return std::nullopt;
   }
-  return subtable.value_at(slot);
+  return entry.value();
 }
 
 [[gnu::flatten]] Found Store::find(ByteView key) {
-  const std::uint64_t hash = hash_of_key(key);
-  const Subtable& subtable = subtable_of(address_of({key, hash}));
-  const Subtable::Slot slot = subtable.find(tag_of(hash), key);
-  if (slot == Subtable::nowhere) {
-    return {.stored = std::nullopt, .revision = erasures_.latest(hash)};
+  const HashedKey wanted = table_.hashed(key);
+  const EntryTable::Entry entry = table_.find(wanted);
+  if (!entry.exists()) {
+    return {.stored = std::nullopt, .revision = erasures_.latest(wanted.hash)};
   }
-  return {.stored = subtable.value_at(slot), .revision = subtable.revision_at(slot)};
+  return {.stored = entry.value(), .revision = entry.revision()};
 }
 
 void Store::put(const HashedKey& key, ByteView value) {
@@ -330,7 +180,7 @@ void Store::put(const HashedKey& key, ByteView value) {
 
 Status Store::erase(ByteView key) {
   const Revision revision = next_revision();
-  if (!remove(hashed(key), revision)) {
+  if (!remove(table_.hashed(key), revision)) {
     return Status::not_found;
   }
   if (recorder_) {
@@ -340,7 +190,7 @@ Status Store::erase(ByteView key) {
 }
 
 Status Store::compare_and_set(ByteView key, ByteView expected, ByteView value) {
-  const HashedKey found = hashed(key);
+  const HashedKey found = table_.hashed(key);
   const std::optional<ByteView> old = get(found);
   if (!old || !matches(*old, expected)) {
     return old ? Status::conflict : Status::not_found;
@@ -366,65 +216,46 @@ void Store::write(const HashedKey& key, ByteView value, Revision revision) {
   changing.save(key);
   digest(key, value, revision);
   work_ += work_of_a_write + value.size() / 8;
-  const std::uint64_t address = address_of(key);
-  Subtable& subtable = subtable_of(address);
-  const Subtable::Slot slot = subtable.find(tag_of(key.hash), key.key);
-  std::uint32_t old_pages = 0;
-  if (slot == Subtable::nowhere) {
-    subtable.insert(tag_of(key.hash), key.key, value, revision);
-    if (any_snapshot_open_) [[unlikely]] {
-      mark_new_entry(subtable, key);
-    }
+  const EntryTable::Entry entry = table_.find(key);
+  if (!entry.exists()) {
+    table_.insert(entry, key, value, revision);
     count(key, value, true);
     erasures_.thaw(key.hash);
+    return;
+  }
+  const ByteView old = entry.value();
+  std::uint32_t old_pages = 0;
+  if (observer_ != nullptr ||
+      ((has_head(old) || has_head(value)) && !counts_alike(key.key, old, value))) [[unlikely]] {
+    old_pages = item_of(old).pages;
+    count(key, old, false);
+    count(key, value, true);
   } else {
-    const ByteView old = subtable.value_at(slot);
-    if (observer_ != nullptr ||
-        ((has_head(old) || has_head(value)) && !counts_alike(key.key, old, value))) [[unlikely]] {
-      old_pages = item_of(old).pages;
-      count(key, old, false);
-      count(key, value, true);
-    } else {
-      totals_.used_bytes += std::uint64_t{value.size()} - old.size();
-    }
-    if (any_snapshot_open_) [[unlikely]] {
-      save_entry(subtable, slot);
-    }
-    subtable.overwrite(slot, value, revision);
+    totals_.used_bytes += std::uint64_t{value.size()} - old.size();
   }
-  if (subtable.overfull()) [[unlikely]] {
-    split_while_overfull(address);
-  }
+  table_.overwrite(entry, value, revision);
   if (old_pages > 0) [[unlikely]] {
     remove_pages(key.key, item_of(value).pages, old_pages, revision);
   }
 }
 
 bool Store::remove(const HashedKey& key, Revision revision) {
-  const std::uint64_t address = address_of(key);
-  Subtable& subtable = subtable_of(address);
-  const Subtable::Slot slot = subtable.find(tag_of(key.hash), key.key);
-  if (slot == Subtable::nowhere) {
+  const EntryTable::Entry entry = table_.find(key);
+  if (!entry.exists()) {
     return false;
   }
   const Changing changing{*this};
   changing.save(key);
-  const std::uint32_t pages = item_of(subtable.value_at(slot)).pages;
-  count(key, subtable.value_at(slot), false);
-  erasures_.add(key.hash, revision);
-  digest(key, std::nullopt, revision);
-  if (any_snapshot_open_) [[unlikely]] {
-    save_entry(subtable, slot);
-  }
-  subtable.erase(slot);
-  join_if_sparse(address);
+  const std::uint32_t pages = item_of(entry.value()).pages;
+  count_erasure(key, entry.value(), revision);
+  table_.erase(entry);
   remove_pages(key.key, 0, pages, revision);
   return true;
 }
 
 void Store::remove_pages(ByteView key, std::uint32_t from, std::uint32_t to, Revision revision) {
   for (std::uint32_t page = from; page < to; ++page) {
-    remove(hashed(page_key(key, page)), revision);
+    remove(table_.hashed(page_key(key, page)), revision);
   }
 }
 
@@ -468,6 +299,12 @@ void Store::count(const HashedKey& key, ByteView value, bool comes) {
   }
 }
 
+void Store::count_erasure(const HashedKey& key, ByteView value, Revision revision) {
+  count(key, value, false);
+  erasures_.add(key.hash, revision);
+  digest(key, std::nullopt, revision);
+}
+
 void Store::count_turn(ByteView owner, ByteView value, bool comes) {
   has_turn_for_all_ = owner.empty() ? comes : has_turn_for_all_;
   if (recorder_) {
@@ -487,51 +324,28 @@ void Store::flush(std::uint32_t spaces, Revision revision) {
   if (doomed == 0) {
     return;
   }
+  const Changing changing{*this};
+  const EntryTable::Choice goes = [&](const EntryTable::Entry& entry) {
+    if (!is_flushed(entry.key(), spaces)) {
+      return false;
+    }
+    const HashedKey key = table_.hashed(entry.key());
+    changing.save(key);
+    count_erasure(key, entry.value(), revision);
+    return true;
+  };
   for (unsigned space = 0; space < key_spaces; ++space) {
     // The last space has the scripts, and the turns of all databases.
     if ((spaces >> space & 1) != 0 || (space == databases && totals_.turns > 0)) {
-      each_subtable(space,
-                    [&](std::uint64_t address) { flush_subtable(address, spaces, revision); });
-      each_subtable(space, [this](std::uint64_t address) { join_if_sparse(address); });
+      table_.erase_if(space, goes);
     }
   }
-}
-
-/// Rebuilds the subtable from the entries that stay.
-void Store::flush_subtable(std::uint64_t address, std::uint32_t spaces, Revision revision) {
-  const Changing changing{*this};
-  const std::unique_ptr<Subtable> old{&subtable_of(address)};
-  save_entries(*old);
-  auto kept = std::make_unique<Subtable>(old->depth(), subtable_bytes_);
-  kept->images = old->images;
-  for (Subtable::Slot slot = old->occupied_from(0); slot != Subtable::nowhere;
-       slot = old->occupied_from(slot + 1)) {
-    if (is_flushed(old->key_at(slot), spaces)) {
-      const HashedKey key = hashed(old->key_at(slot));
-      changing.save(key);
-      count(key, old->value_at(slot), false);
-      erasures_.add(key.hash, revision);
-      digest(key, std::nullopt, revision);
-    } else {
-      old->copy_entry(slot, *kept);
-    }
-  }
-  const std::size_t span = span_of(old->depth());
-  place(index_of(address) & ~(span - 1), span, kept.release());
 }
 
 void Store::clear() {
   lose_views();
-  for (std::size_t place = 0; place < images_.size(); ++place) {
-    end_snapshot(place);
-  }
-  free_subtables();
+  table_.clear();
   entries_ = 0;
-  depth_ = 0;
-  directory_.resize(1);
-  directory_.shrink_to_fit();
-  directory_[0] = std::make_unique<Subtable>(0U, subtable_bytes_).release();
-  subtables_of_depth_ = {1};
   time_ms_ = 0;
   revision_ = oldest_revision;
   awaits_epoch_ = false;
@@ -553,10 +367,6 @@ Totals Store::totals() {
   Totals totals = totals_;
   totals.memory_bytes = memory_bytes();
   return totals;
-}
-
-std::uint64_t Store::hash_of_key(ByteView key) const {
-  return hash_of(key, hash_seed_);
 }
 
 }  // namespace kv

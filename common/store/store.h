@@ -1,15 +1,9 @@
 // The store: keys and values in memory. An item with a value of 64 bytes takes less than 110 bytes
 // in all. Only commands about all keys take time in proportion to their database.
 //
-// It uses extendible hashing. A key's address is its space (stored_key.h), then its hash, so the
-// entries of a database lie together. The first bits of the address choose a subtable
-// (common/store/table/subtable.h). A full subtable splits, and two sparse neighbours merge. So each
-// step touches one subtable (at most a thousand items or 128 KiB), except when the directory
-// doubles, which takes 256 bytes for each subtable. A snapshot shows the entries as they were
-// when it began: before an entry changes that the snapshot still needs, it is copied.
-//
-// The store keeps what belongs to items: their revisions, an index of their expiry times, and the
-// counts of each database (stored_key.h). execute.h says what commands do with them.
+// The entries are in a hash table (table/entry_table.h). The store keeps what belongs to items:
+// their revisions, an index of their expiry times, and the counts of each database (stored_key.h).
+// commands/execute.h says what commands do with them, and store_routes.cc how a write gets here.
 //
 // The store is deterministic: the same calls give the same replies, the same order and the same
 // snapshot bytes. Use it from one thread. Other threads can read it through a view
@@ -36,9 +30,9 @@
 #include "common/kv/scan.h"
 #include "common/store/backup/backup_source.h"
 #include "common/store/change_recorder.h"
+#include "common/store/table/entry_table.h"
 #include "common/store/table/erasures.h"
 #include "common/store/table/expiry_index.h"
-#include "common/store/table/subtable.h"
 
 namespace kv {
 
@@ -49,12 +43,6 @@ struct Request;
 /// The reason why the command is invalid for any store: something is too long, or the key is empty.
 /// Null if it is valid.
 const char* refusal_of(const Command& command);
-
-/// A key and its hash in one store. It saves hashing a key again.
-struct HashedKey {
-  ByteView key;
-  std::uint64_t hash = 0;
-};
 
 class Store : public Items {
  public:
@@ -151,20 +139,22 @@ class Store : public Items {
 
   /// Where an entry lies, and the first and last address of what a scan of one database has passed
   /// if its next page begins at `next`.
-  std::uint64_t address_of_key(ByteView key) const { return address_of(hashed(key)); }
+  std::uint64_t address_of_key(ByteView key) const {
+    return EntryTable::address_of(table_.hashed(key));
+  }
   static std::pair<std::uint64_t, std::uint64_t> addresses_of(const Scan& scan, std::uint64_t next);
 
   /// Hashes keys that will be used soon, and loads their entries into the CPU caches in parallel.
-  void expect(std::span<HashedKey> keys) const;
+  void expect(std::span<HashedKey> keys) const { table_.expect(keys); }
 
   // The single operations, on keys and values in their stored form. They check sizes: key 1 to
   // key_bytes_max, value up to value_bytes_max without its head (item.h). Arguments must not point
   // into this store.
 
   /// Valid until the next change of the store.
-  std::optional<ByteView> get(ByteView key) const { return get(hashed(key)); }
+  std::optional<ByteView> get(ByteView key) const { return get(table_.hashed(key)); }
   std::optional<ByteView> get(const HashedKey& key) const;
-  void put(ByteView key, ByteView value) { put(hashed(key), value); }
+  void put(ByteView key, ByteView value) { put(table_.hashed(key), value); }
   void put(const HashedKey& key, ByteView value);
   /// ok or not_found.
   Status erase(ByteView key);
@@ -201,39 +191,27 @@ class Store : public Items {
   /// taken.
   void begin_snapshot(std::size_t place = 0);
   /// Replaces `out` with the next items: about `bytes_max` bytes of whole items, or one longer
-  /// item. A call visits at most `subtables_passed_max` subtables, so a chunk may be short or even
+  /// item. A call visits a limited number of subtables, so a chunk may be short or even
   /// empty. False when the snapshot is complete.
-  bool next_snapshot_piece(Bytes& out, std::size_t bytes_max, std::size_t place = 0);
-  void end_snapshot(std::size_t place = 0);
-  bool snapshot_open(std::size_t place = 0) const { return images_[place].open; }
+  bool next_snapshot_piece(Bytes& out, std::size_t bytes_max, std::size_t place = 0) {
+    return table_.next_snapshot_piece(out, bytes_max, place);
+  }
+  void end_snapshot(std::size_t place = 0) { table_.end_snapshot(place); }
+  bool snapshot_open(std::size_t place = 0) const { return table_.snapshot_open(place); }
 
   /// Adds the items of a snapshot chunk. False if the chunk is damaged; some of its items may have
   /// been added.
   bool restore_piece(ByteView piece);
 
  private:
-  static constexpr unsigned space_bits = 5;  // of an address
-  static constexpr unsigned depth_max = space_bits + 24;
   static constexpr std::size_t swept_for_a_write = 2;
+  /// A write that finds the store full erases this many expired items, and so does a list.
+  static constexpr std::size_t swept_at_once_max = 1024;
   static constexpr std::uint64_t work_of_a_write = 200;  // and one unit for 8 bytes of its value
-  static constexpr std::size_t subtables_passed_max = 256;
   static constexpr std::size_t scan_entries_max = 8 * subtable_items_max;
   /// What an entry counts besides its key and value, and what its place in the expiry index counts.
   static constexpr std::uint64_t entry_overhead_bytes = 32;
   static constexpr std::uint64_t expiry_bytes = 64;
-
-  /// Old versions of entries, which a snapshot has yet to write.
-  struct Saved {
-    std::unique_ptr<Subtable> subtable;
-    bool is_sealed = false;  // it takes no more entries
-  };
-  struct Image {
-    bool open = false;
-    std::uint64_t number = 0;  // rises with each snapshot in this place
-    std::uint64_t cursor = 0;  // items with lower addresses are in `saved` or were written
-    std::deque<Saved> saved;
-    Bytes state;  // what the store knows besides its entries, until it is written
-  };
 
   /// The store may change while this object lives. Its views wait meanwhile.
   class Changing {
@@ -261,25 +239,7 @@ class Store : public Items {
     Store* const store_;  // null: it has no views
   };
 
-  std::uint64_t hash_of_key(ByteView key) const;
-  HashedKey hashed(ByteView key) const { return {.key = key, .hash = hash_of_key(key)}; }
-  static std::uint64_t address_of(unsigned space, std::uint64_t hash) {
-    return std::uint64_t{space} << (64 - space_bits) | hash >> space_bits;
-  }
-  static std::uint64_t address_of(const HashedKey& key) {
-    return address_of(space_of(key.key), key.hash);
-  }
-  std::size_t index_of(std::uint64_t address) const { return address >> 1 >> (63 - depth_); }
-  Subtable& subtable_of(std::uint64_t address) const { return *directory_[index_of(address)]; }
-  /// Calls `visit` with an address of each subtable that has a part of the space.
-  void each_subtable(unsigned space, const std::function<void(std::uint64_t)>& visit) const;
-  /// How many directory entries point to a subtable of this depth.
-  std::size_t span_of(unsigned depth) const { return std::size_t{1} << (depth_ - depth); }
-
-  static Subtable::Tag tag_of(std::uint64_t hash) {  // the bits after those of the directory
-    return std::max(static_cast<Subtable::Tag>(hash), Subtable::first_tag);
-  }
-
+  // See store_routes.cc.
   ReplyView apply_unstamped(const Command& command);
   bool apply_plain(const Command& command, ReplyView& reply);
   ReplyView apply_planned(const Command& command);
@@ -288,6 +248,7 @@ class Store : public Items {
   void commit_request(const RequestChanges& request);
   std::size_t apply_in_place(const Request& request, std::uint64_t now_ms, Bytes& answers);
   void put_in_place(const HashedKey& key, ByteView value, Notice notice, std::uint64_t now_ms);
+
   /// A local store's revisions jump with its first watch instead.
   bool lacks_epoch(const Stamp& stamp) const {
     return awaits_epoch_ ||
@@ -298,6 +259,7 @@ class Store : public Items {
   void write_alone(const HashedKey& key, ByteView value, Revision revision);
   void write(const HashedKey& key, ByteView value, Revision revision);
   bool remove(const HashedKey& key, Revision revision);
+  void count_erasure(const HashedKey& key, ByteView value, Revision revision);
   void count(const HashedKey& key, ByteView value, bool comes);
   void count_turn(ByteView owner, ByteView value, bool comes);
   void remove_pages(ByteView key, std::uint32_t from, std::uint32_t to, Revision revision);
@@ -306,7 +268,6 @@ class Store : public Items {
   void sweep(std::size_t items_max);
   void erase_expired(const Changes& changes);
   void flush(std::uint32_t spaces, Revision revision);
-  void flush_subtable(std::uint64_t address, std::uint32_t spaces, Revision revision);
 
   using Spaces = std::vector<unsigned>;
   Spaces spaces_for(FeatureLevel level, const Scan& scan) const;
@@ -323,27 +284,8 @@ class Store : public Items {
   void save_for_views(const HashedKey& key);
   void lose_views();
 
-  // What open snapshots need when the store changes. See store_snapshot.cc.
-  void save_entry(Subtable& subtable, Subtable::Slot slot);
-  void save_entries(Subtable& subtable);
-  void mark_new_entry(Subtable& subtable, const HashedKey& key);
-  void drop_stale_marks(Subtable& subtable) const;
-
-  void split_while_overfull(std::uint64_t address);
-  void split(std::uint64_t address);
-  void join_if_sparse(std::uint64_t address);
-  bool join(std::uint64_t address);
-  void double_directory();
-  void halve_directory();
-  void free_subtables();
-  void place(std::size_t first, std::size_t count, Subtable* subtable);
-
-  std::uint64_t hash_seed_;
+  EntryTable table_;
   std::size_t entries_ = 0;
-  std::size_t subtable_bytes_ = 0;    // allocated by all subtables
-  unsigned depth_ = 0;                // the directory has 2^depth_ entries
-  std::vector<Subtable*> directory_;  // owned; a subtable has span_of(depth()) entries
-  std::array<std::size_t, depth_max + 1> subtables_of_depth_{};
   Reply reply_;                          // the last one that needed memory of its own
   std::unique_ptr<Executor> executor_;   // null until a command needs it
   std::size_t early_writes_ = 0;         // of the current command, before its end
@@ -368,8 +310,6 @@ class Store : public Items {
   std::shared_ptr<UndoLog> undo_log_;         // null: no view is open
   unsigned changes_open_ = 0;                 // how many Changing hold its lock
 
-  bool any_snapshot_open_ = false;
-  std::array<Image, snapshots_open_max> images_;
   BackupSource backup_;
 };
 

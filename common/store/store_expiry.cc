@@ -7,19 +7,17 @@
 namespace kv {
 
 ByteView Store::key_of(const ExpiryIndex::End& end) const {
-  const Subtable& subtable = subtable_of(address_of(end.space, end.hash));
-  const Subtable::Slot slot = subtable.find_if(tag_of(end.hash), [&](Subtable::Slot each) {
-    return item_of(subtable.value_at(each)).ends_ms == end.ms &&
-           hash_of_key(subtable.key_at(each)) == end.hash;
+  const EntryTable::Entry entry = table_.find_if(end.space, end.hash, [&end](const auto& each) {
+    return item_of(each.value()).ends_ms == end.ms;
   });
-  check(slot != Subtable::nowhere);
-  return subtable.key_at(slot);
+  check(entry.exists());
+  return entry.key();
 }
 
 void Store::sweep(std::size_t items_max) {
   for (; items_max > 0 && has_expired(time_ms_); --items_max) {
     const Bytes key{key_of(expiry_.first())};
-    remove(hashed(key), ++revision_);
+    remove(table_.hashed(key), ++revision_);
     if (recorder_) {
       recorder_->add_expiry(key, revision_);
     }
@@ -29,7 +27,7 @@ void Store::sweep(std::size_t items_max) {
 void Store::erase_expired(const Changes& changes) {
   while (has_expired(changes.now_ms)) {
     const Bytes key{key_of(expiry_.first())};
-    remove(hashed(key), changes.revision);
+    remove(table_.hashed(key), changes.revision);
     // record() has told what became of the other keys.
     if (recorder_ && !is_flushed(key, changes.flushed) &&
         !std::ranges::binary_search(changes.writes, key, {}, &Changes::Write::key)) {

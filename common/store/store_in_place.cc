@@ -69,7 +69,7 @@ void Store::commit_request(const RequestChanges& request) {
   time_ms_ = std::max(time_ms_, request.now_ms);
   see_revision(request.revision);
   for (const auto& change : request.writes) {
-    const HashedKey key = hashed(change->key);
+    const HashedKey key = table_.hashed(change->key);
     if (change->content.exists) {
       write(key, change->content.bytes, request.revision);
     } else if (!remove(key, request.revision) && !is_page(key.key)) {
@@ -86,7 +86,7 @@ std::size_t Store::apply_in_place(const Request& request, std::uint64_t now_ms, 
       words.key.size() > key_bytes_max || is_marked(words.key)) {
     return 0;
   }
-  const HashedKey key = hashed(words.key);
+  const HashedKey key = table_.hashed(words.key);
   if (!words.amount) {
     if (words.value.size() > value_bytes_max || has_head(words.value) ||
         (has_expired(now_ms) && has_head(get(key).value_or("")))) {

@@ -2,9 +2,6 @@
 //
 // A search misses the cache several times, and each miss waits for the one before. Here the misses
 // of many requests overlap. Nothing here changes a result, or counts in a budget.
-#include <algorithm>
-#include <array>
-
 #include <boost/container/static_vector.hpp>
 
 #include "common/kv/items/page_bytes.h"
@@ -14,49 +11,16 @@
 namespace kv {
 namespace {
 
-/// A store up to this size is in the nearest caches anyway.
-constexpr std::size_t cached_bytes = 32 * 1024;
-
-constexpr std::size_t cache_line_bytes = 64;
-
 /// Requests are read twice for this, which pays only in a store beyond the second cache.
 constexpr std::size_t far_bytes_least = 1024 * 1024;
 constexpr std::size_t expected_requests_max = 64;
 
 }  // namespace
 
-void Store::expect(std::span<HashedKey> keys) const {
-  for (HashedKey& key : keys) {
-    key.hash = hash_of_key(key.key);
-  }
-  if (keys.size() < 2 || subtable_bytes_ < cached_bytes) {
-    return;
-  }
-  constexpr std::size_t at_once = 32;
-  std::array<const Subtable*, at_once> subtables;
-  while (!keys.empty()) {
-    const std::span<HashedKey> some = keys.first(std::min(keys.size(), at_once));
-    keys = keys.subspan(some.size());
-    for (std::size_t i = 0; i < some.size(); ++i) {
-      subtables[i] = &subtable_of(address_of(some[i]));
-      __builtin_prefetch(subtables[i]);
-    }
-    for (std::size_t i = 0; i < some.size(); ++i) {
-      __builtin_prefetch(subtables[i]->group_of(tag_of(some[i].hash)));
-    }
-    for (std::size_t i = 0; i < some.size(); ++i) {
-      if (const char* entry = subtables[i]->likely_entry(tag_of(some[i].hash)); entry != nullptr) {
-        __builtin_prefetch(entry);
-        __builtin_prefetch(entry + cache_line_bytes);
-      }
-    }
-  }
-}
-
 /// It guesses that a command's first argument is a key. It stops at a repeated key: the commands of
 /// one collection gain nothing.
 [[gnu::flatten]] void Store::expect_requests(ByteView requests) const {
-  if (subtable_bytes_ < far_bytes_least) {
+  if (table_.subtable_bytes() < far_bytes_least) {
     return;
   }
   boost::container::static_vector<HashedKey, expected_requests_max> keys;

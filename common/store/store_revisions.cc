@@ -29,7 +29,7 @@ void Store::see_planned(Revision revision) {
 
 Revision Store::freeze_revision(ByteView key) {
   const Changing changing{*this};
-  return erasures_.freeze(hash_of_key(key), key);
+  return erasures_.freeze(table_.hashed(key).hash, key);
 }
 
 void Store::thaw_revisions(const std::function<bool(ByteView)>& is_due) {

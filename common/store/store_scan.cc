@@ -102,21 +102,16 @@ void Store::list_expired(const Scan& scan, Bytes& page) const {
 void Store::list_all(const Spaces& spaces, const Scan& scan, commands::Budget& budget,
                      Bytes& page) const {
   for (const unsigned space : spaces) {
-    each_subtable(space, [&](std::uint64_t address) {
-      const Subtable& subtable = subtable_of(address);
-      for (Subtable::Slot slot = subtable.occupied_from(0);
-           slot != Subtable::nowhere && !budget.is_refused();
-           slot = subtable.occupied_from(slot + 1)) {
-        const ByteView own = subtable.key_at(slot);
-        if (space_of(own) != space || !budget.spend(work_of_an_entry)) {
-          continue;
-        }
-        const auto key = shown_key(scan, own, subtable.value_at(slot));
-        if (key && commands::matches_glob(scan.pattern, *key, budget) &&
-            budget.read(key->size() + 1)) {
-          write_string(page, *key);
-        }
+    table_.visit_while(space, [&](ByteView own, ByteView stored) {
+      if (budget.is_refused() || !budget.spend(work_of_an_entry)) {
+        return false;
       }
+      const auto key = shown_key(scan, own, stored);
+      if (key && commands::matches_glob(scan.pattern, *key, budget) &&
+          budget.read(key->size() + 1)) {
+        write_string(page, *key);
+      }
+      return true;
     });
   }
 }
@@ -128,8 +123,8 @@ std::uint64_t Store::scan(const Scan& scan, Bytes& page) const {
 
 std::pair<std::uint64_t, std::uint64_t> Store::addresses_of(const Scan& scan, std::uint64_t next) {
   const bool is_paged = scan.keys_most != 0 && scan.keys_most != Scan::every_key;
-  return {address_of(scan.database, is_paged ? scan.from << place_shift : 0),
-          address_of(scan.database, (next << place_shift) - 1)};
+  return {EntryTable::address_of(scan.database, is_paged ? scan.from << place_shift : 0),
+          EntryTable::address_of(scan.database, (next << place_shift) - 1)};
 }
 
 /// Nothing here may depend on how the entries are divided into subtables, which differs between
@@ -143,25 +138,20 @@ std::uint64_t Store::list_page(const Spaces& spaces, const Scan& scan, commands:
   std::vector<std::tuple<std::uint64_t, ByteView, ByteView>> found;
   for (std::uint64_t from = scan.from & scan_place_mask;
        from <= scan_place_mask && scan.keys_most > 0;) {
-    const auto subtable_in = [&](unsigned space) -> const Subtable& {
-      return subtable_of(address_of(space, from << place_shift));
-    };
-    unsigned depth = space_bits;  // one step goes to the end of the narrowest subtable
+    std::uint64_t last_hash = UINT64_MAX;  // one step goes to the end of the narrowest subtable
     for (const unsigned space : spaces) {
-      depth = std::max(depth, subtable_in(space).depth());
+      last_hash = std::min(last_hash, table_.last_hash_near(space, from << place_shift));
     }
-    const std::uint64_t end = (from | scan_place_mask >> (depth - space_bits)) + 1;
+    const std::uint64_t end = (last_hash >> place_shift) + 1;
     found.clear();
     for (const unsigned space : spaces) {
-      const Subtable& subtable = subtable_in(space);
-      for (Subtable::Slot slot = subtable.occupied_from(0); slot != Subtable::nowhere;
-           slot = subtable.occupied_from(slot + 1)) {
-        const ByteView key = subtable.key_at(slot);
-        const std::uint64_t place = hash_of_key(key) >> place_shift;
-        if (place >= from && place < end && space_of(key) == space) {
-          found.emplace_back(place, key, subtable.value_at(slot));
+      table_.visit_near(space, from << place_shift, [&](ByteView key, ByteView stored) {
+        const std::uint64_t place = table_.hashed(key).hash >> place_shift;
+        if (place >= from && place < end) {
+          found.emplace_back(place, key, stored);
         }
-      }
+        return true;
+      });
     }
     std::ranges::sort(found);
     std::uint64_t before = UINT64_MAX;

@@ -50,7 +50,7 @@ void Store::end_change() QUINTET_LOCKS_UNCHECKED {
 }
 
 void Store::save_for_views(const HashedKey& key) QUINTET_LOCKS_UNCHECKED {
-  undo_log_->save({address_of(key), key.key}, find(key.key));
+  undo_log_->save({EntryTable::address_of(key), key.key}, find(key.key));
 }
 
 void Store::lose_views() {

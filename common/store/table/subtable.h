@@ -1,4 +1,4 @@
-// A small hash table that holds its keys and values. A Store consists of subtables.
+// A small hash table that holds its keys and values. An EntryTable consists of subtables.
 //
 // Entries are stored one after another in chunks of equal size, so growing copies nothing and the
 // allocator can't fragment. A slot points to an entry: it has 16 bits of the key's hash (the tag)
@@ -12,7 +12,7 @@
 // A slot also has one mark for each place of a snapshot. The mark says that the snapshot no longer
 // needs this entry. A new entry has no marks. An entry keeps them when it is overwritten or copied.
 //
-// Only Store uses it. Subtables are small, so each step here is short.
+// Only EntryTable uses it. Subtables are small, so each step here is short.
 #pragma once
 
 #include <array>

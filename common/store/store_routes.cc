@@ -1,0 +1,170 @@
+// The routes by which a written string reaches the table. The first one that fits applies. All end
+// in write(). Routes 5 and 6 are the general ones; 1, 3 and 4 only save time.
+//
+// 1. put(): a plain PUT or SET, if the front door has the store at hand (Service::near_store). It
+//    saves building a Command. Programs that use a Store as a library call it too.
+// 2. apply_unstamped(): a command without a stamp, in a store without a clock. The journals of
+//    0.2.0 have such commands, and must give the same results.
+// 3. apply_plain(): Verb::put without an expiry, flags or a wish for its revision, in a store with
+//    room. It can't fail, so it needs no plan.
+// 4. apply_in_place(): Redis's SET without options, or a counter, where route 5 would apply. It
+//    needs no Workspace.
+// 5. commit_request(): a request of a program takes effect as it ends, from the Workspace's own
+//    buffers. This needs the time and feature level 2. The rest of the program takes route 6 once a
+//    request changes several keys, or lists keys while some have expired.
+// 6. commit(): all other changes of a command or a script, together, after execute() has planned
+//    them. Phase 3 always takes this route, because the replicas vote between plan and commit.
+// 7. restore_piece(): an entry of a snapshot. It keeps its revision, and no watcher hears of it.
+#include <algorithm>
+#include <utility>
+
+#include "common/kv/program.h"
+#include "common/store/backup/restored_state.h"
+#include "common/store/commands/execute.h"
+#include "common/store/store.h"
+
+namespace kv {
+
+void Store::apply(const Command& command, Reply& reply) {
+  const ReplyView view = apply(command);
+  reply.status = view.status;
+  reply.revision = view.revision;
+  const auto copy = [](std::string& to, std::string_view from) {
+    if (!from.empty() || !to.empty()) {  // most strings are empty, and stay so
+      to.assign(from);
+    }
+  };
+  copy(reply.why, view.why);
+  if (view.value.data() == reply_.value.data()) [[unlikely]] {
+    reply.value = std::move(reply_.value);
+  } else {
+    copy(reply.value, view.value);
+  }
+}
+
+std::uint64_t Store::apply_with_digest(const Command& command, Reply& reply) {
+  if (command.stamp.feature_level > first_feature_level) {
+    digest_ = 0;
+  }
+  apply(command, reply);
+  return std::exchange(digest_, std::nullopt).value_or(0);
+}
+
+/// A shortcut for most gets and puts. If it returns false, nothing has happened.
+[[gnu::always_inline]] inline bool Store::apply_plain(const Command& command, ReplyView& reply) {
+  if (command.wants_revision || is_marked(command.key)) {
+    return false;
+  }
+  if (command.verb == Verb::get) {
+    const std::optional<ByteView> value = get(command.key);
+    reply = {.status = value ? Status::ok : Status::not_found, .value = value.value_or("")};
+    return !has_head(reply.value);
+  }
+  const std::uint64_t limit = clock_ ? memory_max_ : command.stamp.memory_max;
+  if (command.verb != Verb::put || command.lives_ms != 0 || has_head(command.value) ||
+      (limit != 0 && totals_.used_bytes + used_elsewhere_ >= limit)) {
+    return false;
+  }
+  time_ms_ = std::max(time_ms_, command.stamp.now_ms);
+  write_alone(table_.hashed(command.key), command.value, ++revision_);
+  return true;
+}
+
+ReplyView Store::apply(const Command& command) {
+  if (const char* why = refusal_of(command); why != nullptr) [[unlikely]] {
+    return {.status = Status::bad_request, .value = {}, .why = why};
+  }
+  if (command.stamp.now_ms == 0 && !clock_) {
+    return apply_unstamped(command);
+  }
+  if (lacks_epoch(command.stamp) && changes_something(command.verb) && !enter_epoch(command.stamp))
+      [[unlikely]] {
+    return {.status = Status::aborted, .value = {}, .why = why_time_is_needed};
+  }
+  if (ReplyView reply; apply_plain(command, reply)) [[likely]] {
+    return reply;
+  }
+  return apply_planned(command);
+}
+
+/// Follows the rules of 0.2.0, which are needed to replay that release's journals.
+ReplyView Store::apply_unstamped(const Command& command) {
+  switch (command.verb) {
+    case Verb::get: {
+      const std::optional<ByteView> value = get(command.key);
+      return {.status = value ? Status::ok : Status::not_found, .value = value.value_or("")};
+    }
+    case Verb::put:
+      put(command.key, command.value);
+      return {};
+    case Verb::erase:
+      return {.status = erase(command.key)};
+    case Verb::compare_and_set:
+      return {.status = compare_and_set(command.key, command.expected, command.value)};
+    case Verb::batch:
+      return {.status = apply_batch(command, [this](ByteView) -> Store& { return *this; })};
+    default:
+      return apply_planned(command);
+  }
+}
+
+ReplyView Store::apply_planned(const Command& command) {
+  const bool writes = changes_something(command.verb);
+  if (!writes) {  // the stamp of a write may be old, and another replica's
+    backup_.drop_if_idle(*this, command.stamp.now_ms);
+  }
+  if (command.verb == Verb::backup) {
+    reply_ = backup_.serve(*this, command);
+    return reply_;
+  }
+  if (!executor_) {
+    executor_ = std::make_unique<Executor>(*this);
+  }
+  const Basis now = writes ? basis_of_write(stamp_for_execution(command)) : basis(command.stamp);
+  // Without the time, a later request can abort the whole command. At the first level, what a
+  // request costs depends on the changes that its workspace holds.
+  const bool commits_early =
+      writes && now.now_ms > Stamp::time_unknown && now.feature_level > first_feature_level;
+  expect_requests(first_attempt_requests(command));
+  early_writes_ = 0;
+  executor_->want_notices(recorder_ || !clock_);
+  const Executor::Shortcuts shortcuts{
+      .commit = [this](const RequestChanges& request) { commit_request(request); },
+      .write_in_place =
+          [this, &now](const Request& request, Bytes& answers) {
+            return apply_in_place(request, now.now_ms, answers);
+          }};
+  Plan plan = executor_->execute(command, now, commits_early ? &shortcuts : nullptr);
+  work_ += writes ? work_of_a_write + executor_->work() : 0;
+  read_work_ += writes ? 0 : executor_->work();
+  if (!plan.changes.empty() && !writes && !clock_) {
+    return {.status = Status::aborted, .value = {}, .why = why_time_is_needed};
+  }
+  if (!plan.changes.empty()) {
+    carry_out(plan.changes);
+  }
+  sweep(swept_for_a_write * early_writes_);
+  std::swap(reply_, plan.reply);  // an assignment could keep the memory of a long one
+  return reply_;
+}
+
+/// A full store first frees memory, if it can.
+Basis Store::basis_of_write(const Stamp& stamp) {
+  const Basis now = basis(stamp);
+  if (!now.is_full() || !has_expired(now.now_ms)) {
+    return now;
+  }
+  time_ms_ = std::max(time_ms_, now.now_ms);
+  sweep(swept_at_once_max);
+  return basis(stamp);
+}
+
+void Store::run_alone(const std::function<void(Items&, const Basis&, Changes&)>& work) {
+  Changes changes;
+  work(*this, basis_of_write({}), changes);
+  if (!changes.empty()) {
+    carry_out(changes);
+  }
+}
+
+}  // namespace kv
