@@ -3,13 +3,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <iterator>
-#include <system_error>
 
 #include "common/core/joined.h"
 #include "common/core/quorum.h"
 #include "common/core/transformed.h"
+#include "common/kv/failure_reason.h"
 #include "common/replica/members/descent.h"
 #include "common/wire/logfmt.h"
 
@@ -56,7 +55,7 @@ struct Absences {
 /// Only a closed port, or a refusal by the replica, proves that the network works.
 bool may_be_cut_off(const PeerContact& link) {
   if (link.fault == LinkFault::unreachable) {
-    return !link.why.empty() && link.why != std::generic_category().message(ECONNREFUSED);
+    return !link.why.empty() && reason_in(link.why) != FailureReason::connection_refused;
   }
   return link.fault != LinkFault::refused;
 }
@@ -140,7 +139,7 @@ std::string why_too_few(Quorum quorum, const Absences& absent, std::size_t neede
 }
 
 std::string explained(const std::string& refusal) {
-  return refusal.find("not one of this replica's peers") == std::string::npos
+  return reason_in(refusal) != FailureReason::no_peer
              ? refusal
              : refusal + ". That is normal before an `add`, and after a `remove`";
 }

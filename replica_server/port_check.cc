@@ -1,12 +1,11 @@
 #include "replica_server/port_check.h"
 
-#include <cerrno>
-#include <cstring>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "common/kv/failure_reason.h"
 #include "common/os/net/listen.h"
 #include "replica_server/flag_mistakes.h"
 
@@ -19,12 +18,12 @@ Result<> check_ports(const host::ServerFlags& server, RpcServer& rpc) {
     if (!first) {
       first = error;
     }
-    if (error.message.ends_with(std::strerror(EADDRINUSE))) {
+    if (reason_in(error.message) == FailureReason::address_is_taken) {
       taken.push_back(flag);
     }
   };
   if (std::string why = server.rpc.off ? "" : rpc.bind(); !why.empty()) {
-    if (why.ends_with(std::strerror(EADDRNOTAVAIL))) {
+    if (reason_in(why) == FailureReason::address_is_foreign) {
       why += ". --rpc must be an address of this machine: check it, and --node";
     }
     note_failure("--rpc", Error{std::move(why)});

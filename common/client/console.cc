@@ -6,6 +6,7 @@
 #include "common/client/certainty.h"
 #include "common/client/wording.h"
 #include "common/core/check.h"
+#include "common/kv/failure_reason.h"
 #include "common/kv/session_expiry.h"
 #include "common/wire/logfmt.h"
 #include "common/wire/text/line.h"
@@ -232,7 +233,7 @@ std::string_view Console::why_no_command(std::string_view line, wire::LineReques
               (in_batch_ && request.kind != Kind::exec && request.kind != Kind::discard);
   if (request.kind == Kind::malformed) {
     // The server's own text names MULTI too, which is not possible here.
-    return request.why == wire::unknown_verb_why
+    return reason_in(request.why) == FailureReason::unknown_verb
                ? "an unknown verb: PUT, GET, DELETE, CAS, PING or EXIT"
                : request.why;
   }

@@ -6,6 +6,7 @@
 
 #include "common/client/wording.h"
 #include "common/core/check.h"
+#include "common/kv/failure_reason.h"
 #include "common/kv/session_expiry.h"
 #include "common/wire/logfmt.h"
 
@@ -24,8 +25,9 @@ bool is_settled(const CallResult& result) {
     return true;
   }
   // A full store still has the client's keys, and serves reads and deletes.
-  return result.reply.status == Status::unavailable ? result.reply.why == why_store_is_full
-                                                    : result.reply.status != Status::unknown;
+  return result.reply.status == Status::unavailable
+             ? reason_in(result.reply.why) == FailureReason::store_is_full
+             : result.reply.status != Status::unknown;
 }
 
 /// A server's own reason says the most, a closed port the least.

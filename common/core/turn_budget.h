@@ -53,7 +53,4 @@ class TurnBudget {
   Instant refills_at_ = never;
 };
 
-/// The reason for a read that is dropped, because its deadline passed while it waited for its turn.
-inline constexpr const char* why_reads_are_late = "this replica is too busy with other reads";
-
 }  // namespace kv

@@ -6,6 +6,7 @@
 #include "common/core/turn_budget.h"
 #include "common/dialects/fetched_items.h"
 #include "common/dialects/items/viewed_items.h"
+#include "common/kv/failure_reason.h"
 #include "common/store/commands/replay.h"
 #include "common/store/store.h"
 
@@ -21,9 +22,8 @@ constexpr ReplyView too_much_viewed{
     .why = "one request touches at most 256 MiB of values and pages: do less at once"};
 constexpr ReplyView too_much_written{
     .status = Status::bad_request, .value = {}, .why = why_too_much_is_written};
-constexpr ReplyView too_late{.status = Status::conflict,
-                             .value = {},
-                             .why = "it has waited 10 s for its keys, or for the store"};
+constexpr ReplyView too_late{
+    .status = Status::conflict, .value = {}, .why = wording_of<FailureReason::waited_too_long>};
 static_assert(Runner::job_time_max == std::chrono::seconds{10});
 
 struct RunCost {
@@ -143,7 +143,7 @@ Service::Work Runner::work_of(Job& job) {
     Workspace items{store, basis, Workspace::Place::door};
     run_once(job, items, clock_.reserve(1, loop_.utc(), basis.now_ms, {}));
     changes = items.take_changes();
-    if (job.failure && job.failure->why == why_store_is_full) {
+    if (job.failure && reason_in(job.failure->why) == FailureReason::store_is_full) {
       job.failure->status = Status::unavailable;
     }
   };
@@ -445,7 +445,8 @@ bool Runner::hear_refusal(Group& group, const ReplyView& reply) {
     return false;
   }
   const bool may_be_of_one = reply.status == Status::bad_request ||
-                             reply.why == why_store_is_full || reply.why == too_late.why;
+                             reason_in(reply.why) == FailureReason::store_is_full ||
+                             reason_in(reply.why) == FailureReason::waited_too_long;
   if (may_be_of_one && group.jobs.size() > 1) {
     postpone(group, 1);
     start_anew(group);

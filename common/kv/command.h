@@ -8,6 +8,7 @@
 #include <type_traits>
 #include <vector>
 
+#include "common/kv/failure_reason.h"
 #include "common/kv/feature_level.h"
 
 namespace kv {
@@ -15,12 +16,14 @@ namespace kv {
 class StoreView;
 
 /// A server refuses a write with this reason when its store has reached its memory limit.
-inline constexpr const char* why_store_is_full =
-    "the store is full (--memory-max): this write would make it larger";
+inline constexpr const char* why_store_is_full = wording_of<FailureReason::store_is_full>;
 
 /// A replica aborts a command with this reason if its stamp lacks the time, or if it is a read and
 /// has met an expired item. The host then repeats it, so no client sees this (host_core.h).
-inline constexpr const char* why_time_is_needed = "too few replicas have told their time";
+inline constexpr const char* why_time_is_needed = wording_of<FailureReason::time_is_needed>;
+
+/// The reason for a read that is dropped, because its deadline passed while it waited for its turn.
+inline constexpr const char* why_reads_are_late = wording_of<FailureReason::reads_are_late>;
 
 /// A key may hold any bytes. The line protocol has a lower limit: wire::line_key_bytes_max.
 inline constexpr std::size_t key_bytes_max = 4096;

@@ -8,6 +8,7 @@
 #include "common/core/digest.h"
 #include "common/core/hash.h"
 #include "common/core/varint.h"
+#include "common/kv/failure_reason.h"
 #include "common/kv/items/item.h"
 
 namespace kv {
@@ -116,11 +117,11 @@ bool Sessions::refuses(const Command& command, LogTime now, Reply& reply) {
   const auto found = table.by_name.find(origin.client);
   if (found == table.by_name.end()) {
     return table.forgotten.get(key_of(fingerprint_of(origin.client))).has_value() &&
-           refuse(reply, Status::unknown, "session expired");
+           refuse(reply, Status::unknown, wording_of<FailureReason::session_expired>);
   }
   const Session& session = *found->second;
   if (now - session.last_used > bounds_.idle_max) {
-    return refuse(reply, Status::unknown, "session expired");
+    return refuse(reply, Status::unknown, wording_of<FailureReason::session_expired>);
   }
   if (origin.sequence < session.floor) {
     return refuse(reply, Status::unknown, "its outcome is no longer kept");

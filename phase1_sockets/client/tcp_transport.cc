@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "common/client/advice.h"
+#include "common/kv/failure_reason.h"
 #include "common/os/clock.h"
 #include "common/wire/logfmt.h"
 
@@ -18,9 +19,6 @@ using client::Obstacle;
 using client::Outcome;
 
 namespace {
-
-/// A server with too many connections sends this, and reads nothing.
-constexpr std::string_view error_of_full_server = "too many connections";
 
 /// Recognizes the other ports of a Quintet server by their first bytes. None of them executes a
 /// line that begins with an ID. The result is empty for anything else.
@@ -220,7 +218,7 @@ CallResult TcpTransport::await_answer(CallDeadline& deadline) {
 CallResult TcpTransport::connection_lost(const std::string& why) {
   disconnect(why);
   const std::string text = with_server_error("the connection was lost, " + why);
-  if (filter_.server_error() == error_of_full_server) {
+  if (reason_in(filter_.server_error()) == FailureReason::server_is_full) {  // it has read nothing
     return not_sent(text, Obstacle::server, {});
   }
   return {.outcome = Outcome::lost,

@@ -22,6 +22,7 @@
 
 #include "common/core/level.h"
 #include "common/core/time.h"
+#include "common/kv/failure_reason.h"
 #include "common/os/sockets/address.h"
 #include "common/os/sockets/tls.h"
 #include "common/wire/fields.h"
@@ -35,7 +36,7 @@ namespace kv::rpc {
 class ClientStub;
 
 /// The failure of a connection to a frozen server, or to a port of another protocol.
-inline constexpr const char* why_no_hello = "it accepts connections, but sends no hello";
+inline constexpr const char* why_no_hello = wording_of<FailureReason::no_hello>;
 
 /// A call with its arguments marshalled into bytes.
 struct Request {

@@ -1,14 +1,13 @@
 #include "phase2_rpc/console/rpc_transport.h"
 
 #include <algorithm>
-#include <cerrno>
 #include <optional>
-#include <system_error>
 #include <utility>
 
 #include "common/client/advice.h"
 #include "common/client/end_signal.h"
 #include "common/core/check.h"
+#include "common/kv/failure_reason.h"
 #include "common/os/clock.h"
 #include "common/wire/text/line.h"
 #include "phase2_rpc/kv_methods.h"
@@ -170,7 +169,7 @@ CallResult RpcTransport::await(Request request, Duration timeout, Duration start
 }
 
 bool RpcTransport::is_refused() const {
-  return client_.last_failure() == std::generic_category().message(ECONNREFUSED);
+  return reason_in(client_.last_failure()) == FailureReason::connection_refused;
 }
 
 std::string RpcTransport::advice() const {
@@ -180,7 +179,7 @@ std::string RpcTransport::advice() const {
   }
   // A full server closes the connection, or sends the client away. Both look like other faults.
   constexpr const char* or_full = ". Or the server has too many connections (--connections-max)";
-  if (failure.empty() || failure == why_no_hello) {
+  if (failure.empty() || reason_in(failure) == FailureReason::no_hello) {
     const auto advise =
         client_.counts().connected > 0 ? client::advice_silent : client::advice_no_greeting;
     return advise(Protocol::rpc, servers_) + (failure.empty() ? or_full : "");

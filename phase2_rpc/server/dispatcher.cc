@@ -7,6 +7,7 @@
 #include "common/core/check.h"
 #include "common/core/hash.h"
 #include "common/core/result.h"
+#include "common/kv/failure_reason.h"
 
 namespace kv::rpc {
 
@@ -214,7 +215,8 @@ bool Dispatcher::comes_first(std::uint16_t method) const {
 std::optional<CallResult> Dispatcher::refusal_of(const Entry& entry,
                                                  const CallContext& context) const {
   if (entry.placement.callers == Callers::trusted && !context.trusted) {
-    return failure(Code::unauthenticated, Executed::no, "this method needs the cluster's secret");
+    return failure(Code::unauthenticated, Executed::no,
+                   wording_of<FailureReason::secret_is_needed>);
   }
   for (const auto& [before, after] : interceptors_) {
     if (before) {

@@ -20,6 +20,7 @@
 #include "common/core/check.h"
 #include "common/core/mutex.h"
 #include "common/core/result.h"
+#include "common/kv/failure_reason.h"
 #include "common/os/net/listen.h"
 #include "common/os/process/descriptor.h"
 #include "common/os/process/thread_name.h"
@@ -382,7 +383,8 @@ void RpcServer::Impl::forget(LoopContext& context, ServerConnection& connection,
   check(found != context.open.end());
   if (!why.empty()) {
     ++dropped;
-    const Level level = why == secret_unknown ? Level::warn : Level::info;
+    const Level level =
+        reason_in(why) == FailureReason::secret_is_unknown ? Level::warn : Level::info;
     wire::LogFields fields;
     fields.add("event", "rpc_dropped").add("from", connection.caller().address).add("why", why);
     notice(level,

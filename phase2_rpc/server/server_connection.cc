@@ -9,6 +9,7 @@
 #include <boost/asio/buffer.hpp>
 #include <boost/asio/post.hpp>
 
+#include "common/kv/failure_reason.h"
 #include "common/os/clock.h"
 #include "common/os/net/tcp_peer.h"
 
@@ -71,8 +72,9 @@ void ServerConnection::on_call(const IncomingCall& call) {
       (replicas_only_ ? context_.refused : context_.calls_refused)
           .fetch_add(1, std::memory_order_relaxed);
       go_away();
-      core_.answer(call.id, Code::unavailable, Executed::no,
-                   replicas_only_ ? "too many connections" : "the server is going away");
+      core_.answer(
+          call.id, Code::unavailable, Executed::no,
+          replicas_only_ ? wording_of<FailureReason::server_is_full> : "the server is going away");
       return;
     }
   }

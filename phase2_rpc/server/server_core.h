@@ -13,6 +13,7 @@
 
 #include "common/core/bytes.h"
 #include "common/core/time.h"
+#include "common/kv/failure_reason.h"
 #include "phase2_rpc/client/client_core.h"
 #include "phase2_rpc/code.h"
 #include "phase2_rpc/rpc_frame.h"
@@ -42,7 +43,7 @@ inline constexpr std::string_view password_is_wrong = "the password is wrong";
 
 /// The reason for closing a connection whose client has another secret. Mostly it is a replica with
 /// another file. It stays outside until an operator corrects it.
-inline constexpr std::string_view secret_unknown = "the client does not know this cluster's secret";
+inline constexpr std::string_view secret_unknown = wording_of<FailureReason::secret_is_unknown>;
 
 class ServerCore {
  public:

@@ -7,6 +7,7 @@
 #include "common/core/hash.h"
 #include "common/core/quorum.h"
 #include "common/core/random.h"
+#include "common/kv/failure_reason.h"
 #include "common/replica/members/fresh_id.h"
 #include "common/replica/members/introduction.h"
 #include "phase3_2pc/replica/notes.h"
@@ -132,8 +133,8 @@ std::string MemberChanges::propose(Instant now, Effects& out) {
   for (const DiskOfMember& member : next.members) {
     if (member.node != newcomer && is_silent(member.node)) {
       return node_text(member.node) + (takes_for_dead(member.node)
-                                           ? " is dead for an unfinished change: remove it too"
-                                           : " does not answer");
+                                           ? wording_of<FailureReason::node_blocks_change>
+                                           : wording_of<FailureReason::node_is_silent>);
     }
   }
   for (const Promised& promised : promises_) {
@@ -384,7 +385,7 @@ std::string MemberChanges::why_impossible(Instant now) const {
   }
   for (const NodeId voter : voters()) {
     if (voter != proposal_->newcomer && is_silent(voter)) {
-      return node_text(voter) + " does not answer";
+      return node_text(voter) + wording_of<FailureReason::node_is_silent>;
     }
   }
   return now - proposal_->progress >= options_.change_stall ? "not all members have promised it"

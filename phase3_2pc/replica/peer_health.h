@@ -10,6 +10,7 @@
 
 #include "common/core/ids.h"
 #include "common/core/time.h"
+#include "common/kv/failure_reason.h"
 
 namespace kv::two_phase {
 
@@ -87,7 +88,8 @@ class PeerHealth {
   /// Why an update that begins now would not get all promises. Empty if it would get them.
   std::string why_blocked() const {
     if (!silent_.empty()) {
-      return "replica " + std::to_string(silent_.begin()->value) + " does not answer";
+      return "replica " + std::to_string(silent_.begin()->value) +
+             wording_of<FailureReason::node_is_silent>;
     }
     return full_.empty() ? "" : full_disk_of(*full_.begin());
   }

@@ -4,6 +4,7 @@
 
 #include "common/core/check.h"
 #include "common/core/hash.h"
+#include "common/kv/failure_reason.h"
 #include "common/store/sessions.h"
 #include "common/store/store.h"
 #include "common/wire/fields.h"
@@ -39,7 +40,7 @@ bool Outcomes::refuses(const Command& command, Reply& reply) const {
   const auto found = table.clients.find(origin.client);
   if (found == table.clients.end()) {
     return !table.forgotten.empty() && table.forgotten.contains(name_hash(origin.client)) &&
-           refuse(reply, Status::unknown, "session expired");
+           refuse(reply, Status::unknown, wording_of<FailureReason::session_expired>);
   }
   const Client& client = found->second;
   if (origin.sequence < client.floor) {

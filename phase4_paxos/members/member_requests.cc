@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/kv/failure_reason.h"
 #include "common/replica/members/introduction.h"
 #include "phase4_paxos/messages.h"
 
@@ -84,7 +85,8 @@ void MemberRequests::on_told(const ChangeTold& told, RoleOutput& output) {
     return;  // that request has ended
   }
   awaits_proposer_ = false;
-  if (!request_.has_begun() || told.why != another_change_runs) {  // or it is ours
+  if (!request_.has_begun() ||
+      reason_in(told.why) != FailureReason::another_change_runs) {  // or it is ours
     waits_for_ = told.why;
   }
   if (told.has_proposed) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/core/quorum.h"
+#include "common/kv/failure_reason.h"
 #include "common/wire/logfmt.h"
 #include "phase4_paxos/proposer.h"
 
@@ -33,7 +34,7 @@ ChangeTold Proposer::serve(Instant now, const ChangeAsk& ask, RoleOutput& output
     return resign(now, ask, output);
   }
   ChangeTold told = on_change_ask(now, ask);
-  if (told.why == leader_hands_over) {
+  if (reason_in(told.why) == FailureReason::leader_hands_over) {
     offer_to_all(now, ask, output);
   }
   return told;

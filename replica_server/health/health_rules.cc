@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/core/turn_budget.h"
+#include "common/kv/failure_reason.h"
 
 namespace kv::rpc {
 namespace {
@@ -81,8 +82,9 @@ class HealthJudge {
   /// A probe may wait behind costly reads until their deadline. That sends no client away.
   bool is_long_silent() const {
     const std::string& failure = signs_.history.probe_failure;
-    const bool may_be_swamped = signs_.serving && signs_.outage.why.empty() &&
-                                (failure.empty() || failure == why_reads_are_late);
+    const bool may_be_swamped =
+        signs_.serving && signs_.outage.why.empty() &&
+        (failure.empty() || reason_in(failure) == FailureReason::reads_are_late);
     return silence() >=
            std::max(2 * recent_max(setup_), may_be_swamped ? busy_silence_max : Duration{});
   }

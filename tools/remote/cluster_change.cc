@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "common/kv/failure_reason.h"
 #include "common/replica/members/member_rules.h"
 
 namespace kv::remote {
@@ -329,7 +330,8 @@ Reply ChangeRun::ask(const MemberView& member) {
       leader != nullptr && !leader->answers() && reply.status == Status::unavailable) {
     reply.why += "; " + leader->why_missing();
   }
-  if (constexpr std::string_view order = ": send the request there"; reply.why.ends_with(order)) {
+  if (reason_in(reply.why) == FailureReason::another_leads) {
+    constexpr std::string_view order = wording_of<FailureReason::another_leads>;
     reply.why.resize(reply.why.size() - order.size());  // this command follows it
   }
   return reply;
@@ -422,11 +424,11 @@ std::string ChangeRun::advice_after_timeout(const std::string& why) const {
     return may_take_effect;
   }
   if (!view_.has_leaders() && change_.verb == MemberVerb::remove &&
-      why.ends_with("does not answer")) {
+      reason_in(why) == FailureReason::node_is_silent) {
     return ". Bring that node back, or remove it too; then repeat this command";
   }
   if (change_.verb == MemberVerb::add && own_ == nullptr &&
-      why.starts_with(node_text(request_.node) + " does not answer")) {
+      why.starts_with(node_text(request_.node) + wording_of<FailureReason::node_is_silent>)) {
     return ". It answers this command, so check that the members can reach " + newcomer_at_ +
            ", and read its standard error";
   }

@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "common/kv/failure_reason.h"
 #include "common/os/clock.h"
 #include "common/os/process/start_failure.h"
 #include "replica_server/operator/operator_methods.h"
@@ -136,17 +137,18 @@ void RpcClusterClient::start_status(SingleCall& call) const {
 std::string RpcClusterClient::explain(const SingleCall& call, const CallResult& result) const {
   std::string why = printable(result.why);
   const bool was_greeted = call.client && call.client->counts().connected > 0;
-  const bool was_closed = why.find("closed") != why.npos || why.find("reset") != why.npos;
+  const FailureReason reason = reason_in(why);
   if (result.code == Code::unimplemented) {
     return "it is no replica of phases 3 to 5, or of version 0.2.0 or older";
   }
-  if (result.code == Code::unauthenticated && why.ends_with("secret")) {
+  if (result.code == Code::unauthenticated &&
+      (reason == FailureReason::secret_is_needed || reason == FailureReason::secret_is_unknown)) {
     return why + ": give --cluster-secret";
   }
-  if (why == rpc::why_no_hello) {
+  if (reason == FailureReason::no_hello) {
     return why + ": it is frozen, or this is not its RPC port";
   }
-  if (was_closed && was_greeted && !rpc_options_.secret.empty()) {
+  if (reason == FailureReason::connection_ended && was_greeted && !rpc_options_.secret.empty()) {
     return why + ": it may have another --cluster-secret";
   }
   return was_greeted || rpc_options_.tls.wanted() ? why : with_hint_at_tls(why);
@@ -157,7 +159,8 @@ Probe RpcClusterClient::probe_from(const SingleCall& call, const CallResult& res
   auto answered = RpcClient::read<ServerStatus>(result);
   if (!answered.answer) {
     probe.why_silent = explain(call, answered.result);
-    probe.is_mute = result.why == rpc::why_no_hello || result.code == Code::deadline_exceeded;
+    probe.is_mute =
+        reason_in(result.why) == FailureReason::no_hello || result.code == Code::deadline_exceeded;
     return probe;
   }
   ServerStatus& status = *answered.answer;

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "common/kv/failure_reason.h"
 #include "common/os/disk/secret_file.h"
 
 namespace kv::remote {
@@ -69,7 +70,7 @@ Result<rpc::RpcClient::Options> client_options(const RemoteFlags& remote) {
 }
 
 std::string with_hint_at_tls(const std::string& why) {
-  const bool was_closed = why.find("closed") != why.npos || why.find("reset") != why.npos;
+  const bool was_closed = reason_in(why) == FailureReason::connection_ended;
   return was_closed ? why +
                           ": it may want TLS (--tls-ca, --tls-cert, --tls-key), or this is not its "
                           "RPC port"

@@ -16,6 +16,7 @@
 
 #include "common/core/bytes.h"
 #include "common/kv/command.h"
+#include "common/kv/failure_reason.h"
 
 namespace kv {
 
@@ -40,8 +41,7 @@ constexpr std::string_view name_of(ItemKind kind) {
   return item_kind_names[static_cast<std::size_t>(kind)];
 }
 /// The refusal for protocols that only know strings.
-inline constexpr const char* why_other_kind =
-    "the key holds a hash or a set: only Redis's commands for those read it";
+inline constexpr const char* why_other_kind = wording_of<FailureReason::other_kind>;
 
 struct Item {
   ByteView value;             // the bytes of another object

@@ -5,13 +5,14 @@
 
 #include "common/core/check.h"
 #include "common/kv/command_group.h"
+#include "common/kv/failure_reason.h"
 #include "common/kv/session_expiry.h"
 
 namespace kv::host {
 namespace {
 
 bool needs_time(const Reply& reply) {
-  return reply.status == Status::aborted && reply.why == why_time_is_needed;
+  return reply.status == Status::aborted && reason_in(reply.why) == FailureReason::time_is_needed;
 }
 
 Command command_at(const Command& group, std::size_t place) {
@@ -164,7 +165,8 @@ void OpenRequests::finish_group(Open& group, const Reply& reply) {
       if (group.command) {
         open.command = command_at(*group.command, i);
       }
-      answer(requester.id, reply_after(reply.why == why_expired_at_repeat, own));
+      answer(requester.id,
+             reply_after(reason_in(reply.why) == FailureReason::expired_at_repeat, own));
     }
   }
   free_if_long(own);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/core/check.h"
+#include "common/kv/failure_reason.h"
 
 namespace kv {
 namespace {
@@ -66,7 +67,8 @@ Ruling rule_on_add(const MemberChange& change, const ChangeFacts& facts) {
     return delay_change(why_not_caught_up(change.node));
   }
   if (!facts.answered_since) {
-    return delay_change(node_text(change.node) + " is a member, but does not answer");
+    return delay_change(node_text(change.node) + " is a member, but" +
+                        wording_of<FailureReason::node_is_silent>);
   }
   return moved == *member ? Ruling{} : with_member(ChangeStep::move, facts.list, moved);
 }
@@ -163,8 +165,9 @@ std::string why_transfer_failed(NodeId node) {
 }
 
 std::string why_not_leading(NodeId leader) {
-  return leader.value == 0 ? "there is no leader"
-                           : node_text(leader) + " leads: send the request there";
+  return leader.value == 0
+             ? "there is no leader"
+             : node_text(leader) + " leads" + wording_of<FailureReason::another_leads>;
 }
 
 std::string why_unsupported(NodeId node, FeatureLevel supported, FeatureLevel needed) {

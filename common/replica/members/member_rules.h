@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "common/kv/failure_reason.h"
 #include "common/replica/members/announcements.h"
 #include "common/replica/members/disk_identity.h"
 #include "common/replica/members/members.h"
@@ -68,7 +69,7 @@ Ruling rule_on(const MemberChange& change, const ChangeFacts& facts);
 
 // These make the texts for the protocols' own reasons to wait.
 
-inline constexpr const char* another_change_runs = "another change of the members is under way";
+inline constexpr const char* another_change_runs = wording_of<FailureReason::another_change_runs>;
 inline constexpr const char* change_not_committed = "the change is not committed yet";
 inline constexpr const char* no_future_majority = "no majority of the future members answers";
 /// "node 3".
@@ -79,7 +80,7 @@ std::string why_transfer_waits(NodeId node);
 std::string why_transfer_failed(NodeId node);
 inline constexpr const char* successor_is_silent =
     "it has not answered lately, so it can't take over";
-inline constexpr const char* leader_hands_over = "the leader hands over before it leaves";
+inline constexpr const char* leader_hands_over = wording_of<FailureReason::leader_hands_over>;
 inline constexpr const char* too_few_voters_stay = "too few voters stay to elect another leader";
 /// `leader` is another node, or 0.
 std::string why_not_leading(NodeId leader);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/kv/failure_reason.h"
 #include "common/replica/members/descent.h"
 
 namespace kv {
@@ -11,7 +12,7 @@ namespace {
 constexpr const char* joins_another_cluster = "another cluster has begun to add the new replica";
 constexpr const char* of_another_founding = "they belong to different clusters";
 constexpr const char* of_another_restore = "they are of different restores";
-constexpr const char* no_peer = "it is not one of this replica's peers";
+constexpr const char* no_peer = wording_of<FailureReason::no_peer>;
 constexpr const char* not_the_listed_disk = "the member list has another disk for that node";
 constexpr const char* not_the_invited_disk = "that node is being added at another address";
 constexpr const char* no_hello = "the connection has no accepted hello";

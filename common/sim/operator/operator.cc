@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "common/kv/failure_reason.h"
 #include "common/replica/members/member_rules.h"
 
 namespace kv::sim {
@@ -317,8 +318,8 @@ void Operator::try_members() {
 /// While faults strike, the unfinished change may still end by itself.
 void Operator::see_blame(const std::string& why) {
   for (const NodeId node : nodes_) {
-    known(node).is_blamed |=
-        repairs_ && why.starts_with(node_text(node) + ' ') && why.ends_with("remove it too");
+    known(node).is_blamed |= repairs_ && why.starts_with(node_text(node) + ' ') &&
+                             reason_in(why) == FailureReason::node_blocks_change;
   }
 }
 

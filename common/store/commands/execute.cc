@@ -4,6 +4,7 @@
 #include <numeric>
 
 #include "common/core/varint.h"
+#include "common/kv/failure_reason.h"
 #include "common/kv/program.h"
 #include "common/store/commands/replay.h"
 #include "common/store/commands/request.h"
@@ -24,7 +25,8 @@ constexpr std::size_t touched_bytes_enough = 256 * 1024;
 constexpr std::uint64_t work_enough = Budget::work_max / 16;
 
 Reply refusal_for(std::string_view why) {
-  return {.status = why == why_store_is_full ? Status::unavailable : Status::bad_request,
+  return {.status = reason_in(why) == FailureReason::store_is_full ? Status::unavailable
+                                                                   : Status::bad_request,
           .why = std::string{why}};
 }
 
@@ -315,7 +317,7 @@ std::uint64_t Executor::run_requests(const Program& program, const Shortcuts* sh
       continue;
     }
     commands::append_failure(request_, refusal_for(budget.refusal()), answers_);
-    if (std::string_view{budget.refusal()} != why_store_is_full) {
+    if (reason_in(budget.refusal()) != FailureReason::store_is_full) {
       return done + 1;  // how much it has touched can differ between replicas
     }
   }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/kv/failure_reason.h"
 #include "common/store/commands/call.h"
 #include "common/store/commands/memcache_commands.h"
 
@@ -111,7 +112,9 @@ void append_resp_error(const ReplyView& reply, Bytes& out) {
   const std::string why{reply.why};
   switch (reply.status) {
     case Status::unavailable:
-      return writer.error((why == why_store_is_full ? "OOM " : "CLUSTERDOWN not done: ") + why);
+      return writer.error(
+          (reason_in(why) == FailureReason::store_is_full ? "OOM " : "CLUSTERDOWN not done: ") +
+          why);
     case Status::aborted:
     case Status::conflict:
       return writer.error("TRYAGAIN not done: " + why);
@@ -127,7 +130,7 @@ void append_memcache_error(const ReplyView& reply, Bytes& out) {
     out += "CLIENT_ERROR ";
   } else if (reply.status == Status::unknown) {
     out += "SERVER_ERROR it may have been done or not: ";
-  } else if (reply.why == why_store_is_full) {
+  } else if (reason_in(reply.why) == FailureReason::store_is_full) {
     out += "SERVER_ERROR out of memory storing object: ";
   } else {
     out += "SERVER_ERROR not done: ";

@@ -9,6 +9,7 @@
 
 #include "common/core/bytes.h"
 #include "common/kv/command.h"
+#include "common/kv/failure_reason.h"
 
 namespace kv::wire {
 
@@ -91,8 +92,7 @@ struct LineAnswer {
 };
 
 /// The reason for an unknown first word. It lists the valid ones.
-inline constexpr std::string_view unknown_verb_why =
-    "an unknown verb: PUT, GET, DELETE, CAS, MULTI, PING or EXIT";
+inline constexpr std::string_view unknown_verb_why = wording_of<FailureReason::unknown_verb>;
 
 /// The reasons of a port with a password. Clients may rely on these two texts.
 inline constexpr std::string_view password_needed_why = "a password is needed: AUTH password";

@@ -216,8 +216,8 @@ BOOST_AUTO_TEST_CASE(in_simulated_runs_each_message_has_a_name_and_each_write_a_
 
 BOOST_AUTO_TEST_CASE(every_event_in_the_sources_of_a_replica_is_declared) {
   const std::map<std::string, std::uint32_t> folders{{"phase3_2pc", 3},  {"phase4_paxos", 4},
-                                                     {"phase5_raft", 5}, {"common/kv", 5},
-                                                     {"common/host", 5}, {"replica_server", 5}};
+                                                     {"phase5_raft", 5}, {"common/replica", 5},
+                                                     {"common/os", 5},   {"replica_server", 5}};
   for (const auto& [folder, phase] : folders) {
     const std::set<std::string> events = events_in_sources(folder);
     BOOST_TEST(!events.empty(), folder);

@@ -1,0 +1,50 @@
+#include "common/kv/failure_reason.h"
+
+#include <cerrno>
+#include <cstring>
+#include <utility>
+
+namespace kv {
+namespace {
+
+constexpr std::pair<FailureReason, int> system_errors[] = {
+    {FailureReason::connection_refused, ECONNREFUSED},
+    {FailureReason::address_is_taken, EADDRINUSE},
+    {FailureReason::address_is_foreign, EADDRNOTAVAIL},
+};
+
+bool has_wording(std::string_view sentence, const FailureWording& wording) {
+  switch (wording.part) {
+    case FailureWording::whole:
+      return sentence == wording.words;
+    case FailureWording::start:
+      return sentence.starts_with(wording.words);
+    case FailureWording::end:
+      return sentence.ends_with(wording.words);
+    case FailureWording::anywhere:
+      return sentence.find(wording.words) != std::string_view::npos;
+  }
+  return false;
+}
+
+}  // namespace
+
+FailureReason reason_in(std::string_view sentence) {
+  if (sentence.empty()) {
+    return FailureReason::other;
+  }
+  for (const FailureWording& wording : failure_wordings) {
+    if (has_wording(sentence, wording)) {
+      return wording.reason;
+    }
+  }
+  for (const auto& [reason, number] : system_errors) {
+    if (sentence.ends_with(std::strerror(number))) {
+      return reason;
+    }
+  }
+  const auto has = [sentence](const char* word) { return sentence.find(word) != sentence.npos; };
+  return has("closed") || has("reset") ? FailureReason::connection_ended : FailureReason::other;
+}
+
+}  // namespace kv

@@ -1,0 +1,94 @@
+// The reasons for a failure on which a program acts. Wires and replies carry a reason as a
+// sentence, and only this module compares sentences. Other versions compare them too, so don't
+// reword one.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <string_view>
+
+namespace kv {
+
+enum class FailureReason : std::uint8_t {
+  other,  // the sentence is only for people, or empty
+  // Replies of a store or a replica:
+  store_is_full,
+  time_is_needed,
+  other_kind,
+  answer_is_long,
+  waited_too_long,
+  reads_are_late,
+  expired_at_repeat,
+  session_expired,
+  // Changes of the members:
+  another_change_runs,
+  leader_hands_over,
+  another_leads,
+  node_is_silent,
+  node_blocks_change,
+  // Connections:
+  unknown_verb,
+  server_is_full,
+  no_hello,
+  secret_is_needed,
+  secret_is_unknown,
+  no_peer,
+  // The system and its libraries word these:
+  connection_refused,
+  address_is_taken,
+  address_is_foreign,
+  connection_ended,  // closed or reset
+};
+
+struct FailureWording {
+  /// The part of the sentence that the words are. The rest has details, such as a node.
+  enum Part : std::uint8_t { whole, start, end, anywhere };
+
+  FailureReason reason;
+  Part part;
+  const char* words;
+};
+
+/// The first row that fits counts.
+inline constexpr FailureWording failure_wordings[] = {
+    {FailureReason::store_is_full, FailureWording::whole,
+     "the store is full (--memory-max): this write would make it larger"},
+    {FailureReason::time_is_needed, FailureWording::whole, "too few replicas have told their time"},
+    {FailureReason::other_kind, FailureWording::whole,
+     "the key holds a hash or a set: only Redis's commands for those read it"},
+    {FailureReason::answer_is_long, FailureWording::whole,
+     "its answer is too long to be forwarded"},
+    {FailureReason::waited_too_long, FailureWording::whole,
+     "it has waited 10 s for its keys, or for the store"},
+    {FailureReason::reads_are_late, FailureWording::whole,
+     "this replica is too busy with other reads"},
+    {FailureReason::expired_at_repeat, FailureWording::start,
+     "session expired after a replica had passed the write on"},
+    {FailureReason::session_expired, FailureWording::start, "session expired"},
+    {FailureReason::another_change_runs, FailureWording::whole,
+     "another change of the members is under way"},
+    {FailureReason::leader_hands_over, FailureWording::whole,
+     "the leader hands over before it leaves"},
+    {FailureReason::another_leads, FailureWording::end, ": send the request there"},
+    {FailureReason::node_is_silent, FailureWording::end, " does not answer"},
+    {FailureReason::node_blocks_change, FailureWording::end,
+     " is dead for an unfinished change: remove it too"},
+    {FailureReason::unknown_verb, FailureWording::whole,
+     "an unknown verb: PUT, GET, DELETE, CAS, MULTI, PING or EXIT"},
+    {FailureReason::server_is_full, FailureWording::whole, "too many connections"},
+    {FailureReason::no_hello, FailureWording::whole, "it accepts connections, but sends no hello"},
+    {FailureReason::secret_is_needed, FailureWording::end,
+     "this method needs the cluster's secret"},
+    {FailureReason::secret_is_unknown, FailureWording::end,
+     "the client does not know this cluster's secret"},
+    {FailureReason::no_peer, FailureWording::anywhere, "it is not one of this replica's peers"},
+};
+
+/// It does not compile for a reason without a row.
+template <FailureReason reason>
+inline constexpr const char* wording_of =
+    std::ranges::find(failure_wordings, reason, &FailureWording::reason)->words;
+
+FailureReason reason_in(std::string_view sentence);
+
+}  // namespace kv
