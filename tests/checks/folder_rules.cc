@@ -30,7 +30,7 @@ constexpr FolderRule folder_rules[] = {
     {"common/replica/threads", "core kv wire store storage os replica replica/loop"},
     {"common/checker", "core kv wire", "", true},
     {"common/sim", "core kv wire store storage replica replica/loop checker", "os", true},
-    {"common/sim/dialects", "core kv store dialects replica replica/loop sim", "", true},
+    {"common/sim/dialects", "core kv wire store dialects replica replica/loop sim", "", true},
     {"phase1_sockets", "core kv wire client store store/service dialects os"},
     {"phase2_rpc", "core kv wire client store os", "store/service phase1_sockets"},
     {"replica_server", "core kv wire store os replica replica/threads phase1_sockets phase2_rpc"},

@@ -2,10 +2,10 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
 #include <string>
 #include <utility>
 
+#include "common/wire/text/resp_reader.h"
 #include "tools/load/clients/load_dialect.h"
 
 namespace kv::load {
@@ -52,15 +52,14 @@ bool RespCalls::receive(ByteView bytes, std::vector<Answer>& answers) {
 }
 
 void RespCalls::take_reply(ByteView reply, Answer& answer) const {
-  const std::size_t after_line = reply.find('\n') + 1;
-  if (reply.starts_with('-')) {
+  const wire::RespPart part = wire::read_resp_part(reply);
+  if (part.mark == '-') {
     answer.answered = false;
-  } else if (reply.starts_with(':')) {
-    std::uint64_t replicas = 0;
-    std::from_chars(reply.data() + 1, reply.data() + after_line, replicas);
-    answer.answered = answer.answered && replicas >= replicas_;
-  } else if (after_line < reply.size()) {
-    answer.value = reply.substr(after_line, reply.size() - after_line - 2);
+  } else if (part.mark == ':') {
+    answer.answered =
+        answer.answered && wire::integer_of<std::uint64_t>(part.text).value_or(0) >= replicas_;
+  } else if (part.mark == '$' && part.length >= 0) {
+    answer.value = part.text;
   }
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/core/number_text.h"
+#include "common/wire/text/resp_reader.h"
 #include "common/wire/text/resp_writer.h"
 
 namespace kv::copy {
@@ -34,7 +35,7 @@ Result<> RespAnswerReader::feed(ByteView bytes) {
     bytes.remove_prefix(taken);
     is_resp = line_.size() <= line_bytes_max && ByteView{"+-:$*"}.find(line_[0]) != ByteView::npos;
     if (is_resp && line_.ends_with('\n')) {
-      is_resp = line_.ends_with("\r\n") && take_line(ByteView{line_}.substr(0, line_.size() - 2));
+      is_resp = take_line(line_);
       line_.clear();
     }
   }
@@ -43,27 +44,27 @@ Result<> RespAnswerReader::feed(ByteView bytes) {
 
 bool RespAnswerReader::take_line(ByteView line) {
   using enum RespAnswer::Kind;
-  const char mark = line[0];
-  line.remove_prefix(1);
-  if (mark == '+' || mark == '-') {
-    complete({.kind = mark == '+' ? status : error, .text = Bytes{line}});
-    return true;
-  }
-  const std::optional<std::int64_t> number = wire::integer_of(line);
-  if (!number || (mark != ':' && *number < -1) || (mark == '*' && open_.size() == depth_max)) {
+  const wire::RespPart part = wire::read_resp_line(line);
+  if (!part.is_whole() || (part.mark == '*' && open_.size() == depth_max)) {
     return false;
   }
-  if (mark == ':') {
+  if (part.mark == '+' || part.mark == '-') {
+    complete({.kind = part.mark == '+' ? status : error, .text = Bytes{part.text}});
+  } else if (part.mark == ':') {
+    const std::optional<std::int64_t> number = wire::integer_of(part.text);
+    if (!number) {
+      return false;
+    }
     complete({.kind = integer, .number = *number});
-  } else if (*number == -1) {
+  } else if (part.length < 0) {
     complete({.kind = null});
-  } else if (mark == '$') {
-    bulk_ = {.kind = bulk, .number = *number};
-    bulk_missing_ = static_cast<std::uint64_t>(*number) + 2;
-  } else if (*number == 0) {
+  } else if (part.mark == '$') {
+    bulk_ = {.kind = bulk, .number = part.length};
+    bulk_missing_ = static_cast<std::uint64_t>(part.length) + 2;
+  } else if (part.length == 0) {
     complete({.kind = array});
   } else {
-    open_.push_back({.array = {.kind = array}, .missing = *number});
+    open_.push_back({.array = {.kind = array}, .missing = part.length});
   }
   return true;
 }

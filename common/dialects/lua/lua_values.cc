@@ -6,6 +6,7 @@
 #include "common/core/check.h"
 #include "common/core/number_text.h"
 #include "common/store/commands/collections/sorted_set.h"
+#include "common/wire/text/resp_reader.h"
 
 namespace kv::commands {
 namespace {
@@ -189,23 +190,22 @@ bool push_answer(lua_State* lua, ByteView& answer) {
   constexpr std::int64_t cached_values_max = 16 * 1024;
   spend(lua, work_of_a_value);
   luaL_checkstack(lua, 4, "too deep an answer");
-  const std::size_t end = answer.find('\r');
-  check(end != ByteView::npos && end > 0);
-  const char kind = answer.front();
-  const ByteView head = answer.substr(1, end - 1);
-  answer.remove_prefix(end + 2);
+  const wire::RespPart part = wire::read_resp_part(answer);
+  check(part.is_whole());
+  answer.remove_prefix(part.bytes);
+  const char kind = part.mark;
   if (kind == '+' || kind == '-') {
-    push_named(lua, kind == '+' ? "ok" : "err", head);
+    push_named(lua, kind == '+' ? "ok" : "err", part.text);
     return kind == '-';
   }
-  const std::int64_t number = wire::integer_of(head).value_or(0);
+  const std::int64_t number = kind == ':' ? wire::integer_of(part.text).value_or(0) : part.length;
   if ((kind == '*' || kind == '%' || kind == '~') && number > cached_values_max) {
     spend(lua, work_of_a_cold_value * static_cast<std::size_t>(number));
   }
   if (kind == ':') {
     lua_pushnumber(lua, static_cast<lua_Number>(number));
   } else if (kind == ',') {
-    const double value = read_score_bound(head).value_or(0);
+    const double value = read_score_bound(part.text).value_or(0);
     lua_newtable(lua);
     lua_pushnumber(lua, value);
     lua_setfield(lua, -2, "double");
@@ -214,9 +214,7 @@ bool push_answer(lua_State* lua, ByteView& answer) {
   } else if (number < 0) {
     lua_pushboolean(lua, 0);
   } else if (kind == '$') {
-    const auto bytes = static_cast<std::size_t>(number);
-    push_string(lua, answer.substr(0, bytes));
-    answer.remove_prefix(bytes + 2);
+    push_string(lua, part.text);
   } else if (kind == '%' || kind == '~') {
     push_pairs(lua, answer, number, kind == '%');
   } else {

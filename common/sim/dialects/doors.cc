@@ -2,10 +2,12 @@
 
 #include <utility>
 
+#include "common/core/check.h"
 #include "common/core/number_text.h"
 #include "common/replica/loop/host_core.h"
 #include "common/store/changes/change_feed.h"
 #include "common/store/views/store_view.h"
+#include "common/wire/text/resp_reader.h"
 
 namespace kv::commands_sim {
 namespace {
@@ -17,21 +19,14 @@ constexpr std::uint64_t short_history_bytes = 4096;
 }  // namespace
 
 Answer read_answer(ByteView& bytes) {
-  const ByteView line = bytes.substr(1, bytes.find("\r\n") - 1);
-  Answer answer{.kind = bytes.front(), .text = std::string{line}, .elements = {}};
-  bytes.remove_prefix(line.size() + 3);
-  if (answer.kind != '$' && answer.kind != '*') {
-    return answer;
-  }
-  const std::optional<std::size_t> size = wire::integer_of<std::size_t>(line);
-  if (!size) {
+  const wire::RespPart part = wire::read_resp_part(bytes);
+  check(part.is_whole());
+  bytes.remove_prefix(part.bytes);
+  if (part.length < 0) {
     return {};
   }
-  if (answer.kind == '$') {
-    answer.text = bytes.substr(0, *size);
-    bytes.remove_prefix(*size + 2);
-  }
-  while (answer.kind == '*' && answer.elements.size() < *size) {
+  Answer answer{.kind = part.mark, .text = std::string{part.text}, .elements = {}};
+  while (answer.kind == '*' && std::ssize(answer.elements) < part.length) {
     answer.elements.push_back(read_answer(bytes));
   }
   return answer;

@@ -2,6 +2,9 @@
 
 #include <charconv>
 #include <string>
+#include <utility>
+
+#include "common/wire/text/resp_reader.h"
 
 namespace kv::load {
 namespace {
@@ -48,12 +51,16 @@ std::size_t resp_bytes(ByteView stream) {
   if (std::string_view{"+-:$"}.find(stream.front()) == std::string_view::npos) {
     return answer_malformed;
   }
-  const std::size_t first = line_bytes(stream, line_end);
-  if (stream.front() != '$' || first == answer_unfinished || first == answer_malformed) {
-    return first;
+  const wire::RespPart part = wire::read_resp_part(stream);
+  if (part.state == wire::RespPart::State::malformed ||
+      std::cmp_greater(part.length, answer_bytes_max)) {
+    return answer_malformed;
   }
-  const std::string_view count = stream.substr(1, first - 1 - line_end.size());
-  return count == "-1" ? first : block_bytes(stream, first, count, line_end);
+  if (part.is_whole()) {
+    return part.bytes;
+  }
+  const bool is_endless_line = part.length == 0 && stream.size() > answer_bytes_max;
+  return is_endless_line ? answer_malformed : answer_unfinished;
 }
 
 std::size_t memcache_bytes(ByteView stream) {
