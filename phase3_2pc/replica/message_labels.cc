@@ -4,6 +4,7 @@
 
 #include "common/wire/logfmt.h"
 #include "common/wire/text/line.h"
+#include "phase3_2pc/catalogue/labels.h"
 #include "phase3_2pc/messages.h"
 #include "phase3_2pc/replica/two_phase_replica.h"
 
@@ -12,22 +13,22 @@ namespace {
 
 /// In the order of MessageKind, from 1 on.
 constexpr std::array<MessageLabel, 16> message_labels{{
-    {"prepare", MessagePurpose::write},
-    {"vote", MessagePurpose::write},
-    {"decide", MessagePurpose::write},
-    {"ack", MessagePurpose::answer},
-    {"inquire", MessagePurpose::write},
-    {"forward", MessagePurpose::write},
-    {"forward_reply", MessagePurpose::answer},
-    {"heartbeat", MessagePurpose::idle},
-    {"durable", MessagePurpose::idle},
-    {"members_proposal", MessagePurpose::control},
-    {"members_promise", MessagePurpose::control},
-    {"members_news", MessagePurpose::control},
-    {"snapshot_chunk", MessagePurpose::control},
-    {"snapshot_ack", MessagePurpose::control},
-    {"lease_request", MessagePurpose::idle},
-    {"lease_grant", MessagePurpose::idle},
+    labels::prepare,
+    labels::vote,
+    labels::decide,
+    labels::ack,
+    labels::inquire,
+    labels::forward,
+    labels::forward_reply,
+    labels::heartbeat,
+    labels::durable,
+    labels::members_proposal,
+    labels::members_promise,
+    labels::members_news,
+    labels::snapshot_chunk,
+    labels::snapshot_ack,
+    labels::lease_request,
+    labels::lease_grant,
 }};
 static_assert(message_labels.size() == static_cast<std::size_t>(MessageKind::lease_grant));
 
@@ -62,6 +63,10 @@ std::string transactions_in(ByteView body) {
 }  // namespace
 
 MessageLabel TwoPhaseReplica::label_of(ByteView message) const {
+  return label_of_message(message);
+}
+
+MessageLabel TwoPhaseReplica::label_of_message(ByteView message) {
   const std::size_t kind = message.empty() ? 0 : static_cast<std::uint8_t>(message.front());
   return kind >= 1 && kind <= message_labels.size()
              ? message_labels[kind - 1]

@@ -65,6 +65,7 @@ class TwoPhaseReplica : public Replica, public Roles, public Members, public Aud
   Bytes neutral_record() const override;
   void check_invariants() const override;
   MessageLabel label_of(ByteView message) const override;
+  static MessageLabel label_of_message(ByteView message);
   std::string log_fields_of(ByteView message) const override;
 
   // Roles: coordinator and participant. A replica is `leader` while it has running transactions.

@@ -5,6 +5,7 @@
 
 #include "common/core/varint.h"
 #include "common/wire/logfmt.h"
+#include "phase4_paxos/catalogue/labels.h"
 #include "phase4_paxos/messages.h"
 #include "phase4_paxos/replica/paxos_replica.h"
 #include "phase4_paxos/requests/command_batch.h"
@@ -13,23 +14,26 @@
 namespace kv::paxos {
 namespace {
 
-/// The messages that carry no client's operation.
-constexpr std::pair<Kind, std::string_view> control_names[] = {
-    {Kind::prepare, "prepare"},
-    {Kind::promise, "promise"},
-    {Kind::refused, "refused"},
-    {Kind::learn, "learn"},
-    {Kind::learned, "learned"},
-    {Kind::snapshot_ask, "snapshot_ask"},
-    {Kind::snapshot_chunk, "snapshot_chunk"},
-    {Kind::recover_ask, "recover_ask"},
-    {Kind::recover_tell, "recover_tell"},
-    {Kind::join_request, "join_request"},
-    {Kind::long_promise, "long_promise"},
-    {Kind::offer, "offer"},
-    {Kind::willing, "willing"},
-    {Kind::stopping, "stopping"},
-    {Kind::hand_over, "hand_over"},
+/// The messages whose content does not change their label.
+constexpr std::pair<Kind, MessageLabel> fixed_labels[] = {
+    {Kind::forward, labels::forward},
+    {Kind::accepted, labels::accepted},
+    {Kind::confirmed, labels::confirmed},
+    {Kind::prepare, labels::prepare},
+    {Kind::promise, labels::promise},
+    {Kind::refused, labels::refused},
+    {Kind::learn, labels::learn},
+    {Kind::learned, labels::learned},
+    {Kind::snapshot_ask, labels::snapshot_ask},
+    {Kind::snapshot_chunk, labels::snapshot_chunk},
+    {Kind::recover_ask, labels::recover_ask},
+    {Kind::recover_tell, labels::recover_tell},
+    {Kind::join_request, labels::join_request},
+    {Kind::long_promise, labels::long_promise},
+    {Kind::offer, labels::offer},
+    {Kind::willing, labels::willing},
+    {Kind::stopping, labels::stopping},
+    {Kind::hand_over, labels::hand_over},
 };
 
 /// False for a no-op, and for a change of the members, whose batch has the node 0.
@@ -41,43 +45,41 @@ bool has_commands(ByteView value) {
 MessageLabel label_of_accept(ByteView message) {
   const auto accept = unpack_with_body<Accept>(message);
   const bool writes = accept && has_commands(accept->second);
-  return {"accept", writes ? MessagePurpose::write : MessagePurpose::control};
+  return {labels::accept.name, writes ? MessagePurpose::write : MessagePurpose::control};
 }
 
 /// A heartbeat that needs no reply tells a waiting replica that its slot is chosen.
 MessageLabel label_of_heartbeat(ByteView message) {
   const bool is_news = unpack<Heartbeat>(message).value_or(Heartbeat{}).round == 0;
-  return {"heartbeat", is_news ? MessagePurpose::answer : MessagePurpose::idle};
+  return {labels::heartbeat.name, is_news ? MessagePurpose::answer : MessagePurpose::idle};
 }
 
 }  // namespace
 
 MessageLabel PaxosReplica::label_of(ByteView message) const {
+  return label_of_message(message);
+}
+
+MessageLabel PaxosReplica::label_of_message(ByteView message) {
   const Kind kind = kind_of(message).value_or(Kind{});
   switch (kind) {
-    case Kind::forward:
-      return {"forward", MessagePurpose::write};
     case Kind::accept:
       return label_of_accept(message);
-    case Kind::accepted:
-      return {"accepted", MessagePurpose::answer};
     case Kind::heartbeat:
       return label_of_heartbeat(message);
-    case Kind::confirmed:
-      return {"confirmed", MessagePurpose::idle};
     case Kind::read_ask:
-      return {"read_query", MessagePurpose::read_query,
+      return {labels::read_query.name, MessagePurpose::read_query,
               unpack<ReadAsk>(message).value_or(ReadAsk{}).number};
     case Kind::read_at:
-      return {"read_grant", MessagePurpose::read_grant,
+      return {labels::read_grant.name, MessagePurpose::read_grant,
               unpack<ReadAt>(message).value_or(ReadAt{}).number};
     default:
       break;
   }
-  const auto* const control =
-      std::ranges::find(control_names, kind, &std::pair<Kind, std::string_view>::first);
-  return {control == std::end(control_names) ? "malformed" : control->second,
-          MessagePurpose::control};
+  const auto* const fixed =
+      std::ranges::find(fixed_labels, kind, &std::pair<Kind, MessageLabel>::first);
+  return fixed == std::end(fixed_labels) ? MessageLabel{"malformed", MessagePurpose::control}
+                                         : fixed->second;
 }
 
 std::string PaxosReplica::log_fields_of(ByteView message) const {

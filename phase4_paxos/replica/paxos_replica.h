@@ -54,6 +54,7 @@ class PaxosReplica : public Replica, public Roles, public Members, public Audite
   bool takes_groups() const override { return true; }
   bool orders_writes() const override { return true; }
   MessageLabel label_of(ByteView message) const override;
+  static MessageLabel label_of_message(ByteView message);
   std::string log_fields_of(ByteView message) const override;
 
   /// `leader` if a majority has promised its ballot; also each running role.

@@ -7,6 +7,7 @@
 #include "common/core/varint.h"
 #include "common/wire/fields.h"
 #include "common/wire/logfmt.h"
+#include "phase5_raft/catalogue/labels.h"
 #include "phase5_raft/messages.h"
 #include "phase5_raft/raft_log.h"
 #include "phase5_raft/replica/raft_replica.h"
@@ -16,20 +17,20 @@ namespace {
 
 /// In the order of Message.
 constexpr std::array<MessageLabel, std::variant_size_v<Message>> message_labels{{
-    {"request_vote", MessagePurpose::control},
-    {"vote", MessagePurpose::control},
-    {"append_entries", MessagePurpose::control},
-    {"appended", MessagePurpose::control},
-    {"install_snapshot", MessagePurpose::control},
-    {"installed", MessagePurpose::control},
-    {"timeout_now", MessagePurpose::control},
-    {"forward", MessagePurpose::write},
-    {"forward_reply", MessagePurpose::answer},
-    {"read_query", MessagePurpose::read_query},
-    {"read_grant", MessagePurpose::read_grant},
-    {"stopping", MessagePurpose::control},
-    {"heartbeat", MessagePurpose::idle},
-    {"confirmed", MessagePurpose::idle},
+    labels::request_vote,
+    labels::vote,
+    labels::append_entries,
+    labels::appended,
+    labels::install_snapshot,
+    labels::installed,
+    labels::timeout_now,
+    labels::forward,
+    labels::forward_reply,
+    labels::read_query,
+    labels::read_grant,
+    labels::stopping,
+    labels::heartbeat,
+    labels::confirmed,
 }};
 constexpr std::size_t append_entries_kind = 2;
 constexpr std::size_t appended_kind = 3;
@@ -56,23 +57,24 @@ MessageLabel label_of_append(ByteView body) {
   AppendReader read{.rest = body};
   AppendEntries::fields(append, read);
   if (read.entries.empty()) {
-    return {"heartbeat", append.round == 0 ? MessagePurpose::answer : MessagePurpose::idle};
+    return {labels::heartbeat.name,
+            append.round == 0 ? MessagePurpose::answer : MessagePurpose::idle};
   }
   while (const auto entry = take_entry(read.entries)) {
     if (entry->kind == EntryKind::command) {
-      return {"append_entries", MessagePurpose::write};
+      return {labels::append_entries.name, MessagePurpose::write};
     }
   }
-  return message_labels[append_entries_kind];
+  return labels::append_entries;
 }
 
 MessageLabel label_of_appended(ByteView body) {
   const Appended appended = wire::decode<Appended>(body).value_or(Appended{});
   if (!appended.matched) {
-    return message_labels[appended_kind];
+    return labels::appended;
   }
   const bool is_empty = appended.match == Index{};
-  return {"appended", is_empty ? MessagePurpose::idle : MessagePurpose::answer,
+  return {labels::appended.name, is_empty ? MessagePurpose::idle : MessagePurpose::answer,
           appended.match.value};
 }
 
@@ -129,6 +131,10 @@ void add_log_fields(wire::LogFields& /*fields*/, const auto& /*other*/) {}
 }  // namespace
 
 MessageLabel RaftReplica::label_of(ByteView message) const {
+  return label_of_message(message);
+}
+
+MessageLabel RaftReplica::label_of_message(ByteView message) {
   if (message.empty() || static_cast<std::uint8_t>(message.front()) >= message_labels.size()) {
     return {"malformed", MessagePurpose::control};
   }

@@ -35,6 +35,7 @@ class RaftReplica : public Replica, public Roles, public Members, public Audited
   bool takes_groups() const override { return true; }
   bool orders_writes() const override { return true; }
   MessageLabel label_of(ByteView message) const override;
+  static MessageLabel label_of_message(ByteView message);
   std::string log_fields_of(ByteView message) const override;
 
   bool plays(std::string_view role) const override;

@@ -41,7 +41,8 @@ constexpr FolderRule folder_rules[] = {
     {"phase4_paxos/server", "core kv os replica_server phase4_paxos"},
     {"phase5_raft/server", "core kv os replica_server phase5_raft"},
     {"phase5_raft/cs3700", "core kv wire phase5_raft", "os", true},
-    {"tools/playground", "core kv wire replica sim phase3_2pc phase4_paxos phase5_raft", "", true},
+    {"tools/playground",
+     "core kv wire replica replica/loop sim phase3_2pc phase4_paxos phase5_raft", "", true},
     {"quintet",
      "core kv wire store os replica replica_server phase3_2pc/server phase4_paxos/server "
      "phase5_raft/server"},
@@ -123,6 +124,9 @@ bool may_include(std::string_view path, std::string_view target) {
   const FolderRule* const to = rule_of(target);
   if (is_in(path, "tests") && (!is_in(path, "tests/checks") || path.ends_with("_test.cc"))) {
     return to != nullptr || target.starts_with("tests/") || target.starts_with("examples/");
+  }
+  if (is_in(path, "tools/logs") && target.ends_with("/catalogue/labels.h")) {
+    return true;
   }
   if (is_in(path, "common/sim/dialects") && target == "phase1_sockets/line_conversation.h") {
     return true;  // it has no socket

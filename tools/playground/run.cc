@@ -6,8 +6,8 @@
 #include <utility>
 #include <variant>
 
+#include "common/replica/loop/traffic.h"
 #include "common/sim/scenario/scenario_text.h"
-#include "common/wire/link_signal.h"
 
 namespace kv::playground {
 namespace {
@@ -184,9 +184,10 @@ void Run::departs(const sim::Departure& departure) {
   JsonObject event = begin(departure.at, "send");
   event("from", departure.from.value)("to", departure.to.value)("msg", departure.msg);
   event("arrives", departure.arrives ? std::optional{micros(*departure.arrives)} : std::nullopt);
-  if (wire::link_signal_in(departure.message)) {
-    event("name", "LinkSignal")("quiet", true);
+  if (const std::optional<MessageLabel> label = host::label_of_shared(departure.message)) {
+    event("name", label->name)("quiet", true);
   } else {
+    event("name", view_->message_name(departure.message));
     view_->message(departure.from, departure.to, departure.message, event);
   }
   event.end();

@@ -31,18 +31,25 @@ bool may_be_idle(MessagePurpose purpose) {
 
 }  // namespace
 
-MessageLabel label_of(const Replica* replica, ByteView message) {
+std::optional<MessageLabel> label_of_shared(ByteView message) {
   if (message.starts_with(wire::subscriber_message_tag)) {
-    return {.name = "subscribers", .purpose = MessagePurpose::idle};
+    return MessageLabel{.name = "subscribers", .purpose = MessagePurpose::idle};
   }
   if (message.starts_with(wire::digest_report_tag)) {
     return digests_label;
   }
   if (message.starts_with(wire::link_signal_tag)) {
-    return {.name = "link_signal", .purpose = MessagePurpose::idle};
+    return MessageLabel{.name = "link_signal", .purpose = MessagePurpose::idle};
   }
   if (message.starts_with(wire::introduction_tag)) {
-    return {.name = "introduction", .purpose = MessagePurpose::idle};
+    return MessageLabel{.name = "introduction", .purpose = MessagePurpose::idle};
+  }
+  return std::nullopt;
+}
+
+MessageLabel label_of(const Replica* replica, ByteView message) {
+  if (const std::optional<MessageLabel> shared = label_of_shared(message)) {
+    return *shared;
   }
   return replica == nullptr ? MessageLabel{} : replica->label_of(message);
 }

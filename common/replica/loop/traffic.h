@@ -6,6 +6,7 @@
 #include <array>
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -19,6 +20,8 @@ namespace kv::host {
 /// Like Replica::label_of(), but it also knows the messages that all protocols share. For those,
 /// `replica` may be null in all three functions.
 MessageLabel label_of(const Replica* replica, ByteView message);
+/// Only for the messages that are alike in all protocols.
+std::optional<MessageLabel> label_of_shared(ByteView message);
 
 std::string send_line(const Replica* replica, std::uint64_t msg, const Send& send);
 std::string receive_line(const Replica* replica, std::uint64_t msg, NodeId from, ByteView message);

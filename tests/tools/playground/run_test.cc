@@ -125,7 +125,7 @@ BOOST_AUTO_TEST_CASE(every_message_has_a_name_and_what_it_says) {
       const bool is_quiet = fields.contains("quiet") && fields.at("quiet").as_bool();
       if (fields.at("e") == "send" && !is_quiet) {
         BOOST_TEST(fields.contains("text"), program << ": " << event);
-        const bool asks = fields.at("name") == "Learn" || fields.at("name") == "ReadQuery";
+        const bool asks = fields.at("name") == "learn" || fields.at("name") == "read_query";
         const bool unknown = fields.at("text").as_string().find('?') != std::string::npos;
         BOOST_TEST((asks || !unknown), program << ": " << event);
         ++told;

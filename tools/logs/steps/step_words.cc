@@ -8,6 +8,9 @@
 #include <variant>
 
 #include "common/core/utf8.h"
+#include "phase3_2pc/catalogue/labels.h"
+#include "phase4_paxos/catalogue/labels.h"
+#include "phase5_raft/catalogue/labels.h"
 
 namespace kv::logs {
 namespace {
@@ -28,6 +31,7 @@ struct StepWords {
 
 using Sent = MessageKind;
 
+// A message has its name in the log, unless its content makes the step: "vote no", "commit".
 // A remark says what holds whenever its claim is made. Facts of one run come from the claim.
 constexpr StepWords all_words[] = {
     // Phases 1 and 2.
@@ -58,8 +62,9 @@ constexpr StepWords all_words[] = {
     {0, Fact::answer, "", "the skeleton sends the result back", "", {}, {}, "rpc"},
 
     // Two-phase commit.
-    {3, Sent::forward, "forward", "to the key's coordinator"},
-    {3, Sent::vote_request, "prepare", "lock the key, and vote", "2PC, phase 1"},
+    {3, Sent::forward, two_phase::labels::forward.name, "to the key's coordinator"},
+    {3, Sent::vote_request, two_phase::labels::prepare.name, "lock the key, and vote",
+     "2PC, phase 1"},
     {3, Sent::vote_yes, "vote yes", "now only the coordinator may decide"},
     {3, Sent::vote_no, "vote no", "another write has locked the key", "", {}, Reason::busy},
     {3, Sent::vote_no, "vote no", "it has told others that this aborts", "", {}, Reason::refused},
@@ -73,19 +78,20 @@ constexpr StepWords all_words[] = {
     {3, Fact::abort, "decide", "abort: it lacks the yes of a replica"},
     {3, Sent::commit, "commit", "apply it, and unlock the key", "2PC, phase 2"},
     {3, Sent::abort, "abort", "drop the write, and unlock the key", "2PC, phase 2"},
-    {3, Sent::ack, "ack", "the coordinator may forget the transaction"},
+    {3, Sent::ack, two_phase::labels::ack.name, "the coordinator may forget the transaction"},
     {3, Fact::no_ack, "no ack",
      "it may have voted yes, and not know of the abort: so the outcome is not certain"},
     {3, Fact::blocked, "blocked", "after a yes, the key stays locked until the decision comes"},
     {3, Fact::commits_at_last, "commit",
      "the decision has come: apply the write, and unlock the key"},
     {3, Fact::aborts_at_last, "abort", "the decision has come: drop the write, and unlock the key"},
-    {3, Sent::members_proposal, "propose", "this list of members"},
-    {3, Sent::members_promise, "agree", "every member must"},
-    {3, Sent::members_news, "announce", "the list is valid"},
+    {3, Sent::members_proposal, two_phase::labels::members_proposal.name, "this list of members"},
+    {3, Sent::members_promise, two_phase::labels::members_promise.name, "every member must agree"},
+    {3, Sent::members_news, two_phase::labels::members_news.name, "the list is valid"},
 
     // Paxos.
-    {without_leader, Sent::heartbeat, "heartbeat", "is my ballot still the highest?"},
+    {without_leader, Sent::heartbeat, paxos::labels::heartbeat.name,
+     "is my ballot still the highest?"},
     {without_leader, Fact::confirmation, "still highest", "a majority has confirmed it"},
     {without_leader,
      Fact::steps_down,
@@ -102,17 +108,27 @@ constexpr StepWords all_words[] = {
      {},
      Reason::refused},
     {without_leader, Fact::steps_down, "gives up", "its ballot has failed"},
-    {4, Sent::prepare, "prepare", "ignore lower ballots from now", "Paxos 2.2, phase 1 (a)"},
-    {4, Sent::promise, "promise", "with what they have accepted", "Paxos 2.2, phase 1 (b)"},
-    {4, Sent::refused, "refused", "it has promised a higher ballot", "", {}, Reason::higher_round},
-    {4, Sent::refused, "refused", "it still follows another leader"},
-    {4, Sent::long_promise, "long_promise", "wait: a promise with many bytes is on its way"},
+    {4, Sent::prepare, paxos::labels::prepare.name, "ignore lower ballots from now",
+     "Paxos 2.2, phase 1 (a)"},
+    {4, Sent::promise, paxos::labels::promise.name, "with what they have accepted",
+     "Paxos 2.2, phase 1 (b)"},
+    {4,
+     Sent::refused,
+     paxos::labels::refused.name,
+     "it has promised a higher ballot",
+     "",
+     {},
+     Reason::higher_round},
+    {4, Sent::refused, paxos::labels::refused.name, "it still follows another leader"},
+    {4, Sent::long_promise, paxos::labels::long_promise.name,
+     "wait: a promise with many bytes is on its way"},
     {4, Fact::wins, "wins", "a majority has promised"},
     {4, Fact::adopts, "adopts", "it must propose the value of an earlier ballot again",
      "Paxos 2.2, P2c"},
-    {4, Sent::accept, "accept", "a majority promised this ballot earlier, in a prepare",
-     "Paxos 2.2, phase 2 (a)"},
-    {4, Sent::accepted, "accepted", "they know of no higher ballot", "Paxos 2.2, phase 2 (b)"},
+    {4, Sent::accept, paxos::labels::accept.name,
+     "a majority promised this ballot earlier, in a prepare", "Paxos 2.2, phase 2 (a)"},
+    {4, Sent::accepted, paxos::labels::accepted.name, "they know of no higher ballot",
+     "Paxos 2.2, phase 2 (b)"},
     {4, Fact::decision, "chosen", "a majority has accepted the value", "Paxos 2.2"},
     {4, Fact::unnoticed, "chosen",
      "a majority has accepted the value, though its proposer does not see that in this ballot"},
@@ -133,12 +149,15 @@ constexpr StepWords all_words[] = {
      "",
      {},
      Reason::refused},
-    {4, Sent::read_query, "read_query", "up to which slot must I have applied?"},
-    {4, Sent::learn, "learn", "what was chosen in the slots that I lack?"},
-    {4, Sent::learned, "learned", "the chosen values that it has"},
-    {4, Sent::snapshot_ask, "snapshot_ask", "those values are gone: send the store"},
-    {4, Sent::recover_ask, "recover_ask", "I have lost my memory: what have you promised?"},
-    {4, Sent::recover_tell, "recover_tell", "its promise, and what it has accepted"},
+    {4, Sent::read_query, paxos::labels::read_query.name, "up to which slot must I have applied?"},
+    {4, Sent::learn, paxos::labels::learn.name, "what was chosen in the slots that I lack?"},
+    {4, Sent::learned, paxos::labels::learned.name, "the chosen values that it has"},
+    {4, Sent::snapshot_ask, paxos::labels::snapshot_ask.name,
+     "those values are gone: send the store"},
+    {4, Sent::recover_ask, paxos::labels::recover_ask.name,
+     "I have lost my memory: what have you promised?"},
+    {4, Sent::recover_tell, paxos::labels::recover_tell.name,
+     "its promise, and what it has accepted"},
 
     // Raft.
     {5, Sent::pre_vote, "pre_vote", "no leader is heard: would I win?", "Raft thesis 9.6"},
@@ -158,7 +177,8 @@ constexpr StepWords all_words[] = {
      {},
      Reason::old_log},
     {5, Sent::pre_vote_refused, "pre_vote no"},
-    {5, Sent::request_vote, "request_vote", "vote for me if my log is up to date", "Raft 5.2, 5.4"},
+    {5, Sent::request_vote, raft::labels::request_vote.name, "vote for me if my log is up to date",
+     "Raft 5.2, 5.4"},
     {5, Sent::vote_granted, "vote yes", "their only vote in this term", "Raft 5.2"},
     {5,
      Sent::vote_refused,
@@ -186,10 +206,11 @@ constexpr StepWords all_words[] = {
     {5, Fact::split_vote, "split vote",
      "no candidate has a majority, so a timeout starts a new election", "Raft 5.2"},
     {5, Fact::wins, "wins", "its term begins with an empty entry", "Raft 8"},
-    {5, Sent::timeout_now, "timeout_now", "take over: start an election now", "Raft thesis 3.10"},
-    {5, Sent::append_entries, "append_entries", "append it if the entry before it matches",
-     "Raft 5.3"},
-    {5, Sent::appended, "appended", "their logs match the leader's", "Raft 5.3"},
+    {5, Sent::timeout_now, raft::labels::timeout_now.name, "take over: start an election now",
+     "Raft thesis 3.10"},
+    {5, Sent::append_entries, raft::labels::append_entries.name,
+     "append it if the entry before it matches", "Raft 5.3"},
+    {5, Sent::appended, raft::labels::appended.name, "their logs match the leader's", "Raft 5.3"},
     {5,
      Sent::append_refused,
      "mismatch",
@@ -217,13 +238,14 @@ constexpr StepWords all_words[] = {
      "Raft 5.1",
      {},
      Reason::higher_round},
-    {5, Sent::read_query, "read_query", "how far must I have applied the log?", "Raft thesis 6.4"},
-    {5, Sent::install_snapshot, "install_snapshot", "those entries are gone: a part of the store",
-     "Raft 7"},
+    {5, Sent::read_query, raft::labels::read_query.name, "how far must I have applied the log?",
+     "Raft thesis 6.4"},
+    {5, Sent::install_snapshot, raft::labels::install_snapshot.name,
+     "those entries are gone: a part of the store", "Raft 7"},
 
     // Several protocols.
-    {0, Sent::forward, "forward", "to the leader"},
-    {0, Sent::forward_reply, "reply", "with the result, or a refusal"},
+    {0, Sent::forward, paxos::labels::forward.name, "to the leader"},
+    {0, Sent::forward_reply, raft::labels::forward_reply.name, "with the result, or a refusal"},
     {0, Fact::own_copy, "own copy", "while the others write theirs"},
     {0, Fact::silent, "no answer", "a majority is enough", "", Fate::enough},
     {0, Fact::silent, "no answer", "the others are too few", "", Fate::too_few},
@@ -233,11 +255,11 @@ constexpr StepWords all_words[] = {
     {0, Fact::steps_down, "steps down", "its own disk hangs", "", {}, Reason::own_disk_hangs},
     {0, Fact::steps_down, "steps down", "it is no member any more", "", {}, Reason::no_member},
     {0, Fact::steps_down, "steps down"},
-    {0, Sent::heartbeat, "heartbeat", "am I still the leader?"},
-    {0, Sent::confirmed, "confirmed", "yes, from memory: no disk"},
+    {0, Sent::heartbeat, paxos::labels::heartbeat.name, "am I still the leader?"},
+    {0, Sent::confirmed, paxos::labels::confirmed.name, "yes, from memory: no disk"},
     {0, Fact::confirmation, "still leads", "a majority has confirmed it"},
-    {0, Sent::read_grant, "read_grant", "this far"},
-    {0, Sent::snapshot_chunk, "snapshot_chunk", "a part of the store"},
+    {0, Sent::read_grant, paxos::labels::read_grant.name, "this far"},
+    {0, Sent::snapshot_chunk, paxos::labels::snapshot_chunk.name, "a part of the store"},
 };
 
 constexpr std::array<PhaseWords, 6> all_phase_words{{

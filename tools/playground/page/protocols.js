@@ -1,4 +1,5 @@
 // The three protocols: their titles, their programs, and what their messages mean in plain words.
+// A message has the name that its phase's catalogue/labels.h gives it.
 
 const paxosVariants = {
   "": "usual",
@@ -19,13 +20,13 @@ const protocols = {
     idle: () => "The nodes wait for the client.",
     sentence({ from, to, name, text }) {
       return {
-        Prepare: `${from} asks all nodes: do you promise “${text}”?`,
-        Vote: text === "yes" ? `Each node promises, and locks the key until it hears the decision.` : `${from} says ${text}.`,
-        Decision: text === "commit" ? `All have promised. ${from} decides: commit.` : `${from} decides: abort. Nothing changes anywhere.`,
-        Ack: `Each node obeys, unlocks the key, and tells ${to}.`,
-        Inquire: `The nodes hear no decision, and ask each other: what was decided?`,
-        Forward: `${from} passes “${text}” to ${to}, which decides about this key.`,
-        ForwardReply: `${from} tells ${to} the result: ${text}.`,
+        prepare: `${from} asks all nodes: do you promise “${text}”?`,
+        vote: text === "yes" ? `Each node promises, and locks the key until it hears the decision.` : `${from} says ${text}.`,
+        decide: text === "commit" ? `All have promised. ${from} decides: commit.` : `${from} decides: abort. Nothing changes anywhere.`,
+        ack: `Each node obeys, unlocks the key, and tells ${to}.`,
+        inquire: `The nodes hear no decision, and ask each other: what was decided?`,
+        forward: `${from} passes “${text}” to ${to}, which decides about this key.`,
+        forward_reply: `${from} tells ${to} the result: ${text}.`,
       }[name];
     },
   },
@@ -38,20 +39,20 @@ const protocols = {
     idle: (leader) => (leader ? `Proposer ${leader} leads, and sends heartbeats.` : "No proposer leads."),
     sentence({ sender, receiver, name, text, fields }) {
       return {
-        Prepare: `Proposer ${sender} wants to lead. It asks all acceptors to promise ${text}.`,
-        Promise: `Acceptors promise proposer ${receiver} to refuse all ballots below ${fields?.ballot}.`,
-        Accept: `Proposer ${sender} asks all acceptors to accept “${text}” in slot ${fields?.slot}.`,
-        Accepted: `Each acceptor records it, and tells proposer ${receiver}. With a majority it is chosen.`,
-        Refused: `Acceptor ${sender} refuses proposer ${receiver}: it has ${text}.`,
-        Forward: `Node ${sender} passes “${text}” to proposer ${receiver}, which leads.`,
-        ReadQuery: `Node ${sender} wants to read. It asks proposer ${receiver} for the newest slot.`,
-        ReadGrant: `Proposer ${sender} has asked a majority. It tells node ${receiver} to read ${text}.`,
-        Learn: `Learner ${sender} missed chosen values, and asks for them.`,
-        Learned: `Learner ${sender} sends learner ${receiver} what it missed.`,
-        SnapshotAsk: `Learner ${sender} asks learner ${receiver} for its whole store.`,
-        SnapshotChunk: `Learner ${sender} sends learner ${receiver} its whole store.`,
-        RecoverAsk: `Acceptor ${sender} has forgotten its promises. It asks the others what they remember.`,
-        RecoverTell: `The other acceptors tell acceptor ${receiver} what they remember.`,
+        prepare: `Proposer ${sender} wants to lead. It asks all acceptors to promise ${text}.`,
+        promise: `Acceptors promise proposer ${receiver} to refuse all ballots below ${fields?.ballot}.`,
+        accept: `Proposer ${sender} asks all acceptors to accept “${text}” in slot ${fields?.slot}.`,
+        accepted: `Each acceptor records it, and tells proposer ${receiver}. With a majority it is chosen.`,
+        refused: `Acceptor ${sender} refuses proposer ${receiver}: it has ${text}.`,
+        forward: `Node ${sender} passes “${text}” to proposer ${receiver}, which leads.`,
+        read_query: `Node ${sender} wants to read. It asks proposer ${receiver} for the newest slot.`,
+        read_grant: `Proposer ${sender} has asked a majority. It tells node ${receiver} to read ${text}.`,
+        learn: `Learner ${sender} missed chosen values, and asks for them.`,
+        learned: `Learner ${sender} sends learner ${receiver} what it missed.`,
+        snapshot_ask: `Learner ${sender} asks learner ${receiver} for its whole store.`,
+        snapshot_chunk: `Learner ${sender} sends learner ${receiver} its whole store.`,
+        recover_ask: `Acceptor ${sender} has forgotten its promises. It asks the others what they remember.`,
+        recover_tell: `The other acceptors tell acceptor ${receiver} what they remember.`,
       }[name];
     },
   },
@@ -62,22 +63,26 @@ const protocols = {
     roles: { leader: "leader", candidate: "candidate", pre_candidate: "candidate", follower: "" },
     parts: {},
     idle: (leader) => (leader ? `Node ${leader} leads, and sends heartbeats.` : "Nobody leads."),
-    sentence({ from, to, name, text }) {
+    sentence({ from, to, name, text, fields }) {
+      if (fields?.pre) {
+        return {
+          request_vote: `${from} hears no leader. It asks: would you vote for me?`,
+          vote: text === "yes" ? `Others would vote for ${to}.` : `${from} would not vote for ${to}.`,
+        }[name];
+      }
       return {
-        PreVote: `${from} hears no leader. It asks: would you vote for me?`,
-        "PreVote answer": text === "yes" ? `Others would vote for ${to}.` : `${from} would not vote for ${to}.`,
-        RequestVote: `${from} asks all for their votes, to lead in ${text}.`,
-        Vote: text === "yes" ? `${from} votes for ${to}.` : `${from} does not vote for ${to}.`,
-        AppendEntries: `${from}, the leader, sends “${text}” to all logs.`,
-        Appended: text.startsWith("has")
+        request_vote: `${from} asks all for their votes, to lead in ${text}.`,
+        vote: text === "yes" ? `${from} votes for ${to}.` : `${from} does not vote for ${to}.`,
+        append_entries: `${from}, the leader, sends “${text}” to all logs.`,
+        appended: text.startsWith("has")
           ? `Each node writes it to its disk, and tells ${to}. A majority is enough.`
           : `${from} lacks an earlier entry. The leader will send it.`,
-        Forward: `${from} passes “${text}” to the leader, ${to}.`,
-        Forwarded: `${from} tells ${to} the result: ${text}.`,
-        ReadQuery: `${from} wants to read. It asks the leader for the newest entry.`,
-        ReadGrant: `${from} still leads: a majority says so. It tells ${to} to read ${text}.`,
-        InstallSnapshot: `${from} sends ${to} its whole store.`,
-        TimeoutNow: `${from} hands leadership to ${to}.`,
+        forward: `${from} passes “${text}” to the leader, ${to}.`,
+        forward_reply: `${from} tells ${to} the result: ${text}.`,
+        read_query: `${from} wants to read. It asks the leader for the newest entry.`,
+        read_grant: `${from} still leads: a majority says so. It tells ${to} to read ${text}.`,
+        install_snapshot: `${from} sends ${to} its whole store.`,
+        timeout_now: `${from} hands leadership to ${to}.`,
       }[name];
     },
   },
@@ -98,23 +103,24 @@ function sentenceOf(protocol, message) {
 }
 
 /** What stands beside a message on its way. */
-function labelOf({ name, text }) {
+function labelOf({ name, text, fields }) {
+  if (name === "vote" && fields?.pre) {
+    return text === "yes" ? "✓" : "✗";
+  }
   const short = {
-    Appended: text?.startsWith("has") ? "✓" : "✗",
-    Accepted: "✓",
-    Ack: "✓",
-    Vote: text === "yes" ? "✓ yes" : `✗ ${text}`,
-    "PreVote answer": text === "yes" ? "✓" : "✗",
-    Promise: "✓ promise",
-    Refused: "✗",
-    AppendEntries: text,
-    Accept: text,
-    Prepare: /^ballot [\d.]+$/.test(text) ? "prepare" : `${text}?`,
-    RequestVote: "vote?",
-    PreVote: "vote?",
-    Decision: text,
-    Forward: text,
-    Inquire: "decided?",
+    appended: text?.startsWith("has") ? "✓" : "✗",
+    accepted: "✓",
+    ack: "✓",
+    vote: text === "yes" ? "✓ yes" : `✗ ${text}`,
+    promise: "✓ promise",
+    refused: "✗",
+    append_entries: text,
+    accept: text,
+    prepare: /^ballot [\d.]+$/.test(text) ? "prepare" : `${text}?`,
+    request_vote: "vote?",
+    decide: text,
+    forward: text,
+    inquire: "decided?",
   }[name];
   return short ?? name;
 }
@@ -124,10 +130,10 @@ function kindOf({ name, text, quiet }) {
   if (quiet) {
     return "quiet";
   }
-  const hasKeys = ["Prepare", "Accept", "AppendEntries", "Forward"].includes(name); // and a key may be "note"
-  if (name === "Refused" || name === "Inquire" || (!hasKeys && /^(no|abort|lacks)/.test(text ?? ""))) {
+  const hasKeys = ["prepare", "accept", "append_entries", "forward"].includes(name); // and a key may be "note"
+  if (name === "refused" || name === "inquire" || (!hasKeys && /^(no|abort|lacks)/.test(text ?? ""))) {
     return "no";
   }
-  const answers = ["Appended", "Accepted", "Ack", "Vote", "PreVote answer", "Promise", "Forwarded", "ForwardReply", "ReadGrant"];
+  const answers = ["appended", "accepted", "ack", "vote", "promise", "forward_reply", "read_grant"];
   return answers.includes(name) ? "yes" : "ask";
 }

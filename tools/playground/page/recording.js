@@ -113,7 +113,7 @@ class Recording {
     return this.lines.map(fieldsOf).filter((line) => wanted.every(([name, value]) => String(line[name]) === value));
   }
 
-  /** The messages that have all these fields: { from: 5, name: "Vote" }. */
+  /** The messages that have all these fields: { from: 5, name: "vote" }. */
   sent(fields) {
     return this.messages.filter((message) => Object.entries(fields).every(([name, value]) => message[name] === value));
   }

@@ -225,7 +225,7 @@ part node=5 event=crash +5ms
 part node=1 event=leader +0.5ms
   Node 1 comes back, and reaches all nodes but node 5. Which one will lead? Only a node whose log is
   at least as new as the logs of a majority.
-part sent from=1 name=AppendEntries text="colour = blue, new leader" +1ms
+part sent from=1 name=append_entries text="colour = blue, new leader" +1ms
   Node 1 leads, in term 3. It sends the old entry, blue, to the others. Is blue safe once it is in
   three logs of five? No! Node 5 has an entry of term 2, which is newer than blue. It could return,
   win an election, and replace blue by red.

@@ -17,7 +17,7 @@ const majorityProtocols = ["paxos", "raft"];
 function timerRunsOut(part) {
   const { node, t } = part.first("event=pre_candidate");
   ok(part.recording.timeLeft(node, t - 1) < 0.001);
-  ok(part.sent({ from: node, name: "RequestVote" }).length > 0);
+  ok(part.sent({ from: node, name: "request_vote" }).some(({ fields }) => !fields.pre));
   equal(part.logged("event=pre_candidate").length, 1);
 }
 
@@ -28,7 +28,8 @@ const election = {
   "Each timer has another length, chosen by chance.": (p) => equal(new Set([1, 2, 3].map((node) => p.recording.timeLeft(node, p.until))).size, 3),
   "The first timer runs out.": timerRunsOut,
   "That node asks whether the others would vote for it, and then for their votes.": (p) =>
-    deepEqual(p.sent({ from: p.leader(p.until), quiet: false }).slice(0, 4).map(({ name }) => name), ["PreVote", "PreVote", "RequestVote", "RequestVote"]),
+    deepEqual(p.sent({ from: p.leader(p.until), quiet: false }).slice(0, 4).map(({ name, fields }) => [name, fields.pre]),
+      [true, true, false, false].map((pre) => ["request_vote", pre])),
   "With one vote besides its own it has a majority: two of three.": (p) => p.first("event=leader votes=2 of=3"),
   "It leads now, in term 1.": (p) => equal(p.state(p.leader(p.from), p.from).epoch, "term 1"),
   "A term is a number that grows with each election.": (p) => deepEqual(p.recording.logged("event=leader").map(({ term }) => term), ["1", "2"]),
@@ -59,8 +60,8 @@ const deadNode = {
   "But they waited for different things: two-phase commit for a promise from every node, Paxos and Raft for a majority, which is three of five."(p) {
     // The node that decides sends no message to itself, so it counts as one more.
     const twoPhase = p.of("2pc").recording;
-    equal(twoPhase.sent({ name: "Vote", text: "yes" }).filter(({ arrives }) => arrives <= twoPhase.sent({ name: "Decision" })[0].t).length + 1, 5);
-    for (const [name, decision, answer] of [["paxos", "event=chosen", "Accepted"], ["raft", "event=commit", "Appended"]]) {
+    equal(twoPhase.sent({ name: "vote", text: "yes" }).filter(({ arrives }) => arrives <= twoPhase.sent({ name: "decide" })[0].t).length + 1, 5);
+    for (const [name, decision, answer] of [["paxos", "event=chosen", "accepted"], ["raft", "event=commit", "appended"]]) {
       const { recording } = p.of(name);
       const asked = p.of(name).asked(0).at;
       const { t } = recording.logged(decision).find((line) => line.t > asked);
@@ -76,7 +77,7 @@ const deadNode = {
   "Two-phase commit still waits.": (p) => equal(p.of("2pc").result(1, p.from), undefined),
   "It needs a promise from every node, and a dead node cannot promise."(p) {
     const since = (fields) => p.of("2pc").recording.sent(fields).filter(({ t }) => t > p.of("2pc").asked(1).at);
-    deepEqual([since({ name: "Vote", from: 3 }), since({ name: "Decision", text: "commit" })], [[], []]);
+    deepEqual([since({ name: "vote", from: 3 }), since({ name: "decide", text: "commit" })], [[], []]);
   },
   "After a second, two-phase commit gave up, and the living nodes changed nothing."(p) {
     const twoPhase = p.of("2pc");
@@ -104,13 +105,13 @@ const promised = (p, t) => all.filter((node) => p.state(node, t).locks?.some((lo
 const coordinatorDies = {
   "For each key, one node coordinates the writes.": (p) => equal(all.filter((node) => p.state(node, p.until).role === "coordinator").length, 1),
   "For this key it is node 4.": (p) => equal(p.state(4, p.until).role, "coordinator"),
-  "It asks all others for a promise.": (p) => deepEqual(p.receivers({ from: 4, name: "Prepare" }), participants),
-  "A node that promises locks the key, and must then do what node 4 decides.": (p) => deepEqual(promised(p, p.until), p.senders({ name: "Vote", text: "yes" })),
+  "It asks all others for a promise.": (p) => deepEqual(p.receivers({ from: 4, name: "prepare" }), participants),
+  "A node that promises locks the key, and must then do what node 4 decides.": (p) => deepEqual(promised(p, p.until), p.senders({ name: "vote", text: "yes" })),
   "All have promised, and their answers are on the way to node 4.": (p) =>
-    deepEqual(p.recording.underWay(p.from).filter(({ name, text, to }) => name === "Vote" && text === "yes" && to === 4).map(({ from }) => from).sort(), participants),
-  "At this moment node 4 dies.": (p) => ok(p.recording.sent({ name: "Vote" }).every(({ arrives }) => arrives > p.first("node=4 event=crash").t)),
+    deepEqual(p.recording.underWay(p.from).filter(({ name, text, to }) => name === "vote" && text === "yes" && to === 4).map(({ from }) => from).sort(), participants),
+  "At this moment node 4 dies.": (p) => ok(p.recording.sent({ name: "vote" }).every(({ arrives }) => arrives > p.first("node=4 event=crash").t)),
   "The others are in doubt: did node 4 decide before it died?": (p) => participants.forEach((node) => p.first(`node=${node} event=in_doubt`)),
-  "They ask each other, but none of them knows.": (p) => deepEqual([p.senders({ name: "Inquire", to: 1 }), p.sent({ name: "Decision" })], [[2, 3, 5], []]),
+  "They ask each other, but none of them knows.": (p) => deepEqual([p.senders({ name: "inquire", to: 1 }), p.sent({ name: "decide" })], [[2, 3, 5], []]),
   "So no node may unlock the key.": (p) => deepEqual(promised(p, p.until), participants),
   "Now the client asks node 1 for the colour, and has to wait too."(p) {
     p.asks("ask 1 get colour");
@@ -130,7 +131,7 @@ const coordinatorDies = {
   "The doubt is over.": (p) => deepEqual(promised(p, p.from), []),
   "The read was answered first: nothing there.": (p) => deepEqual([p.result(1, p.from), p.answer(1).t < p.answer(0).t], ["not_found", true]),
   "Then the write was tried again, and succeeded."(p) {
-    ok(p.recording.sent({ name: "Prepare" }).at(-1).t > p.answer(1).t);
+    ok(p.recording.sent({ name: "prepare" }).at(-1).t > p.answer(1).t);
     deepEqual([p.result(0, p.from), p.storing("blue", p.from)], ["ok", all]);
   },
   "write something, and kill the blue node before it decides.": noClaim,
@@ -140,13 +141,13 @@ const coordinatorDies = {
 const paxosReturns = {
   "In Paxos, each node has three roles: a proposer, an acceptor and a learner.": (p) =>
     all.forEach((node) => deepEqual(p.state(node, p.from).running, ["proposer", "acceptor", "learner"])),
-  "The proposer that leads asks all acceptors to accept a value.": (p) => equal(p.receivers({ from: p.leader(p.from), name: "Accept", text: blue }).length, 4),
+  "The proposer that leads asks all acceptors to accept a value.": (p) => equal(p.receivers({ from: p.leader(p.from), name: "accept", text: blue }).length, 4),
   "Once a majority has accepted it, the value is chosen, and nothing can change that any more."(p) {
-    equal(p.sent({ name: "Accepted" }).filter(({ arrives }) => arrives <= p.first("event=chosen").t).length + 1, 3);
+    equal(p.sent({ name: "accepted" }).filter(({ arrives }) => arrives <= p.first("event=chosen").t).length + 1, 3);
     deepEqual(p.final(blue, p.session.end), all);
   },
   "Each acceptor writes to its disk before it answers.": (p) =>
-    p.sent({ name: "Accepted" }).forEach(({ from, t }) => ok(p.recording.disk(from, t).synced > p.recording.disk(from, p.from).synced)),
+    p.sent({ name: "accepted" }).forEach(({ from, t }) => ok(p.recording.disk(from, t).synced > p.recording.disk(from, p.from).synced)),
   "Blue is chosen.": (p) => equal(p.result(0, p.from), "ok"),
   "The last full square under each node is that slot, which its learner has applied.": (p) => all.forEach((node) => equal(p.state(node, p.from).log.findLast(({ chosen }) => chosen).text, blue)),
   "Now node 1 dies.": (p) => p.first("node=1 event=crash"),
@@ -158,12 +159,12 @@ const paxosReturns = {
     const { t } = p.first("node=1 event=start");
     deepEqual([p.holding(blue, t).includes(1), p.holding(red, t).includes(1)], [true, false]);
   },
-  "Its learner notices that it missed something, and asks for it.": (p) => ok(p.sent({ from: 1, name: "Learn" }).length > 0),
+  "Its learner notices that it missed something, and asks for it.": (p) => ok(p.sent({ from: 1, name: "learn" }).length > 0),
   "Node 1 has caught up.": (p) => deepEqual(p.storing("red", p.from), all),
   "The client asks it for the colour.": (p) => p.asks("ask 1 get colour"),
   "Node 1 first asks the leading proposer which slot is the newest, and answers once its learner has that slot."(p) {
-    deepEqual(p.receivers({ from: 1, name: "ReadQuery" }), [p.leader(p.from)]);
-    ok(p.sent({ to: 1, name: "ReadGrant" })[0].arrives < p.answer(2).t);
+    deepEqual(p.receivers({ from: 1, name: "read_query" }), [p.leader(p.from)]);
+    ok(p.sent({ to: 1, name: "read_grant" })[0].arrives < p.answer(2).t);
   },
   "The client never saw the old colour.": (p) => deepEqual(p.recording.logged("event=answered verb=get").map(({ value }) => value), ["red"]),
   "kill a node and erase its disk.": noClaim,
@@ -181,14 +182,14 @@ const ballotOf = ({ ballot }) => ballot.split(".").reduce((number, digits) => nu
 const duel = {
   "Usually one proposer leads in Paxos.": noClaim,
   "Here none does, and each proposes for the clients of its own node.": (p) =>
-    deepEqual([p.leader(p.from), p.senders({ name: "Prepare" }), p.sent({ name: "Forward" })], [undefined, [1, 3], []]),
+    deepEqual([p.leader(p.from), p.senders({ name: "prepare" }), p.sent({ name: "forward" })], [undefined, [1, 3], []]),
   "The client asks node 1 for blue and node 3 for red, at almost the same time.": (p) =>
     ok(p.asks("ask 3 put colour red").at - p.asks("ask 1 put colour blue").at < 2000),
   "Each proposer must first win a ballot, a numbered round: the acceptors promise to refuse all lower numbers.": (p) =>
-    deepEqual([p.receivers({ name: "Promise" }), p.sent({ name: "Accept" })], [[1, 3], []]),
+    deepEqual([p.receivers({ name: "promise" }), p.sent({ name: "accept" })], [[1, 3], []]),
   "Proposer 3 has the higher ballot, 1.3.1, so an acceptor that has promised it refuses proposer 1."(p) {
     ok(ballotOf(p.recording.logged("node=3 event=prepare")[0]) > ballotOf(p.first("node=1 event=follow why=refused")));
-    equal(p.recording.sent({ name: "Refused", to: 1 })[0].text, "promised 1.3.1");
+    equal(p.recording.sent({ name: "refused", to: 1 })[0].text, "promised 1.3.1");
   },
   "But proposer 1 does not give up.": (p) => p.first("node=1 event=prepare"),
   "It starts an even higher ballot …": (p) => ok(ballotOf(p.first("node=1 event=prepare")) > ballotOf(p.recording.logged("node=3 event=prepare")[0])),
@@ -197,7 +198,7 @@ const duel = {
     p.first("node=1 event=follow why=refused");
     deepEqual([p.result(0, p.until), p.result(1, p.until)], [undefined, undefined]);
   },
-  "Nothing is lost, though: the winner must first finish what acceptors have already accepted.": (p) => equal(p.sent({ from: 1, name: "Accept" })[0].text, red),
+  "Nothing is lost, though: the winner must first finish what acceptors have already accepted.": (p) => equal(p.sent({ from: 1, name: "accept" })[0].text, red),
   "Chance ends the duel.": (p) => deepEqual(p.recording.logged("event=prepare").filter(({ t }) => t > p.until), []),
   "Each loser waits a little before its next ballot, and longer each time."(p) {
     for (const node of [1, 3]) {
@@ -279,7 +280,7 @@ const figure8 = {
     ok([1, 2, 3, 4].filter((node) => length(node) <= length(p.leader(p.until))).length >= 3);
   },
   "Node 1 leads, in term 3.": (p) => deepEqual([p.leader(p.from), p.term(1, p.from)], [1, 3]),
-  "It sends the old entry, blue, to the others.": (p) => ok(p.sent({ from: 1, name: "AppendEntries" }).some(({ text }) => text.includes(blue))),
+  "It sends the old entry, blue, to the others.": (p) => ok(p.sent({ from: 1, name: "append_entries" }).some(({ text }) => text.includes(blue))),
   "Is blue safe once it is in three logs of five?": noClaim,
   "No!"(p) {
     const times = p.recording.states.flat().map(({ t }) => t);
@@ -314,26 +315,26 @@ const noDisk = {
   "It sounds right, but this run breaks it.": (p) => ok(p.recording.broken),
   "Proposer 3 wants red, and asks all acceptors for a promise."(p) {
     p.asks("ask 3 put colour red");
-    deepEqual(p.receivers({ from: 3, name: "Prepare" }), [1, 2, 4, 5]);
+    deepEqual(p.receivers({ from: 3, name: "prepare" }), [1, 2, 4, 5]);
   },
   "Only acceptor 2 gets the request, and promises.": (p) =>
-    deepEqual([p.sent({ name: "Prepare" }).filter(({ arrives }) => arrives).map(({ to }) => to), p.senders({ name: "Promise" })], [[2], [2]]),
+    deepEqual([p.sent({ name: "prepare" }).filter(({ arrives }) => arrives).map(({ to }) => to), p.senders({ name: "promise" })], [[2], [2]]),
   "Acceptor 2 forgets its promises in a crash, and asks the others."(p) {
     p.first("node=2 event=role_died role=acceptor");
-    deepEqual(p.receivers({ from: 2, name: "RecoverAsk" }), [1, 3, 4, 5]);
+    deepEqual(p.receivers({ from: 2, name: "recover_ask" }), [1, 3, 4, 5]);
   },
-  "Acceptors 1, 4 and 5 have heard nothing of proposer 3, and say so.": (p) => deepEqual(p.senders({ name: "RecoverTell", text: "promised 0.0.0" }), [1, 4, 5]),
+  "Acceptors 1, 4 and 5 have heard nothing of proposer 3, and say so.": (p) => deepEqual(p.senders({ name: "recover_tell", text: "promised 0.0.0" }), [1, 4, 5]),
   "So acceptor 2 believes that it has promised nothing.": (p) => deepEqual([p.state(2, p.from).epoch, p.state(2, p.until).epoch], ["ballot 1.3.1", "ballot 0.0.0"]),
   "Proposer 1 wants blue.": (p) => p.asks("ask 1 put colour blue"),
-  "Acceptors 2 and 5 promise, and accept it.": (p) => deepEqual([p.senders({ name: "Promise" }), p.senders({ name: "Accepted" })], [[2, 5], [2, 5]]),
+  "Acceptors 2 and 5 promise, and accept it.": (p) => deepEqual([p.senders({ name: "promise" }), p.senders({ name: "accepted" })], [[2, 5], [2, 5]]),
   "With acceptor 1 they are a majority: blue is chosen, and the client is told “done”.": (p) =>
     deepEqual([p.holding(blue, p.until), p.entry(1, blue, p.until).chosen, p.result(1, p.until)], [[1, 2, 5], true, "ok"]),
   "But proposer 3 still has the promise that acceptor 2 has forgotten."(p) {
     p.first("node=3 event=leader promises=3");
-    deepEqual(p.sent({ from: 2, name: "Promise" }), []);
+    deepEqual(p.sent({ from: 2, name: "promise" }), []);
   },
   "It asks the others again, and this time acceptor 4 hears it and promises.": (p) =>
-    deepEqual([p.receivers({ from: 3, name: "Prepare", text: "ballot 1.3.1" }), p.senders({ to: 3, name: "Promise" })], [[1, 4, 5], [4]]),
+    deepEqual([p.receivers({ from: 3, name: "prepare", text: "ballot 1.3.1" }), p.senders({ to: 3, name: "promise" })], [[1, 4, 5], [4]]),
   "Acceptors 2, 3 and 4 are a majority too, so proposer 3 asks them to accept red.": (p) => deepEqual(p.holding(red, p.until), [2, 3, 4]),
   "Broken: blue was chosen, and now red is chosen in its place."(p) {
     ok(p.recording.broken.t <= p.from);

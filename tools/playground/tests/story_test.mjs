@@ -2,7 +2,7 @@
 // this text in their names. The last line is `N passed, N failed`.
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 
@@ -79,6 +79,17 @@ const tests = {
       },
     ]),
   ),
+
+  "the page explains each message under its name in the phase's catalogue"() {
+    const read = (path) => readFileSync(new URL(path, import.meta.url), "utf8");
+    const explanations = read("../page/protocols.js").match(/^ {4}sentence\(.*?^ {4}\},/gms);
+    for (const [i, phase] of ["phase3_2pc", "phase4_paxos", "phase5_raft"].entries()) {
+      const catalogue = read(`../../../${phase}/catalogue/labels.h`);
+      for (const name of explanations[i].match(/(?<=^ +)\w+(?=: )/gm)) {
+        assert.ok(catalogue.includes(`{"${name}",`), `${phase} has no message ${name}`);
+      }
+    }
+  },
 
   // The other stories show races, such as that of the timers. There the seed is part of the story.
   "stories whose faults force the outcome are true with other delays too"() {

@@ -35,7 +35,9 @@ class View {
                        JsonObject& out) = 0;
   /// When, by its own clock, the replica will try to become leader unless it hears one.
   virtual Instant election_at(const Replica&) const { return never; }
-  /// Adds `name`, `text`, `fields`, and `quiet` for heartbeats and the like.
+  /// As in the log.
+  virtual std::string_view message_name(ByteView message) const = 0;
+  /// Adds `text`, `fields`, and `quiet` for heartbeats and the like.
   virtual void message(NodeId from, NodeId to, ByteView message, JsonObject& out) = 0;
 };
 

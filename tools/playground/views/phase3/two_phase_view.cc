@@ -48,8 +48,7 @@ std::string text_of_item(const ForwardReply& reply) {
 }
 
 template <typename Item>
-void add(JsonObject& out, const char* name, ByteView body) {
-  out("name", name);
+void add(JsonObject& out, ByteView body) {
   if (const auto message = wire::decode<ListMessage<Item>>(body)) {
     std::string text;
     for (const Item& item : message->items) {
@@ -102,33 +101,29 @@ class TwoPhaseView final : public playground::View {
     });
   }
 
+  std::string_view message_name(ByteView message) const override {
+    return TwoPhaseReplica::label_of_message(message).name;
+  }
+
   void message(NodeId, NodeId, ByteView bytes, JsonObject& out) override {
     const auto kind = static_cast<MessageKind>(bytes.empty() ? '\0' : bytes.front());
     const ByteView body = bytes.substr(bytes.empty() ? 0 : 1);
     switch (kind) {
       case MessageKind::prepare:
-        return add<Transaction>(out, "Prepare", body);
+        return add<Transaction>(out, body);
       case MessageKind::vote:
-        return add<Vote>(out, "Vote", body);
+        return add<Vote>(out, body);
       case MessageKind::decide:
-        return add<Decision>(out, "Decision", body);
+        return add<Decision>(out, body);
       case MessageKind::ack:
-        return add<TxnId>(out, "Ack", body);
       case MessageKind::inquire:
-        return add<TxnId>(out, "Inquire", body);
+        return add<TxnId>(out, body);
       case MessageKind::forward:
-        return add<Forward>(out, "Forward", body);
+        return add<Forward>(out, body);
       case MessageKind::forward_reply:
-        return add<ForwardReply>(out, "ForwardReply", body);
-      case MessageKind::heartbeat:
-        out("name", "heartbeat")("quiet", true);
-        return;
-      case MessageKind::lease_request:
-      case MessageKind::lease_grant:
-        out("name", "lease")("quiet", true);
-        return;
+        return add<ForwardReply>(out, body);
       default:
-        out("name", "Introduction")("quiet", true);
+        out("quiet", true);
     }
   }
 };

@@ -119,6 +119,10 @@ class PaxosView final : public playground::View {
     return waits ? paxos.proposer()->wake_at() : never;
   }
 
+  std::string_view message_name(ByteView message) const override {
+    return PaxosReplica::label_of_message(message).name;
+  }
+
   void message(NodeId, NodeId, ByteView message, JsonObject& out) override;
 
  private:
@@ -156,10 +160,10 @@ class PaxosView final : public playground::View {
   }
 };
 
-/// Adds a message's fields, or only its name if its bytes are damaged.
+/// Adds a message's fields, unless its bytes are damaged.
 template <typename M>
-void add(JsonObject& out, const char* name, ByteView bytes, auto text, bool quiet = false) {
-  out("name", name)("quiet", quiet);
+void add(JsonObject& out, ByteView bytes, auto text, bool quiet = false) {
+  out("quiet", quiet);
   if constexpr (WithBody<M>) {
     if (const auto message = unpack_with_body<M>(bytes)) {
       out("text", text(message->first, message->second));
@@ -184,61 +188,60 @@ void PaxosView::message(NodeId, NodeId, ByteView bytes, JsonObject& out) {
   const auto nothing = [](const auto&...) { return std::string{}; };
   switch (kind_of(bytes).value_or(Kind::introduction)) {
     case Kind::prepare:
-      return add<Prepare>(out, "Prepare", bytes, [](const Prepare& message) {
-        return "ballot " + to_text(message.ballot);
-      });
+      return add<Prepare>(
+          out, bytes, [](const Prepare& message) { return "ballot " + to_text(message.ballot); });
     case Kind::promise:
-      return add<Promise>(out, "Promise", bytes, [](const Promise& message) {
+      return add<Promise>(out, bytes, [](const Promise& message) {
         return "ballot " + to_text(message.ballot) +
                (message.accepted.empty()
                     ? ""
                     : ", accepted before: " + text_of_value(message.accepted.front().value));
       });
     case Kind::accept:
-      return add<Accept>(out, "Accept", bytes,
+      return add<Accept>(out, bytes,
                          [](const Accept&, ByteView value) { return text_of_value(value); });
     case Kind::accepted:
-      return add<Accepted>(out, "Accepted", bytes,
+      return add<Accepted>(out, bytes,
                            [](const Accepted& message) { return places(message.slots); });
     case Kind::refused:
-      return add<Refused>(out, "Refused", bytes, [](const Refused& message) {
+      return add<Refused>(out, bytes, [](const Refused& message) {
         return "promised " + to_text(message.promised);
       });
     case Kind::heartbeat:
-      return add<Heartbeat>(out, "heartbeat", bytes, nothing, true);
+      return add<Heartbeat>(out, bytes, nothing, true);
     case Kind::confirmed:
-      return add<Confirmed>(out, "Confirmed", bytes, nothing, true);
+      return add<Confirmed>(out, bytes, nothing, true);
     case Kind::forward:
-      return add<Forward>(out, "Forward", bytes,
+      return add<Forward>(out, bytes,
                           [](const Forward&, ByteView batch) { return text_of_batch(batch); });
     case Kind::read_ask:
-      return add<ReadAsk>(out, "ReadQuery", bytes, [](const auto&) { return "how far?"; });
+      return add<ReadAsk>(out, bytes, [](const auto&) { return "how far?"; });
     case Kind::read_at:
-      return add<ReadAt>(out, "ReadGrant", bytes, [](const ReadAt& message) {
+      return add<ReadAt>(out, bytes, [](const ReadAt& message) {
         return "up to slot " + std::to_string(message.slot.value);
       });
     case Kind::learn:
-      return add<Learn>(out, "Learn", bytes, [](const Learn& message) {
+      return add<Learn>(out, bytes, [](const Learn& message) {
         return "from slot " + std::to_string(message.from.value) + '?';
       });
     case Kind::learned:
-      return add<Learned>(out, "Learned", bytes, [](const Learned& message) {
+      return add<Learned>(out, bytes, [](const Learned& message) {
         return std::to_string(message.values.size()) + " values";
       });
     case Kind::snapshot_ask:
-      return add<SnapshotAsk>(out, "SnapshotAsk", bytes, nothing);
+      return add<SnapshotAsk>(out, bytes, nothing);
     case Kind::snapshot_chunk:
-      return add<SnapshotChunk>(out, "SnapshotChunk", bytes, nothing);
+      return add<SnapshotChunk>(out, bytes, nothing);
     case Kind::recover_ask:
-      return add<RecoverAsk>(out, "RecoverAsk", bytes, [](const auto&) { return "I forgot"; });
+      return add<RecoverAsk>(out, bytes, [](const auto&) { return "I forgot"; });
     case Kind::recover_tell:
-      return add<RecoverTell>(out, "RecoverTell", bytes, [](const RecoverTell& message) {
+      return add<RecoverTell>(out, bytes, [](const RecoverTell& message) {
         return "promised " + to_text(message.promised);
       });
     case Kind::join_request:
-      return add<JoinRequest>(out, "JoinRequest", bytes, nothing, true);
+      return add<JoinRequest>(out, bytes, nothing, true);
     default:
-      out("name", "Introduction")("quiet", true);
+      out("quiet", true);
   }
 }
 

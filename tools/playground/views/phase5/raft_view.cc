@@ -49,10 +49,14 @@ class RaftView final : public playground::View {
     return node == nullptr || node->raft().leads() ? never : node->raft().wake_at();
   }
 
+  std::string_view message_name(ByteView message) const override {
+    return RaftReplica::label_of_message(message).name;
+  }
+
   void message(NodeId from, NodeId to, ByteView bytes, JsonObject& out) override {
     const std::optional<Message> message = decode_message(bytes);
     if (!message) {
-      out("name", "Introduction")("quiet", true);
+      out("quiet", true);
       return;
     }
     std::visit([&](const auto& each) { describe(from, to, each, out); }, *message);
@@ -74,17 +78,16 @@ class RaftView final : public playground::View {
     return shown;
   }
 
-  static void add(JsonObject& out, const char* name, const std::string& text, bool quiet,
-                  const auto& message) {
-    out("name", name)("text", text)("quiet", quiet)("fields", message);
+  static void add(JsonObject& out, const std::string& text, bool quiet, const auto& message) {
+    out("text", text)("quiet", quiet)("fields", message);
   }
 
   static void describe(NodeId, NodeId, const RequestVote& ask, JsonObject& out) {
-    add(out, ask.pre ? "PreVote" : "RequestVote", "term " + std::to_string(ask.term.value), false,
+    add(out, (ask.pre ? "pre-vote for term " : "term ") + std::to_string(ask.term.value), false,
         ask);
   }
   static void describe(NodeId, NodeId, const Vote& vote, JsonObject& out) {
-    add(out, vote.pre ? "PreVote answer" : "Vote", vote.granted ? "yes" : "no", false, vote);
+    add(out, vote.granted ? "yes" : "no", false, vote);
   }
   void describe(NodeId, NodeId, const AppendEntries& append, JsonObject& out) {
     std::string text;
@@ -94,32 +97,32 @@ class RaftView final : public playground::View {
     }
     AppendEntries head = append;
     head.entries.clear();
-    add(out, text.empty() ? "heartbeat" : "AppendEntries", text, text.empty(), head);
+    add(out, text, text.empty(), head);
   }
   void describe(NodeId from, NodeId to, const Appended& appended, JsonObject& out) {
     const Index before = std::exchange(matched_[{from, to}], appended.match);
     const bool news = !appended.matched || appended.match != before;
     const std::string text = appended.matched ? "has up to " + std::to_string(appended.match.value)
                                               : "lacks what is before";
-    add(out, "Appended", text, !news, appended);
+    add(out, text, !news, appended);
   }
   static void describe(NodeId, NodeId, const InstallSnapshot& install, JsonObject& out) {
-    out("name", "InstallSnapshot")("text", "piece " + std::to_string(install.number));
+    out("text", "piece " + std::to_string(install.number));
   }
   static void describe(NodeId, NodeId, const Installed& installed, JsonObject& out) {
-    add(out, "Installed", installed.done ? "all" : "", false, installed);
+    add(out, installed.done ? "all" : "", false, installed);
   }
   static void describe(NodeId, NodeId, const TimeoutNow& now, JsonObject& out) {
-    add(out, "TimeoutNow", "lead!", false, now);
+    add(out, "lead!", false, now);
   }
   static void describe(NodeId, NodeId, const Stopping& stopping, JsonObject& out) {
-    add(out, "Stopping", "", true, stopping);
+    add(out, "", true, stopping);
   }
   static void describe(NodeId, NodeId, const Confirm& confirm, JsonObject& out) {
-    add(out, "Confirm", "", true, confirm);
+    add(out, "", true, confirm);
   }
   static void describe(NodeId, NodeId, const Confirmed& confirmed, JsonObject& out) {
-    add(out, "Confirmed", "", true, confirmed);
+    add(out, "", true, confirmed);
   }
   static void describe(NodeId, NodeId, const Forward& forward, JsonObject& out) {
     std::string text;
@@ -127,7 +130,7 @@ class RaftView final : public playground::View {
       const auto command = wire::decode<Command>(each.command);
       (text += text.empty() ? "" : ", ") += command ? playground::text_of(*command) : "?";
     }
-    out("name", "Forward")("text", text);
+    out("text", text);
   }
   static void describe(NodeId, NodeId, const Forwarded& forwarded, JsonObject& out) {
     std::string text;
@@ -135,13 +138,13 @@ class RaftView final : public playground::View {
       (text += text.empty() ? "" : ", ") +=
           each.not_taken != 0 ? "not taken" : name_of(each.reply.status);
     }
-    out("name", "Forwarded")("text", text);
+    out("text", text);
   }
   static void describe(NodeId, NodeId, const ReadQuery& query, JsonObject& out) {
-    add(out, "ReadQuery", "how far?", false, query);
+    add(out, "how far?", false, query);
   }
   static void describe(NodeId, NodeId, const ReadGrant& grant, JsonObject& out) {
-    add(out, "ReadGrant", "up to " + std::to_string(grant.index.value), false, grant);
+    add(out, "up to " + std::to_string(grant.index.value), false, grant);
   }
 
   std::map<std::pair<NodeId, NodeId>, Index> matched_;  // by sender and receiver: the last answer
