@@ -21,6 +21,9 @@ set(CMAKE_CXX_FLAGS_ASAN "-O1 -g1 -Wno-maybe-uninitialized -fsanitize=address,un
 set(CMAKE_CXX_FLAGS_TSAN "-O1 -g1 -Wno-maybe-uninitialized -fsanitize=thread -Wno-tsan")
 set(CMAKE_CXX_FLAGS_FUZZ "-O1 -g -fno-omit-frame-pointer -fno-sanitize-recover=all \
 -fsanitize=fuzzer-no-link,address,undefined")
+if(mode STREQUAL fuzz)  # clang's precompiled header has the clone's path, so ccache would miss in every other clone
+  set(CMAKE_DISABLE_PRECOMPILE_HEADERS ON)
+endif()
 
 # -Wno-missing-field-initializers: a designated initializer names the fields that it sets.
 add_compile_options(-Wall -Wextra -Wpedantic -Wconversion -Wshadow -Wno-missing-field-initializers)
