@@ -1,4 +1,4 @@
-// Which folder may include which, and which are pure: the table of docs/ARCHITECTURE.md. Paths are
+// Which folder may include which, and which are pure. docs/ARCHITECTURE.md says why. Paths are
 // relative to the root of the tree.
 #pragma once
 
