@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "common/core/check.h"
-#include "common/core/number_text.h"
 #include "common/replica/loop/host_core.h"
 #include "common/store/changes/change_feed.h"
 #include "common/store/views/store_view.h"
