@@ -290,9 +290,11 @@ BOOST_AUTO_TEST_CASE(lines_that_are_lost_may_hide_a_fault) {
       {write_a + zeros + "\n" + read_a, 2},
       {write_a + std::string(logs::line_bytes_max + 1, 'x') + "\n" + read_a, 2}};
   for (const auto& [text, exit_code] : cases) {
-    const CheckReport told = check({files.add("history.jsonl", text)});
-    BOOST_TEST(told.exit_code == exit_code);
-    BOOST_TEST(std::count(told.error.begin(), told.error.end(), '\n') == 1, told.error);
+    for (const char* name : {"history.jsonl", "history.txt"}) {
+      const CheckReport told = check({files.add(name, text)});
+      BOOST_TEST(told.exit_code == exit_code, name << ": " << told.output);
+      BOOST_TEST(std::count(told.error.begin(), told.error.end(), '\n') == 1, told.error);
+    }
   }
 }
 

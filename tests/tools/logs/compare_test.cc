@@ -330,6 +330,17 @@ BOOST_AUTO_TEST_CASE(a_part_that_is_compressed_is_missed_with_a_word) {
   BOOST_TEST(logs.rows().at(0).notes.at(0) == row.notes.at(0));  // though nothing else is there
 }
 
+BOOST_AUTO_TEST_CASE(beside_a_history_only_a_missed_history_may_hide_a_fault) {
+  for (const auto& [missed, verdict] : {std::pair{"b.jsonl.gz", Verdict::cannot_tell},
+                                        std::pair{"B.JSONL.GZ", Verdict::cannot_tell},
+                                        std::pair{"a.jsonl.d/server.log.gz", Verdict::yes}}) {
+    Logs logs;
+    logs.write("phase5_raft/a.jsonl", operation("put", 1000, 1010, "ok"));
+    logs.write(std::string{"phase5_raft/"} + missed, "\x1f\x8b");
+    BOOST_TEST((logs.rows().at(0).linearizable.verdict == verdict), missed);
+  }
+}
+
 BOOST_AUTO_TEST_CASE(what_cannot_be_read_is_named_and_the_rest_is_compared) {
   Logs logs;
   logs.write("phase1_sockets/a.jsonl", operation("put", 1000, 1010, "ok", "a"));

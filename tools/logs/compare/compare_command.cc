@@ -32,13 +32,13 @@ void read_one(logs::Group& run) {
   const logs::Files files = run.files();
   for (const std::string& file : files.readable) {
     if (const Result<> read = run.read(file); !read) {
-      run.miss(read.error().message);
-    } else if (!run.odd_line().empty() && file.find(".jsonl") != file.npos) {
-      run.miss(run.odd_line());
+      run.miss({file, read.error().message});
+    } else if (!run.odd_line().empty() && logs::has_history_name(file)) {
+      run.miss({file, run.odd_line()});
     }
   }
-  for (const std::string& why : files.missed) {
-    run.miss(why);
+  for (const logs::MissedFile& file : files.missed) {
+    run.miss(file);
   }
   run.finish();
 }

@@ -88,7 +88,7 @@ std::optional<std::int64_t> anchor_of(const std::string& path) {
   std::string first;
   std::getline(std::ifstream{path}, first);
   std::optional<std::int64_t> wall = wall_in(first);
-  if (!wall && path.find(".jsonl") != path.npos) {
+  if (!wall && has_history_name(path)) {
     FileTally unused;
     const auto take = [&wall](std::string_view text) { wall = wall ? wall : wall_in(text); };
     static_cast<void>(read_lines(path, take, unused));  // the next reader reports a failure
@@ -118,11 +118,12 @@ Result<> Group::read(const std::string& path) {
   const std::uint64_t overlong = tally_.overlong;
   Result<> read = read_lines(
       path, [this](std::string_view text) { line(text); }, tally_);
+  if (tally_.overlong > overlong) {
+    missed_.push_back({.why = path + " has a line that is too long",
+                       .of_a_history = file_.is_history || !file_.is_log});
+  }
   if (file_.jepsen) {
     end_jepsen();
-  }
-  if (tally_.overlong > overlong) {
-    miss(path + " has a line that is too long");
   }
   if (tally_.unfinished && file_.is_log && !file_.is_servers && !file_.has_event) {
     logged_.doubt({.why = place() + " is cut"});
@@ -132,11 +133,10 @@ Result<> Group::read(const std::string& path) {
 
 void Group::finish(const sim::CheckLimits& limits) {
   end_reading();
-  for (const std::string& why : missed_) {
+  for (const auto& [why, of_a_history] : missed_) {
     // Where the clients wrote histories, the logs are the servers', and hide no operation.
-    const bool is_history = why.find(".jsonl") != why.npos;
-    histories_.doubt({.why = why, .hides = is_history});
-    logged_.doubt({.why = why, .hides = !is_history && logged_.held() > 0});
+    histories_.doubt({.why = why, .hides = of_a_history});
+    logged_.doubt({.why = why, .hides = !of_a_history && logged_.held() > 0});
   }
   Judgement of_histories = histories_.judge(limits);
   of_histories.clock_offset = wall_ns_ / 1000;

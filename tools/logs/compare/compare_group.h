@@ -63,8 +63,8 @@ class Group {
   /// The error of the first line in the last file that belongs to no history or log. Empty if there
   /// is none, or if the file is a log.
   std::string odd_line() const { return file_.is_log ? std::string{} : file_.first_odd; }
-  /// A file of this run can't be read. `why` begins with its name.
-  void miss(std::string why) { missed_.push_back(std::move(why)); }
+  /// A file of this run can't be read.
+  void miss(const MissedFile& file) { missed_.push_back({file.why, has_history_name(file.path)}); }
 
   /// After the last file, without a verdict.
   void end_reading();
@@ -129,6 +129,10 @@ class Group {
     std::string first_odd;                    // the error of the first line that belongs to neither
     std::optional<sim::JepsenReader> jepsen;  // it has all further lines
   };
+  struct MissedLines {
+    std::string why;
+    bool of_a_history = false;
+  };
 
   void line(std::string_view text);
   void log_line(Micros at, std::string_view text);
@@ -188,7 +192,7 @@ class Group {
   SeenLines seen_;
   std::uint64_t repeated_ = 0;
   std::uint32_t jepsen_files_ = 0;
-  std::vector<std::string> missed_;
+  std::vector<MissedLines> missed_;
   ClientLog client_log_;
   Micros set_back_ = 0;       // how far the clock was set back, by client_log_
   std::int64_t wall_ns_ = 0;  // of the current history

@@ -126,7 +126,7 @@ void RunFinder::add_folder(const fs::path& path) {
       return file.starts_with(examples);
     };
     std::erase_if(files.readable, is_example);
-    std::erase_if(files.missed, is_example);
+    std::erase_if(files.missed, [&](const MissedFile& file) { return is_example(file.path); });
     return folders_.push_back({.path = path, .files = std::move(files)});
   }
   std::erase(inside, path / examples_folder);
@@ -395,7 +395,8 @@ void RunFinder::tell_what_is_left_out() {
                                "phase; name the servers' folder too");
       }
     } else if (!share.stores.empty() && std::ranges::none_of(join_.files(), is_own_history)) {
-      std::ranges::move(share.files.missed, std::back_inserter(found_.notes));
+      std::ranges::transform(share.files.missed, std::back_inserter(found_.notes),
+                             &MissedFile::why);
       share.files = {};
     }
   }

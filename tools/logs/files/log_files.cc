@@ -61,6 +61,10 @@ std::optional<Name> parts_of(std::string_view name) {
   return std::nullopt;
 }
 
+bool has_ending(const std::string& path, std::string_view ending) {
+  return parts_of(plain_name(path)).value_or(Name{}).ending == ending;
+}
+
 /// Sorts the parts of one log from the oldest on: .3, .2, .1 and then the log itself; dates from
 /// the earliest.
 std::tuple<std::string, std::int64_t, std::string> order_of(const std::string& path) {
@@ -91,17 +95,19 @@ Files files_below(const std::string& folder, bool any_depth) {
       entry.disable_recursion_pending();
     } else if (entry->is_directory(unknown)) {
       const fs::directory_iterator opened{path, unknown};  // only to learn whether it can be
-      unknown ? files.missed.push_back(path.string() + ": " + unknown.message()) : void();
+      if (unknown) {
+        files.missed.push_back({path, path.string() + ": " + unknown.message()});
+      }
     } else if (parts_of(plain_name(path)) && entry->is_regular_file(unknown)) {
       if (const Result<> probed = probe_file(path)) {
         files.readable.push_back(path);
       } else {
-        files.missed.push_back(probed.error().message);
+        files.missed.push_back({path, probed.error().message});
       }
     }
   }
   std::ranges::sort(files.readable, {}, order_of);
-  std::ranges::sort(files.missed);
+  std::ranges::sort(files.missed, {}, &MissedFile::path);
   return files;
 }
 
@@ -120,11 +126,12 @@ std::vector<std::string> logs_in(const std::string& folder) {
 }
 
 std::vector<std::string> logs_among(std::vector<std::string> files) {
-  std::erase_if(files, [](const std::string& path) {
-    const std::string name = plain_name(path);
-    return parts_of(name).value_or(Name{}).ending != log_ending;
-  });
+  std::erase_if(files, [](const std::string& path) { return !has_ending(path, log_ending); });
   return files;
+}
+
+bool has_history_name(const std::string& path) {
+  return has_ending(path, history_ending);
 }
 
 }  // namespace kv::logs

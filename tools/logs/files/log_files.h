@@ -6,13 +6,18 @@
 
 namespace kv::logs {
 
+/// A file or folder that cannot be read.
+struct MissedFile {
+  std::string path;
+  std::string why;  // for people; it begins with the path
+};
+
 struct Files {
   /// All *.log and *.jsonl files at any depth, with their rotated parts (x.log.1, x.log-20261120)
   /// and copies (x.log.txt, x.log.~1~, x.log (copy)). Sorted by name, and the parts of one log from
   /// the oldest on, so that the same logs always give the same report.
   std::vector<std::string> readable;
-  /// The same that cannot be read, and folders: each with the reason, for people.
-  std::vector<std::string> missed;
+  std::vector<MissedFile> missed;
 };
 
 Files files_in(const std::string& folder);
@@ -22,5 +27,8 @@ Files files_directly_in(const std::string& folder);
 /// The same without histories.
 std::vector<std::string> logs_in(const std::string& folder);
 std::vector<std::string> logs_among(std::vector<std::string> files);
+
+/// True for x.jsonl in any letter case, and for its rotated parts and copies.
+bool has_history_name(const std::string& path);
 
 }  // namespace kv::logs

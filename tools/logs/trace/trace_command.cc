@@ -42,8 +42,8 @@ int fail_trace(const std::string& why) {
 }
 
 void name_missed(const logs::Group& run) {
-  for (const std::string& why : run.files().missed) {
-    std::fprintf(stderr, "quintet trace: %s\n", why.c_str());
+  for (const logs::MissedFile& file : run.files().missed) {
+    std::fprintf(stderr, "quintet trace: %s\n", file.why.c_str());
   }
 }
 
