@@ -17,6 +17,7 @@
 #include "common/os/clock.h"
 #include "common/os/flags.h"
 #include "common/os/json_object.h"
+#include "common/wire/text/resp_reader.h"
 #include "tools/bench/etcd_calls.h"
 #include "tools/bench/give_up.h"
 #include "tools/load/clients/load_socket.h"
@@ -138,10 +139,10 @@ class RespEvents {
   }
 
  private:
-  /// The position is the third line of the last answer.
+  /// The position is the first element of the last answer.
   void watch() {
-    const std::size_t begin = answer_.find('\n', answer_.find('$')) + 1;
-    const Bytes position = answer_.substr(begin, answer_.find('\r', begin) - begin);
+    const ByteView elements = ByteView{answer_}.substr(kv::wire::read_resp_part(answer_).bytes);
+    const Bytes position{kv::wire::read_resp_part(elements).text};
     watcher_.send("CHANGES event BLOCK 0 AFTER " + position + "\r\n");
   }
 

@@ -199,7 +199,7 @@ bool push_answer(lua_State* lua, ByteView& answer) {
     return kind == '-';
   }
   const std::int64_t number = kind == ':' ? wire::integer_of(part.text).value_or(0) : part.length;
-  if ((kind == '*' || kind == '%' || kind == '~') && number > cached_values_max) {
+  if (part.is_aggregate() && number > cached_values_max) {
     spend(lua, work_of_a_cold_value * static_cast<std::size_t>(number));
   }
   if (kind == ':') {

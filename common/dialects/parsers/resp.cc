@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/core/number_text.h"
+#include "common/wire/text/resp_reader.h"
 
 namespace kv::wire {
 namespace {
@@ -78,14 +79,10 @@ bool take_quoted(ByteView& line, Bytes& out) {
 ByteView take_resp_answer(ByteView& answers) {
   std::size_t at = 0;
   for (std::size_t missing = 1; missing > 0 && at < answers.size(); --missing) {
-    const char kind = answers[at++];
-    const ByteView head = answers.substr(at, answers.find(line_end, at) - at);
-    const std::optional<std::size_t> size = integer_of<std::size_t>(head);  // none for a null
-    at += head.size() + line_end.size();
-    if (size && kind == '$') {
-      at += *size + line_end.size();
-    } else if (size && (kind == '*' || kind == '~' || kind == '>' || kind == '%')) {
-      missing += kind == '%' ? 2 * *size : *size;
+    const RespPart part = read_resp_part(answers.substr(at));
+    at = part.is_whole() ? at + part.bytes : answers.size();
+    if (part.is_aggregate() && part.length > 0) {
+      missing += static_cast<std::size_t>(part.length) * (part.mark == '%' ? 2 : 1);
     }
   }
   const ByteView answer = answers.substr(0, at);

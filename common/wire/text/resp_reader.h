@@ -1,5 +1,5 @@
 // Reads answers in Redis's protocol, one part at a time and without a copy. The elements of an
-// array, map or set are the parts that follow it.
+// array, map, set or push are the parts that follow it.
 #pragma once
 
 #include <cstddef>
@@ -17,10 +17,11 @@ struct RespPart {
   State state = State::unfinished;
   char mark = 0;            // its first byte
   ByteView text{};          // the rest of its line, or a bulk string's content
-  std::int64_t length = 0;  // of a bulk string, array, map or set; -1: null
+  std::int64_t length = 0;  // of a bulk string or an aggregate; -1: null
   std::size_t bytes = 0;    // that it takes in the stream
 
   bool is_whole() const { return state == State::whole; }
+  bool is_aggregate() const { return mark == '*' || mark == '%' || mark == '~' || mark == '>'; }
 };
 
 /// Reads only the first line, for a caller that takes a bulk string's content in pieces.
@@ -33,7 +34,7 @@ inline RespPart read_resp_line(ByteView stream) {
                 .mark = stream.front(),
                 .text = stream.substr(1, end - 1),
                 .bytes = end + 2};
-  if (part.mark == '$' || part.mark == '*' || part.mark == '%' || part.mark == '~') {
+  if (part.mark == '$' || part.is_aggregate()) {
     const std::optional<std::int64_t> length = integer_of(part.text);
     if (!length || *length < -1) {
       return {.state = RespPart::State::malformed};

@@ -154,5 +154,16 @@ BOOST_AUTO_TEST_CASE(answers_are_as_the_version_wants_them) {
              "+OK\r\n:-5\r\n$3\r\na\r\n\r\n-ERR a  b\r\n*1\r\n:1\r\n$3\r\n1.5\r\n");
 }
 
+BOOST_AUTO_TEST_CASE(an_answer_is_taken_with_all_its_elements) {
+  for (const ByteView answer :
+       {"+OK\r\n", "_\r\n", "$-1\r\n", "*-1\r\n", "*0\r\n", "$4\r\n*1\r\n\r\n",
+        "%1\r\n+a\r\n~2\r\n:1\r\n:2\r\n", ">2\r\n*1\r\n$0\r\n\r\n,1.5\r\n"}) {
+    const Bytes two = Bytes{answer} + ":7\r\n";
+    ByteView rest = two;
+    BOOST_TEST(take_resp_answer(rest) == answer);
+    BOOST_TEST(rest == ":7\r\n");
+  }
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 }  // namespace kv::wire
