@@ -264,13 +264,18 @@ struct Flags::Parser {
     return {};
   }
 
-  /// The first unknown argument; empty if there is none.
-  std::string surplus() const {
+  /// The error for the first unknown flag.
+  std::optional<std::string> unknown_flag() const {
     for (const std::string& extra : app.remaining()) {
       if (extra.size() > 1 && extra.starts_with('-')) {
         return "there is no flag " + extra.substr(0, extra.find('='));
       }
     }
+    return std::nullopt;
+  }
+
+  /// The error for the first argument too many; empty if there is none.
+  std::string surplus() const {
     const auto extras = app.remaining();
     return extras.empty() ? "" : "argument " + in_quotes(extras.front()) + " is one too many";
   }
@@ -457,7 +462,7 @@ std::optional<int> Flags::parse(std::vector<std::string> arguments, std::string&
   try {
     if (why.empty()) {
       parser_->app.parse(std::move(arguments));
-      why = parser_->surplus();
+      why = parser_->unknown_flag().value_or(parser_->surplus());
     }
   } catch (const CLI::Success& asked) {
     std::ostringstream text;
@@ -465,10 +470,7 @@ std::optional<int> Flags::parse(std::vector<std::string> arguments, std::string&
     output = text.str();
     return 0;
   } catch (const CLI::ParseError& wrong) {
-    why = wrong.what();
-    if (const std::string extra = parser_->surplus(); extra.starts_with("there is no flag")) {
-      why = extra;  // the missing argument may be this misspelt one
-    }
+    why = parser_->unknown_flag().value_or(wrong.what());  // a missing flag may be misspelt
   }
   for (const auto& step : parser_->steps) {
     why = why.empty() ? step() : why;
