@@ -24,7 +24,7 @@ STAGES = {
     # The checksums and padding of its blocks, and the hand-over to its thread.
     "journal": r"kv::storage::|kv::host::(Journal|Disk|SystemFile|SyncTimes)",
     # The store's table, the revision and the digest, at each replica.
-    "apply": r"kv::(\w*Store|StateMachine|Sessions|Subtable|execute|two_phase::CommittedState|\S*[Dd]igest)"
+    "apply": r"kv::(\w*Store|StateMachine|Sessions|EntryTable|Subtable|execute|two_phase::CommittedState|\S*[Dd]igest)"
              r"|kv::commands::(Workspace|PageTree|SortedSet|Hash)",
     # A copy of each change at each replica, so that a watch can begin in the past.
     "history of changes": r"kv::(Change(Recorder|Feed)|append_change|change_of)",
