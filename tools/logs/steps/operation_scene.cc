@@ -183,7 +183,8 @@ void OperationScene::add_execution(const Step& answer) {
 /// Then the scene of that other write stands before this one.
 bool OperationScene::is_overwritten(const Step& answer) const {
   std::set<std::string_view> later;
-  for (const Step& step : part_of(steps_.window, {answer.at + 1, operation_.when.end})) {
+  const StepWindow after_answer = part_of(steps_.window, {answer.at + 1, operation_.when.end});
+  for (const Step& step : after_answer) {
     if (step.node != 0 && step.id == Event::request && step.op != operation_.id &&
         is_write_verb(verb_of(step)) &&
         field_of(step, "key") == field_of(*requests_.front(), "key")) {

@@ -67,7 +67,8 @@ void ClaimFinder::add_attempt(const Attempt& attempt) {
 }
 
 void ClaimFinder::add_round(Round& round) {
-  for (const Step& step : part_of(steps_.window, {round.begin, INT64_MAX})) {
+  const StepWindow since_begin = part_of(steps_.window, {round.begin, INT64_MAX});
+  for (const Step& step : since_begin) {
     if (&step == round.decision) {
       break;
     }
