@@ -1,5 +1,5 @@
-# Sources whose speed hardly matters: flags, the clients' prompt, and tools that mostly wait. A release build compiles
-# them with little optimization, so that a newcomer's first command ends sooner. (-O0 compiles more slowly than -Og.)
+# Sources whose speed hardly matters: flags, the clients' prompt, status pages, and tools that mostly wait. A release build
+# compiles them with little optimization, so that a newcomer's first command ends sooner. (-O0 compiles more slowly than -Og.)
 # At -Og, GCC takes the move of an empty std::optional for a read of its value, and can't inline what xxHash demands.
 set(cold_options -Og -g0 -DXXH_NO_INLINE_HINTS=1 $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 # Only this compiler is known to take the precompiled header of -O2. Others get a second one.
@@ -11,15 +11,20 @@ else()
 endif()
 
 # Beginnings of paths.
-set(cold_paths common/client/ phase1_sockets/client/ phase2_rpc/console/rpc_client_main
-  common/os/flags common/os/process/help_page common/os/process/reload_requests common/os/process/server_flags
-  common/os/process/start_failure common/os/sockets/certificate_ common/os/disk/directory_owner
-  tools/cluster/ tools/remote/ tools/lessons/ tools/playground/ tools/logs/steps/ tools/logs/trace/
-  tools/logs/compare/close_up tools/logs/compare/compare_command tools/logs/compare/compare_table
-  tools/logs/compare/report tools/logs/compare/run_words)
-# Among those, what the load generator's requests pass through.
+set(cold_paths common/client/ phase1_sockets/client/ phase1_sockets/admin/ phase2_rpc/console/rpc_client_main
+  common/os/flags common/os/process/ common/os/sockets/announced_address common/os/sockets/certificate_
+  common/os/sockets/credentials common/os/sockets/tls.cc
+  common/os/disk/directory_owner common/os/disk/file_system_errors common/os/disk/secret_file
+  common/dialects/client_commands common/dialects/command_docs common/dialects/config_commands
+  common/dialects/info_commands common/dialects/object_commands common/dialects/sentinel_commands
+  common/dialects/events/sentinels common/sim/scenario/scenario_
+  tools/cluster/ tools/remote/ tools/lessons/ tools/playground/ tools/logs/model/ tools/logs/steps/ tools/logs/trace/
+  tools/logs/files/log_files tools/logs/compare/close_up tools/logs/compare/compare_command
+  tools/logs/compare/compare_table tools/logs/compare/report tools/logs/compare/run_words)
+# Among those, what each request of a load or each line of a log passes through.
 set(hot_paths common/client/line_codec phase1_sockets/client/client_channel phase1_sockets/client/client_driver
-  tools/cluster/faults/fault_proxy)
+  common/os/process/descriptor common/os/process/this_thread tools/cluster/faults/fault_proxy
+  tools/logs/model/event_table tools/logs/model/step)
 
 # cold_sources(VARIABLE SOURCE...): the cold ones. A project that contains Quintet chooses its own optimization.
 function(cold_sources variable)
@@ -46,6 +51,8 @@ function(compile_cold_sources_apart library)
   target_include_directories(${library}_cold PRIVATE ${PROJECT_SOURCE_DIR})
   target_link_libraries(${library}_cold PRIVATE quintet_dependencies)
   target_precompile_headers(${library}_cold REUSE_FROM ${cold_precompiled})
+  # Both targets read the library's headers, and larger batches make up for that.
+  set_target_properties(${library} ${library}_cold PROPERTIES UNITY_BUILD_BATCH_SIZE 32)
   list(REMOVE_ITEM sources ${cold})
   set_property(TARGET ${library} PROPERTY SOURCES ${sources})
   target_link_libraries(${library} PRIVATE $<BUILD_INTERFACE:${library}_cold>)
