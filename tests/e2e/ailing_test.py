@@ -153,7 +153,10 @@ def test_the_majority_stops_a_damaged_replica_until_it_is_replaced(box, replicas
 
     (box / f"data{odd}").rename(box / "damaged_data")
     replicas.start(odd, http=0, join=True)
-    Ctl(replicas.rpc[sound[0]]).does("replace", odd)
+    ctl = Ctl(replicas.rpc[sound[0]])
+    if (first := ctl.run("replace", odd)).status != 0:  # the short restart above may have reached only the other member
+        assert phase == 3 and "was restarted meanwhile" in first.err, first
+        ctl.does("replace", odd)
     replicas.works()
     have_the_right_number(replicas, replicas)
     becomes_healthy(*replicas.values())
