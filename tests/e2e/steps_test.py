@@ -185,8 +185,8 @@ def test_the_copies_of_a_forwarded_write_count(box):
 def test_a_reply_that_is_lost_is_not_told_as_a_vote(box):
     run = Run(box, 3)
     run.ctl("cut", 5, "to", 4)
-    box.run(box.program("tcp_client"), run.nodes[4].addresses["tcp"], "--no-demo", input="PUT colour blue\n",
-            status=None)
+    box.run(box.program("tcp_client"), run.nodes[4].addresses["tcp"], "--no-demo", "--timeout", "10s",
+            input="PUT colour blue\n", status=None)
     write = run.terminal.shows("(?s)^PUT colour blue.*?→ client")[0]
     assert "UNAVAILABLE" in run.terminal.text or re.search(r"5 → 4 +vote yes .*not arrived(.|\n)* 5 +no vote", write)
 
@@ -195,8 +195,8 @@ def test_two_phase_commit_shows_the_vote_that_is_missing(box):
     run = Run(box, 3)
     run.pause(5)
     box.at_end.callback(run.ctl, "resume", 5)
-    box.run(box.program("tcp_client"), run.nodes[4].addresses["tcp"], "--no-demo", input="PUT colour blue\n",
-            status=None)
+    box.run(box.program("tcp_client"), run.nodes[4].addresses["tcp"], "--no-demo", "--timeout", "10s",
+            input="PUT colour blue\n", status=None)  # a busy replica answers after up to 5 s
     run.terminal.shows("two-phase commit needs")
     run.steps.shows(r"(?s)participant E.*two-phase\s+commit\s+needs")
 
