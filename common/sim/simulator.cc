@@ -454,4 +454,25 @@ void Simulator::judge_history() {
   }
 }
 
+/// Whether every message arrives in time, and no other fault strikes, for a while after this one.
+bool Simulator::is_undisturbed(const Fault& fault) const {
+  const NetworkConfig& weather = scenario_.weather;
+  const auto is_apart = [&](const Fault& other) {
+    return &other == &fault || Instant{} + other.at >= now() + time_to_begin ||
+           (other.lasts && other.when.empty() &&
+            other.at + *other.lasts + other.healing + time_to_begin <= fault.at);
+  };
+  return weather.loss == Share{} && weather.flip == Share{} && weather.late == Share{} &&
+         scenario_.host == HostSpec{} && std::ranges::all_of(scenario_.faults, is_apart);
+}
+
+/// Whether a running replica has a disk of that node in its member list.
+bool Simulator::is_listed(NodeId node) const {
+  return std::ranges::any_of(replicas_, [node](const Replica* replica) {
+    const Introduction introduction = introduction_of(replica);
+    const DiskOfMember* const member = introduction.list.find(node);
+    return introduction.list.cluster != 0 && member != nullptr && member->disk != 0;
+  });
+}
+
 }  // namespace kv::sim
