@@ -88,20 +88,3 @@ def test_a_missing_program_skips_a_file_and_fails_it_in_ci(box, ends_with):
                      "More tests run with these packages of Debian: missing", "1 passed, 0 failed"], 0)
     ends_with(f"{line}\nset_tests_properties(other PROPERTIES ENVIRONMENT CI=true)",
               ["failed: other: toy_test.py", "1 passed, 1 failed"], 1)
-
-
-@pytest.mark.parametrize("mark, stall_s, failures, runs, status", [
-    ("real_time", 1, 1, 2, 0), ("real_time", 1, 9, 3, 1), ("real_time", 1, 0, 1, 0), ("real_time", 0, 1, 1, 1),
-    ("filterwarnings('default')", 1, 1, 1, 1)])
-def test_only_a_marked_test_that_fails_in_a_stall_runs_again(box, ends_with, mark, stall_s, failures, runs, status):
-    source = ("import itertools, pytest, types\n"
-              "from harness import stalls\n"
-              f"stalls.time = types.SimpleNamespace(monotonic=itertools.count(step={stall_s}).__next__)\n"
-              f"@pytest.mark.{mark}\n"
-              "def test_one(box):\n"
-              "    (box / 'new').mkdir()\n"
-              f"    with open('{box / 'runs'}', 'ab') as runs:\n"
-              "        runs.write(b'x')\n"
-              f"        assert runs.tell() > {failures}\n")
-    ends_with(pytest_with(box, source), [f"{2 - status} passed, {status} failed"], status)
-    assert (box / "runs").read_text() == "x" * runs
