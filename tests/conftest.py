@@ -12,10 +12,11 @@ from harness.programs import ROOT
 from harness.replicas import Replicas
 from harness.sandbox import Sandbox
 from harness.server import start_server
-from harness.stalls import STALL_S, StallWatch
+from harness.stalls import StallWatch, note_repetition, repetitions
 
 TEST_TIMEOUT_S = 300
 REPEATS_MAX = 2
+ERRORS = pytest.StashKey()  # of a test's last run: its setup, call and teardown
 
 
 @pytest.fixture
@@ -71,16 +72,17 @@ def pytest_configure():
 
 
 def pytest_runtest_protocol(item, nextitem):
-    """A test with the mark `real_time` runs again, with new fixtures, if it fails while the machine stalls."""
+    """A test with the mark `real_time` runs again, with new fixtures, if a measured stall explains each failure."""
     if not item.get_closest_marker("real_time"):
         return None
     item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
     for repeats in range(REPEATS_MAX + 1):
+        errors = item.stash[ERRORS] = []
         with StallWatch() as watch:
             reports = runtestprotocol(item, log=False, nextitem=nextitem)
-        if repeats == REPEATS_MAX or watch.longest_s < STALL_S or not any(report.failed for report in reports):
+        if repeats == REPEATS_MAX or not errors or not all(map(watch.explains, errors)):
             break
-        item.warn(pytest.PytestWarning(f"it failed in a run with a stall of {watch.longest_s:.1f} s, and runs again"))
+        note_repetition(f"a stall of {watch.longest_s:.2f} s explains: {errors[0]}", item.nodeid)
     for report in reports:
         item.ihook.pytest_runtest_logreport(report=report)
     item.ihook.pytest_runtest_logfinish(nodeid=item.nodeid, location=item.location)
@@ -99,9 +101,11 @@ def pytest_runtest_call(item):
 
 
 @pytest.hookimpl(hookwrapper=True)
-def pytest_runtest_makereport(item):
+def pytest_runtest_makereport(item, call):
     """A failure shows what the test's processes printed, and keeps their logs."""
     report = (yield).get_result()
+    if report.failed and call.excinfo and ERRORS in item.stash:
+        item.stash[ERRORS].append(call.excinfo.value)
     if report.failed and Sandbox.open:
         kept = ROOT / "build/test-logs" / item.path.stem / re.sub(r"[^\w.-]+", "_", item.name)[:200]
         shutil.rmtree(kept, ignore_errors=True)
@@ -112,6 +116,8 @@ def pytest_runtest_makereport(item):
 
 
 def pytest_terminal_summary(terminalreporter, config):
+    for line in repetitions:
+        terminalreporter.write_line(line)
     if config.option.sentences:
         for outcome, word in ("passed", "ok"), ("skipped", "skipped"), ("failed", "not ok"), ("error", "not ok"):
             for report in terminalreporter.getreports(outcome):

@@ -14,6 +14,7 @@ import time
 import pytest
 
 from harness import rpc
+from harness.clients import is_refusal
 from harness.cluster import Cluster
 from harness.credentials import SCRIPT, certificates, client_context, reloads
 from harness.logs import Log
@@ -90,7 +91,8 @@ def legacy_frames(*texts):
 
 
 def comes_to_serve(server, password=PASSWORD, **how):
-    becomes(lambda: answers(server, "tcp", f"AUTH {password}", "PUT first 1", **how), ["OK", "OK"])
+    assert eventually(lambda: answers(server, "tcp", f"AUTH {password}", "PUT first 1", **how),
+                      lambda seen: not any(map(is_refusal, seen))) == ["OK", "OK"]
 
 
 def warns(server, pattern):

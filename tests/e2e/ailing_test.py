@@ -1,14 +1,17 @@
 """A replica that is slow, swamped or damaged does not stop the others: docs/operations/ailing.md."""
+import contextlib
 import pathlib
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 from harness import resp
+from harness.clients import first_answer, is_refusal
 from harness.disks import TroubledDisks
 from harness.health import becomes_healthy, becomes_unhealthy, leader_first, start_healthy
 from harness.members import Ctl
-from harness.waiting import becomes, eventually
+from harness.stalls import expect, may_time_out, undisturbed
+from harness.waiting import eventually
 
 pytestmark = pytest.mark.deep
 every_phase = pytest.mark.parametrize("phase", [3, 4, 5])
@@ -30,20 +33,24 @@ def test_slow_disks_make_a_cluster_slow_and_status_names_them(box, replicas, syn
     start_on_troubled_disks(box, replicas).set("all", sync_ms)
 
     def use(node):
+        """Returns the first refusal of a write, or the value."""
         for value in "abc":
-            assert replicas[node].ask(f"PUT k{node} {value}") == "OK"
-        assert replicas[node].call("GET", f"k{node}") == "c"
+            if is_refusal(answer := replicas[node].ask(f"PUT k{node} {value}")):
+                return answer
+            assert answer == "OK"
+        return replicas[node].call("GET", f"k{node}")
 
+    health = set()
     with ThreadPoolExecutor() as pool:
         clients = [pool.submit(use, node) for node in replicas]
 
         def have_ended():
-            assert [replica.page("/healthz").body for replica in replicas.values()] == ["ok\n"] * 3
+            health.update(replica.page("/healthz").body for replica in replicas.values())
             return all(client.done() for client in clients)
 
         eventually(have_ended)
-    for client in clients:
-        client.result()
+    expect("c", *(client.result() for client in clients))
+    undisturbed(health == {"ok\n"}, f"a replica was unhealthy: {health}")
     status = Ctl(replicas.servers).run("status", status=0).out
     assert "the disk of node 2 is slow" in status and flag in status
 
@@ -54,7 +61,9 @@ def test_proposers_without_a_leader_give_each_other_the_time_for_slow_syncs(box,
     replicas.flags["leader"] = "none"
     start_on_troubled_disks(box, replicas).set("all", 450)
     with ThreadPoolExecutor() as pool:
-        assert "OK" in pool.map(lambda replica: replica.ask("PUT k v"), replicas.values())
+        answers = list(pool.map(lambda replica: replica.ask("PUT k v"), replicas.values()))
+    if "OK" not in answers:
+        expect("OK", *answers)
 
 
 @pytest.mark.parametrize("phase", [3])
@@ -78,15 +87,15 @@ def test_writes_pass_a_burst_of_costly_reads_and_late_reads_are_dropped(box, rep
     swamped = replicas[leader_first(replicas)[0]]
     for first in range(0, 100_000, 10_000):
         for key in "ab":
-            assert swamped.call("SADD", key, *range(first, first + 10_000)) == 10_000
+            expect(10_000, swamped.call("SADD", key, *range(first, first + 10_000)))
     readers = [box.keep(swamped.resp()) for _ in range(800)]
     for reader in readers:
         reader.send(*read)
     for node in list(replicas) * 2:
-        assert replicas[node].ask(f"PUT k{node} v") == "OK"
+        expect("OK", replicas[node].ask(f"PUT k{node} v"))
     answers = [resp.plain(reader.read()) for reader in readers]
     assert [] in answers and any(refusal in answer for answer in answers)
-    becomes(lambda: swamped.call("SCARD", "a"), 100_000)
+    assert first_answer(lambda: swamped.call("SCARD", "a")) == 100_000
 
 
 def flip_a_bit(server, text):
@@ -114,20 +123,22 @@ def start_with_number(replicas):
     replicas[1].comes_to_answer(f"PUT n {NUMBER}", "OK$")
     replicas.works()
     for replica in replicas.values():
-        replica.comes_to_answer("GET n", f".*{NUMBER}")
+        replica.comes_to_answer("GET n", f"VALUE {NUMBER}$")
 
 
-def damage(replica):
-    """One write depends on the damaged value, and no other follows."""
+def damage(replica, verdict):
+    """One write depends on the damaged value, and no other follows. Waits until /healthz has the verdict."""
     flip_a_bit(replica, str(NUMBER).encode())
     replica.comes_to_answer("PUT it works", "OK$")
-    replica.call("INCR", "n")
+    answer = replica.call("INCR", "n")
+    with may_time_out(f"the increment never ran ({answer})") if is_refusal(answer) else contextlib.nullcontext():
+        becomes_unhealthy(replica, verdict)
 
 
 def have_the_right_number(replicas, nodes):
     """Phase 3 has refused the increment."""
     for node in nodes:
-        replicas[node].comes_to_answer("GET n", f".*{NUMBER + (replicas.phase != 3)}")
+        replicas[node].comes_to_answer("GET n", f"VALUE {NUMBER + (replicas.phase != 3)}$")
 
 
 @pytest.mark.real_time
@@ -135,8 +146,7 @@ def have_the_right_number(replicas, nodes):
 def test_the_majority_stops_a_damaged_replica_until_it_is_replaced(box, replicas, phase):
     start_with_number(replicas)
     odd, *sound = leader_first(replicas)
-    damage(replicas[odd])
-    becomes_unhealthy(replicas[odd], f"quintet ctl replace {odd}")
+    damage(replicas[odd], f"quintet ctl replace {odd}")
     assert replicas[odd].ask("GET n").startswith("UNAVAILABLE this replica is damaged")
     have_the_right_number(replicas, sound)
     for node in sound:
@@ -168,9 +178,8 @@ def test_two_damaged_replicas_of_phase_3_are_removed_before_they_are_added(box, 
     replicas.rpc.update({node: box.free_address() for node in (4, 5)})
     start_with_number(replicas)
     flip_a_bit(replicas[2], str(NUMBER).encode())
-    damage(replicas[1])
-    for node in 1, 2:
-        becomes_unhealthy(replicas[node], "this replica is damaged")
+    damage(replicas[1], "this replica is damaged")
+    becomes_unhealthy(replicas[2], "this replica is damaged")
     for node in 1, 2:
         replicas[node].stop()
     ctl = Ctl(replicas.rpc[3])
@@ -189,9 +198,8 @@ def test_in_a_tie_nobody_serves_until_the_missing_replica_decides(box, replicas)
     start_with_number(replicas)
     odd, sound, missing = leader_first(replicas)
     replicas[missing].kill()
-    damage(replicas[odd])
-    for node in odd, sound:
-        becomes_unhealthy(replicas[node], "disputed")
+    damage(replicas[odd], "disputed")
+    becomes_unhealthy(replicas[sound], "disputed")
     assert "disputed" in replicas.start(sound, http=0, sync="always").ask("GET n")
     assert not list(box.folder.glob("data*/damaged"))
 
@@ -206,9 +214,8 @@ def test_in_a_tie_nobody_serves_until_the_missing_replica_decides(box, replicas)
 def test_a_restart_that_undoes_the_damage_ends_a_tie_of_two(replicas):
     del replicas.rpc[3]
     start_with_number(replicas)
-    damage(replicas[1])
-    for node in replicas:
-        becomes_unhealthy(replicas[node], "disputed")
+    damage(replicas[1], "disputed")
+    becomes_unhealthy(replicas[2], "disputed")
     replicas.start(1, http=0, sync="always")
     have_the_right_number(replicas, replicas)
     replicas.works()

@@ -124,7 +124,7 @@ def test_the_backup_of_a_removed_replica_says_so(box, replicas):
     *_, three = replicas.start_all()
     assert answer_to(three, "PUT last written") == "OK"
     change(replicas.values(), REMOVE, 3)  # only the leader takes it, and that may be node 3
-    three.comes_to_answer("GET last", "UNAVAILABLE .*no member")
+    three.comes_to_answer("GET last", "UNAVAILABLE .*no member", meanwhile="VALUE written$")
     three.stop()
     assert "was no member when it stopped" in back_up_directory(box, "data3", "saved")
 

@@ -4,6 +4,7 @@ import contextlib
 
 import pytest
 
+from harness.clients import first_answer
 from harness.disks import SmallDisk, TroubledDisks
 from harness.process import memory_kib
 from harness.programs import ROOT
@@ -54,7 +55,7 @@ def test_three_replicas_churn_on_the_least_volume_that_the_manual_names(box, rep
 
     def churn(server):
         for request in sets(30, 2):  # a busy machine may cause an election
-            eventually(lambda: write(server, [request]), what="a write is refused for good")
+            assert first_answer(lambda: server.call(*request)) == "OK"
 
     with concurrent.futures.ThreadPoolExecutor(9) as clients:
         list(clients.map(churn, servers * 3))

@@ -11,6 +11,7 @@ import subprocess
 import pytest
 
 from harness.by_hand import Run
+from harness.stalls import undisturbed
 from harness.waiting import TIMEOUT_S
 
 SEEDS = range(1, int(os.environ.get("QUINTET_CLAIMS_SEEDS", "2")) + 1)
@@ -80,6 +81,8 @@ class Play:
         (key, value), transport = self.draw_write(), self.transports[0]
         client = self.client(transport, "--timeout", "300ms")
         client.type("GET c\n")
+        answer = client.out.take(" -> .*\n")
+        undisturbed("timeout" not in answer, f"a read took 300 ms: {answer}")
         self.run.block("GET c")
         self.run.pause(1)
         client.type(f"PUT {key} {value}\n")

@@ -75,7 +75,7 @@ def test_a_paste_of_several_long_lines_is_stored_and_a_line_end_in_a_value_is_re
 
 def test_without_the_editor_backspace_takes_one_invalid_byte(box, server):
     start_at_terminal(box, server, stdout=subprocess.DEVNULL).type(b"PUT k ab\xa9\x7f\r")
-    server.comes_to_answer("GET k", "VALUE")
+    server.comes_to_answer("GET k", "VALUE", meanwhile="NOT_FOUND$")
     assert stored(server) == b"ab"
 
 

@@ -65,7 +65,7 @@ def expire_all_sessions(server):
 def test_clients_and_the_load_generator_write_on_after_their_sessions_expired(box):
     def load_writes():
         server.comes_to_answer("DELETE key:000000000000", "OK$|NOT_FOUND$")
-        server.comes_to_answer("GET key:000000000000", "VALUE")
+        server.comes_to_answer("GET key:000000000000", "VALUE", meanwhile="NOT_FOUND$")
 
     server = start_server(box, 5, log="/dev/null")
     server.comes_to_answer("PUT k v", "OK")

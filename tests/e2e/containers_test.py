@@ -11,6 +11,7 @@ import signal
 
 import pytest
 
+from harness.clients import first_answer
 from harness.needs import needs, needs_python
 from harness.programs import BIN, ROOT, program, run
 from harness.waiting import TIMEOUT_S, becomes, eventually
@@ -159,7 +160,7 @@ def test_five_replicas_are_founded_once_and_keep_their_data(box, project):
     eventually(lambda: not project.is_healthy("replica1"))
     project.stop(REPLICAS[:2])
     project.up(REPLICAS)
-    becomes(lambda: project.client("replica5").get("kept"), b"1", despite=redis.RedisError)
+    assert first_answer(lambda: project.client("replica5").get("kept"), despite=redis.RedisError) == b"1"
     project.stop(REPLICAS)
     for volume in "data1", "data2", "data3", "data4":
         shutil.rmtree(box / volume)

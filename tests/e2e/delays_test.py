@@ -7,6 +7,7 @@ import pytest
 
 from harness.cluster import Cluster
 from harness.resp import Error, encode, plain
+from harness.stalls import expect, undisturbed
 
 MEMBERS = 20_000
 COMMANDS = 100  # they arrive together, so one turn executes them: far longer than an election timeout
@@ -25,8 +26,8 @@ def test_a_row_of_long_commands_causes_no_election_and_loses_no_peer(box, phase,
     cluster = Cluster(box, phase, *words, replicas=3)
     for node in cluster.values():
         node.comes_to_answer("PUT up 1", "OK")
-    assert cluster[1].call("SADD", "all", *range(MEMBERS)) == MEMBERS
-    assert cluster[1].call("SADD", "none0", "x") == 1
+    expect(MEMBERS, cluster[1].call("SADD", "all", *range(MEMBERS)))
+    expect(1, cluster[1].call("SADD", "none0", "x"))
     began = log_time()
 
     with contextlib.ExitStack() as stack:
@@ -35,14 +36,17 @@ def test_a_row_of_long_commands_causes_no_election_and_loses_no_peer(box, phase,
             client.link.sendall(encode("SDIFFSTORE", f"none{number}", "all", "all"))
         answers = [plain(client.read()) for client in clients]
 
-    assert not [answer for answer in answers if isinstance(answer, Error) and "did not answer" in answer]
+    assert all(answer == 0 or isinstance(answer, Error) for answer in answers)
+    expect(0, answers[0], *(answer for answer in answers if "did not answer" in str(answer)))
     for node in cluster.values():
         node.comes_to_answer("PUT up 2", "OK")
-    assert cluster[1].call("EXISTS", "none0") == 0
+    expect(0, cluster[1].call("EXISTS", "none0"))
     ended = log_time()
     cluster.stop()
     lines = [line for node in cluster.values() for line in node.log.lines if began < line < ended]
-    assert lines and not [line for line in lines if re.search(TROUBLES, line)]
+    assert lines
+    troubles = [line for line in lines if re.search(TROUBLES, line)]
+    undisturbed(not troubles, f"an election or a lost peer: {troubles}")
 
 
 @pytest.mark.real_time
@@ -56,6 +60,6 @@ def test_writes_succeed_across_one_slow_link(cluster, size, delay):
         clients = [stack.enter_context(contextlib.closing(node.resp())) for node in cluster.values() for _ in range(4)]
         for number, client in enumerate(clients):  # the keys have all replicas as their homes
             client.send("SET", f"key{number}", number)
-        assert [plain(client.read()) for client in clients] == ["OK"] * len(clients)
-    assert cluster[2].call("GET", "key0") == "0"
-    assert not any(node.log.count("event=retry ") for node in cluster.values())
+        expect("OK", *(plain(client.read()) for client in clients))
+    expect("0", cluster[2].call("GET", "key0"))
+    undisturbed(not any(node.log.count("event=retry ") for node in cluster.values()), "a transaction was retried")

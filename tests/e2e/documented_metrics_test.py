@@ -4,6 +4,7 @@ import re
 
 import pytest
 
+from harness.clients import is_refusal
 from harness.health import becomes_healthy, becomes_unhealthy
 from harness.programs import ROOT
 from harness.server import start_server
@@ -42,6 +43,7 @@ def test_every_documented_metric_exists_and_the_store_is_measured(box, phase, do
 def test_a_full_store_is_unhealthy_but_is_still_found_for_deletes(box, phase):
     server = start_server(box, phase, http=0, resp=0, memory_max="1MiB")
     keys = itertools.count()
-    eventually(lambda: server.ask(f"PUT {next(keys)} " + "v" * 400_000), lambda answer: "the store is full" in answer)
+    assert "the store is full" in eventually(lambda: server.ask(f"PUT {next(keys)} " + "v" * 400_000),
+                                             lambda seen: "is full" in seen or not (seen == "OK" or is_refusal(seen)))
     becomes_unhealthy(server, "the store is full")
     assert server.ask("SENTINEL get-master-addr-by-name quintet", "resp") == "*2"

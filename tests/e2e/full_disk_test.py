@@ -7,6 +7,7 @@ import pytest
 
 from harness.cluster import Cluster
 from harness.disks import SmallDisk, fill
+from harness.stalls import expect, undisturbed
 from harness.waiting import becomes
 
 FULL = "UNAVAILABLE the disk of replica 3 is full"
@@ -20,15 +21,16 @@ def test_one_full_disk_stops_all_writes_and_no_read_until_it_has_space(box):
     becomes(lambda: cluster[1].metrics()["full_disks"], 0)
     disk.skip_unless_mounted()
 
-    assert fill(cluster[1]) == FULL
-    assert cluster[2].ask("PUT small 3") == FULL
-    assert cluster[3].ask("PUT small 3") == "UNAVAILABLE the disk is full"
-    assert [node.ask("GET small") for node in cluster.values()] == ["VALUE 1"] * 3
+    expect(FULL, fill(cluster[1]))
+    expect(FULL, cluster[2].ask("PUT small 3"))
+    expect("UNAVAILABLE the disk is full", cluster[3].ask("PUT small 3"))
+    expect("VALUE 1", *(node.ask("GET small") for node in cluster.values()))
     becomes(lambda: cluster[1].metrics()["in_doubt"], 0)
     becomes(lambda: cluster[1].metrics()["full_disks"], 1)
     assert cluster[1].page("/healthz").status == 503
 
     disk.enlarge()
     cluster[1].comes_to_answer("PUT small 2", "OK$")
-    assert [node.ask("GET small") for node in cluster.values()] == ["VALUE 2"] * 3
-    assert cluster[1].page("/healthz").status == 200
+    expect("VALUE 2", *(node.ask("GET small") for node in cluster.values()))
+    health = cluster[1].page("/healthz")
+    undisturbed(health.status == 200, f"node 1 is unhealthy: {health.body}")

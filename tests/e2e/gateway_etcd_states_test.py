@@ -13,7 +13,7 @@ from harness.etcd import Etcd, start_gateway
 from harness.health import becomes_healthy, becomes_unhealthy
 from harness.needs import needs
 from harness.programs import ROOT
-from harness.waiting import TIMEOUT_S, becomes, eventually
+from harness.waiting import TIMEOUT_S, eventually
 
 pytestmark = [pytest.mark.deep]
 needs("etcd", "etcdctl", "openssl")
@@ -112,7 +112,7 @@ def test_health_follows_its_permission_and_alarms_although_only_root_gets_the_st
     as_root("role grant-permission --prefix store read /quintet/")
     assert "permission denied" in gateway.ask("CAS k v other")
     as_root("role grant-permission --prefix store readwrite /quintet/")
-    gateway.comes_to_answer(f"PUT k {'v' * 500_000}", ".*quota is full")
+    gateway.comes_to_answer(f"PUT k {'v' * 500_000}", ".*quota is full", meanwhile="OK$")
     becomes_unhealthy(gateway, "quota is full")
     revision = json.loads(as_root("get x -w json"))["header"]["revision"]
     for line in f"compact --physical {revision}", "defrag", "alarm disarm":
@@ -125,11 +125,11 @@ def test_health_follows_its_permission_and_alarms_although_only_root_gets_the_st
 def test_it_serves_a_restored_etcd_and_ends_the_watches_of_the_old_one(box, size, restored, token):
     etcd = Etcd(box, size)
     gateway = start_gateway(box, etcd.addresses)
-    becomes(lambda: gateway.ask("@c.1 PUT k saved"), "@c.1 OK")
-    becomes(lambda: gateway.ask(f"@big.1 PUT big {'v' * 200_000}"), "@big.1 OK")
+    gateway.comes_to_answer("@c.1 PUT k saved", "@c.1 OK$")
+    gateway.comes_to_answer(f"@big.1 PUT big {'v' * 200_000}", "@big.1 OK$")
     eventually(lambda: "vvvv" in etcd.ctl("get", "--prefix", "/quintet/", at=etcd.clients[1]))
     etcd.ctl("snapshot", "save", "snapshot.db", at=etcd.clients[1])
-    becomes(lambda: gateway.ask("@c.2 PUT k lost"), "@c.2 OK")
+    gateway.comes_to_answer("@c.2 PUT k lost", "@c.2 OK$")
     watcher = box.keep(gateway.talk("resp"))
     assert watcher.ask("WATCH k") == "+OK"
     slow = box.keep(gateway.talk("resp"))
@@ -137,9 +137,9 @@ def test_it_serves_a_restored_etcd_and_ends_the_watches_of_the_old_one(box, size
     slow.send("MGET" + " big" * 70, "MULTI", "SET k stale", "EXEC")  # the unread answer holds the EXEC up
     assert slow.read() == "*70"
     etcd.restore(restored, "snapshot.db", token)
-    becomes(lambda: gateway.ask("GET k"), "VALUE saved")
-    becomes(lambda: gateway.ask("@c.3 PUT k new"), "@c.3 OK")  # at the revision that is watched
+    gateway.comes_to_answer("GET k", "VALUE saved$")
+    gateway.comes_to_answer("@c.3 PUT k new", "@c.3 OK$")  # at the revision that is watched
     assert watcher.ask("MULTI") == ""
     assert "*1" not in slow.read_all()
-    becomes(lambda: gateway.ask("GET k"), "VALUE new")
+    gateway.comes_to_answer("GET k", "VALUE new$")
     becomes_healthy(gateway)

@@ -15,7 +15,7 @@ from harness.load import Load, check
 from harness.needs import needs, needs_python
 from harness.programs import ROOT
 from harness.stores import error_of
-from harness.waiting import TIMEOUT_S, becomes, eventually
+from harness.waiting import TIMEOUT_S, eventually
 
 pytestmark = [pytest.mark.deep, pytest.mark.busy(cores=2)]
 needs("etcd", "etcdctl", "openssl")
@@ -111,14 +111,14 @@ def test_limits_are_refused_by_name_and_a_full_quota_stops_only_writes(box):
                         (["config", "set", "notify-keyspace-events", "KEA"], "no keyspace notifications")]:
         assert name in error_of(gateway.redis.execute_command, *words)
     assert gateway.redis.dbsize() == 0
-    gateway.comes_to_answer(f"PUT large {mebibyte}", ".*quota is full")
+    gateway.comes_to_answer(f"PUT large {mebibyte}", ".*quota is full", meanwhile="OK$")
     becomes_unhealthy(gateway, "quota is full")
     assert re.match("UNAVAILABLE .*alarm disarm", gateway.ask("PUT small v"))
     assert gateway.ask("GET small") == "NOT_FOUND"
     revision = json.loads(etcd.ctl("get", "x", "-w", "json"))["header"]["revision"]
     for words in ["compact", "--physical", revision], ["defrag"], ["alarm", "disarm"]:
         etcd.ctl(*words)
-    becomes(lambda: gateway.ask("PUT small v"), "OK")
+    gateway.comes_to_answer("PUT small v", "OK$")
 
 
 def test_without_etcd_it_says_why_and_with_two_clusters_it_serves_neither(box, etcd):
@@ -127,9 +127,9 @@ def test_without_etcd_it_says_why_and_with_two_clusters_it_serves_neither(box, e
     becomes_unhealthy(gateway, "no member of etcd can serve")
     assert gateway.ask("PUT k v").startswith("UNAVAILABLE no member of etcd can serve; 127.0.0.1:")
     etcd.start(1)
-    becomes(lambda: gateway.ask("GET k"), "NOT_FOUND")
+    gateway.comes_to_answer("GET k", "NOT_FOUND$")
     mixed = start_gateway(box, f"{etcd.addresses},{Etcd(box).addresses}", timeout="300ms", serves=False)
-    mixed.comes_to_answer("GET k", ".*belong to different etcd clusters")
+    mixed.comes_to_answer("GET k", ".*belong to different etcd clusters", meanwhile="NOT_FOUND$")
     assert gateway.stop() == 0
 
 
@@ -147,7 +147,7 @@ def test_it_shows_its_certificate_to_etcd(box):
                 trusted_ca_file=box / "ca.pem", client_cert_auth=True)
     trusts = {"etcd_ca": "ca.pem", "timeout": "1s"}
     gateway = start_gateway(box, etcd.addresses, **trusts, etcd_cert="gateway.pem", etcd_key="gateway.key")
-    becomes(lambda: gateway.ask("PUT k v"), "OK")
+    gateway.comes_to_answer("PUT k v", "OK$")
     assert start_gateway(box, etcd.addresses, **trusts, serves=False).ask("GET k").startswith("UNAVAILABLE")
 
 
@@ -164,7 +164,7 @@ def test_histories_are_linearizable_while_members_and_gateways_are_killed(box):
 
     def load_goes_on():
         before = calls()
-        eventually(lambda: gateways[0].ask("PUT probe v") == "OK" and calls() > before + 300)
+        eventually(lambda: gateways[0].comes_to_answer("PUT probe v", "OK$") and calls() > before + 300)
 
     for turn in range(KILLS):
         load_goes_on()

@@ -8,6 +8,7 @@ from harness.disks import TroubledDisks
 from harness.health import becomes_healthy, becomes_unhealthy, leader_first, start_healthy
 from harness.links import Links
 from harness.server import Server, server_words
+from harness.stalls import may_time_out, undisturbed
 from harness.waiting import becomes, eventually
 
 pytestmark = pytest.mark.deep
@@ -136,7 +137,8 @@ def test_a_leader_whose_followers_confirm_reads_but_cannot_write_is_unhealthy(bo
     for node in followers:
         disks.set(node, "hung")
     box.keep(replicas[leader].talk()).send("PUT k v")
-    becomes_unhealthy(replicas[leader], "no majority can write: the disks of replicas")
+    with may_time_out("another replica leads"):
+        becomes_unhealthy(replicas[leader], "no majority can write: the disks of replicas")
 
 
 @pytest.mark.parametrize("phase", [3])
@@ -153,17 +155,19 @@ def test_without_one_member_reads_and_connections_continue(box, replicas):
     assert one.ask("SENTINEL replicas quintet", "resp") == "*1"
 
 
+@pytest.mark.real_time
 @every_phase
 def test_an_idle_cluster_stays_healthy_and_writes_nothing(replicas):
     start_healthy(replicas)
     one = replicas[1]
 
-    def statuses_and_new_records():
+    def writes_nothing():
         before, end, statuses = one.metrics()["records_total"], time.monotonic() + STALE_S, set()
         eventually(lambda: statuses.add(one.page("/healthz").status) or time.monotonic() > end)
-        return statuses, one.metrics()["records_total"] - before
+        undisturbed(statuses == {200}, "an idle replica was unhealthy")
+        return one.metrics()["records_total"] == before
 
-    becomes(statuses_and_new_records, ({200}, 0))
+    eventually(writes_nothing, what="the records of the start do not end")
 
 
 @pytest.mark.parametrize("phase", [4])

@@ -2,7 +2,7 @@
 import pytest
 
 from harness.backups import answer_to, back_up, by_redis, lose, restore_all, token_from
-from harness.stores import redis, redis_of
+from harness.stores import redis
 from harness.waiting import eventually
 
 
@@ -12,14 +12,11 @@ def deep(phase):
 
 def changes_after(replica, key, position, *more):
     """The changes, or "GONE"."""
-    def ask():
-        try:
-            with redis_of(replica) as client:
-                return client.execute_command("CHANGES", key, "AFTER", position, *more)[1]
-        except redis.ResponseError as error:
-            return "GONE" if str(error).startswith("GONE") else None
-
-    return eventually(ask, lambda answer: answer is not None, what="CHANGES is refused")
+    try:
+        return by_redis(replica, "CHANGES", key, "AFTER", position, *more)[1]
+    except redis.ResponseError as error:
+        assert str(error).startswith("GONE")
+        return "GONE"
 
 
 def write(replicas, *keys):

@@ -45,7 +45,7 @@ def test_an_idle_connection_keeps_little_of_a_long_request_and_a_long_answer(box
     # With this setting, malloc() gives large blocks back at once.
     server = start_server(box, 5, udp="off", resp=0, memcache=0, env={"MALLOC_MMAP_THRESHOLD_": 32768}, **flags)
     for _ in range(20):  # fills the history of changes
-        eventually(lambda: server.ask("PUT k " + VALUE.decode(), tls=tls) == "OK")
+        server.comes_to_answer("PUT k " + VALUE.decode(), "OK$", tls=tls)
     before, links = memory_kib(server.pid), []
 
     def keep_alive():

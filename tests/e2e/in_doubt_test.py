@@ -6,7 +6,8 @@ import pytest
 
 from harness.cluster import Cluster
 from harness.health import becomes_healthy
-from harness.waiting import becomes, eventually
+from harness.stalls import note_repetition
+from harness.waiting import TimedOut, becomes, eventually
 
 
 def wait_for_doubts(cluster, count, **how):
@@ -33,7 +34,8 @@ def crash_the_coordinator_in_a_write(cluster):
         try:
             wait_for_doubts(cluster, 1, timeout_s=5)
             return op
-        except AssertionError:  # on a slow machine, it had given up before
+        except TimedOut:
+            note_repetition("the coordinator gave up before its crash, so no promise is in doubt")
             cluster.ctl("restart", 1)
             cluster[1].comes_to_answer("PUT k old", "OK$")
     pytest.fail("five crashes left no promise in doubt at both other replicas")

@@ -4,6 +4,7 @@ import re
 import pytest
 
 from harness.programs import ROOT, run
+from harness.stalls import undisturbed
 
 FILES = {file.stem: file for file in ROOT.glob("phase?_*/lessons/*.lesson")}
 
@@ -84,6 +85,10 @@ def assert_is_example(text, name, suffix=""):
 @pytest.mark.parametrize("name", CLAIMS)
 def test_a_lesson_shows_what_it_claims(box, name):
     text = box.quintet("lesson", name).out
+    if name == "timed-out-call":
+        undisturbed(len(re.findall(r"client +timeout", text)) <= 2, "a third call has timed out")
+    if name == "two-threads":
+        undisturbed("had to wait" in " ".join(text.split()), "the second worker did not reach the lock in 300 ms")
     assert_claims(text, [*CLAIMS[name], "Answer:"])
     assert_is_example(text, name)
     function, file = re.search(r"^answer (\S+) (\S+)", FILES[name].read_text(), re.M).groups()

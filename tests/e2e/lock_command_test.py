@@ -1,4 +1,5 @@
 """How `quintet lock` runs its command: as flock does, and under the lock until its process group has ended."""
+import contextlib
 import os
 import shlex
 import signal
@@ -7,8 +8,10 @@ import sys
 
 import pytest
 
+from harness.clients import first_answer
 from harness.needs import needs
 from harness.process import has_ended, thread_states
+from harness.stalls import undisturbed
 from harness.stores import serve
 from harness.terminal import TerminalClient
 from harness.waiting import becomes, eventually
@@ -53,8 +56,11 @@ def test_the_lock_is_renewed_until_the_worker_has_ended(box, db, lock, has_termi
         locker.signal(signal.SIGTERM)
     eventually(lambda: has_ended(shell))
     changes = db.execute_command("CHANGES", "job", "AFTER", db.execute_command("REVISION", "job"), "BLOCK", 5000)[1]
-    assert [kind for _, kind, _, _ in changes] == ["put"] and not has_ended(worker)
-    locker.type(b"\n")
+    kinds, has_worked = [kind for _, kind, _, _ in changes], not has_ended(worker)
+    with contextlib.suppress(OSError):  # it may have ended
+        locker.type(b"\n")
+    undisturbed(locker.wait() != 75, "the lock has expired")
+    assert kinds == ["put"] and has_worked
     assert locker.wait() == status and has_ended(worker) and db.get("job") is None
 
 
@@ -142,7 +148,8 @@ def test_at_a_terminal_it_is_a_job_like_any_other(box, db, lock):
     shell.out.take("status 0")
     shell.type(f"for turn in 1 2; do {words} sh -c 'echo turn $0; exec cat' $turn; done\n".encode())
     shell.out.take("turn 1")
+    holder = db.get("job")
     shell.type(b"\x03")
-    becomes(lambda: db.get("job"), None)
+    assert first_answer(lambda: db.get("job"), meanwhile=[holder]) is None
     shell.type(b"echo status $?\n")
     assert "turn 2" not in shell.out.take("status 130")

@@ -12,10 +12,11 @@ import types
 
 import pytest
 
-from harness.clients import connect
+from harness.clients import connect, first_answer
 from harness.health import leader_first, start_healthy
 from harness.links import Links, in_background
 from harness.programs import ROOT
+from harness.stalls import undisturbed
 from harness.stores import serve
 from harness.waiting import TIMEOUT_S, becomes, eventually
 
@@ -31,6 +32,18 @@ RECIPE = ("import re, sys, redis; exec(''.join(re.findall(r'(?s)```python\\n(.*?
 
 def deep(*values):
     return pytest.param(*values, marks=pytest.mark.deep)
+
+
+def in_time(tool):
+    """Waits for its end. A stall explains that it got no answer, or could not renew its lock."""
+    done = tool.finish(status=None)
+    undisturbed(not re.search("no answer|keeps trying|stays locked|the lock is lost", done.err), done.err)
+    return done
+
+
+def succeeds(tool):
+    done = in_time(tool)
+    assert (done.status, done.err) == (0, "")
 
 
 class Line:
@@ -62,8 +75,12 @@ class Line:
         """As start(). The waiter has its `place` when this returns."""
         before = set(self.places())
         waiter = self.start(*words)
-        [waiter.place] = eventually(lambda: set(self.places()) - before, what="the waiter does not join")
+        waiter.place, *others = eventually(lambda: set(self.places()) - before, what="the waiter does not join")
+        undisturbed(not others, "a waiter has joined again")
         return waiter
+
+    def keeps(self, *places):
+        undisturbed(all(map(self.db.exists, places)), "a waiter's place has expired")
 
     def open(self, *waiters):
         """Returns the names in the order of their turns."""
@@ -80,6 +97,7 @@ class Line:
         for _ in range(count):
             position, [(_, kind, _, _)] = self.db.execute_command("CHANGES", key, "AFTER", position, "COUNT", 1,
                                                                   "BLOCK", 0)
+            undisturbed(kind != "expire", f"{key} has expired")
             assert kind == "put"
 
 
@@ -95,7 +113,7 @@ def test_tools_and_recipes_are_served_in_the_order_of_arrival(box, replicas):
 def test_tools_that_join_at_once_all_get_into_the_list(box, replicas):
     line = Line(box, replicas)
     waiters = [line.start("tool", name) for name in "abcdefgh"]
-    becomes(lambda: len(line.places()), len(waiters))
+    assert first_answer(lambda: len(line.places()), meanwhile=range(len(waiters))) == len(waiters)
     assert sorted(line.open(*waiters)) == list("abcdefgh")
 
 
@@ -106,12 +124,14 @@ def test_waiters_that_give_up_or_die_are_passed_over(box, replicas, kind):
     line = Line(box, replicas)
     first, quitter, *dead, last = (line.join(kind, name, life_ms) for name, life_ms in
                                    [("a", HOUR_MS), ("b", HOUR_MS), ("c", 1000), ("d", 1000), ("e", HOUR_MS)])
+    line.keeps(*(waiter.place for waiter in dead))
     assert quitter.stop(signal.SIGINT) == -signal.SIGINT and not line.db.exists(quitter.place)
-    assert line.start("tool", "f", HOUR_MS, "--wait", "20ms").wait() == 75
+    assert in_time(line.start("tool", "f", HOUR_MS, "--wait", "20ms")).status == 75
     brief = line.join(kind, "g", 1000)
     for waiter in *dead, brief:
         waiter.kill()
-    becomes(line.places, [first.place, last.place])
+    lasting = [first.place, last.place]
+    assert eventually(line.places, lambda places: len(places) == 2 or not set(lasting) <= set(places)) == lasting
     assert line.open(first, last, line.join(kind, "h")) == "aeh"
     assert all(line.db.pttl(key) > 0 for key in line.db.keys("quintet-lock:*"))
 
@@ -123,10 +143,14 @@ def test_a_waiter_keeps_its_place_beyond_its_life_and_a_paused_one_joins_again(b
     line = Line(box, replicas)
     paused, patient = line.join(kind, "a", 1000), line.join(kind, "b", 3000)
     paused.pause()
+    line.keeps(paused.place, patient.place)
     line.await_changes(patient.place, 4)
-    assert line.places() == [patient.place]
+    places = line.places()
+    line.keeps(patient.place)
+    assert places == [patient.place]
     paused.resume()
-    becomes(lambda: len(line.places()), 2)
+    assert first_answer(lambda: len(line.places()), meanwhile=[0, 1]) == 2
+    line.keeps(patient.place)
     assert line.open(paused, patient) == "ba"
 
 
@@ -178,7 +202,7 @@ def test_a_hand_over_of_the_recipe_costs_the_same_with_few_and_many_waiters(repl
     with concurrent.futures.ThreadPoolExecutor(waiters) as pool:
         turns = [pool.submit(take_turn) for _ in range(waiters)]
         try:
-            becomes(lambda: len((db.get(QUEUE) or "").split()), waiters)
+            assert first_answer(lambda: len((db.get(QUEUE) or "").split()), meanwhile=range(waiters)) == waiters
         finally:
             db.delete("job")
     assert [turn.result() for turn in turns] == [None] * waiters and len(calls) <= 8 * waiters
@@ -204,13 +228,14 @@ def test_frozen_dead_and_cut_off_servers_cost_neither_the_lock_nor_a_short_wait(
     silent = box.keep(socket.create_server(("127.0.0.1", 0)))
     servers = f"127.0.0.1:{silent.getsockname()[1]},{box.free_address()},{replicas.rpc[bad]},{replicas.servers}"
     holder = locker(box, servers, "--wait", "0s")
-    holder.out.take()
+    eventually(lambda: holder.out.text or not holder.is_running)
+    assert holder.out.text, in_time(holder)
     links.isolate(bad)
     holder.type("\n")
-    assert holder.finish().err == ""
+    succeeds(holder)
     for trouble in lambda: None, replicas[bad].pause:
         trouble()
-        assert locker(box, servers, "--wait", "0s", script="true").finish().err == ""
+        succeeds(locker(box, servers, "--wait", "0s", script="true"))
 
 
 class SlowAnswers:
@@ -273,7 +298,7 @@ def test_a_renewal_counts_if_its_answer_takes_longer_than_a_ninth_of_the_life(bo
     proxy.delay_s = 0.7
     line.await_changes("job", 3)
     holder.type("\n")
-    assert holder.finish().err == ""
+    succeeds(holder)
 
 
 @pytest.mark.parametrize("phase", [2])
@@ -369,8 +394,10 @@ def test_a_recipe_that_is_missing_in_the_list_joins_again(box, replicas):
     line = Line(box, replicas)
     first, overwritten = line.join("tool", "a"), line.join("recipe", "b", 1500)
     line.db.set(QUEUE, line.db.get(QUEUE).split()[0] + " ", keepttl=True)
-    becomes(lambda: len(line.places()), 2)
-    assert line.open(first, overwritten, line.join("tool", "c")) == "abc"
+    assert first_answer(lambda: len(line.places()), meanwhile=[0, 1]) == 2
+    places, last = line.places(), line.join("tool", "c")
+    line.keeps(*places)
+    assert line.open(first, overwritten, last) == "abc"
 
 
 @pytest.mark.parametrize("phase", [3, deep(4), 5])

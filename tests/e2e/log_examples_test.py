@@ -5,6 +5,7 @@ import pytest
 
 from harness.by_hand import FOLDERS
 from harness.programs import ROOT
+from harness.stalls import undisturbed
 
 # Lines that depend on the moment.
 BY_CHANCE = {("slow_disk", ""), ("slow_queue", ""), ("send", "link_signal"), ("receive", "link_signal"),
@@ -23,17 +24,15 @@ def test_the_example_logs_have_the_kinds_of_steps_that_a_run_has_today(box, phas
     """`make log_examples` writes them anew."""
     examples = ROOT / "logs/examples" / FOLDERS[phase]
     step, event = r"^  \S.*: (\w+)", r" event=(\w+)(?:.* name=(\w+))?"
+    played = box.run(ROOT / "tools/logs/steps.sh", phase, "run", env={"QUINTET_BIN": box.programs}, status=None)
+    undisturbed(not re.search("-> (timeout|UNAVAILABLE|ABORTED|UNKNOWN)", played.err), played.err)
+    assert played.status == 0, played
 
-    def is_the_same():
-        """A machine that stalls adds steps or leaves some out, so one run that agrees is enough."""
-        fresh = box.another()
-        steps = fresh.run(ROOT / "tools/logs/steps.sh", phase, "run", env={"QUINTET_BIN": box.programs}).out
-        logged = "".join(path.read_text() for path in (fresh / "run").rglob("*.log"))
-        shown = kinds_in((examples / "server.log").read_text() + (examples / "client.log").read_text(), event)
-        return (kinds_in(steps, step) ^ kinds_in((examples / "steps.txt").read_text(), step) <= STEPS_BY_CHANCE
-                and shown <= kinds_in(logged, event) | BY_CHANCE)
-
-    assert any(is_the_same() for _ in range(3))
+    odd = (kinds_in(played.out, step) ^ kinds_in((examples / "steps.txt").read_text(), step)) - STEPS_BY_CHANCE
+    undisturbed(not odd, f"an election or a late message has added or left out these steps: {odd}")
+    logged = "".join(path.read_text() for path in (box / "run").rglob("*.log"))
+    shown = kinds_in((examples / "server.log").read_text() + (examples / "client.log").read_text(), event)
+    assert shown <= kinds_in(logged, event) | BY_CHANCE
 
 
 @pytest.mark.parametrize("phase, steps", [(4, ["acceptor E: failed", ": promise\n", "becomes the leader"]),

@@ -3,10 +3,11 @@ import re
 
 import pytest
 
+from harness.clients import first_answer
 from harness.needs import needs, needs_python
 from harness.programs import run
 from harness.stores import shared_ports
-from harness.waiting import TIMEOUT_S, becomes
+from harness.waiting import TIMEOUT_S
 
 needs(*(f"memc{name}" for name in "capable cp cat exist dump stat touch rm ping slap aslap flush".split()))
 pymemcache = needs_python("pymemcache")
@@ -67,7 +68,7 @@ def test_pymemcache_sees_one_store_at_two_replicas(box, ports):
     assert first.cas("mc:n", "9", unique) and not last.cas("mc:n", "10", unique)
     assert first.touch("mc:n", 100, noreply=False)
     assert first.set("mc:soon", "x", expire=1, noreply=False)
-    becomes(lambda: first.get("mc:soon"), None)
+    assert first_answer(lambda: first.get("mc:soon"), meanwhile=[b"x"]) is None
     assert last.get("mc:soon") is None
     assert first.delete("mc:n", noreply=False) and not last.delete("mc:n", noreply=False)
     assert last.version() == b"1.6.18"

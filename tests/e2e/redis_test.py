@@ -3,11 +3,11 @@ import concurrent.futures
 
 import pytest
 
+from harness.clients import first_answer
 from harness.needs import needs, needs_node
 from harness.programs import ROOT, run
 from harness.server import start_server
 from harness.stores import redis, redis_at, shared_ports
-from harness.waiting import becomes
 
 pytestmark = pytest.mark.busy  # phase 3 aborts a write if a replica votes late
 needs("redis-cli", "redis-benchmark", "script")
@@ -95,7 +95,7 @@ def test_python_sees_a_key_expire_at_all_replicas_at_once(clients, first, last):
     assert last.get("py:late") == b"x"
     assert 0 < last.pttl("py:late") <= 3_600_000
     assert first.set("py:soon", "x", px=100) is True
-    becomes(lambda: first.get("py:soon"), None)
+    assert first_answer(lambda: first.get("py:soon"), meanwhile=[b"x"]) is None
     assert [client.get("py:soon") for client in clients] == [None] * len(clients)
 
 

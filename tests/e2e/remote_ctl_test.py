@@ -7,6 +7,7 @@ from harness.certificates import make_certificate
 from harness.members import Ctl
 from harness.needs import needs
 from harness.programs import flag_words
+from harness.stalls import undisturbed
 
 pytestmark = pytest.mark.deep
 
@@ -29,17 +30,24 @@ def start_empty(replicas, node, address):
     return replicas.start(node, join=True)
 
 
+def refuses_at_once(ctl, advice, *words):
+    """In a stall, the objection after 100 ms can be a silent member or a missing leader."""
+    done = ctl.run(*words, "--timeout", "100ms", status=1)
+    assert "ok" not in done.lines
+    undisturbed(advice in done.err, f"it has another objection: {done.err}")
+
+
 @pytest.mark.real_time
 @pytest.mark.parametrize("phase", [3, 4, 5])
 def test_members_are_added_replaced_and_removed_through_one_address(box, replicas, ctl):
     old_disk = ctl.all_healthy(1, 2, 3)["members"][3]["disk"]
     start_empty(replicas, 4, box.free_address())
-    ctl.refuses("Check the address", "add", 4, box.free_address(), "--timeout", "100ms")
+    refuses_at_once(ctl, "Check the address", "add", 4, box.free_address())
     ctl.refuses("is node 2, not node 4", "add", 4, replicas.rpc[2])
     ctl.does("add", 4, replicas.rpc[4])
     ctl.does("add", 4, replicas.rpc[4])
     ctl.refuses("node 44 is no member", "remove", 44)
-    ctl.refuses("still answers", "replace", 3, "--timeout", "100ms")
+    refuses_at_once(ctl, "still answers", "replace", 3)
     start_empty(replicas, 3, replicas.rpc[3])
     ctl.comes_to_show(lambda status: status["members"][3]["disk_refused"])
     ctl.refuses("`replace 3", "add", 3, replicas.rpc[3])

@@ -13,10 +13,12 @@ from harness.health import becomes_healthy, becomes_unhealthy
 from harness.needs import needs
 from harness.resp import Client, plain
 from harness.server import start_server
+from harness.stalls import expect, may_time_out, undisturbed
 from harness.waiting import becomes, eventually
 
 needs("openssl")
 DAY_S = 24 * 3600
+LINK_LOST = "a link was lost, and an expired certificate opens no new one"
 AUTHORITY = "basicConstraints=critical,CA:TRUE\nkeyUsage=keyCertSign"
 SIGNING = ("[ca]\ndefault_ca=c\n[c]\ndatabase=index\nnew_certs_dir=.\nrand_serial=yes\nserial=serial\n"
            "default_md=sha256\npolicy=p\nunique_subject=no\n[p]\ncommonName=supplied\n")
@@ -273,14 +275,16 @@ def test_a_replica_starts_with_files_that_its_peers_refuse_and_says_so(box, repl
 
 def outlive_certificates(box, replicas, expiring, tls=None, **flags):
     """Starts three replicas, and waits until those in `expiring` have expired. Returns an open connection to node 1."""
-    issue(box, "brief", "root", leaf(), ends=time.time() + 8)
+    ends = int(time.time()) + 8
+    issue(box, "brief", "root", leaf(), ends=ends)
     replicas.flags.update(http=0, resp=0, udp="off", **flags)
     for node in 1, 2, 3:
         replicas.start(node, **give(box, "brief" if node in expiring else "good", node=node))
-    becomes_healthy(*replicas.values())
+    eventually(lambda: time.time() >= ends or all(each.page("/healthz").status == 200 for each in replicas.values()))
+    undisturbed(time.time() < ends, "the certificate expired before the cluster was healthy")
     link = socket.create_connection(("127.0.0.1", replicas[1].ports["resp"]), timeout=30)
     client = box.keep(Client(tls.wrap_socket(link) if tls else link))
-    assert client.call("PING") == "PONG"
+    expect("PONG", client.call("PING"))
     for node in expiring:
         becomes_unhealthy(replicas[node], "has expired")
     return client
@@ -296,17 +300,20 @@ def named_port(client):
 def test_a_replica_whose_certificate_has_expired_names_a_peer_to_sentinels_clients(box, replicas):
     client = outlive_certificates(box, replicas, [1], client_of(box))
     port = replicas[2].ports["resp"]
-    becomes(lambda: named_port(client), port)
+    with may_time_out(LINK_LOST):
+        becomes(lambda: named_port(client), port)
     eventually(lambda: client.call("SENTINEL", "MASTERS")[0], lambda fields: int(fields[5]) == port)
     replicas[2].kill()
-    becomes(lambda: named_port(client), replicas[3].ports["resp"])
+    with may_time_out(LINK_LOST):
+        becomes(lambda: named_port(client), replicas[3].ports["resp"])
 
 
 @pytest.mark.deep
 @pytest.mark.real_time
 def test_clients_of_a_plain_redis_port_fail_over_despite_expired_certificates(box, replicas):
     client = outlive_certificates(box, replicas, [1, 2, 3], tls_ports="memcache")
-    becomes(lambda: named_port(client), replicas[1].ports["resp"])
+    with may_time_out(LINK_LOST):
+        becomes(lambda: named_port(client), replicas[1].ports["resp"])
     client.call("SUBSCRIBE", "+switch-master")
     lost = replicas[3].ports["resp"]
     replicas[3].kill()

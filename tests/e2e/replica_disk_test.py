@@ -73,7 +73,7 @@ def test_a_replica_survives_a_full_disk_on_which_each_write_takes_new_blocks(box
 
     box.run("cp", "-r", "--reflink=always", "xfs/data", "xfs/copy")
     box.run("dd", "if=/dev/zero", "of=xfs/filler", "bs=64k", status=1)
-    replica.comes_to_answer("PUT small 3", f"{FULL}$")
+    replica.comes_to_answer("PUT small 3", f"{FULL}$", meanwhile="OK$")
 
     (box / "xfs/filler").unlink()
     replica.comes_to_answer("PUT small 2", "OK$")

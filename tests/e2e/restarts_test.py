@@ -6,6 +6,7 @@ import threading
 import pytest
 
 from harness.members import ADD, CHANGE, REMOVE, call, change
+from harness.stalls import expect, undisturbed
 
 PHASES = [pytest.param(3, marks=pytest.mark.deep), pytest.param(4, marks=pytest.mark.deep), 5]
 TRANSFER, RESIGN = 2, 4
@@ -24,7 +25,7 @@ def start_with_leader_1(replicas, **flags):
 def test_a_leader_hands_over_at_sigterm(replicas, colocate):
     start_with_leader_1(replicas, colocate=colocate)
     assert replicas[1].stop() == 0
-    assert replicas[2].ask("PUT after stop") == "OK"
+    expect("OK", replicas[2].ask("PUT after stop"))
     assert "event=transfer" in replicas[1].log.text
 
 
@@ -48,7 +49,7 @@ def test_writes_get_their_answers_while_the_leader_and_a_follower_stop(replicas)
             assert replicas[1].stop() == replicas[2].wait() == 0
         finally:
             have_stopped.set()
-        assert list(answers) == [{"OK"}] * 3
+        expect("OK", *set().union(*answers))
 
 
 @pytest.mark.real_time
@@ -60,6 +61,7 @@ def test_a_leader_without_a_majority_to_follow_it_does_not_hand_over(replicas):
     leader.log.shows("event=peer_lost")
     assert leader.stop() == 0
     assert "event=transfer" not in leader.log.text
+    undisturbed("event=no_successor" in leader.log.text, "it no longer led when it stopped")
     assert 'event=no_successor why="too few voters stay' in leader.log.text
 
 
@@ -70,7 +72,7 @@ def test_leadership_goes_round_under_leases_and_no_caller_makes_a_replica_resign
     for node in 1, 2, 3:
         change(replicas.values(), TRANSFER, node)
         replicas[node].comes_to_answer(f"PUT leader {node}", "OK")
-        replicas[node % 3 + 1].comes_to_answer("GET leader", f"VALUE {node}")
+        replicas[node % 3 + 1].comes_to_answer("GET leader", f"VALUE {node}$")
     assert b"only when it is stopped" in call(replicas[3], CHANGE, bytes([RESIGN, 3, 0]))
 
 
@@ -127,4 +129,4 @@ def test_a_damaged_note_of_the_first_start_is_named_and_costs_no_data(box, repli
         replicas.start(1, must_start=False).err.shows(f"data1/{name} is damaged.* delete only that file")
         note.unlink()
         assert replicas.start(1).ready
-    replicas[1].comes_to_answer("GET k", "VALUE v")
+    replicas[1].comes_to_answer("GET k", "VALUE v$")

@@ -3,7 +3,7 @@ import pytest
 
 from harness.cluster import Cluster
 from harness.sandbox import Sandbox
-from harness.waiting import becomes, eventually
+from harness.waiting import eventually
 
 
 @pytest.fixture(scope="module", params=[3, 4, 5])
@@ -56,7 +56,7 @@ def test_replicas_scan_in_the_same_order(nodes):
 def test_items_expire_at_other_replicas_even_if_nobody_reads_them(nodes):
     one, two, three = nodes
     assert one.tell("PUT lasting v", "PUTFOR 50 short v", "PUTFOR 50 unread v") == 3 * ["OK"]
-    becomes(lambda: three.ask("GET short"), "NOT_FOUND")
+    three.comes_to_answer("GET short", "NOT_FOUND$", meanwhile="VALUE v$")
     eventually(lambda: two.call("INFO", "keyspace"), lambda keyspace: "expires=0," in keyspace)
 
 

@@ -7,7 +7,7 @@ import pytest
 
 from harness.cluster import Cluster
 from harness.server import start_server
-from harness.stores import redis_of, serve
+from harness.stores import may_be_refused, redis_of, serve
 from harness.waiting import becomes
 
 pytestmark = pytest.mark.busy
@@ -93,6 +93,7 @@ def test_a_script_moves_members_of_a_large_sorted_set(box, cluster):
 @pytest.mark.real_time
 @pytest.mark.deep
 @pytest.mark.parametrize("phase", [3])
+@may_be_refused()
 def test_an_undecided_key_stops_only_the_scripts_that_read_it(box, cluster):
     client = box.keep(redis_of(cluster[2], decode_responses=True))
     read = client.register_script("return redis.call('get', ARGV[1])")

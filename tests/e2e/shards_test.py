@@ -7,12 +7,12 @@ import ssl
 
 import pytest
 
-from harness.clients import Talk, connect
+from harness.clients import Talk, connect, first_answer
 from harness.health import becomes_healthy, becomes_unhealthy
 from harness.needs import needs
 from harness.programs import ROOT
 from harness.replicas import Replicas
-from harness.stores import error_of, redis_at
+from harness.stores import error_of, redis, redis_at
 from harness.waiting import eventually
 
 pytestmark = pytest.mark.deep
@@ -115,7 +115,7 @@ def test_a_write_that_ends_in_a_timeout_may_be_done(box, shards):
     shards[0][1].pause()
     assert error_of(client.set, key, "new") == "ResponseError: Connection timed out"
     shards[0][1].resume()
-    eventually(lambda: client.get(key) == "new")
+    assert first_answer(lambda: client.get(key), meanwhile=["old"]) == "new"
 
 
 def test_haproxy_adds_failover_and_tls_and_redis_auth_gives_the_password(box):
@@ -133,8 +133,8 @@ def test_haproxy_adds_failover_and_tls_and_redis_auth_gives_the_password(box):
     client.mset(dict.fromkeys(KEYS, "old"))
     for shard in shards:
         eventually(lambda: replica_in_use(shard)).kill()
-    eventually(lambda: not error_of(client_at(proxy.resp, password=PASSWORD).mget, KEYS))
-    assert client.mget(KEYS) == ["old"] * len(KEYS)
+    values = first_answer(lambda: client_at(proxy.resp, password=PASSWORD).mget(KEYS), despite=redis.RedisError)
+    assert values == client.mget(KEYS) == ["old"] * len(KEYS)
     assert client.mset(dict.fromkeys(KEYS, "new"))
 
     without_haproxy = Nutcracker(box, shards, [port_of_a_survivor(shard) for shard in shards], with_password)
@@ -152,9 +152,9 @@ def test_without_haproxy_a_shard_fails_with_one_replica_and_split_commands_are_h
     assert error_of(client.get, lost) and client.get(kept) == "old"
     assert error_of(client_at(proxy.resp).mget, lost, kept)  # nutcracker may close this connection after the error
     assert error_of(client.mset, {lost: "new", kept: "new"})
-    eventually(lambda: client.get(kept) == "new")
+    assert first_answer(lambda: client.get(kept), meanwhile=["old"]) == "new"
     assert error_of(client.delete, lost, kept)
-    eventually(lambda: client.get(kept) is None)
+    assert first_answer(lambda: client.get(kept), meanwhile=["new"]) is None
     assert client_at(shards[0][2].ports["resp"]).get(lost) == "old"
 
 
@@ -165,7 +165,8 @@ def test_a_shard_without_a_majority_gives_its_error_and_the_other_continues(box)
     shards[0][2].kill()
     shards[0][3].kill()
     becomes_unhealthy(shards[0][1], "no majority")
-    eventually(lambda: "CLUSTERDOWN not done" in error_of(client.set, lost, "new"))
+    assert eventually(lambda: error_of(client.set, lost, "new"),
+                      lambda error: not error or "CLUSTERDOWN not done" in error), "a minority has taken a write"
     assert client.set(kept, "new")
 
 
@@ -241,12 +242,10 @@ def test_auto_eject_hosts_gives_wrong_answers_and_loses_writes(box, shards):
     key, _ = fill(right, shards)
     port = shards[0][1].ports["resp"]
     shards[0][1].kill()
-    eventually(lambda: not error_of(wrong.get, key))
-    assert wrong.get(key) is None and wrong.set(key, "new")
+    assert first_answer(lambda: wrong.get(key), despite=redis.RedisError) is None and wrong.set(key, "new")
     assert all(error_of(right.get, key) for _ in range(10))
     shards[0].start(1, resp=port)
-    eventually(lambda: not error_of(right.get, key))
-    assert right.get(key) == "old"
+    assert first_answer(lambda: right.get(key), despite=redis.RedisError) == "old"
 
 
 def test_a_new_shard_gets_keys_but_no_data_and_copy_fails_through_nutcracker(box):

@@ -24,6 +24,7 @@ def test_the_longest_command_is_written_over_the_only_connection_of_two_members(
             talk.send(*batch)
             return [talk.read() for _ in batch][-1]
 
-    eventually(answer_to_exec, lambda answer: answer.startswith(("OK", "UNKNOWN")))  # either way it must take effect
-    two.comes_to_answer("GET long3", "VALUE x")
+    answer = eventually(answer_to_exec, lambda seen: seen and not seen.startswith(("UNAVAILABLE", "ABORTED")))
+    assert answer.startswith(("OK", "UNKNOWN"))  # either way it must take effect
+    two.comes_to_answer("GET long3", "VALUE x+$", meanwhile=None if answer == "OK" else "NOT_FOUND$")
     replicas.works()

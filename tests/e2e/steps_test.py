@@ -8,6 +8,7 @@ import pytest
 from harness.by_hand import Run
 from harness.logs import Log, fields_of
 from harness.programs import ROOT
+from harness.stalls import expect, may_time_out, note_repetition, undisturbed
 from harness.waiting import TIMEOUT_S, eventually
 
 PAUSE_S = 0.25  # without operations; it ends a burst
@@ -40,30 +41,45 @@ WRITES = {3: ("prepare", "vote yes", "decide", "commit", "OK"), 4: ("accept", "a
           5: ("append_entries", "appended", "commit", "OK")}
 
 
+def usual(run, node, line, names, cost):
+    """Returns a block with these steps, of which the last is the answer. Each further try is listed.
+
+    A replica can be late without a stall of the whole machine. The narrator then says so, or misses its messages.
+    """
+    misses = []
+
+    def is_usual(block):
+        answers = re.findall(r"→ client +(OK|NOT_FOUND|CONFLICT|ERROR|VALUE \w*)", block)
+        assert set(answers) <= {names[-1]}, block
+        if late := re.search(DISTURBED, block):
+            note_repetition(f"the steps of {line} say: {late[0]}")
+        elif cost_in(block) != cost:
+            misses.append(block)
+            undisturbed(len(misses) < 3, f"three tries did not cost {cost}:\n{block}")
+            note_repetition(f"{line} cost {cost_in(block)}, and not {cost}")
+        else:
+            assert has_in_order(block, *names), block
+            return True
+
+    return eventually(lambda: run.type(node(), line), is_usual, what="an undisturbed operation", timeout_s=CALM_S)
+
+
 @pytest.mark.real_time
 @pytest.mark.parametrize("phase", WRITES)
 def test_a_write_and_a_read_show_their_messages_and_cost_what_the_readme_says(box, phase):
     run = Run(box, phase)
-
-    def usual(node, line, names, cost):
-        """If a replica is slow, the narrator may also miss a message without saying so."""
-        for _ in range(3):
-            block = eventually(lambda: run.type(node(), line), lambda seen: not re.search(DISTURBED, seen),
-                               what="an undisturbed operation", timeout_s=CALM_S)
-            if has_in_order(block, *names) and cost_in(block) == cost:
-                return block
-        pytest.fail(f"it does not show {names} at a cost of {cost}:\n{block}")
-
     messages, syncs = readme_cost(phase)
-    write = usual(run.lead, "PUT colour deep blue", WRITES[phase], (messages, syncs))
-    assert f"over TCP, at node {run.lead()}" in write
+    lead = run.lead()
+    write = usual(run, run.lead, "PUT colour deep blue", WRITES[phase], (messages, syncs))
+    undisturbed(run.lead() == lead, "the leader has changed")
+    assert f"over TCP, at node {lead}" in write
     assert "heartbeat" not in write
 
     hops = 1 if phase == 3 else 2
-    forwarded = usual(run.other, "PUT colour red", ("forward", *WRITES[phase]), (messages + hops, syncs))
+    forwarded = usual(run, run.other, "PUT colour red", ("forward", *WRITES[phase]), (messages + hops, syncs))
 
     steps = () if phase == 3 else ("read_query", "heartbeat", "confirmed", "still leads", "read_grant")
-    read = usual(run.other, "GET colour", (*steps, "read", "VALUE red"), (0 if phase == 3 else 10, 0))
+    read = usual(run, run.other, "GET colour", (*steps, "read", "VALUE red"), (0 if phase == 3 else 10, 0))
 
     assert all(len(line) <= 100 for line in (write + forwarded + read).splitlines())
     run.process.stop()
@@ -76,14 +92,15 @@ def test_a_write_and_a_read_show_their_messages_and_cost_what_the_readme_says(bo
 @pytest.mark.real_time
 @pytest.mark.parametrize("phase", WRITES)
 def test_the_hosts_own_counts_agree_with_the_steps_and_idle_replicas_log_no_message(box, phase):
-    def undisturbed():
+    def usual_writes():
         run = Run(box.another(), phase)
         blocks = [run.type(run.other(number), f"PUT colour {number}") for number in range(3)]
-        if not re.search(DISTURBED, "".join(blocks)):
+        if not (late := re.search(DISTURBED, "".join(blocks))):
             return run, blocks
+        note_repetition(f"the steps of a write say: {late[0]}")
         run.process.stop()  # or it would disturb the next try
 
-    run, shown = eventually(undisturbed, what="three usual writes", timeout_s=CALM_S)
+    run, shown = eventually(usual_writes, what="three usual writes", timeout_s=CALM_S)
     run.type(run.lead(), "GET colour")
 
     def last_totals():
@@ -93,7 +110,8 @@ def test_the_hosts_own_counts_agree_with_the_steps_and_idle_replicas_log_no_mess
         return sum(int(fields[name]) for fields in last_totals().values())
 
     messages = sum(cost_in(block)[0] for block in shown)
-    eventually(lambda: total("write_messages") == messages, what=f"the totals count {messages} messages")
+    with may_time_out("a message was sent again after its steps were shown"):
+        eventually(lambda: total("write_messages") == messages, what=f"the totals count {messages} messages")
     assert total("write_syncs") >= sum(cost_in(block)[1] for block in shown)
 
     logged, sent = sum(" event=send " in line for line in run.server_lines()), total("messages_sent")
@@ -123,6 +141,7 @@ def test_in_the_file_every_message_has_a_name_and_no_answer_precedes_its_cause(b
         assert lines == sorted(lines, key=lambda line: line[:27])
         if not has_lost_leadership(run, lead, lines):  # a follower forwards its writes, and logs no cause
             break
+        note_repetition("the leader has changed")
     order = "".join({"request": "r", cause: "c", "answer": "a"}.get(fields_of(line)["event"], "") for line in lines)
     assert len(re.findall("rc+a", order)) == 300, order
 
@@ -145,8 +164,12 @@ def test_phase_2_shows_stub_call_worker_and_lock(box):
 @pytest.mark.parametrize("phase", WRITES)
 def test_a_request_without_an_id_or_a_clients_log_has_its_steps_too(box, phase):
     run = Run(box, phase)
-    assert run.nodes[run.other()].ask("PUT colour blue") == "OK"
-    assert has_in_order(run.block("PUT colour …"), "forward", *WRITES[phase])
+    lead = run.lead()
+    expect("OK", run.nodes[run.other()].ask("PUT colour blue"))
+    block = run.block("PUT colour …")
+    is_usual = has_in_order(block, "forward", *WRITES[phase])
+    undisturbed(is_usual or (run.lead() == lead and not re.search(DISTURBED, block)), f"a step was late:\n{block}")
+    assert is_usual, block
 
 
 def test_without_a_leader_a_write_has_both_phases_of_paxos(box):
@@ -173,7 +196,8 @@ def test_a_write_that_is_done_after_its_client_gave_up_is_named(box):
     run.ctl("slow", run.other(), run.lead(), "delay=200ms")
     box.run(box.program("tcp_client"), run.nodes[run.other()].addresses["tcp"], "--no-demo", "--timeout", "100ms",
             input="PUT colour blue\n", status=None)
-    run.terminal.shows("PUT colour blue takes effect now")
+    with may_time_out("the client gave up before it had sent the write, or the leader changed"):
+        run.terminal.shows("PUT colour blue takes effect now")
 
 
 def test_the_copies_of_a_forwarded_write_count(box):
@@ -207,10 +231,10 @@ def test_an_election_shows_its_messages(box, phase, asks, answers):
     run = Run(box, phase)
     first = run.lead()
     run.type(first, "PUT colour blue")
-    assert run.lead() == first
+    undisturbed(run.lead() == first, "the leader changed before the kill")
     run.ctl("kill", first)
     election = run.terminal.take("is the leader")
-    assert f"node {first} is down" in election
+    undisturbed(f"node {first} is down" in election, f"an election came before the kill:\n{election}")
     assert has_in_order(election, asks, answers), election
     run.steps.shows(rf"(?s)leader A is down.*(proposer|candidate) [B-E] → .*: {asks}\n.* [B-E] becomes the leader")
 
@@ -251,9 +275,7 @@ def test_compare_begins_with_one_write_and_one_read_of_each_phase(box):
             run.type(node, "PUT colour blue")
             run.type(node, "GET colour")
         if phase in WRITES:
-            eventually(lambda: run.type(run.lead(), "PUT colour blue"),
-                       lambda seen: not re.search(DISTURBED, seen) and cost_in(seen) == readme_cost(phase),
-                       what="an undisturbed write", timeout_s=CALM_S)
+            usual(run, run.lead, "PUT colour blue", WRITES[phase], readme_cost(phase))
         run.process.stop()
     printed = box.quintet("compare", "logs", "--html", "report.html").out
     assert re.match(r"one write +messages +syncs\n", printed), printed

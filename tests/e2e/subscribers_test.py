@@ -5,7 +5,8 @@ from harness.health import becomes_healthy, leader_first, start_healthy
 from harness.links import Links
 from harness.needs import needs_node
 from harness.programs import ROOT
-from harness.stores import redis, redis_of, serve
+from harness.stalls import undisturbed
+from harness.stores import may_be_refused, redis, redis_of, serve
 from harness.waiting import TIMEOUT_S, becomes, eventually
 
 
@@ -72,13 +73,16 @@ def test_only_the_subscribers_of_living_replicas_count(replicas):
 
 @pytest.mark.real_time
 @pytest.mark.parametrize("phase", [deep(4), 5])
+@may_be_refused()
 def test_two_followers_count_each_other_although_their_link_is_cut(replicas):
     links = Links(replicas)
     start_healthy(replicas, links)
     _, one, other = leader_first(replicas)
     links.cut((one, other), (other, one))
     subscriber = Subscriber(replicas[one], "SUBSCRIBE", "c")
-    assert count_at(replicas[other]) == 1
+    count = count_at(replicas[other])
+    undisturbed(count != 0, "right after a pause, a replica counts too few subscribers")  # docs/WATCH.md
+    assert count == 1
     assert subscriber.ask("UNSUBSCRIBE")[2] == 0 and count_at(replicas[other]) == 0
 
 

@@ -124,9 +124,9 @@ def test_a_cluster_under_load_goes_to_a_new_program_and_back_and_loses_no_write(
     ctl.refuses("never falls", "upgrade", OLD)
     writer.continues()
     writer.close()
-    reads = [f"GET key{number}" for number in writer.acknowledged]
     for replica in replicas.values():
-        becomes(lambda: replica.tell(*reads)[:len(reads)], [f"VALUE {number}" for number in writer.acknowledged])
+        for number in writer.acknowledged:
+            replica.comes_to_answer(f"GET key{number}", f"VALUE {number}$")
 
 
 @pytest.mark.parametrize("phase", PHASES)

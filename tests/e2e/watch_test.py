@@ -6,8 +6,9 @@ import subprocess
 import pytest
 
 from harness.process import has_ended
-from harness.stores import error_of, redis, serve
-from harness.waiting import TIMEOUT_S, becomes, eventually
+from harness.stalls import undisturbed
+from harness.stores import error_of, may_be_refused, redis, serve, until_served
+from harness.waiting import TIMEOUT_S, eventually
 
 
 def deep(phase):
@@ -64,7 +65,7 @@ def test_two_phase_commit_refuses_a_prefix(replicas, quintet):
 @pytest.mark.parametrize("phase", [3])
 def test_a_request_of_many_long_keys_still_fits_a_transaction(replicas):
     db, items = serve(replicas)[0], {f"{number:<1200}": "v" * 2800 for number in range(1024)}
-    becomes(lambda: error_of(db.mset, items), "")  # on a busy machine a vote may come too late
+    assert until_served(db.mset, items)  # on a busy machine a vote may come too late
 
 
 @pytest.mark.parametrize("phase", [1, 2])
@@ -132,7 +133,7 @@ def test_quintet_watch_goes_on_at_another_replica_without_a_gap(replicas, quinte
     for number in range(20):
         if number == 10:
             replicas[1].kill()
-        becomes(lambda: error_of(db.setnx, f"app/{number}", number), "")
+        until_served(db.setnx, f"app/{number}", number)
     assert [line.split("value=")[1] for line in watch.finish().lines[4:]] == [str(number) for number in range(20)]
 
 
@@ -161,12 +162,15 @@ def holder_of_a_lock(quintet, ttl):
 
 
 @pytest.mark.real_time
+@may_be_refused()
 def test_quintet_lock_renews_and_ends_its_command_when_it_cannot(replicas, quintet):
     db = serve(replicas)[0]
     for trouble in lambda: db.set("job", "a thief", px=1), lambda: [replicas[node].kill() for node in (2, 3)]:
         locker, child = holder_of_a_lock(quintet, "3s")
         renewals = db.execute_command("CHANGES", "job", "AFTER", db.execute_command("REVISION", "job"), "BLOCK", 0)[1]
-        assert renewals[0][1] == "put" and locker.is_running and not has_ended(child)
+        is_renewed = renewals[0][1] == "put" and locker.is_running and not has_ended(child)
+        undisturbed(is_renewed or locker.wait() != 75, "the lock expired before the trouble")
+        assert is_renewed
         trouble()
         assert "the lock is lost" in locker.finish(status=75).err
         eventually(lambda: has_ended(child))

@@ -1,8 +1,9 @@
 """What an operator does with backups, at Replicas. The file is `saved` unless a test names another."""
 import shutil
 
-from harness.stores import redis, redis_of
-from harness.waiting import TIMEOUT_S, eventually
+from harness.clients import first_answer
+from harness.stores import redis_of, until_served
+from harness.waiting import TIMEOUT_S
 
 
 def files_in(folder):
@@ -49,7 +50,7 @@ def restore_all(replicas, file="saved", **flags):
 
 def answer_to(replica, line):
     """The first answer that is no refusal."""
-    return replica.comes_to_answer(line, "(?!UNAV|UNKN|ABOR)")
+    return first_answer(lambda: replica.ask(line))
 
 
 def token_from(replica):
@@ -58,12 +59,5 @@ def token_from(replica):
 
 def by_redis(replica, *words, database=0):
     """Repeats a command while a new cluster refuses it, and returns its answer."""
-    def ask():
-        try:
-            with redis_of(replica, db=database) as client:
-                return client.execute_command(*words)
-        except redis.ResponseError as error:
-            assert any(word in str(error) for word in ("not done", "unknown", "DOWN", "TRYAGAIN")), error
-            raise
-
-    return eventually(ask, lambda _: True, despite=redis.ResponseError, what=f"{words[0]} is refused")
+    with redis_of(replica, db=database) as client:
+        return until_served(client.execute_command, *words)

@@ -10,6 +10,19 @@ from harness.programs import as_text
 from harness.waiting import TIMEOUT_S, eventually
 
 Page = collections.namedtuple("Page", "status body")
+REFUSAL = re.compile(r"(@\S+ )?(REV \d+ )?(UNAVAILABLE|ABORTED|UNKNOWN)\b|-?(CLUSTERDOWN|TRYAGAIN|UNKNOWN)\b")
+
+
+def is_refusal(answer):
+    """Whether it says "not done" or "outcome unknown", in the line protocol or Redis's. It tells nothing about data."""
+    return isinstance(answer, str) and bool(REFUSAL.match(answer))
+
+
+def first_answer(ask, *, meanwhile=(), **how):
+    """Returns the first result of `ask` that is neither a refusal nor in `meanwhile`. `how` is for eventually()."""
+    __tracebackhide__ = True
+    return eventually(ask, lambda answer: not is_refusal(answer) and answer not in meanwhile,
+                      what="no other answer comes", **how)
 
 
 def connect(port, host="127.0.0.1", *, udp=False, tls=None):
@@ -99,10 +112,23 @@ class Endpoints:
             talk.send(*lines, "EXIT")
             return talk.read_all()
 
-    def comes_to_answer(self, line, pattern):
-        """Repeats the request until its answer begins with the pattern, and returns that answer."""
+    def comes_to_answer(self, line, pattern, *, meanwhile=None, **how):
+        """Repeats the request until its answer begins with the pattern, and returns that answer.
+
+        It polls past refusals, lost connections, and answers that begin with the pattern `meanwhile`. Any other answer
+        fails at once. A write without an ID can take effect twice, so give a CAS or DELETE an ID if its answer matters.
+        """
         __tracebackhide__ = True
-        return eventually(lambda: self.ask(line), re.compile(pattern).match, what=f"{line} does not get {pattern!r}")
+
+        def is_wanted(answer):
+            if answer and re.match(pattern, answer):
+                return True
+            may_wait = not answer or is_refusal(answer) or (meanwhile and re.match(meanwhile, answer))
+            assert may_wait, f"{line:.200} gets {answer!r:.200}, and not {pattern!r}"
+            return False
+
+        return eventually(lambda: self.ask(line, **how), is_wanted, despite=ConnectionError,
+                          what=f"{line:.200} does not get {pattern!r}")
 
     def call(self, *request, **how):
         """One of Redis's commands on a new connection. Returns the plain answer."""

@@ -7,7 +7,7 @@ import time
 
 from harness.programs import program, run
 from harness.server import start_server
-from harness.stores import redis, redis_at
+from harness.stores import redis, redis_at, until_served
 from harness.waiting import TIMEOUT_S, eventually
 
 MIB = 1024 * 1024
@@ -52,7 +52,7 @@ def start_quintet(box, phase=1, access=None, **flags):
     """One server with a folder of its own."""
     server = start_server(box.another(), phase, resp=0, **flags)
     side = Side(server.ports["resp"], server, **access or {})
-    eventually(lambda: side.client.set("ready", 1) and side.client.delete("ready"), despite=redis.ResponseError)
+    assert until_served(lambda: side.client.set("ready", 1) and side.client.delete("ready"))
     return side
 
 

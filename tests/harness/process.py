@@ -7,7 +7,7 @@ from signal import SIGCONT, SIGKILL, SIGSTOP, SIGTERM
 
 from harness.logs import Log
 from harness.programs import Finished, command_line, spawn
-from harness.waiting import TIMEOUT_S, eventually
+from harness.waiting import TIMEOUT_S, TimedOut, eventually
 
 SYS_PIDFD_OPEN = 434
 
@@ -82,7 +82,8 @@ class Process:
             with open_pidfd(self.pid) as end:
                 poll = select.poll()
                 poll.register(end, select.POLLIN)
-                assert poll.poll(1000 * timeout_s), f"{self.command}\ndid not end in {timeout_s} s"
+                if not poll.poll(1000 * timeout_s):
+                    raise TimedOut(f"{self.command}\ndid not end in {timeout_s} s", timeout_s)
         return self.status
 
     def finish(self, status=0, timeout_s=TIMEOUT_S):

@@ -6,7 +6,7 @@ import shlex
 import signal
 import subprocess
 
-from harness.waiting import TIMEOUT_S
+from harness.waiting import TIMEOUT_S, TimedOut
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BIN = pathlib.Path(os.environ.get("QUINTET_BIN", ROOT / "build/bin")).absolute()
@@ -90,7 +90,7 @@ def run(*words, status=0, input=None, timeout_s=TIMEOUT_S, **how):
             out, err = process.communicate(input.encode() if isinstance(input, str) else input, timeout_s)
         except subprocess.TimeoutExpired as late:
             printed = as_text(late.stdout)[-4000:] + as_text(late.stderr)[-4000:]
-            raise AssertionError(f"{command_line(words)}\ndid not end in {timeout_s} s\n{printed}") from None
+            raise TimedOut(f"{command_line(words)}\ndid not end in {timeout_s} s\n{printed}", timeout_s) from None
         finally:
             if process.returncode is None:
                 os.killpg(process.pid, signal.SIGKILL)

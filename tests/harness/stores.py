@@ -1,10 +1,14 @@
 """Stores for the tests of other people's clients, and python3-redis as such a client."""
+import contextlib
+
 import pytest
 
+from harness.clients import first_answer, is_refusal
 from harness.cluster import Cluster
 from harness.needs import needs_python
 from harness.sandbox import Sandbox
 from harness.server import start_server
+from harness.stalls import undisturbed
 from harness.waiting import TIMEOUT_S
 
 redis = needs_python("redis")
@@ -32,6 +36,29 @@ def error_of(call, *arguments):
         return ""
     except redis.RedisError as error:
         return f"{type(error).__name__}: {code_of(error)}{error}"
+
+
+def until_served(call, *arguments):
+    """Repeats a call of python3-redis after a refusal or a lost connection, so a write can take effect twice."""
+    def ask():
+        try:
+            return call(*arguments)
+        except redis.ResponseError as error:
+            if is_refusal(answer := f"{code_of(error)}{error}"):
+                return answer
+            raise
+
+    return first_answer(ask, despite=redis.ConnectionError)
+
+
+@contextlib.contextmanager
+def may_be_refused():
+    """A stall explains a refusal that python3-redis raises in this block, or in this decorated test."""
+    try:
+        yield
+    except redis.ResponseError as error:
+        undisturbed(not is_refusal(f"{code_of(error)}{error}"), f"a request was refused: {error}")
+        raise
 
 
 def shared_ports(name, phases):

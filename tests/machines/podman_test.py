@@ -9,6 +9,7 @@ import socket
 
 import pytest
 
+from harness.clients import first_answer
 from harness.programs import run
 from harness.waiting import TIMEOUT_S, becomes, eventually
 
@@ -120,9 +121,10 @@ def test_compose_runs_five_replicas_that_keep_their_data(compose):
     for service in compose("deploy/cluster", "config", "--services").lines:  # the same image, compiled once
         podman("tag", "quintet-phase1", f"quintet_{service}", f"quintet-{service}")
     compose("deploy/cluster", "up", "-d", "--no-build")
-    becomes(lambda: ask(6381, f"AUTH {PASSWORD}", "SET colour blue"), "+OK", despite=OSError)
+    starting = {"meanwhile": [""], "despite": OSError}  # a lost connection
+    assert first_answer(lambda: ask(6381, f"AUTH {PASSWORD}", "SET colour blue"), **starting) == "+OK"
     compose("deploy/cluster", "down")
     compose("deploy/cluster", "up", "-d", "--no-build")
-    becomes(lambda: ask(6385, f"AUTH {PASSWORD}", "STRLEN colour"), ":4", despite=OSError)
+    assert first_answer(lambda: ask(6385, f"AUTH {PASSWORD}", "STRLEN colour"), **starting) == ":4"
     becomes(lambda: podman("healthcheck", "run", containers()[-1], status=None).status, 0)
     compose("deploy/cluster", "down", "-v")
