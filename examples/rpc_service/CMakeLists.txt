@@ -12,4 +12,4 @@ else()
 endif()
 
 add_executable(rpc_service main.cc)
-target_link_libraries(rpc_service Quintet::quintet)
+target_link_libraries(rpc_service Quintet::phase2_rpc)

@@ -12,4 +12,4 @@ else()
 endif()
 
 add_executable(sixth_protocol main.cc)
-target_link_libraries(sixth_protocol Quintet::quintet)
+target_link_libraries(sixth_protocol Quintet::common_sim)

@@ -12,4 +12,4 @@ else()
 endif()
 
 add_executable(store main.cc)
-target_link_libraries(store Quintet::quintet)
+target_link_libraries(store Quintet::common_kv)
