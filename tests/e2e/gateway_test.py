@@ -129,7 +129,7 @@ def test_without_etcd_it_says_why_and_with_two_clusters_it_serves_neither(box, e
     etcd.start(1)
     gateway.comes_to_answer("GET k", "NOT_FOUND$")
     mixed = start_gateway(box, f"{etcd.addresses},{Etcd(box).addresses}", timeout="300ms", serves=False)
-    mixed.comes_to_answer("GET k", ".*belong to different etcd clusters", meanwhile="NOT_FOUND$")
+    mixed.comes_to_answer("GET k", ".*belong to different etcd clusters", meanwhile="NOT_FOUND$")  # the second starts
     assert gateway.stop() == 0
 
 

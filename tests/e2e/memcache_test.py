@@ -68,7 +68,7 @@ def test_pymemcache_sees_one_store_at_two_replicas(box, ports):
     assert first.cas("mc:n", "9", unique) and not last.cas("mc:n", "10", unique)
     assert first.touch("mc:n", 100, noreply=False)
     assert first.set("mc:soon", "x", expire=1, noreply=False)
-    assert first_answer(lambda: first.get("mc:soon"), meanwhile=[b"x"]) is None
+    assert first_answer(lambda: first.get("mc:soon"), meanwhile=["x"]) is None
     assert last.get("mc:soon") is None
     assert first.delete("mc:n", noreply=False) and not last.delete("mc:n", noreply=False)
     assert last.version() == b"1.6.18"
