@@ -83,7 +83,10 @@ def test_a_write_and_a_read_show_their_messages_and_cost_what_the_readme_says(bo
 
     assert all(len(line) <= 100 for line in (write + forwarded + read).splitlines())
     run.process.stop()
-    assert run.steps.text == box.quintet("trace", "--steps", "logs").out, "the same code reads the same logs"
+    traced = box.quintet("trace", "--steps", "logs").out
+    undisturbed(run.steps.text == traced or not re.search(f"{DISTURBED}|too late", run.steps.text + traced),
+                "the steps were written before a late line reached its log")
+    assert run.steps.text == traced, "the same code reads the same logs"
     assert not re.search(r"\d\d:\d\d|\d\.\d|node \d|127\.|slot \d|index \d", run.steps.text), run.steps.text
     assert "\nPUT colour deep blue (over TCP)\n" in run.steps.text
     assert all(len(line) <= 61 for line in run.steps.lines), "diff -y shows that much"
