@@ -23,6 +23,11 @@ YEAR_2100_MS = 4102444800000
 HEAD_MARK = b"\n\xeb\x75\xa5\x91\x63\x09\xee"  # of common/kv/items/item.h: the store must escape it
 LARGE = 2000  # members: a sorted set's tree then has three levels
 BATCH = 500  # members that one command can add in phase 3
+LARGE_SCRIPT = """for number = 1, 5 do
+  redis.call('setrange', ARGV[1] .. ':long' .. number, 900000, 'end ' .. number)
+  redis.call('zincrby', ARGV[1] .. ':replayed', number, 'sum')
+end
+return redis.call('pexpireat', ARGV[1] .. ':long1', ARGV[2])"""
 
 
 def strings(age):
@@ -65,6 +70,11 @@ def scripts(age):
     yield "EVAL", f"redis.call('set', KEYS[1], 'by a script') return '{age}:run'", 1, f"{age}:scripted"
 
 
+def large_script(age):
+    """It changes more than 4 MiB. So from feature level 3 on, Paxos and Raft replay its commands from the journal."""
+    yield "EVAL", LARGE_SCRIPT, 0, age, YEAR_2100_MS
+
+
 def other_databases(age):
     yield "SELECT", 2
     yield "SADD", f"{age}:flushed", *range(BATCH)
@@ -85,7 +95,7 @@ def call(client, *request):
 def write_items(box, node, age):
     """The last write is {age}:last."""
     client = box.keep(node.resp())
-    for kind in strings, small_collections, paged_collections, scripts, other_databases:
+    for kind in strings, small_collections, paged_collections, scripts, large_script, other_databases:
         for request in kind(age):
             call(client, *request)
     together = [f"PUT {age}:together{number} 1" for number in range(20)]  # from feature level 2 on, they share entries

@@ -10,6 +10,7 @@ import shutil
 
 import pytest
 
+from harness.clients import first_answer
 from harness.cluster import Cluster
 from harness.members import Ctl
 from harness.needs import needs
@@ -27,7 +28,7 @@ NUMBERS = {f"member{number}": str(number) for number in range(500, 2000)}  # in 
 
 
 def served(server, *lines):
-    return eventually(lambda: server.tell(*lines), lambda answers: "UNAVAILABLE" not in str(answers))
+    return [first_answer(lambda: server.ask(line)) for line in lines]
 
 
 def level_of(server):
@@ -104,6 +105,14 @@ def reads_of_0_3_0(age):
     yield ("SELECT", 0), "OK"
 
 
+def reads_of_0_5_0(age):
+    yield from reads_of_0_3_0(age)
+    for number in range(1, 6):
+        yield ("GET", f"{age}:long{number}"), bytes(900_000) + b"end %d" % number
+    yield ("ZSCORE", f"{age}:replayed", "sum"), "15"
+    yield ("PEXPIRETIME", f"{age}:long1"), YEAR_2100_MS
+
+
 def reads_of_revisions(revisions):
     for database, keys in revisions.items():
         yield ("SELECT", database), "OK"
@@ -160,10 +169,13 @@ def test_a_cluster_with_changed_members_opens_the_data_of_0_2_0(box, phase):
 
 
 @pytest.mark.parametrize("phase", [3, 4, 5])
-@pytest.mark.parametrize("release, level", [("0.3.0", 1), ("0.4.0", 2)])
-def test_a_cluster_with_changed_members_opens_data_of_format_3(box, release, level, phase):
+@pytest.mark.parametrize("release, level, reads", [
+    pytest.param("0.3.0", 1, reads_of_0_3_0, marks=pytest.mark.deep),
+    pytest.param("0.4.0", 2, reads_of_0_3_0, marks=pytest.mark.deep),
+    ("0.5.0", 3, reads_of_0_5_0)])
+def test_a_cluster_with_changed_members_opens_data_of_format_3(box, release, level, reads, phase):
     def check_all(node):
-        check_items(node, reads_of_0_3_0)
+        check_items(node, reads)
         check_answers(node, reads_of_revisions(revisions))
 
     cluster = start_cluster(box, release, phase)

@@ -23,7 +23,7 @@ from harness.server import start_server
 from harness.waiting import eventually
 
 OLD_BIN = os.environ["QUINTET_OLD_BIN"]
-LEVELS = {"0.3.0": 1, "0.4.0": 2, "0.5.0": 3}  # the highest feature level of each version
+LEVELS = {"0.3.0": 1, "0.4.0": 2, "0.5.0": 3, "0.6.0": 3}  # the highest feature level of each version
 OLD, NEW = (LEVELS[re.search(r"\d+\.\d+\.\d+", run(program("phase5_server", folder), "--version").out)[0]]
             for folder in (OLD_BIN, BIN))
 NODES = (1, 2, 3)
@@ -267,7 +267,7 @@ def test_a_volume_that_the_release_has_filled_is_freed_and_the_release_reads_the
     SmallDisk(box, "data", mib=200).skip_unless_mounted()
     old = start_server(box, phase, programs=OLD_BIN)
     old.comes_to_answer("PUT small 1", "OK$")
-    assert not overwrite(old, 200)
+    assert overwrite(old, 200) == (OLD >= 3), "from 0.5.0 on, a replica frees its journal in time"
     old.kill()
 
     # First the journal has the record between two snapshots of an idle replica. Then it has reused segments.

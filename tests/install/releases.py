@@ -7,7 +7,7 @@ from harness.needs import needs
 from harness.programs import ROOT, run
 from harness.waiting import eventually
 
-RELEASES = {"0.2.0": "f15df69", "0.3.0": "49409c47", "0.4.0": "f6b28493"}  # the oldest first
+RELEASES = {"0.2.0": "f15df69", "0.3.0": "49409c47", "0.4.0": "f6b28493", "0.5.0": "7f02fc03"}  # the oldest first
 BUILD_TIMEOUT_S = 1400
 RUN_TIMEOUT_S = 120
 PROJECT = "cmake_minimum_required(VERSION 3.25)\nproject(user CXX)\n"
