@@ -59,7 +59,7 @@ class Toy:
         self.add("CONTRIBUTING.md", f"| {version} | `{self.git('rev-parse', '--short', 'HEAD')}` | 1 |\n")
 
     def tidy(self, *words, status=0, **settings):
-        variables = {"CI": None, "LINT_MINUTES": None, "XDG_CACHE_HOME": self.cache, **settings}
+        variables = {"CI": None, "XDG_CACHE_HOME": self.cache, **settings}
         return run(self.root / "tests/lint", "tidy", *words, status=status, env=variables, timeout_s=120).text
 
 
@@ -97,7 +97,7 @@ def test_a_group_shows_each_kind_of_finding_at_its_own_line(toy):
                           "int four(int ignored) { return 4; }\nint BadToo();\n" + MOVE_THEN_USE)
     toy.add("tests/two_test.cc", "static int never_called() { return 0; }\n")
     toy.release("0.3.0")
-    toy.add("any/one.cc", "// The analyzer reads only this file, so the other findings come from groups.\n")
+    toy.add("any/one.cc", "// Only this file has changed, so the findings come from its group.\n")
     toy.add("tests/one_test.cc", "// And this one.\n")
     assert findings(toy.tidy(status=1)) == {
         ("any/one.h:3", "readability-identifier-naming"),
@@ -143,7 +143,7 @@ def test_a_clean_result_serves_other_clones_until_a_source_a_header_or_the_confi
     assert groups_read(toy.tidy()) == ["tests/one_test.cc"]
     other = Toy(box / "other", toy.cache)
     shutil.copytree(toy.root, other.root, ignore=shutil.ignore_patterns("build"))
-    assert "0 to run, 2 clean in the cache" in other.tidy()
+    assert "0 to run, 1 clean in the cache" in other.tidy()
     for path, text in (("tests/one_test.cc", "\n"), ("any/one.h", "\n"), (".clang-tidy", "\n"),
                        ("tests/.clang-tidy", "\n"),
                        ("CMakeLists.txt", "target_compile_options(tests PRIVATE -DNEW)\n")):
@@ -162,15 +162,13 @@ def test_it_works_without_a_writable_cache(toy):
     assert "a clean result is not cached" in toy.tidy()
 
 
-def test_the_analyzers_share_depends_on_the_commit_and_reaches_every_changed_source(toy):
+def test_the_analyzer_reads_every_changed_source(toy):
     sources = {f"any/new_{number}.cc" for number in range(8)}
     for number, source in enumerate(sorted(sources)):
         toy.add(source, NULL_READ.replace("read_null", f"read_null_{number}"))
-    said = toy.tidy(status=1)
-    assert findings(said) == {(f"{source}:1", "clang-analyzer-core.NullDereference") for source in analyzed(said)}
-    assert len(analyzed(said)) == 4 and analyzed(toy.tidy(status=1)) == analyzed(said)
-    toy.commit()
-    assert analyzed(toy.tidy(status=1)) == sources - analyzed(said)
+    said = toy.tidy("analyzer", status=1)
+    assert findings(said) == {(f"{source}:1", "clang-analyzer-core.NullDereference") for source in sources}
+    assert analyzed(said) == sources
 
 
 def test_a_named_file_gets_the_analyzer(toy):
@@ -181,16 +179,18 @@ def test_a_named_file_gets_the_analyzer(toy):
     assert "there is no C++ file any/none.cc" in toy.tidy("any/none.cc", status=1)
 
 
-def test_only_ci_without_the_time_keeps_to_the_last_50_commits(toy):
+def test_the_same_tree_gets_the_same_checks_after_any_number_of_commits(toy):
+    def checks():
+        shutil.rmtree(toy.cache, ignore_errors=True)
+        return sorted(toy.tidy(CI="true", status=1).splitlines())
+
     toy.add("any/two.cc", BAD_NAME)
-    toy.commit()
-    toy.add("tests/two_test.cc", "// changed\n")
-    for _ in range(50):
+    for number in range(6):
+        toy.add(f"tests/new_{number}_test.cc", f"int new_{number}();\n")
+    before = checks()
+    for _ in range(52):
         toy.commit()
-    said = toy.tidy(CI="true", LINT_MINUTES="0")
-    assert "the 1 files that the last 50 commits changed" in said and groups_read(said) == ["tests/one_test.cc"]
-    assert "the 2 files that changed since release 0.2.0" in toy.tidy(CI="true", status=1)
-    assert "the 2 files that changed since release 0.2.0" in toy.tidy(LINT_MINUTES="0", status=1)
+    assert checks() == before
 
 
 def test_an_old_script_stays_exempt_after_edits_and_moves_but_a_new_one_in_its_place_is_not(toy):

@@ -38,10 +38,6 @@ def commit_of(version):
     return commit
 
 
-def commit_count():
-    return int(git("rev-list", "--count", "HEAD"))
-
-
 def cpp_files():
     """The C++ files of the working tree, with new ones."""
     listed = git_lines("ls-files", "--cached", "--others", "--exclude-standard", "--", *CPP)

@@ -21,11 +21,6 @@ import history
 from groups import Group, all_groups, find_inputs, generate_headers, root
 
 JOBS = int(os.environ.get("LINT_JOBS") or len(os.sched_getaffinity(0)))
-CI_MINUTES_MAX = float(os.environ.get("LINT_MINUTES") or 15)
-CI_RECENT_COMMITS = 50
-ANALYZED_SOURCES = 4
-# Processor seconds on a core of 2 GHz, for CI's estimate.
-GROUP_SECONDS, SOURCE_SECONDS, ANALYZER_SECONDS = 9, 1.5, 19
 # An empty file for each check that was clean. All clones share them.
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "quintet/lint"
 
@@ -61,8 +56,8 @@ class Check:
     def is_cached(self):
         return bool(self.group.inputs) and os.path.exists(self.mark())
 
-    def seconds(self):
-        return GROUP_SECONDS + len(self.group.sources) * (SOURCE_SECONDS + self.analyzer * ANALYZER_SECONDS)
+    def size(self):
+        return sum(map(os.path.getsize, self.group.sources))
 
 
 def concatenate(sources, folder):
@@ -121,7 +116,7 @@ def run_all(checks, scratch):
             remember(check.mark())
         return clean
 
-    missing = sorted((check for check in checks if not check.is_cached()), key=Check.seconds, reverse=True)
+    missing = sorted((check for check in checks if not check.is_cached()), key=Check.size, reverse=True)
     print(f"clang-tidy: {len(missing)} to run, {len(checks) - len(missing)} clean in the cache", flush=True)
     with ThreadPoolExecutor(JOBS) as pool:
         return all(list(pool.map(run_one, missing)))
@@ -147,38 +142,12 @@ def alone(sources, groups, scratch):
     return singles
 
 
-def analyzers_share(files):
-    """Some of the sources. The next commit takes the next ones."""
-    sources = sorted(file for file in files if file.endswith(".cc"))
-    first = history.commit_count() * ANALYZED_SOURCES
-    return {sources[(first + step) % len(sources)] for step in range(min(ANALYZED_SOURCES, len(sources)))}
-
-
-def checks_for(files, groups, scratch):
-    return ([Check(group) for group in groups_for(files, groups)]
-            + [Check(group, analyzer=True) for group in alone(analyzers_share(files), groups, scratch)])
-
-
-def checks_for_changes(files, release, groups, scratch):
-    """The checks of the files that changed since the release, or in CI only of recent ones if all take too long."""
-    checks = checks_for(files, groups, scratch)
-    minutes = sum(check.seconds() for check in checks if not check.is_cached()) / JOBS / 60
-    start = f"HEAD~{CI_RECENT_COMMITS}"
-    if os.environ.get("CI") == "true" and minutes > CI_MINUTES_MAX and history.has_commit(start):
-        recent = files & history.changed_since(start)
-        if recent != files:
-            print(f"clang-tidy: the {len(recent)} files that the last {CI_RECENT_COMMITS} commits changed; "
-                  f"all {len(files)} since release {release} would take {minutes:.0f} minutes")
-            return checks_for(recent, groups, scratch)
-    print(f"clang-tidy: the {len(files)} files that changed since release {release}")
-    return checks
-
-
 def main(words, scratch):
     present = history.cpp_files()
     release = list(history.releases())[-1]
-    if not words:
+    if words in ([], ["analyzer"]):
         files = history.changed_since(history.commit_of(release))
+        print(f"clang-tidy: the {len(files)} files that changed since release {release}")
     else:
         files = present if words == ["all"] else set(map(os.path.relpath, words))
     if files - present:
@@ -188,10 +157,8 @@ def main(words, scratch):
     folders = {Path(file).parent for file in files}
     generate_headers([group for group in groups if Path(group.sources[0]).parent in folders])
     find_inputs(groups, scratch)
-    if not words:
-        checks = checks_for_changes(files, release, groups, scratch)
-    elif words == ["all"]:
-        checks = checks_for(files, groups, scratch)
+    if words in ([], ["all"]):
+        checks = [Check(group) for group in groups_for(files, groups)]
     else:
         candidates = {source for group in groups_for(files, groups) for source in group.sources}
         checks = [Check(group, analyzer=True) for group in groups_for(files, alone(candidates, groups, scratch))]

@@ -24,6 +24,8 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "tools/lessons"))
 from patched_copy import BUILD, NotBuilt, build_copy  # noqa: E402
 
 COMMAND_SECONDS_MAX = 300
+# They show that planting works: a simulator finds the first, and a unit test the second.
+TWO = ["sync_skipped", "raft_counts_old_terms"]
 
 
 class Missed(Exception):
@@ -82,26 +84,19 @@ def is_found(bug):
     return found
 
 
-def by_rotation(patches):
-    """Two of the patches, from both halves. The next commit takes the next two."""
-    half = (len(patches) + 1) // 2
-    first = int(subprocess.check_output(["git", "rev-list", "--count", "HEAD"])) % half
-    return patches[first::half]
-
-
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("names", nargs="*", default=["*"], metavar="NAME", help="a name or pattern; default: all")
-    parser.add_argument("--two", action="store_true", help="only two, chosen by the commit; build/ must be up to date")
+    parser.add_argument("--two", action="store_true", help="always the same two; build/ must be up to date")
     flags = parser.parse_args()
     os.chdir(Path(__file__).resolve().parents[2])
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, lambda *_: sys.exit(130))  # ends the running command, and removes the copies
 
     patches = []
-    for name in flags.names:
+    for name in TWO if flags.two else flags.names:
         patches += sorted(Path("tests/mutants").glob(f"{name}.patch")) or parser.error(f"there is no {name}.patch")
-    bugs = [Bug(patch) for patch in (by_rotation(patches) if flags.two else patches)]
+    bugs = [Bug(patch) for patch in patches]
     if not flags.two:
         # A make that runs this script lends it no jobs.
         environment = {name: value for name, value in os.environ.items() if name not in ("MAKEFLAGS", "MAKELEVEL")}
