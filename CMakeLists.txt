@@ -56,6 +56,10 @@ if(PROJECT_IS_TOP_LEVEL)
   list(FILTER programs EXCLUDE REGEX ^bench_)
   add_custom_target(quick_tests)  # what `make test` runs
   add_dependencies(quick_tests ${programs} tests fuzzers)
+  add_custom_target(watched_programs)  # what tests/sanitized_test.py runs
+  add_dependencies(watched_programs phase1_server phase2_server phase5_server tcp_client rpc_client)
+  add_custom_target(ci_tests)  # what .ci/run builds with AddressSanitizer
+  add_dependencies(ci_tests watched_programs server_tests fuzzers)
   add_subdirectory(tools/bench/peers)
   add_subdirectory(cmake/packaging packaging)
 endif()

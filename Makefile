@@ -11,11 +11,11 @@ endif
 .NOTPARALLEL: # each call of CMake gets all jobs
 
 root = "$$(cmake/plain_root.sh)"
-jobs = "$$(cmake/jobs.sh)"
+jobs = "$$(cmake/jobs.sh $(if $(filter all %tests,$@),tests))"
 # Ninja takes no lock, and a second terminal may build too.
 build = flock $(BUILD)/build.lock cmake --build $(root)/$(BUILD) --parallel $(jobs) --target
 
-.PHONY: all programs tests quick_tests help setup clean test test_deep unit_test e2e_test demo run bench compare fuzz fuzz_short fuzzers lint \
+.PHONY: all programs tests quick_tests ci_tests watched_programs help setup clean test test_deep unit_test e2e_test demo run bench compare fuzz fuzz_short fuzzers lint \
         format peers phase1_sockets phase2_rpc phase3_2pc phase4_paxos phase5_raft soak bench_journal \
         bench_sim bench_pages sim_soak mutants chaos upgrade lives no_election install package playground playground_test gateway \
         judge judge_trials lesson log_examples fresh container_test FORCE
@@ -23,7 +23,7 @@ build = flock $(BUILD)/build.lock cmake --build $(root)/$(BUILD) --parallel $(jo
 all: $(BUILD)/build.ninja compile_commands.json ## builds everything into build/
 	@$(build) all
 
-programs tests quick_tests peers: $(BUILD)/build.ninja
+programs tests quick_tests ci_tests watched_programs peers: $(BUILD)/build.ninja
 	@$(build) $@
 
 $(BUILD)/bin/%: $(BUILD)/build.ninja FORCE
@@ -41,9 +41,13 @@ $(PHASES): $(BUILD)/build.ninja
 	@$(build) $(PROGRAMS) quintet
 
 # `make CXX=clang++` only has an effect in a new build folder. CMake finds ccache by itself.
-compiler = $(if $(filter-out default,$(origin CXX)),-DCMAKE_CXX_COMPILER='$(strip $(filter-out ccache,$(CXX)))')
+chosen_compiler = $(if $(filter-out default,$(origin CXX)),-DCMAKE_CXX_COMPILER='$(strip $(filter-out ccache,$(CXX)))')
+# Only clang has a fuzzer, and it compiles faster with AddressSanitizer. So one build serves both.
+wants_clang = $(and $(filter asan fuzz,$(MODE)),$(filter-out command line,$(origin CXX)))
+clang = $$(command -v clang++ >/dev/null && echo -DCMAKE_CXX_COMPILER=clang++)
+compiler = $(if $(wants_clang),$(clang),$(chosen_compiler))
 $(BUILD)/build.ninja: $(if $(shell cmake/configure.sh --moved $(BUILD)),FORCE)
-	@[ -f $@ ] || tools/setup.sh build
+	@[ -f $@ ] || tools/setup.sh build $(if $(wants_clang),fuzz)
 	@[ -f $@ ] || rm -rf $(BUILD)/obj $(BUILD)/lib $(BUILD)/bin  # of a build before CMake
 	@cmake/configure.sh $(BUILD) -DCMAKE_BUILD_TYPE=$(MODE) $(compiler)
 
@@ -73,10 +77,9 @@ test: ## installs what is missing, builds, runs every quick test; last line: N p
 	@tests/run
 
 test_deep: ## the rest: sanitizers, more seeds, the linters, installing, the playground; last line as above
-	@tools/setup.sh $(unless_configured) test test_deep lint playground_test
+	@tools/setup.sh $(unless_configured) test test_deep lint fuzz playground_test
 	@$(MAKE) all
 	@$(MAKE) gateway || true # then its tests fail
-	@$(MAKE) fuzzers || true # the same
 	@tests/run deep
 
 unit_test: tests ## the Boost.Test program alone
@@ -201,16 +204,14 @@ no_election: programs ## Paxos and Raft keep their leader under full load for MI
 mutants: ## plants bugs in copies of the programs, and expects each to be found
 	@tests/mutants/run
 
-# Only clang has a fuzzer.
 fuzzers:
-	@tools/setup.sh fuzz
-	@$(MAKE) MODE=fuzz CXX=clang++ build/fuzz/bin/fuzzers
+	@$(MAKE) MODE=asan build/asan/bin/fuzzers
 
 fuzz: fuzzers ## fuzzes every decoder, FUZZ_SECONDS (600) each; what it finds stays in build/fuzz/
-	@tests/fuzz/run long $(or $(FUZZ_SECONDS),600) build/fuzz/bin/*_fuzz
+	@tests/fuzz/run long $(or $(FUZZ_SECONDS),600) build/asan/bin/*_fuzz
 
 fuzz_short: fuzzers ## the same for a few seconds, from one seed: the same inputs each time
-	@tests/fuzz/run short build/fuzz/bin/*_fuzz
+	@tests/fuzz/run short build/asan/bin/*_fuzz
 
 lint: ## the linters over the scripts, and clang-tidy over every C++ file that changed since the last release
 	@tools/setup.sh lint

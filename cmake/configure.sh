@@ -28,7 +28,7 @@ if [ -n "$old" ]; then
       *) set -- "$@" "-D$option" ;;
     esac
   done <<END
-$(grep -E "^CMAKE_($chosen):" "$build/CMakeCache.txt")
+$(grep -E "^(CMAKE_($chosen)|QUINTET_CCACHE):" "$build/CMakeCache.txt")
 END
   rm -rf "$build/CMakeCache.txt" "$build/CMakeFiles" "$build/build.ninja"
 elif [ ! -f "$build/build.ninja" ] && [ -f "$build/CMakeCache.txt" ] && [ -n "${CONDA_PREFIX:-}" ]; then

@@ -1,8 +1,9 @@
 #!/bin/sh
 # Prints how many compilers may run at once: the number of `make -j`, or else CMAKE_BUILD_PARALLEL_LEVEL, or else one
-# for each core, as far as the available memory allows.
+# for each core, as far as the available memory allows. `jobs.sh tests` is for a build with the unit tests.
 set -euf
 compiler_mib=1000  # the largest takes about 900
+[ "${1:-}" != tests ] || compiler_mib=1800  # about 1,650
 
 jobs=${CMAKE_BUILD_PARALLEL_LEVEL:-}
 for flag in ${MAKEFLAGS:-}; do

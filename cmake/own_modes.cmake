@@ -1,4 +1,4 @@
-# The build types release, debug, asan, tsan and fuzz; warnings; the linker; ccache.
+# The build types release, debug, asan and tsan; warnings; the linker; ccache.
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
@@ -7,22 +7,24 @@ set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 set(CMAKE_ARCHIVE_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/lib)
 
 if(NOT CMAKE_BUILD_TYPE)
-  set(CMAKE_BUILD_TYPE release CACHE STRING "release, debug, asan, tsan or fuzz" FORCE)
+  set(CMAKE_BUILD_TYPE release CACHE STRING "release, debug, asan or tsan" FORCE)
 endif()
 string(TOLOWER ${CMAKE_BUILD_TYPE} mode)
+if(mode STREQUAL fuzz)  # another name
+  set(mode asan)
+  set(CMAKE_BUILD_TYPE asan)
+endif()
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1")
 # For a debugger, for example with `quintet replay`: nothing is optimized away.
 set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g")
-# According to GCC's documentation, sanitizers cause false -Wmaybe-uninitialized findings. UBSan
-# runs without the checks that AddressSanitizer also makes, or that are harmless on x86: they take
-# half of the compile time.
-set(CMAKE_CXX_FLAGS_ASAN "-O1 -g1 -Wno-maybe-uninitialized -fsanitize=address,undefined \
--fno-sanitize=null,alignment,vptr,object-size -fno-sanitize-recover=all -fno-omit-frame-pointer")
-set(CMAKE_CXX_FLAGS_TSAN "-O1 -g1 -Wno-maybe-uninitialized -fsanitize=thread -Wno-tsan")
-set(CMAKE_CXX_FLAGS_FUZZ "-O1 -g -fno-omit-frame-pointer -fno-sanitize-recover=all \
--fsanitize=fuzzer-no-link,address,undefined")
-if(mode STREQUAL fuzz)  # clang's precompiled header has the clone's path, so ccache would miss in every other clone
-  set(CMAKE_DISABLE_PRECOMPILE_HEADERS ON)
+# UBSan runs without the checks that AddressSanitizer also makes, or that are harmless on x86: they take half of the
+# compile time. tests/fuzz/ turns them on for the decoders.
+set(CMAKE_CXX_FLAGS_ASAN "-O1 -g1 -fsanitize=address,undefined -fno-sanitize=null,alignment,vptr,object-size \
+-fno-sanitize-recover=all -fno-omit-frame-pointer")
+set(CMAKE_CXX_FLAGS_TSAN "-O1 -g1 -fsanitize=thread")
+if(mode MATCHES "^[at]san$" AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+  # According to GCC's documentation, sanitizers cause false findings of the first. Asio's fences cause the second.
+  add_compile_options(-Wno-maybe-uninitialized -Wno-tsan)
 endif()
 
 # -Wno-missing-field-initializers: a designated initializer names the fields that it sets.
@@ -42,14 +44,20 @@ if(LLD_WORKS)
   add_link_options(-fuse-ld=lld)
 endif()
 
-# Uses ccache if it is installed and can write its cache. With these settings it takes precompiled
-# headers, and clones in different folders share the cache.
-if(NOT CMAKE_CXX_COMPILER_LAUNCHER)
+# A new build folder uses ccache if that is installed and can write its cache. It keeps this choice, because another
+# command would make Ninja compile every object again.
+if(NOT DEFINED QUINTET_CCACHE)
   file(CONFIGURE OUTPUT empty.cc CONTENT "")
   execute_process(COMMAND ccache ${CMAKE_CXX_COMPILER} -c empty.cc WORKING_DIRECTORY ${PROJECT_BINARY_DIR}
     RESULT_VARIABLE ccache_status OUTPUT_QUIET ERROR_QUIET)
-  if(ccache_status EQUAL 0)
-    set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_ABSSTDERR=1
-      CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ccache)
+  string(COMPARE EQUAL "${ccache_status}" 0 ccache_works)
+  option(QUINTET_CCACHE "compile through ccache" ${ccache_works})
+endif()
+if(QUINTET_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL Clang)  # its precompiled header has the clone's path, so clones can't share it
+    set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_CURRENT_LIST_DIR}/ccache.sh -)
+    add_compile_options("SHELL:-Xclang -fno-pch-timestamp")
+  else()
+    set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_CURRENT_LIST_DIR}/ccache.sh ${PROJECT_SOURCE_DIR})
   endif()
 endif()

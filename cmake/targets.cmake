@@ -16,13 +16,17 @@ set(standard_headers <algorithm> <array> <atomic> <bit> <charconv> <chrono> <con
   <optional> <set> <span> <sstream> <string> <string_view> <system_error> <thread> <unordered_map> <utility>
   <vector>)
 file(CONFIGURE OUTPUT precompiled.cc CONTENT "")
-foreach(header quintet_precompiled quintet_precompiled_cold)
-  add_library(${header} OBJECT EXCLUDE_FROM_ALL ${CMAKE_CURRENT_BINARY_DIR}/precompiled.cc)
+
+# add_precompiled_header(TARGET OPTION...): for the sources that are compiled with these options.
+function(add_precompiled_header header)
+  add_library(${header} OBJECT EXCLUDE_FROM_ALL ${PROJECT_BINARY_DIR}/precompiled.cc)
   target_precompile_headers(${header} PRIVATE ${standard_headers} <boost/system/result.hpp> <fmt/format.h>)
+  target_compile_options(${header} PRIVATE ${ARGN})
   target_link_libraries(${header} PRIVATE quintet_dependencies)
   set_target_properties(${header} PROPERTIES UNITY_BUILD OFF)
-endforeach()
-target_compile_options(quintet_precompiled_cold PRIVATE ${cold_options})
+endfunction()
+add_precompiled_header(quintet_precompiled)
+add_precompiled_header(quintet_precompiled_cold ${cold_options})
 
 # library_targets(VARIABLE NAME...): the targets of these libraries.
 function(library_targets variable)

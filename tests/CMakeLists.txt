@@ -1,52 +1,6 @@
-# build/bin/tests has every *_test.cc and test_*.cc under tests/. A new file or folder needs no
-# change here.
-find_files(sources GLOB_RECURSE *_test.cc test_*.cc)
-if(mode STREQUAL tsan)
-  # Only tests with threads. The others can't have races, and would be many times slower.
-  list(FILTER sources INCLUDE REGEX "^common/(client|os|replica|storage|store/service)/|^phase[12]_|^replica_server|sharded_store_test|role_threads_test|\
-store_view_test|bench_command_test|node_callbacks_test|fault_proxy_test|load_[a-z_]*_test|(^|/)test_")
-  list(FILTER sources EXCLUDE REGEX "^(common/replica/members|phase5_raft|tools/gateway|transcripts)/|\
-journal_format_test|link_monitor_test")
-  library_targets(tested node service_program rpc_console cluster load sim)
-else()
-  library_targets(tested node rpc_console replay backup copy watch judge gateway bench playground dialects_sim cs3700 checks
-    two_phase_lesson paxos_lesson raft_lesson)
-endif()
-
-# Boost.Test's macros take three times as long to compile when optimized. The tested code is in the
-# libraries.
-add_library(test_settings INTERFACE)
-target_compile_options(test_settings INTERFACE -O0 $<$<CONFIG:release>:-g0>)
-if(Boost_VERSION VERSION_GREATER 1.81.0)  # in 1.91, each BOOST_TEST with a message causes this warning
-  target_compile_options(test_settings INTERFACE -Wno-conversion)
-endif()
-target_compile_definitions(test_settings INTERFACE BOOST_TEST_DYN_LINK _GLIBCXX_ASSERTIONS)  # the default of newer GCCs at -O0
-target_link_libraries(test_settings INTERFACE ${tested} Boost::unit_test_framework)
-
-add_library(tests_precompiled OBJECT ${PROJECT_BINARY_DIR}/precompiled.cc)
-target_link_libraries(tests_precompiled PRIVATE test_settings)
-target_precompile_headers(tests_precompiled PRIVATE ${standard_headers} <boost/system/result.hpp>
-  <boost/test/unit_test.hpp>)
-
-add_executable(tests main.cc)
-target_link_libraries(tests PRIVATE test_settings)
-set_source_files_properties(phase4_paxos/acceptor_test.cc phase4_paxos/proposer_test.cc
-  PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # as in ../CMakeLists.txt
-set(folders ${sources})
-list(TRANSFORM folders REPLACE "/[^/]*$" "")
-list(REMOVE_DUPLICATES folders)
-foreach(folder ${folders})
-  set(of_folder ${sources})
-  list(FILTER of_folder INCLUDE REGEX "^${folder}/[^/]*$")
-  string(REPLACE / _ name tests_${folder})
-  add_library(${name} OBJECT ${of_folder})
-  target_link_libraries(${name} PRIVATE test_settings)
-  target_precompile_headers(${name} REUSE_FROM tests_precompiled)
-  target_link_libraries(tests PRIVATE ${name})
-endforeach()
-
-# --- what CTest runs -----------------------------------------------------------------------------
-# Labels say which kind of test it is, and whether it only runs in `make test_deep` (deep).
+# What CTest runs. Labels say which kind of test it is, and in which run. `make test` has the tests without `deep`.
+# .ci/run adds those with `ci`, which are deep too.
+include(units.cmake)
 
 # tests/run gives CTest three slots a core, so that tests which mostly wait can overlap. PROCESSORS counts slots.
 set(one_core 3)
@@ -61,6 +15,9 @@ set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES ${CMAKE_CURRENT_BINARY
 
 # check(NAME LABELS COMMAND...): a test that runs in the root of the tree.
 function(check name labels)
+  if(ci IN_LIST labels)
+    list(APPEND labels deep)
+  endif()
   add_test(NAME ${name} COMMAND ${ARGN} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
   set_tests_properties(${name} PROPERTIES LABELS "${labels}" TIMEOUT 600 PROCESSORS ${one_core})
 endfunction()
@@ -75,12 +32,15 @@ check(format "lint;format" tests/needs git tests/lint format)
 check(shellcheck lint tests/needs git,shellcheck tests/lint shell)
 check(optimized lint tests/lint optimized)
 check(planted_bugs_fit lint tests/needs git tests/lint planted)
-check(scripts "lint;deep" tests/needs git,flake8,mypy,npm tests/lint scripts)
-check(tidy "lint;deep" tests/needs git,clang,clang-tidy tests/lint tidy)
+check(scripts "lint;ci" tests/needs git,flake8,mypy,npm tests/lint scripts)
+check(tidy "lint;ci" tests/needs git,clang,clang-tidy tests/lint tidy)
 set_tests_properties(tidy PROPERTIES TIMEOUT 3600 PROCESSORS ${two_cores})  # an empty cache, and changes in every folder
-check(planted_bugs "mutants;deep" tests/mutants/run --two)
+check(analyzer "analyzer;deep" tests/needs git,clang,clang-tidy tests/lint tidy analyzer)
+set_tests_properties(analyzer PROPERTIES TIMEOUT 14400 PROCESSORS ${two_cores})  # half a minute for each changed source
+set_tests_properties(tidy analyzer PROPERTIES RESOURCE_LOCK lint_database)
+check(planted_bugs "mutants;ci" tests/mutants/run --two)
 
-# The simulators: 50 seeds of each protocol, and up to 500 as deep tests. Then the other modes: roles on their own
+# The simulators: 20 seeds of each protocol, and up to 500 in .ci/run. Then the other modes: roles on their own
 # threads with late messages; reads under a lease, with clocks that are slightly wrong; an operator who changes the
 # members and replaces lost disks; Redis's clients.
 function(seeds name labels first count program)
@@ -88,41 +48,40 @@ function(seeds name labels first count program)
   set_tests_properties(seeds.${name} PROPERTIES COST ${count})  # the long ones begin first
 endfunction()
 
-# quick_and_deep_seeds(NAME QUICK LAST PROGRAM FLAG...): seeds 1 to QUICK, and from there to LAST as a deep test.
+# quick_and_deep_seeds(NAME QUICK LAST PROGRAM FLAG...): seeds 1 to QUICK, and from there to LAST in .ci/run.
 function(quick_and_deep_seeds name quick last)
   seeds(${name} "" 1 ${quick} ${ARGN})
   math(EXPR first "${quick} + 1")
   math(EXPR count "${last} - ${quick}")
-  seeds(${name}_more deep ${first} ${count} ${ARGN})
+  seeds(${name}_more ci ${first} ${count} ${ARGN})
 endfunction()
 
 foreach(phase 3 4 5)
-  quick_and_deep_seeds(phase${phase} 50 500 phase${phase}_sim)
-  quick_and_deep_seeds(phase${phase}_operated 15 240 phase${phase}_sim --operated)
-  quick_and_deep_seeds(phase${phase}_commands 20 60 phase${phase}_sim --commands)
-  quick_and_deep_seeds(phase${phase}_restores 20 150 phase${phase}_sim --restores)
-  quick_and_deep_seeds(phase${phase}_volumes 15 100 phase${phase}_sim --volumes)
-  quick_and_deep_seeds(phase${phase}_ailing 40 200 phase${phase}_sim --ailing)
-  seeds(phase${phase}_ailing_operated deep 1 20 phase${phase}_sim --ailing --operated)
+  quick_and_deep_seeds(phase${phase} 20 500 phase${phase}_sim)
+  quick_and_deep_seeds(phase${phase}_operated 4 240 phase${phase}_sim --operated)
+  quick_and_deep_seeds(phase${phase}_commands 5 60 phase${phase}_sim --commands)
+  quick_and_deep_seeds(phase${phase}_restores 10 150 phase${phase}_sim --restores)
+  quick_and_deep_seeds(phase${phase}_volumes 4 100 phase${phase}_sim --volumes)
+  quick_and_deep_seeds(phase${phase}_ailing 10 200 phase${phase}_sim --ailing)
+  seeds(phase${phase}_ailing_operated ci 1 20 phase${phase}_sim --ailing --operated)
 endforeach()
-seeds(phase4_ailing_apart deep 1 60 phase4_sim --ailing --apart)
-quick_and_deep_seeds(phase4_apart 15 80 phase4_sim --apart)
-quick_and_deep_seeds(phase4_lease 15 80 phase4_sim --reads lease)
-seeds(phase3_commands_wait_die "" 61 10 phase3_sim --commands --conflict wait-die)
-seeds(phase3_commands_wait_die_more deep 71 20 phase3_sim --commands --conflict wait-die)
-seeds(phase4_operated_apart deep 1 40 phase4_sim --operated --apart)
-seeds(phase4_operated_lease deep 1 40 phase4_sim --operated --reads lease)
+seeds(phase4_ailing_apart ci 1 60 phase4_sim --ailing --apart)
+quick_and_deep_seeds(phase4_apart 5 80 phase4_sim --apart)
+quick_and_deep_seeds(phase4_lease 5 80 phase4_sim --reads lease)
+seeds(phase3_commands_wait_die ci 61 30 phase3_sim --commands --conflict wait-die)
+seeds(phase4_operated_apart ci 1 40 phase4_sim --operated --apart)
+seeds(phase4_operated_lease ci 1 40 phase4_sim --operated --reads lease)
 
 # Each claim of the steps of a simulated run, against the simulator's own state.
 foreach(phase 3 4 5)
-  seeds(claims_phase${phase} "" 1 20 claims_sim --phase ${phase})
+  quick_and_deep_seeds(claims_phase${phase} 5 20 claims_sim --phase ${phase})
 endforeach()
-seeds(claims_wait_die "" 1 10 claims_sim --phase 3 --conflict wait-die)
-seeds(claims_without_leader "" 1 10 claims_sim --phase 4 --leader none)
+seeds(claims_wait_die ci 1 10 claims_sim --phase 3 --conflict wait-die)
+seeds(claims_without_leader ci 1 10 claims_sim --phase 4 --leader none)
 
 # Runs that are too rare, or too long, to be drawn from a seed.
 function(scenario phase name count)
-  seeds(phase${phase}_${name} "" 1 ${count} phase${phase}_sim --scenario tests/scenarios/${name}.scn ${ARGN})
+  seeds(phase${phase}_${name} ci 1 ${count} phase${phase}_sim --scenario tests/scenarios/${name}.scn ${ARGN})
 endfunction()
 scenario(3 long_batches 5)
 scenario(4 leaders_acceptor_returns 3)
@@ -157,11 +116,11 @@ scenario(4 busy_leader_cut_off 10 --reads lease)
 add_subdirectory(e2e)
 
 # The judge finds planted bugs, and passes right programs.
-check(judge_trials deep tests/judge/trials.py $<TARGET_FILE_DIR:quintet> --runs 1 --seconds 15)
+check(judge_trials "judge;deep" tests/judge/trials.py $<TARGET_FILE_DIR:quintet> --runs 1 --seconds 15)
 set_tests_properties(judge_trials PROPERTIES PROCESSORS ${two_cores})
 
 # More seeds of the gateways on a simulated etcd.
-check(seeds.gateway "seeds;deep" ${CMAKE_COMMAND} -E env GATEWAY_SEEDS=1000 $<TARGET_FILE:tests>
+check(seeds.gateway "seeds;ci" ${CMAKE_COMMAND} -E env GATEWAY_SEEDS=1000 $<TARGET_FILE:tests>
   --run_test=gateway_simulated/histories*)
 
 # Rude clients against real servers, and rude servers against the clients.
@@ -173,7 +132,7 @@ endforeach()
 # The same random requests to Quintet and to the server that it imitates.
 foreach(server redis-server memcached)
   string(REPLACE -server "" name ${server})
-  check(oracles.${name} "oracles;deep" tests/needs ${server}
+  check(oracles.${name} "oracles;ci" tests/needs ${server}
     tests/oracles/beside_${name}.py $<TARGET_FILE_DIR:phase1_server> --seeds 60)
   set_tests_properties(oracles.${name} PROPERTIES PROCESSORS ${two_cores})
 endforeach()
@@ -185,39 +144,40 @@ set_tests_properties(oracles.gateway PROPERTIES PROCESSORS ${two_cores})
 # The commands of the manual. The deep tests type them in one fresh clone, and need the usual ports.
 set(python tests/needs git,python3 python3 -B)
 check(pages.names pages ${python} tests/pages/names_test.py)
-check(pages.names_with_benchmarks "pages;deep" ${python} tests/pages/names_test.py)
-check(pages.clone "pages;deep" ${python} tests/pages/desk.py)
+check(pages.names_with_benchmarks "pages;ci" ${python} tests/pages/names_test.py)
+check(pages.clone "pages;ci" ${python} tests/pages/desk.py)
 set_tests_properties(pages.clone PROPERTIES FIXTURES_SETUP fresh_clone COST ${before_suites})
-foreach(name by_hand pages)
-  check(pages.${name} "pages;deep" ${python} tests/pages/${name}_test.py)
-  set_tests_properties(pages.${name} PROPERTIES FIXTURES_REQUIRED fresh_clone RESOURCE_LOCK usual_ports
-    COST ${before_suites} TIMEOUT 1500)
-endforeach()
+set(first_pages README.md docs/COURSE.md)
+check(pages.course "pages;ci" ${python} tests/pages/pages_test.py ${first_pages})
+check(pages.pages "pages;deep" ${python} tests/pages/pages_test.py --except ${first_pages})
+check(pages.by_hand "pages;deep" ${python} tests/pages/by_hand_test.py)
+set_tests_properties(pages.course pages.pages pages.by_hand PROPERTIES FIXTURES_REQUIRED fresh_clone
+  RESOURCE_LOCK usual_ports COST ${before_suites} TIMEOUT 1500)
 
 # The page "Run a cluster on five machines", for Paxos and Raft at once.
 check_with_pytest(five_machines "five_machines;deep" tests/five_machines/five_machines_test.py)
 
 # A few seconds of the real clusters of `make soak`.
-check_with_pytest(endurance deep tests/endurance)
+check_with_pytest(endurance "endurance;deep" tests/endurance)
 
 set(browser tests/needs node:nodejs,chromium node)
 
 # The report in a headless browser, and more of the runs in which the simulator knows the cause.
 check(report_page "browser;deep" ${browser} tests/report_page_test.mjs)
-check(named_causes "deep" ${CMAKE_COMMAND} -E env CAUSES_SEEDS=3 $<TARGET_FILE:tests>
+check(named_causes "seeds;ci" ${CMAKE_COMMAND} -E env CAUSES_SEEDS=3 $<TARGET_FILE:tests>
   --run_test=tools_named_causes --log_level=message)
 
 # Servers under load that are killed and restarted, with a sanitizer.
-foreach(sanitizer asan tsan)
-  check_with_pytest(servers.${sanitizer} "${sanitizer};deep" tests/sanitized_test.py -k ${sanitizer})
-  set_tests_properties(servers.${sanitizer} PROPERTIES RUN_SERIAL ON)  # a server's port is free while it is down
-endforeach()
+check_with_pytest(servers.asan "asan;ci" tests/sanitized_test.py -k asan)
+check_with_pytest(servers.tsan "tsan;deep" tests/sanitized_test.py -k tsan)
+set_tests_properties(servers.asan servers.tsan PROPERTIES RUN_SERIAL ON)  # a server's port is free while it is down
 
 # Each builds a program with Quintet installed in another way.
 foreach(way package fetch find_package pkg_config)
   check_with_pytest(install.${way} "install;deep" tests/install/${way}_test.py)
   set_tests_properties(install.${way} PROPERTIES COST ${before_suites} TIMEOUT 1500)
 endforeach()
+set_property(TEST install.find_package APPEND PROPERTY LABELS ci)
 set_tests_properties(install.fetch PROPERTIES PROCESSORS ${two_cores})  # it compiles all of Quintet
 set_tests_properties(install.package install.find_package install.pkg_config PROPERTIES RESOURCE_LOCK make)  # each runs make in build/
 

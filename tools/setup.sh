@@ -13,11 +13,13 @@ packages_of() {
       echo "liblua5.1-0-dev lua-cjson-dev lua-bitop-dev libboost"
       ;;
     test)
-      echo "clang clang-format libclang-rt-dev openssl shellcheck xfsprogs ccache git python3 python3-pytest"
+      echo "clang-format openssl shellcheck xfsprogs ccache git python3 python3-pytest"
       echo "redis-tools python3-redis libmemcached-tools python3-pymemcache nodejs npm xz-utils iproute2"
       ;;
+    ci) echo "netcat-openbsd pkg-config procps patch redis-server memcached" ;;
     test_deep)
-      echo "dpkg-dev file netcat-openbsd pkg-config procps patch redis-server memcached haproxy prometheus"
+      packages_of ci
+      echo "dpkg-dev file haproxy prometheus"
       echo "systemd logrotate docker-compose python3-yaml busybox-static curl iptables valgrind"
       echo "python3-django-redis python3-tooz php-cli php-redis php-symfony-lock nutcracker php-predis ruby-redis"
       ;;
@@ -41,7 +43,7 @@ packages_of() {
       echo "podman buildah runc netavark aardvark-dns iptables iproute2 catatonit docker-compose python3-pytest"
       ;;
     *)
-      echo "setup: '$1' is not a set: take build, test, test_deep, package, gateway, bench, bench_rpc, lesson, pytest, chaos, soak, lint, fuzz, playground, playground_test, fresh or container_test" >&2
+      echo "setup: '$1' is not a set: take build, test, ci, test_deep, package, gateway, bench, bench_rpc, lesson, pytest, chaos, soak, lint, fuzz, playground, playground_test, fresh or container_test" >&2
       exit 2
       ;;
   esac
@@ -130,7 +132,7 @@ install_packages() {
 is_required() {
   case $1:$2 in
     build:lua-cjson-dev | build:lua-bitop-dev | 'build:lua-cjson-dev lua-bitop-dev' | \
-      test:* | test_deep:* | lint:* | playground_test:*) [ "${CI:-}" = true ] ;;
+      test:* | ci:* | test_deep:* | lint:* | fuzz:* | playground_test:*) [ "${CI:-}" = true ] ;;
   esac
 }
 

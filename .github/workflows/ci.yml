@@ -1,24 +1,28 @@
 name: CI
-on: [push, pull_request]
+on:
+  push:
+  pull_request:
+  schedule:
+    - cron: '17 2 * * *'  # each night, for the deep tests
 permissions:
   contents: read
 
 jobs:
   test:
     runs-on: ubuntu-latest
-    timeout-minutes: 120  # with an empty cache, it builds everything several times
+    timeout-minutes: ${{ github.event_name == 'schedule' && 360 || 90 }}
     container:
-      image: debian:12  # .ci/run installs its packages by tools/setup.sh
+      image: debian:12  # tools/setup.sh installs the packages
       options: --init  # reaps the orphans of processes that the tests kill
     env:
       CCACHE_DIR: /var/cache/ccache
       CCACHE_MAXSIZE: 2G
       XDG_CACHE_HOME: /var/cache
     steps:
-      - name: Install git, without which the checkout is no clone
+      - name: Install make, and git, without which the checkout is no clone
         run: |
           apt-get update -qq
-          apt-get install -y -qq --no-install-recommends ca-certificates git
+          apt-get install -y -qq --no-install-recommends ca-certificates git make
           git config --system safe.directory '*'  # the workspace belongs to a user outside the container
       - uses: actions/checkout@v5
         with:
@@ -28,6 +32,13 @@ jobs:
           path: |
             ${{ env.CCACHE_DIR }}
             ${{ env.XDG_CACHE_HOME }}/quintet/lint
-          key: ccache-${{ github.sha }}
-          restore-keys: ccache-
-      - run: .ci/run
+          key: ccache-${{ github.event_name }}-${{ github.sha }}
+          restore-keys: |
+            ccache-${{ github.event_name }}-
+            ccache-
+      - if: github.event_name != 'schedule'
+        run: .ci/run
+      - if: github.event_name == 'schedule'
+        run: make test_deep
+        env:
+          QUINTET_WERROR: 'ON'

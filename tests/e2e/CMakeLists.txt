@@ -1,4 +1,5 @@
-# Each NAME_test.py is the test e2e.NAME. If only some of its tests are deep, those are e2e.NAME.deep.
+# Each NAME_test.py is the test e2e.NAME. If only some of its tests have the mark `ci` or `deep`, those are
+# e2e.NAME.ci or e2e.NAME.deep.
 # The marks in a file's text say how it runs, so a new file needs no change here.
 find_files(files GLOB *_test.py)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${files})
@@ -8,15 +9,23 @@ foreach(file ${files})
   file(READ ${file} text)
 
   set(names ${name})
-  if(text MATCHES "\npytestmark = (\\[[^]]*)?pytest\\.mark\\.deep")
-    check_with_pytest(${name} "e2e;deep" tests/e2e/${file})
-  elseif(text MATCHES "pytest\\.mark\\.deep")
-    check_with_pytest(${name} e2e tests/e2e/${file} -m "not deep")
-    check_with_pytest(${name}.deep "e2e;deep" tests/e2e/${file} -m deep)
-    list(APPEND names ${name}.deep)
-  else()
-    check_with_pytest(${name} e2e tests/e2e/${file})
+  set(labels e2e)
+  set(others "")  # tells pytest to leave out the tests that have their own name
+  foreach(mark deep ci)
+    if(text MATCHES "\npytestmark = (\\[[^]]*)?pytest\\.mark\\.${mark}")
+      list(APPEND labels ${mark})
+    elseif(text MATCHES "pytest\\.mark\\.${mark}")
+      string(JOIN " and " marked ${mark} ${others})
+      check_with_pytest(${name}.${mark} "e2e;${mark}" tests/e2e/${file} -m ${marked})
+      list(APPEND names ${name}.${mark})
+      list(APPEND others "not ${mark}")
+    endif()
+  endforeach()
+  if(others)
+    list(JOIN others " and " others)
+    list(PREPEND others -m)
   endif()
+  check_with_pytest(${name} "${labels}" tests/e2e/${file} ${others})
 
   # CTest starts the highest COST first. These files begin before all other tests, which are shorter
   # and fill the gaps at the end. The length of a file stands for its time.

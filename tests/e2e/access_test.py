@@ -23,6 +23,8 @@ from harness.server import server_words, start_listening, start_server
 from harness.terminal import client_words
 from harness.waiting import becomes, eventually
 
+pytestmark = pytest.mark.ci
+
 PASSWORD = "open sesame"
 NEEDED = "ERROR a password is needed: AUTH password"
 HEALTH, METHODS, PEER_HELLO, MEMBERS_CHANGE, MEMBERS_LIST, GET, PUT = 1, 2, 8, 10, 11, 16, 17

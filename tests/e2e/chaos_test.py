@@ -13,7 +13,7 @@ SECONDS = chaos_seconds(6)
 FAULTS = 3 * ["crash {}"] + ["crash leader", "pause {}", "partition halves healing=50ms", "partition ring",
                              "partition alone of {}", "partition one_way of leader"]
 
-pytestmark = [pytest.mark.deep, pytest.mark.busy, pytest.mark.timeout(2 * SECONDS + 300)]
+pytestmark = [pytest.mark.ci, pytest.mark.busy, pytest.mark.timeout(2 * SECONDS + 300)]
 
 
 def draw_faults():

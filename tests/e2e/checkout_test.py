@@ -68,6 +68,18 @@ def test_warnings_are_errors_in_continuous_integration(clone):
     assert "-Werror" in (clone / "strict/compile_commands.json").read_text()
 
 
+@pytest.mark.parametrize("statuses", [(127, 0), (0, 127)], ids=["arrives", "leaves"])
+def test_a_build_folder_keeps_its_commands_when_ccache(box, clone, statuses):
+    def commands(status):
+        box.write("path/ccache", f"#!/bin/sh\nexit {status}\n", 0o755)
+        configure(clone, box / "build", env={"PATH": f"{box / 'path'}:{os.environ['PATH']}"})
+        return box.run("ninja", "-C", "build", "-t", "commands", "tcp_client").out
+
+    before, after = map(commands, statuses)
+    assert ("ccache.sh" in before) == (statuses[0] == 0)
+    assert after == before
+
+
 def test_one_message_names_all_missing_libraries_with_their_packages(clone):
     flags = [f"-DCMAKE_DISABLE_FIND_PACKAGE_{name}=ON" for name in ("fmt", "CLI11", "spdlog")]
     complaint = configure(clone, "lacking", *flags, status=1).err

@@ -14,6 +14,8 @@ from harness.by_hand import Run
 from harness.stalls import undisturbed
 from harness.waiting import TIMEOUT_S
 
+pytestmark = pytest.mark.ci
+
 SEEDS = range(1, int(os.environ.get("QUINTET_CLAIMS_SEEDS", "2")) + 1)
 VALUES = ["blue", "deep  red", '{"age":31,"city":"Rome"}', "é\\n"]
 

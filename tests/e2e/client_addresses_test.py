@@ -9,6 +9,8 @@ from harness.server import start_listening, start_server
 from harness.terminal import PROTOCOLS, start_client
 from harness.waiting import eventually
 
+pytestmark = pytest.mark.ci
+
 PORTS = {"tcp": 1111, "udp": 5555, "rpc": 7111}
 PORT_RANGE = "/proc/sys/net/ipv4/ip_local_port_range"
 NAME_SERVICE = {"hosts": "", "nsswitch.conf": "hosts: files\n", "host.conf": "multi on\n"}

@@ -7,6 +7,8 @@ from harness import rpc
 from harness.cluster import Cluster
 from harness.waiting import eventually
 
+pytestmark = pytest.mark.ci
+
 ROLES_CHANGE = 14
 
 

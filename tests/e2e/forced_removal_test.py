@@ -5,6 +5,8 @@ import pytest
 
 from harness.waiting import eventually
 
+pytestmark = pytest.mark.ci
+
 
 @pytest.fixture
 def phase():

@@ -6,6 +6,8 @@ import pytest
 
 from harness.logs import Log
 
+pytestmark = pytest.mark.ci
+
 PHASES = [pytest.param(3, marks=pytest.mark.deep), pytest.param(4, marks=pytest.mark.deep), 5]
 SECOND_CLUSTER = "this replica founded a second cluster"
 

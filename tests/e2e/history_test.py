@@ -5,6 +5,8 @@ from harness.backups import answer_to, back_up, by_redis, lose, restore_all, tok
 from harness.stores import redis
 from harness.waiting import eventually
 
+pytestmark = pytest.mark.ci
+
 
 def deep(phase):
     return pytest.param(phase, marks=pytest.mark.deep)

@@ -7,7 +7,7 @@ import pytest
 from harness.needs import needs
 from harness.programs import ROOT, run
 
-pytestmark = [pytest.mark.deep, pytest.mark.busy]
+pytestmark = [pytest.mark.ci, pytest.mark.busy]
 
 FILES = {
     ".gitignore": "/build/\n",

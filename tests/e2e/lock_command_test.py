@@ -16,6 +16,8 @@ from harness.stores import serve
 from harness.terminal import TerminalClient
 from harness.waiting import becomes, eventually
 
+pytestmark = pytest.mark.ci
+
 # A worker that ignores SIGTERM, and ends with a line of input. The shell prints its own ID and the worker's.
 WITH_WORKER = "exec 3<&0; trap '' TERM; head -n 1 <&3 >/dev/null & trap - TERM; echo ids $$ $!; "
 

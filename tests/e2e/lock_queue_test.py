@@ -20,6 +20,8 @@ from harness.stalls import undisturbed
 from harness.stores import serve
 from harness.waiting import TIMEOUT_S, becomes, eventually
 
+pytestmark = pytest.mark.ci
+
 page = types.ModuleType("recipes")
 exec("".join(re.findall(r"(?s)```python\n(.*?)```", (ROOT / "docs/RECIPES.md").read_text())), vars(page))
 

@@ -12,6 +12,8 @@ from harness.load import check
 from harness.stores import code_of, redis, redis_at
 from harness.waiting import eventually
 
+pytestmark = pytest.mark.ci
+
 CLIENTS = 50
 RETRY_PAUSE_S = 0.05
 NOT_DONE = ("CLUSTERDOWN", "TRYAGAIN")

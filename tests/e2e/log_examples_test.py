@@ -7,6 +7,8 @@ from harness.by_hand import FOLDERS
 from harness.programs import ROOT
 from harness.stalls import undisturbed
 
+pytestmark = pytest.mark.ci
+
 # Lines that depend on the moment.
 BY_CHANCE = {("slow_disk", ""), ("slow_queue", ""), ("send", "link_signal"), ("receive", "link_signal"),
              ("send", "introduction"), ("receive", "introduction")}

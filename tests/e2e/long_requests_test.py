@@ -3,6 +3,8 @@ import pytest
 
 from harness.stores import redis, serve
 
+pytestmark = pytest.mark.ci
+
 MIB = 2**20
 
 

@@ -158,7 +158,7 @@ def write_and_restart_node_4(cluster):
     cluster[4].comes_to_answer("GET new", "VALUE 1$")
 
 
-@pytest.mark.parametrize("phase", [*(pytest.param(phase, marks=pytest.mark.deep) for phase in (3, 4)), 5])
+@pytest.mark.parametrize("phase", [*(pytest.param(phase, marks=pytest.mark.ci) for phase in (3, 4)), 5])
 def test_a_cluster_with_changed_members_opens_the_data_of_0_2_0(box, phase):
     cluster = start_cluster(box, "0.2.0", phase)
     for node in MEMBERS:
@@ -170,8 +170,8 @@ def test_a_cluster_with_changed_members_opens_the_data_of_0_2_0(box, phase):
 
 @pytest.mark.parametrize("phase", [3, 4, 5])
 @pytest.mark.parametrize("release, level, reads", [
-    pytest.param("0.3.0", 1, reads_of_0_3_0, marks=pytest.mark.deep),
-    pytest.param("0.4.0", 2, reads_of_0_3_0, marks=pytest.mark.deep),
+    pytest.param("0.3.0", 1, reads_of_0_3_0, marks=pytest.mark.ci),
+    pytest.param("0.4.0", 2, reads_of_0_3_0, marks=pytest.mark.ci),
     ("0.5.0", 3, reads_of_0_5_0)])
 def test_a_cluster_with_changed_members_opens_data_of_format_3(box, release, level, reads, phase):
     def check_all(node):

@@ -16,6 +16,8 @@ from harness.server import start_server
 from harness.stalls import expect, may_time_out, undisturbed
 from harness.waiting import becomes, eventually
 
+pytestmark = pytest.mark.ci
+
 needs("openssl")
 DAY_S = 24 * 3600
 LINK_LOST = "a link was lost, and an expired certificate opens no new one"

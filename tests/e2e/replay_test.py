@@ -8,6 +8,8 @@ from harness.cluster import Cluster
 from harness.load import Load
 from harness.sandbox import Sandbox
 
+pytestmark = pytest.mark.ci
+
 FAILING_ROLES = {3: "participant", 4: "acceptor", 5: "raft"}
 
 Run = collections.namedtuple("Run", "recordings logs history")

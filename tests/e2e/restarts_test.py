@@ -8,6 +8,8 @@ import pytest
 from harness.members import ADD, CHANGE, REMOVE, call, change
 from harness.stalls import expect, undisturbed
 
+pytestmark = pytest.mark.ci
+
 PHASES = [pytest.param(3, marks=pytest.mark.deep), pytest.param(4, marks=pytest.mark.deep), 5]
 TRANSFER, RESIGN = 2, 4
 

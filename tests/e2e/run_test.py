@@ -67,6 +67,7 @@ def test_ctl_finds_the_cluster_and_the_terminal_shows_what_it_does(box):
     assert "--routes" not in run.out.text, "it relays no advice about the proxy's ports"
 
 
+@pytest.mark.ci
 def test_the_terminal_names_each_fault_and_its_end(box):
     terminal = start(box, "--phase", 5, "--replicas", 3).out
     box.quintet("ctl", "partition", "1", "2,3")

@@ -1,9 +1,11 @@
-"""tests/run can fail: it meets a toy tree with planted faults."""
+"""tests/run and .ci/run can fail: they meet a toy tree with planted faults."""
 import shutil
 
 import pytest
 
 from harness.programs import ROOT
+
+pytestmark = pytest.mark.ci
 
 
 @pytest.fixture
@@ -40,6 +42,12 @@ def test_a_false_sentence_fails_whatever_the_exit_status(ends_with):
 def test_a_skip_is_listed_with_its_reason_and_does_not_pass(ends_with):
     ends_with('add_test(other echo "skipped mounts: not root")',
               ["skipped: other: mounts: not root", "1 passed, 0 failed"], 0)
+
+
+def test_each_repetition_is_listed(box, ends_with):
+    report = box.write("report", "repeated lock: a stall of 1 s\nrepeated lock: a stall of 2 s\nok lock\n")
+    ends_with(f"add_test(other cat {report})", ["repeated: other: lock: a stall of 1 s",
+                                                "repeated: other: lock: a stall of 2 s", "2 passed, 0 failed"], 0)
 
 
 def test_an_aborted_case_counts_once(box, ends_with):
@@ -88,3 +96,17 @@ def test_a_missing_program_skips_a_file_and_fails_it_in_ci(box, ends_with):
                      "More tests run with these packages of Debian: missing", "1 passed, 0 failed"], 0)
     ends_with(f"{line}\nset_tests_properties(other PROPERTIES ENVIRONMENT CI=true)",
               ["failed: other: toy_test.py", "1 passed, 1 failed"], 1)
+
+
+@pytest.mark.parametrize("quick, build, last_lines, status", [
+    ("echo repeated: a; echo 2 passed, 0 failed", "true", ["repeated: a", "5 passed, 0 failed"], 0),
+    ("echo failed: a; echo 1 passed, 1 failed; false", "true", ["failed: a", "4 passed, 1 failed"], 1),
+    ("echo 0 passed, 0 failed; false", "true", ["failed: make test", "0 passed, 1 failed"], 1),
+    ("echo 2 passed, 0 failed", "false", ["failed: make MODE=asan ci_tests", "2 passed, 1 failed"], 1)],
+    ids=["a repetition", "a failed test", "no test", "a failed build"])
+def test_the_last_lines_of_ci_cover_all_its_parts(box, quick, build, last_lines, status):
+    box.write(".ci/run", (ROOT / ".ci/run").read_text(), 0o755)
+    box.write("tools/setup.sh", "#!/bin/sh\n", 0o755)
+    box.write("tests/run", "#!/bin/sh\necho 3 passed, 0 failed\n", 0o755)
+    box.write("Makefile", f"quick_tests all:\ntest:; @{quick}\nci_tests:; @{build}\n")
+    assert box.run(".ci/run", status=status, env={"MAKEFLAGS": None, "MAKELEVEL": None}).lines[-2:] == last_lines

@@ -17,6 +17,8 @@ from harness.resp import plain
 from harness.server import start_server
 from harness.waiting import becomes, eventually
 
+pytestmark = pytest.mark.ci
+
 redis = needs_python("redis")
 
 PASSWORD = "open-sesame"

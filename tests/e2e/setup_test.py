@@ -1,5 +1,6 @@
 """The set-up and the number of compilers on other people's machines. Scripts stand in for the system's programs."""
 import os
+import re
 import shutil
 
 import pytest
@@ -33,6 +34,10 @@ def test_a_missing_tool_is_named_and_stops_the_tests_only_in_ci(student):
     assert "cmake --build" not in student("make", "test", LACKING="xfsprogs", CI="true")
 
 
+def test_the_quick_tests_need_no_second_compiler(student):
+    assert "cmake --build" in student("make", "test", LACKING="clang", CI="true")
+
+
 def test_a_missing_library_is_named_with_the_way_without_root(student):
     said = student("tools/setup.sh", "build", LACKING="libevent-dev", status=1)
     assert "apt-get install libevent-dev" in said and "environment.yml" in said
@@ -62,5 +67,7 @@ def test_the_user_chooses_the_number_of_compilers(student, command, level, jobs)
     assert f"--parallel {jobs} " in student(*command.split(), CMAKE_BUILD_PARALLEL_LEVEL=level)
 
 
-def test_by_default_the_compilers_fit_into_the_memory(student):
-    assert 1 <= int(student("cmake/jobs.sh")) <= os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") / 900e6
+@pytest.mark.parametrize("target, compiler_bytes", [("demo", 900e6), ("test", 1700e6)])
+def test_by_default_the_compilers_fit_into_the_memory(student, target, compiler_bytes):
+    jobs = int(re.search(r"--parallel (\d+)", student("make", target))[1])
+    assert 1 <= jobs <= os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") / compiler_bytes

@@ -11,6 +11,8 @@ from harness.programs import ROOT
 from harness.server import server_words, start_server
 from harness.waiting import TIMEOUT_S, eventually
 
+pytestmark = pytest.mark.ci
+
 
 @pytest.fixture(scope="module")
 def without(module_box):

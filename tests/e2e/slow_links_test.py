@@ -4,6 +4,8 @@ import pytest
 from harness.links import Links
 from harness.waiting import eventually
 
+pytestmark = pytest.mark.ci
+
 PHASES = [pytest.param(3, marks=pytest.mark.deep), pytest.param(4, marks=pytest.mark.deep), 5]
 MIB = 1024 * 1024
 BYTES_A_SECOND = 4 * MIB  # so one command takes longer than every election timeout

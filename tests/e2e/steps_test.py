@@ -92,6 +92,7 @@ def test_a_write_and_a_read_show_their_messages_and_cost_what_the_readme_says(bo
     assert all(len(line) <= 61 for line in run.steps.lines), "diff -y shows that much"
 
 
+@pytest.mark.ci
 @pytest.mark.real_time
 @pytest.mark.parametrize("phase", WRITES)
 def test_the_hosts_own_counts_agree_with_the_steps_and_idle_replicas_log_no_message(box, phase):
@@ -130,6 +131,7 @@ def has_lost_leadership(run, lead, lines):
     return bool(elections) and (elections[-1] > requests[0] or int(fields_of(elections[-1])["node"]) != lead)
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("phase, cause", [(3, "decide"), (4, "chosen"), (5, "commit")])
 def test_in_the_file_every_message_has_a_name_and_no_answer_precedes_its_cause(box, phase, cause):
     for _ in range(5):
@@ -242,6 +244,7 @@ def test_an_election_shows_its_messages(box, phase, asks, answers):
     run.steps.shows(rf"(?s)leader A is down.*(proposer|candidate) [B-E] → .*: {asks}\n.* [B-E] becomes the leader")
 
 
+@pytest.mark.ci
 def test_without_a_leader_idle_proposers_start_no_ballot_but_erase_what_expires(box):
     run = Run(box, 4, "--leader", "none")
     node = run.nodes[1]
@@ -270,6 +273,7 @@ def test_text_of_a_client_stays_text(box):
     assert "\x1b" not in run.terminal.text + run.steps.text
 
 
+@pytest.mark.ci
 @pytest.mark.real_time
 def test_compare_begins_with_one_write_and_one_read_of_each_phase(box):
     for phase in 1, 3, 5:

@@ -11,6 +11,8 @@ from harness.cluster import Cluster
 from harness.members import ADD, LIST, RAISE, Ctl, call, change
 from harness.waiting import becomes, eventually
 
+pytestmark = pytest.mark.ci
+
 PHASES = [pytest.param(3, marks=pytest.mark.deep), pytest.param(4, marks=pytest.mark.deep), 5]
 OLD, NEW = 1, 3  # the feature levels of two programs
 WRITE_INTERVAL_S = 0.005

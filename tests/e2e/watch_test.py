@@ -161,6 +161,7 @@ def holder_of_a_lock(quintet, ttl):
     return locker, int(locker.out.take())
 
 
+@pytest.mark.ci
 @pytest.mark.real_time
 @may_be_refused()
 def test_quintet_lock_renews_and_ends_its_command_when_it_cannot(replicas, quintet):
@@ -176,6 +177,7 @@ def test_quintet_lock_renews_and_ends_its_command_when_it_cannot(replicas, quint
         eventually(lambda: has_ended(child))
 
 
+@pytest.mark.ci
 @pytest.mark.parametrize("phase", [2])
 def test_the_commands_say_which_server_is_missing_and_a_watch_ends_with_its_reader(replicas, quintet):
     locker = quintet("lock", "job", "--", "true")

@@ -7,7 +7,7 @@ from harness.programs import ROOT
 from releases import (BUILD_TIMEOUT_S, PROJECT, RELEASES, build, build_released_examples, check_manual, configure,
                       examples_in, listing_of_missing, run_example, targets, unpack_examples)
 
-pytestmark = [pytest.mark.deep, pytest.mark.busy, pytest.mark.timeout(BUILD_TIMEOUT_S)]
+pytestmark = [pytest.mark.ci, pytest.mark.busy, pytest.mark.timeout(BUILD_TIMEOUT_S)]
 
 VERSIONS = ["0.1", "0.2", "0.3", "0.4", "0.5", "0.6"]
 EXAMPLES = examples_in(ROOT / "examples")

@@ -89,22 +89,21 @@ def build(folder, **how):
 
 
 def build_released_examples(box, *flags, env=None, then=""):
-    """Builds them unchanged in box / RELEASE / "build", and returns the programs. `then` is more CMake code.
+    """Builds them unchanged in box / "build", and returns the programs. `then` is more CMake code.
 
-    An example that a later release has too is built only there. Those of one release are one project, so that a fetched
-    Quintet is built once.
+    An example that a later release has too is built only there. The releases' targets have the same names, so they take
+    turns in one project. Thus a fetched Quintet is built once.
     """
     programs, seen = [], []
     for release in reversed(RELEASES):
-        folder = unpack_examples(box, release)
-        examples = examples_in(folder)
+        examples = examples_in(unpack_examples(box, release))
         assert examples, f"release {release} has examples"
         if names := [name for name, files in examples.items() if files not in seen]:
-            box.write(folder / "CMakeLists.txt",
-                      PROJECT + "".join(f"add_subdirectory({name})\n" for name in names) + then)
-            configure(folder, *flags, env=env)
-            build(folder, env=env)
-            programs += [folder / "build" / name / name for name in names]
+            folders = "".join(f"add_subdirectory({release}/{name})\n" for name in names)
+            box.write("CMakeLists.txt", PROJECT + folders + then)
+            configure(box.folder, "-G", "Ninja", *flags, env=env)
+            build(box.folder, env=env)
+            programs += [box / "build" / release / name / name for name in names]
         seen += examples.values()
     return programs
 

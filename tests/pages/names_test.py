@@ -10,7 +10,7 @@ BIN = ROOT / "build/bin"
 COMMAND = re.compile(r"(\w+=\S+ )*(make|build/|tests/|tools/|deploy/|quintet|printf|grep|redis-cli|curl|git)\b")
 TARGETS = {name for names in re.findall(r"^([\w ]+):", (ROOT / "Makefile").read_text(), re.M) for name in names.split()}
 PROGRAMS = {program.name for program in BIN.iterdir()}
-# `make test` does not build the benchmarks. `make test_deep` does, and runs this test again.
+# `make test` does not build the benchmarks. The longer runs do, and run this test again.
 BENCHMARKS = set(re.findall(r"quintet_program\((bench_\w+)", (ROOT / "cmake/libraries.cmake").read_text()))
 
 

@@ -1,4 +1,4 @@
-"""Types the commands of each page, or of those that are named, in a fresh clone.
+"""Types the commands of each page in a fresh clone. `PAGE…` or `--except PAGE…` chooses pages.
 
 A page has only the programs that its own commands built. A server runs until the end of its block.
 """
@@ -44,6 +44,10 @@ def type_page(page):
             desk.stop_servers()
 
 
-for name in sys.argv[1:] or all_pages():
+def chosen_pages(words):
+    return [page for page in all_pages() if page not in words] if words[:1] in ([], ["--except"]) else words
+
+
+for name in chosen_pages(sys.argv[1:]):
     type_page(name)
 finish()

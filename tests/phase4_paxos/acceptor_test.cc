@@ -5,7 +5,7 @@
 #include "phase4_paxos/roles/local_messages.h"
 #include "tests/phase4_paxos/role_step.h"
 
-namespace kv::paxos {
+namespace kv::paxos::acceptor_alone {
 namespace {
 
 const PaxosOptions options;
@@ -172,4 +172,4 @@ BOOST_AUTO_TEST_CASE(a_long_promise_is_announced_and_repeated_only_after_it_has_
 
 BOOST_AUTO_TEST_SUITE_END()
 
-}  // namespace kv::paxos
+}  // namespace kv::paxos::acceptor_alone

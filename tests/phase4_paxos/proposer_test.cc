@@ -4,7 +4,7 @@
 
 #include "tests/phase4_paxos/role_step.h"
 
-namespace kv::paxos {
+namespace kv::paxos::proposer_alone {
 namespace {
 
 const PaxosOptions options;
@@ -594,4 +594,4 @@ BOOST_AUTO_TEST_CASE(adopted_values_keep_the_byte_limit_of_the_pipeline) {
 
 BOOST_AUTO_TEST_SUITE_END()
 
-}  // namespace kv::paxos
+}  // namespace kv::paxos::proposer_alone

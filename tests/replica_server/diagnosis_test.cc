@@ -32,10 +32,10 @@ struct FirstOfFive {
   PeerContacts contacts;
 };
 
-std::string doubt_of_node_1(const host::Endpoint& listens, std::string_view peers) {
+std::string doubt_of_node_1(const host::Endpoint& listens, std::string_view peer_list) {
   host::ServerFlags flags;
   flags.rpc = listens;
-  BOOST_REQUIRE_EQUAL(host::read_peers(peers, flags.peers), "");
+  BOOST_REQUIRE_EQUAL(host::read_peers(peer_list, flags.peers), "");
   return why_another_node(flags) + doubt_about(flags, listens);
 }
 

@@ -19,15 +19,15 @@ using wire::SegmentVerdict;
 
 using Batch = std::vector<Bytes>;
 
-struct Segment {
+struct WrittenSegment {
   Bytes bytes;
   std::vector<std::size_t> batch_ends;  // offsets; the first is where the first batch begins
   JournalPlace place;
 };
 
 /// A segment of `units` units with these batches, and zeros after them.
-Segment written(const std::vector<Batch>& batches, std::size_t units = 5) {
-  Segment segment;
+WrittenSegment written(const std::vector<Batch>& batches, std::size_t units = 5) {
+  WrittenSegment segment;
   segment.place = {.record = 40, .block = 900, .chain = 7};
   segment.bytes = wire::encode_segment_header(
       {.journal = 5, .bytes = units * journal_unit_bytes, .start = segment.place});
@@ -79,7 +79,7 @@ const std::vector<Batch> three = {{"a", "bb"}, {Bytes(700, 'c')}, {"d", Bytes(12
 BOOST_AUTO_TEST_SUITE(wire_journal_format)
 
 BOOST_AUTO_TEST_CASE(what_was_written_is_read_again_in_order) {
-  const Segment segment = written(three);
+  const WrittenSegment segment = written(three);
   const ReadSegment read = read_all(segment.bytes);
   BOOST_TEST((read.end.verdict == SegmentVerdict::whole));
   BOOST_TEST(read.records == joined(three, 3));
@@ -99,7 +99,7 @@ BOOST_AUTO_TEST_CASE(records_of_every_length_around_a_block_survive) {
 }
 
 BOOST_AUTO_TEST_CASE(each_batch_has_units_of_its_own) {
-  const Segment segment = written(three);
+  const WrittenSegment segment = written(three);
   for (const std::size_t end : segment.batch_ends) {
     BOOST_TEST(end % journal_unit_bytes == 0U);
   }
@@ -125,7 +125,7 @@ BOOST_AUTO_TEST_CASE(the_length_told_for_a_batch_is_the_length_it_takes) {
 
 // What the header promises, for every bit: no record is lost, not even of the last batch.
 BOOST_AUTO_TEST_CASE(any_single_flipped_bit_refuses_the_segment_or_loses_nothing) {
-  const Segment segment = written(three, 4);
+  const WrittenSegment segment = written(three, 4);
   const Batch all = joined(three, 3);
   std::size_t refused = 0;
   for (std::size_t bit = 0; bit < segment.bytes.size() * 8; ++bit) {
@@ -144,7 +144,7 @@ BOOST_AUTO_TEST_CASE(any_single_flipped_bit_refuses_the_segment_or_loses_nothing
 }
 
 BOOST_AUTO_TEST_CASE(a_segment_cut_at_any_byte_is_refused) {
-  const Segment segment = written(three, 4);
+  const WrittenSegment segment = written(three, 4);
   for (std::size_t cut = 0; cut < segment.bytes.size(); ++cut) {
     const ReadSegment read = read_all(ByteView{segment.bytes}.substr(0, cut));
     BOOST_REQUIRE((read.end.verdict == SegmentVerdict::damaged));
@@ -154,7 +154,7 @@ BOOST_AUTO_TEST_CASE(a_segment_cut_at_any_byte_is_refused) {
 /// A loss of power leaves each block of an unfinished write old, new, or wiped.
 BOOST_AUTO_TEST_CASE(
     every_way_in_which_a_crash_can_tear_the_last_batch_drops_it_or_keeps_it_whole) {
-  const Segment segment = written(three);
+  const WrittenSegment segment = written(three);
   const std::size_t begin = segment.batch_ends[2];
   const std::size_t blocks = (segment.batch_ends[3] - begin) / journal_block_bytes;
   BOOST_REQUIRE(blocks == 8U);
@@ -179,7 +179,7 @@ BOOST_AUTO_TEST_CASE(
 }
 
 BOOST_AUTO_TEST_CASE(what_is_to_be_wiped_covers_all_that_a_torn_batch_left) {
-  const Segment segment = written(three);
+  const WrittenSegment segment = written(three);
   Bytes torn = segment.bytes;
   zero_block(torn, segment.batch_ends[2]);
   const ReadSegment read = read_all(torn);
@@ -191,7 +191,7 @@ BOOST_AUTO_TEST_CASE(what_is_to_be_wiped_covers_all_that_a_torn_batch_left) {
 }
 
 BOOST_AUTO_TEST_CASE(an_acknowledged_block_that_is_lost_is_told_by_the_batch_after_it) {
-  const Segment segment = written(three);
+  const WrittenSegment segment = written(three);
   for (std::size_t block = segment.batch_ends[0]; block < segment.batch_ends[2];
        block += journal_block_bytes) {
     Bytes lost = segment.bytes;
@@ -203,14 +203,14 @@ BOOST_AUTO_TEST_CASE(an_acknowledged_block_that_is_lost_is_told_by_the_batch_aft
 }
 
 BOOST_AUTO_TEST_CASE(an_empty_batch_at_the_end_proves_the_last_one_was_acknowledged) {
-  const Segment segment = written({{"a"}, {"b"}, {}});
+  const WrittenSegment segment = written({{"a"}, {"b"}, {}});
   Bytes lost = segment.bytes;
   zero_block(lost, segment.batch_ends[1]);
   BOOST_TEST((read_all(lost).end.verdict == SegmentVerdict::damaged));
 }
 
 BOOST_AUTO_TEST_CASE(a_cut_that_leaves_zeros_keeps_a_prefix_of_whole_batches_or_refuses) {
-  const Segment segment = written(three);
+  const WrittenSegment segment = written(three);
   const Batch all = joined(three, 3);
   for (std::size_t cut = journal_unit_bytes; cut <= segment.bytes.size(); ++cut) {
     Bytes bytes = segment.bytes.substr(0, cut);
@@ -225,7 +225,7 @@ BOOST_AUTO_TEST_CASE(a_cut_that_leaves_zeros_keeps_a_prefix_of_whole_batches_or_
 }
 
 BOOST_AUTO_TEST_CASE(the_old_records_of_a_reused_segment_are_ignored) {
-  Segment former = written(three);
+  WrittenSegment former = written(three);
   Bytes again = wire::encode_segment_header(
       {.journal = 5, .bytes = former.bytes.size(), .start = former.place});
   JournalPlace place = former.place;
@@ -250,7 +250,7 @@ BOOST_AUTO_TEST_CASE(the_old_records_of_a_reused_segment_are_ignored) {
 }
 
 BOOST_AUTO_TEST_CASE(a_good_block_in_a_wrong_place_is_damage) {
-  Segment segment = written(three);
+  WrittenSegment segment = written(three);
   segment.bytes.replace(segment.batch_ends[3], journal_block_bytes, segment.bytes,
                         segment.batch_ends[1], journal_block_bytes);
   BOOST_TEST((read_all(segment.bytes).end.verdict == SegmentVerdict::damaged));
@@ -258,7 +258,7 @@ BOOST_AUTO_TEST_CASE(a_good_block_in_a_wrong_place_is_damage) {
 
 BOOST_AUTO_TEST_CASE(random_garbage_never_yields_a_record_that_was_not_written) {
   Random random{3};
-  const Segment segment = written(three);
+  const WrittenSegment segment = written(three);
   const Batch all = joined(three, 3);
   for (int round = 0; round < 3'000; ++round) {
     Bytes bytes = segment.bytes;
