@@ -87,9 +87,10 @@ def test_one_message_names_all_missing_libraries_with_their_packages(clone):
     assert len(re.findall("lib(fmt|cli11|spdlog)-dev.*", complaint)) == 3, complaint
 
 
-def test_make_builds_the_store_in_a_folder_whose_name_cmake_cannot_take(box, origin):
+def test_make_builds_a_library_in_a_folder_whose_name_cmake_cannot_take(box, origin):
+    """This one shares no source with the store, which another test builds."""
     folder = shutil.copytree(origin, box / 'C# "$x"; [<a|b>\\c', symlinks=True)
-    for target in "build/build.ninja", "build/bin/quintet_common_kv":
+    for target in "build/build.ninja", "build/bin/quintet_lib_checks":
         build(folder, "make", target, env={"XDG_CACHE_HOME": box / "cache"})
 
 
