@@ -43,8 +43,8 @@ $(PHASES): $(BUILD)/build.ninja
 # `make CXX=clang++` only has an effect in a new build folder. CMake finds ccache by itself.
 chosen_compiler = $(if $(filter-out default,$(origin CXX)),-DCMAKE_CXX_COMPILER='$(strip $(filter-out ccache,$(CXX)))')
 # Only clang has a fuzzer, and it compiles faster with AddressSanitizer. So one build serves both.
-wants_clang = $(and $(filter asan fuzz,$(MODE)),$(filter-out command line,$(origin CXX)))
-clang = $$(command -v clang++ >/dev/null && echo -DCMAKE_CXX_COMPILER=clang++)
+wants_clang = $(and $(filter asan fuzz,$(MODE)),$(filter default,$(origin CXX)))
+clang = $$(echo 'int main() {}' | clang++ -xc++ -fsanitize=address - -o /dev/null 2>/dev/null && echo -DCMAKE_CXX_COMPILER=clang++)
 compiler = $(if $(wants_clang),$(clang),$(chosen_compiler))
 $(BUILD)/build.ninja: $(if $(shell cmake/configure.sh --moved $(BUILD)),FORCE)
 	@[ -f $@ ] || tools/setup.sh build $(if $(wants_clang),fuzz)
@@ -205,6 +205,10 @@ mutants: ## plants bugs in copies of the programs, and expects each to be found
 	@tests/mutants/run
 
 fuzzers:
+	@tools/setup.sh fuzz
+	@$(MAKE) MODE=asan CXX=clang++ build/asan/build.ninja
+	@grep -q fsanitize=fuzzer build/asan/build.ninja || \
+	  { echo 'The fuzzers need clang, and build/asan/ has another compiler. Remove that folder.' >&2; exit 1; }
 	@$(MAKE) MODE=asan build/asan/bin/fuzzers
 
 fuzz: fuzzers ## fuzzes every decoder, FUZZ_SECONDS (600) each; what it finds stays in build/fuzz/

@@ -23,7 +23,7 @@ set(CMAKE_CXX_FLAGS_ASAN "-O1 -g1 -fsanitize=address,undefined -fno-sanitize=nul
 -fno-sanitize-recover=all -fno-omit-frame-pointer")
 set(CMAKE_CXX_FLAGS_TSAN "-O1 -g1 -fsanitize=thread")
 if(mode MATCHES "^[at]san$" AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
-  # According to GCC's documentation, sanitizers cause false findings of the first. Asio's fences cause the second.
+  # According to GCC's documentation, sanitizers cause false -Wmaybe-uninitialized findings. -Wtsan is about Asio's fences.
   add_compile_options(-Wno-maybe-uninitialized -Wno-tsan)
 endif()
 

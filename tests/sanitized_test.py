@@ -13,7 +13,7 @@ from harness.load import Load
 from harness.programs import ROOT, program
 from harness.waiting import eventually
 
-pytestmark = [pytest.mark.deep, pytest.mark.busy]
+pytestmark = pytest.mark.busy
 
 LOAD_S = 8
 SLOW_S = 60  # sanitizers are slow

@@ -108,5 +108,5 @@ def test_the_last_lines_of_ci_cover_all_its_parts(box, quick, build, last_lines,
     box.write(".ci/run", (ROOT / ".ci/run").read_text(), 0o755)
     box.write("tools/setup.sh", "#!/bin/sh\n", 0o755)
     box.write("tests/run", "#!/bin/sh\necho 3 passed, 0 failed\n", 0o755)
-    box.write("Makefile", f"quick_tests all:\ntest:; @{quick}\nci_tests:; @{build}\n")
+    box.write("Makefile", f"quick_tests all fuzzers:\ntest:; @{quick}\nci_tests:; @{build}\n")
     assert box.run(".ci/run", status=status, env={"MAKEFLAGS": None, "MAKELEVEL": None}).lines[-2:] == last_lines

@@ -7,7 +7,7 @@ if(mode STREQUAL asan AND CMAKE_CXX_COMPILER_ID STREQUAL Clang)
   set(precompiled fuzzed_precompiled)
   add_precompiled_header(${precompiled} ${instruments})
   set_property(TARGET ${decoders} APPEND PROPERTY COMPILE_OPTIONS ${instruments})
-  # This check opens a pipe, and so reports a false error in a test that has used up the descriptors.
+  # The vptr check opens a pipe, and so reports a false error in a test that has used up the descriptors.
   set_property(TARGET quintet_lib_front_door quintet_lib_rpc_server APPEND PROPERTY COMPILE_OPTIONS -fno-sanitize=vptr)
   foreach(library ${decoders})
     target_precompile_headers(${library} REUSE_FROM ${precompiled})
