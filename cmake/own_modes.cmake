@@ -18,7 +18,7 @@ set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1")
 # For a debugger, for example with `quintet replay`: nothing is optimized away.
 set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g")
 # UBSan runs without the checks that AddressSanitizer also makes, or that are harmless on x86: they take half of the
-# compile time. tests/fuzz/ turns them on for the decoders.
+# compile time. tests/fuzz/ turns most of them on for the decoders.
 set(CMAKE_CXX_FLAGS_ASAN "-O1 -g1 -fsanitize=address,undefined -fno-sanitize=null,alignment,vptr,object-size \
 -fno-sanitize-recover=all -fno-omit-frame-pointer")
 set(CMAKE_CXX_FLAGS_TSAN "-O1 -g1 -fsanitize=thread")
