@@ -1,11 +1,15 @@
 #include "common/client/console.h"
 
+#include <fmt/format.h>
+
 #include <array>
 #include <utility>
 
 #include "common/client/certainty.h"
+#include "common/client/script_line.h"
 #include "common/client/wording.h"
 #include "common/core/check.h"
+#include "common/core/utf8.h"
 #include "common/kv/failure_reason.h"
 #include "common/kv/session_expiry.h"
 #include "common/wire/logfmt.h"
@@ -93,6 +97,23 @@ Status status_of(const CallResult& result) {
     return result.reply.status;
   }
   return status_without_answer(certainty_of(result) == Certainty::unknown);
+}
+
+bool is_malformed(const wire::LineRequest& request) {
+  return request.kind == wire::LineRequest::Kind::malformed;
+}
+
+/// Parses a line whose words stand between blanks or tabs. `request` has the protocol's objections.
+Result<> parse_words(std::string_view line, wire::LineRequest& request) {
+  wire::parse_line(with_protocol_verb(line), request);
+  if (is_malformed(request)) {  // in a valid line, each tab is part of a value
+    const std::optional<std::string> with_blanks = with_blanks_for_tabs(line);
+    if (!with_blanks) {
+      return Error{"a key can't have blanks: write my_key"};
+    }
+    wire::parse_line(with_protocol_verb(*with_blanks), request);
+  }
+  return {};
 }
 
 }  // namespace
@@ -184,7 +205,7 @@ std::string_view Console::run_typed() {
 /// False if the line was EXIT.
 bool Console::run_line(std::string_view line) {
   line = without_stray_blanks(line);
-  if (line.empty()) {
+  if (line.empty() || line.starts_with('#')) {
     return true;
   }
   if (begins_with_word(line, "help") || line == "?") {
@@ -192,7 +213,7 @@ bool Console::run_line(std::string_view line) {
     return true;
   }
   wire::LineRequest request;
-  const std::string_view why = why_no_command(line, request);
+  const std::string why = why_no_command(line, request);
   if (request.kind == wire::LineRequest::Kind::exit) {
     return false;
   }
@@ -206,7 +227,7 @@ bool Console::run_line(std::string_view line) {
 
 /// Empty if `request` is a command or EXIT. If a line of a batch is invalid, nothing of the batch
 /// is executed.
-std::string_view Console::why_no_command(std::string_view line, wire::LineRequest& request) {
+std::string Console::why_no_command(std::string_view line, wire::LineRequest& request) {
   using Kind = wire::LineRequest::Kind;
   if (line.size() > input_line_bytes_max) {
     return "the line is too long";
@@ -214,16 +235,8 @@ std::string_view Console::why_no_command(std::string_view line, wire::LineReques
   if (line.starts_with('@')) {
     return "an ID is not yours to choose here: each operation gets its own";
   }
-  wire::parse_line(with_protocol_verb(line), request);
-  if (request.kind == Kind::malformed) {  // in a valid line, each tab is part of a value
-    const std::optional<std::string> with_blanks = with_blanks_for_tabs(line);
-    if (!with_blanks) {
-      return "a key can't have blanks: write my_key";
-    }
-    wire::parse_line(with_protocol_verb(*with_blanks), request);
-  }
-  if (terminal_.is_typed() && has_quoted_key_with_blank(line)) {
-    return "a key can't have blanks, even in quotes: write my_key. A value needs no quotes";
+  if (const Result<> parsed = parse(line, request); !parsed) {
+    return parsed.error().message;
   }
   if (request.kind == Kind::exit) {
     return {};
@@ -235,10 +248,45 @@ std::string_view Console::why_no_command(std::string_view line, wire::LineReques
     // The server's own text names MULTI too, which is not possible here.
     return reason_in(request.why) == FailureReason::unknown_verb
                ? "an unknown verb: PUT, GET, DELETE, CAS, PING or EXIT"
-               : request.why;
+               : std::string{request.why};
   }
   if (was_in_batch || request.kind != Kind::command) {
     return "a batch is not for this prompt: MULTI and what follows it go over a plain connection";
+  }
+  return {};
+}
+
+/// A valid line of the protocol keeps its meaning. Only others can have a script's form, or end
+/// with a comment.
+Result<> Console::parse(std::string_view line, wire::LineRequest& request) {
+  Result<> parsed = parse_words(line, request);
+  if (is_malformed(request)) {
+    if (const auto translated = translate_script_line(line)) {
+      return *translated ? parse_words(**translated, request) : translated->error();
+    }
+    if (!begins_with_word(line, "put") && !begins_with_word(line, "putfor")) {  // no value is cut
+      parsed = parse_words(before_comment(line), request);
+    }
+  } else if (!in_batch_ && resembles_script_line(line)) {
+    return admit_punctuated_key(request.command);
+  }
+  if (terminal_.is_typed() && has_quoted_key_with_blank(line)) {
+    return Error{"a key can't have blanks, even in quotes: write my_key. A value needs no quotes"};
+  }
+  return parsed;
+}
+
+/// In `PUT (k, v)` the key is `(k,`. A person gets advice. A script may rely on that key, so it
+/// only gets a warning, once.
+Result<> Console::admit_punctuated_key(const Command& command) {
+  const std::string key = escaped(command.key);
+  const std::string advice =
+      "drop the blank, as in " + script_example(command.verb, key.starts_with('('));
+  if (terminal_.is_typed()) {
+    return Error{fmt::format("the key would be '{}': {}", key, advice)};
+  }
+  if (!std::exchange(has_warned_of_key_, true)) {
+    terminal_.print(fmt::format("  {} warning: the key is '{}': {}\n", line_name(), key, advice));
   }
   return {};
 }

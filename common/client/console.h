@@ -19,6 +19,7 @@
 
 #include "common/client/terminal.h"
 #include "common/client/transport.h"
+#include "common/core/result.h"
 #include "common/core/time.h"
 #include "common/kv/command.h"
 #include "common/wire/text/line.h"
@@ -65,7 +66,9 @@ class Console {
   bool run_group(std::string_view title, std::string_view group);
   std::string_view run_typed();
   bool run_line(std::string_view line);
-  std::string_view why_no_command(std::string_view line, wire::LineRequest& request);
+  std::string why_no_command(std::string_view line, wire::LineRequest& request);
+  Result<> parse(std::string_view line, wire::LineRequest& request);
+  Result<> admit_punctuated_key(const Command& command);
   std::string line_name() const;
   void refuse_line(std::string_view line, std::string_view why);
 
@@ -86,9 +89,10 @@ class Console {
   std::uint64_t sessions_ = 1;
   std::uint64_t operations_ = 0;
   std::uint64_t answered_ = 0;
-  std::uint64_t lines_ = 0;     // read so far, empty ones too
-  std::uint64_t not_sent_ = 0;  // lines
-  bool in_batch_ = false;       // a MULTI was refused: its lines are refused too
+  std::uint64_t lines_ = 0;         // read so far, empty ones too
+  std::uint64_t not_sent_ = 0;      // lines
+  bool in_batch_ = false;           // a MULTI was refused: its lines are refused too
+  bool has_warned_of_key_ = false;  // see admit_punctuated_key()
 };
 
 }  // namespace kv::client

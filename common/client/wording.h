@@ -52,6 +52,7 @@ inline constexpr std::string_view help_text =
     "  PING               asks whether the server answers\n"
     "  HELP               shows this list\n"
     "  EXIT               ends the client; also QUIT or Ctrl-D\n"
-    "  Commands may be in any letter case.\n";
+    "  Commands may be in any letter case. A line that begins with # is a comment.\n"
+    "  PUT,key,value and PUT(key, value) work too, also for GET and DELETE.\n";
 
 }  // namespace kv::client

@@ -180,6 +180,46 @@ BOOST_AUTO_TEST_CASE(a_quoted_key_with_a_blank_gets_advice_only_at_a_terminal) {
   }
 }
 
+BOOST_AUTO_TEST_CASE(a_script_may_have_commas_calls_and_comments) {
+  World world;
+  world.terminal.lines = {"# fill\r",        " put,a,1\r",      "PUT(b, 2)",
+                          "PUT (c,3)",       "PUT d 4 # stays", "\t#PUT e 5",
+                          "DELETE b # gone", "EXIT # done",     "PUT f 6"};
+  BOOST_TEST(world.console().run());
+  const std::map<std::string, std::string> wanted{{"a", "1"}, {"c", "3"}, {"d", "4 # stays"}};
+  BOOST_TEST((world.transport.store == wanted));
+  BOOST_TEST(world.terminal.shows("5 operations, 5 answered\n"));
+}
+
+BOOST_AUTO_TEST_CASE(a_scripts_forms_obey_the_rules_of_other_lines) {
+  World world;
+  world.terminal.lines = {"GET(a", "GET," + std::string(251, 'k'), "MULTI", "PUT,a,1", "EXEC"};
+  world.console().run();
+  BOOST_TEST(world.transport.commands.empty());
+  BOOST_TEST(world.terminal.shows("line 1 not sent: the line must end with the closing paren"));
+  BOOST_TEST(world.terminal.shows("line 2 not sent: a bad key"));
+}
+
+BOOST_AUTO_TEST_CASE(a_blank_before_a_call_gets_advice_at_a_terminal) {
+  World world;
+  world.terminal.typed = true;
+  world.terminal.lines = {"PUT (k, v)", "GET (k)", "del (k)"};
+  world.console().run();
+  BOOST_TEST(world.transport.commands.empty());
+  BOOST_TEST(world.terminal.shows("the key would be '(k,': drop the blank, as in PUT(key, value)"));
+  BOOST_TEST(world.terminal.shows("as in DELETE(key)"));
+}
+
+BOOST_AUTO_TEST_CASE(a_blank_before_a_call_keeps_its_meaning_in_a_pipe_with_one_warning) {
+  World world;
+  world.terminal.lines = {"PUT (k, v)", "GET (k)"};
+  world.console().run();
+  BOOST_TEST(world.transport.store.at("(k,") == "v)");
+  BOOST_TEST(world.transport.commands.at(1).key == "(k)");
+  BOOST_TEST(world.terminal.shows("line 1 warning: the key is '(k,'"));
+  BOOST_TEST(!world.terminal.shows("line 2 warning"));
+}
+
 BOOST_AUTO_TEST_CASE(the_end_of_the_input_is_an_exit) {
   World world;
   world.terminal.lines = {"GET a"};
