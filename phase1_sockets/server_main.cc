@@ -6,6 +6,7 @@
 #include "common/core/result.h"
 #include "common/os/log.h"
 #include "common/os/process/before_main.h"
+#include "common/os/process/port_argument.h"
 #include "common/os/process/reload_requests.h"
 #include "common/os/process/server_flags.h"
 #include "common/os/process/server_process.h"
@@ -35,6 +36,7 @@ void declare(host::Flags& flags, Settings& settings) {
   settings.connections_max = door.connections_max;
   settings.output_bytes_max.value = door.tcp_limits.output_bytes_max;
   host::add_server_flags(flags, host::Phase::sockets, settings.server);
+  host::add_port_argument(flags, host::Phase::sockets, settings.server);
   flags.add_switch("--legacy", door.udp_legacy,
                    "UDP requests without an @ID are the original course's bare text");
   flags.show_first({"--legacy"});

@@ -3,6 +3,7 @@
 #include <memory>
 
 #include "common/os/process/before_main.h"
+#include "common/os/process/port_argument.h"
 #include "common/os/process/server_process.h"
 #include "common/store/service/backend.h"
 #include "common/wire/hop_fields.h"
@@ -15,6 +16,7 @@ int main(int argc, char** argv) {
   rpc::ServiceSettings settings;
   host::Flags flags{"phase2_server", "A key-value store over RPC, TCP and UDP, multi-threaded."};
   rpc::add_service_flags(flags, settings);
+  host::add_port_argument(flags, host::Phase::rpc, settings.server);
   if (const auto exit_code = flags.parse(argc, argv)) {
     return *exit_code;
   }

@@ -440,6 +440,11 @@ void Flags::add_port(const std::string& shape, std::uint16_t& target, const std:
   parser_->add_required(shape, reader, help);
 }
 
+void Flags::add_optional(const std::string& shape, const Reader& reader, const std::string& help) {
+  parser_->add(shape, shape, reader);
+  parser_->page.add_argument(shape, "[" + shape + "]", help);
+}
+
 void Flags::add_rest(const std::string& shape, std::vector<std::string>& target,
                      const std::string& help) {
   parser_->app.add_option(shape, target)->type_name(shape);
@@ -453,6 +458,10 @@ void Flags::refuse(const std::string& name, const std::string& why) {
 
 void Flags::finally(std::function<std::string()> step) {
   parser_->steps.push_back(std::move(step));
+}
+
+bool Flags::was_given(const std::string& name) const {
+  return parser_->app.count(name) > 0;
 }
 
 std::optional<int> Flags::parse(std::vector<std::string> arguments, std::string& output,

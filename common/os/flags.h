@@ -118,6 +118,9 @@ class Flags {
                       const std::string& help);
   void add_port(const std::string& shape, std::uint16_t& target, const std::string& help);
 
+  /// An argument without a name that may be left out, after the required ones.
+  void add_optional(const std::string& shape, const Reader& reader, const std::string& help);
+
   /// Any number of further arguments, after all others.
   void add_rest(const std::string& shape, std::vector<std::string>& target,
                 const std::string& help);
@@ -125,6 +128,8 @@ class Flags {
   /// Adds a step that runs after all flags are parsed, in the order of declaration. It can set
   /// defaults that depend on other flags, and refuse combinations by returning the reason.
   void finally(std::function<std::string()> step);
+  /// For such a step: whether the command line has this declared flag.
+  bool was_given(const std::string& name) const;
 
   /// Nothing if the program should continue. Otherwise its exit status: 0 after --help and
   /// --version (1 if the text could not be written), 2 after an error, which is one line on

@@ -1,0 +1,60 @@
+#include "common/os/process/port_argument.h"
+
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "common/core/check.h"
+
+namespace kv::host {
+namespace {
+
+std::string conflict_with(const std::string& flag) {
+  return "PORT: the port is given twice: leave out this argument, or " + flag;
+}
+
+std::string use_for_sockets(const Flags& flags, const Endpoint& port, ServerFlags& target) {
+  if (target.tcp.off && target.udp.off) {
+    return "PORT: it is for TCP and UDP, and both are off";
+  }
+  for (const auto& [flag, endpoint] : {std::pair{"--tcp", &target.tcp}, {"--udp", &target.udp}}) {
+    if (endpoint->off) {
+      continue;
+    }
+    if (flags.was_given(flag) && *endpoint != port) {
+      return conflict_with(flag);
+    }
+    *endpoint = port;
+  }
+  return {};
+}
+
+std::string use_for_rpc(const Flags& flags, const Endpoint& port, ServerFlags& target) {
+  if (flags.was_given("--rpc") && target.rpc != port) {
+    return conflict_with("--rpc");
+  }
+  target.rpc = port;
+  target.tcp.port = flags.was_given("--tcp") ? target.tcp.port : 0;
+  target.udp.port = flags.was_given("--udp") ? target.udp.port : 0;
+  return {};
+}
+
+}  // namespace
+
+void add_port_argument(Flags& flags, Phase phase, ServerFlags& target) {
+  check(phase <= Phase::rpc);
+  const auto port = std::make_shared<Endpoint>(endpoint_off);
+  flags.add_optional(
+      "PORT",
+      [port](std::string_view text) {
+        return text == "off" ? "'off' is no port" : read_endpoint(text, *port);
+      },
+      phase == Phase::sockets
+          ? "serves TCP and UDP on this port; also HOST:PORT"
+          : "serves RPC on this port; also HOST:PORT. TCP and UDP then default to free ports");
+  const auto use = phase == Phase::sockets ? use_for_sockets : use_for_rpc;
+  flags.finally(
+      [&flags, &target, port, use] { return port->off ? "" : use(flags, *port, target); });
+}
+
+}  // namespace kv::host
