@@ -95,6 +95,8 @@ class PaxosReplica : public Replica, public Roles, public Members, public Audite
   /// Whether a write would succeed, as far as this replica knows: there is a leader, and it can
   /// answer.
   bool serves() const { return !refuses() && learner_ && frontend_.has_proposer(now_); }
+  /// Whether the acceptor runs and has its memory.
+  virtual bool acceptor_remembers() const { return acceptor() != nullptr; }
 
   /// Whether this disk may have an acceptor. Without one, the replica proposes and forwards
   /// nothing.

@@ -24,6 +24,9 @@ std::vector<host::ReplicaGauge> paxos_gauges() {
           {"paxos_round", "the round of the greatest leader's ballot that was heard here",
            [](const Replica& replica) { return static_cast<double>(as_paxos(replica).round()); },
            /*always_fresh=*/true},
+          {"paxos_acceptor_remembers", "1 if this replica's acceptor runs and has its memory",
+           [](const Replica& replica) { return as_paxos(replica).acceptor_remembers(); },
+           /*always_fresh=*/true},
           {"paxos_slot_applied", "the last slot that this replica has applied",
            [](const Replica& replica) {
              return static_cast<double>(as_paxos(replica).applied().value);

@@ -218,6 +218,8 @@ bool RoleThreads::RoleThread::step(const std::vector<Letter>& letters, RoleOutpu
   until = role_->wake_at();
   if (part_ == Part::proposer) {
     replica_.leads_.store(replica_.proposer()->leading(), std::memory_order_relaxed);
+  } else if (part_ == Part::acceptor) {
+    replica_.acceptor_remembers_.store(replica_.acceptor() != nullptr, std::memory_order_relaxed);
   }
   return true;
 }
@@ -284,6 +286,8 @@ void RoleThreads::end(Part part) {
   of(part).end();
   if (part == Part::proposer) {
     leads_ = false;
+  } else if (part == Part::acceptor) {
+    acceptor_remembers_ = false;
   }
   const MutexLock lock{outbox_mutex_};
   drop_before_restart(outbox_);

@@ -40,6 +40,9 @@ class RoleThreads final : public RolesApart, public host::Threaded {
   Bytes next_snapshot_piece() override;
   /// Each role checks itself on its thread, after every turn.
   void check_invariants() const override {}
+  bool acceptor_remembers() const override {
+    return acceptor_remembers_.load(std::memory_order_relaxed);
+  }
 
   void tell_news(std::function<void()> on_news) override { on_news_ = std::move(on_news); }
   void see_busy_host(Duration length) override;
@@ -67,6 +70,7 @@ class RoleThreads final : public RolesApart, public host::Threaded {
   std::function<void()> on_news_ = [] {};
   std::atomic<bool> news_{false};  // there may be effects to collect
   std::atomic<bool> leads_{false};
+  std::atomic<bool> acceptor_remembers_{false};
   std::atomic<host::WorkMeter::State> learner_state_{};  // at the last look_at_threads()
   Mutex outbox_mutex_;                                   // locked before that of a mailbox
   Effects outbox_ QUINTET_GUARDED_BY(outbox_mutex_);

@@ -1,5 +1,6 @@
 #include "replica_server/admin/role_method.h"
 
+#include <chrono>
 #include <functional>
 #include <utility>
 
@@ -11,7 +12,10 @@ void serve_roles(Dispatcher& dispatcher, host::ReplicaHost& host, Callers caller
   dispatcher.serve_late(roles_change, {.callers = callers},
                         [&host](const CallContext&, const RoleChange& change,
                                 std::function<void(const Reply&)> answer) {
-                          if (change.kills) {
+                          if (change.kills && change.down_ms > 0) {
+                            host.fail_role(change.role, std::chrono::milliseconds{change.down_ms},
+                                           std::move(answer));
+                          } else if (change.kills) {
                             host.kill_role(change.role, std::move(answer));
                           } else {
                             host.restart_role(change.role, std::move(answer));

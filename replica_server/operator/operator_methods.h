@@ -73,10 +73,12 @@ inline constexpr Method<Nothing, ServerStatus> server_status{
 struct RoleChange {
   std::string role;  // as for --fail
   bool kills = false;
+  std::uint32_t down_ms = 0;  // with `kills`, unless 0: a failure that ends after this time
 
   static void fields(auto& self, auto& visit) {
     visit("role", self.role);
     visit("kills", self.kills);
+    visit("down_ms", self.down_ms);
   }
 };
 

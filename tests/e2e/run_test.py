@@ -9,6 +9,7 @@ from harness.clients import Endpoints
 from harness.logs import Log
 from harness.programs import BIN
 from harness.sandbox import Sandbox
+from harness.waiting import becomes, eventually
 
 PAXOS = ("--phase", 4, "--replicas", 3)
 
@@ -110,6 +111,79 @@ def test_the_terminal_says_when_diskless_acceptors_have_forgotten_too_much(box):
     assert "cannot recover" not in terminal.text
     box.quintet("ctl", "kill", 3)
     terminal.shows("the cluster cannot recover: 2 of 3 diskless acceptors forgot all: .*--fresh")
+
+
+@pytest.mark.ci
+def test_diskless_acceptors_fail_only_while_all_others_remember(box):
+    run = start(box, "--phase", 4, "--acceptor", "diskless", "--seed", 1)
+    logs = box / "logs/phase4_paxos/logs"
+    cluster_log = Log(logs / "cluster.log")
+
+    def failures():
+        return sum(Log(path).count("role_died role=acceptor by=chance") for path in logs.glob("server-*.log"))
+
+    def skips_a_failure():
+        cluster_log.shows("event=fault_skipped", start=len(cluster_log.text))
+
+    suggested_server(run).comes_to_answer("PUT colour blue", "OK$")
+    run.out.shows("its acceptor restarted$")
+    box.quintet("ctl", "kill", 2, "acceptor")
+    skips_a_failure()
+    before = failures()
+    skips_a_failure()
+    assert failures() == before
+    box.quintet("ctl", "restart", 2, "acceptor")
+    eventually(lambda: failures() > before, what="the failures do not continue")
+    suggested_server(run).comes_to_answer("GET colour", "VALUE blue$")
+
+
+@pytest.mark.ci
+@pytest.mark.parametrize("threads", [(), ("--colocate",)])
+def test_a_restarted_diskless_acceptor_remembers_only_after_a_majority_has_answered(box, threads):
+    run = start(box, *PAXOS, "--acceptor", "diskless", "--fail", "none", *threads)
+    node = Endpoints(run.out.shows("^node 2 (.*) pid=")[1])
+    becomes(lambda: node.metrics()["paxos_acceptor_remembers"], 1)
+    for command in "partition 1,2 3", "kill 2 acceptor", "restart 2 acceptor":
+        box.quintet("ctl", *command.split())
+    run.out.shows("node 2: its acceptor restarted")
+    assert node.metrics()["paxos_acceptor_remembers"] == 0
+    box.quintet("ctl", "heal")
+    becomes(lambda: node.metrics()["paxos_acceptor_remembers"], 1)
+
+
+@pytest.mark.ci
+def test_a_run_after_a_diskless_one_starts_empty(box):
+    for _ in range(2):
+        run = start(box, "--phase", 4, "--replicas", 2, "--acceptor", "diskless")
+        assert "No acceptor fails at random" in run.out.text
+        suggested_server(run).comes_to_answer("GET colour", "NOT_FOUND$")
+        suggested_server(run).comes_to_answer("PUT colour blue", "OK$")
+        run.stop()
+
+
+@pytest.mark.ci
+@pytest.mark.parametrize("change, cause", [
+    (("--replicas", 2), "first started with --replicas 3"),
+    (("--acceptor", "diskless"), "first started with --acceptor durable"),
+    (("--cluster", "other"), "belongs to")])
+def test_the_advice_about_the_last_runs_data_can_be_followed(box, change, cause):
+    start(box, *PAXOS).stop()
+    said = box.quintet("run", "--base-port", 0, *PAXOS, *change, status=1).err
+    assert cause in said and "add --fresh" in said
+    assert not re.search("--dir|--data|--node|delete", said)
+    start(box, *PAXOS, *change, "--fresh")
+
+
+@pytest.mark.ci
+@pytest.mark.parametrize("phase", [1, 5])
+def test_the_advice_about_a_taken_port_names_the_base_port(box, phase):
+    taken = suggested_server(start(box, "--phase", 2)).ports["tcp"]
+    said = box.quintet("run", "--phase", phase, "--replicas", 1, "--base-port", taken - 1, status=1).err
+    assert re.findall("--[a-z-]+", said) == ["--base-port"]
+
+
+def test_a_wrong_flag_of_the_server_points_to_the_servers_help(box):
+    assert "phase1_server --help" in box.quintet("run", "--phase", 1, "--base-port", 0, "--threads", 0, status=2).err
 
 
 def test_a_run_moves_the_demos_files_and_keeps_its_data_until_a_fresh_start(box):

@@ -68,4 +68,4 @@ def test_a_replica_names_the_file_system_and_the_remedy(box, without, lack, has_
 @pytest.mark.parametrize("lack", ["sync", "lock"])
 def test_a_cluster_passes_the_reason_on(box, without, lack):
     said = box.quintet("run", "--phase", 5, "--base-port", 0, env=without(lack), status=1).err
-    assert f"file system cannot {lack}" in said and "--dir" in said
+    assert f"file system cannot {lack}" in said and "move the clone" in said and "--dir" not in said

@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "tools/cluster/control/acceptor_failures.h"
 #include "tools/cluster/control/control_server.h"
 #include "tools/cluster/own_folder.h"
 #include "tools/logs/steps/wrapping.h"
@@ -21,6 +22,18 @@ constexpr std::string_view by_hand_mark = "by_hand";
 bool is_marked(const Path& folder) {
   std::error_code unreadable;
   return std::filesystem::exists(folder / by_hand_mark, unreadable);
+}
+
+/// Diskless acceptors that have all stopped can't recover.
+bool has_lasting_data(const Plan& plan) {
+  for (std::uint32_t node = 1; node <= replicas_max; ++node) {
+    std::string choices;
+    std::getline(std::ifstream{data_folder(plan, {node}) + "/choices"}, choices);
+    if (choices == "--acceptor diskless") {
+      return false;
+    }
+  }
+  return std::filesystem::exists(plan.dir + "/data");
 }
 
 std::vector<std::string> running_under(const Path& root) {
@@ -107,10 +120,19 @@ std::string what_runs(const Plan& plan, const FolderState& folder) {
   if (!folder.moved_to.empty()) {
     text += "The run before it is in " + folder.moved_to + " now.\n";
   }
+  if (is_diskless_without_fail(plan)) {
+    text += plan.replicas < AcceptorFailures::replicas_min
+                ? "No acceptor fails at random: a diskless one needs two others to recover.\n"
+                : "Diskless acceptors fail one at a time, and only while nothing else is down.\n";
+  }
   return text;
 }
 
 }  // namespace
+
+bool is_diskless_without_fail(const Plan& plan) {
+  return server_flag_of(plan, "--acceptor") == "diskless" && server_flag_of(plan, "--fail").empty();
+}
 
 std::string by_hand_folder(host::Phase phase) {
   return "logs/" + std::string{host::folder_of(phase)};
@@ -123,7 +145,7 @@ std::vector<std::string> running_by_hand() {
 
 Result<FolderState> prepare_folder(const Plan& plan, bool fresh) {
   try {
-    if (!fresh && is_marked(plan.dir) && std::filesystem::exists(plan.dir + "/data")) {
+    if (!fresh && is_marked(plan.dir) && has_lasting_data(plan)) {
       return FolderState{.continues = true};
     }
     const bool was_by_hand = is_marked(plan.dir);

@@ -11,9 +11,12 @@
 
 namespace kv::cluster {
 
-/// Phase 4's --fail, unless the person gives one. An acceptor fails about every other second, and
-/// a majority is down for 0.2 % of the time.
+/// Phase 4's --fail for durable acceptors, unless the person gives one. An acceptor fails about
+/// every other second, and a majority is down for 0.2 % of the time.
 inline constexpr std::string_view acceptor_failures = "acceptor=8s:500ms";
+
+/// Whether diskless acceptors run without --fail. AcceptorFailures then takes its place.
+bool is_diskless_without_fail(const Plan& plan);
 
 /// logs/phase4_paxos, and so on.
 std::string by_hand_folder(host::Phase phase);
@@ -29,8 +32,8 @@ struct FolderState {
 };
 
 /// A run lasts as long as its data. So replicas continue the last run by hand, unless `fresh` is
-/// set. The files of any other run move to before/ beside the folder, and replace what is there.
-/// The folder must exist.
+/// set or its acceptors were diskless. The files of any other run move to before/ beside the
+/// folder, and replace what is there. The folder must exist.
 Result<FolderState> prepare_folder(const Plan& plan, bool fresh);
 
 /// Undoes prepare_folder() after the servers refused their flags, so that a mistyped flag does not

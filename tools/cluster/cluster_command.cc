@@ -16,6 +16,7 @@
 #include "common/os/process/standard_output.h"
 #include "tools/cluster/by_hand.h"
 #include "tools/cluster/cluster.h"
+#include "tools/cluster/control/acceptor_failures.h"
 #include "tools/cluster/control/control_commands.h"
 #include "tools/cluster/control/control_server.h"
 #include "tools/cluster/control/member_commands.h"
@@ -24,6 +25,7 @@
 #include "tools/cluster/narrator.h"
 #include "tools/cluster/own_folder.h"
 #include "tools/cluster/role_finder.h"
+#include "tools/cluster/run_advice.h"
 
 namespace kv::tools {
 namespace {
@@ -93,7 +95,8 @@ void complete_by_hand(cluster::Plan& plan, bool is_our_server) {
   const bool has_failures = std::ranges::any_of(plan.server_flags, [](const std::string& word) {
     return word.substr(0, word.find('=')) == "--fail";
   });
-  if (plan.phase == host::Phase::paxos && !has_failures) {
+  if (plan.phase == host::Phase::paxos && !has_failures &&
+      !cluster::is_diskless_without_fail(plan)) {
     plan.server_flags.emplace_back("--fail");
     plan.server_flags.emplace_back(cluster::acceptor_failures);
   }
@@ -221,6 +224,7 @@ class Run {
 
  private:
   Result<> open(const ClusterOptions& options);
+  int fail_to_start(const std::string& why) const;
   void on_ready(const std::vector<NodeId>& silent);
   void on_failed(const Cluster::Failure& failure);
   void on_lost(NodeId node, const cluster::ReplicaProcess::End& end);
@@ -239,6 +243,7 @@ class Run {
   std::unique_ptr<cluster::ControlCommands> commands_;
   std::unique_ptr<cluster::ControlServer> control_;
   std::optional<cluster::Narrator> narrator_;  // of a run by hand
+  std::optional<cluster::AcceptorFailures> acceptor_failures_;
   std::vector<std::function<void()>> when_stopped_;
   bool stopping_ = false;
   int exit_code_ = 0;
@@ -246,7 +251,7 @@ class Run {
 
 int Run::play(host::SignalWatch& signals) {
   if (const Result<> opened = open(settings_.options); !opened) {
-    return fail(settings_, opened.error().message);
+    return fail_to_start(opened.error().message);
   }
   if (settings_.by_hand) {
     narrator_.emplace(cluster_->plan());
@@ -297,6 +302,12 @@ Result<> Run::open(const ClusterOptions& options) {
   return {};
 }
 
+int Run::fail_to_start(const std::string& why) const {
+  const cluster::Plan& plan = settings_.options.plan;
+  return fail(settings_,
+              settings_.by_hand ? cluster::start_failure_by_hand(why, plan, folder_) : why);
+}
+
 void Run::on_ready(const std::vector<NodeId>& silent) {
   for (const NodeId node : silent) {
     warn(settings_, cluster::text_of(node) + " cannot serve yet; see " +
@@ -314,21 +325,26 @@ void Run::on_ready(const std::vector<NodeId>& silent) {
     on_failed({.why = printed.error().message});
   } else if (narrator_) {
     narrator_->start();
+    if (cluster::is_diskless_without_fail(cluster_->plan()) &&
+        cluster_->plan().replicas >= cluster::AcceptorFailures::replicas_min) {
+      acceptor_failures_.emplace(*cluster_, settings_.options.seed);
+    }
   }
 }
 
 void Run::on_failed(const Cluster::Failure& failure) {
-  fail(settings_, failure.why);
+  fail_to_start(failure.why);
   exit_code_ = failure.wrong_flag ? host::Flags::exit_wrong_flag : exit_failed;
   stop([] {});
 }
 
 void Run::on_lost(NodeId node, const cluster::ReplicaProcess::End& end) {
+  const std::string words =
+      settings_.by_hand ? cluster::without_operators_advice(end.last_words) : end.last_words;
   warn(settings_,
        fmt::format("node {0} ended by itself ({1}){2}{3}; `quintet ctl --dir {4} restart {0}` "
                    "starts it again",
-                   node.value, end.how, end.last_words.empty() ? "" : ": ", end.last_words,
-                   cluster_->plan().dir));
+                   node.value, end.how, words.empty() ? "" : ": ", words, cluster_->plan().dir));
 }
 
 /// The first signal stops in order. The second one kills. SIGHUP works as for servers.

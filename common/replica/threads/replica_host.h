@@ -143,10 +143,13 @@ class ReplicaHost : public Service {
   /// Undoes kill_role(), and is answered in the same way. The role starts when its records are
   /// durable and no failure keeps it down.
   virtual void restart_role(const std::string& role, Done done) = 0;
+  /// Lets one of Options::roles fail once, as Options::failures would: it restarts after `down`.
+  /// The host answers bad_request if there is no such role, or until the last such failure is over.
+  virtual void fail_role(const std::string& role, Duration down, Done done) = 0;
   struct RoleState {
     std::string name;
     bool is_killed = false;      // kill_role() has stopped it
-    std::uint32_t failures = 0;  // how many of Options::failures keep it down now
+    std::uint32_t failures = 0;  // how many failures keep it down now
   };
   /// Returns the state of each of Options::roles.
   virtual std::vector<RoleState> roles() const = 0;

@@ -192,7 +192,7 @@ Instant ReplicaHost::Driver::early_writes_due() const {
 }
 
 Instant ReplicaHost::Driver::due() const {
-  const Instant failure = next_failure_ && !core_->stopping() ? next_failure_->at : never;
+  const Instant failure = core_->stopping() ? never : failures_due();
   return is_done() || has_role_requests_
              ? Instant{}
              : std::min({core_->due(), failure, early_writes_due(), log_due_, totals_due_});

@@ -53,6 +53,9 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   void restart_role(const std::string& role, Done done) override {
     add({.role = role, .kills = false, .done = std::move(done)});
   }
+  void fail_role(const std::string& role, Duration down, Done done) override {
+    add({.role = role, .kills = true, .down = down, .done = std::move(done)});
+  }
   std::vector<RoleState> roles() const override;
   ChangeFeed* feed() override { return &feed_; }
   SubscriberCounts* subscribers() override { return &subscribers_; }
@@ -72,7 +75,8 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
 
   struct RoleRequest {
     std::string role;
-    bool kills = false;  // false: it restarts the role
+    bool kills = false;              // false: it restarts the role
+    std::optional<Duration> down{};  // of fail_role()
     Done done;
   };
 
@@ -116,9 +120,13 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   Instant due() const;
   bool is_done() const;
   void inject_failures();
+  Instant failures_due() const;
+  void apply_failure(const RoleFailures::Event& event);
   void count_failure(const std::string& role, bool begins);
   void serve_role_requests();
   std::vector<RoleRequest> take_role_requests();
+  Result<> serve(const RoleRequest& request);
+  Result<> begin_single_failure(const std::string& role, Duration down);
   Result<std::vector<std::string>> mark_roles(const RoleRequest& request);
   void publish_state(Instant now);
   void publish_members(MemberList members);
@@ -184,6 +192,7 @@ class ReplicaHost::Driver final : public ReplicaHost, private HostDriver {
   std::uint64_t syncs_seen_ = 0;
   std::optional<RoleFailures> failures_;
   std::optional<RoleFailures::Event> next_failure_;
+  std::optional<RoleFailures::Event> single_failure_end_;  // of fail_role()
 };
 
 }  // namespace kv::host

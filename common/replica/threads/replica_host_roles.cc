@@ -20,20 +20,33 @@ std::vector<ReplicaHost::RoleState> ReplicaHost::Driver::roles() const {
 // --- --fail --------------------------------------------------------------------------------------
 
 void ReplicaHost::Driver::inject_failures() {
+  if (single_failure_end_ && single_failure_end_->at <= run_now()) {
+    apply_failure(*single_failure_end_);
+    single_failure_end_.reset();
+  }
   if (!failures_) {
     return;
   }
   for (const Instant now = run_now(); next_failure_ && next_failure_->at <= now;) {
     const RoleFailures::Event event = *next_failure_;
     next_failure_ = failures_->next();
-    const bool all = event.role == RoleFailures::all_roles;
-    for (const std::string& role : all ? options_.roles : std::vector{event.role}) {
-      count_failure(role, event.dies);
-      if (event.dies) {
-        core_->kill_role(role, /*by_chance=*/true);
-      } else {
-        core_->revive_role(role);
-      }
+    apply_failure(event);
+  }
+}
+
+Instant ReplicaHost::Driver::failures_due() const {
+  return std::min(next_failure_ ? next_failure_->at : never,
+                  single_failure_end_ ? single_failure_end_->at : never);
+}
+
+void ReplicaHost::Driver::apply_failure(const RoleFailures::Event& event) {
+  const bool all = event.role == RoleFailures::all_roles;
+  for (const std::string& role : all ? options_.roles : std::vector{event.role}) {
+    count_failure(role, event.dies);
+    if (event.dies) {
+      core_->kill_role(role, /*by_chance=*/true);
+    } else {
+      core_->revive_role(role);
     }
   }
 }
@@ -80,37 +93,55 @@ void ReplicaHost::Driver::serve_role_requests() {
   for (const RoleRequest& request : take_role_requests()) {
     if (inbox_.stopping()) {
       request.done({.status = Status::unavailable, .why = why_roles_stay});
-      continue;
+    } else if (const Result<> served = serve(request); !served) {
+      request.done({.status = Status::bad_request, .why = served.error().message});
+    } else {
+      request.done({.status = Status::ok});
     }
-    const Result<std::vector<std::string>> marked = mark_roles(request);
-    if (!marked) {
-      request.done({.status = Status::bad_request, .why = marked.error().message});
-      continue;
-    }
-    // The core counts the kills, so the end of a failure does not restart a role that was killed
-    // here.
-    for (const std::string& role : *marked) {
-      if (request.kills) {
-        core_->kill_role(role);
-      } else {
-        core_->revive_role(role);
-      }
-    }
-    request.done({.status = Status::ok});
   }
 }
 
-/// Returns the roles that the request changes. Fails if there are none.
-Result<std::vector<std::string>> ReplicaHost::Driver::mark_roles(const RoleRequest& request) {
-  const bool all = request.role == RoleFailures::all_roles;
+Result<> ReplicaHost::Driver::serve(const RoleRequest& request) {
   const Roles* const own = core_->roles();
   const auto exists = [own](const std::string& role) { return own->has_role(role); };
   if (own == nullptr || options_.roles.empty() || !std::ranges::all_of(options_.roles, exists)) {
     return Error{"it has no roles that end alone"};
   }
-  if (!all && std::ranges::count(options_.roles, request.role) == 0) {
+  if (request.role != RoleFailures::all_roles &&
+      std::ranges::count(options_.roles, request.role) == 0) {
     return Error{"it has no such role, only " + joined(options_.roles, ", ")};
   }
+  if (request.down) {
+    return begin_single_failure(request.role, *request.down);
+  }
+  const Result<std::vector<std::string>> marked = mark_roles(request);
+  if (!marked) {
+    return marked.error();
+  }
+  // The core counts the kills, so the end of a failure does not restart a role that was killed
+  // here.
+  for (const std::string& role : *marked) {
+    if (request.kills) {
+      core_->kill_role(role);
+    } else {
+      core_->revive_role(role);
+    }
+  }
+  return {};
+}
+
+Result<> ReplicaHost::Driver::begin_single_failure(const std::string& role, Duration down) {
+  if (single_failure_end_) {
+    return Error{"its last failure is not over"};
+  }
+  apply_failure({.at = run_now(), .role = role, .dies = true});
+  single_failure_end_ = {.at = run_now() + down, .role = role, .dies = false};
+  return {};
+}
+
+/// Returns the roles that the request changes. Fails if there are none.
+Result<std::vector<std::string>> ReplicaHost::Driver::mark_roles(const RoleRequest& request) {
+  const bool all = request.role == RoleFailures::all_roles;
   std::vector<std::string> changed;
   const MutexLock lock{roles_mutex_};
   for (RoleState& state : role_states_) {

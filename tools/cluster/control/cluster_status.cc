@@ -65,7 +65,7 @@ void StatusSurvey::remark_on_dead_roles(NodeId node, std::vector<std::string>& r
     remarks.push_back(fmt::format(
         "dead: the {} of node {}. {}", role.name, node.value,
         role.is_killed ? fmt::format("`quintet ctl restart {} {}` starts it", node.value, role.name)
-                       : "--fail has ended it, and restarts it"));
+                       : "It has failed at random, and restarts by itself"));
   }
 }
 
