@@ -28,6 +28,10 @@ Request take_request(ByteView& requests) {
   return request;
 }
 
+bool has_unknown_outcome(const Job& job) {
+  return job.failure && job.failure->status == Status::unknown;
+}
+
 }  // namespace
 
 Conversation::State Conversation::feed(ByteView bytes, Bytes& out, Owner& owner) {
@@ -38,6 +42,10 @@ Conversation::State Conversation::feed(ByteView bytes, Bytes& out, Owner& owner)
 }
 
 void Conversation::answer(const ReplyView& reply, Bytes& out, Owner& owner) {
+  if (reply.status == Status::unknown || (job_ && has_unknown_outcome(*job_)) ||
+      std::ranges::any_of(queued_jobs_, has_unknown_outcome)) {
+    owner.outcome_is_unknown();
+  }
   if (job_) {
     end_job(out);
     return keep_rest();
@@ -166,6 +174,7 @@ std::optional<Conversation::State> Conversation::take_requests(Bytes& out, Owner
     if (!owner.may_go_on()) {
       return State::paused;
     }
+    announce_writes(unread_, owner);
     if (route == Route::single_job) {
       begin_job(out, owner);
       break;
@@ -246,6 +255,7 @@ bool Conversation::serve_short(const wire::ShortRequest& request, const HashedKe
     return false;
   }
   if (!request.gets) {
+    owner.write_begins(Verb::put, key.key);
     store.put(key, request.value);
   }
   answer_short(request, found, out);
@@ -263,6 +273,9 @@ void Conversation::serve_plain(Service& service, Bytes& out, Owner& owner) {
     command.verb = request.gets ? Verb::get : Verb::put;
     command.key = request.key;
     command.value = request.value;
+    if (!request.gets) {
+      owner.write_begins(Verb::put, request.key);
+    }
     ReplyView reply;
     if (!service.try_now(command, reply) || reply.status > Status::not_found) {
       break;

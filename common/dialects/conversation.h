@@ -50,6 +50,14 @@ class Owner {
   /// Causes a feed() at that time, instead of the one that was planned before.
   virtual void wake_at(Instant /*at*/) {}
 
+  // For the log:
+
+  /// A request begins that may change this key of database 0, or any key if it is empty. `put`
+  /// stores a value that never expires, `erase` only removes, and `update` may do anything.
+  virtual void write_begins(Verb /*verb*/, ByteView /*key*/) {}
+  /// A request has ended, but may still take effect.
+  virtual void outcome_is_unknown() {}
+
  protected:
   ~Owner() = default;
 };
@@ -123,6 +131,8 @@ class Conversation {
   virtual bool is_builtin(ByteView bytes) = 0;
   /// Appends it as a Request. Returns whether it may write.
   virtual bool append_builtin(ByteView bytes, Bytes& out) = 0;
+  /// Calls Owner::write_begins() for each key that it may change.
+  virtual void announce_writes(ByteView /*bytes*/, Owner& /*owner*/) {}
 
   // Only for Redis's pipelines:
 

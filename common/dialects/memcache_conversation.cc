@@ -167,6 +167,25 @@ bool MemcacheConversation::append_builtin(ByteView bytes, Bytes& out) {
   return writes;
 }
 
+/// A value that is too long removes the old one: see refuse_value().
+void MemcacheConversation::announce_writes(ByteView bytes, Owner& owner) {
+  if (!trusted_ || (found_ != Read::whole && found_ != Read::too_long)) {
+    return;
+  }
+  const std::vector<ByteView>& words = reader_.words(bytes);
+  if (words.empty() || !is_memcache_write(words) || !is_memcache_builtin(words[0])) {
+    return;
+  }
+  const bool only_erases =
+      found_ == Read::too_long || words[0] == "delete" || words[0] == "flush_all";
+  const bool only_stores = words[0] == "set" && words.size() > 3 && words[3] == "0";
+  std::vector<std::string> keys;
+  add_memcache_keys(words, keys);
+  for (const std::string& key : keys) {
+    owner.write_begins(only_erases ? Verb::erase : only_stores ? Verb::put : Verb::update, key);
+  }
+}
+
 bool MemcacheConversation::read_short(ByteView bytes, wire::ShortRequest& request) const {
   return trusted_ && reader_.is_before_request() && wire::read_short_memcache(bytes, request);
 }

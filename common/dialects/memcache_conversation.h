@@ -26,6 +26,7 @@ class MemcacheConversation final : public Conversation {
   void next_request() override;
   bool is_builtin(ByteView bytes) override;
   bool append_builtin(ByteView bytes, Bytes& out) override;
+  void announce_writes(ByteView bytes, Owner& owner) override;
   void run(ByteView bytes, Workspace& items, Bytes& out, Owner& owner) override;
   void done() override;
   void fail(const ReplyView& reply, Bytes& out) override;

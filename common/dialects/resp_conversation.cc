@@ -21,6 +21,30 @@ bool is_name(ByteView word, std::string_view name) {
   return std::ranges::equal(word, name, [](char one, char other) { return (one | 0x20) == other; });
 }
 
+/// A script may write keys that it does not declare.
+void announce_command(const std::vector<ByteView>& words, bool is_in_database_0, Owner& owner) {
+  const CommandInfo* const command = command_of(words);
+  if (command == nullptr || !takes(*command, words.size())) {
+    return;
+  }
+  if (command->access == Access::script && !command->name.ends_with("_ro")) {
+    return owner.write_begins(Verb::update, {});
+  }
+  if (command->access != Access::writes || command->keys == Keys::none ||
+      (!is_in_database_0 && command->name != "flushall")) {
+    return;
+  }
+  if (command->keys == Keys::every) {
+    return owner.write_begins(Verb::erase, {});
+  }
+  const bool only_stores = command->name == "mset" || (command->name == "set" && words.size() == 3);
+  const Verb verb = only_stores ? Verb::put : command->name == "del" ? Verb::erase : Verb::update;
+  const auto [first, last, step] = key_places(command->keys);
+  for (int i = first; i < std::ssize(words) && (last < 0 || i <= last); i += step) {
+    owner.write_begins(verb, words[static_cast<std::size_t>(i)]);
+  }
+}
+
 }  // namespace
 
 RespConversation::RespConversation(const Server& server, Client client)
@@ -147,6 +171,22 @@ bool RespConversation::append_builtin(ByteView bytes, Bytes& out) {
   const bool writes = queue_->writes;
   end_queue();
   return writes;
+}
+
+void RespConversation::announce_writes(ByteView bytes, Owner& owner) {
+  const std::vector<ByteView>& words = reader_.words(bytes);
+  if (!client_.trusted || words.empty()) {
+    return;
+  }
+  if (!queue_) {
+    return announce_command(words, client_.database == 0, owner);
+  }
+  if (is_name(words[0], "exec")) {
+    std::vector<ByteView> queued;
+    for (ByteView rest = queue_->commands; read_words(rest, queued);) {
+      announce_command(queued, true, owner);  // the transaction may select database 0
+    }
+  }
 }
 
 bool RespConversation::make_job(const Request& request, Job& job) {

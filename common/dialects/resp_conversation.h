@@ -54,6 +54,7 @@ class RespConversation final : public Conversation {
   void next_request() override;
   bool is_builtin(ByteView bytes) override;
   bool append_builtin(ByteView bytes, Bytes& out) override;
+  void announce_writes(ByteView bytes, Owner& owner) override;
   bool is_pipelined_job(ByteView bytes) override;
   bool make_job(const Request& request, Job& job) override;
   bool may_run_ahead(ByteView bytes) override;

@@ -20,6 +20,9 @@ Connection::State CommandConnection::feed(ByteView bytes, Bytes& out) {
   output_ = &out;
   const commands::Conversation::State state = conversation_->feed(bytes, out, *this);
   output_ = nullptr;
+  if (conversation_->quiet()) {
+    writes_.on_quiet();
+  }
   if (activity_) {
     activity_->input_bytes.set(held_bytes());
   }
@@ -66,6 +69,9 @@ Service::Done CommandConnection::later() {
 
 void CommandConnection::deliver(std::uint64_t, const Reply& reply, ReplySpace) {
   conversation_->answer(reply, late_output(), *this);
+  if (conversation_->quiet()) {
+    writes_.on_quiet();
+  }
   late_replies_.schedule_send();
 }
 

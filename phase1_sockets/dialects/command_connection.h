@@ -42,11 +42,14 @@ class CommandConnection final : public Connection, private commands::Owner {
   void malformed(std::size_t bytes) override;
   std::function<void()> waker() override;
   void wake_at(Instant at) override;
+  void write_begins(Verb verb, ByteView key) override { writes_.write_begins(verb, key); }
+  void outcome_is_unknown() override { writes_.write_is_unknown(); }
 
   const std::unique_ptr<commands::Conversation> conversation_;
   const std::shared_ptr<commands::ClientActivity> activity_;
   std::shared_ptr<Alarm> alarm_;  // waker() creates it; wakers hold weak pointers to it
   Instant alarm_at_ = never;
+  DialectLog::Client writes_{context_.dialect_log};
   const Bytes* output_ = nullptr;  // set while feed() runs
 };
 

@@ -36,6 +36,9 @@ class MemcacheUdp::Exchange final : public commands::Owner {
     if (!has_room()) {
       conversation.close_input();  // the client gets only an error
     }
+    if (done()) {
+      writes.on_quiet();
+    }
   }
   bool done() const { return conversation.quiet(); }
 
@@ -49,10 +52,13 @@ class MemcacheUdp::Exchange final : public commands::Owner {
   }
   bool has_room() override { return answer.size() <= answer_bytes_max; }
   void malformed(std::size_t) override { owner.context_.counters.malformed.add(); }
+  void write_begins(Verb verb, ByteView key) override { writes.write_begins(verb, key); }
+  void outcome_is_unknown() override { writes.write_is_unknown(); }
 
   MemcacheUdp& owner;
   const std::uint16_t number;
   commands::MemcacheConversation conversation;
+  DialectLog::Client writes{owner.context_.dialect_log};
   Bytes answer;
   sockaddr_in6 from{};  // or a sockaddr_in, which is shorter
   socklen_t from_bytes = 0;

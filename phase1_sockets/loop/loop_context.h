@@ -20,6 +20,7 @@
 #include "common/os/process/server_process.h"
 #include "phase1_sockets/line_conversation.h"
 #include "phase1_sockets/loop/counters.h"
+#include "phase1_sockets/loop/dialect_log.h"
 #include "phase1_sockets/loop/request_log.h"
 
 namespace kv::sockets {
@@ -59,6 +60,7 @@ struct LoopContext {
   Store* const near_store;  // the service's store if only this thread uses it, or null
   commands::Runner runner;  // for Redis's and memcached's clients
   RequestLog log;
+  DialectLog dialect_log{*loop, log};
   const bool logs_requests;  // whether the log has every request
   Deadlines deadlines;
   LoopCounters counters;

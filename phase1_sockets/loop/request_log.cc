@@ -111,6 +111,9 @@ Instant RequestLog::read_clock() {
   if (changes_something(command.verb) && command.verb != Verb::erase) {
     line.text(" bytes=").number(command.value.size());
   }
+  if (command.lives_ms != 0) [[unlikely]] {
+    line.text(" lives_ms=").number(command.lives_ms);
+  }
   end(Level::info, line);
 }
 

@@ -3,6 +3,7 @@
 #include <functional>
 
 #include "common/core/number_text.h"
+#include "common/core/varint.h"
 #include "common/kv/command.h"
 #include "common/os/clock.h"
 #include "common/os/process/this_thread.h"
@@ -26,6 +27,12 @@ struct FirstStatus {
   Status status = Status::ok;
   static void fields(auto& self, auto& visit) { visit("status", self.status); }
 };
+
+/// Skips the key and the value of an encoded Put, which wire::decode() would copy.
+std::uint64_t lives_ms_of_put(ByteView request) {
+  const bool has_key = read_string(request).has_value();
+  return has_key && read_string(request) ? read_varint(request).value_or(0) : 0;
+}
 
 void add_number(std::string& line, std::string_view name, std::uint64_t value) {
   wire::append_integer(line.append(name), value);
@@ -137,6 +144,9 @@ void AccessLog::request(const CallContext& context) {
     }
   }
   add_number(pen.line, " bytes=", context.request.size());
+  if (const auto lives_ms = context.method == "kv.put" ? lives_ms_of_put(context.request) : 0) {
+    add_number(pen.line, " lives_ms=", lives_ms);
+  }
   add_thread(pen.line);
   end_line(pen, Level::info);
 }

@@ -12,6 +12,7 @@ namespace kv::logs {
   /* operations */                                                                                 \
   EVENT(request) EVENT(answer) EVENT(answered) EVENT(timeout) EVENT(lost) EVENT(not_sent)          \
   EVENT(repetition) EVENT(work) EVENT(lock) EVENT(malformed) EVENT(unsolicited) EVENT(rpc_dropped) \
+  EVENT(dialect_write) EVENT(dialect_done)                                                         \
   /* processes */                                                                                  \
   EVENT(start) EVENT(started) EVENT(simulated) EVENT(listening) EVENT(ready) EVENT(recovered)      \
   EVENT(connected) EVENT(moved) EVENT(stop) EVENT(stopped) EVENT(totals) EVENT(advice)             \
