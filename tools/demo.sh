@@ -74,7 +74,6 @@ start_cluster() {
   exec 9<"$fifo"
   addresses=
   while IFS= read -r -t "$timeout_s" line <&9; do
-    echo "$line"
     [ "$line" != ready ] || return 0
     addresses+=$line$'\n'
   done
@@ -142,11 +141,11 @@ killed_as_planned() {
     ! grep -q 'event=replica_ended .* asked=no' "$folder/logs/cluster.log"
 }
 
-# The load's errors. A connection to a killed server is lost, as expected.
+# The load's errors, except that it lost its connection to a server that the demo killed.
 show_errors() {
   local expected=
-  ! killed_as_planned || expected=' (expected: this server was killed by the demo)'
-  sed -E "/closed a connection|lost: |cannot (connect|send)/s/\$/$expected/" "$scratch/bench.err" >&2
+  ! killed_as_planned || expected='/first error: .*(closed a connection|lost: |cannot (connect|send))/d'
+  sed -E "$expected" "$scratch/bench.err" >&2
 }
 
 # The load, half of it reads, and the faults. It skips a fault that a phase can't have, and says so.
@@ -175,7 +174,7 @@ run_close_up() {
   folder=$logs/close_up/${names[$1]}
   rm -rf "$folder"
   mkdir -p "$folder"
-  start_cluster "$1" "$folder" --log-level debug >"$scratch/close_up"
+  start_cluster "$1" "$folder" --log-level debug
   "$bin/quintet" bench --target "line://$(places tcp)" --clients 4 --rate 60 --seconds 2.5 --ids \
     --keys 20 --history "$folder/history.jsonl" >"$scratch/bench.json" 2>"$scratch/close_up.err" &
   local load=$!
@@ -193,7 +192,7 @@ run_failing_acceptors() {
   folder=$logs/close_up/${names[4]}_acceptors
   rm -rf "$folder"
   mkdir -p "$folder"
-  start_cluster 4 "$folder" --fail acceptor=1s:300ms >"$scratch/close_up"
+  start_cluster 4 "$folder" --fail acceptor=1s:300ms
   "$bin/quintet" bench --target "line://$(places tcp)" --clients 4 --rate 400 --seconds 3 --ids \
     --keys 20 --history "$folder/history.jsonl" >"$scratch/bench.json" 2>"$scratch/close_up.err" ||
     fail "the load failed: $(cat "$scratch/close_up.err")"
@@ -254,9 +253,9 @@ for phase in ${phases/etcd/$etcd}; do
   fi
 done
 [ "$played" -gt 0 ] || fail "no server is built"
-title "$played runs, the same load, and crashes"
+title "$played runs under load, compared"
 if is_brief 1 && [[ $phases == *[12]* ]]; then
-  echo "Phases 1 and 2 run for only $brief_s s, so their crash lowers their rates more."
+  echo "Phases 1 and 2 ran for only $brief_s s, so their one crash lowers their rates more."
 fi
 "$bin/quintet" compare "$logs" --html "$logs/report.html"
 if [ -e build/playground.html ]; then

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Log lines of some operations, from one client and from the server, in two columns by time:
+# Log lines of some operations, from one client and from the server, by time. The server's are indented:
 # side_by_side.sh CLIENT.log SERVER.log SEQUENCE…. SEQUENCE is the client's number of the operation.
 # If the client ran several times, it shows the last run. Times are UTC, as in the logs.
 set -eu
@@ -28,7 +28,7 @@ lines() {
   }'
 }
 
-printf '%-15s  %-64s  %s\n' 'time (UTC)' "$(basename "$client")" "$(basename "$server")"
+printf '%-15s  %-14s  %s\n' 'time (UTC)' "$(basename "$client")" "$(basename "$server")"
 for number in "$@"; do
   # After a pause the client numbers its runs: RUN-2.N.
   op=$(grep -oE " op=$run(-[0-9]+)?\.$number " "$client" | tail -n 1 | tr -d ' ')
@@ -43,7 +43,15 @@ for number in "$@"; do
   done
   echo "op=$op"
   echo "$both" | sort -s -k1,1 | awk '{
-    side = $2; time = substr($1, 12, 15); sub(/^[^ ]+ [^ ]+ /, "")
-    printf "%-15s  %-64s  %s\n", time, side == 1 ? $0 : "", side == 2 ? $0 : ""
-  }' | sed 's/ *$//'
+    indent = $2 == 1 ? 16 : 32
+    line = sprintf("%-" indent "s", substr($1, 12, 15))
+    for (i = 3; i <= NF; ++i) {
+      if (i > 3 && length(line " " $i) > 80) {
+        print line
+        line = sprintf("%" (indent + 2) "s", "")
+      }
+      line = line " " $i
+    }
+    print line
+  }'
 done
