@@ -30,7 +30,7 @@ def test_comparing_no_logs_is_exit_1_with_a_reason(box):
 
 def test_each_folder_of_a_phase_is_a_row(box, made):
     table = box.quintet("compare", "made", "--html", "report.html")
-    assert [(row[0], row[1], row[6]) for row in rows(table, "phase[12]_made *5 ")] == [
+    assert [(row[0], row[1], row[3]) for row in rows(table, "phase[12]_made *5 ")] == [
         ("phase1_made", "5", "0.03"), ("phase2_made", "5", "0.03")]
     assert len(rows(table, "phase[12]_made *nothing yet")) == 2, "below it stands what to trust each with"
     assert '"name":"phase2_made"' in (box / "report.html").read_text(), "the report is one file"
@@ -74,7 +74,7 @@ def test_phases_that_were_run_by_hand_each_have_their_own_operations_and_verdict
         server.stop(signal.SIGINT)
 
     table = rows(box.quintet("compare", "logs"), "phase[0-9]_")
-    assert [(row[0], row[1], row[-1]) for row in table if len(row) == 13] == [
+    assert [(row[0], row[1], row[-1]) for row in table if row[1].isdigit()] == [
         ("phase1_sockets", "3", "yes"), ("phase2_rpc", "6", "yes"), ("phase5_raft", "3", "yes")]
     trace = box.quintet("trace", "logs/phase5_raft", "--slowest", 9)
     assert rows(trace, "phase5_raft: 3 operations"), "trace finds the clients of a phase too"

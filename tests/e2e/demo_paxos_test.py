@@ -13,9 +13,10 @@ def test_the_demo_shows_failing_acceptors_in_a_run_of_their_own(box):
     demo, printed = process.finish(timeout_s=DEMO_TIMEOUT_S), process.out
     assert printed.count(r"fault at 300ms crash follower \(node [1-5]\)$")
     assert printed.count("^  the acceptor of node [1-5] fails$")
-    assert printed.count("Acceptor threads failed .* Every answer was right")
-    assert [len(row) for row in table_of(demo)] == [13], "their run has no row"
-    assert max(map(len, last_screen_of(demo)[:-1])) <= 100, "the last line has the path of the report"
+    assert re.search("Acceptor threads failed .* Every answer was right", " ".join(demo.out.split()))
+    assert "first error" not in demo.err
+    assert [row[0] for row in table_of(demo)] == ["phase4_paxos"], "their run has no row"
+    assert max(map(len, last_screen_of(demo)[:-1])) <= 80, "the last line has the path of the report"
 
     logs = list(box.folder.glob("logs/phase4_paxos/logs/*.log"))
     assert logs and not [log for log in logs if b"event=role_died" in log.read_bytes()], \

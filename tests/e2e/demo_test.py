@@ -12,7 +12,7 @@ nodes 5
 at 300ms for 400ms pause leader
 at 400ms for 100ms partition 1,2|3,4,5
 """
-WITHOUT_WRITES = 10  # its column
+WITHOUT_WRITES = -3  # its column
 
 
 def test_the_demo_runs_clients_load_and_faults_and_compares_the_phases(box):
@@ -23,6 +23,8 @@ def test_the_demo_runs_clients_load_and_faults_and_compares_the_phases(box):
         "three operations of both clients of phase 1 stand side by side in both logs"
     assert "fault at 300ms pause leader (node 1)\n" in demo.out
     assert re.search("fault at 400ms partition .*: skipped, ", demo.out), "the phase has no part for this fault"
+    assert not printed.count("pid=|^ready")
+    assert not [line for line in demo.lines if len(line) > 80 and str(box.folder) not in line and "skipped" not in line]
 
     table = table_of(demo)
     assert [(row[0], row[-1]) for row in table] == [("phase1_sockets", "yes"), ("phase2_rpc", "yes")]
@@ -42,7 +44,7 @@ def test_an_interrupted_demo_leaves_no_server_and_keeps_the_logs_of_the_one_befo
     box.write("logs/phase1_sockets/tcp_client.log", "of the demo before\n")
     demo = start_demo(box, "1 2", 60, SCENARIO)
     demo.out.shows("fault at")
-    server = demo.out.shows(r"^node 1 .*pid=(\d+)$")[1]
+    server = Log(box / "logs/phase1_sockets/logs/cluster.log").shows(r"event=replica_ready .*pid=(\d+)")[1]
     assert demo.stop() == 128 + signal.SIGTERM
     assert not thread_states(server)
     assert (box / "logs/before/phase1_sockets/tcp_client.log").read_text() == "of the demo before\n"

@@ -45,6 +45,13 @@ class Run:
         self.served(ms, verb, key, result, took, op)
         return op
 
+    def history(self, operations):
+        """Each is its time, verb, result and node."""
+        self.box.write(f"{self.folder}/history.jsonl", "".join(json.dumps({
+            "op": verb, "key": "k", "value": "v", "call": ms * 10**6, "return": (ms + 1) * 10**6, "result": result,
+            "id": f"load.{ms}", "node": f"n{node - 1}", "wall_ns": int(START.timestamp()) * 10**9}) + "\n"
+            for ms, verb, result, node in operations))
+
     def start(self, ms, nodes=1):
         for node in range(1, nodes + 1):
             self.server(ms, "started", node)
@@ -99,7 +106,7 @@ def test_a_killed_replica_does_not_make_writes_look_cheap(box, paxos, counted, m
         paxos.totals(2000, node, writes=5)
     text, run = report_of(box, paxos)
     assert run["messages"] == (messages and pytest.approx(messages))
-    assert ("has not logged its last counts" in text) == (messages is None)
+    assert ("has not logged its last counts" in " ".join(text.split())) == (messages is None)
 
 
 def test_the_writes_of_a_client_without_a_log_share_the_cost(box, paxos):
@@ -198,6 +205,56 @@ def test_one_note_tells_what_is_left_out_of_all_logs(box, paxos):
 
 # --- the advice ------------------------------------------------------------------------------------
 
+def crash_and_read(run, ms, node):
+    run.cluster(ms, f'replica_ended on={node} how="signal 9"')
+    run.cluster(ms + 100, f"replica_ready on={node}")
+    run.ask(ms + 200, "get")
+
+
+def cut_off(run, ms, node, lasts):
+    links = ",".join(f"{node}>{other},{other}>{node}" for other in {1, 2, 3} - {node})
+    for at, event in (ms, "fault_begins"), (ms + lasts, "fault_ends"):
+        run.cluster(at, f'{event} fault=partition what="partition alone of {node}" links={links}')
+
+
+@pytest.mark.parametrize("crashes, last_write, lasts, trust", [
+    (False, "ok", 3000, "data that must stay writable, and can be rebuilt"),
+    (False, "unavailable", 3000, "nothing yet"),
+    (True, "unavailable", 3000, "data that must not be lost, if writing may wait"),
+    (True, "unavailable", 500, "data that must not be lost, and must stay writable"),
+])
+def test_the_advice_needs_a_crash_and_forgives_no_long_standstill(box, paxos, crashes, last_write, lasts, trust):
+    for ms, result in (1000, "ok"), (5000, "ok"), (9000, last_write):
+        cut_off(paxos, ms, 2, lasts)
+        paxos.ask(ms + 100, result=result)
+    if crashes:
+        crash_and_read(paxos, 13_000, 3)
+    assert report_of(box, paxos)[1]["trust"] == trust
+
+
+@pytest.mark.parametrize("only_copy, cut, crashed, trust, because", [
+    (1, [1], [], "nothing yet", "the majority acknowledged no write"),
+    (1, [1, 2, 3], [], "nothing yet", "wrote in 2 of 3 outages"),
+    (1, [2, 3], [2, 3], "nothing yet", "not tried without each of its nodes"),
+    (None, [1, 2, 3], [2], "data that must stay writable, and can be rebuilt", "not every node crashed"),
+    (None, [1, 2, 3], [1, 2, 3], "data that must not be lost, and must stay writable", "writes went on"),
+])
+def test_a_judged_program_must_have_done_without_each_node(box, only_copy, cut, crashed, trust, because):
+    run = Run(box, "judge", 0)
+    run.cluster(0, "cluster_started replicas=3 engine=maelstrom")
+    history = [(20_000, "get", "ok", 1)]
+    for lost in cut:
+        cut_off(run, 4000 * lost, lost, 3000)
+        history += [(4000 * lost + 100, "put", "ok" if (node == lost) == (lost == only_copy) else "unknown", node)
+                    for node in (1, 2, 3)]
+    for node in crashed:
+        run.cluster(16_000 + 500 * node, f'replica_ended on={node} how="signal 9"')
+        run.cluster(16_100 + 500 * node, f"replica_ready on={node}")
+    run.history(history)
+    data = report_of(box, run)[1]
+    assert data["trust"] == trust and because in data["because"], data["because"]
+
+
 @pytest.mark.parametrize("faults, counts", [
     (['on=1 what="kill raft of 1"'], False),
     (['on=1 what="pause 1"'], False),
@@ -215,6 +272,7 @@ def test_a_failed_write_counts_against_a_protocol_only_if_its_node_reached_a_maj
         paxos.cluster(4000 + i, f"fault_ends {fault}")
     paxos.ask(2000, result="unavailable")
     paxos.ask(5000)
+    crash_and_read(paxos, 6000, 3)
     trust = report_of(box, paxos)[1]["trust"]
     assert trust == ("data that must not be lost, if writing may wait" if counts else "nothing yet")
 
@@ -285,6 +343,24 @@ def test_the_usual_write_went_straight_to_the_leader(box, paxos):
     assert [each["words"].split()[1] for each in report_of(box, paxos, near)[1]["near"] if each["usual"]] == ["key1"]
 
 
+@pytest.mark.parametrize("calm_one_follows", [False, True])
+@pytest.mark.parametrize("begins, ends, words", [
+    ("cluster replica_ended on=2", "cluster replica_ready on=2", "node 2 was down"),
+    ('cluster fault_begins on=2 what="pause 2"', 'cluster fault_ends on=2 what="pause 2"', "node 2 was paused"),
+    ('cluster fault_begins what="cut 1 2"', "cluster healed", 'it met the fault "cut 1 2"'),
+    ("server role_died role=acceptor", "server role_born role=acceptor", "the acceptor of node 1 was dead"),
+])
+def test_one_write_names_its_fault_unless_there_is_a_calm_one(box, begins, ends, words, calm_one_follows):
+    run = Run(box, "phase1_sockets", 1)  # its scenes need no lines of a protocol
+    for ms, line in (1000, begins), (9000, ends):
+        getattr(run, line.split()[0])(ms, line.split(maxsplit=1)[1])
+    for ms in [*range(5000, 5400, 10)] + [10_000] * calm_one_follows:
+        run.ask(ms)
+    text, data = report_of(box, run)
+    assert data["one_write"]["fault"] == ("" if calm_one_follows else words)
+    assert (f"not the usual cost: {words}" in text) != calm_one_follows
+
+
 # --- proofs and the last screen --------------------------------------------------------------------
 
 def forgets(box, folder, phase):
@@ -312,7 +388,7 @@ def test_a_phase_with_a_disk_that_forgets_is_an_alarm_with_its_proof(box):
     assert "<- wrong" in text and "expected" not in text and run["trust"] == "nothing"
 
 
-def test_six_runs_leave_room_on_a_screen_of_100_columns(box):
+def test_six_runs_leave_room_on_a_screen_of_80_columns(box):
     """The demo adds two lines, and its screen has 40."""
     runs = [forgets(box, "phase1_sockets", 1), forgets(box, "phase2_rpc", 2)]
     for folder, phase in ("phase3_2pc", 3), ("phase4_paxos", 4), ("phase5_raft", 5), ("phase5_other", 5), \
@@ -321,7 +397,49 @@ def test_six_runs_leave_room_on_a_screen_of_100_columns(box):
         runs[-1].start(0, nodes=3)
         runs[-1].ask(1000)
     lines = report_of(box, *runs)[0].splitlines()
-    assert max(map(len, lines)) <= 100 and len(lines) <= 38 and "Acceptor threads" in lines[-2], "\n".join(lines)
+    assert max(map(len, lines)) <= 80 and len(lines) <= 38 and "Acceptor threads" in lines[-3], "\n".join(lines)
+
+
+@pytest.mark.parametrize("flags", [(), ("--html", "report.html")])
+def test_long_names_notes_and_proofs_fit_80_columns(box, flags):
+    forgets(box, "phase5_" + "long" * 15, 5).save()
+    text = box.quintet("compare", "logs", *flags).out
+    assert "A lost write" in text and max(map(len, text.splitlines())) <= 80, text
+
+
+@pytest.mark.parametrize("operations, by_hand", [(23, True), (600, False)])
+def test_only_a_load_shows_rates_but_the_data_always_has_them(box, paxos, operations, by_hand):
+    for i in range(operations):
+        paxos.ask(100 + 2 * i)
+    text, run = report_of(box, paxos)
+    assert ["per s" not in text, "a second" not in run["figures"], run["by_hand"]] == [by_hand] * 3
+    assert run["writes_per_second"] > 0
+
+
+# --- writes of others ------------------------------------------------------------------------------
+
+@pytest.mark.parametrize("in_history", [False, True])
+@pytest.mark.parametrize("other, verdict", [
+    ({}, 2), ({"verb": "batch", "key": '""'}, 2), ({"ms": 500, "took": 1000}, 2), ({"ms": 500, "result": "unknown"}, 2),
+    ({"ms": 500}, 1), ({"ms": 4000}, 1), ({"key": "other"}, 1), ({"verb": "put"}, 1), ({"result": "aborted"}, 1)])
+def test_a_foreign_write_excuses_only_what_it_can_explain(box, paxos, in_history, other, verdict):
+    if in_history:
+        paxos.history([(1000, "put", "ok", 1), (3000, "get", "not_found", 1)])
+        paxos.served(1000, op="load.1000")
+    else:
+        paxos.ask(1000)
+        paxos.ask(3000, "get", result="not_found")
+    paxos.served(**{"ms": 2000, "verb": "delete", **other})
+    text, run = report_of(box, paxos)
+    assert (run["verdict"], "cannot tell" in text) == (verdict, verdict == 2)
+
+
+def test_an_excused_answer_hides_no_later_loss_of_its_key(box, paxos):
+    paxos.served(2000, "delete")
+    for ms in 1000, 5000:
+        paxos.ask(ms)
+        paxos.ask(ms + 2000, "get", result="not_found")
+    assert "The wrong answer is in line 8 " in report_of(box, paxos)[1]["why"]
 
 
 # --- examples --------------------------------------------------------------------------------------
@@ -353,7 +471,7 @@ def test_a_sample_has_no_rates_and_no_outages(box, paxos, notices):
     for ms, notice in notices:
         paxos.server(ms, notice)
     text, run = report_of(box, paxos)
-    assert "only a sample" in text and re.search(r"^phase4_paxos \* +>2 +- ", text, re.M), text
+    assert "only a sample" in text and "per s" not in text and re.search(r"^phase4_paxos \* +>2 ", text, re.M), text
     assert [run[key] for key in ("writes_per_second", "stall_s", "no_writes_s", "unknown")] == [None, None, None, 0]
     assert all(end <= 100 for _, end in run["write_outages"]) and run["unseen"][0][1] == run["length_ms"]
 

@@ -312,6 +312,11 @@ void OperationStats::add(const Finished& operation, std::size_t source) {
   if (write) {
     sample_write(operation);
   }
+  if (operation.status == Status::ok && write) {
+    first_written_ = std::min(first_written_, end);
+  } else if (operation.status == Status::ok && operation.verb == Verb::get) {
+    last_found_ = std::max(last_found_, operation.call);
+  }
 }
 
 /// A write that changes nothing needs no other replica, and one that reached no server says nothing
@@ -324,7 +329,8 @@ void OperationStats::sample_write(const Finished& operation) {
     return;
   }
   sampled_writes_.push_back({.when = {operation.call, operation.end.value_or(INT64_MAX)},
-                             .acknowledged = operation.status == Status::ok});
+                             .acknowledged = operation.status == Status::ok,
+                             .node = operation.node});
   if (sampled_writes_.size() >= sampled_writes_max) {
     one_write_in_ *= 2;
     for (std::size_t i = 0; i < sampled_writes_max / 2; ++i) {
@@ -337,9 +343,13 @@ void OperationStats::sample_write(const Finished& operation) {
 /// A replica serves a moment before the log says that it is back. So a write that was acknowledged
 /// right before the end of a time says nothing.
 std::vector<WritesMeanwhile> OperationStats::writes_during(
-    const std::vector<Interval>& times) const {
+    const std::vector<Interval>& times, const std::vector<std::vector<Interval>>& ignored) const {
   const auto call_of = [](const SampledWrite& write) { return write.when.begin; };
   std::vector<SampledWrite> writes = sampled_writes_;
+  std::erase_if(writes, [&ignored](const SampledWrite& write) {
+    return write.node < ignored.size() &&
+           covers(ignored[write.node], {write.when.begin, write.when.begin});
+  });
   std::ranges::sort(writes, {}, call_of);
   std::vector<WritesMeanwhile> found;
   for (const Interval& time : times) {

@@ -91,6 +91,7 @@ struct Finished {
   std::optional<Micros> end;  // nothing: no end
   std::uint64_t latency_ns = 0;
   bool reached_a_server = true;  // false: the client gave up, or could not send
+  std::uint32_t node = 0;        // that the client asked; 0: not known
 };
 
 /// When requests were open, and when one succeeded. Service stands still only while a client waits
@@ -193,13 +194,19 @@ class OperationStats {
   /// How many writes were acknowledged after `time.begin`, until `time.end`. Above
   /// sampled_writes_max it counts a sample, so only the ratio of two counts has a meaning.
   std::uint64_t sampled_acknowledgements(const Interval& time) const;
-  /// For each of these times.
-  std::vector<WritesMeanwhile> writes_during(const std::vector<Interval>& times) const;
+  /// For each of these times. `ignored` has sorted times for each node; a write that is sent to the
+  /// node then does not count.
+  std::vector<WritesMeanwhile> writes_during(
+      const std::vector<Interval>& times,
+      const std::vector<std::vector<Interval>>& ignored = {}) const;
+  /// Whether a write was acknowledged before that time, and a read found a value after it.
+  bool reads_back_across(Micros at) const { return first_written_ <= at && at <= last_found_; }
 
  private:
   struct SampledWrite {
     Interval when;
     bool acknowledged = false;
+    std::uint32_t node = 0;
   };
 
   void sample_write(const Finished& operation);
@@ -218,6 +225,8 @@ class OperationStats {
   Standstills reads_;
   std::vector<SampledWrite> sampled_writes_;
   std::uint64_t one_write_in_ = 1;
+  Micros first_written_ = INT64_MAX;
+  Micros last_found_ = INT64_MIN;
   std::vector<Interval> switched_off_;
   std::vector<std::optional<Interval>> sources_ = {std::nullopt};  // nothing: no requests so far
 };

@@ -51,6 +51,11 @@ std::vector<Interval> without(const std::vector<Interval>& wholes,
   return parts;
 }
 
+bool covers(const std::vector<Interval>& wholes, const Interval& part) {
+  const auto whole = std::ranges::lower_bound(wholes, part.end, {}, &Interval::end);
+  return whole != wholes.end() && whole->begin <= part.begin;
+}
+
 Micros total_length(const std::vector<Interval>& intervals) {
   Micros sum = 0;
   for (const Interval& each : intervals) {

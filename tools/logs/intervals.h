@@ -18,6 +18,9 @@ std::vector<Interval> merged(std::vector<Interval> intervals);
 std::vector<Interval> without(const std::vector<Interval>& wholes,
                               const std::vector<Interval>& holes);
 
+/// Whether one of `wholes`, which are sorted and apart, contains all of `part`.
+bool covers(const std::vector<Interval>& wholes, const Interval& part);
+
 Micros total_length(const std::vector<Interval>& intervals);
 
 inline bool overlap(const Interval& one, const Interval& other) {

@@ -10,6 +10,7 @@
 
 #include "tools/logs/compare_stats.h"
 #include "tools/logs/files/log_files.h"
+#include "tools/logs/foreign_writes.h"
 #include "tools/logs/slow_operations.h"
 
 namespace kv::logs {
@@ -27,8 +28,8 @@ struct RunShare {
   boost::unordered_flat_map<std::uint64_t, std::uint32_t> stores;
   /// When each store began. A history's operation belongs to the last store that began before it.
   std::vector<Micros> store_starts;
-  /// Keys of clients' logs, with their store, that were also written by a client without a log.
-  std::set<std::pair<std::string, std::uint32_t>> written_by_others;
+  /// Each with its store.
+  std::vector<std::pair<ForeignWrite, std::uint32_t>> written_by_others;
   /// See ServerLives.
   std::vector<Interval> switched_off;
   std::vector<Mark> marks;

@@ -288,7 +288,7 @@ BOOST_AUTO_TEST_CASE(the_table_says_what_the_rows_say) {
   while (line.find("  ") != std::string::npos) {
     line.erase(line.find("  "), 1);
   }
-  BOOST_TEST(line == "phase3_2pc 1234 457 1.50 123 0 - - 16.0 - 2.35 - yes");
+  BOOST_TEST(line == "phase3_2pc 1234 457 1.50 0 - 16.0 2.35 - yes");
 }
 
 BOOST_AUTO_TEST_CASE(nothing_to_compare_is_said) {
@@ -358,7 +358,10 @@ BOOST_AUTO_TEST_CASE(what_cannot_be_read_is_named_and_the_rest_is_compared) {
   BOOST_TEST_REQUIRE(rows.size() == 2U);
   BOOST_TEST(rows[0].operations == 2U);
   BOOST_TEST((rows[0].linearizable.verdict == Verdict::cannot_tell));
-  const std::string text = to_text(rows);
+  std::string text = to_text(rows);
+  while (text.find("\n  ") != std::string::npos) {
+    text.erase(text.find("\n  "), 2);  // joins wrapped lines
+  }
   for (const std::string_view why :
        {"/b.jsonl: ", "/c.jsonl: line 1: no JSON object", "/d: Permission denied"}) {
     BOOST_TEST(text.find(why) != std::string::npos, text);

@@ -313,6 +313,7 @@ BOOST_AUTO_TEST_CASE(a_lost_majority_is_not_held_against_the_protocol) {
   cluster_says("replica_ready on=3");
   wait(1000);
   put("3");
+  get("3");
   table();
   BOOST_TEST(advice_of(row()).trust.ends_with("must stay writable"), advice_of(row()).trust);
   BOOST_TEST(advice_of(row()).because.find("no majority") != std::string::npos);

@@ -12,6 +12,7 @@ Row replicated(double without_writes_s) {
   row.elections = 1;
   row.troubled_s = 2;
   row.outages_with_writes = row.outages_survived = 1;
+  row.wrote_without_replica = row.read_after_crash = true;
   row.without_writes_s = without_writes_s;
   row.linearizable.verdict = Verdict::yes;
   return row;

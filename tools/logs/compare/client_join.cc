@@ -4,6 +4,7 @@
 #include <cstring>
 #include <filesystem>
 
+#include "common/checker/plain_history.h"
 #include "common/core/hash.h"
 #include "common/kv/names.h"
 #include "tools/logs/client_log.h"
@@ -72,8 +73,13 @@ bool names_a_client(std::string_view line) {
   return ::memmem(line.data(), line.size(), name.data(), name.size()) != nullptr;
 }
 
-std::string_view id_in_history(std::string_view line) {
-  constexpr std::string_view name = "\"id\"";
+/// "c7" of "c7.12"
+std::string_view client_in_id(std::string_view id) {
+  return id.substr(0, id.rfind('.'));
+}
+
+/// `name` has its quotes.
+std::string_view text_in_history(std::string_view line, std::string_view name) {
   const std::size_t at = line.find(name);
   const std::size_t quote = at == line.npos ? at : line.find('"', at + name.size());
   line.remove_prefix(quote == line.npos ? line.size() : quote + 1);
@@ -134,9 +140,7 @@ void ClientJoin::read_clients(const std::string& path, std::uint32_t folder) {
   const auto take = [&](std::string_view line) {
     if (line.starts_with('{')) {
       file.is_history = true;
-      if (history_lines++ < history_ids_max) {
-        operation_of(id_in_history(line), 0, none);
-      }
+      history_line(line, history_lines++);
     } else if (!file.has_servers || names_a_client(line)) {
       line = from_time(line);
       const auto at = time.read(line);
@@ -149,6 +153,17 @@ void ClientJoin::read_clients(const std::string& path, std::uint32_t folder) {
   };
   FileTally unused;
   static_cast<void>(read_lines(path, take, unused));  // the run that reads it reports a failure
+}
+
+void ClientJoin::history_line(std::string_view line, std::size_t number) {
+  const std::string_view id = text_in_history(line, R"("id")");
+  if (number < history_ids_max) {
+    operation_of(id, 0, none);
+  }
+  if (!id.empty() && history_keys_.size() + history_clients_.size() < operations_max) {
+    history_clients_.insert(hash_of(client_in_id(id)));
+    history_keys_.insert(hash_of(text_in_history(line, R"("key")")));
+  }
 }
 
 void ClientJoin::client_line(Micros at, std::string_view name, Event event,
@@ -172,9 +187,10 @@ void ClientJoin::client_line(Micros at, std::string_view name, Event event,
   } else if (event == Event::request || ends_an_operation(event)) {
     if (Operation* const operation = operation_of(text_in(fields, "op"), at, named->second)) {
       operation->answered |= event == Event::answer;
+      operation->answered_at = event == Event::answer ? at : operation->answered_at;
     }
     if (event == Event::request) {
-      keys_.insert(hash_of(text_in(fields, "key")));
+      log_keys_.insert(hash_of(text_in(fields, "key")));
     }
   }
 }
@@ -221,6 +237,8 @@ void ClientJoin::read_servers(std::uint32_t folder) {
       servers_[servers].lives.line(*at, writer, event, head.rest);
       if (event == Event::request && !operations_.empty()) {
         request_line(*at, servers, head.node, head.rest);
+      } else {
+        servers_[servers].foreign_writes.line(*at, head.node, event, head.rest);
       }
     };
     FileTally unused;
@@ -249,18 +267,13 @@ void ClientJoin::request_line(Micros at, std::uint32_t servers, std::uint32_t no
                               std::string_view fields) {
   const auto found = last_with_id_.find(hash_of(find_field(fields, "op").value_or("")));
   Servers& here = servers_[servers];
-  if (found == last_with_id_.end()) {
-    std::string key = keys_.empty() ? "" : text_in(fields, "key");
-    if (!key.empty() && keys_.contains(hash_of(key)) &&
-        here.foreign_writes.size() < foreign_writes_max &&
-        changes_something(
-            named<Verb>(find_field(fields, "verb").value_or("")).value_or(Verb::get))) {
-      here.foreign_writes.emplace_back(std::move(key), at);
-    }
-    return;
-  }
-  for (std::uint32_t i = found->second; i != none; i = operations_[i].same_id) {
+  const std::uint32_t last = found == last_with_id_.end() ? none : found->second;
+  weigh_write(at, here, node, fields, last != none && operations_[last].client != none);
+  for (std::uint32_t i = last; i != none; i = operations_[i].same_id) {
     Operation& operation = operations_[i];
+    if (operation.answered && !operation.logged) {
+      here.clock_skew = std::max({here.clock_skew, operation.at - at, at - operation.answered_at});
+    }
     // A copied run has the same IDs. Then each log belongs to the run in whose folder it lies.
     if (!operation.logged || files_[operation.file].folder == here.folder) {
       operation.logged = true;
@@ -268,6 +281,25 @@ void ClientJoin::request_line(Micros at, std::uint32_t servers, std::uint32_t no
       operation.servers = servers;
       operation.node = node;
     }
+  }
+}
+
+void ClientJoin::weigh_write(Micros at, Servers& servers, std::uint32_t node,
+                             std::string_view fields, bool is_in_a_log) {
+  const Verb verb = named<Verb>(find_field(fields, "verb").value_or("")).value_or(Verb::get);
+  if (!changes_something(verb)) {
+    return;
+  }
+  ForeignWrite write{.verb = verb,
+                     .key = sim::is_about_one_key(verb) ? text_in(fields, "key") : ""};
+  const auto touches = [&write](const auto& keys) {
+    return write.key.empty() || keys.contains(hash_of(write.key));
+  };
+  const std::string_view client = client_in_id(find_field(fields, "op").value_or(""));
+  write.concerns_logs = !is_in_a_log && touches(log_keys_);
+  write.concerns_histories = !history_clients_.contains(hash_of(client)) && touches(history_keys_);
+  if (touches(log_keys_) || touches(history_keys_)) {
+    servers.foreign_writes.request(at, node, std::move(write), fields);
   }
 }
 

@@ -20,6 +20,7 @@
 #include <boost/unordered/unordered_flat_set.hpp>
 
 #include "tools/logs/compare/server_lives.h"
+#include "tools/logs/foreign_write_reader.h"
 #include "tools/logs/model/event.h"
 
 namespace kv::logs {
@@ -28,7 +29,7 @@ class ClientJoin {
  public:
   /// Further operations stay in the folder of their log. Each takes about 100 bytes.
   static constexpr std::size_t operations_max = 2'000'000;
-  static constexpr std::size_t foreign_writes_max = 100'000;
+  static constexpr std::size_t foreign_writes_max = ForeignWriteReader::writes_max;
   /// A history is joined as a whole, by so many of its first IDs.
   static constexpr std::size_t history_ids_max = 100;
   static constexpr std::uint32_t none = UINT32_MAX;
@@ -38,8 +39,9 @@ class ClientJoin {
     std::uint32_t folder = 0;
     std::uint32_t phase = 0;
     ServerLives lives;
-    /// Writes that no client's log has, to keys that clients' logs use.
-    std::vector<std::pair<std::string, Micros>> foreign_writes;
+    ForeignWriteReader foreign_writes;
+    /// The clocks of these servers and of their clients differ by at least so much.
+    Micros clock_skew = 0;
   };
   struct File {
     std::string path;
@@ -59,6 +61,7 @@ class ClientJoin {
     std::uint32_t store = 0;
     bool answered = false;
     bool logged = false;  // by a server
+    Micros answered_at = INT64_MAX;
   };
 
   /// First, for all files. The caller numbers the folders. A file that can't be read is skipped.
@@ -84,9 +87,12 @@ class ClientJoin {
   };
 
   void client_line(Micros at, std::string_view name, Event event, std::string_view fields);
+  void history_line(std::string_view line, std::size_t number);
   Operation* operation_of(std::string_view id, Micros at, std::uint32_t client);
   std::uint32_t servers_of(std::uint32_t folder, std::uint32_t phase);
   void request_line(Micros at, std::uint32_t servers, std::uint32_t node, std::string_view fields);
+  void weigh_write(Micros at, Servers& servers, std::uint32_t node, std::string_view fields,
+                   bool is_in_a_log);
   void place_all_of(Client& client);
   std::uint32_t store_of(const Operation& logged) const;
   std::optional<Place> beside(const Operation* neighbour, const Operation& operation) const;
@@ -98,7 +104,10 @@ class ClientJoin {
   std::map<std::pair<std::uint32_t, std::string>, std::uint32_t> client_by_name_;  // in a folder
   std::vector<Operation> operations_;
   boost::unordered_flat_map<std::uint64_t, std::uint32_t> last_with_id_;
-  boost::unordered_flat_set<std::uint64_t> keys_;  // their hashes
+  // Hashes. Only lines with an ID count for histories.
+  boost::unordered_flat_set<std::uint64_t> log_keys_;
+  boost::unordered_flat_set<std::uint64_t> history_keys_;
+  boost::unordered_flat_set<std::uint64_t> history_clients_;
 };
 
 }  // namespace kv::logs

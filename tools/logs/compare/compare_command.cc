@@ -14,9 +14,9 @@
 #include "tools/logs/compare/compare_table.h"
 #include "tools/logs/compare/report.h"
 #include "tools/logs/compare/run_finder.h"
-#include "tools/logs/compare/run_words.h"
 #include "tools/logs/files/log_files.h"
 #include "tools/logs/steps/usual_operations.h"
+#include "tools/logs/steps/wrapping.h"
 
 namespace kv::tools {
 namespace {
@@ -89,19 +89,26 @@ std::vector<logs::Group> read_lessons(const std::vector<logs::Group>& groups) {
 }
 
 /// The demo's load has a history and no steps, so the demo plays a script in a run of its own.
+Result<logs::UsualOperations> usual_operations_of(const logs::Group& group) {
+  if (group.phase() == 0 || group.is_foreign()) {
+    return logs::UsualOperations{};
+  }
+  logs::Group script{group.name(), close_up_of(group, "_steps")};
+  const bool is_demo = group.has_history() && !logs::logs_in(script.folder()).empty();
+  if (const Result<> read = is_demo ? script.read_files() : Result<>{}; !read) {
+    return read.error();
+  }
+  const logs::Group& run = is_demo ? script : group;
+  return logs::usual_operations_in(logs::logs_among(run.files().readable), group.phase(),
+                                   run.marks());
+}
+
 /// Files that can't be read become notes.
 std::vector<logs::UsualOperations> read_usual(const std::vector<logs::Group>& groups,
                                               std::vector<std::string>& notes) {
   std::vector<logs::UsualOperations> all;
   for (const logs::Group& group : groups) {
-    const std::vector<std::string> files = group.files().readable;
-    const std::vector<std::string> own = logs::logs_among(files);
-    const std::vector<std::string> script = logs::logs_in(close_up_of(group, "_steps"));
-    const bool is_demo = own.size() < files.size() && !script.empty();
-    Result<logs::UsualOperations> usual =
-        group.phase() == 0 || group.is_foreign()
-            ? logs::UsualOperations{}
-            : logs::usual_operations_in(is_demo ? script : own, group.phase());
+    Result<logs::UsualOperations> usual = usual_operations_of(group);
     if (!usual) {
       notes.push_back(usual.error().message);
     }
@@ -159,17 +166,8 @@ Error no_operations_in(const std::vector<std::string>& folders,
   return {message};
 }
 
-void print_lesson(const logs::Row& row, logs::Details details) {
-  const std::string words =
-      details == logs::Details::here ? lesson_of(row) : short_lesson_of(row) + ".";
-  std::printf("in a run of its own, close_up/%s:\n  %s\n", row.name.c_str(), words.c_str());
-  if (row.linearizable.verdict == logs::Verdict::no) {
-    std::printf("%s", row.linearizable.why.c_str());
-  }
-}
-
 int fail(const std::string& why) {
-  std::fprintf(stderr, "quintet compare: %s\n", why.c_str());
+  std::fprintf(stderr, "%s", logs::fitted("quintet compare: " + why + "\n").c_str());
   return exit_nothing;
 }
 
@@ -237,13 +235,13 @@ int compare_command(int argc, const char* const* argv) {
   const auto details = html.empty() ? logs::Details::here : logs::Details::in_report;
   std::printf("%s", to_text(rows, details).c_str());
   for (const std::string& note : extras.notes) {
-    std::printf("note: %s\n", note.c_str());
+    std::printf("%s", logs::paragraph("note: " + note).c_str());
   }
   const std::vector<logs::Group> lessons = read_lessons(groups);
   for (const logs::Group& lesson : lessons) {
     extras.lessons.push_back(
         {.group = &lesson, .row = row_of(lesson), .slow = {}, .close_ups = {}});
-    print_lesson(extras.lessons.back().row, details);
+    std::printf("%s", lesson_text(extras.lessons.back().row, details).c_str());
   }
   if (!html.empty()) {
     if (const Result<> written = write_page(html, groups, rows, std::move(extras)); !written) {

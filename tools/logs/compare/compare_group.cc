@@ -70,6 +70,14 @@ std::string_view json_behind(std::string_view text, std::string_view name) {
   return text;
 }
 
+/// The node that a client of the judge asked: "n0" is node 1. 0: the line names none.
+std::uint32_t judged_node_in(std::string_view text) {
+  const std::string_view name = json_behind(text, "\"node\"");
+  const auto number =
+      name.starts_with("\"n") ? number_of(name.substr(2, name.find('"', 2) - 2)) : std::nullopt;
+  return number ? static_cast<std::uint32_t>(*number + 1) : 0;
+}
+
 /// The time of day of the history's clock, if the line has it.
 std::optional<std::int64_t> wall_in(std::string_view text) {
   const std::string_view wall = json_behind(text, "\"wall_ns\"");
@@ -138,9 +146,10 @@ void Group::finish(const sim::CheckLimits& limits) {
     histories_.doubt({.why = why, .hides = of_a_history});
     logged_.doubt({.why = why, .hides = !of_a_history && logged_.held() > 0});
   }
+  allow_for_foreign_writes();
   Judgement of_histories = histories_.judge(limits);
   of_histories.clock_offset = wall_ns_ / 1000;
-  judgement_ = worse_of(std::move(of_histories), excused_by_skipped_lines(logged_.judge(limits)));
+  judgement_ = worse_of(std::move(of_histories), logged_.judge(limits));
   for (const JudgedHistory* const judged : {&histories_, &logged_}) {
     std::ranges::remove_copy_if(
         judged->doubts(), std::back_inserter(notes_),
@@ -523,7 +532,7 @@ void Group::history_line(std::string_view text) {
                                                                  : ": " + read.error().message),
                              .hides = !tally_.unfinished});
   }
-  file_.is_history = true;
+  has_history_ = file_.is_history = true;
   if (seen_.again(text)) {
     ++repeated_;
     if (id_.empty()) {  // without an ID it may be a different, equal operation
@@ -541,7 +550,7 @@ void Group::history_line(std::string_view text) {
   if (operation_.returned != sim::never_returned) {
     operation_.returned += wall;
   }
-  add_history(operation_, id_);
+  add_history(operation_, id_, judged_node_in(text));
 }
 
 /// Parses into operation_ and id_. Lines in the load generator's format need no JSON parser.
@@ -561,9 +570,11 @@ Result<> Group::read_operation(std::string_view text) {
   return {};
 }
 
-void Group::add_history(const sim::Operation& operation, std::string_view id) {
-  Finished finished{
-      .verb = operation.verb, .status = operation.result, .call = micros_of(operation.call)};
+void Group::add_history(const sim::Operation& operation, std::string_view id, std::uint32_t node) {
+  Finished finished{.verb = operation.verb,
+                    .status = operation.result,
+                    .call = micros_of(operation.call),
+                    .node = node};
   if (operation.returned != sim::never_returned) {
     finished.end = micros_of(operation.returned);
     finished.latency_ns = static_cast<std::uint64_t>((operation.returned - operation.call).count());

@@ -78,6 +78,7 @@ class Group {
   /// The clients' operations; or, if there are none, the servers'.
   const OperationStats& operations() const { return seen_by_clients() ? clients_ : servers_; }
   bool seen_by_clients() const { return clients_.asked() > 0; }
+  bool has_history() const { return has_history_; }
   /// The operations that the servers logged.
   const OperationStats& operations_at_servers() const { return servers_; }
   const SkippedLines& skipped_lines() const { return skipped_; }
@@ -152,7 +153,7 @@ class Group {
   void add_jepsen(sim::Operation operation, std::uint64_t line);
   void history_line(std::string_view text);
   Result<> read_operation(std::string_view text);
-  void add_history(const sim::Operation& operation, std::string_view id);
+  void add_history(const sim::Operation& operation, std::string_view id, std::uint32_t node = 0);
   void add_clients(const Finished& finished, std::size_t source, const sim::Operation& operation,
                    std::string_view id);
   void hold_logged(ClientOperation& logged, std::string_view op);
@@ -163,7 +164,7 @@ class Group {
   void apply_share();
   void keep_asked_node(std::uint32_t node, std::string_view fields);
   void keep_if_hindered(const Finished& operation, std::string_view op);
-  Judgement excused_by_skipped_lines(Judgement judgement) const;
+  void allow_for_foreign_writes();
 
   std::string name_;
   std::string folder_;
@@ -181,6 +182,7 @@ class Group {
   std::uint32_t nodes_ = 0;
   std::uint32_t phase_ = 0;
   bool is_foreign_ = false;
+  bool has_history_ = false;
   std::vector<Mark> marks_;
   std::vector<KeyInDoubt> doubts_;
   std::vector<Wait> waits_;

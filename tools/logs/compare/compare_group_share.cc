@@ -4,28 +4,13 @@
 #include <iterator>
 
 #include "common/core/hash.h"
-#include "common/core/utf8.h"
 #include "tools/logs/compare/compare_group.h"
-#include "tools/logs/intervals.h"
 
 namespace kv::logs {
 namespace {
 
 /// The replicas of a cluster that is being stopped all end within this time.
 constexpr Micros shutdown_max_us = 2'000'000;
-
-/// When a write that the proof lacks could explain its wrong answer. A put that was acknowledged
-/// before the other operations began hides all earlier writes.
-Interval time_of_explanations(const Judgement& judgement) {
-  const auto log_time = [](sim::HistoryTime time) {
-    return std::chrono::floor<std::chrono::microseconds>(time.time_since_epoch()).count();
-  };
-  const std::vector<sim::Operation>& proof = judgement.result.piece;
-  const bool begins_anew = proof.size() > 1 && sim::overwrites(proof[0]) &&
-                           proof[0].result == Status::ok && proof[0].returned < proof[1].call;
-  return {begins_anew ? log_time(proof[0].call) : INT64_MIN,
-          log_time(proof[judgement.wrong].returned)};
-}
 
 }  // namespace
 
@@ -80,10 +65,6 @@ void Group::apply_share() {
              return mark.at + shutdown_max_us >= off.begin && mark.at < off.end;
            });
   });
-  for (const auto& [key, store] : share_->written_by_others) {
-    logged_.doubt({.why = "a client whose log is not here wrote \"" + escaped(key) + "\"",
-                   .key = key_in_store(key, store)});
-  }
 }
 
 void Group::keep_asked_node(std::uint32_t node, std::string_view fields) {
@@ -112,18 +93,31 @@ std::vector<Interval> Group::unseen_times() const {
   return seen_by_clients() ? std::vector<Interval>{} : skipped_.without_requests();
 }
 
-/// Only the servers' logs tell of writes by clients without a log.
-Judgement Group::excused_by_skipped_lines(Judgement judgement) const {
-  if (judgement.verdict == Verdict::no &&
-      std::ranges::any_of(skipped_.without_requests(), [&judgement](const Interval& skipped) {
-        return overlap(skipped, time_of_explanations(judgement));
-      })) {
-    judgement.verdict = Verdict::cannot_tell;
-    judgement.why =
-        "the servers logged only a sample, and a client without a log may have written \"" +
-        escaped(judgement.result.piece.front().key) + "\" meanwhile";
+void Group::allow_for_foreign_writes() {
+  const std::vector<Interval> gaps = skipped_.without_requests();
+  for (const Interval& gap : gaps) {
+    logged_.allow_for(
+        {.source = ForeignWrite::Source::gap, .visible_from = gap.begin, .done_at = gap.end});
   }
-  return judgement;
+  if (!share_) {
+    return;
+  }
+  // If the servers logged few of a history's writes, its own clients spoke Redis or memcached.
+  const bool history_speaks_dialect =
+      gaps.empty() && 2 * servers_.writes_asked() < clients_.writes_answered();
+  const Micros offset = std::max<Micros>(wall_ns_ / 1000, 0);
+  for (auto [write, store] : share_->written_by_others) {
+    write.key = write.key.empty() ? "" : key_in_store(write.key, store);
+    if (write.concerns_logs) {
+      logged_.allow_for(write);
+    }
+    if (write.concerns_histories &&
+        !(history_speaks_dialect && write.source == ForeignWrite::Source::dialect)) {
+      write.visible_from -= offset;
+      write.done_at -= offset;
+      histories_.allow_for(std::move(write));
+    }
+  }
 }
 
 }  // namespace kv::logs

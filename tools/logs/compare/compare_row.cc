@@ -23,6 +23,12 @@ constexpr double writes_that_outweigh_faults = 300;
 constexpr std::uint64_t failed_one_in = 20;
 /// The row may lack one in so many operations without a note.
 constexpr std::uint64_t unnoted_one_in = 5;
+/// A run without a history is a load if it has so many operations, at this rate, for so long.
+constexpr std::uint64_t load_operations_least = 200;
+constexpr double load_per_second_least = 10;
+constexpr Micros load_us_least = 500'000;
+/// A shorter outage may end before the replicas have elected a leader.
+constexpr Micros election_us_max = 2'000'000;
 /// The links of further nodes are not looked at.
 constexpr std::uint32_t reach_nodes_max = 64;
 
@@ -146,8 +152,35 @@ bool is_excused(const Group& group, const Interval& outage, const HopelessTimes&
   return any;
 }
 
+/// The nodes that could not write during all of this time.
+NodeSet lost_throughout(const Interval& time, const HopelessTimes& hopeless) {
+  NodeSet lost;
+  for (std::uint32_t node = 1; node < hopeless.at_node.size(); ++node) {
+    if (covers(hopeless.at_node[node], time)) {
+      lost.insert(node);
+    }
+  }
+  return lost;
+}
+
+/// `dispensable`: the nodes without which a write succeeded.
+void weigh_trials(const Group& group, const NodeSet& dispensable, Row& row) {
+  NodeSet crashed;
+  bool names_leader = false;
+  for (const Mark& mark : group.marks()) {
+    names_leader |= mark.kind == Mark::Kind::leader;
+    if (mark.kind == Mark::Kind::down && group.operations().reads_back_across(mark.at)) {
+      crashed.insert(mark.node);
+    }
+  }
+  row.is_opaque = group.is_foreign() && !names_leader;
+  const std::size_t needed = row.is_opaque ? group.nodes() : 1;
+  row.wrote_without_replica = dispensable.size() >= needed;
+  row.read_after_crash = crashed.size() >= needed;
+}
+
 /// A slow link stops no write of any phase, and a lost majority stops those of all. So neither
-/// tests anything.
+/// tests anything. A write at a node without a majority says nothing about the majority.
 void count_outages(const Group& group, Row& row) {
   const HopelessTimes hopeless = hopeless_times_of(group);
   std::vector<Interval> faults;
@@ -160,14 +193,21 @@ void count_outages(const Group& group, Row& row) {
   for (const WritesMeanwhile writes : group.operations().writes_during(hopeless.everywhere)) {
     row.lacked_majority |= writes == WritesMeanwhile::failed;
   }
-  const std::vector<WritesMeanwhile> writes = group.operations().writes_during(outages);
+  const std::vector<WritesMeanwhile> writes =
+      group.operations().writes_during(outages, hopeless.at_node);
+  NodeSet dispensable;
   for (std::size_t i = 0; i < outages.size(); ++i) {
     const bool survived = writes[i] == WritesMeanwhile::acknowledged;
     const bool failed =
         writes[i] == WritesMeanwhile::failed && !is_excused(group, outages[i], hopeless);
     row.outages_with_writes += survived || failed ? 1 : 0;
     row.outages_survived += survived ? 1 : 0;
+    row.majority_stood_still |= failed && outages[i].end >= outages[i].begin + election_us_max;
+    if (survived) {
+      dispensable.merge(lost_throughout(outages[i], hopeless));
+    }
   }
+  weigh_trials(group, dispensable, row);
   for (const Mark& mark : group.marks()) {
     row.went_down |= mark.kind == Mark::Kind::down;
     row.acceptors_failed +=
@@ -177,6 +217,12 @@ void count_outages(const Group& group, Row& row) {
 
 double quantile_in_us(const load::Histogram& latency, double share) {
   return static_cast<double>(latency.quantile(share).count()) * 1e-3;
+}
+
+bool is_load(const OperationStats& operations) {
+  return operations.asked() >= load_operations_least &&
+         operations.per_second() >= load_per_second_least &&
+         total_length(operations.spans()) >= load_us_least;
 }
 
 Speed speed_of(const OperationStats& operations, const load::Histogram& latency) {
@@ -322,6 +368,7 @@ Row row_of(const Group& group) {
           .phase = group.phase()};
   count_outages(group, row);
   weigh_skipped_lines(group, row);
+  row.is_by_hand = !group.has_history() && !row.is_sample && !is_load(operations);
   if (group.has_totals()) {
     count_costs(group, row);
   }

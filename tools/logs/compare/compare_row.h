@@ -58,6 +58,14 @@ struct Row {
   /// The costs of a write include reads and idle traffic, since the logs don't count those apart.
   bool costs_are_bounds = false;
   std::optional<double> other_messages_per_second;  // those that no write caused
+  /// No load ran, so the rates only show how fast somebody typed.
+  bool is_by_hand = false;
+  /// A connected majority acknowledged no write in an outage that was long enough for an election.
+  bool majority_stood_still = false;
+  /// The logs don't show which nodes matter. So a trial counts only if it has hit each node.
+  bool is_opaque = false;
+  bool wrote_without_replica = false;  // while it had failed or was cut off
+  bool read_after_crash = false;       // of a replica, which followed a write
 };
 
 Row row_of(const Group& group);

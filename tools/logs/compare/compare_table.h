@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "tools/logs/compare/compare_row.h"
@@ -15,8 +16,15 @@ enum class Details : std::uint8_t {
   in_report,  // the reasons of the advice, and the proofs that phases 1 and 2 forgot
 };
 
-/// The table with its legend, advice and notes. The table is at most 100 columns wide, unless a
-/// run has a name of more than 15 bytes.
+// All these texts are whole lines of at most comparison_columns.
+
+/// The table with its legend, advice and notes. It leaves out rates and costs that no run has.
 std::string to_text(const std::vector<Row>& rows, Details details = Details::here);
+
+/// What a run with failing acceptors showed.
+std::string lesson_text(const Row& row, Details details);
+
+/// Its further lines are indented.
+std::string paragraph(std::string_view words);
 
 }  // namespace kv::logs

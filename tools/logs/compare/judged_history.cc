@@ -211,6 +211,30 @@ std::string JudgedHistory::leave_out_doubtful() {
   return why;
 }
 
+/// Forgets the answers that a foreign write can explain. Returns the reason for one of them, if
+/// possible from the failed `piece`; empty if there are none.
+std::string JudgedHistory::leave_out_explained(const std::vector<sim::Operation>& piece) {
+  std::string why;
+  if (foreign_writes_.empty()) {
+    return why;
+  }
+  const std::vector<const ForeignWrite*> explanations = explanations_of(held_, foreign_writes_);
+  for (std::size_t i = 0; i < held_.size(); ++i) {
+    sim::Operation& operation = held_[i];
+    if (explanations[i] == nullptr) {
+      continue;
+    }
+    if (why.empty() ||
+        (operation.key == piece.front().key &&
+         std::ranges::binary_search(piece, operation.call, {}, &sim::Operation::call))) {
+      why = excuse_text(*explanations[i], operation.key);
+    }
+    const bool has_written = operation.verb != Verb::get && operation.result == Status::ok;
+    operation.result = has_written ? Status::unknown : Status::aborted;
+  }
+  return why;
+}
+
 Judgement JudgedHistory::judge(const sim::CheckLimits& limits) {
   weigh_cuts();
   Judgement judgement{.verdict = Verdict::cannot_tell,
@@ -219,7 +243,9 @@ Judgement JudgedHistory::judge(const sim::CheckLimits& limits) {
   const bool answered = !std::ranges::all_of(held_, sim::is_unknown);
   std::string excuse;
   if (judgement.result.verdict == sim::Verdict::not_linearizable) {
-    excuse = leave_out_doubtful();
+    const std::string foreign = leave_out_explained(judgement.result.piece);
+    const std::string doubtful = leave_out_doubtful();
+    excuse = foreign.empty() ? doubtful : foreign;
     judgement.result = excuse.empty() ? judgement.result : sim::check_history(held_, limits);
   }
   const sim::CheckResult& result = judgement.result;

@@ -18,6 +18,7 @@
 #include "common/checker/linearizability.h"
 #include "common/checker/proof.h"
 #include "tools/logs/files/log_time.h"
+#include "tools/logs/foreign_writes.h"
 
 namespace kv::logs {
 
@@ -58,6 +59,8 @@ class JudgedHistory {
   /// answer after its call.
   void pass_over(const sim::Operation& operation, std::uint64_t line);
   void doubt(Doubt doubt);
+  /// Answers that it can explain are not held against the servers. It has the operations' clock.
+  void allow_for(ForeignWrite write) { foreign_writes_.push_back(std::move(write)); }
   /// A truncated line has `text` of a value of `key`. That is a doubt if a longer value exists.
   void may_be_cut(std::string key, std::string text, std::string why);
 
@@ -87,6 +90,7 @@ class JudgedHistory {
   std::optional<std::string> assume_values_from_before();
   void end_at(sim::HistoryTime end);
   std::string leave_out_doubtful();
+  std::string leave_out_explained(const std::vector<sim::Operation>& piece);
 
   const Before before_;
   const std::size_t held_max_;
@@ -100,6 +104,7 @@ class JudgedHistory {
   bool doubts_all_ = false;
   std::unordered_set<std::string> doubtful_keys_;
   std::vector<Cut> cuts_;
+  std::vector<ForeignWrite> foreign_writes_;
   // The first write that was passed over.
   sim::HistoryTime doubtful_from_ = sim::never_returned;
   std::string why_doubtful_from_;

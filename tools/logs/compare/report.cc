@@ -75,6 +75,7 @@ json::object json_of(const Row& row) {
   object["costs_are_bounds"] = row.costs_are_bounds;
   object["other_messages_per_second"] = optional_number(row.other_messages_per_second);
   object["notes"] = json::array(row.notes.begin(), row.notes.end());
+  object["by_hand"] = row.is_by_hand;
   object["sample"] = row.is_sample;
   if (row.is_sample) {
     for (const char* const unknown :
@@ -256,7 +257,7 @@ json::object proof_json(const ReportedRun& run) {
   return data;
 }
 
-json::value usual_json(const std::optional<Scene>& scene) {
+json::value usual_json(const std::optional<Scene>& scene, const std::string& fault) {
   if (!scene) {
     return {};
   }
@@ -264,8 +265,10 @@ json::value usual_json(const std::optional<Scene>& scene) {
   for (const StepsText::Line& line : StepsText::lines_of(*scene)) {
     steps.push_back(json::array{line.nodes, line.name, line.remark});
   }
-  return json::object{
-      {"messages", scene->messages}, {"syncs", scene->syncs}, {"steps", std::move(steps)}};
+  return json::object{{"messages", scene->messages},
+                      {"syncs", scene->syncs},
+                      {"steps", std::move(steps)},
+                      {"fault", fault}};
 }
 
 /// Null without a subject.
@@ -311,9 +314,11 @@ std::string report_json(const std::vector<ReportedRun>& runs, const ReportExtras
     object["near"] = std::move(near);
     object["proof"] = run.around_proof.empty() ? json::value() : proof_json(run);
     object["proof_bars"] = proof_bars_json(run);
-    const bool has_usual = list.size() < extras.usual.size();
-    object["one_write"] = has_usual ? usual_json(extras.usual[list.size()].write) : json::value();
-    object["one_read"] = has_usual ? usual_json(extras.usual[list.size()].read) : json::value();
+    const UsualOperations none;
+    const UsualOperations& usual =
+        list.size() < extras.usual.size() ? extras.usual[list.size()] : none;
+    object["one_write"] = usual_json(usual.write, usual.write_fault);
+    object["one_read"] = usual_json(usual.read, usual.read_fault);
     list.push_back(std::move(object));
   }
   json::array lessons;

@@ -19,7 +19,6 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr std::uint32_t no_run = ClientJoin::none;
-constexpr std::size_t foreign_keys_max = 1000;
 constexpr std::array<std::string_view, 5> phase_folders{
     "phase1_sockets", "phase2_rpc", "phase3_2pc", "phase4_paxos", "phase5_raft"};
 /// Where clients log by default, whatever they talk to.
@@ -45,6 +44,26 @@ Files files_of(const fs::path& folder) {
 bool is_default_log(const fs::path& path) {
   const std::string end = last_name_of(path.parent_path()) + "/" + path.filename().string();
   return std::ranges::any_of(default_logs, [&end](auto log) { return end.starts_with(log); });
+}
+
+/// A write belongs to each store that was served at its time.
+void add_foreign_writes(const ClientJoin::Servers& servers, RunShare& share) {
+  const bool has_disks = servers.phase != 1 && servers.phase != 2;
+  const Micros slack = 2 * servers.clock_skew;  // the logs show only a lower bound
+  for (const ForeignWriteReader::Found& found : servers.foreign_writes.found()) {
+    std::set<std::uint32_t> stores;
+    for (const ServerLife& life : servers.lives.all()) {
+      if (found.was_refused || life.writer.first == 0 || !life.when.has(found.logged_at) ||
+          !stores.insert(life.store).second) {
+        continue;
+      }
+      ForeignWrite& write = share.written_by_others.emplace_back(found.write, life.store).first;
+      write.visible_from -= slack;
+      // Without a disk, no write outlives its process.
+      write.done_at =
+          std::min(write.done_at, has_disks ? INT64_MAX - slack : life.when.end) + slack;
+    }
+  }
 }
 
 class RunFinder {
@@ -255,14 +274,7 @@ void RunFinder::describe_servers(FoundRun& run, const ClientJoin::Servers& serve
       share.store_starts.push_back(life.when.begin);
     }
   }
-  for (const auto& [key, at] : servers.foreign_writes) {
-    for (const ServerLife& life : servers.lives.all()) {
-      if (at >= life.when.begin && at <= life.when.end &&
-          share.written_by_others.size() < foreign_keys_max) {
-        share.written_by_others.emplace(key, life.store);
-      }
-    }
-  }
+  add_foreign_writes(servers, share);
   if (servers.lives.stores() > 1) {
     found_.notes.push_back(fmt::format(
         "{}: its servers began {} times, with an empty store or other data; each store is judged "

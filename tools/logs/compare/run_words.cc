@@ -13,6 +13,51 @@ bool is_one_process(const Row& row) {
   return !row.has_replicas && !row.elections;
 }
 
+bool writes_stopped(const Row& row) {
+  return row.majority_stood_still || 2 * row.outages_survived < row.outages_with_writes;
+}
+
+std::string outages_text(const Row& row) {
+  const double stopped = row.without_writes_s.value_or(0);
+  const std::string seen =
+      "Every answer was right. A replica or a link was down" +
+      (row.troubled_s >= 0.05 ? fmt::format(" for {:.1f} s: ", row.troubled_s) : ": ");
+  if (row.outages_survived == row.outages_with_writes) {
+    return seen + fmt::format("writes went on, and waited for {:.1f} s in all.", stopped);
+  }
+  if (row.outages_survived > 0) {
+    return seen + fmt::format("the majority wrote in {} of {} outages.", row.outages_survived,
+                              row.outages_with_writes);
+  }
+  return seen + (stopped > 0 && !row.is_opaque
+                     ? fmt::format("writes were impossible for {:.1f} s.", stopped)
+                     : "the majority acknowledged no write meanwhile.");
+}
+
+/// For replicas that were asked to write during an outage.
+Advice advice_after_outages(const Row& row) {
+  const bool has_stopped = writes_stopped(row);
+  const std::string no_loss = row.is_opaque ? "writes were not tried without each of its nodes"
+                                            : "no write was tried without a replica";
+  const std::string no_crash = row.is_opaque ? "not every node crashed between a write and a read"
+                                             : "no replica crashed between a write and a read";
+  std::string because = outages_text(row);
+  if (!has_stopped && !row.wrote_without_replica) {
+    because += " But " + no_loss + ".";
+  }
+  if (!row.read_after_crash) {
+    because += " The run does not show that data survives: " + no_crash + ".";
+    return has_stopped ? Advice{"nothing yet", because, "a majority stood still, and " + no_crash}
+           : row.wrote_without_replica
+               ? Advice{"data that must stay writable, and can be rebuilt", because, no_crash}
+               : Advice{"nothing yet", because, no_loss};
+  }
+  if (has_stopped || !row.wrote_without_replica) {
+    return {"data that must not be lost, if writing may wait", because, has_stopped ? "" : no_loss};
+  }
+  return {"data that must not be lost, and must stay writable", because};
+}
+
 /// Only what the run has tested: see Row for the outages.
 Advice advice_of_right_answers(const Row& row) {
   const double stopped = row.without_writes_s.value_or(0);
@@ -39,28 +84,13 @@ Advice advice_of_right_answers(const Row& row) {
         "Every answer was right, but there is no copy that could take over" +
             (stopped > 0 ? fmt::format(": writes were impossible for {:.1f} s.", stopped) : ".")};
   }
-  const std::string seen = "Every answer was right. A replica or a link was down";
   if (row.outages_with_writes == 0) {
-    return {"nothing yet", seen + ", but no other replica was asked to write meanwhile.",
+    return {"nothing yet",
+            "Every answer was right. A replica or a link was down, but no other replica was asked "
+            "to write meanwhile.",
             "no write was tried during a fault"};
   }
-  const std::string how_long =
-      row.troubled_s >= 0.05 ? fmt::format(" for {:.1f} s: ", row.troubled_s) : ": ";
-  if (2 * row.outages_survived < row.outages_with_writes) {
-    return {"data that must not be lost, if writing may wait",
-            seen + how_long +
-                (stopped > 0
-                     ? fmt::format("writes were impossible for {:.1f} s, until it had recovered.",
-                                   stopped)
-                     : "writes failed meanwhile.")};
-  }
-  const std::uint64_t fatal = row.outages_with_writes - row.outages_survived;
-  return {
-      "data that must not be lost, and must stay writable",
-      seen + how_long +
-          (fatal > 0 ? fmt::format("writes went on in {} of {} outages.", row.outages_survived,
-                                   row.outages_with_writes)
-                     : fmt::format("writes went on, and waited for {:.1f} s in all.", stopped))};
+  return advice_after_outages(row);
 }
 
 constexpr std::uint32_t last_phase_in_memory = 2;
@@ -69,10 +99,14 @@ bool keeps_data_in_memory(const Row& row) {
   return is_one_process(row) && row.phase <= last_phase_in_memory;
 }
 
-std::string speed_text(const Speed& speed, std::string_view what) {
-  return speed.answered == 0 ? fmt::format("no {}", what)
-                             : fmt::format("{} {} a second, 99 % within {:.1f} ms",
-                                           rate_text(speed), what, speed.p99_us * 1e-3);
+std::string speed_text(const Row& row, const Speed& speed, std::string_view what) {
+  if (speed.answered == 0) {
+    return fmt::format("no {}s", what);
+  }
+  const std::string amount =
+      row.is_by_hand ? fmt::format("{} {}{}", speed.answered, what, speed.answered == 1 ? "" : "s")
+                     : fmt::format("{} {}s a second", rate_text(speed), what);
+  return fmt::format("{}, 99 % within {:.1f} ms", amount, speed.p99_us * 1e-3);
 }
 
 }  // namespace
@@ -136,7 +170,8 @@ std::string figures_of(const Row& row) {
   if (row.is_sample) {
     return fmt::format("a sample of {} operations", row.operations);
   }
-  std::string text = speed_text(row.writes, "writes") + " · " + speed_text(row.reads, "reads");
+  std::string text =
+      speed_text(row, row.writes, "write") + " · " + speed_text(row, row.reads, "read");
   const std::string_view bound = row.costs_are_bounds ? "at most " : "";
   if (row.messages_per_write && row.syncs_per_write) {
     text += fmt::format(" · {}{:.1f} messages and {:.1f} forced writes a write", bound,

@@ -14,8 +14,9 @@ struct Advice {
   std::string briefly{};  // a few words of it, where `trust` alone would puzzle
 };
 
-/// From this run only: whether the answers were correct, and whether writes were acknowledged in
-/// at least half of the outages in which they were tried.
+/// It recommends a run only for what that has tried. "Must not be lost" needs a crash between a
+/// write and a read. "Must stay writable" needs writes without a replica, in most outages and in
+/// all long ones.
 Advice advice_of(const Row& row);
 
 /// Phase 1 or 2 has given a wrong answer, and its process was killed.

@@ -11,7 +11,7 @@
  * @typedef {SpaceTime & { command: string, usual: boolean }} CloseUp
  * @typedef {{ call_ms: number, return_ms: number | null, label: string, wrong: boolean }} ProofBar
  * @typedef {[nodes: string, name: string, remark: string]} UsualStep
- * @typedef {{ messages: number, syncs: number, steps: UsualStep[] }} UsualOperation
+ * @typedef {{ messages: number, syncs: number, steps: UsualStep[], fault: string }} UsualOperation
  * @typedef {{ operations: ProofBar[], faults: Trouble[] }} ProofBars
  */
 
@@ -43,6 +43,8 @@
  * @property {string} figures
  * @property {string[]} notes
  * @property {boolean} forgot it has no disk, and was killed
+ * @property {boolean} by_hand no load ran, so its rates say nothing
+ * @property {number} writes that succeeded
  * @property {boolean} sample the logs lack operations
  * @property {boolean} costs_are_bounds they include other traffic than that of writes
  */

@@ -11,7 +11,9 @@ function stepsColumn(name, operation) {
   }
   const column = make("div");
   column.append(make("h4", name),
-                make("p", `${operation.messages} messages, ${operation.syncs} syncs`), list);
+                make("p", `${operation.messages} messages, ${operation.syncs} syncs`));
+  if (operation.fault) column.append(make("p", `Not the usual cost: ${operation.fault}.`, "soft"));
+  column.append(list);
   return column;
 }
 

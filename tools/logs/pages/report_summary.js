@@ -19,7 +19,8 @@ function fiveNumbers(run) {
     (run.costs_are_bounds && value !== null ? "≤ " : "") + numberText(value, 1);
   for (const [number, meaning] of [
     [numberText(run.no_writes_s, 1, " s"), "without writes"],
-    [numberText(run.writes_per_second, 1), "writes a second"],
+    run.by_hand ? [numberText(run.writes, 0), "writes by hand"] :
+        [numberText(run.writes_per_second, 1), "writes a second"],
     [numberText(run.write_p50_ms, 2, " ms"), "median write"],
     [cost(run.messages), "messages a write"],
     [cost(run.syncs), "syncs a write"]]) {
@@ -102,8 +103,11 @@ function markOf(run, key) {
 function addTable() {
   for (const key of /** @type {(keyof typeof columns)[]} */ (Object.keys(columns))) {
     const line = make("tr"), tag = key === "name" ? "th" : "td";
+    const isRate = key === "writes_per_second" || key === "reads_per_second";
+    /** @param {Run} run */
+    const text = run => markOf(run, key) + cellText(isRate && run.by_hand ? null : run[key]);
     line.append(make(tag, subject && key === "name" ? "run" : columns[key]),
-                ...allRuns.map(run => make(tag, markOf(run, key) + cellText(run[key]))));
+                ...allRuns.map(run => make(tag, text(run))));
     byId("ledger", HTMLElement).append(line);
   }
 }

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <iterator>
 #include <map>
 #include <tuple>
 #include <utility>
@@ -11,6 +12,7 @@
 #include "tools/logs/files/log_lines.h"
 #include "tools/logs/steps/operation_scene.h"
 #include "tools/logs/steps/step_words.h"
+#include "tools/logs/steps/wrapping.h"
 
 namespace kv::logs {
 namespace {
@@ -20,24 +22,70 @@ constexpr Micros usual_lead = 100'000;
 constexpr Micros usual_trail = 1'000'000;
 constexpr Micros usual_trail_least = 50'000;
 constexpr std::size_t requests_open_max = 1024;
-constexpr std::size_t outline_columns = 73;
+constexpr std::size_t outline_indent = 11;
+constexpr std::size_t outline_end = comparison_columns - std::string_view{" messages syncs"}.size();
+constexpr std::size_t faults_named_max = 3;
 /// The scenes that are tried read at most so many lines together.
 constexpr std::size_t lines_tried_max = 10 * UsualOperations::lines_max;
+
+/// The lines of a role's own server say when it was dead, so the order to kill it is left out.
+std::vector<Trouble> faults_among(const std::vector<Mark>& marks) {
+  std::vector<Trouble> faults = troubles_of(marks, INT64_MAX);
+  std::erase_if(faults, [](const Trouble& each) { return each.fault.kind == Fault::Kind::kill; });
+  std::ranges::move(dead_roles_of(marks, INT64_MAX), std::back_inserter(faults));
+  return faults;
+}
+
+bool meets(const Interval& time, const Trouble& fault) {
+  return fault.when.begin <= time.end && time.begin < fault.when.end;
+}
+
+std::string clause_of(const Trouble& trouble) {
+  switch (trouble.fault.kind) {
+    case Fault::Kind::crash:
+      return fmt::format("node {} was down", trouble.node);
+    case Fault::Kind::pause:
+      return fmt::format("node {} was paused", trouble.node);
+    case Fault::Kind::kill:
+      return fmt::format("the {} of node {} was dead", name_of(trouble.fault.role), trouble.node);
+    default:
+      return fmt::format("it met the fault \"{}\"", trouble.what);
+  }
+}
+
+/// Why the cost of this scene is not the usual one. Empty: it is.
+std::string fault_text(const Scene& scene, const Interval& when,
+                       const std::vector<Trouble>& faults) {
+  std::string text;
+  std::size_t count = 0;
+  for (const Trouble& fault : faults) {
+    if (meets(when, fault) && ++count <= faults_named_max) {
+      text += (text.empty() ? "" : ", ") + clause_of(fault);
+    }
+  }
+  if (count > 0 || scene.is_usual) {
+    return count > faults_named_max ? text + ", and more" : text;
+  }
+  const auto silent = std::ranges::find(scene.claims, Fact::silent, &Claim::fact);
+  return silent == scene.claims.end() ? "a step failed or was repeated"
+                                      : fmt::format("no answer came from node {}", silent->from);
+}
 
 struct Candidate {
   LoggedOperation operation;
   bool writes = false;
   std::size_t rank = 0;  // among those of its server
+  bool is_calm = true;   // it met no fault
 };
 
 /// Finds the first answered writes and reads in a server's log.
 class CandidateFinder {
  public:
-  CandidateFinder(std::uint32_t phase, std::vector<Candidate>& found)
-      : phase_(phase), found_(found) {}
+  CandidateFinder(std::uint32_t phase, std::vector<Trouble> faults, std::vector<Candidate>& found)
+      : phase_(phase), faults_(std::move(faults)), found_(found) {}
 
   void take(std::string_view line) {
-    if (std::ranges::min(counts_) == UsualOperations::candidates_max) {
+    if (std::ranges::min(calm_) == UsualOperations::candidates_max) {
       return;
     }
     const std::string_view fields = fields_of(line);
@@ -57,21 +105,35 @@ class CandidateFinder {
       const bool writes = is_write_verb(field("verb"));
       const bool counts = (writes || field("verb") == "get") &&
                           (field("result") == "ok" || (!writes && field("result") == "not_found"));
-      if (counts && counts_[writes ? 1 : 0] < UsualOperations::candidates_max) {
-        found_.push_back(
-            {{request->first, {request->second, *at}, run_}, writes, counts_[writes ? 1 : 0]++});
+      if (counts) {
+        add({request->first, {request->second, *at}, run_}, writes);
       }
       open_.erase(request);
     }
   }
 
  private:
+  void add(LoggedOperation operation, bool writes) {
+    const std::size_t kind = writes ? 1 : 0;
+    if (calm_[kind] == UsualOperations::candidates_max) {
+      return;
+    }
+    const bool is_calm = std::ranges::none_of(
+        faults_, [&operation](const Trouble& fault) { return meets(operation.when, fault); });
+    if (std::size_t& count = (is_calm ? calm_ : troubled_)[kind];
+        count < UsualOperations::candidates_max) {
+      found_.push_back({std::move(operation), writes, count++, is_calm});
+    }
+  }
+
   const std::uint32_t phase_;
+  const std::vector<Trouble> faults_;
   std::vector<Candidate>& found_;
   TimeReader time_;
   RunFacts run_;
   std::map<std::string, Micros, std::less<>> open_;
-  std::array<std::size_t, 2> counts_{};  // reads, writes
+  std::array<std::size_t, 2> calm_{};  // reads, writes
+  std::array<std::size_t, 2> troubled_{};
 };
 
 Interval around(const LoggedOperation& operation) {
@@ -121,12 +183,13 @@ Result<Surroundings> lines_around(const std::vector<Candidate>& candidates,
   return found;
 }
 
-/// 2 is the best. Phase 2's lesson is RPC.
-int merit_of(const Scene& scene) {
-  if (scene.phase == 2 && scene.transport != "RPC") {
-    return 1;
-  }
-  return !scene.is_usual ? 0 : scene.lead == 0 || scene.lead == scene.asked ? 2 : 1;
+constexpr int merit_max = 3;
+
+/// Phase 2's lesson is RPC.
+int merit_of(const Scene& scene, std::string_view fault) {
+  const bool is_direct =
+      scene.phase == 2 ? scene.transport == "RPC" : scene.lead == 0 || scene.lead == scene.asked;
+  return (fault.empty() ? 2 : 0) + (is_direct ? 1 : 0);
 }
 
 /// Its steps in a few words: "accept ×4, accepted ×4".
@@ -148,22 +211,36 @@ std::string outline_of(const Scene& scene) {
   return text;
 }
 
-std::string usual_line(std::uint32_t phase, const std::optional<Scene>& scene) {
+std::string usual_lines(std::uint32_t phase, const std::optional<Scene>& scene,
+                        const std::string& fault) {
+  const std::string name = fmt::format("  phase {}  ", phase);
   if (!scene) {
-    return fmt::format("  phase {}  none was made{}\n", phase,
-                       phase > 2 ? ", or its steps are not logged (--log-steps)" : "");
+    return name + (phase > 2 ? "none was made, or its steps are not logged (--log-steps)\n"
+                             : "none was made\n");
   }
-  return fmt::format("  phase {}  {:<{}} {:>8} {:>5}\n", phase, outline_of(*scene), outline_columns,
-                     scene->messages, scene->syncs);
+  // The figures are short, so the steps may reach below their heading.
+  constexpr std::size_t overhang = 5;
+  const std::string outline =
+      wrapped(name, outline_of(*scene), outline_indent, outline_end + overhang);
+  const std::size_t first_end = outline.find('\n');
+  std::string text =
+      fmt::format("{:<{}}{:>4}{:>6}{}", outline.substr(0, first_end), outline_end + overhang,
+                  scene->messages, scene->syncs, outline.substr(first_end));
+  if (!fault.empty()) {
+    text += wrapped(std::string(outline_indent, ' '), "not the usual cost: " + fault,
+                    outline_indent, comparison_columns);
+  }
+  return text;
 }
 
 }  // namespace
 
 Result<UsualOperations> usual_operations_in(const std::vector<std::string>& files,
-                                            std::uint32_t phase) {
+                                            std::uint32_t phase, const std::vector<Mark>& marks) {
+  const std::vector<Trouble> faults = faults_among(marks);
   std::vector<Candidate> candidates;
   for (const std::string& file : files) {
-    CandidateFinder finder{phase, candidates};
+    CandidateFinder finder{phase, faults, candidates};
     FileTally tally;
     const auto take = [&finder](std::string_view line) { finder.take(line); };
     if (Result<> read = read_log_lines(file, take, tally); !read) {
@@ -178,20 +255,24 @@ Result<UsualOperations> usual_operations_in(const std::vector<std::string>& file
     return near.error();
   }
   std::ranges::sort(candidates, {}, [](const Candidate& each) {
-    return std::tuple{each.rank, each.operation.when.begin};
+    return std::tuple{!each.is_calm, each.rank, each.operation.when.begin};
   });
   UsualOperations usual{.phase = phase};
   std::size_t lines_tried = 0;
   for (Candidate& each : candidates) {
     std::optional<Scene>& best = each.writes ? usual.write : usual.read;
-    if ((best && merit_of(*best) == 2) || lines_tried > lines_tried_max ||
+    std::string& best_fault = each.writes ? usual.write_fault : usual.read_fault;
+    const int best_merit = best ? merit_of(*best, best_fault) : -1;
+    if (best_merit == merit_max || lines_tried > lines_tried_max ||
         each.operation.when.end + usual_trail_least > near->whole_until) {
       continue;
     }
     each.operation.lines_until = around(each.operation).end;
     lines_tried += near->log.between(around(each.operation)).size();
     Scene scene = scene_of(each.operation, near->log);
-    if (scene.has_cost && (!best || merit_of(scene) > merit_of(*best))) {
+    std::string fault = fault_text(scene, each.operation.when, faults);
+    if (scene.has_cost && merit_of(scene, fault) > best_merit) {
+      best_fault = std::move(fault);
       best = std::move(scene);
     }
   }
@@ -203,19 +284,19 @@ std::string usual_operations_text(const std::vector<UsualOperations>& runs) {
   std::string reads;
   for (const UsualOperations& run : runs) {
     if (run.phase != 0) {
-      writes += usual_line(run.phase, run.write);
-      reads += usual_line(run.phase, run.read);
+      writes += usual_lines(run.phase, run.write, run.write_fault);
+      reads += usual_lines(run.phase, run.read, run.read_fault);
     }
   }
   const auto head = [](std::string_view title) {
-    return fmt::format("{:<{}} messages syncs\n", title, outline_columns + 11);
+    return fmt::format("{:<{}} messages syncs\n", title, outline_end);
   };
   const bool differ = (writes + reads).find("forward") != std::string::npos ||
                       reads.find("read_query") != std::string::npos;
   return writes.empty() ? ""
                         : head("one write") + writes + head("one read") + reads +
-                              (differ ? "forward, read_query: it was sent to another node than the "
-                                        "leader, which costs more\n\n"
+                              (differ ? "forward, read_query: the client did not ask the leader, "
+                                        "which costs more\n\n"
                                       : "\n");
 }
 
