@@ -1,4 +1,5 @@
 """What each lesson claims, and whether logs/examples/ has what it prints. `make log_examples` writes those anew."""
+import difflib
 import re
 
 import pytest
@@ -21,11 +22,15 @@ CLAIMS = {
     "coordinator-dies": ["1 2 3 5 → 4 vote yes", "4 decide commit", "4 down", "1 2 3 5 blocked",
                          "│ 1 2 3 5 colour nothing", "client → 1 request GET", "4 up again", "4 → 1 2 3 5 commit",
                          "1 → client VALUE blue", "│ 1 2 3 4 5 - colour = blue"],
-    "adopted-value": ["2 → 1 accepted", "OK to PUT colour blue", "1 down", "│ 2 colour = blue nothing", "2 → 3 promise",
-                      "3 adopts slot 2: colour = blue", "OK to PUT size big", "VALUE blue"],
-    "duel": ["1 → 2 3 4 5 prepare", "3 → 1 2 4 5 prepare", *["1 gives up", "3 gives up"] * 2, "OK to PUT", "OK to PUT"],
+    "adopted-value": ["3 down", "2 → 1 accepted", "OK to PUT colour blue", "1 down", "│ 2 colour = blue (3.1.1)",
+                      "│ 3 (down) colour = red (2.3.1)", "2 → 3 promise", "3 adopts slot 2: colour = blue",
+                      "OK to PUT size big", "VALUE blue"],
+    "duel": [*["1 → 2 3 4 5 accept slot 2: colour = blue", "2 3 4 → 1 refused", "1 → 2 3 4 5 prepare",
+               "5 → 1 2 3 4 accept slot 2: colour = red", "2 3 4 → 5 refused", "5 → 1 2 3 4 prepare"] * 3,
+             "At last", "2 3 4 → 5 accepted", "5 chosen slot 2", "slot 3: colour = blue", "OK to PUT", "OK to PUT"],
     "no-disk": ["2 → 1 accepted", "OK to PUT colour blue", "2 acceptor down", "2 new acceptor",
-                "│ 2 colour = blue nothing", "promise it has accepted colour = blue", "3 adopts", "VALUE blue"],
+                "│ 2 colour = blue (2.1.1) nothing", "promise it has accepted colour = blue", "3 adopts",
+                "VALUE blue"],
     "split-vote": ["1 down", "2 3 resumed", "request_vote term 2", "request_vote term 2", "vote no", "vote no",
                    "2 3 split vote term 2", "wins term 3", "!wins term 2"],
     "leader-cut-off": ["OK to PUT colour blue", "wins term 2", "OK to PUT colour green",
@@ -43,14 +48,35 @@ LOST_WRITE = "PUT colour blue got OK; GET colour got NOT_FOUND"
 TWO_VALUES = ["has `colour = blue` as chosen", "has `size = big`", LOST_WRITE, "two values are chosen"]
 DAMAGES = {
     "lost-reply": ["PUT colour red got OK; GET colour got blue", "a newer value is overwritten"],
-    "coordinator-dies": ["node 1 stores nothing, but node 4 stores colour = blue", "some commit, and some abort"],
+    "coordinator-dies": ["node 1 stores nothing, but node 4 stores colour = blue", "the participants abort"],
     "adopted-value": TWO_VALUES,
     "no-disk": TWO_VALUES,
+    "split-vote": ["the run ends without a leader", "stay in step", "!wins term"],
     "leader-cut-off": ["PUT colour green got OK; GET colour got blue", "a client reads an old value"],
     "short-log": [LOST_WRITE, "an acknowledged write is lost"],
     "figure-8": ["index 2, node 1 has `colour = blue (1)` as committed", "has `empty (2)`",
                  "a committed entry is replaced"],
 }
+
+UNTRUE = "not all true of this run"
+# A student's edit of the function that a lesson names: the old code, the new code, and what the lesson then says.
+EDITS = {
+    "timed-out-call": ("Outcome::timed_out", "Outcome::not_sent", UNTRUE),
+    "two-threads": ("const bool has_waited = lock_or_wait(shard.mutex);\n"
+                    "  const MutexLock lock{shard.mutex, std::adopt_lock};",
+                    "const bool has_waited = false;", "no thread has waited"),
+    "dead-node": ("entry.votes.has_all(participants())", "true", "check failed"),
+    "adopted-value": ("highest.ballot < proposal.ballot", "highest.slot.value == 0 || proposal.ballot < highest.ballot",
+                      "has `colour = red` as chosen"),
+    "duel": ("back_off_.on_lost_ballot(now + links_.phase1_syncs(), random_);", "", UNTRUE),
+    "no-disk": ("entry(accept.slot) = {accept.ballot, value};", "", "Damage:"),
+    "short-log": ("request.last_index >= log_.last()", "true", "Damage:"),
+    "figure-8": ("log_.term_at(counted) != term_", "false", "check failed"),
+}
+
+# A text with such a word needs one of these facts below it.
+FACTS_OF_WORDS = {"chosen": "chosen|holds|lost", "commit(s|ted)?": "committed|stores", "lost": "lost|answers",
+                  "(locked|blocked|blocking)": "locked"}
 
 # The files in which a student reads the papers' rules, and the headers that declare their functions.
 RULES = {"phase3_2pc": "coordinator.h participant.h", "phase4_paxos": "acceptor.h proposer.h learner.h",
@@ -60,6 +86,12 @@ RULES = {"phase3_2pc": "coordinator.h participant.h", "phase4_paxos": "acceptor.
 def make(*words, **how):
     return run("make", "--no-print-directory", "-C", ROOT, "lesson", *words,
                env={"MAKEFLAGS": None, "MAKELEVEL": None, "NAME": "a machine's name"}, **how)
+
+
+def rule_of(name):
+    """The file that the lesson names, and the code of that function's last overload."""
+    function, file = re.search(r"^answer (\S+) (\S+)", FILES[name].read_text(), re.M).groups()
+    return file, re.findall(rf"^\w[^\n]* {function}\(.*?^}}", (ROOT / file).read_text(), re.M | re.S)[-1]
 
 
 def assert_claims(text, claims):
@@ -84,15 +116,35 @@ def assert_is_example(text, name, suffix=""):
 @pytest.mark.real_time
 @pytest.mark.parametrize("name", CLAIMS)
 def test_a_lesson_shows_what_it_claims(box, name):
-    text = box.quintet("lesson", name).out
+    played = box.quintet("lesson", name, status=None)
+    text = played.out
     if name == "timed-out-call":
         undisturbed(len(re.findall(r"client +timeout", text)) <= 2, "a third call has timed out")
     if name == "two-threads":
-        undisturbed("had to wait" in " ".join(text.split()), "the second worker did not reach the lock in 300 ms")
+        undisturbed("no thread has waited" not in played.err, "the second worker did not reach the lock in 300 ms")
+    assert played.status == 0, played
     assert_claims(text, [*CLAIMS[name], "Answer:"])
     assert_is_example(text, name)
-    function, file = re.search(r"^answer (\S+) (\S+)", FILES[name].read_text(), re.M).groups()
-    assert f" {function}(" in (ROOT / file).read_text()
+
+
+def test_each_text_that_says_what_became_of_a_write_has_a_fact():
+    for name in CLAIMS:
+        lesson = FILES[name].read_text().split("\nstory ")[0]
+        for part in re.split(r"^(?=say |answer |damage$)", lesson, flags=re.M)[1:]:
+            text = " ".join(re.findall(r"^  (.*)", part, re.M))
+            for word, facts in FACTS_OF_WORDS.items():
+                assert not re.search(rf"\b{word}\b", text) or re.search(rf"^fact\S* ({facts})", part, re.M), part
+
+
+def test_an_edit_or_the_patch_changes_the_function_that_each_lesson_names():
+    """The two deep tests below show that the lesson then fails."""
+    for name in CLAIMS:
+        if name in EDITS:
+            code = EDITS[name][0]
+        else:
+            patch = FILES[name].with_suffix(".patch").read_text()
+            code = re.search(r"^ (.+)\n[-+]", patch, re.M)[1]  # the line above the first change
+        assert code in rule_of(name)[1], name
 
 
 @pytest.mark.busy
@@ -107,17 +159,17 @@ def test_without_its_rule_a_lesson_ends_in_its_damage(name):
 
 @pytest.mark.deep
 @pytest.mark.timeout(1200)
-@pytest.mark.parametrize("edit, shown", [("s/^  if (log_.term_at(counted) != term_) {/  if (false) {/", "check failed"),
-                                         ("s/^  return request.last_index >= log_.last();/  return true;/", "Damage:")])
-def test_a_rule_that_is_edited_by_hand_shows_the_damage_or_its_check(box, edit, shown):
-    name, file = ("short-log", "raft_election.cc") if shown == "Damage:" else ("figure-8", "raft_replication.cc")
-    box.write("edited.cc", run("sed", edit, ROOT / "phase5_raft" / file).out)
-    labels = [word for side in "ab" for word in ("--label", f"{side}/phase5_raft/{file}")]
-    box.write("edit.patch", run("diff", "-u", *labels, ROOT / "phase5_raft" / file, box / "edited.cc", status=1).out)
-    run(ROOT / "tools/lessons/patched_copy.py", "build/bin/quintet_lesson5", box / "edit.patch", box / "copy", cwd=ROOT,
+@pytest.mark.parametrize("name", EDITS)
+def test_a_lesson_fails_after_an_edit_of_the_function_that_it_names(box, name):
+    old, new, shown = EDITS[name]
+    file, function = rule_of(name)
+    code = (ROOT / file).read_text()
+    lines = [text.splitlines(keepends=True) for text in (code, code.replace(function, function.replace(old, new)))]
+    box.write("edit.patch", "".join(difflib.unified_diff(*lines, f"a/{file}", f"b/{file}")))
+    program = "quintet_lesson" + FILES[name].parts[-3][len("phase")]
+    run(ROOT / "tools/lessons/patched_copy.py", f"build/bin/{program}", box / "edit.patch", box / "copy", cwd=ROOT,
         timeout_s=1200)
-    played = box.run(box / "copy/quintet_lesson5", "lesson", name, status=1)
-    assert shown in played.text and "Answer:" not in played.text
+    assert_claims(box.run(box / "copy" / program, "lesson", name, status=1).text, [shown, "!Answer:"])
 
 
 def test_make_and_the_program_list_the_same_lessons(box):

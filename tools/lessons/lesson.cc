@@ -24,18 +24,22 @@ class LessonReader {
   explicit LessonReader(Lesson& lesson) : lesson_(lesson) {}
 
   Result<> read_line(std::string_view line);
+  std::size_t line_number() const { return line_number_; }
 
  private:
   Result<> read_directive(std::string_view line);
   Result<> read_sentences(std::string_view word, std::string_view rest);
+  Result<> read_fact(std::string_view rest, std::optional<Rule> only_if);
 
   Lesson& lesson_;
+  std::size_t line_number_ = 0;
   std::vector<std::string> shown_;
   std::string* text_ = nullptr;  // where indented lines go
   bool is_in_story_ = false;
 };
 
 Result<> LessonReader::read_line(std::string_view line) {
+  ++line_number_;
   const std::string_view words = without_blanks(line);
   is_in_story_ = is_in_story_ || line.starts_with("story ");
   if (is_in_story_ || words.empty() || words.starts_with('#')) {
@@ -71,9 +75,28 @@ Result<> LessonReader::read_directive(std::string_view line) {
   } else if (word == "do") {
     const std::string_view verb = take_item(rest, ' ');
     lesson_.actions.push_back({std::string{verb}, std::string{rest}});
+  } else if (word == "fact") {
+    return read_fact(rest, std::nullopt);
+  } else if (word == "fact-with-rule") {
+    return read_fact(rest, Rule::kept);
+  } else if (word == "fact-without-rule") {
+    return read_fact(rest, Rule::removed);
   } else {
     return read_sentences(word, rest);
   }
+  return {};
+}
+
+Result<> LessonReader::read_fact(std::string_view rest, std::optional<Rule> only_if) {
+  const std::string_view question = without_blanks(take_item(rest, ':'));
+  if (rest.empty()) {
+    return Error{"say: fact QUESTION: ANSWER"};
+  }
+  lesson_.facts.push_back({.line = line_number_,
+                           .sections_above = lesson_.sections.size(),
+                           .only_if = only_if,
+                           .question = std::string{question},
+                           .answer = std::string{without_blanks(rest)}});
   return {};
 }
 
@@ -115,10 +138,9 @@ Result<Lesson> read_lesson(const LessonFile& file) {
   lesson.patch = file.patch;
   LessonReader reader{lesson};
   const std::string text{wire::plain_text(file.text)};
-  std::size_t number = 1;
-  for (std::string_view rest = text; !rest.empty(); ++number) {
+  for (std::string_view rest = text; !rest.empty();) {
     if (const Result<> read = reader.read_line(take_item(rest, '\n')); !read) {
-      return Error{fmt::format("{}:{}: {}", file.path, number, read.error().message)};
+      return Error{fmt::format("{}:{}: {}", file.path, reader.line_number(), read.error().message)};
     }
     lesson.scenario += '\n';
   }

@@ -2,7 +2,9 @@
 // tools/lessons/README.md is normative for the text.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -28,6 +30,17 @@ struct Section {
   bool ends_with_picture = false;
 };
 
+enum class Rule : std::uint8_t { kept, removed };
+
+/// What a sentence says of the run, in a form that facts.h can check.
+struct StatedFact {
+  std::size_t line = 0;
+  std::size_t sections_above = 0;  // it holds when these have ended
+  std::optional<Rule> only_if;
+  std::string question;  // "holds blue"
+  std::string answer;    // "1, 2"
+};
+
 /// In phases 1 and 2: what the lesson does next.
 struct Action {
   std::string verb;
@@ -48,6 +61,7 @@ struct Lesson {
   std::string question;
   std::string introduction;
   std::vector<Section> sections;
+  std::vector<StatedFact> facts;
   std::string answer;
   std::string rule;  // a function
   std::string rule_file;

@@ -11,6 +11,7 @@
 
 #include "common/os/flags.h"
 #include "common/os/process/standard_output.h"
+#include "tools/lessons/facts.h"
 #include "tools/lessons/lesson_text.h"
 #include "tools/lessons/replica_states.h"
 
@@ -41,12 +42,12 @@ int play(const Player& player, const Lesson& lesson) {
     return fail(run.error().message);
   }
   const std::vector<std::string> damage = damage_in(*run, lesson.phase);
-  const ToldSteps steps = steps_text(lesson, *run);
-  fmt::print("{}{}", steps.text,
-             !damage.empty()     ? damage_text(lesson, damage)
-             : steps.is_complete ? answer_text(lesson)
-                                 : derailed_text(lesson));
-  return damage.empty() && steps.is_complete ? EXIT_SUCCESS : EXIT_FAILURE;
+  const std::vector<std::string> mismatches = mismatches_of(lesson, *run, Rule::kept);
+  fmt::print("{}{}", steps_text(lesson, *run),
+             !damage.empty()      ? damage_text(lesson, damage)
+             : mismatches.empty() ? answer_text(lesson)
+                                  : derailed_text(lesson, mismatches));
+  return damage.empty() && mismatches.empty() ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
 int play_without_rule(const Player& player, Lesson lesson, const std::string& file) {
@@ -65,15 +66,17 @@ int play_without_rule(const Player& player, Lesson lesson, const std::string& fi
     return fail(run.error().message);
   }
   const std::vector<std::string> damage = damage_in(*run, lesson.phase);
-  const std::string steps = parted_text(steps_text(lesson, *run).text, with_rule);
+  const std::string steps = parted_text(steps_text(lesson, *run), with_rule);
   if (damage.empty() || steps.empty()) {
     return fail(
         "the run has no damage, so this program may still have the rule. `make lesson NAME=" +
         lesson.name + " BREAK=1` builds a copy without it");
   }
+  const std::vector<std::string> mismatches = mismatches_of(lesson, *run, Rule::removed);
   fmt::print("{}{}{}{}{}", question_text(lesson), introduction_text(lesson), removal_text(lesson),
-             steps, damage_text(lesson, damage));
-  return EXIT_SUCCESS;
+             steps,
+             mismatches.empty() ? damage_text(lesson, damage) : derailed_text(lesson, mismatches));
+  return mismatches.empty() ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
 }  // namespace

@@ -17,6 +17,7 @@ namespace kv::lessons {
 struct LogEntry {
   std::string text;        // "colour = blue"
   std::uint64_t term = 0;  // only in Raft
+  std::string ballot{};    // only in Paxos, until it is final
   bool is_final = false;   // the replica knows that it is chosen or committed
 
   bool operator==(const LogEntry&) const = default;
@@ -44,6 +45,7 @@ struct LessonRun {
   std::vector<sim::Operation> history;
   std::vector<StateChange> changes{};  // empty in phases 1 and 2
   std::string broken_invariant{};      // the first one; the run has continued after it
+  std::map<std::uint64_t, std::string> proposals{};  // the value of each accept, by message number
 };
 
 /// Each plays a lesson of its phase, and is in a library of its own.

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "common/core/joined.h"
+#include "common/core/transformed.h"
 #include "tools/lessons/replica_states.h"
 #include "tools/lessons/timeline.h"
 #include "tools/logs/steps/wrapping.h"
@@ -71,24 +72,18 @@ std::string removal_text(const Lesson& lesson) {
   return text;
 }
 
-ToldSteps steps_text(const Lesson& lesson, const LessonRun& run) {
+std::string steps_text(const Lesson& lesson, const LessonRun& run) {
   const Timeline timeline{run, lesson.phase};
-  std::vector<std::pair<logs::Micros, const Section*>> begun;
-  for (const Section& section : lesson.sections) {
-    const auto at = timeline.find(section.cue, begun.empty() ? 0 : begun.back().first + 1);
-    if (!at) {
-      break;
-    }
-    begun.emplace_back(*at, &section);
-  }
+  const std::vector<logs::Micros> bounds = section_bounds(lesson, run);
+  const std::size_t begun = bounds.size() - 1;
   std::string text;
-  for (std::size_t i = 0; i < begun.size(); ++i) {
-    const auto& [begin, section] = begun[i];
-    const logs::Micros end = i + 1 < begun.size() ? begun[i + 1].first : INT64_MAX;
-    text += "\n" + lines_of(section->text) + timeline.text_of(begin, end, section->shown);
-    text += section->ends_with_picture ? picture_of(run, lesson.phase, end) : "";
+  for (std::size_t i = 0; i < begun; ++i) {
+    const Section& section = lesson.sections[i];
+    text +=
+        "\n" + lines_of(section.text) + timeline.text_of(bounds[i], bounds[i + 1], section.shown);
+    text += section.ends_with_picture ? picture_of(run, lesson.phase, bounds[i + 1]) : "";
   }
-  return {.text = std::move(text), .is_complete = begun.size() == lesson.sections.size()};
+  return text;
 }
 
 std::string parted_text(std::string_view steps, std::string_view with_rule) {
@@ -117,12 +112,12 @@ std::string answer_text(const Lesson& lesson) {
          (lesson.damage.empty() ? "" : "`" + command + "` plays this without the rule.\n");
 }
 
-std::string derailed_text(const Lesson& lesson) {
+std::string derailed_text(const Lesson& lesson, const std::vector<std::string>& mismatches) {
   return "\n" +
          lines_of(
-             "The run has ended before the lesson's next step came. So the sentences above may "
-             "not be true of it. If you have changed the code, this is what your change does.") +
-         rule_text(lesson);
+             "The lesson's sentences are not all true of this run. If you have changed the "
+             "code, this is what your change does.") +
+         joined(transformed(mismatches, lines_of), "") + rule_text(lesson);
 }
 
 std::string damage_text(const Lesson& lesson, const std::vector<std::string>& damage) {

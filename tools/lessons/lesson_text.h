@@ -17,18 +17,14 @@ std::string introduction_text(const Lesson& lesson);
 std::string removal_text(const Lesson& lesson);
 
 /// The lesson's sentences with the steps of a run, up to the first sentence whose cue never comes.
-struct ToldSteps {
-  std::string text;
-  bool is_complete = false;
-};
-ToldSteps steps_text(const Lesson& lesson, const LessonRun& run);
+std::string steps_text(const Lesson& lesson, const LessonRun& run);
 /// The same `steps`, with a mark where they first differ from those in `with_rule`, which is a
 /// whole lesson as printed. Empty if they don't differ.
 std::string parted_text(std::string_view steps, std::string_view with_rule);
 
 std::string answer_text(const Lesson& lesson);
-/// For a run that is not complete, and has no damage.
-std::string derailed_text(const Lesson& lesson);
+/// `mismatches` are those of mismatches_of().
+std::string derailed_text(const Lesson& lesson, const std::vector<std::string>& mismatches);
 /// `damage` is that of damage_in().
 std::string damage_text(const Lesson& lesson, const std::vector<std::string>& damage);
 

@@ -10,23 +10,13 @@
 #include "common/checker/linearizability.h"
 #include "common/core/joined.h"
 #include "common/core/transformed.h"
+#include "tools/logs/files/log_lines.h"
 #include "tools/logs/steps/wrapping.h"
 
 namespace kv::lessons {
 namespace {
 
 using Row = std::vector<std::string>;
-using States = std::map<std::uint32_t, ReplicaState>;
-
-States states_before(const LessonRun& run, logs::Micros before) {
-  States states;
-  for (const StateChange& change : run.changes) {
-    if (change.at < before) {
-      states[change.node] = change.state;
-    }
-  }
-  return states;
-}
 
 std::string place_name(std::uint32_t phase, std::uint64_t place) {
   return fmt::format("{} {}", phase == 4 ? "slot" : "index", place);
@@ -40,6 +30,10 @@ std::string text_of(const LogEntry& entry) {
   const bool is_empty = entry.text == "new leader" || entry.text == "nothing";
   return (is_empty ? "empty" : entry.text) +
          (entry.term == 0 ? "" : fmt::format(" ({})", entry.term));
+}
+
+std::string text_with_ballot(const LogEntry& entry) {
+  return text_of(entry) + (entry.ballot.empty() ? "" : " (" + entry.ballot + ")");
 }
 
 std::string store_text(const ReplicaState& state) {
@@ -83,7 +77,7 @@ Row row_of(const ReplicaState& state, std::uint32_t phase, const std::set<std::u
     const auto entry = state.log.find(place);
     row.push_back(entry == state.log.end()
                       ? "-"
-                      : text_of(entry->second) + (entry->second.is_final ? " *" : ""));
+                      : text_with_ballot(entry->second) + (entry->second.is_final ? " *" : ""));
   }
   if (phase == 3) {
     row.push_back(state.locked.empty() ? "-" : joined(state.locked, ", "));
@@ -140,17 +134,16 @@ std::string two_stores(const LessonRun& run) {
   return {};
 }
 
+std::string in_capitals(std::string_view name) {
+  std::string text{name};
+  std::ranges::transform(text, text.begin(), ::toupper);
+  return text;
+}
+
 std::string answered_text(const sim::Operation& operation) {
-  const bool has_value = operation.verb == Verb::get && operation.result == Status::ok;
-  std::string verb{name_of(operation.verb)};
-  std::string result{is_unknown(operation) ? "no answer" : name_of(operation.result)};
-  std::ranges::transform(verb, verb.begin(), ::toupper);
-  if (!is_unknown(operation)) {
-    std::ranges::transform(result, result.begin(), ::toupper);
-  }
-  return fmt::format("{} {}{} got {}", verb, operation.key,
+  return fmt::format("{} {}{} got {}", in_capitals(name_of(operation.verb)), operation.key,
                      operation.verb == Verb::put ? " " + operation.value : "",
-                     has_value ? operation.value : result);
+                     result_text(operation));
 }
 
 /// The checker's piece leaves out answers that its proof does not need, so the history has the
@@ -167,7 +160,46 @@ std::string impossible_answers(const LessonRun& run) {
                    joined(transformed(result.piece, text_of_own), "; ") + ".";
 }
 
+/// Counts the terms in which several candidates ran, since the last election that one has won.
+std::string endless_election(const LessonRun& run) {
+  constexpr std::ptrdiff_t split_terms_min = 3;
+  std::map<std::string, std::size_t> candidates;  // by term
+  for (const logs::TimedLine& line : run.lines) {
+    const std::string_view fields = logs::fields_of(line.text);
+    const auto event = logs::find_field(fields, "event");
+    if (event == "leader") {
+      candidates.clear();
+    } else if (event == "candidate") {
+      ++candidates[std::string{logs::find_field(fields, "term").value_or("")}];
+    }
+  }
+  const std::ptrdiff_t split_terms =
+      std::ranges::count_if(candidates, [](const auto& each) { return each.second > 1; });
+  return split_terms < split_terms_min
+             ? ""
+             : fmt::format("The votes were split in {} terms, and the run ends without a leader.",
+                           split_terms);
+}
+
 }  // namespace
+
+States states_before(const LessonRun& run, logs::Micros before) {
+  States states;
+  for (const StateChange& change : run.changes) {
+    if (change.at < before) {
+      states[change.node] = change.state;
+    }
+  }
+  return states;
+}
+
+std::string result_text(const sim::Operation& operation) {
+  if (is_unknown(operation)) {
+    return "no result";
+  }
+  const bool has_value = operation.verb == Verb::get && operation.result == Status::ok;
+  return has_value ? operation.value : in_capitals(name_of(operation.result));
+}
 
 std::string picture_of(const LessonRun& run, std::uint32_t phase, logs::Micros before) {
   States states = states_before(run, before);
@@ -219,7 +251,7 @@ std::string open_entries_text(const LessonRun& run, std::uint32_t node, logs::Mi
   std::vector<std::string> texts;
   for (const auto& [place, entry] : states[node].log) {
     if (!entry.is_final) {
-      texts.push_back(text_of(entry));
+      texts.push_back(text_with_ballot(entry));
     }
   }
   return joined(texts, ", ");
@@ -227,7 +259,7 @@ std::string open_entries_text(const LessonRun& run, std::uint32_t node, logs::Mi
 
 std::vector<std::string> damage_in(const LessonRun& run, std::uint32_t phase) {
   std::vector<std::string> found{two_final_entries(run, phase), two_stores(run),
-                                 impossible_answers(run)};
+                                 impossible_answers(run), endless_election(run)};
   std::erase(found, "");
   if (!run.broken_invariant.empty()) {
     found.push_back("The simulator's check `" + run.broken_invariant + "` has failed.");

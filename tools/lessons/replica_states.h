@@ -2,12 +2,19 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
 #include "tools/lessons/lesson_run.h"
 
 namespace kv::lessons {
+
+using States = std::map<std::uint32_t, ReplicaState>;  // by node
+States states_before(const LessonRun& run, logs::Micros before);
+
+/// What the client got: "OK", a GET's value, or "no result" if the outcome is unknown.
+std::string result_text(const sim::Operation& operation);
 
 /// A table of the logs, locks and stores just before that time. Equal replicas share a row.
 std::string picture_of(const LessonRun& run, std::uint32_t phase, logs::Micros before);

@@ -97,6 +97,21 @@ bool has_fields(std::string_view line, std::string_view fields) {
   return true;
 }
 
+std::vector<logs::Micros> section_bounds(const Lesson& lesson, const LessonRun& run) {
+  std::vector<logs::Micros> bounds;
+  for (const Section& section : lesson.sections) {
+    const auto cue = std::ranges::find_if(run.lines, [&](const logs::TimedLine& line) {
+      return (bounds.empty() || line.at > bounds.back()) && has_fields(line.text, section.cue);
+    });
+    if (cue == run.lines.end()) {
+      break;
+    }
+    bounds.push_back(cue->at);
+  }
+  bounds.push_back(INT64_MAX);
+  return bounds;
+}
+
 Timeline::Timeline(const LessonRun& run, std::uint32_t phase)
     : run_(run), common_{.phase = phase, .title = {}} {
   // In a scene of messages, each row names its slot or index. Phase 3's rows need no such name.
@@ -195,12 +210,15 @@ void Timeline::add_claim(const logs::Claim& claim, const logs::Scene* operation)
 }
 
 /// A log line has no values, but the sender's own log has them. Its own acceptor gets a proposal a
-/// moment after the line.
+/// moment after the line, and may refuse it. So an accept's value comes from the message.
 void Timeline::name_values(const logs::Claim& claim, logs::SceneRow& row) const {
   using enum logs::MessageKind;
   constexpr logs::Micros moment = 1000;
+  const auto proposal = run_.proposals.find(claim.number);
   const std::string entries =
-      entries_text(run_, claim.from, claim.at + moment, claim.first, claim.last);
+      claim.message == accept && proposal != run_.proposals.end()
+          ? proposal->second
+          : entries_text(run_, claim.from, claim.at + moment, claim.first, claim.last);
   if (claim.message == promise && claim.fate != logs::Fate::lost) {
     const std::string accepted = open_entries_text(run_, claim.from, claim.at);
     row.remark.clear();
@@ -211,13 +229,6 @@ void Timeline::name_values(const logs::Claim& claim, logs::SceneRow& row) const 
     row.remark.clear();
     row.facts = row.facts.substr(0, row.facts.find(',')) + ": " + entries;
   }
-}
-
-std::optional<logs::Micros> Timeline::find(std::string_view fields, logs::Micros from) const {
-  const auto found = std::ranges::find_if(run_.lines, [&](const logs::TimedLine& line) {
-    return line.at >= from && has_fields(line.text, fields);
-  });
-  return found == run_.lines.end() ? std::nullopt : std::optional{found->at};
 }
 
 std::string Timeline::text_of(logs::Micros begin, logs::Micros end,

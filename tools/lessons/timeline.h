@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,9 +18,6 @@ class Timeline {
   /// `run` must outlive it.
   Timeline(const LessonRun& run, std::uint32_t phase);
   Timeline(LessonRun&&, std::uint32_t) = delete;
-
-  /// The time of the first line from `from` on that has all these fields.
-  std::optional<logs::Micros> find(std::string_view fields, logs::Micros from) const;
 
   /// The rows of the steps with these names, from `begin` to before `end`. The name `client` stands
   /// for all requests and answers, and `fault` for nodes and roles that stop or return. A message
@@ -46,6 +42,10 @@ class Timeline {
   logs::Scene common_;  // has what all claims have in common
   std::vector<NamedRow> rows_;
 };
+
+/// The time at which each section begins, up to the first whose cue never comes. A last element
+/// stands for the end of the run.
+std::vector<logs::Micros> section_bounds(const Lesson& lesson, const LessonRun& run);
 
 /// Whether a log line has all these fields, which are separated by blanks.
 bool has_fields(std::string_view line, std::string_view fields);

@@ -200,7 +200,7 @@ Result<> RpcLesson::ask_beside_holder(const std::string& request) {
   may_continue_.raise();
   works = works ? stage_.await("event=answer", calls_) : works;
   return works && !has_met_.exchange(false)
-             ? Error{"the threads have not met at the lock: is this machine very busy?"}
+             ? Error{"no thread has waited for the lock: is it gone, or this machine very busy?"}
              : works;
 }
 

@@ -31,6 +31,7 @@ ReplicaState state_in(const json::object& fields) {
     state.log[entry.at("place").to_number<std::uint64_t>()] = {
         .text = entry.at("text").as_string().c_str(),
         .term = entry.at("term").to_number<std::uint64_t>(),
+        .ballot = entry.at("ballot").as_string().c_str(),
         .is_final = entry.at("chosen").as_bool()};
   }
   for (const json::value& lock : list("locks")) {
@@ -86,6 +87,16 @@ class Recorder final : public sim::Protocol, public sim::NoteSink {
     text += fmt::format(" {} phase={} ", name_of(level), phase_);
     text += node.value == 0 ? "" : fmt::format("node={} ", node.value);
     run_.lines.push_back({logged_time(at), text.append(fields)});
+  }
+
+  void departs(const sim::Departure& sent) override {
+    if (shown_.view->message_name(sent.message) == "accept") {
+      std::string text;
+      playground::JsonObject fields{text};
+      shown_.view->message(sent.from, sent.to, sent.message, fields);
+      fields.end();
+      run_.proposals[sent.msg] = json::parse(text).at("text").as_string().c_str();
+    }
   }
 
  private:

@@ -127,32 +127,42 @@ task
 `),
 readStory("duel", `
 nodes 5
-seed 2
+seed 17
 flags --leader none
+at 400ms ask 3 get colour
+at 700ms kill proposer of 3
+at 700ms kill acceptor of 1
+at 700ms kill acceptor of 5
+at 700ms disk 2 slow factor=10
+at 700ms disk 3 slow factor=10
+at 700ms disk 4 slow factor=10
 at 800ms ask 1 put colour blue
-at 800ms when node=1 event=prepare +1ms ask 3 put colour red
+at 800ms when node=1 event=prepare +25ms ask 5 put colour red
 story 5 Paxos: two proposers duel
 protocol paxos
 end 2000ms
-from event=request -5ms
-part node=1 event=follow -0.5ms
+from event=request verb=put -5ms
+part node=1 event=leader -0.5ms
   Usually one proposer leads in Paxos. Here none does, and each proposes for the clients of its own
-  node. The client asks node 1 for blue and node 3 for red, at almost the same time. Each proposer
-  must first win a ballot, a numbered round: the acceptors promise to refuse all lower numbers.
-part node=3 event=follow -0.5ms
-  Proposer 3 has the higher ballot, 1.3.1, so an acceptor that has promised it refuses proposer 1.
-  But proposer 1 does not give up. It starts an even higher ballot …
-part node=1 event=follow +1ms
-  … and now proposer 3 is refused. This could go on for ever, as each takes the other’s majority
-  away. Nothing is lost, though: the winner must first finish what acceptors have already accepted.
+  node. Only acceptors 2, 3 and 4 run. The client asks node 1 for blue and node 5 for red, at almost
+  the same time. Each proposer must first win a ballot, a numbered round: the acceptors promise to
+  refuse all lower numbers.
+part node=5 event=follow -0.5ms
+  Proposer 1 gets its promises, and asks the acceptors to accept blue. But they have promised the
+  higher ballot 3.5.1 to proposer 5 meanwhile, so they refuse. Proposer 1 starts an even higher
+  ballot …
+part event=leader ballot=9.5.1 -0.5ms
+  … and so red is refused too. This could go on for ever: each takes the other’s majority away, and
+  nothing is chosen.
 part
-  Chance ends the duel. Each loser waits a little before its next ballot, and longer each time. At
-  last a majority accepts one proposer’s values before the other’s ballot arrives.
+  But each loser waits a little before its next ballot, and longer each time. At last a majority
+  accepts red before the other’s ballot arrives. Proposer 1 then finds red in its promises, and puts
+  blue behind it.
 result
   Both writes are done, in the same order at every learner. A leader avoids such duels. That is why
   Paxos usually has one, and Raft always.
 task
-  write at three nodes as fast as you can.
+  write at nodes 1, 2 and 5 as fast as you can.
 `),
 readStory("leader-cut-off", `
 nodes 5

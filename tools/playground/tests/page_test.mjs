@@ -171,7 +171,7 @@ const tests = {
     const legend = await browser.value("document.getElementById('legend').innerText");
     assert.doesNotMatch(shown + legend, /follower|candidate|\bterm\b|commit|election|final/i);
     assert.match(legend, /ROUND\.NODE\.BOOT/);
-    for (const words of [/^proposer$/m, /^acceptor$/m, /^Acceptor \d refuses proposer \d: it has promised \d+\.\d\.1\.$/m, /"promised": "1\.3\.1"/]) {
+    for (const words of [/^proposer$/m, /^acceptor$/m, /^Acceptor \d refuses proposer \d: it has promised \d+\.\d\.1\.$/m, /"promised": "3\.5\.1"/]) {
       assert.match(shown, words);
     }
   },
@@ -250,7 +250,7 @@ const tests = {
       "An ordinary write": { "2pc": ["gave up", "It may have happened or not.", "done"], paxos: ["done", "done"], raft: ["done", "done"] },
       "Two-phase commit: the coordinator": { "2pc": ["nothing there", "done"] },
       "Paxos: a node dies": { paxos: ["“red”", "done", "done"] },
-      "Paxos: two proposers": { paxos: ["done", "done"] },
+      "Paxos: two proposers": { paxos: ["done", "done", "nothing there"] },
       "Raft: the leader": { raft: ["done", "aborted", "Nothing has changed."] },
       "Raft’s figure 8": { raft: [] },
       "Paxos without": { paxos: ["done"] },

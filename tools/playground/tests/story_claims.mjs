@@ -11,6 +11,7 @@ const red = "colour = red";
 const noClaim = () => {};
 
 const eachProtocol = (part, names, claim) => names.forEach((name) => claim(part.of(name)));
+const chosenValues = (part, t) => [blue, red].filter((text) => part.isChosen(text, t));
 const majorityProtocols = ["paxos", "raft"];
 
 /** One timer runs out in this part, and its node asks for votes. */
@@ -148,12 +149,12 @@ const paxosReturns = {
   },
   "Each acceptor writes to its disk before it answers.": (p) =>
     p.sent({ name: "accepted" }).forEach(({ from, t }) => ok(p.recording.disk(from, t).synced > p.recording.disk(from, p.from).synced)),
-  "Blue is chosen.": (p) => equal(p.result(0, p.from), "ok"),
+  "Blue is chosen.": (p) => deepEqual([chosenValues(p, p.from), p.result(0, p.from)], [[blue], "ok"]),
   "The last full square under each node is that slot, which its learner has applied.": (p) => all.forEach((node) => equal(p.state(node, p.from).log.findLast(({ chosen }) => chosen).text, blue)),
   "Now node 1 dies.": (p) => p.first("node=1 event=crash"),
   "The client writes colour = red.": (p) => p.asks("ask 2 put colour red"),
   "Node 1 hears nothing of it.": (p) => ok(!p.up(p.from).includes(1) && p.logged("node=1").length === 0),
-  "Red is chosen without node 1.": (p) => deepEqual(p.final(red, p.from), [2, 3, 4, 5]),
+  "Red is chosen without node 1.": (p) => deepEqual([p.isChosen(red, p.from), p.final(red, p.from)], [true, [2, 3, 4, 5]]),
   "Now node 1 returns.": (p) => p.first("node=1 event=start"),
   "Its disk still has blue."(p) {
     const { t } = p.first("node=1 event=start");
@@ -182,40 +183,46 @@ const ballotOf = ({ ballot }) => ballot.split(".").reduce((number, digits) => nu
 const duel = {
   "Usually one proposer leads in Paxos.": noClaim,
   "Here none does, and each proposes for the clients of its own node.": (p) =>
-    deepEqual([p.leader(p.from), p.senders({ name: "prepare" }), p.sent({ name: "forward" })], [undefined, [1, 3], []]),
-  "The client asks node 1 for blue and node 3 for red, at almost the same time.": (p) =>
-    ok(p.asks("ask 3 put colour red").at - p.asks("ask 1 put colour blue").at < 2000),
+    deepEqual([p.leader(p.from), p.senders({ name: "prepare" }), p.sent({ name: "forward" })], [undefined, [1, 5], []]),
+  "Only acceptors 2, 3 and 4 run.": (p) => deepEqual(p.nodes((node) => p.state(node, p.from).running.includes("acceptor")), [2, 3, 4]),
+  "The client asks node 1 for blue and node 5 for red, at almost the same time.": (p) =>
+    ok(p.asks("ask 5 put colour red").at - p.asks("ask 1 put colour blue").at < 30_000),
   "Each proposer must first win a ballot, a numbered round: the acceptors promise to refuse all lower numbers.": (p) =>
-    deepEqual([p.receivers({ name: "promise" }), p.sent({ name: "accept" })], [[1, 3], []]),
-  "Proposer 3 has the higher ballot, 1.3.1, so an acceptor that has promised it refuses proposer 1."(p) {
-    ok(ballotOf(p.recording.logged("node=3 event=prepare")[0]) > ballotOf(p.first("node=1 event=follow why=refused")));
-    equal(p.recording.sent({ name: "refused", to: 1 })[0].text, "promised 1.3.1");
+    deepEqual([p.senders({ name: "promise" }), p.sent({ name: "accept" })], [[2, 3, 4], []]),
+  "Proposer 1 gets its promises, and asks the acceptors to accept blue."(p) {
+    p.first("node=1 event=leader promises=3");
+    deepEqual(p.senders({ name: "accept", text: blue }), [1]);
   },
-  "But proposer 1 does not give up.": (p) => p.first("node=1 event=prepare"),
-  "It starts an even higher ballot …": (p) => ok(ballotOf(p.first("node=1 event=prepare")) > ballotOf(p.recording.logged("node=3 event=prepare")[0])),
-  "… and now proposer 3 is refused.": (p) => p.first("node=3 event=follow why=refused"),
-  "This could go on for ever, as each takes the other’s majority away."(p) {
-    p.first("node=1 event=follow why=refused");
-    deepEqual([p.result(0, p.until), p.result(1, p.until)], [undefined, undefined]);
+  "But they have promised the higher ballot 3.5.1 to proposer 5 meanwhile, so they refuse.": (p) =>
+    deepEqual([p.senders({ name: "refused", to: 1, text: "promised 3.5.1" }), p.holding(blue, p.until)], [[2, 3, 4], []]),
+  "Proposer 1 starts an even higher ballot …": (p) => ok(ballotOf(p.first("node=1 event=prepare")) > ballotOf({ ballot: "3.5.1" })),
+  "… and so red is refused too."(p) {
+    p.first("node=5 event=follow ballot=3.5.1 why=refused");
+    deepEqual([p.senders({ name: "accept", text: red }), p.holding(red, p.until)], [[5], []]);
   },
-  "Nothing is lost, though: the winner must first finish what acceptors have already accepted.": (p) => equal(p.sent({ from: 1, name: "accept" })[0].text, red),
-  "Chance ends the duel.": (p) => deepEqual(p.recording.logged("event=prepare").filter(({ t }) => t > p.until), []),
-  "Each loser waits a little before its next ballot, and longer each time."(p) {
-    for (const node of [1, 3]) {
+  "This could go on for ever: each takes the other’s majority away, and nothing is chosen.": (p) =>
+    deepEqual([p.logged("event=follow why=refused").map(({ node }) => node), chosenValues(p, p.until)], [[5, 1, 5, 1, 5, 1], []]),
+  "But each loser waits a little before its next ballot, and longer each time."(p) {
+    for (const node of [1, 5]) {
       const losses = p.recording.logged(`node=${node} event=follow`).filter(({ t }) => t < p.first("event=chosen").t);
       const waits = losses.map((loss) => p.recording.logged(`node=${node} event=prepare`).find(({ t }) => t >= loss.t).t - loss.t);
       ok(waits.length >= 3 && waits.every((wait, i) => wait > (waits[i - 1] ?? 0)), String(waits));
     }
   },
-  "At last a majority accepts one proposer’s values before the other’s ballot arrives.": (p) => p.first("event=chosen"),
+  "At last a majority accepts red before the other’s ballot arrives.": (p) =>
+    deepEqual([chosenValues(p, p.from), chosenValues(p, p.first("node=1 event=leader").t)], [[], [red]]),
+  "Proposer 1 then finds red in its promises, and puts blue behind it."(p) {
+    p.first("node=1 event=leader adopted=1");
+    equal(p.entry(1, blue, p.until).place, p.entry(1, red, p.until).place + 1);
+  },
   "Both writes are done, in the same order at every learner."(p) {
-    deepEqual([p.result(0, p.from), p.result(1, p.from)], ["ok", "ok"]);
+    deepEqual([p.result(1, p.from), p.result(2, p.from)], ["ok", "ok"]);
     deepEqual([p.final(blue, p.from), p.final(red, p.from)], [all, all]);
     equal(new Set(all.map((node) => JSON.stringify(p.state(node, p.from).log.filter(({ chosen }) => chosen)))).size, 1);
   },
   "A leader avoids such duels.": noClaim,
   "That is why Paxos usually has one, and Raft always.": noClaim,
-  "write at three nodes as fast as you can.": noClaim,
+  "write at nodes 1, 2 and 5 as fast as you can.": noClaim,
 };
 
 const leaderCutOff = {
@@ -328,7 +335,7 @@ const noDisk = {
   "Proposer 1 wants blue.": (p) => p.asks("ask 1 put colour blue"),
   "Acceptors 2 and 5 promise, and accept it.": (p) => deepEqual([p.senders({ name: "promise" }), p.senders({ name: "accepted" })], [[2, 5], [2, 5]]),
   "With acceptor 1 they are a majority: blue is chosen, and the client is told “done”.": (p) =>
-    deepEqual([p.holding(blue, p.until), p.entry(1, blue, p.until).chosen, p.result(1, p.until)], [[1, 2, 5], true, "ok"]),
+    deepEqual([p.holding(blue, p.until), p.entry(1, blue, p.until).chosen, chosenValues(p, p.until), p.result(1, p.until)], [[1, 2, 5], true, [blue], "ok"]),
   "But proposer 3 still has the promise that acceptor 2 has forgotten."(p) {
     p.first("node=3 event=leader promises=3");
     deepEqual(p.sent({ from: 2, name: "promise" }), []);
@@ -338,6 +345,7 @@ const noDisk = {
   "Acceptors 2, 3 and 4 are a majority too, so proposer 3 asks them to accept red.": (p) => deepEqual(p.holding(red, p.until), [2, 3, 4]),
   "Broken: blue was chosen, and now red is chosen in its place."(p) {
     ok(p.recording.broken.t <= p.from);
+    deepEqual(chosenValues(p, p.from), [blue, red]);
     deepEqual([p.entry(1, blue, p.from), p.entry(3, red, p.from)].map(({ place, chosen }) => [place, chosen]), [[1, true], [1, true]]);
   },
   "A promise must survive a crash.": noClaim,

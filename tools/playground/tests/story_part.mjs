@@ -5,7 +5,7 @@ import { module, scripts } from "./page_scripts.mjs";
 
 const settleMicros = 3_000_000;
 
-const distinct = (nodes) => [...new Set(nodes)].sort();
+const distinct = (items) => [...new Set(items)].sort();
 
 export class StoryPart {
   /** The visitor reads the text at `from`, and then watches up to `until`. */
@@ -121,6 +121,15 @@ export class StoryPart {
 
   final(text, t) {
     return this.nodes((node) => this.entry(node, text, t)?.chosen);
+  }
+
+  /** Paxos: whether a majority has accepted this value in one ballot by then, even if no node knows that. */
+  isChosen(text, t) {
+    const proposals = this.recording.states.flatMap((states) => {
+      const accepted = states.filter((event) => event.t <= t).flatMap(({ state }) => state.log ?? []);
+      return distinct(accepted.filter((entry) => entry.ballot && entry.text.includes(text)).map(({ place, ballot }) => `${place} ${ballot}`));
+    });
+    return proposals.some((proposal) => 2 * proposals.filter((other) => other === proposal).length > this.session.setup.nodes);
   }
 
   wasEverFinal(text) {

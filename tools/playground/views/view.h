@@ -62,12 +62,14 @@ struct EntryShown {
   std::uint64_t term = 0;  // only Raft's entries have one
   std::string text;
   bool chosen = false;
+  std::string ballot{};  // in which a Paxos acceptor has accepted it; empty if `chosen`
 
   static void fields(auto& self, auto& visit) {
     visit("place", self.place);
     visit("term", self.term);
     visit("text", self.text);
     visit("chosen", self.chosen);
+    visit("ballot", self.ballot);
   }
 };
 

@@ -153,7 +153,9 @@ class PaxosView final : public playground::View {
     }
     if (acceptor != nullptr) {
       for (const Proposal& each : acceptor->accepted_after(learner.applied())) {
-        shown.push_back({.place = each.slot.value, .text = text_of_value(each.value)});
+        shown.push_back({.place = each.slot.value,
+                         .text = text_of_value(each.value),
+                         .ballot = to_text(each.ballot)});
       }
     }
     return shown;
