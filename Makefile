@@ -133,6 +133,7 @@ judge: $(BUILD)/build.ninja ## builds `quintet judge`, and our Paxos and Raft as
 
 judge_trials: judge ## the judge must pass our Paxos and Raft RUNS (20) times, and find planted bugs; SLOW=1: slow elections
 	@tests/judge/trials.py $(BUILD)/bin --runs $(or $(RUNS),20) $(if $(SLOW),--slow)
+	@tests/judge/grades.py $(BUILD)/bin --runs $(or $(RUNS),5)
 
 chaos: $(BUILD)/build.ninja ## real processes killed, paused, parted, their power cut, each run judged; SECONDS=60 SEED=1
 	@tools/setup.sh pytest $$([ "$$(id -u)" -ne 0 ] || echo chaos)

@@ -118,6 +118,8 @@ add_subdirectory(e2e)
 # The judge finds planted bugs, and passes right programs.
 check(judge_trials "judge;deep" tests/judge/trials.py $<TARGET_FILE_DIR:quintet> --runs 1 --seconds 15)
 set_tests_properties(judge_trials PROPERTIES PROCESSORS ${two_cores})
+check(judge_grades "judge;deep" tests/judge/grades.py $<TARGET_FILE_DIR:quintet> --runs 1)
+set_tests_properties(judge_grades PROPERTIES PROCESSORS ${two_cores} TIMEOUT 1500)
 
 # More seeds of the gateways on a simulated etcd.
 check(seeds.gateway "seeds;ci" ${CMAKE_COMMAND} -E env GATEWAY_SEEDS=1000 $<TARGET_FILE:tests>

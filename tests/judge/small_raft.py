@@ -1,6 +1,7 @@
-"""A small Raft for `quintet judge`, with classic bugs to plant: small_raft.py [BUG] [--slow]
+"""A small Raft for `quintet judge`, with classic bugs to plant: small_raft.py [BUG] [--slow | --medium] [--refuses]
 
 Reads go through the log. With --slow it needs 2 to 4 s for an election, and sends a heartbeat each second.
+With --medium it needs 0.9 to 1.2 s. With --refuses a follower answers error 11, and forwards nothing.
 """
 import json
 import os
@@ -25,8 +26,15 @@ BUGS = {
     "figure_8": "a leader adds no entry of its own, and commits those of earlier terms by counting copies",
     "forgets": "it keeps nothing on its disk; needs --kills",
 }
-BUG = next((word for word in sys.argv[1:] if word in BUGS), None)
-ELECTION_S, HEARTBEAT_S = (2.0, 1.0) if "--slow" in sys.argv else (0.3, 0.08)
+# These cause no wrong answer, so only a grade finds them.
+PROGRESS_BUGS = {
+    "needs_all": "a commit needs all nodes",
+    "fixed_leader": "only n2 campaigns",
+    "never_catches_up": "a follower that has missed committed entries takes no more",
+}
+BUG = next((word for word in sys.argv[1:] if word in BUGS | PROGRESS_BUGS), None)
+ELECTION_S, HEARTBEAT_S = ((2.0, 4.0), 1.0) if "--slow" in sys.argv else ((0.3, 0.6), 0.08)
+ELECTION_S = (0.9, 1.2) if "--medium" in sys.argv else ELECTION_S
 GATHER_S = 0.02
 ENTRIES_MAX = 200
 
@@ -60,7 +68,7 @@ class Raft:
         self.send(request["src"], {**body, "in_reply_to": request["body"]["msg_id"]})
 
     def reset_timer(self):
-        self.deadline = time.monotonic() + ELECTION_S * (1 + random.random())
+        self.deadline = time.monotonic() + random.uniform(*ELECTION_S)
 
     # --- clients ---
 
@@ -86,10 +94,10 @@ class Raft:
                 self.answer(request, self.execute(body, changes=False))
             else:
                 self.waiting.add(len(self.log) - 1)
-        elif self.leader:
+        elif self.leader and "--refuses" not in sys.argv:
             self.send(self.leader, body, src=request["src"])
         else:
-            self.answer(request, {"type": "error", "code": 11, "text": "there is no leader"})
+            self.answer(request, {"type": "error", "code": 11, "text": "I don't lead"})
 
     def apply(self):
         while self.applied < min(self.commit, len(self.log) - 1):
@@ -143,7 +151,7 @@ class Raft:
                 self.send(peer, {"type": "append", "term": self.term, "first": first, "commit": self.commit,
                                  "before": self.log[first - 1]["term"], "entries": self.log[first:first + ENTRIES_MAX]})
         copies = sorted([len(self.log) - 1, *self.match.values()], reverse=True)
-        index = copies[self.majority - 1 - (BUG == "minority_commits")]
+        index = copies[-1 if BUG == "needs_all" else self.majority - 1 - (BUG == "minority_commits")]
         if self.log[index]["term"] == self.term or BUG == "figure_8":
             self.commit = max(self.commit, index)
 
@@ -156,6 +164,8 @@ class Raft:
         self.role, self.leader = "follower", peer
         self.waiting.clear()
         self.reset_timer()
+        if BUG == "never_catches_up" and body["commit"] > len(self.log) + 20:
+            return
         if first > len(self.log) or (self.log[first - 1]["term"] != body["before"] and BUG != "no_match_check"):
             return self.send(peer, {**reply, "next": min(self.commit, first - 2) + 1})
         if BUG == "always_truncates":
@@ -190,7 +200,7 @@ class Raft:
         if self.role == "leader":
             self.reset_timer()
             self.replicate()
-        elif time.monotonic() > self.deadline:
+        elif time.monotonic() > self.deadline and (BUG != "fixed_leader" or self.name == "n2"):
             self.campaign()
         self.apply()
 

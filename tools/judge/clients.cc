@@ -96,6 +96,10 @@ std::vector<Request*> Clients::begin_due(Duration now) {
     if (client.open != nullptr) {
       give_up(client, now);
     }
+    if (std::ranges::count(avoided_, client.node) > 0) {
+      end_request(client, now, /*has_failed=*/true);  // a roaming client moves on
+      continue;
+    }
     begun.push_back(&begin(now, client, draw(client.habit)));
   }
   return begun;
@@ -136,12 +140,26 @@ Request* Clients::begin_read(Duration now, NodeId node) {
 }
 
 Request* Clients::begin_swap(Duration now, NodeId node) {
+  return begin_once(now, node, swap_of_latest());
+}
+
+Request* Clients::begin_alone(Duration now, NodeId node, Verb verb) {
+  if (single_.open == nullptr || single_.open->operation.result == Status::unknown) {
+    single_ = {.node = node, .name = ++names_};
+  }
+  single_.node = node;
+  return &begin(now, single_,
+                verb == Verb::put   ? draw_put()
+                : verb == Verb::get ? draw(Habit::reads)
+                                    : swap_of_latest());
+}
+
+sim::Operation Clients::swap_of_latest() {
   const auto seen = last_seen_.find(latest_key());
-  return begin_once(now, node,
-                    {.verb = Verb::compare_and_set,
-                     .key = latest_key(),
-                     .value = std::to_string(first_value + values_++),
-                     .expected = seen == last_seen_.end() ? "0" : seen->second});
+  return {.verb = Verb::compare_and_set,
+          .key = latest_key(),
+          .value = std::to_string(first_value + values_++),
+          .expected = seen == last_seen_.end() ? "0" : seen->second};
 }
 
 std::string Clients::latest_key() const {
@@ -235,12 +253,16 @@ sim::Operation Clients::draw_put() {
           .value = std::to_string(first_value + values_++)};
 }
 
+void Clients::take_new_keys() {
+  first_key_ += keys_written_at_once;
+  writes_weight_ = 0;
+}
+
 /// No other write gets it, or one of the keys before it.
 std::string Clients::take_own_key() {
-  first_key_ += keys_written_at_once + 1;
-  writes_weight_ = 0;
-  used_keys_.insert(first_key_ - 1);
-  return std::to_string(first_key_ - 1);
+  take_new_keys();
+  used_keys_.insert(first_key_);
+  return std::to_string(first_key_++);
 }
 
 /// If the last one has not succeeded, it begins again with a write. It swaps to 0 and back once.

@@ -68,7 +68,13 @@ class Clients {
   Request* begin_read(Duration now, NodeId node);
   /// A cas of that write's key, from the last value seen to a new one.
   Request* begin_swap(Duration now, NodeId node);
+  /// A request of one further client, which gives up its last one. A read needs a review.
+  Request* begin_alone(Duration now, NodeId node, Verb verb);
 
+  /// From now on begin_due() asks only the other nodes.
+  void avoid(std::vector<NodeId> nodes) { avoided_ = std::move(nodes); }
+  /// They write other keys from now on, so that no write hides the loss of an earlier one.
+  void take_new_keys();
   /// While it is true, they write the same keys.
   void keep_keys(bool keeps) { keeps_keys_ = keeps; }
   /// The clients that wait for an answer go on at once.
@@ -77,6 +83,7 @@ class Clients {
   /// They only read, until each of the latest `keys` keys is read. 0 ends a review.
   void begin_review(std::uint64_t keys);
   bool is_reviewing() const { return !unread_.empty(); }
+  std::size_t unread_keys() const { return unread_.size(); }
 
   const std::deque<Request>& requests() const { return requests_; }
   std::vector<sim::Operation> history() const;
@@ -105,6 +112,7 @@ class Clients {
   sim::Operation draw_put();
   std::string take_own_key();
   sim::Operation next_swap();
+  sim::Operation swap_of_latest();
   std::string latest_key() const;
   std::uint64_t key_to_read();
   void learn(const sim::Operation& operation);
@@ -112,6 +120,8 @@ class Clients {
   const std::uint32_t nodes_;
   Random random_;
   std::vector<Client> clients_;
+  Client single_;  // of begin_alone()
+  std::vector<NodeId> avoided_;
   const std::uint32_t rate_max_;
   std::uint32_t rate_;
   Duration last_success_{};

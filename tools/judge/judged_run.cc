@@ -5,13 +5,13 @@
 #include <optional>
 #include <utility>
 
-#include "common/checker/linearizability.h"
 #include "common/os/clock.h"
 #include "common/os/process/interrupts.h"
 #include "common/wire/logfmt.h"
 #include "tools/cluster/faults/fault_player.h"
 #include "tools/judge/diagnosis/scenario_words.h"
 #include "tools/judge/excerpt.h"
+#include "tools/judge/grade/test_player.h"
 #include "tools/judge/names.h"
 #include "tools/judge/round_player.h"
 #include "tools/judge/router.h"
@@ -24,8 +24,8 @@ namespace {
 constexpr Duration tick_length = std::chrono::milliseconds{4};
 constexpr std::size_t type_bytes_max = 32;
 constexpr std::size_t gist_bytes_max = 80;
-/// The check between two rounds only saves time. It must not hold up the messages.
-constexpr sim::CheckLimits quick_check{.steps_max = 500'000};
+/// A tick that comes so late shows a stall of the machine.
+constexpr Duration machine_stall_least = std::chrono::milliseconds{250};
 
 std::string gist_of(const maelstrom::Message& message) {
   std::string gist;
@@ -57,18 +57,29 @@ class JudgedRun {
         player_(loop, programs_, std::bind_front(&JudgedRun::find_role, this), random_.next()),
         services_(random_.fork()),
         clients_(programs_.size(), options.rate, random_.fork()),
-        rounds_(Rounds{programs_.size(), options.kills, random_.fork()}, programs_.size(), router_,
-                clients_, record_,
-                {.strike = std::bind_front(&JudgedRun::strike, this),
-                 .send = std::bind_front(&JudgedRun::send, this)}),
-        tick_(loop, [this] { tick(); }) {}
+        rounds_(options.test != nullptr
+                    ? Rounds{programs_.size(), options.test->plan(), random_.fork()}
+                    : Rounds{programs_.size(), options.kills, random_.fork()},
+                programs_.size(), router_, clients_, record_, actions()),
+        tick_(loop, [this] { tick(); }) {
+    if (options.test != nullptr) {
+      test_.emplace(*options.test, programs_.members(), options.progress_within, rounds_, clients_,
+                    record_, actions());
+    }
+  }
 
   Record play();
 
  private:
   enum class Part : std::uint8_t { start, warm_up, faults, read_back };
 
+  RoundPlayer::Actions actions() {
+    return {.strike = std::bind_front(&JudgedRun::strike, this),
+            .send = std::bind_front(&JudgedRun::send, this)};
+  }
+
   void tick();
+  void play_test(Instant now, Duration passed);
   bool has_all_answers() const;
   void send(const std::vector<Request*>& requests);
   void go_on(Instant now);
@@ -98,6 +109,7 @@ class JudgedRun {
   Services services_;
   Clients clients_;
   RoundPlayer rounds_;
+  std::optional<TestPlayer> test_;
   sockets::Alarm tick_;
   std::uint64_t peer_messages_ = 0;
   std::uint64_t peer_bytes_ = 0;
@@ -111,7 +123,7 @@ class JudgedRun {
 };
 
 Record JudgedRun::play() {
-  record_.began = host::run_now();
+  record_.began = last_tick_ = host::run_now();
   record_.began_at = host::wall_now();
   programs_.note(Level::info, wire::LogFields{}
                                   .add("event", "cluster_started")
@@ -132,6 +144,7 @@ Record JudgedRun::play() {
                                   .add("bytes_sent", peer_bytes_)
                                   .text());
   record_.remarks = programs_.remarks();
+  record_.is_aborted |= programs_.has_failed_to_launch();
   record_.failure = mix_up_ ? mix_up_ : record_.failure;
   record_.requests.assign(clients_.requests().begin(), clients_.requests().end());
   return std::move(record_);
@@ -147,15 +160,36 @@ void JudgedRun::fail(const Error& error) {
 void JudgedRun::tick() {
   tick_.arm(tick_length);
   if (interrupts_.came()) {
+    record_.is_aborted = true;
     return fail({"the run was interrupted"});
   }
   const Instant now = host::run_now();
-  if (const Duration passed = now - std::exchange(last_tick_, now); rounds_.is_quiet()) {
+  const Duration passed = now - std::exchange(last_tick_, now);
+  if (test_) {
+    return play_test(now, passed);
+  }
+  if (rounds_.is_quiet()) {
     programs_.excuse_silence(passed);
   }
   programs_.watch(now);
   go_on(now);
   if (part_ != Part::start && !has_all_answers() && !rounds_.is_quiet()) {
+    send(clients_.begin_due(host::run_now() - record_.began));
+  }
+}
+
+void JudgedRun::play_test(Instant now, Duration passed) {
+  // On an overloaded machine each tick is a little late, and an interpreter starts slowly.
+  programs_.excuse_stall(std::max(passed - 2 * tick_length, Duration{}));
+  programs_.watch(now);
+  if (!programs_.are_ready()) {
+    return;
+  }
+  if (!test_->go_on(now, passed >= machine_stall_least ? passed : Duration{})) {
+    tick_.disarm();
+    return loop_.stop();
+  }
+  if (!test_->is_quiet(now - record_.began) && !rounds_.is_quiet()) {
     send(clients_.begin_due(host::run_now() - record_.began));
   }
 }
@@ -212,8 +246,7 @@ void JudgedRun::play_rounds(Instant now) {
   if (rounds_.is_in_round()) {
     return;
   }
-  if (sim::check_history(clients_.history(), quick_check).verdict ==
-      sim::Verdict::not_linearizable) {
+  if (is_refuted(clients_)) {
     return loop_.stop();
   }
   if (mix_up_ || (options_.plays_all_rounds && rounds_.has_played_enough(now))) {
@@ -240,6 +273,7 @@ void JudgedRun::strike(const Stage& stage) {
 void JudgedRun::begin_read_back(Instant now) {
   part_ = Part::read_back;
   record_.kinds_left_out = options_.scenario ? 0 : rounds_.left_out();
+  rounds_.note_open_stall(now);
   rounds_.stop();
   player_.end_all();
   clients_.begin_review(UINT64_MAX);
@@ -250,7 +284,9 @@ void JudgedRun::begin_read_back(Instant now) {
 void JudgedRun::mark(const std::string& words) {
   record_.faults.push_back({host::run_now(), words});
   const std::chrono::duration<double> time = host::run_now() - record_.began;
-  options_.tell(fmt::format("{:5.1f} s  {}", time.count(), words));
+  if (options_.tell) {
+    options_.tell(fmt::format("{:5.1f} s  {}", time.count(), words));
+  }
 }
 
 void JudgedRun::find_role(const std::string& role, const std::function<void(NodeId)>& found) {
@@ -279,6 +315,10 @@ Result<> JudgedRun::route(NodeId from, const maelstrom::Message& message, std::s
   const bool is_answer = number_after('c', message.dest).has_value();
   if (!is_answer && !Services::has(message.dest)) {
     return Error{R"(has a "dest" that is no node, client or service)"};
+  }
+  if (!is_answer && test_) {
+    return Error{"goes to the service " + message.dest +
+                 ", which a grade refuses because your nodes must keep the data themselves"};
   }
   const std::uint64_t number = log(from, {}, message, line);
   record_.messages.arrived(number, host::run_now());
@@ -322,6 +362,9 @@ Result<> JudgedRun::take_answer(NodeId from, const maelstrom::Message& answer,
     rounds_.time_first_election(now - part_began_);
   }
   rounds_.on_answer(now, request);
+  if (test_) {
+    test_->on_answer(now, request);
+  }
   return {};
 }
 

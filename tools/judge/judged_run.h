@@ -12,6 +12,8 @@
 
 namespace kv::judge {
 
+struct TestRun;
+
 struct RunOptions {
   Programs::Options programs;
   /// From the start until the faults end. The first round is always played to its end.
@@ -22,8 +24,11 @@ struct RunOptions {
   bool kills = false;
   std::optional<sim::Scenario> scenario;  // instead of the rounds
   std::uint64_t seed = 1;
-  /// Receives a line for the user when the faults change.
+  /// Receives a line for the user when the faults change. It may be empty.
   std::function<void(const std::string&)> tell;
+  /// Of a grade. It replaces the warm-up, the rounds and the last reads, and allows no services.
+  const TestRun* test = nullptr;
+  Duration progress_within = std::chrono::seconds{15};
 };
 
 /// For the first acknowledged writes, and for the last reads.

@@ -104,6 +104,7 @@ void Programs::start(Node& node) {
   node.lines = 0;
   node.errors.restart();
   if (const Result<> launched = launch(node); !launched) {
+    has_failed_to_launch_ = true;
     return fail(node_name(node.id) + " did not start: " + launched.error().message);
   }
   boost::json::array names;
@@ -284,6 +285,9 @@ Result<> Programs::take_line(Node& node, std::string_view line) {
 void Programs::watch(Instant now) {
   for (Node& node : nodes_) {
     node.errors.watch();
+    if (node.is_ready && options_.may_be_silent) {
+      continue;
+    }
     const Duration limit = node.is_ready ? silence_max : init_timeout;
     if (!has_failed_ && node.process->state() == ReplicaProcess::State::ready &&
         node.waits_since < now - limit) {
@@ -313,6 +317,14 @@ std::string Programs::keep_bad_line(std::string_view line) const {
 void Programs::excuse_silence(Duration time) {
   for (Node& node : nodes_) {
     if (node.is_ready && node.waits_since != never) {
+      node.waits_since += time;
+    }
+  }
+}
+
+void Programs::excuse_stall(Duration time) {
+  for (Node& node : nodes_) {
+    if (node.waits_since != never) {
       node.waits_since += time;
     }
   }

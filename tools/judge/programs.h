@@ -43,7 +43,8 @@ class Programs final : public cluster::FaultTarget {
     std::string program;  // a path
     std::vector<std::string> arguments;
     std::uint32_t nodes = 5;
-    std::string dir;  // gets nN.err, data/nN and bad_line_file
+    std::string dir;             // gets nN.err, data/nN and bad_line_file
+    bool may_be_silent = false;  // silence_max does not apply
   };
   struct Events {
     /// An error is worded to follow "the line", and is the node's failure.
@@ -64,6 +65,10 @@ class Programs final : public cluster::FaultTarget {
   void watch(Instant now);
   /// For so long the clients have asked nothing, so a node may have had nothing to print.
   void excuse_silence(Duration time);
+  /// For so long the machine has stalled, so a node could not even answer `init`.
+  void excuse_stall(Duration time);
+  /// The machine has refused a node its folder, pipe or process.
+  bool has_failed_to_launch() const { return has_failed_to_launch_; }
   /// Whether all that run have answered `init`.
   bool are_ready() const;
   /// For the end of the run: lines about stack traces that the failure has not shown, and about
@@ -123,6 +128,7 @@ class Programs final : public cluster::FaultTarget {
   MaelstromRules rules_;
   std::set<std::string> told_reasons_;
   bool has_failed_ = false;
+  bool has_failed_to_launch_ = false;
 };
 
 }  // namespace kv::judge

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -23,6 +24,14 @@ struct TriedRound {
   std::size_t times = 0;
 };
 
+/// A connected majority has made no progress in a graded test.
+struct Standstill {
+  std::vector<NodeId> group;
+  Verb needed = Verb::put;
+  Duration since{};    // from the start of the run
+  Duration stalled{};  // the machine, since then
+};
+
 struct Record {
   Instant began{};  // the history's times count from here
   WallTime began_at{};
@@ -31,12 +40,19 @@ struct Record {
   CarriedRequests carried{};
   std::string remarks{};  // lines for the user, whatever the verdict is: see Programs::remarks()
   std::vector<FaultMark> faults;
-  std::optional<Instant> calm_since;  // the last fault has ended
-  std::size_t kinds_left_out = 0;     // of the rounds, because the time was over
-  std::optional<Error> failure;       // why it ended early
-  std::vector<TriedRound> tried{};    // empty with a scenario
-  std::size_t rounds_stalled = 0;     // they ended early, because a majority did not go on
-  bool has_stood_still = false;       // without faults; then no further round was played
+  std::optional<Instant> calm_since;       // the last fault has ended
+  std::size_t kinds_left_out = 0;          // of the rounds, because the time was over
+  std::optional<Error> failure;            // why it ended early
+  std::vector<TriedRound> tried{};         // empty with a scenario
+  std::size_t rounds_stalled = 0;          // they ended early, because a majority did not go on
+  bool has_stood_still = false;            // without faults; then no further round was played
+  std::set<std::string> stalled_rounds{};  // the names of those in which a majority stood still
+  bool is_aborted = false;  // the failure is a signal or the machine's, and not the program's
+
+  // Of a graded test:
+  std::optional<Standstill> standstill{};
+  std::optional<std::string> why_not_played{};
+  bool has_chosen_leader = false;  // with one campaign, so the nodes ask for no pre-votes
 
   Instant instant_of(sim::HistoryTime time) const {
     return time == sim::never_returned

@@ -24,6 +24,8 @@ constexpr Pace paces[] = {{std::chrono::milliseconds{1200}, seconds{40}, seconds
 
 constexpr Duration review_least = seconds{1};
 constexpr Duration leaderless_pause_max = seconds{1};
+/// Followers may greet each other too, but far less often than they hear their leader.
+constexpr std::size_t busy_link_ratio_max = 6;
 constexpr Duration probe_pause_least = std::chrono::milliseconds{60};
 constexpr int trickles_per_election = 3;
 constexpr std::uint32_t reads_at_broadcasts_max = 12;
@@ -76,7 +78,17 @@ bool RoundPlayer::has_played_enough(Instant now) const {
 
 /// Then a majority sends to several nodes even without faults, and the loss of one stops nobody.
 bool RoundPlayer::is_leaderless() const {
-  return broadcasts_of(reached_at_first_) >= majority(nodes_) && election() < leaderless_pause_max;
+  std::size_t most = 0;
+  for (const auto& [link, count] : sent_at_first_) {
+    most = std::max(most, count);
+  }
+  std::map<NodeId, std::set<NodeId>> reached;
+  for (const auto& [link, count] : sent_at_first_) {
+    if (count * busy_link_ratio_max >= most) {
+      reached[link.from].insert(link.to);
+    }
+  }
+  return broadcasts_of(reached) >= majority(nodes_) && election() < leaderless_pause_max;
 }
 
 std::size_t RoundPlayer::left_out() const {
@@ -91,12 +103,25 @@ bool RoundPlayer::stands_still(Instant now) const {
   return is_in_round() && is_calm(stages_.front()) && now - progress_.began > recovery_max;
 }
 
+bool RoundPlayer::waits_in_vain(Instant now, Duration limit) const {
+  return is_in_round() && stages_.front().waits && !has_waited() &&
+         now - progress_.began > std::min(limit, wait_max());
+}
+
+void RoundPlayer::note_open_stall(Instant now) {
+  if (progress_.writes == 0 &&
+      waits_in_vain(now, std::max(stall_least, elections_per_stall * election()))) {
+    record_.stalled_rounds.emplace(rounds_.name());
+  }
+}
+
 // --- stages --------------------------------------------------------------------------------------
 
 void RoundPlayer::begin_round(Instant now) {
   const std::vector<Stage> round =
       rounds_.next(router_.busiest(apart_), election(), is_leaderless());
   stages_.assign(round.begin(), round.end());
+  has_set_up_ = true;
   router_.drop_held();
   begin_stage(now);
 }
@@ -151,13 +176,18 @@ Duration RoundPlayer::wait_max() const {
 void RoundPlayer::give_up(Instant now) {
   if (stages_.front().waits) {  // the next round needs a cluster that works
     ++record_.rounds_stalled;
+    record_.stalled_rounds.emplace(rounds_.name());
     stages_ = {Stage::calm(), Stage::review()};
     return begin_stage(now);
   }
-  if (stages_.front().tests_choice) {
+  const Stage& stage = stages_.front();
+  if (stage.tests_choice || stage.broadcasts > 0 || stage.replicator.value != 0) {
+    has_set_up_ = false;
+  }
+  if (stage.tests_choice) {
     rounds_.note_failed_choice();
   }
-  stages_.erase(stages_.begin(), stages_.begin() + stages_.front().skips);
+  stages_.erase(stages_.begin(), stages_.begin() + stage.skips);
   next_stage(now);
 }
 
@@ -246,7 +276,7 @@ void RoundPlayer::on_sent(Instant now, sim::Link link, std::string_view line) {
   }
   if (!is_in_round()) {
     if (played_ == 0 && !elections_.empty()) {
-      reached_at_first_[link.from].insert(link.to);
+      ++sent_at_first_[link];
     }
     return;
   }

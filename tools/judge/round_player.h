@@ -38,11 +38,14 @@ class RoundPlayer {
   void time_first_election(Duration time);
 
   void begin_round(Instant now);
+  void skip_round() { rounds_.skip(); }
   /// Call it often. A stage does not end while a node starts.
   void go_on(Instant now, bool nodes_are_ready);
   /// Call it after the router has got the message.
   void on_sent(Instant now, sim::Link link, std::string_view line);
   void on_answer(Instant now, const Request& request);
+  /// Before stop(): notes in the record if a majority stands still at this moment.
+  void note_open_stall(Instant now);
   /// Ends the round, except for the faults that `strike` has begun.
   void stop();
 
@@ -52,6 +55,12 @@ class RoundPlayer {
   bool may_stop(Instant now) const;
   /// No write has succeeded for recovery_max, although there are no faults.
   bool stands_still(Instant now) const;
+  /// The stage has waited for writes as long as it may, or for `limit`.
+  bool waits_in_vain(Instant now, Duration limit) const;
+  /// In the latest round, the nodes have campaigned, led and sent as its stages needed.
+  bool has_set_up() const { return has_set_up_; }
+  Duration election() const;
+  bool is_leaderless() const;
   /// For a run without a time limit. A slow program gets more time.
   bool has_played_enough(Instant now) const;
   /// Of the plan's rounds, so many have not been played to their end.
@@ -70,8 +79,6 @@ class RoundPlayer {
     std::map<NodeId, std::uint32_t> reads{};       // that its broadcasts have got it
   };
 
-  Duration election() const;
-  bool is_leaderless() const;
   Duration wait_max() const;
   bool has_waited() const;
   void give_up(Instant now);
@@ -91,13 +98,14 @@ class RoundPlayer {
   std::deque<Stage> stages_;  // of this round; the first is played now
   Progress progress_;
   std::size_t played_ = 0;
+  bool has_set_up_ = false;
   std::vector<NodeId> apart_;  // of the latest stage
   Instant next_trickle_{};
   Instant burst_began_{};
   NodeId burst_node_;
-  bool burst_has_succeeded_ = false;                     // or a later write to that node
-  std::map<NodeId, std::string> burst_values_;           // the first of each node's latest burst
-  std::map<NodeId, std::set<NodeId>> reached_at_first_;  // from the first write to the first round
+  bool burst_has_succeeded_ = false;                // or a later write to that node
+  std::map<NodeId, std::string> burst_values_;      // the first of each node's latest burst
+  std::map<sim::Link, std::size_t> sent_at_first_;  // from the first write to the first round
   std::uint32_t probed_ = 0;
   std::vector<Duration> elections_;  // sorted
   Duration recovery_{};              // the longest lately, with the repair of logs

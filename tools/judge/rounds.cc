@@ -16,9 +16,12 @@ constexpr Duration duel_step = std::chrono::milliseconds{20};
 
 }  // namespace
 
+Rounds::Rounds(std::uint32_t nodes, std::vector<Kind> plan, Random random)
+    : nodes_(nodes), random_(random), first_turn_(random_.below(nodes)), plan_(std::move(plan)) {}
+
 /// The rounds that find most come first, because --seconds may cut the plan short.
 Rounds::Rounds(std::uint32_t nodes, bool kills, Random random)
-    : nodes_(nodes), random_(random), first_turn_(random_.below(nodes)) {
+    : Rounds(nodes, std::vector<Kind>{}, random) {
   const std::vector<Kind> parts[] = {
       {Kind::kill_all},
       std::vector(nodes - 1, Kind::minority),  // with each follower
@@ -83,7 +86,7 @@ std::vector<Stage> Rounds::stages_of(Kind kind, NodeId leader, Duration election
 /// If the first chosen leader does not lead, the voters may have refused a pre-vote. The next round
 /// tests that guess. In later rounds, a candidate may also fail because of its log.
 void Rounds::note_failed_choice() {
-  if (latest_ == Kind::succession && turn_of(latest_) == 1) {
+  if (latest_ == Kind::choice || (latest_ == Kind::succession && turn_of(latest_) == 1)) {
     has_pre_votes_ = true;
   } else if (latest_ == Kind::rivals) {
     has_pre_votes_ = false;
@@ -129,6 +132,10 @@ std::vector<Stage> Rounds::stages_of(Kind kind, NodeId leader, const Schedules& 
       return schedules.storm();
     case Kind::odd_partition:
       return schedules.odd_partition(first_turn_ + turn);
+    case Kind::election:
+      return schedules.election();
+    case Kind::choice:
+      return schedules.choice();
     case Kind::kill_leader:
       return schedules.kill_leader();
     case Kind::kill_all:
@@ -173,6 +180,9 @@ std::string_view Rounds::name() const {
       return "random loss, delay and reordering";
     case Kind::odd_partition:
       return "a ring, a bridge, or a leader that can only send";
+    case Kind::election:
+    case Kind::choice:
+      return "a new leader";
     case Kind::kill_leader:
     case Kind::kill_all:
       break;

@@ -20,21 +20,6 @@ class Schedules;
 
 class Rounds {
  public:
-  Rounds(std::uint32_t nodes, bool kills, Random random);
-
-  static Stage calm() { return Stage::calm(); }
-  /// After so many rounds they repeat, with other nodes.
-  std::size_t kinds() const { return plan_.size(); }
-  /// `election` is how long the program takes for one. A program without a leader gets duels
-  /// and random faults instead of the rounds that only make leaders take turns.
-  std::vector<Stage> next(NodeId leader, Duration election, bool is_leaderless = false);
-  /// A stage of the latest round that `tests_choice` has waited in vain.
-  void note_failed_choice();
-  /// Of the latest round, as in the table of docs/JUDGE.md.
-  std::string_view name() const;
-
- private:
-  using Nodes = std::vector<NodeId>;
   enum class Kind : std::uint8_t {
     minority,
     pause,
@@ -55,8 +40,29 @@ class Rounds {
     storm,
     odd_partition,
     kill_leader,
-    kill_all
+    kill_all,
+    // These show a graded test what earlier rounds show in the default plan:
+    election,  // how long an election takes
+    choice     // whether the nodes ask for pre-votes
   };
+
+  Rounds(std::uint32_t nodes, bool kills, Random random);
+  Rounds(std::uint32_t nodes, std::vector<Kind> plan, Random random);
+
+  static Stage calm() { return Stage::calm(); }
+  /// After so many rounds they repeat, with other nodes.
+  std::size_t kinds() const { return plan_.size(); }
+  /// `election` is how long the program takes for one. A program without a leader gets duels
+  /// and random faults instead of the rounds that only make leaders take turns.
+  std::vector<Stage> next(NodeId leader, Duration election, bool is_leaderless = false);
+  void skip() { ++played_; }
+  /// A stage of the latest round that `tests_choice` has waited in vain.
+  void note_failed_choice();
+  /// Of the latest round, as in the table of docs/JUDGE.md.
+  std::string_view name() const;
+
+ private:
+  using Nodes = std::vector<NodeId>;
 
   std::vector<Stage> stages_of(Kind kind, NodeId leader, Duration election);
   std::vector<Stage> stages_of(Kind kind, NodeId leader, const Schedules& schedules);

@@ -167,7 +167,8 @@ std::string messages_text(const Record& record) {
 }
 
 std::string doubt_line(const Verdict& verdict) {
-  const std::string_view why = std::string_view{verdict.sentence}.substr(cannot_tell_words.size());
+  std::string_view why = verdict.sentence;
+  why.remove_prefix(why.starts_with(cannot_tell_words) ? cannot_tell_words.size() : 0);
   return fmt::format("{} warn process=cluster {}\n", host::TimeStamp{}.of(host::wall_now()),
                      wire::LogFields{}.add("event", "cannot_tell").add("why", why).text());
 }

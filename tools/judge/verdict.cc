@@ -13,6 +13,9 @@
 namespace kv::judge {
 namespace {
 
+/// The check between two rounds only saves time. It must not hold up the messages.
+constexpr sim::CheckLimits quick_check{.steps_max = 500'000};
+
 Successes successes_since(const Record& record, Instant since) {
   Successes counts;
   for (const Request& request : record.requests) {
@@ -39,9 +42,11 @@ std::string failures_text(const Record& record) {
   const auto found = std::ranges::find(messages, last_error, &LoggedMessage::number);
   return fmt::format(
       "Of {} requests, {} got no answer and {} an error.{}\n"
-      "If the program only recovers slowly, try a lower --rate, or --seconds 300.\n",
+      "--grade shows where the program stops making progress.{}\n",
       record.requests.size(), silent, errors,
-      found == messages.end() ? "" : " The last error: " + excerpt_of(found->text, 300));
+      found == messages.end() ? "" : " The last error: " + excerpt_of(found->text, 300),
+      record.faults.empty() ? ""
+                            : " If it only recovers slowly, try a lower --rate, or --seconds 300.");
 }
 
 /// Empty if there are enough answers.
@@ -73,6 +78,12 @@ std::string tried_text(const Record& record) {
   if (record.rounds_stalled > 0) {
     text += fmt::format("{} of these rounds ended early, because a majority did not go on.\n",
                         record.rounds_stalled);
+  }
+  for (const std::string& name : record.stalled_rounds) {
+    text += "A majority stood still in this round: " + name + "\n";
+  }
+  if (!record.stalled_rounds.empty()) {
+    text += "This verdict does not demand progress, but --grade does.\n";
   }
   if (record.kinds_left_out > 0) {
     text += fmt::format("There was no time for {} of the rounds of faults: {}.\n",
@@ -129,7 +140,7 @@ void Successes::add(const sim::Operation& operation) {
   }
 }
 
-Verdict verdict_of(const Record& record, const std::string& history_file) {
+Verdict verdict_of_answers(const Record& record, const std::string& history_file) {
   const std::vector<sim::Operation> history = transformed(record.requests, &Request::operation);
   const sim::CheckResult result = sim::check_history(history);
   if (result.verdict == sim::Verdict::not_linearizable) {
@@ -143,16 +154,29 @@ Verdict verdict_of(const Record& record, const std::string& history_file) {
   if (result.verdict == sim::Verdict::cannot_tell) {
     return {.sentence = cannot_tell_words + result.why + "."};
   }
-  if (const std::string why = why_too_few(record); !why.empty()) {
-    return {.sentence = cannot_tell_words + why + ".", .proof = failures_text(record)};
-  }
   const auto answers = std::ranges::count_if(
       history, [](const sim::Operation& each) { return each.result <= Status::conflict; });
   return {.kind = sim::Verdict::linearizable,
           .sentence = fmt::format(
               "Linearizable: one order of the operations explains all {} answers of this run.",
-              answers),
-          .proof = tried_text(record)};
+              answers)};
+}
+
+Verdict verdict_of(const Record& record, const std::string& history_file) {
+  Verdict verdict = verdict_of_answers(record, history_file);
+  if (verdict.kind != sim::Verdict::linearizable) {
+    return verdict;
+  }
+  if (const std::string why = why_too_few(record); !why.empty()) {
+    return {.sentence = cannot_tell_words + why + ".", .proof = failures_text(record)};
+  }
+  verdict.proof = tried_text(record);
+  return verdict;
+}
+
+bool is_refuted(const Clients& clients) {
+  return sim::check_history(clients.history(), quick_check).verdict ==
+         sim::Verdict::not_linearizable;
 }
 
 }  // namespace kv::judge

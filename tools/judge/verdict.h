@@ -41,5 +41,10 @@ struct Verdict {
 
 /// It points into `record`. The proof cites `history_file`, which has a line for each request.
 Verdict verdict_of(const Record& record, const std::string& history_file);
+/// The same, but any number of answers is enough.
+Verdict verdict_of_answers(const Record& record, const std::string& history_file);
+
+/// A short search for a wrong answer, while the run goes on. It may miss one.
+bool is_refuted(const Clients& clients);
 
 }  // namespace kv::judge

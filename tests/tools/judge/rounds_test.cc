@@ -262,6 +262,15 @@ BOOST_FIXTURE_TEST_CASE(a_slow_program_gets_all_rounds, RoundTable) {
   BOOST_TEST((now > Instant{std::chrono::seconds{40}}));
 }
 
+BOOST_FIXTURE_TEST_CASE(followers_that_greet_each_other_still_have_a_leader, RoundTable) {
+  player.time_first_election(table_step);
+  const Nodes all{{1}, {2}, {3}, {4}, {5}};
+  for (const sim::Link& link : joined(links_of(all, all), links_of(Nodes(20, {1}), all))) {
+    player.on_sent(now, link, "hello");
+  }
+  BOOST_TEST(!player.is_leaderless());
+}
+
 BOOST_FIXTURE_TEST_CASE(a_program_without_a_leader_gets_no_figure_8, RoundTable) {
   player.time_first_election(table_step);
   for (std::uint32_t from = 1; from <= 3; ++from) {

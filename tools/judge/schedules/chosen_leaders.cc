@@ -46,6 +46,21 @@ Stages Schedules::hand_over_to(NodeId heir) const {
           {.writes = 1, .linger = {}}};
 }
 
+/// The heir's first campaign makes it the leader, unless that campaign only asks for pre-votes.
+Stages Schedules::choice() const {
+  const NodeId heir = order_[1];
+  const Links from_heir = links_of({heir}, all_but({leader_}));
+  Stage elect = quiet(delivering(from_heir, cut_off({leader_})));
+  elect.words = "deliver that campaign, and " + elect.words;
+  elect.held = from_heir;
+  elect.linger = 2 * round_trip_;
+  Stage write = await_acknowledgement(
+      quiet({.keeps_faults = true, .delivered = from_heir, .gets_burst = heir}));
+  write.acknowledger = heir;
+  write.tests_choice = true;
+  return {settle(), await_campaign({heir}), elect, write};
+}
+
 /// Two leaders of one term each get a write.
 Stages Schedules::write_to_rivals(Stage before) const {
   before.faults = {cut_between(order_[1], order_[2])};
@@ -241,6 +256,7 @@ Stages Schedules::race() const {
           {.words = "resume the rest",
            .keeps_faults = true,
            .resumed = all_but(first(3)),
+           .waits = order_.size() > 3,  // of three nodes, no two are connected
            .apart = {leader_},
            .linger = std::chrono::milliseconds{500}}};
 }

@@ -131,6 +131,14 @@ Stages Schedules::overtake(NodeId node, Duration time) const {
 
 // --- majorities ----------------------------------------------------------------------------------
 
+Stages Schedules::election() const {
+  Stage alone = cut_off({leader_});
+  alone.times_election = true;
+  Stage review = Stage::review();
+  review.apart = alone.apart;
+  return {alone, review};
+}
+
 /// Half of an even number of nodes is no majority either.
 Stages Schedules::minority() const {
   Stage stage = cut_off(first(order_.size() / 2));

@@ -30,6 +30,8 @@ class Schedules {
   Stages kill_all() const;
 
   // For three or more:
+  Stages election() const;
+  Stages choice() const;
   Stages minority() const;
   Stages laggards() const;
   /// `apart` is cut off already, and comes last in `order`.

@@ -1,0 +1,147 @@
+"""`quintet judge --grade` as a student and an instructor run it. tests/judge/grades.py has whole grades."""
+import json
+import re
+import signal
+import sys
+
+import pytest
+
+from harness.logs import Log
+from harness.process import has_ended
+from harness.programs import ROOT
+from harness.waiting import TIMEOUT_S, eventually
+
+SMALL_RAFT = [sys.executable, "-B", ROOT / "tests/judge/small_raft.py"]
+ONE_COPY = [sys.executable, "-B", ROOT / "tests/judge/one_copy.py"]
+FIRST_NINE = ["one-client", "many-clients", "follower-down", "leader-down", "any-minority-down", "majority-continues",
+              "minority-waits", "healed", "lossy-network"]
+# It answers init, and runs the code that follows for each request.
+NODE = """
+import json, os, signal, sys, time
+def send(dest, **body):
+    print(json.dumps({"src": name, "dest": dest, "body": body}), flush=True)
+name = json.loads(input())["body"]["node_id"]
+os.write(os.open("pids", os.O_WRONLY | os.O_APPEND | os.O_CREAT), b"%d\\n" % os.getpid())
+send("c0", type="init_ok", in_reply_to=1)
+for request in map(json.loads, sys.stdin):
+    """
+
+
+def node(code):
+    return [sys.executable, "-c", NODE + code]
+
+
+def judge(box, program, *flags, status):
+    return box.run(box.program("quintet"), "judge", *flags, "--", *program, status=status, timeout_s=3 * TIMEOUT_S)
+
+
+def results(box):
+    return json.loads((box / "logs/judge/results.json").read_text())
+
+
+def test_the_list_goes_from_easy_to_hard_and_the_manual_has_each_name(box):
+    names = box.quintet("judge", "--grade", "--list", "--kills").out.split()
+    assert names[:9] == FIRST_NINE and names[-2:] == ["restart-one", "restart-all"]
+    assert box.quintet("judge", "--grade", "--list").out.split() == names[:-2]
+    assert [name for name in names if f"`{name}`" not in (ROOT / "docs/JUDGE.md").read_text()] == []
+
+
+@pytest.mark.parametrize("flags, words", [
+    ("--list", "add --grade"), ("--only healed", "add --grade"), ("--progress-within 15s", "add --grade"),
+    ("--grade --seconds 40", "don't go with"), ("--grade --until-wrong", "don't go with"),
+    ("--grade --scenario a.scn", "don't go with"), ("--grade --nodes 2", "3 or more"),
+    ("--grade --only heal", "no test 'heal'"), ("--grade --only restart-all", "needs --kills"),
+    ("--grade --progress-within 10ms", "from 1s"),
+])
+def test_a_flag_that_makes_no_sense_is_refused(box, flags, words):
+    assert words in judge(box, ["true"], *flags.split(), status=2).err
+
+
+def test_a_crash_fails_every_test_and_the_next_program_inherits_no_results(box):
+    said = judge(box, ["sh", "-c", r"printf 'Error: \377\033\n' >&2; exit 3"], "--grade", "--nodes", "3", status=1).out
+    tests = results(box)["tests"]
+    assert re.findall(r"^(\S+) +failed: n\d has crashed", said, re.MULTILINE) == [test["name"] for test in tests]
+    assert [(test["score"], test["max_score"]) for test in tests] == [(0, 1)] * 25
+    assert r"Error: \xff\x1b" in tests[0]["output"]
+    assert "exit status 3" in (box / re.search("The report: (.*)", said)[1]).read_text()
+
+    box.run("sh", "-c", re.findall("Repeat it: (.*)", said)[7], status=1)
+    [test] = results(box)["tests"]
+    assert test["name"] == "healed" and "exit status 3" in test["output"]
+    judge(box, ["./not-compiled"], "--grade", status=2)
+    assert not (box / "logs/judge/results.json").exists()
+
+
+def test_the_services_are_refused(box):
+    program = node('send("lin-kv", **request["body"])')
+    assert "the service lin-kv" in judge(box, program, "--grade", "--nodes", "3", "--only", "healed", status=1).out
+
+
+@pytest.mark.ci
+@pytest.mark.parametrize("number, status", [(signal.SIGINT, 2), (signal.SIGKILL, -signal.SIGKILL)])
+def test_a_signal_leaves_an_incomplete_grade_and_no_process(box, number, status):
+    process = box.start(box.program("quintet"), "judge", "--grade", "--", *node("pass"))
+    eventually(lambda: len(Log(box / "pids").lines) == 5)
+    assert process.stop(number) == status
+    assert "Score: 0 of 25" in results(box)["output"] and "incomplete" in results(box)["output"]
+    eventually(lambda: all(map(has_ended, Log(box / "pids").lines)))
+
+
+@pytest.mark.ci
+def test_a_test_without_progress_is_repeated_twice_if_the_judge_stalls(box):
+    stalls = node("os.kill(os.getppid(), signal.SIGSTOP); time.sleep(0.4); os.kill(os.getppid(), signal.SIGCONT); "
+                  'send(request["src"], type="error", code=11, in_reply_to=request["body"]["msg_id"])')
+    done = judge(box, stalls, "--grade", "--nodes", "3", "--only", "one-client", "--progress-within", "1s", status=2)
+    assert "the machine stalled" in done.out and "incomplete" in done.out
+    assert len(Log(box / "pids").lines) == 3 * 3 and results(box)["tests"][0]["score"] == 0
+
+
+@pytest.mark.parametrize("program, flags, passed, failed, words", [
+    pytest.param(ONE_COPY + ["n0"], [], "follower-down", "leader-down",
+                 r"n1, n2, n3 and n4 were connected for 15 s, and all \d+ requests timed out. "
+                 "Their messages went only to n0, which was cut off.", marks=pytest.mark.ci),
+    *(pytest.param(*each, marks=pytest.mark.deep) for each in [
+        (ONE_COPY + ["n4"], [], "follower-down", "any-minority-down", "only to n4"),
+        (SMALL_RAFT + ["needs_all"], [], "many-clients", "follower-down", '"append'),
+        (SMALL_RAFT + ["fixed_leader"], [], "follower-down", "leader-down", "only to n2"),
+        (SMALL_RAFT + ["never_catches_up"], [], "any-minority-down", "healed", "were connected"),
+        (SMALL_RAFT + ["forgets"], ["--kills"], "any-minority-down", "restart-one", "Not linearizable")]),
+], ids=["one_copy_n0", "one_copy_n4", "needs_all", "fixed_leader", "never_catches_up", "forgets"])
+def test_a_wrong_program_fails_its_test_and_passes_an_easier_one(box, program, flags, passed, failed, words):
+    judge(box, program, "--grade", "--only", passed, *flags, status=0)
+    assert results(box)["tests"][0]["score"] == 1
+    said = judge(box, program, "--grade", "--only", failed, *flags, status=1).out
+    assert re.match(f"{failed} +failed: .*{words}", said) and re.search(words, results(box)["tests"][0]["output"])
+    assert (box / re.search("The report: (.*)", said)[1]).exists()
+
+
+@pytest.mark.ci
+def test_compare_does_not_join_the_histories_of_two_tests(box):
+    for name in ["one-client", "follower-down"]:
+        judge(box, ONE_COPY + ["n0"], "--grade", "--only", name, status=0)
+    assert "no operations" in box.quintet("compare", "logs", status=1).err
+
+
+@pytest.mark.deep
+def test_a_silent_program_fails_for_its_lack_of_progress(box):
+    assert "Without any fault, " in judge(box, node("pass"), "--grade", "--only", "many-clients", status=1).out
+
+
+@pytest.mark.deep
+def test_a_round_whose_election_never_ends_is_not_played(box):
+    said = judge(box, SMALL_RAFT + ["fixed_leader"], "--grade", "--only", "paused-leader", status=0).out
+    assert "not played: the round waited in vain" in said and results(box)["tests"][0]["score"] == 0
+
+
+@pytest.mark.deep
+def test_a_pass_without_a_grade_names_the_rounds_without_progress(box):
+    said = judge(box, SMALL_RAFT + ["fixed_leader"], "--seconds", "25", status=0).out
+    assert "A majority stood still in this round: a paused leader" in said
+
+
+@pytest.mark.ci
+def test_a_pass_names_each_expectation_that_it_does_not_check(box):
+    lines = ["expect successes after 4s", "expect answers within=1s", "expect same_leader after 0s"]
+    box.write("a.scn", "\n".join(["nodes 1", "at 0s for 10ms pause 1", "expect linearizable", *lines]))
+    said = judge(box, ONE_COPY + ["n0"], "--nodes", "1", "--scenario", "a.scn", status=0).out
+    assert re.findall("does not check this line of the scenario: (.*)", said) == lines

@@ -1,0 +1,70 @@
+#!/usr/bin/env -S python3 -B
+"""Tries whole grades: right programs must get full marks, and planted bugs must fail. `make judge_trials`."""
+import argparse
+import concurrent.futures
+import json
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+from small_raft import BUGS
+
+SMALL_RAFT = [sys.executable, "-B", Path(__file__).with_name("small_raft.py")]
+SMALL_PAXOS = [sys.executable, "-B", Path(__file__).with_name("small_paxos.py")]
+# The test that aims at each bug.
+TESTS = {
+    "local_reads": "minority-waits", "follower_reads": "minority-waits", "minority_commits": "leader-in-minority",
+    "early_answer": "minority-waits", "shorter_log": "stale-candidate", "two_votes": "two-candidates",
+    "minority_elects": "stale-candidate", "no_match_check": "shifting-majority", "no_truncation": "shifting-majority",
+    "old_leader": "old-and-new-leader", "stale_votes": "late-votes", "always_truncates": "late-appends",
+    "figure_8": "figure-8", "forgets": "restart-all",
+}
+
+parser = argparse.ArgumentParser(description=__doc__)
+parser.add_argument("programs", type=Path, help="build/bin")
+parser.add_argument("--runs", type=int, default=5, help="of each right program; every other one has --kills")
+parser.add_argument("--bug-runs", type=int, default=1, help="of each bug")
+parser.add_argument("--at-once", type=int, default=5)
+flags = parser.parse_args()
+
+
+def grade(program, *judge_flags):
+    """Returns the exit status and the results."""
+    with tempfile.TemporaryDirectory() as folder:
+        done = subprocess.run([flags.programs / "quintet", "judge", "--grade", "--dir", folder, *judge_flags,
+                               "--", *program], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=900)
+        return done.returncode, json.loads(Path(folder, "results.json").read_text())
+
+
+def has_full_marks(name, program, kills):
+    status, results = grade(program, *["--kills"] * kills)
+    holds = status == 0 and all(test["score"] == 1 for test in results["tests"])
+    remarks = [f"\n# {test['name']}: {line}" for test in results["tests"] if not test["output"].startswith("passed")
+               for line in test["output"].splitlines()]
+    return holds, f"{name} gets full marks{' with kills' * kills}: {results['execution_time']} s" + "".join(remarks)
+
+
+def fails(bug):
+    """The whole grade is only played if the bug's own test misses it."""
+    program, kills = [*SMALL_RAFT, bug], ["--kills"] * (bug == "forgets")
+    if grade(program, "--only", TESTS[bug], *kills)[0] == 1:
+        return True, f"{TESTS[bug]} fails if {BUGS[bug]}"
+    return grade(program, *kills)[0] == 1, f"the whole grade fails if {BUGS[bug]}"
+
+
+def main():
+    replica = flags.programs / "maelstrom_replica"
+    right = {"our Paxos": [replica, "paxos"], "our Raft": [replica, "raft"], "the small Raft": SMALL_RAFT,
+             "a slower Raft that refuses": [*SMALL_RAFT, "--medium", "--refuses"], "the small Paxos": SMALL_PAXOS}
+    with concurrent.futures.ThreadPoolExecutor(flags.at_once) as pool:
+        trials = [pool.submit(has_full_marks, name, program, run % 2 == 0 and program != SMALL_PAXOS)
+                  for run in range(flags.runs) for name, program in right.items()]
+        trials += [pool.submit(fails, bug) for bug in BUGS for _ in range(flags.bug_runs)]
+        for trial in trials:
+            holds, sentence = trial.result()
+            print("ok" if holds else "not ok", sentence, flush=True)
+    sys.exit(0 if all(trial.result()[0] for trial in trials) else 1)
+
+
+main()

@@ -1,0 +1,160 @@
+#include "tools/judge/grade/test_player.h"
+
+#include "tools/judge/verdict.h"
+
+namespace kv::judge {
+namespace {
+
+/// Some bugs need luck, so a fast program begins further passes of the rounds during this time.
+constexpr Duration passes_begin_within = std::chrono::seconds{3};
+constexpr Duration slow_election = std::chrono::milliseconds{600};
+constexpr std::size_t ranked_messages_max = 400;
+
+/// A follower talks much, but only with one node. So a node's second busiest link decides. Unlike
+/// Router::busiest(), this also finds a leader that only receives requests, or only serves them.
+Nodes leader_first(Nodes nodes, const MessageLog& messages) {
+  std::vector links(nodes.size() + 1, std::vector<std::size_t>(nodes.size() + 1));
+  std::vector<std::size_t> served(nodes.size() + 1);
+  const auto& all = messages.all();
+  for (std::size_t i = all.size() - std::min(all.size(), ranked_messages_max); i < all.size();
+       ++i) {
+    const std::uint32_t from = all[i].from.value;
+    const std::uint32_t to = all[i].to.value;
+    if (to == 0) {
+      served[from] += all[i].type == "error" ? 0U : 1U;
+    } else if (from != 0 && from != to) {
+      ++links[from][to];
+      ++links[to][from];
+    }
+  }
+  for (std::vector<std::size_t>& counts : links) {
+    std::ranges::sort(counts, std::greater{});
+  }
+  std::ranges::sort(nodes, std::greater{}, [&](NodeId node) {
+    return std::pair{links[node.value][1], served[node.value]};
+  });
+  return nodes;
+}
+
+}  // namespace
+
+TestPlayer::TestPlayer(TestRun run, Nodes nodes, Duration progress_within, RoundPlayer& rounds,
+                       Clients& clients, Record& record, RoundPlayer::Actions actions)
+    : run_(std::move(run)),
+      nodes_(std::move(nodes)),
+      progress_within_(progress_within),
+      rounds_(rounds),
+      clients_(clients),
+      record_(record),
+      actions_(std::move(actions)),
+      steps_(run_.warm_up) {}
+
+bool TestPlayer::go_on(Instant now, Duration stall) {
+  if (began_ == never) {
+    begin_step(now);
+    return true;
+  }
+  return play_step(now, stall) || (!record_.standstill && !is_refuted(clients_) && next_step());
+}
+
+bool TestPlayer::next_step() {
+  check_.reset();
+  began_ = never;
+  if (++step_ == run_.warm_up.size() && run_.steps) {
+    steps_ = joined(steps_, run_.steps(leader_first(nodes_, record_.messages)));
+  }
+  if (step_ == steps_.size()) {
+    return false;
+  }
+  actions_.strike(steps_[step_].stage);
+  return true;
+}
+
+void TestPlayer::begin_step(Instant now) {
+  const auto& [goal, stage, demand] = steps_[step_];
+  const Duration time = now - record_.began;
+  began_ = now;
+  writes_ = 0;
+  clients_.avoid(goal == TestStep::Goal::load_all ? Nodes{} : stage.apart);
+  if (goal == TestStep::Goal::progress) {
+    check_.emplace(clients_, without(nodes_, stage.apart), demand, progress_within_, time);
+  } else if (goal == TestStep::Goal::load_all) {
+    for (const NodeId node : stage.apart) {
+      actions_.send({clients_.begin_read(time, node)});
+      actions_.send(clients_.begin_burst(time, node, 1));
+    }
+  }
+}
+
+bool TestPlayer::play_step(Instant now, Duration stall) {
+  if (check_) {
+    check_->note_stall(stall);
+    if (Request* const request = check_->go_on(now - record_.began)) {
+      actions_.send({request});
+    }
+    record_.standstill = check_->standstill();
+    return !check_->is_met() && !record_.standstill;
+  }
+  if (steps_[step_].goal == TestStep::Goal::rounds) {
+    return play_rounds(now);
+  }
+  const Stage& stage = steps_[step_].stage;
+  return now - began_ < (writes_ < stage.writes ? stage.wait_max : stage.linger);
+}
+
+bool TestPlayer::play_rounds(Instant now) {
+  if (rounds_.waits_in_vain(now, progress_within_)) {
+    return end_rounds("the round waited in vain for writes");
+  }
+  rounds_.go_on(now, /*nodes_are_ready=*/true);
+  if (rounds_.is_in_round()) {
+    return true;
+  }
+  const std::vector<Rounds::Kind> plan = run_.plan();
+  const bool is_slow = rounds_.election() >= slow_election;
+  // A program that was slow to write at first has shown its election already.
+  if (rounds_begun_ == 0 && plan.front() == Rounds::Kind::election && is_slow) {
+    rounds_.skip_round();
+    ++rounds_begun_;
+  }
+  const Rounds::Kind latest = rounds_begun_ > 0 ? plan[rounds_begun_ - 1] : Rounds::Kind::election;
+  record_.has_chosen_leader |= latest == Rounds::Kind::choice && rounds_.has_set_up();
+  if (rounds_begun_ > run_.preparation.size()) {
+    const std::size_t played = rounds_begun_ - run_.preparation.size();
+    has_played_round_ |= latest != Rounds::Kind::election && rounds_.has_set_up();
+    const bool is_late =
+        played % run_.rounds.size() == 0 && (is_slow || now - began_ > passes_begin_within);
+    if (is_late || rounds_begun_ == plan.size() || is_refuted(clients_)) {
+      return end_rounds("the judge could not make the nodes campaign and lead as the round needs");
+    }
+  } else if (plan[rounds_begun_] != Rounds::Kind::election) {
+    const bool has_leader = !rounds_.is_leaderless();
+    if (run_.needs == (has_leader ? TestRun::Needs::no_leader : TestRun::Needs::leader)) {
+      return end_rounds(has_leader ? "the round is for a program without a leader"
+                                   : "the round is for a program with a leader");
+    }
+  }
+  ++rounds_begun_;
+  rounds_.begin_round(now);
+  return true;
+}
+
+/// `why` counts only if no round was played.
+bool TestPlayer::end_rounds(std::string_view why) {
+  if (!has_played_round_) {
+    record_.why_not_played = why;
+  }
+  rounds_.stop();
+  return false;
+}
+
+void TestPlayer::on_answer(Instant now, const Request& request) {
+  if (request.has_written() && ++writes_ == 1 && step_ == 0) {
+    rounds_.time_first_election(now - began_);
+  }
+  if (check_) {
+    check_->on_answer(now - record_.began, request);
+  }
+}
+
+}  // namespace kv::judge

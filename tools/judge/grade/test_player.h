@@ -1,0 +1,52 @@
+// Plays one run of a graded test, step by step. It is told time and answers, and notes in the
+// record if a majority stood still, or if a round could not set up its situation.
+#pragma once
+
+#include <optional>
+
+#include "tools/judge/grade/progress_check.h"
+#include "tools/judge/round_player.h"
+
+namespace kv::judge {
+
+class TestPlayer {
+ public:
+  /// `rounds` has the plan of `run`.
+  TestPlayer(TestRun run, Nodes nodes, Duration progress_within, RoundPlayer& rounds,
+             Clients& clients, Record& record, RoundPlayer::Actions actions);
+
+  /// Call it often, but not while a node starts. `stall` is how long the machine has stalled since
+  /// the last call. False when the test has its answer.
+  bool go_on(Instant now, Duration stall);
+  void on_answer(Instant now, const Request& request);
+  /// Then the clients must begin no requests. `time` counts from the start of the run.
+  bool is_quiet(Duration time) const {
+    return began_ == never || (check_ && check_->is_quiet(time));
+  }
+
+ private:
+  void begin_step(Instant now);
+  bool next_step();
+  /// These return whether the step continues.
+  bool play_step(Instant now, Duration stall);
+  bool play_rounds(Instant now);
+  bool end_rounds(std::string_view why);
+
+  const TestRun run_;
+  const Nodes nodes_;
+  const Duration progress_within_;
+  RoundPlayer& rounds_;
+  Clients& clients_;
+  Record& record_;
+  const RoundPlayer::Actions actions_;
+
+  TestSteps steps_;
+  std::size_t step_ = 0;
+  Instant began_ = never;  // of the step; never while its nodes start
+  std::uint32_t writes_ = 0;
+  std::optional<ProgressCheck> check_;
+  std::size_t rounds_begun_ = 0;
+  bool has_played_round_ = false;  // with its situation set up
+};
+
+}  // namespace kv::judge

@@ -1,0 +1,188 @@
+#include "tools/judge/grade/tests.h"
+
+#include "common/core/quorum.h"
+#include "tools/judge/router.h"
+
+namespace kv::judge {
+namespace {
+
+using namespace std::chrono_literals;
+using Goal = TestStep::Goal;
+
+/// The largest minority that begins at this place, and wraps around.
+Nodes minority_at(const Nodes& order, std::size_t place) {
+  Nodes nodes;
+  while (nodes.size() < order.size() - majority(order.size())) {
+    nodes.push_back(order[place++ % order.size()]);
+  }
+  return nodes;
+}
+
+Stage split_off(const Nodes& group, const Nodes& all) {
+  return {.words = "cut off " + names_of(group),
+          .faults = {partition_into({group, without(all, group)})},
+          .apart = group};
+}
+
+Stage take_down(const Nodes& lost, const Nodes& all, bool kills) {
+  return {.words = (kills ? "kill " : "cut off ") + names_of(lost),
+          .faults = kills ? faults_for(sim::FaultKind::crash, lost)
+                          : std::vector{partition_into({without(all, lost)})},
+          .apart = lost};
+}
+
+/// The faults stay as they are.
+Stage unchanged(const Stage& before = {}) {
+  return {.keeps_faults = true, .apart = before.apart};
+}
+
+TestStep progress_in(Stage stage, Demand demand = {}) {
+  return {Goal::progress, std::move(stage), demand};
+}
+
+TestStep load_in(Stage stage, Duration least = 200ms, Goal goal = Goal::load) {
+  stage.linger = least;
+  stage.wait_max = 3 * least;
+  return {goal, std::move(stage)};
+}
+
+TestRun after_warm_up(std::function<TestSteps(const Nodes&)> steps) {
+  return {{progress_in(unchanged(), {.keys = 0}), load_in({.writes = 3})}, std::move(steps)};
+}
+
+/// The second demand finds a program that stops when it notices the fault.
+TestSteps survive(const Stage& fault) {
+  return {progress_in(fault), load_in(unchanged(fault)), progress_in(unchanged(fault))};
+}
+
+TestRun lose_one(std::size_t place, bool kills) {
+  return after_warm_up(
+      [=](const Nodes& order) { return survive(take_down({order[place]}, order, kills)); });
+}
+
+/// Each minority has its own run, because a node that returns is the subject of later tests.
+std::vector<TestRun> lose_each(std::uint32_t nodes, bool kills) {
+  std::vector<TestRun> runs;
+  for (std::size_t place = 0; place < nodes; place += nodes - majority(nodes)) {
+    runs.push_back(after_warm_up([=](Nodes all) {
+      std::ranges::sort(all);
+      return survive(take_down(minority_at(all, place), all, kills));
+    }));
+  }
+  return runs;
+}
+
+TestSteps majority_continues(const Nodes& order) {
+  return survive(split_off(minority_at(order, 0), order));
+}
+
+/// Each side is asked for the writes that the other side has got.
+TestSteps minority_waits(const Nodes& order) {
+  const Stage split = split_off(minority_at(order, 0), order);
+  return {load_in(split, 100ms, Goal::load_all), progress_in(unchanged(split)),
+          load_in(unchanged(split), 1500ms, Goal::load_all), progress_in(unchanged(split))};
+}
+
+/// Two majorities need the former minority. In the second one, every node has missed writes.
+TestSteps healed(const Nodes& order) {
+  const Stage split = split_off(minority_at(order, majority(order.size())), order);
+  return joined(survive(split),
+                {progress_in(Stage::calm()), progress_in(split_off(minority_at(order, 1), order)),
+                 progress_in(split_off(minority_at(order, 0), order))});
+}
+
+TestSteps lossy_network(const Nodes&) {
+  const sim::Fault loss{.kind = sim::FaultKind::storm,
+                        .weather = {.delay = Router::calm.delay, .loss = sim::percent(10)}};
+  return {load_in({.words = "lose a tenth of the nodes' messages", .faults = {loss}}, 1500ms),
+          progress_in(unchanged(), {.keys = 1}), progress_in(Stage::calm())};
+}
+
+/// Only the restarted node brings the latest writes into the next majority.
+TestSteps restart_one(const Nodes& order) {
+  const Stage before = split_off(minority_at(order, majority(order.size())), order);
+  Stage kill = take_down({order[0]}, order, /*kills=*/true);
+  kill.keeps_faults = true;
+  Stage after = split_off(minority_at(order, 1), order);
+  after.words = "restart " + node_name(order[0]) + ", and " + after.words + " instead";
+  return {progress_in(before), load_in(unchanged(before)), load_in(kill, 20ms), progress_in(after),
+          progress_in(Stage::calm())};
+}
+
+/// Twice, because a node must also keep what it has recovered.
+TestSteps restart_all(const Nodes& order) {
+  const TestSteps once{load_in(unchanged(), 500ms),
+                       load_in(take_down(order, order, /*kills=*/true), 20ms),
+                       progress_in({.words = "restart all nodes"})};
+  return joined(once, once);
+}
+
+GradedTest round_test(std::string_view name, std::vector<Rounds::Kind> preparation,
+                      std::vector<Rounds::Kind> rounds, TestRun::Needs needs = {}) {
+  TestRun run = after_warm_up([](const Nodes&) {
+    return TestSteps{{Goal::rounds}, progress_in({.words = "end all faults"})};
+  });
+  run.preparation = std::move(preparation);
+  run.rounds = std::move(rounds);
+  run.needs = needs;
+  return {name, "the program worked again after the faults", {std::move(run)}};
+}
+
+std::vector<GradedTest> round_tests(std::uint32_t nodes) {
+  using Kind = Rounds::Kind;
+  using Needs = TestRun::Needs;
+  const std::vector timed{Kind::election};
+  const std::vector chosen{Kind::election, Kind::choice};
+  return {round_test("leader-in-minority", {}, std::vector(nodes - 1, Kind::minority)),
+          round_test("paused-leader", {}, {Kind::pause}),
+          round_test("stale-candidate", timed, {Kind::laggards}),
+          round_test("shifting-majority", timed, std::vector(4, Kind::shift)),
+          round_test("late-acks", {}, {Kind::late_acknowledgements}),
+          round_test("old-and-new-leader", chosen, {Kind::succession}, Needs::leader),
+          round_test("two-candidates", chosen, {Kind::rivals, Kind::race}),
+          round_test("late-campaign", chosen, {Kind::late_rival}, Needs::leader),
+          // After figure 8, only the leader has a right store. The election deposes it.
+          round_test("figure-8", chosen, {Kind::figure_8, Kind::election, Kind::figure_8},
+                     Needs::leader),
+          round_test("late-appends", timed, {Kind::late_appends}),
+          round_test("late-votes", chosen, {Kind::late_votes}),
+          round_test("leader-returns", chosen, {Kind::reinstate}, Needs::leader),
+          round_test("late-forwards", {}, {Kind::late_forwards}),
+          round_test("random-faults", {}, {Kind::shuffle, Kind::storm}),
+          round_test("odd-partitions", {}, std::vector(3, Kind::odd_partition)),
+          round_test("crossed-ballots", {}, joined(std::vector(4, Kind::duels), {Kind::shuffle}),
+                     Needs::no_leader)};
+}
+
+}  // namespace
+
+std::vector<Rounds::Kind> TestRun::plan() const {
+  std::vector<Rounds::Kind> all = preparation;
+  for (std::size_t pass = 0; pass < passes_max; ++pass) {
+    all = joined(std::move(all), rounds);
+  }
+  return all;
+}
+
+std::vector<GradedTest> graded_tests(std::uint32_t nodes, bool kills) {
+  const TestRun one{TestSteps(3, progress_in(unchanged(), {.is_alone = true, .swaps = true}))};
+  const TestRun many{{progress_in(unchanged()), load_in(unchanged(), 2s),
+                      progress_in(unchanged(), {.swaps = true})}};
+  const std::vector<GradedTest> tests = joined<GradedTest>(
+      {{"one-client", "one client's write, cas and read succeeded", {one}},
+       {"many-clients", "concurrent requests succeeded", {many}},
+       {"follower-down", "the others wrote, and read earlier writes", {lose_one(nodes - 1, kills)}},
+       {"leader-down", "the others wrote, and read earlier writes", {lose_one(0, kills)}},
+       {"any-minority-down", "the others worked without each node", lose_each(nodes, kills)},
+       {"majority-continues", "the larger side worked", {after_warm_up(majority_continues)}},
+       {"minority-waits", "the smaller side gave no wrong answer", {after_warm_up(minority_waits)}},
+       {"healed", "majorities with the former minority worked", {after_warm_up(healed)}},
+       {"lossy-network", "requests succeeded despite the loss", {after_warm_up(lossy_network)}}},
+      round_tests(nodes));
+  const std::vector<GradedTest> restarts{
+      {"restart-one", "no acknowledged write was lost", {after_warm_up(restart_one)}},
+      {"restart-all", "no acknowledged write was lost", {after_warm_up(restart_all)}}};
+  return kills ? joined(tests, restarts) : tests;
+}
+
+}  // namespace kv::judge
