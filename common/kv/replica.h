@@ -60,6 +60,8 @@ struct MessageLabel {
   /// The log position that an answer confirms. An answer that repeats the last one is idle. 0: the
   /// answer is always news. A read's query and grant have the read's number here, or 0.
   std::uint64_t confirms = 0;
+  /// The number of a leader's heartbeat, also in the reply to it; 0: it has none.
+  std::uint64_t round = 0;
 };
 
 /// The key that a replica reads to check its own health. Such reads leave no log lines.

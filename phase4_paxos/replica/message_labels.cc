@@ -18,7 +18,6 @@ namespace {
 constexpr std::pair<Kind, MessageLabel> fixed_labels[] = {
     {Kind::forward, labels::forward},
     {Kind::accepted, labels::accepted},
-    {Kind::confirmed, labels::confirmed},
     {Kind::prepare, labels::prepare},
     {Kind::promise, labels::promise},
     {Kind::refused, labels::refused},
@@ -50,8 +49,10 @@ MessageLabel label_of_accept(ByteView message) {
 
 /// A heartbeat that needs no reply tells a waiting replica that its slot is chosen.
 MessageLabel label_of_heartbeat(ByteView message) {
-  const bool is_news = unpack<Heartbeat>(message).value_or(Heartbeat{}).round == 0;
-  return {labels::heartbeat.name, is_news ? MessagePurpose::answer : MessagePurpose::idle};
+  const std::uint64_t round = unpack<Heartbeat>(message).value_or(Heartbeat{}).round;
+  return {.name = labels::heartbeat.name,
+          .purpose = round == 0 ? MessagePurpose::answer : MessagePurpose::idle,
+          .round = round};
 }
 
 }  // namespace
@@ -67,6 +68,10 @@ MessageLabel PaxosReplica::label_of_message(ByteView message) {
       return label_of_accept(message);
     case Kind::heartbeat:
       return label_of_heartbeat(message);
+    case Kind::confirmed:
+      return {.name = labels::confirmed.name,
+              .purpose = labels::confirmed.purpose,
+              .round = unpack<Confirmed>(message).value_or(Confirmed{}).round};
     case Kind::read_ask:
       return {labels::read_query.name, MessagePurpose::read_query,
               unpack<ReadAsk>(message).value_or(ReadAsk{}).number};

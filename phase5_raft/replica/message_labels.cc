@@ -57,8 +57,9 @@ MessageLabel label_of_append(ByteView body) {
   AppendReader read{.rest = body};
   AppendEntries::fields(append, read);
   if (read.entries.empty()) {
-    return {labels::heartbeat.name,
-            append.round == 0 ? MessagePurpose::answer : MessagePurpose::idle};
+    return {.name = labels::heartbeat.name,
+            .purpose = append.round == 0 ? MessagePurpose::answer : MessagePurpose::idle,
+            .round = append.round};
   }
   while (const auto entry = take_entry(read.entries)) {
     if (entry->kind == EntryKind::command) {
@@ -75,12 +76,18 @@ MessageLabel label_of_appended(ByteView body) {
   }
   const bool is_empty = appended.match == Index{};
   return {labels::appended.name, is_empty ? MessagePurpose::idle : MessagePurpose::answer,
-          appended.match.value};
+          appended.match.value, appended.round};
 }
 
 template <typename Read>
 MessageLabel label_of_read(MessageLabel label, ByteView body) {
   label.confirms = wire::decode<Read>(body).value_or(Read{}).number;
+  return label;
+}
+
+template <typename Heartbeat>
+MessageLabel with_round(MessageLabel label, ByteView body) {
+  label.round = wire::decode<Heartbeat>(body).value_or(Heartbeat{}).round;
   return label;
 }
 
@@ -145,6 +152,10 @@ MessageLabel RaftReplica::label_of_message(ByteView message) {
   }
   if (label.purpose == MessagePurpose::read_grant) {
     return label_of_read<ReadGrant>(label, message.substr(1));
+  }
+  if (label.purpose == MessagePurpose::idle) {
+    return label.name == labels::heartbeat.name ? with_round<Confirm>(label, message.substr(1))
+                                                : with_round<Confirmed>(label, message.substr(1));
   }
   return kind == append_entries_kind ? label_of_append(message.substr(1))
          : kind == appended_kind     ? label_of_appended(message.substr(1))

@@ -1,6 +1,5 @@
 #include "common/replica/loop/traffic.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "common/replica/loop/ailments/digest_report.h"
@@ -72,14 +71,12 @@ Traffic::Message Traffic::send(NodeId to, const MessageLabel& label) {
   }
   Peer& receiver = peer(to);
   const MessagePurpose purpose = purpose_of(label, receiver.out, receiver.in);
-  const bool owed_reply = receiver.owes_reply;
-  receiver.owes_reply = owed_reply || purpose == MessagePurpose::idle;
   if (!may_be_idle(purpose) || !serves_read()) {
     return {.purpose = purpose, .is_idle = may_be_idle(purpose)};
   }
-  if (purpose == MessagePurpose::idle) {  // the reply to an earlier heartbeat may come first
-    const std::uint32_t earlier = std::max(receiver.replies_wanted, owed_reply ? 1U : 0U);
-    receiver.replies_wanted = std::min(earlier + 1, replies_wanted_max);
+  if (label.round != 0) {
+    receiver.wanted_round = label.round;
+    receiver.replies_wanted = replies_wanted_max;
   }
   if (purpose == MessagePurpose::read_grant && label.confirms >= receiver.awaited_read &&
       std::exchange(receiver.awaits_grant, false)) {
@@ -100,9 +97,10 @@ Traffic::Message Traffic::receive(NodeId from, const MessageLabel& label, bool a
     sender.awaited_read = label.confirms;
     grants_due_ = never;
   }
-  const bool is_reply = purpose == MessagePurpose::idle && sender.replies_wanted > 0;
-  sender.replies_wanted -= is_reply ? 1 : 0;
-  sender.owes_reply = sender.owes_reply && purpose != MessagePurpose::idle;
+  const bool is_reply = label.round != 0 && sender.replies_wanted > 0;
+  if (is_reply) {
+    sender.replies_wanted = label.round >= sender.wanted_round ? 0 : sender.replies_wanted - 1;
+  }
   return {.purpose = purpose, .is_idle = may_be_idle(purpose) && !serves_read() && !is_reply};
 }
 

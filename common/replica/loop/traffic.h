@@ -51,8 +51,9 @@ class Traffic {
   void end_turn(Instant now);
 
  private:
-  /// A peer may answer several heartbeats at once, or none.
-  static constexpr std::uint32_t replies_wanted_max = 3;
+  /// A peer may answer several heartbeats at once, or none. So the log has its replies until one
+  /// has the round of the last read. A new leader counts its rounds anew, hence this limit.
+  static constexpr std::uint32_t replies_wanted_max = 64;
 
   struct Direction {
     MessagePurpose asked = MessagePurpose::control;  // by its last message that needs an answer
@@ -63,8 +64,8 @@ class Traffic {
     Direction in;
     bool awaits_grant = false;         // for a client's read
     std::uint64_t awaited_read = 0;    // the grant of an earlier probe may come first
-    bool owes_reply = false;           // to the last heartbeat
-    std::uint32_t replies_wanted = 0;  // a client's read waited for the last of them
+    std::uint64_t wanted_round = 0;    // of the last heartbeat for a client's read
+    std::uint32_t replies_wanted = 0;  // at most, until that round
   };
 
   static MessagePurpose purpose_of(const MessageLabel& label, Direction& own,

@@ -64,16 +64,23 @@ BOOST_AUTO_TEST_CASE(a_follower_marks_its_query_only_while_a_client_waits) {
 }
 
 BOOST_AUTO_TEST_CASE(a_leader_shows_the_round_of_a_clients_read_with_its_late_replies) {
+  const auto of_round = [](std::uint64_t round) {
+    return MessageLabel{.name = "heartbeat", .purpose = MessagePurpose::idle, .round = round};
+  };
   Traffic traffic;
   BOOST_TEST(traffic.receive(near_peer, a_query, false).is_idle);
-  BOOST_TEST(traffic.send(far_peer, a_heartbeat).is_idle);
+  for (std::uint64_t round = 1; round < 9; ++round) {
+    BOOST_TEST(traffic.send(far_peer, of_round(round)).is_idle);
+  }
   BOOST_TEST(!traffic.receive(near_peer, a_query, true).is_idle);
-  BOOST_TEST(!traffic.send(far_peer, a_heartbeat).is_idle);
+  BOOST_TEST(!traffic.send(far_peer, of_round(9)).is_idle);
   BOOST_TEST(!traffic.send(near_peer, a_grant).is_idle);
-  BOOST_TEST(traffic.send(far_peer, a_heartbeat).is_idle);
-  BOOST_TEST(!traffic.receive(far_peer, a_heartbeat, false).is_idle, "to the heartbeat before");
-  BOOST_TEST(!traffic.receive(far_peer, a_heartbeat, false).is_idle);
-  BOOST_TEST(traffic.receive(far_peer, a_heartbeat, false).is_idle);
+  BOOST_TEST(traffic.send(far_peer, of_round(10)).is_idle);
+  BOOST_TEST(traffic.receive(far_peer, {"subscribers", MessagePurpose::idle}, false).is_idle);
+  for (std::uint64_t round = 1; round <= 9; ++round) {
+    BOOST_TEST(!traffic.receive(far_peer, of_round(round), false).is_idle);
+  }
+  BOOST_TEST(traffic.receive(far_peer, of_round(10), false).is_idle);
 }
 
 BOOST_AUTO_TEST_CASE(a_read_that_is_never_granted_does_not_keep_heartbeats_in_the_log) {
