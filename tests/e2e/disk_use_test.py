@@ -66,7 +66,7 @@ def test_the_demo_keeps_its_logs_and_removes_only_the_data_that_it_made(box):
 def test_an_interrupted_demo_removes_only_the_data_that_it_made(box):
     box.write("logs/phase5_raft/data/node1/owner", "of a run by hand")
     demo = start_demo(box, "5", 60, SCENARIO)
-    demo.out.shows("^ready$")
+    Log(box / "logs/phase5_raft/logs/cluster.log").shows("event=cluster_ready")
     assert "phase5_raft/data" in data_folders(box / "logs")
     assert demo.stop() == 128 + signal.SIGTERM
     assert data_folders(box / "logs") == ["before/phase5_raft/data"]
