@@ -37,6 +37,16 @@ Introduction introduction_of(const Replica* replica) {
                                                      : Introduction{};
 }
 
+std::string first_line_of(const Protocol& protocol, const Scenario& scenario) {
+  wire::LogFields fields;
+  fields.add("event", "simulated").add("nodes", scenario.nodes).add("choices", protocol.choices());
+  const auto* const operable = dynamic_cast<const OperatedProtocol*>(&protocol);
+  if (operable != nullptr && operable->operated()) {
+    fields.add("operated", "yes");
+  }
+  return std::move(fields).text();
+}
+
 }  // namespace
 
 Simulator::Simulator(Protocol& protocol, Scenario scenario, std::uint64_t seed, NoteSink* notes,
@@ -59,12 +69,7 @@ Simulator::Simulator(Protocol& protocol, Scenario scenario, std::uint64_t seed, 
     protocol.scale_down(std::max<std::size_t>(factor, 1));
   }
   prepare_ailments();
-  world_.trace({0}, Level::debug,
-               wire::LogFields{}
-                   .add("event", "simulated")
-                   .add("nodes", scenario_.nodes)
-                   .add("choices", protocol.choices())
-                   .text());
+  world_.trace({0}, Level::debug, first_line_of(protocol, scenario_));
   for (std::uint32_t i = 1; i <= scenario_.nodes; ++i) {
     nodes_.push_back(std::make_unique<Node>(world_, protocol, scenario_, NodeId{i}));
     world_.plan(Duration{}, {.kind = EventKind::start, .target = i}, i);

@@ -469,7 +469,8 @@ void Proposer::note_stage(const char* event, const char* why, RoleOutput& output
     fields.add("promises", std::popcount(phase1_.promised))
         .add("members", learner_.configurations().latest().text())
         .add("chosen", chosen().value)
-        .add("adopted", adopted_end_ > chosen() ? adopted_end_ - chosen() : 0);
+        .add("adopted", adopted_end_ > chosen() ? adopted_end_ - chosen() : 0)
+        .add("members_from", learner_.configurations().latest().from.value);
   }
   if (*why != '\0') {
     fields.add("why", why);

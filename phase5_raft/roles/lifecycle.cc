@@ -80,7 +80,8 @@ void Raft::track_election_won(Instant now, Effects& out) {
            .add("votes", candidacy_.votes())
            .add("of", membership().voters.size())
            .add("last", log_.last().value + 1)
-           .add("commit", commit_.value));
+           .add("commit", commit_.value)
+           .add("members", membership().text()));
 }
 
 void Raft::track_step_down(const char* why, Effects& out) {

@@ -113,9 +113,10 @@ const Call* SceneCheck::call() const {
 
 /// An empty `round`: any.
 bool SceneCheck::has_led(std::uint32_t node, const std::string& round, Micros by) const {
-  return truth_.was(node, {0, by}, [&round](const NodeState& state) {
+  const auto leads = [&round](const NodeState& state) {
     return state.leads && (round.empty() || state.round == round);
-  });
+  };
+  return truth_.was(node, {0, by}, leads) || truth_.won_while_leaving(node, round, by);
 }
 
 /// Whether that place has the scene's operation, or one without an ID.
@@ -130,10 +131,11 @@ bool SceneCheck::is_proposed(const Place& place) const {
 
 /// A replica that has applied the place may have it only in a snapshot.
 bool SceneCheck::is_kept(std::uint32_t node, const Place& place, Micros at) const {
-  return truth_.has_on_disk(node, Record::entry, place, at) ||
-         (!truth_.has_written(node, Record::entry, place, at) &&
-          truth_.was(node, {0, at},
-                     [&place](const NodeState& state) { return state.applied >= place.first; }));
+  if (truth_.has_written(node, Record::entry, place, at)) {
+    return truth_.is_diskless || truth_.has_on_disk(node, Record::entry, place, at);
+  }
+  return truth_.was(node, {0, at},
+                    [&place](const NodeState& state) { return state.applied >= place.first; });
 }
 
 Broken SceneCheck::check_title() const {
@@ -280,8 +282,8 @@ Broken SceneCheck::check_fate(const Claim& claim) const {
 }
 
 Broken SceneCheck::check_disk(const Claim& claim) const {
-  if (!claim.on_disk) {
-    return nullptr;
+  if (!claim.on_disk || truth_.is_diskless) {
+    return unless(!claim.on_disk, "a_diskless_acceptor_has_nothing_on_disk");
   }
   const Record kind = claim.message == MessageKind::vote_yes ? Record::prepared : Record::committed;
   return unless(truth_.phase == 3
@@ -322,13 +324,9 @@ Broken SceneCheck::check_decision(const Claim& claim) const {
     return unless(truth_.proposals.at(place).operations.size() == claim.count,
                   "a_group_has_its_size");
   }
-  logs::NodeSet keepers;
-  for (std::uint32_t node = 1; node <= truth_.nodes; ++node) {
-    if (is_kept(node, place, claim.at)) {
-      keepers.insert(node);
-    }
-  }
-  return unless(truth_.is_majority(keepers.size()) && std::ranges::includes(keepers, claim.nodes) &&
+  const logs::NodeSet keepers =
+      truth_.nodes_that([&](std::uint32_t node) { return is_kept(node, place, claim.at); });
+  return unless(truth_.is_majority(keepers, claim) && std::ranges::includes(keepers, claim.nodes) &&
                     claim.count == claim.nodes.size(),
                 "a_majority_has_what_is_decided");
 }
@@ -351,11 +349,9 @@ Broken SceneCheck::check_silence(const Claim& claim) const {
                      : votes && sent.arrived_at.value_or(INT64_MAX) < claim.at);
     });
   };
-  std::size_t others = 0;
-  for (std::uint32_t node = 1; node <= truth_.nodes; ++node) {
-    others += has_answered(node) ? 1 : 0;
-  }
-  if (claim.fate == Fate::too_few && truth_.is_majority(others)) {
+  if (claim.fate == Fate::too_few &&
+      truth_.is_majority(truth_.nodes_that(has_answered),
+                         {.at = claim.at, .from = request->from, .last = claim.last})) {
     return "too_few_are_no_majority";
   }
   return unless(!has_answered(claim.from), "who_is_silent_has_not_answered");
@@ -364,14 +360,9 @@ Broken SceneCheck::check_silence(const Claim& claim) const {
 /// Of `apply`, `repetition` and `takes_effect`.
 Broken SceneCheck::check_execution(const Claim& claim) const {
   const std::string& id = claim.fact == Fact::takes_effect ? claim.name : scene_.op;
-  const Record kind = truth_.phase == 3 ? Record::decided : Record::entry;
-  std::map<std::pair<std::uint64_t, Micros>, std::ptrdiff_t> copies;  // in what may be decided
+  std::map<std::pair<std::uint64_t, Micros>, std::ptrdiff_t> copies;  // in what is decided
   for (const auto& [place, proposal] : truth_.proposals) {
-    std::size_t keepers = 0;
-    for (std::uint32_t node = 1; node <= truth_.nodes; ++node) {
-      keepers += truth_.has_written(node, kind, place, claim.at) ? 1 : 0;
-    }
-    if (truth_.phase == 3 ? keepers > 0 : truth_.is_majority(keepers)) {
+    if (truth_.is_decided(place, claim.at)) {
       copies[{place.first, proposal.at}] += std::ranges::count(proposal.operations, id);
     }
   }
@@ -414,10 +405,8 @@ Broken SceneCheck::check_transaction(const Claim& claim) const {
   });
   switch (claim.fact) {
     case Fact::decision:
-      for (std::uint32_t node = 1; node <= truth_.nodes; ++node) {
-        if (node != claim.from && !truth_.has_on_disk(node, Record::prepared, place, claim.at)) {
-          return "a_commit_has_all_votes";
-        }
+      if (!truth_.has_all_votes(claim)) {
+        return "a_commit_has_all_votes";
       }
       return unless(
           commits && is_proposed(place) &&
@@ -428,7 +417,8 @@ Broken SceneCheck::check_transaction(const Claim& claim) const {
     case Fact::blocked:
       return unless(has(Record::prepared), "who_is_blocked_has_voted_yes");
     case Fact::commits_at_last:
-      return unless(commits && has(Record::prepared), "a_blocked_transaction_ends_as_told");
+      return unless((commits || truth_.changes_members(claim)) && has(Record::prepared),
+                    "a_blocked_transaction_ends_as_told");
     default:
       return unless(!is_commit_sent && has(Record::prepared), "a_blocked_transaction_ends_as_told");
   }
@@ -471,6 +461,10 @@ Broken SceneCheck::check_election(const Claim& claim) const {
 }
 
 Broken SceneCheck::check(const Claim& claim) const {
+  if (claim.fact == Fact::steps_down &&
+      truth_.won_while_leaving(claim.from, claim.round, claim.at)) {
+    return nullptr;
+  }
   for (const Broken role : {check_role(claim.from, claim.sender, claim),
                             check_role(claim.to.value_or(0), claim.receiver, claim)}) {
     if (role != nullptr && claim.fact != Fact::split_vote) {
@@ -513,7 +507,9 @@ Broken SceneCheck::check(const Claim& claim) const {
       return check_change(
           {.kind = logs::Change::Kind::role_died, .node = claim.from, .role = claim.sender});
     case Fact::confirmation:
-      return unless(truth_.is_majority(claim.nodes.size()), "a_majority_confirms_a_read");
+      return unless(
+          truth_.can_confirm(claim.nodes, claim.from, {scene_.claims.front().at, claim.at}),
+          "a_majority_confirms_a_read");
     default:
       return nullptr;  // it only repeats a line of a server or client
   }

@@ -19,6 +19,9 @@ struct Untruth {
 /// The first thing that a scene says, and that is not so.
 std::optional<Untruth> find_false_claim(std::span<const logs::Scene> scenes, const Truth& truth);
 
+/// The same for the printed rows, at the terminal and in steps.txt: their order, counts and costs.
+std::optional<Untruth> find_false_row(std::span<const logs::Scene> scenes, const Truth& truth);
+
 /// The first thing that a student must be told, and that no scene has.
 std::optional<Untruth> find_untold_event(std::span<const logs::Scene> scenes, const Truth& truth);
 

@@ -3,8 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <functional>
 #include <map>
 
+#include "common/core/random.h"
 #include "common/os/flags.h"
 #include "common/os/process/interrupts.h"
 #include "common/os/process/standard_output.h"
@@ -29,23 +31,44 @@ struct Options {
   bool prints_log = false;
 };
 
-std::unique_ptr<sim::Protocol> make_protocol(const Options& options) {
+/// What a seed has besides its faults.
+struct Features {
+  bool is_operated = false;  // its members change
+  bool restarts = false;     // all nodes at once
+  bool has_leases = false;
+  bool is_diskless = false;
+};
+
+Features features_of(const Options& options, std::uint64_t seed) {
+  Random random{seed};
+  Features features{.is_operated = random.chance(0.5), .restarts = random.chance(0.4)};
+  features.has_leases = options.phase == 4 && options.leader == "one" && random.chance(0.25);
+  // Diskless acceptors keep their members, and don't survive a restart of all.
+  features.is_diskless =
+      options.phase == 4 && !features.is_operated && !features.restarts && random.chance(0.5);
+  return features;
+}
+
+std::unique_ptr<sim::Protocol> make_protocol(const Options& options, const Features& features) {
   if (options.phase == 3) {
     two_phase::TwoPhaseOptions two_phase = options_of(options.two_phase);
     two_phase.note_level = Level::debug;
-    return make_simulated_two_phase(two_phase, false);
+    return make_simulated_two_phase(two_phase, features.is_operated);
   }
   paxos::PaxosOptions paxos = paxos::simulated_options();
   paxos.note_level = Level::debug;
-  paxos.watch_durability = true;
+  paxos.watch_durability = !features.is_diskless;
+  paxos.acceptor = features.is_diskless ? paxos::AcceptorMemory::diskless : paxos.acceptor;
+  paxos.reads = features.has_leases ? paxos::ReadsBy::lease : paxos.reads;
+  paxos.window_slots = features.is_operated ? 16 : paxos.window_slots;
   paxos.leadership = options.leader == "none" ? paxos::Leadership::none : paxos.leadership;
-  return options.phase == 4 ? make_simulated_paxos(paxos, false, false)
-                            : raft::make_simulated_raft(Level::debug, false);
+  return options.phase == 4 ? make_simulated_paxos(paxos, false, features.is_operated)
+                            : raft::make_simulated_raft(Level::debug, features.is_operated);
 }
 
 /// The faults of the protocol's own simulator. Its load is cut down and spread over their time,
 /// since a scene takes far longer than its operation.
-sim::Scenario scenario_of(std::uint32_t phase, std::uint64_t seed) {
+sim::Scenario scenario_of(std::uint32_t phase, const Features& features, std::uint64_t seed) {
   using Roles = std::vector<std::string_view>;
   sim::Scenario scenario =
       sim::draw_scenario({.name = "claims",
@@ -54,11 +77,20 @@ sim::Scenario scenario_of(std::uint32_t phase, std::uint64_t seed) {
                           .roles = phase == 3   ? Roles{"coordinator", "participant"}
                                    : phase == 4 ? Roles{"proposer", "acceptor", "learner", "all"}
                                                 : Roles{"raft"},
-                          .survives_wiped_disk = phase != 3},
+                          .survives_wiped_disk = phase != 3 || features.is_operated,
+                          .clock_off_max = features.has_leases ? sim::percent(5) : sim::Share{},
+                          .members_change = features.is_operated,
+                          .one_disk_is_enough = phase == 3},
                          seed);
   Duration faults_end = std::chrono::milliseconds{100};
   for (const sim::Fault& fault : scenario.faults) {
     faults_end = std::max(faults_end, fault.at + fault.lasts.value_or(Duration{}));
+  }
+  for (std::uint32_t node = 1; features.restarts && node <= scenario.nodes; ++node) {
+    sim::Fault& crash = scenario.faults.emplace_back();
+    crash.at = faults_end * 2 / 3;
+    crash.lasts = std::chrono::milliseconds{20};
+    crash.who = std::to_string(node);
   }
   sim::Load& load = scenario.load;
   load.clients = std::min(load.clients, 6U);
@@ -68,25 +100,52 @@ sim::Scenario scenario_of(std::uint32_t phase, std::uint64_t seed) {
   return scenario;
 }
 
+std::vector<logs::Scene> scenes_in(const std::vector<logs::TimedLine>& lines) {
+  std::vector<logs::Scene> scenes;
+  read_scenes(lines, logs::SceneReader{true},
+              [&](const logs::Scene& scene) { scenes.push_back(scene); });
+  return scenes;
+}
+
+/// A second `quintet run` on the same data knows nothing of the first one. Empty without a restart.
+std::vector<logs::TimedLine> lines_after_restart(const WatchedRun& run) {
+  const Truth& truth = run.truth;
+  const auto restart = std::ranges::find_if(run.lines, [&truth](const logs::TimedLine& line) {
+    const auto runs = [&](std::uint32_t node) {
+      return truth.was(node, {line.at + 1, line.at + 1}, std::mem_fn(&NodeState::is_up));
+    };
+    return line.text.find(" event=crash") != std::string::npos && truth.nodes_that(runs).empty();
+  });
+  std::vector<logs::TimedLine> lines{restart, run.lines.end()};
+  if (!lines.empty()) {
+    lines.insert(lines.begin(), run.lines.front());  // it has the flags
+  }
+  return lines;
+}
+
 /// How often each kind of claim was checked.
 using Tally = std::map<logs::Fact, std::uint64_t>;
 
 bool holds(const Options& options, std::uint64_t seed, Tally& tally) {
-  const std::unique_ptr<sim::Protocol> protocol = make_protocol(options);
-  const WatchedRun run =
-      watch_run(*protocol, options.phase, scenario_of(options.phase, seed), seed);
+  const Features features = features_of(options, seed);
+  const std::unique_ptr<sim::Protocol> protocol = make_protocol(options, features);
+  WatchedRun run =
+      watch_run(*protocol, options.phase, scenario_of(options.phase, features, seed), seed);
+  run.truth.has_leases = features.has_leases;
   for (const logs::TimedLine& line :
        options.prints_log ? run.lines : std::vector<logs::TimedLine>{}) {
     fmt::print("{}\n", line.text);
   }
-  std::vector<logs::Scene> scenes;
-  read_scenes(run.lines, logs::SceneReader{true}, [&](const logs::Scene& scene) {
-    scenes.push_back(scene);
+  const std::vector<logs::Scene> scenes = scenes_in(run.lines);
+  for (const logs::Scene& scene : scenes) {
     for (const logs::Claim& claim : scene.claims) {
       ++tally[claim.fact];
     }
-  });
+  }
+  const std::vector<logs::Scene> restarted = scenes_in(lines_after_restart(run));
   std::optional<Untruth> found = find_false_claim(scenes, run.truth);
+  found = found ? found : find_false_row(scenes, run.truth);
+  found = found ? found : find_false_row(restarted, run.truth);
   found = found ? found : find_untold_event(scenes, run.truth);
   if (run.violation) {
     found = {run.violation->invariant, run.violation->detail};

@@ -1,6 +1,7 @@
 #include "tests/claims/truth.h"
 
 #include <algorithm>
+#include <functional>
 #include <variant>
 
 #include "common/core/varint.h"
@@ -28,6 +29,15 @@ std::string id_of(const Origin& origin) {
 void add_operations(const Command& command, Proposal& proposal) {
   for_each_command(command,
                    [&](const Command& each) { proposal.operations.push_back(id_of(each.origin)); });
+}
+
+template <typename Range, typename NodeOf = std::identity>
+logs::NodeSet set_of(const Range& members, NodeOf node_of = {}) {
+  logs::NodeSet nodes;
+  for (const auto& member : members) {
+    nodes.insert(std::invoke(node_of, member).value);
+  }
+  return nodes;
 }
 
 // --- two-phase commit ----------------------------------------------------------------------------
@@ -73,6 +83,8 @@ std::vector<Item> items_of_two_phase(ByteView message, Micros at, Truth& truth) 
     items.push_back({kind == Kind::proposal  ? MessageKind::members_proposal
                      : kind == Kind::promise ? MessageKind::members_promise
                                              : MessageKind::members_news});
+  } else if (kind == Kind::snapshot_chunk) {
+    items.push_back({MessageKind::snapshot_chunk});
   } else if (kind == Kind::forward || kind == Kind::forward_reply) {
     items.push_back({kind == Kind::forward ? MessageKind::forward : MessageKind::forward_reply});
   }
@@ -97,9 +109,11 @@ Facts facts_of_two_phase(ByteView record, Micros at, Truth& truth) {
   return facts;
 }
 
-NodeState state_of_two_phase(const Replica& any, Truth& /*truth*/) {
+NodeState state_of_two_phase(const Replica& any, Micros /*at*/, Truth& /*truth*/) {
   const auto& replica = dynamic_cast<const two_phase::TwoPhaseReplica&>(any);
   NodeState state{.is_up = true, .in_doubt = replica.participant().in_doubt()};
+  state.voters = {set_of(replica.changes().now().members, &DiskOfMember::node)};
+  state.list = replica.changes().now().version;
   if (!replica.participant_runs()) {
     state.dead_roles.insert(logs::Role::participant);
   }
@@ -164,6 +178,8 @@ std::vector<Item> items_of_paxos(ByteView message, Micros at, Truth& truth) {
     return {{MessageKind::read_grant, "", {{grant->slot.value, grant->slot.value}}}};
   }
   const std::map<Kind, MessageKind> others{{Kind::forward, MessageKind::forward},
+                                           {Kind::recover_ask, MessageKind::recover_ask},
+                                           {Kind::recover_tell, MessageKind::recover_tell},
                                            {Kind::read_ask, MessageKind::read_query},
                                            {Kind::long_promise, MessageKind::long_promise},
                                            {Kind::learn, MessageKind::learn},
@@ -180,12 +196,33 @@ Facts facts_of_paxos(ByteView record, Micros at, Truth& truth) {
                 : Facts{};
 }
 
-NodeState state_of_paxos(const Replica& any, Truth& /*truth*/) {
+/// A diskless acceptor has no records, so its memory stands in for them.
+void read_memory(const paxos::Acceptor& acceptor, std::uint32_t node, Micros at, Truth& truth) {
+  const paxos::Slot applied{truth.states.at(node).back().second.applied};
+  for (const paxos::Proposal& each : acceptor.accepted_after(applied)) {
+    paxos::Accept accept;
+    accept.ballot = each.ballot;
+    accept.slot = each.slot;
+    truth.written.try_emplace({node, Record::entry, place_of(accept, each.value, at, truth)}, at);
+  }
+}
+
+NodeState state_of_paxos(const Replica& any, Micros at, Truth& truth) {
   const auto& replica = dynamic_cast<const paxos::PaxosReplica&>(any);
   NodeState state{.is_up = true, .leads = replica.plays("leader")};
   state.is_waiting = !replica.may_vote() || !replica.configurations().known();
   state.round = replica.proposer() == nullptr ? "" : to_text(replica.proposer()->ballot());
   state.applied = replica.learner() == nullptr ? 0 : replica.learner()->applied().value;
+  for (const paxos::Configuration& each : replica.configurations().all()) {
+    state.voters.push_back(set_of(each.voters, &paxos::Voter::node));
+    if (each.number > 0 || state.leads ||
+        truth.acceptors.empty()) {  // the flags of another node may be wrong
+      truth.acceptors[each.from.value] = state.voters.back();
+    }
+  }
+  if (truth.is_diskless && replica.acceptor() != nullptr) {
+    read_memory(*replica.acceptor(), replica.self().value, at, truth);
+  }
   for (const logs::Role role : {logs::Role::proposer, logs::Role::acceptor, logs::Role::learner}) {
     if (!replica.plays(name_of(role))) {
       state.dead_roles.insert(role);
@@ -246,6 +283,7 @@ Item item_of(const Message& message) {
   }
   return {std::is_same_v<Message, raft::Forward>           ? forward
           : std::is_same_v<Message, raft::Forwarded>       ? forward_reply
+          : std::is_same_v<Message, raft::TimeoutNow>      ? timeout_now
           : std::is_same_v<Message, raft::ReadQuery>       ? read_query
           : std::is_same_v<Message, raft::InstallSnapshot> ? install_snapshot
                                                            : other};
@@ -289,7 +327,7 @@ Facts facts_of_raft(ByteView bytes, Micros at, Truth& truth) {
   return facts;
 }
 
-NodeState state_of_raft(const Replica& any, Truth& truth) {
+NodeState state_of_raft(const Replica& any, Micros at, Truth& truth) {
   const raft::RaftNode* const node = dynamic_cast<const raft::RaftReplica&>(any).raft_node();
   if (node == nullptr) {
     return {.is_up = true, .dead_roles = {logs::Role::raft}};
@@ -302,13 +340,29 @@ NodeState state_of_raft(const Replica& any, Truth& truth) {
       break;
     }
   }
+  while (truth.committed.size() < raft.commit().value) {
+    const Place place = truth.place_decided(truth.committed.size() + 1, text_of_term(raft.term()));
+    truth.committed.emplace(place, at);
+  }
+  Voters voters{set_of(raft.membership().voters)};
+  if (raft.membership().joint()) {
+    voters.push_back(set_of(raft.membership().outgoing));
+  }
   return {.is_up = true,
           .leads = raft.leads(),
           .is_candidate = raft.role() == raft::Role::candidate,
           .round = text_of_term(raft.term()),
           .applied = node->applied().value,
           .truncations = raft.log().truncations(),
-          .log_end = {raft.log().last_term().value, raft.log().last().value}};
+          .log_end = {raft.log().last_term().value, raft.log().last().value},
+          .voters = voters};
+}
+
+bool is_quorum(const logs::NodeSet& nodes, const Voters& voters) {
+  return !voters.empty() && std::ranges::all_of(voters, [&nodes](const logs::NodeSet& list) {
+    const auto agrees = [&nodes](std::uint32_t node) { return nodes.contains(node); };
+    return 2 * std::ranges::count_if(list, agrees) > std::ssize(list);
+  });
 }
 
 bool has_by(const std::map<RecordOfNode, Micros>& records, const RecordOfNode& record, Micros by) {
@@ -321,6 +375,82 @@ bool has_by(const std::map<RecordOfNode, Micros>& records, const RecordOfNode& r
 bool Item::has(std::uint64_t place) const {
   return std::ranges::any_of(
       places, [place](const auto& range) { return range.first <= place && place <= range.second; });
+}
+
+std::vector<Voters> Truth::voters_for(const logs::Claim& claim) const {
+  if (const auto later = acceptors.upper_bound(claim.last); later != acceptors.begin()) {
+    return {Voters{std::prev(later)->second}};
+  }
+  std::vector<Voters> all;
+  was(claim.from, {claim.at, claim.at}, [&all](const NodeState& state) {
+    if (!state.voters.empty()) {
+      all.push_back(state.voters);
+    }
+    return false;
+  });
+  return all;
+}
+
+bool Truth::is_majority(const logs::NodeSet& some, const logs::Claim& claim) const {
+  return std::ranges::any_of(voters_for(claim),
+                             [&some](const Voters& voters) { return is_quorum(some, voters); });
+}
+
+/// A read of Paxos needs the voters of one slot.
+bool Truth::can_confirm(const logs::NodeSet& some, std::uint32_t leader,
+                        const logs::Interval& when) const {
+  const auto suffices = [&some](const logs::NodeSet& list) { return is_quorum(some, {list}); };
+  return was(leader, when, [&](const NodeState& state) {
+    return phase == 4 ? std::ranges::any_of(state.voters, suffices) : is_quorum(some, state.voters);
+  });
+}
+
+bool Truth::won_while_leaving(std::uint32_t node, const std::string& ballot, Micros by) const {
+  return phase == 4 && was(node, {0, by}, [&](const NodeState& state) {
+           if (state.round != ballot || state.voters.empty() ||
+               state.voters.back().contains(node)) {
+             return false;
+           }
+           logs::NodeSet promised{node};
+           for (const auto& [number, each] : sent) {
+             if (each.arrived_at.value_or(INT64_MAX) <= by && !each.items.empty() &&
+                 each.items.front().kind == MessageKind::promise &&
+                 each.items.front().round == ballot) {
+               promised.insert(each.from);
+             }
+           }
+           return is_quorum(promised, state.voters);
+         });
+}
+
+bool Truth::has_all_votes(const logs::Claim& decision) const {
+  const logs::NodeSet voted = nodes_that([&](std::uint32_t node) {
+    return node == decision.from ||
+           has_on_disk(node, Record::prepared, {0, decision.round}, decision.at);
+  });
+  return std::ranges::any_of(voters_for(decision), [&voted](const Voters& voters) {
+    return std::ranges::includes(voted, voters.front());
+  });
+}
+
+bool Truth::changes_members(const logs::Claim& claim) const {
+  std::set<std::uint64_t> lists;
+  return was(claim.from, {claim.at, claim.at}, [&lists](const NodeState& state) {
+    lists.insert(state.list);
+    return lists.size() > 1;
+  });
+}
+
+bool Truth::is_decided(const Place& place, Micros by) const {
+  if (phase == 5) {
+    return committed.contains(place) && committed.at(place) <= by;
+  }
+  const logs::NodeSet keepers = nodes_that([&](std::uint32_t node) {
+    return has_written(node, Record::decided, place, by) ||
+           has_written(node, Record::committed, place, by) ||
+           has_written(node, Record::entry, place, by);
+  });
+  return phase == 3 ? !keepers.empty() : is_majority(keepers, {.from = 1, .last = place.first});
 }
 
 bool Truth::has_written(std::uint32_t node, Record kind, const Place& place, Micros by) const {

@@ -42,6 +42,9 @@ struct Sent {
   std::optional<Micros> arrived_at{};
 };
 
+/// A decision needs a majority of each list. There are several while the members change.
+using Voters = std::vector<logs::NodeSet>;
+
 struct NodeState {
   bool is_up = false;
   std::set<logs::Role> dead_roles{};
@@ -53,6 +56,8 @@ struct NodeState {
   std::uint64_t truncations = 0;
   std::size_t in_doubt = 0;
   std::pair<std::uint64_t, std::uint64_t> log_end{};
+  Voters voters{};
+  std::uint64_t list = 0;  // two-phase commit: their version
 
   bool operator==(const NodeState&) const = default;
 };
@@ -81,18 +86,45 @@ struct Truth {
   std::uint32_t phase = 0;
   std::uint32_t nodes = 0;
   bool is_leaderless = false;
-  std::map<std::uint64_t, Sent> sent{};  // by number
+  bool is_diskless = false;
+  bool has_leases = false;
+  std::map<std::uint64_t, Sent> sent{};                        // by number
+  std::multiset<std::pair<Micros, std::uint32_t>> arrivals{};  // with their nodes
+  std::map<std::uint64_t, logs::NodeSet> acceptors{};          // Paxos: from that slot on
   std::map<std::uint32_t, std::vector<std::pair<Micros, NodeState>>> states{};
   std::map<RecordOfNode, Micros> written{};
   std::map<RecordOfNode, Micros> durable{};
   std::map<Place, Proposal> proposals{};
   std::map<Place, std::string> leaders_entries{};  // Raft: the term of each entry of each leader
+  std::map<Place, Micros> committed{};             // Raft: each index, with its time
   std::map<std::pair<Micros, logs::NodeLinks::value_type>, bool> cuts{};  // whether it begins
   std::vector<Call> history{};
   std::multimap<std::string, std::size_t> calls{};  // by ID: places in the history
   std::uint64_t damaged_frames = 0;
 
-  bool is_majority(std::size_t count) const { return 2 * count > nodes; }
+  /// The voters of the claim's slot, or else those that its node has in that microsecond.
+  std::vector<Voters> voters_for(const logs::Claim& claim) const;
+  bool is_majority(const logs::NodeSet& some, const logs::Claim& claim) const;
+  /// Whether they are enough to confirm a read of this leader, at some moment of that time.
+  bool can_confirm(const logs::NodeSet& some, std::uint32_t leader,
+                   const logs::Interval& when) const;
+  /// A removed proposer of Paxos gets its majority and gives up in one step, so no state shows
+  /// that.
+  bool won_while_leaving(std::uint32_t node, const std::string& ballot, Micros by) const;
+  /// Two-phase commit: each other member has its yes on disk.
+  bool has_all_votes(const logs::Claim& decision) const;
+  /// The same: its node takes a new list now. That ends the transactions of a lost coordinator.
+  bool changes_members(const logs::Claim& claim) const;
+  template <typename Fits>
+  logs::NodeSet nodes_that(Fits fits) const {
+    logs::NodeSet found;
+    for (std::uint32_t node = 1; node <= nodes; ++node) {
+      if (fits(node)) {
+        found.insert(node);
+      }
+    }
+    return found;
+  }
   /// Whether the node is in such a state at some moment of that time.
   template <typename Fits>
   bool was(std::uint32_t node, const logs::Interval& when, Fits fits) const {
@@ -106,6 +138,8 @@ struct Truth {
   }
   bool has_written(std::uint32_t node, Record kind, const Place& place, Micros by) const;
   bool has_on_disk(std::uint32_t node, Record kind, const Place& place, Micros by) const;
+  /// Whether that slot, entry or transaction is chosen or committed by then.
+  bool is_decided(const Place& place, Micros by) const;
   /// What counts for the slot or index that this leader decides on.
   Place place_decided(std::uint64_t place, const std::string& round) const;
 };
@@ -114,7 +148,7 @@ struct Truth {
 struct Decoder {
   std::vector<Item> (*items_in)(ByteView message, Micros at, Truth& truth);
   std::vector<std::pair<Record, Place>> (*facts_in)(ByteView record, Micros at, Truth& truth);
-  NodeState (*state_of)(const Replica& replica, Truth& truth);
+  NodeState (*state_of)(const Replica& replica, Micros at, Truth& truth);
 };
 Decoder decoder_of(std::uint32_t phase);
 

@@ -172,12 +172,14 @@ void Demands::of_write(const Scene& scene) {
       demand(proposal.operations.size() == 1 || has({Fact::shares}, claim), "a_group_is_told",
              claim.from, claim.at, &scene);
     } else if (claim.fact == Fact::message && claim.message == MessageKind::accept) {
-      std::size_t keepers = 0;
+      logs::NodeSet keepers;
       for (const Claim& each : scene.claims) {
-        keepers += each.message == MessageKind::accepted && each.last == claim.last &&
-                   each.round == claim.round;
+        if (each.message == MessageKind::accepted && each.last == claim.last &&
+            each.round == claim.round) {
+          keepers.insert(each.from);
+        }
       }
-      demand(!truth_.is_majority(keepers) || has({Fact::decision, Fact::unnoticed}, claim),
+      demand(!truth_.is_majority(keepers, claim) || has({Fact::decision, Fact::unnoticed}, claim),
              "what_a_majority_accepted_is_called_chosen", claim.from, claim.at, &scene);
     }
   }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/sim/note_files.h"
+#include "common/sim/operator/operated_protocol.h"
 #include "common/sim/simulator.h"
 #include "tools/logs/files/log_lines.h"
 
@@ -17,10 +18,17 @@ Micros logged_time(Instant at) {
 }
 
 /// It looks at a replica after each of its steps, and also within a step.
-class Watcher final : public sim::Protocol, public sim::NoteSink {
+class Watcher final : public sim::OperatedProtocol, public sim::NoteSink {
  public:
-  Watcher(sim::Protocol& protocol, WatchedRun& run)
-      : protocol_(protocol), run_(run), truth_(run.truth), decoder_(decoder_of(truth_.phase)) {}
+  Watcher(sim::OperatedProtocol& protocol, WatchedRun& run)
+      : OperatedProtocol(protocol.operated()),
+        protocol_(protocol),
+        run_(run),
+        truth_(run.truth),
+        decoder_(decoder_of(truth_.phase)) {
+    protocol.take_flags_from(
+        [this](NodeId self, std::uint64_t seed) { return flags_of(self, truth_.nodes, seed); });
+  }
 
   void watch(const sim::Simulator& simulator) { simulator_ = &simulator; }
 
@@ -50,6 +58,11 @@ class Watcher final : public sim::Protocol, public sim::NoteSink {
   }
   bool may_lose_disk(NodeId node) override { return protocol_.may_lose_disk(node); }
   void will_be_reached(NodeId node) override { protocol_.will_be_reached(node); }
+  std::vector<DisksOfCluster> voters_in_use(const Replica& replica) const override {
+    return protocol_.voters_in_use(replica);
+  }
+  bool needs_majority() const override { return protocol_.needs_majority(); }
+  bool reads_alone(const Replica& replica) const override { return protocol_.reads_alone(replica); }
   std::string choices() const override { return protocol_.choices(); }
   std::optional<sim::Violation> check(std::span<const Replica* const> replicas,
                                       NodeId stepped) override {
@@ -78,6 +91,7 @@ class Watcher final : public sim::Protocol, public sim::NoteSink {
   }
   void arrives(Instant at, NodeId node, std::uint64_t msg) override {
     look_at(node);
+    truth_.arrivals.emplace(logged_time(at), node.value);
     if (const auto sent = truth_.sent.find(msg); sent != truth_.sent.end()) {
       sent->second.arrived_at = sent->second.arrived_at.value_or(logged_time(at));
     }
@@ -106,17 +120,18 @@ class Watcher final : public sim::Protocol, public sim::NoteSink {
       return;
     }
     const Replica* const replica = simulator_->replica(node);
-    NodeState state = replica == nullptr ? NodeState{} : decoder_.state_of(*replica, truth_);
+    const Micros now = logged_time(simulator_->now());
+    NodeState state = replica == nullptr ? NodeState{} : decoder_.state_of(*replica, now, truth_);
     if (replica == nullptr) {
       writes(simulator_->now(), node, 0, UINT64_MAX);
     }
     auto& states = truth_.states[node.value];
     if (states.empty() || states.back().second != state) {
-      states.emplace_back(logged_time(simulator_->now()), std::move(state));
+      states.emplace_back(now, std::move(state));
     }
   }
 
-  sim::Protocol& protocol_;
+  sim::OperatedProtocol& protocol_;
   WatchedRun& run_;
   Truth& truth_;
   const Decoder decoder_;
@@ -132,11 +147,12 @@ WatchedRun watch_run(sim::Protocol& protocol, std::uint32_t phase, const sim::Sc
   WatchedRun run{.lines = {},
                  .truth = {.phase = phase,
                            .nodes = scenario.nodes,
-                           .is_leaderless = protocol.choices().ends_with("leader none")}};
+                           .is_leaderless = protocol.choices().ends_with("leader none"),
+                           .is_diskless = protocol.choices().starts_with("acceptor diskless")}};
   for (std::uint32_t node = 1; node <= scenario.nodes; ++node) {
     run.truth.states[node].emplace_back(logged_time({}), NodeState{.is_up = true});
   }
-  Watcher watcher{protocol, run};
+  Watcher watcher{dynamic_cast<sim::OperatedProtocol&>(protocol), run};
   sim::Simulator simulator{watcher, scenario, seed, &watcher};
   watcher.watch(simulator);
   run.violation = simulator.run().violation;

@@ -205,6 +205,34 @@ def test_a_write_that_is_done_after_its_client_gave_up_is_named(box):
         run.terminal.shows("PUT colour blue takes effect now")
 
 
+@pytest.mark.ci
+@pytest.mark.real_time
+@pytest.mark.parametrize("phase", [4, 5])
+def test_a_reply_that_is_several_heartbeats_late_is_told_as_late(box, phase):
+    run = Run(box, phase)
+    lead, far = run.lead(), run.other()
+    run.ctl("slow", far, lead, "delay=70ms")
+    for _ in range(3):
+        read = run.type(lead, "GET colour")
+        undisturbed(re.search(rf"{far}.* → {lead} +confirmed +late", read), f"the reply is missing:\n{read}")
+
+
+@pytest.mark.ci
+@pytest.mark.real_time
+@pytest.mark.parametrize("phase", [4, 5])
+def test_a_cluster_that_has_shrunk_keeps_its_counts_in_the_next_run(box, phase):
+    first = Run(box, phase)
+    first.ctl("remove", 5)
+    first.ctl("remove", 4)
+    first.process.stop()
+    run = Run(box, phase)
+    assert re.search(r" [23] of 3\b", usual(run, run.lead, "PUT colour blue", WRITES[phase], (4, 3)))
+    usual(run, run.lead, "GET colour", ("heartbeat", "still leads", "VALUE blue"), (4, 0))
+    run.process.stop()
+    compared = box.quintet("compare", "logs").out
+    assert re.search(r"confirmed ×2, read +4 +0$", compared, re.M) and "was down" not in compared, compared
+
+
 def test_the_copies_of_a_forwarded_write_count(box):
     run = Run(box, 3)
     run.ctl("slow", 1, 4, "delay=150ms")

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "common/os/clock.h"
+#include "tools/cluster/run_advice.h"
 #include "tools/logs/steps/wrapping.h"
 
 namespace kv::cluster {
@@ -162,7 +163,10 @@ void Narrator::tell_warnings(logs::Micros until) {
 }
 
 /// An empty line stands around each scene with rows.
-void Narrator::tell(const logs::Scene& scene) {
+void Narrator::tell(logs::Scene scene) {
+  if (scene.kind == logs::Scene::Kind::warning) {
+    scene.title = without_operators_advice(scene.title);
+  }
   const bool has_rows = scene.has_rows();
   const bool needs_gap = std::exchange(last_had_rows_, has_rows) || has_rows;
   print_if_there_is_room((needs_gap ? "\n" : "") + terminal_text(scene, logs::terminal_columns()));

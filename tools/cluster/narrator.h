@@ -53,7 +53,7 @@ class Narrator {
   void run();
   void read_files();
   void tell_warnings(logs::Micros until);
-  void tell(const logs::Scene& scene);
+  void tell(logs::Scene scene);
   void keep(const std::string& text);
 
   std::string steps_path_;  // empty after a failure

@@ -75,6 +75,45 @@ BOOST_AUTO_TEST_CASE(the_stub_returns_only_what_its_caller_gets) {
   BOOST_TEST(times_in(late, "has stopped waiting") == 1, late);
 }
 
+BOOST_AUTO_TEST_CASE(a_client_that_is_older_than_the_run_shows_its_values_and_a_stranger_nothing) {
+  const std::string text = narrated(
+      {"phase=2 event=started", "client=d event=request op=d.1 verb=get key=far", put_asked,
+       put_arrives, put_answered, put_returns, "client=d event=timeout op=d.1"});
+  BOOST_TEST(times_in(text, "PUT k blue") == 1, text);
+  BOOST_TEST(times_in(text, "far") == 0, text);
+}
+
+BOOST_AUTO_TEST_CASE(a_reply_joins_no_row_above_its_request) {
+  const auto sends = [](int from, int to, std::string_view what) {
+    return fmt::format("phase=5 node={} event=send msg=1 to={} term=2 name={}", from, to, what);
+  };
+  const std::string text = narrated(
+      {sends(1, 2, "append_entries first=4 last=4"), sends(1, 3, "append_entries first=4 last=4"),
+       sends(1, 5, "append_entries first=4 last=4"), sends(2, 1, "appended match=4"),
+       sends(5, 1, "appended mismatch=3"), sends(1, 5, "append_entries first=3 last=4"),
+       sends(3, 1, "appended match=4"), sends(5, 1, "appended match=4")});
+  BOOST_TEST(text.find("  2 3 → 1") < text.find("index 3 to 4"), text);
+  BOOST_TEST(text.rfind("appended") > text.find("index 3 to 4"), text);
+}
+
+BOOST_AUTO_TEST_CASE(each_slot_has_its_own_voters_also_if_an_old_list_is_logged_last) {
+  Members members;
+  members.see(step_of(1, "phase=4 node=1 event=members from_slot=20 members=1,2,3,4.2,5.3"));
+  members.see(step_of(2, "phase=4 node=2 event=members from_slot=2 members=1,2,3"));
+  BOOST_TEST(members.now().size() == 5);
+  BOOST_TEST(members.voters(1, 3, 19).is_majority({1, 2}));
+  BOOST_TEST(!members.voters(1, 3, 20).is_majority({1, 2}));
+  BOOST_TEST(members.voters(1, 3, 20).is_majority({1, 4, 5}));
+}
+
+BOOST_AUTO_TEST_CASE(a_leader_of_an_earlier_release_counts_the_members_of_its_start) {
+  Members members;
+  members.see(step_of(1, R"(phase=5 node=1 event=raft_start members="1,2,3 learners 4")"));
+  members.see(step_of(2, "phase=5 node=1 event=leader term=3 votes=2 of=3"));
+  BOOST_TEST(members.voters(1, 3, 0).is_majority({1, 2}));
+  BOOST_TEST(!members.voters(1, 3, 0).is_majority({1, 4}));
+}
+
 BOOST_AUTO_TEST_CASE(a_thread_that_has_waited_for_its_lock_says_so) {
   const std::string text = narrated(with_client(
       "", {put_arrives, "phase=2 event=lock op=c.1 shard=3 shards=8 waited=yes", put_answered}));

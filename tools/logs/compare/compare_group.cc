@@ -289,7 +289,7 @@ void Group::log_line(Micros at, std::string_view text) {
       if ((cluster || counts_once(event)) && seen_.again(text)) {
         return void(++repeated_);
       }
-      return cluster ? cluster_line(at, event, fields) : server_line(at, node, event, all);
+      return cluster ? cluster_line(at, event, all) : server_line(at, node, event, all);
     }
     if (field.name == "client") {
       client = field.value;
@@ -488,6 +488,7 @@ std::uint64_t Group::hidden_aborts() const {
 
 void Group::cluster_line(Micros at, Event event, std::string_view fields) {
   const auto node = static_cast<std::uint32_t>(number_in(fields, "on"));
+  members_.see(step_of(at, fields));
   if (event == Event::cluster_started) {
     nodes_ = std::max(nodes_, static_cast<std::uint32_t>(number_in(fields, "replicas")));
     is_foreign_ = find_field(fields, "engine").has_value();
@@ -502,6 +503,9 @@ void Group::cluster_line(Micros at, Event event, std::string_view fields) {
           .kind = event == Event::replica_ready ? Mark::Kind::up : Mark::Kind::down,
           .node = node,
           .what = text_in(fields, "how")});
+  } else if ((event == Event::cluster_ready || event == Event::member_change) && !is_foreign_ &&
+             !members_.now().empty()) {
+    mark({.at = at, .kind = Mark::Kind::members, .what = {}, .members = members_.now()});
   } else if (event == Event::cannot_tell) {  // the judge knows more than its history shows
     histories_.doubt({.why = text_in(fields, "why"), .hides = true});
   } else if (event == Event::healed) {

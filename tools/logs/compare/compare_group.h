@@ -23,6 +23,7 @@
 #include "tools/logs/compare/server_totals.h"
 #include "tools/logs/compare_stats.h"
 #include "tools/logs/files/log_lines.h"
+#include "tools/logs/model/members.h"
 #include "tools/logs/run_share.h"
 #include "tools/logs/seen_lines.h"
 #include "tools/logs/skipped_lines.h"
@@ -180,6 +181,7 @@ class Group {
   std::uint64_t retries_ = 0;  // by coordinators of 2PC
   std::uint64_t elections_ = 0;
   std::uint32_t nodes_ = 0;
+  Members members_;
   std::uint32_t phase_ = 0;
   bool is_foreign_ = false;
   bool has_history_ = false;

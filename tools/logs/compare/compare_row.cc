@@ -60,7 +60,7 @@ std::vector<Trouble> troubles_and_dead_roles(const Group& group) {
 }
 
 /// Whether this node reaches a majority that can vote, during these troubles.
-bool reaches_majority(const Group& group, std::uint32_t node,
+bool reaches_majority(const NodeSet& members, std::uint32_t node,
                       const std::vector<const Trouble*>& troubles) {
   NodeSet lost;
   for (const Trouble* const trouble : troubles) {
@@ -75,7 +75,8 @@ bool reaches_majority(const Group& group, std::uint32_t node,
       }
     }
   }
-  return lost.size() + majority(group.nodes()) <= group.nodes();
+  return members.contains(node) &&
+         common_nodes(lost, members).size() + majority(members.size()) <= members.size();
 }
 
 /// When no protocol could have written. All lists are sorted.
@@ -100,6 +101,11 @@ HopelessTimes hopeless_times_of(const Group& group) {
   for (const Trouble& trouble : troubles) {
     changes.insert({trouble.when.begin, trouble.when.end});
   }
+  const MemberTimes members{group.marks(), group.nodes()};
+  for (const auto& [since, list] : members.lists()) {
+    changes.insert(since);
+  }
+  changes.erase(INT64_MIN);
   HopelessTimes times;
   times.at_node.resize(std::min(group.nodes(), reach_nodes_max) + 1);
   std::vector<const Trouble*> open;
@@ -112,7 +118,7 @@ HopelessTimes hopeless_times_of(const Group& group) {
     std::erase_if(open, [from](const Trouble* each) { return each->when.end <= from; });
     bool anywhere = !group.has_replicas();
     for (std::uint32_t node = 1; group.has_replicas() && node < times.at_node.size(); ++node) {
-      const bool reaches = reaches_majority(group, node, open);
+      const bool reaches = reaches_majority(members.at(from), node, open);
       const auto stops = [node](const Trouble* each) {
         return each->node == node && each->fault.stops_node();
       };

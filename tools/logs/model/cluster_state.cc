@@ -13,7 +13,6 @@ using Changed = Change::Kind;
 
 constexpr std::uint32_t phase_of_two_phase_commit = 3;
 constexpr std::uint32_t phase_of_paxos = 4;
-constexpr std::uint64_t simulated_nodes_max = 64;
 
 /// The node that a line of the cluster is about.
 std::uint32_t node_struck_by(const Step& step) {
@@ -30,6 +29,11 @@ std::vector<Change> ClusterState::see(const Step& step, const RunFacts& run) {
   if (step.id == Event::started || step.author == Author::cluster) {
     run_ = run;
   }
+  const NodeSet before = lists_members(step.id) ? members_.now() : NodeSet{};
+  members_.see(step);
+  if (!before.empty()) {
+    on_list(before, out);
+  }
   if (step.author == Author::cluster) {
     on_cluster_step(step, out);
   } else if (step.author == Author::server) {
@@ -43,9 +47,8 @@ std::vector<Change> ClusterState::see(const Step& step, const RunFacts& run) {
 void ClusterState::on_cluster_step(const Step& step, Changes& out) {
   if (step.id == Event::simulated) {
     is_ready_ = true;
-    for (std::uint32_t node = 1; node <= std::min<std::uint64_t>(run_.nodes, simulated_nodes_max);
-         ++node) {
-      nodes_[node] = {.is_member = true, .is_up = true};
+    for (const std::uint32_t node : nodes_up_to(number_in(step, "nodes"))) {
+      nodes_[node] = {.is_up = true, .is_untouched = true};
       take_role(node, Role::follower, step.at);
     }
   } else if (step.id == Event::cluster_ready) {
@@ -76,7 +79,6 @@ void ClusterState::on_ready(const Step& step, Changes& out) {
   const std::string_view disk = field_of(step, "disk");
   Node& node = nodes_[number];
   node.is_up = true;
-  node.is_member = node.is_member || (!is_ready_ && disk != "new");
   node.lacks_disk = node.lacks_disk || disk == "new";
   if (is_ready_) {
     out.push_back({Changed::up, number});
@@ -87,7 +89,7 @@ void ClusterState::on_ready(const Step& step, Changes& out) {
 }
 
 void ClusterState::lose_disk(std::uint32_t number, Changes& out) {
-  if (is_ready_ && members() == 1) {  // it founds a new cluster
+  if (is_ready_ && members_.now().size() == 1) {  // it founds a new cluster
     out.push_back({Changed::data_lost, number});
   } else if (!std::exchange(nodes_[number].lacks_disk, true)) {
     out.push_back({Changed::disk_lost, number});
@@ -113,7 +115,7 @@ void ClusterState::on_process_end(const Step& step, Changes& out) {
   is_stopping_ = is_stopping_ || purpose == "stop";
   on_end(number, step.at);
   nodes_[number].pauses = 0;
-  if (!is_ready_ || (purpose == "removal" && !nodes_[number].is_member)) {
+  if (!is_ready_ || (purpose == "removal" && !is_member(number))) {
     return;
   }
   out.push_back({.kind = Changed::down, .node = number, .ends_by_itself = !purpose.empty()});
@@ -129,9 +131,20 @@ void ClusterState::on_member_change(const Step& step, Changes& out) {
     nodes_.erase(number);
     out.push_back({Changed::removed, number});
   } else if (verb == "add" || verb == "replace") {
-    nodes_[number].is_member = true;
     nodes_[number].lacks_disk = false;
     out.push_back({Changed::added, number});
+  }
+}
+
+/// A real cluster logs its change when that is complete.
+void ClusterState::on_list(const NodeSet& before, Changes& out) {
+  for (auto& [number, node] : nodes_) {
+    if (before.contains(number) != is_member(number)) {
+      node.lacks_disk = false;
+      if (run_.is_simulated) {
+        out.push_back({is_member(number) ? Changed::added : Changed::removed, number});
+      }
+    }
   }
 }
 
@@ -218,7 +231,8 @@ void ClusterState::on_server_step(const Step& step, Changes& out) {
   } else if (step.id == Event::refused && field_of(step, "from").empty()) {  // else: a connection
     Node& node = nodes_[step.node];
     node.was_refused = !node.is_up;
-    if (node.is_up && node.is_member) {
+    // No line says when a simulated operator has replaced the disk. So it stays a hindrance.
+    if (node.is_up && is_member(step.node) && !run_.is_operated) {
       lose_disk(step.node, out);
     }
   } else if (step.id == Event::disk_full || step.id == Event::disk_has_room) {
@@ -241,6 +255,8 @@ void ClusterState::on_simulated_step(const Step& step, Changes& out) {
     take_role(step.node, Role::follower, step.at);
     nodes_[step.node].forgetful_until = step.at;
     out.push_back({Changed::up, step.node});
+  } else if (step.duty == Duty::stores) {
+    nodes_[step.node].is_untouched = false;
   } else if (step.id == Event::disk_wiped || step.id == Event::disk_older ||
              step.id == Event::disk_rot) {
     ++nodes_[step.node].hindrances;
@@ -260,16 +276,19 @@ void ClusterState::on_role(const Step& step, bool dies, Changes& out) {
                  .node = step.node,
                  .role = role,
                  .is_random = is_random});
+  // A diskless acceptor ends and starts with its learner.
+  const bool was_dead =
+      node.dead_roles.contains(Role::acceptor) || node.dead_roles.contains(Role::learner);
+  if ((role == Role::acceptor || role == Role::learner || role == Role::all) &&
+      (dies || was_dead)) {
+    node.forgot_at = dies ? step.at : node.forgot_at;
+    node.forgetful_until = dies ? INT64_MAX : step.at;
+  }
   // Only a simulator of Paxos logs `all`.
   for (const Role each : role == Role::all
                              ? std::vector{Role::proposer, Role::acceptor, Role::learner}
                              : std::vector{role}) {
     dies ? end_role(step.node, each, step.at) : start_role(step.node, each, step.at);
-  }
-  // A diskless acceptor ends and starts with its learner.
-  if (role == Role::acceptor || role == Role::learner || role == Role::all) {
-    node.forgot_at = dies ? step.at : node.forgot_at;
-    node.forgetful_until = dies ? INT64_MAX : step.at;
   }
 }
 
@@ -325,12 +344,7 @@ NodeSet ClusterState::leaders() const {
 
 bool ClusterState::is_voter(std::uint32_t node) const {
   const auto known = nodes_.find(node);
-  return known != nodes_.end() && known->second.is_member && !known->second.lacks_disk;
-}
-
-std::size_t ClusterState::members() const {
-  return static_cast<std::size_t>(
-      std::ranges::count_if(nodes_, [](const auto& each) { return each.second.is_member; }));
+  return known != nodes_.end() && is_member(node) && !known->second.lacks_disk;
 }
 
 NodeSet ClusterState::running_with(Role role) const {
@@ -339,7 +353,7 @@ NodeSet ClusterState::running_with(Role role) const {
     const std::set<Role>& dead = node.dead_roles;
     const bool is_dead = dead.contains(role) || (role == Role::acceptor && run_.is_diskless &&
                                                  dead.contains(Role::learner));
-    if (node.is_member && node.is_up && node.pauses == 0 && !node.lacks_disk && !is_dead) {
+    if (is_member(number) && node.is_up && node.pauses == 0 && !node.lacks_disk && !is_dead) {
       running.insert(number);
     }
   }
@@ -350,16 +364,16 @@ bool ClusterState::reaches_majority(std::uint32_t from, const NodeSet& voters) c
   const auto answers = [&](std::uint32_t to) {
     return !cuts_.contains({from, to}) && !cuts_.contains({to, from});
   };
-  return static_cast<std::size_t>(std::ranges::count_if(voters, answers)) >= majority(members());
+  return static_cast<std::size_t>(std::ranges::count_if(voters, answers)) >=
+         majority(members_.now().size());
 }
 
 /// `writes` if the cluster can still recover.
 Availability ClusterState::loss() const {
-  const std::size_t all = members();
+  const std::size_t all = members_.now().size();
   const auto count = [this](const auto& holds) {
-    return static_cast<std::size_t>(std::ranges::count_if(nodes_, [&holds](const auto& each) {
-      return each.second.is_member && holds(each.second);
-    }));
+    return static_cast<std::size_t>(std::ranges::count_if(
+        nodes_, [&](const auto& each) { return is_member(each.first) && holds(each.second); }));
   };
   // In two-phase commit each replica has all data, so an operator can continue with one.
   const std::size_t needed = run_.phase == phase_of_two_phase_commit ? 1 : majority(all);
@@ -373,8 +387,8 @@ Availability ClusterState::loss() const {
       continue;
     }
     const std::size_t forgetful = count([at = *one.forgot_at](const Node& node) {
-      return node.lacks_disk ||
-             (node.forgot_at && *node.forgot_at <= at && at <= node.forgetful_until);
+      return node.lacks_disk || (!node.is_untouched && node.forgot_at && *node.forgot_at <= at &&
+                                 at <= node.forgetful_until);
     });
     if (all - forgetful < needed) {
       return {.kind = Availability::Kind::memories_lost, .count = forgetful, .members = all};
@@ -385,7 +399,7 @@ Availability ClusterState::loss() const {
 
 Availability ClusterState::two_phase_availability() const {
   using enum Availability::Kind;
-  const std::size_t all = members();
+  const std::size_t all = members_.now().size();
   const NodeSet running = running_with(Role::replica);
   if (const std::size_t count = running_with(Role::participant).size(); count < all) {
     return {too_few_for_all, running.size() == all ? Role::participant : Role::replica, count, all};
@@ -413,7 +427,7 @@ Availability ClusterState::two_phase_availability() const {
 Availability ClusterState::majority_availability() const {
   using enum Availability::Kind;
   const bool is_paxos = run_.phase == phase_of_paxos;
-  const std::size_t all = members();
+  const std::size_t all = members_.now().size();
   const NodeSet voters = running_with(is_paxos ? Role::acceptor : Role::raft);
   if (voters.size() < majority(all)) {
     const bool only_roles = is_paxos && running_with(Role::replica).size() >= majority(all);
@@ -433,7 +447,8 @@ Availability ClusterState::majority_availability() const {
 }
 
 std::optional<Availability> ClusterState::availability() const {
-  if (!is_ready_ || is_stopping_ || run_.phase < phase_of_two_phase_commit || members() == 0) {
+  if (!is_ready_ || is_stopping_ || run_.phase < phase_of_two_phase_commit ||
+      members_.now().empty()) {
     return std::nullopt;
   }
   const auto of = [](const ClusterState& state) {
@@ -446,6 +461,7 @@ std::optional<Availability> ClusterState::availability() const {
   Availability at_best = of(*this);
   ClusterState at_worst;
   at_worst.run_ = run_;
+  at_worst.members_ = members_;
   at_worst.nodes_ = nodes_;
   at_worst.cuts_ = cuts_;
   for (auto& [number, node] : at_worst.nodes_) {

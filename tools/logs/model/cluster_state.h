@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "tools/logs/model/fault.h"
+#include "tools/logs/model/members.h"
 #include "tools/logs/model/run_facts.h"
 #include "tools/logs/model/step.h"
 
@@ -110,6 +111,7 @@ class ClusterState {
 
   /// Nothing before the cluster is ready, and in phases 1 and 2.
   std::optional<Availability> availability() const;
+  const Members& members() const { return members_; }
   const std::deque<RoleFailure>& role_failures() const { return role_failures_; }
   /// Whether it says that it leads. An earlier leader may say so too, until it steps down.
   bool leads(std::uint32_t node) const { return role_at(node, INT64_MAX) == Role::leader; }
@@ -126,10 +128,10 @@ class ClusterState {
   using Changes = std::vector<Change>;
 
   struct Node {
-    bool is_member = false;
     bool is_up = false;
-    bool lacks_disk = false;   // its disk is no member's
-    bool was_refused = false;  // before it was up; only then the cluster says if its disk is new
+    bool lacks_disk = false;    // its disk is no member's
+    bool was_refused = false;   // before it was up; only then the cluster says if its disk is new
+    bool is_untouched = false;  // it is known to have accepted nothing, so it can't forget
     std::uint32_t pauses = 0;
     std::uint32_t hindrances = 0;  // faults of its disk or thread, which may or may not stop it
     std::set<Role> dead_roles;
@@ -144,6 +146,7 @@ class ClusterState {
   void on_end(std::uint32_t number, Micros at);
   void on_process_end(const Step& step, Changes& out);
   void on_member_change(const Step& step, Changes& out);
+  void on_list(const NodeSet& before, Changes& out);
   void on_fault(const Step& step, bool begins, Changes& out);
   void on_pause(const Step& step, std::uint32_t number, bool begins, Changes& out);
   NodeLinks heal(const NodeLinks& links);
@@ -155,13 +158,14 @@ class ClusterState {
   void take_role(std::uint32_t number, Role role, Micros at);
   void lose_disk(std::uint32_t number, Changes& out);
 
-  std::size_t members() const;
+  bool is_member(std::uint32_t node) const { return members_.now().contains(node); }
   bool reaches_majority(std::uint32_t from, const NodeSet& voters) const;
   Availability loss() const;
   Availability two_phase_availability() const;
   Availability majority_availability() const;
 
   RunFacts run_;
+  Members members_;
   bool is_ready_ = false;
   bool is_stopping_ = false;
   std::map<std::uint32_t, Node> nodes_;

@@ -25,7 +25,7 @@ namespace kv::logs {
   /* Paxos and Raft */                                                                             \
   EVENT(leader) EVENT(adopt) EVENT(chosen) EVENT(follow) EVENT(remembers_nothing)                  \
   EVENT(pre_candidate) EVENT(candidate) EVENT(step_down) EVENT(truncate) EVENT(append_refused)     \
-  EVENT(vote_refused) EVENT(pre_vote_refused) EVENT(follower)                                      \
+  EVENT(vote_refused) EVENT(pre_vote_refused) EVENT(follower) EVENT(raft_start)                    \
   /* faults */                                                                                     \
   EVENT(cluster_started) EVENT(cluster_ready) EVENT(cluster_stopping) EVENT(cluster_stopped)       \
   EVENT(replica_ready) EVENT(replica_ended) EVENT(member_change) EVENT(cannot_tell)                \
@@ -40,6 +40,11 @@ enum class Event : std::uint8_t { QUINTET_LOG_EVENTS(QUINTET_ENUMERATOR) other }
 
 /// `other` for all further names.
 Event event_named(std::string_view name);
+
+/// Whether this event of a server can change the list of members.
+constexpr bool lists_members(Event event) {
+  return event == Event::members || event == Event::membership || event == Event::leader;
+}
 
 /// Whether this event of a real client has the result of an operation.
 constexpr bool ends_an_operation(Event event) {

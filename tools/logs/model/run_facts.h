@@ -11,9 +11,8 @@ namespace kv::logs {
 
 struct RunFacts {
   std::uint32_t phase = 0;
-  std::uint32_t nodes = 1;
-  NodeSet voters{};  // empty until a line has listed them
   bool is_simulated = false;
+  bool is_operated = false;    // a simulated operator changes its members and disks
   bool is_leaderless = false;  // Paxos with --leader none
   bool is_diskless = false;    // Paxos with --acceptor diskless
 
@@ -21,7 +20,6 @@ struct RunFacts {
   bool logs_steps = false;  // phases 3 to 5: messages with their names. Phases 1 and 2: repetitions
   bool logs_syncs = false;
 
-  bool is_majority(std::size_t count) const { return 2 * count > nodes; }
   /// Whether a vote or an acceptance is known to wait for a disk.
   bool has_disks() const { return logs_syncs && !is_diskless; }
 

@@ -3,12 +3,27 @@
 #include <algorithm>
 #include <map>
 
+#include "tools/logs/model/members.h"
+
 namespace kv::logs {
+
+MemberTimes::MemberTimes(const std::vector<Mark>& marks, std::uint32_t nodes)
+    : lists_{{INT64_MIN, nodes_up_to(nodes)}} {
+  for (const Mark& mark : marks) {
+    if (mark.kind == Mark::Kind::members) {
+      lists_[mark.at] = mark.members;
+    }
+  }
+}
 
 std::vector<Trouble> troubles_of(const std::vector<Mark>& marks, Micros end) {
   std::vector<Trouble> troubles;
   std::map<std::uint32_t, Micros> killed;  // since when, by node
   std::vector<std::size_t> open;           // their indexes, the oldest first
+  NodeSet members;                         // empty: not known
+  const auto has_left = [&members](const auto& each) {
+    return each.node != 0 && !members.empty() && !members.contains(each.node);
+  };
   const auto begin = [&](const Mark& mark, const std::string& what, const Fault& fault) {
     open.push_back(troubles.size());
     troubles.push_back({{mark.at, end}, mark.node, what, fault});
@@ -33,7 +48,10 @@ std::vector<Trouble> troubles_of(const std::vector<Mark>& marks, Micros end) {
     const bool of_process = fault.kind == crash;  // `down` and `up` already report these
     if (mark.kind == Mark::Kind::fault_begins && of_process) {
       killed[mark.node] = mark.at;
-    } else if (mark.kind == Mark::Kind::down) {
+    } else if (mark.kind == Mark::Kind::members) {
+      members = mark.members;
+      close(mark.at, SIZE_MAX, has_left);
+    } else if (mark.kind == Mark::Kind::down && !has_left(mark)) {
       close(mark.at, SIZE_MAX, paused);  // a process that has ended is no longer paused
       begin(mark, "down", {crash, mark.node});
       if (const auto signal = killed.extract(mark.node)) {

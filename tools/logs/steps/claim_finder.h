@@ -58,7 +58,7 @@ class ClaimFinder {
   void add_silent(const NodeSet& asked, const NodeSet& answered, Claim claim);
   const Message* add_hops(Event event, MessageKind kind);
   const Message* add_arrivals(Event event, MessageKind kind);
-  void add_confirmation(const Interval& when, bool is_granted);
+  bool add_confirmation(const Interval& when, bool is_granted);
 
   // transaction_claims.cc: two-phase commit
   void add_transaction(const Step& begin);
@@ -67,7 +67,7 @@ class ClaimFinder {
   bool is_on_disk(const Message& reply, Duty recorded_by);
 
   // round_claims.cc: Paxos and Raft
-  bool is_majority(const NodeSet& nodes) const;
+  Voters voters_of(const Round& round, Micros at) const;
   void add_attempt(const Attempt& attempt);
   void add_round(Round& round);
   void add_requests(Round& round);

@@ -132,10 +132,10 @@ FaultSentence sentence_about(const Availability& state) {
       return {fmt::format("writes stop: no {} runs", role)};
     case disks_lost:
       return {"the cluster cannot recover: " + share + " disks are lost",
-              "use a backup, or FLAGS=--fresh"};
+              "use a backup, or the flag --fresh"};
     case memories_lost:
       return {"the cluster cannot recover: " + share + " diskless acceptors forgot all",
-              "run with FLAGS=--fresh"};
+              "run with --fresh"};
   }
   return {"writes can continue"};
 }

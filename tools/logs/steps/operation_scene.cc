@@ -61,7 +61,6 @@ OperationScene::OperationScene(const LoggedOperation& operation, const RunLog& l
              .window = log.between({operation.when.begin, operation.lines_until})},
       scene_{.at = operation.when.end,
              .phase = operation.run.phase,
-             .nodes = operation.run.nodes,
              .is_leaderless = operation.run.is_leaderless,
              .title = operation.title,
              .op = operation.id,
@@ -249,7 +248,8 @@ void OperationScene::add_end() {
 
 Scene OperationScene::make() && {
   scene_.has_succeeded = !answers_.empty() && is_stores_answer(*answers_.back());
-  scene_.is_usual = scene_.has_succeeded && requests_.size() == 1;
+  scene_.is_usual = scene_.has_succeeded && requests_.size() == 1 &&
+                    answers_.back()->node == requests_.front()->node;
   scene_.has_cost = scene_.phase <= 2 && !answers_.empty();
   std::ranges::for_each(requests_, [this](const Step* request) { add_request(*request); });
   if (!requests_.empty()) {

@@ -121,22 +121,30 @@ void ClaimFinder::add_write() {
 // --- reads ---------------------------------------------------------------------------------------
 
 /// The leader's first round of heartbeats in that time. The reply to a later round confirms this
-/// one too. A read that is granted without a majority's replies has used a lease, or another round.
-void ClaimFinder::add_confirmation(const Interval& when, bool is_granted) {
+/// one too. Returns whether the logs explain a granted read: by that round, by a lease of Paxos, or
+/// because the leader is the only voter.
+bool ClaimFinder::add_confirmation(const Interval& when, bool is_granted) {
+  const auto is_heartbeat = [this](const Message& each) {
+    return each.from == scene_.lead && each.heartbeat != 0 &&
+           (each.kind == MessageKind::heartbeat || each.kind == MessageKind::append_entries);
+  };
   const Message* const first = first_of(messages_, [&](const Message& each) {
-    const bool asks =
-        each.kind == MessageKind::heartbeat || each.kind == MessageKind::append_entries;
-    return asks && each.from == scene_.lead && each.heartbeat != 0 && when.has(each.sent_at());
+    return is_heartbeat(each) && when.has(each.sent_at());
   });
+  const std::uint64_t slot = first == nullptr ? UINT64_MAX : first->chosen + 1;
+  const Voters voters = steps_.log.cluster().members().voters(scene_.lead, when.end, slot);
+  NodeSet asked{scene_.lead};
+  NodeSet answered = asked;
+  NodeSet in_time = asked;
+  const auto is_confirmed = [&] {  // a part of a log may lack the members
+    return (voters.lists.empty() ? Voters{{asked}} : voters).is_majority(in_time);
+  };
   if (first == nullptr) {
-    return;
+    return is_granted && when.begin <= when.end && (scene_.phase == 4 || is_confirmed());
   }
   std::vector<Claim> claims;
-  NodeSet asked;
-  NodeSet answered;
-  NodeSet in_time{scene_.lead};
   for (const Message& message : messages_) {
-    const bool asks = message.from == scene_.lead && message.heartbeat == first->heartbeat;
+    const bool asks = is_heartbeat(message) && message.heartbeat == first->heartbeat;
     const bool confirms = message.to == scene_.lead && message.heartbeat >= first->heartbeat;
     if (message.round != first->round || !(asks ? asked.insert(message.to).second
                                                 : confirms && asked.contains(message.from) &&
@@ -151,23 +159,22 @@ void ClaimFinder::add_confirmation(const Interval& when, bool is_granted) {
       in_time.insert(message.from);
     } else if (!asks) {
       claim.fate = message.arrived_at ? Fate::late : Fate::lost;
-      claim.shown_at = message.arrived_at ? steps_.at_server.end + 1 : claim.at;
+      claim.shown_at = std::max(claim.at, message.arrived_at ? steps_.at_server.end + 1 : 0);
     }
   }
-  const bool is_confirmed = is_majority(in_time);
-  if (is_granted && !is_confirmed) {
-    return;
+  if (is_granted && !is_confirmed()) {
+    return false;
   }
   round_ = first->round;
   std::ranges::for_each(claims, [this](const Claim& claim) { add(claim); });
   add_silent(asked, answered,
              {.at = when.end,
               .sender = Role::replica,
-              .fate = is_confirmed ? Fate::enough : Fate::untold});
+              .fate = is_confirmed() ? Fate::enough : Fate::untold});
   if (is_granted) {
-    Claim& claim = add(Fact::confirmation, when.end, scene_.lead, Role::leader);
-    claim.nodes = std::move(in_time);
+    add(Fact::confirmation, when.end, scene_.lead, Role::leader).nodes = std::move(in_time);
   }
+  return is_granted;
 }
 
 void ClaimFinder::add_read() {
@@ -175,13 +182,14 @@ void ClaimFinder::add_read() {
   if (scene_.phase == 3) {
     return;
   }
+  bool is_explained = false;
   if (const Message* const query = add_hops(Event::read_query, MessageKind::read_query)) {
     const Message* const grant = add_arrivals(Event::read_grant, MessageKind::read_grant);
     const bool is_granted = grant != nullptr && grant->from == query->to;
     scene_.lead = query->to;
-    add_confirmation({query->arrived_at.value_or(INT64_MAX),
-                      is_granted ? grant->sent_at() : steps_.at_server.end},
-                     is_granted);
+    is_explained = add_confirmation({query->arrived_at.value_or(INT64_MAX),
+                                     is_granted ? grant->sent_at() : steps_.at_server.end},
+                                    is_granted);
   } else {
     const Interval at_last{steps_.requests.back()->at, steps_.at_server.end};
     const auto has_sent = [&](MessageKind kind) {
@@ -193,9 +201,9 @@ void ClaimFinder::add_read() {
     const bool leads = has_sent(MessageKind::heartbeat) ||
                        (scene_.is_usual && run_.logs_steps && !has_sent(MessageKind::read_query));
     scene_.lead = leads ? scene_.asked : 0;
-    add_confirmation(at_last, scene_.has_succeeded);
+    is_explained = add_confirmation(at_last, scene_.has_succeeded);
   }
-  scene_.has_cost = run_.logs_steps && scene_.lead != 0;
+  scene_.has_cost = run_.logs_steps && scene_.lead != 0 && (is_explained || !scene_.has_succeeded);
 }
 
 // --- around it -----------------------------------------------------------------------------------

@@ -15,14 +15,24 @@ bool is_agreement_on(const Step& step, std::uint64_t place, std::string_view rou
          places_agreed_in(step).has(place);
 }
 
+/// "3 of 5". No single count is true while two lists decide.
+void count_in(Claim& claim, const NodeSet& agreed, const Voters& voters) {
+  if (voters.lists.size() == 1 && voters.is_majority(agreed)) {
+    claim.nodes = common_nodes(agreed, voters.lists.front());
+    claim.count = static_cast<std::uint32_t>(claim.nodes.size());
+    claim.voters = static_cast<std::uint32_t>(voters.lists.front().size());
+  }
+}
+
 }  // namespace
 
-/// While the members change, no line says whose majority counts for a place.
-bool ClaimFinder::is_majority(const NodeSet& nodes) const {
-  const auto votes = [this](std::uint32_t node) {
-    return run_.voters.empty() || run_.voters.contains(node);
-  };
-  return run_.is_majority(static_cast<std::size_t>(std::ranges::count_if(nodes, votes)));
+/// A decision can follow the end of its operation, where the model has stopped.
+Voters ClaimFinder::voters_of(const Round& round, Micros at) const {
+  Members members = steps_.log.cluster().members();
+  for (const Step& step : part_of(steps_.window, {scene_.at, at})) {
+    members.see(step);
+  }
+  return members.voters(round.leader, at, round.place);
 }
 
 /// Raft's next leader commits an entry without proposing it again.
@@ -88,11 +98,7 @@ void ClaimFinder::add_round(Round& round) {
              {.at = at, .sender = role, .last = round.place, .fate = Fate::enough});
   Claim& claim = add(Fact::decision, at, round.leader, Role::leader);
   claim.first = claim.last = round.place;
-  if (is_majority(round.agreed) &&
-      (run_.voters.empty() || std::ranges::includes(run_.voters, round.agreed))) {
-    claim.count = static_cast<std::uint32_t>(round.agreed.size());
-    claim.nodes = round.agreed;
-  }
+  count_in(claim, round.agreed, voters_of(round, at));
 }
 
 /// Copies after the decision are catching up.
@@ -132,12 +138,17 @@ void ClaimFinder::add_own_copy(Round& round) {
 }
 
 /// A reply can arrive before the decision, and wait for the leader's thread. Or it never counts,
-/// because its disk may not vote.
+/// because its node or disk may not vote.
 bool ClaimFinder::is_late(const Message& reply, const Round& round) const {
   if (round.decision == nullptr || round.agreed.contains(reply.from)) {
     return false;
   }
-  return reply.arrived_at > round.decision->at ||
+  if (reply.arrived_at > round.decision->at) {
+    return true;
+  }
+  const auto has_sender = [&reply](const NodeSet& list) { return list.contains(reply.from); };
+  const Voters voters = voters_of(round, round.decision->at);
+  return (voters.lists.empty() || std::ranges::any_of(voters.lists, has_sender)) &&
          std::ranges::any_of(steps_.window, [&](const Step& step) {
            return &step > round.decision && step.node == round.leader && step.from == reply.from &&
                   is_agreement_on(step, round.place, round_);
@@ -194,21 +205,22 @@ void ClaimFinder::add_failed_round(const Round& round) {
       answered.insert(message.from);
     }
   }
-  const bool is_chosen = scene_.phase == 4 && is_majority(round.answered);
+  const Voters voters = voters_of(round, round.last_at);
+  const bool is_chosen = scene_.phase == 4 && voters.is_majority(round.answered);
   NodeSet others = round.answered;
   others.insert(round.leader);
+  const bool are_too_few = !voters.lists.empty() && !voters.is_majority(others);
   add_silent(round.asked, answered,
              {.at = round.last_at,
               .sender = scene_.phase == 4 ? Role::acceptor : Role::replica,
               .last = round.place,
-              .fate = is_chosen             ? Fate::enough
-                      : is_majority(others) ? Fate::untold
-                                            : Fate::too_few});
+              .fate = is_chosen     ? Fate::enough
+                      : are_too_few ? Fate::too_few
+                                    : Fate::untold});
   if (is_chosen) {
     Claim& claim = add(Fact::unnoticed, round.answered_at, round.leader, Role::leader);
     claim.first = claim.last = round.place;
-    claim.nodes = round.answered;
-    claim.count = static_cast<std::uint32_t>(claim.nodes.size());
+    count_in(claim, round.answered, voters);
   }
   if (end != nullptr && (scene_.phase == 5 || end->round == round_)) {
     add_once(claim_of_election(*end));

@@ -1,6 +1,8 @@
 #include "tools/logs/steps/scene.h"
 
 #include <algorithm>
+#include <iterator>
+#include <tuple>
 #include <utility>
 
 #include "tools/logs/files/log_lines.h"
@@ -22,6 +24,81 @@ bool can_join(const SceneRow& row, const SceneRow& other) {
   }
   const bool leaves_with_it = other.at - row.at < broadcast_time_max || has_all(row.to, other.to);
   return row.to == other.to || (row.from == other.from && row.from.size() == 1 && leaves_with_it);
+}
+
+/// A request and its replies are one exchange, which has the name of the request. `other`: the
+/// message can be a part of any.
+MessageKind exchange_of(MessageKind kind) {
+  using enum MessageKind;
+  constexpr std::pair<MessageKind, MessageKind> replies[] = {{forward, forward_reply},
+                                                             {read_query, read_grant},
+                                                             {heartbeat, confirmed},
+                                                             {vote_request, vote_yes},
+                                                             {vote_request, vote_no},
+                                                             {prepare, promise},
+                                                             {accept, accepted},
+                                                             {pre_vote, pre_vote_granted},
+                                                             {pre_vote, pre_vote_refused},
+                                                             {request_vote, vote_granted},
+                                                             {request_vote, vote_refused},
+                                                             {append_entries, appended},
+                                                             {append_entries, append_refused}};
+  const auto* const found = std::ranges::find_if(
+      replies, [kind](const auto& each) { return each.first == kind || each.second == kind; });
+  return found == std::end(replies) ? other : found->first;
+}
+
+/// Two exchanges can overlap in any order, so they don't part each other's rows.
+bool may_cause(const Claim& earlier, const Claim& later) {
+  if (!earlier.to) {
+    const bool is_aside = earlier.fact == Fact::own_copy || earlier.fact == Fact::read;
+    return earlier.from == later.from && !is_aside;
+  }
+  if (!later.to) {
+    return (earlier.to == later.from || earlier.from == later.from) &&
+           earlier.message != MessageKind::inquire;
+  }
+  if (std::minmax(earlier.from, *earlier.to) != std::minmax(later.from, *later.to)) {
+    return false;
+  }
+  const MessageKind one = exchange_of(earlier.message);
+  const MessageKind two = exchange_of(later.message);
+  const bool have_one_asker = (earlier.message == one ? earlier.from : *earlier.to) ==
+                              (later.message == two ? later.from : *later.to);
+  return (one == two && have_one_asker) || one == MessageKind::other || two == MessageKind::other;
+}
+
+bool may_cause(const SceneRow& earlier, const SceneRow& later) {
+  return std::ranges::any_of(later.claims, [&earlier](const Claim& effect) {
+    return std::ranges::any_of(earlier.claims,
+                               [&effect](const Claim& each) { return may_cause(each, effect); });
+  });
+}
+
+bool repeats(const SceneRow& later, const SceneRow& earlier) {
+  const auto content = [](const Claim& claim) {
+    return std::tie(claim.from, claim.to, claim.round, claim.first, claim.last);
+  };
+  return std::ranges::all_of(later.claims, [&](const Claim& copy) {
+    return std::ranges::find(earlier.claims, content(copy), content) != earlier.claims.end();
+  });
+}
+
+/// The first one that takes `row`; null if none does.
+SceneRow* row_to_join(std::vector<SceneRow>& rows, const SceneRow& row) {
+  const bool is_of_client = row.from.contains(0) || row.to.contains(0);
+  SceneRow* found = nullptr;
+  bool has_passed_cause = false;
+  for (auto each = rows.rbegin(); each != rows.rend(); ++each) {
+    if (can_join(*each, row) && (!has_passed_cause || repeats(row, *each))) {
+      found = &*each;
+    }
+    if (is_of_client) {  // what a client sends and gets stays in its order
+      break;
+    }
+    has_passed_cause = has_passed_cause || may_cause(*each, row);
+  }
+  return found;
 }
 
 }  // namespace
@@ -63,12 +140,8 @@ Claim claim_of_election(const Step& step) {
 }
 
 void add_row(std::vector<SceneRow>& rows, SceneRow row) {
-  // What a client sends and gets stays in its order.
-  const bool is_of_client = row.from.contains(0) || row.to.contains(0);
-  const auto first = is_of_client && !rows.empty() ? rows.end() - 1 : rows.begin();
-  const auto same =
-      std::find_if(first, rows.end(), [&row](const SceneRow& each) { return can_join(each, row); });
-  if (same == rows.end()) {
+  SceneRow* const same = row_to_join(rows, row);
+  if (same == nullptr) {
     rows.push_back(std::move(row));
     return;
   }
@@ -79,6 +152,7 @@ void add_row(std::vector<SceneRow>& rows, SceneRow row) {
   same->receiver = same->receiver == row.receiver ? row.receiver : Role::replica;
   same->from.merge(row.from);
   same->to.merge(row.to);
+  std::ranges::move(row.claims, std::back_inserter(same->claims));
 }
 
 }  // namespace kv::logs

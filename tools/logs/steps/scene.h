@@ -89,6 +89,7 @@ struct Claim {
   std::uint64_t first = 0;  // of its slots or log indexes
   std::uint64_t last = 0;   // 0: it has none
   std::uint32_t count = 0;
+  std::uint32_t voters = 0;  // of which `count` have agreed
   NodeSet nodes{};
   Reason reason = Reason::unknown;
   Fate fate = Fate::untold;
@@ -118,6 +119,7 @@ struct SceneRow {
   bool is_late = false;        // then the terminal says that instead of the remark
   std::uint32_t messages = 0;  // between replicas
   std::uint32_t resent = 0;    // of those
+  std::vector<Claim> claims{};
 };
 
 struct Scene {
@@ -127,7 +129,6 @@ struct Scene {
   Kind kind = Kind::operation;
   Micros at = 0;
   std::uint32_t phase = 0;
-  std::uint32_t nodes = 1;     // that vote
   bool is_leaderless = false;  // Paxos with --leader none
   std::string title;           // "PUT colour blue"; or the sentence
   std::string postscript{};    // of a sentence, for the terminal only: ", in term 2"
@@ -161,7 +162,8 @@ Claim claim_of(Fact fact, const Step& step, Role role);
 /// Of an `adopt`, `truncate`, `step_down` or `follow`.
 Claim claim_of_election(const Step& step);
 
-/// Adds the row, or joins it with an earlier one that has the same words and one end in common.
+/// Adds the row, or joins it with an earlier one that has the same words and one end in common. It
+/// never passes a row that may be its cause, unless it only repeats a message.
 void add_row(std::vector<SceneRow>& rows, SceneRow row);
 
 }  // namespace kv::logs

@@ -115,12 +115,17 @@ void SceneReader::read_client(const Step& step) {
   }
   const auto target = targets_.find(step.who);
   if (target == targets_.end() && !log_.facts().is_simulated && step.duty != Duty::answer) {
-    return;  // it talks to another run
+    // It talks to another run, or it is older than this one. Only a server's line can tell.
+    if (step.duty == Duty::request && strangers_.size() < open_max) {
+      strangers_.emplace(step.op, step);
+    }
+    return;
   }
   if (Open* const opened = step.duty == Duty::request ? open(step) : nullptr) {
     opened->has_client = true;
     opened->operation.target = target == targets_.end() ? 0 : target->second;
   } else if (step.duty == Duty::answer) {
+    strangers_.erase(step.op);
     const auto found = open_.find(step.op);
     if (found != open_.end() && found->second.asked == 0 && step.id == Event::answer) {
       open_.erase(found);  // its server has skipped its lines, or is of another run
@@ -160,6 +165,10 @@ void SceneReader::read_server(const Step& step) {
 }
 
 void SceneReader::read_request(const Step& step) {
+  if (const auto asked = strangers_.extract(step.op); asked && targets_.size() < open_max) {
+    targets_[asked.mapped().who] = step.node;
+    read_client(asked.mapped());
+  }
   const std::string_view verb = field_of(step, "verb");
   Open* const opened =
       verb.empty() || verb == "watch" ? nullptr : open(step);  // a watch only waits
@@ -281,6 +290,10 @@ SceneReader::Open* SceneReader::open(const Step& request) {
   const std::string& id = request.op;
   if (id.empty() || (open_.size() >= open_max && !open_.contains(id))) {
     return nullptr;
+  }
+  if (const auto old = open_.find(id); request.author == Author::client && old != open_.end() &&
+                                       old->second.operation.is_abandoned) {
+    close(id, request.at - 1);  // its client uses the ID again, by mistake
   }
   const auto [known, is_new] = known_.try_emplace(id);
   if (is_new) {

@@ -107,6 +107,7 @@ class SceneReader {
 
   std::map<std::string, std::uint32_t, std::less<>> nodes_by_port_;
   std::map<std::string, std::uint32_t, std::less<>> targets_;  // by client
+  std::map<std::string, Step, std::less<>> strangers_;  // open requests of other clients, by ID
   std::map<std::string, Open, std::less<>> open_;
   std::map<std::string, Known, std::less<>> known_;
   std::deque<std::string> known_ids_;  // the oldest first

@@ -244,14 +244,8 @@ std::string StepsText::with_roles(std::string_view sentence, const Scene& scene)
 }
 
 std::vector<StepsText::Line> StepsText::joined_lines_of(const Scene& scene) const {
-  std::vector<SceneRow> rows;
-  for (SceneRow row : rows_of(scene)) {
-    row.facts.clear();
-    row.is_late = false;
-    add_row(rows, std::move(row));
-  }
   std::vector<Line> lines;
-  for (const SceneRow& row : rows) {
+  for (const SceneRow& row : rows_without_facts(scene)) {
     const std::string to = row.to.empty() ? "" : " → " + names_of(row.to, row.receiver);
     lines.push_back({names_of(row.from, row.sender) + to,
                      row.name + (row.attempt == 0 ? "" : fmt::format(" (try {})", row.attempt)),

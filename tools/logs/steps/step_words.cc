@@ -80,7 +80,8 @@ constexpr StepWords all_words[] = {
     {3, Sent::abort, "abort", "drop the write, and unlock the key", "2PC, phase 2"},
     {3, Sent::ack, two_phase::labels::ack.name, "the coordinator may forget the transaction"},
     {3, Fact::no_ack, "no ack",
-     "it may have voted yes, and not know of the abort: so the outcome is not certain"},
+     "in 2PC the abort is final. Quintet says UNKNOWN because members can be removed: a replica "
+     "that remains alone with its yes would commit"},
     {3, Fact::blocked, "blocked", "after a yes, the key stays locked until the decision comes"},
     {3, Fact::commits_at_last, "commit",
      "the decision has come: apply the write, and unlock the key"},
@@ -322,7 +323,7 @@ std::string facts_of_message(const Claim& claim, const Scene& scene) {
 }
 
 std::string facts_of(const Claim& claim, const Scene& scene) {
-  const std::string share = fmt::format("{} of {}", claim.count, scene.nodes);
+  const std::string share = fmt::format("{} of {}", claim.count, claim.voters);
   switch (claim.fact) {
     case Fact::message:
       return facts_of_message(claim, scene);
@@ -371,7 +372,8 @@ SceneRow row_of(const Claim& claim, const Scene& scene) {
                .source = words.source,
                .round = scene.kind == Scene::Kind::operation ? claim.round : "",
                .is_late = claim.fate == Fate::late,
-               .messages = claim.cost};
+               .messages = claim.cost,
+               .claims = {claim}};
   if (claim.fate == Fate::lost) {
     row.remark = "it has not arrived";
     row.source = {};
@@ -442,6 +444,16 @@ std::vector<SceneRow> rows_of(const Scene& scene) {
                         ? static_cast<std::uint32_t>(own - tries.begin()) + 1
                         : 0;
     }
+    add_row(rows, std::move(row));
+  }
+  return rows;
+}
+
+std::vector<SceneRow> rows_without_facts(const Scene& scene) {
+  std::vector<SceneRow> rows;
+  for (SceneRow& row : rows_of(scene)) {
+    row.facts.clear();
+    row.is_late = false;
     add_row(rows, std::move(row));
   }
   return rows;

@@ -12,6 +12,8 @@ namespace kv::logs {
 
 /// Its claims in words. Those with the same words share a row.
 std::vector<SceneRow> rows_of(const Scene& scene);
+/// The same without what differs from run to run. So a late reply joins the others.
+std::vector<SceneRow> rows_without_facts(const Scene& scene);
 
 /// For a claim that stands alone, such as a malformed packet.
 std::string sentence_of(const Claim& claim);

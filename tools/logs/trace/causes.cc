@@ -92,9 +92,12 @@ void add_to(std::vector<Part>& parts, Part part) {
 
 // --- what the cluster was like -------------------------------------------------------------------
 
-Causes::Causes(Run run) : run_(std::move(run)), troubles_(troubles_of(run_.marks, INT64_MAX)) {
+Causes::Causes(Run run)
+    : run_(std::move(run)),
+      members_(run_.marks, run_.nodes),
+      troubles_(troubles_of(run_.marks, INT64_MAX)) {
   std::ranges::move(dead_roles_of(run_.marks, INT64_MAX), std::back_inserter(troubles_));
-  for (const Interval& when : shared_stalls(run_.nodes, run_.waits, troubles_)) {
+  for (const Interval& when : shared_stalls(members_, run_.waits, troubles_)) {
     stalls_.push_back({when});
   }
   if (run_.phase >= 4) {
@@ -149,11 +152,12 @@ const Trouble* Causes::trouble_of_leader(std::uint32_t leader, Micros campaign) 
 }
 
 bool Causes::keeps_from_majority(const Trouble& trouble, std::uint32_t node) const {
-  std::uint32_t reached = 0;
-  for (std::uint32_t other = 1; other <= run_.nodes; ++other) {
+  const NodeSet& members = members_.at(trouble.when.begin);
+  std::size_t reached = 0;
+  for (const std::uint32_t other : members) {
     reached += trouble.fault.is_between(node, other) ? 0 : 1;
   }
-  return trouble.fault.kind == Fault::Kind::partition && 2 * reached <= run_.nodes;
+  return trouble.fault.kind == Fault::Kind::partition && 2 * reached <= members.size();
 }
 
 std::uint32_t Causes::leader_at(Micros at) const {
@@ -253,7 +257,7 @@ bool Causes::by_stall(const Moment& moment, bool despite_stopped, Part& part) co
   }
   const bool all_run = stopped.empty() && paused.empty();
   const auto lasts = [&moment](const Stall* stall) { return lasts_at(stall->when, moment.at); };
-  if (run_.nodes > 1 && paused.size() >= run_.nodes) {
+  if (run_.nodes > 1 && paused.size() >= members_.at(moment.at).size()) {
     part.what = "while all nodes were paused together";
   } else if ((all_run || despite_stopped) && std::ranges::any_of(moment.meanwhile.stalls, lasts)) {
     part.what =
@@ -381,7 +385,8 @@ bool Causes::by_wait(const Moment& moment, Part& part) const {
 /// for reads, since a replica's confirmation may follow earlier records.
 bool Causes::by_disks(const Moment& moment, Part& part) const {
   const std::set<std::uint32_t> slow = slow_disks(moment);
-  const bool enough_without = run_.phase == 3 ? slow.empty() : 2 * slow.size() <= run_.nodes;
+  const bool enough_without =
+      run_.phase == 3 ? slow.empty() : 2 * slow.size() <= members_.at(moment.at).size();
   if (run_.phase < 3 || (run_.phase == 3 && !moment.writes) || enough_without) {
     return false;
   }

@@ -88,6 +88,7 @@ class Causes {
   Part cause_at(const Moment& moment, const Stretch& stretch) const;
 
   Run run_;
+  MemberTimes members_;
   std::vector<Trouble> troubles_;
   std::vector<Election> elections_;
   std::vector<Stall> stalls_;

@@ -23,7 +23,7 @@ bool fill_half_of(const Stalls& times, const Interval& when) {
 
 }  // namespace
 
-std::vector<Interval> shared_stalls(std::uint32_t nodes, const std::vector<Wait>& waits,
+std::vector<Interval> shared_stalls(const MemberTimes& members, const std::vector<Wait>& waits,
                                     const std::vector<Trouble>& troubles) {
   std::map<std::uint32_t, Stalls> stalled;
   std::map<std::uint32_t, Stalls> down;
@@ -38,13 +38,14 @@ std::vector<Interval> shared_stalls(std::uint32_t nodes, const std::vector<Wait>
     }
   }
   const auto each_stall = stalled;
-  for (std::uint32_t node = 1; node <= nodes; ++node) {
-    stalled[node] = merged(std::move(stalled[node]));
-    down[node] = merged(std::move(down[node]));
+  for (auto* const by_node : {&stalled, &down}) {
+    for (auto& [node, times] : *by_node) {
+      times = merged(std::move(times));
+    }
   }
   const auto is_shared = [&](const Interval& when) {
     std::uint32_t stalling = 0;
-    for (std::uint32_t node = 1; node <= nodes; ++node) {
+    for (const std::uint32_t node : members.at(when.begin)) {
       if (fill_half_of(stalled[node], when)) {
         ++stalling;
       } else if (!fill_half_of(down[node], when)) {

@@ -19,7 +19,7 @@ inline bool stops_node(const Trouble& trouble) {
 /// A node stalls while it waits long for its disk, or has a long queue. Its stall is shared if each
 /// other running node stalls for at least half of that time; there must be such a node. The result
 /// is sorted, and has no overlaps.
-std::vector<Interval> shared_stalls(std::uint32_t nodes, const std::vector<Wait>& waits,
+std::vector<Interval> shared_stalls(const MemberTimes& members, const std::vector<Wait>& waits,
                                     const std::vector<Trouble>& troubles);
 
 }  // namespace kv::logs
