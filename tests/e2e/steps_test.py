@@ -231,6 +231,17 @@ def test_a_cluster_that_has_shrunk_keeps_its_counts_in_the_next_run(box, phase):
     run.process.stop()
     compared = box.quintet("compare", "logs").out
     assert re.search(r"confirmed ×2, read +4 +0$", compared, re.M) and "was down" not in compared, compared
+    assert "not the usual cost: the members had changed from 5 to 3" in compared
+
+
+@pytest.mark.ci
+def test_a_write_without_one_acceptor_does_not_show_that_a_replica_may_fail(box):
+    run = Run(box, 4)
+    run.ctl("kill", run.other(), "acceptor")
+    run.type(run.lead(), "PUT colour blue")
+    run.type(run.lead(), "GET colour")
+    run.process.stop()
+    assert re.search("^phase4_paxos +nothing yet$", box.quintet("compare", "logs").out, re.M)
 
 
 def test_the_copies_of_a_forwarded_write_count(box):

@@ -86,9 +86,11 @@ TestSteps minority_waits(const Nodes& order) {
 /// Two majorities need the former minority. In the second one, every node has missed writes.
 TestSteps healed(const Nodes& order) {
   const Stage split = split_off(minority_at(order, majority(order.size())), order);
+  Stage last = split_off(minority_at(order, 0), order);
+  last.words += " instead";
   return joined(survive(split),
                 {progress_in(Stage::calm()), progress_in(split_off(minority_at(order, 1), order)),
-                 progress_in(split_off(minority_at(order, 0), order))});
+                 progress_in(last)});
 }
 
 TestSteps lossy_network(const Nodes&) {

@@ -190,9 +190,13 @@ void weigh_trials(const Group& group, const NodeSet& dispensable, Row& row) {
 void count_outages(const Group& group, Row& row) {
   const HopelessTimes hopeless = hopeless_times_of(group);
   std::vector<Interval> faults;
+  std::vector<Interval> of_replicas;  // or of links, but not only of a role
   for (const Trouble& trouble : troubles_of(group.marks(), INT64_MAX)) {
     if (!trouble.fault.only_delays()) {
       faults.push_back(trouble.when);
+    }
+    if (trouble.fault.stops_node() || trouble.fault.cuts()) {
+      of_replicas.push_back(trouble.when);
     }
   }
   const std::vector<Interval> outages = without(faults, hopeless.everywhere);
@@ -209,7 +213,10 @@ void count_outages(const Group& group, Row& row) {
     row.outages_with_writes += survived || failed ? 1 : 0;
     row.outages_survived += survived ? 1 : 0;
     row.majority_stood_still |= failed && outages[i].end >= outages[i].begin + election_us_max;
-    if (survived) {
+    const auto overlaps = [&outage = outages[i]](const Interval& each) {
+      return each.begin < outage.end && outage.begin < each.end;
+    };
+    if (survived && std::ranges::any_of(of_replicas, overlaps)) {
       dispensable.merge(lost_throughout(outages[i], hopeless));
     }
   }
@@ -279,12 +286,12 @@ void count_costs(const Group& group, Row& row) {
   }
   const std::optional<double> writes = writes_behind_totals(group);
   if (!writes || row.is_sample) {
-    row.notes.emplace_back("no cost of a write: the servers had writes that no log shows");
+    row.notes.emplace_back("no average cost of a write: the servers had writes that no log shows");
     return;
   }
   if (counts.counts_writes_apart() && faults_outweigh(group, *writes)) {
     row.notes.emplace_back(
-        "no cost of a write: too few writes to tell it from what faults and failures cost");
+        "no average cost of a write: too few writes to tell it from what faults and failures cost");
     return;
   }
   std::optional<WriteCosts> costs;
@@ -299,8 +306,9 @@ void count_costs(const Group& group, Row& row) {
   if (!costs) {
     row.notes.emplace_back(
         counts.counts_writes_apart()
-            ? "no cost of a write: a killed or running replica has not logged its last counts"
-            : "no cost of a write: these logs don't count idle traffic apart");
+            ? "no average cost of a write: a killed or running replica has not logged its last "
+              "counts"
+            : "no average cost of a write: these logs don't count idle traffic apart");
     return;
   }
   row.messages_per_write = costs->messages / *writes;

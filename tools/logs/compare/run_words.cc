@@ -20,7 +20,7 @@ bool writes_stopped(const Row& row) {
 std::string outages_text(const Row& row) {
   const double stopped = row.without_writes_s.value_or(0);
   const std::string seen =
-      "Every answer was right. A replica or a link was down" +
+      "Every answer was right. A replica, role or link was down" +
       (row.troubled_s >= 0.05 ? fmt::format(" for {:.1f} s: ", row.troubled_s) : ": ");
   if (row.outages_survived == row.outages_with_writes) {
     return seen + fmt::format("writes went on, and waited for {:.1f} s in all.", stopped);
@@ -85,10 +85,11 @@ Advice advice_of_right_answers(const Row& row) {
             (stopped > 0 ? fmt::format(": writes were impossible for {:.1f} s.", stopped) : ".")};
   }
   if (row.outages_with_writes == 0) {
-    return {"nothing yet",
-            "Every answer was right. A replica or a link was down, but no other replica was asked "
-            "to write meanwhile.",
-            "no write was tried during a fault"};
+    return {
+        "nothing yet",
+        "Every answer was right. A replica, role or link was down, but no other replica was asked "
+        "to write meanwhile.",
+        "no write was tried during a fault"};
   }
   return advice_after_outages(row);
 }

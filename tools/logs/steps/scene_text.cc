@@ -53,8 +53,10 @@ std::string terminal_row(const SceneRow& row, std::uint32_t phase, const Columns
   std::string line = "  " + numbers_of(row.from, phase);
   line += row.to.empty() ? "" : " → " + numbers_of(row.to, phase);
   pad_to(columns.name, line);
-  const std::string copies =
-      row.resent == 0 || row.to.empty() ? "" : fmt::format(" ({} sent again)", row.resent);
+  const std::string copies = row.to.empty() && row.messages > 0
+                                 ? " (" + counted(row.messages, "message") + ")"
+                             : row.resent > 0 ? fmt::format(" ({} sent again)", row.resent)
+                                              : "";
   std::string words = joined_by_colon(row.facts, row.is_late ? "late" : row.remark) + copies;
   std::string text;
   if (row.name.starts_with("VALUE ") && columns_of(line + row.name) >= columns.remark) {

@@ -87,7 +87,8 @@ constexpr StepWords all_words[] = {
      "the decision has come: apply the write, and unlock the key"},
     {3, Fact::aborts_at_last, "abort", "the decision has come: drop the write, and unlock the key"},
     {3, Sent::members_proposal, two_phase::labels::members_proposal.name, "this list of members"},
-    {3, Sent::members_promise, two_phase::labels::members_promise.name, "every member must agree"},
+    {3, Sent::members_promise, two_phase::labels::members_promise.name,
+     "each member that stays must agree"},
     {3, Sent::members_news, two_phase::labels::members_news.name, "the list is valid"},
 
     // Paxos.

@@ -71,6 +71,15 @@ std::string fault_text(const Scene& scene, const Interval& when,
                                       : fmt::format("no answer came from node {}", silent->from);
 }
 
+/// Empty while the cluster has the size of its start.
+std::string size_text(const MemberTimes& members, Micros at) {
+  const auto founders = members.lists().upper_bound(INT64_MIN);
+  const std::size_t size = members.at(at).size();
+  return size == 0 || size == founders->second.size()
+             ? ""
+             : fmt::format("the members had changed from {} to {}", founders->second.size(), size);
+}
+
 struct Candidate {
   LoggedOperation operation;
   bool writes = false;
@@ -258,6 +267,7 @@ Result<UsualOperations> usual_operations_in(const std::vector<std::string>& file
     return std::tuple{!each.is_calm, each.rank, each.operation.when.begin};
   });
   UsualOperations usual{.phase = phase};
+  const MemberTimes members{marks, 0};
   std::size_t lines_tried = 0;
   for (Candidate& each : candidates) {
     std::optional<Scene>& best = each.writes ? usual.write : usual.read;
@@ -271,6 +281,7 @@ Result<UsualOperations> usual_operations_in(const std::vector<std::string>& file
     lines_tried += near->log.between(around(each.operation)).size();
     Scene scene = scene_of(each.operation, near->log);
     std::string fault = fault_text(scene, each.operation.when, faults);
+    fault = fault.empty() ? size_text(members, scene.at) : fault;
     if (scene.has_cost && merit_of(scene, fault) > best_merit) {
       best_fault = std::move(fault);
       best = std::move(scene);
