@@ -276,18 +276,17 @@ void ClusterState::on_role(const Step& step, bool dies, Changes& out) {
                  .node = step.node,
                  .role = role,
                  .is_random = is_random});
-  // A diskless acceptor ends and starts with its learner.
-  const bool was_dead =
-      node.dead_roles.contains(Role::acceptor) || node.dead_roles.contains(Role::learner);
-  if ((role == Role::acceptor || role == Role::learner || role == Role::all) &&
-      (dies || was_dead)) {
-    node.forgot_at = dies ? step.at : node.forgot_at;
-    node.forgetful_until = dies ? INT64_MAX : step.at;
+  std::vector roles{role};
+  if (role == Role::all) {  // only a simulator of Paxos logs that
+    roles = {Role::proposer, Role::acceptor, Role::learner};
+  } else if (role == Role::learner && run_.is_diskless) {  // its acceptor ends and starts with it
+    roles.push_back(Role::acceptor);
   }
-  // Only a simulator of Paxos logs `all`.
-  for (const Role each : role == Role::all
-                             ? std::vector{Role::proposer, Role::acceptor, Role::learner}
-                             : std::vector{role}) {
+  for (const Role each : roles) {
+    if (each == Role::acceptor && (dies || node.dead_roles.contains(each))) {
+      node.forgot_at = dies ? step.at : node.forgot_at;
+      node.forgetful_until = dies ? INT64_MAX : step.at;
+    }
     dies ? end_role(step.node, each, step.at) : start_role(step.node, each, step.at);
   }
 }
@@ -350,9 +349,7 @@ bool ClusterState::is_voter(std::uint32_t node) const {
 NodeSet ClusterState::running_with(Role role) const {
   NodeSet running;
   for (const auto& [number, node] : nodes_) {
-    const std::set<Role>& dead = node.dead_roles;
-    const bool is_dead = dead.contains(role) || (role == Role::acceptor && run_.is_diskless &&
-                                                 dead.contains(Role::learner));
+    const bool is_dead = node.dead_roles.contains(role);
     if (is_member(number) && node.is_up && node.pauses == 0 && !node.lacks_disk && !is_dead) {
       running.insert(number);
     }
