@@ -123,7 +123,7 @@ def test_writes_that_no_log_shows_leave_the_cost_unknown(box, paxos):
     for node in 1, 2, 3:
         paxos.totals(1000, node, writes=100, more="write_requests=100" if node == 1 else "")
     text, run = report_of(box, paxos)
-    assert run["messages"] is None and "writes that no log shows" in text
+    assert run["messages"] is None and "writes that no log shows" in " ".join(text.split())
 
 
 @pytest.mark.parametrize("writes, messages", [(5, None), (200, 6)])
