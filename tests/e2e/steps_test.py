@@ -192,7 +192,14 @@ def test_without_a_leader_a_write_has_both_phases_of_paxos(box):
 @pytest.mark.parametrize("flags", [("--replicas", 1), ("--reads", "lease")], ids=["alone", "lease"])
 def test_a_read_without_messages_has_a_cost_too(box, flags):
     run = Run(box, 4, *flags)
-    eventually(lambda: cost_in(run.type(run.lead(), "GET colour")) == (0, 0), what="a read without messages")
+
+    def has_free_read():
+        """If a regular heartbeat leaves during a read, the logs don't prove the lease, and it gets no cost."""
+        run.nodes[run.lead()].ask("GET colour")
+        run.terminal.take("→ client .*\n")
+        return "cost: 0 messages between replicas, 0 syncs" in run.terminal.text
+
+    eventually(has_free_read, what="a read without messages")
 
 
 @pytest.mark.real_time

@@ -96,6 +96,19 @@ BOOST_AUTO_TEST_CASE(a_reply_joins_no_row_above_its_request) {
   BOOST_TEST(text.rfind("appended") > text.find("index 3 to 4"), text);
 }
 
+BOOST_AUTO_TEST_CASE(a_heartbeat_that_left_before_a_read_does_not_hide_its_confirmation) {
+  const std::string text =
+      narrated({"phase=5 node=1 event=leader term=1 members=1,2,3",
+                "phase=5 node=1 event=request op=c.1 verb=get key=k",
+                "phase=5 node=2 event=receive msg=1 from=1 name=heartbeat term=1 round=8",
+                "phase=5 node=1 event=send msg=2 to=2 name=heartbeat term=1 round=9",
+                "phase=5 node=1 event=send msg=3 to=3 name=heartbeat term=1 round=9",
+                "phase=5 node=1 event=receive msg=1 from=3 name=confirmed term=1 round=9",
+                "phase=5 node=1 event=answer op=c.1 verb=get result=not_found"});
+  BOOST_TEST(times_in(text, "still leads") == 1, text);
+  BOOST_TEST(times_in(text, "cost: 3 messages") == 1, text);
+}
+
 BOOST_AUTO_TEST_CASE(each_slot_has_its_own_voters_also_if_an_old_list_is_logged_last) {
   Members members;
   members.see(step_of(1, "phase=4 node=1 event=members from_slot=20 members=1,2,3,4.2,5.3"));

@@ -124,8 +124,9 @@ void ClaimFinder::add_write() {
 /// one too. Returns whether the logs explain a granted read: by that round, by a lease of Paxos, or
 /// because the leader is the only voter.
 bool ClaimFinder::add_confirmation(const Interval& when, bool is_granted) {
+  // One that only its receiver has logged left before the read came.
   const auto is_heartbeat = [this](const Message& each) {
-    return each.from == scene_.lead && each.heartbeat != 0 &&
+    return each.line->id == Event::send && each.from == scene_.lead && each.heartbeat != 0 &&
            (each.kind == MessageKind::heartbeat || each.kind == MessageKind::append_entries);
   };
   const Message* const first = first_of(messages_, [&](const Message& each) {
