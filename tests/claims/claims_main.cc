@@ -41,7 +41,9 @@ struct Features {
 
 Features features_of(const Options& options, std::uint64_t seed) {
   Random random{seed};
-  Features features{.is_operated = random.chance(0.5), .restarts = random.chance(0.4)};
+  Features features;
+  features.is_operated = random.chance(0.5) && options.leader == "one";  // or Paxos refuses
+  features.restarts = random.chance(0.4);
   features.has_leases = options.phase == 4 && options.leader == "one" && random.chance(0.25);
   // Diskless acceptors keep their members, and don't survive a restart of all.
   features.is_diskless =
