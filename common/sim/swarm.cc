@@ -19,7 +19,7 @@ using std::chrono::milliseconds;
 
 constexpr Duration first_fault_at = milliseconds{50};
 /// Before a cluster has met for the first time, a node that lost its disk looks like a new one.
-/// Paxos then waits for an operator: seed 1651.
+/// Paxos then waits for an operator.
 constexpr Duration wiped_at_least = milliseconds{2500};
 constexpr std::uint32_t relapse_value_bytes = 2000;      // several sectors
 constexpr Duration per_kib_drawn_max = milliseconds{2};  // half a MB a second
